@@ -20,6 +20,13 @@ bool StoreCopies::Admit(StoreId store, uint64_t count_at_start, uint64_t life, M
   return true;
 }
 
+bool StoreCopies::HoldsBack() {
+  if (on_held_ == nullptr) return false;
+  std::function<void()> on_held = on_held_;  // it may end the hold
+  on_held();
+  return on_held_ != nullptr;
+}
+
 void StoreCopies::Raise(StoreId store, uint64_t log_count) {
   Known& known = known_[store];
   known.log_count = std::max(known.log_count, log_count);

@@ -8,7 +8,9 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
+#include <utility>
 
 #include "proto/ids.h"
 #include "raft/runtime/time.h"
@@ -36,6 +38,13 @@ class StoreCopies {
   // Whether a message counts that came from the store's process `life`, which began at
   // `count_at_start`. False if it began on an old copy, or while another process runs.
   bool Admit(StoreId store, uint64_t count_at_start, uint64_t life, MonotonicTime now);
+  // This process may itself be on an old copy. What it writes for others makes its count rise, and
+  // at its next start it could no longer be told: until Confirm it takes nothing in. `on_held` is
+  // called at each message that is held back.
+  void Hold(std::function<void()> on_held) { on_held_ = std::move(on_held); }
+  void Confirm() { on_held_ = nullptr; }
+  bool HoldsBack();
+
   // An admitted process tells how many syncs there are by now.
   void Raise(StoreId store, uint64_t log_count);
   // The connection over which a process was heard is closed: it has ended, as far as can be told.
@@ -57,6 +66,7 @@ class StoreCopies {
     MonotonicTime refused_at = kLongAgo;  // first
   };
   std::map<StoreId, Known> known_;
+  std::function<void()> on_held_;
 };
 
 }  // namespace kvd::raft

@@ -101,6 +101,7 @@ void Node::RunJobs(JobStore* store) {
 
 void Node::Start() {
   tick_ = loop_->After(kTickInterval, [this] { Tick(); });
+  HoldUntilKnown();
   AskStanding();
   AskSeeds();
 }
@@ -168,8 +169,9 @@ void Node::Report() {
   request.mutable_report()->set_wanted_safe_point(WantedSafePoint().value());
   request.mutable_report()->set_issued(issued_->Highest().value());
   KVD_FAULT_POINT(kReportLeaves);
-  caller_->ToLeader(shardctrler::kControllerGroup, std::move(request), options_.report_interval,
-                    [this](absl::StatusOr<wire::StoreResponse> answer) {
+  caller_->ToLeader(shardctrler::kControllerGroup, request, options_.report_interval,
+                    [this, request](absl::StatusOr<wire::StoreResponse> answer) {
+                      if (absl::IsUnavailable(answer.status())) return ReportToAnybody(request);
                       reporting_ = false;
                       OnReported(std::move(answer));
                     });

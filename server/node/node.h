@@ -155,7 +155,9 @@ class Node {
   bool Admit(StoreId sender, const wire::Who& who);
   void TellRefused(StoreId sender, const wire::Who& who, wire::StandingResponse* out) const;
   void HearOfItself(uint64_t log_count, uint64_t other_life);
+  void HoldUntilKnown();
   void AskSeeds();
+  void ReportToAnybody(const wire::StoreRequest& report);
 
   // node_recover.cc
   absl::Status MayRecover(const v1::RecoverGroupRequest& request) const;
@@ -164,6 +166,12 @@ class Node {
   // Asks some stores, each time others, whether this one and its process count.
   static constexpr size_t kStandingAsked = 16;
   void AskStanding(size_t most = kStandingAsked);
+  // Stores that were asked at one time what they know of this one.
+  struct StandingRound {
+    size_t asked = 0, ended = 0, answered = 0;
+    bool refused = false;  // one knows of later data, or of another process
+  };
+  void TakeStanding(StandingRound& round, const absl::StatusOr<wire::StoreResponse>& answer);
 
   // node_handle.cc: each answers one kind of request.
   absl::StatusOr<LocalGroup*> Leading(uint64_t group_id);
@@ -218,8 +226,11 @@ class Node {
   MonotonicTime next_removal_ = kLongAgo;
   bool reporting_ = false;
   bool removed_ = false;
+  size_t asked_anybody_ = 0;  // how often
   MonotonicTime next_standing_ = kLongAgo;
-  StoreId standing_after_;                      // who was asked last
+  StoreId standing_after_;  // who was asked last
+  MonotonicTime held_until_ = kLongAgo;
+  MonotonicTime next_hasty_standing_ = kLongAgo;
   uint64_t reported_term_ = 0;                  // of the leader that knows everything; 0: none
   uint64_t report_number_ = 0;                  // of the last report
   std::map<GroupId, ReplicaId> reported_held_;  // as it was told

@@ -1,6 +1,8 @@
 // How stores tell a process that runs on an old copy of a data directory, or beside the one that
 // speaks for the store (raft/transport/store_copies.h), and how stores find each other that have
 // all moved.
+#include <algorithm>
+
 #include "server/node/node.h"
 
 namespace kvd::node {
@@ -8,8 +10,30 @@ namespace {
 
 // Longer than it takes to tell whether another process runs.
 constexpr Duration kBehindMin = raft::kLateMessagesMax + milliseconds(2500);
+// Others send, and do not answer: it must serve all the same.
+constexpr Duration kHeldMax = std::chrono::seconds(10);
+constexpr Duration kHastyInterval = milliseconds(50);
 
 }  // namespace
+
+// Nothing that others send is taken in, and no log written for them, until they have said that they
+// know of no later process or data. Whoever sends can be asked.
+void Node::HoldUntilKnown() {
+  const auto& stores = routing_.stores();
+  bool others = std::any_of(stores.begin(), stores.end(), [this](const auto& store) {
+    return store.first != options_.store && !store.second.gone;
+  });
+  if (options_.life == 0 || options_.count_at_start == 0 || !others) return;
+  held_until_ = loop_->Now() + kHeldMax;
+  copies_.Hold([this] {
+    if (loop_->Now() >= held_until_) return copies_.Confirm();
+    if (loop_->Now() < next_hasty_standing_) return;
+    next_hasty_standing_ = loop_->Now() + kHastyInterval;
+    loop_->Post([this, alive = std::weak_ptr<bool>(alive_)] {
+      if (!alive.expired()) AskStanding();
+    });
+  });
+}
 
 // Whether what the sender says counts.
 bool Node::Admit(StoreId sender, const wire::Who& who) {
@@ -48,6 +72,28 @@ void Node::AskSeeds() {
     caller_->ToAddress(address, std::move(request), options_.report_interval,
                        [](const absl::StatusOr<wire::StoreResponse>&) {});
   }
+}
+
+// Every store that this one knows may be gone, with a newer store of the cluster at its address.
+// Any store answers a report, or names the controller's leader.
+void Node::ReportToAnybody(const wire::StoreRequest& report) {
+  std::vector<std::string> addresses = options_.seeds;
+  for (std::string& address : routing_.AddressesBehind(options_.store, routing_.stores().size()))
+    addresses.push_back(std::move(address));
+  std::erase(addresses, options_.address);
+  auto ended = [this](absl::StatusOr<wire::StoreResponse> answer) {
+    reporting_ = false;
+    ErrorInfo info = InfoOf(answer.status());
+    if (info.kind == ErrorKind::kNotLeader && info.leader) {
+      routing_.NoteAddress(info.leader, info.leader_address);
+      routing_.NoteLeader(shardctrler::kControllerGroup, info.leader);
+      ReportSoon();
+    }
+    OnReported(std::move(answer));
+  };
+  if (addresses.empty()) return ended(absl::UnavailableError("no other store is known"));
+  const std::string& next = addresses[asked_anybody_++ % addresses.size()];
+  caller_->ToAddress(next, report, options_.report_interval, std::move(ended));
 }
 
 }  // namespace kvd::node

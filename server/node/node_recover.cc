@@ -127,26 +127,37 @@ void Node::FillMembers(wire::ReportRequest* report) const {
 // not find another one such and go on with it.
 void Node::AskStanding(size_t most) {
   next_standing_ = loop_->Now() + (most == 1 ? kStandingRareInterval : kStandingInterval);
+  auto round = std::make_shared<StandingRound>();
   const auto& stores = routing_.stores();
   auto next = stores.upper_bound(standing_after_);
-  size_t asked = 0;
-  for (size_t i = 0; i < stores.size() && asked < most; ++i, ++next) {
+  for (size_t i = 0; i < stores.size() && round->asked < most; ++i, ++next) {
     if (next == stores.end()) next = stores.begin();
     standing_after_ = next->first;
     if (next->first == options_.store || next->second.gone) continue;
-    ++asked;
+    ++round->asked;
     wire::StoreRequest request;
     request.mutable_standing()->set_store_id(options_.store.value());
     caller_->ToStore(next->first, std::move(request), kStandingInterval,
-                     [this](const absl::StatusOr<wire::StoreResponse>& answer) {
-                       if (answer.ok())
-                         HearOfItself(answer->standing().log_count(), answer->standing().life());
-                       if (absl::IsFailedPrecondition(answer.status()) &&
-                           InfoOf(answer.status()).kind == ErrorKind::kNone) {
-                         NoteRemoved();
-                       }
+                     [this, round](const absl::StatusOr<wire::StoreResponse>& answer) {
+                       ++round->ended;
+                       TakeStanding(*round, answer);
                      });
   }
+}
+
+void Node::TakeStanding(StandingRound& round, const absl::StatusOr<wire::StoreResponse>& answer) {
+  if (answer.ok()) {
+    const wire::StandingResponse& standing = answer->standing();
+    ++round.answered;
+    round.refused = round.refused || standing.log_count() > options_.count_at_start ||
+                    (standing.life() != 0 && standing.life() != options_.life);
+    HearOfItself(standing.log_count(), standing.life());
+  }
+  if (absl::IsFailedPrecondition(answer.status()) &&
+      InfoOf(answer.status()).kind == ErrorKind::kNone) {
+    NoteRemoved();
+  }
+  if (round.ended == round.asked && round.answered > 0 && !round.refused) copies_.Confirm();
 }
 
 void Node::NoteRemoved() {

@@ -81,5 +81,18 @@ TEST_F(StoreCopiesTest, LateMessagesOfAProcessThatHasEndedAreNoSecondOne) {
   EXPECT_TRUE(Admit(100, kSecond));
 }
 
+TEST_F(StoreCopiesTest, NothingIsTakenInWhileThisProcessMayBeOnAnOldCopy) {
+  EXPECT_FALSE(copies_.HoldsBack());
+  int held = 0;
+  copies_.Hold([&] { ++held; });
+  EXPECT_TRUE(copies_.HoldsBack());
+  EXPECT_EQ(held, 1);
+  EXPECT_TRUE(Admit(100, kFirst)) << "others are told the truth meanwhile";
+  copies_.Confirm();
+  EXPECT_FALSE(copies_.HoldsBack());
+  copies_.Hold([&] { copies_.Confirm(); });
+  EXPECT_FALSE(copies_.HoldsBack());
+}
+
 }  // namespace
 }  // namespace kvd::raft
