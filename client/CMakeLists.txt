@@ -1,7 +1,7 @@
 # The client's decisions; no gRPC.
 kvd_library(kvd_session
   SRCS src/range_cache.cc src/send_window.cc src/session.cc src/session_routing.cc src/session_token.cc src/session_window.cc
-  HDRS src/range_cache.h src/send_window.h src/session.h src/session_call.h
+  HDRS src/range_cache.h src/send_window.h src/session.h src/session_call.h src/steady_reads.h
   DEPS kvd_network kvd_vocabulary kvd_items)
 
 # How requests reach a store: shared by clients and stores.

@@ -18,11 +18,12 @@ class Writer {
 
   void Byte(uint8_t v) { out_->push_back(static_cast<char>(v)); }
   void Varint(uint64_t v) {
-    while (v >= 0x80) {
-      Byte(static_cast<uint8_t>(v) | 0x80);
-      v >>= 7;
-    }
-    Byte(static_cast<uint8_t>(v));
+    if (v < 0x80) return Byte(static_cast<uint8_t>(v));
+    char bytes[10];
+    size_t size = 0;
+    for (; v >= 0x80; v >>= 7) bytes[size++] = static_cast<char>(v | 0x80);
+    bytes[size++] = static_cast<char>(v);
+    out_->append(bytes, size);
   }
   // Small magnitudes of either sign stay short.
   void SignedVarint(int64_t v) {
@@ -32,12 +33,8 @@ class Writer {
   void Varint(Number<Tag> n) {
     Varint(n.value());
   }
-  void Fixed32(uint32_t v) {
-    for (int shift = 24; shift >= 0; shift -= 8) Byte(static_cast<uint8_t>(v >> shift));
-  }
-  void Fixed64(uint64_t v) {
-    for (int shift = 56; shift >= 0; shift -= 8) Byte(static_cast<uint8_t>(v >> shift));
-  }
+  void Fixed32(uint32_t v) { Fixed<4>(v); }
+  void Fixed64(uint64_t v) { Fixed<8>(v); }
   void Bytes(std::string_view v) {
     Varint(v.size());
     out_->append(v);
@@ -45,6 +42,13 @@ class Writer {
   void Raw(std::string_view v) { out_->append(v); }
 
  private:
+  template <size_t kBytes>
+  void Fixed(uint64_t v) {
+    char bytes[kBytes];
+    for (size_t i = 0; i < kBytes; ++i) bytes[i] = static_cast<char>(v >> 8 * (kBytes - 1 - i));
+    out_->append(bytes, kBytes);
+  }
+
   std::string* out_;
 };
 
@@ -83,8 +87,8 @@ class Reader {
   N Id() {
     return N(Varint());
   }
-  uint32_t Fixed32() { return static_cast<uint32_t>(Fixed(4)); }
-  uint64_t Fixed64() { return Fixed(8); }
+  uint32_t Fixed32() { return static_cast<uint32_t>(Fixed<4>()); }
+  uint64_t Fixed64() { return Fixed<8>(); }
   std::string_view Bytes() { return Raw(Varint()); }
   std::string_view Raw(uint64_t size) {
     if (size > in_.size()) {
@@ -107,9 +111,12 @@ class Reader {
     in_ = {};
     return 0;
   }
-  uint64_t Fixed(int size) {
+  template <size_t kBytes>
+  uint64_t Fixed() {
+    std::string_view bytes = Raw(kBytes);
+    if (bytes.size() != kBytes) return 0;
     uint64_t v = 0;
-    for (char c : Raw(static_cast<uint64_t>(size))) v = v << 8 | static_cast<uint8_t>(c);
+    for (size_t i = 0; i < kBytes; ++i) v = v << 8 | static_cast<uint8_t>(bytes[i]);
     return v;
   }
 

@@ -84,6 +84,8 @@ namespace kvd {
   X(kOutputResolves, "output: rows are about to become versions")                     \
   X(kPartPrepared, "transaction: a group is about to lock its part")                  \
   X(kDecided, "transaction: the decision is taken, no other group knows")             \
+  X(kResolvesWait, "transaction: locks end with the next log entry")                  \
+  X(kTakesTurn, "transaction: tries again in turn with others")                       \
   X(kPartResolved, "transaction: a group learns of the decision")                     \
   X(kLeaseEnds, "lease: its keys are about to be deleted")                            \
   X(kLeasesTakenOver, "lease: a new leader has read what leases there are")           \

@@ -1,8 +1,8 @@
 # Storage: the engine interface, MVCC over it, and an engine in memory.
 kvd_library(kvd_storage
-  SRCS storage/copied_range.cc storage/disk_guard.cc storage/empty_ranges.cc storage/gc_filter.cc storage/sweeper.cc storage/memory_engine.cc storage/mvcc_key.cc storage/machine_set.cc storage/middle.cc storage/mvcc_reader.cc storage/mvcc_reader_staged.cc storage/staged_overlay.cc
+  SRCS storage/cached_get.cc storage/copied_range.cc storage/compaction_plan.cc storage/disk_guard.cc storage/empty_ranges.cc storage/gc_filter.cc storage/sweeper.cc storage/memory_engine.cc storage/mvcc_key.cc storage/machine_set.cc storage/middle.cc storage/mvcc_reader.cc storage/mvcc_reader_staged.cc storage/staged_overlay.cc
        storage/row_cache.cc storage/version.cc
-  HDRS storage/checked_iterator.h storage/copied_range.h storage/disk_guard.h storage/empty_ranges.h storage/engine.h storage/machine_set.h storage/middle.h storage/gc_filter.h storage/sweeper.h storage/memory_engine.h storage/mvcc_key.h
+  HDRS storage/cached_get.h storage/checked_iterator.h storage/copied_range.h storage/compaction_plan.h storage/disk_guard.h storage/empty_ranges.h storage/engine.h storage/machine_set.h storage/middle.h storage/gc_filter.h storage/sweeper.h storage/memory_engine.h storage/mvcc_key.h
        storage/mvcc_reader.h storage/record_machine.h storage/row_cache.h storage/staged_overlay.h storage/version.h
   DEPS kvd_vocabulary kvd_disk_reader absl::flat_hash_set absl::statusor)
 
@@ -11,22 +11,22 @@ kvd_library(kvd_shard
   SRCS shard/change_log.cc shard/command.cc shard/data_group.cc shard/data_group_apply.cc shard/data_group_clock.cc shard/data_group_duty.cc shard/data_group_expiring.cc shard/data_group_machine.cc shard/data_group_outputs.cc
        shard/data_group_read.cc shard/data_group_shards.cc shard/data_group_snapshot.cc shard/data_group_transactions.cc shard/executor.cc shard/executor_transaction.cc shard/expirer.cc shard/expiring_clock.cc shard/shard_export.cc shard/shard_load.cc shard/group_meta.cc
        shard/disk_watch.cc shard/output_codec.cc shard/output_steps.cc shard/output_table.cc shard/rebuilder.cc shard/shard_codec.cc shard/shard_steps.cc shard/shard_table.cc shard/snapshot_installation.cc shard/snapshot_pairs.cc shard/state_hash.cc shard/transaction_codec.cc shard/transaction_table.cc shard/verifier.cc
-  HDRS shard/change_log.h shard/cluster_clock.h shard/command.h shard/command_proposal.h shard/data_group.h shard/disk_watch.h shard/executor.h shard/expirer.h shard/expiring_clock.h shard/group_clock.h
-       shard/group_meta.h shard/output_codec.h shard/output_table.h shard/rebuilder.h shard/recent_writes.h shard/shard_export.h shard/shard_load.h shard/shard_codec.h shard/shard_table.h shard/snapshot_installation.h shard/snapshot_pairs.h shard/state_hash.h shard/transaction_codec.h shard/transaction_step.h shard/transaction_table.h shard/verifier.h shard/write_outcome.h shard/writer_table.h
+  HDRS shard/applied_times.h shard/boxed.h shard/change_log.h shard/cluster_clock.h shard/command.h shard/command_proposal.h shard/data_group.h shard/disk_watch.h shard/executor.h shard/expirer.h shard/expiring_clock.h shard/group_clock.h
+       shard/group_meta.h shard/output_codec.h shard/output_table.h shard/rebuilder.h shard/recent_writes.h shard/shard_export.h shard/shard_load.h shard/shard_codec.h shard/shard_table.h shard/snapshot_installation.h shard/snapshot_pairs.h shard/state_hash.h shard/touched_keys.h shard/transaction_codec.h shard/transaction_step.h shard/transaction_table.h shard/verifier.h shard/write_outcome.h shard/writer_table.h
   DEPS kvd_raft kvd_storage absl::flat_hash_map absl::time)
 
 find_library(KVD_RE2 re2 REQUIRED)
 
 # What every way in shares: translation and dispatch. Messages only, no gRPC.
 kvd_library(kvd_dispatch
-  SRCS lease/attach.cc lease/attached_keys.cc lease/lease_answers.cc lease/lease_check.cc lease/lease_ending.cc lease/lease_keeper.cc
-       request/client_keys.cc request/dispatcher.cc request/dispatcher_leader.cc request/dispatcher_read.cc request/multi_get_gathering.cc
-       request/request_keys.cc request/request_options.cc request/scan_page.cc request/scan_reader.cc request/to_command.cc request/transactions.cc request/translate.cc request/txn.cc
-       watch/change_page.cc watch/change_poll.cc watch/change_polls.cc watch/history_scan.cc watch/watch_reader.cc
-  HDRS lease/attach.h lease/attached_keys.h lease/lease_check.h lease/lease_ending.h lease/lease_keeper.h lease/lease_records.h lease/lease_terms.h
-       request/client_keys.h request/transactions.h request/dispatcher.h request/request_cost.h request/request_keys.h request/request_options.h request/router.h request/scan_page.h
-       request/scan_reader.h request/translate.h request/txn.h
-       watch/change_page.h watch/change_point.h watch/change_poll.h watch/change_polls.h watch/history_scan.h watch/range_index.h watch/watch_reader.h
+  SRCS lease/attach.cc lease/attached_keys.cc lease/lease_answers.cc lease/lease_check.cc lease/lease_ending.cc lease/lease_keeper.cc lease/record_tidying.cc
+       request/atomic_deletion.cc request/client_keys.cc request/dispatcher.cc request/dispatcher_leader.cc request/dispatcher_read.cc request/multi_get_gathering.cc
+       request/request_keys.cc request/request_options.cc request/scan_page.cc request/scan_reader.cc request/to_command.cc request/transactions.cc request/translate.cc request/turns.cc request/txn.cc
+       watch/change_page.cc watch/change_poll.cc watch/change_polls.cc watch/change_polls_wait.cc watch/history_room.cc watch/history_scan.cc watch/watch_reader.cc
+  HDRS lease/attach.h lease/attached_keys.h lease/lease_check.h lease/lease_ending.h lease/lease_keeper.h lease/lease_records.h lease/lease_terms.h lease/record_tidying.h
+       request/atomic_deletion.h request/client_keys.h request/transactions.h request/dispatcher.h request/request_cost.h request/request_keys.h request/request_options.h request/router.h request/scan_page.h
+       request/scan_reader.h request/translate.h request/turns.h request/txn.h
+       watch/change_page.h watch/change_point.h watch/change_poll.h watch/change_polls.h watch/history_room.h watch/history_scan.h watch/range_index.h watch/watch_reader.h
   DEPS kvd_shard kvd_proto kvd_items
   PRIVATE_DEPS ${KVD_RE2})
 
@@ -52,8 +52,8 @@ kvd_library(kvd_node
 
 # The engine on RocksDB.
 kvd_library(kvd_rocks_engine
-  SRCS storage/compaction_room.cc storage/rocks_engine.cc storage/rocks_iterator.cc storage/rocks_sizes.cc storage/rocks_staging.cc storage/row_tree.cc storage/row_tree_insert.cc storage/tree_memtable.cc
-  HDRS storage/compaction_room.h storage/rocks_adapters.h storage/rocks_engine.h storage/rocks_iterator.h storage/rocks_staging.h storage/row_tree.h storage/row_tree_node.h storage/tree_memtable.h
+  SRCS storage/compaction_room.cc storage/garbage_notes.cc storage/rocks_engine.cc storage/rocks_iterator.cc storage/rocks_sizes.cc storage/rocks_staging.cc storage/row_tree.cc storage/row_tree_insert.cc storage/tree_memtable.cc
+  HDRS storage/compaction_room.h storage/garbage_notes.h storage/rocks_adapters.h storage/rocks_engine.h storage/rocks_iterator.h storage/rocks_staging.h storage/row_tree.h storage/row_tree_node.h storage/tree_memtable.h
   DEPS kvd_runtime kvd_storage
   PRIVATE_DEPS kvd_rocks_common RocksDB::rocksdb-shared)
 

@@ -8,10 +8,10 @@ namespace kvd {
 inline shard::Command InstallFirstShard() {
   shard::Command command;
   command.kind = shard::CommandKind::kShard;
-  command.step.kind = StepKind::kInstall;
-  command.step.operation = OperationId(1);
-  command.step.shard = ShardId(1);
-  command.step.epoch = Epoch(1);
+  command.step->kind = StepKind::kInstall;
+  command.step->operation = OperationId(1);
+  command.step->shard = ShardId(1);
+  command.step->epoch = Epoch(1);
   return command;
 }
 

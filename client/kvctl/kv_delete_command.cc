@@ -11,6 +11,7 @@ struct DeleteArgs {
   std::string prefix;
   std::vector<std::string> range;
   bool all = false;
+  bool atomic = false;
   // Whether they were given: each may be empty.
   const CLI::Option* has_key = nullptr;
   const CLI::Option* has_prefix = nullptr;
@@ -48,7 +49,17 @@ void RunDelete(Context& context, const DeleteArgs& args, int* exit_code) {
     throw Failure{absl::InvalidArgumentError("name one of: a key, --prefix, --range, --all")};
   if (!with_key) {
     KeyRange range = RangeOf(context, args);
-    auto result = OrFail(OrFail(context.client())->DeleteRange(range.start, range.end));
+    DeleteRangeResult result;
+    if (args.atomic) {
+      absl::Status done = OrFail(context.client())->Transact([&](Transaction& transaction) {
+        auto deleted = transaction.DeleteRange(range.start, range.end);
+        if (deleted.ok()) result.deleted = *deleted;
+        return deleted.status();
+      });
+      if (!done.ok()) throw Failure{done};
+    } else {
+      result = OrFail(OrFail(context.client())->DeleteRange(range.start, range.end));
+    }
     if (context.json()) {
       std::cout << "{\"deleted\": " << result.deleted << "}\n";
     } else {
@@ -77,6 +88,8 @@ void AddDeleteCommand(CLI::App& app, Context& context, int* exit_code) {
           ->expected(2)
           ->allow_extra_args(false);
   command->add_flag("--all", args->all, "Every key that there is");
+  command->add_flag("--atomic", args->atomic,
+                    "Delete all keys of a prefix or range at one instant; at most 1,024");
   command->callback([&context, args, exit_code] { RunDelete(context, *args, exit_code); });
 }
 

@@ -1,5 +1,6 @@
 // watch, changes.
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "client/kvctl/change_files.h"
 #include "client/kvctl/format.h"
 #include "client/kvctl/kv_commands.h"
@@ -12,7 +13,9 @@ namespace {
 Changes Begin(const Context& context, Watcher* watcher) {
   Changes first = OrFail(watcher->Next(std::chrono::milliseconds(context.timeout_ms)));
   if (first.resolved == 0)
-    throw Failure{absl::DeadlineExceededError("no store has answered: is one running there?")};
+    throw Failure{absl::DeadlineExceededError(
+        absl::StrCat("no store has answered within ", context.timeout_ms, " ms at ",
+                     absl::StrJoin(context.addresses, ", "), ": is one running there?"))};
   return first;
 }
 

@@ -12,6 +12,8 @@
 
 namespace kvd::client {
 
+class TransactionKeys;
+
 class ClientImpl : public Client {
  public:
   explicit ClientImpl(const ClientOptions& options);
@@ -83,8 +85,18 @@ class ClientImpl : public Client {
   // Submits and waits.
   absl::StatusOr<ResponseItem> Call(const Method& method, RequestItem item);
 
+  // What one attempt tells the next one.
+  struct Attempts {
+    std::chrono::steady_clock::time_point began;
+    std::chrono::steady_clock::time_point end;
+    std::string changed;   // the key that was in the way; empty: a range
+    bool in_turn = false;  // transactions that want the key take turns
+  };
   absl::Status TryToTransact(const std::function<absl::Status(Transaction&)>& body,
-                             std::chrono::steady_clock::time_point end);
+                             Attempts* attempts);
+  // Writes what the transaction has written, if nothing of what it read has changed.
+  absl::Status Commit(const TransactionKeys& keys, bool read_at_one_instant,
+                      std::chrono::milliseconds deadline, Attempts* attempts);
   std::chrono::milliseconds RandomPause(std::chrono::milliseconds longest);
 
   void RevokeLater(uint64_t lease);

@@ -35,7 +35,7 @@ class SessionThread : public std::enable_shared_from_this<SessionThread> {
   // The same, and waits for it.
   bool Run(const std::function<void()>& f);
 
-  // Only for what runs on the thread.
+  // Only for what runs on the thread; the time may be asked anywhere.
   CqLoop* loop() { return &loop_; }
   GrpcNetwork* network() { return &network_; }
   Session* session() { return &session_; }

@@ -6,6 +6,7 @@
 #include "client/src/check_options.h"
 #include "client/src/client_impl.h"
 #include "client/src/convert.h"
+#include "client/src/steady_reads.h"
 #include "client/src/transaction_keys.h"
 #include "proto/error.h"
 #include "proto/limits.h"
@@ -25,14 +26,17 @@ absl::Status ClientImpl::Transact(const std::function<absl::Status(Transaction&)
                                   const TransactOptions& options) {
   auto time = TimeFor(options.deadline, options_);
   if (!time.ok()) return time.status();
-  Clock::time_point end = Clock::now() + *time;
+  Attempts attempts;
+  attempts.began = Clock::now();
+  attempts.end = attempts.began + *time;
   for (int attempt = 1;; ++attempt) {
-    absl::Status done = TryToTransact(body, end);
+    absl::Status done = TryToTransact(body, &attempts);
     if (InfoOf(done).kind != ErrorKind::kConflict) return done;
-    // Longer each time, and each client for another time.
+    // Longer each time, and each client for another time; where the store has them take turns, it
+    // is for the store to say when.
     milliseconds longest = std::min(kPauseMax, milliseconds(1 << std::min(attempt, 10)));
-    milliseconds pause = RandomPause(longest);
-    if (Clock::now() + pause >= end) {
+    milliseconds pause = attempts.in_turn ? milliseconds(0) : RandomPause(longest);
+    if (Clock::now() + pause >= attempts.end) {
       return absl::DeadlineExceededError(
           absl::StrCat("not committed after ", attempt, " attempts; last: ", done.message()));
     }
@@ -51,16 +55,31 @@ milliseconds ClientImpl::RandomPause(milliseconds longest) {
 
 // A conflict if what was read has changed since.
 absl::Status ClientImpl::TryToTransact(const std::function<absl::Status(Transaction&)>& body,
-                                       Clock::time_point end) {
-  auto left = [end] {
-    return std::max(milliseconds(0), std::chrono::duration_cast<milliseconds>(end - Clock::now()));
+                                       Attempts* attempts) {
+  auto left = [attempts] {
+    return std::max(milliseconds(0),
+                    std::chrono::duration_cast<milliseconds>(attempts->end - Clock::now()));
   };
+  std::string turn = std::exchange(attempts->changed, "");
+  attempts->in_turn = false;
   uint64_t snapshot = 0;
+  SteadyReads steady;
   auto read = [&](const std::vector<std::string>& keys) {
     ReadOptions as_of;
     as_of.consistency = Consistency::kSnapshot;
     as_of.timestamp = snapshot;
-    auto answer = Call({"Transact", absl::OkStatus(), left()}, MultiGetItem(keys, as_of));
+    RequestItem item = MultiGetItem(keys, as_of);
+    v1::MultiGetRequest* get = item.mutable_multi_get();
+    get->set_tell_unchanged(true);
+    if (!turn.empty() && std::find(keys.begin(), keys.end(), turn) != keys.end()) {
+      get->set_turn_key(std::exchange(turn, ""));
+      auto tried = std::chrono::duration_cast<milliseconds>(Clock::now() - attempts->began);
+      get->set_tried_ms(static_cast<uint64_t>(tried.count()));
+    }
+    MonotonicTime sent = thread_->loop()->Now();
+    auto answer = Call({"Transact", absl::OkStatus(), left()}, std::move(item));
+    if (answer.ok()) steady.Note(sent, thread_->loop()->Now(), answer->multi_get());
+    if (answer.ok() && answer->multi_get().in_turn()) attempts->in_turn = true;
     if (answer.ok() && snapshot == 0) snapshot = answer->multi_get().read_timestamp();
     return MultiGetAnswer(keys, std::move(answer));
   };
@@ -89,26 +108,43 @@ absl::Status ClientImpl::TryToTransact(const std::function<absl::Status(Transact
   absl::Status told = body(keys);
   if (!keys.failure().ok()) return keys.failure();
   if (!told.ok()) return told;
+  return Commit(keys, steady.AtOneInstant(), left(), attempts);
+}
+
+absl::Status ClientImpl::Commit(const TransactionKeys& keys, bool read_at_one_instant,
+                                milliseconds deadline, Attempts* attempts) {
   WriteOptions commit;
-  commit.deadline = left();
+  commit.deadline = deadline;
   commit.conditions = keys.Conditions();
   if (commit.conditions.size() > kConditionsMax)
     return LimitError("transaction: keys and ranges read", kConditionsMax, commit.conditions.size(),
                       "of them");
   std::vector<Operation> operations = keys.Operations();
   // Of several keys one could be newer, and another one older, than a write that was acknowledged
-  // before: only the commit tells.
-  bool one_key = commit.conditions.size() == 1 &&
-                 commit.conditions.front().test != Condition::Test::kUnchanged;
-  if (operations.empty() && (commit.conditions.empty() || one_key)) return absl::OkStatus();
-  RequestItem item = BatchItem(operations, commit, {});
-  for (v1::BatchOperation& op : *item.mutable_batch()->mutable_operations()) {
-    if (op.has_put()) op.mutable_put()->set_lease_id(keys.LeaseOf(op.key()));
+  // before. Where the reads don't tell, the commit does.
+  bool scanned =
+      !commit.conditions.empty() && commit.conditions.back().test == Condition::Test::kUnchanged;
+  bool steady = !scanned && (commit.conditions.size() <= 1 || read_at_one_instant);
+  if (operations.empty() && steady) return absl::OkStatus();
+  // A single put costs less than a batch of one.
+  bool put = operations.size() == 1 && operations[0].type == Operation::Type::kPut;
+  RequestItem item = put ? PutItem(operations[0].key, operations[0].value, commit)
+                         : BatchItem(operations, commit, {});
+  if (put) {
+    item.mutable_put()->set_lease_id(keys.LeaseOf(operations[0].key));
+  } else {
+    for (v1::BatchOperation& op : *item.mutable_batch()->mutable_operations()) {
+      if (op.has_put()) op.mutable_put()->set_lease_id(keys.LeaseOf(op.key()));
+    }
   }
-  auto result = BatchAnswer(Call({"Transact", absl::OkStatus(), commit.deadline}, std::move(item)));
-  if (!result.ok()) return result.status();
-  return result->conditions_held ? absl::OkStatus()
-                                 : ConflictError("", "a key that was read has changed");
+  auto answer = Call({"Transact", absl::OkStatus(), commit.deadline}, std::move(item));
+  if (!answer.ok()) return answer.status();
+  if (put ? answer->write().applied() : answer->batch().conditions_held()) return absl::OkStatus();
+  uint32_t failed = put ? answer->write().failed_condition() : answer->batch().failed_condition();
+  bool known = failed < commit.conditions.size() &&
+               commit.conditions[failed].test != Condition::Test::kUnchanged;
+  if (known) attempts->changed = commit.conditions[failed].key;
+  return ConflictError("", "a key that was read has changed");
 }
 
 }  // namespace kvd::client

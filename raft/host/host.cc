@@ -42,7 +42,7 @@ Host::~Host() {
   for (auto& [id, group] : groups_) FailProposals(*group);
 }
 
-absl::Status Host::Propose(GroupId id, std::string command, std::unique_ptr<Proposal> proposal) {
+absl::Status Host::Propose(GroupId id, std::string command, std::unique_ptr<Proposal>* proposal) {
   Group* group = Find(id);
   if (group == nullptr || group->installing || group->halted) {
     return absl::UnavailableError(absl::StrCat("no replica of group ", id.value(), " here"));
@@ -62,7 +62,7 @@ absl::Status Host::Propose(GroupId id, std::string command, std::unique_ptr<Prop
   }
   ++counters_.proposals;
   ++proposals_waiting_;
-  group->proposals.push_back({*index, group->core->term(), std::move(proposal)});
+  group->proposals.push_back({*index, group->core->term(), std::move(*proposal)});
   Schedule(*group);
   NoteTakenIn(bytes);
   KVD_FAULT_POINT(kProposed);

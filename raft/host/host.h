@@ -89,9 +89,8 @@ class Host : public TransportHandler {
   // The same, but the log stays as it is, and the replica can be started from it again.
   void StopGroup(GroupId group);
 
-  // Proposes a command. A failure to accept it is returned, and `proposal` is dropped unfinished;
-  // else `proposal` is finished later.
-  absl::Status Propose(GroupId group, std::string command, std::unique_ptr<Proposal> proposal);
+  // Proposes a command. OK: `*proposal` was taken, and is finished later; else the caller keeps it.
+  absl::Status Propose(GroupId group, std::string command, std::unique_ptr<Proposal>* proposal);
 
   // Calls `read`, perhaps at once, when the state machine reflects every write acknowledged before
   // now; it reads, then asks Confirm before it answers.
@@ -237,6 +236,7 @@ class Host : public TransportHandler {
   void CheckMembershipDone(Group& group);
   Index NeededByFollowers(const Group& group) const;
   void MaybeTruncate(Group& group);
+  Index NeededBySnapshots(Group& group) const;
 
   // host_disk.cc
   // Cuts from an append what a store without room does not take in. True if it need not go at all:

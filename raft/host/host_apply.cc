@@ -120,6 +120,7 @@ void Host::OnRoleChange(Group& group) {
     KVD_FAULT_POINT(kLostLeadership);
     FailProposals(group);
     group.senders.clear();
+    group.catching_up.clear();
     group.cold_entries->Forget();
     if (group.membership_done) {
       auto done = std::move(group.membership_done);
@@ -161,10 +162,23 @@ void Host::CheckMembershipDone(Group& group) {
   done(absl::OkStatus());
 }
 
-// The lowest index that a snapshot under way, or a follower that is being caught up, goes on from.
-Index Host::NeededByFollowers(const Group& group) const {
+// The lowest index that a snapshot under way goes on from, or a follower that took one in. Were the
+// log cut past it, the follower would need the next snapshot, and so on while clients write.
+Index Host::NeededBySnapshots(Group& group) const {
   Index needed(~uint64_t{0});
   for (const auto& [to, sender] : group.senders) needed = std::min(needed, sender->index());
+  std::erase_if(group.catching_up,
+                [now = loop_->Now()](const auto& item) { return item.second.until < now; });
+  for (const auto& [to, catching_up] : group.catching_up) {
+    auto progress = group.core->progress().find(to);
+    if (progress == group.core->progress().end()) continue;
+    needed = std::min(needed, std::max(catching_up.from, progress->second.match()));
+  }
+  return needed;
+}
+
+Index Host::NeededByFollowers(const Group& group) const {
+  Index needed(~uint64_t{0});
   for (const auto& [peer, progress] : group.core->progress()) {
     bool heard = loop_->Now() - progress.last_contact < std::chrono::seconds(1);
     if (heard && progress.state() == Progress::State::kReplicate) {
@@ -188,9 +202,11 @@ void Host::MaybeTruncate(Group& group) {
   Index target = log.start();
   if (many) target = log.last_index() - entries_kept;
   if (large) target = std::max(target, group.log_size.PlaceLeaving(bytes_kept));
-  // What followers are about to need stays, unless they take too long.
-  bool excessive = log.last_index() - log.start() > 10 * entries_kept ||
-                   group.log_size.Bytes() > 10 * bytes_kept;
+  // What followers are about to need stays, unless they take too long: for a snapshot as long as a
+  // start can read so much, and the disk has room.
+  bool huge = group.log_size.Bytes() > 10 * bytes_kept;
+  if (!short_of_room && !huge) target = std::min(target, NeededBySnapshots(group));
+  bool excessive = huge || log.last_index() - log.start() > 10 * entries_kept;
   if (!excessive) target = std::min(target, NeededByFollowers(group));
   // Never past what survives a crash without the log.
   target = std::min(

@@ -96,6 +96,12 @@ struct Host::Group : public LogReader {
   uint64_t next_read_id = 1;
   std::vector<WaitingRead> waiting_reads;
   std::map<ReplicaId, std::unique_ptr<SnapshotSender>> senders;
+  // Followers that took a snapshot in, and need the entries behind it.
+  struct CatchingUp {
+    Index from;
+    MonotonicTime until;
+  };
+  std::map<ReplicaId, CatchingUp> catching_up;
   Receiving receiving;
   std::function<void(absl::Status)> membership_done;
   Index membership_index;

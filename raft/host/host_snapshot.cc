@@ -5,6 +5,10 @@
 
 namespace kvd::raft {
 
+namespace {
+constexpr Duration kCatchUpLeast = milliseconds(5000);
+}  // namespace
+
 void Host::StartSnapshot(Group& group, ReplicaId to) {
   if (group.senders.contains(to)) return;
   // A store that is short of disk takes none in: it would be sent the same one again and again.
@@ -24,12 +28,19 @@ void Host::StartSnapshot(Group& group, ReplicaId to) {
   header.snapshot_id = loop_->random().Next();
   header.meta = (*reader)->meta();
   Index index = header.meta.index;
-  auto done = [this, id = group.id, to, index](bool installed) {
+  MonotonicTime begun = loop_->Now();
+  auto done = [this, id = group.id, to, index, begun](bool installed) {
     Group* group = Find(id);
     auto sender = std::move(group->senders.at(to));  // it is calling: outlives this function
     group->senders.erase(to);
     KVD_FAULT_POINT(kSnapshotSent);
-    if (installed) ++counters_.snapshots_sent;
+    if (installed) {
+      ++counters_.snapshots_sent;
+      // A follower that takes entries twice as fast as they are written is level with the leader
+      // after the time that the snapshot took.
+      MonotonicTime now = loop_->Now();
+      group->catching_up[to] = {index, now + (now - begun) + kCatchUpLeast};
+    }
     group->core->OnSnapshotSent(loop_->Now(), to, installed, index);
     Schedule(*group);
     loop_->Post([sender = std::move(sender)] {});

@@ -272,11 +272,14 @@ void RocksLogStore::DropCutFiles() {
     MutexLock lock(&mutex_);
     starts = starts_;
   }
-  for (auto [group, start] : starts) {
-    std::string first = EntryKey(group, Index()), last = EntryKey(group, start);
-    rocksdb::Slice begin(first), end(last);
-    (void)rocksdb::DeleteFilesInRange(db_.get(), db_->DefaultColumnFamily(), &begin, &end);
-  }
+  std::vector<std::pair<std::string, std::string>> keys;
+  for (auto [group, start] : starts)
+    keys.emplace_back(EntryKey(group, Index()), EntryKey(group, start));
+  std::vector<std::pair<rocksdb::Slice, rocksdb::Slice>> slices(keys.begin(), keys.end());
+  std::vector<rocksdb::RangePtr> ranges;
+  for (const auto& [first, last] : slices) ranges.emplace_back(&first, &last);
+  (void)rocksdb::DeleteFilesInRanges(db_.get(), db_->DefaultColumnFamily(), ranges.data(),
+                                     ranges.size());
 }
 
 LogStoreStats RocksLogStore::stats() const {

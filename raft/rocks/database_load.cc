@@ -2,9 +2,9 @@
 
 #include <rocksdb/db.h>
 
+#include <sstream>
 #include <string>
 
-#include "absl/strings/numbers.h"
 #include "proto/check.h"
 
 namespace kvd::raft {
@@ -19,15 +19,21 @@ bool DatabaseLoad::TooManyFullBuffers(rocksdb::DB* db) {
 }
 
 void DatabaseLoad::Refresh(rocksdb::DB* db) {
-  // RocksDB tells it as text only: as a number it does not know the property.
+  uint64_t base = 0;
+  KVD_CHECK(db->GetIntProperty(rocksdb::DB::Properties::kBaseLevel, &base));
+  // A table with a line for each level: its number, how many files it has, and their MiB.
   std::string text;
-  uint64_t files = 0;
-  KVD_CHECK(db->GetProperty("rocksdb.num-files-at-level0", &text));
-  KVD_CHECK(absl::SimpleAtoi(text, &files));
-  flushed_files_ = files;
-  uint64_t bytes = 0;
-  KVD_CHECK(db->GetIntProperty(rocksdb::DB::Properties::kEstimatePendingCompactionBytes, &bytes));
-  pending_compaction_bytes_ = bytes;
+  KVD_CHECK(db->GetProperty(rocksdb::DB::Properties::kLevelStats, &text));
+  std::istringstream lines(text);
+  uint64_t next_mib = 0;
+  for (std::string line; std::getline(lines, line);) {
+    std::istringstream fields(line);
+    uint64_t level = 0, files = 0, mib = 0;
+    if (!(fields >> level >> files >> mib)) continue;
+    if (level == 0) flushed_files_ = files;
+    if (level == 0 || level == base) next_mib += mib;
+  }
+  next_compaction_bytes_ = next_mib << 20;
 }
 
 }  // namespace kvd::raft

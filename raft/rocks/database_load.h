@@ -25,10 +25,10 @@ class DatabaseLoad : public rocksdb::EventListener {
   // Whether kFullBuffersMax of them wait to be flushed. By one thread at a time.
   bool TooManyFullBuffers(rocksdb::DB* db);
 
-  // As of when a flush or compaction ended last: files that no compaction has taken in yet, and
-  // what compactions have to read and write until all levels are as they should be, about.
+  // As of when a flush or compaction ended last: files that no compaction has taken in yet; and how
+  // much the next one that does may read, to the MiB: they, and the level that they go to.
   uint64_t flushed_files() const { return flushed_files_; }
-  uint64_t pending_compaction_bytes() const { return pending_compaction_bytes_; }
+  uint64_t next_compaction_bytes() const { return next_compaction_bytes_; }
   // After the database was opened.
   void Refresh(rocksdb::DB* db);
 
@@ -42,7 +42,7 @@ class DatabaseLoad : public rocksdb::EventListener {
 
  private:
   std::atomic<uint64_t> flushed_files_{0};
-  std::atomic<uint64_t> pending_compaction_bytes_{0};
+  std::atomic<uint64_t> next_compaction_bytes_{0};
   std::atomic<uint64_t> sealed_{0};  // buffers, since the database was opened
   // How many waited when that was looked up last, and how many were sealed by then.
   uint64_t waited_ = 0;

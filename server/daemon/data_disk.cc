@@ -5,8 +5,6 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include <algorithm>
-
 namespace kvd::server {
 
 uint64_t DataDisk::FreeBytes() const {
@@ -35,7 +33,9 @@ void DataDisk::ReleaseReserve() {
 storage::CompactionLoad DataDisk::Compactions() const {
   storage::CompactionLoad load;
   if (backlog) load = backlog();
-  load.bytes = std::max(load.bytes, compactions_->pending_bytes());
+  storage::CompactionRoom::Bytes under_way = compactions_->bytes();
+  load.bytes = under_way.pending;
+  load.written_bytes = under_way.written;
   return load;
 }
 

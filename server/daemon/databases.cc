@@ -18,15 +18,9 @@ namespace {
 // In the log store: not a group but whose log it is, by the store's id in place of a replica's.
 constexpr GroupId kOwnerRecord{0};
 
-// So many flushed files wait where compactions are overdue, perhaps because they have no room: then
-// what they need is missing for data; and so many where data has to wait for them.
-constexpr uint64_t kOverdueFiles = 100;
-constexpr uint64_t kLaggingFiles = 150;  // from 200 on RocksDB would hold up the loop
-
-storage::CompactionLoad Backlog(const raft::DatabaseLoad& load) {
-  bool overdue = load.flushed_files() >= kOverdueFiles;
-  return {overdue ? load.pending_compaction_bytes() : 0, load.flushed_files() >= kLaggingFiles};
-}
+// From so many flushed files on data has to wait for compactions: from 200 on RocksDB would hold up
+// the loop.
+constexpr uint64_t kLaggingFiles = 150;
 
 // 0: nobody's yet.
 StoreId OwnerOf(const std::vector<raft::GroupLog>& logs) {
@@ -63,8 +57,12 @@ Databases::Databases(const ServerOptions& options, StoreFiles* files)
       disk_(files->path(), &compactions_),
       reader_(options.disk_reads) {
   disk_.backlog = [this] {
-    storage::CompactionLoad data = Backlog(engine_->load()), log = Backlog(log_->load());
-    return storage::CompactionLoad{data.bytes + log.bytes, data.lags || log.lags};
+    storage::CompactionLoad load;
+    for (const raft::DatabaseLoad* database : {&engine_->load(), &log_->load()}) {
+      load.next_bytes += database->next_compaction_bytes();
+      load.lags = load.lags || database->flushed_files() >= kLaggingFiles;
+    }
+    return load;
   };
 }
 
@@ -139,6 +137,9 @@ absl::Status Databases::OpenEngine() {
   engine.write_buffer_bytes = options_.write_buffer_mb << 20;
   // One, and the ten below it that it may overlap, in little more than the reserve.
   engine.file_bytes = std::clamp<uint64_t>(marks_.reserve_bytes / 8, 4 << 20, 64 << 20);
+  // With the reserve, and the floor left free, there is room for three such.
+  uint64_t room = marks_.low_water_bytes + marks_.reserve_bytes - marks_.floor_bytes * 5 / 4;
+  engine.overlap_bytes = std::min(room / 3, 25 * engine.file_bytes);
   engine.compaction_room = &compactions_;
   engine.safe_point = [](const storage::Engine& e, GroupId group) {
     auto bytes = e.GetPersisted(shard::SafePointKey(group));

@@ -4,11 +4,14 @@
 #include <rocksdb/metadata.h>
 
 #include <algorithm>
+#include <atomic>
 #include <deque>
 #include <functional>
 #include <utility>
+#include <vector>
 
 #include "raft/rocks/spare_time.h"
+#include "server/storage/compaction_plan.h"
 
 namespace kvd::server {
 namespace {
@@ -18,7 +21,7 @@ constexpr Duration kPauseMin = std::chrono::seconds(1);
 constexpr int kPauseFactor = 5;
 constexpr Duration kPauseMax = std::chrono::seconds(10);
 // With enough room for so long.
-constexpr Duration kRestAfter = std::chrono::seconds(2);
+constexpr Duration kRestAfter = std::chrono::milliseconds(500);
 // Where what was flushed can't be compacted, it waits in memory rather than in ever more files.
 constexpr uint64_t kFlushedFilesMax = 100;
 constexpr uint64_t kFlushLeavesBytes = 4 << 20;
@@ -52,15 +55,32 @@ class ResumeJob : public Job {
   const std::function<void()> done_;
 };
 
+class DropJob : public Job {
+ public:
+  DropJob(raft::RocksLogStore* log, std::function<void()> done)
+      : log_(log), done_(std::move(done)) {}
+  bool Step() override {
+    log_->DropCutFiles();
+    done_();
+    return false;
+  }
+
+ private:
+  raft::RocksLogStore* const log_;
+  const std::function<void()> done_;
+};
+
 class ReclaimJob : public Job {
  public:
   ReclaimJob(raft::RocksLogStore* log, storage::RocksEngine* engine, storage::Disk* disk,
-             uint64_t floor_bytes, bool pause, std::function<void()> done)
+             uint64_t floor_bytes, bool pause, std::shared_ptr<const std::atomic<bool>> wanted,
+             std::function<void()> done)
       : log_(log),
         engine_(engine),
         disk_(disk),
         floor_bytes_(floor_bytes),
         pause_(pause),
+        wanted_(std::move(wanted)),
         done_(std::move(done)) {}
 
   bool Step() override {
@@ -72,28 +92,24 @@ class ReclaimJob : public Job {
       Flush(engine_->db(), engine_->load());
       Flush(log_->db(), log_->load());
       log_->DropCutFiles();
-      ListRanges(engine_->db());
-      ListRanges(log_->db());
+      // Most of the log was cut off: its compactions read much and write little.
+      Plan(log_->db());
+      Plan(engine_->db());
       flushed_ = true;
       return true;
     }
-    if (ranges_.empty()) {
+    if (steps_.empty() || !*wanted_) {
       done_();
       return false;
     }
-    Compact(ranges_.front());
-    ranges_.pop_front();
+    log_->DropCutFiles();  // the log is cut further as the state reaches the disk
+    Compact(steps_.front().first, steps_.front().second);
+    steps_.pop_front();
     return true;
   }
 
  private:
   const raft::Hurry hurry_;  // deletes wait for the room that this makes
-  struct Range {
-    rocksdb::DB* db;
-    std::string first, last;
-    uint64_t bytes;
-  };
-
   // Failures are the database's to report: its errors end the process.
   void Flush(rocksdb::DB* db, const raft::DatabaseLoad& load) {
     if (load.flushed_files() > kFlushedFilesMax) return;
@@ -104,25 +120,29 @@ class ReclaimJob : public Job {
     (void)db->Flush(options);
   }
 
-  // Those of the lowest level's files: with each goes what lies above it.
-  void ListRanges(rocksdb::DB* db) {
-    std::vector<rocksdb::LiveFileMetaData> files;
-    db->GetLiveFilesMetaData(&files);
-    int lowest = 0;
-    uint64_t above = 0;
-    for (const auto& file : files) lowest = std::max(lowest, file.level);
-    for (const auto& file : files) above += file.level < lowest ? file.size : 0;
-    for (const auto& file : files) {
-      if (file.level == lowest)
-        ranges_.push_back({db, file.smallestkey, file.largestkey, file.size + above});
-    }
+  void Plan(rocksdb::DB* db) {
+    std::vector<rocksdb::LiveFileMetaData> found;
+    db->GetLiveFilesMetaData(&found);
+    auto base_level = static_cast<int>(Property(db, "rocksdb.base-level"));
+    std::vector<storage::SortedFile> files;
+    for (auto& file : found)
+      files.push_back(
+          {file.level, std::move(file.smallestkey), std::move(file.largestkey), file.size});
+    for (storage::CompactionStep& step : storage::PlanCompactions(files, base_level))
+      steps_.emplace_back(db, std::move(step));
   }
 
-  void Compact(const Range& range) {
+  // Of the log, DropCutFiles takes away what a file holds alone.
+  bool HoldsGarbage(rocksdb::DB* db, const storage::CompactionStep& step) {
+    return db == engine_->db() && engine_->HoldsGarbage(step.first_key, step.last_key);
+  }
+
+  void Compact(rocksdb::DB* db, const storage::CompactionStep& step) {
+    if (!step.merges && !HoldsGarbage(db, step)) return;
     uint64_t free = disk_->FreeBytes();
     bool gone = free + disk_->ReserveBytes() < floor_bytes_;
     uint64_t left = gone ? floor_bytes_ / 2 : floor_bytes_ + floor_bytes_ / 4;
-    uint64_t needed = range.bytes + left;
+    uint64_t needed = step.bytes + left;
     if (free < needed && free + disk_->ReserveBytes() >= needed) {
       disk_->ReleaseReserve();
       free = disk_->FreeBytes();
@@ -133,8 +153,8 @@ class ReclaimJob : public Job {
     options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
     options.exclusive_manual_compaction = false;
     options.allow_write_stall = true;
-    rocksdb::Slice first(range.first), last(range.last);
-    (void)range.db->CompactRange(options, &first, &last);
+    rocksdb::Slice first(step.first_key), last(step.last_key);
+    (void)db->CompactRange(options, &first, &last);
   }
 
   raft::RocksLogStore* const log_;
@@ -142,9 +162,10 @@ class ReclaimJob : public Job {
   storage::Disk* const disk_;
   const uint64_t floor_bytes_;
   const bool pause_;
+  const std::shared_ptr<const std::atomic<bool>> wanted_;  // until there is room again
   const std::function<void()> done_;
   bool flushed_ = false;
-  std::deque<Range> ranges_;
+  std::deque<std::pair<rocksdb::DB*, storage::CompactionStep>> steps_;
 };
 
 }  // namespace
@@ -157,15 +178,22 @@ void CancelCompactions(raft::RocksLogStore* log, storage::RocksEngine* engine) {
 void Reclaimer::Want() {
   engine_->ReleaseFiles();
   wanted_ = loop_->Now();
+  *room_is_short_ = true;
   if (running_ || wanted_ < next_) return;
   bool pause = !std::exchange(paused_, true);
-  Run(std::make_unique<ReclaimJob>(log_, engine_, disk_, floor_bytes_, pause, WhenDone()));
+  Run(std::make_unique<ReclaimJob>(log_, engine_, disk_, floor_bytes_, pause, room_is_short_,
+                                   WhenDone()));
 }
 
 void Reclaimer::Rest() {
-  if (!paused_ || running_ || loop_->Now() < wanted_ + kRestAfter) return;
-  paused_ = false;
-  Run(std::make_unique<ResumeJob>(log_, engine_, WhenDone()));
+  *room_is_short_ = false;
+  if (running_) return;
+  if (!paused_) {
+    if (loop_->Now() >= next_) Run(std::make_unique<DropJob>(log_, WhenDone()));
+  } else if (loop_->Now() >= wanted_ + kRestAfter) {
+    paused_ = false;
+    Run(std::make_unique<ResumeJob>(log_, engine_, WhenDone()));
+  }
 }
 
 void Reclaimer::Run(std::unique_ptr<Job> job) {

@@ -1,9 +1,10 @@
 // Gets room back while a disk is short of it: flushes the state, so that the log can be cut, drops
-// files of what was cut, and compacts what deletes have left, a sorted file's range at a time, and
-// then the log's own database. Each step is taken only if what it writes fits, in the reserve if
-// need be. Lives on the loop; the work is done on a worker.
+// files of what was cut, and compacts the log's own database and what deletes have left in the
+// state, a sorted file's range at a time. Each step is taken only if what it writes fits, in the
+// reserve if need be. Lives on the loop; the work is done on a worker.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
 
@@ -34,7 +35,8 @@ class Reclaimer {
   // Begins a pass, unless one is under way or the last one ended only a while ago.
   // From then on the databases compact nothing by themselves.
   void Want();
-  // There is enough room: after a while they do again.
+  // There is enough room: a pass under way ends, and after a while the databases compact again.
+  // Files of the log that hold nothing but what was cut go on being dropped.
   void Rest();
 
  private:
@@ -52,6 +54,7 @@ class Reclaimer {
   MonotonicTime wanted_ = kLongAgo;
   MonotonicTime began_ = kLongAgo;
   MonotonicTime next_ = kLongAgo;
+  const std::shared_ptr<std::atomic<bool>> room_is_short_ = std::make_shared<std::atomic<bool>>();
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -48,13 +48,12 @@ void LookAtKeys(const Execute& execute, const std::shared_ptr<Search>& search) {
 
 }  // namespace
 
-void FindAttached(const Execute& execute, uint64_t lease, uint64_t limit,
+void FindAttached(const Execute& execute, const KeyRange& records, uint64_t limit,
                   std::function<void(absl::StatusOr<AttachedKeys>)> done) {
   auto search = std::make_shared<Search>();
   search->done = std::move(done);
   RequestItem item;
   v1::ScanRequest* scan = item.mutable_scan();
-  KeyRange records = AttachedTo(lease);
   scan->mutable_range()->set_start(records.start);
   scan->mutable_range()->set_end(records.end);
   scan->set_limit(limit);
@@ -63,11 +62,19 @@ void FindAttached(const Execute& execute, uint64_t lease, uint64_t limit,
     search->failed = service::ErrorOf(out);
     if (!search->failed.ok()) return search->Finish();
     for (const auto& row : out.scan().rows()) {
-      if (auto record = ParseRecordKey(row.key()))
-        search->found.keys.push_back({std::move(record->key), row.version().version(), false});
+      auto record = ParseRecordKey(row.key());
+      if (!record || record->key.empty()) continue;
+      search->found.keys.push_back(
+          {record->lease, std::move(record->key), row.version().version(), false});
     }
     search->found.read_at = out.scan().read_timestamp();
-    search->found.more = !out.scan().done() || search->found.keys.size() == limit;
+    int rows = out.scan().rows_size();
+    search->found.more = !out.scan().done() || static_cast<uint64_t>(rows) == limit;
+    if (!out.scan().done()) {
+      search->found.next = out.scan().resume_key();
+    } else if (search->found.more) {
+      search->found.next = out.scan().rows(rows - 1).key() + '\0';
+    }
     LookAtKeys(execute, search);
   });
 }

@@ -1,4 +1,4 @@
-// Finds the keys of a lease. Lives on the loop of the dispatcher that it asks.
+// Finds the keys that were put with leases. Lives on the loop of the dispatcher that it asks.
 #pragma once
 
 #include <cstdint>
@@ -8,6 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "proto/items.h"
+#include "proto/key_range.h"
 
 namespace kvd::lease {
 
@@ -16,6 +17,7 @@ using Execute = std::function<void(RequestItem, std::function<void(ResponseItem)
 
 struct AttachedKeys {
   struct Key {
+    uint64_t lease = 0;
     std::string key;
     uint64_t version = 0;   // that was written with the lease
     bool attached = false;  // that version is still the key's
@@ -23,10 +25,11 @@ struct AttachedKeys {
   std::vector<Key> keys;
   uint64_t read_at = 0;  // their records: a timestamp
   bool more = false;     // there are more records than were asked for
+  std::string next;      // the first of those, or a key before it
 };
 
-// The first `limit` keys that were put with the lease, in order. Calls back once.
-void FindAttached(const Execute& execute, uint64_t lease, uint64_t limit,
+// The keys of the first `limit` records in the range, in order. Calls back once.
+void FindAttached(const Execute& execute, const KeyRange& records, uint64_t limit,
                   std::function<void(absl::StatusOr<AttachedKeys>)> done);
 
 }  // namespace kvd::lease

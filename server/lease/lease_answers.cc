@@ -67,6 +67,7 @@ void LeaseKeeper::KeepAlive(const v1::LeaseRequest& request, const Done& done) {
       if (lease != nullptr) terms_.Begin(id, lease->ttl_ms, loop_->Now());
       Tell(id, &response);
     }
+    tidying_->Continue();
     done(std::move(response));
   });
 }
@@ -86,7 +87,7 @@ void LeaseKeeper::Show(const v1::LeaseRequest& request, const Done& done) {
 }
 
 void LeaseKeeper::ShowKeys(uint64_t id, const Done& done) {
-  FindAttached(InOffice(), id, kLeaseKeysShownMax,
+  FindAttached(InOffice(), AttachedTo(id), kLeaseKeysShownMax,
                [this, alive = std::weak_ptr<bool>(alive_), id, done](const auto& found) {
                  if (alive.expired()) return done(Stopping());
                  if (!found.ok()) return done(found.status());

@@ -25,10 +25,11 @@ void AddPresent(const std::string& key, v1::BatchRequest* batch) {
 }  // namespace
 
 void LeaseEnding::Start() {
-  FindAttached(execute_, lease_, kKeysAtOnceMax, [self = shared_from_this()](const auto& found) {
-    if (!found.ok()) return self->done_(found.status());
-    self->Delete(*found);
-  });
+  FindAttached(execute_, AttachedTo(lease_), kKeysAtOnceMax,
+               [self = shared_from_this()](const auto& found) {
+                 if (!found.ok()) return self->done_(found.status());
+                 self->Delete(*found);
+               });
 }
 
 void LeaseEnding::Delete(const AttachedKeys& attached) {

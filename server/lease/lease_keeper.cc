@@ -73,11 +73,13 @@ void LeaseKeeper::Refresh() {
 void LeaseKeeper::BeginAnew() {
   office_.reset();
   loaded_ = false;
+  tidying_.reset();
   LookAgain();
 }
 
 void LeaseKeeper::Leave() {
   loaded_ = false;
+  tidying_.reset();
   terms_.Clear();
   left_.clear();
   again_.clear();
@@ -126,7 +128,8 @@ void LeaseKeeper::Load(const std::string& from) {
 void LeaseKeeper::OnLoaded() {
   KVD_FAULT_POINT(kLeasesTakenOver);
   loaded_ = true;
-  // From when all of them are known: nobody was told more.
+  tidying_ = std::make_unique<RecordTidying>(loop_, [this] { return InOffice(); });
+  // They last their whole time from now on: no client was told a longer one.
   std::vector<std::pair<uint64_t, uint64_t>> known;
   for (const auto& [id, lease] : terms_.all()) known.emplace_back(id, lease.ttl_ms);
   for (auto [id, ttl_ms] : known) terms_.Begin(id, ttl_ms, loop_->Now());

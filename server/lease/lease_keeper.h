@@ -1,10 +1,10 @@
-// Knows until when leases last, and ends those that nobody keeps alive. Works at the leader of the
+// Knows until when leases last, and ends those that are not kept alive. Works at the leader of the
 // group that has the stores' own keys, where each lease has a record (lease_records.h); elsewhere
 // it rests. Lives on the dispatcher's loop.
 //
 // To keep a lease alive writes nothing: its end is in the leader's memory alone. A new leader gives
-// each lease its whole time again, so none ends because of an election. What an earlier leader had
-// decided is not carried out any more.
+// each lease its whole time again, so none ends because of an election. Decisions of an
+// earlier leader are not carried out any more.
 #pragma once
 
 #include <cstdint>
@@ -19,6 +19,7 @@
 
 #include "server/lease/attached_keys.h"
 #include "server/lease/lease_terms.h"
+#include "server/lease/record_tidying.h"
 #include "server/request/router.h"
 
 namespace kvd::lease {
@@ -78,8 +79,8 @@ class LeaseKeeper {
   // `done` may be null.
   void End(uint64_t id, Done done);
   void TryToEnd(uint64_t id);
-  // Whether what an earlier office began was written under the leader that is this one's too: its
-  // records may have been read before.
+  // Whether the same leader has written the records of `office`, which may have ended: then they
+  // may have been read before.
   bool IsStillLeader(const Office& office) const { return office_ && office_->HasLeaderOf(office); }
   void Tell(uint64_t id, v1::LeaseResponse* response) const;
   Execute InOffice() const;
@@ -97,8 +98,9 @@ class LeaseKeeper {
   LeaseTerms terms_;
   std::set<uint64_t> left_;  // leases whose records are gone, but for those of keys
   std::map<uint64_t, std::vector<Done>> ending_;
-  std::vector<uint64_t> again_;  // of those: where a write has failed
-  std::deque<Waiting> waiting_;  // for the records to be read
+  std::vector<uint64_t> again_;             // of those: where a write has failed
+  std::unique_ptr<RecordTidying> tidying_;  // once all records are read
+  std::deque<Waiting> waiting_;             // for the records to be read
   std::unique_ptr<Timer> timer_;
   MonotonicTime wakes_at_;
   bool looks_ = false;

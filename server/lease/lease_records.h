@@ -1,4 +1,4 @@
-// What stores record of leases, among their own keys (proto/own_keys.h). Pure.
+// Records of leases, among the stores' own keys (proto/own_keys.h). Pure.
 //
 //   a lease = mark 'l' id (8 B)               -> milliseconds that it is granted for (8 B)
 //   a key that was put with it = ... the key  -> nothing

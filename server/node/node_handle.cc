@@ -89,18 +89,18 @@ void Node::ShardStep(const wire::ShardStepRequest& request, const StoreDone& don
   shard::Command command;
   command.kind = shard::CommandKind::kShard;
   Reader reader(request.step());
-  if (!shard::DecodeStep(reader, &command.step) || !reader.Done())
+  if (!shard::DecodeStep(reader, &*command.step) || !reader.Done())
     return done(absl::InvalidArgumentError("step: malformed"));
   // Rows come from the other group, by what is asked for here.
-  if (command.step.kind == StepKind::kImport)
+  if (command.step->kind == StepKind::kImport)
     return done(absl::InvalidArgumentError("step: an import is not asked for by others"));
   // What came along was written at the other group's times, or what is lost was written at this
   // group's: nothing here may be earlier from now on.
-  if (command.step.kind == StepKind::kCompleteImport) {
+  if (command.step->kind == StepKind::kCompleteImport) {
     KVD_FAULT_POINT(kBeforeComplete);
   }
-  if (command.step.kind == StepKind::kCompleteImport || command.step.kind == StepKind::kInstall)
-    command.timestamp = command.step.at + 1;
+  if (command.step->kind == StepKind::kCompleteImport || command.step->kind == StepKind::kInstall)
+    command.timestamp = command.step->at + 1;
   (*local)->group->Submit(std::move(command), [done](absl::StatusOr<shard::CommandResult> result) {
     if (!result.ok()) return done(result.status());
     wire::StoreResponse response;
@@ -125,13 +125,13 @@ void Node::OutputStep(const wire::OutputStepRequest& request, const StoreDone& d
   shard::Command command;
   command.kind = shard::CommandKind::kOutput;
   Reader reader(request.step());
-  if (!shard::DecodeOutputStep(reader, &command.output) || !reader.Done())
+  if (!shard::DecodeOutputStep(reader, &*command.output) || !reader.Done())
     return done(absl::InvalidArgumentError("step: malformed"));
   // From now on what is read here is as of a later time than what others read before.
-  if (command.output.kind == OutputStepKind::kCommit) command.timestamp = command.output.at + 1;
-  if (command.output.kind == OutputStepKind::kResolve) {
+  if (command.output->kind == OutputStepKind::kCommit) command.timestamp = command.output->at + 1;
+  if (command.output->kind == OutputStepKind::kResolve) {
     Attempt attempt(&pieces, kReadBytes);
-    (*local)->group->BoundResolve(&command.output);
+    (*local)->group->BoundResolve(&*command.output);
     if (!attempt.whole()) {
       return AwaitDisk(*(*local)->group, pieces, done, [this, request, done](auto fetched) {
         OutputStep(request, done, std::move(fetched));

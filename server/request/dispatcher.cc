@@ -8,6 +8,7 @@
 #include "proto/limits.h"
 #include "raft/runtime/running_loop.h"
 #include "server/lease/attach.h"
+#include "server/request/atomic_deletion.h"
 #include "server/request/client_keys.h"
 #include "server/request/request_keys.h"
 #include "server/request/request_options.h"
@@ -51,6 +52,7 @@ Dispatcher::Dispatcher(Loop* loop, Router* router, Forwarder* forwarder, Identit
           [this](const std::string& key, const shard::Command& step, Transactions::Answer answer) {
             SendStep(key, step, std::move(answer));
           })),
+      turns_(loop),
       watches_(std::make_unique<watch::ChangePolls>(loop, router)),
       leases_(std::make_unique<lease::LeaseKeeper>(
           loop, router, [this](const lease::Office& office, RequestItem item, ItemCallback done) {
@@ -59,6 +61,7 @@ Dispatcher::Dispatcher(Loop* loop, Router* router, Forwarder* forwarder, Identit
 
 Dispatcher::~Dispatcher() {
   alive_.reset();
+  turns_.EndAll();
   transactions_.reset();
   watches_.reset();
   leases_.reset();
@@ -117,6 +120,7 @@ void Dispatcher::Execute(RequestItem item, ItemCallback done) {
     status = KeepToClientsKeys(&item);
     if (status.ok()) status = lease::Attach(&item, &done);
     if (!status.ok()) return Refuse(item, Route(), status, done);
+    if (item.delete_range().atomic()) return DeleteAtomically(loop_, this, item, std::move(done));
   }
   std::shared_ptr<Pieces> pieces;
   if (item.has_get()) {
@@ -203,6 +207,7 @@ void Dispatcher::Dispatch(const RequestPtr& request) {
   if (route.here == nullptr) {
     return Refuse(request->item, route, NotLeadingError(route, identity_.store), request->done);
   }
+  if (read && AwaitTurn(request, route)) return;
   if (read) return ExecuteRead(request, route, /*read_index=*/false);
   if (request->item.has_changes()) return AwaitChanges(request, route);
   if (request->item.has_lease()) return AskOfLeases(request, route);
@@ -238,6 +243,7 @@ bool Dispatcher::IsHindered(const RequestPtr& request, const Route& route, bool*
   }
   // A step finds out by itself.
   if (!locked || request->item.has_transaction_step()) return false;
+  route.here->HurryResolves();
   Hold(request, shard::LockedError(*locked));
   return true;
 }
@@ -245,11 +251,12 @@ bool Dispatcher::IsHindered(const RequestPtr& request, const Route& route, bool*
 void Dispatcher::ExecuteWrite(const RequestPtr& request, const Route& route) {
   bool several = false;
   if (route.here->ready() && IsHindered(request, route, &several)) return;
+  std::function<void()> end_turns = EndOfTurns(request->item);
   auto command = ToCommand(&request->item);
   if (!command.ok()) return Refuse(request->item, route, command.status(), request->done);
   if (command->kind == shard::CommandKind::kTransaction &&
-      command->transaction.kind == shard::TransactionStepKind::kSettle &&
-      transactions_->Coordinates(command->transaction.run)) {
+      command->transaction->kind == shard::TransactionStepKind::kSettle &&
+      transactions_->Coordinates(command->transaction->run)) {
     ResponseItem out;
     out.set_id(request->item.id());
     out.mutable_transaction_step()->set_answer(shard::Encode(shard::TransactionFate{.open = true}));
@@ -257,8 +264,10 @@ void Dispatcher::ExecuteWrite(const RequestPtr& request, const Route& route) {
     return request->done(std::move(out));
   }
   // What is left of the item tells which response to make.
-  shard::CommandCallback answer = [this, alive = std::weak_ptr<bool>(alive_), request,
-                                   route](absl::StatusOr<shard::CommandResult> result) {
+  shard::CommandCallback answer = [this, alive = std::weak_ptr<bool>(alive_), request, route,
+                                   end_turns](absl::StatusOr<shard::CommandResult> result) {
+    // A write that changed nothing leaves the turn as it is.
+    if (end_turns && !alive.expired() && result.ok() && result->conditions_held) end_turns();
     // While this is being destroyed nothing can be looked up any more.
     if (!result.ok() && alive.expired())
       return Refuse(request->item, Route(), result.status(), request->done);

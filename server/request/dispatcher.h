@@ -14,6 +14,7 @@
 #include "server/request/router.h"
 #include "server/request/transactions.h"
 #include "server/request/translate.h"
+#include "server/request/turns.h"
 #include "server/watch/change_polls.h"
 
 namespace kvd::service {
@@ -101,6 +102,7 @@ class Dispatcher {
     GroupId meant;                        // by the store that passed it on; 0: not told
     std::shared_ptr<Pieces> pieces;       // of files that it reads; null: nothing was missing
     std::optional<lease::Office> office;  // a write: only while it lasts
+    bool in_turn = false;                 // a read that has waited for its turn
   };
   using RequestPtr = std::shared_ptr<Request>;
   struct Held {
@@ -160,6 +162,11 @@ class Dispatcher {
   void AwaitDisk(const RequestPtr& request, const Route& route);
   absl::Status ReadAny(const RequestItem& item, const Route& route, Timestamp at,
                        ResponseItem* out) const;
+  // Whether the read waits for its turn at a key.
+  bool AwaitTurn(const RequestPtr& request, const Route& route);
+  // To be called when the write is applied: then others have their turn at its keys. Null: nobody
+  // waits.
+  std::function<void()> EndOfTurns(const RequestItem& write);
   void ExecuteRead(const RequestPtr& request, const Route& route, bool read_index);
   void Read(const RequestPtr& request, const Route& route,
             const absl::StatusOr<shard::ReadPoint>& point);
@@ -183,6 +190,7 @@ class Dispatcher {
   const Identity identity_;
   const DispatcherOptions options_;
   std::unique_ptr<Transactions> transactions_;
+  Turns turns_;
   std::unique_ptr<watch::ChangePolls> watches_;
   std::unique_ptr<lease::LeaseKeeper> leases_;
   std::deque<Held> held_;

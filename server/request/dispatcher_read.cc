@@ -13,6 +13,9 @@ namespace {
 // Of a file, at a time, for a scan: it goes on from there.
 constexpr size_t kScanReadBytes = 32 << 10;
 
+// A client that has tried for longer does not come earlier for it.
+constexpr uint64_t kTriedMillisMax = 60'000;
+
 // A key that the group does not serve.
 absl::Status Elsewhere(std::string_view key) {
   ErrorInfo none;
@@ -72,10 +75,37 @@ void Dispatcher::AwaitDisk(const RequestPtr& request, const Route& route) {
   });
 }
 
+bool Dispatcher::AwaitTurn(const RequestPtr& request, const Route& route) {
+  if (request->item.multi_get().turn_key().empty() || !route.here->leads()) return false;
+  v1::MultiGetRequest* get = request->item.mutable_multi_get();
+  std::string key = std::move(*get->mutable_turn_key());
+  get->clear_turn_key();
+  request->in_turn = true;
+  milliseconds tried(std::min<uint64_t>(get->tried_ms(), kTriedMillisMax));
+  turns_.Await(key, tried, [this, alive = std::weak_ptr<bool>(alive_), request] {
+    absl::Status stops = absl::UnavailableError("the store is stopping");
+    alive.expired() ? Refuse(request->item, Route(), stops, request->done) : Dispatch(request);
+  });
+  return true;
+}
+
+std::function<void()> Dispatcher::EndOfTurns(const RequestItem& write) {
+  if (turns_.empty()) return nullptr;
+  std::vector<std::string> keys;
+  ForEachKey(write, [&](const std::string& key) {
+    if (turns_.Has(key)) keys.push_back(key);
+  });
+  if (keys.empty()) return nullptr;
+  return [this, keys = std::move(keys)] {
+    for (const std::string& key : keys) turns_.End(key);
+  };
+}
+
 void Dispatcher::ExecuteRead(const RequestPtr& request, const Route& route, bool read_index) {
   auto spec = ToReadSpec(ReadOptionsOf(request->item));
   if (!spec.ok()) return Refuse(request->item, route, spec.status(), request->done);
   if (read_index) spec->mode = raft::ReadMode::kReadIndex;
+  spec->of_leader = request->item.multi_get().tell_unchanged();
   route.here->PrepareRead(*spec,
                           [this, request, route](const absl::StatusOr<shard::ReadPoint>& point) {
                             Read(request, route, point);
@@ -105,12 +135,16 @@ void Dispatcher::Read(const RequestPtr& request, const Route& route,
   if (InfoOf(status).kind == ErrorKind::kShardMoved)
     return NotServed(request, route, FromAbsl(status.message()));
   // Then it is prepared anew: it must see what others have seen by then.
-  if (InfoOf(status).kind == ErrorKind::kBusy) return Hold(request, status);
+  if (InfoOf(status).kind == ErrorKind::kBusy) {
+    route.here->HurryResolves();
+    return Hold(request, status);
+  }
   if (!status.ok()) return Refuse(request->item, route, status, request->done);
   KVD_FAULT_POINT(kReadDone);
   // The lease may have run out while reading: then only a round of heartbeats can tell.
   if (!route.here->Confirm(*point)) return ExecuteRead(request, route, /*read_index=*/true);
   FillHeader(MutableHeaderOf(&out), route, point->at);
+  if (request->in_turn) out.mutable_multi_get()->set_in_turn(true);
   request->done(std::move(out));
 }
 
@@ -141,16 +175,20 @@ absl::Status Dispatcher::ReadGet(const RequestItem& item, const Route& route, Ti
 
 absl::Status Dispatcher::ReadMultiGet(const RequestItem& item, const Route& route, Timestamp at,
                                       ResponseItem* out) const {
+  const v1::MultiGetRequest& request = item.multi_get();
   v1::MultiGetResponse* response = out->mutable_multi_get();
   response->set_read_timestamp(at.value());
+  Duration unchanged = Duration::max();
   size_t bytes = 0;
-  for (const std::string& key : item.multi_get().keys()) {
+  for (const std::string& key : request.keys()) {
     const shard::ShardDescriptor* shard = route.here->meta().shards.Serving(key);
     if (shard == nullptr) return Elsewhere(key);
     if (route.here->MustWait(key, at)) return Undecided(key);
     if (!Attempt::IsAgain()) route.here->NoteRead(*shard, key);
     auto found = route.here->Get(key, at);
     if (!found.ok()) return route.here->Unreadable(found.status());
+    if (request.tell_unchanged() && unchanged > Duration::zero())
+      unchanged = std::min(unchanged, route.here->UnchangedFor(key, at, *found));
     auto* row = response->add_items();
     if (!found->has_value()) continue;
     row->set_found(true);
@@ -159,6 +197,11 @@ absl::Status Dispatcher::ReadMultiGet(const RequestItem& item, const Route& rout
     if (bytes > kRequestBytesMax) {
       return LimitError("response (ask for fewer keys)", kRequestBytesMax, bytes, "bytes");
     }
+  }
+  if (request.tell_unchanged()) {
+    response->set_unchanged_us(static_cast<uint64_t>(unchanged / std::chrono::microseconds(1)));
+    response->set_one_instant(request.read().timestamp() == 0 &&
+                              request.read().consistency() != v1::ReadOptions::BOUNDED_STALE);
   }
   return absl::OkStatus();
 }

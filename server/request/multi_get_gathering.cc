@@ -2,6 +2,7 @@
 // of an earlier timestamp than another once more, so that all is as it was at one instant (design,
 // 6).
 #include <algorithm>
+#include <limits>
 #include <map>
 #include <memory>
 
@@ -42,7 +43,14 @@ class Dispatcher::MultiGetGathering : public std::enable_shared_from_this<MultiG
       auto* get = item.mutable_multi_get();
       *get->mutable_header() = whole.header();
       *get->mutable_read() = read;
-      for (int place : part->places) get->add_keys(whole.keys(place));
+      get->set_tell_unchanged(whole.tell_unchanged() && !gathers_again_);
+      for (int place : part->places) {
+        get->add_keys(whole.keys(place));
+        bool turn = !gathers_again_ && whole.keys(place) == whole.turn_key();
+        if (!turn) continue;
+        get->set_turn_key(whole.turn_key());
+        get->set_tried_ms(whole.tried_ms());
+      }
       auto asked = std::make_shared<Request>();
       asked->key = RoutingKey(item);
       asked->item = std::move(item);
@@ -69,10 +77,16 @@ class Dispatcher::MultiGetGathering : public std::enable_shared_from_this<MultiG
     } else {
       auto* items = out.mutable_multi_get()->mutable_items();
       part->at = Timestamp(out.multi_get().read_timestamp());
+      if (!gathers_again_) unchanged_us_ = std::min(unchanged_us_, out.multi_get().unchanged_us());
       for (size_t i = 0; i < part->places.size(); ++i) {
-        answers_[static_cast<size_t>(part->places[i])].Swap(&(*items)[static_cast<int>(i)]);
+        auto& answer = answers_[static_cast<size_t>(part->places[i])];
+        auto& item = (*items)[static_cast<int>(i)];
+        bool same = answer.version().version() == item.version().version();
+        if (gathers_again_ && !same) unchanged_us_ = 0;
+        answer.Swap(&item);
       }
       header_ = out.multi_get().header();
+      in_turn_ = in_turn_ || out.multi_get().in_turn();
     }
     if (--waits_ == 0) Gathered();
   }
@@ -100,6 +114,8 @@ class Dispatcher::MultiGetGathering : public std::enable_shared_from_this<MultiG
     *response->mutable_header() = header_;
     response->mutable_header()->set_token(at.value());
     response->set_read_timestamp(at.value());
+    response->set_in_turn(in_turn_);
+    if (request_->item.multi_get().tell_unchanged()) response->set_unchanged_us(unchanged_us_);
     size_t bytes = 0;
     for (auto& answer : answers_) {
       bytes += answer.version().value().size();
@@ -123,6 +139,8 @@ class Dispatcher::MultiGetGathering : public std::enable_shared_from_this<MultiG
   v1::ResponseHeader header_;
   ResponseItem failed_;
   size_t waits_ = 0;
+  bool in_turn_ = false;
+  uint64_t unchanged_us_ = std::numeric_limits<uint64_t>::max();
   bool gathers_again_ = false;  // at the timestamp of the group that is ahead
 };
 

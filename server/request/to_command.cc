@@ -158,7 +158,7 @@ absl::Status FillCommand(v1::TransactionStepRequest* request, Command* c) {
   auto step = shard::DecodeCommand(request->step());
   if (!step.ok()) return step.status();
   using Kind = shard::TransactionStepKind;
-  Kind kind = step->transaction.kind;
+  Kind kind = step->transaction->kind;
   bool sent = kind == Kind::kPrepare || kind == Kind::kResolve || kind == Kind::kSettle;
   if (step->kind != shard::CommandKind::kTransaction || !sent)
     return absl::InvalidArgumentError("transaction_step.step: no store sends such a command");

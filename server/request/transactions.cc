@@ -30,16 +30,16 @@ constexpr Duration kPauseMax = milliseconds(50);
 Command StepOf(TransactionStepKind kind, uint64_t run, const std::string& key) {
   Command command;
   command.kind = CommandKind::kTransaction;
-  command.transaction.kind = kind;
-  command.transaction.run = run;
-  command.transaction.key = key;
+  command.transaction->kind = kind;
+  command.transaction->run = run;
+  command.transaction->key = key;
   return command;
 }
 
 Command ResolveStep(uint64_t run, const std::string& key, Timestamp at, bool otherwise) {
   Command command = StepOf(TransactionStepKind::kResolve, run, key);
-  command.transaction.at = at;
-  command.transaction.otherwise = otherwise;
+  command.transaction->at = at;
+  command.transaction->otherwise = otherwise;
   if (at) command.timestamp = at + 1;
   return command;
 }
@@ -250,7 +250,7 @@ void Transactions::Decide(const RunPtr& run) {
   if (group == nullptr) return GiveUp(run, NotLeaderError(run->group, StoreId(), ""));
   Command command = run->own.Of(run->write, TransactionStepKind::kDecide, run->id);
   command.timestamp = run->vote.prepared + 1;
-  shard::TransactionStep& step = command.transaction;
+  shard::TransactionStep& step = *command.transaction;
   step.term = run->term;
   step.epoch = run->epoch;
   step.others = run->vote;

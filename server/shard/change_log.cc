@@ -9,10 +9,10 @@ ChangeLog::Changes::const_iterator ChangeLog::From(Timestamp at) const {
                           [](const Change& change, Timestamp t) { return change.at < t; });
 }
 
-void ChangeLog::Note(std::string_view key, Timestamp at, std::string_view version) {
+void ChangeLog::Note(std::string_view key, Timestamp at, std::string version) {
   if (listens_) fresh_.emplace_back(at, key);
   if (at <= since_) return;
-  Change change{at, std::string(key), std::string(version)};
+  Change change{at, std::string(key), std::move(version)};
   bytes_ += CostOf(change);
   // A part of a write over several groups may be of an earlier time than what came before it.
   auto place = changes_.end();

@@ -30,7 +30,7 @@ class ChangeLog {
   // The first change at or above the timestamp.
   Changes::const_iterator From(Timestamp at) const;
 
-  void Note(std::string_view key, Timestamp at, std::string_view version);
+  void Note(std::string_view key, Timestamp at, std::string version);
   // Versions at or below `at` have come that were not noted.
   void Skip(Timestamp at);
   // Another state has taken the place of the one that the changes are of.

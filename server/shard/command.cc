@@ -112,7 +112,7 @@ bool DecodeFields(Reader& r, Command* c) {
     case CommandKind::kTransaction:
       DecodeWriter(r, c);
       return DecodeConditions(r, &c->conditions) && DecodeOperations(r, &c->operations) &&
-             DecodeOperations(r, &c->otherwise) && DecodeTransactionStep(r, &c->transaction);
+             DecodeOperations(r, &c->otherwise) && DecodeTransactionStep(r, &*c->transaction);
     case CommandKind::kDeleteRange:
       DecodeWriter(r, c);
       c->range.start = r.Bytes();
@@ -123,9 +123,9 @@ bool DecodeFields(Reader& r, Command* c) {
     case CommandKind::kSafePoint: c->safe_point = Timestamp(r.Fixed64()); return true;
     case CommandKind::kVerify: c->verification = r.Fixed64(); return true;
     case CommandKind::kMachine: c->payload = r.Raw(r.rest().size()); return true;
-    case CommandKind::kShard: return DecodeStep(r, &c->step);
+    case CommandKind::kShard: return DecodeStep(r, &*c->step);
     case CommandKind::kFence: c->operation = r.Id<OperationId>(); return true;
-    case CommandKind::kOutput: return DecodeOutputStep(r, &c->output);
+    case CommandKind::kOutput: return DecodeOutputStep(r, &*c->output);
     case CommandKind::kExpire:
       c->limit = static_cast<uint32_t>(r.Varint());
       c->wall_ms = r.Fixed64();
@@ -209,7 +209,7 @@ size_t EncodedBytes(const Command& c) {
   constexpr size_t kHead = 64;
   constexpr size_t kEach = 24;  // lengths, numbers, the type
   size_t bytes = kHead + c.range.start.size() + c.range.end.size() + c.payload.size() +
-                 c.step.rows.size() + c.output.rows.size();
+                 c.step->rows.size() + c.output->rows.size();
   for (const Condition& condition : c.conditions) {
     bytes += kEach + condition.key.size() + condition.value.size() + condition.end.size();
   }
@@ -244,7 +244,7 @@ std::string Encode(const Command& c) {
       EncodeConditions(w, c.conditions);
       EncodeOperations(w, c.operations);
       EncodeOperations(w, c.otherwise);
-      if (c.kind == CommandKind::kTransaction) EncodeTransactionStep(w, c.transaction);
+      if (c.kind == CommandKind::kTransaction) EncodeTransactionStep(w, *c.transaction);
       break;
     case CommandKind::kDeleteRange:
       EncodeWriter(w, c);
@@ -256,9 +256,9 @@ std::string Encode(const Command& c) {
     case CommandKind::kSafePoint: w.Fixed64(c.safe_point.value()); break;
     case CommandKind::kVerify: w.Fixed64(c.verification); break;
     case CommandKind::kMachine: w.Raw(c.payload); break;
-    case CommandKind::kShard: EncodeStep(w, c.step); break;
+    case CommandKind::kShard: EncodeStep(w, *c.step); break;
     case CommandKind::kFence: w.Varint(c.operation); break;
-    case CommandKind::kOutput: EncodeOutputStep(w, c.output); break;
+    case CommandKind::kOutput: EncodeOutputStep(w, *c.output); break;
     case CommandKind::kExpire:
       w.Varint(c.limit);
       w.Fixed64(c.wall_ms);
@@ -291,8 +291,8 @@ Timestamp TimestampOfCommand(std::string_view bytes) {
 }
 
 bool AddsData(const Command& c) {
-  if (c.kind == CommandKind::kShard) return c.step.kind == StepKind::kImport;
-  if (c.kind == CommandKind::kOutput) return c.output.kind == OutputStepKind::kStage;
+  if (c.kind == CommandKind::kShard) return c.step->kind == StepKind::kImport;
+  if (c.kind == CommandKind::kOutput) return c.output->kind == OutputStepKind::kStage;
   for (const auto* operations : {&c.operations, &c.otherwise}) {
     for (const Operation& op : *operations) {
       if (op.type != Operation::Type::kDelete) return true;
@@ -318,11 +318,11 @@ absl::Status Validate(const Command& c) {
   if (c.payload.size() > kRequestBytesMax) {
     return LimitError("payload", kRequestBytesMax, c.payload.size(), "bytes");
   }
-  if (c.kind == CommandKind::kOutput) return CheckOutput(c.output);
+  if (c.kind == CommandKind::kOutput) return CheckOutput(*c.output);
   if (c.kind != CommandKind::kWrite && c.kind != CommandKind::kTransaction) return absl::OkStatus();
   bool empty = c.operations.empty() && c.otherwise.empty() && c.conditions.empty();
   bool needs_key =
-      c.kind == CommandKind::kWrite || c.transaction.kind == TransactionStepKind::kPrepare;
+      c.kind == CommandKind::kWrite || c.transaction->kind == TransactionStepKind::kPrepare;
   if (empty && needs_key) {
     return absl::InvalidArgumentError("operations: none given");
   }

@@ -25,6 +25,7 @@
 #include "proto/ids.h"
 #include "proto/key_range.h"
 #include "proto/timestamp.h"
+#include "server/shard/boxed.h"
 #include "server/shard/expiring_clock.h"
 #include "server/shard/output_table.h"
 #include "server/shard/shard_table.h"
@@ -103,13 +104,14 @@ struct Command {
 
   std::string payload;  // kMachine
 
-  ShardStep step;  // kShard
+  Boxed<ShardStep> step;  // kShard
 
   OperationId operation;  // kFence
 
-  OutputStep output;  // kOutput
+  Boxed<OutputStep> output;  // kOutput
 
-  TransactionStep transaction;  // kTransaction; conditions and operations are the group's part
+  // kTransaction; conditions and operations are the group's part.
+  Boxed<TransactionStep> transaction;
 
   // kExpire: the voters' median wall clock, in milliseconds, and the replicas' own clocks.
   uint64_t wall_ms = 0;

@@ -123,6 +123,8 @@ void DataGroup::OnRoleChange(bool leads, Term term) {
   std::vector<Waiting> waiting;
   waiting.swap(waiting_);
   waiting_bytes_ = 0;
+  std::move(resolves_.begin(), resolves_.end(), std::back_inserter(waiting));
+  resolves_.clear();
   for (Waiting& item : waiting) {
     item.callback(NotLeaderError(group_, host_->LeaderStore(group_), ""));
   }
@@ -142,10 +144,14 @@ void DataGroup::Submit(Command command, CommandCallback callback) {
   }
   if (!leads_ || !serves()) return callback(NotLeaderError(group_, host_->LeaderStore(group_), ""));
   if (!ready()) return Hold(std::move(command), std::move(callback));
+  bool resolve = command.kind == CommandKind::kTransaction &&
+                 command.transaction->kind == TransactionStepKind::kResolve;
+  if (resolve) return SubmitResolve(std::move(command), std::move(callback));
+  HurryResolves();
   ProposeNow(std::move(command), std::move(callback));
 }
 
-void DataGroup::Hold(Command command, CommandCallback callback) {
+void DataGroup::Hold(Command&& command, CommandCallback callback) {
   size_t bytes = 0;
   for (const auto* operations : {&command.operations, &command.otherwise}) {
     for (const Operation& op : *operations) bytes += op.value.size();
@@ -173,21 +179,22 @@ absl::Status DataGroup::CheckDisk(const Command& command, size_t bytes) const {
   bool adds = AddsData(command);
   if (!client && !adds) return absl::OkStatus();
   DiskState state = disk_->state();
+  auto lag = [] { return BusyError("compactions lag behind what is written", 50); };
   bool fits = state == DiskState::kOk && (!adds || disk_->Fits(bytes));
   if (!fits && (adds || state == DiskState::kCritical)) {
     if (state != DiskState::kOk && host_->HasRoom(group_) && host_->CaughtUpVoterWithRoom(group_)) {
       return BusyError("this store's disk is nearly full: another one is about to lead", 100);
     }
+    if (adds && disk_->compactions_lag()) return lag();
     uint64_t needed = disk_->needed_bytes() + storage::kDiskBytesPerByte * bytes;
     return DiskFullError(host_->LeaderStore(group_), disk_->free_bytes(), needed);
   }
-  if (adds && disk_->compactions_lag())
-    return BusyError("compactions lag behind what is written", 50);
+  if (adds && disk_->compactions_lag()) return lag();
   if (adds && !host_->HasRoom(group_)) return DiskFullError(StoreId(), 0, 0);
   return absl::OkStatus();
 }
 
-void DataGroup::ProposeNow(Command command, CommandCallback callback) {
+void DataGroup::ProposeNow(Command&& command, CommandCallback callback) {
   uint64_t physical_millis = PhysicalMillis();
   // Of a later attempt the history may no longer tell whether an earlier one was applied.
   if (command.writer && !command.token && command.attempt <= 1)
@@ -221,16 +228,13 @@ void DataGroup::ProposeNow(Command command, CommandCallback callback) {
   size_t written = encoded.size() * (command.kind == CommandKind::kOutput ? 2 : 1);
   absl::Status room = CheckDisk(command, written);
   if (!room.ok()) return callback(std::move(room));
-  // Kept, since a refused proposal is dropped with its callback.
-  auto shared = std::make_shared<CommandCallback>(std::move(callback));
-  auto proposal = std::make_unique<CommandProposal>(
-      [shared](absl::StatusOr<CommandResult> result) { (*shared)(std::move(result)); });
-  absl::Status accepted = host_->Propose(group_, std::move(encoded), std::move(proposal));
+  std::unique_ptr<raft::Proposal> proposal = std::make_unique<CommandProposal>(std::move(callback));
+  absl::Status accepted = host_->Propose(group_, std::move(encoded), &proposal);
   if (accepted.ok()) return;
   if (absl::IsUnavailable(accepted)) {
     accepted = NotLeaderError(group_, host_->LeaderStore(group_), "");
   }
-  (*shared)(std::move(accepted));
+  proposal->Finish(std::move(accepted));
 }
 
 // What was durable before is so still: that will do until the record is in memory.
@@ -247,6 +251,8 @@ Index DataGroup::DurableIndex() {
 absl::Status DataGroup::Wipe(ReplicaId replica) {
   MayWaitForDisk nobody_is_served_yet;
   row_cache_.Clear();
+  applied_times_.Clear();
+  no_expiries_ = false;
   durable_index_ = Index();
   auto [begin, end] = storage::GroupBounds(group_);
   auto batch = engine_->NewBatch();

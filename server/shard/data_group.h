@@ -13,6 +13,7 @@
 #include "raft/runtime/disk_reader.h"
 #include "raft/runtime/running_loop.h"
 #include "raft/runtime/worker.h"
+#include "server/shard/applied_times.h"
 #include "server/shard/cluster_clock.h"
 #include "server/shard/command.h"
 #include "server/shard/executor.h"
@@ -22,6 +23,7 @@
 #include "server/shard/rebuilder.h"
 #include "server/shard/shard_export.h"
 #include "server/shard/snapshot_installation.h"
+#include "server/shard/touched_keys.h"
 #include "server/shard/verifier.h"
 #include "server/shard/writer_table.h"
 #include "server/storage/disk_guard.h"
@@ -72,6 +74,8 @@ struct ReadSpec {
   Timestamp timestamp;                       // kSnapshot; 0: now
   Duration staleness_max = milliseconds(0);  // kBoundedStale
   std::optional<raft::ReadMode> mode;
+  // Whether only the leader may answer, also where a timestamp says what there is to see.
+  bool of_leader = false;
 };
 
 // Where a read may look. Confirm it after reading, before answering.
@@ -93,7 +97,10 @@ class DataGroup : public raft::StateMachine {
   void Attach(Loop* loop, raft::Host* host, Verifier* verifier, Rebuilder* rebuilder,
               const storage::DiskGuard* disk, DiskReader* reader);
   // Before the host ends: does nothing by itself any more.
-  void Detach() { duty_timer_.reset(); }
+  void Detach() {
+    duty_timer_.reset();
+    resolves_timer_.reset();
+  }
 
   // May be called by another loop of the store's, while this one stands still; the callbacks of the
   // next two come back to that loop.
@@ -113,6 +120,11 @@ class DataGroup : public raft::StateMachine {
   // if it is there.
   absl::StatusOr<std::optional<storage::StoredVersion>> Get(std::string_view user_key,
                                                             Timestamp at);
+
+  // For how long, at least, the key has had the value `found`, which was read at `at`; 0: not
+  // known, or the key has a newer value.
+  Duration UnchangedFor(std::string_view user_key, Timestamp at,
+                        const std::optional<storage::StoredVersion>& found) const;
 
   // A part of the history of a shard that moves away. UNAVAILABLE if this replica is not as far as
   // that, or does not know of the move; OUT_OF_RANGE if `after` is older than the history kept.
@@ -186,6 +198,8 @@ class DataGroup : public raft::StateMachine {
   // The latest changes, for who watches them.
   ChangeLog& changes() { return recent_.changes(); }
   const ChangeLog& changes() const { return recent_.changes(); }
+  // Proposes the resolve steps that wait for the next log entry: a request has met their locks.
+  void HurryResolves();
   // Of a leader. All groups know of this decision: it can be forgotten.
   void NoteResolved(uint64_t run);
   // Whether a write over several groups has to wait, since a shard there is about to leave.
@@ -263,7 +277,7 @@ class DataGroup : public raft::StateMachine {
   void ApplyConfiguration(const raft::Entry& entry, storage::WriteBatch& batch);
   absl::StatusOr<CommandResult> Execute(const Command& command, Timestamp timestamp, Term term,
                                         storage::WriteBatch& batch);
-  void ExecuteClock(storage::WriteBatch& batch);
+  void ExecuteClock(Timestamp timestamp, storage::WriteBatch& batch);
   void RaiseSafePoint(Timestamp to, Timestamp now, storage::WriteBatch& batch);
   void ExecuteMachine(const Command& command, Timestamp timestamp, CommandResult* result,
                       storage::WriteBatch& batch);
@@ -285,15 +299,16 @@ class DataGroup : public raft::StateMachine {
   void NoteExport(ShardId id);
   void NoteExports();
   void BeginVerification(uint64_t id, Timestamp timestamp);
-  void ProposeNow(Command command, CommandCallback callback);
+  void ProposeNow(Command&& command, CommandCallback callback);
   // Until the group is ready for it.
-  void Hold(Command command, CommandCallback callback);
+  void Hold(Command&& command, CommandCallback callback);
   void TakeHeld();
 
   // data_group_transactions.cc
   absl::StatusOr<CommandResult> ExecuteTransaction(const Command& command, Timestamp timestamp,
                                                    Term term, storage::WriteBatch& batch);
   void KeepClear(const KeyRange& range);
+  void SubmitResolve(Command&& command, CommandCallback callback);
 
   // data_group_snapshot.cc
   absl::Status TakeOver(SnapshotInstallation::Result& installed, const raft::SnapshotMeta& meta,
@@ -339,7 +354,15 @@ class DataGroup : public raft::StateMachine {
                                       storage::WriteBatch& batch);
   Timestamp NextExpiry();
   Timestamp FirstExpiry();
-  void PrepareSnapshotRead(Timestamp at, raft::ReadMode mode, ReadPointCallback callback);
+  // The group's clock is being raised for reads that wait.
+  struct Advance {
+    Timestamp to;
+    std::vector<std::function<void(const absl::Status&)>> waiting;
+  };
+  // Calls back once no later write can take a timestamp at or below `at`.
+  void RaiseClock(Timestamp at, std::function<void(const absl::Status&)> done);
+  void PrepareSnapshotRead(Timestamp at, raft::ReadMode mode, bool of_leader,
+                           ReadPointCallback callback);
   ReadPoint PointFor(Timestamp at, const raft::ReadTicket& ticket) const;
   void Fatal(const absl::Status& status);
   // The state could not be read beside applying. Damage is reported, anything else is fatal.
@@ -401,19 +424,25 @@ class DataGroup : public raft::StateMachine {
   LookUp snapshot_look_up_;
   Index durable_index_;  // as it was looked up last
 
+  AppliedTimes applied_times_;
   bool halted_ = false;  // what is in memory is ahead of the damaged state: nothing is served
   bool installing_ = false;
-  bool unwritten_ = false;  // entries were applied into a batch that is not written yet
+  bool unwritten_ = false;    // entries were applied into a batch that is not written yet
+  TouchedKeys touched_;       // by those
+  bool no_expiries_ = false;  // no version ends by timestamps; false: not known
   bool leads_ = false;
   Term term_;
   Timestamp last_assigned_;
   std::vector<Waiting> waiting_;
   size_t waiting_bytes_ = 0;
+  std::vector<Waiting> resolves_;
+  std::unique_ptr<Timer> resolves_timer_;
   std::vector<uint64_t> resolved_runs_;  // decisions that can be forgotten
   KeyRange kept_clear_;
   MonotonicTime kept_clear_until_ = kLongAgo;
   bool awaits_clock_ = false;  // they need the expiring clock: the duty looks for it
   bool duty_proposed_ = false;
+  std::shared_ptr<Advance> advance_;  // the last one under way
   // No state of this process has that of another one, of whichever replica.
   static uint64_t NewStateVersion();
   uint64_t state_version_ = NewStateVersion();

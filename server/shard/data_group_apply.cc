@@ -37,8 +37,9 @@ absl::StatusOr<size_t> DataGroup::ApplyUntilMissing(absl::Span<const raft::Apply
     Attempt attempt(&values_);
     absl::Status status = ApplyOne(item, batch);
     if (!attempt.whole()) {
-      // What the entry has put there means nothing. All before it is written: it reads.
-      batch = engine_->NewBatch();
+      // What the entry has put there means nothing. Only a write that reads none of the batch's
+      // keys was let into one that has something, and it puts nothing there before it has read all.
+      if (!unwritten_) batch = engine_->NewBatch();
       break;
     }
     if (!status.ok()) return status;
@@ -63,6 +64,7 @@ absl::StatusOr<size_t> DataGroup::Apply(absl::Span<const raft::ApplyItem> items)
     values_ = nullptr;
   }
   if (*applied == 0) return 0;
+  if (loop_ != nullptr) applied_times_.Note(loop_->Now(), meta_.clock);
   if (on_changes && recent_.changes().has_fresh()) on_changes();
   if (duty_rests_) AwaitDuty();
   if (!ready() || waiting_.empty() || awaits_clock_) return applied;
@@ -122,6 +124,7 @@ absl::Status DataGroup::WriteBatch(std::unique_ptr<storage::WriteBatch>& batch) 
   KVD_FAULT_POINT(kAfterBatch);
   batch = engine_->NewBatch();
   unwritten_ = false;
+  touched_.Clear();
   return absl::OkStatus();
 }
 
@@ -131,13 +134,14 @@ bool DataGroup::Reads(const Command& command) const {
       command.kind == CommandKind::kExpire)
     return true;
   if (command.kind == CommandKind::kOutput) {
-    return command.output.kind == OutputStepKind::kResolve ||
-           (command.output.kind == OutputStepKind::kStage && command.output.distinct);
+    return command.output->kind == OutputStepKind::kResolve ||
+           (command.output->kind == OutputStepKind::kStage && command.output->distinct);
   }
   if (command.kind == CommandKind::kTransaction) {
-    return command.transaction.kind == TransactionStepKind::kPrepare ||
-           command.transaction.kind == TransactionStepKind::kDecide;
+    return command.transaction->kind == TransactionStepKind::kPrepare ||
+           command.transaction->kind == TransactionStepKind::kDecide;
   }
+  if (command.kind == CommandKind::kClockAdvance) return !no_expiries_;
   if (command.kind != CommandKind::kWrite) return false;
   if (!command.conditions.empty()) return true;
   for (const Operation& op : command.operations) {
@@ -157,15 +161,17 @@ absl::Status DataGroup::ApplyOne(const raft::ApplyItem& item,
   } else if (entry.type == raft::EntryType::kCommand) {
     auto command = DecodeCommand(entry.data);
     if (!command.ok()) return command.status();
-    absl::Status written = unwritten_ && Reads(*command) ? WriteBatch(batch) : absl::OkStatus();
-    if (!written.ok()) return written;
+    if (unwritten_ && Reads(*command) && touched_.MayHaveKeyOf(*command)) {
+      absl::Status written = WriteBatch(batch);
+      if (!written.ok()) return written;
+    }
     Timestamp timestamp = std::max(command->timestamp, meta_.clock + 1);
     auto executed = Execute(*command, timestamp, entry.term, *batch);
     if (Attempt::HasMissed()) return absl::OkStatus();
     if (!executed.ok()) return executed.status();
     result = *std::move(executed);
     meta_.clock = timestamp;
-    if (command->kind == CommandKind::kClockAdvance) ExecuteClock(*batch);
+    touched_.Add(*command);
     result.applied_at = timestamp;
     result.index = entry.index;
   }
@@ -191,15 +197,18 @@ absl::StatusOr<CommandResult> DataGroup::Execute(const Command& command, Timesta
     case CommandKind::kWrite:
     case CommandKind::kDeleteRange: return Write(command, timestamp, term, batch);
     case CommandKind::kTransaction: return ExecuteTransaction(command, timestamp, term, batch);
-    case CommandKind::kClockAdvance: break;
+    case CommandKind::kClockAdvance: ExecuteClock(timestamp, batch); break;
     case CommandKind::kSafePoint: RaiseSafePoint(command.safe_point, timestamp, batch); break;
     case CommandKind::kVerify: BeginVerification(command.verification, timestamp); break;
     case CommandKind::kMachine: ExecuteMachine(command, timestamp, &result, batch); break;
     case CommandKind::kShard:
+      // Keys come with the timestamps of another group.
+      applied_times_.Clear();
       result.status = ExecuteShard(command, timestamp, &result, batch);
       break;
     case CommandKind::kOutput: {
-      absl::Status read = ExecuteOutput(command.output, timestamp, &result, batch);
+      applied_times_.Clear();
+      absl::Status read = ExecuteOutput(*command.output, timestamp, &result, batch);
       if (!read.ok()) return read;
       break;
     }
@@ -216,7 +225,7 @@ absl::StatusOr<CommandResult> DataGroup::Run(Executor& executor, const Command& 
                                              Timestamp timestamp, Term term) {
   if (command.kind == CommandKind::kWrite) return executor.Write(command, timestamp);
   if (command.kind == CommandKind::kDeleteRange) return executor.DeleteRange(command, timestamp);
-  const TransactionStep& step = command.transaction;
+  const TransactionStep& step = *command.transaction;
   if (step.kind == TransactionStepKind::kPrepare) return executor.Prepare(command, timestamp);
   if (step.kind == TransactionStepKind::kDecide) return executor.Decide(command, timestamp, term);
   if (executor.Resolve(step) && on_shards_changed) on_shards_changed();
@@ -228,6 +237,7 @@ absl::StatusOr<CommandResult> DataGroup::Write(const Command& command, Timestamp
   Executor executor(group_, engine_, &meta_, &writers_, &batch, &row_cache_, &recent_,
                     leads_ ? &load_ : nullptr);
   auto result = Run(executor, command, timestamp, term);
+  if (executor.ends_by_timestamp()) no_expiries_ = false;
   if (executor.last_death()) {
     sweeper_.NoteDeath(executor.first_death());
     sweeper_.NoteDeath(executor.last_death());
@@ -248,8 +258,15 @@ void DataGroup::RaiseSafePoint(Timestamp to, Timestamp now, storage::WriteBatch&
   meta_.StoreSafePoint(batch, group_);
 }
 
-void DataGroup::ExecuteClock(storage::WriteBatch& batch) {
-  batch.DeleteRange(ExpiryKey(group_, Timestamp()), ExpiryKey(group_, meta_.clock));
+// Reads of several groups move the clock often: a deleted range each time, though it held nothing,
+// would make every iterator slower until the next flush.
+void DataGroup::ExecuteClock(Timestamp timestamp, storage::WriteBatch& batch) {
+  if (no_expiries_) return;
+  Timestamp first = FirstExpiry();
+  if (Attempt::HasMissed()) return;
+  no_expiries_ = !first && !damaged();
+  if (no_expiries_ || first >= timestamp) return;
+  batch.DeleteRange(ExpiryKey(group_, Timestamp()), ExpiryKey(group_, timestamp));
 }
 
 // Everything before this entry is in the engine: what the entry itself changes is the clock alone.

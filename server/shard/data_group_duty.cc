@@ -123,8 +123,8 @@ void DataGroup::Duty() {
   if (!resolved_runs_.empty()) {
     Command forget;
     forget.kind = CommandKind::kTransaction;
-    forget.transaction.kind = TransactionStepKind::kForget;
-    forget.transaction.runs.swap(resolved_runs_);
+    forget.transaction->kind = TransactionStepKind::kForget;
+    forget.transaction->runs.swap(resolved_runs_);
     ProposeNow(std::move(forget), [](const auto&) {});
   }
   if (duty_proposed_) return;
@@ -138,9 +138,9 @@ void DataGroup::Duty() {
   if (orphan != nullptr) {
     // Its job is over, and nobody will come back for it: the controller has lost what it knew.
     command.kind = CommandKind::kOutput;
-    command.output.kind = OutputStepKind::kResolve;
-    command.output.owner = orphan->owner;
-    if (!resolve_look_up_.Try(loop_disk_, [&] { BoundResolve(&command.output); })) return;
+    command.output->kind = OutputStepKind::kResolve;
+    command.output->owner = orphan->owner;
+    if (!resolve_look_up_.Try(loop_disk_, [&] { BoundResolve(&*command.output); })) return;
   } else if (expiry && expiry < now) {
     command.kind = CommandKind::kClockAdvance;
   } else if (MillisOf(now) > retention + step &&

@@ -15,7 +15,7 @@ constexpr Duration kVotersPatience = milliseconds(2000);
 bool DataGroup::NeedsExpiringClock(const Command& command) const {
   // Rows with an end come from a group that has such a clock: so the cluster is at version 2.
   if (command.kind == CommandKind::kShard)
-    return command.step.kind == StepKind::kImport && HaveEnds(command.step.rows);
+    return command.step->kind == StepKind::kImport && HaveEnds(command.step->rows);
   bool writes = command.kind == CommandKind::kWrite || command.kind == CommandKind::kTransaction;
   if (!writes || !HasExpiringClock()) return false;
   for (const auto* operations : {&command.operations, &command.otherwise}) {

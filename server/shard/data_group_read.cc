@@ -5,6 +5,7 @@
 #include "proto/limits.h"
 #include "raft/runtime/running_loop.h"
 #include "server/shard/data_group.h"
+#include "server/storage/cached_get.h"
 
 namespace kvd::shard {
 
@@ -20,7 +21,7 @@ void DataGroup::PrepareRead(const ReadSpec& spec, ReadPointCallback callback) {
     if (!leads_) return callback(NotLeaderError(group_, host_->LeaderStore(group_), ""));
   }
   if (spec.consistency == Consistency::kSnapshot && spec.timestamp) {
-    return PrepareSnapshotRead(spec.timestamp, mode, std::move(callback));
+    return PrepareSnapshotRead(spec.timestamp, mode, spec.of_leader, std::move(callback));
   }
   host_->Read(group_, mode, [this, callback = std::move(callback)](auto ticket) {
     if (!ticket.ok()) return callback(ticket.status());
@@ -38,9 +39,29 @@ std::optional<ReadPoint> DataGroup::TryPrepareRead(const ReadSpec& spec) {
   return PointFor(meta_.clock, *ticket);
 }
 
-void DataGroup::PrepareSnapshotRead(Timestamp at, raft::ReadMode mode, ReadPointCallback callback) {
+void DataGroup::RaiseClock(Timestamp at, std::function<void(const absl::Status&)> done) {
+  if (advance_ != nullptr && advance_->to >= at) {
+    advance_->waiting.push_back(std::move(done));
+    return;
+  }
+  auto advance = std::make_shared<Advance>();
+  advance->to = at;
+  advance->waiting.push_back(std::move(done));
+  advance_ = advance;
+  Command command;
+  command.kind = CommandKind::kClockAdvance;
+  command.timestamp = at;
+  Submit(std::move(command), [this, advance](const auto& result) {
+    if (advance_ == advance) advance_ = nullptr;
+    for (const auto& waiting : advance->waiting) waiting(result.status());
+  });
+}
+
+void DataGroup::PrepareSnapshotRead(Timestamp at, raft::ReadMode mode, bool of_leader,
+                                    ReadPointCallback callback) {
   // Timestamps rise with the log: what this replica has up to its clock is all there will ever be.
-  if (at <= meta_.clock && at >= meta_.floor) return callback(ReadPoint{at, std::nullopt});
+  if (!of_leader && at <= meta_.clock && at >= meta_.floor)
+    return callback(ReadPoint{at, std::nullopt});
   if (!leads_) return callback(NotLeaderError(group_, host_->LeaderStore(group_), ""));
   if (at < meta_.floor) {
     return callback(absl::OutOfRangeError(
@@ -48,20 +69,17 @@ void DataGroup::PrepareSnapshotRead(Timestamp at, raft::ReadMode mode, ReadPoint
                      meta_.floor.value())));
   }
   if (IsAhead(at, PhysicalMillis())) {
-    return CheckAhead("timestamp", at, [this, at, mode, callback](const absl::Status& may) {
-      may.ok() ? PrepareSnapshotRead(at, mode, callback) : callback(may);
-    });
+    return CheckAhead(
+        "timestamp", at, [this, at, mode, of_leader, callback](const absl::Status& may) {
+          may.ok() ? PrepareSnapshotRead(at, mode, of_leader, callback) : callback(may);
+        });
   }
   if (at > meta_.clock) {
-    // No later write may take a timestamp at or below it.
-    Command advance;
-    advance.kind = CommandKind::kClockAdvance;
-    advance.timestamp = at;
-    Submit(std::move(advance), [this, at, mode, callback = std::move(callback)](auto result) {
-      if (!result.ok()) return callback(result.status());
-      PrepareSnapshotRead(at, mode, callback);
+    return RaiseClock(at, [this, at, mode, of_leader,
+                           callback = std::move(callback)](const absl::Status& raised) {
+      if (!raised.ok()) return callback(raised);
+      PrepareSnapshotRead(at, mode, of_leader, callback);
     });
-    return;
   }
   host_->Read(group_, mode, [this, at, callback = std::move(callback)](auto ticket) {
     if (!ticket.ok()) return callback(ticket.status());
@@ -88,22 +106,33 @@ absl::StatusOr<std::optional<storage::StoredVersion>> DataGroup::Get(std::string
     row_cache_.Clear();
     return reader().Get(user_key, at);
   }
-  if (const storage::RowCache::Row* row =
-          row_cache_.Find(user_key, at, /*counts=*/!Attempt::IsAgain())) {
-    std::optional<storage::StoredVersion> version(std::in_place, row->timestamp, row->bytes);
-    if (!version->version.IsLiveAt(at)) return std::nullopt;
-    return version;
+  // No version is above the clock, so at the clock it is the newest of all.
+  return storage::GetThrough(&row_cache_, reader(), user_key, at, at >= meta_.clock,
+                             /*counts=*/!Attempt::IsAgain());
+}
+
+Duration DataGroup::UnchangedFor(std::string_view user_key, Timestamp at,
+                                 const std::optional<storage::StoredVersion>& found) const {
+  // The client compares the duration with its own clock, and this mode relies on no clocks.
+  if (options_.read_mode == raft::ReadMode::kReadIndex || !EngineIsCurrent())
+    return Duration::zero();
+  if (meta_.outputs.locks() || meta_.transactions.IsLocked(user_key)) return Duration::zero();
+  // Tombstones below the floor may have been removed.
+  Timestamp changed = meta_.floor;
+  if (found.has_value() && at >= meta_.clock) {
+    changed = std::max(changed, found->timestamp);
+  } else {
+    auto newest = reader().Newest(user_key, meta_.clock);
+    if (!newest.ok()) return Duration::zero();
+    if (newest->has_value()) {
+      // The key has changed since `at`.
+      if ((*newest)->timestamp > at) return Duration::zero();
+      changed = std::max(changed, (*newest)->timestamp);
+      if (!(*newest)->version.IsLiveAt(meta_.clock))
+        changed = std::max(changed, std::min((*newest)->version.expiry, meta_.clock));
+    }
   }
-  auto found = reader().Newest(user_key, at);
-  if (Attempt::HasMissed() || !found.ok() || !found->has_value()) return found;
-  const storage::StoredVersion& newest = **found;
-  bool live = newest.version.IsLiveAt(at);
-  // No version is above the clock, so at the clock it is the newest of all. What has expired by
-  // then was not checked, and a read in the past might be given it from here.
-  bool checked = live || newest.version.kind == storage::VersionKind::kTombstone;
-  if (checked && at >= meta_.clock) row_cache_.Insert(user_key, newest.timestamp, newest.bytes);
-  if (!live) found->reset();
-  return found;
+  return applied_times_.Since(changed, loop_->Now());
 }
 
 bool DataGroup::Confirm(const ReadPoint& point) const {

@@ -46,6 +46,7 @@ void DataGroup::TakeRows(const ShardStep& step, uint64_t expiring_ms, storage::W
     if (version.kind == storage::VersionKind::kTombstone) sweeper_.NoteDeath(row.timestamp);
     if (version.expiry) {
       sweeper_.NoteDeath(version.expiry);
+      no_expiries_ = false;
       // What has expired by the clock does so without a push.
       if (version.expiry > meta_.clock) batch.Put(ExpiryKey(group_, version.expiry), "");
     }
@@ -67,7 +68,7 @@ void DataGroup::NoteExports() {
 
 absl::Status DataGroup::ExecuteShard(const Command& command, Timestamp timestamp,
                                      CommandResult* result, storage::WriteBatch& batch) {
-  const ShardStep& step = command.step;
+  const ShardStep& step = *command.step;
   absl::Status fits = CheckRows(step);
   if (fits.ok()) fits = CheckLeaves(step, timestamp);
   if (!fits.ok()) return fits;

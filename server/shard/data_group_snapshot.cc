@@ -131,6 +131,8 @@ void DataGroup::InstallSnapshot(std::unique_ptr<raft::SnapshotStage> stage,
   }
   installing_ = true;
   row_cache_.Clear();
+  applied_times_.Clear();
+  no_expiries_ = false;
   values_ = nullptr;
   state_version_ = NewStateVersion();
   auto installation = std::make_shared<SnapshotInstallation>(

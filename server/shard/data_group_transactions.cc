@@ -2,6 +2,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/bytes.h"
 #include "proto/error.h"
+#include "proto/fault_point.h"
 #include "server/shard/data_group.h"
 #include "server/shard/transaction_codec.h"
 
@@ -10,7 +11,7 @@ namespace kvd::shard {
 absl::StatusOr<CommandResult> DataGroup::ExecuteTransaction(const Command& command,
                                                             Timestamp timestamp, Term term,
                                                             storage::WriteBatch& batch) {
-  const TransactionStep& step = command.transaction;
+  const TransactionStep& step = *command.transaction;
   CommandResult result;
   bool by_key =
       step.kind == TransactionStepKind::kResolve || step.kind == TransactionStepKind::kSettle;
@@ -30,6 +31,12 @@ absl::StatusOr<CommandResult> DataGroup::ExecuteTransaction(const Command& comma
         result.status =
             absl::FailedPreconditionError("the write's timestamp does not fit its locks");
         return result;
+      }
+      applied_times_.NoteLate(step.at);
+      if (part != meta_.transactions.parts().end()) {
+        for (const auto* writes : {&part->second.operations, &part->second.otherwise}) {
+          for (const PreparedPart::Write& write : *writes) touched_.Add(write.key);
+        }
       }
       return Write(command, timestamp, term, batch);
     }
@@ -51,6 +58,26 @@ absl::StatusOr<CommandResult> DataGroup::ExecuteTransaction(const Command& comma
       return result;
   }
   return result;
+}
+
+// The client has its answer: the entry goes with the next one, whose sync it would else delay.
+void DataGroup::SubmitResolve(Command&& command, CommandCallback callback) {
+  constexpr size_t kResolvesMax = 64;
+  constexpr Duration kWait = milliseconds(2);
+  resolves_.push_back({std::move(command), std::move(callback)});
+  if (resolves_.size() >= kResolvesMax) return HurryResolves();
+  if (resolves_timer_ != nullptr) return;
+  KVD_FAULT_POINT(kResolvesWait);
+  resolves_timer_ = loop_->After(kWait, [this] {
+    loop_->Post([ran = std::shared_ptr<Timer>(std::move(resolves_timer_))] {});
+    HurryResolves();
+  });
+}
+
+void DataGroup::HurryResolves() {
+  std::vector<Waiting> resolves;
+  resolves.swap(resolves_);
+  for (Waiting& item : resolves) ProposeNow(std::move(item.command), std::move(item.callback));
 }
 
 // The decision has reached all groups.

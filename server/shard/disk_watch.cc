@@ -10,6 +10,8 @@ namespace {
 constexpr Duration kInterval = milliseconds(100);
 // While nothing is taken in, and there is room: then only others use it up.
 constexpr Duration kIdleInterval = milliseconds(200);
+// One that is due follows the last one at once, if there is room for it.
+constexpr Duration kNextCompactionWithin = milliseconds(500);
 }  // namespace
 
 DiskWatch::DiskWatch(Loop* loop, raft::HostSet* host, storage::Disk* disk,
@@ -73,7 +75,12 @@ void DiskWatch::Look() {
   }
   disk_->LimitCompactions(guard_.compaction_bytes());
   host_->SetDisk(guard_.state());
-  reclaim_(guard_.state() != DiskState::kOk);
+  if (!CompactionsMakeRoom()) reclaim_(guard_.state() != DiskState::kOk);
+}
+
+bool DiskWatch::CompactionsMakeRoom() {
+  if (disk_->Compactions().bytes != 0) compacted_ = loop_->Now();
+  return guard_.compactions_lag() && loop_->Now() < compacted_ + kNextCompactionWithin;
 }
 
 }  // namespace kvd::shard

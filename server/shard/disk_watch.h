@@ -14,8 +14,8 @@ namespace kvd::shard {
 
 class DiskWatch {
  public:
-  // All given outlive it. `reclaim` is told at each look whether room is short, to get
-  // some back.
+  // All given outlive it. `reclaim` is told at each look whether room is short, to get some back;
+  // but not while compactions that are under way do.
   DiskWatch(Loop* loop, raft::HostSet* host, storage::Disk* disk, const storage::DiskMarks& marks,
             std::function<void(bool)> reclaim);
   ~DiskWatch();
@@ -25,6 +25,7 @@ class DiskWatch {
  private:
   void Look();
   storage::DiskReading Read() const;
+  bool CompactionsMakeRoom();
   // On the loop of the host that took it in.
   void NoteTakenIn(size_t host, uint64_t bytes);
 
@@ -34,7 +35,8 @@ class DiskWatch {
   const std::function<void(bool)> reclaim_;
   storage::DiskGuard guard_;
   std::unique_ptr<Timer> timer_;
-  bool taken_in_ = false;  // anything since it looked last
+  MonotonicTime compacted_ = kLongAgo;  // a compaction was under way
+  bool taken_in_ = false;               // anything since it looked last
   // The same by hosts on other loops, each of which writes its own.
   std::vector<uint64_t> taken_in_elsewhere_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

@@ -13,6 +13,7 @@
 #include "proto/limits.h"
 #include "raft/runtime/attempt.h"
 #include "server/shard/transaction_codec.h"
+#include "server/storage/cached_get.h"
 
 namespace kvd::shard {
 
@@ -213,6 +214,12 @@ absl::StatusOr<bool> Executor::HasChanged(const KeyRange& range, Timestamp since
   return found;
 }
 
+// The same keys are often compared again, and read on the leader.
+absl::StatusOr<std::optional<StoredVersion>> Executor::Get(const std::string& key,
+                                                           Timestamp timestamp) const {
+  return storage::GetThrough(rows_, reader_, key, timestamp, /*newest=*/true, /*counts=*/false);
+}
+
 absl::StatusOr<bool> Executor::Holds(const Condition& condition, Timestamp at,
                                      Timestamp* current) const {
   if (condition.on_range()) {
@@ -224,7 +231,7 @@ absl::StatusOr<bool> Executor::Holds(const Condition& condition, Timestamp at,
     if (!changed.ok()) return changed.status();
     return !*changed;
   }
-  auto found = reader_.Get(condition.key, at);
+  auto found = Get(condition.key, at);
   if (!found.ok()) return found.status();
   bool exists = found->has_value();
   *current = exists ? (*found)->timestamp : Timestamp();
@@ -272,7 +279,7 @@ absl::StatusOr<WriteFailure> Executor::Plan(const Command& command, const Operat
     planned->push_back(std::move(plan));
     return WriteFailure::kNone;
   }
-  auto found = reader_.Get(op.key, timestamp);
+  auto found = Get(op.key, timestamp);
   if (!found.ok()) return found.status();
   bool exists = found->has_value();
   if (op.type == Operation::Type::kDelete) {
@@ -327,13 +334,13 @@ absl::StatusOr<BranchVote> Executor::PlanAll(const Command& command,
   return vote;
 }
 
-storage::Version Executor::VersionOf(const Planned& planned, const storage::WriterId& writer) {
+storage::Version Executor::VersionOf(Planned* planned, const storage::WriterId& writer) {
   storage::Version version;
-  version.kind = planned.kind;
+  version.kind = planned->kind;
   version.writer = writer;
-  version.expiry = planned.expiry;
-  version.crc32c = planned.crc32c;
-  version.value = planned.value;
+  version.expiry = planned->expiry;
+  version.crc32c = planned->crc32c;
+  version.value = std::move(planned->value);
   return version;
 }
 
@@ -354,12 +361,12 @@ void Executor::Commit(const Command& command, Timestamp timestamp, std::vector<P
     }
     writers_->Note(command.writer, timestamp);
   }
-  std::string told = outcome.Encode();
   bool plain = !outcome.otherwise && outcome.failure == WriteFailure::kNone &&
                command.kind == CommandKind::kWrite;
-  for (const Planned& p : planned) {
-    storage::Version version = VersionOf(p, command.writer);
-    if (!plain && command.writer && p.key == command.PrimaryKey()) version.outcome = told;
+  std::string told = plain || !command.writer ? "" : outcome.Encode();
+  for (Planned& p : planned) {
+    storage::Version version = VersionOf(&p, command.writer);
+    if (!told.empty() && p.key == command.PrimaryKey()) version.outcome = told;
     PutVersion(p.key, timestamp, version);
   }
 }
@@ -374,13 +381,14 @@ void Executor::PutVersion(const std::string& key, Timestamp timestamp,
   // No read sees an outcome.
   if (version.kind != VersionKind::kOutcome) {
     rows_->Replace(key, timestamp, encoded);
-    recent_->changes().Note(key, timestamp, encoded);
+    recent_->changes().Note(key, timestamp, std::move(encoded));
   }
   if (version.kind == VersionKind::kTombstone) NoteDeath(timestamp);
   if (uint64_t end_ms = EndOf(version.expiry); end_ms != 0) {
     meta_->StoreDue(*batch_, group_, end_ms, key);
   } else if (version.expiry) {
     batch_->Put(ExpiryKey(group_, version.expiry), "");
+    ends_by_timestamp_ = true;
     NoteDeath(version.expiry);
   }
 }

@@ -45,6 +45,8 @@ class Executor {
   // expiry. first_death() > last_death() if none does.
   Timestamp first_death() const { return first_death_; }
   Timestamp last_death() const { return last_death_; }
+  // Whether a written version ends by a timestamp, not by the expiring clock.
+  bool ends_by_timestamp() const { return ends_by_timestamp_; }
 
  private:
   struct Planned {
@@ -81,6 +83,9 @@ class Executor {
   absl::StatusOr<std::optional<CommandResult>> FindDuplicate(const Command& command);
   absl::StatusOr<CommandResult> ResultOf(const Command& command,
                                          const storage::StoredVersion& primary);
+  // The key's live value as the command finds it.
+  absl::StatusOr<std::optional<storage::StoredVersion>> Get(const std::string& key,
+                                                            Timestamp timestamp) const;
   // Whether a key of the range has a version above `since`.
   absl::StatusOr<bool> HasChanged(const KeyRange& range, Timestamp since) const;
   absl::StatusOr<bool> Holds(const Condition& condition, Timestamp at, Timestamp* current) const;
@@ -97,7 +102,8 @@ class Executor {
   void Commit(const Command& command, Timestamp timestamp, std::vector<Planned> planned,
               const Outcome& outcome);
   static CommandResult Whole(const Command& command, CommandResult known);
-  static storage::Version VersionOf(const Planned& planned, const storage::WriterId& writer);
+  // Takes the planned value with it.
+  static storage::Version VersionOf(Planned* planned, const storage::WriterId& writer);
   void PutVersion(const std::string& key, Timestamp timestamp, const storage::Version& version);
   void NoteDeath(Timestamp at);
   static absl::Status FailureStatus(WriteFailure failure, const std::string& key);
@@ -112,6 +118,7 @@ class Executor {
   ShardLoad* const load_;
   Timestamp first_death_ = kTimestampMax;
   Timestamp last_death_;
+  bool ends_by_timestamp_ = false;
 };
 
 }  // namespace kvd::shard

@@ -14,7 +14,7 @@ using storage::VersionKind;
 
 absl::StatusOr<CommandResult> Executor::Prepare(const Command& command, Timestamp timestamp) {
   CommandResult result;
-  const TransactionStep& step = command.transaction;
+  const TransactionStep& step = *command.transaction;
   result.status = CheckOwner(command);
   if (result.status.ok()) result.status = CheckLocks(command);
   if (result.status.ok() && meta_->transactions.parts().contains(step.run))
@@ -48,10 +48,10 @@ absl::StatusOr<CommandResult> Executor::Prepare(const Command& command, Timestam
     if (!planned_vote.ok()) return planned_vote.status();
     *branch = *std::move(planned_vote);
     for (const Operation& op : operations) writes->push_back({op.key, ""});
-    for (const Planned& p : planned) {
+    for (Planned& p : planned) {
       auto write = std::find_if(writes->begin(), writes->end(),
                                 [&](const auto& w) { return w.key == p.key; });
-      write->version = storage::Encode(VersionOf(p, command.writer));
+      write->version = storage::Encode(VersionOf(&p, command.writer));
     }
     return absl::OkStatus();
   };
@@ -70,7 +70,7 @@ absl::StatusOr<CommandResult> Executor::Prepare(const Command& command, Timestam
 // An earlier attempt may have found all keys in this group: then no group knows what the operations
 // of the others gave.
 CommandResult Executor::Whole(const Command& command, CommandResult known) {
-  const TransactionStep& step = command.transaction;
+  const TransactionStep& step = *command.transaction;
   if (!known.status.ok() || known.several_groups) return known;
   BranchVote ours;
   ours.items = std::move(known.items);
@@ -84,7 +84,7 @@ CommandResult Executor::Whole(const Command& command, CommandResult known) {
 absl::StatusOr<CommandResult> Executor::Decide(const Command& command, Timestamp timestamp,
                                                Term term) {
   CommandResult result;
-  const TransactionStep& step = command.transaction;
+  const TransactionStep& step = *command.transaction;
   result.status = CheckOwner(command);
   if (!result.status.ok()) return result;
   auto duplicate = FindDuplicate(command);

@@ -72,7 +72,7 @@ void Expirer::Delete(const std::string& key) {
   batch_->Put(storage::VersionKey(group_, key, timestamp_), encoded);
   if (!recent_->empty()) recent_->Note(key, timestamp_);
   rows_->Replace(key, timestamp_, encoded);
-  recent_->changes().Note(key, timestamp_, encoded);
+  recent_->changes().Note(key, timestamp_, std::move(encoded));
 }
 
 absl::Status Expirer::TakeParked() {

@@ -24,13 +24,15 @@ uint64_t SizeOf(const std::string& path) {
 
 void CompactionRoom::Ledger::Begin(const Job& job, uint64_t bytes) {
   MutexLock lock(&mutex_);
-  jobs_[job] = bytes;
+  jobs_[job].pending = bytes;
 }
 
 void CompactionRoom::Ledger::Wrote(const Job& job, uint64_t bytes) {
   MutexLock lock(&mutex_);
   auto it = jobs_.find(job);
-  if (it != jobs_.end()) it->second -= std::min(it->second, bytes);
+  if (it == jobs_.end()) return;
+  it->second.pending -= std::min(it->second.pending, bytes);
+  it->second.written += bytes;
 }
 
 void CompactionRoom::Ledger::End(const Job& job) {
@@ -38,10 +40,13 @@ void CompactionRoom::Ledger::End(const Job& job) {
   jobs_.erase(job);
 }
 
-uint64_t CompactionRoom::Ledger::Sum() const {
+CompactionRoom::Bytes CompactionRoom::Ledger::Sum() const {
   MutexLock lock(&mutex_);
-  uint64_t sum = 0;
-  for (const auto& [job, bytes] : jobs_) sum += bytes;
+  Bytes sum;
+  for (const auto& [job, bytes] : jobs_) {
+    sum.pending += bytes.pending;
+    sum.written += bytes.written;
+  }
   return sum;
 }
 

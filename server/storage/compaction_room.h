@@ -25,8 +25,13 @@ class CompactionRoom {
   // From now on a compaction begins only if its output, and that of those under way, fits in so
   // many bytes.
   void Limit(uint64_t bytes);
-  // What those under way have yet to write, at most: as much as they read.
-  uint64_t pending_bytes() const { return ledger_->Sum(); }
+  // Of those under way: what they have yet to write, at most, since they write no more than they
+  // read; and what they have written.
+  struct Bytes {
+    uint64_t pending = 0;
+    uint64_t written = 0;
+  };
+  Bytes bytes() const { return ledger_->Sum(); }
 
   // Of a database's options.
   const std::shared_ptr<rocksdb::SstFileManager>& file_manager() const { return file_manager_; }
@@ -39,11 +44,11 @@ class CompactionRoom {
     void Begin(const Job& job, uint64_t bytes);
     void Wrote(const Job& job, uint64_t bytes);
     void End(const Job& job);
-    uint64_t Sum() const;
+    Bytes Sum() const;
 
    private:
     mutable Mutex mutex_;
-    std::map<Job, uint64_t> jobs_ ABSL_GUARDED_BY(mutex_);
+    std::map<Job, Bytes> jobs_ ABSL_GUARDED_BY(mutex_);
   };
   class Listener;
 

@@ -55,7 +55,13 @@ DiskMarks ChooseMarks(const DiskMarks& wanted, uint64_t log_buffer_bytes, uint64
 
 uint64_t DiskGuard::needed_bytes() const {
   uint64_t missing = Less(marks_.reserve_bytes, reading_.reserve_bytes);
-  return marks_.low_water_bytes + marks_.low_water_bytes / 4 + missing + promised_bytes();
+  uint64_t data = marks_.low_water_bytes + marks_.low_water_bytes / 4 + missing;
+  return reading_.promised_bytes + std::max(data + reading_.compactions.bytes,
+                                            Less(NextCompactionNeeds(), reading_.reserve_bytes));
+}
+
+uint64_t DiskGuard::NextCompactionNeeds() const {
+  return Sum(marks_.floor_bytes + marks_.floor_bytes / 4, reading_.compactions.next_bytes);
 }
 
 DiskGuard::Action DiskGuard::Sample(const DiskReading& reading) {
@@ -65,15 +71,21 @@ DiskGuard::Action DiskGuard::Sample(const DiskReading& reading) {
   // is given back.
   uint64_t held = std::min(reading.reserve_bytes, marks_.reserve_bytes);
   bool too_large = reading.reserve_bytes > marks_.reserve_bytes + marks_.reserve_bytes / 8;
-  uint64_t beyond = Less(RoomIn(Sum(reading.free_bytes, held)), marks_.reserve_bytes);
+  const CompactionLoad& compactions = reading.compactions;
+  uint64_t all = Less(Sum(reading.free_bytes, held), reading.promised_bytes);
+  uint64_t all_later = Sum(all, compactions.written_bytes);
+  uint64_t beyond = Less(all, Sum(marks_.reserve_bytes, compactions.bytes));
   uint64_t mark = marks_.low_water_bytes;
   if (state_ != DiskState::kOk) mark += marks_.low_water_bytes / 4;
   uint64_t floor = marks_.floor_bytes;
   if (state_ == DiskState::kCritical) floor += marks_.floor_bytes / 4;
   uint64_t above = AboveFloor(Sum(reading.free_bytes, held), floor);
-  state_ = beyond >= mark ? DiskState::kOk : above == 0 ? DiskState::kCritical : DiskState::kLow;
+  bool ok = beyond >= mark && all_later >= NextCompactionNeeds();
+  state_ = ok ? DiskState::kOk : above == 0 ? DiskState::kCritical : DiskState::kLow;
+  short_for_compactions_ =
+      state_ == DiskState::kLow && Less(all_later, marks_.reserve_bytes) >= mark;
   if (state_ == DiskState::kOk) {
-    spare_bytes_ = beyond - marks_.low_water_bytes;
+    spare_bytes_ = std::min(beyond - marks_.low_water_bytes, all_later - NextCompactionNeeds());
     return held < marks_.reserve_bytes || too_large ? Action::kCreateReserve : Action::kNone;
   }
   spare_bytes_ = above;
@@ -82,13 +94,12 @@ DiskGuard::Action DiskGuard::Sample(const DiskReading& reading) {
   return near_end && held != 0 ? Action::kReleaseReserve : Action::kNone;
 }
 
-uint64_t DiskGuard::RoomIn(uint64_t bytes) const { return Less(bytes, promised_bytes()); }
-
-// Compactions are let begin if they leave half of the floor (and may come to less than they
-// promise): while they run, that is enough for deletes to go on.
+// Compactions are let begin if they leave half of the floor: while they run, that is enough for
+// deletes to go on. What they have written is free again once they end.
 uint64_t DiskGuard::AboveFloor(uint64_t bytes, uint64_t floor) const {
-  return std::min(Less(Sum(Less(bytes, reading_.promised_bytes), 1), floor),
-                  Less(Sum(RoomIn(bytes), 1), floor / 2));
+  uint64_t under_way = reading_.compactions.bytes;
+  uint64_t left = Less(bytes, Sum(reading_.promised_bytes, under_way));
+  return Less(Sum(left, 1), under_way == 0 ? floor : floor / 2);
 }
 
 bool DiskGuard::NoteTakenIn(uint64_t bytes) {

@@ -17,8 +17,12 @@ namespace kvd::storage {
 inline constexpr uint64_t kDiskBytesPerByte = 4;
 
 struct CompactionLoad {
-  // What those under way, or overdue, have yet to write, at most.
+  // What those under way have yet to write, at most.
   uint64_t bytes = 0;
+  // What they have written: as much is free again once they end.
+  uint64_t written_bytes = 0;
+  // What the next one of flushed files reads. As much has to stay free, or it could never begin.
+  uint64_t next_bytes = 0;
   // They do not keep up with what is written.
   bool lags = false;
 };
@@ -87,8 +91,8 @@ class DiskGuard {
   uint64_t free_bytes() const { return reading_.free_bytes; }
   // For commands and compactions.
   uint64_t promised_bytes() const { return reading_.promised_bytes + reading_.compactions.bytes; }
-  // Data has to wait for compactions.
-  bool compactions_lag() const { return reading_.compactions.lags; }
+  // Data has to wait for compactions: once they have ended there is room.
+  bool compactions_lag() const { return reading_.compactions.lags || short_for_compactions_; }
   // Free bytes at which data is accepted again: above the mark by a quarter, so that the state does
   // not come and go, with room for the reserve if that was given back, and for what is promised.
   uint64_t needed_bytes() const;
@@ -97,12 +101,13 @@ class DiskGuard {
   const DiskMarks& marks() const { return marks_; }
 
  private:
-  uint64_t RoomIn(uint64_t bytes) const;
+  uint64_t NextCompactionNeeds() const;
   uint64_t AboveFloor(uint64_t bytes, uint64_t floor) const;
 
   const DiskMarks marks_;
   DiskState state_ = DiskState::kOk;
   DiskReading reading_{~uint64_t{0}, 0, 0, {}};
+  bool short_for_compactions_ = false;
   uint64_t spare_bytes_ = ~uint64_t{0};  // until the state gets worse, as of the reading
   uint64_t taken_in_bytes_ = 0;          // since
 };

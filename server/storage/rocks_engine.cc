@@ -17,6 +17,7 @@
 #include "raft/rocks/table_files.h"
 #include "raft/rocks/watched_files.h"
 #include "raft/runtime/running_loop.h"
+#include "server/storage/garbage_notes.h"
 #include "server/storage/rocks_adapters.h"
 #include "server/storage/rocks_iterator.h"
 #include "server/storage/rocks_staging.h"
@@ -75,7 +76,7 @@ class RocksEngine::FilterFactory : public rocksdb::CompactionFilterFactory {
 
 absl::StatusOr<std::unique_ptr<RocksEngine>> RocksEngine::Open(const std::string& directory,
                                                                const RocksEngineOptions& options) {
-  std::unique_ptr<RocksEngine> engine(new RocksEngine(directory, options.file_bytes));
+  std::unique_ptr<RocksEngine> engine(new RocksEngine(directory, options));
   engine->filter_factory_ = std::make_shared<FilterFactory>(options);
   rocksdb::Options rocks;
   rocks.create_if_missing = true;
@@ -91,6 +92,10 @@ absl::StatusOr<std::unique_ptr<RocksEngine>> RocksEngine::Open(const std::string
   rocks.max_write_buffer_number = 5;
   rocks.listeners.push_back(engine->load_);
   rocks.target_file_size_base = options.file_bytes;
+  rocks.max_compaction_bytes = options.overlap_bytes;
+  // What flushed files are compacted into, at most: that has to fit on a small disk too.
+  rocks.max_bytes_for_level_base =
+      std::clamp<uint64_t>(8 * options.file_bytes, 32 << 20, 256 << 20);
   rocks.max_background_jobs = 2;
   rocks.avoid_unnecessary_blocking_io = true;  // a loop's reads remove no files
   // Where compactions lag, data is refused at the leader (disk_guard.h) long before RocksDB holds
@@ -108,6 +113,7 @@ absl::StatusOr<std::unique_ptr<RocksEngine>> RocksEngine::Open(const std::string
   rocks.allow_concurrent_memtable_write = false;  // its writers take turns
   rocks.memtable_prefix_bloom_size_ratio = 0.05;
   rocks.compaction_filter_factory = engine->filter_factory_;
+  rocks.table_properties_collector_factories = {NewGarbageNotes()};
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = NewBlockCache(options.block_cache_bytes);
   table.cache_index_and_filter_blocks = true;
@@ -141,8 +147,10 @@ absl::StatusOr<std::unique_ptr<RocksEngine>> RocksEngine::Open(const std::string
   return engine;
 }
 
-RocksEngine::RocksEngine(std::string directory, size_t file_bytes)
-    : directory_(std::move(directory)), file_bytes_(file_bytes) {}
+RocksEngine::RocksEngine(std::string directory, const RocksEngineOptions& options)
+    : directory_(std::move(directory)),
+      file_bytes_(options.file_bytes),
+      safe_point_(options.safe_point) {}
 
 RocksEngine::~RocksEngine() {
   raft::Hurry hurry;

@@ -33,6 +33,9 @@ struct RocksEngineOptions {
   std::function<Timestamp(const Engine&, GroupId)> safe_point;
   // Of sorted files, staged ones too: with how much room a compaction can do something.
   size_t file_bytes = 64 << 20;
+  // So much of the next level a file may overlap: its compaction reads no more, and needs no more
+  // room. 0: as much as 25 files hold.
+  size_t overlap_bytes = 0;
   // Bounds compactions; may be null. Outlives the engine.
   const CompactionRoom* compaction_room = nullptr;
   // Told, on any thread, that a flush or compaction found the disk full: nothing is flushed from
@@ -71,6 +74,9 @@ class RocksEngine : public Engine {
   // one thread alone uses the engine.
   void SetLoops(const std::vector<const Loop*>& loops);
 
+  // Whether a compaction of the sorted files that overlap these keys alone would drop something.
+  // May wait for the disk.
+  bool HoldsGarbage(std::string_view first_key, std::string_view last_key) const;
   // Compacts everything, so that all garbage below the safe points goes. Blocks.
   absl::Status CompactAll();
   // A RocksDB property as a number; 0 if unknown. Thread-safe.
@@ -86,11 +92,12 @@ class RocksEngine : public Engine {
   // So many writes without a look-up end the life of the kept iterator.
   static constexpr int kWritesWithoutLookUpMax = 64;
 
-  RocksEngine(std::string directory, size_t file_bytes);
+  RocksEngine(std::string directory, const RocksEngineOptions& options);
   std::unique_ptr<Iterator> NewPrefixIterator(const IterateOptions& options) const;
 
   const std::string directory_;
   const size_t file_bytes_;
+  const std::function<Timestamp(const Engine&, GroupId)> safe_point_;
   std::shared_ptr<FilterFactory> filter_factory_;
   std::unique_ptr<rocksdb::Env> env_;
   const std::shared_ptr<std::atomic<uint64_t>> loop_reads_ =

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "server/storage/garbage_notes.h"
 #include "server/storage/rocks_adapters.h"
 #include "server/storage/rocks_engine.h"
 
@@ -68,5 +69,17 @@ uint64_t RocksEngine::RawBytes(std::string_view begin, std::string_view end) con
 }
 
 uint64_t RocksEngine::DiskBytes() const { return Property("rocksdb.total-sst-files-size"); }
+
+bool RocksEngine::HoldsGarbage(std::string_view first_key, std::string_view last_key) const {
+  if (!safe_point_) return false;
+  rocksdb::Range range(S(first_key), S(last_key));
+  rocksdb::TablePropertiesCollection files;
+  auto found = db_->GetPropertiesOfTablesInRange(db_->DefaultColumnFamily(), &range, 1, &files);
+  if (!found.ok()) return true;
+  auto safe_point = [this](GroupId group) { return safe_point_(*this, group); };
+  return std::any_of(files.begin(), files.end(), [&](const auto& file) {
+    return storage::HoldsGarbage(*file.second, safe_point);
+  });
+}
 
 }  // namespace kvd::storage

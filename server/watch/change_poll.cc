@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "proto/error.h"
+#include "raft/runtime/attempt.h"
 #include "server/request/translate.h"
 
 namespace kvd::watch {
@@ -41,18 +43,15 @@ void ChangePolls::Poll::SkipWhatIsKnown(Timestamp settled) {
   from = std::max(from, untold <= settled ? ChangePoint{untold, ""} : ChangePoint::After(settled));
 }
 
-// False: the page is full.
 bool ChangePolls::Poll::Add(const shard::DataGroup& here, const ChangePoint& point,
-                            std::string_view encoded, PageBound* bound,
+                            const storage::Version& version, PageBound* bound,
                             v1::ChangesResponse* response, absl::Status* failed) const {
-  auto version = storage::DecodeVersion(encoded);
-  if (!version || !filter.Wants(*version)) return true;
   if (here.meta().shards.Serving(point.key) == nullptr) return true;
   const v1::WatchRequest& watch = request.watch();
   v1::WatchEvent event;
   event.set_key(point.key);
-  event.set_deleted(version->kind == storage::VersionKind::kTombstone);
-  service::ToVersion(point.at, *version, watch.keys_only(), event.mutable_version());
+  event.set_deleted(version.kind == storage::VersionKind::kTombstone);
+  service::ToVersion(point.at, version, watch.keys_only(), event.mutable_version());
   if (watch.previous()) {
     auto before = here.reader().Get(point.key, point.at - 1);
     if (!before.ok()) {
@@ -69,6 +68,26 @@ bool ChangePolls::Poll::Add(const shard::DataGroup& here, const ChangePoint& poi
   return true;
 }
 
+ChangePoint ChangePolls::Poll::FillFromHistory(const shard::DataGroup& here, PageBound* bound,
+                                               v1::ChangesResponse* response,
+                                               absl::Status* failed) const {
+  // Each is read by itself, and the loop must get its turn.
+  constexpr ptrdiff_t kAtOnce = 1'000;
+  const std::vector<ChangePoint>& found = history->found();
+  auto next = std::lower_bound(found.begin(), found.end(), from);
+  auto end = std::min(next + std::min(kAtOnce, found.end() - next), found.end());
+  for (; next != end; ++next) {
+    auto version = here.reader().At(next->key, next->at);
+    if (version.ok() && !version->has_value() && !Attempt::HasMissed())
+      version = CorruptionError("a version that was there is gone", next->key);
+    if (!version.ok()) *failed = version.status();
+    if (!failed->ok()) break;
+    if (version->has_value() && !Add(here, *next, (*version)->version, bound, response, failed))
+      break;
+  }
+  return next == found.end() ? history->end() : *next;
+}
+
 absl::StatusOr<Timestamp> ChangePolls::Poll::Fill(const shard::DataGroup& here, Timestamp settled,
                                                   v1::ChangesResponse* response) const {
   using Change = shard::ChangeLog::Change;
@@ -77,16 +96,8 @@ absl::StatusOr<Timestamp> ChangePolls::Poll::Fill(const shard::DataGroup& here, 
   ChangePoint upto = ChangePoint::After(settled);
   Timestamp later = untold;
   absl::Status failed;
-  auto add = [&](const ChangePoint& point, std::string_view version) {
-    if (Add(here, point, version, &bound, response, &failed)) return true;
-    upto = point;
-    return false;
-  };
   if (history != nullptr) {
-    upto = history->end();
-    for (const auto& [place, version] : history->found()) {
-      if (!add({place.first, place.second}, version)) break;
-    }
+    upto = FillFromHistory(here, &bound, response, &failed);
   } else {
     std::vector<const Change*> changes;
     later = kTimestampMax;
@@ -107,7 +118,12 @@ absl::StatusOr<Timestamp> ChangePolls::Poll::Fill(const shard::DataGroup& here, 
       // A key whose time to live is over may have been deleted twice at once.
       bool again = last != nullptr && last->at == change->at && last->key == change->key;
       last = change;
-      if (!again && !add({change->at, change->key}, change->version)) break;
+      auto version = storage::DecodeVersion(change->version);
+      if (again || !version || !filter.Wants(*version)) continue;
+      ChangePoint point{change->at, change->key};
+      if (Add(here, point, *version, &bound, response, &failed)) continue;
+      upto = point;
+      break;
     }
   }
   if (!failed.ok()) return failed;

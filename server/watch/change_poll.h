@@ -39,13 +39,18 @@ struct ChangePolls::Poll {
   bool skipped = false;  // changes came that were not noted
   bool late = false;     // it has waited long enough
   std::unique_ptr<Timer> timer;
-  std::unique_ptr<HistoryScan> history;
-  bool searched = false;  // the history is done
+  std::unique_ptr<HistoryScan> search;  // under way
+  HistoryRoom::Turn turn;               // of a search that takes long
+  std::shared_ptr<const HistoryScan> history;
   LookUp look_up{32 << 10};
 
  private:
-  bool Add(const shard::DataGroup& here, const ChangePoint& point, std::string_view version,
+  // False: the page is full, or something can't be read.
+  bool Add(const shard::DataGroup& here, const ChangePoint& point, const storage::Version& version,
            PageBound* bound, v1::ChangesResponse* response, absl::Status* failed) const;
+  // The next changes of `history`; gives where it has stopped.
+  ChangePoint FillFromHistory(const shard::DataGroup& here, PageBound* bound,
+                              v1::ChangesResponse* response, absl::Status* failed) const;
 };
 
 }  // namespace kvd::watch

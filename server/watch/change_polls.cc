@@ -11,12 +11,8 @@
 namespace kvd::watch {
 namespace {
 
-constexpr size_t kWaitingMax = 50'000;
-// Of one turn of the loop.
-constexpr int kPollsLookedAtMax = 100;
-// An idle group's clock stands still. So far behind it is brought on for those who watch, so that
-// they know how far they are, and can go on from there later.
-constexpr uint64_t kBehindMillisMax = 10'000;
+// Of places of changes that were found in the engine: some hundred thousand.
+constexpr size_t kHistoryBytes = 16 << 20;
 
 absl::Status NotLeading(GroupId group) { return NotLeaderError(group, StoreId(), ""); }
 
@@ -87,8 +83,7 @@ std::function<void()> ChangePolls::Later(const PollPtr& poll,
 }
 
 void ChangePolls::Look(const PollPtr& poll) {
-  bool searches = poll->history != nullptr && !poll->searched;
-  if (poll->done == nullptr || searches) return;
+  if (poll->done == nullptr || poll->search != nullptr) return;
   shard::DataGroup* here = Leader(poll->group);
   if (here == nullptr) return Finish(poll, NotLeading(poll->group));
   if (here->meta().shards.Serving(poll->request.key()) == nullptr) {
@@ -119,9 +114,11 @@ void ChangePolls::Look(const PollPtr& poll) {
   if (poll->history == nullptr && poll->from.at <= settled &&
       poll->from.resolved() < here->changes().since()) {
     KVD_FAULT_POINT(kWatchReadsHistory);
-    poll->history =
-        std::make_unique<HistoryScan>(poll->range, poll->from, settled, kScanPageBytesMax);
-    return LookThroughHistory(poll);
+    poll->history = history_room_.Take(OwnerOf(*poll), poll->from);
+    if (poll->history == nullptr) {
+      poll->search = std::make_unique<HistoryScan>(poll->range, poll->from, settled, kHistoryBytes);
+      return LookThroughHistory(poll);
+    }
   }
   absl::StatusOr<Timestamp> untold = Timestamp();
   bool whole = poll->look_up.Try(
@@ -137,12 +134,16 @@ void ChangePolls::Look(const PollPtr& poll) {
   }
   Timestamp reach(poll->request.reach());
   bool reached = reach && settled >= reach;
-  if (!response.events().empty() || reached || poll->late) return Finish(poll, std::move(response));
   poll->from = std::max(poll->from, upto);
-  if (std::exchange(poll->history, nullptr) != nullptr) {
-    // Nothing up to where it was looked: on with what came since.
-    poll->searched = false;
-    return Look(poll);
+  bool more = poll->history != nullptr && poll->from < poll->history->end();
+  if (!response.events().empty() || reached || poll->late) {
+    if (more) history_room_.Keep(OwnerOf(*poll), std::move(poll->history));
+    return Finish(poll, std::move(response));
+  }
+  if (poll->history != nullptr) {
+    // Nothing up to there: on with what came later.
+    if (!more) poll->history = nullptr;
+    return loop_->Post(Later(poll, &ChangePolls::Look));
   }
   // Of changes that can't be told yet some may not be known of any more.
   bool unknown = poll->from.resolved() < here->changes().since();
@@ -163,119 +164,32 @@ void ChangePolls::LookThroughHistory(const PollPtr& poll) {
   bool whole = poll->look_up.Try(
       here->disk(),
       [&] {
-        auto step = poll->history->Step(*here, poll->filter);
+        auto step = poll->search->Step(*here, poll->filter);
         read = step.status();
         more = step.ok() && *step;
       },
       again);
   if (!whole) return;
-  // Versions that it has not come to yet may be gone: that is told at once.
-  if (poll->from.resolved() < here->meta().floor) more = false;
   if (!read.ok()) return Finish(poll, here->Unreadable(read));
-  if (more) return loop_->Post(again);
-  poll->searched = true;
-  Look(poll);
-}
-
-void ChangePolls::Wait(const PollPtr& poll) {
-  Group& group = groups_[poll->group];
-  if (poll->id == 0) {
-    if (polls_.size() >= kWaitingMax)
-      return Finish(poll, BusyError("too many watches wait at this store", 1000));
-    poll->id = next_id_++;
-    polls_[poll->id] = poll;
-    group.all.insert(poll->id);
-    group.ranges.Add(poll->range, poll->id);
-    if (poll->request.watch_id() != 0) group.ids[poll->request.watch_id()] = poll->id;
-    Leader(poll->group)->changes().Listen(true);
-    poll->timer = loop_->After(milliseconds(poll->request.wait_ms()),
-                               [this, weak = std::weak_ptr<Poll>(poll)] {
-                                 if (PollPtr late = weak.lock()) OnTime(late);
-                               });
+  // Versions that it has not come to yet may be gone: that is told at once.
+  if (poll->from.resolved() < here->meta().floor) {
+    poll->search = nullptr;
+    return Look(poll);
   }
-  if (poll->untold != kTimestampMax) group.held.insert(poll->id);
-}
-
-void ChangePolls::OnTime(const PollPtr& poll) {
-  poll->late = true;
-  shard::DataGroup* here = Leader(poll->group);
-  if (here != nullptr && MillisOf(here->Time()) > MillisOf(here->meta().clock) + kBehindMillisMax)
-    Advance(poll->group, here->Time());
-  Look(poll);
-}
-
-void ChangePolls::Advance(GroupId id, Timestamp to) {
-  shard::DataGroup* here = Leader(id);
-  if (here == nullptr || std::exchange(groups_[id].advancing, true)) return;
-  shard::Command advance;
-  advance.kind = shard::CommandKind::kClockAdvance;
-  advance.timestamp = to;
-  here->Submit(std::move(advance), [this, alive = std::weak_ptr<bool>(alive_), id](auto result) {
-    if (alive.expired()) return;
-    Group& group = groups_[id];
-    group.advancing = false;
-    // Those who wait for it ask again when their time is over.
-    if (result.ok()) Wake(std::exchange(group.reaching, {}));
-  });
-}
-
-void ChangePolls::Wake(uint64_t id) {
-  auto poll = polls_.find(id);
-  if (poll == polls_.end() || std::exchange(poll->second->awake, true)) return;
-  awake_.push_back(id);
-  if (std::exchange(looks_, true)) return;
-  loop_->Post([this, alive = std::weak_ptr<bool>(alive_)] {
-    if (!alive.expired()) LookAtAwake();
-  });
-}
-
-void ChangePolls::Wake(const std::set<uint64_t>& ids) {
-  for (uint64_t id : ids) Wake(id);
-}
-
-void ChangePolls::LookAtAwake() {
-  for (int i = 0; i < kPollsLookedAtMax && !awake_.empty(); ++i) {
-    auto poll = polls_.find(awake_.front());
-    awake_.pop_front();
-    if (poll == polls_.end()) continue;
-    PollPtr kept = poll->second;
-    kept->awake = false;
-    groups_[kept->group].held.erase(kept->id);
-    Look(kept);
-  }
-  looks_ = !awake_.empty();
-  if (!looks_) return;
-  loop_->Post([this, alive = std::weak_ptr<bool>(alive_)] {
-    if (!alive.expired()) LookAtAwake();
-  });
-}
-
-void ChangePolls::OnChanges(GroupId id) {
-  Group& group = groups_[id];
-  shard::DataGroup* here = Leader(id);
-  if (here == nullptr) return Wake(group.all);
-  for (const auto& [at, key] : here->changes().TakeFresh()) {
-    if (key.empty()) {
-      for (uint64_t waiting : group.all) polls_.at(waiting)->skipped = true;
-      Wake(group.all);
-      continue;
-    }
-    group.ranges.Find(key, [&, at = at, key = &key](uint64_t waiting) {
-      Poll& poll = *polls_.at(waiting);
-      if (!poll.range.Contains(*key)) return;
-      poll.untold = std::min(poll.untold, at);
-      Wake(waiting);
+  if (more && poll->turn == nullptr) {
+    return history_room_.AwaitTurn([poll, again](HistoryRoom::Turn turn) {
+      poll->turn = std::move(turn);
+      again();
     });
   }
+  if (more) return loop_->Post(again);
+  poll->history = std::move(poll->search);
+  poll->turn = nullptr;
+  Look(poll);
 }
 
-void ChangePolls::OnShardsChanged() {
-  for (auto& [id, group] : groups_) {
-    Wake(group.held);
-    shard::DataGroup* here = group.all.empty() ? nullptr : router_->To(id).here;
-    uint64_t before = group.mark;
-    if (here != nullptr && ServedMark(&group, *here) != before) Wake(group.all);
-  }
+HistoryRoom::Owner ChangePolls::OwnerOf(const Poll& poll) {
+  return {poll.group, poll.request.watch_id(), poll.request.shards()};
 }
 
 void ChangePolls::Finish(const PollPtr& poll, absl::StatusOr<v1::ChangesResponse> answer) {

@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "server/request/router.h"
-#include "server/watch/history_scan.h"
+#include "server/watch/history_room.h"
 #include "server/watch/range_index.h"
 
 namespace kvd::watch {
@@ -26,7 +26,8 @@ class ChangePolls {
   using Done = std::function<void(absl::StatusOr<v1::ChangesResponse>)>;
 
   // Both outlive it.
-  ChangePolls(Loop* loop, service::Router* router) : loop_(loop), router_(router) {}
+  ChangePolls(Loop* loop, service::Router* router)
+      : loop_(loop), router_(router), history_room_(loop) {}
   // Calls back for all that wait: UNAVAILABLE.
   ~ChangePolls();
 
@@ -63,6 +64,7 @@ class ChangePolls {
   // Calls `what`, or the poll's callback if this has ended by then.
   std::function<void()> Later(const PollPtr& poll, void (ChangePolls::*what)(const PollPtr&));
   void LookThroughHistory(const PollPtr& poll);
+  static HistoryRoom::Owner OwnerOf(const Poll& poll);
   void Wait(const PollPtr& poll);
   void OnTime(const PollPtr& poll);
   void Wake(const std::set<uint64_t>& ids);
@@ -78,6 +80,7 @@ class ChangePolls {
   std::deque<uint64_t> awake_;                   // of those, to be looked at
   bool looks_ = false;                           // soon
   uint64_t next_id_ = 1;
+  HistoryRoom history_room_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -1,6 +1,6 @@
 #include "server/watch/history_scan.h"
 
-#include <iterator>
+#include <algorithm>
 
 #include "raft/runtime/attempt.h"
 #include "server/storage/version.h"
@@ -12,10 +12,12 @@ namespace {
 constexpr uint64_t kVersionsMax = 4'000;
 constexpr size_t kBytesMax = 4 << 20;
 
+size_t CostOf(const ChangePoint& point) { return sizeof(point) + point.key.size(); }
+
 }  // namespace
 
 absl::StatusOr<bool> HistoryScan::Step(const shard::DataGroup& group, const ChangeFilter& filter) {
-  Found changes;
+  std::vector<ChangePoint> changes;
   uint64_t looked_at = 0;
   size_t bytes = 0;
   std::string last;
@@ -33,29 +35,37 @@ absl::StatusOr<bool> HistoryScan::Step(const shard::DataGroup& group, const Chan
         last = key;
         ChangePoint point{at, key};
         if (point >= from_ && point < end_ && filter.Wants(version))
-          changes.emplace(std::pair(at, key), storage::Encode(version));
+          changes.push_back(std::move(point));
         return true;
       });
   if (!read.ok()) return read;
   if (Attempt::HasMissed()) return true;
-  Keep(changes);
+  for (ChangePoint& point : changes) Add(std::move(point));
   range_.start = next;
-  return !next.empty();
+  if (!next.empty()) return true;
+  Cut();
+  found_.shrink_to_fit();
+  return false;
 }
 
-// What comes later than there is room for is left to the next scan.
-void HistoryScan::Keep(const Found& changes) {
-  for (const auto& [place, version] : changes) {
-    if (ChangePoint{place.first, place.second} >= end_) continue;
-    bytes_ += place.second.size() + version.size();
-    found_.emplace(place, version);
-    while (bytes_ > bytes_max_ && found_.size() > 1) {
-      auto latest = std::prev(found_.end());
-      end_ = {latest->first.first, latest->first.second};
-      bytes_ -= latest->first.second.size() + latest->second.size();
-      found_.erase(latest);
-    }
+void HistoryScan::Add(ChangePoint point) {
+  if (point >= end_) return;
+  bytes_ += CostOf(point);
+  found_.push_back(std::move(point));
+  // Not each time: putting them in order is the larger part of the work.
+  if (bytes_ > 2 * bytes_max_) Cut();
+}
+
+void HistoryScan::Cut() {
+  std::sort(found_.begin(), found_.end());
+  size_t count = 0;
+  for (bytes_ = 0; count < found_.size(); ++count) {
+    if (count > 0 && bytes_ + CostOf(found_[count]) > bytes_max_) break;
+    bytes_ += CostOf(found_[count]);
   }
+  if (count == found_.size()) return;
+  end_ = found_[count];
+  found_.resize(count);
 }
 
 }  // namespace kvd::watch

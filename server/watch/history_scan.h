@@ -1,11 +1,10 @@
-// The changes of a range that are no longer in a group's ChangeLog, read from the engine: all of
-// the range is looked at, some thousand versions at a time, and the earliest changes are kept.
-// Lives on the group's loop.
+// The changes of a range that are no longer in a group's ChangeLog, found in the engine: all of the
+// range is looked at, some thousand versions at a time, and the places of the earliest changes are
+// kept. Lives on the group's loop.
 #pragma once
 
-#include <map>
-#include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "proto/key_range.h"
@@ -16,9 +15,7 @@ namespace kvd::watch {
 
 class HistoryScan {
  public:
-  using Found = std::map<std::pair<Timestamp, std::string>, std::string>;
-
-  // Changes from `from` on, up to `upto`; about `bytes_max` of them.
+  // Changes from `from` on, up to `upto`; about `bytes_max` of their places.
   HistoryScan(KeyRange range, ChangePoint from, Timestamp upto, size_t bytes_max)
       : range_(std::move(range)),
         from_(std::move(from)),
@@ -30,18 +27,20 @@ class HistoryScan {
   absl::StatusOr<bool> Step(const shard::DataGroup& group, const ChangeFilter& filter);
 
   const ChangePoint& from() const { return from_; }
-  // By timestamp and key, encoded versions; all that there are from `from` up to end().
-  const Found& found() const { return found_; }
+  // Once the range is done: all changes that there are from `from` up to end(), in order.
+  const std::vector<ChangePoint>& found() const { return found_; }
   const ChangePoint& end() const { return end_; }
 
  private:
-  void Keep(const Found& changes);
+  void Add(ChangePoint point);
+  // Puts them in order, and leaves what there is no room for to the next scan.
+  void Cut();
 
   KeyRange range_;  // what is left of it
   const ChangePoint from_;
   ChangePoint end_;
   const size_t bytes_max_;
-  Found found_;
+  std::vector<ChangePoint> found_;
   size_t bytes_ = 0;
 };
 

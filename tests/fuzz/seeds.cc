@@ -214,18 +214,18 @@ void CommandSeeds(const Seeds& seeds) {
   seeds.Add("command", "machine", shard::Encode(command));
   command = {};
   command.kind = shard::CommandKind::kShard;
-  command.step.kind = shard::StepKind::kImport;
-  command.step.operation = OperationId(9);
-  command.step.shard = ShardId(7);
-  command.step.at = Timestamp(500);
-  shard::AppendRow(&command.step.rows, {"key", Timestamp(400), "version"});
+  command.step->kind = shard::StepKind::kImport;
+  command.step->operation = OperationId(9);
+  command.step->shard = ShardId(7);
+  command.step->at = Timestamp(500);
+  shard::AppendRow(&command.step->rows, {"key", Timestamp(400), "version"});
   seeds.Add("command", "shard-import", shard::Encode(command));
   command = {};
   command.kind = shard::CommandKind::kOutput;
-  command.output.kind = OutputStepKind::kStage;
-  command.output.owner = {Timestamp(400), 7};
-  command.output.range = {"a", "b"};
-  shard::AppendOutputRow(&command.output.rows, {"key", 3, ValueChecksum("key", "value"), "value"});
+  command.output->kind = OutputStepKind::kStage;
+  command.output->owner = {Timestamp(400), 7};
+  command.output->range = {"a", "b"};
+  shard::AppendOutputRow(&command.output->rows, {"key", 3, ValueChecksum("key", "value"), "value"});
   seeds.Add("command", "output-stage", shard::Encode(command));
 }
 

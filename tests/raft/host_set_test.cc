@@ -189,9 +189,9 @@ TEST(HostSet, GroupsOnSeveralLoopsReplicateAndShareSyncs) {
       Store* store = leader(GroupId(g));
       ASSERT_NE(store, nullptr);
       store->hosts->LoopOf(GroupId(g))->Post([store, g, n] {
+        std::unique_ptr<Proposal> proposal = std::make_unique<Discard>();
         (void)store->hosts->HostOf(GroupId(g))
-            ->Propose(GroupId(g), std::to_string(g) + ":" + std::to_string(n),
-                      std::make_unique<Discard>());
+            ->Propose(GroupId(g), std::to_string(g) + ":" + std::to_string(n), &proposal);
       });
     }
   }

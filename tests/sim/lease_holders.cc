@@ -32,8 +32,10 @@ void LeaseHolder::Next() {
   if (!held_) return Grant();
   if (held_->key.empty()) return Put();
   auto pick = loop_.random().Below(100);
-  if (pick < 50) return KeepAlive();
-  if (pick < 85) return Read();
+  if (pick < 45) return KeepAlive();
+  if (pick < 65) return Read();
+  if (pick < 75) return Delete();
+  if (pick < 85) return ReadAtLast();
   if (pick < 95) return Revoke();
   Leave();
   Pause();
@@ -113,6 +115,18 @@ void LeaseHolder::Read() {
                   absl::StrCat(held_->key, " has gone before its lease"));
     if (answer.get().found()) ++seen_;
   });
+}
+
+void LeaseHolder::Delete() {
+  client::RequestItem item;
+  item.mutable_delete_()->set_key(held_->key);
+  Submit(std::move(item), [this](const auto&) { held_->key.clear(); });
+}
+
+void LeaseHolder::ReadAtLast() {
+  constexpr Duration kBefore = milliseconds(40);
+  Duration rest = held_->sure_until - kBefore - scheduler_->now();
+  timer_ = loop_.After(std::max(rest, Duration(1)), [this] { Read(); });
 }
 
 void LeaseHolder::Revoke() {

@@ -48,6 +48,10 @@ class LeaseHolder {
   void Put();
   void KeepAlive();
   void Read();
+  // Another key is put with the lease then.
+  void Delete();
+  // Leaves the lease alone until it is nearly over: no later one makes up for what it lacks.
+  void ReadAtLast();
   void Revoke();
   void Leave();
   // Puts a key with a lease that was left, or revoked.

@@ -11,6 +11,8 @@ namespace kvd::sim {
 namespace {
 
 constexpr uint64_t kLists = 5;
+// Of each client. The history of a list grows with the square of its length, and moves with it.
+constexpr uint64_t kElementsMax = 100;
 
 // Among the other clients' keys, so that they are in several shards.
 std::string ListName(uint64_t number) { return absl::StrCat("k", 2 * number, "a"); }
@@ -37,7 +39,10 @@ uint64_t ListAppends::Now() const {
 
 void ListAppends::Pause() {
   busy_ = false;
-  timer_ = loop_.After(milliseconds(loop_.random().Between(1, 100)), [this] { Next(); });
+  // What was told just now counts for whatever begins at once.
+  Duration pause =
+      loop_.random().Chance(0.3) ? Duration(1) : milliseconds(loop_.random().Between(1, 20));
+  timer_ = loop_.After(pause, [this] { Next(); });
 }
 
 void ListAppends::Next() {
@@ -45,8 +50,10 @@ void ListAppends::Next() {
   Random& random = loop_.random();
   std::set<std::string> reads, appends;
   for (uint64_t i = random.Between(1, 2); i > 0; --i) reads.insert(ListName(random.Below(kLists)));
+  reads.merge(std::exchange(appended_, {}));
   // Some only read; some append to what they have not read.
-  for (uint64_t i = random.Below(3); i > 0; --i) appends.insert(ListName(random.Below(kLists)));
+  uint64_t most = elements_ < kElementsMax ? 3 : 1;
+  for (uint64_t i = random.Below(most); i > 0; --i) appends.insert(ListName(random.Below(kLists)));
   Run(reads, appends);
 }
 
@@ -58,15 +65,54 @@ void ListAppends::ReadAll() {
 
 void ListAppends::Run(const std::set<std::string>& reads, const std::set<std::string>& appends) {
   busy_ = true;
-  check::ListTransaction transaction;
-  transaction.began = Now();
+  auto reading = std::make_shared<Reading>();
+  reading->keys.assign(reads.begin(), reads.end());
+  reading->appends = appends;
+  reading->one_by_one = loop_.random().Chance(0.5);
+  reading->transaction.began = Now();
+  ReadOn(reading);
+}
+
+// All at the timestamp of the first answer, as the C++ client does.
+void ListAppends::ReadOn(const std::shared_ptr<Reading>& reading) {
   client::RequestItem item;
-  for (const std::string& key : reads) item.mutable_multi_get()->add_keys(key);
-  session_.Submit(std::move(item), loop_.Now() + kCallDeadline,
-                  [this, reads, appends, transaction](const auto& answer) {
-                    if (!answer.ok()) return Pause();
-                    Commit(answer->multi_get(), reads, appends, transaction);
-                  });
+  v1::MultiGetRequest* get = item.mutable_multi_get();
+  auto from = reading->keys.begin() + reading->read.items_size();
+  auto to = reading->one_by_one ? from + 1 : reading->keys.end();
+  for (auto key = from; key != to; ++key) get->add_keys(*key);
+  get->set_tell_unchanged(true);
+  if (std::find(from, to, turn_) != to) {
+    get->set_turn_key(std::exchange(turn_, ""));
+    get->set_tried_ms(loop_.random().Below(100));
+  }
+  get->mutable_read()->set_consistency(v1::ReadOptions::SNAPSHOT);
+  get->mutable_read()->set_timestamp(reading->read.read_timestamp());
+  MonotonicTime sent = loop_.Now();
+  session_.Submit(std::move(item), sent + kCallDeadline, [this, reading, sent](const auto& answer) {
+    if (!answer.ok()) return Pause();
+    reading->steady.Note(sent, loop_.Now(), answer->multi_get());
+    reading->read.MergeFrom(answer->multi_get());
+    bool whole = static_cast<size_t>(reading->read.items_size()) == reading->keys.size();
+    if (!whole) return ReadOn(reading);
+    std::set<std::string> reads(reading->keys.begin(), reading->keys.end());
+    if (reading->appends.empty() && reading->steady.AtOneInstant())
+      return NoteRead(reading->read, reads, reading->transaction);
+    Commit(reading->read, reads, reading->appends, reading->transaction);
+  });
+}
+
+// As the C++ client ends a transaction that only reads.
+void ListAppends::NoteRead(const v1::MultiGetResponse& read, const std::set<std::string>& reads,
+                           check::ListTransaction transaction) {
+  int place = 0;
+  for (const std::string& key : reads) {
+    transaction.operations.push_back({key, false, 0, Parse(read.items(place++).version().value())});
+  }
+  transaction.outcome = check::ListTransaction::Outcome::kCommitted;
+  transaction.ended = Now();
+  history_.push_back(std::move(transaction));
+  ++read_steadily_;
+  Pause();
 }
 
 void ListAppends::Commit(const v1::MultiGetResponse& read, const std::set<std::string>& reads,
@@ -93,7 +139,7 @@ void ListAppends::Commit(const v1::MultiGetResponse& read, const std::set<std::s
     op->mutable_append()->set_suffix(absl::StrCat(element, ","));
   }
   session_.Submit(std::move(item), loop_.Now() + kCallDeadline,
-                  [this, transaction](const auto& answer) mutable {
+                  [this, reads, appends, transaction](const auto& answer) mutable {
                     using Outcome = check::ListTransaction::Outcome;
                     bool unknown = InfoOf(answer.status()).kind == ErrorKind::kOutcomeUnknown;
                     bool held = answer.ok() && answer->batch().conditions_held();
@@ -101,6 +147,10 @@ void ListAppends::Commit(const v1::MultiGetResponse& read, const std::set<std::s
                                           : unknown ? Outcome::kUnknown
                                                     : Outcome::kAborted;
                     if (held) transaction.ended = Now();
+                    if (held && loop_.random().Chance(0.5)) appended_ = appends;
+                    // The next one that reads the key waits for its turn.
+                    if (answer.ok() && !held)
+                      turn_ = *std::next(reads.begin(), answer->batch().failed_condition());
                     // What one has read that was not committed need not be of one instant.
                     if (!held) {
                       std::erase_if(transaction.operations,

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "client/src/session.h"
+#include "client/src/steady_reads.h"
 #include "tests/check/dependency_cycles.h"
 #include "tests/sim/sim_network.h"
 
@@ -23,14 +24,27 @@ class ListAppends {
   // Reads all lists. Requires: idle.
   void ReadAll();
   const std::vector<check::ListTransaction>& history() const { return history_; }
+  // Transactions that only read, and needed no commit.
+  uint64_t read_steadily() const { return read_steadily_; }
 
  private:
   void Next();
   void Pause();
+  struct Reading {
+    std::vector<std::string> keys;
+    std::set<std::string> appends;
+    bool one_by_one = false;
+    v1::MultiGetResponse read;  // of the first keys
+    client::SteadyReads steady;
+    check::ListTransaction transaction;
+  };
+  void ReadOn(const std::shared_ptr<Reading>& reading);
   // Reads the ones, then appends to the others.
   void Run(const std::set<std::string>& reads, const std::set<std::string>& appends);
   void Commit(const v1::MultiGetResponse& read, const std::set<std::string>& reads,
               const std::set<std::string>& appends, check::ListTransaction transaction);
+  void NoteRead(const v1::MultiGetResponse& read, const std::set<std::string>& reads,
+                check::ListTransaction transaction);
   uint64_t Now() const;
 
   Scheduler* const scheduler_;
@@ -41,6 +55,9 @@ class ListAppends {
   bool stopped_ = false;
   bool busy_ = false;
   uint64_t elements_ = 0;
+  uint64_t read_steadily_ = 0;
+  std::set<std::string> appended_;  // by the last one: to be read by the next
+  std::string turn_;                // a key that had changed when it was compared
   std::vector<check::ListTransaction> history_;
   std::unique_ptr<Timer> timer_;
 };

@@ -57,5 +57,25 @@ TEST(Moved, AgainAndAgain) {
   }
 }
 
+// The only store that it knows of has lost its disk, and is another one now.
+TEST(Moved, AStoreThatWasAwayAsksWhoeverIsWhereTheControllerWas) {
+  for (uint64_t seed = 1; seed <= 10; ++seed) {
+    ScenarioWorld world(
+        {.seed = seed, .stores = 2, .controllers = {1}, .groups = {{1}}, .cuts = {}});
+    world.Crash({2});
+    for (int i = 0; i < 3; ++i) world.AddStore();
+    ASSERT_TRUE(world.Await([&] { return world.state()->stores().size() == 5; }));
+    for (GroupId group : {shardctrler::kControllerGroup, shardctrler::kControllerGroup + 1}) {
+      uint64_t before = world.state()->FindGroup(group)->replicas[0].id.value();
+      ASSERT_TRUE(world.Carry(shardctrler::ChangeOf(group.value(), {3, 4, 5}, {before})));
+    }
+    world.LoseDisk(StoreId(1), World::Loss::kBack);
+    ASSERT_TRUE(world.Await([&] { return world.stores().size() == 6; })) << seed;
+    world.store(2).Start();
+    EXPECT_TRUE(world.Await([&] { return world.store(2).node().reported(); }))
+        << seed << ": " << world.Describe();
+  }
+}
+
 }  // namespace
 }  // namespace kvd::sim

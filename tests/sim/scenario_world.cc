@@ -12,13 +12,14 @@ using shardctrler::Phase;
 
 namespace {
 
-WorldOptions Calm(uint64_t seed, int stores, bool by_hand) {
+WorldOptions Calm(uint64_t seed, int stores, bool by_hand,
+                  Duration retention = std::chrono::minutes(10)) {
   WorldOptions options;
   options.seed = seed;
   options.stores = stores;
   options.faults = options.operations = false;
   options.by_hand = by_hand;
-  options.retention = std::chrono::minutes(10);
+  options.retention = retention;
   return options;
 }
 
@@ -68,7 +69,8 @@ absl::StatusOr<std::string> Asker::Get(const std::string& key, Duration limit) {
 }
 
 ScenarioWorld::ScenarioWorld(const Layout& layout)
-    : World(Calm(layout.seed, layout.stores, /*by_hand=*/true)), known_stores_(layout.stores) {
+    : World(Calm(layout.seed, layout.stores, /*by_hand=*/true, layout.retention)),
+      known_stores_(layout.stores) {
   asker_ = NewAsker();
   KVD_CHECK(Await([&] {
     const shardctrler::State* known = state();

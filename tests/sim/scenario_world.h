@@ -19,6 +19,7 @@ struct Layout {
   std::vector<uint64_t> controllers = {1, 2, 3};
   std::vector<std::vector<uint64_t>> groups = {{1, 2, 3}, {1, 2, 3}};  // groups 2, 3, ...
   std::vector<std::string> cuts = {"m"};
+  Duration retention = std::chrono::minutes(10);
 };
 
 // One client that asks for one thing at a time and waits for the answer.
@@ -32,10 +33,9 @@ class Asker {
   // NOT_FOUND if there is none.
   absl::StatusOr<std::string> Get(const std::string& key,
                                   Duration limit = std::chrono::seconds(10));
-
- private:
   absl::StatusOr<client::ResponseItem> Ask(client::RequestItem item, Duration limit);
 
+ private:
   World* const world_;
   SimLoop loop_;
   SimCaller caller_;

@@ -22,7 +22,7 @@ void ShardOracle::Applied(GroupId group, const raft::Entry& entry,
   if (entry.type != raft::EntryType::kCommand || !result.status.ok()) return;
   auto command = shard::DecodeCommand(entry.data);
   if (!command.ok() || command->kind != shard::CommandKind::kShard) return;
-  auto effect = tables_[group].Apply(command->step, result.applied_at);
+  auto effect = tables_[group].Apply(*command->step, result.applied_at);
   KVD_CHECK_MSG(effect.ok(), std::string(effect.status().message()));
   changed_ = true;
 }

@@ -105,7 +105,8 @@ void Watches::Take(Watch* watch, absl::StatusOr<v1::WatchResponse> page) {
   }
   watch->resolved = resolved;
   watch->request.set_resume(page->resume());
-  Next(watch);
+  // Some read no further until they are taken for lost: what they have not seen may be forgotten.
+  if (!random_.Chance(0.002)) Next(watch);
 }
 
 bool Watches::HaveTold(const std::function<Timestamp(const KeyRange&)>& last_change) const {
@@ -117,29 +118,36 @@ bool Watches::HaveTold(const std::function<Timestamp(const KeyRange&)>& last_cha
 
 void Watches::Check(const Versions& written, Timestamp forgotten) const {
   for (const auto& watch : watches_) {
-    KeyRange range{watch->request.range().start(), watch->request.range().end()};
-    Timestamp after = std::max(watch->since, forgotten);
-    auto changes = [&](const Versions& all) {
-      std::vector<std::tuple<std::string, Timestamp, std::optional<std::string>>> found;
-      for (const auto& [key, versions] : all) {
-        if (!range.Contains(key)) continue;
-        for (const auto& [at, value] : versions) {
-          if (at > after && at <= watch->resolved) found.emplace_back(key, at, value);
-        }
+    Compare(written, *watch, std::max(watch->since, forgotten), watch->resolved);
+    // The first one's range has all keys. What the stores have forgotten since then counts too.
+    const Watch& all = *watches_.front();
+    Compare(all.seen, *watch, std::max(watch->since, all.since),
+            std::min(watch->resolved, all.resolved));
+  }
+}
+
+void Watches::Compare(const Versions& expected, const Watch& watch, Timestamp after,
+                      Timestamp upto) const {
+  KeyRange range{watch.request.range().start(), watch.request.range().end()};
+  auto changes = [&](const Versions& all) {
+    std::vector<std::tuple<std::string, Timestamp, std::optional<std::string>>> found;
+    for (const auto& [key, versions] : all) {
+      if (!range.Contains(key)) continue;
+      for (const auto& [at, value] : versions) {
+        if (at > after && at <= upto) found.emplace_back(key, at, value);
       }
-      return found;
-    };
-    auto expected = changes(written);
-    auto told = changes(watch->seen);
-    for (size_t i = 0; i < std::max(expected.size(), told.size()); ++i) {
-      bool same = i < expected.size() && i < told.size() && expected[i] == told[i];
-      if (same) continue;
-      const auto& other = i < expected.size() ? expected[i] : told[i];
-      KVD_CHECK_MSG(same,
-                    absl::StrCat("told of ", told.size(), " changes, there were ", expected.size(),
-                                 ", first at ", Printable(std::get<0>(other)), " ",
-                                 std::get<1>(other).value(), "; ", Describe()));
     }
+    return found;
+  };
+  auto there = changes(expected);
+  auto told = changes(watch.seen);
+  for (size_t i = 0; i < std::max(there.size(), told.size()); ++i) {
+    bool same = i < there.size() && i < told.size() && there[i] == told[i];
+    if (same) continue;
+    const auto& other = i < there.size() ? there[i] : told[i];
+    KVD_CHECK_MSG(same, absl::StrCat("told of ", told.size(), " changes, there were ", there.size(),
+                                     ", first at ", Printable(std::get<0>(other)), " ",
+                                     std::get<1>(other).value(), "; ", Describe()));
   }
 }
 

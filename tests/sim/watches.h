@@ -48,6 +48,8 @@ class Watches {
     MonotonicTime heard = kLongAgo;
   };
 
+  // Whether the watch was told of all that is expected between the two timestamps, and no more.
+  void Compare(const Versions& expected, const Watch& watch, Timestamp after, Timestamp upto) const;
   void Tick();
   void Connect(Watch* watch);
   void Next(Watch* watch);

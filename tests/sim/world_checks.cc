@@ -266,8 +266,10 @@ void World::CheckLists() {
   list_appends_[0]->ReadAll();
   KVD_CHECK_MSG(Await(all_idle), Describe());
   std::vector<check::ListTransaction> history;
-  for (const auto& client : list_appends_)
+  for (const auto& client : list_appends_) {
     history.insert(history.end(), client->history().begin(), client->history().end());
+    report_.lists_read_steadily += client->read_steadily();
+  }
   check::Finding found = check::FindAnomaly(history);
   KVD_CHECK_MSG(found.anomaly == check::Anomaly::kNone,
                 absl::StrCat("transactions have no order: ", check::ToString(found.anomaly), ", ",

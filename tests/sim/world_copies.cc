@@ -6,6 +6,19 @@
 #include "tests/sim/world.h"
 
 namespace kvd::sim {
+namespace {
+
+// A copy that decides alone can't be told by others in time: server/README.md, Limits.
+bool DecidesAlone(NodeStore& store) {
+  if (!store.running()) return true;
+  const auto& groups = store.node().groups().all();
+  return std::any_of(groups.begin(), groups.end(), [&](const auto& group) {
+    const raft::Configuration& now = store.process().host->core(group.first).configuration();
+    return now.voters.size() == 1 || now.outgoing.size() == 1;
+  });
+}
+
+}  // namespace
 
 // While everybody else has all that was acknowledged, as for a lost disk: it is one.
 void World::ScheduleCopy() {
@@ -13,7 +26,7 @@ void World::ScheduleCopy() {
     if (!faulting_) return;
     ScheduleCopy();
     NodeStore& store = AnyStore(copy_random_);
-    if (store.lost()) return;
+    if (store.lost() || DecidesAlone(store)) return;
     auto copy = std::make_shared<NodeStore::Copy>(store.TakeCopy());
     scheduler_.After(milliseconds(copy_random_.Between(50, 5000)),
                      [this, id = store.id(), copy] { PutBack(id, *copy); });
@@ -45,6 +58,15 @@ void World::PutBack(StoreId id, const NodeStore::Copy& copy) {
   store.PutBack(copy);
   ++report_.disks_put_back;
   StartLater(id);
+  if (copy_random_.Chance(0.5)) return;
+  // Once more, perhaps before the others have told it.
+  scheduler_.After(milliseconds(copy_random_.Between(20, 4000)), [this, id] {
+    NodeStore& store = *stores_.at(id);
+    if (!faulting_ || !store.running()) return;
+    store.Crash();
+    ++report_.crashes;
+    StartLater(id);
+  });
 }
 
 }  // namespace kvd::sim

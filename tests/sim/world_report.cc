@@ -55,6 +55,7 @@ constexpr WorldCounter kCounters[] = {
     {"leases revoked", &WorldReport::leases_revoked},
     {"keys held", &WorldReport::keys_held},
     {"transactions on lists", &WorldReport::list_transactions},
+    {"of them read without a commit", &WorldReport::lists_read_steadily},
     {"transfers", &WorldReport::transfers},
     {"transfers refused", &WorldReport::transfers_refused},
     {"ranges held", &WorldReport::ranges_held},

@@ -52,6 +52,7 @@ struct WorldReport {
   uint64_t leases_revoked = 0;
   uint64_t keys_held = 0;  // seen while their leases lasted
   uint64_t list_transactions = 0;
+  uint64_t lists_read_steadily = 0;  // transactions that only read, and needed no commit
   uint64_t transfers = 0;
   uint64_t transfers_refused = 0;
   uint64_t ranges_held = 0;  // under the condition that they had not changed

@@ -1,5 +1,5 @@
-// Leases: keys that are put with one are deleted when it ends. It ends when nobody has kept it
-// alive for its time to live, so what a program has announced, or locked, does not outlast it. See
+// Leases: keys that are put with a lease are deleted when it ends. A lease ends when its program
+// has not kept it alive for its time to live, so locks of a program that has died are released. See
 // Client::Grant in client.h.
 #pragma once
 

@@ -77,10 +77,13 @@ absl::StatusOr<Leader> AwaitLeader(
     Client* client, std::string_view name, uint64_t other_than = 0,
     std::chrono::milliseconds wait = std::chrono::milliseconds::max());
 
-// Waits until as many calls as there are parties have come; then the next ones are counted anew.
-// After DEADLINE_EXCEEDED this call counts all the same.
+// Waits until as many calls as there are parties, at most 1,000, wait here; then the next ones are
+// counted anew. One whose wait is over, DEADLINE_EXCEEDED, does not count, nor one whose program is
+// gone, from `ttl` later on. ABORTED: this program was paused or cut off for longer than that, and
+// others may have passed with it or without it.
 absl::Status ArriveAtBarrier(Client* client, std::string_view name, uint64_t parties,
-                             std::chrono::milliseconds wait = std::chrono::milliseconds::max());
+                             std::chrono::milliseconds wait = std::chrono::milliseconds::max(),
+                             std::chrono::milliseconds ttl = std::chrono::seconds(10));
 
 // A piece of work that this program has taken: others get it if it is not done when this object
 // goes, or the program dies.

@@ -1,4 +1,4 @@
-// Locks and elections: who may go is told by the places ahead.
+// Locks and elections: a place has its turn when the places before it allow it.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
@@ -22,7 +22,7 @@ absl::StatusOr<std::unique_ptr<Held>> Acquire(Client* client, std::string_view n
   if (!place.ok()) return place.status();
   absl::Status come = (*place)->Await(turn, options.wait);
   if (come.ok()) return *std::move(place);
-  // Those behind would wait for a place that nobody wants.
+  // Else the places behind would wait for this one until its lease ends.
   (void)(*place)->Release();
   return come;
 }

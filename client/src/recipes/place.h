@@ -1,5 +1,5 @@
 // A place in a line: a key that is put with a lease of its own, and has the next number of the
-// line. Who has which place is decided where numbers are given: in one transaction each.
+// line. A transaction gives each place its number, so no two have the same.
 #pragma once
 
 #include <chrono>
@@ -32,8 +32,8 @@ struct Rows {
   uint64_t timestamp = 0;
 };
 absl::StatusOr<Rows> Read(Client* client, const ScanOptions& range);
-// Waits for a change of [start, end) after the timestamp, or until then. An error passes: what is
-// waited for has to be looked at again in any case.
+// Waits for a change of [start, end) after the timestamp, or until `until`. Errors end the wait
+// too: the caller looks at the range again in any case.
 void AwaitChange(Client* client, const std::string& start, const std::string& end, uint64_t after,
                  Clock::time_point until);
 

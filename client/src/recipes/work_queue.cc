@@ -1,5 +1,5 @@
 // A queue whose work is taken with a lease: `queue/number` has the work, `queue!number` says that
-// somebody has taken it.
+// it is taken.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
@@ -29,7 +29,7 @@ class TakenWork : public Work {
         lease_(std::move(lease)) {}
 
   uint64_t number() const override { return number_; }
-  // Who takes it next writes the claim anew.
+  // The next client that takes the work writes the claim anew.
   Condition StillHeld() const override { return Condition::VersionEquals(claim_, claimed_); }
   bool Holds() const override { return lease_->Holds(); }
   absl::Status Release() override { return lease_->Revoke(); }
@@ -53,7 +53,7 @@ class TakenWork : public Work {
   const std::unique_ptr<Lease> lease_;
 };
 
-// The first work that nobody has taken; null if there is none.
+// The first work that is not taken; null if there is none.
 absl::StatusOr<std::unique_ptr<Work>> TryToTake(Client* client, std::string_view queue,
                                                 const HoldOptions& options,
                                                 std::unique_ptr<Lease>* lease,

@@ -146,7 +146,7 @@ void Importer::OnRows(const Key& key, Timestamp after, const std::string& from,
   if (shard == nullptr) return Fail(key, absl::AbortedError("the import was given up"));
   shard::Command command;
   command.kind = shard::CommandKind::kShard;
-  ShardStep& step = command.step;
+  ShardStep& step = *command.step;
   step.kind = StepKind::kImport;
   step.operation = import.operation;
   step.shard = key.second;

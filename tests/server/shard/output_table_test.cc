@@ -231,7 +231,7 @@ TEST_F(OutputTableTest, OtherKeysMakeWhatIsStagedWorthless) {
 TEST(OutputCodec, WhatIsEncodedComesBack) {
   Command command;
   command.kind = CommandKind::kOutput;
-  OutputStep& step = command.output;
+  OutputStep& step = *command.output;
   step = {OutputStepKind::kStage,
           kJob,
           Timestamp(3),
@@ -246,7 +246,7 @@ TEST(OutputCodec, WhatIsEncodedComesBack) {
   AppendOutputRow(&step.rows, {"a", 300, ValueChecksum("a", "value"), "value"});
   auto decoded = DecodeCommand(Encode(command));
   ASSERT_TRUE(decoded.ok());
-  EXPECT_EQ(decoded->output, step);
+  EXPECT_EQ(*decoded->output, step);
   EXPECT_TRUE(Validate(command).ok()) << Validate(command);
   OutputAnswer answer{Timestamp(1), {{"a", "b"}, {"c", ""}}, Timestamp(2), true};
   EXPECT_EQ(DecodeOutputAnswer(Encode(answer)), answer);
@@ -268,9 +268,9 @@ TEST(OutputCodec, WrongRowsAreRefused) {
   auto refused = [](const std::vector<OutputRow>& rows) {
     Command command;
     command.kind = CommandKind::kOutput;
-    command.output.kind = OutputStepKind::kStage;
-    command.output.owner = kJob;
-    for (const OutputRow& row : rows) AppendOutputRow(&command.output.rows, row);
+    command.output->kind = OutputStepKind::kStage;
+    command.output->owner = kJob;
+    for (const OutputRow& row : rows) AppendOutputRow(&command.output->rows, row);
     return Validate(command).code();
   };
   uint32_t a = ValueChecksum("a", "v"), b = ValueChecksum("b", "v");

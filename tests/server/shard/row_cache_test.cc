@@ -151,8 +151,8 @@ TEST(GroupRowCache, AbsentKeysAreNotKeptButDeletedOnesAre) {
   EXPECT_EQ(r.Miss("k"), "-");
   EXPECT_EQ(r.Miss("k"), "-");
   r.Put("k", "one");
+  // What a write looks at is kept too.
   r.Write(Op(Operation::Type::kDelete, "k"));
-  EXPECT_EQ(r.Miss("k"), "-");
   EXPECT_EQ(r.Hit("k"), "-");
 }
 

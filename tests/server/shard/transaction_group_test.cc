@@ -13,9 +13,9 @@ class TransactionGroupTest : public testing::Test {
   static Command StepOf(TransactionStepKind kind, const std::string& key) {
     Command command;
     command.kind = CommandKind::kTransaction;
-    command.transaction.kind = kind;
-    command.transaction.run = kRun;
-    command.transaction.key = key;
+    command.transaction->kind = kind;
+    command.transaction->run = kRun;
+    command.transaction->key = key;
     return command;
   }
   static Operation Increment(const std::string& key, int64_t delta) {
@@ -44,7 +44,7 @@ class TransactionGroupTest : public testing::Test {
   }
   absl::Status Resolve(Timestamp at) {
     Command command = StepOf(TransactionStepKind::kResolve, "b");
-    command.transaction.at = at;
+    command.transaction->at = at;
     if (at) command.timestamp = at + 1;
     return replica_.Apply(command).status;
   }
@@ -55,7 +55,7 @@ class TransactionGroupTest : public testing::Test {
     command.token = replica_.now();
     command.operations = {Increment("a", 3)};
     command.timestamp = replica_.now() + 5;
-    TransactionStep& step = command.transaction;
+    TransactionStep& step = *command.transaction;
     step.term = Term(1);
     step.epoch = Epoch(1);
     step.operation_places = {0};
@@ -149,9 +149,9 @@ TEST_F(TransactionGroupTest, ARangeThatAConditionIsOnIsLockedAgainstNewKeys) {
   replica_.Apply(Put("b", "old"));
   Command prepare = IfUnchanged("b", "d", replica_.now());
   prepare.kind = CommandKind::kTransaction;
-  prepare.transaction.kind = TransactionStepKind::kPrepare;
-  prepare.transaction.run = kRun;
-  prepare.transaction.key = "a";
+  prepare.transaction->kind = TransactionStepKind::kPrepare;
+  prepare.transaction->run = kRun;
+  prepare.transaction->key = "a";
   EXPECT_TRUE(replica_.Apply(prepare).status.ok());
   replica_.Open();
   replica_.group->meta().transactions.CheckState();
@@ -184,8 +184,8 @@ TEST_F(TransactionGroupTest, TheDecisionHasAllResultsAndIsFoundAgain) {
   EXPECT_EQ(decided.items[0].counter, 3);
   EXPECT_EQ(decided.items[1].counter, 8);
   command.attempt = 2;
-  command.transaction.run = kRun + 1;
-  command.transaction.others.operations.items = {{}, {.counter = 99}};
+  command.transaction->run = kRun + 1;
+  command.transaction->others.operations.items = {{}, {.counter = 99}};
   CommandResult again = replica_.Apply(command);
   EXPECT_TRUE(again.duplicate);
   EXPECT_EQ(again.version, decided.version);
@@ -194,13 +194,13 @@ TEST_F(TransactionGroupTest, TheDecisionHasAllResultsAndIsFoundAgain) {
 
   auto fate = [&](uint64_t run) {
     Command settle = StepOf(TransactionStepKind::kSettle, "a");
-    settle.transaction.run = run;
+    settle.transaction->run = run;
     return DecodeTransactionFate(replica_.Apply(settle).answer).value_or(TransactionFate());
   };
   EXPECT_EQ(fate(kRun).at, decided.version);
   EXPECT_FALSE(fate(kRun + 1).at) << "that attempt wrote nothing";
   Command forget = StepOf(TransactionStepKind::kForget, "");
-  forget.transaction.runs = {kRun};
+  forget.transaction->runs = {kRun};
   replica_.Apply(forget);
   EXPECT_TRUE(replica_.group->meta().transactions.empty());
 }
@@ -208,10 +208,10 @@ TEST_F(TransactionGroupTest, TheDecisionHasAllResultsAndIsFoundAgain) {
 // Other groups may have asked since, and were told that the run is not committed.
 TEST_F(TransactionGroupTest, ADecisionOfAnEarlierTermOrPlaceIsRefused) {
   Command command = Decision();
-  command.transaction.term = Term(7);
+  command.transaction->term = Term(7);
   EXPECT_EQ(InfoOf(replica_.Apply(command).status).kind, ErrorKind::kBusy);
-  command.transaction.term = Term(1);
-  command.transaction.epoch = Epoch(2);
+  command.transaction->term = Term(1);
+  command.transaction->epoch = Epoch(2);
   EXPECT_EQ(InfoOf(replica_.Apply(command).status).kind, ErrorKind::kBusy);
   EXPECT_EQ(Get("a", replica_.now()), "none");
 }
@@ -219,10 +219,10 @@ TEST_F(TransactionGroupTest, ADecisionOfAnEarlierTermOrPlaceIsRefused) {
 TEST_F(TransactionGroupTest, ACheckThatFailsElsewhereDecidesWhatIsWrittenHere) {
   Command command = Decision();
   command.otherwise = Put("a", "otherwise").operations;
-  command.transaction.otherwise_places = {0};
-  command.transaction.others.otherwise.items.resize(1);
-  command.transaction.others.conditions_held = false;
-  command.transaction.others.failed_condition = 4;
+  command.transaction->otherwise_places = {0};
+  command.transaction->others.otherwise.items.resize(1);
+  command.transaction->others.conditions_held = false;
+  command.transaction->others.failed_condition = 4;
   CommandResult decided = replica_.Apply(command);
   EXPECT_FALSE(decided.conditions_held);
   EXPECT_EQ(decided.failed_condition, 4u);
@@ -231,8 +231,8 @@ TEST_F(TransactionGroupTest, ACheckThatFailsElsewhereDecidesWhatIsWrittenHere) {
 
 TEST_F(TransactionGroupTest, AnOperationThatFailsElsewhereRefusesAll) {
   Command command = Decision();
-  command.transaction.others.operations.failure = WriteFailure::kNotANumber;
-  command.transaction.others.operations.failed_key = "x";
+  command.transaction->others.operations.failure = WriteFailure::kNotANumber;
+  command.transaction->others.operations.failed_key = "x";
   EXPECT_TRUE(absl::IsFailedPrecondition(replica_.Apply(command).status));
   EXPECT_EQ(Get("a", replica_.now()), "none");
   EXPECT_TRUE(replica_.group->meta().transactions.empty());
@@ -249,7 +249,7 @@ TEST_F(TransactionGroupTest, AShardStaysUntilItsWritesAreOver) {
   EXPECT_EQ(InfoOf(Shard(StepKind::kFreeze, 1).status).kind, ErrorKind::kBusy)
       << "others may ask for the decision";
   Command forget = StepOf(TransactionStepKind::kForget, "");
-  forget.transaction.runs = {kRun};
+  forget.transaction->runs = {kRun};
   replica_.Apply(forget);
   EXPECT_TRUE(Shard(StepKind::kFreeze, 1).status.ok());
 }

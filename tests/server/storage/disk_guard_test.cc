@@ -12,9 +12,11 @@ constexpr uint64_t kMiB = 1 << 20;
 constexpr DiskMarks kMarks{1000 * kMiB, 400 * kMiB, 200 * kMiB};
 
 Action Sample(DiskGuard& guard, uint64_t free_mb, uint64_t reserve_mb, uint64_t promised_mb = 0,
-              uint64_t compactions_mb = 0) {
-  return guard.Sample(
-      {free_mb * kMiB, reserve_mb * kMiB, promised_mb * kMiB, {compactions_mb * kMiB, false}});
+              uint64_t compactions_mb = 0, uint64_t next_mb = 0, uint64_t written_mb = 0) {
+  return guard.Sample({free_mb * kMiB,
+                       reserve_mb * kMiB,
+                       promised_mb * kMiB,
+                       {compactions_mb * kMiB, written_mb * kMiB, next_mb * kMiB, false}});
 }
 
 TEST(DiskGuard, ChoosesMarksByTheSizeOfTheDisk) {
@@ -77,6 +79,46 @@ TEST(DiskGuard, DataIsRefusedForACompactionUnderWayAndDeletesAreNot) {
   EXPECT_EQ(Sample(guard, 1300, 400, 0, 1201), Action::kReleaseReserve);
   Sample(guard, 1300, 0, 0, 1201);
   EXPECT_EQ(guard.state(), DiskState::kCritical);
+}
+
+// Beside a compaction the buffers are flushed: that must not stop deletes, since it ends.
+TEST(DiskGuard, ACompactionThatHasWrittenMostOfItsOutputStopsNoDeletes) {
+  DiskGuard guard(kMarks);
+  Sample(guard, 110, 0, 0, 9);
+  EXPECT_EQ(guard.state(), DiskState::kLow);
+  Sample(guard, 108, 0, 0, 9);
+  EXPECT_EQ(guard.state(), DiskState::kCritical);
+  Sample(guard, 240, 0);
+  EXPECT_EQ(guard.state(), DiskState::kCritical);
+  Sample(guard, 250, 0);
+  EXPECT_EQ(guard.state(), DiskState::kLow);
+}
+
+// A compaction needs as much room as it reads. What is taken in must leave that.
+TEST(DiskGuard, DataWaitsWhereTheNextCompactionWouldNotFitLaterAndDeletesDoNot) {
+  DiskGuard guard(kMarks);
+  // The reserve is there for it too.
+  Sample(guard, 1700, 400, 0, 0, 1850);
+  EXPECT_EQ(guard.state(), DiskState::kOk);
+  EXPECT_FALSE(guard.Fits(1));
+  Sample(guard, 1700, 400, 0, 0, 1851);
+  EXPECT_EQ(guard.state(), DiskState::kLow);
+  EXPECT_EQ(guard.needed_bytes(), 1701 * kMiB);
+  Sample(guard, 1700, 0, 0, 0, 5000);
+  EXPECT_EQ(guard.state(), DiskState::kLow);
+}
+
+TEST(DiskGuard, TellsWhetherCompactionsAloneMakeTheRoom) {
+  DiskGuard guard(kMarks);
+  Sample(guard, 1500, 400, 0, 501);
+  EXPECT_EQ(guard.state(), DiskState::kLow);
+  EXPECT_TRUE(guard.compactions_lag());
+  Sample(guard, 1000, 400, 0, 300, 0, 249);
+  EXPECT_FALSE(guard.compactions_lag());
+  Sample(guard, 1000, 400, 0, 300, 0, 250);
+  EXPECT_TRUE(guard.compactions_lag()) << "what it has written is free again at its end";
+  Sample(guard, 1249, 400);
+  EXPECT_FALSE(guard.compactions_lag());
 }
 
 TEST(DiskGuard, CountsWhatIsTakenInBetweenReadings) {
@@ -147,7 +189,7 @@ TEST(DiskGuard, CompactionsLeaveRoomForTheBuffers) {
 
 TEST(DiskGuard, ADiskThatTellsNothingIsNotFull) {
   DiskGuard guard(kMarks);
-  guard.Sample({~uint64_t{0}, 400 * kMiB, 5 * kMiB, {kMiB, false}});
+  guard.Sample({~uint64_t{0}, 400 * kMiB, 5 * kMiB, {kMiB, 0, 0, false}});
   EXPECT_EQ(guard.state(), DiskState::kOk);
   EXPECT_TRUE(guard.Fits(16 * kMiB));
 }

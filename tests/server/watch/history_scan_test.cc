@@ -28,7 +28,7 @@ TEST(HistoryScan, GivesEveryChangeOnceAndInOrderHoweverFewAtATime) {
         ASSERT_TRUE(step.ok()) << step.status();
         more = *step;
       }
-      for (const auto& [place, version] : scan.found()) told.push_back({place.first, place.second});
+      told.insert(told.end(), scan.found().begin(), scan.found().end());
       ASSERT_GT(scan.end(), from);
       from = scan.end();
     }
