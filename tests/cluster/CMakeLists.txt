@@ -11,6 +11,10 @@ foreach(TEST durability growth identity input kvctl listen membership routing se
 endforeach()
 kvd_test(plain_client_test SRCS plain_client_test.cc DEPS kvd_mini_cluster kvd_grpc GTest::gmock)
 kvd_test(lease_test SRCS lease_test.cc DEPS kvd_mini_cluster)
+add_executable(recipe_user recipe_user.cc)
+target_link_libraries(recipe_user PRIVATE kvd_client kvd_options)
+target_compile_definitions(lease_test PRIVATE RECIPE_USER="$<TARGET_FILE:recipe_user>")
+add_dependencies(lease_test recipe_user)
 kvd_test(languages_test SRCS languages_test.cc DEPS kvd_mini_cluster)
 target_compile_definitions(languages_test PRIVATE KVD_SOURCE="${PROJECT_SOURCE_DIR}" KVD_NODE_DIRECTORY="${CMAKE_BINARY_DIR}/node")
 kvd_test(kvctl_use_test SRCS kvctl_arguments_test.cc kvctl_commands_test.cc kvctl_transfer_test.cc DEPS kvd_mini_cluster)
@@ -49,11 +53,11 @@ kvd_test(bad_client_test SRCS bad_client_test.cc DEPS kvd_mini_cluster kvd_raw_h
 # Faults on real stores: README.md.
 kvd_library(kvd_nemesis
   SRCS bad_clients.cc control_group.cc damage.cc disk_image.cc fault_cluster.cc fault_cluster_repair.cc nemesis_run.cc
-       lone_store.cc network.cc replica_state.cc sandbox.cc slow_link.cc tracer.cc
+       lone_store.cc network.cc replica_state.cc sandbox.cc slow_link.cc tracer.cc transaction_load.cc
        faults/client_faults.cc faults/disk_faults.cc faults/limit_faults.cc faults/member_faults.cc
        faults/network_faults.cc faults/power_faults.cc faults/process_faults.cc faults/registry.cc faults/storm.cc
   HDRS bad_clients.h control_group.h damage.h disk_image.h fault_cluster.h lone_store.h nemesis_run.h network.h replica_state.h
-       sandbox.h slow_link.h tracer.h faults/fault.h
+       sandbox.h slow_link.h tracer.h transaction_load.h faults/fault.h
   DEPS kvd_mini_cluster)
 add_library(kvd_wall_clock MODULE wall_clock.cc)
 target_compile_definitions(kvd_nemesis PRIVATE WALL_CLOCK_LIBRARY="$<TARGET_FILE:kvd_wall_clock>")
@@ -78,10 +82,12 @@ kvd_test(nemesis_tools_test SRCS nemesis_tools_test.cc DEPS kvd_nemesis kvd_rock
 add_test(NAME nemesis_short_test COMMAND nemesis --runs 3 --seconds 3 --only isolate-leader,sync-error,decay)
 add_test(NAME nemesis_loops_test COMMAND nemesis --runs 2 --seconds 3 --only isolate-leader,decay)
 set_property(TEST nemesis_loops_test PROPERTY ENVIRONMENT KVD_TEST_LOOPS=3)
+add_test(NAME nemesis_transactions_test
+  COMMAND nemesis --runs 3 --seconds 8 --transactions --only isolate-leader,kill,pause-leader)
 add_test(NAME power_loss_test COMMAND nemesis --runs 1 --seconds 5 --only power-loss-all)
 add_test(NAME kill_loop_short_test COMMAND kill_loop --loops 60)
 add_test(NAME bit_flips_short_test COMMAND bit_flips --places 90)
-set_tests_properties(nemesis_short_test nemesis_loops_test power_loss_test kill_loop_short_test bit_flips_short_test
+set_tests_properties(nemesis_short_test nemesis_loops_test nemesis_transactions_test power_loss_test kill_loop_short_test bit_flips_short_test
   PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77)
 kvd_test(lost_disk_test SRCS lost_disk_test.cc DEPS kvd_mini_cluster kvd_data_directory)
 kvd_test(verify_test SRCS verify_test.cc DEPS kvd_mini_cluster kvd_rocks_engine)

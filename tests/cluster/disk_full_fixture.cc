@@ -13,7 +13,6 @@
 namespace kvd {
 namespace {
 
-constexpr size_t kDiskMb = 320;
 const std::vector<std::string> kFlags = {"--disk-low-water-mb", "64", "--disk-reserve-mb", "96",
                                          "--write-buffer-mb",   "1",  "--log-keep-mb",     "4",
                                          "--retention-s",       "2"};
@@ -30,11 +29,16 @@ void DiskFull::TearDown() {
 }
 
 void DiskFull::Start(int stores, int first_small, int last_small) {
-  cluster_ = std::make_unique<MiniCluster>(stores, kFlags, [&](const MiniCluster& cluster) {
+  StartOn(320, stores, first_small, last_small, kFlags);
+}
+
+void DiskFull::StartOn(size_t disk_mb, int stores, int first_small, int last_small,
+                       const std::vector<std::string>& flags) {
+  cluster_ = std::make_unique<MiniCluster>(stores, flags, [&](const MiniCluster& cluster) {
     for (int n = first_small; n <= last_small; ++n) {
       std::string path = cluster.DataDir(n);
       std::filesystem::create_directories(path);
-      std::string size = absl::StrCat("size=", kDiskMb, "m");
+      std::string size = absl::StrCat("size=", disk_mb, "m");
       KVD_CHECK(mount("kvd-test", path.c_str(), "tmpfs", 0, size.c_str()) == 0);
       mounted_.push_back(path);
     }

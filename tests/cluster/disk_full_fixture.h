@@ -21,6 +21,8 @@ class DiskFull : public testing::Test {
   // Stores from `first_small` to `last_small` get a disk of 320 MiB of their own: a reserve of 96
   // MiB, and 64 MiB that writes of data leave.
   void Start(int stores, int first_small, int last_small);
+  void StartOn(size_t disk_mb, int stores, int first_small, int last_small,
+               const std::vector<std::string>& flags);
 
   // One that does not compress.
   std::string RandomValue();

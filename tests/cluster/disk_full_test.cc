@@ -1,6 +1,8 @@
 // Real stores on small disks: writes stop before the disk is full and go on by themselves, reads
 // and deletes never stop, and nothing acknowledged is lost.
+#include <chrono>
 #include <filesystem>
+#include <thread>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -43,6 +45,27 @@ TEST_F(DiskFull, WritesStopBeforeItAndGoOnAfterDeletes) {
   EXPECT_TRUE(cluster_->Running(1));
   EXPECT_EQ(ReserveBytes(1), 96u << 20);
   ExpectAllThere(*client);
+}
+
+// Compactions lag behind them. What those need must be there when data stops.
+TEST_F(DiskFull, AfterFastWritesDeletesMakeRoomToo) {
+  // A delete can be sent again for as long as the retention: the client does so after 2 s.
+  StartOn(1500, 1, 1, 1, {"--retention-s", "10"});
+  std::string value = RandomValue();
+  auto put = [&](int writer) {
+    auto client = cluster_->Connect();
+    auto end = std::chrono::steady_clock::now() + std::chrono::seconds(10);
+    for (int i = 0; std::chrono::steady_clock::now() < end; ++i) {
+      if (!client->Put(absl::StrCat("fill/", writer, "/", i), value).ok()) return;
+    }
+  };
+  std::vector<std::thread> writers;
+  for (int writer = 0; writer < 8; ++writer) writers.emplace_back(put, writer);
+  for (std::thread& writer : writers) writer.join();
+  auto client = cluster_->Connect();
+  auto deleted = cluster_->Kvctl({"--timeout-ms", "60000", "delete", "--prefix", "fill/"});
+  EXPECT_EQ(deleted.exit_code, 0) << deleted.output;
+  EXPECT_TRUE(AwaitWrites(*client)) << cluster_->Log(1) << cluster_->Metrics(1);
 }
 
 TEST_F(DiskFull, FilledByOthersItEndsAndServesWhatItCanAfterARestart) {

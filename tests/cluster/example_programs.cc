@@ -82,6 +82,9 @@ TEST_F(ExamplePrograms, AllWorkIsDoneThoughAWorkerDies) {
   waitpid(dies, nullptr, 0);
   KillStores();
   ExpectToSucceed(others);
+  // Each new leader gives the dead worker's lease its whole time again, longer than the others wait
+  // for work.
+  ExpectToSucceed({Start({"workers", "work"})});
   EXPECT_EQ(Rows("squares/").size(), 60u);
   EXPECT_EQ(Rows("squares/")["squares/7"], "49");
   EXPECT_TRUE(Rows("work/").empty()) << "nothing is left in the queue";
@@ -89,19 +92,25 @@ TEST_F(ExamplePrograms, AllWorkIsDoneThoughAWorkerDies) {
 
 TEST_F(ExamplePrograms, LeadersFollowEachOther) {
   std::vector<uint64_t> numbers;
+  std::atomic<bool> reigns = false, followed = false;
   auto watcher = client_->Watch({.start = "reign", .end = "reigo"}, [&](auto next) {
     ASSERT_TRUE(next.ok()) << next.status();
-    for (const Change& change : next->changes) numbers.push_back(std::stoull(change.value));
+    for (const Change& change : next->changes) {
+      numbers.push_back(std::stoull(change.value));
+      reigns = true;
+      followed = numbers.back() > numbers.front();
+    }
   });
   std::vector<pid_t> candidates = {Start({"leader", "a"}, "a"), Start({"leader", "b"}, "b")};
   auto led = [&](const char* name) {
     return ReadAll(OutputOf(name)).find("leads") != std::string::npos;
   };
-  ASSERT_TRUE(MiniCluster::Await([&] { return led("a") || led("b"); }));
+  // A leader that has not written its number yet could be followed unseen.
+  ASSERT_TRUE(MiniCluster::Await([&] { return reigns && (led("a") || led("b")); }));
   int first = led("a") ? 0 : 1;
   kill(candidates[static_cast<size_t>(first)], SIGSTOP);
   KillStores();
-  EXPECT_TRUE(MiniCluster::Await([&] { return led(first == 0 ? "b" : "a"); }));
+  EXPECT_TRUE(MiniCluster::Await([&] { return led(first == 0 ? "b" : "a") && followed; }));
   kill(candidates[static_cast<size_t>(first)], SIGCONT);
   std::this_thread::sleep_for(seconds(1));
   for (pid_t pid : candidates) {
@@ -110,7 +119,6 @@ TEST_F(ExamplePrograms, LeadersFollowEachOther) {
   }
   watcher.reset();
   EXPECT_TRUE(std::is_sorted(numbers.begin(), numbers.end())) << "one wrote after its time";
-  EXPECT_GT(numbers.back(), numbers.front());
 }
 
 TEST_F(ExamplePrograms, TheIndexIsNeverOutOfStep) {

@@ -81,8 +81,8 @@ std::vector<std::string> FaultCluster::Words(int n) const {
   if (setup_.launcher) {
     for (std::string& word : setup_.launcher(n)) words.push_back(std::move(word));
   }
-  words.insert(words.end(),
-               {KvdPath(), "--listen", Address(n), "--data-dir", DataDir(n), "--cores", "1"});
+  words.insert(words.end(), {KvdPath(), "--listen", Address(n), "--data-dir", DataDir(n), "--cores",
+                             std::to_string(setup_.cores)});
   for (std::string& word : LoopFlags()) words.push_back(std::move(word));
   if (!bootstrapped_) {
     words.push_back("--bootstrap");

@@ -25,6 +25,7 @@ enum class Ending {
 
 struct ClusterSetup {
   int stores = 3;
+  int cores = 1;  // that each store says it has: there is a data group for every four
   bool slow_links = false;
   std::vector<std::string> flags;
   // What to put before the words that start store n; runs in its namespace.

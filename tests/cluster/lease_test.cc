@@ -37,6 +37,9 @@ class Leases : public testing::Test {
     all.insert(all.end(), words.begin(), words.end());
     return Spawn(all, output_);
   }
+  pid_t Use(const std::string& recipe, const std::string& name) {
+    return Spawn({RECIPE_USER, cluster_.Addresses(), recipe, name}, output_);
+  }
   bool Says(const std::string& text) {
     return MiniCluster::Await([&] { return ReadAll(output_).find(text) != std::string::npos; });
   }
@@ -202,6 +205,38 @@ TEST_F(Leases, WorkOfAProgramThatIsGoneIsDoneByAnother) {
       TakeWork(client_.get(), "jobs", {.wait = milliseconds(0)}).status()));
 }
 
+TEST_F(Leases, WorkOfAPausedProgramIsDoneByAnother) {
+  ASSERT_TRUE(PushWork(client_.get(), "jobs", "one").ok());
+  pid_t worker = Use("work", "jobs");
+  ASSERT_TRUE(Says("took one"));
+  kill(worker, SIGSTOP);
+  auto again = TakeWork(client_.get(), "jobs", {.wait = seconds(20)});
+  ASSERT_TRUE(again.ok()) << again.status();
+  EXPECT_EQ((*again)->value(), "one");
+  kill(worker, SIGCONT);
+  EXPECT_TRUE(Says("ended ABORTED"));
+  EXPECT_EQ(Wait(worker), 0);
+  EXPECT_TRUE((*again)->Done().ok());
+}
+
+TEST_F(Leases, APausedPartyOfABarrierDoesNotCount) {
+  pid_t party = Use("barrier", "start");
+  ASSERT_TRUE(MiniCluster::Await([&] { return There("start/0000000000000001"); }));
+  kill(party, SIGSTOP);
+  EXPECT_TRUE(MiniCluster::Await([&] { return !There("start/0000000000000001"); }));
+  auto arrive = [&](milliseconds wait) {
+    return ArriveAtBarrier(client_.get(), "start", 3, wait).code();
+  };
+  absl::StatusCode other = absl::StatusCode::kOk;
+  std::thread second([&] { other = arrive(seconds(2)); });
+  EXPECT_EQ(arrive(seconds(2)), absl::StatusCode::kDeadlineExceeded);
+  second.join();
+  EXPECT_EQ(other, absl::StatusCode::kDeadlineExceeded);
+  kill(party, SIGCONT);
+  EXPECT_TRUE(Says("ended ABORTED"));
+  EXPECT_EQ(Wait(party), 0);
+}
+
 TEST_F(Leases, ABarrierOpensWhenTheLastOneHasCome) {
   std::atomic<int> passed = 0;
   std::vector<std::thread> parties;
@@ -219,6 +254,7 @@ TEST_F(Leases, ABarrierOpensWhenTheLastOneHasCome) {
   EXPECT_TRUE(
       absl::IsDeadlineExceeded(ArriveAtBarrier(client_.get(), "barrier", 4, milliseconds(100))))
       << "the next round begins anew";
+  EXPECT_FALSE(There("barrier/0000000000000005")) << "one whose wait is over does not count";
 }
 
 }  // namespace

@@ -25,6 +25,7 @@ struct Arguments {
   int runs = 1;
   int seconds = 60;
   int clients = 16;
+  bool transactions = false;
   uint64_t seed = 1;
   std::vector<std::string> only;
   bool list = false;
@@ -45,6 +46,10 @@ bool Parse(int argc, char** argv, Arguments* a, int* exit_code) {
   app.add_option("--clients", a->clients, "Of the load")
       ->check(CLI::Range(1, 500))
       ->capture_default_str();
+  app.add_flag(
+      "--transactions", a->transactions,
+      "Also transactions over two groups, whose shards move; for faults that leave the stores "
+      "their places");
   app.add_option("--seed", a->seed, "Of the first run; it also picks the fault")
       ->capture_default_str();
   app.add_option("--only", a->only, "Faults to choose from")->delimiter(',');
@@ -86,6 +91,7 @@ bool RunOne(const Arguments& a, int number, const char* program) {
   options.fault = &KindFor(a, options.seed);
   options.seconds = a.seconds;
   options.clients = a.clients;
+  options.transactions = a.transactions;
   options.directory = absl::StrCat(a.directory, "/", options.fault->name, "-", options.seed);
   options.name =
       absl::StrCat(std::filesystem::path(a.directory).filename().string(), "-", options.seed);
@@ -99,9 +105,10 @@ bool RunOne(const Arguments& a, int number, const char* program) {
   if (!well) {
     for (const std::string& problem : report.problems) std::printf("     %s\n", problem.c_str());
     std::printf(
-        "     files: %s\n     again: %s --runs 1 --seconds %d --clients %d --seed %lu --only %s\n",
-        options.directory.c_str(), program, a.seconds, a.clients, options.seed,
-        options.fault->name);
+        "     files: %s\n     again: %s --runs 1 --seconds %d --clients %d --seed %lu --only "
+        "%s%s\n",
+        options.directory.c_str(), program, a.seconds, a.clients, options.seed, options.fault->name,
+        a.transactions ? " --transactions" : "");
   } else if (!a.keep) {
     std::filesystem::remove_all(options.directory);
   }

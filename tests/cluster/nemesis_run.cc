@@ -5,12 +5,14 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "tests/cluster/control_group.h"
 #include "tests/cluster/load.h"
 #include "tests/cluster/process.h"
 #include "tests/cluster/replica_state.h"
 #include "tests/cluster/sandbox.h"
+#include "tests/cluster/transaction_load.h"
 
 namespace kvd {
 namespace {
@@ -29,6 +31,7 @@ class OneRun {
     setup.name = options_.name;
     setup.directory = options_.directory;
     fault_->SetUp(&setup);
+    if (options_.transactions) setup.cluster.cores = 3;
     FaultCluster cluster(options_.directory, setup.cluster);
     cluster_ = &cluster;
     absl::Status started = cluster.StartAll();
@@ -54,11 +57,13 @@ class OneRun {
     RecordedLoad load(load_options);
     auto end = std::chrono::steady_clock::now() + std::chrono::seconds(options_.seconds);
     AwaitProgress(load, "the start");
+    if (options_.transactions) BeginTransactions();
     while (std::chrono::steady_clock::now() < end && cluster_->problems().empty()) {
       Wait(random_.Between(300, 1500));
       OneTime(load);
     }
     load.Stop();
+    if (transactions_ != nullptr) transactions_->Stop();
     report_.operations = load.operations();
     report_.unknown = load.unknown();
     report_.longest_gap_ms = load.longest_gap_ms();
@@ -70,6 +75,39 @@ class OneRun {
                                         " times and never struck"));
     }
     Check(load);
+  }
+
+  void BeginTransactions() {
+    auto has_both = [this] {
+      client::ClusterClient client(cluster_->Addresses(), std::chrono::seconds(5));
+      auto status = client.Group(3);
+      return status.ok() && !status->joint() && status->replicas_size() == cluster_->size();
+    };
+    if (!Await(has_both, 60)) return cluster_->AddProblem("there is no second data group");
+    constexpr int kClients = 8;
+    transactions_ =
+        std::make_unique<TransactionLoad>(cluster_->Addresses(), kClients, options_.seed);
+  }
+
+  void CheckTransactions() {
+    for (const std::string& problem : transactions_->Problems()) cluster_->AddProblem(problem);
+    cluster_->Note(absl::StrCat(transactions_->committed(), " transactions were committed, ",
+                                transactions_->moved(), " times a shard split, merged or moved"));
+    if (transactions_->committed() == 0 || transactions_->moved() == 0)
+      cluster_->AddProblem("no transaction was committed, or no shard moved");
+  }
+
+  // Of all groups.
+  absl::Status Verify() {
+    Finished verified;
+    bool equal = Await(
+        [&] {
+          verified = RunProgram(
+              {KvctlPath(), "--connect", absl::StrJoin(cluster_->Addresses(), ","), "verify"}, 60);
+          return verified.exit_code == 0;
+        },
+        40);
+    return equal ? absl::OkStatus() : absl::DataLossError(verified.output);
   }
 
   void OneTime(RecordedLoad& load) {
@@ -131,7 +169,12 @@ class OneRun {
       cluster_->AddProblem(absl::StrCat("the last reads failed: ", std::string(read.ToString())));
     for (const std::string& problem : load.Problems()) cluster_->AddProblem(problem);
     absl::Status equal = cluster_->Recover();
-    if (equal.ok()) equal = CompareReplicas(*cluster_);
+    if (transactions_ != nullptr) {
+      CheckTransactions();
+      if (equal.ok()) equal = Verify();
+    } else if (equal.ok()) {
+      equal = CompareReplicas(*cluster_);
+    }
     // A store may meet old damage only now.
     if (absl::IsFailedPrecondition(equal) && cluster_->Recover().ok())
       equal = CompareReplicas(*cluster_);
@@ -147,6 +190,7 @@ class OneRun {
   Random random_;
   const std::unique_ptr<Fault> fault_;
   FaultCluster* cluster_ = nullptr;
+  std::unique_ptr<TransactionLoad> transactions_;
   uint64_t struck_ = 0;  // of the times that it was inflicted
   RunReport report_;
 };

@@ -15,6 +15,8 @@ struct RunOptions {
   uint64_t seed = 1;
   int seconds = 60;
   int clients = 16;
+  // Transactions over two groups, whose shards move, beside the other load.
+  bool transactions = false;
   std::string name;       // unique on the machine
   std::string directory;  // exists; data, logs and the report go there
 };

@@ -1,11 +1,14 @@
 // Keys of several groups, from the client and from kvctl: what reaches across groups does, and what
 // operators do with shards is done.
+#include <grpcpp/create_channel.h>
+
 #include <thread>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "kvd/v1/kv.grpc.pb.h"
 #include "tests/cluster/spread_keys.h"
 
 namespace kvd {
@@ -74,6 +77,41 @@ TEST_F(Routing, WhatReachesAcrossGroups) {
   EXPECT_EQ(deleted->deleted, 900u);
   EXPECT_THAT(cluster_.Kvctl({"scan", "--count"}).output, HasSubstr("100"));
   EXPECT_EQ(client_->DeleteRange("x", "a").status().code(), absl::StatusCode::kInvalidArgument);
+}
+
+TEST_F(Routing, ARangeIsDeletedAtOneInstant) {
+  auto written = client_->Batch(Puts());
+  ASSERT_TRUE(written.ok()) << written.status();
+  auto stub =
+      v1::Kv::NewStub(grpc::CreateChannel(cluster_.Address(2), grpc::InsecureChannelCredentials()));
+  v1::DeleteRangeRequest request;
+  request.mutable_header()->mutable_writer()->set_client_id(7);
+  request.mutable_header()->mutable_writer()->set_sequence(1);
+  request.mutable_header()->mutable_writer()->set_token(written->version);
+  request.mutable_range()->set_start(Key(50));
+  request.mutable_range()->set_end(Key(950));
+  request.set_atomic(true);
+  auto ask = [&](v1::DeleteRangeResponse* response) {
+    grpc::ClientContext context;
+    return stub->DeleteRange(&context, request, response);
+  };
+  v1::DeleteRangeResponse response;
+  request.set_limit(899);
+  EXPECT_THAT(ask(&response).error_message(), HasSubstr("900 keys or more, the limit is 899"));
+  EXPECT_THAT(cluster_.Kvctl({"scan", "--count"}).output, HasSubstr("1000"));
+  request.clear_limit();
+  // The second time its answer was lost.
+  for (uint32_t attempt : {1, 2}) {
+    request.mutable_header()->mutable_writer()->set_attempt(attempt);
+    response.Clear();
+    grpc::Status deleted = ask(&response);
+    ASSERT_TRUE(deleted.ok()) << deleted.error_message();
+    EXPECT_EQ(response.deleted(), 900u);
+    EXPECT_TRUE(response.atomic());
+  }
+  EXPECT_THAT(cluster_.Kvctl({"scan", "--count"}).output, HasSubstr("100"));
+  EXPECT_THAT(cluster_.Kvctl({"delete", "--prefix", "key", "--atomic"}).output,
+              HasSubstr("deleted 100"));
 }
 
 // Four clients move amounts between accounts of all groups, and read them meanwhile.

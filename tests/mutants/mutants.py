@@ -6,7 +6,7 @@
 
 Each mutant is a replacement in one file that has cost some real system data. The tree is copied and run as it is
 over the same seeds, which must be clean: else nothing that follows means anything. Then each mutant is built, and
-the tests of a group's state, of outputs and of slow disks, random runs of bare cores, the scenarios by name, and the simulated
+the tests of a group's state, of outputs, slow disks, leases and transactions, random runs of bare cores, the scenarios by name, and the simulated
 clusters, of one group and those that look after themselves, and of jobs, run until a seed or a scenario fails,
 which is all that counts as found. A mutant that no seed within the limit finds is a hole in the checkers, and so
 is one whose runs hang, unless it may: the exit code is 1.
@@ -35,7 +35,8 @@ MAY_HANG = set()
 
 # The simulators, the quickest first, and what builds each.
 TARGETS = {"transfers": "raft_core_transfer_test", "groups": "shard_test", "outputs": "output_scenario_test",
-           "disks": "slow_disk_scenario_test",
+           "disks": "slow_disk_scenario_test", "leases": "lease_scenario_test",
+           "transactions": "transaction_scenario_test",
            "cores": "core_chaos", "scenarios": "scenario_test", "jobs": "jobs_soak", "cluster": "soak",
            "world": "world_soak"}
 
@@ -147,7 +148,13 @@ MUTANTS = [
      "if (!it.Valid() || !IsVersionOf(prefix, it.key())) return dead;",
      "if (dead || !it.Valid() || !IsVersionOf(prefix, it.key())) return dead;"),
     ("entries in one batch do not see each other", "server/shard/data_group_apply.cc",
-     "unwritten_ && Reads(*command) ? WriteBatch(batch) : absl::OkStatus();", "absl::OkStatus();"),
+     "if (unwritten_ && Reads(*command) && touched_.MayHaveKeyOf(*command)) {", "if (false) {"),
+    ("a key that a lock's end writes counts as untouched", "server/shard/data_group_transactions.cc",
+     "touched_.Add(write.key);", "(void)write;"),
+    ("a write over several groups counts as old before it is there", "server/shard/data_group_transactions.cc",
+     "applied_times_.NoteLate(step.at);", ""),
+    ("an older version than the newest counts as unchanged", "server/shard/data_group_read.cc",
+     "if ((*newest)->timestamp > at) return Duration::zero();", ""),
     ("a write does not tell the row cache", "server/shard/executor.cc",
      "rows_->Replace(key, timestamp, encoded);", ""),
     ("a watch is told before a write over several groups is whole", "server/watch/change_poll.cc",
@@ -164,6 +171,20 @@ MUTANTS = [
      "writers_.Restart(meta_.clock);\n  recent_.changes().Restart(meta_.clock);", "writers_.Restart(meta_.clock);"),
     ("a watch is told of a shard that is another group's", "server/watch/change_poll.cc",
      "if (here.meta().shards.Serving(point.key) == nullptr) return true;", ""),
+    ("a decision of an earlier leader still counts", "server/shard/executor_transaction.cc",
+     "step.term != term || ", ""),
+    ("a write over several groups counts from before its locks", "server/request/transactions.cc",
+     "  command.timestamp = run->vote.prepared + 1;\n", "",
+     "  step.others = run->vote;\n", "  step.others = run->vote;\n  step.others.prepared = Timestamp();\n"),
+    ("a locked key counts as untouched", "server/shard/data_group_read.cc",
+     "meta_.outputs.locks() || meta_.transactions.IsLocked(user_key)", "meta_.outputs.locks()"),
+    ("a watch goes on where its history is forgotten", "server/watch/change_polls.cc",
+     "if (poll->from.resolved() < std::min(here->meta().floor, here->changes().since())) {", "if (false) {",
+     "  if (poll->from.resolved() < here->meta().floor) {", "  if (false) {"),
+    ("a former leader keeps leases alive", "server/lease/lease_answers.cc",
+     "  here->PrepareRead({}, [", "  if (loaded_) return then();\n  here->PrepareRead({}, ["),
+    ("a former leader ends leases", "server/request/dispatcher.cc",
+     "  bool lasts = !request->office ||", "  bool lasts = true || !request->office ||"),
     ("a lease ends while a key is put with it", "server/lease/lease_ending.cc",
      "set_since(attached.read_at)", "set_since(~uint64_t{0} >> 1)"),
     ("a new leader gives leases half their time", "server/lease/lease_keeper.cc",
@@ -176,8 +197,8 @@ MUTANTS = [
      "part->ranges.push_back(std::move(range));", "part->ranges.push_back(std::move(range));\n      break;"),
     ("a range that a condition is on is not locked", "server/shard/transaction_table.cc",
      "return locks_.contains(key) ||", "return locks_.contains(key) || false &&"),
-    ("a read in the past fills the row cache", "server/shard/data_group_read.cc",
-     "if (checked && at >= meta_.clock) row_cache_.Insert(", "if (checked) row_cache_.Insert("),
+    ("a read in the past fills the row cache", "server/storage/cached_get.cc",
+     "if (checked && newest) rows", "if (checked) rows"),
     ("a wiped state keeps the row cache", "server/shard/data_group_snapshot.cc",
      "  row_cache_.Clear();\n", ""),
     ("a value that is not the one written is read all the same", "server/storage/mvcc_reader.cc",
@@ -248,12 +269,12 @@ MUTANTS = [
      "step.at >= record.prepared && now > step.at;", "step.at >= record.prepared;",
      "record.at = step.at;", "record.at = std::min(step.at, now);"),
     ("a read that has waited is as of when it began", "server/request/dispatcher_read.cc",
-     "if (InfoOf(status).kind == ErrorKind::kBusy) return Hold(request, status);",
-     "if (InfoOf(status).kind == ErrorKind::kBusy) {\n    auto* read = request->item.has_get() ? "
+     "route.here->HurryResolves();\n    return Hold(request, status);",
+     "auto* read = request->item.has_get() ? "
      "request->item.mutable_get()->mutable_read()\n                 : request->item.has_scan() ? "
      "request->item.mutable_scan()->mutable_read()\n                 : "
      "request->item.mutable_multi_get()->mutable_read();\n    read->set_consistency(v1::ReadOptions::SNAPSHOT);\n"
-     "    read->set_timestamp(point->at.value());\n    return Hold(request, status);\n  }"),
+     "    read->set_timestamp(point->at.value());\n    return Hold(request, status);"),
     ("what an output replaces gets no tombstone", "server/shard/data_group_outputs.cc",
      "bool replaced = timestamp != record.at;", "bool replaced = timestamp != record.at;\n    if (replaced) return true;"),
     ("what is staged survives a move", "server/shard/data_group_shards.cc",
@@ -309,7 +330,7 @@ MUTANTS = [
     ("a read is answered though the disk has not given all of it", "server/request/dispatcher_read.cc",
      "if (!whole) return AwaitDisk(request, route);", "(void)whole;",
      "if (!attempt.whole() || !status.ok()) return false;", "if (!status.ok()) return false;"),
-    ("the row cache learns from a read that lacks versions", "server/shard/data_group_read.cc",
+    ("the row cache learns from a read that lacks versions", "server/storage/cached_get.cc",
      "if (Attempt::HasMissed() || !found.ok() ||", "if (!found.ok() ||"),
     ("a scan that lacks versions takes ranges for empty", "server/request/scan_page.cc",
      "|| !learns_ || Attempt::HasMissed()) return;", "|| !learns_) return;"),
@@ -340,9 +361,9 @@ MUTANTS = [
     ("rows fetched from disk for the store's loop are handled on the group's", "server/node/node_handle.cc",
      "ComesHome<>(host_->LoopOf(group.group()), std::move(fetched))", "std::move(fetched)"),
     ("a condition goes by a value that was fetched before others changed it", "server/shard/executor.cc",
-     "auto found = reader_.Get(condition.key, at);",
+     "auto found = Get(condition.key, at);",
      "auto fetched = Timestamp(at.value() - (Attempt::IsAgain() ? uint64_t{50} << kTimestampCounterBits : 0));\n"
-     "  auto found = reader_.Get(condition.key, fetched);"),
+     "  auto found = Get(condition.key, fetched);"),
     ("the sweep goes by what it has read so far", "server/storage/sweeper.cc",
      "  if (Attempt::HasMissed()) return 0;\n", ""),
 ]
@@ -383,6 +404,8 @@ def simulators(directory, core_seeds, seeds, chosen):
              ("groups", [directory / "tests/server/shard_test", "--gtest_brief=1"], 1),
              ("outputs", [directory / "tests/sim/output_scenario_test", "--gtest_brief=1"], 1),
              ("disks", [directory / "tests/sim/slow_disk_scenario_test", "--gtest_brief=1"], 1),
+             ("leases", [directory / "tests/sim/lease_scenario_test", "--gtest_brief=1"], 1),
+             ("transactions", [directory / "tests/sim/transaction_scenario_test", "--gtest_brief=1"], 1),
              ("cores", [directory / "tests/raft/core_chaos", "--seeds", str(core_seeds)], core_seeds),
              ("scenarios", [directory / "tests/sim/scenario_test", "--gtest_brief=1"], 1),
              ("jobs", [directory / "tests/mapreduce/coordinator/jobs_soak", "--stop", "--seeds", str(seeds)], seeds),

@@ -1,5 +1,6 @@
 #include "tests/released/upgraded_cluster.h"
 
+#include <algorithm>
 #include <map>
 
 #include "absl/strings/match.h"
@@ -80,13 +81,22 @@ void UpgradedCluster::Restart(int n, Program program, const std::function<void()
 }
 
 void UpgradedCluster::RestartBehindTheLog(int n, Program program) {
+  const std::vector<int> others = {n % kStores + 1, (n + 1) % kStores + 1};
+  // Once the store is down, it has no entry above these.
   std::map<uint64_t, uint64_t> last;
-  v1::StatusResponse before = StatusOf(n);
-  for (const v1::GroupStatus& group : before.groups()) last[group.group_id()] = group.last_index();
+  auto note_last = [&] {
+    for (int other : others) {
+      v1::StatusResponse status = StatusOf(other);
+      for (const v1::GroupStatus& group : status.groups()) {
+        uint64_t& index = last[group.group_id()];
+        index = std::max<uint64_t>(index, group.last_index());
+      }
+    }
+  };
   // Whoever leads a group then has to send a snapshot.
   auto is_behind = [&] {
     std::map<uint64_t, int> logs_without_it;
-    for (int other : {n % kStores + 1, (n + 1) % kStores + 1}) {
+    for (int other : others) {
       v1::StatusResponse status = StatusOf(other);
       for (const v1::GroupStatus& group : status.groups()) {
         bool begins_later = group.first_index() > last[group.group_id()] + 1;
@@ -96,6 +106,7 @@ void UpgradedCluster::RestartBehindTheLog(int n, Program program) {
     return false;
   };
   ASSERT_NO_FATAL_FAILURE(Restart(n, program, [&] {
+    note_last();
     std::string value(kBulkBytes, 'v');
     EXPECT_TRUE(MiniCluster::Await(
         [&] {
