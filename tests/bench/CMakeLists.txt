@@ -13,7 +13,7 @@ target_link_libraries(kvd_bench_etcd PUBLIC gRPC::grpc++ protobuf::libprotobuf)
 
 kvd_library(kvd_bench
   SRCS generator.cc options.cc report.cc targets.cc usage.cc workload.cc
-  HDRS generator.h histogram.h options.h pipeline_target.h report.h target.h unary_target.h usage.h workload.h
+  HDRS generator.h histogram.h options.h pipeline_target.h report.h servers_flags.h target.h unary_target.h usage.h workload.h
   DEPS kvd_runtime_grpc kvd_client kvd_client_grpc kvd_grpc kvd_bench_etcd CLI11::CLI11)
 add_executable(kvbench kvbench.cc)
 target_link_libraries(kvbench PRIVATE kvd_bench absl::synchronization kvd_options)
@@ -21,6 +21,8 @@ add_executable(move_pauses move_pauses.cc watchers.cc watchers.h)
 target_link_libraries(move_pauses PRIVATE kvd_bench kvd_cluster_client kvd_options)
 add_executable(lease_bench lease_bench.cc)
 target_link_libraries(lease_bench PRIVATE kvd_bench kvd_options)
+add_executable(transaction_bench transaction_bench.cc)
+target_link_libraries(transaction_bench PRIVATE kvd_bench kvd_client kvd_options)
 add_executable(watch_bench watch_bench.cc)
 target_link_libraries(watch_bench PRIVATE kvd_bench kvd_options)
 add_executable(neighbours neighbours.cc)

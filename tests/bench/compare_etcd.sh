@@ -37,7 +37,8 @@ out=$(cd "$out" && pwd) data=$out/data
 rm -rf "$data"
 mkdir -p "$data"
 . tests/bench/cluster.sh
-etcd_pids=() redis_pid=
+. tests/bench/etcd_cluster.sh
+redis_pid=
 cleanup() {
   kill "${kvd_pids[@]}" "${etcd_pids[@]}" $redis_pid 2>/dev/null || true
   wait 2>/dev/null || true
@@ -45,31 +46,6 @@ cleanup() {
 }
 trap cleanup EXIT
 
-etcd_port() { echo $((port_base + 100 + $1)); }
-peer_url() { echo "http://127.0.0.1:$((port_base + 110 + $1))"; }
-start_etcd() { # member
-  local url
-  url=http://127.0.0.1:$(etcd_port "$1")
-  etcd --name "m$1" --data-dir "$data/etcd$1" --log-level error --initial-cluster-token "kvd-bench-$port_base" \
-    --listen-client-urls "$url" --advertise-client-urls "$url" \
-    --listen-peer-urls "$(peer_url "$1")" --initial-advertise-peer-urls "$(peer_url "$1")" \
-    --initial-cluster "m1=$(peer_url 1),m2=$(peer_url 2),m3=$(peer_url 3)" >>"$data/etcd$1.log" 2>&1 &
-  etcd_pids[$1]=$!
-}
-etcd_healthy() { local i; for i in 1 2 3; do curl -fs "http://127.0.0.1:$(etcd_port $i)/health" | grep -q true || return 1; done; }
-etcd_pages() { echo "http://127.0.0.1:$(etcd_port 1)/metrics,http://127.0.0.1:$(etcd_port 2)/metrics,http://127.0.0.1:$(etcd_port 3)/metrics"; }
-etcd_leader() {
-  local i
-  for i in 1 2 3; do
-    [ "$(curl -s "http://127.0.0.1:$(etcd_port $i)/metrics" | awk '/^etcd_server_is_leader /{print $2}')" = 1 ] && { echo "$i"; return; }
-  done
-}
-etcd_addresses() { # the leader first: both are asked there
-  local l i all=()
-  l=$(etcd_leader)
-  for i in "$l" 1 2 3; do all+=("127.0.0.1:$(etcd_port "$i")"); done
-  join "${all[@]}"
-}
 on_etcd() {
   "$bench" --target etcd --connect "$(etcd_addresses)" --pids "$(join "${etcd_pids[@]}")" --metrics "$(etcd_pages)" --json "$@"
 }
@@ -125,11 +101,6 @@ against_rocksdb() { # streamed scans beside an iterator in the process
   until_quiet "rocksdb scan, 8" limit python3 tests/bench/limits.py rocksdb "$micro" "$seconds"
 }
 
-stop_etcd() {
-  [ ${#etcd_pids[@]} -gt 0 ] || return 0
-  kill "${etcd_pids[@]}"; wait "${etcd_pids[@]}" 2>/dev/null || true
-  etcd_pids=()
-}
 begin_anew() { # both, with the same keys and nothing else
   local i
   stop_kvd

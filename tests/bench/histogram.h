@@ -19,6 +19,12 @@ class Histogram {
     sum_ += nanos;
     max_ = std::max(max_, nanos);
   }
+  void Add(const Histogram& other) {
+    for (size_t i = 0; i < kClasses; ++i) counts_[i] += other.counts_[i];
+    count_ += other.count_;
+    sum_ += other.sum_;
+    max_ = std::max(max_, other.max_);
+  }
   uint64_t count() const { return count_; }
   uint64_t max() const { return max_; }
   double mean() const {

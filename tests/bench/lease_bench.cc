@@ -2,7 +2,6 @@
 // etcd. On kvd a request names 1,000 leases; on etcd each has a message of its own, on one stream.
 #include <grpcpp/grpcpp.h>
 
-#include <CLI/CLI.hpp>
 #include <atomic>
 #include <chrono>
 #include <cstdio>
@@ -12,6 +11,7 @@
 
 #include "kvd/v1/kv.grpc.pb.h"
 #include "tests/bench/etcd.grpc.pb.h"
+#include "tests/bench/servers_flags.h"
 #include "tests/bench/usage.h"
 
 namespace kvd::bench {
@@ -22,13 +22,9 @@ using Clock = std::chrono::steady_clock;
 constexpr uint64_t kTtlSeconds = 60;
 constexpr int kNamedAtOnce = 1'000;
 
-struct Options {
-  std::string target = "kvd";
-  std::string address;
+struct Options : ServersFlags {
   int leases = 10'000;
   int threads = 32;
-  double seconds = 5;
-  std::vector<int> pids;
 };
 
 double Since(Clock::time_point began) {
@@ -115,9 +111,9 @@ class EtcdTarget : public Target {
 };
 
 int Run(const Options& options) {
-  auto channel = grpc::CreateChannel(options.address, grpc::InsecureChannelCredentials());
+  auto channel = grpc::CreateChannel(options.addresses[0], grpc::InsecureChannelCredentials());
   std::unique_ptr<Target> target;
-  if (options.target == "etcd") {
+  if (options.is_etcd()) {
     target = std::make_unique<EtcdTarget>(channel);
   } else {
     target = std::make_unique<KvdTarget>(channel);
@@ -162,14 +158,9 @@ int Run(const Options& options) {
 int main(int argc, char** argv) {
   kvd::bench::Options options;
   CLI::App app{"Measures how many leases are kept alive"};
-  app.add_option("--target", options.target, "kvd or etcd")
-      ->check(CLI::IsMember({"kvd", "etcd"}))
-      ->capture_default_str();
-  app.add_option("--connect", options.address, "HOST:PORT")->required();
+  AddFlags(app, &options);
   app.add_option("--leases", options.leases, "How many")->capture_default_str();
   app.add_option("--threads", options.threads, "That grant them")->capture_default_str();
-  app.add_option("--seconds", options.seconds, "Measured")->capture_default_str();
-  app.add_option("--pids", options.pids, "The servers' processes")->delimiter(',');
   CLI11_PARSE(app, argc, argv);
   return kvd::bench::Run(options);
 }

@@ -3,7 +3,6 @@
 // at which it was sent; all clocks are this process's.
 #include <grpcpp/grpcpp.h>
 
-#include <CLI/CLI.hpp>
 #include <atomic>
 #include <chrono>
 #include <cstdio>
@@ -15,6 +14,7 @@
 #include "kvd/v1/kv.grpc.pb.h"
 #include "tests/bench/etcd.grpc.pb.h"
 #include "tests/bench/histogram.h"
+#include "tests/bench/servers_flags.h"
 #include "tests/bench/usage.h"
 
 namespace kvd::bench {
@@ -26,14 +26,10 @@ uint64_t Now() {
   return static_cast<uint64_t>(std::chrono::steady_clock::now().time_since_epoch().count());
 }
 
-struct Options {
-  std::string target = "kvd";
-  std::vector<std::string> addresses;
+struct Options : ServersFlags {
   size_t watchers = 100;
   size_t connections = 16;
   double rate = 100;
-  double seconds = 5;
-  std::vector<int> pids;
 };
 
 struct Seen {
@@ -125,7 +121,7 @@ bool Put(const Options& options, const std::shared_ptr<grpc::Channel>& channel) 
   std::string value(256, 'x');
   std::memcpy(value.data(), &now, sizeof now);
   grpc::ClientContext context;
-  if (options.target == "etcd") {
+  if (options.is_etcd()) {
     etcdserverpb::PutRequest request;
     request.set_key(kKey);
     request.set_value(value);
@@ -149,7 +145,7 @@ int Run(const Options& options) {
   std::vector<std::unique_ptr<Watcher>> watchers;
   for (size_t i = 0; i < options.watchers; ++i) {
     const auto& channel = channels[i % channels.size()];
-    if (options.target == "etcd") {
+    if (options.is_etcd()) {
       watchers.push_back(std::make_unique<EtcdWatcher>(channel, &queue, &seen));
     } else {
       watchers.push_back(std::make_unique<KvdWatcher>(channel, &queue, &seen));
@@ -204,18 +200,10 @@ int Run(const Options& options) {
 int main(int argc, char** argv) {
   kvd::bench::Options options;
   CLI::App app{"Measures how changes of a key reach those who watch it"};
-  app.add_option("--target", options.target, "kvd or etcd")
-      ->check(CLI::IsMember({"kvd", "etcd"}))
-      ->capture_default_str();
-  app.add_option("--connect", options.addresses,
-                 "HOST:PORT, comma-separated; the first gets the puts")
-      ->required()
-      ->delimiter(',');
+  AddFlags(app, &options);
   app.add_option("--watchers", options.watchers, "Streams")->capture_default_str();
   app.add_option("--connections", options.connections, "That they share")->capture_default_str();
   app.add_option("--rate", options.rate, "Puts a second, one at a time")->capture_default_str();
-  app.add_option("--seconds", options.seconds, "Measured")->capture_default_str();
-  app.add_option("--pids", options.pids, "The servers' processes")->delimiter(',');
   CLI11_PARSE(app, argc, argv);
   return kvd::bench::Run(options);
 }
