@@ -37,8 +37,10 @@ void Node::HoldUntilKnown() {
 
 // Whether what the sender says counts.
 bool Node::Admit(StoreId sender, const wire::Who& who) {
-  return who.life() == 0 || sender == options_.store ||
-         copies_.Admit(sender, who.log_count(), who.life(), loop_->Now());
+  if (who.life() == 0) return true;
+  // A process on a copy of this store's directory has this store's id.
+  if (sender == options_.store) return who.life() == options_.life;
+  return copies_.Admit(sender, who.log_count(), who.life(), loop_->Now());
 }
 
 void Node::TellRefused(StoreId sender, const wire::Who& who, wire::StandingResponse* out) const {

@@ -68,6 +68,19 @@ TEST(BadInput, AnAddressOfALiveStoreIsRefused) {
   world.Finish();
 }
 
+// A process on a copy of a store's directory tells its address to the store itself too.
+TEST(BadInput, AStoreDoesNotTakeTheAddressOfItsCopyForItsOwn) {
+  ScenarioWorld world(Layout{.seed = 2});
+  const node::Node& node = world.store(2).node();
+  StoreRequest report;
+  report.mutable_report()->set_store_id(2);
+  report.mutable_report()->set_address("copy:1");
+  node.FillWho(report.mutable_who());
+  report.mutable_who()->set_life(node.options().life + 1);
+  ASSERT_TRUE(world.Tell(world.store(2), report).ok());
+  EXPECT_EQ(node.routing().AddressOf(StoreId(2)), node.options().address);
+}
+
 TEST(BadInput, ASplitOfAShardThatMovesIsRefusedAndTheMoveGoesOn) {
   ScenarioWorld world(Layout{.seed = 3});
   ASSERT_TRUE(world.Fill("a", 20).ok());
