@@ -24,11 +24,11 @@ add_library(kvd_client STATIC
   src/address.cc src/address.h src/check_options.cc src/check_options.h src/client.cc src/client_impl.h src/convert.cc
   src/convert.h src/job_convert.cc src/job_convert.h src/jobs.cc src/lease_keeping.cc src/lease_keeping.h src/leases.cc src/process_mark.cc src/range_deletion.cc src/range_deletion.h
   src/recipes/barrier.cc src/recipes/locks.cc src/recipes/place.cc src/recipes/place.h src/recipes/work_queue.cc
-  src/scanner.cc src/scanner.h src/session_thread.cc src/session_thread.h src/split_batch.cc src/split_batch.h
+  src/scanner.cc src/scanner.h src/security.cc src/security.h src/session_thread.cc src/session_thread.h src/split_batch.cc src/split_batch.h
   src/transact.cc src/transaction_keys.cc src/transaction_keys.h src/waiter.h src/watcher.cc src/watcher.h
   include/kvd/client.h include/kvd/jobs.h include/kvd/lease.h include/kvd/recipes.h include/kvd/transaction.h include/kvd/watch.h)
 target_include_directories(kvd_client PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/include PRIVATE ${PROJECT_SOURCE_DIR})
-target_link_libraries(kvd_client PUBLIC absl::status absl::statusor PRIVATE kvd_store_calls kvd_options)
+target_link_libraries(kvd_client PUBLIC absl::status absl::statusor PRIVATE kvd_store_calls kvd_tls kvd_options)
 add_subdirectory(sdk)
 
 # The command line.
@@ -60,10 +60,15 @@ add_executable(kvctl
   kvctl/elect_command.cc kvctl/kv_commands.h kvctl/kv_delete_command.cc kvctl/kv_read_commands.cc kvctl/lease_commands.cc kvctl/lock_command.cc kvctl/lock_options.h
   kvctl/main.cc kvctl/recover_command.cc kvctl/run_command.cc kvctl/shard_commands.cc kvctl/shell.cc
   kvctl/show_commands.cc kvctl/standard_output.cc kvctl/standard_output.h kvctl/top_command.cc
-  kvctl/transfer_commands.h kvctl/transfer_progress.cc kvctl/transfer_progress.h kvctl/txn_command.cc kvctl/verify_command.cc kvctl/watch_command.cc)
-target_link_libraries(kvctl PRIVATE kvd_client kvd_cluster_client kvd_kvctl_format kvd_kvctl_rows kvd_durable_file kvd_steady_wait CLI11::CLI11
+  kvctl/transfer_commands.h kvctl/transfer_progress.cc kvctl/transfer_progress.h kvctl/txn_command.cc kvctl/verify_command.cc kvctl/watch_command.cc
+  kvctl/security/access_commands.cc kvctl/security/cert_commands.cc kvctl/security/certificates.cc kvctl/security/certificates.h
+  kvctl/security/password.h kvctl/security/probe.cc kvctl/security/probe.h
+)
+target_compile_options(kvctl PRIVATE ${KVD_BUILD_FAST})
+target_link_libraries(kvctl PRIVATE kvd_tls kvd_client kvd_cluster_client kvd_kvctl_format kvd_kvctl_rows kvd_durable_file kvd_steady_wait CLI11::CLI11
   ${KVD_EDIT} kvd_options)
 set_target_properties(kvctl PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
+set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME kvctl)
 install(TARGETS kvctl RUNTIME)
 # Completion for shells: kvctl puts its own words into each script.
 set(KVD_COMPLETION ${CMAKE_BINARY_DIR}/completion)

@@ -1,13 +1,14 @@
 #!/usr/bin/env bash
 # Installs the Debian packages that kvd needs, if any is missing.
 #
-#   deploy/install-packages.sh build|test|lint|bench|mrmpi|postgres|node|sanitizers
+#   deploy/install-packages.sh build|test|lint|bench|mrmpi|postgres|node|machines|sanitizers
 #
 #   build                  what a release build and the quick start need
 #   test                   that, and what the tests need
 #   lint                   what tests/lint.sh needs, alone
 #   bench                  as test, and the peers to compare with
 #   mrmpi, postgres, node  a peer of jobs each, or what it runs on, alone
+#   machines               what tests/long.sh manual needs, alone
 #   sanitizers             as test, and clang with its tools
 #
 # Servers among them (prometheus, etcd, redis, postgresql) are wanted as programs: none is started as a service.
@@ -16,9 +17,9 @@ build=(g++ cmake ninja-build pkg-config ccache libgrpc++-dev libgrpc-dev protobu
   protobuf-compiler libprotobuf-dev librocksdb-dev libabsl-dev prometheus-cpp-dev libcli11-dev
   libspdlog-dev libisal-dev libedit-dev libzstd-dev liblz4-dev libxxhash-dev
   libsimdjson-dev libsnappy-dev libbz2-dev zlib1g-dev libssl-dev libre2-dev libc-ares-dev libjemalloc-dev libgflags-dev
-  libcurl4-openssl-dev liblua5.4-dev wamerican procps curl)
+  libcurl4-openssl-dev liblua5.4-dev libsystemd-dev dpkg-dev file wamerican procps curl)
 tests=(libgtest-dev libgmock-dev libbenchmark-dev nlohmann-json3-dev python3 python3-grpcio python3-protobuf git prometheus
-  xz-utils iproute2 nftables iptables strace e2fsprogs mount util-linux)
+  xz-utils iproute2 nftables iptables strace e2fsprogs mount util-linux openssl)
 lint=(git clang-format clang-tidy shellcheck flake8)
 bench=(etcd-server redis-server redis-tools)
 mrmpi=(g++ libmrmpi-dev libopenmpi-dev openmpi-bin)
@@ -33,8 +34,9 @@ case "${1:-}" in
   mrmpi) wanted=("${mrmpi[@]}") ;;
   postgres) wanted=("${postgres[@]}") ;;
   node) wanted=("${node[@]}") ;;
+  machines) wanted=(debootstrap systemd-container python3-yaml) ;;
   sanitizers) wanted=("${build[@]}" "${tests[@]}" "${sanitizers[@]}") ;;
-  *) echo "usage: $0 build|test|lint|bench|mrmpi|postgres|node|sanitizers" >&2; exit 2 ;;
+  *) echo "usage: $0 build|test|lint|bench|mrmpi|postgres|node|machines|sanitizers" >&2; exit 2 ;;
 esac
 missing=()
 for package in "${wanted[@]}"; do

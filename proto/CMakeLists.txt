@@ -2,7 +2,7 @@
 set(GEN ${CMAKE_CURRENT_BINARY_DIR}/gen)
 file(MAKE_DIRECTORY ${GEN})
 set(MESSAGES kvd/v1/common kvd/v1/kv kvd/v1/cluster kvd/v1/routing kvd/v1/controller kvd/v1/jobs kvd/internal/v1/raft kvd/internal/v1/store
-    grpc/health/v1/health grpc/reflection/v1alpha/reflection)
+    kvd/v1/access kvd/internal/v1/backup kvd/internal/v1/rules grpc/health/v1/health grpc/reflection/v1alpha/reflection)
 set(PB_SRCS)
 set(GRPC_SRCS)
 foreach(M ${MESSAGES})
@@ -14,7 +14,8 @@ foreach(M ${MESSAGES})
   list(APPEND PB_SRCS ${GEN}/${M}.pb.cc)
   list(APPEND GRPC_SRCS ${GEN}/${M}.grpc.pb.cc)
 endforeach()
-list(REMOVE_ITEM GRPC_SRCS ${GEN}/kvd/v1/common.grpc.pb.cc ${GEN}/kvd/v1/routing.grpc.pb.cc)
+list(REMOVE_ITEM GRPC_SRCS ${GEN}/kvd/v1/common.grpc.pb.cc ${GEN}/kvd/v1/routing.grpc.pb.cc
+  ${GEN}/kvd/internal/v1/rules.grpc.pb.cc ${GEN}/kvd/internal/v1/backup.grpc.pb.cc)
 
 add_library(kvd_proto STATIC ${PB_SRCS})
 target_include_directories(kvd_proto SYSTEM PUBLIC ${GEN})
@@ -25,8 +26,8 @@ target_link_libraries(kvd_grpc PUBLIC kvd_proto gRPC::grpc++)
 # The small vocabulary every module shares. No protobuf header is visible to its users.
 kvd_library(kvd_vocabulary
   SRCS check.cc bytes.cc crc32c.cc crc64.cc error.cc host_port.cc output_step.cc shard.cc utf8.cc
-  HDRS bytes.h check.h cluster_identity.h codec.h crc32c.h crc64.h disk_state.h error.h fault_point.h files.h host_port.h ids.h key_range.h limits.h output_step.h own_keys.h seal.h settings.h shard.h
-       timestamp.h utf8.h
+  HDRS bytes.h check.h cluster_identity.h codec.h crc32c.h crc64.h disk_state.h error.h fault_point.h files.h host_port.h ids.h key_range.h lease_records.h limits.h output_step.h own_keys.h seal.h settings.h shard.h
+       timestamp.h user_names.h utf8.h
   DEPS absl::status absl::statusor absl::strings absl::hash
   PRIVATE_DEPS kvd_proto ${KVD_ISAL})
 

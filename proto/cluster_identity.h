@@ -16,8 +16,10 @@ namespace kvd {
 //   3  a write may have keys of several groups
 //   4  a condition may be on a range
 //   5  leases, and own keys of the stores
+//   6  users, roles, invitations of stores, and pins of history
 inline constexpr uint32_t kFirstClusterVersion = 1;
-inline constexpr uint32_t kProgramClusterVersion = 5;
+inline constexpr uint32_t kAccessClusterVersion = 6;
+inline constexpr uint32_t kProgramClusterVersion = 6;
 
 struct ClusterIdentity {
   uint32_t version = kFirstClusterVersion;  // in force

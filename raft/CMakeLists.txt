@@ -47,6 +47,12 @@ kvd_library(kvd_runtime_grpc
   HDRS runtime/channel.h runtime/cq_loop.h
   DEPS kvd_request_queue kvd_running_loop gRPC::grpc++ Threads::Threads)
 
+# Certificates and keys, for stores and clients.
+kvd_library(kvd_tls
+  SRCS tls/pem.cc tls/tls_files.cc
+  HDRS tls/pem.h tls/tls_files.h
+  DEPS kvd_runtime_grpc kvd_vocabulary OpenSSL::SSL)
+
 # For programs, not libraries: how all of a process waits.
 add_library(kvd_steady_wait OBJECT runtime/steady_wait.cc)
 target_link_libraries(kvd_steady_wait PRIVATE absl::synchronization kvd_options)

@@ -2,7 +2,7 @@
 kvd_library(kvd_storage
   SRCS storage/cached_get.cc storage/copied_range.cc storage/compaction_plan.cc storage/disk_guard.cc storage/empty_ranges.cc storage/gc_filter.cc storage/sweeper.cc storage/memory_engine.cc storage/mvcc_key.cc storage/machine_set.cc storage/middle.cc storage/mvcc_reader.cc storage/mvcc_reader_staged.cc storage/staged_overlay.cc
        storage/row_cache.cc storage/version.cc
-  HDRS storage/cached_get.h storage/checked_iterator.h storage/copied_range.h storage/compaction_plan.h storage/disk_guard.h storage/empty_ranges.h storage/engine.h storage/machine_set.h storage/middle.h storage/gc_filter.h storage/sweeper.h storage/memory_engine.h storage/mvcc_key.h
+  HDRS storage/cached_get.h storage/checked_iterator.h storage/copied_range.h storage/compaction_plan.h storage/disk_guard.h storage/empty_ranges.h storage/engine.h storage/machine_set.h storage/message_record.h storage/middle.h storage/gc_filter.h storage/sweeper.h storage/memory_engine.h storage/mvcc_key.h
        storage/mvcc_reader.h storage/record_machine.h storage/row_cache.h storage/staged_overlay.h storage/version.h
   DEPS kvd_vocabulary kvd_disk_reader absl::flat_hash_set absl::statusor)
 
@@ -23,7 +23,7 @@ kvd_library(kvd_dispatch
        request/atomic_deletion.cc request/client_keys.cc request/dispatcher.cc request/dispatcher_leader.cc request/dispatcher_read.cc request/multi_get_gathering.cc
        request/request_keys.cc request/request_options.cc request/scan_page.cc request/scan_reader.cc request/to_command.cc request/transactions.cc request/translate.cc request/turns.cc request/txn.cc
        watch/change_page.cc watch/change_poll.cc watch/change_polls.cc watch/change_polls_wait.cc watch/history_room.cc watch/history_scan.cc watch/watch_reader.cc
-  HDRS lease/attach.h lease/attached_keys.h lease/lease_check.h lease/lease_ending.h lease/lease_keeper.h lease/lease_records.h lease/lease_terms.h lease/record_tidying.h
+  HDRS lease/attach.h lease/attached_keys.h lease/lease_check.h lease/lease_ending.h lease/lease_keeper.h lease/lease_terms.h lease/record_tidying.h
        request/atomic_deletion.h request/client_keys.h request/transactions.h request/dispatcher.h request/request_cost.h request/request_keys.h request/request_options.h request/router.h request/scan_page.h
        request/scan_reader.h request/translate.h request/turns.h request/txn.h
        watch/change_page.h watch/change_point.h watch/change_poll.h watch/change_polls.h watch/history_room.h watch/history_scan.h watch/range_index.h watch/watch_reader.h
@@ -32,10 +32,17 @@ kvd_library(kvd_dispatch
 
 # The table of troubles, and how they are found.
 kvd_library(kvd_health
-  SRCS health/cluster_troubles.cc health/health_watch.cc health/store_troubles.cc health/trouble_table.cc
+  SRCS health/alerts.cc health/cluster_troubles.cc health/health_watch.cc health/store_troubles.cc health/trouble_table.cc
   HDRS health/cluster_troubles.h health/health_watch.h health/store_troubles.h health/trouble_table.h
   DEPS kvd_raft kvd_proto kvd_shardctrler
   PRIVATE_DEPS absl::strings absl::time)
+
+# Users, roles, and the rights that requests need.
+kvd_library(kvd_access
+  SRCS access/access_machine.cc access/change.cc access/need.cc access/rules.cc access/secrets.cc
+  HDRS access/access_machine.h access/change.h access/need.h access/rate_limit.h access/rules.h access/secrets.h
+  DEPS kvd_storage kvd_proto kvd_runtime absl::inlined_vector
+  PRIVATE_DEPS absl::flat_hash_map OpenSSL::Crypto)
 
 # A store as one of a cluster: its groups, its part of the controller, and what it knows of the others.
 kvd_library(kvd_node
@@ -44,10 +51,12 @@ kvd_library(kvd_node
        node/jobs/job_cut.cc node/jobs/job_stager.cc node/jobs/job_station.cc node/jobs/jobs_port.cc node/jobs/jobs_port_output.cc
        node/jobs/jobs_port_rows.cc node/jobs/jobs_role.cc node/jobs/jobs_role_desk.cc
        node/node_router.cc node/routing.cc node/controller/operator_gate.cc node/jobs/output_page.cc node/controller/remote_port.cc node/membership/replica_change.cc node/controller/routing_answer.cc
+       node/access/access_role.cc node/access/rules_copy.cc node/controller/machine_log.cc node/controller/pins.cc node/node_join.cc
   HDRS node/controller/controller_desk.h node/controller/controller_role.h node/calls/group_caller.h node/membership/groups.h node/membership/importer.h node/issued_timestamps.h node/jobs/job_cut.h node/jobs/job_stager.h node/jobs/job_station.h node/jobs/job_store.h
        node/jobs/jobs_port.h node/jobs/jobs_port_rows.h node/jobs/jobs_role.h node/membership/load_report.h node/lane.h node/loop_mail.h node/node.h
        node/node_router.h node/routing.h node/controller/operator_gate.h node/jobs/output_page.h node/controller/remote_port.h node/membership/replica_change.h node/controller/routing_answer.h node/calls/store_caller.h
-  DEPS kvd_dispatch kvd_shardctrler kvd_jobs kvd_job_messages kvd_health
+       node/access/access_role.h node/access/rules_copy.h node/controller/machine_log.h node/controller/pins.h
+  DEPS kvd_access kvd_dispatch kvd_shardctrler kvd_jobs kvd_job_messages kvd_health
   PRIVATE_DEPS kvd_dataflow)
 
 # The engine on RocksDB.
@@ -61,11 +70,12 @@ kvd_library(kvd_rocks_engine
 kvd_library(kvd_services
   SRCS grpc/answer_budget.cc grpc/cluster_members.cc grpc/cluster_recovery.cc grpc/cluster_service.cc grpc/cluster_verification.cc grpc/controller_service.cc grpc/health_service.cc http/http_message.cc http/http_server.cc grpc/job_streams.cc grpc/jobs_service.cc grpc/kv_service.cc http/listening_sockets.cc http/metrics.cc grpc/pipeline_stream.cc grpc/scan_stream.cc grpc/watch_stream.cc
        grpc/reflection_service.cc grpc/store_service.cc
-       grpc/cluster_health.cc
+       grpc/cluster_health.cc grpc/access_service.cc gate/audit_log.cc gate/gate.cc gate/gate_look_up.cc http/http_socket.cc
   HDRS grpc/answer_budget.h grpc/cluster_forward.h grpc/cluster_service.h grpc/controller_service.h grpc/health_service.h http/http_message.h http/http_server.h grpc/jobs_service.h
        grpc/kv_service.h http/listening_sockets.h http/metrics.h grpc/reflection_service.h
        grpc/store_service.h grpc/unary.h
-  DEPS kvd_node kvd_client_grpc prometheus-cpp::core)
+       grpc/access_service.h gate/audit_log.h gate/gate.h gate/stream_pass.h http/http_socket.h http/port_security.h
+  DEPS kvd_node kvd_tls kvd_thread_worker spdlog::spdlog kvd_client_grpc prometheus-cpp::core)
 
 # A store's part in jobs away from its loop.
 kvd_library(kvd_local_jobs
@@ -89,17 +99,20 @@ kvd_library(kvd_server
        daemon/log_counts.cc daemon/loop_thread.cc daemon/random_id.cc daemon/reclaimer.cc daemon/server.cc
        daemon/server_options.cc daemon/state_rebuild.cc daemon/status_log.cc daemon/store.cc daemon/store_files.cc
        daemon/store_jobs.cc daemon/store_membership.cc daemon/store_network.cc daemon/store_pages.cc
-       daemon/store_services.cc grpc/listener.cc
+       daemon/store_services.cc grpc/listener.cc grpc/tls_credentials.cc daemon/machine_limits.cc daemon/store_security.cc
   HDRS daemon/cluster_metrics.h daemon/data_disk.h daemon/database_metrics.h daemon/databases.h daemon/disk_room.h
        daemon/ending.h daemon/file_check.h daemon/found_cluster.h daemon/group_states.h daemon/group_loops.h daemon/grpc_port.h
        daemon/host_metrics.h daemon/host_view.h daemon/identity_watch.h daemon/join_cluster.h daemon/log_counts.h
        daemon/loop_thread.h daemon/random_id.h daemon/reclaimer.h daemon/server.h daemon/server_options.h
        daemon/state_rebuild.h daemon/status_log.h daemon/store.h daemon/store_files.h daemon/store_jobs.h
        daemon/store_membership.h daemon/store_network.h daemon/store_pages.h daemon/store_services.h grpc/listener.h
+       grpc/tls_credentials.h daemon/machine_limits.h daemon/store_security.h
   DEPS kvd_raft_core kvd_raft
   PRIVATE_DEPS kvd_data_directory kvd_local_jobs kvd_services kvd_raft_grpc kvd_rocks_common kvd_rocks_log kvd_rocks_engine kvd_thread_worker
                RocksDB::rocksdb-shared spdlog::spdlog)
-add_executable(kvd daemon/main.cc)
-target_link_libraries(kvd PRIVATE kvd_server kvd_steady_wait CLI11::CLI11 spdlog::spdlog absl::synchronization kvd_options)
+find_library(KVD_SYSTEMD systemd REQUIRED)
+add_executable(kvd daemon/flags.cc daemon/flags.h daemon/logging.cc daemon/logging.h daemon/main.cc daemon/toml_file.h)
+target_compile_options(kvd PRIVATE ${KVD_BUILD_FAST})
+target_link_libraries(kvd PRIVATE kvd_server kvd_steady_wait CLI11::CLI11 spdlog::spdlog absl::synchronization ${KVD_SYSTEMD} kvd_options)
 set_target_properties(kvd PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
-install(TARGETS kvd RUNTIME)
+install(TARGETS kvd RUNTIME COMPONENT server)

@@ -25,8 +25,8 @@ class Questions {
   using Method = Reader (v1::Cluster::Stub::*)(grpc::ClientContext*, const Request&,
                                                grpc::CompletionQueue*);
 
-  explicit Questions(std::chrono::milliseconds patience)
-      : end_(std::chrono::steady_clock::now() + patience) {}
+  Questions(std::chrono::milliseconds patience, const Security& security)
+      : end_(std::chrono::steady_clock::now() + patience), security_(security) {}
   ~Questions() {
     for (Question& question : questions_) question.context.TryCancel();
     while (Next() != nullptr) {
@@ -53,7 +53,7 @@ class Questions {
     Question& question = questions_.emplace_back();
     question.number = questions_.size() - 1;
     question.context.set_deadline(end_);
-    question.stub = v1::Cluster::NewStub(MakeChannel(address));
+    question.stub = v1::Cluster::NewStub(MakeChannel(address, security_));
     question.reader = (*question.stub.*method)(&question.context, Request(), &queue_);
     question.reader->Finish(&question.response, &question.status, &question);
     ++open_;
@@ -74,6 +74,7 @@ class Questions {
 
  private:
   const Time end_;
+  const Security security_;
   grpc::CompletionQueue queue_;
   std::deque<Question> questions_;  // which never move
   size_t open_ = 0;
@@ -82,11 +83,12 @@ class Questions {
 }  // namespace
 
 std::vector<std::string> AnsweringFirst(std::vector<std::string> addresses,
-                                        std::chrono::milliseconds patience) {
+                                        std::chrono::milliseconds patience,
+                                        const Security& security) {
   // A store that is well answers within that, wherever it is.
   constexpr std::chrono::milliseconds kQuick(200);
   if (addresses.size() < 2) return addresses;
-  Questions<v1::MembersRequest, v1::MembersResponse> questions(patience);
+  Questions<v1::MembersRequest, v1::MembersResponse> questions(patience, security);
   for (const std::string& address : addresses)
     questions.Ask(address, &v1::Cluster::Stub::AsyncMembers);
   Time quick = std::chrono::steady_clock::now() + kQuick;
@@ -102,9 +104,11 @@ std::vector<std::string> AnsweringFirst(std::vector<std::string> addresses,
   return addresses;
 }
 
-StoreAnswers AskStatus(const v1::MembersResponse& members, std::chrono::milliseconds patience) {
+StoreAnswers AskStatus(const v1::MembersResponse& members, std::chrono::milliseconds patience,
+                       const Security& security) {
   constexpr std::chrono::milliseconds kPatienceMax(3'000);
-  Questions<v1::StatusRequest, v1::StatusResponse> questions(std::min(patience, kPatienceMax));
+  Questions<v1::StatusRequest, v1::StatusResponse> questions(std::min(patience, kPatienceMax),
+                                                             security);
   for (const auto& store : members.stores())
     questions.Ask(store.address(), &v1::Cluster::Stub::AsyncStatus);
   StoreAnswers answers;

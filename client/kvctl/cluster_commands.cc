@@ -14,7 +14,7 @@ namespace {
 constexpr std::chrono::milliseconds kHealthTakes(6'000);
 
 absl::StatusOr<v1::ListTroublesResponse> Troubles(const Context& context) {
-  client::AnyStore stores(context.answering(), std::chrono::milliseconds(context.timeout_ms));
+  client::AnyStore stores = context.stores();
   return stores.Call(&v1::Cluster::Stub::ListTroubles, v1::ListTroublesRequest(),
                      {.takes = kHealthTakes});
 }
@@ -42,7 +42,8 @@ int ShowStatus(Context& context) {
   v1::MembersResponse members = OrFail(context.cluster().Members());
   // A store that hangs costs both the same time.
   auto told = std::async(std::launch::async, [&context] { return Troubles(context); });
-  StoreAnswers answers = AskStatus(members, std::chrono::milliseconds(context.timeout_ms));
+  StoreAnswers answers =
+      AskStatus(members, std::chrono::milliseconds(context.timeout_ms), context.security());
   std::cout << StatusText(members, answers, context.json());
   auto troubles = told.get();
   bool healthy = troubles.ok() ? IsHealthy(*troubles)

@@ -7,16 +7,31 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/kvctl/ask_stores.h"
+#include "client/kvctl/security/password.h"
 #include "client/kvctl/words.h"
+#include "client/src/security.h"
 
 namespace kvd::kvctl {
+
+const Credentials& Context::credentials() const {
+  if (credentials_) return *credentials_;
+  Credentials given{tls_dir, user, ""};
+  if (!user.empty() || !password_file.empty())
+    given.password = OrFail(ReadPassword("--password-file", password_file, "Password of " + user));
+  return credentials_.emplace(std::move(given));
+}
+
+const Security& Context::security() const {
+  if (!security_) security_ = OrFail(client::SecurityOf(credentials()));
+  return *security_;
+}
 
 absl::StatusOr<Client*> Context::client() {
   if (client_ == nullptr) {
     ClientOptions options;
     options.addresses = addresses;
     options.deadline = std::chrono::milliseconds(timeout_ms);
-    auto connected = Client::Connect(options);
+    auto connected = Client::ConnectAs(credentials(), options);
     if (!connected.ok()) return connected.status();
     client_ = *std::move(connected);
   }
@@ -26,8 +41,8 @@ absl::StatusOr<Client*> Context::client() {
 const std::vector<std::string>& Context::answering() const {
   constexpr std::chrono::milliseconds kPatienceMax(1'000);
   if (answering_.empty()) {
-    answering_ =
-        AnsweringFirst(addresses, std::min(kPatienceMax, std::chrono::milliseconds(timeout_ms)));
+    answering_ = AnsweringFirst(
+        addresses, std::min(kPatienceMax, std::chrono::milliseconds(timeout_ms)), security());
   }
   return answering_;
 }
@@ -46,6 +61,10 @@ std::string Context::Command(std::vector<std::string> words) const {
   if (in_shell) return JoinWords(words);
   if (connect_given) {
     words.insert(words.begin(), {"--connect", absl::StrJoin(addresses, ",")});
+  }
+  for (const auto& [flag, value] :
+       {std::pair("--password-file", password_file), {"--user", user}, {"--tls-dir", tls_dir}}) {
+    if (!value.empty()) words.insert(words.begin(), {flag, value});
   }
   words.insert(words.begin(), "kvctl");
   return JoinWords(words);

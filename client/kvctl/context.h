@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "client/src/any_store.h"
 #include "client/src/cluster_client.h"
 #include "kvd/client.h"
 
@@ -19,6 +20,9 @@ struct Context {
   std::string output = "text";
   uint64_t timeout_ms = 10'000;
   bool hex = false;  // keys and values on the command line are hexadecimal
+  std::string tls_dir;
+  std::string user;
+  std::string password_file;
 
   bool in_shell = false;       // standard input holds the shell's commands, not data
   bool connect_given = false;  // --connect was on the command line: printed commands need it too
@@ -32,8 +36,15 @@ struct Context {
   // Connected at first use and kept: a shell runs many commands.
   absl::StatusOr<Client*> client();
   client::ClusterClient cluster() const {
-    return client::ClusterClient(answering(), std::chrono::milliseconds(timeout_ms));
+    return client::ClusterClient(answering(), std::chrono::milliseconds(timeout_ms), security());
   }
+  client::AnyStore stores() const {
+    return {answering(), std::chrono::milliseconds(timeout_ms), security()};
+  }
+  // Of all channels. Throws a Failure if the credentials can't be used.
+  const Security& security() const;
+  // Whether a command has tried to connect.
+  bool has_connected() const { return credentials_.has_value(); }
   // The addresses, with one that answers to the front. Asked once a command.
   const std::vector<std::string>& answering() const;
   // A command-line argument as bytes.
@@ -47,6 +58,10 @@ struct Context {
   void Forget() { answering_.clear(); }
 
  private:
+  const Credentials& credentials() const;
+
+  mutable std::optional<Credentials> credentials_;
+  mutable std::optional<Security> security_;
   std::unique_ptr<Client> client_;
   mutable std::vector<std::string> answering_;  // empty: not asked yet
 };
@@ -70,6 +85,10 @@ T OrFail(absl::StatusOr<T> value) {
   return *std::move(value);
 }
 
+inline void OrFail(const absl::Status& status) {
+  if (!status.ok()) throw Failure{status};
+}
+
 // Each adds its subcommands; a subcommand sets `*exit_code`.
 void AddKvCommands(CLI::App& app, Context& context, int* exit_code);
 void AddTransferCommands(CLI::App& app, Context& context, int* exit_code);
@@ -78,6 +97,13 @@ void AddControllerCommands(CLI::App& app, Context& context, int* exit_code);
 void AddJobCommands(CLI::App& app, Context& context, int* exit_code);
 void AddVerifyCommand(CLI::App& app, Context& context, int* exit_code);
 void AddRecoverCommand(CLI::App& app, Context& context, int* exit_code);
+void AddCertCommands(CLI::App& app);
+// auth, user, role, and store invite.
+void AddAccessCommands(CLI::App& app, Context& context);
+void AddBackupCommands(CLI::App& app, Context& context);
+void AddRestoreCommand(CLI::App& app, Context& context);
+void AddDoctorCommand(CLI::App& app, Context& context, int* exit_code);
+void AddDebugCommand(CLI::App& app, Context& context);
 void AddShellCommand(CLI::App& app, Context& context, int* exit_code);
 void AddCompletionCommand(CLI::App& app);
 

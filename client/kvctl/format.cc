@@ -202,6 +202,8 @@ int ExitCode(const absl::Status& status) {
     case absl::StatusCode::kFailedPrecondition:
     case absl::StatusCode::kAborted: return 5;
     case absl::StatusCode::kDataLoss: return 6;
+    case absl::StatusCode::kUnauthenticated:
+    case absl::StatusCode::kPermissionDenied: return 8;
     default: return 7;
   }
 }

@@ -10,7 +10,8 @@
 namespace kvd::kvctl {
 
 inline client::JobsClient JobsOf(const Context& context) {
-  return {context.addresses, std::chrono::milliseconds(context.timeout_ms)};
+  return {context.addresses, std::chrono::milliseconds(context.timeout_ms), /*cluster=*/0,
+          context.security()};
 }
 
 // Shows the job on standard error until it is over, which the job does not notice if it ends early:

@@ -1,4 +1,6 @@
 // kvctl: the command line of kvd.
+#include <grpc/support/log.h>
+
 #include <cstdlib>
 
 #include "client/kvctl/context.h"
@@ -8,6 +10,8 @@ int main(int argc, char** argv) {
   // gRPC's own resolver asks a name server for the IPv6 address of a name that /etc/hosts has with
   // an IPv4 address alone, and waits for it.
   setenv("GRPC_DNS_RESOLVER", "native", /*overwrite=*/0);
+  // gRPC prints a line for each TLS handshake that fails; kvctl names the cause once.
+  if (std::getenv("GRPC_VERBOSITY") == nullptr) gpr_set_log_function([](gpr_log_func_args*) {});
   kvd::kvctl::GuardStandardOutput();
   kvd::kvctl::Context context;
   return kvd::kvctl::RunCommand(std::vector<std::string>(argv + 1, argv + argc), context, false);

@@ -17,7 +17,8 @@ constexpr auto kRecoverPoll = std::chrono::milliseconds(100);
 // Groups of which no replica may be left are known to the controller alone. None if it is not
 // there.
 v1::ListGroupsResponse KnownGroups(const Context& context) {
-  client::ControllerClient controller(context.addresses, std::chrono::milliseconds(500));
+  client::ControllerClient controller(context.addresses, std::chrono::milliseconds(500),
+                                      context.security());
   return controller.Call(&ControllerStub::ListGroups, v1::ListGroupsRequest())
       .value_or(v1::ListGroupsResponse());
 }
@@ -37,7 +38,8 @@ std::vector<v1::RoutingResponse::Shard> AllShards(const Context& context) {
 
 RecoveryPlan Plan(Context& context) {
   v1::MembersResponse members = OrFail(context.cluster().Members());
-  StoreAnswers answers = AskStatus(members, std::chrono::milliseconds(context.timeout_ms));
+  StoreAnswers answers =
+      AskStatus(members, std::chrono::milliseconds(context.timeout_ms), context.security());
   v1::ListGroupsResponse known = KnownGroups(context);
   std::set<uint64_t> groups;
   for (const auto& group : known.groups()) groups.insert(group.group().group_id());

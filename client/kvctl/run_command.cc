@@ -8,6 +8,7 @@
 #include "client/kvctl/arguments.h"
 #include "client/kvctl/context.h"
 #include "client/kvctl/format.h"
+#include "client/kvctl/security/probe.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -21,7 +22,7 @@ constexpr const char* kFooter =
     "job failed, health and status found trouble, or a file or standard output failed; 2 bad "
     "input;\n"
     "3 no answer in time; 4 the outcome of a write is unknown; 5 refused in this state; 6 data is\n"
-    "damaged; 7 other.";
+    "damaged; 7 other; 8 not identified, or not allowed.";
 
 // Of a command that has others, which CLI11 does not name: which there are, and what was given.
 std::string ExplainMissing(const CLI::App& root, const std::string& otherwise) {
@@ -41,6 +42,10 @@ std::string ExplainMissing(const CLI::App& root, const std::string& otherwise) {
 
 void Tell(const Context& context, const Failure& failure) {
   std::string message(failure.status.message());
+  if (client::IsPassing(failure.status) && context.has_connected() && !context.addresses.empty()) {
+    std::string cause = FindTlsMismatch(context.addresses[0], context.tls_dir);
+    if (!cause.empty()) message = absl::StrCat(cause, " (", message, ")");
+  }
   std::cout.flush();
   if (context.json()) {
     std::cout << "{\"error\": " << JsonText(message) << ", \"code\": \""
@@ -73,6 +78,14 @@ void AddCommandLine(CLI::App& app, Context& context, int* exit_code, bool in_she
             [](const std::string& text) { return std::string(absl::StripAsciiWhitespace(text)); })
         ->envname("KVCTL_CONNECT")
         ->capture_default_str();
+    app.add_option("--tls-dir", context.tls_dir,
+                   "Directory with ca.crt, and a user's tls.crt and tls.key")
+        ->envname("KVD_TLS_DIR");
+    app.add_option("--user", context.user, "Log in as this user, with a password")
+        ->envname("KVD_USER");
+    app.add_option("--password-file", context.password_file,
+                   "File with that password (default: ask)")
+        ->envname("KVD_PASSWORD_FILE");
     app.add_option("--timeout-ms", context.timeout_ms, "How long a command may take")
         ->check(CLI::Range(1, 86'400'000))
         ->capture_default_str();
@@ -90,6 +103,8 @@ void AddCommandLine(CLI::App& app, Context& context, int* exit_code, bool in_she
   AddJobCommands(app, context, exit_code);
   AddVerifyCommand(app, context, exit_code);
   AddRecoverCommand(app, context, exit_code);
+  AddCertCommands(app);
+  AddAccessCommands(app, context);
   if (in_shell) return;
   AddShellCommand(app, context, exit_code);
   AddCompletionCommand(app);

@@ -141,8 +141,10 @@ class GrpcNetwork::Stream : public std::enable_shared_from_this<Stream> {
         auto it = pending_.find(item.id());
         if (it == pending_.end()) continue;
         item.set_id(it->second.caller_id);
+        rejected_ = rejected_ || item.error().code() == grpc::StatusCode::UNAUTHENTICATED;
         Finish(it->first, std::move(item));
       }
+      if (rejected_ && pending_.empty()) return Close();
       if (!closed_) Read();
     }));
     reading_ = true;
@@ -184,6 +186,8 @@ class GrpcNetwork::Stream : public std::enable_shared_from_this<Stream> {
   bool write_posted_ = false;
   bool reading_ = false;
   bool closed_ = false;
+  // The store does not accept the token that the stream began with. A new stream has a new one.
+  bool rejected_ = false;
   uint64_t next_id_ = 1;
   std::map<uint64_t, Pending> pending_;
   std::vector<RequestItem> waiting_;
@@ -201,7 +205,8 @@ void GrpcNetwork::Stop() {
 }
 
 GrpcNetwork::Store& GrpcNetwork::StoreAt(const std::string& address) {
-  return stores_.try_emplace(address, Store{SteadyChannel(address), nullptr}).first->second;
+  return stores_.try_emplace(address, Store{SteadyChannel(address, security_), nullptr})
+      .first->second;
 }
 
 std::shared_ptr<grpc::Channel> GrpcNetwork::ChannelTo(const std::string& address) {

@@ -19,7 +19,8 @@ namespace kvd::client {
 class GrpcNetwork : public Network {
  public:
   // `sealed`: what is sent and answered has a checksum, see Sealed in kv.proto.
-  explicit GrpcNetwork(CqLoop* loop, bool sealed = false) : loop_(loop), sealed_(sealed) {}
+  explicit GrpcNetwork(CqLoop* loop, bool sealed = false, Security security = nullptr)
+      : loop_(loop), sealed_(sealed), security_(std::move(security)) {}
   ~GrpcNetwork() override;
 
   void Call(const std::string& address, RequestItem item, Duration timeout,
@@ -43,6 +44,7 @@ class GrpcNetwork : public Network {
 
   CqLoop* const loop_;
   const bool sealed_;
+  const Security security_;
   std::map<std::string, Store> stores_;  // by address
   bool stopped_ = false;
 };

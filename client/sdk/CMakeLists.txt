@@ -4,8 +4,8 @@
 set(GEN ${CMAKE_CURRENT_BINARY_DIR}/gen)
 file(MAKE_DIRECTORY ${GEN})
 set(PROTO ${PROJECT_SOURCE_DIR}/proto)
-set(MESSAGES common kv cluster routing jobs)
-set(SERVICES kv cluster jobs)
+set(MESSAGES common kv cluster routing jobs access)
+set(SERVICES kv cluster jobs access)
 set(GENERATED)
 foreach(M ${MESSAGES})
   set(OUT ${GEN}/kvd/v1/${M}.pb.h ${GEN}/kvd/v1/${M}.pb.cc)
@@ -33,18 +33,19 @@ set(SRCS
   client/src/range_cache.cc client/src/range_deletion.cc client/src/scanner.cc
   client/src/send_window.cc client/src/session.cc client/src/session_routing.cc client/src/session_thread.cc
   client/src/session_token.cc client/src/session_window.cc client/src/split_batch.cc client/src/store_finder.cc client/src/transact.cc
-  client/src/transaction_keys.cc client/src/watcher.cc)
+  client/src/transaction_keys.cc client/src/watcher.cc client/src/security.cc raft/tls/pem.cc raft/tls/tls_files.cc)
 list(TRANSFORM SRCS PREPEND ${PROJECT_SOURCE_DIR}/)
 add_library(kvd_client_objects OBJECT ${SRCS} ${GENERATED})
 target_include_directories(kvd_client_objects PRIVATE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/client/include)
 target_include_directories(kvd_client_objects SYSTEM PRIVATE ${GEN})
-set(NEEDS gRPC::grpc++ protobuf::libprotobuf Threads::Threads absl::any_invocable absl::hash absl::strings)
+set(NEEDS gRPC::grpc++ OpenSSL::SSL protobuf::libprotobuf Threads::Threads absl::any_invocable absl::hash absl::strings)
 target_link_libraries(kvd_client_objects PRIVATE absl::status absl::statusor ${NEEDS} kvd_options)
 
 add_library(kvd_client_shared SHARED $<TARGET_OBJECTS:kvd_client_objects>)
 add_library(kvd_client_static STATIC $<TARGET_OBJECTS:kvd_client_objects>)
 foreach(LIBRARY kvd_client_shared kvd_client_static)
-  target_include_directories(${LIBRARY} INTERFACE $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
+  target_include_directories(${LIBRARY} INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/client/include>
+    $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
   target_compile_features(${LIBRARY} PUBLIC cxx_std_20)
   target_link_libraries(${LIBRARY} PUBLIC absl::status absl::statusor PRIVATE ${NEEDS}
     $<BUILD_INTERFACE:${KVD_ISAL}> $<INSTALL_INTERFACE:isal> $<BUILD_INTERFACE:kvd_options>)
@@ -61,10 +62,15 @@ set_target_properties(kvd_client_static PROPERTIES EXPORT_NAME client_static)
 
 # The public protocol. Its messages import each other from the target's include directory.
 add_library(kvd_proto_files INTERFACE)
-target_include_directories(kvd_proto_files INTERFACE $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
+target_include_directories(kvd_proto_files INTERFACE $<BUILD_INTERFACE:${PROTO}> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
 set_target_properties(kvd_proto_files PROPERTIES EXPORT_NAME proto_files)
 file(GLOB PUBLIC_PROTO ${PROTO}/kvd/v1/*.proto)
 install(FILES ${PUBLIC_PROTO} DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/kvd/v1)
+
+# For projects that take the source with FetchContent.
+add_library(kvd::client ALIAS kvd_client_shared)
+add_library(kvd::client_static ALIAS kvd_client_static)
+add_library(kvd::proto_files ALIAS kvd_proto_files)
 
 set(PACKAGE ${CMAKE_INSTALL_LIBDIR}/cmake/kvd)
 install(TARGETS kvd_client_shared kvd_proto_files EXPORT kvdTargets)

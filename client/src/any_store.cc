@@ -51,7 +51,7 @@ absl::Status AnyStore::Try(const Attempt& attempt, Time end, const CallOptions& 
         }
       }
       last = absl::Status(status.code(), address + ": " + std::string(status.message()));
-      // Who does not lead has done nothing.
+      // A store that does not lead has done nothing.
       bool begun = channel != nullptr && InfoOf(status).kind != ErrorKind::kNotLeader;
       if (!options.repeatable && begun) return last;
       Leave(address);
@@ -69,7 +69,7 @@ std::shared_ptr<grpc::Channel> AnyStore::Connect(const std::string& address, Tim
     MutexLock lock(&mutex_);
     if (address == addresses_[first_]) channel = kept_;
   }
-  if (channel == nullptr) channel = MakeChannel(address);
+  if (channel == nullptr) channel = MakeChannel(address, security_);
   Time limit = std::min<Time>(until, steady_clock::now() + kConnectMax);
   auto state = channel->GetState(/*try_to_connect=*/true);
   while (state != GRPC_CHANNEL_READY) {

@@ -31,8 +31,11 @@ class AnyStore {
   using Time = std::chrono::steady_clock::time_point;
 
   // Requires: there is an address.
-  AnyStore(std::vector<std::string> addresses, std::chrono::milliseconds deadline)
-      : deadline_(AtMostTimeMax(deadline)), addresses_(std::move(addresses)) {}
+  AnyStore(std::vector<std::string> addresses, std::chrono::milliseconds deadline,
+           Security security)
+      : deadline_(AtMostTimeMax(deadline)),
+        security_(std::move(security)),
+        addresses_(std::move(addresses)) {}
   ~AnyStore();
 
   // One of a service's calls, at the first address that can be reached, from the one on that
@@ -81,13 +84,14 @@ class AnyStore {
 
   const ProcessMark process_;
   const std::chrono::milliseconds deadline_;
+  const Security security_;
   Mutex mutex_;
   std::vector<std::string> addresses_ ABSL_GUARDED_BY(mutex_);
   size_t first_ ABSL_GUARDED_BY(mutex_) = 0;                     // of addresses_
   std::shared_ptr<grpc::Channel> kept_ ABSL_GUARDED_BY(mutex_);  // to the first one, or null
 };
 
-// Whether who gave this status may be asked again, or somebody else.
+// Whether a call that ended with this status may be tried again, at any store.
 bool IsPassing(const absl::Status& status);
 
 }  // namespace kvd::client

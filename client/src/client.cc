@@ -9,6 +9,7 @@
 #include "client/src/convert.h"
 #include "client/src/range_deletion.h"
 #include "client/src/scanner.h"
+#include "client/src/security.h"
 #include "client/src/split_batch.h"
 #include "client/src/waiter.h"
 #include "proto/error.h"
@@ -45,10 +46,19 @@ bool IsOutcomeUnknown(const absl::Status& status) {
 }
 
 absl::StatusOr<std::unique_ptr<Client>> Client::Connect(const ClientOptions& options) {
+  auto credentials = Credentials::FromEnvironment();
+  if (!credentials.ok()) return credentials.status();
+  return ConnectAs(*credentials, options);
+}
+
+absl::StatusOr<std::unique_ptr<Client>> Client::ConnectAs(const Credentials& credentials,
+                                                          const ClientOptions& options) {
   absl::Status valid = client::CheckAddresses(options.addresses);
   valid.Update(client::CheckMayConnect());
   if (!valid.ok()) return valid;
-  return std::make_unique<client::ClientImpl>(options);
+  auto security = client::SecurityOf(credentials);
+  if (!security.ok()) return security.status();
+  return std::make_unique<client::ClientImpl>(options, *security);
 }
 
 namespace client {
@@ -66,8 +76,10 @@ SessionOptions SessionOptionsOf(const ClientOptions& options) {
 
 }  // namespace
 
-ClientImpl::ClientImpl(const ClientOptions& options)
-    : options_(options), thread_(SessionThread::Start(SessionOptionsOf(options))) {}
+ClientImpl::ClientImpl(const ClientOptions& options, const Security& security)
+    : options_(options),
+      security_(security),
+      thread_(SessionThread::Start(SessionOptionsOf(options), security)) {}
 
 ClientImpl::~ClientImpl() {
   if (leases_ != nullptr && thread_->process().forked()) {

@@ -16,7 +16,7 @@ class TransactionKeys;
 
 class ClientImpl : public Client {
  public:
-  explicit ClientImpl(const ClientOptions& options);
+  ClientImpl(const ClientOptions& options, const Security& security);
   ~ClientImpl() override;
 
   absl::StatusOr<std::optional<Value>> Get(std::string_view key,
@@ -106,6 +106,7 @@ class ClientImpl : public Client {
                                                 std::chrono::milliseconds deadline);
 
   const ClientOptions options_;
+  const Security security_;
   // Made at the first Grant.
   std::mutex leases_mutex_;
   std::shared_ptr<LeaseKeeping> leases_;

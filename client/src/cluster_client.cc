@@ -11,8 +11,8 @@
 namespace kvd::client {
 namespace {
 
-std::unique_ptr<v1::Cluster::Stub> StubTo(const std::string& address) {
-  return v1::Cluster::NewStub(MakeChannel(address));
+std::unique_ptr<v1::Cluster::Stub> StubTo(const std::string& address, const Security& security) {
+  return v1::Cluster::NewStub(MakeChannel(address, security));
 }
 
 }  // namespace
@@ -26,7 +26,7 @@ absl::Status ClusterClient::Anywhere(
     for (const std::string& address : addresses_) {
       grpc::ClientContext context;
       context.set_deadline(std::chrono::steady_clock::now() + deadline_);
-      auto stub = StubTo(address);
+      auto stub = StubTo(address, security_);
       absl::Status status = FromGrpc(call(stub.get(), &context));
       if (!absl::IsUnavailable(status) && !absl::IsDeadlineExceeded(status)) return status;
       moves = moves || InfoOf(status).kind == ErrorKind::kNotLeader;
@@ -48,7 +48,8 @@ absl::StatusOr<v1::StatusResponse> ClusterClient::StatusOf(const std::string& ad
   grpc::ClientContext context;
   SetShortDeadline(&context);
   v1::StatusResponse response;
-  absl::Status status = FromGrpc(StubTo(address)->Status(&context, v1::StatusRequest(), &response));
+  absl::Status status =
+      FromGrpc(StubTo(address, security_)->Status(&context, v1::StatusRequest(), &response));
   if (!status.ok()) return status;
   return response;
 }
@@ -123,7 +124,8 @@ absl::StatusOr<v1::GetVerificationResponse> ClusterClient::VerificationOf(
   grpc::ClientContext context;
   SetShortDeadline(&context);
   v1::GetVerificationResponse response;
-  absl::Status status = FromGrpc(StubTo(address)->GetVerification(&context, request, &response));
+  absl::Status status =
+      FromGrpc(StubTo(address, security_)->GetVerification(&context, request, &response));
   if (!status.ok()) return status;
   return response;
 }
@@ -133,7 +135,8 @@ absl::StatusOr<v1::RecoverGroupResponse> ClusterClient::Recover(
   grpc::ClientContext context;
   context.set_deadline(std::chrono::steady_clock::now() + deadline_);
   v1::RecoverGroupResponse response;
-  absl::Status status = FromGrpc(StubTo(address)->RecoverGroup(&context, request, &response));
+  absl::Status status =
+      FromGrpc(StubTo(address, security_)->RecoverGroup(&context, request, &response));
   if (!status.ok()) return status;
   return response;
 }

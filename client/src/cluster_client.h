@@ -11,13 +11,17 @@
 #include "absl/status/statusor.h"
 #include "client/src/time_max.h"
 #include "kvd/v1/cluster.grpc.pb.h"
+#include "raft/runtime/channel.h"
 
 namespace kvd::client {
 
 class ClusterClient {
  public:
-  ClusterClient(std::vector<std::string> addresses, std::chrono::milliseconds deadline)
-      : addresses_(std::move(addresses)), deadline_(AtMostTimeMax(deadline)) {}
+  ClusterClient(std::vector<std::string> addresses, std::chrono::milliseconds deadline,
+                Security security = nullptr)
+      : addresses_(std::move(addresses)),
+        deadline_(AtMostTimeMax(deadline)),
+        security_(std::move(security)) {}
 
   // Of the store at exactly this address.
   absl::StatusOr<v1::StatusResponse> StatusOf(const std::string& address);
@@ -48,6 +52,7 @@ class ClusterClient {
 
   const std::vector<std::string> addresses_;
   const std::chrono::milliseconds deadline_;
+  const Security security_;
 };
 
 }  // namespace kvd::client

@@ -14,8 +14,9 @@ namespace kvd::client {
 class ControllerClient {
  public:
   // Requires: there is an address.
-  ControllerClient(std::vector<std::string> addresses, std::chrono::milliseconds deadline)
-      : stores_(std::move(addresses), deadline) {}
+  ControllerClient(std::vector<std::string> addresses, std::chrono::milliseconds deadline,
+                   Security security = nullptr)
+      : stores_(std::move(addresses), deadline, std::move(security)) {}
 
   // See AnyStore. An operation is begun once.
   template <class Request, class Response>

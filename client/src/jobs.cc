@@ -3,6 +3,7 @@
 #include "client/src/address.h"
 #include "client/src/job_convert.h"
 #include "client/src/jobs_client.h"
+#include "client/src/security.h"
 #include "client/src/time_max.h"
 #include "proto/key_range.h"
 
@@ -46,9 +47,9 @@ class Rows : public JobRows {
 
 class JobsImpl : public Jobs {
  public:
-  explicit JobsImpl(const ClientOptions& options)
+  JobsImpl(const ClientOptions& options, const Security& security)
       : client_(std::make_shared<JobsClient>(options.addresses, options.deadline,
-                                             options.cluster_id)) {}
+                                             options.cluster_id, security)) {}
 
   absl::StatusOr<uint64_t> Submit(const JobSpec& spec, uint64_t nonce) override {
     auto message = ToMessage(spec);
@@ -182,10 +183,19 @@ JobOutput JobOutput::Merge(std::string prefix) { return {Kind::kMerge, std::move
 bool IsOver(JobState state) { return state >= JobState::kDone; }
 
 absl::StatusOr<std::unique_ptr<Jobs>> Jobs::Connect(const ClientOptions& options) {
+  auto credentials = Credentials::FromEnvironment();
+  if (!credentials.ok()) return credentials.status();
+  return ConnectAs(*credentials, options);
+}
+
+absl::StatusOr<std::unique_ptr<Jobs>> Jobs::ConnectAs(const Credentials& credentials,
+                                                      const ClientOptions& options) {
   absl::Status valid = client::CheckAddresses(options.addresses);
   valid.Update(client::CheckMayConnect());
   if (!valid.ok()) return valid;
-  return std::make_unique<client::JobsImpl>(options);
+  auto security = client::SecurityOf(credentials);
+  if (!security.ok()) return security.status();
+  return std::make_unique<client::JobsImpl>(options, *security);
 }
 
 }  // namespace kvd

@@ -25,8 +25,10 @@ class JobsClient {
   // Requires: there is an address. Other stores are found when something takes long. `cluster`: any
   // other one is refused; 0: whichever answers.
   JobsClient(std::vector<std::string> addresses, std::chrono::milliseconds deadline,
-             uint64_t cluster = 0)
-      : stores_(std::move(addresses), deadline), cluster_(cluster), finder_(&stores_, cluster) {}
+             uint64_t cluster = 0, Security security = nullptr)
+      : stores_(std::move(addresses), deadline, std::move(security)),
+        cluster_(cluster),
+        finder_(&stores_, cluster) {}
 
   // See AnyStore.
   template <class Request, class Response>

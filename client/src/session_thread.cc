@@ -6,8 +6,9 @@
 
 namespace kvd::client {
 
-std::shared_ptr<SessionThread> SessionThread::Start(const SessionOptions& options) {
-  std::shared_ptr<SessionThread> thread(new SessionThread(options));
+std::shared_ptr<SessionThread> SessionThread::Start(const SessionOptions& options,
+                                                    const Security& security) {
+  std::shared_ptr<SessionThread> thread(new SessionThread(options, security));
   // In a forked process this copy stays, and with it all that must not be destroyed there.
   thread->thread_ = std::thread([thread] {
     thread->loop_.Run();

@@ -18,7 +18,8 @@ namespace kvd::client {
 
 class SessionThread : public std::enable_shared_from_this<SessionThread> {
  public:
-  static std::shared_ptr<SessionThread> Start(const SessionOptions& options);
+  static std::shared_ptr<SessionThread> Start(const SessionOptions& options,
+                                              const Security& security);
 
   // Ends all calls, each with its callback, and then the thread. Waits for it, unless it is the
   // caller: then it ends once the callback has returned. In a forked process it does nothing.
@@ -41,9 +42,9 @@ class SessionThread : public std::enable_shared_from_this<SessionThread> {
   Session* session() { return &session_; }
 
  private:
-  explicit SessionThread(const SessionOptions& options)
+  SessionThread(const SessionOptions& options, const Security& security)
       : loop_(std::make_unique<grpc::CompletionQueue>()),
-        network_(&loop_),
+        network_(&loop_, /*sealed=*/false, security),
         session_(&loop_, &network_, options) {}
 
   void RunNext();

@@ -32,6 +32,7 @@ void Session::FetchTokenFor(uint64_t write) {
   token_fetches_[group] = next_call_;
   RequestItem item;
   item.mutable_get()->set_key(std::move(key));
+  item.mutable_get()->set_token_only(true);
   Submit(std::move(item), loop_->Now() + std::chrono::seconds(10),
          [this, group, write](const auto& told) {
            token_fetches_.erase(group);

@@ -43,9 +43,10 @@ absl::Status CheckValue(const std::string& key, const v1::Version& version) {
 
 }  // namespace
 
-WatchFeed::WatchFeed(const ClientOptions& client, const WatchOptions& options, Watcher::Seen seen)
+WatchFeed::WatchFeed(const ClientOptions& client, const Security& security,
+                     const WatchOptions& options, Watcher::Seen seen)
     : seen_(std::move(seen)),
-      stores_(client.addresses, kSearchMax),
+      stores_(client.addresses, kSearchMax, security),
       finder_(&stores_, client.cluster_id),
       request_(RequestOf(client, options)) {}
 
@@ -196,7 +197,7 @@ absl::StatusOr<Changes> WatcherImpl::Next(std::chrono::milliseconds wait) {
 
 std::unique_ptr<Watcher> ClientImpl::Watch(const WatchOptions& options, Watcher::Seen seen) {
   return std::make_unique<WatcherImpl>(
-      std::make_shared<WatchFeed>(options_, options, std::move(seen)));
+      std::make_shared<WatchFeed>(options_, security_, options, std::move(seen)));
 }
 
 }  // namespace kvd::client

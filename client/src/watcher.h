@@ -18,7 +18,8 @@ namespace kvd::client {
 class WatchFeed {
  public:
   // `seen` may be null: then Next gives what comes.
-  WatchFeed(const ClientOptions& client, const WatchOptions& options, Watcher::Seen seen);
+  WatchFeed(const ClientOptions& client, const Security& security, const WatchOptions& options,
+            Watcher::Seen seen);
 
   // The thread's work: until the watch is ended, or an error is final.
   void Run();

@@ -93,6 +93,7 @@ struct JobSpec {
   // Submitted while the cluster had version 2 or later. Only then are inputs and replaced keys
   // checked, and may what the job writes have forms that version 1 can't read.
   bool version_2 = false;
+  std::string submitter;  // a user's name; empty: users were off. Requires version_2
 
   bool operator==(const JobSpec&) const = default;
 };

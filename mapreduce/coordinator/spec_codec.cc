@@ -2,9 +2,10 @@
 //
 //   spec  = name inputs timestamp (8 B) code (map) code (combine) code (reduce) code (partition)
 //           aggregator (1 B) top order (1 B) reducers output (1 B) prefix limits priority
-//           slice_bytes
+//           slice_bytes [submitter]
 //   output = kind (bits 0 to 3), bit 7 version_2, and only with it bit 6 allow_empty, bit 5
-//           replace_all: without bit 7 the released version 1 reads the spec
+//           replace_all, bit 4 a submitter follows: without bit 7 the released version 1 reads
+//           the spec
 //   code  = kind (1 B) text parameters
 #include "mapreduce/coordinator/codec.h"
 #include "mapreduce/coordinator/spec.h"
@@ -15,12 +16,14 @@ namespace {
 constexpr uint8_t kVersion2 = 1 << 7;
 constexpr uint8_t kAllowEmpty = 1 << 6;
 constexpr uint8_t kReplaceAll = 1 << 5;
+constexpr uint8_t kSubmitter = 1 << 4;
 
 uint8_t OutputByte(const JobSpec& spec) {
   auto kind = static_cast<uint8_t>(spec.output.kind);
   if (!spec.version_2) return kind;
   return static_cast<uint8_t>(kind | kVersion2 | (spec.allow_empty ? kAllowEmpty : 0) |
-                              (spec.output.replace_all ? kReplaceAll : 0));
+                              (spec.output.replace_all ? kReplaceAll : 0) |
+                              (spec.submitter.empty() ? 0 : kSubmitter));
 }
 
 bool TakeOutputByte(uint8_t byte, JobSpec* spec) {
@@ -28,7 +31,7 @@ bool TakeOutputByte(uint8_t byte, JobSpec* spec) {
   if (spec->version_2) {
     spec->allow_empty = (byte & kAllowEmpty) != 0;
     spec->output.replace_all = (byte & kReplaceAll) != 0;
-    byte &= static_cast<uint8_t>(~(kVersion2 | kAllowEmpty | kReplaceAll));
+    byte &= static_cast<uint8_t>(~(kVersion2 | kAllowEmpty | kReplaceAll | kSubmitter));
   }
   spec->output.kind = static_cast<OutputKind>(byte);
   return spec->output.kind >= OutputKind::kReplace && spec->output.kind <= OutputKind::kInline;
@@ -97,6 +100,7 @@ void EncodeSpec(Writer& w, const JobSpec& spec) {
   EncodeJobLimits(w, spec.limits);
   w.Varint(spec.priority);
   w.Varint(spec.slice_bytes);
+  if ((OutputByte(spec) & kSubmitter) != 0) w.Bytes(spec.submitter);
 }
 
 bool DecodeSpec(Reader& r, JobSpec* spec) {
@@ -111,12 +115,15 @@ bool DecodeSpec(Reader& r, JobSpec* spec) {
   spec->top = static_cast<uint32_t>(r.Varint());
   if (!DecodeEnum(r, Order::kNone, Order::kTotal, &spec->order)) return false;
   spec->reducers = static_cast<uint32_t>(r.Varint());
-  if (!TakeOutputByte(r.Byte(), spec) || !r.ok()) return false;
+  uint8_t output = r.Byte();
+  if (!TakeOutputByte(output, spec) || !r.ok()) return false;
   spec->output.prefix = r.Bytes();
   spec->limits = DecodeJobLimits(r);
   spec->priority = static_cast<uint32_t>(r.Varint());
   spec->slice_bytes = r.Varint();
-  return r.ok();
+  if ((output & kSubmitter) == 0) return r.ok();
+  spec->submitter = r.Bytes();
+  return !spec->submitter.empty();
 }
 
 }  // namespace kvd::jobs

@@ -171,6 +171,7 @@ absl::StatusOr<JobSpec> FromMessage(const v1::JobSpec& message) {
   spec.limits = FromLimits(message.limits());
   spec.priority = message.priority();
   spec.slice_bytes = message.slice_bytes();
+  spec.submitter = message.submitter();
   spec.allow_empty = message.allow_empty();
   if (!message.recipe().empty()) {
     auto recipe = FindRecipe(message.recipe());
@@ -210,6 +211,7 @@ v1::JobSpec ToMessage(const JobSpec& spec) {
   if (!(spec.limits == JobLimits())) WriteLimits(spec.limits, out.mutable_limits());
   out.set_priority(spec.priority);
   out.set_slice_bytes(spec.slice_bytes);
+  out.set_submitter(spec.submitter);
   out.set_allow_empty(spec.allow_empty);
   return out;
 }

@@ -18,7 +18,7 @@ std::string TargetOf(const std::string& address) {
 
 }  // namespace
 
-std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address) {
+std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, const Security& security) {
   grpc::ChannelArguments arguments;
   // A proxy that the environment names, for programs that browse, does not know the stores.
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
@@ -37,8 +37,9 @@ std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address) {
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, 5'000);
   arguments.SetMaxSendMessageSize(-1);
   arguments.SetMaxReceiveMessageSize(static_cast<int>(kMessageBytesMax) * 2);
-  return grpc::CreateCustomChannel(TargetOf(address), grpc::InsecureChannelCredentials(),
-                                   arguments);
+  auto credentials =
+      security ? security->CredentialsFor(address) : grpc::InsecureChannelCredentials();
+  return grpc::CreateCustomChannel(TargetOf(address), credentials, arguments);
 }
 
 const std::shared_ptr<grpc::Channel>& SteadyChannel::Get(MonotonicTime now) {
@@ -46,7 +47,7 @@ const std::shared_ptr<grpc::Channel>& SteadyChannel::Get(MonotonicTime now) {
   if (channel_ != nullptr) state_ = connect();
   bool failed = state_ == GRPC_CHANNEL_TRANSIENT_FAILURE && now - made_at_ > kChannelRenewal;
   if (channel_ == nullptr || failed) {
-    channel_ = MakeChannel(address_);
+    channel_ = MakeChannel(address_, security_);
     made_at_ = now;
     (void)connect();
   }

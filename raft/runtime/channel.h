@@ -11,6 +11,10 @@
 
 #include "raft/runtime/time.h"
 
+namespace grpc {
+class ChannelCredentials;
+}
+
 namespace kvd {
 
 // One attempt to connect may take this long: TCP's and HTTP/2's handshakes, two round trips, and
@@ -25,13 +29,24 @@ inline constexpr std::chrono::milliseconds kConnectPatience{500};
 // long as that before it does anything.
 inline constexpr std::chrono::milliseconds kChannelRenewal{2'000};
 
+// How channels are secured, and how their caller proves its identity. Thread-safe.
+class ChannelSecurity {
+ public:
+  virtual ~ChannelSecurity() = default;
+  // For a new channel to HOST:PORT.
+  virtual std::shared_ptr<grpc::ChannelCredentials> CredentialsFor(const std::string& address) = 0;
+};
+// Null: no TLS.
+using Security = std::shared_ptr<ChannelSecurity>;
+
 // To HOST:PORT, with a connection of its own, and never through a proxy.
-std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address);
+std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, const Security& security);
 
 // The channel to an address, replaced when it is of no more use. One thread.
 class SteadyChannel {
  public:
-  explicit SteadyChannel(std::string address) : address_(std::move(address)) {}
+  explicit SteadyChannel(std::string address, Security security = nullptr)
+      : address_(std::move(address)), security_(std::move(security)) {}
 
   // The channel to use now. Connects if it is not connected.
   const std::shared_ptr<grpc::Channel>& Get(MonotonicTime now);
@@ -43,6 +58,7 @@ class SteadyChannel {
 
  private:
   const std::string address_;
+  const Security security_;
   std::shared_ptr<grpc::Channel> channel_;
   MonotonicTime made_at_;
   grpc_connectivity_state state_ = GRPC_CHANNEL_IDLE;

@@ -82,7 +82,7 @@ void GrpcTransport::Connect(Peer& peer, const std::string& address) {
   }
   peer.address = address;
   peer.connected_at = loop_->Now();
-  peer.stub = pb::RaftTransport::NewStub(MakeChannel(address));
+  peer.stub = pb::RaftTransport::NewStub(MakeChannel(address, options_.security));
   peer.chunks = std::make_shared<ChunkStream>(
       loop_, peer.stub, [this] { return Hello(); },
       ChunkStream::Options{options_.queue_bytes_max, options_.reconnect_after},

@@ -12,6 +12,7 @@
 
 #include "kvd/internal/v1/raft.grpc.pb.h"
 #include "proto/cluster_identity.h"
+#include "raft/runtime/channel.h"
 #include "raft/runtime/cq_loop.h"
 #include "raft/transport/chunk_stream.h"
 #include "raft/transport/outgoing_link.h"
@@ -36,6 +37,7 @@ struct GrpcTransportOptions {
   size_t queue_bytes_max = 64 << 20;
   Duration reconnect_after = milliseconds(200);
   Duration answer_within = milliseconds(3000);  // see StreamPatience
+  Security security;
 };
 
 class GrpcTransport : public Transport {
@@ -155,6 +157,9 @@ class GrpcTransportService {
       : loop_(loop), transport_(transport), handler_(handler), on_hello_(std::move(on_hello)) {}
 
   grpc::Service* service() { return &service_; }
+  // A stream ends unread unless `check` gives OK for its caller. Before Start.
+  using CallerCheck = std::function<grpc::Status(const grpc::ServerContext&)>;
+  void set_caller_check(CallerCheck check) { check_ = std::move(check); }
   // Accepts streams from now on. The server must be running, the queue be its.
   void Start(grpc::ServerCompletionQueue* queue);
   // Takes no more; streams under way end with the server.
@@ -170,6 +175,7 @@ class GrpcTransportService {
   GrpcTransport* const transport_;
   TransportHandler* const handler_;
   const HelloCallback on_hello_;
+  CallerCheck check_ = [](const grpc::ServerContext&) { return grpc::Status::OK; };
   internal::v1::RaftTransport::AsyncService service_;
   grpc::ServerCompletionQueue* queue_ = nullptr;
   bool stopped_ = false;

@@ -67,7 +67,9 @@ class GrpcTransportService::IncomingLink : public MessageLink {
                                      CqOnce::Make([this, self = shared_from_this()](bool ok) {
                                        if (!ok) return;
                                        if (!owner_->stopped_) Accept(owner_);
-                                       Begin(&stream_, &stream_);
+                                       grpc::Status allowed = owner_->check_(context_);
+                                       if (allowed.ok()) return Begin(&stream_, &stream_);
+                                       stream_.Finish(allowed, CqOnce::Make([self](bool) {}));
                                      }));
   }
   static void Accept(GrpcTransportService* owner) {
@@ -136,7 +138,9 @@ class GrpcTransportService::IncomingChunks : public CqTag {
     }
     if (state_ == State::kAwaiting) {
       if (!owner_->stopped_) new IncomingChunks(owner_);
-      state_ = State::kReading;
+      grpc::Status allowed = owner_->check_(context_);
+      state_ = allowed.ok() ? State::kReading : State::kFinished;
+      if (!allowed.ok()) return reader_.FinishWithError(allowed, this);
     } else if (!ok || !Take()) {
       state_ = State::kFinished;
       return reader_.Finish(pb::StreamEnd(), grpc::Status::OK, this);

@@ -91,6 +91,13 @@ void CollectCluster(node::Node* node, const service::ClusterService& cluster,
   metrics->SetTotal("kvd_migration_bytes_total",
                     "Bytes of rows that shards brought that moved here",
                     static_cast<double>(node->importer().bytes()));
+  metrics->Set("kvd_clock_ahead_seconds",
+               "This store's wall clock less the median of its groups' voters",
+               static_cast<double>(cluster.health().ClockAheadMillis()) / 1e3);
+  metrics->Set("kvd_cluster_version", "The cluster's version that is in force",
+               node->identity().version);
+  metrics->Set("kvd_program_cluster_version",
+               "The highest version that this store's program serves", kProgramClusterVersion);
   const node::ControllerRole* role = node->controller();
   bool leads = role != nullptr && role->ready();
   metrics->Set("kvd_controller_leads", "1 if this store leads the controller", leads ? 1 : 0);

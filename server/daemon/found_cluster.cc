@@ -12,6 +12,8 @@ StoreIdentity NewCluster(uint64_t cluster_id) {
   identity.store = StoreId(1);
   identity.nonce = RandomId();
   identity.marked = kProgramClusterVersion;
+  identity.strict = true;
+  identity.users = false;
   identity.identity.birth = RandomId();
   return identity;
 }

@@ -30,9 +30,10 @@ std::unique_ptr<grpc::ServerCompletionQueue> GrpcPort::AddQueue() {
   return builder_->AddCompletionQueue();
 }
 
-absl::Status GrpcPort::Serve(const std::vector<grpc::Service*>& services) {
+absl::Status GrpcPort::Serve(const std::vector<grpc::Service*>& services,
+                             const service::PortSecurity& security) {
   for (grpc::Service* service : services) builder_->RegisterService(service);
-  listener_->AddTo(*builder_);
+  listener_->AddTo(*builder_, security);
   server_ = builder_->BuildAndStart();
   builder_.reset();
   if (server_ == nullptr) return absl::InternalError("the gRPC server can't be started");

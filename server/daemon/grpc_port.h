@@ -22,7 +22,8 @@ class GrpcPort {
   // Where a loop gets its calls from: one for each loop that answers any. Before Serve.
   std::unique_ptr<grpc::ServerCompletionQueue> AddQueue();
   // Serves from now on. The services outlive this; the loops of all queues run until after Stop.
-  absl::Status Serve(const std::vector<grpc::Service*>& services);
+  absl::Status Serve(const std::vector<grpc::Service*>& services,
+                     const service::PortSecurity& security);
   // Accepts no more connections; calls under way have 300 ms to end. Requires: Serve gave OK.
   void Stop();
 

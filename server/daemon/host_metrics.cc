@@ -28,6 +28,18 @@ void CollectReplica(const raft::HostSet& host, GroupId group, const GroupLabels&
       host.pending_proposals(group));
   set("kvd_state_missing", "1 while the state waits to be sent by another replica",
       core.NeedsState() ? 1 : 0);
+  set("kvd_group_voters", "Voters of the group", core.configuration().voters.size());
+  if (!core.IsLeader()) return;
+  for (const raft::Member& member : core.configuration().Members()) {
+    auto progress = core.progress().find(member.replica);
+    if (progress == core.progress().end()) continue;
+    GroupLabels replica = labels;
+    replica["store"] = std::to_string(member.store.value());
+    auto lag = core.commit_index() - std::min(core.commit_index(), progress->second.match());
+    metrics->Set("kvd_replica_lag_entries",
+                 "Committed entries that a follower lacks, as its leader knows",
+                 static_cast<double>(lag), replica);
+  }
 }
 
 void CollectShards(const shard::DataGroup& state, bool leads, const GroupLabels& labels,

@@ -34,7 +34,7 @@ bool ToldToEnd() {
 
 absl::StatusOr<v1::JoinResponse> AskToJoin(const std::vector<std::string>& seeds,
                                            const v1::JoinRequest& request,
-                                           const JoinPatience& patience) {
+                                           const JoinPatience& patience, const Security& security) {
   auto now = [] { return std::chrono::steady_clock::now(); };
   auto taken_until = now() + kTakenBeyondSilence + patience.gone_after;
   auto deadline = std::max(taken_until, now() + Duration(kJoinFor));
@@ -42,7 +42,7 @@ absl::StatusOr<v1::JoinResponse> AskToJoin(const std::vector<std::string>& seeds
   for (size_t i = 0; patience.endless || now() < deadline; ++i) {
     if (ToldToEnd()) return absl::CancelledError("told to end while joining");
     const std::string& seed = seeds[i % seeds.size()];
-    auto stub = v1::Cluster::NewStub(MakeChannel(seed));
+    auto stub = v1::Cluster::NewStub(MakeChannel(seed, security));
     grpc::ClientContext context;
     context.set_deadline(std::chrono::steady_clock::now() + kCallTimeout);
     v1::JoinResponse response;
@@ -52,6 +52,7 @@ absl::StatusOr<v1::JoinResponse> AskToJoin(const std::vector<std::string>& seeds
     bool taken = status.error_code() == grpc::StatusCode::ALREADY_EXISTS;
     if (status.error_code() == grpc::StatusCode::FAILED_PRECONDITION ||
         status.error_code() == grpc::StatusCode::INVALID_ARGUMENT ||
+        status.error_code() == grpc::StatusCode::PERMISSION_DENIED ||
         (taken && now() >= taken_until)) {
       return absl::FailedPreconditionError(absl::StrCat("--join ", last));
     }

@@ -6,6 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "kvd/v1/cluster.pb.h"
+#include "raft/runtime/channel.h"
 #include "raft/runtime/time.h"
 
 namespace kvd::server {
@@ -24,6 +25,6 @@ struct JoinPatience {
 // at least one seed. Blocks.
 absl::StatusOr<v1::JoinResponse> AskToJoin(const std::vector<std::string>& seeds,
                                            const v1::JoinRequest& request,
-                                           const JoinPatience& patience);
+                                           const JoinPatience& patience, const Security& security);
 
 }  // namespace kvd::server

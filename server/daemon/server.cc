@@ -35,6 +35,7 @@ struct Server::Parts {
 
   const ServerOptions options;
   service::Metrics metrics;
+  std::unique_ptr<StoreSecurity> security;
   std::unique_ptr<StoreFiles> files;
   std::unique_ptr<LoopThread> loop;  // the store's own
   std::unique_ptr<GroupLoops> loops;
@@ -49,18 +50,21 @@ struct Server::Parts {
 };
 
 absl::Status Server::Parts::Open() {
-  // First: a store that can't be reached must not found or join anything, nor leave files.
+  auto secured = StoreSecurity::Open(options);
+  if (!secured.ok()) return secured.status();
+  security = *std::move(secured);
+  // A store that can't be reached must not found or join anything, nor leave files.
   auto grpc = GrpcPort::Take(options.listen);
   if (!grpc.ok()) return grpc.status();
   port = *std::move(grpc);
-  auto http = StorePages::TakePort(options);
+  auto http = StorePages::TakePort(options, security->ports());
   if (!http.ok()) return http.status();
   absl::Status opened = OpenStorage();
   return opened.ok() ? Serve(*std::move(http)) : opened;
 }
 
 absl::Status Server::Parts::OpenStorage() {
-  auto opened = StoreFiles::Open(options);
+  auto opened = StoreFiles::Open(options, security->channels());
   if (!opened.ok()) return opened.status();
   files = *std::move(opened);
   databases = std::make_unique<Databases>(options, files.get());
@@ -78,7 +82,7 @@ absl::Status Server::Parts::Serve(std::unique_ptr<service::HttpServer> http) {
   CqLoop* on = loop->loop();
   std::vector<CqLoop*> group_loops = loops->all();
   network = std::make_unique<StoreNetwork>(on, group_loops, files->identity(), AddressOf(options),
-                                           databases->log());
+                                           databases->log(), security->channels());
   store = std::make_unique<Store>(Store::Environment{options,
                                                      on,
                                                      {group_loops.begin(), group_loops.end()},
@@ -90,11 +94,14 @@ absl::Status Server::Parts::Serve(std::unique_ptr<service::HttpServer> http) {
   auto created = StoreJobs::Create(options, {on, store->node(), &store->disk(), &metrics});
   if (!created.ok()) return created.status();
   jobs = *std::move(created);
+  absl::Status connected = security->Connect(on, &store->node()->caller(), files.get());
+  if (!connected.ok()) return connected;
   services = std::make_unique<StoreServices>(StoreServices::Sources{
       on, loops.get(), store->node(), store->hosts(), network.get(), jobs->store(), &metrics,
-      &files->directory(), &store->disk(), &store->verifier(), store->rebuild()->rebuilder()});
+      &files->directory(), &store->disk(), &store->verifier(), store->rebuild()->rebuilder(),
+      security.get(), milliseconds(options.slow_request_ms)});
   store->on_serves = [this](bool serves) { services->SetServing(serves); };
-  absl::Status served = port->Serve(services->all());
+  absl::Status served = port->Serve(services->all(), security->ports());
   if (!served.ok()) return served;
   pages = std::make_unique<StorePages>(
       std::move(http),
@@ -110,6 +117,7 @@ absl::Status Server::Parts::Begin() {
   std::vector<const Loop*> all = {loop->loop()};
   for (const CqLoop* group_loop : loops->all()) all.push_back(group_loop);
   databases->engine()->SetLoops(all);
+  security->Start();
   services->Start(loop->queue());
   store->Watch();
   jobs->Start();
@@ -125,6 +133,7 @@ void Server::Parts::CollectMetrics() {
   store->disk().Collect(&metrics);
   CollectCluster(store->node(), services->cluster(), &metrics);
   jobs->Collect(&metrics);
+  security->Collect(&metrics);
 }
 
 // After a start that failed: what is under way ends while everything is still there.
@@ -156,6 +165,9 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerOptions& optio
 Server::Server(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}
 Server::~Server() { Stop(); }
 
+void Server::Reload() { parts_->security->Reload(); }
+bool Server::IsStalled() const { return parts_->services->cluster().IsStalled(); }
+
 // Leadership goes first, so that the others need no election; then what is still asked is answered;
 // then storage is flushed, so that the next start replays nothing.
 void Server::Stop() {
@@ -175,6 +187,7 @@ void Server::Stop() {
     p.services->Stop();
     p.network->Stop();
     p.store->Stop();
+    p.security->Stop();
   });
   // Whoever waits for it is answered while the loop runs.
   p.databases->reader()->Stop();

@@ -16,6 +16,10 @@ class Server {
   static absl::StatusOr<std::unique_ptr<Server>> Start(const ServerOptions& options);
   ~Server();
 
+  // Loads certificates that have changed. About once a second, from one thread.
+  void Reload();
+  // Whether the store's loop has not come round for 10 s. Thread-safe.
+  bool IsStalled() const;
   // Hands leadership over, flushes, ends; at most about 5 s. Thread-safe, once.
   void Stop();
 

@@ -1,12 +1,14 @@
 #include "server/daemon/server_options.h"
 
+#include <arpa/inet.h>
+
 #include <algorithm>
 #include <chrono>
-#include <thread>
 
 #include "absl/strings/str_cat.h"
 #include "proto/host_port.h"
 #include "raft/log/rocks_log_store.h"
+#include "server/daemon/machine_limits.h"
 #include "server/storage/disk_guard.h"
 #include "shardctrler/command.h"
 
@@ -81,6 +83,19 @@ std::string CheckPorts(const ServerOptions& o) {
                       ": name another one, or none");
 }
 
+std::string CheckSecurity(const ServerOptions& o) {
+  if (!o.tls_mode.empty() && o.tls_mode != "accept" && o.tls_mode != "prefer" &&
+      o.tls_mode != "require")
+    return absl::StrCat("--tls-mode ", o.tls_mode, " is not one of: accept, prefer, require");
+  if (o.audit_reads && o.audit_log.empty()) return "--audit-reads needs --audit-log FILE";
+  if (!o.tls_dir.empty()) return "";
+  const char* flag = !o.tls_mode.empty()     ? "--tls-mode"
+                     : o.tls_anonymous       ? "--tls-anonymous"
+                     : o.join_by_certificate ? "--join-by-certificate"
+                                             : nullptr;
+  return flag == nullptr ? "" : absl::StrCat(flag, " needs --tls-dir DIRECTORY");
+}
+
 }  // namespace
 
 std::string Validate(const ServerOptions& o) {
@@ -106,6 +121,9 @@ std::string Validate(const ServerOptions& o) {
       CheckNumber("--disk-low-water-mb", o.disk_low_water_mb, 0, 1 << 20),
       CheckNumber("--disk-reserve-mb", o.disk_reserve_mb, 0, 1 << 20),
       CheckDiskMarks(o),
+      CheckNumber("--audit-log-mb", o.audit_log_mb, 1, 1 << 20),
+      CheckNumber("--slow-request-ms", o.slow_request_ms, 0, 3'600'000),
+      CheckSecurity(o),
   };
   for (const std::string& label : o.labels) problems.push_back(CheckLabel(label));
   for (const std::string& seed : o.join) problems.push_back(CheckAddress("--join", seed));
@@ -134,9 +152,24 @@ std::string HttpAddressOf(const ServerOptions& options) {
   return next.ToString();
 }
 
+bool IsLoopback(const std::string& address) {
+  std::string host = ParseHostPort(address)->host;
+  in_addr ipv4 = {};
+  return host == "localhost" || host == "::1" ||
+         (inet_aton(host.c_str(), &ipv4) != 0 && ntohl(ipv4.s_addr) >> 24 == IN_LOOPBACKNET);
+}
+
+bool RequiresTls(const ServerOptions& options) {
+  return !options.tls_dir.empty() && (options.tls_mode.empty() || options.tls_mode == "require");
+}
+
+bool IsExposed(const ServerOptions& options) {
+  return !IsLoopback(options.listen) && !RequiresTls(options) && !options.insecure;
+}
+
 uint32_t CoresOf(const ServerOptions& options) {
   if (options.cores != 0) return static_cast<uint32_t>(options.cores);
-  return std::max(1U, std::thread::hardware_concurrency());
+  return OwnLimits().cores;
 }
 
 size_t LoopsOf(const ServerOptions& options) {

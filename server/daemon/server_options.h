@@ -28,7 +28,7 @@ struct ServerOptions {
   uint64_t write_buffer_mb = 16;
   uint64_t log_keep_mb = 128;
   uint64_t disk_reads = 64;         // of table files, at a time
-  uint64_t cores = 0;               // that it may use; 0: all of the machine
+  uint64_t cores = 0;               // that it may use; 0: by its cgroup
   uint64_t loops = 0;               // that have groups and answer clients' requests; 0: by cores
   std::vector<std::string> labels;  // NAME=VALUE: zone, rack, disk, ...
   uint64_t disk_low_water_mb = 0;   // 0: by the size of the disk
@@ -38,6 +38,16 @@ struct ServerOptions {
   uint64_t job_target_ms = 10;      // requests should take no longer beside jobs, but one in 100
   std::string job_user;             // whom users' code runs as; empty: nobody, where that can be
   std::vector<std::string> native_workers;  // NAME=PATH: programs that jobs may name
+  std::string tls_dir;                      // empty: no TLS
+  std::string tls_mode;                     // accept, prefer or require; empty: require
+  bool tls_anonymous = false;               // clients need no certificate while users are off
+  bool insecure = false;                    // may listen beyond loopback without TLS
+  std::string invitation_file;
+  bool join_by_certificate = false;  // new stores need no invitation
+  std::string audit_log;             // empty: none
+  uint64_t audit_log_mb = 64;
+  bool audit_reads = false;
+  uint64_t slow_request_ms = 1000;  // 0: none are logged
   // Replaces this process by a new one on the same data directory; returns only if that fails.
   // Without it the process ends, for whoever looks after it to start it again.
   std::function<void()> start_anew;
@@ -52,6 +62,12 @@ std::string Validate(const ServerOptions& options);
 std::string AddressOf(const ServerOptions& options);
 // HOST:PORT where HTTP is served; empty: nowhere.
 std::string HttpAddressOf(const ServerOptions& options);
+// Whether only this machine can connect to HOST:PORT.
+bool IsLoopback(const std::string& address);
+// Whether connections without TLS are refused.
+bool RequiresTls(const ServerOptions& options);
+// Whether other machines can call the store without TLS, and --insecure has not allowed that.
+bool IsExposed(const ServerOptions& options);
 // Cores that the store may use; at least 1.
 uint32_t CoresOf(const ServerOptions& options);
 // That have groups; at least 1.

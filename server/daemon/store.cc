@@ -39,6 +39,7 @@ node::NodeOptions NodeOptionsOf(const Store::Environment& e, const DiskRoom* dis
   node.life = e.network->life();
   node.count_at_start = e.network->log_count_at_start();
   node.seeds = e.options.join;
+  node.invited_only = RequiresTls(e.options) && !e.options.join_by_certificate;
   node.cores = CoresOf(e.options);
   node.labels = LabelsOf(e.options);
   node.disk_space = [disk] { return disk->Space(); };

@@ -3,10 +3,11 @@
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "raft/tls/pem.h"
 #include "server/daemon/found_cluster.h"
 #include "server/daemon/join_cluster.h"
 #include "server/daemon/random_id.h"
@@ -17,9 +18,25 @@ namespace {
 
 using IdentityState = StoreIdentity::State;
 
-bool IsLoopback(const std::string& address) {
-  std::string host = address.substr(0, address.rfind(':'));
-  return host == "localhost" || host == "[::1]" || absl::StartsWith(host, "127.");
+absl::Status CheckProtection(const ServerOptions& options, const StoreIdentity& identity) {
+  if (identity.users.value_or(false) && !RequiresTls(options))
+    return absl::InvalidArgumentError(
+        "this cluster has users: its stores need --tls-dir, and no other --tls-mode than require");
+  if (!identity.strict || !IsExposed(options)) return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat(
+      "--listen ", options.listen,
+      " would let other machines read and delete all data without TLS: give ",
+      options.tls_dir.empty() ? "--tls-dir (see kvctl cert --help)" : "--tls-mode require",
+      ", or --insecure"));
+}
+
+// Older programs made these directories readable by all.
+void KeepPrivate(const std::filesystem::path& directory) {
+  using std::filesystem::perms;
+  std::error_code missing;
+  for (const char* name : {"raft", "data", "jobs", "lost", "data.damaged"})
+    permissions(directory / name, perms::group_all | perms::others_all,
+                std::filesystem::perm_options::remove, missing);
 }
 
 // Where the others are, by what the cluster answered to a store that joins as `self`.
@@ -38,15 +55,23 @@ Peers PeersIn(const v1::JoinResponse& response, const StoreIdentity& self) {
 
 }  // namespace
 
-StoreFiles::StoreFiles(const ServerOptions& options, std::unique_ptr<DataDirectory> directory)
-    : options_(options), address_(AddressOf(options)), directory_(std::move(directory)) {
+StoreFiles::StoreFiles(const ServerOptions& options, Security security,
+                       std::unique_ptr<DataDirectory> directory)
+    : options_(options),
+      security_(std::move(security)),
+      address_(AddressOf(options)),
+      directory_(std::move(directory)) {
   LoadPeers();
 }
 
-absl::StatusOr<std::unique_ptr<StoreFiles>> StoreFiles::Open(const ServerOptions& options) {
+absl::StatusOr<std::unique_ptr<StoreFiles>> StoreFiles::Open(const ServerOptions& options,
+                                                             const Security& security) {
   auto directory = DataDirectory::Open(options.data_dir);
   if (!directory.ok()) return directory.status();
-  return std::unique_ptr<StoreFiles>(new StoreFiles(options, *std::move(directory)));
+  absl::Status safe = CheckProtection(options, (*directory)->identity());
+  if (!safe.ok()) return safe;
+  if ((*directory)->identity().store) KeepPrivate(options.data_dir);
+  return std::unique_ptr<StoreFiles>(new StoreFiles(options, security, *std::move(directory)));
 }
 
 void StoreFiles::LoadPeers() {
@@ -122,7 +147,8 @@ absl::Status StoreFiles::Settle() {
     } else {
       auto begun = Begin();
       if (!begun.ok()) return begun.status();
-      absl::Status saved = Save(*begun);
+      absl::Status saved = CheckProtection(options_, *begun);
+      if (saved.ok()) saved = Save(*begun);
       if (!saved.ok()) return saved;
     }
   }
@@ -156,12 +182,22 @@ absl::Status StoreFiles::Join() {
   request.set_cores(CoresOf(options_));
   for (const auto& [name, value] : LabelsOf(options_)) (*request.mutable_labels())[name] = value;
   bool again = identity.lost || identity.rejoins || directory_->HoldsLost();
-  auto response = AskToJoin(seeds_, request, {GoneAfter(options_), again});
+  request.set_exposed(IsExposed(options_));
+  if (!options_.invitation_file.empty()) {
+    auto invitation = tls::ReadSecret(options_.invitation_file);
+    // A member that takes its own place needs none.
+    if (!invitation.ok() && !again)
+      return absl::InvalidArgumentError(
+          absl::StrCat("--invitation-file ", invitation.status().message()));
+    request.set_invitation(invitation.value_or(""));
+  }
+  auto response = AskToJoin(seeds_, request, {GoneAfter(options_), again}, security_);
   if (!response.ok()) return response.status();
   identity.cluster = ClusterId(response->cluster_id());
   identity.store = StoreId(response->store_id());
   identity.identity = {std::max(response->version(), kFirstClusterVersion), response->birth(),
                        response->reign(), response->reign_mark()};
+  identity.strict = response->strict();
   identity.marked = std::max(identity.marked, identity.identity.version);
   spdlog::info("joined cluster={} as store={}", identity.cluster.value(), identity.store.value());
   // Where the others are, before anything counts on finding them.

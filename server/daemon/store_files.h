@@ -13,6 +13,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "raft/runtime/channel.h"
 #include "server/daemon/server_options.h"
 #include "server/directory/data_directory.h"
 
@@ -21,7 +22,8 @@ namespace kvd::server {
 class StoreFiles {
  public:
   // Creates and locks the directory. `options` outlives it.
-  static absl::StatusOr<std::unique_ptr<StoreFiles>> Open(const ServerOptions& options);
+  static absl::StatusOr<std::unique_ptr<StoreFiles>> Open(const ServerOptions& options,
+                                                          const Security& security);
 
   // Finds out who the store is, or has it become somebody: afterwards it has a cluster and an id.
   // Waits where it has to be let in. Before the databases are opened.
@@ -42,13 +44,15 @@ class StoreFiles {
   absl::Status SavePeers(Peers now);
 
  private:
-  StoreFiles(const ServerOptions& options, std::unique_ptr<DataDirectory> directory);
+  StoreFiles(const ServerOptions& options, Security security,
+             std::unique_ptr<DataDirectory> directory);
   void LoadPeers();
   // Of a directory without an identity: who the store is to become, by its flags.
   absl::StatusOr<StoreIdentity> Begin() const;
   absl::Status Join();
 
   const ServerOptions& options_;
+  const Security security_;    // of the call that joins
   const std::string address_;  // told to others
   const std::unique_ptr<DataDirectory> directory_;
   std::optional<Peers> peers_;

@@ -9,8 +9,10 @@ namespace {
 
 raft::GrpcTransportOptions TransportOptionsOf(const StoreIdentity& identity,
                                               const std::string& address,
-                                              const raft::RocksLogStore* log) {
+                                              const raft::RocksLogStore* log,
+                                              const Security& security) {
   raft::GrpcTransportOptions options{identity.cluster, identity.store, address, identity.identity};
+  options.security = security;
   options.life = RandomId();
   options.count_at_start = log->LogCount();
   options.log_count = [log] { return log->LogCount(); };
@@ -21,18 +23,18 @@ raft::GrpcTransportOptions TransportOptionsOf(const StoreIdentity& identity,
 
 StoreNetwork::StoreNetwork(CqLoop* loop, const std::vector<CqLoop*>& group_loops,
                            const StoreIdentity& identity, const std::string& address,
-                           const raft::RocksLogStore* log)
-    : options_(TransportOptionsOf(identity, address, log)),
+                           const raft::RocksLogStore* log, const Security& security)
+    : options_(TransportOptionsOf(identity, address, log, security)),
       transport_loop_(group_loops[0]),
-      requests_(loop, /*sealed=*/true),
+      requests_(loop, /*sealed=*/true, security),
       transport_(transport_loop_, options_,
                  [this](StoreId store) { return node_->routing().AddressOf(store); }),
       caller_(loop, &requests_) {
   for (CqLoop* group_loop : group_loops) {
     Way& way = ways_.emplace_back();
     if (group_loop != loop)
-      way.own = std::make_unique<client::GrpcNetwork>(group_loop, /*sealed=*/true);
-    way.steps = std::make_unique<client::GrpcNetwork>(group_loop, /*sealed=*/true);
+      way.own = std::make_unique<client::GrpcNetwork>(group_loop, /*sealed=*/true, security);
+    way.steps = std::make_unique<client::GrpcNetwork>(group_loop, /*sealed=*/true, security);
     way.forwarder = std::make_unique<service::PipelineForwarder>(
         way.own ? way.own.get() : &requests_, way.steps.get());
   }

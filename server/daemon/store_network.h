@@ -22,7 +22,8 @@ class StoreNetwork {
  public:
   // `address`: told to others. `loop`: the store's. All given outlive it.
   StoreNetwork(CqLoop* loop, const std::vector<CqLoop*>& group_loops, const StoreIdentity& identity,
-               const std::string& address, const raft::RocksLogStore* log);
+               const std::string& address, const raft::RocksLogStore* log,
+               const Security& security);
 
   // `node` knows where other stores are and which of them count; `handler` gets Raft's messages.
   // Both are used until Stop. Once, before anything is sent.

@@ -40,10 +40,10 @@ ProcessUsage ReadUsage() {
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<service::HttpServer>> StorePages::TakePort(
-    const ServerOptions& options) {
+    const ServerOptions& options, const service::PortSecurity& security) {
   std::string address = HttpAddressOf(options);
   if (address.empty()) return std::unique_ptr<service::HttpServer>();
-  auto bound = service::HttpServer::Bind(address);
+  auto bound = service::HttpServer::Bind(address, security);
   if (bound.ok()) return bound;
   return absl::UnavailableError(absl::StrCat(
       "--http-listen ", address,

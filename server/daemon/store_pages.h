@@ -32,7 +32,7 @@ class StorePages {
   // Takes the port that the options name, without an answer until it is served; null if they name
   // none. The error names the flag.
   static absl::StatusOr<std::unique_ptr<service::HttpServer>> TakePort(
-      const ServerOptions& options);
+      const ServerOptions& options, const service::PortSecurity& security);
 
   // Serves at once; metrics are collected once Begin was called. `port` may be null.
   StorePages(std::unique_ptr<service::HttpServer> port, Sources sources);

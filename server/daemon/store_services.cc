@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_join.h"
 #include "proto/files.h"
+#include "server/grpc/unary.h"
 
 namespace kvd::server {
 namespace {
@@ -43,6 +44,8 @@ service::ClusterService::Options ClusterOptionsOf(const StoreServices::Sources& 
   options.rebuilder = sources.rebuilder;
   options.fill_disk = [disk = sources.disk](v1::StatusResponse* out) { disk->Fill(out); };
   options.on_recovered = LogRecovered;
+  options.security = [security = sources.security] { return security->View(); };
+  options.strict = directory->identity().strict;
   return options;
 }
 
@@ -50,6 +53,9 @@ service::ClusterService::Options ClusterOptionsOf(const StoreServices::Sources& 
 
 StoreServices::StoreServices(const Sources& s)
     : loops_(s.loops),
+      policy_(s.security->policy()),
+      gate_(s.loop, policy_, nullptr, &s.node->caller()),
+      access_(s.loop, &s.node->caller(), policy_),
       cluster_(s.loop, s.hosts, s.node, s.network->requests(), ClusterOptionsOf(s)),
       controller_(s.node),
       jobs_(s.loop, s.node, s.jobs),
@@ -58,28 +64,38 @@ StoreServices::StoreServices(const Sources& s)
             [node = s.node](StoreId store, const std::string& address) {
               node->NoteAddress(store, address);
             }),
-      health_({"kvd.v1.Kv", "kvd.v1.Cluster", "kvd.v1.Controller", "kvd.v1.Jobs"}),
+      health_({"kvd.v1.Kv", "kvd.v1.Cluster", "kvd.v1.Controller", "kvd.v1.Jobs", "kvd.v1.Access"}),
       reflection_({"kvd.v1.Kv", "kvd.v1.Cluster", "kvd.v1.Controller", "kvd.v1.Jobs",
-                   "grpc.health.v1.Health", "grpc.reflection.v1alpha.ServerReflection"}) {
+                   "kvd.v1.Access", "grpc.health.v1.Health",
+                   "grpc.reflection.v1alpha.ServerReflection"}) {
   for (size_t i = 0; i < loops_->size(); ++i) {
     kv_.push_back(std::make_unique<service::KvService>(service::KvService::Surroundings{
         loops_->at(i).loop(), &s.node->lane(i).dispatcher(), s.metrics, &kv_methods_,
-        service::AnswerBudget::kBytesMax / loops_->size()}));
+        service::AnswerBudget::kBytesMax / loops_->size(), s.slow_request}));
+    gates_.push_back(std::make_unique<service::Gate>(loops_->at(i).loop(), policy_,
+                                                     &s.node->lane(i).dispatcher(), nullptr));
     kv_.back()->set_round_trips([hosts = s.hosts, i] { return hosts->host(i)->RoundTrips(); });
   }
+  raft_.set_caller_check([this](const grpc::ServerContext& context) {
+    return service::ToGrpc(gates_[0]->CheckStore(context, "RaftTransport"));
+  });
 }
 
 std::vector<grpc::Service*> StoreServices::all() {
-  return {&kv_methods_,      jobs_.service(), cluster_.service(), controller_.service(),
-          stores_.service(), raft_.service(), health_.service(),  reflection_.service()};
+  return {&kv_methods_,          jobs_.service(),       cluster_.service(),
+          controller_.service(), stores_.service(),     raft_.service(),
+          health_.service(),     reflection_.service(), access_.service()};
 }
 
 void StoreServices::Start(grpc::ServerCompletionQueue* queue) {
-  controller_.Start(queue);
-  jobs_.Start(queue);
-  stores_.Start(queue);
-  for (size_t i = 0; i < kv_.size(); ++i) kv_[i]->Start(loops_->at(i).queue());
-  cluster_.Start(queue);
+  controller_.Start(queue, &gate_);
+  jobs_.Start(queue, &gate_);
+  stores_.Start(queue, &gate_);
+  access_.Start(queue, &gate_);
+  bool checks = policy_.rules != nullptr || policy_.audit != nullptr;
+  for (size_t i = 0; i < kv_.size(); ++i)
+    kv_[i]->Start(loops_->at(i).queue(), checks ? gates_[i].get() : nullptr);
+  cluster_.Start(queue, &gate_);
   raft_.Start(loops_->at(0).queue());
   health_.Start(queue);
   reflection_.Start(queue);
@@ -87,6 +103,7 @@ void StoreServices::Start(grpc::ServerCompletionQueue* queue) {
 
 void StoreServices::Stop() {
   for (auto& kv : kv_) kv->Stop();
+  access_.Stop();
   cluster_.Stop();
   controller_.Stop();
   jobs_.Stop();

@@ -12,7 +12,9 @@
 #include "server/daemon/disk_room.h"
 #include "server/daemon/group_loops.h"
 #include "server/daemon/store_network.h"
+#include "server/daemon/store_security.h"
 #include "server/directory/data_directory.h"
+#include "server/grpc/access_service.h"
 #include "server/grpc/cluster_service.h"
 #include "server/grpc/controller_service.h"
 #include "server/grpc/health_service.h"
@@ -41,6 +43,8 @@ class StoreServices {
     const DiskRoom* disk;
     const shard::Verifier* verifier;
     const shard::Rebuilder* rebuilder;
+    const StoreSecurity* security;
+    Duration slow_request;
   };
   // All given outlive it.
   explicit StoreServices(const Sources& sources);
@@ -57,6 +61,10 @@ class StoreServices {
 
  private:
   const GroupLoops* const loops_;
+  const service::GatePolicy policy_;
+  service::Gate gate_;                                 // of the store's loop
+  std::vector<std::unique_ptr<service::Gate>> gates_;  // of each of the groups' loops
+  service::AccessService access_;
   v1::Kv::AsyncService kv_methods_;
   std::vector<std::unique_ptr<service::KvService>> kv_;  // on each of the groups' loops
   service::ClusterService cluster_;

@@ -138,6 +138,10 @@ absl::StatusOr<StoreIdentity> ParseIdentity(const std::string& text) {
       ok = absl::SimpleAtoi(value, &identity.identity.reign);
     else if (name == "mark")
       ok = absl::SimpleAtoi(value, &identity.identity.reign_mark);
+    else if (name == "strict")
+      ok = absl::SimpleAtob(value, &identity.strict);
+    else if (name == "users")
+      ok = absl::SimpleAtob(value, &identity.users.emplace());
     else if (name == "state")
       state = value;
     if (!ok)
@@ -184,6 +188,8 @@ std::string FormatIdentity(const StoreIdentity& identity) {
     absl::StrAppend(&text, "version ", known.version, "\nbirth ", known.birth, "\nreign ",
                     known.reign, "\nmark ", known.reign_mark, "\n");
   }
+  if (identity.strict) text += "strict 1\n";
+  if (identity.users) text += *identity.users ? "users 1\n" : "users 0\n";
   return absl::StrCat(text, kChecksum, Crc32c(text), "\n");
 }
 

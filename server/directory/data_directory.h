@@ -4,7 +4,8 @@
 //            line), and the checksum (crc32c, decimal) of the lines before it; without one it is
 //            taken as it is. The format is the cluster version that the directory is marked with,
 //            and 2: so programs that do not serve the version refuse it. From format 4 on also
-//            version (in force), birth, reign and mark: proto/cluster_identity.h
+//            version (in force), birth, reign and mark: proto/cluster_identity.h. From format 8
+//            on also strict and users, where they are set
 //   PEERS    who else is in the cluster: peers.h
 //   LOCK     held with flock
 //   raft/    the log store
@@ -33,6 +34,11 @@ struct StoreIdentity {
   bool rejoins = false;  // likewise, whether that is known or not
   uint32_t marked = kFirstClusterVersion;  // cluster version that a program must serve to open this
   ClusterIdentity identity;  // of the cluster; nothing is known of it below `marked` 2
+  // The cluster was founded with version 6 or later: its stores need TLS or --insecure to listen
+  // beyond loopback.
+  bool strict = false;
+  // Whether the cluster checks users' rights, as the controller said last; nothing: never asked.
+  std::optional<bool> users;
 };
 
 // The text of the file KVD. Parsing gives DATA_LOSS if it is damaged, FAILED_PRECONDITION if it is

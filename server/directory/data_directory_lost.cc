@@ -34,6 +34,7 @@ StoreIdentity AfterLoss(const StoreIdentity& lost, uint64_t nonce) {
   next.rejoins = true;
   next.lost = lost.store ? lost.store : lost.lost;
   next.marked = lost.marked;
+  next.strict = lost.strict;
   next.identity = lost.identity;
   return next;
 }

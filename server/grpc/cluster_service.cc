@@ -21,14 +21,15 @@ ClusterService::ClusterService(CqLoop* loop, raft::HostSet* host, node::Node* no
 
 #define KVD_UNARY(Method, In, Out, handler)                                         \
   Serve<v1::In, v1::Out>(                                                           \
-      4, &stopped_,                                                                 \
+      4, &stopped_, gate_,                                                          \
       [this](auto* context, auto* request, auto* responder, void* tag) {            \
         service_.Request##Method(context, request, responder, queue_, queue_, tag); \
       },                                                                            \
       [this](v1::In* request, auto answer) { handler(request, std::move(answer)); })
 
-void ClusterService::Start(grpc::ServerCompletionQueue* queue) {
+void ClusterService::Start(grpc::ServerCompletionQueue* queue, Gate* gate) {
   queue_ = queue;
+  gate_ = gate;
   KVD_UNARY(Status, StatusRequest, StatusResponse, Status);
   KVD_UNARY(Members, MembersRequest, MembersResponse, Members);
   KVD_UNARY(Health, HealthRequest, HealthResponse, Health);
@@ -239,6 +240,12 @@ void ClusterService::Join(v1::JoinRequest* request, const Answer<v1::JoinRespons
   ClusterId named(request->cluster_id());
   if (named && named != node_->options().cluster)
     return answer(WrongClusterError(node_->options().cluster, named), nullptr);
+  if (options_.strict && request->exposed()) {
+    return answer(
+        absl::FailedPreconditionError(
+            "stores of this cluster need --tls-dir, or --insecure, to listen beyond loopback"),
+        nullptr);
+  }
   internal::v1::StoreRequest wire;
   auto* join = wire.mutable_join();
   join->set_address(request->address());
@@ -247,11 +254,13 @@ void ClusterService::Join(v1::JoinRequest* request, const Answer<v1::JoinRespons
   *join->mutable_labels() = request->labels();
   join->set_lost_store_id(request->lost_store_id());
   join->set_version(request->version());
+  join->set_invitation(request->invitation());
   node_->caller().ToLeader(
       shardctrler::kControllerGroup, std::move(wire), milliseconds(2000),
-      [answer](absl::StatusOr<internal::v1::StoreResponse> joined) {
+      [answer, strict = options_.strict](absl::StatusOr<internal::v1::StoreResponse> joined) {
         if (!joined.ok()) return answer(joined.status(), nullptr);
         v1::JoinResponse response;
+        response.set_strict(strict);
         response.set_cluster_id(joined->join().cluster_id());
         response.set_store_id(joined->join().store_id());
         const internal::v1::Who& who = joined->join().who();

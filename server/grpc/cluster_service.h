@@ -11,6 +11,7 @@
 
 #include "client/network/grpc_network.h"
 #include "kvd/v1/cluster.grpc.pb.h"
+#include "server/gate/gate.h"
 #include "server/health/health_watch.h"
 #include "server/node/node.h"
 
@@ -26,6 +27,8 @@ class ClusterService {
     const shard::Verifier* verifier = nullptr;
     const shard::Rebuilder* rebuilder = nullptr;
     std::function<void(v1::StatusResponse*)> fill_disk;
+    std::function<health::StoreView::Security()> security;  // may be empty
+    bool strict = false;                                    // see StoreIdentity
     // Told of a group that was brought back from the replica here.
     std::function<void(const v1::RecoverGroupRequest&, const v1::GroupStatus&)> on_recovered;
   };
@@ -34,7 +37,7 @@ class ClusterService {
                  Options options);
 
   grpc::Service* service() { return &service_; }
-  void Start(grpc::ServerCompletionQueue* queue);
+  void Start(grpc::ServerCompletionQueue* queue, Gate* gate);
   // Answers what waits and cancels what was passed on.
   void Stop();
   // What this store sees by itself. Thread-safe: its Lines().
@@ -105,6 +108,7 @@ class ClusterService {
   const MonotonicTime started_;
   v1::Cluster::AsyncService service_;
   grpc::ServerCompletionQueue* queue_ = nullptr;
+  Gate* gate_ = nullptr;
   bool stopped_ = false;
   struct Waiting {
     std::function<void()> stopped;

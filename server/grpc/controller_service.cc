@@ -8,7 +8,7 @@ namespace kvd::service {
 
 #define KVD_UNARY(Method, field)                                                             \
   Serve<v1::Method##Request, v1::Method##Response>(                                          \
-      4, &stopped_,                                                                          \
+      4, &stopped_, gate_,                                                                   \
       [this](auto* context, auto* request, auto* responder, void* tag) {                     \
         service_.Request##Method(context, request, responder, queue_, queue_, tag);          \
       },                                                                                     \
@@ -24,8 +24,9 @@ namespace kvd::service {
             std::is_same_v<v1::Method##Request, v1::BeginRequest>);                          \
       })
 
-void ControllerService::Start(grpc::ServerCompletionQueue* queue) {
+void ControllerService::Start(grpc::ServerCompletionQueue* queue, Gate* gate) {
   queue_ = queue;
+  gate_ = gate;
   KVD_UNARY(ListStores, list_stores);
   KVD_UNARY(ListGroups, list_groups);
   KVD_UNARY(Query, query);
@@ -40,6 +41,7 @@ void ControllerService::Start(grpc::ServerCompletionQueue* queue) {
   KVD_UNARY(Scatter, scatter);
   KVD_UNARY(Explain, explain);
   KVD_UNARY(SetStoreLabel, set_store_label);
+  KVD_UNARY(Pin, pin);
 }
 
 #undef KVD_UNARY

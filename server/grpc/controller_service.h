@@ -3,6 +3,7 @@
 
 #include "kvd/v1/controller.grpc.pb.h"
 #include "raft/runtime/cq_loop.h"
+#include "server/gate/gate.h"
 #include "server/node/node.h"
 
 namespace kvd::service {
@@ -12,13 +13,14 @@ class ControllerService {
   explicit ControllerService(node::Node* node) : node_(node) {}
 
   grpc::Service* service() { return &service_; }
-  void Start(grpc::ServerCompletionQueue* queue);
+  void Start(grpc::ServerCompletionQueue* queue, Gate* gate);
   void Stop() { stopped_ = true; }
 
  private:
   node::Node* const node_;
   v1::Controller::AsyncService service_;
   grpc::ServerCompletionQueue* queue_ = nullptr;
+  Gate* gate_ = nullptr;
   bool stopped_ = false;
 };
 

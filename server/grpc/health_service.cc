@@ -72,7 +72,7 @@ class HealthService::Watch : public std::enable_shared_from_this<Watch> {
 void HealthService::Start(grpc::ServerCompletionQueue* queue) {
   queue_ = queue;
   Serve<HealthCheckRequest, HealthCheckResponse>(
-      1, &stopped_,
+      1, &stopped_, /*gate=*/nullptr,
       [this](auto* context, auto* request, auto* responder, void* tag) {
         service_.RequestCheck(context, request, responder, queue_, queue_, tag);
       },

@@ -9,7 +9,7 @@ namespace {
 constexpr Duration kLookInterval = milliseconds(50);
 constexpr Duration kCallTimeout = milliseconds(3'000);
 constexpr Duration kSignOfLife = std::chrono::seconds(10);
-// For so long a leader, or a store, may be away: then who is asked again knows at least who is.
+// A leader or a store may be away for so long before the stream ends with its error.
 constexpr Duration kPatience = std::chrono::seconds(2);
 constexpr Duration kRowsTimeout = std::chrono::seconds(10);
 constexpr uint32_t kPageBytes = 1 << 20;
@@ -28,9 +28,20 @@ class JobStream {
 
   explicit JobStream(node::Node* node) : node_(node), writer_(&context_) {}
 
+  // Calls `then` if the caller may see the job, and else ends the stream. Asks the gate at the
+  // first call, and whenever the rules have changed. `self` keeps the stream alive.
+  void IfAllowed(Gate* gate, const std::shared_ptr<void>& self, const std::function<void()>& then) {
+    if (peer_.generation == 0) peer_ = gate->Identify(context_);
+    if (!gate->Outdated(peer_)) return then();
+    gate->Admit(&peer_, &request_, [this, self, then](const absl::Status& allowed) {
+      allowed.ok() ? then() : writer_.Finish(ToGrpc(allowed), CqOnce::Make([self](bool) {}));
+    });
+  }
+
   node::Node* const node_;
   grpc::ServerContext context_;
   Request request_;
+  Peer peer_;
   grpc::ServerAsyncWriter<Response> writer_;
 };
 
@@ -55,6 +66,10 @@ class JobsService::WatchStream : public JobStream<v1::GetJobRequest, v1::GetJobR
   }
 
   void Look() {
+    IfAllowed(owner_->gate_, shared_from_this(), [this] { AskLeader(); });
+  }
+
+  void AskLeader() {
     if (owner_->stopped_) return Finish(absl::UnavailableError("the store is stopping"));
     internal::v1::StoreRequest wire;
     *wire.mutable_get_job() = request_;
@@ -111,13 +126,13 @@ class JobsService::ResultStream : public JobStream<v1::FetchResultRequest, v1::F
   explicit ResultStream(JobsService* owner) : JobStream(owner->node_), owner_(owner) {}
 
   void Accept() {
-    owner_->service_.RequestFetchResult(&context_, &request_, &writer_, owner_->queue_,
-                                        owner_->queue_, Tag([this](bool ok) {
-                                          if (!ok) return;
-                                          if (!owner_->stopped_) owner_->AcceptResult();
-                                          heard_ = owner_->loop_->Now();
-                                          Find();
-                                        }));
+    owner_->service_.RequestFetchResult(
+        &context_, &request_, &writer_, owner_->queue_, owner_->queue_, Tag([this](bool ok) {
+          if (!ok) return;
+          if (!owner_->stopped_) owner_->AcceptResult();
+          heard_ = owner_->loop_->Now();
+          IfAllowed(owner_->gate_, shared_from_this(), [this] { Find(); });
+        }));
   }
 
  private:
@@ -196,7 +211,9 @@ class JobsService::ResultStream : public JobStream<v1::FetchResultRequest, v1::F
     writer_.Write(response_, Tag([this, last](bool ok) {
                     if (!ok) return Finish(absl::CancelledError("the client went away"));
                     heard_ = owner_->loop_->Now();
-                    last ? Finish(absl::OkStatus()) : Ask();
+                    owner_->gate_->CountBytes(peer_, response_);
+                    if (last) return Finish(absl::OkStatus());
+                    IfAllowed(owner_->gate_, shared_from_this(), [this] { Ask(); });
                   }));
   }
 

@@ -19,17 +19,17 @@ constexpr Duration kStoreTimeout = milliseconds(3'000);
   }
 
 // Passed on as it is; all of them may be asked twice.
-#define KVD_TO_LEADER(Method, field)                                                         \
-  Serve<v1::Method##Request, v1::Method##Response>(                                          \
-      4, &stopped_, KVD_ACCEPT(Method), [this](v1::Method##Request* request, auto answer) {  \
-        internal::v1::StoreRequest wire;                                                     \
-        wire.mutable_##field()->Swap(request);                                               \
-        node_->caller().ToLeader(                                                            \
-            shardctrler::kControllerGroup, std::move(wire), kLeaderTimeout,                  \
-            [answer = std::move(answer)](absl::StatusOr<internal::v1::StoreResponse> told) { \
-              if (!told.ok()) return answer(told.status(), nullptr);                         \
-              answer(absl::OkStatus(), told->mutable_##field());                             \
-            });                                                                              \
+#define KVD_TO_LEADER(Method, field)                                                               \
+  Serve<v1::Method##Request, v1::Method##Response>(                                                \
+      4, &stopped_, gate_, KVD_ACCEPT(Method), [this](v1::Method##Request* request, auto answer) { \
+        internal::v1::StoreRequest wire;                                                           \
+        wire.mutable_##field()->Swap(request);                                                     \
+        node_->caller().ToLeader(                                                                  \
+            shardctrler::kControllerGroup, std::move(wire), kLeaderTimeout,                        \
+            [answer = std::move(answer)](absl::StatusOr<internal::v1::StoreResponse> told) {       \
+              if (!told.ok()) return answer(told.status(), nullptr);                               \
+              answer(absl::OkStatus(), told->mutable_##field());                                   \
+            });                                                                                    \
       })
 
 void JobsService::ServeLeaders() {
@@ -42,16 +42,17 @@ void JobsService::ServeLeaders() {
 
 void JobsService::ServeOwn() {
   Serve<v1::SubmitJobRequest, v1::SubmitJobResponse>(
-      4, &stopped_, KVD_ACCEPT(SubmitJob),
+      4, &stopped_, gate_, KVD_ACCEPT(SubmitJob),
       [this](v1::SubmitJobRequest* request, auto answer) { Submit(request, answer); });
   Serve<v1::DryRunRequest, v1::DryRunResponse>(
-      2, &stopped_, KVD_ACCEPT(DryRun),
+      2, &stopped_, gate_, KVD_ACCEPT(DryRun),
       [this](v1::DryRunRequest* request, auto answer) { DryRun(*request, answer); });
   Serve<v1::FetchLogRequest, v1::FetchLogResponse>(
-      2, &stopped_, KVD_ACCEPT(FetchLog),
+      2, &stopped_, gate_, KVD_ACCEPT(FetchLog),
       [this](v1::FetchLogRequest* request, auto answer) { FetchLog(*request, answer); });
   Serve<v1::ListFunctionsRequest, v1::ListFunctionsResponse>(
-      2, &stopped_, KVD_ACCEPT(ListFunctions), [this](v1::ListFunctionsRequest*, auto answer) {
+      2, &stopped_, gate_, KVD_ACCEPT(ListFunctions),
+      [this](v1::ListFunctionsRequest*, auto answer) {
         v1::ListFunctionsResponse response = jobs::FunctionsMessage();
         for (std::string& name : store_->NativeWorkers()) response.add_native(std::move(name));
         answer(absl::OkStatus(), &response);
@@ -61,8 +62,9 @@ void JobsService::ServeOwn() {
 #undef KVD_TO_LEADER
 #undef KVD_ACCEPT
 
-void JobsService::Start(grpc::ServerCompletionQueue* queue) {
+void JobsService::Start(grpc::ServerCompletionQueue* queue, Gate* gate) {
   queue_ = queue;
+  gate_ = gate;
   ServeLeaders();
   ServeOwn();
   AcceptWatch();

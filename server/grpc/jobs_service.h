@@ -4,6 +4,7 @@
 
 #include "kvd/v1/jobs.grpc.pb.h"
 #include "raft/runtime/cq_loop.h"
+#include "server/gate/gate.h"
 #include "server/node/jobs/job_store.h"
 #include "server/node/node.h"
 
@@ -16,7 +17,7 @@ class JobsService {
       : loop_(loop), node_(node), store_(store) {}
 
   grpc::Service* service() { return &service_; }
-  void Start(grpc::ServerCompletionQueue* queue);
+  void Start(grpc::ServerCompletionQueue* queue, Gate* gate);
   void Stop() { stopped_ = true; }
 
  private:
@@ -39,6 +40,7 @@ class JobsService {
   node::JobStore* const store_;
   v1::Jobs::AsyncService service_;
   grpc::ServerCompletionQueue* queue_ = nullptr;
+  Gate* gate_ = nullptr;
   bool stopped_ = false;
 };
 

@@ -1,6 +1,9 @@
 #include "server/grpc/kv_service.h"
 
+#include <spdlog/spdlog.h>
+
 #include "proto/error.h"
+#include "proto/items.h"
 #include "server/grpc/unary.h"
 #include "server/request/txn.h"
 
@@ -26,12 +29,52 @@ void KvService::Execute(RequestItem item, ItemCallback done) {
   }
   RequestItem::RequestCase operation = item.request_case();
   auto start = loop_->Now();
-  dispatcher_->Execute(
-      std::move(item), [this, operation, start, done = std::move(done)](ResponseItem out) {
-        metrics_->Observe(operation, out.has_error() ? out.error().code() : 0,
-                          std::chrono::duration<double>(loop_->Now() - start).count());
-        done(std::move(out));
-      });
+  bool token_only = item.get().token_only();
+  dispatcher_->Execute(std::move(item), [this, operation, token_only, start,
+                                         done = std::move(done)](ResponseItem out) {
+    Duration took = loop_->Now() - start;
+    metrics_->Observe(operation, out.has_error() ? out.error().code() : 0,
+                      std::chrono::duration<double>(took).count());
+    if (took > slow_after_ && slow_after_ > Duration::zero()) LogSlow(operation, took, out);
+    if (token_only && out.has_get()) {
+      out.mutable_get()->clear_found();
+      out.mutable_get()->clear_version();
+    }
+    done(std::move(out));
+  });
+}
+
+void KvService::ExecuteFor(Peer* peer, RequestItem item, ItemCallback done) {
+  auto request_of = [](RequestItem* of) {
+    return WithOperation(
+        *of, [of](auto operation) -> Gate::Message* { return operation.MutableRequestOf(of); });
+  };
+  // The dispatcher refuses an item without a request.
+  Gate::Message* request = gate_ != nullptr ? request_of(&item) : nullptr;
+  std::optional<absl::Status> verdict =
+      request != nullptr ? gate_->Check(peer, request) : absl::OkStatus();
+  if (verdict && verdict->ok()) return Execute(std::move(item), std::move(done));
+  auto kept = std::make_shared<RequestItem>(std::move(item));
+  auto decided = [this, kept, done = std::move(done)](const absl::Status& allowed) {
+    if (allowed.ok()) return Execute(std::move(*kept), done);
+    metrics_->Observe(kept->request_case(), static_cast<int>(allowed.code()), 0);
+    ResponseItem out;
+    SetError(allowed, &out);
+    done(std::move(out));
+  };
+  verdict ? decided(*verdict) : gate_->LookUp(peer, *request_of(kept.get()), decided);
+}
+
+void KvService::LogSlow(RequestItem::RequestCase operation, Duration took,
+                        const ResponseItem& answer) {
+  constexpr int kLinesPerSecondMax = 5;
+  const KvOperation& row = kKvOperations[operation];
+  if (row.name == nullptr || row.kind == KvKind::kWaits || ++slow_ > kLinesPerSecondMax) return;
+  const v1::ResponseHeader* header = HeaderOf(answer);
+  if (header == nullptr) header = &v1::ResponseHeader::default_instance();
+  spdlog::warn("slow request operation={} ms={} group={} store={} code={}", row.name,
+               took / milliseconds(1), header->group_id(), header->store_id(),
+               absl::StatusCodeToString(ErrorOf(answer).code()));
 }
 
 // A unary call is a pipeline of one item.
@@ -51,7 +94,7 @@ void KvService::ServeUnary(Accept accept) {
     });
   };
   bool large = Operation::kKind == KvKind::kReadsValues;
-  Serve<Request, Response>(32, &stopped_, std::move(accept), std::move(handle),
+  Serve<Request, Response>(32, &stopped_, gate_, std::move(accept), std::move(handle),
                            large ? budget_ : nullptr);
 }
 
@@ -63,7 +106,7 @@ void KvService::StartUnary() {
   KVD_UNARY_OPERATIONS(KVD_ACCEPT)
 #undef KVD_ACCEPT
   Serve<v1::TxnRequest, v1::TxnResponse>(
-      32, &stopped_,
+      32, &stopped_, gate_,
       [this](auto* context, auto* in, auto* responder, void* tag) {
         service_.RequestTxn(context, in, responder, queue_, queue_, tag);
       },
@@ -76,11 +119,13 @@ void KvService::StartUnary() {
 void KvService::Duty() {
   loop_->Post([ran = std::shared_ptr<Timer>(std::move(duty_))] {});
   duty_ = loop_->After(std::chrono::seconds(1), [this] { Duty(); });
+  slow_ = 0;
   loop_->requests()->set_requests_max(RequestsMax(round_trips_()));
 }
 
-void KvService::Start(grpc::ServerCompletionQueue* queue) {
+void KvService::Start(grpc::ServerCompletionQueue* queue, Gate* gate) {
   queue_ = queue;
+  gate_ = gate;
   if (round_trips_) Duty();
   StartUnary();
   AcceptPipeline();

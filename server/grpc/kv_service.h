@@ -8,6 +8,7 @@
 
 #include "client/network/grpc_network.h"
 #include "kvd/v1/kv.grpc.pb.h"
+#include "server/gate/gate.h"
 #include "server/grpc/answer_budget.h"
 #include "server/http/metrics.h"
 #include "server/request/dispatcher.h"
@@ -39,12 +40,15 @@ class KvService {
     v1::Kv::AsyncService* service;
     // What answers may wait to be taken by clients.
     size_t answer_bytes_max = AnswerBudget::kBytesMax;
+    // Requests that take longer are logged; zero: none.
+    Duration slow_after{0};
   };
   // All given outlive the service.
   explicit KvService(const Surroundings& s)
       : loop_(s.loop),
         dispatcher_(s.dispatcher),
         metrics_(s.metrics),
+        slow_after_(s.slow_after),
         service_(*s.service),
         budget_(std::make_shared<AnswerBudget>(s.answer_bytes_max)) {}
 
@@ -54,7 +58,7 @@ class KvService {
     round_trips_ = std::move(round_trips);
   }
 
-  void Start(grpc::ServerCompletionQueue* queue);
+  void Start(grpc::ServerCompletionQueue* queue, Gate* gate);
   void Stop() {
     stopped_ = true;
     duty_.reset();
@@ -67,6 +71,9 @@ class KvService {
 
   // Has the dispatcher execute the request, and counts it in the metrics.
   void Execute(RequestItem item, ItemCallback done);
+  // The same for an item of a pipeline, if the gate admits it. `peer` lives until `done`.
+  void ExecuteFor(Peer* peer, RequestItem item, ItemCallback done);
+  void LogSlow(RequestItem::RequestCase operation, Duration took, const ResponseItem& answer);
   // Takes calls of the operation's method from now on; `accept` asks gRPC for the next one.
   template <class Operation, class Accept>
   void ServeUnary(Accept accept);
@@ -81,8 +88,11 @@ class KvService {
   CqLoop* const loop_;
   Dispatcher* const dispatcher_;
   Metrics* const metrics_;
+  const Duration slow_after_;
+  int slow_ = 0;  // requests since the last Duty
   v1::Kv::AsyncService& service_;
   grpc::ServerCompletionQueue* queue_ = nullptr;
+  Gate* gate_ = nullptr;  // null: nothing is checked or audited
   // Calls may outlive the service.
   const std::shared_ptr<AnswerBudget> budget_;
   std::function<std::map<StoreId, Duration>()> round_trips_;

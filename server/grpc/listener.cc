@@ -15,6 +15,7 @@
 #include <cerrno>
 #include <cstring>
 
+#include "server/grpc/tls_credentials.h"
 #include "server/http/listening_sockets.h"
 
 namespace kvd::server {
@@ -78,13 +79,18 @@ Listener::Listener(std::vector<int> sockets, int stop_event, int connection_desc
 Listener::~Listener() {
   Stop();
   for (int fd : sockets_) close(fd);
+  for (const Accepted& accepted : silent_) close(accepted.fd);
   close(stop_event_);
 }
 
-void Listener::AddTo(grpc::ServerBuilder& builder) {
-  acceptor_ = builder.experimental().AddExternalConnectionAcceptor(
-      grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD,
-      grpc::InsecureServerCredentials());
+void Listener::AddTo(grpc::ServerBuilder& builder, const service::PortSecurity& security) {
+  auto add = [&builder](std::shared_ptr<grpc::ServerCredentials> credentials) {
+    return builder.experimental().AddExternalConnectionAcceptor(
+        grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD,
+        std::move(credentials));
+  };
+  if (security.plain) plain_ = add(grpc::InsecureServerCredentials());
+  if (security.tls != nullptr) tls_ = add(ReloadingCredentials(security.tls));
 }
 
 void Listener::Stop() {
@@ -99,9 +105,13 @@ void Listener::AcceptLoop() {
   for (int fd : sockets_) waiting.push_back({fd, POLLIN, 0});
   bool able = true;
   while (true) {
+    waiting.resize(1 + sockets_.size());
+    for (const Accepted& accepted : silent_) waiting.push_back({accepted.fd, POLLIN, 0});
+    int timeout_ms = !able ? kRetryMillis : silent_.empty() ? -1 : 1000;
     // What waits on the sockets can't be taken for now: only the order to stop is waited for.
-    if (poll(waiting.data(), able ? waiting.size() : 1, able ? -1 : kRetryMillis) < 0) continue;
+    if (poll(waiting.data(), able ? waiting.size() : 1, timeout_ms) < 0) continue;
     if (waiting[0].revents != 0) return;
+    std::erase_if(silent_, [this](const Accepted& accepted) { return HandOver(accepted); });
     able = true;
     for (int fd : sockets_) able = AcceptFrom(fd) && able;
   }
@@ -131,11 +141,27 @@ bool Listener::AcceptFrom(int socket) {
     }
     int no_delay = 1;
     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &no_delay, sizeof no_delay);
-    grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters connection;
-    connection.listener_fd = socket;
-    connection.fd = fd;
-    acceptor_->HandleNewConnection(&connection);
+    auto patience = std::chrono::milliseconds(ListenerLimits::kHandshakeMillisMax);
+    Accepted accepted{socket, fd, std::chrono::steady_clock::now() + patience};
+    if (!HandOver(accepted)) silent_.push_back(accepted);
   }
+}
+
+bool Listener::HandOver(const Accepted& accepted) {
+  char first = plain_ == nullptr ? service::kTlsHandshakeByte : '\0';
+  if (plain_ != nullptr && tls_ != nullptr) {
+    ssize_t got = recv(accepted.fd, &first, 1, MSG_PEEK);
+    if (got < 0 && errno == EAGAIN && std::chrono::steady_clock::now() < accepted.end) return false;
+    if (got <= 0) {
+      close(accepted.fd);
+      return true;
+    }
+  }
+  grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters connection;
+  connection.listener_fd = accepted.socket;
+  connection.fd = accepted.fd;
+  (first == service::kTlsHandshakeByte ? tls_ : plain_)->HandleNewConnection(&connection);
+  return true;
 }
 
 }  // namespace kvd::server

@@ -1,11 +1,11 @@
 // The gRPC port: the socket that it listens on, and what a client may cost. A bad client is
-// refused, cut off, or bounded; the others are served on. Who may connect at all is for the network
-// to say.
+// refused, cut off, or bounded; the others are served on.
 #pragma once
 
 #include <grpcpp/server_builder.h>
 
 #include <atomic>
+#include <chrono>
 #include <memory>
 #include <string>
 #include <thread>
@@ -13,6 +13,7 @@
 
 #include "absl/status/statusor.h"
 #include "proto/limits.h"
+#include "server/http/port_security.h"
 
 namespace kvd::server {
 
@@ -20,8 +21,8 @@ namespace kvd::server {
 struct ListenerLimits {
   // One message; a larger one is RESOURCE_EXHAUSTED.
   static constexpr size_t kReceiveBytesMax = kStoreReceiveBytesMax;
-  // The header fields of a call, in one frame; more is RESOURCE_EXHAUSTED. Ours carry none of their
-  // own.
+  // The header fields of a call, in one frame; more is RESOURCE_EXHAUSTED. Ours carry a token at
+  // most.
   static constexpr int kMetadataBytesMax = 16 << 10;
   // Calls under way on one connection. Well-behaved clients hold further ones back; what comes all
   // the same is refused.
@@ -72,7 +73,7 @@ class Listener {
   ~Listener();
 
   // Connections will go to the server that is being built. Once, before it is built.
-  void AddTo(grpc::ServerBuilder& builder);
+  void AddTo(grpc::ServerBuilder& builder, const service::PortSecurity& security);
   // Hands connections to the server, which runs, from now on.
   void Start() { serves_ = true; }
   // Accepts no more; waits for the thread. Before the server ends.
@@ -83,12 +84,21 @@ class Listener {
   void AcceptLoop();
   // All that wait on a socket. False if the system has nothing left to accept with.
   bool AcceptFrom(int socket);
+  struct Accepted {
+    int socket;
+    int fd;
+    std::chrono::steady_clock::time_point end;  // closed then, if it has sent nothing
+  };
+  // False if it has to wait: where both kinds are accepted, its first byte tells TLS from HTTP/2.
+  bool HandOver(const Accepted& accepted);
 
   const std::vector<int> sockets_;
   const int stop_event_;
   // Descriptors are given out lowest first: a connection with a higher one is one too many.
   const int connection_descriptor_max_;
-  std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> acceptor_;
+  // Null: that kind of connection is not accepted.
+  std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> plain_, tls_;
+  std::vector<Accepted> silent_;  // the thread's
   std::atomic<bool> serves_{false};
   bool full_ = false;  // the thread's
   std::thread thread_;

@@ -45,6 +45,7 @@ class KvService::PipelineStream : public std::enable_shared_from_this<PipelineSt
 
   void Begin() {
     connection_ = requests_->Of(context_.peer());
+    if (owner_->gate_ != nullptr) peer_ = owner_->gate_->Identify(context_);
     // Tells the client that from now on requests may be executed.
     writing_ = true;
     stream_.SendInitialMetadata(Tag([this](bool ok) {
@@ -109,13 +110,13 @@ class KvService::PipelineStream : public std::enable_shared_from_this<PipelineSt
       ++in_flight_;
       reads_ += read ? 1 : 0;
       requests_->Begin(connection_.get(), cost);
-      owner_->Execute(std::move(item),
-                      [self = shared_from_this(), id, cost, sealed, read](ResponseItem out) {
-                        out.set_id(id);
-                        if (read) self->NoteRead(out.ByteSizeLong());
-                        self->requests_->End(self->connection_, cost);
-                        self->Answer(std::move(out), read, sealed);
-                      });
+      owner_->ExecuteFor(&peer_, std::move(item),
+                         [self = shared_from_this(), id, cost, sealed, read](ResponseItem out) {
+                           out.set_id(id);
+                           if (read) self->NoteRead(out.ByteSizeLong());
+                           self->requests_->End(self->connection_, cost);
+                           self->Answer(std::move(out), read, sealed);
+                         });
       if (requests_->TurnIsOver()) break;
     }
     GoOn();
@@ -141,6 +142,7 @@ class KvService::PipelineStream : public std::enable_shared_from_this<PipelineSt
   // client can send the request again.
   void Answer(ResponseItem out, bool read, bool sealed) {
     --in_flight_;
+    if (peer_.rights != nullptr) owner_->gate_->CountBytes(peer_, out);
     size_t bytes = out.ByteSizeLong();
     if (read && bytes >= AnswerBudget::kCountedBytesMin && !budget_->HasRoom(bytes)) {
       uint64_t id = out.id();
@@ -215,6 +217,7 @@ class KvService::PipelineStream : public std::enable_shared_from_this<PipelineSt
   RequestQueue* const requests_;
   const std::shared_ptr<AnswerBudget> budget_;
   grpc::ServerContext context_;
+  Peer peer_;
   grpc::ServerAsyncReaderWriter<v1::PipelineResponse, v1::PipelineRequest> stream_;
   v1::PipelineRequest request_;
   v1::PipelineResponse response_;

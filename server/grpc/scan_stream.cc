@@ -1,5 +1,6 @@
 // The Scan method of the Kv service.
 #include "proto/error.h"
+#include "server/gate/stream_pass.h"
 #include "server/grpc/kv_service.h"
 #include "server/grpc/unary.h"
 #include "server/request/request_options.h"
@@ -21,11 +22,12 @@ class KvService::ScanStream : public std::enable_shared_from_this<ScanStream> {
           if (!ok) return;
           if (!owner_->stopped_) std::make_shared<ScanStream>(owner_)->Accept();
           start_ = owner_->loop_->Now();
+          absl::Status allowed = pass_.Begin(owner_->gate_, context_, &request_);
+          if (!allowed.ok()) return Finish(allowed);
           absl::Status options = CheckStreamOptions(request_);
           if (!options.ok()) return Finish(options);
           connection_ = owner_->loop_->requests()->Of(context_.peer());
-          reader_ =
-              std::make_shared<ScanReader>(owner_->loop_, owner_->dispatcher_, std::move(request_));
+          reader_ = std::make_shared<ScanReader>(owner_->loop_, owner_->dispatcher_, request_);
           NextPage();
         }));
   }
@@ -62,6 +64,8 @@ class KvService::ScanStream : public std::enable_shared_from_this<ScanStream> {
   }
 
   void Write() {
+    absl::Status allowed = pass_.Next(response_);
+    if (!allowed.ok()) return Finish(allowed);
     absl::Status room = Count();
     if (!room.ok()) return Finish(room);
     writer_.Write(response_, Tag([this](bool ok) {
@@ -82,6 +86,7 @@ class KvService::ScanStream : public std::enable_shared_from_this<ScanStream> {
   KvService* const owner_;
   const std::shared_ptr<AnswerBudget> budget_;
   grpc::ServerContext context_;
+  StreamPass pass_;
   v1::ScanRequest request_;
   grpc::ServerAsyncWriter<v1::ScanResponse> writer_;
   v1::ScanResponse response_;

@@ -41,12 +41,13 @@ void GrpcStoreCaller::Stop() {
   for (grpc::ClientContext* context : calls_) context->TryCancel();
 }
 
-void StoreService::Start(grpc::ServerCompletionQueue* queue) {
+void StoreService::Start(grpc::ServerCompletionQueue* queue, Gate* gate) {
   queue_ = queue;
+  gate_ = gate;
   using Request = internal::v1::StoreRequest;
   using Response = internal::v1::StoreResponse;
   Serve<Request, Response>(
-      16, &stopped_,
+      16, &stopped_, gate_,
       [this](auto* context, auto* request, auto* responder, void* tag) {
         service_.RequestCall(context, request, responder, queue_, queue_, tag);
       },

@@ -7,6 +7,7 @@
 
 #include "client/network/grpc_network.h"
 #include "kvd/internal/v1/store.grpc.pb.h"
+#include "server/gate/gate.h"
 #include "server/node/node.h"
 
 namespace kvd::service {
@@ -35,13 +36,14 @@ class StoreService {
   explicit StoreService(node::Node* node) : node_(node) {}
 
   grpc::Service* service() { return &service_; }
-  void Start(grpc::ServerCompletionQueue* queue);
+  void Start(grpc::ServerCompletionQueue* queue, Gate* gate);
   void Stop() { stopped_ = true; }
 
  private:
   node::Node* const node_;
   internal::v1::Stores::AsyncService service_;
   grpc::ServerCompletionQueue* queue_ = nullptr;
+  Gate* gate_ = nullptr;
   bool stopped_ = false;
 };
 

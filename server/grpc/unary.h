@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/limits.h"
 #include "raft/runtime/cq_loop.h"
+#include "server/gate/gate.h"
 #include "server/grpc/answer_budget.h"
 #include "server/request/request_cost.h"
 
@@ -32,8 +33,9 @@ class UnaryCall : public CqTag {
   using Answer = std::function<void(const absl::Status&, Response*)>;
   struct Method {
     std::function<void(grpc::ServerContext*, Request*, Responder*, void* tag)> accept;
-    std::function<void(Request*, Answer)> handle;
+    std::function<void(const Peer&, Request*, Answer)> handle;
     const bool* stopped;
+    Gate* gate;                            // null: anybody may call
     std::shared_ptr<AnswerBudget> budget;  // null: its answers are small
     Caller caller = Caller::kClient;
     size_t accepted = 0;   // calls that are not over
@@ -62,13 +64,21 @@ class UnaryCall : public CqTag {
     } else {
       ++method_->not_asked;
     }
+    if (method_->gate == nullptr) return Enqueue();
+    peer_ = method_->gate->Identify(context_);
+    method_->gate->Admit(&peer_, &request_, [this](const absl::Status& allowed) {
+      allowed.ok() ? Enqueue() : responder_.FinishWithError(ToGrpc(allowed), this);
+    });
+  }
+
+ private:
+  void Enqueue() {
     if (method_->caller == Caller::kStore) return Handle(nullptr);
     RequestQueue* queue = CqLoop::Current()->requests();
     connection_ = queue->Of(context_.peer());
     queue->Add(connection_, [this, queue] { Handle(queue); });
   }
 
- private:
   void Stop() {
     responder_.FinishWithError({grpc::StatusCode::UNAVAILABLE, "the store is stopping"}, this);
   }
@@ -90,11 +100,12 @@ class UnaryCall : public CqTag {
       cost = CostOf(request_);
       queue->Begin(connection_.get(), cost);
     }
-    method_->handle(&request_, [this, queue, cost](absl::Status status, Response* response) {
+    method_->handle(peer_, &request_, [this, queue, cost](absl::Status status, Response* response) {
       if (queue != nullptr) queue->End(connection_, cost);
       if (status.ok() && method_->budget != nullptr) status = Count(response->ByteSizeLong());
       if (status.ok()) {
         NoteSize(response->ByteSizeLong());
+        if (method_->gate != nullptr) method_->gate->CountBytes(peer_, *response);
         responder_.Finish(*response, grpc::Status::OK, this);
       } else {
         responder_.FinishWithError(ToGrpc(status), this);
@@ -124,6 +135,7 @@ class UnaryCall : public CqTag {
   grpc::ServerContext context_;
   Request request_;
   Responder responder_;
+  Peer peer_;
   RequestQueue::ConnectionPtr connection_;
   bool taken_ = false;
   size_t counted_ = 0;  // taken from the budget
@@ -131,15 +143,22 @@ class UnaryCall : public CqTag {
 
 // Accepts calls of one method from now on, `ahead` of them at a time. Large answers take from
 // `budget`: give one only for methods that change nothing, since without room the answer is an
-// error.
+// error. `handle` takes the request and the answer, and may take the peer before them.
 template <class Request, class Response, class Accept, class Handle>
-void Serve(int ahead, const bool* stopped, Accept accept, Handle handle,
+void Serve(int ahead, const bool* stopped, Gate* gate, Accept accept, Handle handle,
            const std::shared_ptr<AnswerBudget>& budget = nullptr, Caller caller = Caller::kClient) {
   using Call = UnaryCall<Request, Response>;
   auto method = std::make_shared<typename Call::Method>();
   method->accept = std::move(accept);
-  method->handle = std::move(handle);
+  if constexpr (std::is_invocable_v<Handle, const Peer&, Request*, typename Call::Answer>) {
+    method->handle = std::move(handle);
+  } else {
+    method->handle = [handle](const Peer&, Request* request, typename Call::Answer answer) {
+      handle(request, std::move(answer));
+    };
+  }
   method->stopped = stopped;
+  method->gate = gate;
   method->budget = budget;
   method->caller = caller;
   for (int i = 0; i < ahead; ++i) new Call(method);

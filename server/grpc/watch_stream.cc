@@ -1,5 +1,6 @@
 // The Watch method of the Kv service.
 #include "proto/error.h"
+#include "server/gate/stream_pass.h"
 #include "server/grpc/kv_service.h"
 #include "server/grpc/unary.h"
 #include "server/watch/watch_reader.h"
@@ -15,19 +16,20 @@ class KvService::WatchStream : public std::enable_shared_from_this<WatchStream> 
   ~WatchStream() { budget_->Return(counted_); }
 
   void Accept() {
-    owner_->service_.RequestWatch(&context_, &request_, &writer_, owner_->queue_, owner_->queue_,
-                                  Tag([this](bool ok) {
-                                    if (!ok) return;
-                                    if (!owner_->stopped_)
-                                      std::make_shared<WatchStream>(owner_)->Accept();
-                                    start_ = owner_->loop_->Now();
-                                    absl::Status valid = watch::CheckWatch(request_);
-                                    if (!valid.ok()) return Finish(valid);
-                                    connection_ = owner_->loop_->requests()->Of(context_.peer());
-                                    reader_ = std::make_shared<watch::WatchReader>(
-                                        owner_->loop_, owner_->dispatcher_, std::move(request_));
-                                    Next();
-                                  }));
+    owner_->service_.RequestWatch(
+        &context_, &request_, &writer_, owner_->queue_, owner_->queue_, Tag([this](bool ok) {
+          if (!ok) return;
+          if (!owner_->stopped_) std::make_shared<WatchStream>(owner_)->Accept();
+          start_ = owner_->loop_->Now();
+          absl::Status allowed = pass_.Begin(owner_->gate_, context_, &request_);
+          if (!allowed.ok()) return Finish(allowed);
+          absl::Status valid = watch::CheckWatch(request_);
+          if (!valid.ok()) return Finish(valid);
+          connection_ = owner_->loop_->requests()->Of(context_.peer());
+          reader_ =
+              std::make_shared<watch::WatchReader>(owner_->loop_, owner_->dispatcher_, request_);
+          Next();
+        }));
   }
 
  private:
@@ -49,6 +51,8 @@ class KvService::WatchStream : public std::enable_shared_from_this<WatchStream> 
   }
 
   void Write() {
+    absl::Status allowed = pass_.Next(response_);
+    if (!allowed.ok()) return Finish(allowed);
     const Identity& identity = owner_->dispatcher_->identity();
     v1::ResponseHeader* header = response_.mutable_header();
     header->set_cluster_id(identity.cluster.value());
@@ -79,6 +83,7 @@ class KvService::WatchStream : public std::enable_shared_from_this<WatchStream> 
   KvService* const owner_;
   const std::shared_ptr<AnswerBudget> budget_;
   grpc::ServerContext context_;
+  StreamPass pass_;
   v1::WatchRequest request_;
   grpc::ServerAsyncWriter<v1::WatchResponse> writer_;
   v1::WatchResponse response_;

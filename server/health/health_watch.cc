@@ -79,13 +79,18 @@ std::vector<Trouble> HealthWatch::Troubles() const {
   fill_(&view);
   if (loop_->Now() - disk_short_at_ < kDiskShortFor)
     view.disk_short_ago = loop_->Now() - disk_short_at_;
-  auto wall = static_cast<int64_t>(loop_->WallMillis());
-  for (GroupId group : host_->groups()) {
-    view.groups.push_back(ViewOf(group));
-    int64_t ahead = wall - static_cast<int64_t>(host_->MedianWallMillis(group));
-    if (std::abs(ahead) > std::abs(view.clock_ahead_ms)) view.clock_ahead_ms = ahead;
-  }
+  for (GroupId group : host_->groups()) view.groups.push_back(ViewOf(group));
+  view.clock_ahead_ms = ClockAheadMillis();
   return Summarize(TroublesOf(view));
+}
+
+int64_t HealthWatch::ClockAheadMillis() const {
+  int64_t most = 0;
+  for (GroupId group : host_->groups()) {
+    auto ahead = static_cast<int64_t>(loop_->WallMillis() - host_->MedianWallMillis(group));
+    if (std::abs(ahead) > std::abs(most)) most = ahead;
+  }
+  return most;
 }
 
 }  // namespace kvd::health

@@ -29,6 +29,8 @@ class HealthWatch {
 
   // As of now.
   std::vector<Trouble> Troubles() const;
+  // Of the wall clock here, from the median of the voters, in the group where they differ most.
+  int64_t ClockAheadMillis() const;
   // A line for each trouble, as of the last look. Thread-safe.
   std::string Lines() const;
 

@@ -71,11 +71,35 @@ void AddGroup(StoreId store, const GroupView& group, std::vector<Trouble>* out) 
   AddFollowers(group, out);
 }
 
+void AddSecurity(StoreId store, const StoreView::Security& view, std::vector<Trouble>* out) {
+  constexpr int64_t kRenewalSeconds = int64_t{14} * 24 * 3600;
+  auto add = [&](TroubleKind kind, const std::string& what) {
+    out->push_back(
+        MakeTrouble(kind, {.store = store}, absl::StrCat("store ", store.value(), " ", what)));
+  };
+  int64_t left_s = view.certificate_left_s.value_or(kRenewalSeconds);
+  if (left_s < kRenewalSeconds)
+    add(TroubleKind::kCertificateExpires,
+        left_s < 0 ? "has a certificate that has expired"
+                   : absl::StrCat("has a certificate that expires in ", left_s / 3600, " hours"));
+  if (!view.certificate_problem.empty())
+    add(TroubleKind::kCertificateUnusable,
+        "can't load its certificates: " + view.certificate_problem);
+  if (view.rights_unknown)
+    add(TroubleKind::kRightsUnknown,
+        "has not heard the rights of users from the controller within the last 10 s");
+  if (!view.audit_problem.empty())
+    add(TroubleKind::kAuditIncomplete, "has lost lines of its audit log: " + view.audit_problem);
+  if (view.exposed)
+    add(TroubleKind::kWithoutTls, "accepts connections without TLS beyond loopback");
+}
+
 }  // namespace
 
 std::vector<Trouble> TroublesOf(const StoreView& view) {
   std::vector<Trouble> out;
   AddDisk(view, &out);
+  AddSecurity(view.store, view.security, &out);
   if (!view.damage.empty()) {
     out.push_back(MakeTrouble(
         TroubleKind::kStateDamaged, {.store = view.store},

@@ -44,6 +44,14 @@ struct StoreView {
     uint64_t until_ms = 0;  // since the Unix epoch
   };
   std::vector<SetAside> set_aside;
+  struct Security {
+    std::optional<int64_t> certificate_left_s;  // until it or its CA expires; nothing: no TLS
+    std::string certificate_problem;  // why the files on disk are not in use; empty: they are
+    bool rights_unknown = false;      // clients are refused until the controller answers
+    std::string audit_problem;        // why lines were lost lately; empty: none were
+    bool exposed = false;             // accepts plain connections beyond loopback
+  };
+  Security security;
 };
 
 std::vector<Trouble> TroublesOf(const StoreView& view);

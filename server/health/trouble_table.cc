@@ -100,6 +100,26 @@ constexpr std::array<TroubleInfo, kTroubleKinds> kTable = {{
     {Kind::kUpgradeUnfinished, "upgrade-unfinished", kNotice, Scope::kCluster,
      "What is new in the newest program is used only once all stores run it.", "kvctl status", "1d",
      ""},
+    {Kind::kCertificateExpires, "certificate-expires", kWarning, Scope::kStore,
+     "Once the store's certificate or its CA's has expired, nobody can connect to it. Put new "
+     "files into its --tls-dir; it loads them while it runs.",
+     "kvctl cert issue --help", "1m", ""},
+    {Kind::kCertificateUnusable, "certificate-unusable", kWarning, Scope::kStore,
+     "The store can't use the files in its --tls-dir. It goes on with those that it loaded before, "
+     "but would not start again. Replace them.",
+     "kvctl cert issue --help", "1m", ""},
+    {Kind::kRightsUnknown, "rights-unknown", kCritical, Scope::kStore,
+     "The store refuses all users until it reaches the controller. Mend its network, or start the "
+     "controller's stores; kvctl works with a store's --tls-dir meanwhile.",
+     "kvctl status", "10s", ""},
+    {Kind::kAuditIncomplete, "audit-incomplete", kWarning, Scope::kStore,
+     "The store serves requests that are missing in its audit log. Make room for --audit-log, or "
+     "put it on a faster disk.",
+     "df -h", "0s", ""},
+    {Kind::kWithoutTls, "without-tls", kNotice, Scope::kStore,
+     "Anybody who reaches the store's port can read and delete all data. Turn TLS on, or start it "
+     "with --insecure.",
+     "kvctl cert --help", "1h", ""},
 }};
 
 constexpr bool InOrder() {
@@ -109,46 +129,6 @@ constexpr bool InOrder() {
   return true;
 }
 static_assert(InOrder(), "the table is looked up by kind");
-
-// store-down -> StoreDown
-std::string AlertName(std::string_view name) {
-  std::string out;
-  bool upper = true;
-  for (char c : name) {
-    if (c != '-') out += upper ? absl::ascii_toupper(static_cast<unsigned char>(c)) : c;
-    upper = c == '-';
-  }
-  return out;
-}
-
-bool NamesStore(Scope scope) { return scope == Scope::kStore || scope == Scope::kReplica; }
-bool NamesGroup(Scope scope) { return scope == Scope::kGroup || scope == Scope::kReplica; }
-
-std::string AlertExpression(const TroubleInfo& info) {
-  if (!info.expression.empty()) return std::string(info.expression);
-  std::string labels = "job";
-  if (NamesGroup(info.scope)) labels += ", group";
-  if (NamesStore(info.scope)) labels += ", store";
-  return absl::StrCat("max by (", labels, ") (kvd_trouble{trouble=\"", std::string(info.name),
-                      "\"}) > 0");
-}
-
-std::string AlertSubject(Scope scope) {
-  switch (scope) {
-    case Scope::kStore: return "Store {{ $labels.store }}: ";
-    case Scope::kGroup: return "Group {{ $labels.group }}: ";
-    case Scope::kReplica:
-      return "Replica of group {{ $labels.group }} on store {{ $labels.store }}: ";
-    default: return "";
-  }
-}
-
-// For alerts of kinds that have an operation, kvctl health names it.
-std::string AlertCommand(const TroubleInfo& info) {
-  if (info.command.find("{operation}") != std::string_view::npos) return "kvctl health";
-  return absl::StrReplaceAll(std::string(info.command), {{"{store}", "{{ $labels.store }}"},
-                                                         {"{group}", "{{ $labels.group }}"}});
-}
 
 // The first needs no mention where the second is the case of the same group or store.
 constexpr std::pair<Kind, Kind> kConsequences[] = {
@@ -232,25 +212,6 @@ std::string TroubleLines(const std::vector<Trouble>& troubles) {
   for (const Trouble& t : troubles) {
     absl::StrAppend(&out, absl::AsciiStrToLower(Trouble::Severity_Name(t.severity())), " ",
                     t.name(), ": ", t.what(), t.command().empty() ? "" : "; ", t.command(), "\n");
-  }
-  return out;
-}
-
-std::string AlertRules() {
-  std::string out =
-      "# Made from the table of troubles, server/health/trouble_table.cc, by health_test with "
-      "KVD_REWRITE=1.\n"
-      "groups:\n"
-      "  - name: kvd\n"
-      "    rules:\n";
-  for (const TroubleInfo& info : kTable) {
-    std::string severity = absl::AsciiStrToLower(Trouble::Severity_Name(info.severity));
-    absl::StrAppend(
-        &out, "      - alert: ", AlertName(info.name), "\n        expr: ", AlertExpression(info),
-        "\n        for: ", std::string(info.hold),
-        "\n        labels:\n          severity: ", severity,
-        "\n        annotations:\n          summary: \"", AlertSubject(info.scope),
-        std::string(info.meaning), "\"\n          command: \"", AlertCommand(info), "\"\n");
   }
   return out;
 }

@@ -39,8 +39,13 @@ enum class TroubleKind : uint8_t {
   kOperationStuck,
   kStoreNotScraped,
   kUpgradeUnfinished,
+  kCertificateExpires,
+  kCertificateUnusable,
+  kRightsUnknown,
+  kAuditIncomplete,
+  kWithoutTls,
 };
-inline constexpr size_t kTroubleKinds = 21;
+inline constexpr size_t kTroubleKinds = 26;
 
 // What a trouble is about. The series of kvd_trouble, and so its alert, have a label for each part.
 enum class Scope : uint8_t {
@@ -49,6 +54,9 @@ enum class Scope : uint8_t {
   kGroup,
   kReplica,  // of a group, on a store
 };
+
+inline bool NamesStore(Scope scope) { return scope == Scope::kStore || scope == Scope::kReplica; }
+inline bool NamesGroup(Scope scope) { return scope == Scope::kGroup || scope == Scope::kReplica; }
 
 struct TroubleInfo {
   TroubleKind kind;
@@ -96,5 +104,7 @@ std::string TroubleLines(const std::vector<Trouble>& troubles);
 
 // The text of deploy/prometheus/alerts.yml.
 std::string AlertRules();
+// The text of deploy/runbook.md.
+std::string Runbook();
 
 }  // namespace kvd::health

@@ -13,6 +13,7 @@ const char* PhraseOf(int code) {
   switch (code) {
     case 200: return "OK";
     case 400: return "Bad Request";
+    case 403: return "Forbidden";
     case 404: return "Not Found";
     case 503: return "Service Unavailable";
     default: return "Not OK";

@@ -32,7 +32,8 @@ bool WouldBlock() { return errno == EAGAIN || errno == EWOULDBLOCK || errno == E
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<HttpServer>> HttpServer::Bind(const std::string& address) {
+absl::StatusOr<std::unique_ptr<HttpServer>> HttpServer::Bind(const std::string& address,
+                                                             PortSecurity security) {
   auto sockets = ListenOn(address);
   if (!sockets.ok()) return sockets.status();
   int stop_event = eventfd(0, EFD_CLOEXEC);
@@ -40,17 +41,20 @@ absl::StatusOr<std::unique_ptr<HttpServer>> HttpServer::Bind(const std::string& 
     for (int fd : *sockets) close(fd);
     return absl::UnavailableError(std::strerror(errno));
   }
-  return std::unique_ptr<HttpServer>(new HttpServer(*std::move(sockets), stop_event));
+  return std::unique_ptr<HttpServer>(
+      new HttpServer(*std::move(sockets), stop_event, std::move(security)));
 }
 
-HttpServer::HttpServer(std::vector<int> sockets, int stop_event)
-    : sockets_(std::move(sockets)), stop_event_(stop_event), thread_([this] { Run(); }) {}
+HttpServer::HttpServer(std::vector<int> sockets, int stop_event, PortSecurity security)
+    : sockets_(std::move(sockets)),
+      stop_event_(stop_event),
+      security_(std::move(security)),
+      thread_([this] { Run(); }) {}
 
 HttpServer::~HttpServer() {
   uint64_t one = 1;
   (void)!write(stop_event_, &one, sizeof one);
   thread_.join();
-  for (const Connection& connection : connections_) close(connection.fd);
   for (int fd : sockets_) close(fd);
   close(stop_event_);
 }
@@ -67,7 +71,8 @@ void HttpServer::Run() {
     std::vector<pollfd> waiting = {{stop_event_, POLLIN, 0}};
     auto end = steady_clock::now() + std::chrono::hours(1);
     for (const Connection& c : connections_) {
-      waiting.push_back({c.fd, static_cast<short>(c.unsent.empty() ? POLLIN : POLLOUT), 0});
+      bool writes = !c.unsent.empty() || c.socket->wants_write();
+      waiting.push_back({c.socket->fd(), static_cast<short>(writes ? POLLOUT : POLLIN), 0});
       end = std::min(end, c.end);
     }
     size_t first_socket = waiting.size();
@@ -83,7 +88,6 @@ void HttpServer::Run() {
     for (auto it = connections_.begin(); it != connections_.end();) {
       bool ready = waiting[at++].revents != 0;
       bool goes_on = now < it->end && (!ready || Proceed(*it));
-      if (!goes_on) close(it->fd);
       it = goes_on ? std::next(it) : connections_.erase(it);
     }
     for (size_t i = first_socket; i < waiting.size(); ++i) {
@@ -104,7 +108,8 @@ void HttpServer::Accept(int socket) {
     serves = handlers_ != nullptr;
   }
   if (!serves) return TurnAway(fd);
-  connections_.push_back({fd, steady_clock::now() + kReceiveMax, "", "", false});
+  connections_.push_back({std::make_unique<HttpSocket>(fd, &security_),
+                          steady_clock::now() + kReceiveMax, "", "", false});
 }
 
 bool HttpServer::Proceed(Connection& connection) {
@@ -112,33 +117,39 @@ bool HttpServer::Proceed(Connection& connection) {
 }
 
 bool HttpServer::Receive(Connection& connection) {
-  char buffer[4096];
-  ssize_t size = recv(connection.fd, buffer, sizeof buffer, 0);
-  if (size < 0) return WouldBlock();
-  if (size == 0) return false;
+  char buffer[HttpSocket::kReceiveBytes];
+  std::optional<size_t> size = connection.socket->Receive(buffer);
+  if (!size) return false;
   if (connection.answered) return true;
-  connection.received.append(buffer, static_cast<size_t>(size));
+  connection.received.append(buffer, *size);
   bool too_long = connection.received.size() > kHttpHeadBytesMax;
   if (!too_long && !IsWholeHead(connection.received)) return true;
-  connection.unsent = Answer(too_long ? "" : connection.received);
+  connection.unsent = Answer(*connection.socket, too_long ? "" : connection.received);
   connection.end = steady_clock::now() + kSendMax;
   return Send(connection);
 }
 
 bool HttpServer::Send(Connection& connection) {
-  ssize_t size =
-      send(connection.fd, connection.unsent.data(), connection.unsent.size(), MSG_NOSIGNAL);
-  if (size < 0) return WouldBlock();
-  connection.unsent.erase(0, static_cast<size_t>(size));
+  std::optional<size_t> size = connection.socket->Send(connection.unsent);
+  if (!size) return false;
+  connection.unsent.erase(0, *size);
   if (!connection.unsent.empty()) return true;
   connection.answered = true;
   connection.end = steady_clock::now() + kCloseMax;
-  return shutdown(connection.fd, SHUT_WR) == 0;
+  return connection.socket->EndSending();
 }
 
-std::string HttpServer::Answer(const std::string& received) {
+std::string HttpServer::Answer(const HttpSocket& socket, const std::string& received) {
   auto request = ParseHttpRequest(received);
   if (!request) return FormatHttpResponse({400, "text/plain", "This is no HTTP request.\n"}, false);
+  if (!socket.tls() && !security_.plain)
+    return FormatHttpResponse({400, "text/plain", "This port requires HTTPS.\n"},
+                              request->head_only);
+  // Probes of load balancers and of Kubernetes have no certificate.
+  bool open = security_.plain || security_.anonymous || request->path == "/healthz";
+  if (!open && !socket.has_certificate())
+    return FormatHttpResponse({403, "text/plain", "This page requires a client certificate.\n"},
+                              request->head_only);
   std::shared_ptr<const Handlers> handlers;
   {
     MutexLock lock(&mutex_);

@@ -7,8 +7,8 @@
 #include "proto/bytes.h"
 #include "proto/check.h"
 #include "proto/error.h"
+#include "proto/lease_records.h"
 #include "proto/limits.h"
-#include "server/lease/lease_records.h"
 
 namespace kvd::lease {
 namespace {

@@ -3,7 +3,7 @@
 #include <memory>
 #include <utility>
 
-#include "server/lease/lease_records.h"
+#include "proto/lease_records.h"
 #include "server/request/translate.h"
 
 namespace kvd::lease {

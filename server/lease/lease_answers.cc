@@ -3,9 +3,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/error.h"
+#include "proto/lease_records.h"
 #include "proto/limits.h"
 #include "server/lease/lease_keeper.h"
-#include "server/lease/lease_records.h"
 #include "server/request/translate.h"
 
 namespace kvd::lease {

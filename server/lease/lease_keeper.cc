@@ -4,8 +4,8 @@
 
 #include "proto/error.h"
 #include "proto/fault_point.h"
+#include "proto/lease_records.h"
 #include "server/lease/lease_ending.h"
-#include "server/lease/lease_records.h"
 #include "server/request/translate.h"
 
 namespace kvd::lease {

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "server/lease/lease_records.h"
+#include "proto/lease_records.h"
 
 namespace kvd::lease {
 namespace {

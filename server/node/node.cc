@@ -4,6 +4,8 @@
 #include "proto/fault_point.h"
 #include "raft/runtime/running_loop.h"
 #include "raft/transport/who.h"
+#include "server/node/access/access_role.h"
+#include "server/node/controller/pins.h"
 
 namespace kvd::node {
 namespace {
@@ -55,6 +57,10 @@ Node::Node(Loop* loop, raft::HostSet* host, Groups* groups, StoreCaller* caller,
       desk_ = std::make_unique<ControllerDesk>(controller_.get(), local->group.get());
       jobs_ = std::make_unique<JobsRole>(loop_, local->group.get(), local->jobs.get(),
                                          &local->machine->state(), caller_.get(), &routing_);
+      access_ = std::make_unique<AccessRole>(loop_, local->group.get(), local->access.get(),
+                                             &local->machine->state(), jobs_.get());
+      pins_ = std::make_unique<PinRole>(loop_, local->group.get(), local->pins.get(),
+                                        &local->machine->state());
     } else {
       local->group->SetGranted(granted_);
     }
@@ -63,6 +69,8 @@ Node::Node(Loop* loop, raft::HostSet* host, Groups* groups, StoreCaller* caller,
   groups_->on_removing = [this](GroupId id) {
     importer_->Forget(id);
     if (id == shardctrler::kControllerGroup) {
+      access_.reset();
+      pins_.reset();
       jobs_.reset();
       desk_.reset();
       controller_.reset();
@@ -89,6 +97,8 @@ void Node::Stop() {
   for (auto& lane : lanes_) lane->router().Stop();
   // What they call back touches what is still here.
   station_.reset();
+  access_.reset();
+  pins_.reset();
   jobs_.reset();
   importer_.reset();
   desk_.reset();
@@ -117,6 +127,8 @@ void Node::Tick() {
   TellLanes();
   if (controller_ != nullptr) controller_->Tick();
   if (jobs_ != nullptr) jobs_->Tick();
+  if (access_ != nullptr) access_->Tick();
+  if (pins_ != nullptr) pins_->Tick();
   if (station_ != nullptr) station_->Tick();
   if (loop_->Now() >= next_report_) Report();
   // The controller may be away, or be this store's own idea.

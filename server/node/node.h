@@ -29,6 +29,9 @@
 
 namespace kvd::node {
 
+class AccessRole;
+class PinRole;
+
 struct NodeOptions {
   ClusterId cluster;
   StoreId store;
@@ -41,6 +44,8 @@ struct NodeOptions {
   uint64_t count_at_start = 0;
   // Addresses that the store was told to join at: stores that have moved are found there.
   std::vector<std::string> seeds;
+  // While this store leads the controller, a new store needs an invitation to join.
+  bool invited_only = false;
   uint32_t cores = 1;
   std::map<std::string, std::string> labels;
   Duration report_interval = milliseconds(1000);
@@ -197,7 +202,10 @@ class Node {
                 const StoreDone& done);
   void Grant(Timestamp safe_point);
   Timestamp WantedSafePoint() const;
+
+  // node_join.cc
   void Join(const wire::JoinStoreRequest& request, const StoreDone& done);
+  void LetIn(const wire::JoinStoreRequest& request, const StoreDone& done);
 
   Loop* const loop_;
   raft::HostSet* const host_;
@@ -214,6 +222,8 @@ class Node {
   std::unique_ptr<ControllerRole> controller_;
   std::unique_ptr<ControllerDesk> desk_;
   std::unique_ptr<JobsRole> jobs_;
+  std::unique_ptr<AccessRole> access_;
+  std::unique_ptr<PinRole> pins_;
   std::unique_ptr<JobStation> station_;
   ClusterIdentity identity_;
   uint32_t marked_version_;

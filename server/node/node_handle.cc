@@ -6,8 +6,8 @@
 #include "proto/error.h"
 #include "proto/fault_point.h"
 #include "raft/runtime/running_loop.h"
-#include "raft/transport/who.h"
-#include "server/node/controller/routing_answer.h"
+#include "server/node/access/access_role.h"
+#include "server/node/controller/pins.h"
 #include "server/node/jobs/job_cut.h"
 #include "server/node/node.h"
 #include "server/shard/output_codec.h"
@@ -44,6 +44,8 @@ void Node::Handle(wire::StoreRequest request, StoreDone done) {
       return ChangeReplicas(request.change_replicas(), done);
     case wire::StoreRequest::kReport: return TakeReport(request, done);
     case wire::StoreRequest::kJoin: return Join(request.join(), done);
+    case wire::StoreRequest::kAccess:
+    case wire::StoreRequest::kPin: return AskDesk(request, done);
     case wire::StoreRequest::kStanding: {
       StoreId asker(request.standing().store_id());
       if (IsGone(asker)) return done(RemovedError(asker));
@@ -282,7 +284,7 @@ void Node::TakeReport(const wire::StoreRequest& asked, const StoreDone& done) {
   if (!report.ok()) return done(report.status());
   wire::StoreResponse response;
   *response.mutable_report() = *std::move(report);
-  jobs_->Want(Timestamp(request.wanted_safe_point()));
+  jobs_->Want(std::min(Timestamp(request.wanted_safe_point()), pins_->Lowest()));
   response.mutable_report()->set_granted_safe_point(jobs_->granted().value());
   issued_->Hear(Timestamp(request.issued()));
   response.mutable_report()->set_issued(issued_->Highest().value());
@@ -294,6 +296,8 @@ void Node::AskDesk(const wire::StoreRequest& request, const StoreDone& done) {
   if (!local.ok()) return done(local.status());
   if (desk_ == nullptr || !controller_->ready())
     return done(absl::UnavailableError("the controller's new leader is not ready yet"));
+  if (request.has_access()) return access_->Handle(request.access(), done);
+  if (request.has_pin()) return pins_->Handle(request.pin(), done);
   desk_->Handle(request, done);
 }
 
@@ -340,33 +344,6 @@ void Node::CutJob(const wire::JobCutRequest& request, const StoreDone& done) {
     if (!point.ok()) return done(point.status());
     wire::StoreResponse response;
     response.mutable_job_cut()->set_clock(point->at.value());
-    done(std::move(response));
-  });
-}
-
-void Node::Join(const wire::JoinStoreRequest& request, const StoreDone& done) {
-  auto local = Leading(shardctrler::kControllerGroup.value());
-  if (!local.ok()) return done(local.status());
-  shardctrler::JoiningStore joining;
-  joining.address = request.address();
-  joining.nonce = request.join_nonce();
-  joining.cores = std::max<uint32_t>(request.cores(), 1);
-  for (const auto& [name, value] : request.labels()) joining.labels[name] = value;
-  joining.lost = StoreId(request.lost_store_id());
-  absl::Status serves =
-      controller_->CheckVersion(std::max(request.version(), kFirstClusterVersion));
-  if (!serves.ok()) return done(serves);
-  controller_->Join(joining, [this, done](const absl::StatusOr<StoreId>& id) {
-    if (!id.ok()) return done(id.status());
-    KVD_FAULT_POINT(kStoreLetIn);
-    LocalGroup* local = groups_->Find(shardctrler::kControllerGroup);
-    if (local == nullptr) return done(NotLeader(shardctrler::kControllerGroup));
-    wire::StoreResponse response;
-    auto* join = response.mutable_join();
-    join->set_cluster_id(options_.cluster.value());
-    join->set_store_id(id->value());
-    ToWire(controller_->identity(), join->mutable_who());
-    *join->mutable_routing() = AnswerRouting(*local->machine, {});
     done(std::move(response));
   });
 }

@@ -27,7 +27,7 @@ bool MayPass(const absl::Status& status) {
 }
 
 v1::WatchRequest ToClientsEnd(v1::WatchRequest request) {
-  request.mutable_range()->set_end(ClientsEnd(request.range().end()));
+  if (!request.own_keys()) request.mutable_range()->set_end(ClientsEnd(request.range().end()));
   return request;
 }
 

@@ -82,7 +82,7 @@ std::vector<std::string> FaultCluster::Words(int n) const {
     for (std::string& word : setup_.launcher(n)) words.push_back(std::move(word));
   }
   words.insert(words.end(), {KvdPath(), "--listen", Address(n), "--data-dir", DataDir(n), "--cores",
-                             std::to_string(setup_.cores)});
+                             std::to_string(setup_.cores), "--insecure"});
   for (std::string& word : LoopFlags()) words.push_back(std::move(word));
   if (!bootstrapped_) {
     words.push_back("--bootstrap");

@@ -136,8 +136,9 @@ TEST(Listen, Ipv6Works) {
   Store founder(scratch, "1", {"--listen", one});
   ASSERT_TRUE(founder.AwaitLog("serving address=" + one)) << founder.Log();
   // On every address, also those of IPv4.
-  Store joiner(scratch, "2",
-               {"--listen", absl::StrCat("[::]:", second), "--advertise", two, "--join", one});
+  Store joiner(
+      scratch, "2",
+      {"--listen", absl::StrCat("[::]:", second), "--advertise", two, "--join", one, "--insecure"});
   ASSERT_TRUE(joiner.AwaitLog("serving address=" + two)) << joiner.Log();
   for (const std::string& at : {one, two, At(second)}) {
     Finished put = RunProgram({KvctlPath(), "--connect", at, "put", "k", at});
@@ -169,7 +170,7 @@ TEST(Signals, OnlyThoseThatMeanTheEndEndAStore) {
     Store store(scratch, std::to_string(last), {"--listen", address});
     ASSERT_TRUE(store.AwaitLog("serving address=")) << store.Log();
     for (int signal : {SIGHUP, SIGUSR1, SIGUSR2, SIGPIPE, SIGALRM}) store.Signal(signal);
-    EXPECT_TRUE(store.AwaitLog("(Hangup) changes nothing")) << store.Log();
+    EXPECT_TRUE(store.AwaitLog("SIGHUP: reopened the log")) << store.Log();
     Finished put = RunProgram({KvctlPath(), "--connect", address, "put", "k", "v"});
     EXPECT_EQ(put.exit_code, 0) << put.output;
     EXPECT_EQ(store.End(last), 0) << store.Log();

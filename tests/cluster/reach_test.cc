@@ -150,8 +150,8 @@ TEST(Reach, ANameThatHasMovedIsFound) {
     std::ofstream(hosts) << "127.0.0.1 localhost\n127.0.0.2 7-moves\n";
     ASSERT_EQ(mount(hosts.c_str(), "/etc/hosts", nullptr, MS_BIND, nullptr), 0);
     auto start = [&] {
-      return Spawn({KvdPath(), "--listen", "7-moves:7480", "--bootstrap", "--data-dir",
-                    scratch.path() + "/data", "--cores", "1"},
+      return Spawn({KvdPath(), "--listen", "7-moves:7480", "--bootstrap", "--insecure",
+                    "--data-dir", scratch.path() + "/data", "--cores", "1"},
                    log);
     };
     pid_t pid = start();

@@ -200,9 +200,9 @@ class ServedStore {
     server_.loop()->set_visitor(process_.loop.get());
     server_.Build({&kv_methods_, cluster_.service(), stores_.service(), health_.service(),
                    reflection_.service()});
-    kv_.Start(server_.queue());
-    cluster_.Start(server_.queue());
-    stores_.Start(server_.queue());
+    kv_.Start(server_.queue(), &gate_);
+    cluster_.Start(server_.queue(), &gate_);
+    stores_.Start(server_.queue(), &gate_);
     health_.Start(server_.queue());
     reflection_.Start(server_.queue());
   }
@@ -229,6 +229,7 @@ class ServedStore {
   InProcess server_;
   service::Metrics metrics_;
   client::GrpcNetwork network_{server_.loop()};
+  service::Gate gate_{server_.loop(), {}, nullptr, nullptr};
   v1::Kv::AsyncService kv_methods_;
   service::KvService kv_{{server_.loop(), &process_.node->dispatcher(), &metrics_, &kv_methods_}};
   service::ClusterService cluster_{server_.loop(), process_.host.get(), process_.node.get(),

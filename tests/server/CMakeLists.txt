@@ -18,7 +18,8 @@ kvd_test(shard_test
        shard/snapshot_install_test.cc shard/state_hash_test.cc shard/transaction_group_test.cc shard/verifier_test.cc
   DEPS kvd_shard kvd_rocks_engine)
 kvd_test(data_directory_test SRCS data_directory_test.cc DEPS kvd_server)
-kvd_test(server_options_test SRCS server_options_test.cc DEPS kvd_server)
+kvd_test(server_options_test SRCS machine_limits_test.cc server_options_test.cc DEPS kvd_server)
+kvd_test(rules_test SRCS access/rules_test.cc DEPS kvd_access)
 kvd_test(state_files_test SRCS state_files_test.cc DEPS kvd_server)
 kvd_test(file_check_test SRCS file_check_test.cc DEPS kvd_server kvd_rocks_log kvd_rocks_engine RocksDB::rocksdb-shared)
 kvd_test(store_jobs_test SRCS jobs/pressure_test.cc node/job_cut_test.cc DEPS kvd_node)

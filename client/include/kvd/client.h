@@ -43,6 +43,20 @@ struct ClientOptions {
   uint64_t cluster_id = 0;
 };
 
+// How a client trusts stores, and proves its identity to them.
+struct Credentials {
+  // From the variables KVD_TLS_DIR, KVD_USER and KVD_PASSWORD_FILE, each of which may be unset.
+  // INVALID_ARGUMENT if the file can't be read.
+  static absl::StatusOr<Credentials> FromEnvironment();
+
+  // A directory with ca.crt, and with tls.crt and tls.key if the client has a certificate. New
+  // connections use the files as they are then. Empty: no TLS.
+  std::string tls_dir;
+  // In place of a certificate; both need TLS.
+  std::string user;
+  std::string password;
+};
+
 enum class Consistency {
   kLinearizable,  // sees every write acknowledged before the call
   kSnapshot,      // sees the state at a timestamp
@@ -158,6 +172,9 @@ class Client {
   // Does not wait for a connection: the first call does. INVALID_ARGUMENT for a malformed address.
   // FAILED_PRECONDITION in a process that was forked while this library, or gRPC, was in use.
   static absl::StatusOr<std::unique_ptr<Client>> Connect(const ClientOptions& options);
+  // The same with these credentials, in place of Credentials::FromEnvironment().
+  static absl::StatusOr<std::unique_ptr<Client>> ConnectAs(const Credentials& credentials,
+                                                           const ClientOptions& options);
   // Calls under way end with an error, each with its callback; what a callback asks for then is
   // dropped. A callback may destroy its own client.
   virtual ~Client() = default;

@@ -249,6 +249,9 @@ class Jobs {
  public:
   // Does not wait for a connection: the first call does. INVALID_ARGUMENT for a malformed address.
   static absl::StatusOr<std::unique_ptr<Jobs>> Connect(const ClientOptions& options);
+  // The same with these credentials, in place of Credentials::FromEnvironment().
+  static absl::StatusOr<std::unique_ptr<Jobs>> ConnectAs(const Credentials& credentials,
+                                                         const ClientOptions& options);
   virtual ~Jobs() = default;
 
   // The job's number: it is durable. INVALID_ARGUMENT says what is wrong with the spec. To send it

@@ -70,6 +70,7 @@ void JobsRole::Submit(const v1::SubmitJobRequest& request, const StoreDone& done
   if (!spec.ok()) return done(spec.status());
   constexpr uint32_t kChecksVersion = 2;
   spec->version_2 = cluster_->identity().version >= kChecksVersion;
+  if (cluster_->identity().version < kAccessClusterVersion) spec->submitter.clear();
   coordinator_->Submit(*spec, request.nonce(), [done](const absl::StatusOr<jobs::JobId>& id) {
     if (!id.ok()) return done(id.status());
     wire::StoreResponse response;
@@ -96,6 +97,9 @@ void JobsRole::List(const v1::ListJobsRequest& request, const StoreDone& done) {
   while (it != all.begin() && static_cast<uint32_t>(out->jobs_size()) < most) {
     --it;
     if (request.open() && IsOver(it->second.job.state)) continue;
+    const auto& spec = it->second.spec;
+    if (!request.submitter().empty() && (spec == nullptr || spec->submitter != request.submitter()))
+      continue;
     auto status = coordinator_->Status(it->first, loop_->Now());
     if (status.ok()) *out->add_jobs() = ToMessage(*status, /*brief=*/true);
   }

@@ -5,6 +5,8 @@
 #include "proto/fault_point.h"
 #include "raft/runtime/loop_worker.h"
 #include "raft/runtime/running_loop.h"
+#include "server/access/access_machine.h"
+#include "server/node/controller/pins.h"
 #include "server/storage/mvcc_key.h"
 
 namespace kvd::node {
@@ -20,6 +22,11 @@ absl::StatusOr<LocalGroup> OpenOne(storage::Engine* engine, shard::DataGroupOpti
     local.machines->Add(shardctrler::kCommandByte, shardctrler::kRecordBytes, local.machine.get());
     local.machines->Add(jobs::kCommandFormat, std::string(1, jobs::kRecordPrefix),
                         local.jobs.get());
+    local.access = std::make_shared<acl::AccessMachine>();
+    local.machines->Add(acl::AccessMachine::kByte, {&acl::AccessMachine::kByte, 1},
+                        local.access.get());
+    local.pins = std::make_shared<PinMachine>(local.jobs.get());
+    local.machines->Add(PinMachine::kByte, {&PinMachine::kByte, 1}, local.pins.get());
     options.machine = local.machines.get();
   }
   auto opened = shard::DataGroup::Open(engine, id, options);

@@ -14,14 +14,22 @@
 #include "server/storage/machine_set.h"
 #include "shardctrler/machine.h"
 
+namespace kvd::acl {
+class AccessMachine;
+}
+
 namespace kvd::node {
+
+class PinMachine;
 
 // A replica here.
 struct LocalGroup {
   // What the controller's group keeps; null in a data group. They outlive the group.
   std::unique_ptr<shardctrler::Machine> machine;
   std::unique_ptr<jobs::JobsMachine> jobs;
-  std::unique_ptr<storage::MachineSet> machines;  // both
+  std::shared_ptr<acl::AccessMachine> access;
+  std::shared_ptr<PinMachine> pins;
+  std::unique_ptr<storage::MachineSet> machines;  // all of these
   std::unique_ptr<shard::DataGroup> group;
   std::unique_ptr<ReplicaChange> change;
 };

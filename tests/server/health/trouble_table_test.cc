@@ -29,13 +29,15 @@ Trouble Of(TroubleKind kind, uint64_t store, uint64_t group = 0) {
   return MakeTrouble(kind, {.store = StoreId(store), .group = GroupId(group)}, "it is so");
 }
 
-// The file is written by this test when it runs with KVD_REWRITE=1.
+// The files are written by this test when it runs with KVD_REWRITE=1.
 TEST(TroubleTable, IsWhatAlertsAreMadeFrom) {
-  const std::string path = KVD_DEPLOY "/prometheus/alerts.yml";
-  if (std::getenv("KVD_REWRITE") != nullptr) std::ofstream(path) << AlertRules();
-  std::ostringstream shipped;
-  shipped << std::ifstream(path).rdbuf();
-  EXPECT_EQ(shipped.str(), AlertRules()) << "run health_test with KVD_REWRITE=1";
+  for (const auto& [path, text] : {std::pair(KVD_DEPLOY "/prometheus/alerts.yml", AlertRules()),
+                                   {KVD_DEPLOY "/runbook.md", Runbook()}}) {
+    if (std::getenv("KVD_REWRITE") != nullptr) std::ofstream(path) << text;
+    std::ostringstream shipped;
+    shipped << std::ifstream(path).rdbuf();
+    EXPECT_EQ(shipped.str(), text) << "run health_test with KVD_REWRITE=1";
+  }
 }
 
 TEST(TroubleTable, SaysWhatEachMeansAndWhatHelps) {

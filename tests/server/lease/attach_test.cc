@@ -4,8 +4,8 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "proto/error.h"
+#include "proto/lease_records.h"
 #include "server/lease/lease_check.h"
-#include "server/lease/lease_records.h"
 #include "server/request/client_keys.h"
 #include "server/request/translate.h"
 

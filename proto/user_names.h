@@ -1,0 +1,35 @@
+// Names of users and roles, which are also the common names of certificates. Pure.
+#pragma once
+
+#include <algorithm>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "proto/bytes.h"
+
+namespace kvd {
+
+// The common name of every store's certificate. Its holder has all rights.
+inline constexpr char kStoreUser[] = "kvd-store";
+// The built-in role with all rights.
+inline constexpr char kAdminRole[] = "admin";
+inline constexpr size_t kUserNameBytesMax = 64;
+
+// INVALID_ARGUMENT, beginning with `field`, unless a user or a role may have this name.
+inline absl::Status CheckUserName(const char* field, const std::string& name) {
+  auto allowed = [](unsigned char c) {
+    return absl::ascii_isalnum(c) || c == '.' || c == '_' || c == '-' || c == '@';
+  };
+  if (name == kStoreUser)
+    return absl::InvalidArgumentError(absl::StrCat(field, " ", name, " is the name of stores"));
+  if (!name.empty() && name.size() <= kUserNameBytesMax &&
+      std::all_of(name.begin(), name.end(), allowed))
+    return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat(field, " ", Printable(name), " must have 1 to ",
+                                                 kUserNameBytesMax,
+                                                 " letters, digits and . _ - @"));
+}
+
+}  // namespace kvd

@@ -1,0 +1,42 @@
+// The rights that a request needs: one table for all services. Pure.
+#pragma once
+
+#include <google/protobuf/message.h>
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "absl/container/inlined_vector.h"
+
+namespace kvd::acl {
+
+// The least that a caller must be.
+enum class Level : uint8_t { kAnybody, kUser, kAdmin, kStore };
+
+enum class Right : uint8_t { kRead, kWrite, kJob };
+inline constexpr const char* kRightNames[] = {"read", "write", "job"};
+
+// A right on keys. The views point into the request.
+struct Use {
+  enum class Shape : uint8_t { kKey, kPrefix, kRange };
+  Right right;
+  Shape shape;
+  std::string_view start;
+  std::string_view end = {};  // of a range; empty: to the last key
+};
+
+struct Need {
+  std::string_view action;  // the message's name without "Request"
+  Level level = Level::kStore;
+  bool changes = false;    // data or the cluster
+  bool forwarded = false;  // by a store, which has checked and audited the request
+  absl::InlinedVector<Use, 2> uses;
+  uint64_t job = 0;    // the caller must have submitted this job, and still have its rights
+  uint64_t lease = 0;  // the caller must have the right to read, or to change, all keys of it
+};
+
+// A message without a row in the table is for stores alone. A JobSpec needs what its job does.
+Need NeedOf(const google::protobuf::Message& request);
+
+}  // namespace kvd::acl

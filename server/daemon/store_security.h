@@ -1,0 +1,51 @@
+// A store's certificates, its copy of users and roles, and its audit log.
+#pragma once
+
+#include <memory>
+
+#include "raft/tls/tls_files.h"
+#include "server/daemon/server_options.h"
+#include "server/daemon/store_files.h"
+#include "server/gate/audit_log.h"
+#include "server/gate/gate.h"
+#include "server/health/store_troubles.h"
+#include "server/http/metrics.h"
+#include "server/http/port_security.h"
+#include "server/node/access/rules_copy.h"
+
+namespace kvd::server {
+
+class StoreSecurity {
+ public:
+  // `options` outlive it. The error names the flag.
+  static absl::StatusOr<std::unique_ptr<StoreSecurity>> Open(const ServerOptions& options);
+
+  service::PortSecurity ports() const {
+    return {tls_, !RequiresTls(options_), options_.tls_anonymous};
+  }
+  // For channels to other stores.
+  Security channels() const { return options_.tls_mode == "accept" ? nullptr : tls_; }
+  // Reads the certificates again, and logs what has changed. One thread, which is no loop.
+  void Reload();
+
+  // Opens the audit log. Once, before all below. All given are used until Stop.
+  absl::Status Connect(Loop* loop, node::GroupCaller* caller, StoreFiles* files);
+  service::GatePolicy policy() const;
+  // These four on the loop.
+  void Start();
+  void Stop();
+  health::StoreView::Security View() const;
+  void Collect(service::Metrics* metrics) const;
+
+ private:
+  explicit StoreSecurity(const ServerOptions& options) : options_(options) {}
+
+  const ServerOptions& options_;
+  Loop* loop_ = nullptr;
+  // Each is null unless the options ask for it.
+  std::shared_ptr<tls::TlsFiles> tls_;
+  std::unique_ptr<node::RulesCopy> rules_;
+  std::unique_ptr<service::AuditLog> audit_;
+};
+
+}  // namespace kvd::server

@@ -1,0 +1,156 @@
+#include "server/grpc/access_service.h"
+
+#include "absl/strings/escaping.h"
+#include "proto/error.h"
+#include "proto/user_names.h"
+#include "server/access/secrets.h"
+#include "server/gate/audit_log.h"
+#include "server/grpc/unary.h"
+#include "server/node/access/rules_copy.h"
+
+namespace kvd::service {
+namespace {
+
+constexpr uint64_t kTokenSeconds = 900;
+// The leader may wait for all stores before a change, and after it.
+constexpr Duration kAccessTimeout = std::chrono::seconds(8);
+
+// Reports from its destructor, so that a job which the worker drops is answered too.
+class HashJob : public Job {
+ public:
+  HashJob(Loop* loop, std::function<absl::Status()> work, Gate::Done done)
+      : loop_(loop), work_(std::move(work)), done_(std::move(done)) {}
+  ~HashJob() override {
+    loop_->Post([done = std::move(done_), status = status_] { done(status); });
+  }
+
+  bool Step() override {
+    status_ = work_();
+    return false;
+  }
+
+ private:
+  Loop* const loop_;
+  const std::function<absl::Status()> work_;
+  Gate::Done done_;
+  absl::Status status_ = absl::UnavailableError("the store is stopping");
+};
+
+}  // namespace
+
+void AccessService::Start(grpc::ServerCompletionQueue* queue, Gate* gate) {
+  auto accept = [this, queue](auto method) {
+    return [this, queue, method](auto* context, auto* request, auto* responder, void* tag) {
+      (service_.*method)(context, request, responder, queue, queue, tag);
+    };
+  };
+  using Service = v1::Access::AsyncService;
+  Serve<v1::LoginRequest, v1::LoginResponse>(
+      4, &stopped_, gate, accept(&Service::RequestLogin),
+      [this](const Peer& peer, auto* request, const auto& answer) {
+        Login(peer, *request, answer);
+      });
+  Serve<v1::ShowAccessRequest, v1::ShowAccessResponse>(
+      2, &stopped_, gate, accept(&Service::RequestShowAccess),
+      [this](auto* request, const auto& answer) { Show(*request, answer); });
+  Serve<v1::ChangeAccessRequest, v1::ChangeAccessResponse>(
+      2, &stopped_, gate, accept(&Service::RequestChangeAccess),
+      [this](auto* request, const auto& answer) { Change(request, answer); });
+}
+
+void AccessService::Stop() {
+  stopped_ = true;
+  worker_.reset();
+}
+
+void AccessService::Hash(std::function<absl::Status()> work, const Gate::Done& done) {
+  constexpr size_t kHashingMax = 16;
+  if (hashing_ >= kHashingMax) return done(BusyError("too many passwords wait to be checked", 500));
+  if (worker_ == nullptr) worker_ = std::make_unique<ThreadWorker>();
+  ++hashing_;
+  worker_->Run(
+      std::make_unique<HashJob>(loop_, std::move(work), [this, done](const absl::Status& status) {
+        --hashing_;
+        done(stopped_ ? absl::UnavailableError("the store is stopping") : status);
+      }));
+}
+
+void AccessService::Login(const Peer& peer, const v1::LoginRequest& request,
+                          const Answer<v1::LoginResponse>& answer) {
+  if (!peer.tls) return answer(absl::FailedPreconditionError("a login needs TLS"), nullptr);
+  if (request.password().size() > acl::kPasswordBytesMax)
+    return answer(
+        LimitError("password", acl::kPasswordBytesMax, request.password().size(), "bytes"),
+        nullptr);
+  auto rules = policy_.rules->rules();
+  const acl::Rights* user = rules->Find(request.user());
+  auto check = [hash = user != nullptr ? user->password_hash() : "",
+                password = request.password()] {
+    return acl::MatchesPassword(hash, password)
+               ? absl::OkStatus()
+               : absl::UnauthenticatedError("wrong user or password");
+  };
+  // An unknown name is not logged: it may be a password that was typed in the wrong place.
+  std::string caller = AuditLog::CallerFields(user != nullptr ? user->name() : "", peer.address);
+  Hash(check, [this, rules, user, caller, answer](const absl::Status& status) {
+    if (policy_.audit != nullptr)
+      policy_.audit->Add(caller, {.action = "CheckPassword"}, "", status);
+    if (!status.ok()) return answer(status, nullptr);
+    v1::LoginResponse response;
+    response.set_seconds(kTokenSeconds);
+    response.set_token(
+        rules->MakeToken(*user, policy_.rules->MillisAt(loop_->Now()) + kTokenSeconds * 1000));
+    answer(status, &response);
+  });
+}
+
+void AccessService::Show(const v1::ShowAccessRequest& request,
+                         const Answer<v1::ShowAccessResponse>& answer) {
+  node::AskAccess(caller_, {}, milliseconds(3000),
+                  [hashes = request.password_hashes(), answer](auto told) {
+                    if (!told.ok()) return answer(told.status(), nullptr);
+                    v1::ShowAccessResponse* rules = told->mutable_record()->mutable_rules();
+                    for (v1::User& user : *rules->mutable_users()) {
+                      if (!hashes) user.clear_password_hash();
+                    }
+                    answer(absl::OkStatus(), rules);
+                  });
+}
+
+void AccessService::Change(v1::ChangeAccessRequest* request,
+                           const Answer<v1::ChangeAccessResponse>& answer) {
+  if (!request->set_user().has_password()) return Propose(*request, answer);
+  auto* user = request->mutable_set_user();
+  size_t bytes = user->password().size();
+  size_t nearest = std::clamp(bytes, acl::kPasswordBytesMin, acl::kPasswordBytesMax);
+  if (bytes != 0 && bytes != nearest)
+    return answer(LimitError("password", nearest, bytes, "bytes"), nullptr);
+  auto replace = [user] {
+    user->set_password_hash(user->password().empty() ? "" : acl::HashPassword(user->password()));
+    user->clear_password();
+    return absl::OkStatus();
+  };
+  Hash(replace, [this, request, answer](const absl::Status& status) {
+    status.ok() ? Propose(*request, answer) : answer(status, nullptr);
+  });
+}
+
+void AccessService::Propose(const v1::ChangeAccessRequest& change,
+                            const Answer<v1::ChangeAccessResponse>& answer) {
+  internal::v1::AccessRequest request;
+  internal::v1::AccessCommand* command = request.mutable_command();
+  *command->mutable_change() = change;
+  command->DiscardUnknownFields();
+  command->set_token_key(acl::SecretBytes(32));
+  v1::ChangeAccessResponse response;
+  if (change.has_invite_seconds()) {
+    response.set_invitation(absl::BytesToHexString(acl::SecretBytes(24)));
+    command->mutable_invitation()->set_hash(acl::Sha256(response.invitation()));
+  }
+  node::AskAccess(caller_, request, kAccessTimeout, [response, answer](const auto& told) mutable {
+    if (told.ok()) *response.mutable_stores_behind() = told->stores_behind();
+    answer(told.status(), &response);
+  });
+}
+
+}  // namespace kvd::service

@@ -1,0 +1,47 @@
+// The public Access service, at any store. Passwords are hashed here, by a thread of its own; only
+// hashes go to the controller's leader.
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include "kvd/internal/v1/rules.pb.h"
+#include "kvd/v1/access.grpc.pb.h"
+#include "raft/runtime/thread_worker.h"
+#include "server/gate/gate.h"
+
+namespace kvd::service {
+
+class AccessService {
+ public:
+  // All given outlive it.
+  AccessService(Loop* loop, node::GroupCaller* caller, const GatePolicy& policy)
+      : loop_(loop), caller_(caller), policy_(policy) {}
+
+  grpc::Service* service() { return &service_; }
+  void Start(grpc::ServerCompletionQueue* queue, Gate* gate);
+  void Stop();
+
+ private:
+  template <class Response>
+  using Answer = std::function<void(const absl::Status&, Response*)>;
+
+  void Login(const Peer& peer, const v1::LoginRequest& request,
+             const Answer<v1::LoginResponse>& answer);
+  void Show(const v1::ShowAccessRequest& request, const Answer<v1::ShowAccessResponse>& answer);
+  void Change(v1::ChangeAccessRequest* request, const Answer<v1::ChangeAccessResponse>& answer);
+  void Propose(const v1::ChangeAccessRequest& change,
+               const Answer<v1::ChangeAccessResponse>& answer);
+  // Runs `work` on the thread, and `done` on the loop with its result. Busy if too many wait.
+  void Hash(std::function<absl::Status()> work, const Gate::Done& done);
+
+  Loop* const loop_;
+  node::GroupCaller* const caller_;
+  const GatePolicy policy_;
+  v1::Access::AsyncService service_;
+  bool stopped_ = false;
+  size_t hashing_ = 0;
+  std::unique_ptr<ThreadWorker> worker_;  // made for the first password
+};
+
+}  // namespace kvd::service

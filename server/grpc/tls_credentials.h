@@ -1,0 +1,16 @@
+// The server's side of TLS in gRPC.
+#pragma once
+
+#include <grpcpp/security/server_credentials.h>
+
+#include <memory>
+
+#include "raft/tls/tls_files.h"
+
+namespace kvd::server {
+
+// Each handshake uses the files that are current then. A client's certificate is verified if it
+// shows one; the gate decides about clients without one.
+std::shared_ptr<grpc::ServerCredentials> ReloadingCredentials(std::shared_ptr<tls::TlsFiles> files);
+
+}  // namespace kvd::server

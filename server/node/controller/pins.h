@@ -1,0 +1,57 @@
+// Pins keep history beyond the retention, for backups: the controller grants no safe point above
+// one.
+//
+//   command = 'p' kvd.v1.PinRequest
+//   record  = "p" -> kvd.v1.PinResponse
+#pragma once
+
+#include <string>
+
+#include "mapreduce/coordinator/machine.h"
+#include "server/node/calls/store_caller.h"
+#include "server/node/controller/machine_log.h"
+
+namespace kvd::node {
+
+// Deterministic.
+class PinMachine : public storage::RecordMachine {
+ public:
+  static constexpr char kByte = 'p';
+
+  // `jobs`, of the same group, records the safe point that was granted. It outlives this.
+  explicit PinMachine(const jobs::JobsMachine* jobs) : jobs_(jobs) {}
+
+  absl::Status Load(const storage::MvccReader& reader, Timestamp at) override;
+  absl::StatusOr<std::string> Apply(std::string_view command, const Position& position,
+                                    storage::RecordSink* records) override;
+
+  // Pins that have not ended.
+  v1::PinResponse PinsAt(Timestamp now) const;
+
+ private:
+  const jobs::JobsMachine* const jobs_;
+  v1::PinResponse pins_;
+};
+
+// The leader's part. Lives on the store's loop.
+class PinRole {
+ public:
+  // All given outlive it.
+  PinRole(Loop* loop, shard::DataGroup* group, const PinMachine* machine,
+          const shardctrler::State* cluster)
+      : group_(group), machine_(machine), log_(loop, group, cluster) {}
+
+  void Tick() { log_.Tick(); }
+  // Requires: the group is ready.
+  void Handle(const v1::PinRequest& request, const StoreDone& done);
+  // The highest safe point that may be granted now: none while a pin is on its way to the log.
+  Timestamp Lowest() const;
+
+ private:
+  shard::DataGroup* const group_;
+  const PinMachine* const machine_;
+  size_t proposed_ = 0;
+  MachineLog log_;
+};
+
+}  // namespace kvd::node

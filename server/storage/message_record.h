@@ -1,0 +1,20 @@
+// Reads the record of a machine whose whole state is one Protobuf message.
+#pragma once
+
+#include <string>
+
+#include "server/storage/record_machine.h"
+
+namespace kvd::storage {
+
+// An empty message if there is no record with this one-byte key.
+template <class Message>
+absl::Status LoadMessage(const MvccReader& reader, char key, Timestamp at, Message* message) {
+  message->Clear();
+  auto found = reader.Get(std::string(1, key), at);
+  if (!found.ok() || !found->has_value()) return found.status();
+  if (message->ParseFromString(std::string((*found)->version.value))) return absl::OkStatus();
+  return absl::DataLossError("the record " + message->GetTypeName() + " is malformed");
+}
+
+}  // namespace kvd::storage
