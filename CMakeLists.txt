@@ -189,7 +189,7 @@ endif()
 # namespaces must differ within a target; a file with others is compiled alone.
 if(KVD_UNITY)
   set(TOGETHER kvd_server kvd_services kvd_node kvd_shard kvd_dispatch kvd_shardctrler kvd_raft_core kvd_raft_grpc
-    kvd_rocks_engine kvd_client kvd_client_objects kvctl kvd_access)
+    kvd_rocks_engine kvd_client kvd_client_objects kvctl kvd_backup kvd_access)
   if(KVD_TESTS)
     list(APPEND TOGETHER kvd_sim kvd_bench fuzz_replay shardctrler_test)
   endif()

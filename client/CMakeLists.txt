@@ -31,6 +31,13 @@ target_include_directories(kvd_client PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/include
 target_link_libraries(kvd_client PUBLIC absl::status absl::statusor PRIVATE kvd_store_calls kvd_tls kvd_options)
 add_subdirectory(sdk)
 
+# Backups: their files, and how they are made and restored.
+kvd_library(kvd_backup
+  SRCS backup/catalog.cc backup/cluster_records.cc backup/create.cc backup/data_file.cc backup/restore.cc backup/source.cc
+  HDRS backup/bulk_writer.h backup/catalog.h backup/cluster_records.h backup/create.h backup/data_file.h backup/restore.h backup/source.h
+  DEPS kvd_client kvd_store_calls
+  PRIVATE_DEPS kvd_durable_file absl::time zstd)
+
 # The command line.
 find_library(KVD_EDIT edit REQUIRED)
 kvd_library(kvd_cluster_client
@@ -63,9 +70,10 @@ add_executable(kvctl
   kvctl/transfer_commands.h kvctl/transfer_progress.cc kvctl/transfer_progress.h kvctl/txn_command.cc kvctl/verify_command.cc kvctl/watch_command.cc
   kvctl/security/access_commands.cc kvctl/security/cert_commands.cc kvctl/security/certificates.cc kvctl/security/certificates.h
   kvctl/security/password.h kvctl/security/probe.cc kvctl/security/probe.h
+  kvctl/operations/backup_commands.cc kvctl/operations/restore_command.cc
 )
 target_compile_options(kvctl PRIVATE ${KVD_BUILD_FAST})
-target_link_libraries(kvctl PRIVATE kvd_tls kvd_client kvd_cluster_client kvd_kvctl_format kvd_kvctl_rows kvd_durable_file kvd_steady_wait CLI11::CLI11
+target_link_libraries(kvctl PRIVATE kvd_backup kvd_tls kvd_client kvd_cluster_client kvd_kvctl_format kvd_kvctl_rows kvd_durable_file kvd_steady_wait CLI11::CLI11
   ${KVD_EDIT} kvd_options)
 set_target_properties(kvctl PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME kvctl)

@@ -105,6 +105,8 @@ void AddCommandLine(CLI::App& app, Context& context, int* exit_code, bool in_she
   AddRecoverCommand(app, context, exit_code);
   AddCertCommands(app);
   AddAccessCommands(app, context);
+  AddBackupCommands(app, context);
+  AddRestoreCommand(app, context);
   if (in_shell) return;
   AddShellCommand(app, context, exit_code);
   AddCompletionCommand(app);

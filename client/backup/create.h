@@ -1,0 +1,27 @@
+// Adds a backup to a directory, which the caller has locked.
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "client/backup/catalog.h"
+#include "client/src/any_store.h"
+
+namespace kvd::backup {
+
+// An interrupted backup can be resumed for at least so long.
+inline constexpr uint64_t kPinSeconds = 3600;
+
+struct CreateOptions {
+  std::string directory;
+  bool full = false;
+  uint64_t keep_history_s = 0;                   // for the next incremental backup
+  std::function<void(const std::string&)> note;  // tells why a backup is full, or resumed
+  std::function<void(uint64_t rows, uint64_t bytes)> progress;
+};
+
+// Finishes a partial backup if it can, and then makes one as of now: an incremental one if the
+// cluster still has the history since the last one. Gives these one or two.
+absl::StatusOr<std::vector<Link>> Create(client::AnyStore* stores, const CreateOptions& options);
+
+}  // namespace kvd::backup

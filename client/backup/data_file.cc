@@ -1,0 +1,119 @@
+#include "client/backup/data_file.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+#include <zstd.h>
+
+#include <fstream>
+
+#include "absl/strings/str_cat.h"
+#include "proto/bytes.h"
+#include "proto/codec.h"
+#include "proto/crc32c.h"
+#include "raft/log/durable_file.h"
+
+namespace kvd::backup {
+namespace {
+
+constexpr size_t kHeadBytes = 8;
+// Above the largest answer of a store.
+constexpr size_t kFrameBytesMax = 64 << 20;
+
+std::string DataPath(const Link& link) { return link.path + "/DATA"; }
+
+absl::Status CheckValues(const Rows& rows) {
+  for (const Row& row : rows.rows()) {
+    if (!row.deleted() && ValueChecksum(row.key(), row.version().value()) != row.version().crc32c())
+      return absl::DataLossError(
+          absl::StrCat("the value of key ", Printable(row.key()), " does not match its checksum"));
+  }
+  return absl::OkStatus();
+}
+
+bool ReadFrame(std::istream& in, std::string* frame, Rows* rows) {
+  frame->resize(kHeadBytes);
+  if (!in.read(frame->data(), kHeadBytes)) return false;
+  Reader head(*frame);
+  uint32_t size = head.Fixed32();
+  uint32_t crc = head.Fixed32();
+  if (size > kFrameBytesMax) return false;
+  frame->resize(kHeadBytes + size);
+  char* packed = frame->data() + kHeadBytes;
+  if (!in.read(packed, size) || Crc32c({packed, size}) != crc) return false;
+  uint64_t plain_bytes = ZSTD_getFrameContentSize(packed, size);
+  if (plain_bytes > kFrameBytesMax) return false;
+  std::string plain(plain_bytes, '\0');
+  return ZSTD_decompress(plain.data(), plain.size(), packed, size) == plain.size() &&
+         rows->ParseFromString(plain) && CheckValues(*rows).ok();
+}
+
+}  // namespace
+
+DataWriter::~DataWriter() {
+  if (fd_ >= 0) close(fd_);
+}
+
+absl::Status DataWriter::Open() {
+  fd_ = open(DataPath(*link_).c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+  if (fd_ < 0 || ftruncate(fd_, static_cast<off_t>(link_->manifest.bytes())) != 0)
+    return FileError(DataPath(*link_));
+  return absl::OkStatus();
+}
+
+absl::Status DataWriter::Append(const Rows& rows, const std::string& resume) {
+  absl::Status intact = CheckValues(rows);
+  if (!intact.ok() || rows.rows().empty()) return intact;
+  std::string plain = rows.SerializeAsString();
+  std::string packed(ZSTD_compressBound(plain.size()), '\0');
+  size_t size = ZSTD_compress(packed.data(), packed.size(), plain.data(), plain.size(),
+                              /*compressionLevel=*/1);
+  if (ZSTD_isError(size) != 0) return absl::InternalError(ZSTD_getErrorName(size));
+  packed.resize(size);
+  std::string frame;
+  Writer writer(&frame);
+  writer.Fixed32(static_cast<uint32_t>(size));
+  writer.Fixed32(Crc32c(packed));
+  writer.Raw(packed);
+  for (std::string_view rest = frame; !rest.empty();) {
+    ssize_t written = write(fd_, rest.data(), rest.size());
+    if (written < 0) return FileError(DataPath(*link_));
+    rest.remove_prefix(static_cast<size_t>(written));
+  }
+  Manifest& manifest = link_->manifest;
+  manifest.set_bytes(manifest.bytes() + frame.size());
+  manifest.set_crc32c(Crc32c(frame, manifest.crc32c()));
+  manifest.set_rows(manifest.rows() + static_cast<uint64_t>(rows.rows_size()));
+  manifest.set_resume(resume);
+  return absl::OkStatus();
+}
+
+absl::Status DataWriter::Checkpoint() {
+  return fsync(fd_) == 0 ? SaveManifest(*link_) : FileError(DataPath(*link_));
+}
+
+absl::Status ReadRows(const Link& link, const std::function<absl::Status(Row&)>& take) {
+  if (!link.damage.ok()) return link.damage;
+  std::ifstream in(DataPath(link), std::ios::binary);
+  if (!in) return absl::DataLossError(FileError(DataPath(link)).message());
+  std::string frame;
+  Rows rows;
+  uint32_t crc = 0;
+  for (uint64_t at = 0; at < link.manifest.bytes(); at += frame.size()) {
+    if (!ReadFrame(in, &frame, &rows))
+      return absl::DataLossError(
+          absl::StrCat(DataPath(link), " is damaged or cut off in the frame at byte ", at));
+    crc = Crc32c(frame, crc);
+    for (Row& row : *rows.mutable_rows()) {
+      absl::Status taken = take(row);
+      if (!taken.ok()) return taken;
+    }
+  }
+  if (crc == link.manifest.crc32c()) return absl::OkStatus();
+  return absl::DataLossError(DataPath(link) + " does not match the checksum in its manifest");
+}
+
+absl::Status VerifyRows(const Link& link) {
+  return ReadRows(link, [](Row&) { return absl::OkStatus(); });
+}
+
+}  // namespace kvd::backup

@@ -1,0 +1,42 @@
+// The file DATA of a backup.
+//
+//   file  = frame*
+//   frame = size (4 B) crc32c (4 B) BackupRows, compressed by zstd (size B)
+#pragma once
+
+#include <functional>
+
+#include "client/backup/catalog.h"
+
+namespace kvd::backup {
+
+using Rows = internal::v1::BackupRows;
+using Row = v1::WatchEvent;
+
+class DataWriter {
+ public:
+  // `link` outlives it.
+  explicit DataWriter(Link* link) : link_(link) {}
+  ~DataWriter();
+  DataWriter(const DataWriter&) = delete;
+  DataWriter& operator=(const DataWriter&) = delete;
+
+  // Goes on behind the bytes that the manifest counts.
+  absl::Status Open();
+  // Counts the rows in the manifest, in memory. DATA_LOSS if a value does not match its checksum.
+  absl::Status Append(const Rows& rows, const std::string& resume);
+  // Makes the file durable, and then the manifest.
+  absl::Status Checkpoint();
+
+ private:
+  Link* const link_;
+  int fd_ = -1;
+};
+
+// Gives each row that the manifest counts to `take`, until that fails. No row of a damaged frame is
+// given; frames that are missing or exchanged show only at the end. Both are DATA_LOSS.
+absl::Status ReadRows(const Link& link, const std::function<absl::Status(Row&)>& take);
+// Reads and checks all rows.
+absl::Status VerifyRows(const Link& link);
+
+}  // namespace kvd::backup

@@ -1,0 +1,156 @@
+#include "client/backup/restore.h"
+
+#include <map>
+
+#include "absl/strings/str_cat.h"
+#include "client/backup/bulk_writer.h"
+#include "client/backup/data_file.h"
+#include "proto/bytes.h"
+#include "proto/lease_records.h"
+#include "proto/timestamp.h"
+
+namespace kvd::backup {
+namespace {
+
+using std::chrono::milliseconds;
+
+class Restoration {
+ public:
+  Restoration(const RestoreOptions& options, Client* client)
+      : options_(options), client_(client), writer_(client) {}
+
+  absl::StatusOr<uint64_t> Run(const std::vector<Link>& chain) {
+    absl::Status status = ReadLeases(chain);
+    if (status.ok()) status = MakeRoom();
+    if (!status.ok()) return status;
+    for (const Link& link : chain) {
+      if (status.ok()) status = ReadRows(link, [&](Row& row) { return Take(row, link.full()); });
+    }
+    if (status.ok()) status = WriteChanges();
+    if (status.ok()) status = WriteLeases();
+    if (status.ok()) return ended_;
+    return absl::Status(
+        status.code(),
+        absl::StrCat(status.message(), "; the restore is incomplete: run it again with --replace"));
+  }
+
+ private:
+  // Reads, and so checks, the whole chain.
+  absl::Status ReadLeases(const std::vector<Link>& chain) {
+    std::map<std::string, v1::Version> records;
+    for (const Link& link : chain) {
+      absl::Status read = ReadRows(link, [&](Row& row) {
+        if (!IsOwnKey(row.key()) || row.version().version() > options_.at) return absl::OkStatus();
+        records.erase(row.key());
+        if (!row.deleted()) records.emplace(row.key(), row.version());
+        return absl::OkStatus();
+      });
+      if (!read.ok()) return read;
+    }
+    for (const auto& [key, version] : records) {
+      auto record = lease::ParseRecordKey(key);
+      if (record && record->key.empty())
+        ttls_[record->lease] = milliseconds(lease::DecodeTtl(version.value()));
+      if (record && !record->key.empty())
+        attached_[{record->key, version.version()}] = record->lease;
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status MakeRoom() {
+    const KeyRange& range = options_.range;
+    if (options_.replace) return client_->DeleteRange(range.start, range.end).status();
+    auto scanner = client_->Scan({.start = range.start, .end = range.end, .limit = 1});
+    if (!scanner->Next()) return scanner->status();
+    return absl::FailedPreconditionError(
+        absl::StrCat("the cluster has keys in the range to restore, such as ",
+                     Printable(scanner->key()), "; --replace deletes them first"));
+  }
+
+  absl::Status Take(Row& row, bool full) {
+    constexpr size_t kChangeBytesMax = 64 << 20;
+    if (IsOwnKey(row.key()) || !options_.range.Contains(row.key()) ||
+        row.version().version() > options_.at)
+      return absl::OkStatus();
+    size_t bytes = row.key().size() + row.version().value().size();
+    options_.progress(++rows_, bytes_ += bytes);
+    leased_.erase(row.key());
+    if (!attached_.empty() && attached_.contains({row.key(), row.version().version()})) {
+      leased_[row.key()] = row.version();
+      row.set_deleted(true);
+    }
+    if (full) return Write(row);
+    // Only the last change of each key is written.
+    changes_[row.key()].Swap(&row);
+    change_bytes_ += bytes + sizeof(Row) + sizeof(v1::Version);
+    return change_bytes_ < kChangeBytesMax ? absl::OkStatus() : WriteChanges();
+  }
+
+  // Until the version's end; zero: it has none. Nothing, and counted, if it has ended.
+  std::optional<milliseconds> TtlOf(const v1::Version& version) {
+    if (version.expires_at() == 0) return milliseconds(0);
+    auto passed = std::chrono::floor<milliseconds>(std::chrono::steady_clock::now() - began_);
+    milliseconds left = milliseconds(MillisOf(Timestamp(version.expires_at()))) -
+                        milliseconds(MillisOf(Timestamp(options_.now))) - passed;
+    if (left.count() > 0) return left;
+    ++ended_;
+    return std::nullopt;
+  }
+
+  absl::Status Write(Row& row) {
+    std::optional<milliseconds> ttl = row.deleted() ? std::nullopt : TtlOf(row.version());
+    if (!ttl) return writer_.Add(Operation::Delete(row.key()));
+    return writer_.Add(
+        Operation::Put(row.key(), std::move(*row.mutable_version()->mutable_value())), *ttl);
+  }
+
+  absl::Status WriteChanges() {
+    absl::Status status = writer_.Flush();
+    for (auto& [key, row] : changes_) {
+      if (status.ok()) status = Write(row);
+    }
+    changes_.clear();
+    change_bytes_ = 0;
+    return status.ok() ? writer_.Flush() : status;
+  }
+
+  // Last, so that holders have a whole term to come back.
+  absl::Status WriteLeases() {
+    std::map<uint64_t, std::vector<std::string>> keys;
+    for (const auto& [key, version] : leased_)
+      keys[attached_.at({key, version.version()})].push_back(key);
+    for (const auto& [id, ttl] : ttls_) {
+      if (!keys.contains(id) && options_.range != KeyRange()) continue;
+      // NOT_FOUND: the lease has ended in this cluster.
+      absl::Status status = client_->Grant({.ttl = ttl, .id = id, .keep = false}).status();
+      for (const std::string& key : keys[id]) {
+        std::optional<milliseconds> left = TtlOf(leased_[key]);
+        if (status.ok() && left)
+          status = client_->PutWithLease(key, leased_[key].value(), id, {.ttl = *left}).status();
+        if (!status.ok() && left) ++ended_;
+      }
+      if (!status.ok() && !absl::IsNotFound(status)) return status;
+    }
+    return absl::OkStatus();
+  }
+
+  const RestoreOptions& options_;
+  Client* const client_;
+  const std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
+  BulkWriter writer_;
+  std::map<uint64_t, milliseconds> ttls_;                          // by lease
+  std::map<std::pair<std::string, uint64_t>, uint64_t> attached_;  // lease by key and version
+  std::map<std::string, v1::Version> leased_;                      // held back for WriteLeases
+  std::map<std::string, Row> changes_;
+  size_t change_bytes_ = 0;
+  uint64_t rows_ = 0, bytes_ = 0, ended_ = 0;
+};
+
+}  // namespace
+
+absl::StatusOr<uint64_t> Restore(const std::vector<Link>& chain, const RestoreOptions& options,
+                                 Client* client) {
+  return Restoration(options, client).Run(chain);
+}
+
+}  // namespace kvd::backup
