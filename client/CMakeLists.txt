@@ -71,7 +71,7 @@ add_executable(kvctl
   kvctl/security/access_commands.cc kvctl/security/cert_commands.cc kvctl/security/certificates.cc kvctl/security/certificates.h
   kvctl/security/password.h kvctl/security/probe.cc kvctl/security/probe.h
   kvctl/operations/backup_commands.cc kvctl/operations/restore_command.cc
-)
+  kvctl/operations/debug_command.cc kvctl/operations/doctor_command.cc)
 target_compile_options(kvctl PRIVATE ${KVD_BUILD_FAST})
 target_link_libraries(kvctl PRIVATE kvd_backup kvd_tls kvd_client kvd_cluster_client kvd_kvctl_format kvd_kvctl_rows kvd_durable_file kvd_steady_wait CLI11::CLI11
   ${KVD_EDIT} kvd_options)
