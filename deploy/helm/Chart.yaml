@@ -1,0 +1,5 @@
+apiVersion: v2
+name: kvd
+description: A sharded, strongly consistent key-value database
+version: 0.1.0
+appVersion: 0.1.0

@@ -1,0 +1,12 @@
+image: kvd:0.1.0
+# Before it is lowered: kvctl store drain, and store remove.
+replicas: 3
+# With ca.crt, tls.crt and tls.key, valid for *.RELEASE.NAMESPACE.svc.
+tlsSecret: kvd-tls
+storage: 20Gi
+# Empty: the default one.
+storageClass: ""
+cpu: 2
+memory: 4Gi
+# Further flags of kvd.
+flags: []
