@@ -7,8 +7,8 @@
 #   scripts   shellcheck and flake8 over scripts that are new since the released version; whether the code that
 #             mutants replace is still there
 #   tidy      clang-tidy over C++ files that are new since then: about 20 s of processor time each. Uses the
-#             compile commands and generated headers of tests/run.sh. A file that has passed on this machine is
-#             looked at again when it, its header or the rules have changed
+#             compile commands and generated headers of tests/run.sh. A file that has passed, on this machine or
+#             in the commit $tidied, is looked at again when it, its header or the rules have changed
 #
 # Files that were there before, moved ones too, are left alone by the last two. A clone that does not have
 # the released version's commit skips them, and says so.
@@ -16,6 +16,8 @@ set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 case "${1:-}" in --help | -h) sed -n '2,16s/^# \{0,1\}//p' "$0"; exit 0 ;; esac
 released=d46fcbf
+# A commit of main that has passed the step tidy. Without it a new machine takes an hour for that step.
+export tidied=4006721
 build=.build/tests
 
 # Paths of new files; the arguments are patterns of git's.
@@ -44,6 +46,7 @@ tidy_one() {
   local file=${*: -1} passed=${XDG_CACHE_HOME:-$HOME/.cache}/kvd-lint hash
   hash=$(cat "$file" "${file%.cc}.h" .clang-tidy tests/lint.sh 2>/dev/null | sha256sum | cut -c1-64)
   [ -e "$passed/$hash" ] && return
+  git diff --quiet "$tidied" -- "$file" "${file%.cc}.h" .clang-tidy 2>/dev/null && return
   clang-tidy "$@" || return
   mkdir -p "$passed" && : >"$passed/$hash"
 }
