@@ -2,7 +2,7 @@
 # Runs what takes too long for every change, on what tests/run.sh has built. All steps, or those named; a
 # step that fails is named, and the others run on. About three hours on two cores.
 #
-#   tests/long.sh [seeds] [worlds] [jobs] [cores] [mutants] [nemesis] [kills] [places] [fuzz] [scale]
+#   tests/long.sh [seeds] [worlds] [jobs] [cores] [mutants] [nemesis] [kills] [places] [fuzz] [scale] [manual] [fetch]
 #
 #   seeds     20,000 seeds of the simulated cluster, with the coverage that they must have
 #   worlds    5,000 seeds of clusters that look after themselves
@@ -14,9 +14,11 @@
 #   places    750 places of a stopped store's files damaged, of them 500 flipped bits
 #   fuzz      every fuzz target for five minutes
 #   scale     the controller of 4,000 stores, 32,000 groups and 4,000,000 shards
+#   manual    deploy/README.md, with the packages, on minimal Debian machines
+#   fetch     a program that takes the SDK from this repository with FetchContent
 set -uo pipefail
 cd "$(dirname "$0")/.."
-case "${1:-}" in --help | -h) sed -n '2,17s/^# \{0,1\}//p' "$0"; exit 0 ;; esac
+case "${1:-}" in --help | -h) sed -n '2,19s/^# \{0,1\}//p' "$0"; exit 0 ;; esac
 bin=.build/tests/tests
 
 step_seeds() { $bin/sim/soak --seeds 20000; }
@@ -28,9 +30,17 @@ step_nemesis() { $bin/cluster/nemesis --runs 50 --seconds 60; }
 step_kills() { $bin/cluster/kill_loop --loops 1000; }
 step_places() { $bin/cluster/bit_flips --places 750; }
 step_scale() { $bin/shardctrler/scale 4000 32000 4000000; }
+step_manual() {
+  deploy/install-packages.sh machines &&
+    KVD_BIN=$PWD/.build/tests/bin PYTHONPATH=tests/released /usr/bin/python3 -B tests/operations/manual.py
+}
+step_fetch() {
+  cmake -G Ninja -S tests/install/fetched -B .build/fetched -DCMAKE_BUILD_TYPE=None -DKVD_URL="file://$PWD" &&
+    cmake --build .build/fetched
+}
 step_fuzz() { FUZZ_SECONDS=300 tests/sanitizers.sh fuzz; }
 
-[ $# -gt 0 ] || set -- seeds worlds jobs cores mutants nemesis kills places fuzz scale
+[ $# -gt 0 ] || set -- seeds worlds jobs cores mutants nemesis kills places fuzz scale manual fetch
 failed=()
 for step in "$@"; do
   declare -F "step_$step" >/dev/null || { echo "$0: no step $step; see --help" >&2; exit 2; }

@@ -1,0 +1,101 @@
+"""Backups while shards move, stores are killed, history is given up, and the target is full."""
+import concurrent.futures
+import random
+import threading
+import unittest
+
+from rpc import Caller
+from stores import Cluster, run, until
+
+
+def fill(cluster, keys):
+    chance = random.Random(2)
+    lines = "".join(f"k{n:05}\t{chance.randbytes(400).hex()}\n" for n in range(keys))
+    cluster.ctl("import", "--format", "raw", "-", text=lines)
+
+
+class BackupFaults(unittest.TestCase):
+    def test_every_link_restores_the_snapshot_of_its_timestamp(self):
+        source = self.enterContext(Cluster(3, "--cores", 4))
+        directory, chance, over = source.home / "backups", random.Random(3), threading.Event()
+        fill(source, 8000)
+
+        def write():
+            a, b = (f"k{n:05}" for n in chance.sample(range(8000), 2))
+            source.ctl("txn", text=f"put {a} new\ndelete {b}\nincr count\n")
+
+        def move():
+            source.ctl("shard", "split", f"k0{chance.randrange(8)}", code=None)
+            source.ctl("shard", "move", chance.randint(1, 4), chance.randint(2, 4), code=None)
+
+        def repeat(step):
+            while not over.wait(0.02):
+                step()
+        with concurrent.futures.ThreadPoolExecutor(3) as pool:
+            load, links = [pool.submit(repeat, step) for step in (write, move)], []
+            try:
+                for n in (1, 2, 3, 1):
+                    made = pool.submit(source.json, "backup", "create", directory)
+                    until(lambda: made.done() or list(directory.glob("*.partial")))
+                    source.kill(n)
+                    links += made.result()
+                    source.start(n)
+                    write()
+            finally:
+                over.set()
+            for thread in load:
+                thread.result()
+        self.assertEqual([link["kind"] for link in links], ["full"] + ["incremental"] * 3)
+        target = self.enterContext(Cluster(1))
+        for link in links:
+            self.assertGreater(link["rows"], 0)
+            target.ctl("restore", directory, "--replace", "--at", link["timestamp"])
+            self.assertTrue(target.ctl("scan") == source.ctl("scan", "--at", link["timestamp"]))
+
+    def test_a_backup_that_ran_out_of_room_is_resumed_beyond_the_retention(self):
+        source = self.enterContext(Cluster(1, "--retention-s", 2))
+        directory, caller = source.home / "backups", Caller(source.address())
+        fill(source, 8000)
+        before = source.ctl("scan")
+        self.assertIn("File too large", run("sh", "-c", 'trap "" XFSZ; ulimit -f 3000; exec "$@"',
+                                            "sh", *source.kvctl(), "backup", "create", directory,
+                                            code=1))
+        partial, = source.json("backup", "list", directory)
+        self.assertEqual(partial["kind"], "partial")
+        self.assertTrue(0 < partial["rows"] < 8000)
+        source.ctl("restore", directory, "--replace", code=1)
+
+        def write_and_get_safe_point():
+            source.ctl("put", "k07999", "newer")
+            return caller.call("Cluster.Status").groups[0].safe_point
+        until(lambda: caller.call("Kv.Put", key=b"k07999").version
+              > partial["timestamp"] + (6000 << 18))
+        self.assertLessEqual(write_and_get_safe_point(), partial["timestamp"])
+        full, last = source.json("backup", "create", directory)
+        self.assertEqual((full["timestamp"], full["rows"]), (partial["timestamp"], 8000))
+        until(lambda: write_and_get_safe_point() > last["timestamp"])
+        self.assertEqual(source.json("backup", "create", directory)[0]["kind"], "full")
+        target = self.enterContext(Cluster(1))
+        target.ctl("restore", directory, "--at", full["timestamp"])
+        self.assertTrue(target.ctl("scan") == before)
+
+    def test_the_keys_of_a_lost_group_come_back(self):
+        cluster = self.enterContext(Cluster(1, "--cores", 4))
+        ctl, directory = cluster.ctl, cluster.home / "backups"
+        ctl("setting", "set", "replicas", 1, "--force")
+        ctl("setting", "set", "auto-balance", 0)
+        cluster.start(2)
+        until(lambda: [one for one in cluster.json("group", "list")[0]["groups"]
+                       if int(one["group"]["group_id"]) == 3 and one["state"] == "serving"])
+        fill(cluster, 200)
+        ctl("shard", "split", "k001")
+        ctl("shard", "move", 2, 3)
+        before = ctl("scan")
+        ctl("backup", "create", directory)
+        cluster.kill(2)
+        until(lambda: "OK" in ctl("store", "remove", 2, "--lost", "--force", code=None))
+        ctl("recover", "--group", 3, "--empty", "--yes")
+        until(lambda: ctl("scan", "--count", code=None) == "100\n")
+        ctl("backup", "create", directory)  # an archive that runs on keeps the lost keys
+        ctl("restore", directory, "--range", "k001", "")
+        self.assertTrue(ctl("scan") == before)

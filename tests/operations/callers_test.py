@@ -1,0 +1,123 @@
+"""Every method of every service against every kind of caller."""
+import shutil
+import unittest
+
+from rpc import METHODS, Caller, as_user
+from stores import Cluster, run
+
+STORE = {"store"}
+ADMIN = STORE | {"admin"}
+OWNER = ADMIN | {"owner", "token"}  # all rights on a/, and the submitter of job 1
+READ = OWNER | {"reader"}
+WRITE = OWNER | {"writer"}
+USER = READ | WRITE | {"neighbour"}
+UNKNOWN = {"no certificate", "revoked", "altered token"}
+ANYBODY = USER | UNKNOWN
+NO_CONNECTION = {"no TLS", "wrong CA", "expired", "other cluster's store"}
+
+KEY = {"key": b"a/k"}
+OTHER = {"key": b"c/k"}
+RANGE = {"range": {"start": b"a/", "end": b"a0"}}
+PUT = [{**KEY, "put": {}}]
+SPEC = {"recipe": "word-count", "inputs": [{"prefix": b"a/"}], "allow_empty": True}
+
+# Methods, their request, and the callers that may make it. The empty requests of the admin's
+# methods change nothing: the service refuses them, after the gate has let them pass.
+TABLE = [
+    ("Health.Check Health.Watch ServerReflection.ServerReflectionInfo", {}, ANYBODY),
+    ("Access.Login", {"user": "owner", "password": b"open sesame"}, ANYBODY),
+    ("Kv.Locate Cluster.Members Cluster.Health Jobs.ListJobs Jobs.ListFunctions "
+     "Jobs.ListJobSettings", {}, USER),
+    ("Kv.Get", KEY, READ),
+    ("Kv.Get", {**KEY, "token_only": True}, USER),
+    ("Kv.Get", {**KEY, "header": {"forwarded": True}}, STORE),
+    ("Kv.MultiGet", {"keys": [b"a/k"]}, READ),
+    ("Kv.MultiGet", {"keys": [b"a/k", b"c/k"]}, ADMIN),
+    ("Kv.Scan Kv.Watch", RANGE, READ),
+    ("Kv.Scan Kv.Watch Kv.DeleteRange", {"range": {"start": b"a/", "end": b"a1"}}, ADMIN),
+    ("Kv.Scan Kv.Watch", {**RANGE, "own_keys": True}, ADMIN),
+    ("Kv.Scan Kv.Watch", {}, ADMIN),
+    ("Kv.Put Kv.Append Kv.Delete", KEY, WRITE),
+    ("Kv.Put Kv.Append Kv.Delete Kv.Increment",
+     {**KEY, "conditions": [{**OTHER, "absent": True}]}, ADMIN),
+    ("Kv.Increment", KEY, OWNER),
+    ("Kv.DeleteRange", RANGE, WRITE),
+    ("Kv.Batch", {"operations": PUT}, WRITE),
+    ("Kv.Batch", {"operations": [{**KEY, "increment": {}}]}, OWNER),
+    ("Kv.Batch", {"operations": PUT, "otherwise": [{**OTHER, "put": {}}]}, ADMIN),
+    ("Kv.Batch", {"operations": PUT, "conditions": [{**KEY, "unchanged": {"since": 1}}]}, ADMIN),
+    ("Kv.Txn", {"success": PUT}, WRITE),
+    ("Kv.Txn", {"success": PUT, "gets": [b"a/k"]}, OWNER),
+    ("Kv.Txn", {"success": PUT, "compare": [{**OTHER, "absent": True}]}, ADMIN),
+    ("Kv.Txn", {"success": PUT, "failure": [{**OTHER, "put": {}}]}, ADMIN),
+    ("Kv.Lease", {"action": "GRANT", "ttl_ms": 1000}, USER),
+    ("Kv.Lease", {}, ADMIN),
+    ("Kv.Pipeline", {"items": [{"put": KEY}]}, WRITE),
+    ("Kv.Pipeline", {"items": [{"scan": RANGE}]}, READ),
+    ("Kv.Pipeline", {"items": [{"transaction_step": KEY}]}, STORE),
+    ("Kv.Pipeline", {"items": [{"changes": KEY}]}, STORE),
+    ("Jobs.SubmitJob Jobs.DryRun", {"spec": SPEC}, OWNER),
+    ("Jobs.SubmitJob", {"spec": {**SPEC, "output": {"kind": "MERGE", "prefix": b"c/"}}}, ADMIN),
+    ("Jobs.GetJob Jobs.WatchJob Jobs.FetchResult Jobs.FetchLog Jobs.CancelJob",
+     {"job_id": 1}, OWNER),
+    ("Access.ShowAccess Access.ChangeAccess Jobs.SetJobSetting Cluster.Status "
+     "Cluster.TransferLeadership Cluster.ChangeMembership Cluster.StartVerification "
+     "Cluster.GetVerification Cluster.RecoverGroup Cluster.ListTroubles Controller.ListStores "
+     "Controller.ListGroups Controller.Query Controller.DescribeShard Controller.ListConfigs "
+     "Controller.ListOperations Controller.ListSettings Controller.Begin Controller.Cancel "
+     "Controller.SetStoreState Controller.SetSetting Controller.Scatter Controller.Explain "
+     "Controller.SetStoreLabel Controller.Pin", {}, ADMIN),
+    ("Stores.Call RaftTransport.Messages RaftTransport.Snapshots", {}, STORE),
+    ("Cluster.Join", {"cluster_id": 1}, STORE),
+]
+
+
+def make_callers(cluster, other):
+    rights = {"owner": ("read,write,job", "a/"), "reader": ("read", "a/"),
+              "writer": ("write", "a/"), "neighbour": ("read,write,job", "b/"),
+              "revoked": ("read,write,job", "")}
+    cluster.issue("--users", ",".join(rights))
+    for user, granted in rights.items():
+        cluster.ctl("role", "grant", user, *granted)
+        cluster.ctl("user", "add", user, "--roles", user)
+    cluster.ctl("user", "set", "owner", "--new-password-file", "-", text="open sesame\n")
+    cluster.ctl("auth", "enable")
+    callers = {user: as_user(cluster, user) for user in [*rights, "admin"]}
+    assert callers["revoked"].code("Kv.Get", **KEY) == "OK"
+    cluster.ctl("user", "remove", "revoked")
+    assert callers["owner"].call("Jobs.SubmitJob", spec=SPEC).job_id == 1
+    address, ca = cluster.address(), cluster.certs
+    expired = shutil.copytree(ca / "user-admin", ca / "expired")
+    request = run("openssl", "req", "-new", "-key", expired / "tls.key", "-subj", "/CN=admin")
+    run("openssl", "x509", "-req", "-out", expired / "tls.crt", "-CA", ca / "ca.crt",
+        "-CAkey", ca / "ca.key", "-days", -1, text=request)
+    token = Caller(address, ca).call("Access.Login", user="owner", password=b"open sesame").token
+    return callers | {
+        "store": Caller(address, ca, cluster.store_tls),
+        "token": Caller(address, ca, token=token),
+        "altered token": Caller(address, ca, token=token.replace(":", ":9", 1)),
+        "no certificate": Caller(address, ca),
+        "no TLS": Caller(address),
+        "wrong CA": Caller(address, ca, other.certs / "user-admin"),
+        "expired": Caller(address, ca, expired),
+        "other cluster's store": Caller(address, ca, other.store_tls)}
+
+
+class Callers(unittest.TestCase):
+    def test_every_method_has_a_row(self):
+        self.assertEqual({name for row in TABLE for name in row[0].split()}, set(METHODS))
+
+    def test_each_caller_is_allowed_or_refused(self):
+        cluster = self.enterContext(Cluster(1, tls=True))
+        callers = make_callers(cluster, self.enterContext(Cluster(0)))
+        self.assertEqual(set(callers), ANYBODY | NO_CONNECTION)
+        refusals = {"UNAVAILABLE": NO_CONNECTION, "UNAUTHENTICATED": UNKNOWN,
+                    "PERMISSION_DENIED": USER}
+        for methods, request, allowed in TABLE:
+            for method in methods.split():
+                codes = {name: caller.code(method, **request) for name, caller in callers.items()}
+                for code, kinds in refusals.items():
+                    with self.subTest(method=method, request=request, code=code):
+                        self.assertEqual({name for name in codes if codes[name] == code},
+                                         kinds - allowed, codes)
+        cluster.stop(1)

@@ -1,0 +1,125 @@
+"""Real stores on loopback, and kvctl, for tests. KVD_BIN names the directory of the programs."""
+import contextlib
+import json
+import os
+import pathlib
+import subprocess
+import tempfile
+import time
+
+import ports
+
+BIN = pathlib.Path(os.environ["KVD_BIN"])
+SOURCE = pathlib.Path(__file__).resolve().parents[2]
+
+
+def until(condition, seconds=60):
+    """The first true result of `condition`."""
+    end = time.monotonic() + seconds
+    while not (result := condition()):
+        assert time.monotonic() < end, f"not within {seconds} s"
+        time.sleep(0.05)
+    return result
+
+
+def run(*words, code=0, text="", **options):
+    """Standard output after exit code 0, else both outputs. `code` None: any exit code."""
+    done = subprocess.run([str(word) for word in words], input=text, capture_output=True,
+                          text=True, timeout=300, check=False, **options)
+    both = done.stdout + done.stderr
+    assert code in (None, done.returncode), f"{words}: exit code {done.returncode}\n{both}"
+    return done.stdout if code == 0 else both
+
+
+class Cluster(contextlib.ExitStack):
+    """Stores are numbered from 1. All processes and files end with it."""
+
+    def __init__(self, size=1, *flags, tls=False):
+        super().__init__()
+        self.home = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory(prefix="kvd-")))
+        self.certs = self.home / "certs"
+        self.store_tls = self.certs / "store-127.0.0.1"
+        self.size = size
+        self.flags = [*flags, *(["--tls-dir", self.store_tls] if tls else [])]
+        self.user = "admin" if tls else None
+        self.ports, self.processes = {}, {}
+
+    def __enter__(self):
+        with contextlib.ExitStack() as on_failure:
+            on_failure.callback(self.close)
+            run(BIN / "kvctl", "cert", "ca", self.certs)
+            self.issue("--stores", "127.0.0.1", "--users", "admin")
+            for n in range(1, self.size + 1):
+                self.start(n, *(self.invitation() if self.user and n > 1 else []))
+            if self.size:
+                self.settle()
+            on_failure.pop_all()
+        return self
+
+    def issue(self, *words):
+        run(BIN / "kvctl", "cert", "issue", self.certs, *words)
+
+    def invitation(self, *words):
+        (self.home / "invitation").write_text(self.ctl("store", "invite", *words))
+        return ["--invitation-file", self.home / "invitation"]
+
+    def port(self, n):
+        if n not in self.ports:
+            self.ports[n] = self.enter_context(ports.pair())
+        return self.ports[n]
+
+    def address(self, n=1):
+        return f"127.0.0.1:{self.port(n)}"
+
+    def kvd(self, n):
+        """The command line of a store."""
+        cores = [] if "--cores" in self.flags else ["--cores", 1]
+        join = ["--join", self.address(1)] if n > 1 else []
+        flags = [str(flag).replace("{store}", f"{self.home}/{n}") for flag in self.flags]
+        return [BIN / "kvd", "--listen", self.address(n), "--data-dir", self.home / str(n),
+                *cores, *join, *flags]
+
+    def spawn(self, *words, **options):
+        process = self.enter_context(subprocess.Popen([str(word) for word in words], **options))
+        self.callback(process.kill)
+        return process
+
+    def start(self, n, *flags):
+        with open(self.home / f"{n}.log", "w") as log:
+            self.processes[n] = self.spawn(*self.kvd(n), *flags, stdout=log, stderr=log)
+        until(lambda: "serving address" in self.log(n) or self.processes[n].poll() is not None)
+        assert self.processes[n].poll() is None, self.log(n)
+
+    def stop(self, n):
+        self.processes[n].terminate()
+        assert self.processes[n].wait(60) == 0, self.log(n)
+
+    def kill(self, n):
+        self.processes[n].kill()
+        self.processes[n].wait()
+
+    def log(self, n):
+        return (self.home / f"{n}.log").read_text()
+
+    def kvctl(self, user=None):
+        user = user or self.user
+        tls = ["--tls-dir", self.certs / f"user-{user}"] if user else []
+        return [BIN / "kvctl", "--timeout-ms", 30_000, *tls,
+                "--connect", ",".join(map(self.address, self.processes))]
+
+    def ctl(self, *words, user=None, **options):
+        return run(*self.kvctl(user), *words, **options)
+
+    def json(self, *words, **options):
+        """An object for each line of the output."""
+        return [json.loads(line) for line in self.ctl("-o", "json", *words, **options).splitlines()]
+
+    def settle(self):
+        """Waits until all groups have their replicas, and every store knows the version."""
+        def grown():
+            groups = self.json("group", "list")[0].get("groups", [])
+            whole = all(len(one["group"]["replicas"]) >= min(self.size, 3) for one in groups)
+            return len(groups) > 1 and whole and not self.json("op", "list")[0].get("operations")
+        until(grown)
+        for n in range(1, self.size + 1):
+            until(lambda: "\nversion 1\n" not in (self.home / f"{n}/KVD").read_text())
