@@ -60,6 +60,8 @@ cleanup() {
   rm -rf "$top"
 }
 trap cleanup EXIT
+set -E
+trap 'echo "$0: line $LINENO failed: $BASH_COMMAND" >&2' ERR
 table() { python3 tests/bench/growth_table.py "$@"; }
 
 start_cluster() { # stores, groups: anew, and nothing changes by itself any more but lost replicas
