@@ -48,7 +48,7 @@ Rights::Rights(const v1::User& user, const std::map<std::string, const v1::Role*
     if (role == roles.end()) continue;
     for (const v1::Grant& grant : role->second->grants()) {
       const bool given[] = {grant.read(), grant.write(), grant.job()};
-      for (size_t right = 0; right < ranges_.size(); ++right) {
+      for (size_t right = 0; right < std::size(given); ++right) {
         if (given[right]) ranges_[right].push_back({grant.prefix(), PrefixEnd(grant.prefix())});
       }
     }

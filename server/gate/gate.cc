@@ -85,7 +85,7 @@ void Gate::Resolve(Peer* peer) const {
   if (std::exchange(peer->generation, generation) == generation) return;
   auto rules = policy_.rules != nullptr ? policy_.rules->rules() : nullptr;
   const acl::Rights* user = nullptr;
-  if (rules != nullptr)
+  if (policy_.rules != nullptr)
     user = peer->token.empty()
                ? rules->Find(peer->certified)
                : rules->FindByToken(peer->token, policy_.rules->MillisAt(peer->began));

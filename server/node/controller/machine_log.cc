@@ -55,6 +55,7 @@ void MachineLog::Propose(std::string command, const Done& done) {
       logged.payload = command;
       group->Submit(std::move(logged), [tracked](const auto& result) { tracked(result.status()); });
     });
+    // NOLINTNEXTLINE(clang-analyzer-cplusplus.NewDeleteLeaks): std::function frees the lambda.
   });
 }
 
