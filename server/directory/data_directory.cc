@@ -11,6 +11,7 @@
 #include <iterator>
 #include <sstream>
 
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "proto/bytes.h"
@@ -171,7 +172,11 @@ absl::StatusOr<StoreIdentity> ParseIdentity(const std::string& text) {
   bool named = identity.cluster && identity.store;
   bool joining = identity.state == State::kJoining && identity.nonce != 0;
   bool member = identity.state == State::kBootstrapping || identity.state == State::kReady;
-  if (format == 0 || !(joining || (member && named)))
+  // Only the first format may lack the checksum: its last line is the state. A later one without a
+  // checksum was cut short, perhaps within a number or before the line that requires TLS.
+  bool whole = absl::StrContains(text, kChecksum) ||
+               (format == kOldestFormat && absl::EndsWith(text, "state " + state + "\n"));
+  if (format == 0 || !whole || !(joining || (member && named)))
     return absl::DataLossError("its file KVD is damaged");
   return identity;
 }

@@ -9,6 +9,15 @@ from rpc import Caller, as_user
 from stores import BIN, Cluster, run, until
 
 
+def crc32c(data):
+    crc = 0xffffffff
+    for byte in data:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ (0x82f63b78 if crc & 1 else 0)
+    return crc ^ 0xffffffff
+
+
 def serial_at(cluster, port):
     context = ssl.create_default_context(cafile=cluster.certs / "ca.crt")
     context.set_alpn_protocols(["h2"])
@@ -87,7 +96,8 @@ class Tls(unittest.TestCase):
         cluster.stop(1)
         self.assertIn("--insecure", run(*exposed(1), code=2))
         identity = cluster.home / "1/KVD"
-        identity.write_text(re.sub(r"(strict|users|checksum) .*\n", "", identity.read_text()))
+        older = re.sub(r"(strict|users|checksum) .*\n", "", identity.read_text())
+        identity.write_text(f"{older}checksum {crc32c(older.encode())}\n")
         cluster.spawn(*exposed(1))
         until(lambda: "without-tls" in cluster.ctl("health", code=None))
 

@@ -17,6 +17,12 @@ StoreIdentity Identity() {
   identity.cluster = ClusterId(1234567890123456789);
   identity.store = StoreId(2);
   identity.nonce = 987654321;
+  identity.marked = identity.identity.version = kProgramClusterVersion;
+  identity.identity.birth = 2462506293273181831;
+  identity.identity.reign = 12;
+  identity.identity.reign_mark = 345;
+  identity.strict = true;
+  identity.users = true;
   return identity;
 }
 
@@ -43,12 +49,7 @@ class DataDirectoryTest : public testing::Test {
           << what << ": " << opened.status();
       return;
     }
-    const StoreIdentity& found = (*opened)->identity();
-    StoreIdentity saved = Identity();
-    EXPECT_EQ(found.state, saved.state) << what;
-    EXPECT_EQ(found.cluster, saved.cluster) << what;
-    EXPECT_EQ(found.store, saved.store) << what;
-    EXPECT_EQ(found.nonce, saved.nonce) << what;
+    EXPECT_EQ(FormatIdentity((*opened)->identity()), FormatIdentity(Identity())) << what;
   }
 
  private:
@@ -76,10 +77,8 @@ TEST_F(DataDirectoryTest, CutShortItIsRefusedOrTheSame) {
   }
 }
 
-TEST_F(DataDirectoryTest, AFileWithoutAChecksumIsRead) {
-  Save();
-  std::string text = Read();
-  Write(text.substr(0, text.find("checksum")));
+TEST_F(DataDirectoryTest, TheFirstFormatIsReadWithoutAChecksum) {
+  Write("format 3\ncluster 7\nstore 2\nnonce 5\nstate ready\n");
   auto opened = DataDirectory::Open(Directory());
   ASSERT_TRUE(opened.ok()) << opened.status();
   EXPECT_EQ((*opened)->identity().store, StoreId(2));
