@@ -98,6 +98,9 @@ TEST(KvctlCommands, ExamplesRunAsPrinted) {
   collect(ReadAll(KVD_SOURCE "/README.md"));
   collect(ReadAll(KVD_SOURCE "/client/README.md"));
   EXPECT_GE(examples.size(), 30u);
+  // Other examples need the authority that this one makes.
+  ASSERT_EQ(examples.erase("kvctl cert ca certs"), 1u);
+  kvctl.Check("kvctl cert ca certs");
   // Jobs and health wait long for an answer: all at the same time.
   std::vector<std::future<void>> checks;
   checks.reserve(examples.size());
