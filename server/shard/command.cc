@@ -118,7 +118,9 @@ bool DecodeFields(Reader& r, Command* c) {
       c->range.start = r.Bytes();
       c->range.end = r.Bytes();
       c->limit = static_cast<uint32_t>(r.Varint());
-      return true;
+      if (r.Done()) return true;
+      c->limit_bytes = static_cast<uint32_t>(r.Varint());
+      return c->limit_bytes != 0;
     case CommandKind::kClockAdvance: return true;
     case CommandKind::kSafePoint: c->safe_point = Timestamp(r.Fixed64()); return true;
     case CommandKind::kVerify: c->verification = r.Fixed64(); return true;
@@ -251,6 +253,7 @@ std::string Encode(const Command& c) {
       w.Bytes(c.range.start);
       w.Bytes(c.range.end);
       w.Varint(c.limit);
+      if (c.limit_bytes != 0) w.Varint(c.limit_bytes);
       break;
     case CommandKind::kClockAdvance: break;
     case CommandKind::kSafePoint: w.Fixed64(c.safe_point.value()); break;

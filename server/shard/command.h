@@ -5,6 +5,7 @@
 //           | 2 (1 B) kind (1 B) timestamp expiring fields-of-kind
 //   expiring = where the group's expiring clock stands, milliseconds (8 B): expiring_clock.h. In
 //              commands that need it; from cluster version 2 on
+//   fields of kDeleteRange = writer start end limit [limit_bytes (varint): from cluster version 6]
 //   fields of kVerify = the verification's id (8 B big-endian)
 //   fields of kMachine = what the machine is told, to the end
 //   fields of kShard = shard_codec.h
@@ -97,6 +98,8 @@ struct Command {
 
   KeyRange range;      // kDeleteRange
   uint32_t limit = 0;  // kDeleteRange, kExpire: keys
+  // kDeleteRange ends once the deleted values have so many bytes; 0: no bound. Set by the leader.
+  uint32_t limit_bytes = 0;
 
   Timestamp safe_point;  // kSafePoint
 

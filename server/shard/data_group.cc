@@ -223,6 +223,11 @@ void DataGroup::ProposeNow(Command&& command, CommandCallback callback) {
   last_assigned_ = std::max({last_assigned_ + 1, meta_.clock + 1, command.token + 1,
                              command.timestamp, TimestampFromMillis(physical_millis)});
   command.timestamp = last_assigned_;
+  // Values are read with their keys, and the step begins anew after each read from the disk: its
+  // cost grows with the square of its bytes.
+  constexpr uint32_t kDeletedBytesMax = 4 << 20;
+  if (command.kind == CommandKind::kDeleteRange && cluster_version_ >= kAccessClusterVersion)
+    command.limit_bytes = kDeletedBytesMax;
   std::string encoded = Encode(command);
   // A staged row is written once more, when it becomes a version: that is not refused any more.
   size_t written = encoded.size() * (command.kind == CommandKind::kOutput ? 2 : 1);

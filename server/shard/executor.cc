@@ -446,13 +446,15 @@ absl::StatusOr<CommandResult> Executor::DeleteRange(const Command& command, Time
   scan.at = timestamp;
   scan.dead_max = kDeleteRangeDeadKeysMax;
   scan.safe_point = meta_->safe_point;
+  size_t bytes = 0;
   auto scanned =
-      reader_.Scan(scan, [&](const std::string& key, Timestamp, const storage::Version&) {
-        if (planned.size() == limit) {
+      reader_.Scan(scan, [&](const std::string& key, Timestamp, const storage::Version& version) {
+        if (planned.size() == limit || (command.limit_bytes != 0 && bytes >= command.limit_bytes)) {
           outcome.more = true;
           outcome.resume_key = key;
           return false;
         }
+        bytes += version.value.size();
         Planned plan;
         plan.key = key;
         plan.kind = VersionKind::kTombstone;

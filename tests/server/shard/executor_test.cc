@@ -251,6 +251,19 @@ TEST_P(ExecutorTest, DeadKeysBoundADeleteRangeToo) {
   EXPECT_FALSE(Apply(command).more);
 }
 
+TEST_P(ExecutorTest, BytesOfValuesBoundADeleteRange) {
+  for (const char* key : {"k1", "k2", "k3"}) Apply(Put(key, std::string(600, 'v')));
+  Command command;
+  command.kind = CommandKind::kDeleteRange;
+  command.range = {"k", "l"};
+  command.limit_bytes = 1000;
+  auto first = Apply(*DecodeCommand(Encode(command)));
+  EXPECT_EQ(first.deleted, 2u);
+  EXPECT_EQ(first.resume_key, "k3");
+  command.limit_bytes = 1;
+  EXPECT_EQ(Apply(command).deleted, 1u);
+}
+
 TEST_P(ExecutorTest, OldTokensAreRefused) {
   meta_.clock = Timestamp(1000);
   meta_.floor = Timestamp(500);
