@@ -11,7 +11,7 @@ kvd_library(kvd_network
 kvd_library(kvd_client_grpc
   SRCS network/grpc_network.cc
   HDRS network/grpc_network.h
-  DEPS kvd_network kvd_runtime_grpc kvd_grpc)
+  DEPS kvd_network kvd_runtime_grpc kvd_grpc kvd_items)
 
 # Blocking calls of other services at whichever store answers.
 kvd_library(kvd_store_calls
@@ -33,8 +33,8 @@ add_subdirectory(sdk)
 
 # Backups: their files, and how they are made and restored.
 kvd_library(kvd_backup
-  SRCS backup/catalog.cc backup/cluster_records.cc backup/create.cc backup/data_file.cc backup/restore.cc backup/source.cc
-  HDRS backup/bulk_writer.h backup/catalog.h backup/cluster_records.h backup/create.h backup/data_file.h backup/restore.h backup/source.h
+  SRCS backup/catalog.cc backup/cluster_records.cc backup/copy_rows.cc backup/create.cc backup/data_file.cc backup/restore.cc backup/source.cc
+  HDRS backup/bulk_writer.h backup/catalog.h backup/cluster_records.h backup/copy_rows.h backup/create.h backup/data_file.h backup/restore.h backup/source.h
   DEPS kvd_client kvd_store_calls
   PRIVATE_DEPS kvd_durable_file absl::time zstd)
 

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/backup/cluster_records.h"
+#include "client/backup/copy_rows.h"
 #include "client/backup/source.h"
 #include "kvd/v1/cluster.grpc.pb.h"
 
@@ -99,6 +100,13 @@ class Creation {
         std::max({*now, *latest, links_.empty() ? 0 : links_.back().timestamp + 1}));
     absl::Status fetched = FetchRecords(stores_, &manifest);
     if (!fetched.ok()) return fetched;
+    auto parts = LocateParts(stores_);
+    if (!parts.ok()) return parts.status();
+    for (uint32_t i = 0; after == 0 && i < parts->size(); ++i) {
+      v1::KeyRange& range = (*manifest.mutable_unread())[i];
+      range.set_start((*parts)[i].start());
+      range.set_end((*parts)[i].end());
+    }
     auto link = BeginLink(options_.directory, manifest);
     if (!link.ok()) return link.status();
     absl::Status filled = Fill(&*link);
@@ -107,26 +115,12 @@ class Creation {
   }
 
   absl::Status Fill(Link* link) {
-    using Clock = std::chrono::steady_clock;
     uint64_t from = link->full() ? link->timestamp : link->manifest.after();
-    DataWriter writer(link);
-    Clock::time_point saved_at, pinned_at = Clock::now();
-    auto take = [&](const Rows& rows, const std::string& resume) {
-      absl::Status status = writer.Append(rows, resume);
-      options_.progress(link->manifest.rows(), link->manifest.bytes());
-      if (Clock::now() - pinned_at > std::chrono::minutes(1)) {
-        // If the pin ends nevertheless, a read fails.
-        Pin(from).IgnoreError();
-        pinned_at = Clock::now();
-      }
-      if (!status.ok() || Clock::now() - saved_at < std::chrono::seconds(2)) return status;
-      saved_at = Clock::now();
-      return writer.Checkpoint();
-    };
     absl::Status status = Pin(from).status();
-    if (status.ok()) status = writer.Open();
-    if (status.ok()) status = FetchRows(stores_, link->manifest, take);
-    if (status.ok()) status = writer.Checkpoint();
+    // If the pin ends although it is renewed, a read fails.
+    if (status.ok())
+      status = CopyRows(
+          stores_, options_, [&] { Pin(from).IgnoreError(); }, link);
     if (status.ok()) status = CompleteLink(link);
     if (status.ok()) made_.push_back(*link);
     return status;

@@ -18,6 +18,8 @@ struct CreateOptions {
   uint64_t keep_history_s = 0;                   // for the next incremental backup
   std::function<void(const std::string&)> note;  // tells why a backup is full, or resumed
   std::function<void(uint64_t rows, uint64_t bytes)> progress;
+  // Connects anew, to these addresses before the user's own. Thread-safe.
+  std::function<client::AnyStore(std::vector<std::string> first)> connect;
 };
 
 // Finishes a partial backup if it can, and then makes one as of now: an incremental one if the

@@ -60,9 +60,10 @@ absl::Status DataWriter::Open() {
   return absl::OkStatus();
 }
 
-absl::Status DataWriter::Append(const Rows& rows, const std::string& resume) {
+absl::StatusOr<Frame> PackRows(const Rows& rows) {
   absl::Status intact = CheckValues(rows);
-  if (!intact.ok() || rows.rows().empty()) return intact;
+  if (!intact.ok()) return intact;
+  if (rows.rows().empty()) return Frame();
   std::string plain = rows.SerializeAsString();
   std::string packed(ZSTD_compressBound(plain.size()), '\0');
   size_t size = ZSTD_compress(packed.data(), packed.size(), plain.data(), plain.size(),
@@ -74,16 +75,19 @@ absl::Status DataWriter::Append(const Rows& rows, const std::string& resume) {
   writer.Fixed32(static_cast<uint32_t>(size));
   writer.Fixed32(Crc32c(packed));
   writer.Raw(packed);
-  for (std::string_view rest = frame; !rest.empty();) {
+  return Frame{std::move(frame), static_cast<uint64_t>(rows.rows_size())};
+}
+
+absl::Status DataWriter::Append(const Frame& frame) {
+  for (std::string_view rest = frame.bytes; !rest.empty();) {
     ssize_t written = write(fd_, rest.data(), rest.size());
     if (written < 0) return FileError(DataPath(*link_));
     rest.remove_prefix(static_cast<size_t>(written));
   }
   Manifest& manifest = link_->manifest;
-  manifest.set_bytes(manifest.bytes() + frame.size());
-  manifest.set_crc32c(Crc32c(frame, manifest.crc32c()));
-  manifest.set_rows(manifest.rows() + static_cast<uint64_t>(rows.rows_size()));
-  manifest.set_resume(resume);
+  manifest.set_bytes(manifest.bytes() + frame.bytes.size());
+  manifest.set_crc32c(Crc32c(frame.bytes, manifest.crc32c()));
+  manifest.set_rows(manifest.rows() + frame.rows);
   return absl::OkStatus();
 }
 

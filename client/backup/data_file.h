@@ -13,6 +13,13 @@ namespace kvd::backup {
 using Rows = internal::v1::BackupRows;
 using Row = v1::WatchEvent;
 
+struct Frame {
+  std::string bytes;  // empty if it has no rows
+  uint64_t rows = 0;
+};
+// DATA_LOSS if a value does not match its checksum. Pure.
+absl::StatusOr<Frame> PackRows(const Rows& rows);
+
 class DataWriter {
  public:
   // `link` outlives it.
@@ -23,8 +30,8 @@ class DataWriter {
 
   // Goes on behind the bytes that the manifest counts.
   absl::Status Open();
-  // Counts the rows in the manifest, in memory. DATA_LOSS if a value does not match its checksum.
-  absl::Status Append(const Rows& rows, const std::string& resume);
+  // Counts the rows in the manifest, in memory. After an error nothing may be appended.
+  absl::Status Append(const Frame& frame);
   // Makes the file durable, and then the manifest.
   absl::Status Checkpoint();
 

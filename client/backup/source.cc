@@ -47,10 +47,48 @@ absl::Status Follow(AnyStore* stores, Method method, const Request& request, Tak
   }
 }
 
-absl::Status FetchKeys(AnyStore* stores, const Manifest& manifest, const TakeRows& take) {
+// A read at `timestamp` brings a group's clock there. Without it a watch waits up to 10 s for an
+// idle group, so errors cost only time.
+void AdvanceGroups(AnyStore* stores, uint64_t timestamp) {
+  v1::GetRequest get;
+  get.set_token_only(true);
+  get.mutable_read()->set_consistency(v1::ReadOptions::SNAPSHOT);
+  get.mutable_read()->set_timestamp(timestamp);
+  auto parts = LocateParts(stores);
+  if (!parts.ok()) return;
+  std::set<uint64_t> groups;
+  for (const auto& part : *parts) {
+    get.set_key(std::max(part.start(), std::string(1, '\0')));
+    if (groups.insert(part.group_id()).second) stores->Call(&v1::Kv::Stub::Get, get).IgnoreError();
+  }
+}
+
+}  // namespace
+
+absl::StatusOr<std::vector<v1::LocateResponse::Shard>> LocateParts(AnyStore* stores) {
+  std::vector<v1::LocateResponse::Shard> parts;
+  v1::LocateRequest locate;
+  locate.set_limit(1000);
+  do {
+    auto located = stores->Call(&v1::Kv::Stub::Locate, locate);
+    if (!located.ok()) return located.status();
+    if (located->shards().empty()) return absl::UnavailableError("the store knows no shards yet");
+    for (const auto& shard : located->shards()) {
+      // The shard may begin earlier, if it was merged since the last page.
+      if (parts.empty() || parts.back().group_id() != shard.group_id())
+        parts.emplace_back(shard).set_start(locate.start());
+      parts.back().set_end(shard.end());
+      locate.set_start(shard.end());
+    }
+  } while (!locate.start().empty());
+  return parts;
+}
+
+absl::Status FetchKeys(AnyStore* stores, const Manifest& manifest, const v1::KeyRange& range,
+                       const TakeRows& take) {
   v1::ScanRequest request;
   request.mutable_header()->set_cluster_id(manifest.cluster_id());
-  request.mutable_range()->set_start(manifest.resume());
+  *request.mutable_range() = range;
   request.mutable_read()->set_consistency(v1::ReadOptions::SNAPSHOT);
   request.mutable_read()->set_timestamp(manifest.timestamp());
   request.set_page_bytes(kPageBytes);
@@ -65,33 +103,12 @@ absl::Status FetchKeys(AnyStore* stores, const Manifest& manifest, const TakeRow
       row->mutable_key()->swap(*scanned.mutable_key());
       row->set_allocated_version(scanned.release_version());
     }
-    absl::Status taken = take(rows, request.range().start());
+    bool done = page.done() || (!range.end().empty() && request.range().start() >= range.end());
+    absl::Status taken = take(rows, done ? std::nullopt : std::optional(request.range().start()));
     if (!taken.ok()) return taken;
-    return page.done();
+    return done;
   };
   return Follow<v1::ScanResponse>(stores, &v1::Kv::Stub::PrepareAsyncScan, request, on_page);
-}
-
-// A read at `timestamp` brings a group's clock there. Without it a watch waits up to 10 s for an
-// idle group, so errors cost only time.
-void AdvanceGroups(AnyStore* stores, uint64_t timestamp) {
-  v1::GetRequest get;
-  get.set_token_only(true);
-  get.mutable_read()->set_consistency(v1::ReadOptions::SNAPSHOT);
-  get.mutable_read()->set_timestamp(timestamp);
-  v1::LocateRequest locate;
-  locate.set_limit(1000);
-  std::set<uint64_t> groups;
-  do {
-    auto located = stores->Call(&v1::Kv::Stub::Locate, locate);
-    if (!located.ok() || located->shards().empty()) return;
-    for (const auto& shard : located->shards()) {
-      get.set_key(std::max(shard.start(), std::string(1, '\0')));
-      if (groups.insert(shard.group_id()).second)
-        stores->Call(&v1::Kv::Stub::Get, get).IgnoreError();
-      locate.set_start(shard.end());
-    }
-  } while (!locate.start().empty());
 }
 
 absl::Status FetchChanges(AnyStore* stores, const Manifest& manifest, const TakeRows& take) {
@@ -122,8 +139,6 @@ absl::Status FetchChanges(AnyStore* stores, const Manifest& manifest, const Take
   };
   return Follow<v1::WatchResponse>(stores, &v1::Kv::Stub::PrepareAsyncWatch, request, on_page);
 }
-
-}  // namespace
 
 absl::StatusOr<uint64_t> PinHistory(AnyStore* stores, const std::string& name, uint64_t from,
                                     uint64_t seconds) {
@@ -156,11 +171,6 @@ absl::StatusOr<uint64_t> LatestTimestamp(AnyStore* stores) {
                                                  });
   if (!status.ok()) return status;
   return latest;
-}
-
-absl::Status FetchRows(AnyStore* stores, const Manifest& manifest, const TakeRows& take) {
-  return manifest.after() == 0 ? FetchKeys(stores, manifest, take)
-                               : FetchChanges(stores, manifest, take);
 }
 
 }  // namespace kvd::backup

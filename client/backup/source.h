@@ -2,7 +2,9 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "client/backup/data_file.h"
 #include "client/src/any_store.h"
@@ -17,8 +19,15 @@ absl::StatusOr<uint64_t> PinHistory(client::AnyStore* stores, const std::string&
 // A timestamp at or above every write that was acknowledged before the call.
 absl::StatusOr<uint64_t> LatestTimestamp(client::AnyStore* stores);
 
-// Gives the rows of the backup that `manifest` describes, from its `resume` on, page by page.
-using TakeRows = std::function<absl::Status(const Rows&, const std::string& resume)>;
-absl::Status FetchRows(client::AnyStore* stores, const Manifest& manifest, const TakeRows& take);
+// All shards, with neighbours of one group joined.
+absl::StatusOr<std::vector<v1::LocateResponse::Shard>> LocateParts(client::AnyStore* stores);
+
+// Takes a page of rows, and where to go on behind it; nothing: a range is read to its end.
+using TakeRows = std::function<absl::Status(const Rows&, const std::optional<std::string>& resume)>;
+// The live keys of `range` at the manifest's timestamp.
+absl::Status FetchKeys(client::AnyStore* stores, const Manifest& manifest,
+                       const v1::KeyRange& range, const TakeRows& take);
+// The changes that an incremental backup holds, from the manifest's `resume` on.
+absl::Status FetchChanges(client::AnyStore* stores, const Manifest& manifest, const TakeRows& take);
 
 }  // namespace kvd::backup

@@ -1,5 +1,6 @@
 """Backups while shards move, stores are killed, history is given up, and the target is full."""
 import concurrent.futures
+import os
 import random
 import threading
 import unittest
@@ -19,6 +20,10 @@ class BackupFaults(unittest.TestCase):
         source = self.enterContext(Cluster(3, "--cores", 4))
         directory, chance, over = source.home / "backups", random.Random(3), threading.Event()
         fill(source, 8000)
+        for key in ("k02", "k04", "k06"):
+            until(lambda: "OK" in source.ctl("shard", "split", key, code=None))
+        source.ctl("shard", "scatter")
+        source.settle()
 
         def write():
             a, b = (f"k{n:05}" for n in chance.sample(range(8000), 2))
@@ -52,14 +57,17 @@ class BackupFaults(unittest.TestCase):
             target.ctl("restore", directory, "--replace", "--at", link["timestamp"])
             self.assertTrue(target.ctl("scan") == source.ctl("scan", "--at", link["timestamp"]))
 
+    @unittest.skipUnless(os.geteuid() == 0, "a small disk can be mounted by root only")
     def test_a_backup_that_ran_out_of_room_is_resumed_beyond_the_retention(self):
         source = self.enterContext(Cluster(1, "--retention-s", 2))
         directory, caller = source.home / "backups", Caller(source.address())
         fill(source, 8000)
         before = source.ctl("scan")
-        self.assertIn("File too large", run("sh", "-c", 'trap "" XFSZ; ulimit -f 3000; exec "$@"',
-                                            "sh", *source.kvctl(), "backup", "create", directory,
-                                            code=1))
+        directory.mkdir()
+        run("mount", "-t", "tmpfs", "-o", "size=1500k", "kvd-test", directory)
+        source.callback(run, "umount", directory)
+        self.assertIn("No space left", source.ctl("backup", "create", directory, code=1))
+        run("mount", "-o", "remount,size=50m", directory)
         partial, = source.json("backup", "list", directory)
         self.assertEqual(partial["kind"], "partial")
         self.assertTrue(0 < partial["rows"] < 8000)

@@ -58,6 +58,10 @@ absl::Status CreateBackup(const Context& context, client::AnyStore* stores,
   TransferProgress progress("saved", 0);
   options.progress = [&progress](uint64_t rows, uint64_t bytes) { progress.Show(rows, bytes); };
   options.note = [](const std::string& text) { std::cerr << "kvctl: " << text << "\n"; };
+  options.connect = [&context, security = context.security()](std::vector<std::string> addresses) {
+    addresses.insert(addresses.end(), context.addresses.begin(), context.addresses.end());
+    return client::AnyStore(addresses, std::chrono::milliseconds(context.timeout_ms), security);
+  };
   auto made = backup::Create(stores, options);
   progress.Clear();
   if (made.ok()) ShowLinks(context, *made);
