@@ -20,13 +20,20 @@ list(REMOVE_ITEM GRPC_SRCS ${GEN}/kvd/v1/common.grpc.pb.cc ${GEN}/kvd/v1/routing
 add_library(kvd_proto STATIC ${PB_SRCS})
 target_include_directories(kvd_proto SYSTEM PUBLIC ${GEN})
 target_link_libraries(kvd_proto PUBLIC protobuf::libprotobuf)
+# Each generated file has two static arrays of the same names.
+set_target_properties(kvd_proto PROPERTIES UNITY_BUILD_UNIQUE_ID KVD_FILE UNITY_BUILD_CODE_BEFORE_INCLUDE [[
+#define KVD_JOIN(a, b) a##b
+#define KVD_OWN(a, b) KVD_JOIN(a, b)
+#include <google/protobuf/generated_message_reflection.h>
+#define schemas KVD_OWN(schemas_, KVD_FILE)
+#define file_default_instances KVD_OWN(instances_, KVD_FILE)]])
 add_library(kvd_grpc STATIC ${GRPC_SRCS})
 target_link_libraries(kvd_grpc PUBLIC kvd_proto gRPC::grpc++)
 
 # The small vocabulary every module shares. No protobuf header is visible to its users.
 kvd_library(kvd_vocabulary
   SRCS check.cc bytes.cc crc32c.cc crc64.cc error.cc host_port.cc output_step.cc shard.cc utf8.cc
-  HDRS bytes.h check.h cluster_identity.h codec.h crc32c.h crc64.h disk_state.h error.h fault_point.h files.h host_port.h ids.h key_range.h lease_records.h limits.h output_step.h own_keys.h seal.h settings.h shard.h
+  HDRS bytes.h check.h cluster_identity.h codec.h crc32c.h crc64.h disk_state.h error.h fault_point.h files.h host_port.h ids.h key_range.h lease_records.h limits.h output_step.h own_keys.h request_id.h seal.h settings.h shard.h
        timestamp.h user_names.h utf8.h
   DEPS absl::status absl::statusor absl::strings absl::hash
   PRIVATE_DEPS kvd_proto ${KVD_ISAL})

@@ -1,7 +1,12 @@
 #include "client/network/grpc_network.h"
 
+#include <cstdlib>
+#include <iostream>
+
 #include "proto/error.h"
+#include "proto/items.h"
 #include "proto/limits.h"
+#include "proto/request_id.h"
 #include "proto/seal.h"
 
 namespace kvd::client {
@@ -221,6 +226,14 @@ bool GrpcNetwork::WouldWait(const std::string& address) {
 
 void GrpcNetwork::Call(const std::string& address, RequestItem item, Duration timeout,
                        std::function<void(absl::StatusOr<ResponseItem>)> done) {
+  static const bool traces = std::getenv("KVD_TRACE") != nullptr;
+  const v1::RequestHeader* header = traces ? HeaderOf(item) : nullptr;
+  if (header != nullptr && header->has_writer()) {
+    const v1::Writer& writer = header->writer();
+    std::cerr << absl::StrCat(
+        "sending request=", RequestId(ClientId(writer.client_id()), Sequence(writer.sequence())),
+        " attempt=", writer.attempt(), " to=", address, "\n");
+  }
   if (stopped_) return done(absl::UnavailableError("the client is stopping"));
   auto& stream = StoreAt(address).stream;
   bool established = stream != nullptr && stream->established() && !stream->closed();

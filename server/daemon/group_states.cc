@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/check.h"
+#include "proto/request_id.h"
 #include "server/daemon/ending.h"
 #include "server/directory/number_file.h"
 #include "server/directory/state_files.h"
@@ -38,6 +39,16 @@ absl::Status KeepOldState(const std::string& directory) {
       "the state that the others sent has values that match no checksum; what was given up here "
       "may have them right: data.damaged is kept, for you to look into and to remove");
   return StateFiles(directory).KeepOld();
+}
+
+void LogApplied(const raft::Entry& entry, const shard::CommandResult& result) {
+  if (!spdlog::should_log(spdlog::level::debug) || entry.type != raft::EntryType::kCommand) return;
+  auto command = shard::DecodeCommand(entry.data);
+  if (!command.ok() || !command->writer) return;
+  spdlog::debug("applied request={} term={} index={} timestamp={} duplicate={} code={}",
+                RequestId(command->writer.client, command->writer.sequence), entry.term.value(),
+                entry.index.value(), result.applied_at.value(), result.duplicate,
+                absl::StatusCodeToString(result.status.code()));
 }
 
 shard::DataGroupOptions GroupOptionsOf(const ServerOptions& options, Worker* snapshot_stager,
@@ -121,6 +132,7 @@ absl::Status GroupStates::Read() {
       databases_->engine(), GroupOptionsOf(options_, &snapshot_stager_, &snapshot_installer_),
       [directory](shard::DataGroup* group) {
         group->on_fatal = [](const absl::Status& status) { Die(std::string(status.message())); };
+        group->on_applied = LogApplied;
         group->on_damaged_snapshot = [directory] { return KeepOldState(directory); };
       });
   groups_->SetAside(LoadAside(directory));

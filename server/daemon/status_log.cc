@@ -3,6 +3,7 @@
 #include <spdlog/spdlog.h>
 
 #include "absl/strings/str_cat.h"
+#include "proto/bytes.h"
 
 namespace kvd::server {
 
@@ -34,6 +35,27 @@ void StatusLog::NoteLeaders(const std::vector<GroupView>& groups) {
                  group.term.value());
   }
   leaders_ = std::move(now);
+}
+
+void StatusLog::NoteOperations(const shardctrler::State& cluster) {
+  bool first = !phases_;
+  if (first) phases_.emplace();
+  for (const auto& [id, operation] : cluster.operations()) {
+    if (std::exchange((*phases_)[id], operation.phase) == operation.phase) continue;
+    if (first && !IsOpen(operation.phase)) continue;
+    std::string what = absl::StrCat("group=", operation.group.value());
+    if (operation.shard) absl::StrAppend(&what, " shard=", operation.shard.value());
+    if (operation.to) absl::StrAppend(&what, " to_group=", operation.to.value());
+    for (const auto& added : operation.added)
+      absl::StrAppend(&what, " adds_store=", added.store.value());
+    for (ReplicaId removed : operation.removed)
+      absl::StrAppend(&what, " removes_replica=", removed.value());
+    spdlog::info("operation={} kind={} phase={} by={} {} reason={}", id.value(),
+                 ToString(operation.kind), ToString(operation.phase),
+                 operation.by_hand ? "operator" : "controller", what,
+                 Printable(operation.reason, /*bytes_max=*/256));
+  }
+  std::erase_if(*phases_, [&](const auto& of) { return !cluster.operations().contains(of.first); });
 }
 
 }  // namespace kvd::server

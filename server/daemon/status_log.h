@@ -1,8 +1,10 @@
-// Lines in the log about disks and leaders that have changed, looked at once a second: a state that
-// came and went in between is not told, an election shows in the term. Lives on the loop.
+// Lines in the log about disks, leaders and operations that have changed, looked at once a second:
+// a state that came and went in between is not told, an election shows in the term. Lives on the
+// loop.
 #pragma once
 
 #include <map>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -10,6 +12,7 @@
 #include "server/daemon/host_view.h"
 #include "server/node/routing.h"
 #include "server/storage/disk_guard.h"
+#include "shardctrler/state.h"
 
 namespace kvd::server {
 
@@ -22,12 +25,16 @@ class StatusLog {
                  const storage::DiskGuard& guard, uint64_t reserve_bytes);
   // Of all groups that are here.
   void NoteLeaders(const std::vector<GroupView>& groups);
+  // Moves, splits and repairs, on a store with a replica of the controller. Leaves out those that
+  // were over at the first call.
+  void NoteOperations(const shardctrler::State& cluster);
 
  private:
   const StoreId self_;
   // As they were logged last.
   std::map<StoreId, DiskState> disks_;
   std::map<GroupId, std::pair<StoreId, Term>> leaders_;
+  std::optional<std::map<OperationId, shardctrler::Phase>> phases_;
 };
 
 }  // namespace kvd::server

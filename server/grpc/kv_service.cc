@@ -4,6 +4,7 @@
 
 #include "proto/error.h"
 #include "proto/items.h"
+#include "proto/request_id.h"
 #include "server/grpc/unary.h"
 #include "server/request/txn.h"
 
@@ -30,12 +31,20 @@ void KvService::Execute(RequestItem item, ItemCallback done) {
   RequestItem::RequestCase operation = item.request_case();
   auto start = loop_->Now();
   bool token_only = item.get().token_only();
-  dispatcher_->Execute(std::move(item), [this, operation, token_only, start,
+  const v1::RequestHeader* header = HeaderOf(item);
+  const v1::Writer& writer = header != nullptr ? header->writer() : v1::Writer::default_instance();
+  storage::WriterId id{ClientId(writer.client_id()), Sequence(writer.sequence())};
+  if (id && spdlog::should_log(spdlog::level::debug)) {
+    spdlog::debug("received request={} attempt={} operation={}", RequestId(id.client, id.sequence),
+                  writer.attempt(),
+                  kKvOperations[operation].name != nullptr ? kKvOperations[operation].name : "-");
+  }
+  dispatcher_->Execute(std::move(item), [this, operation, token_only, start, id,
                                          done = std::move(done)](ResponseItem out) {
     Duration took = loop_->Now() - start;
     metrics_->Observe(operation, out.has_error() ? out.error().code() : 0,
                       std::chrono::duration<double>(took).count());
-    if (took > slow_after_ && slow_after_ > Duration::zero()) LogSlow(operation, took, out);
+    if (took > slow_after_ && slow_after_ > Duration::zero()) LogSlow(operation, id, took, out);
     if (token_only && out.has_get()) {
       out.mutable_get()->clear_found();
       out.mutable_get()->clear_version();
@@ -65,16 +74,17 @@ void KvService::ExecuteFor(Peer* peer, RequestItem item, ItemCallback done) {
   verdict ? decided(*verdict) : gate_->LookUp(peer, *request_of(kept.get()), decided);
 }
 
-void KvService::LogSlow(RequestItem::RequestCase operation, Duration took,
+void KvService::LogSlow(RequestItem::RequestCase operation, storage::WriterId id, Duration took,
                         const ResponseItem& answer) {
   constexpr int kLinesPerSecondMax = 5;
   const KvOperation& row = kKvOperations[operation];
   if (row.name == nullptr || row.kind == KvKind::kWaits || ++slow_ > kLinesPerSecondMax) return;
   const v1::ResponseHeader* header = HeaderOf(answer);
   if (header == nullptr) header = &v1::ResponseHeader::default_instance();
-  spdlog::warn("slow request operation={} ms={} group={} store={} code={}", row.name,
+  spdlog::warn("slow request operation={} ms={} group={} store={} code={} request={}", row.name,
                took / milliseconds(1), header->group_id(), header->store_id(),
-               absl::StatusCodeToString(ErrorOf(answer).code()));
+               absl::StatusCodeToString(ErrorOf(answer).code()),
+               id ? RequestId(id.client, id.sequence) : "-");
 }
 
 // A unary call is a pipeline of one item.

@@ -73,7 +73,8 @@ class KvService {
   void Execute(RequestItem item, ItemCallback done);
   // The same for an item of a pipeline, if the gate admits it. `peer` lives until `done`.
   void ExecuteFor(Peer* peer, RequestItem item, ItemCallback done);
-  void LogSlow(RequestItem::RequestCase operation, Duration took, const ResponseItem& answer);
+  void LogSlow(RequestItem::RequestCase operation, storage::WriterId id, Duration took,
+               const ResponseItem& answer);
   // Takes calls of the operation's method from now on; `accept` asks gRPC for the next one.
   template <class Operation, class Accept>
   void ServeUnary(Accept accept);

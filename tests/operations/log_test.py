@@ -1,0 +1,21 @@
+"""What the logs of the stores tell of requests, and of changes to the cluster."""
+import os
+import re
+import unittest
+
+from stores import Cluster, until
+
+
+class Log(unittest.TestCase):
+    def test_a_write_and_a_split_can_be_followed_on_all_replicas(self):
+        cluster = self.enterContext(Cluster(3, "--log-level", "debug"))
+        told = cluster.ctl("put", "k", "a secret", code=None, env=os.environ | {"KVD_TRACE": "1"})
+        request, = set(re.findall(r"sending (request=\S+ )", told))
+        cluster.ctl("shard", "split", "m")
+        for n in (1, 2, 3):
+            until(lambda: "applied " + request in cluster.log(n))
+            until(lambda: "kind=split phase=done by=operator" in cluster.log(n))
+        logs = "".join(map(cluster.log, (1, 2, 3)))
+        self.assertIn("received " + request, logs)
+        self.assertRegex(logs, "by=controller group=1 .*adds_store=3")
+        self.assertNotIn("a secret", logs)
