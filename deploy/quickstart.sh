@@ -80,7 +80,7 @@ echo "All packages are there."
 
 say "Building a release"
 cmake --preset release >/dev/null
-cmake --build --preset release
+cmake --build --preset release --target kvd kvctl kvd-worker
 
 say "Starting one store on loopback, data in $home"
 mkdir -p "$home"

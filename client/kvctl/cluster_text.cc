@@ -10,7 +10,7 @@
 namespace kvd::kvctl {
 namespace {
 
-std::string StateName(const v1::StatusResponse& store) {
+std::string ReplicaStateName(const v1::StatusResponse& store) {
   std::string name = "up";
   for (const v1::GroupStatus& group : store.groups()) {
     if (group.rebuilding()) return "rebuilding";
@@ -45,7 +45,7 @@ std::vector<std::string> Row(uint64_t store, const std::string& address,
   }
   return {std::to_string(store),
           Escape(address),
-          StateName(answer),
+          ReplicaStateName(answer),
           std::to_string(answer.groups_size()),
           std::to_string(leads),
           std::to_string(lag),

@@ -11,7 +11,7 @@
 namespace kvd::kvctl {
 namespace {
 
-using Stub = v1::Jobs::Stub;
+using JobsStub = v1::Jobs::Stub;
 
 constexpr char kExamples[] =
     "Examples:\n"
@@ -43,7 +43,7 @@ void AddLookCommands(CLI::App* job, Context& context, int* exit_code) {
   command->add_option_function<uint64_t>(
       "--before", [list](uint64_t id) { list->set_before(id); }, "Only jobs with lower numbers");
   command->callback([&context, list] {
-    auto jobs = OrFail(JobsOf(context).Call(&Stub::ListJobs, *list));
+    auto jobs = OrFail(JobsOf(context).Call(&JobsStub::ListJobs, *list));
     Show(context, jobs, JobsText(jobs));
   });
 
@@ -52,7 +52,7 @@ void AddLookCommands(CLI::App* job, Context& context, int* exit_code) {
   show->callback([&context, id] {
     v1::GetJobRequest request;
     request.set_job_id(*id);
-    v1::JobStatus status = OrFail(JobsOf(context).Call(&Stub::GetJob, request)).job();
+    v1::JobStatus status = OrFail(JobsOf(context).Call(&JobsStub::GetJob, request)).job();
     Show(context, status, JobText(status));
   });
 
@@ -78,7 +78,7 @@ void AddCancelCommand(CLI::App* job, Context& context) {
     absl::Status status = CheckUtf8("--reason", *reason);
     if (!status.ok()) throw Failure{status};
     request.set_reason(*reason);
-    (void)OrFail(JobsOf(context).Call(&Stub::CancelJob, request));
+    (void)OrFail(JobsOf(context).Call(&JobsStub::CancelJob, request));
     std::cout << (context.json() ? "{}\n" : absl::StrCat("OK job ", *id, " is cancelled\n"));
   });
 }
@@ -89,12 +89,12 @@ void AddLogsCommand(CLI::App* job, Context& context) {
   logs->callback([&context, id] {
     v1::FetchLogRequest request;
     request.set_job_id(*id);
-    auto log = OrFail(JobsOf(context).Call(&Stub::FetchLog, request));
+    auto log = OrFail(JobsOf(context).Call(&JobsStub::FetchLog, request));
     // A log may outlive its job; but of one that never was there is nothing to show.
     if (log.lines().empty() && log.missing_store_ids().empty()) {
       v1::GetJobRequest job;
       job.set_job_id(*id);
-      (void)OrFail(JobsOf(context).Call(&Stub::GetJob, job));
+      (void)OrFail(JobsOf(context).Call(&JobsStub::GetJob, job));
     }
     Show(context, log, LogText(log));
     for (uint64_t store : log.missing_store_ids()) {
@@ -108,7 +108,7 @@ void AddFunctionsCommand(CLI::App* job, Context& context) {
   auto name = std::make_shared<std::string>();
   functions->add_option("name", *name, "Only this recipe or function, with its parameters");
   functions->callback([&context, name] {
-    auto all = OrFail(JobsOf(context).Call(&Stub::ListFunctions, v1::ListFunctionsRequest()));
+    auto all = OrFail(JobsOf(context).Call(&JobsStub::ListFunctions, v1::ListFunctionsRequest()));
     if (!name->empty()) all = OrFail(FunctionsOf(all, *name));
     Show(context, all, name->empty() ? FunctionsText(all) : FunctionText(all));
   });
@@ -118,7 +118,8 @@ void AddSettingCommands(CLI::App* job, Context& context) {
   CLI::App* setting = job->add_subcommand("setting", "Show and change what holds for all jobs");
   setting->require_subcommand(1);
   setting->add_subcommand("list", "Show all settings")->callback([&context] {
-    auto all = OrFail(JobsOf(context).Call(&Stub::ListJobSettings, v1::ListJobSettingsRequest()));
+    auto all =
+        OrFail(JobsOf(context).Call(&JobsStub::ListJobSettings, v1::ListJobSettingsRequest()));
     Show(context, all, SettingsText(all));
   });
   auto request = std::make_shared<std::pair<std::string, uint64_t>>();
@@ -129,7 +130,7 @@ void AddSettingCommands(CLI::App* job, Context& context) {
     v1::SetJobSettingRequest message;
     message.set_name(request->first);
     message.set_value(request->second);
-    (void)OrFail(JobsOf(context).Call(&Stub::SetJobSetting, message));
+    (void)OrFail(JobsOf(context).Call(&JobsStub::SetJobSetting, message));
     std::cout << (context.json()
                       ? "{}\n"
                       : absl::StrCat("OK ", request->first, " is ", request->second, "\n"));

@@ -35,7 +35,7 @@ absl::Status ReadTextFormat(const std::string& text, v1::JobSpec* spec) {
   return error.status.ok() ? absl::InvalidArgumentError("it is no spec of a job") : error.status;
 }
 
-absl::Status SetScript(const std::string& path, const ReadFile& read, v1::Code* code) {
+absl::Status SetScript(const std::string& path, const FileReader& read, v1::Code* code) {
   auto source = read(path);
   if (!source.ok()) return source.status();
   if (!IsUtf8(*source)) {
@@ -52,7 +52,7 @@ absl::Status Choices(const std::string& flag, const std::string& text, const cha
 
 }  // namespace
 
-absl::StatusOr<v1::JobSpec> ParseSpec(const std::string& text, const ReadFile& read) {
+absl::StatusOr<v1::JobSpec> ParseSpec(const std::string& text, const FileReader& read) {
   v1::JobSpec spec;
   size_t first = text.find_first_not_of(" \t\r\n");
   bool json = first != std::string::npos && text[first] == '{';
@@ -122,7 +122,7 @@ absl::StatusOr<v1::JobOutput> ParseOutput(const std::string& text, bool merge,
   return output;
 }
 
-absl::Status ParseCode(const std::string& text, const ReadFile& read, v1::Code* code) {
+absl::Status ParseCode(const std::string& text, const FileReader& read, v1::Code* code) {
   absl::string_view rest = text;
   if (absl::ConsumePrefix(&rest, "lua:")) return SetScript(std::string(rest), read, code);
   if (absl::ConsumePrefix(&rest, "builtin:")) {

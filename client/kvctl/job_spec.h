@@ -14,12 +14,12 @@ namespace kvd::kvctl {
 // Text on the command line as bytes: with --hex it is hexadecimal.
 using BytesOf = std::function<absl::StatusOr<std::string>(const std::string&)>;
 // A file's content.
-using ReadFile = std::function<absl::StatusOr<std::string>(const std::string& path)>;
+using FileReader = std::function<absl::StatusOr<std::string>(const std::string& path)>;
 
 // JSON if it begins with a brace (see message_json.h), else Protobuf's text format. Where a script
 // is "@PATH", the file takes its place: no Lua begins so. Errors have line and column, or the
 // field.
-absl::StatusOr<v1::JobSpec> ParseSpec(const std::string& text, const ReadFile& read);
+absl::StatusOr<v1::JobSpec> ParseSpec(const std::string& text, const FileReader& read);
 
 // prefix:P or range:A..B
 absl::StatusOr<v1::JobInput> ParseInput(const std::string& text, const BytesOf& bytes);
@@ -27,7 +27,7 @@ absl::StatusOr<v1::JobInput> ParseInput(const std::string& text, const BytesOf& 
 absl::StatusOr<v1::JobOutput> ParseOutput(const std::string& text, bool merge,
                                           const BytesOf& bytes);
 // builtin:NAME, lua:FILE or native:NAME, into `code`, whose parameters stay.
-absl::Status ParseCode(const std::string& text, const ReadFile& read, v1::Code* code);
+absl::Status ParseCode(const std::string& text, const FileReader& read, v1::Code* code);
 // INVALID_ARGUMENT naming the flag, if the text is not UTF-8, as names must be.
 absl::Status CheckUtf8(const std::string& flag, const std::string& text);
 // NAME=VALUE, for all of the job's code.

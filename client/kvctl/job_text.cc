@@ -41,7 +41,7 @@ std::string DurationText(uint64_t millis) {
   return absl::FormatDuration(absl::Seconds((millis + 500) / 1'000));
 }
 
-std::string TimeText(uint64_t timestamp) {
+std::string JobTimeText(uint64_t timestamp) {
   if (timestamp == 0) return "-";
   auto millis = static_cast<int64_t>(MillisOf(Timestamp(timestamp)));
   return absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", absl::FromUnixMillis(millis), absl::UTCTimeZone());
@@ -202,7 +202,7 @@ std::string JobsText(const v1::ListJobsResponse& jobs) {
     rows.push_back(
         {std::to_string(job.job_id()), Escape(job.spec().name()), StateName(job.state()),
          present == nullptr ? "-" : absl::StrCat(PhaseName(*present), " ", Percent(*present), " %"),
-         TimeText(job.submitted()),
+         JobTimeText(job.submitted()),
          job.ended() == 0 ? "-" : DurationText(MillisBetween(job.started(), job.ended())),
          std::to_string(job.output_records()), OutputText(job.spec().output()),
          Escape(job.reason())});
@@ -221,7 +221,7 @@ std::string JobText(const v1::JobStatus& job) {
   AddShape(spec, &fields);
   AddLimits(spec.limits(), &fields);
   fields.emplace_back("output", OutputText(spec.output()));
-  fields.emplace_back("submitted", TimeText(job.submitted()));
+  fields.emplace_back("submitted", JobTimeText(job.submitted()));
   if (job.ended() != 0) {
     // One that was cancelled may never have begun.
     uint64_t begun = job.started() == 0 ? job.ended() : job.started();

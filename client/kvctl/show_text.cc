@@ -19,7 +19,7 @@ using Rows = std::vector<std::vector<std::string>>;
 
 constexpr size_t kBusyShards = 10;
 
-std::string IdText(uint64_t id) { return id == 0 ? "-" : std::to_string(id); }
+std::string ShownId(uint64_t id) { return id == 0 ? "-" : std::to_string(id); }
 std::string OrDash(const std::string& text) { return text.empty() ? "-" : Escape(text); }
 
 std::string StoreIds(const v1::RoutingResponse::Group& group) {
@@ -92,7 +92,7 @@ std::string StoreText(const v1::ListStoresResponse::Store& store,
       rows.push_back(
           {std::to_string(listed.group().group_id()), std::to_string(replica.replica_id()),
            listed.leader_store_id() == id ? "yes" : "no", std::to_string(listed.shards()),
-           SizeText(listed), IdText(listed.operation_id())});
+           SizeText(listed), ShownId(listed.operation_id())});
     }
   }
   if (json) return absl::StrCat("{\"store\": ", ToJson(store), ", \"groups\": [", objects, "]}\n");
@@ -134,7 +134,7 @@ std::string OneGroupText(const v1::ListGroupsResponse::Group& group,
   fields.emplace_back("shards", std::to_string(group.shards()));
   fields.emplace_back("size", SizeText(group));
   fields.emplace_back("load", absl::StrFormat("%.0f/s", group.load()));
-  fields.emplace_back("operation", IdText(group.operation_id()));
+  fields.emplace_back("operation", ShownId(group.operation_id()));
   std::string out = absl::StrCat(
       Record(fields), "\n",
       status.ok() ? GroupText(*status, false)
@@ -162,10 +162,10 @@ std::string OneShardText(const v1::DescribeShardResponse& shard,
       {"group", std::to_string(s.group_id())}};
   if (group) {
     fields.emplace_back("stores", StoreIds(group->group()));
-    fields.emplace_back("leader", IdText(group->leader_store_id()));
+    fields.emplace_back("leader", ShownId(group->leader_store_id()));
   }
   AddLoad(shard.load(), &fields);
-  std::string open = IdText(shard.load().operation_id());
+  std::string open = ShownId(shard.load().operation_id());
   if (operation) {
     absl::StrAppend(&open, ": ", Escape(operation->kind()), ", ", Escape(operation->phase()));
     if (!operation->trouble().empty()) absl::StrAppend(&open, ": ", Escape(operation->trouble()));

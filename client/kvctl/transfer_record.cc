@@ -42,7 +42,7 @@ std::optional<Struct> ParseObject(const std::string& line) {
 }
 
 // NAME, or NAME_base64.
-std::optional<std::string> BytesOf(const Struct& object, const std::string& name) {
+std::optional<std::string> BytesField(const Struct& object, const std::string& name) {
   auto it = object.fields().find(name);
   if (it != object.fields().end() && it->second.has_string_value())
     return it->second.string_value();
@@ -55,8 +55,8 @@ std::optional<std::string> BytesOf(const Struct& object, const std::string& name
 
 absl::StatusOr<TransferRecord> ParseJson(const std::string& line) {
   auto object = ParseObject(line);
-  auto key = object ? BytesOf(*object, "key") : std::nullopt;
-  auto value = object ? BytesOf(*object, "value") : std::nullopt;
+  auto key = object ? BytesField(*object, "key") : std::nullopt;
+  auto value = object ? BytesField(*object, "value") : std::nullopt;
   if (!key || !value) {
     std::string why = !object ? "" : absl::StrCat(": ", key ? "value" : "key", " is no text");
     return absl::InvalidArgumentError("no JSON object with key and value" + why);
@@ -138,8 +138,8 @@ std::optional<ExportNote> ParseNote(const std::string& line) {
   auto it = object->fields().find("export");
   if (it == object->fields().end() || !it->second.has_struct_value()) return std::nullopt;
   const Struct& fields = it->second.struct_value();
-  auto timestamp = BytesOf(fields, "timestamp");
-  auto prefix = BytesOf(fields, "prefix");
+  auto timestamp = BytesField(fields, "timestamp");
+  auto prefix = BytesField(fields, "prefix");
   ExportNote note;
   if (!timestamp || !prefix || !absl::SimpleAtoi(*timestamp, &note.timestamp)) return std::nullopt;
   note.prefix = *std::move(prefix);

@@ -6,7 +6,7 @@ namespace kvd::jobs {
 namespace {
 
 // Bytes of results in one poll. One result more still fits into a message between stores.
-constexpr size_t kResultBytesMax = 8 << 20;
+constexpr size_t kFinishedBytesMax = 8 << 20;
 // The first cluster version whose coordinators read Outcome::kCrashed.
 constexpr uint32_t kCrashesVersion = 2;
 
@@ -65,7 +65,7 @@ void Agent::SendPoll(MonotonicTime now) {
   size_t bytes = 0;
   for (const auto& [id, result] : finished_) {
     bytes += BytesOf(result);
-    more_ = more_ || (bytes > kResultBytesMax && !poll.finished.empty());
+    more_ = more_ || (bytes > kFinishedBytesMax && !poll.finished.empty());
     // A result that does not fit is told as running, or the coordinator would begin the task anew.
     more_ ? poll.running.push_back({id, 0}) : poll.finished.push_back(result);
   }

@@ -74,7 +74,7 @@ void EncodeResult(Writer& w, const AttemptResult& result) {
   });
 }
 
-bool DecodeResult(Reader& r, AttemptResult* result) {
+bool DecodeAttemptResult(Reader& r, AttemptResult* result) {
   if (!DecodeAttempt(r, &result->id)) return false;
   if (!DecodeEnum(r, Outcome::kDone, Outcome::kCrashedNear, &result->outcome)) return false;
   result->reason = r.Bytes();
@@ -173,7 +173,7 @@ absl::StatusOr<Poll> DecodePoll(std::string_view bytes) {
     running->bytes_done = r.Varint();
     return r.ok();
   });
-  fine = fine && DecodeList(r, &poll.finished, DecodeResult);
+  fine = fine && DecodeList(r, &poll.finished, DecodeAttemptResult);
   fine = fine && DecodeList(r, &poll.jobs, [](Reader& r, JobId* job) {
            *job = r.Id<JobId>();
            return r.ok();

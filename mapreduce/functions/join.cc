@@ -16,7 +16,7 @@ namespace {
 constexpr char kLeft = 'L';
 constexpr char kRight = 'R';
 // Of the values of one key.
-constexpr size_t kValuesBytesMax = 64 << 20;
+constexpr size_t kJoinedBytesMax = 64 << 20;
 
 class JoinSides final : public MapFunction {
  public:
@@ -114,9 +114,9 @@ class JoinPairs final : public ReduceFunction {
     std::string_view value;
     while (values->Next(&value)) {
       bytes += value.size() + sizeof(std::string);
-      if (bytes > kValuesBytesMax) {
+      if (bytes > kJoinedBytesMax) {
         return absl::ResourceExhaustedError(absl::StrCat("the rows to join on key ", Printable(key),
-                                                         " are more than ", kValuesBytesMax,
+                                                         " are more than ", kJoinedBytesMax,
                                                          " B, the limit of join-pairs"));
       }
       char tag = value.empty() ? '\0' : value[0];

@@ -18,7 +18,7 @@ namespace {
 
 constexpr std::chrono::milliseconds kPeriod{100};
 // How often it is looked whether who was lifted has had its share.
-constexpr std::chrono::milliseconds kLook{1};
+constexpr std::chrono::milliseconds kFloorLook{1};
 
 bool SetClass(pid_t id, int scheduling_class) {
   sched_param none = {};
@@ -115,7 +115,7 @@ void Floor::Keep() {
     BeginPeriod();
     while (!stopping_ && std::chrono::steady_clock::now() < next) {
       bool some = LowerOthers();
-      changed_.WaitFor(&mutex_, some ? kLook : next - std::chrono::steady_clock::now());
+      changed_.WaitFor(&mutex_, some ? kFloorLook : next - std::chrono::steady_clock::now());
     }
   }
 }

@@ -8,7 +8,7 @@
 namespace kvd::jobs {
 namespace {
 // How often who waits for its turn looks whether it was cancelled.
-constexpr std::chrono::milliseconds kLook{50};
+constexpr std::chrono::milliseconds kPaceLook{50};
 }  // namespace
 
 void Pace::SetPressure(double pressure) {
@@ -43,7 +43,7 @@ Pace::Runner::~Runner() { pace_->End(number_); }
 absl::Status Pace::Runner::WaitForTurn() {
   MutexLock lock(&pace_->mutex_);
   while (!pace_->HasTurn(number_) && !cancellation_->IsSet()) {
-    pace_->changed_.WaitFor(&pace_->mutex_, kLook);
+    pace_->changed_.WaitFor(&pace_->mutex_, kPaceLook);
   }
   if (cancellation_->IsSet()) return absl::CancelledError("the attempt was cancelled");
   return absl::OkStatus();

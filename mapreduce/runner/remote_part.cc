@@ -16,7 +16,7 @@ constexpr std::chrono::seconds kPatience{5};
 constexpr std::chrono::milliseconds kPauseMin{20};
 constexpr std::chrono::milliseconds kPauseMax{500};
 // How often who waits for a piece looks whether it need not any more.
-constexpr std::chrono::milliseconds kLook{50};
+constexpr std::chrono::milliseconds kFetchLook{50};
 
 bool IsFinal(const absl::Status& status) {
   return absl::IsNotFound(status) || absl::IsDataLoss(status) || absl::IsOutOfRange(status);
@@ -60,7 +60,7 @@ absl::StatusOr<std::string> PartStream::Await() {
   std::shared_ptr<Piece> piece = std::exchange(coming_, nullptr);
   MutexLock lock(&piece->mutex);
   while (!piece->done && !reading_.cancellation->IsSet()) {
-    piece->changed.WaitFor(&piece->mutex, kLook);
+    piece->changed.WaitFor(&piece->mutex, kFetchLook);
   }
   if (reading_.cancellation->IsSet()) return absl::CancelledError("the attempt was cancelled");
   return std::move(piece->bytes);

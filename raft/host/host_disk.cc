@@ -5,7 +5,7 @@
 namespace kvd::raft {
 
 namespace {
-constexpr Duration kHeardWithin = std::chrono::seconds(1);
+constexpr Duration kAwayAfter = std::chrono::seconds(1);
 // What a leader found in its log that a store without room still takes in.
 constexpr size_t kSparedBytesMax = 64 << 10;
 
@@ -67,7 +67,7 @@ bool Host::HasRoom(GroupId id) const {
   const auto& peers = group->core->progress();
   return QuorumValue(configuration, [&](ReplicaId replica) {
     auto peer = peers.find(replica);
-    bool away = peer != peers.end() && loop_->Now() - peer->second.last_contact > kHeardWithin;
+    bool away = peer != peers.end() && loop_->Now() - peer->second.last_contact > kAwayAfter;
     return !away && DiskOf(configuration.StoreOf(replica)) == DiskState::kOk;
   });
 }

@@ -23,8 +23,6 @@ namespace {
 
 namespace fs = std::filesystem;
 
-std::string_view V(const rocksdb::Slice& s) { return {s.data(), s.size()}; }
-
 absl::Status Lost(absl::string_view what) {
   return absl::DataLossError(absl::StrCat("the Raft log is damaged: ", what));
 }
@@ -185,7 +183,8 @@ class Opener {
 
   absl::Status ReadAll() {
     std::unique_ptr<rocksdb::Iterator> it(opened_.db->NewIterator(rocksdb::ReadOptions()));
-    for (it->SeekToFirst(); it->Valid(); it->Next()) Take(V(it->key()), V(it->value()));
+    for (it->SeekToFirst(); it->Valid(); it->Next())
+      Take(it->key().ToStringView(), it->value().ToStringView());
     if (!it->status().ok() && !IsDamage(it->status())) return Unavailable(directory_, it->status());
     if (!it->status().ok()) NoteDamage(it->status().ToString());
     for (const auto& [group, record] : opened_.side_file->records()) found_[group].side = record;

@@ -14,7 +14,7 @@
 namespace kvd::server {
 namespace {
 
-constexpr char kChecksum[] = "checksum ";
+constexpr char kNumbersChecksum[] = "checksum ";
 
 }  // namespace
 
@@ -22,14 +22,14 @@ std::string FormatNumbers(const NumberRows& rows) {
   std::string text;
   for (const std::vector<uint64_t>& row : rows)
     absl::StrAppend(&text, absl::StrJoin(row, " "), "\n");
-  return absl::StrCat(text, kChecksum, Crc32c(text), "\n");
+  return absl::StrCat(text, kNumbersChecksum, Crc32c(text), "\n");
 }
 
 std::optional<NumberRows> ParseNumbers(const std::string& text, size_t columns) {
   NumberRows rows;
   std::istringstream in(text);
   std::string line;
-  while (std::getline(in, line) && line.rfind(kChecksum, 0) != 0) {
+  while (std::getline(in, line) && line.rfind(kNumbersChecksum, 0) != 0) {
     std::vector<uint64_t>& row = rows.emplace_back();
     for (absl::string_view word : absl::StrSplit(line, ' ')) {
       if (!absl::SimpleAtoi(word, &row.emplace_back())) return std::nullopt;

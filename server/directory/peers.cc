@@ -13,7 +13,7 @@ namespace kvd::server {
 namespace {
 
 constexpr uint64_t kFormat = 2;
-constexpr char kChecksum[] = "checksum ";
+constexpr char kPeersChecksum[] = "checksum ";
 
 absl::Status Damaged() { return absl::DataLossError("its file PEERS is damaged"); }
 
@@ -64,14 +64,14 @@ std::string FormatPeers(const Peers& peers) {
     absl::StrAppend(&text, "member ", peer.group.value(), " ", peer.replica.value(), " ",
                     peer.store.value(), peer.voter ? " voter\n" : " learner\n");
   }
-  return absl::StrCat(text, kChecksum, Crc32c(text), "\n");
+  return absl::StrCat(text, kPeersChecksum, Crc32c(text), "\n");
 }
 
 absl::StatusOr<Peers> ParsePeers(const std::string& text) {
-  size_t end = text.rfind(kChecksum);
+  size_t end = text.rfind(kPeersChecksum);
   if (text.size() > kPeersBytesMax || end == std::string::npos) return Damaged();
   std::string body = text.substr(0, end);
-  if (text.substr(end) != absl::StrCat(kChecksum, Crc32c(body), "\n")) return Damaged();
+  if (text.substr(end) != absl::StrCat(kPeersChecksum, Crc32c(body), "\n")) return Damaged();
   Peers peers;
   std::istringstream in(body);
   std::string name;

@@ -24,7 +24,7 @@ constexpr char kState[] = "data";
 constexpr char kOld[] = "data.damaged";
 constexpr char kKept[] = "KEPT";
 constexpr char kRecord[] = "REBUILDS";
-constexpr char kChecksum[] = "checksum ";
+constexpr char kNoteChecksum[] = "checksum ";
 
 // A record that is longer can't be one of ours: 22 numbers of 20 digits, and words.
 constexpr size_t kRecordBytesMax = 1024;
@@ -67,7 +67,7 @@ bool HasRoomForAnother(const std::string& directory) {
 std::string FormatRebuildTimes(const RebuildTimes& times) {
   std::string text = absl::StrCat(times.total, "\n");
   for (uint64_t at : times.last) absl::StrAppend(&text, at, "\n");
-  return absl::StrCat(text, kChecksum, Crc32c(text), "\n");
+  return absl::StrCat(text, kNoteChecksum, Crc32c(text), "\n");
 }
 
 std::optional<RebuildTimes> ParseRebuildTimes(std::string_view text) {
@@ -75,7 +75,7 @@ std::optional<RebuildTimes> ParseRebuildTimes(std::string_view text) {
   RebuildTimes times;
   std::istringstream in{std::string(text)};
   std::string line;
-  for (size_t i = 0; std::getline(in, line) && !absl::StartsWith(line, kChecksum); ++i) {
+  for (size_t i = 0; std::getline(in, line) && !absl::StartsWith(line, kNoteChecksum); ++i) {
     uint64_t number = 0;
     if (i > kRebuildTimesMax || !absl::SimpleAtoi(line, &number)) return std::nullopt;
     if (i == 0) {

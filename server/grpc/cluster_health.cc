@@ -11,7 +11,7 @@ namespace {
 // A leader of the controller is elected and has heard from all stores sooner.
 constexpr Duration kControllerPatience = std::chrono::seconds(4);
 constexpr Duration kPause = milliseconds(250);
-constexpr milliseconds kStoreTimeout{2000};
+constexpr milliseconds kHealthTimeout{2000};
 
 }  // namespace
 
@@ -101,7 +101,7 @@ void ClusterService::AskStores(const std::shared_ptr<Survey>& survey) {
     if (store.gone || id == node_->options().store || store.address.empty()) continue;
     ++survey->awaited;
     Ask<v1::ListTroublesResponse>(
-        store.address, kStoreTimeout,
+        store.address, kHealthTimeout,
         [&own](auto* stub, auto* context, auto* queue) {
           return stub->AsyncListTroubles(context, own, queue);
         },

@@ -12,14 +12,16 @@ constexpr Duration kBehind = std::chrono::seconds(30);
 constexpr Duration kSnapshot = std::chrono::seconds(60);
 constexpr int64_t kClockMs = 500;
 
-int64_t Seconds(Duration d) { return std::chrono::duration_cast<std::chrono::seconds>(d).count(); }
+int64_t WholeSeconds(Duration d) {
+  return std::chrono::duration_cast<std::chrono::seconds>(d).count();
+}
 
 void AddDisk(const StoreView& view, std::vector<Trouble>* out) {
   if (view.disk == DiskState::kOk) {
     if (!view.disk_short_ago) return;
     out->push_back(MakeTrouble(TroubleKind::kDiskLow, {.store = view.store},
                                absl::StrCat("store ", view.store.value(), " was short of disk ",
-                                            Seconds(*view.disk_short_ago), " s ago, and has ",
+                                            WholeSeconds(*view.disk_short_ago), " s ago, and has ",
                                             view.disk_free >> 20, " MiB free")));
     return;
   }
@@ -37,14 +39,14 @@ void AddFollowers(const GroupView& group, std::vector<Trouble>* out) {
     std::string replica =
         absl::StrCat("the replica of group ", group.group.value(), " on store ", f.store.value());
     if (f.snapshot && f.behind_for >= kSnapshot) {
-      out->push_back(MakeTrouble(
-          TroubleKind::kSnapshotStuck, subject,
-          absl::StrCat(replica, " has waited for a snapshot for ", Seconds(f.behind_for), " s")));
+      out->push_back(MakeTrouble(TroubleKind::kSnapshotStuck, subject,
+                                 absl::StrCat(replica, " has waited for a snapshot for ",
+                                              WholeSeconds(f.behind_for), " s")));
     } else if (!f.snapshot && f.behind_for >= kBehind) {
       out->push_back(MakeTrouble(
           TroubleKind::kReplicaLags, subject,
           absl::StrCat(replica, " lacks ", f.missing, " log entries, and has not caught up for ",
-                       Seconds(f.behind_for), " s")));
+                       WholeSeconds(f.behind_for), " s")));
     }
   }
 }
@@ -55,7 +57,7 @@ void AddGroup(StoreId store, const GroupView& group, std::vector<Trouble>* out) 
     out->push_back(MakeTrouble(
         TroubleKind::kGroupWithoutLeader, {.group = group.group},
         absl::StrCat("store ", store.value(), " has known no leader of group ", group.group.value(),
-                     " for ", Seconds(group.leaderless_for), " s")));
+                     " for ", WholeSeconds(group.leaderless_for), " s")));
   }
   if (group.rebuilding) {
     out->push_back(MakeTrouble(TroubleKind::kStateRebuilding, replica,
@@ -66,7 +68,7 @@ void AddGroup(StoreId store, const GroupView& group, std::vector<Trouble>* out) 
         TroubleKind::kReplicaLags, replica,
         absl::StrCat("the replica of group ", group.group.value(), " on store ", store.value(),
                      " has ", group.unapplied, " committed log entries that are not in its state, ",
-                     "and has not caught up for ", Seconds(group.unapplied_for), " s")));
+                     "and has not caught up for ", WholeSeconds(group.unapplied_for), " s")));
   }
   AddFollowers(group, out);
 }

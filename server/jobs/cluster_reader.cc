@@ -10,7 +10,7 @@ namespace {
 
 constexpr size_t kBatchBytes = 256 << 10;
 constexpr size_t kBatchRows = 16'384;
-constexpr uint32_t kPageBytes = 1 << 20;
+constexpr uint32_t kScanPageBytes = 1 << 20;
 constexpr Duration kFetchTimeout = std::chrono::seconds(5);
 
 }  // namespace
@@ -154,7 +154,7 @@ absl::StatusOr<std::string> ClusterReader::ReadRemote(const KeyRange& range, Tim
   request.mutable_range()->set_end(*end);
   request.mutable_read()->set_consistency(v1::ReadOptions::SNAPSHOT);
   request.mutable_read()->set_timestamp(at.value());
-  request.set_page_bytes(kPageBytes);
+  request.set_page_bytes(kScanPageBytes);
   absl::Status read = ReadPages(request, cancelled, batch);
   if (!read.ok()) return read;
   return end;

@@ -9,7 +9,7 @@
 namespace kvd::node {
 namespace {
 
-constexpr Duration kCallTimeout = milliseconds(1000);
+constexpr Duration kAskTimeout = milliseconds(1000);
 // A group whose clock is ahead issues further timestamps after its store was heard: a counter's
 // steps, of which a millisecond has 262,144, or as real time goes if its voters' clocks are ahead.
 constexpr uint64_t kHeardMarginMillis = 10;
@@ -70,7 +70,7 @@ void IssuedTimestamps::BeginRound() {
     wire::StoreRequest request;
     request.mutable_issued();
     // Called back from within the call where the store's address is not known.
-    caller_->ToStore(store, std::move(request), kCallTimeout,
+    caller_->ToStore(store, std::move(request), kAskTimeout,
                      [this, store = store, round = round_](auto answer) {
                        if (answer.ok()) Hear(Timestamp(answer->issued().issued()));
                        if (round != round_) return;
@@ -91,7 +91,7 @@ void IssuedTimestamps::AskSetting() {
   ++calls_;
   wire::StoreRequest request;
   request.mutable_list_settings();
-  caller_->ToLeader(shardctrler::kControllerGroup, std::move(request), kCallTimeout,
+  caller_->ToLeader(shardctrler::kControllerGroup, std::move(request), kAskTimeout,
                     [this, round = round_](auto answer) {
                       if (answer.ok()) {
                         for (const auto& setting : answer->list_settings().settings()) {

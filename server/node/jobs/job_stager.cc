@@ -9,7 +9,7 @@ namespace kvd::node {
 namespace {
 
 constexpr int kSendingMax = 6;  // parts of pages
-constexpr Duration kStepTimeout = milliseconds(5'000);
+constexpr Duration kChunkTimeout = milliseconds(5'000);
 constexpr Duration kPause = milliseconds(50);
 constexpr int kTriesMax = 100;
 // Less than the caller waits for an answer.
@@ -120,7 +120,7 @@ void JobStager::Send(const OutputPtr& output, size_t target, std::string rows, i
   request.mutable_output_step()->set_group_id(group.value());
   request.mutable_output_step()->set_step(shard::Encode(step));
   caller_->ToLeader(
-      group, std::move(request), kStepTimeout,
+      group, std::move(request), kChunkTimeout,
       [this, alive = std::weak_ptr<bool>(alive_), output, target, tries,
        rows = std::move(rows)](const absl::StatusOr<wire::StoreResponse>& answer) mutable {
         if (alive.expired() || !IsWanted(output)) return;

@@ -10,7 +10,7 @@
 namespace kvd::node {
 namespace {
 
-constexpr Duration kCallTimeout = milliseconds(5'000);
+constexpr Duration kJobCallTimeout = milliseconds(5'000);
 
 }  // namespace
 
@@ -77,7 +77,7 @@ void JobsPort::Clocks(const std::vector<KeyRange>& ranges, Timestamp at, Done<Ti
     requests[group].mutable_job_cut()->set_group_id(group.value());
     requests[group].mutable_job_cut()->set_at(at.value());
   }
-  AskAll(std::move(requests), kCallTimeout,
+  AskAll(std::move(requests), kJobCallTimeout,
          [done = std::move(done)](const absl::StatusOr<Answers>& answers) {
            if (!answers.ok()) return done(answers.status());
            Timestamp clock;
@@ -172,7 +172,7 @@ void JobsPort::CutFrom(const std::shared_ptr<Cutting>& cutting, GroupId group, s
     cutting->done(JoinParts(cutting->inputs, std::move(cutting->parts), cutting->slice_bytes,
                             SlicesWanted()));
   };
-  caller_->ToLeader(group, std::move(request), kCallTimeout, std::move(taken));
+  caller_->ToLeader(group, std::move(request), kJobCallTimeout, std::move(taken));
 }
 
 // Followers have less to do.

@@ -13,10 +13,10 @@ constexpr Duration kRowsTimeout = milliseconds(10'000);
 constexpr Duration kLookTimeout = milliseconds(10'000);
 
 // One winner after the other: what a record takes is little.
-class Gathering : public std::enable_shared_from_this<Gathering> {
+class RowGathering : public std::enable_shared_from_this<RowGathering> {
  public:
-  Gathering(GroupCaller* caller, std::vector<jobs::Port::Winner> winners, bool all,
-            bool may_be_files, jobs::Port::Done<jobs::Staged> done)
+  RowGathering(GroupCaller* caller, std::vector<jobs::Port::Winner> winners, bool all,
+               bool may_be_files, jobs::Port::Done<jobs::Staged> done)
       : caller_(caller),
         winners_(std::move(winners)),
         all_(all),
@@ -87,7 +87,7 @@ class Gathering : public std::enable_shared_from_this<Gathering> {
 
 void GatherRows(GroupCaller* caller, const std::vector<jobs::Port::Winner>& winners, bool all,
                 bool may_be_files, jobs::Port::Done<jobs::Staged> done) {
-  std::make_shared<Gathering>(caller, winners, all, may_be_files, std::move(done))->Ask();
+  std::make_shared<RowGathering>(caller, winners, all, may_be_files, std::move(done))->Ask();
 }
 
 // Which keys an output would replace though no job has written them.
