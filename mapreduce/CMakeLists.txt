@@ -35,7 +35,7 @@ kvd_library(kvd_dataflow
        functions/builtin.h functions/field_reader.h functions/parameters.h functions/recipes.h
        functions/registry.h functions/words.h
   DEPS kvd_mapreduce_function kvd_vocabulary absl::status absl::statusor absl::strings
-  PRIVATE_DEPS absl::str_format ${KVD_LZ4} ${KVD_RE2} ${KVD_SIMDJSON})
+  PRIVATE_DEPS kvd_file_cipher absl::str_format ${KVD_LZ4} ${KVD_RE2} ${KVD_SIMDJSON})
 add_subdirectory(worker)
 add_subdirectory(coordinator)
 add_subdirectory(messages)

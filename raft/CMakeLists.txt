@@ -65,9 +65,9 @@ kvd_library(kvd_durable_file
 
 # What the store's two databases share: failed writes are told, background work takes spare time.
 kvd_library(kvd_rocks_common
-  SRCS rocks/database_load.cc rocks/spare_time.cc rocks/table_files.cc rocks/watched_files.cc
-  HDRS rocks/buffer_size.h rocks/database_load.h rocks/spare_time.h rocks/table_files.h rocks/watched_files.h
-  DEPS kvd_disk_reader absl::strings
+  SRCS rocks/database_load.cc rocks/encrypted_files.cc rocks/spare_time.cc rocks/table_files.cc rocks/watched_files.cc
+  HDRS rocks/buffer_size.h rocks/database_load.h rocks/encrypted_files.h rocks/spare_time.h rocks/table_files.h rocks/watched_files.h
+  DEPS kvd_disk_reader kvd_file_cipher absl::strings
   PRIVATE_DEPS RocksDB::rocksdb-shared)
 
 # Logs on RocksDB.
@@ -88,3 +88,6 @@ kvd_library(kvd_raft_grpc
   SRCS transport/chunk_stream.cc transport/grpc_transport.cc transport/grpc_transport_service.cc transport/message_link.cc transport/message_outbox.cc
   HDRS transport/chunk_stream.h transport/grpc_transport.h transport/message_link.h transport/message_outbox.h transport/outgoing_link.h
   DEPS kvd_raft_wire kvd_runtime_grpc kvd_grpc)
+
+# Encryption at rest, for the databases and the files of jobs.
+kvd_library(kvd_file_cipher SRCS encryption/file_cipher.cc HDRS encryption/file_cipher.h DEPS kvd_vocabulary OpenSSL::Crypto)

@@ -86,9 +86,9 @@ kvd_library(kvd_local_jobs
 
 # Whose data it is.
 kvd_library(kvd_data_directory
-  SRCS directory/data_directory.cc directory/data_directory_lost.cc directory/number_file.cc directory/peers.cc directory/state_files.cc
-  HDRS directory/data_directory.h directory/number_file.h directory/peers.h directory/state_files.h
-  DEPS kvd_vocabulary absl::statusor
+  SRCS directory/data_directory.cc directory/data_directory_lost.cc directory/key_file.cc directory/number_file.cc directory/peers.cc directory/state_files.cc
+  HDRS directory/data_directory.h directory/key_file.h directory/number_file.h directory/peers.h directory/state_files.h
+  DEPS kvd_file_cipher kvd_vocabulary absl::statusor
   PRIVATE_DEPS kvd_durable_file)
 
 # The daemon, put together.

@@ -32,8 +32,8 @@ absl::Status SystemError(absl::Status status) {
   return status;
 }
 
-InputFile::InputFile(std::string path, int fd, uint64_t size)
-    : path_(std::move(path)), fd_(fd), size_(size) {}
+InputFile::InputFile(std::string path, int fd, uint64_t size, std::optional<FileCipher> cipher)
+    : path_(std::move(path)), fd_(fd), size_(size), cipher_(cipher) {}
 
 InputFile::~InputFile() { close(fd_); }
 
@@ -46,11 +46,19 @@ absl::StatusOr<std::shared_ptr<const InputFile>> InputFile::Open(const std::stri
     close(fd);
     return status;
   }
-  return std::shared_ptr<const InputFile>(
-      new InputFile(path, fd, static_cast<uint64_t>(info.st_size)));
+  std::shared_ptr<InputFile> file(
+      new InputFile(path, fd, static_cast<uint64_t>(info.st_size), std::nullopt));
+  if (!EncryptsFiles()) return file;
+  std::string header(FileCipher::kHeaderBytes, '\0');
+  absl::Status read = file->Read(0, header.size(), header.data());
+  if (!read.ok()) return read;
+  file->cipher_.emplace(header);
+  file->size_ -= header.size();
+  return file;
 }
 
 absl::Status InputFile::Read(uint64_t offset, size_t size, char* out) const {
+  if (cipher_) offset += FileCipher::kHeaderBytes;
   while (size > 0) {
     ssize_t n = pread(fd_, out, size, static_cast<off_t>(offset));
     if (n < 0 && errno == EINTR) continue;
@@ -59,6 +67,7 @@ absl::Status InputFile::Read(uint64_t offset, size_t size, char* out) const {
       return absl::DataLossError(
           absl::StrCat(path_, " ends at offset ", offset, ", ", size, " B are missing"));
     }
+    if (cipher_) cipher_->Apply(offset, out, static_cast<size_t>(n));
     out += n;
     offset += static_cast<uint64_t>(n);
     size -= static_cast<size_t>(n);
@@ -69,7 +78,13 @@ absl::Status InputFile::Read(uint64_t offset, size_t size, char* out) const {
 absl::StatusOr<std::unique_ptr<OutputFile>> OutputFile::Create(const std::string& path) {
   int fd = open(path.c_str(), O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
   if (fd < 0) return Failed("create", path);
-  return std::unique_ptr<OutputFile>(new OutputFile(path, fd, true));
+  std::unique_ptr<OutputFile> file(new OutputFile(path, fd, true));
+  if (!EncryptsFiles()) return file;
+  std::string header = FileCipher::NewHeader();
+  absl::Status written = file->Write(header);
+  if (!written.ok()) return written;
+  file->cipher_.emplace(header);
+  return file;
 }
 
 absl::StatusOr<std::unique_ptr<OutputFile>> OutputFile::CreateNameless(
@@ -89,6 +104,12 @@ OutputFile::~OutputFile() {
 }
 
 absl::Status OutputFile::Write(std::string_view bytes) {
+  std::string encrypted;
+  if (cipher_) {
+    bytes = encrypted.assign(bytes);
+    cipher_->Apply(written_, encrypted.data(), encrypted.size());
+  }
+  written_ += bytes.size();
   while (!bytes.empty()) {
     ssize_t n = write(fd_, bytes.data(), bytes.size());
     if (n < 0 && errno == EINTR) continue;
@@ -130,7 +151,7 @@ absl::StatusOr<std::shared_ptr<const InputFile>> OutputFile::Reopen() {
   if (!status.ok()) return status;
   // The name goes on with nobody: a nameless file lives as long as its descriptor.
   int fd = std::exchange(fd_, -1);
-  return std::shared_ptr<const InputFile>(new InputFile(path_, fd, size_));
+  return std::shared_ptr<const InputFile>(new InputFile(path_, fd, size_, cipher_));
 }
 
 absl::Status SyncDirectoryOf(const std::string& path) {

@@ -4,11 +4,13 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "raft/encryption/file_cipher.h"
 
 namespace kvd::mapreduce {
 
@@ -33,11 +35,12 @@ class InputFile {
 
  private:
   friend class OutputFile;
-  InputFile(std::string path, int fd, uint64_t size);
+  InputFile(std::string path, int fd, uint64_t size, std::optional<FileCipher> cipher);
 
   const std::string path_;
   const int fd_;
-  const uint64_t size_;
+  uint64_t size_;  // without the cipher's header
+  std::optional<FileCipher> cipher_;
 };
 
 // Used by one thread. Without MoveTo the file is gone when this is.
@@ -71,6 +74,8 @@ class OutputFile {
   bool named_;
   uint64_t size_ = 0;
   std::string buffer_;
+  std::optional<FileCipher> cipher_;
+  uint64_t written_ = 0;  // with the cipher's header
 };
 
 // Makes what was renamed in it durable.

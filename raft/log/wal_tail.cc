@@ -15,6 +15,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/crc32c.h"
 #include "proto/files.h"
+#include "raft/encryption/file_cipher.h"
 
 namespace kvd::raft {
 namespace {
@@ -86,6 +87,16 @@ absl::Status CutAndSync(const std::filesystem::path& path, uint64_t bytes) {
   return status;
 }
 
+// With sizes as they are on the disk. A log without a whole batch keeps its header.
+WalTail FindEncryptedTail(const std::string& file) {
+  size_t header = std::min(file.size(), FileCipher::kHeaderBytes);
+  std::string plain = file.substr(header);
+  FileCipher(file.substr(0, header)).Apply(header, plain.data(), plain.size());
+  WalTail tail = FindWalTail(plain);
+  tail.whole_bytes += header;
+  return tail;
+}
+
 }  // namespace
 
 WalTail FindWalTail(std::string_view file) {
@@ -123,7 +134,7 @@ absl::StatusOr<std::string> CutTornTail(const std::string& directory,
     std::ifstream in(path, std::ios::binary);
     std::string file = ReadAll(in);
     if (in.bad()) return Failed(path);
-    WalTail tail = FindWalTail(file);
+    WalTail tail = EncryptsFiles() ? FindEncryptedTail(file) : FindWalTail(file);
     if (tail.garbage_bytes == 0) continue;
     bool newest = path == logs[0];
     std::string_view rest = std::string_view(file).substr(tail.whole_bytes);

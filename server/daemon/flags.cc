@@ -119,6 +119,12 @@ void AddSecurityFlags(CLI::App& app, ServerOptions& o) {
                  "File with the output of kvctl store invite, to join a cluster with TLS");
   app.add_flag("--join-by-certificate", o.join_by_certificate,
                "Let stores with a certificate join without an invitation; give it to all stores");
+  app.add_option(
+      "--encryption-key-file", o.encryption_key_file,
+      "Encrypts the data: 64 hexadecimal digits; to rotate, the new key above the old one");
+  app.add_option("--encryption-key-command", o.encryption_key_command,
+                 "Shell command that prints the same")
+      ->excludes("--encryption-key-file");
   app.add_option("--audit-log", o.audit_log,
                  "File for a line of JSON for each change and each refusal");
   app.add_option("--audit-log-mb", o.audit_log_mb,

@@ -43,6 +43,8 @@ struct ServerOptions {
   bool tls_anonymous = false;               // clients need no certificate while users are off
   bool insecure = false;                    // may listen beyond loopback without TLS
   std::string invitation_file;
+  std::string encryption_key_file;
+  std::string encryption_key_command;
   bool join_by_certificate = false;  // new stores need no invitation
   std::string audit_log;             // empty: none
   uint64_t audit_log_mb = 64;

@@ -11,6 +11,7 @@
 #include "server/daemon/found_cluster.h"
 #include "server/daemon/join_cluster.h"
 #include "server/daemon/random_id.h"
+#include "server/directory/key_file.h"
 #include "shardctrler/types.h"
 
 namespace kvd::server {
@@ -70,6 +71,11 @@ absl::StatusOr<std::unique_ptr<StoreFiles>> StoreFiles::Open(const ServerOptions
   if (!directory.ok()) return directory.status();
   absl::Status safe = CheckProtection(options, (*directory)->identity());
   if (!safe.ok()) return safe;
+  auto keys = ReadMasterKeys(options.encryption_key_file, options.encryption_key_command);
+  if (keys.ok()) keys = OpenDataKeys(options.data_dir, (*directory)->HoldsDatabases(), *keys);
+  if (!keys.ok()) return keys.status();
+  if (!keys->empty()) spdlog::info("encryption at rest data_key={}", keys->size());
+  UseDataKeys(*std::move(keys));
   if ((*directory)->identity().store) KeepPrivate(options.data_dir);
   return std::unique_ptr<StoreFiles>(new StoreFiles(options, security, *std::move(directory)));
 }

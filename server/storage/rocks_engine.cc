@@ -13,6 +13,7 @@
 #include "proto/check.h"
 #include "proto/files.h"
 #include "raft/rocks/buffer_size.h"
+#include "raft/rocks/encrypted_files.h"
 #include "raft/rocks/spare_time.h"
 #include "raft/rocks/table_files.h"
 #include "raft/rocks/watched_files.h"
@@ -82,7 +83,7 @@ absl::StatusOr<std::unique_ptr<RocksEngine>> RocksEngine::Open(const std::string
   rocks.create_if_missing = true;
   auto files = raft::ReadInAttempts(rocksdb::FileSystem::Default(), engine->loop_reads_);
   if (options.on_failed_write) files = raft::WatchWrites(files, options.on_failed_write);
-  engine->env_ = rocksdb::NewCompositeEnv(files);
+  engine->env_ = rocksdb::NewCompositeEnv(raft::EncryptFiles(files));
   rocks.env = engine->env_.get();
   rocks.max_bgerror_resume_count = 0;
   rocks.paranoid_checks = true;
