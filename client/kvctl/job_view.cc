@@ -5,9 +5,11 @@
 
 #include <csignal>
 #include <cstring>
+#include <future>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "client/kvctl/format.h"
 #include "client/kvctl/job_text.h"
 
 namespace kvd::kvctl {
@@ -51,6 +53,7 @@ class Progress {
   ~Progress() { Clear(); }
 
   void Show(const v1::JobStatus& job) {
+    MutexLock lock(&mutex_);
     Clock::time_point now = Clock::now();
     if (isatty(STDERR_FILENO) != 0) {
       if (now - shown_ < std::chrono::milliseconds(100) && job.state() == state_) return;
@@ -68,6 +71,13 @@ class Progress {
     state_ = job.state();
   }
 
+  // Thread-safe, as Show is.
+  void Note(const std::string& text) {
+    MutexLock lock(&mutex_);
+    Clear();
+    std::cerr << "kvctl: " << text << std::endl;
+  }
+
  private:
   void Clear() {
     if (lines_ != 0) std::cerr << "\x1b[" << lines_ << "A\x1b[J" << std::flush;
@@ -80,18 +90,49 @@ class Progress {
     return known ? size.ws_col - 1u : 79;
   }
 
+  Mutex mutex_;
   int lines_ = 0;
   Clock::time_point shown_{};
   v1::JobStatus::State state_ = v1::JobStatus::STATE_UNSPECIFIED;
 };
+
+// Calls `tell` with the first line in the job's log about code that does not answer. Looks after
+// 3 s, then ever less often, until `over`.
+void LookForSlowCode(const Context& context, uint64_t job, const std::future<void>& over,
+                     const std::function<void(const std::string&)>& tell) {
+  using std::chrono::milliseconds;
+  client::JobsClient client(context.addresses, milliseconds(1000), /*cluster=*/0,
+                            context.security());
+  v1::FetchLogRequest request;
+  request.set_job_id(job);
+  Clock::time_point began = Clock::now();
+  for (Clock::duration pause = milliseconds(3000);
+       over.wait_for(pause) == std::future_status::timeout;) {
+    auto log = client.Call(&v1::Jobs::Stub::FetchLog, request).value_or(v1::FetchLogResponse());
+    for (const auto& line : log.lines()) {
+      if (line.text().starts_with("slow: ")) return tell(line.task() + ": " + Escape(line.text()));
+    }
+    pause = (Clock::now() - began) / 10;
+  }
+}
 
 }  // namespace
 
 v1::JobStatus AwaitJob(const Context& context, client::JobsClient* client, uint64_t job) {
   InterruptNote note(job);
   Progress progress;
+  std::future<void> looking;
+  std::promise<void> over;  // by its destruction
   auto last = client->Watch(job, client::JobsClient::Time::max(), [&](const v1::JobStatus& status) {
     if (!client::IsOver(status.state())) progress.Show(status);
+    const v1::JobSpec& spec = status.spec();
+    bool own_code =
+        !spec.map().has_builtin() || (spec.has_reduce() && !spec.reduce().has_builtin());
+    if (own_code && !looking.valid()) {
+      looking = std::async(std::launch::async, LookForSlowCode, std::cref(context), job,
+                           over.get_future(),
+                           [&progress](const std::string& text) { progress.Note(text); });
+    }
     return true;
   });
   if (last.ok()) return *std::move(last);

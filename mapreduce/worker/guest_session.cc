@@ -147,6 +147,12 @@ absl::StatusOr<FrameType> GuestSession::AskWithin(std::chrono::milliseconds limi
   waited_ = limit;
   Watch watch(
       limit, [this] { return process_->schedule(); }, spec_.cancelled);
+  watch.on_slow = [&](std::chrono::milliseconds ran) {
+    if (!spec_.log || ran < std::chrono::seconds(1)) return;
+    spec_.log(absl::StrCat("slow: the code has run for ", ran.count(),
+                           " ms on one batch, as in an endless loop; it is stopped at ",
+                           limit.count(), " ms"));
+  };
   HostChannel::Result result = channel_.Send(request, &watch);
   // Who fails before it has read all may have said why.
   while (result == HostChannel::Result::kOk || result == HostChannel::Result::kClosed) {

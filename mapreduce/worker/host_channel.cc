@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <utility>
 
 namespace kvd::mapreduce {
 namespace {
@@ -30,6 +31,9 @@ Watch::Watch(std::chrono::milliseconds limit, std::function<Schedule()> schedule
 int Watch::RemainingMs() {
   if (cancelled()) return 0;
   Clock::duration taken = Clock::now() - start_ - paused_;
+  std::chrono::milliseconds slow = limit_ * 3 / 5;
+  if (on_slow && taken >= slow && std::chrono::nanoseconds(schedule_().ran - at_start_.ran) >= slow)
+    std::exchange(on_slow, nullptr)(slow);
   // The kernel is asked only when it matters.
   int64_t ms = taken >= limit_
                    ? LookAgainMs(taken)

@@ -27,6 +27,9 @@ class Watch {
   Watch(std::chrono::milliseconds limit, std::function<Schedule()> schedule,
         const std::atomic<bool>* cancelled = nullptr);
 
+  // Called once, by RemainingMs, when the worker has run for three fifths of the limit.
+  std::function<void(std::chrono::milliseconds ran)> on_slow;
+
   // 0: it is over.
   int RemainingMs();
   // Whether it is over because the worker had no processor for very long: nobody is to blame.
