@@ -39,7 +39,7 @@ install(FILES ${PROJECT_SOURCE_DIR}/mapreduce/include/kvd/mapreduce.h
   DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/kvd)
 
 add_executable(kvd-worker worker_main.cc lua_guest.cc lua_guest.h lua_memory.cc lua_memory.h lua_numbers.cc
-  lua_state.cc lua_state.h)
+  lua_parsers.cc lua_parsers.h lua_state.cc lua_state.h)
 target_include_directories(kvd-worker PRIVATE ${PROJECT_SOURCE_DIR})
 target_include_directories(kvd-worker SYSTEM PRIVATE ${KVD_LUA_INCLUDE})
 target_link_libraries(kvd-worker PRIVATE kvd_mapreduce_sdk ${KVD_LUA} m kvd_options kvd_guest_options)

@@ -6,6 +6,8 @@
 #include <charconv>
 #include <cmath>
 
+#include "mapreduce/worker/lua_parsers.h"
+
 namespace kvd::mapreduce {
 namespace {
 
@@ -72,6 +74,7 @@ LuaGuest::~LuaGuest() {
 
 int LuaGuest::Prepare(lua_State* state) {
   OpenLibraries(state);
+  OpenParsers(state);
   lua_register(state, "emit", Emit);
   lua_register(state, "count", Count);
   lua_register(state, "print", Print);
