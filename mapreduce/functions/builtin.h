@@ -30,6 +30,12 @@ std::vector<Builtin> TextBuiltins();
 std::vector<Builtin> FieldBuiltins();
 std::vector<Builtin> JoinBuiltins();
 std::vector<Builtin> ListBuiltins();
+std::vector<Builtin> QueryBuiltins();
+std::vector<Builtin> TableJoinBuiltins();
+
+// join-pairs. With `keep_left`, a left value without a right one is joined to `no_right`.
+std::unique_ptr<ReduceFunction> MakeJoinPairs(bool keep_left, std::string separator,
+                                              std::string no_right);
 
 // An error that `record` is at fault for, if it is INVALID_ARGUMENT (a value that is no number, a
 // pair that is too great); any other is given back as it is.

@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "proto/bytes.h"
+#include "proto/csv.h"
 
 namespace kvd::mapreduce {
 namespace {
@@ -12,6 +14,7 @@ namespace {
 constexpr size_t kColumnsMax = 10'000;
 
 std::vector<std::string> SplitColumns(const std::string& text) {
+  if (auto quoted = SplitCsv(text); quoted && !text.empty()) return *quoted;
   std::vector<std::string> names;
   for (size_t begin = 0; !text.empty();) {
     size_t end = text.find(',', begin);
@@ -45,8 +48,8 @@ struct Naming {
   std::vector<std::string> columns;
 };
 
-FieldPlace PlaceOf(ParameterReader* p, const std::string& parameter, const Naming& naming) {
-  std::string name = p->Text(parameter);
+FieldPlace PlaceOf(ParameterReader* p, const WantedField& field, const Naming& naming) {
+  const std::string& name = field.name;
   if (name == "@key") return {FieldPlace::kKey, 0, ""};
   if (name == "@value") return {FieldPlace::kValue, 0, ""};
   if (naming.json) return {FieldPlace::kNamed, 0, PointerTo(name)};
@@ -59,8 +62,11 @@ FieldPlace PlaceOf(ParameterReader* p, const std::string& parameter, const Namin
   bool whole = error == std::errc() && end == name.data() + name.size();
   if (whole && column >= 1 && column <= kColumnsMax) return {FieldPlace::kColumn, column - 1, ""};
   if (naming.header && !name.empty()) return {FieldPlace::kNamed, 0, name};
-  p->Wrong(parameter, absl::StrCat("it must be @key, @value, a number from 1 to ", kColumnsMax,
-                                   " or one of the columns"));
+  p->Wrong(field.parameter,
+           absl::StrCat(name == p->Text(field.parameter) ? "it" : Printable(name),
+                        " must be @key, @value, a number from 1 to ", kColumnsMax,
+                        " or one of the columns", naming.columns.empty() ? "" : ": ",
+                        JoinCsv(naming.columns)));
   return {};
 }
 
@@ -79,21 +85,31 @@ std::vector<ParameterInfo> FieldParameters() {
           {"header", "false", "true: the first row of each value has the names of the fields"}};
 }
 
+std::vector<ParameterInfo> SideParameters() {
+  std::vector<ParameterInfo> all;
+  for (const char* name : {"left-format", "left-delimiter", "left-columns", "left-header",
+                           "right-format", "right-delimiter", "right-columns", "right-header"})
+    all.push_back({name, "", "for this side alone"});
+  return all;
+}
+
 std::unique_ptr<FieldReader> MakeFieldReader(ParameterReader* p,
-                                             const std::vector<std::string>& parameters) {
+                                             const std::vector<WantedField>& fields,
+                                             const std::string& side) {
+  auto own = [&](const std::string& name) {
+    return p->Text(side + name).empty() ? name : side + name;
+  };
   enum Format : size_t { kDelimited, kCsv, kJson };
-  size_t format = p->Choice("format", {"delimited", "csv", "json"});
-  std::string delimiter = p->Text("delimiter");
+  size_t format = p->Choice(own("format"), {"delimited", "csv", "json"});
+  std::string delimiter = p->Text(own("delimiter"));
   if (delimiter.size() > 1 || delimiter == "\"")
-    p->Wrong("delimiter", "it must be one byte, no \"");
+    p->Wrong(own("delimiter"), "it must be one byte, no \"");
   char byte = !delimiter.empty() ? delimiter[0] : format == kCsv ? ',' : '\t';
-  Naming naming{format == kJson, p->Flag("header"), SplitColumns(p->Text("columns"))};
-  if (naming.header && format == kJson) p->Wrong("header", "JSON objects name their fields");
+  Naming naming{format == kJson, p->Flag(own("header")), SplitColumns(p->Text(own("columns")))};
+  if (naming.header && format == kJson) p->Wrong(own("header"), "JSON objects name their fields");
   std::vector<FieldPlace> places;
-  places.reserve(parameters.size());
-  for (const std::string& parameter : parameters) {
-    places.push_back(PlaceOf(p, parameter, naming));
-  }
+  places.reserve(fields.size());
+  for (const WantedField& field : fields) places.push_back(PlaceOf(p, field, naming));
   if (format == kJson) return MakeJsonReader(std::move(places));
   return MakeColumnReader(std::move(places), byte, format == kCsv, naming.header);
 }

@@ -46,11 +46,20 @@ bool ReadsRows(const std::vector<FieldPlace>& places);
 // names.
 std::vector<ParameterInfo> FieldParameters();
 
-// `parameters`: names of those that name a field: a number from 1, a name among `columns` or of the
-// header (CSV and delimited), a name or a JSON pointer beginning with / (JSON), @key or @value.
-// Notes in `p` what is wrong.
+// The same for each side of a join: left-format, right-format and so on.
+std::vector<ParameterInfo> SideParameters();
+
+struct WantedField {
+  std::string parameter;  // that names it
+  // A number from 1, a name among `columns` or of the header (CSV and delimited), a name or a JSON
+  // pointer beginning with / (JSON), @key or @value.
+  std::string name;
+};
+// `side`: "left-" or "right-", whose parameters go before those for both. Notes in `p` what is
+// wrong.
 std::unique_ptr<FieldReader> MakeFieldReader(ParameterReader* p,
-                                             const std::vector<std::string>& parameters);
+                                             const std::vector<WantedField>& fields,
+                                             const std::string& side = "");
 
 // Of rows that are lines with a delimiter between fields. `quotes`: as RFC 4180 has them.
 // `header`: the first row names the fields.

@@ -4,6 +4,7 @@
 
 #include "mapreduce/functions/builtin.h"
 #include "mapreduce/functions/field_reader.h"
+#include "mapreduce/query/selection.h"
 
 namespace kvd::mapreduce {
 namespace {
@@ -53,10 +54,47 @@ class Fields final : public MapFunction {
   std::vector<std::string_view> fields_;
 };
 
+// The same with where, numbers or null, which cost time for each row. An empty key is a missing
+// one.
+class SelectedFields final : public MapFunction {
+ public:
+  explicit SelectedFields(ParameterReader* p)
+      : strict_(p->Choice("missing", {"skip", "error"}) == 1),
+        selection_(p, "key", [p](Compiler* compiler) { return KeyAndValue(p, compiler); }) {}
+
+  absl::Status Map(std::span<const Record> batch, Emitter* out) override {
+    Selection::Take emit = [&](std::span<const std::string> pair) {
+      if (!pair[0].empty() && !pair[1].empty()) return out->Emit(pair[0], pair[1]);
+      if (strict_) return absl::InvalidArgumentError("the row does not have the field");
+      out->Count("rows_without_field", 1);
+      return absl::OkStatus();
+    };
+    for (const Record& record : batch) {
+      absl::Status status = selection_.ForRows(record, emit);
+      if (!status.ok()) return Blame(status, "fields", record);
+    }
+    selection_.CountNulls(out);
+    return absl::OkStatus();
+  }
+
+ private:
+  static std::vector<Expression> KeyAndValue(ParameterReader* p, Compiler* compiler) {
+    Syntax value{Syntax::Kind::kColumn, p->Text("value")};
+    if (value.text.empty()) value = {Syntax::Kind::kNumber, "1"};
+    return {compiler->Any({Syntax::Kind::kColumn, p->Text("key")}),
+            p->Text("numbers") == "plain" ? compiler->Any(value) : compiler->Number(value)};
+  }
+
+  const bool strict_;
+  Selection selection_;
+};
+
 std::unique_ptr<MapFunction> MakeFields(ParameterReader* p) {
+  if (!p->Text("where").empty() || !p->Text("null").empty() || p->Text("numbers") != "plain")
+    return std::make_unique<SelectedFields>(p);
   bool count = p->Text("value").empty();
-  std::vector<std::string> wanted = {"key"};
-  if (!count) wanted.push_back("value");
+  std::vector<WantedField> wanted = {{"key", p->Text("key")}};
+  if (!count) wanted.push_back({"value", p->Text("value")});
   bool cells = p->Text("format") != "json" && p->Text("value") != "@value";
   return std::make_unique<Fields>(MakeFieldReader(p, wanted), count,
                                   p->Choice("missing", {"skip", "error"}) == 1, cells);
@@ -71,6 +109,7 @@ std::vector<Builtin> FieldBuiltins() {
       {"missing", "skip",
        "a row without one of them, or with an empty value: skip it, or error: the record is bad"}};
   for (const ParameterInfo& parameter : FieldParameters()) parameters.push_back(parameter);
+  for (const ParameterInfo& parameter : SelectionParameters()) parameters.push_back(parameter);
   return {{"fields", "one field of each row with another one", parameters, MakeFields}};
 }
 

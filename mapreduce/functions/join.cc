@@ -76,7 +76,8 @@ class JoinSides final : public MapFunction {
 std::unique_ptr<MapFunction> MakeJoinSides(ParameterReader* p) {
   auto side = [p](char tag, const char* prefix, const char* on) {
     JoinSides::Side made{tag, p->Text(prefix), nullptr};
-    if (!p->Text(on).empty()) made.on = MakeFieldReader(p, {on});
+    if (!p->Text(on).empty())
+      made.on = MakeFieldReader(p, {{on, p->Text(on)}}, std::string(prefix) + "-");
     return made;
   };
   JoinSides::Side left = side(kLeft, "left", "left-on");
@@ -89,13 +90,13 @@ std::unique_ptr<MapFunction> MakeJoinSides(ParameterReader* p) {
 
 class JoinPairs final : public ReduceFunction {
  public:
-  JoinPairs(bool keep_left, std::string separator)
-      : keep_left_(keep_left), separator_(std::move(separator)) {}
+  JoinPairs(bool keep_left, std::string separator, std::string no_right)
+      : keep_left_(keep_left), separator_(std::move(separator)), no_right_(std::move(no_right)) {}
 
   absl::Status Reduce(std::string_view key, Values* values, Emitter* out) override {
     absl::Status status = Collect(key, values);
     if (!status.ok()) return status;
-    if (right_.empty() && keep_left_) right_.emplace_back();
+    if (right_.empty() && keep_left_) right_.push_back(no_right_);
     for (const std::string& left : left_) {
       for (const std::string& right : right_) {
         pair_.assign(left).append(separator_).append(right);
@@ -131,12 +132,18 @@ class JoinPairs final : public ReduceFunction {
 
   const bool keep_left_;
   const std::string separator_;
+  const std::string no_right_;
   std::vector<std::string> left_;
   std::vector<std::string> right_;
   std::string pair_;
 };
 
 }  // namespace
+
+std::unique_ptr<ReduceFunction> MakeJoinPairs(bool keep_left, std::string separator,
+                                              std::string no_right) {
+  return std::make_unique<JoinPairs>(keep_left, std::move(separator), std::move(no_right));
+}
 
 std::vector<Builtin> JoinBuiltins() {
   std::vector<ParameterInfo> sides = {
@@ -145,6 +152,7 @@ std::vector<Builtin> JoinBuiltins() {
       {"left-on", "", "the left rows' field to join on; none: the key behind the prefix"},
       {"right-on", "", "the right rows' field to join on; none: the key behind the prefix"}};
   for (const ParameterInfo& parameter : FieldParameters()) sides.push_back(parameter);
+  for (const ParameterInfo& parameter : SideParameters()) sides.push_back(parameter);
   return {
       {"join-sides", "what rows of two prefixes are joined on, with side and value", sides,
        MakeJoinSides},
@@ -154,8 +162,7 @@ std::vector<Builtin> JoinBuiltins() {
         {"separator", "\t", "what stands between the two values"}},
        nullptr,
        [](ParameterReader* p) {
-         return std::make_unique<JoinPairs>(p->Choice("kind", {"inner", "left"}) == 1,
-                                            p->Text("separator"));
+         return MakeJoinPairs(p->Choice("kind", {"inner", "left"}) == 1, p->Text("separator"), "");
        }},
   };
 }

@@ -13,7 +13,8 @@ namespace {
 
 std::vector<Builtin> Gather() {
   std::vector<Builtin> all;
-  for (auto some : {BasicBuiltins, TextBuiltins, FieldBuiltins, JoinBuiltins, ListBuiltins}) {
+  for (auto some : {BasicBuiltins, TextBuiltins, FieldBuiltins, JoinBuiltins, ListBuiltins,
+                    QueryBuiltins, TableJoinBuiltins}) {
     std::vector<Builtin> more = some();
     std::move(more.begin(), more.end(), std::back_inserter(all));
   }

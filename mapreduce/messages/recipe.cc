@@ -16,12 +16,12 @@ namespace {
 using mapreduce::ParameterInfo;
 using mapreduce::Recipe;
 
-// The map function of joins, and its parameters that are the inputs' prefixes.
-constexpr std::string_view kJoinSides = "join-sides";
+// The parameters of a join that are the inputs' prefixes.
 constexpr const char* kJoinPrefixes[] = {"left", "right"};
 
 bool Joins(const JobSpec& spec) {
-  return spec.map.kind == CodeKind::kBuiltin && spec.map.text == kJoinSides;
+  return spec.map.kind == CodeKind::kBuiltin &&
+         (spec.map.text == "join-sides" || spec.map.text == "table-sides");
 }
 
 std::string WithoutDashes(std::string_view name) {

@@ -158,8 +158,22 @@ Parameters ArbitraryRows::ParametersOf(const std::vector<ParameterInfo>& known) 
   for (const ParameterInfo& parameter : known) {
     std::string name = parameter.name;
     if (parameter.fallback != nullptr && random_.Chance(0.4)) continue;
+    // Mostly left out, so that the functions are made as often as without them.
+    bool rare = name.ends_with("where") || name == "null" || name == "dates" ||
+                name.ends_with("-format") || name.ends_with("-delimiter") ||
+                name.ends_with("-columns") || name.ends_with("-header") ||
+                (name == "numbers" && known.size() > 1);
+    if (rare && random_.Chance(0.85)) continue;
     std::string value = random_.Chance(0.02) ? Bytes() : "";
     if (!value.empty()) {
+    } else if (name.ends_with("select")) {
+      value = Pick({"$1, $2", "count(), distinct($2)", "$1, sum($2), avg($2), median($2)",
+                    "t, top(2, a, b)", "month($1), max(text(@value))",
+                    "number($1), match(@key, '(.)/')", "min(", "'"});
+    } else if (name.ends_with("where")) {
+      value = Pick({"$1 > 1 or not $2 ~ 'a'", "t is not null and a != b", "$1 <= $2", "$1"});
+    } else if (name == "numbers" && known.size() > 1) {
+      value = Pick({"point", "comma"});
     } else if (name == "format") {
       value = Pick({"delimited", "csv", "json", "json"});
     } else if (name == "delimiter") {

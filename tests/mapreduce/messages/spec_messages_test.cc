@@ -121,7 +121,7 @@ TEST(JobSpecMessage, AJoinIsOfItsInputs) {
 TEST(JobSpecMessage, ErrorsSayWhatThereIs) {
   EXPECT_EQ(ErrorOf("recipe: 'words'"),
             "there is no recipe \"words\"; there are: copy, count-distinct, grep, group-by, "
-            "inverted-index, join, sample, sizes, sort-by-value, word-count");
+            "inverted-index, join, join-tables, query, sample, sizes, sort-by-value, word-count");
   EXPECT_EQ(ErrorOf("recipe: 'grep' parameters {key: 'patern' value: 'x'}"),
             "parameters: none of the job's functions knows \"patern\"; there are: pattern, emit, "
             "ignore-case, invert");

@@ -1,0 +1,71 @@
+#include "mapreduce/query/cells.h"
+
+#include <re2/re2.h>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "mapreduce/dataflow/wide_decimal.h"
+#include "proto/bytes.h"
+
+namespace kvd::mapreduce {
+namespace {
+
+// Empty if it is no number of the style. Thousands must be grouped in threes, or as in India, so
+// that 1,5 is never read as 15.
+std::string WithoutStyle(std::string_view cell, NumberStyle style) {
+  static const auto* currency = new RE2(R"(\p{Z}*(?:[A-Z]{0,2}\p{Sc}|\b[A-Z]{3}\b)\p{Z}*)");
+  static const auto* number = new RE2(
+      R"((?:\d+|[1-9]\d{0,2}(?:(?:[,'’\p{Z}]\d{3})+|(?:,\d\d)+,\d{3}))(?:\.\d+)?(?:[eE][-+]?\d+)?)");
+  std::string text = absl::StrReplaceAll(absl::StripAsciiWhitespace(ToAbsl(cell)), {{"−", "-"}});
+  RE2::Replace(&text, *currency, " ");
+  absl::StripAsciiWhitespace(&text);
+  if (style == NumberStyle::kComma) absl::StrReplaceAll({{",", "."}, {".", ","}}, &text);
+  if (text.ends_with('-')) text = "-" + text.substr(0, text.size() - 1);
+  if (text.starts_with('(') && text.ends_with(')')) text = "-" + text.substr(1, text.size() - 2);
+  bool negative = text.starts_with('-');
+  if (negative || text.starts_with('+')) text.erase(0, 1);
+  absl::StripAsciiWhitespace(&text);
+  if (text.starts_with('.')) text.insert(0, "0");
+  if (!RE2::FullMatch(text, *number)) return "";
+  std::erase_if(text, [](char c) { return !absl::ascii_isgraph(c) || c == ',' || c == '\''; });
+  return negative ? "-" + text : text;
+}
+
+}  // namespace
+
+absl::StatusOr<std::string> ReadNumber(std::string_view cell, NumberStyle style) {
+  std::string text = style == NumberStyle::kPlain
+                         ? std::string(absl::StripAsciiWhitespace(ToAbsl(cell)))
+                         : WithoutStyle(cell, style);
+  if (ParseNumber(text).ok()) return text;
+  return absl::InvalidArgumentError(
+      absl::StrCat(Printable(cell),
+                   " is no number; -p numbers=point reads $1,234.5, -p numbers=comma 1.234,5, -p "
+                   "null=n/a leaves n/a out; "
+                   "text(X) and time(X) compare texts and dates"));
+}
+
+absl::StatusOr<absl::Time> ReadTime(std::string_view cell, const std::string& format) {
+  absl::Time time;
+  auto reads = [&](absl::string_view as) {
+    // %Y takes the 24 of 1/2/24 for a year.
+    return absl::ParseTime(as, ToAbsl(cell), &time, nullptr) && time != absl::InfiniteFuture() &&
+           absl::ToCivilYear(time, absl::UTCTimeZone()).year() >= 1000;
+  };
+  constexpr const char* kIso[] = {"%Y-%m-%d",
+                                  "%Y-%m-%dT%H:%M:%E*S%Ez",
+                                  "%Y-%m-%d %H:%M:%E*S",
+                                  "%Y-%m-%dT%H:%M:%E*S",
+                                  "%Y-%m-%d %H:%M:%E*S %Ez",
+                                  "%Y-%m-%d %H:%M",
+                                  "%Y-%m-%dT%H:%M"};
+  if (format.empty() ? std::any_of(std::begin(kIso), std::end(kIso), reads) : reads(format))
+    return time;
+  return absl::InvalidArgumentError(absl::StrCat(
+      Printable(cell), " is no date of the form ",
+      format.empty() ? "2030-01-31 or 2030-01-31T12:00:00Z; -p dates=%d/%m/%Y names another"
+                     : format));
+}
+
+}  // namespace kvd::mapreduce

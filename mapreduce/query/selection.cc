@@ -1,0 +1,77 @@
+#include "mapreduce/query/selection.h"
+
+#include "absl/strings/str_split.h"
+#include "proto/bytes.h"
+#include "proto/utf8.h"
+
+namespace kvd::mapreduce {
+
+std::vector<ParameterInfo> SelectionParameters() {
+  return {{"where", "", "only rows that meet it, such as status >= 500 and path ~ '^/api'"},
+          {"numbers", "plain", "plain: 1234.5; point: $1,234.50; comma: 1.234,50 EUR"},
+          {"dates", "", "their form as for strptime, such as %d/%m/%Y; else ISO 8601"},
+          {"null", "", "texts that stand for no value, with commas between, such as n/a,NULL"}};
+}
+
+std::vector<Syntax> ListIn(ParameterReader* p, const std::string& parameter) {
+  if (p->Text(parameter).empty()) return {};
+  auto list = ParseList(p->Text(parameter));
+  if (list.ok()) return *std::move(list);
+  p->Wrong(parameter, FromAbsl(list.status().message()));
+  return {};
+}
+
+Selection::Selection(ParameterReader* p, const std::string& parameter, const Compile& compile,
+                     const std::string& side) {
+  null_texts_ = absl::StrSplit(p->Text("null"), ',', absl::SkipEmpty());
+  Compiler compiler(static_cast<NumberStyle>(p->Choice("numbers", {"plain", "point", "comma"})),
+                    p->Text("dates"));
+  std::vector<WantedField> wanted;
+  auto note = [&](const std::string& of) {
+    if (!compiler.status().ok()) p->Wrong(of, FromAbsl(compiler.status().message()));
+    while (wanted.size() < compiler.columns().size())
+      wanted.push_back({of, compiler.columns()[wanted.size()]});
+  };
+  expressions_ = compile(&compiler);
+  note(parameter);
+  std::vector<Syntax> where = ListIn(p, side + "where");
+  if (where.size() > 1) compiler.Wrong("conditions are joined by \"and\", not by commas");
+  if (!where.empty()) where_ = compiler.Truth(where[0]);
+  note(side + "where");
+  for (const WantedField& field : wanted) {
+    std::string counter = ("nulls in " + side + field.name).substr(0, 64);
+    while (!IsUtf8(counter)) counter.pop_back();
+    nulls_.emplace_back(counter, 0);
+  }
+  // A reader without a field takes a whole value for one row.
+  if (wanted.empty()) wanted.push_back({parameter, "1"});
+  reader_ = MakeFieldReader(p, wanted, side);
+}
+
+absl::Status Selection::ForRows(const Record& record, const Take& take) {
+  reader_->Open(record);
+  while (true) {
+    absl::StatusOr<bool> more = reader_->Next(&row_.fields);
+    if (!more.ok() || !*more) return more.status();
+    for (size_t i = 0; i < nulls_.size(); ++i) {
+      std::string_view& field = row_.fields[i];
+      if (std::count(null_texts_.begin(), null_texts_.end(), field) > 0) field = "";
+      nulls_[i].second += field.empty();
+    }
+    if (!where_ || where_->value(&row_) == "true") {
+      values_.clear();
+      for (const Expression& expression : expressions_) values_.push_back(expression.value(&row_));
+      if (row_.status.ok()) row_.status = take(values_);
+    }
+    if (!row_.status.ok()) return std::exchange(row_.status, absl::OkStatus());
+  }
+}
+
+void Selection::CountNulls(Emitter* out) {
+  constexpr size_t kCountersMax = 16;
+  for (auto& [counter, count] : std::span(nulls_).first(std::min(nulls_.size(), kCountersMax))) {
+    if (count > 0) out->Count(counter, std::exchange(count, 0));
+  }
+}
+
+}  // namespace kvd::mapreduce

@@ -1,0 +1,37 @@
+// The values of some expressions, for each row that meets the parameter `where`. One thread.
+#pragma once
+
+#include "mapreduce/functions/field_reader.h"
+#include "mapreduce/query/expression.h"
+
+namespace kvd::mapreduce {
+
+// where, numbers, dates, null.
+std::vector<ParameterInfo> SelectionParameters();
+// The list in a parameter; empty if that is. Notes in `p` what is wrong.
+std::vector<Syntax> ListIn(ParameterReader* p, const std::string& parameter);
+
+class Selection {
+ public:
+  using Compile = std::function<std::vector<Expression>(Compiler*)>;
+  using Take = std::function<absl::Status(std::span<const std::string> values)>;
+
+  // Notes in `p` what is wrong, as of `parameter`. `side`: see MakeFieldReader.
+  Selection(ParameterReader* p, const std::string& parameter, const Compile& compile,
+            const std::string& side = "");
+
+  absl::Status ForRows(const Record& record, const Take& take);
+  // Counts the nulls of each column since the last call: that shows a misspelt JSON field.
+  void CountNulls(Emitter* out);
+
+ private:
+  std::unique_ptr<FieldReader> reader_;
+  std::vector<Expression> expressions_;
+  std::optional<Expression> where_;
+  std::vector<std::string> null_texts_;
+  std::vector<std::pair<std::string, int64_t>> nulls_;  // a counter for each field
+  RowInHand row_;
+  std::vector<std::string> values_;
+};
+
+}  // namespace kvd::mapreduce
