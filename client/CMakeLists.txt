@@ -38,6 +38,13 @@ kvd_library(kvd_backup
   DEPS kvd_client kvd_store_calls
   PRIVATE_DEPS kvd_durable_file absl::time zstd)
 
+# Files as people have them, and how their records are stored.
+kvd_library(kvd_files
+  SRCS files/bytes.cc files/guess_table.cc files/json.cc files/layout.cc files/loader.cc files/paths.cc files/record_file.cc files/shape.cc files/unpack.cc
+  HDRS files/bytes.h files/json.h files/layout.h files/loader.h files/paths.h files/record_file.h files/seen_keys.h files/shape.h
+  DEPS kvd_client kvd_vocabulary absl::flat_hash_set xxhash
+  PRIVATE_DEPS lzma z zstd)
+
 # The command line.
 find_library(KVD_EDIT edit REQUIRED)
 kvd_library(kvd_cluster_client
@@ -52,10 +59,10 @@ kvd_library(kvd_kvctl_format
   DEPS kvd_vocabulary kvd_proto absl::statusor absl::strings absl::time
   PRIVATE_DEPS kvd_client)
 kvd_library(kvd_kvctl_rows
-  SRCS kvctl/job_rows.cc
-  HDRS kvctl/job_rows.h
+  SRCS kvctl/job_rows.cc kvctl/tables/table_text.cc
+  HDRS kvctl/job_rows.h kvctl/tables/table_text.h
   DEPS kvd_kvctl_format
-  PRIVATE_DEPS kvd_durable_file)
+  PRIVATE_DEPS kvd_durable_file kvd_query_syntax)
 add_executable(kvctl
   kvctl/arguments.cc kvctl/arguments.h kvctl/change_files.cc kvctl/change_files.h kvctl/ask_stores.cc kvctl/ask_stores.h kvctl/cluster_commands.cc
   kvctl/completion.cc kvctl/completion.h kvctl/config_commands.cc kvctl/context.cc kvctl/context.h
@@ -70,10 +77,11 @@ add_executable(kvctl
   kvctl/transfer_commands.h kvctl/transfer_progress.cc kvctl/transfer_progress.h kvctl/txn_command.cc kvctl/verify_command.cc kvctl/watch_command.cc
   kvctl/security/access_commands.cc kvctl/security/cert_commands.cc kvctl/security/certificates.cc kvctl/security/certificates.h
   kvctl/security/password.h kvctl/security/probe.cc kvctl/security/probe.h
+  kvctl/import_pairs.cc kvctl/job_chain.cc kvctl/tables/export_rows.cc kvctl/tables/job_tables.cc kvctl/tables/job_tables.h
   kvctl/operations/backup_commands.cc kvctl/operations/restore_command.cc
   kvctl/operations/debug_command.cc kvctl/operations/doctor_command.cc)
 target_compile_options(kvctl PRIVATE ${KVD_BUILD_FAST})
-target_link_libraries(kvctl PRIVATE kvd_backup kvd_tls kvd_client kvd_cluster_client kvd_kvctl_format kvd_kvctl_rows kvd_durable_file kvd_steady_wait CLI11::CLI11
+target_link_libraries(kvctl PRIVATE kvd_backup kvd_files kvd_query_syntax kvd_tls kvd_client kvd_cluster_client kvd_kvctl_format kvd_kvctl_rows kvd_durable_file kvd_steady_wait CLI11::CLI11
   ${KVD_EDIT} kvd_options)
 set_target_properties(kvctl PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME kvctl)

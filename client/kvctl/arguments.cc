@@ -160,11 +160,11 @@ class CommandLine {
     option->add_result(number ? PlainNumber(name, value, is_signed) : value);
   }
 
-  // The first positional argument that has no value yet.
+  // The first positional argument that has no value yet, or takes any number of files.
   CLI::Option* Free() const {
     for (CLI::Option* option :
          at_->get_options([](CLI::Option* each) { return each->get_positional(); })) {
-      if (option->count() < WantedBy(*option)) return option;
+      if (option->count() < WantedBy(*option) || option->get_type_name() == "FILES") return option;
     }
     return nullptr;
   }

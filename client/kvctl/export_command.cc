@@ -14,6 +14,7 @@ struct ExportArgs {
   std::string format = "json";
   std::string prefix;
   bool resume = false;
+  bool verbatim = false;
 };
 
 class Exporter {
@@ -118,14 +119,25 @@ void AddExportCommand(CLI::App& app, Context& context) {
       app.add_subcommand("export", "Write every key and value, at one timestamp, to a file");
   command->add_option("file", args->file, "The file; - for standard output")->required();
   command->add_option("--prefix", args->prefix, "Only keys that start with this");
-  command->add_option("--format", args->format, kRecordFormats)
-      ->check(CLI::IsMember({"json", "raw"}))
+  command
+      ->add_option("--format", args->format,
+                   "json, raw: keys and values; csv, jsonl, text: the rows alone")
+      ->check(CLI::IsMember({"json", "raw", "csv", "jsonl", "text"}))
       ->capture_default_str();
   command->add_flag("--resume", args->resume,
                     "Go on behind the last record of an export that was interrupted, at its "
                     "timestamp");
+  command->add_flag("--verbatim", args->verbatim,
+                    "In CSV, put no ' before cells that a spreadsheet would run");
   command->footer(kRecordFooter);
-  command->callback([&context, args] { Exporter(context, *args).Run(); });
+  command->callback([&context, args] {
+    if (args->format == "json" || args->format == "raw") return Exporter(context, *args).Run();
+    if (args->resume)
+      throw Failure{absl::InvalidArgumentError("--resume needs --format json or raw")};
+    std::string prefix = OrFail(context.Bytes(args->prefix));
+    ExportRows(context, {args->file, args->format, prefix, args->verbatim},
+               {.start = prefix, .end = PrefixEnd(prefix)});
+  });
 }
 
 }  // namespace kvd::kvctl

@@ -1,11 +1,9 @@
-// import: every record of a file, resumable.
-#include <cerrno>
-#include <cstring>
-#include <filesystem>
-#include <fstream>
-
+// import: its options, and which way each file takes.
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "client/kvctl/importer.h"
+#include "client/files/loader.h"
+#include "client/files/paths.h"
+#include "client/kvctl/format.h"
 #include "client/kvctl/input_files.h"
 #include "client/kvctl/transfer_commands.h"
 #include "client/kvctl/transfer_progress.h"
@@ -14,151 +12,182 @@ namespace kvd::kvctl {
 namespace {
 
 struct ImportArgs {
-  std::string file;
-  std::string format = "json";
-  bool resume = false;
-  size_t window = 256;
+  std::vector<std::string> paths;
+  std::string name;
+  PairImport pairs;
+  files::Hints hints;
+  files::LoadOptions load;
 };
 
-class FileImport {
- public:
-  FileImport(Context& context, const ImportArgs& args)
-      : context_(context),
-        args_(args),
-        from_input_(args.file == "-"),
-        state_(args.file + ".kvctl-import"),
-        client_(OrFail(context.client())),
-        importer_(client_, args.window),
-        time_(client_) {}
+files::Bytes OpenImported(const Context& context, const std::string& path) {
+  if (path == "-") StandardInput(context);  // refused in the shell
+  return OrFail(files::OpenBytes(path));
+}
 
-  void Run() {
-    if (args_.resume && from_input_)
-      throw Failure{absl::InvalidArgumentError("--resume: standard input can't be resumed")};
-    std::ifstream file;
-    if (!from_input_) file.open(args_.file, std::ios::binary);
-    if (!from_input_ && !file) FailToOpen(args_.file);
-    std::error_code ignored;
-    TransferProgress progress("imported",
-                              from_input_ ? 0 : std::filesystem::file_size(args_.file, ignored));
-    absl::Status status = Send(from_input_ ? StandardInput(context_) : file, &progress);
-    absl::Status sent = importer_.Wait();
-    if (!sent.ok())
-      status =
-          absl::Status(sent.code(), absl::StrCat(args_.file, ":", std::string(sent.message())));
-    progress.Done(records_, bytes_);
-    if (expired_ > 0) std::cerr << "left out " << expired_ << " records that have expired\n";
-    if (!status.ok()) Fail(status);
-    std::filesystem::remove(state_, ignored);
-    if (context_.json()) {
-      std::cout << "{\"imported\": " << records_ << ", \"expired\": " << expired_ << "}\n";
+void ImportPairFiles(Context& context, ImportArgs& args) {
+  if (args.hints.format == "raw") args.pairs.format = "raw";
+  for (const std::string& path : args.paths) {
+    files::Bytes bytes = OpenImported(context, args.pairs.file = path);
+    if (!files::CompressionOf(bytes.Peek(8)).empty()) bytes = files::Unpack(std::move(bytes));
+    // Raw lines may hold any bytes.
+    std::string encoding = args.hints.encoding;
+    if (encoding.empty() && args.pairs.format == "json")
+      encoding = files::GuessEncoding(bytes.Peek(8).substr(0, 8));
+    if (!encoding.empty()) bytes = files::Decode(std::move(bytes), encoding);
+    ImportPairs(context, args.pairs, &bytes);
+  }
+}
+
+absl::Status LoadFiles(Context& context, ImportArgs& args, files::Loader* loader) {
+  std::vector<files::NamedPath> paths = OrFail(files::ListFiles(args.paths));
+  if (!args.name.empty() && paths.size() != 1)
+    return absl::InvalidArgumentError("--name is for one file");
+  std::string told;
+  for (const auto& [path, name] : paths) {
+    auto file = files::RecordFile::Open(name, OpenImported(context, path), args.hints);
+    if (!file.ok())
+      return {file.status().code(), absl::StrCat(path, ": ", file.status().message())};
+    if (std::exchange(told, Describe(file->shape())) != told)
+      args.load.note(absl::StrCat(Escape(path), ": ", told));
+    if (file->shape().kind == files::Shape::Kind::kKeysAndValues) {
+      if (!args.load.key.empty())
+        return absl::InvalidArgumentError(path + " has its own keys: --key needs --format jsonl");
+      args.pairs.file = path;
+      ImportPairs(context, args.pairs, &file->bytes());
+      continue;
     }
+    if (args.pairs.resume)
+      return absl::InvalidArgumentError(
+          "--resume is for lines of key and value; --replace imports a file anew");
+    absl::Status loaded = loader->Load(path, args.name.empty() ? name : args.name, &*file);
+    if (!loaded.ok()) return loaded;
   }
+  return absl::OkStatus();
+}
 
- private:
-  // The number of lines that need not be sent again.
-  uint64_t Skipped() const {
-    uint64_t lines = 0;
-    if (args_.resume) std::ifstream(state_) >> lines;
-    return lines;
-  }
+// Gives the exit code.
+int ImportRecords(Context& context, ImportArgs& args) {
+  TransferProgress progress("imported", 0);
+  args.load.progress = [&](uint64_t records, uint64_t bytes) {
+    if (records % 256 == 0) progress.Show(records, bytes);
+  };
+  args.load.note = [&](const std::string& line) {
+    progress.Clear();
+    std::cerr << line << "\n";
+  };
+  files::Loader loader(OrFail(context.client()), args.load);
+  absl::Status status = LoadFiles(context, args, &loader);
+  status.Update(loader.Flush());
+  uint64_t records = loader.records(), repeats = loader.repeated_keys();
+  progress.Clear();
+  if (!status.ok() && records > 0)
+    status = {status.code(), absl::StrCat(status.message(), "; up to ", records,
+                                          " records are stored: import again with --replace")};
+  OrFail(status);
+  if (records + loader.refused() == 0 && !args.pairs.file.empty()) return 0;
+  progress.Done(records, loader.bytes());
+  if (repeats > 0)
+    std::cerr << repeats << " records repeat a key, and the last one counts: " << records - repeats
+              << " keys are stored\n";
+  if (loader.refused() > 0) std::cerr << "refused " << loader.refused() << " records\n";
+  if (context.json())
+    std::cout << "{\"imported\": " << records << ", \"repeated_keys\": " << repeats
+              << ", \"refused\": " << loader.refused() << "}\n";
+  return loader.refused() > 0 ? kFileFailed : 0;
+}
 
-  absl::Status Send(std::istream& in, TransferProgress* progress) {
-    constexpr uint64_t kRecordsPerNote = 10'000;
-    RecordFormat format = args_.format == "json" ? RecordFormat::kJson : RecordFormat::kRaw;
-    uint64_t skip = Skipped();
-    for (std::string text; std::getline(in, text); ++line_) {
-      bytes_ += text.size() + 1;
-      if (line_ < skip || text.empty()) continue;
-      auto record = ParseRecord(format, text);
-      if (!record.ok()) {
-        return absl::InvalidArgumentError(
-            absl::StrCat(args_.file, ":", line_ + 1, ": ", std::string(record.status().message())));
-      }
-      bool more = true;
-      absl::Status status = Put(*record, &more);
-      if (!status.ok() || !more) return status;
-      progress->Show(records_, bytes_);
-      if (!from_input_ && records_ % kRecordsPerNote == 0) NoteProgress();
-    }
-    if (!in.bad()) return absl::OkStatus();
-    read_error_ = true;
-    return absl::UnavailableError(absl::StrCat(from_input_ ? "standard input" : args_.file,
-                                               " can't be read: ", std::strerror(errno)));
-  }
+constexpr char kWithPrefix[] = "With --prefix";
 
-  // One that has expired is left out. `more` is false once a put has failed.
-  absl::Status Put(const TransferRecord& record, bool* more) {
-    std::chrono::milliseconds ttl(0);
-    if (record.expires_ms != 0) {
-      auto now = time_.Millis(record.key);
-      if (!now.ok()) return now.status();
-      if (record.expires_ms <= *now) {
-        ++expired_;
-        return absl::OkStatus();
-      }
-      ttl = std::chrono::milliseconds(record.expires_ms - *now);
-    }
-    *more = importer_.Put(line_, record, ttl);
-    if (*more) ++records_;
-    return absl::OkStatus();
-  }
-
-  // Where --resume goes on. Whether it could be written.
-  bool NoteProgress() {
-    std::ofstream state(state_, std::ios::trunc);
-    state << importer_.AcknowledgedBefore(line_) << "\n" << std::flush;
-    return state.good();
-  }
-
-  [[noreturn]] void Fail(const absl::Status& status) {
-    std::string message(status.message());
-    // Of a directory, say, there is nothing to go on with.
-    if (!from_input_ && line_ > 0) {
-      std::vector<std::string> words = {"import", "--resume"};
-      if (args_.format != "json") words.insert(words.end(), {"--format", args_.format});
-      words.push_back(args_.file);
-      absl::StrAppend(
-          &message,
-          NoteProgress()
-              ? absl::StrCat("; once that is put right, to go on: ", context_.Command(words))
-              : absl::StrCat("; ", state_, " can't be written: ", std::strerror(errno),
-                             "; import it anew"));
-    }
-    throw Failure{absl::Status(status.code(), message), read_error_ ? kFileFailed : 0};
-  }
-
-  Context& context_;
-  const ImportArgs& args_;
-  const bool from_input_;
-  const std::string state_;
-  Client* const client_;
-  Importer importer_;
-  ClusterTime time_;
-  uint64_t line_ = 0;  // from 0
-  uint64_t bytes_ = 0;
-  uint64_t records_ = 0;
-  uint64_t expired_ = 0;
-  bool read_error_ = false;
-};
+void AddRecordOptions(CLI::App* command, ImportArgs* args) {
+  files::Hints& hints = args->hints;
+  auto add = [&](const char* name, const char* help,
+                 const std::function<void(const std::string&)>& set) {
+    return command->add_option_function<std::string>(name, set, help)->group(kWithPrefix);
+  };
+  auto add_list = [&](const char* name, const char* help, std::vector<std::string>* list) {
+    add(name, help, [=](const std::string& text) {
+      *list = SplitCsv(text).value_or(std::vector{text});
+    })->join(',');
+  };
+  auto add_choice = [&](const char* name, const char* help, std::optional<bool>* choice) {
+    add(name, help, [=](const std::string& text) {
+      *choice = text == "yes";
+    })->check(CLI::IsMember({"yes", "no"}));
+  };
+  add_list("--key", "Columns that make the key, with commas between; else FILE/LINE",
+           &args->load.key);
+  add_list("--columns", "Names of the columns, with commas between", &hints.columns);
+  add("--delimiter", "One character, or tab", [&hints](const std::string& text) {
+    hints.delimiter = text == "tab" || text == "\\t" ? '\t' : text[0];
+    if (hints.delimiter != '\t' &&
+        (text.size() != 1 || text.find_first_of("\"\r\n") == 0 || !absl::ascii_isascii(text[0])))
+      throw Failure{absl::InvalidArgumentError(
+          "--delimiter " + Escape(text) + ": it must be tab, or one ASCII character but a quote")};
+  });
+  add_choice("--header", "Whether the first row names the columns", &hints.header);
+  add_choice("--quotes", "Whether fields may stand in quotes", &hints.quotes);
+  add_choice("--trim", "Whether spaces around fields are dropped", &hints.trim);
+  add_choice("--comments", "Whether rows that begin with # are left out", &hints.comments);
+  for (CLI::Option* option :
+       {command->add_option("--line-end", hints.line_end, "lf is for CRLF too")
+            ->check(CLI::IsMember({"lf", "cr"})),
+        command->add_option("--skip", hints.skip, "Lines to leave out at the beginning"),
+        command->add_flag("--ragged", hints.ragged, "Take rows with fewer fields than the header"),
+        command->add_option("--name", args->name, "In keys, in place of the file's name"),
+        command->add_flag("--replace", args->load.replace,
+                          "Delete the records of an earlier file of the same name"),
+        command->add_option("--bad-records", args->load.bad_records,
+                            "Stop when more are refused; else 100")})
+    option->group(kWithPrefix);
+}
 
 }  // namespace
 
 void AddTransferCommands(CLI::App& app, Context& context, int* exit_code) {
-  (void)exit_code;
   auto args = std::make_shared<ImportArgs>();
-  CLI::App* command = app.add_subcommand("import", "Put every record of a file");
-  command->add_option("file", args->file, "The file; - for standard input")->required();
-  command->add_option("--format", args->format, kRecordFormats)
-      ->check(CLI::IsMember({"json", "raw"}))
-      ->capture_default_str();
-  command->add_flag("--resume", args->resume, "Go on where an import of this file stopped");
-  command->add_option("--window", args->window, "Puts under way at once")
+  CLI::App* command =
+      app.add_subcommand("import", "Put every record of files: CSV, JSON, logs, or an export");
+  command
+      ->add_option("file", args->paths,
+                   "Files or folders, also gzip, zstd or xz; - for standard input")
+      ->required()
+      ->type_name("FILES");
+  command->add_option("--prefix", args->load.prefix,
+                      "What the keys begin with; without it a file has keys and values");
+  command
+      ->add_option("--format", args->hints.format,
+                   "Else guessed, or without --prefix json; value: a whole file")
+      ->check(CLI::IsMember({"json", "raw", "csv", "tsv", "jsonl", "json-array", "text", "value"}));
+  command->add_option("--encoding", args->hints.encoding,
+                      "Such as UTF-8, UTF-16LE, Latin-1, Windows-1252; else guessed");
+  command->add_flag("--resume", args->pairs.resume,
+                    "Go on where an import of keys and values stopped");
+  command
+      ->add_option("--window", args->pairs.window,
+                   "Most puts of keys and values under way; fewer while stores lag")
       ->check(CLI::Range(1, 16384))
       ->capture_default_str();
+  AddRecordOptions(command, args.get());
   command->footer(std::string(kRecordFooter) +
                   "\nA key lives until the time that its record names; one that has passed is left "
-                  "out.");
-  command->callback([&context, args] { FileImport(context, *args).Run(); });
+                  "out.\nExit code 1: some records were refused.");
+  command->callback([&context, args, command, exit_code] {
+    args->pairs.prefix = args->load.prefix = OrFail(context.Bytes(args->load.prefix));
+    const std::string& format = args->hints.format;
+    bool pairs = format == "json" || format == "raw";
+    if (!pairs && !args->load.prefix.empty()) {
+      *exit_code = ImportRecords(context, *args);
+      return;
+    }
+    if (!pairs && !format.empty())
+      throw Failure{absl::InvalidArgumentError("--format " + format + " needs --prefix")};
+    for (const CLI::Option* option : command->get_options()) {
+      if (option->get_group() == kWithPrefix && option->count() > 0)
+        throw Failure{absl::InvalidArgumentError(
+            option->get_name() + " needs --prefix, and another --format than json or raw")};
+    }
+    ImportPairFiles(context, *args);
+  });
   AddExportCommand(app, context);
 }
 

@@ -7,11 +7,13 @@
 namespace kvd::kvctl {
 
 bool Importer::Put(uint64_t line, const TransferRecord& record, std::chrono::milliseconds ttl) {
+  constexpr size_t kOpenBytesMax = 4 << 20;
   {
     MutexLock lock(&mutex_);
-    while (open_.size() >= window_ && failure_.ok()) changed_.Wait(&mutex_);
+    while ((open_.size() >= window_ || open_bytes_ > kOpenBytesMax) && failure_.ok())
+      changed_.Wait(&mutex_);
     if (!failure_.ok()) return false;
-    open_.insert(line);
+    open_bytes_ += open_[line] = record.key.size() + record.value.size();
   }
   WriteOptions options;
   options.ttl = ttl;
@@ -27,7 +29,7 @@ void Importer::Ended(uint64_t line, const std::string& key, const absl::Status& 
   constexpr size_t kShownBytesMax = 100;
   MutexLock lock(&mutex_);
   if (status.ok()) {
-    open_.erase(line);
+    open_bytes_ -= open_.extract(line).mapped();
   } else if (failure_.ok()) {
     std::string shown = Escape(key.substr(0, kShownBytesMax));
     failure_ = absl::Status(status.code(), absl::StrCat(line + 1, ": key ", shown,
@@ -46,7 +48,7 @@ absl::Status Importer::Wait() {
 
 uint64_t Importer::AcknowledgedBefore(uint64_t next) {
   MutexLock lock(&mutex_);
-  return open_.empty() ? next : *open_.begin();
+  return open_.empty() ? next : open_.begin()->first;
 }
 
 absl::StatusOr<uint64_t> ClusterTime::Millis(const std::string& key) {

@@ -2,8 +2,8 @@
 #pragma once
 
 #include <chrono>
+#include <map>
 #include <optional>
-#include <set>
 #include <string>
 
 #include "absl/status/status.h"
@@ -15,7 +15,7 @@ namespace kvd::kvctl {
 
 class Importer {
  public:
-  // Up to `window` puts are under way.
+  // Up to `window` puts, or about 4 MiB, are under way.
   Importer(Client* client, size_t window) : client_(client), window_(window) {}
 
   // Waits for room, then sends. False once a put has failed.
@@ -33,7 +33,8 @@ class Importer {
   uint64_t sent_ = 0;
   Mutex mutex_;
   ConditionVariable changed_;
-  std::set<uint64_t> open_ ABSL_GUARDED_BY(mutex_);
+  std::map<uint64_t, size_t> open_ ABSL_GUARDED_BY(mutex_);  // bytes by line
+  size_t open_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t ended_ ABSL_GUARDED_BY(mutex_) = 0;
   absl::Status failure_ ABSL_GUARDED_BY(mutex_);
 };

@@ -1,30 +1,12 @@
 #include "client/kvctl/job_options.h"
 
-#include <cerrno>
-#include <cstring>
-#include <filesystem>
-#include <fstream>
-#include <iterator>
-
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/kvctl/job_spec.h"
-#include "proto/files.h"
 
 namespace kvd::kvctl {
 namespace {
-
-absl::StatusOr<std::string> ReadWhole(const std::string& path) {
-  if (path == "-") return ReadAll(std::cin);
-  std::error_code error;
-  if (std::filesystem::is_directory(path, error))
-    return absl::InvalidArgumentError(path + " can't be read: it is a directory");
-  std::ifstream in(path, std::ios::binary);
-  std::string text = ReadAll(in);
-  if (in.is_open() && !in.bad()) return text;
-  return absl::InvalidArgumentError(path + " can't be read: " + std::strerror(errno));
-}
 
 struct LimitFlag {
   const char* name;
@@ -102,6 +84,11 @@ std::shared_ptr<JobOptions> JobOptions::AddTo(CLI::App* command) {
       ->add_option("-p,--parameter", o->parameters_,
                    "NAME=VALUE for the job's code; may be repeated")
       ->allow_extra_args(false);
+  command->add_option("--select", o->select_,
+                      "For query: columns and totals, such as 'shop, sum(amount)'");
+  command->add_option(
+      "--where", o->where_,
+      "For query, group-by and count-distinct: only such rows, as in 'status >= 500'");
   command->add_option("--file", o->file_,
                       "A spec in JSON or Protobuf's text format; the other options go before it");
   command->add_option("--name", o->name_, "For people; else the recipe's");
@@ -188,21 +175,8 @@ void JobOptions::CheckTexts() const {
   }
 }
 
-v1::JobSpec JobOptions::Spec(const Context& context) const {
-  v1::JobSpec spec;
+v1::JobSpec JobOptions::WithOptions(const Context& context, v1::JobSpec spec) const {
   BytesOf bytes = [&context](const std::string& text) { return context.Bytes(text); };
-  if (!file_.empty()) {
-    // Scripts are looked for beside the spec.
-    std::filesystem::path folder = std::filesystem::path(file_).parent_path();
-    auto read = [&](const std::string& path) { return ReadWhole((folder / path).string()); };
-    auto parsed = ParseSpec(OrFail(ReadWhole(file_)), read);
-    if (!parsed.ok()) {
-      throw Failure{
-          absl::Status(parsed.status().code(),
-                       absl::StrCat(file_, ": ", std::string(parsed.status().message())))};
-    }
-    spec = *std::move(parsed);
-  }
   CheckTexts();
   if (!recipe_.empty()) SetRecipe(&spec);
   if (!inputs_.empty()) spec.clear_inputs();
@@ -223,6 +197,8 @@ v1::JobSpec JobOptions::Spec(const Context& context) const {
     absl::Status status = ParseParameter(text, &spec);
     if (!status.ok()) throw Failure{status};
   }
+  if (select_) OrFail(ParseParameter("select=" + *select_, &spec));
+  if (where_) OrFail(ParseParameter("where=" + *where_, &spec));
   SetCode(&spec);
   if (!aggregator_.empty()) spec.set_aggregator(kAggregators.at(aggregator_));
   if (top_) spec.set_top(*top_);

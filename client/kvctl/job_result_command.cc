@@ -7,6 +7,7 @@
 #include "client/kvctl/job_commands.h"
 #include "client/kvctl/job_rows.h"
 #include "client/kvctl/job_view.h"
+#include "client/kvctl/tables/job_tables.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -103,6 +104,7 @@ void AddJobResultCommand(CLI::App* job, Context& context) {
       throw Failure{absl::InvalidArgumentError("--format text: files are json or csv")};
     }
     client::ResultReader reader(&client, args->job, args->partition);
+    if (args->to.empty() && PrintResultTable(status.spec(), &reader, format, args->limit)) return;
     if (args->to.empty()) return Print(&reader, format, args->limit);
     Store(context, &reader, format, args->to, status);
   });

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <array>
 #include <cerrno>
 #include <cstdio>
 #include <filesystem>
@@ -12,6 +13,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "client/kvctl/format.h"
+#include "client/kvctl/tables/table_text.h"
+#include "proto/csv.h"
 #include "proto/files.h"
 #include "raft/log/durable_file.h"
 
@@ -20,16 +23,6 @@ namespace {
 
 constexpr char kManifest[] = "manifest.json";
 constexpr char kTemporary[] = ".new";
-
-std::string CsvField(std::string_view bytes) {
-  if (bytes.find_first_of(",\"\r\n") == std::string_view::npos) return std::string(bytes);
-  std::string out = "\"";
-  for (char c : bytes) {
-    if (c == '"') out += '"';
-    out += c;
-  }
-  return out + "\"";
-}
 
 absl::Status SyncFile(const std::string& path) {
   int fd = open(path.c_str(), O_RDONLY | O_CLOEXEC);
@@ -46,7 +39,7 @@ std::string RowText(RowFormat format, std::string_view key, std::string_view val
     case RowFormat::kText: return absl::StrCat(Escape(key), "\t", Escape(value), "\n");
     case RowFormat::kJson:
       return absl::StrCat("{", JsonBytes("key", key), ", ", JsonBytes("value", value), "}\n");
-    case RowFormat::kCsv: return absl::StrCat(CsvField(key), ",", CsvField(value), "\n");
+    case RowFormat::kCsv: return JoinCsv(std::array{key, value}) + "\n";
   }
   return "";
 }
@@ -57,6 +50,7 @@ ResultDirectory::~ResultDirectory() {
 }
 
 absl::Status ResultDirectory::Begin(const v1::JobStatus& job) {
+  columns_ = ResultColumns(job.spec());
   job_ = absl::StrCat("{\"job_id\": \"", job.job_id(), "\", \"submitted\": \"", job.submitted(),
                       "\", \"name\": ", JsonText(job.spec().name()), ", ");
   std::error_code error;
@@ -79,14 +73,21 @@ absl::Status ResultDirectory::Add(const v1::FetchResultResponse& page) {
     absl::Status status = EndFile();
     if (!status.ok()) return status;
   }
+  TableText table{format_, columns_};
   if (name_.empty()) {
     partition_ = page.partition();
     name_ =
         absl::StrFormat("part-%05d.%s", partition_, format_ == RowFormat::kCsv ? "csv" : "jsonl");
     file_.open(path_ + "/" + name_ + kTemporary, std::ios::binary | std::ios::trunc);
     if (!file_) return FileError(path_ + "/" + name_ + kTemporary);
+    if (!columns_.empty()) file_ << table.Header();
   }
-  for (const auto& row : page.rows()) file_ << RowText(format_, row.key(), row.value());
+  for (const auto& row : page.rows()) {
+    auto text =
+        columns_.empty() ? RowText(format_, row.key(), row.value()) : table.Rows(row.value());
+    if (!text.ok()) return text.status();
+    file_ << *text;
+  }
   file_rows_ += static_cast<uint64_t>(page.rows_size());
   return file_ ? absl::OkStatus() : FileError(path_ + "/" + name_ + kTemporary);
 }

@@ -5,6 +5,7 @@
 #include <fstream>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "kvd/v1/jobs.pb.h"
@@ -41,9 +42,10 @@ class ResultDirectory {
 
   const std::string path_;
   const RowFormat format_;
-  std::string job_;    // as the manifest begins
-  std::string files_;  // what the manifest says of them
-  std::string name_;   // of the open file; empty: none is
+  std::vector<std::string> columns_;  // of a result that is a table
+  std::string job_;                   // as the manifest begins
+  std::string files_;                 // what the manifest says of them
+  std::string name_;                  // of the open file; empty: none is
   uint32_t partition_ = 0;
   uint64_t file_rows_ = 0;
   uint64_t rows_ = 0;

@@ -6,6 +6,7 @@
 #include "client/kvctl/job_text.h"
 #include "client/kvctl/job_view.h"
 #include "client/kvctl/message_json.h"
+#include "client/kvctl/tables/job_tables.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -62,6 +63,8 @@ void ShowEnd(const Context& context, client::JobsClient* client, const v1::JobSt
   // Rows are alone on standard output, and where a job has failed there are none.
   (done && !is_inline ? std::cout : std::cerr) << JobText(job) << std::flush;
   if (rows) {
+    client::ResultReader reader(client, job.job_id(), std::nullopt);
+    if (PrintResultTable(job.spec(), &reader, RowFormat::kText, limit)) return;
     ForRows(client, job.job_id(), limit, [](const auto& row) {
       std::cout << RowText(RowFormat::kText, row.key(), row.value());
     });
@@ -83,8 +86,11 @@ void AddRun(CLI::App* job, Context& context, int* exit_code) {
       "A spec in a file has the fields of JobSpec (proto/kvd/v1/jobs.proto), such as\n"
       "  {\"recipe\": \"word-count\", \"inputs\": [{\"prefix\": \"books/\"}], \"map\": {\"lua\": "
       "\"@map.lua\"}}\n"
-      "where @PATH stands for the script in that file, beside the spec.\n"
+      "where @PATH stands for the script in that file, beside the spec. Lines of --- part a chain "
+      "of jobs.\n"
       "Examples:\n"
+      "  kvctl job run query --select 'shop, avg(amount)' --where 'amount > 0' --input "
+      "prefix:sales/\n"
       "  kvctl job run word-count --input prefix:books/ --output prefix:counts/\n"
       "  kvctl job run group-by -p key=2 -p value=5 --input prefix:orders/ --output csv\n"
       "  kvctl job run --map lua:map.lua --aggregator sum --input range:a..m --limit 20");
@@ -92,13 +98,22 @@ void AddRun(CLI::App* job, Context& context, int* exit_code) {
   auto limit = std::make_shared<uint64_t>(0);
   run->add_option("--limit", *limit, "Of an inline output, print at most so many rows");
   run->callback([&context, options, limit, exit_code] {
-    v1::JobSpec spec = options->Spec(context);
+    std::vector<v1::JobSpec> chain = options->Chain(context);
     client::JobsClient client = JobsOf(context);
-    v1::JobStatus over = AwaitJob(context, &client, Submit(&client, spec));
-    *exit_code = ExitCodeOf(over);
-    auto kind = spec.output().kind();
-    bool is_inline = kind == v1::JobOutput::INLINE || kind == v1::JobOutput::KIND_UNSPECIFIED;
-    ShowEnd(context, &client, over, is_inline, *limit);
+    for (v1::JobSpec& spec : chain) {
+      AddLayouts(context, &spec);
+      v1::JobStatus over = AwaitJob(context, &client, Submit(&client, spec));
+      *exit_code = ExitCodeOf(over);
+      auto kind = spec.output().kind();
+      bool is_inline = kind == v1::JobOutput::INLINE || kind == v1::JobOutput::KIND_UNSPECIFIED;
+      if (&spec != &chain.back() && !is_inline && !context.json()) {
+        std::cerr << WarningsText(over) << JobText(over);
+      } else {
+        ShowEnd(context, &client, over, is_inline, *limit);
+      }
+      if (*exit_code != 0) return;
+      SaveResultLayout(context, over.spec());
+    }
   });
 }
 
@@ -110,6 +125,9 @@ void AddSubmit(CLI::App* job, Context& context) {
     v1::JobSpec spec = options->Spec(context);
     client::JobsClient client = JobsOf(context);
     uint64_t id = Submit(&client, spec);
+    if (!spec.output().prefix().empty() &&
+        (spec.recipe() == "query" || spec.recipe() == "join-tables"))
+      std::cerr << "kvctl: only job run notes the columns of an output prefix\n";
     std::cout << (context.json() ? absl::StrCat("{\"job_id\": \"", id, "\"}\n")
                                  : absl::StrCat(id, "\n"));
   });

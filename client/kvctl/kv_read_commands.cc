@@ -6,6 +6,7 @@
 #include "absl/strings/escaping.h"
 #include "client/kvctl/format.h"
 #include "client/kvctl/kv_commands.h"
+#include "client/kvctl/transfer_commands.h"
 #include "proto/key_range.h"
 
 namespace kvd::kvctl {
@@ -14,7 +15,7 @@ namespace {
 struct ScanArgs {
   std::string prefix, start, end;
   uint64_t limit = 0, at = 0;
-  bool reverse = false, keys_only = false, count = false, stale = false;
+  bool reverse = false, keys_only = false, count = false, stale = false, table = false;
 };
 
 ReadOptions ReadOptionsOf(bool stale, uint64_t at) {
@@ -62,6 +63,8 @@ void RunScan(Context& context, const ScanArgs& args) {
   uint64_t count = 0;
   // No key with the prefix is in the range: the last page of many ends like that.
   if (!range.Empty() || asked.Empty()) {
+    if (args.table)
+      return ExportRows(context, {"-", context.json() ? "jsonl" : "table", range.start}, options);
     auto scanner = OrFail(context.client())->Scan(options);
     while (scanner->Next()) ShowRow(context, *scanner, args.keys_only);
     if (!scanner->status().ok()) throw Failure{scanner->status()};
@@ -124,6 +127,11 @@ void AddScanCommand(CLI::App& app, Context& context) {
   command->add_flag("--keys-only", args->keys_only, "Without values");
   command->add_flag("--count", args->count, "Only count");
   command->add_flag("--stale", args->stale, "Any replica may answer, up to 10 s behind");
+  command
+      ->add_flag("--table", args->table,
+                 "The rows of an imported table, under the names of their columns")
+      ->excludes("--count")
+      ->excludes("--keys-only");
   command->callback([&context, args] { RunScan(context, *args); });
 }
 

@@ -1,14 +1,33 @@
 // import and export, by file, and the help that they share.
 #pragma once
 
+#include "client/files/bytes.h"
 #include "client/kvctl/context.h"
 
 namespace kvd::kvctl {
 
+struct PairImport {
+  std::string file;
+  std::string format = "json";  // or raw
+  std::string prefix;           // put before each key
+  bool resume = false;
+  size_t window = 4096;
+};
+// import_pairs.cc: lines that have a key and a value each, as export writes them.
+void ImportPairs(Context& context, const PairImport& args, files::Bytes* text);
+
+struct RowExport {
+  std::string file = "-";
+  std::string format;  // csv, jsonl, text, or table: with tabs, as scan prints it
+  std::string prefix;
+  bool verbatim = false;
+};
+// tables/export_rows.cc: the values of a scan, without their keys.
+void ExportRows(Context& context, const RowExport& args, const ScanOptions& scan);
+
 // export_command.cc
 void AddExportCommand(CLI::App& app, Context& context);
 
-inline constexpr const char* kRecordFormats = "json: a JSON object a line; raw: KEY TAB VALUE";
 inline constexpr const char* kRecordFooter =
     "json: {\"key\": ..., \"value\": ...}, with key_base64 or value_base64 for bytes that are no "
     "UTF-8, and\n"

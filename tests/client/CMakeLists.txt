@@ -5,3 +5,4 @@ kvd_test(controller_client_test SRCS controller_client_test.cc DEPS kvd_cluster_
 kvd_test(jobs_client_test SRCS job_convert_test.cc jobs_test.cc DEPS kvd_client kvd_store_calls)
 kvd_test(job_text_test SRCS job_spec_test.cc job_text_test.cc DEPS kvd_kvctl_rows)
 kvd_test(kvctl_text_test SRCS kvctl_text_test.cc txn_script_test.cc DEPS kvd_kvctl_format GTest::gmock)
+kvd_test(record_file_test SRCS record_file_test.cc DEPS kvd_files)

@@ -67,6 +67,7 @@ class Unconnected {
         << " --timeout-ms 20 \"$@\"\n";
     std::filesystem::permissions(scratch_.path() + "/kvctl", std::filesystem::perms::owner_all);
     // Files that examples name.
+    std::ofstream(scratch_.path() + "/sales.csv") << "shop,amount\na,1\n";
     std::ofstream(scratch_.path() + "/map.lua") << "function map(key, value) emit(key, 1) end";
     std::ofstream(scratch_.path() + "/report.json")
         << R"({"recipe": "word-count", "inputs": [{"prefix": "books/"}]})";

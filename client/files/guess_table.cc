@@ -1,0 +1,176 @@
+// Delimiter, quoting, title and header of a table, from its first lines.
+#include <map>
+#include <set>
+#include <span>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "client/files/shape.h"
+
+namespace kvd::files {
+namespace {
+
+using Cells = std::vector<std::string>;
+using Lines = std::vector<std::string_view>;
+
+struct SampledRow {
+  size_t line;  // from 0
+  Cells cells;
+  size_t filled;
+};
+
+struct Sample {
+  std::vector<SampledRow> rows;  // without empty ones
+  size_t malformed = 0;
+  size_t width = 0;     // the most frequent number of fields above 1
+  size_t of_width = 0;  // rows
+};
+
+Sample TakeSample(const Lines& lines, const Shape& shape) {
+  Sample sample;
+  CsvParser parser(shape.dialect);
+  std::map<size_t, size_t> widths;
+  for (size_t at = shape.skip; at < lines.size(); ++at) {
+    if (shape.comments && lines[at].starts_with('#')) continue;
+    size_t first = at;
+    CsvParser::Row row = parser.Feed(lines[at]);
+    while (row == CsvParser::Row::kOpen && ++at < lines.size()) row = parser.Feed(lines[at]);
+    const Cells& cells = parser.fields();
+    size_t filled = cells.size() - std::count(cells.begin(), cells.end(), "");
+    if (row == CsvParser::Row::kMalformed) ++sample.malformed;
+    if (row != CsvParser::Row::kWhole || filled == 0) continue;
+    sample.rows.push_back({first, cells, filled});
+    if (cells.size() > 1 && ++widths[cells.size()] > sample.of_width) {
+      sample.width = cells.size();
+      ++sample.of_width;
+    }
+  }
+  return sample;
+}
+
+// A number, a date or a time, rather than a name.
+bool IsFigure(const std::string& cell) {
+  auto digits = std::count_if(cell.begin(), cell.end(), absl::ascii_isdigit);
+  auto letters = std::count_if(cell.begin(), cell.end(), absl::ascii_isalpha);
+  return digits > 2 * letters && !absl::ascii_isalpha(cell[0]);
+}
+
+bool IsYear(const std::string& cell) { return cell.size() == 4 && cell > "1800" && cell < "2200"; }
+
+// Above 0: the first row names the columns. Below: it is data. 0: nothing tells.
+int HeaderEvidence(std::span<const SampledRow> rows) {
+  const Cells& first = rows[0].cells;
+  int evidence = 0;
+  for (size_t column = 0; column < first.size(); ++column) {
+    const std::string& cell = first[column];
+    size_t figures = 0, years = 0, filled = 0, equal = 0;
+    for (const SampledRow& row : rows.subspan(1)) {
+      if (column >= row.cells.size() || row.cells[column].empty() || row.cells == first) continue;
+      ++filled;
+      figures += IsFigure(row.cells[column]);
+      years += IsYear(row.cells[column]);
+      equal += row.cells[column] == cell;
+    }
+    if (IsYear(cell) && filled > 2 * years) continue;
+    if (IsFigure(cell) || equal > 0) {
+      --evidence;
+    } else if (!cell.empty() && 2 * figures > filled) {
+      ++evidence;
+    }
+  }
+  return evidence;
+}
+
+// The one that splits most rows alike. The comma is last: it is common within fields.
+char GuessDelimiter(const Lines& lines, Shape shape) {
+  char best = ',';
+  size_t most = 0;
+  shape.dialect.trims = true;
+  for (char delimiter : {'\t', ';', '|', ','}) {
+    shape.dialect.delimiter = delimiter;
+    Sample sample = TakeSample(lines, shape);
+    // What splits few of the rows is text within one column.
+    if (sample.of_width <= most || 3 * sample.of_width < sample.rows.size()) continue;
+    most = sample.of_width;
+    best = delimiter;
+  }
+  return best;
+}
+
+void GuessDialect(const Lines& lines, const Hints& hints, Shape* shape) {
+  std::string_view first = shape->skip < lines.size() ? lines[shape->skip] : "";
+  CsvDialect& dialect = shape->dialect;
+  shape->comments = hints.comments.value_or(first.starts_with('#'));
+  dialect.quotes = hints.quotes.value_or(true);
+  bool declared = first.starts_with("sep=") && first.find_first_of("\r\n") == 5;  // by Excel
+  if (declared) ++shape->skip;
+  dialect.delimiter = hints.delimiter.value_or(hints.format == "tsv" ? '\t'
+                                               : declared            ? first[4]
+                                                          : GuessDelimiter(lines, *shape));
+  Sample sample = TakeSample(lines, *shape);
+  if (!hints.quotes && dialect.delimiter == '\t' && sample.malformed > 0) dialect.quotes = false;
+  // A first column may be called #, or hold such values.
+  size_t first_width = SplitCsv(first, dialect.delimiter).value_or(Cells()).size();
+  if (!hints.comments && (first_width == sample.width || sample.rows.empty()))
+    shape->comments = false;
+  if (sample.rows.empty()) return;
+  const Cells& cells = sample.rows.back().cells;
+  auto padded = [](const std::string& cell) { return cell.starts_with(' '); };
+  const Cells& top = sample.rows.front().cells;
+  dialect.trims =
+      hints.trim.value_or(top.size() > 1 && std::all_of(top.begin() + 1, top.end(), padded) &&
+                          std::any_of(cells.begin(), cells.end(), padded));
+}
+
+// How many rows stand above the header, as a title does.
+size_t TitleRows(const Sample& sample) {
+  constexpr size_t kRowsMax = 20;
+  for (size_t i = 0; i < std::min(sample.rows.size(), kRowsMax); ++i) {
+    const SampledRow& row = sample.rows[i];
+    if (row.filled == 1 || 2 * row.cells.size() <= sample.width) continue;
+    return HeaderEvidence(std::span(sample.rows).subspan(i)) >= 0 ? i : 0;
+  }
+  return 0;
+}
+
+// A column without a name is called column_N, a name that comes again NAME_N.
+Cells UniqueNames(Cells names) {
+  std::set<std::string> taken;
+  for (size_t i = 0; i < names.size(); ++i) {
+    absl::StripAsciiWhitespace(&names[i]);
+    if (names[i].empty()) names[i] = absl::StrCat("column_", i + 1);
+    while (!taken.insert(names[i]).second) absl::StrAppend(&names[i], "_", i + 1);
+  }
+  return names;
+}
+
+}  // namespace
+
+bool GuessTable(const Lines& lines, const Hints& hints, Shape* shape) {
+  shape->kind = Shape::Kind::kTable;
+  GuessDialect(lines, hints, shape);
+  Sample sample = TakeSample(lines, *shape);
+  if (sample.rows.empty()) return false;
+  size_t titles = hints.skip || hints.header == false ? 0 : TitleRows(sample);
+  auto rows = std::span(sample.rows).subspan(titles);
+  if (titles > 0) shape->skip = rows[0].line;
+  int evidence = HeaderEvidence(rows);
+  bool has_header = hints.header.value_or(evidence >= (hints.columns.empty() ? 0 : 1) ||
+                                          rows[0].cells == hints.columns);
+  if (has_header) shape->header = rows[0].cells;
+  Cells names = shape->header;
+  size_t used = 0;  // columns up to the last one with a value
+  for (const SampledRow& row : rows) {
+    for (size_t i = used; i < row.cells.size(); ++i) used = row.cells[i].empty() ? used : i + 1;
+  }
+  names.resize(has_header ? std::min(used, names.size()) : used);
+  shape->columns = UniqueNames(hints.columns.empty() ? names : hints.columns);
+  shape->ragged = hints.ragged || !has_header;
+  bool regular = rows.size() > 1 && 10 * sample.of_width >= 9 * (rows.size() + sample.malformed);
+  // Prose and logs have commas too.
+  bool plain_names = evidence == 0 && lines[rows[0].line].find(' ') == std::string_view::npos;
+  return regular &&
+         (evidence > 0 || plain_names || (shape->dialect.delimiter == '\t' && titles == 0));
+}
+
+}  // namespace kvd::files

@@ -1,0 +1,149 @@
+#include "client/files/loader.h"
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "client/files/json.h"
+#include "proto/bytes.h"
+#include "proto/key_range.h"
+#include "proto/limits.h"
+
+namespace kvd::files {
+namespace {
+
+absl::StatusOr<bool> HasKeys(Client* client, const KeyRange& range) {
+  auto scanner = client->Scan({.start = range.start, .end = range.end, .limit = 1});
+  if (scanner->Next()) return true;
+  if (scanner->status().ok()) return false;
+  return scanner->status();
+}
+
+Layout LayoutOf(const Shape& shape) {
+  if (shape.kind == Shape::Kind::kTable) return {"csv", shape.dialect.delimiter, shape.columns};
+  if (shape.kind == Shape::Kind::kText || shape.kind == Shape::Kind::kValue)
+    return {"text", '\n', {"line"}};
+  return {"json"};
+}
+
+// By its name, or its number from 1. The number of columns if there is none.
+size_t ColumnOf(const Shape& shape, const std::string& name) {
+  size_t at = std::find(shape.columns.begin(), shape.columns.end(), name) - shape.columns.begin();
+  size_t number = 0;
+  return at == shape.columns.size() && absl::SimpleAtoi(name, &number) ? std::min(number - 1, at)
+                                                                       : at;
+}
+
+}  // namespace
+
+absl::Status Loader::AgreeOnLayout(const Shape& shape) {
+  if (!had_keys_) {
+    auto has = HasKeys(client_, {options_.prefix, PrefixEnd(options_.prefix)});
+    if (!has.ok()) return has.status();
+    had_keys_ = *has;
+    auto known = FindLayout(client_, options_.prefix);
+    if (!known.ok()) return known.status();
+    if (*has) layout_ = *known;
+    if (*has && !options_.key.empty())
+      options_.note("the prefix has keys already: records replace those of the same key");
+  }
+  Layout layout = LayoutOf(shape);
+  if (!layout_) return SaveLayout(client_, options_.prefix, layout_.emplace(layout));
+  if (layout.format == layout_->format && layout.columns == layout_->columns)
+    return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      absl::StrCat("it is ", Describe(layout), ", but ", Printable(options_.prefix), " holds ",
+                   Describe(*layout_),
+                   ": name another --prefix or delete this one, or see --format and --columns"));
+}
+
+absl::Status Loader::Prepare(const std::string& name, const Shape& shape) {
+  for (const std::string& column : options_.key) {
+    if (LayoutOf(shape).format == "json" || ColumnOf(shape, column) < shape.columns.size())
+      continue;
+    return absl::InvalidArgumentError(
+        absl::StrCat("--key ", column, " is no column: the file is ", Describe(LayoutOf(shape))));
+  }
+  absl::Status agreed = AgreeOnLayout(shape);
+  if (!agreed.ok() || !*had_keys_ || !options_.key.empty()) return agreed;
+  std::string start = options_.prefix + name;
+  KeyRange own = shape.kind == Shape::Kind::kValue ? KeyRange{start, start + '\0'}
+                                                   : KeyRange{start + "/", PrefixEnd(start + "/")};
+  if (options_.replace) return client_->DeleteRange(own.start, own.end).status();
+  auto has = HasKeys(client_, own);
+  if (!has.ok() || !*has) return has.status();
+  return absl::FailedPreconditionError(
+      Printable(own.start, kKeyBytesMax) +
+      " holds a file of this name: --replace deletes it first, --name keeps both");
+}
+
+std::string Loader::KeyOf(const std::string& name, const Shape& shape, FileRecord* record) const {
+  if (shape.kind == Shape::Kind::kValue) return options_.prefix + name;
+  if (options_.key.empty())
+    return absl::StrCat(options_.prefix, name, "/", absl::Dec(record->number, absl::kZeroPad10));
+  bool is_table = shape.kind == Shape::Kind::kTable;
+  std::map<std::string, JsonField> fields;
+  if (!is_table) fields = *JsonFields(record->text);
+  std::string key = options_.prefix;
+  for (const std::string& column : options_.key) {
+    const std::string& part =
+        is_table ? record->cells[ColumnOf(shape, column)] : fields[column].text;
+    if (part.empty()) record->fault = "--key " + column + " has no value";
+    // So that a/b with c is not a with b/c.
+    key += &column == &options_.key.back()
+               ? part
+               : absl::StrReplaceAll(part, {{"%", "%25"}, {"/", "%2F"}}) + "/";
+  }
+  return key;
+}
+
+absl::Status Loader::Put(std::string key, std::string value) {
+  options_.progress(++records_, bytes_ += value.size());
+  if (options_.key.empty() || !seen_.Add(key))
+    return writer_.Add(Operation::Put(std::move(key), std::move(value)));
+  later_bytes_ += key.size() + value.size() + 2 * sizeof(std::string);
+  later_[std::move(key)] = std::move(value);
+  return later_bytes_ < (32 << 20) ? absl::OkStatus() : Flush();
+}
+
+absl::Status Loader::Flush() {
+  absl::Status status = writer_.Flush();
+  for (auto& [key, value] : std::exchange(later_, {})) {
+    if (status.ok()) status = writer_.Add(Operation::Put(key, std::move(value)));
+  }
+  later_bytes_ = 0;
+  return status.ok() ? writer_.Flush() : status;
+}
+
+absl::Status Loader::Load(const std::string& path, const std::string& name, RecordFile* file) {
+  const Shape& shape = file->shape();
+  FileRecord record;
+  bool more = file->Next(&record);
+  absl::Status status = more || !shape.columns.empty() ? Prepare(name, shape) : absl::OkStatus();
+  if (!status.ok()) return {status.code(), absl::StrCat(path, ": ", status.message())};
+  for (; more; more = status.ok() && file->Next(&record)) {
+    std::string key = record.fault.empty() ? KeyOf(name, shape, &record) : "";
+    if (shape.kind == Shape::Kind::kTable) record.text = JoinCsv(record.cells, layout_->delimiter);
+    if (key.size() > kKeyBytesMax)
+      record.fault =
+          absl::StrCat("the key has ", key.size(), " bytes, the limit is ", kKeyBytesMax);
+    if (record.fault.empty() && record.text.size() > kValueBytesMax)
+      record.fault = absl::StrCat("the value has ", record.text.size(), " bytes, the limit is ",
+                                  kValueBytesMax);
+    if (record.fault.empty()) {
+      status = Put(std::move(key), std::exchange(record.text, {}));
+      continue;
+    }
+    options_.note(absl::StrCat(path, ":", record.line, ": refused: ", record.fault));
+    if (++refused_ > options_.bad_records)
+      status = absl::InvalidArgumentError(
+          absl::StrCat("more records were refused than --bad-records ", options_.bad_records));
+  }
+  if (file->repeated_headers() > 0)
+    options_.note(absl::StrCat(path, ": left out ", file->repeated_headers(),
+                               " rows that repeat the header"));
+  status.Update(file->status());
+  return {status.code(), absl::StrCat(path, ": ", status.message(),
+                                      "; the import stopped behind line ", file->lines())};
+}
+
+}  // namespace kvd::files

@@ -1,0 +1,59 @@
+// What a file is taken for, by its name and its beginning. Pure.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "proto/csv.h"
+
+namespace kvd::files {
+
+// What the user says of a file. The rest is guessed.
+struct Hints {
+  std::string format;  // csv, tsv, jsonl, json-array, text or value
+  std::string encoding;
+  std::string line_end;  // lf or cr
+  std::optional<char> delimiter;
+  std::optional<bool> header, quotes, trim, comments;
+  std::optional<size_t> skip;
+  std::vector<std::string> columns;
+  bool ragged = false;
+};
+
+struct Shape {
+  enum class Kind {
+    kTable,
+    kJsonLines,
+    kJsonValues,  // one after the other, each on any number of lines
+    kJsonArray,
+    kKeysAndValues,  // as kvctl export writes them
+    kText,
+    kValue
+  };
+  Kind kind = Kind::kValue;
+  std::string compression;
+  std::string encoding;
+  char line_end = '\n';
+  size_t skip = 0;  // lines at the beginning that are left out
+
+  // Of a table.
+  CsvDialect dialect;
+  bool comments = false;             // lines that begin with # are left out
+  bool ragged = false;               // a row may have fewer fields than there are columns
+  std::vector<std::string> header;   // as in the file; empty: it has none
+  std::vector<std::string> columns;  // all different
+};
+
+// The name of a format that has records, but is not read here; empty: it is none of them.
+std::string ForeignFormat(std::string_view head);
+// Sets all but compression and encoding. `head`: whole lines, in UTF-8.
+absl::Status GuessShape(const std::string& name, std::string_view head, const Hints& hints,
+                        Shape* shape);
+// Sets the fields of a table, and `skip`. Gives whether the lines by themselves look like a table.
+bool GuessTable(const std::vector<std::string_view>& lines, const Hints& hints, Shape* shape);
+// One line, for people.
+std::string Describe(const Shape& shape);
+
+}  // namespace kvd::files

@@ -1,0 +1,18 @@
+// Jobs that read or write tables.
+#pragma once
+
+#include "client/kvctl/context.h"
+#include "client/kvctl/job_rows.h"
+#include "client/src/jobs_client.h"
+
+namespace kvd::kvctl {
+
+// Gives a job that reads fields the format and the columns of its inputs, unless it names a format.
+void AddLayouts(Context& context, v1::JobSpec* spec);
+// Notes the columns of the prefix that a finished job has written a table to.
+void SaveResultLayout(Context& context, const v1::JobSpec& spec);
+// Prints the rows of at most `limit` keys (0: all) under a header. False: the result is no table.
+bool PrintResultTable(const v1::JobSpec& spec, client::ResultReader* reader, RowFormat format,
+                      uint64_t limit);
+
+}  // namespace kvd::kvctl
