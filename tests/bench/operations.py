@@ -1,7 +1,7 @@
 #!/usr/bin/python3 -B
-"""Measures TLS, users, the audit log and backups on three stores, with tests/run.sh's build.
+"""Measures TLS, the audit log, encryption, backups and imports, with tests/run.sh's build.
 
-  tests/bench/operations.py [throughput] [handshakes] [backup]
+  tests/bench/operations.py [throughput] [encryption] [handshakes] [backup] [files]
 """
 import contextlib
 import json
@@ -20,12 +20,13 @@ sys.path += [str(TESTS / "operations"), str(TESTS / "released")]
 from stores import BIN, Cluster, run, until  # noqa: E402
 
 
-def load(cluster, keys, user=None):
+def load(cluster, keys, user=None, value_bytes=256):
     """Puts a second, pipelined."""
     tls = {"KVD_TLS_DIR": str(cluster.certs / f"user-{user}")} if user else {}
     bench = BIN.parent / "tests/bench/kvbench"
     told = run(bench, "--target", "kvd-pipeline", "--workload", "load", "--keys", keys,
-               "--in-flight", 256, "--json", "--connect", cluster.address(), env=os.environ | tls)
+               "--value-bytes", value_bytes, "--in-flight", 256, "--json",
+               "--connect", cluster.address(), env=os.environ | tls)
     return json.loads(told)["ops_per_second"]
 
 
@@ -38,12 +39,41 @@ def throughput():
             cluster.ctl("role", "grant", "app", "read,write", "")
             cluster.ctl("user", "add", "app", "--roles", "app")
             cluster.ctl("auth", "enable")
-        rounds = [[load(plain, 100_000), load(secure, 100_000, "app"),
-                   load(audited, 100_000, "app")] for _ in range(21)]
+        rounds = [[load(plain, 50_000), load(secure, 50_000, "app"),
+                   load(audited, 50_000, "app")] for _ in range(15)]
     print(f"without TLS: {statistics.median(rates[0] for rates in rounds):.0f} puts/s")
     for n, name in ((1, "TLS and users / neither"), (2, "with the audit log / without")):
         quartiles = statistics.quantiles(rates[n] / rates[n - 1] for rates in rounds)
         print(f"{name}, quartiles:", *(f"{ratio:.3f}" for ratio in quartiles))
+
+
+def encryption():
+    """One store."""
+    flags = ["--encryption-key-command", "openssl rand -hex 32"]
+    for keys, size in ((60_000, 256), (10_000, 4096)):
+        with Cluster(1) as plain, Cluster(1, *flags) as encrypted:
+            quartiles = statistics.quantiles(
+                load(encrypted, keys, value_bytes=size) / load(plain, keys, value_bytes=size)
+                for _ in range(15))
+        print(f"{size} B, encrypted / plain, quartiles:", *(f"{ratio:.2f}" for ratio in quartiles))
+
+
+def files():
+    """A log of 500 MB, and a thousand small files, into one store."""
+    with Cluster(1) as cluster:
+        (cluster.home / "small").mkdir()
+        for n in range(1000):
+            (cluster.home / f"small/{n}.txt").write_text(f"file {n}\n" * 20)
+        with open(cluster.home / "access.log", "w") as log:
+            log.writelines(
+                f'10.{n % 251}.{n % 241}.{n % 13} - - [01/Mar/2030:12:{n % 60:02}:00 +0000] "GET '
+                f'/shop/items/{n * 7919 % 1000003} HTTP/1.1" {200 + n % 4 * 100} {n * 31 % 99991} '
+                '"-" "Mozilla/5.0 (X11; Linux x86_64) Firefox"\n' for n in range(3_650_000))
+        print((cluster.home / "access.log").stat().st_size, "bytes")
+        for name in ("small", "access.log"):
+            began = time.monotonic()
+            cluster.ctl("import", cluster.home / name, "--prefix", name + "/")
+            print(f"{name}: {time.monotonic() - began:.1f} s")
 
 
 def cpu_seconds(process):
@@ -76,19 +106,20 @@ def handshakes(count=2000):
 
 
 def backup():
-    with Cluster(3) as source, Cluster(3) as target:
+    with Cluster(3) as source, Cluster(3) as target, Cluster(1) as single:
         load(source, 1_000_000)
         for cluster, *words in ((source, "backup", "create", source.home / "backups"),
                                 (source, "export", source.home / "export"),
+                                (single, "restore", source.home / "backups"),
                                 (target, "restore", source.home / "backups")):
             began = time.monotonic()
             cluster.ctl(*words)
-            print(f"{words[0]}: {time.monotonic() - began:.1f} s")
+            print(f"{words[0]}, {cluster.size} stores: {time.monotonic() - began:.1f} s")
         assert target.ctl("scan", "--count") == source.ctl("scan", "--count")
 
 
 if __name__ == "__main__":
-    parts = {part.__name__: part for part in (throughput, handshakes, backup)}
+    parts = {part.__name__: part for part in (throughput, encryption, handshakes, backup, files)}
     if not set(sys.argv[1:]) <= set(parts):
         sys.exit(__doc__)
     for chosen in sys.argv[1:] or parts:

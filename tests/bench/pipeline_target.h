@@ -7,6 +7,7 @@
 
 #include "client/network/grpc_network.h"
 #include "client/src/convert.h"
+#include "client/src/security.h"
 #include "proto/check.h"
 #include "tests/bench/unary_target.h"
 
@@ -17,11 +18,13 @@ namespace kvd::bench {
 class PipelineKvd : public LoopTarget {
  public:
   explicit PipelineKvd(const TargetOptions& options) {
+    Security security = client::SecurityOf(Credentials::FromEnvironment().value()).value();
     // A session draws from the loop's randomness.
-    Post([this, options] {
+    Post([this, options, security] {
       for (int i = 0; i < options.connections; ++i) {
         Connection& connection = connections_.emplace_back();
-        connection.network = std::make_unique<client::GrpcNetwork>(loop());
+        connection.network =
+            std::make_unique<client::GrpcNetwork>(loop(), /*sealed=*/false, security);
         connection.session = std::make_unique<client::Session>(
             loop(), connection.network.get(),
             client::SessionOptions{.addresses = options.addresses});
