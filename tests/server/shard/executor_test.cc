@@ -252,7 +252,7 @@ TEST_P(ExecutorTest, DeadKeysBoundADeleteRangeToo) {
 }
 
 TEST_P(ExecutorTest, BytesOfValuesBoundADeleteRange) {
-  for (const char* key : {"k1", "k2", "k3"}) Apply(Put(key, std::string(600, 'v')));
+  for (const char* key : {"k1", "k2", "k3"}) Apply(By(0, 0, Put(key, std::string(600, 'v'))));
   Command command;
   command.kind = CommandKind::kDeleteRange;
   command.range = {"k", "l"};
