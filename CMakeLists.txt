@@ -76,6 +76,11 @@ if(KVD_FUZZ)
   target_compile_options(kvd_options INTERFACE -fsanitize=fuzzer-no-link)
 endif()
 
+# gcc collects its garbage less often: a release builds faster, with up to 1 GiB more for each compiler.
+if(KVD_UNITY AND NOT KVD_TESTS AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  add_compile_options(--param=ggc-min-heapsize=1048576)
+endif()
+
 if(KVD_SDK_ONLY)
   add_subdirectory(client/sdk)
   return()
