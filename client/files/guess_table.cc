@@ -57,22 +57,32 @@ bool IsFigure(const std::string& cell) {
 
 bool IsYear(const std::string& cell) { return cell.size() == 4 && cell > "1800" && cell < "2200"; }
 
+// Whether both are codes of one pattern, such as AD and DE, or r/1 and r/2.
+bool AreLikeCodes(const std::string& a, const std::string& b) {
+  auto kind = [](char c) {
+    return absl::ascii_isdigit(c) ? '0' : absl::ascii_isupper(c) ? 'A' : c;
+  };
+  return std::equal(a.begin(), a.end(), b.begin(), b.end(),
+                    [&](char x, char y) { return kind(x) == kind(y); });
+}
+
 // Above 0: the first row names the columns. Below: it is data. 0: nothing tells.
 int HeaderEvidence(std::span<const SampledRow> rows) {
   const Cells& first = rows[0].cells;
   int evidence = 0;
   for (size_t column = 0; column < first.size(); ++column) {
     const std::string& cell = first[column];
-    size_t figures = 0, years = 0, filled = 0, equal = 0;
+    size_t figures = 0, years = 0, filled = 0, equal = 0, alike = 0;
     for (const SampledRow& row : rows.subspan(1)) {
       if (column >= row.cells.size() || row.cells[column].empty() || row.cells == first) continue;
       ++filled;
       figures += IsFigure(row.cells[column]);
       years += IsYear(row.cells[column]);
       equal += row.cells[column] == cell;
+      alike += AreLikeCodes(row.cells[column], cell);
     }
     if (IsYear(cell) && filled > 2 * years) continue;
-    if (IsFigure(cell) || equal > 0) {
+    if (IsFigure(cell) || equal > 0 || (alike > 1 && alike == filled)) {
       --evidence;
     } else if (!cell.empty() && 2 * figures > filled) {
       ++evidence;

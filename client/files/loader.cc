@@ -1,8 +1,10 @@
 #include "client/files/loader.h"
 
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "absl/strings/strip.h"
 #include "client/files/json.h"
 #include "proto/bytes.h"
 #include "proto/key_range.h"
@@ -31,6 +33,22 @@ size_t ColumnOf(const Shape& shape, const std::string& name) {
   size_t number = 0;
   return at == shape.columns.size() && absl::SimpleAtoi(name, &number) ? std::min(number - 1, at)
                                                                        : at;
+}
+
+// Why a row may spoil the answers of jobs; null if nothing shows.
+const char* DoubtAbout(const std::vector<std::string>& cells) {
+  bool first = true;
+  for (absl::string_view cell : cells) {
+    if (cell.empty()) continue;
+    if (cell.front() == ' ' || cell.back() == ' ')
+      return "spaces around a field are kept; --trim yes drops them";
+    if (!std::exchange(first, false)) continue;
+    for (const char* word : {"total", "totals", "grand total", "subtotal", "sum"}) {
+      if (absl::EqualsIgnoreCase(absl::StripSuffix(cell, ":"), word))
+        return "this looks like a row of totals, and is stored like any other";
+    }
+  }
+  return nullptr;
 }
 
 }  // namespace
@@ -130,6 +148,9 @@ absl::Status Loader::Load(const std::string& path, const std::string& name, Reco
       record.fault = absl::StrCat("the value has ", record.text.size(), " bytes, the limit is ",
                                   kValueBytesMax);
     if (record.fault.empty()) {
+      const char* doubt = DoubtAbout(record.cells);
+      if (doubt != nullptr && doubts_.insert(doubt).second)
+        options_.note(absl::StrCat(path, ":", record.line, ": warning: ", doubt));
       status = Put(std::move(key), std::exchange(record.text, {}));
       continue;
     }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 
 #include "client/backup/bulk_writer.h"
 #include "client/files/layout.h"
@@ -48,6 +49,7 @@ class Loader {
   std::optional<bool> had_keys_;  // the prefix, before the first file
   std::optional<Layout> layout_;
   SeenKeys seen_;
+  std::set<const char*> doubts_;              // that the user was told of
   std::map<std::string, std::string> later_;  // values of keys that may still be under way
   size_t later_bytes_ = 0;
   uint64_t records_ = 0, bytes_ = 0, refused_ = 0;

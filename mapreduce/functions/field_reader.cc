@@ -4,6 +4,7 @@
 #include <charconv>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "proto/bytes.h"
 #include "proto/csv.h"
@@ -62,6 +63,11 @@ FieldPlace PlaceOf(ParameterReader* p, const WantedField& field, const Naming& n
   bool whole = error == std::errc() && end == name.data() + name.size();
   if (whole && column >= 1 && column <= kColumnsMax) return {FieldPlace::kColumn, column - 1, ""};
   if (naming.header && !name.empty()) return {FieldPlace::kNamed, 0, name};
+  auto alike = [&name](const std::string& of) { return absl::EqualsIgnoreCase(of, name); };
+  if (std::ranges::count_if(naming.columns, alike) == 1) {
+    at = std::ranges::find_if(naming.columns, alike);
+    return {FieldPlace::kColumn, static_cast<size_t>(at - naming.columns.begin()), ""};
+  }
   p->Wrong(field.parameter,
            absl::StrCat(name == p->Text(field.parameter) ? "it" : Printable(name),
                         " must be @key, @value, a number from 1 to ", kColumnsMax,

@@ -54,17 +54,18 @@ class Fields final : public MapFunction {
   std::vector<std::string_view> fields_;
 };
 
-// The same with where, numbers or null, which cost time for each row. An empty key is a missing
-// one.
+// The same with where, numbers or null, which cost time for each row. In JSON an empty key is a
+// missing one.
 class SelectedFields final : public MapFunction {
  public:
   explicit SelectedFields(ParameterReader* p)
       : strict_(p->Choice("missing", {"skip", "error"}) == 1),
+        json_(p->Text("format") == "json"),
         selection_(p, "key", [p](Compiler* compiler) { return KeyAndValue(p, compiler); }) {}
 
   absl::Status Map(std::span<const Record> batch, Emitter* out) override {
     Selection::Take emit = [&](std::span<const std::string> pair) {
-      if (!pair[0].empty() && !pair[1].empty()) return out->Emit(pair[0], pair[1]);
+      if ((!json_ || !pair[0].empty()) && !pair[1].empty()) return out->Emit(pair[0], pair[1]);
       if (strict_) return absl::InvalidArgumentError("the row does not have the field");
       out->Count("rows_without_field", 1);
       return absl::OkStatus();
@@ -86,6 +87,7 @@ class SelectedFields final : public MapFunction {
   }
 
   const bool strict_;
+  const bool json_;
   Selection selection_;
 };
 

@@ -98,6 +98,8 @@ class Import(unittest.TestCase):
             self.assertIn("a record a line", self.load(text))
             self.assertEqual(self.export("text"), text)
         self.assertIn("no header", self.load("1,a\n2,b\n", name="x.csv"))
+        self.assertIn("no header", self.load("AD\tAndorra\nDE\tGermany\nFR\tFrance\n"))
+        self.assertRegex(self.load("a,n\nx ,1\nTotal,1\n"), "(?s):2: .*--trim.*:3: .*totals")
         self.assertIn("one value", self.load(bytes(range(256))))
         for data, name in ((b"PK\3\4\0", "xlsx"), (b"PAR1\x15\0", "Parquet")):
             self.assertIn(name, self.load(data, code=2))

@@ -70,7 +70,7 @@ class Questions(unittest.TestCase):
                 ("count(*), sum(X)", "id < 0", ""),
                 ("shop, count(distinct customer)", "X > 220000 or X is null", "group by 1"),
                 ("sum(X), shop, month(date)", "not (X <= 1000 and shop != 'Oslo')", "group by 2,3"),
-                ("customer, min(day(date)), max(text(shop))", "day(date) > '2030-06'", "group by 1"),
+                ("customer, min(day(date)), max(text(shop))", "day(date)>'2030-06'", "group by 1"),
                 ("id, shop", "X < 3000", "")):
             sql = f"select {select} from sales where {where} {rest}".replace("X", "amount")
             sql = sql.replace("month(date)", "substr(date, 1, 7)")
@@ -79,7 +79,7 @@ class Questions(unittest.TestCase):
             self.check(rows[1:], sql.replace("day(", "(").replace("text(", "("))
 
     def test_group_by_knows_columns_by_name(self):
-        self.check(self.job("group-by", key="shop", value="id"),
+        self.check(self.job("group-by", key="Shop", value="id"),
                    "select shop, sum(id) from sales group by 1")
         self.check(self.job("group-by", key="shop", value="net amount", where="id > 99", **GERMAN),
                    "select shop, sum(amount) from sales where id > 99 group by 1")
