@@ -158,7 +158,7 @@ TEST(KvctlCommands, ShellsCompleteWhatThereIs) {
   EXPECT_THAT(complete("--output ''"), ElementsAre("text", "json"));
   EXPECT_THAT(complete("-o json job run ''"), IsSupersetOf({"word-count", "grep"}));
   EXPECT_THAT(complete("job run --agg"), ElementsAre("--aggregator"));
-  EXPECT_THAT(complete("export --format ''"), ElementsAre("json", "raw"));
+  EXPECT_THAT(complete("export --format ''"), ElementsAre("json", "raw", "csv", "jsonl", "text"));
   EXPECT_THAT(complete("import /etc/passw"), Contains("/etc/passwd"));
   for (const char* file : {"_kvctl", "kvctl.fish"}) {
     EXPECT_THAT(ReadAll(std::filesystem::path(script).replace_filename(file).string()),
