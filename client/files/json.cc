@@ -81,6 +81,7 @@ std::string JsonLine(std::string_view value) {
     indents = c == '\n' || c == '\r' || (indents && (c == ' ' || c == '\t'));
     if (!indents) line += c;
   }
+  line.erase(line.find_last_not_of(" \t") + 1);
   return line;
 }
 
