@@ -109,9 +109,12 @@ TEST_F(HttpServerTest, SilentAndSlowClientsHoldUpNobody) {
 }
 
 TEST_F(HttpServerTest, TurnsClientsAwayUntilItServes) {
-  int fd = Connect("");
+  int fd = socket(AF_INET, SOCK_STREAM, 0);
+  sockaddr_in at = Loopback(port_);
   char byte;
-  EXPECT_EQ(recv(fd, &byte, 1, 0), -1);
+  // The kernel reports a reset once, to the first call that returns after it.
+  EXPECT_TRUE(connect(fd, reinterpret_cast<sockaddr*>(&at), sizeof at) == -1 ||
+              recv(fd, &byte, 1, 0) == -1);
   EXPECT_EQ(errno, ECONNRESET);
   close(fd);
   Serve();
