@@ -30,7 +30,7 @@ std::vector<Recipe> Recipes() {
       {"join-tables", "rows of two tables that belong together, as a table", "table-sides", nullptr,
        std::nullopt, "table-pairs", Order::kWithinPartition},
       {"query", "counts, sums, averages, percentiles and more by any columns, as a table", "select",
-       nullptr, std::nullopt, "totals", Order::kTotal},
+       "subtotals", std::nullopt, "totals", Order::kTotal},
       {"sample", "some of the records", "sample"},
       {"sizes", "how many keys and values are of which size", "sizes", nullptr, kSum, nullptr,
        Order::kTotal},

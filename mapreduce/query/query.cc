@@ -1,4 +1,4 @@
-// select and totals: the two functions of the recipe query.
+// select, subtotals and totals: the functions of the recipe query.
 #include "absl/strings/str_cat.h"
 #include "mapreduce/functions/builtin.h"
 #include "mapreduce/query/selection.h"
@@ -11,6 +11,8 @@ namespace {
 constexpr size_t kGroupBytesMax = 64 << 20;
 // The key of the one group of a query that has totals alone.
 constexpr std::string_view kAllRows = "all";
+// Begins a value that holds subtotals. No row of CSV begins so.
+constexpr std::string_view kSubtotals = R"(""+)";
 
 struct Plan {
   Plan() = default;
@@ -68,7 +70,7 @@ class SelectRows final : public MapFunction {
 };
 
 // Emits each key once, with its rows of the result as lines of CSV.
-class TotalRows final : public ReduceFunction {
+class TotalRows : public ReduceFunction {
  public:
   explicit TotalRows(ParameterReader* p) {
     Compiler compiler(NumberStyle::kPlain, "");
@@ -77,8 +79,7 @@ class TotalRows final : public ReduceFunction {
   }
 
   absl::Status Reduce(std::string_view key, Values* values, Emitter* out) override {
-    totals_.clear();
-    for (const Item& item : plan_.items) totals_.emplace_back(&item);
+    Reset();
     std::string lines;
     for (std::string_view value; values->Next(&value);) {
       absl::StatusOr<size_t> bytes =
@@ -98,13 +99,28 @@ class TotalRows final : public ReduceFunction {
     return out->Emit(key, lines);
   }
 
- private:
+ protected:
+  void Reset() {
+    totals_.clear();
+    for (const Item& item : plan_.items) totals_.emplace_back(&item);
+  }
+  bool HasSubtotals() const {
+    return plan_.groups() &&
+           std::all_of(plan_.items.begin(), plan_.items.end(), std::mem_fn(&Item::HasSubtotals));
+  }
   static absl::Status NotSelected() {
     return absl::InvalidArgumentError("the pair is not one that select gives");
   }
 
   // Gives the bytes that the group holds.
   absl::StatusOr<size_t> Add(std::string_view value) {
+    if (value.starts_with(kSubtotals) && HasSubtotals()) {
+      Reader r(value.substr(kSubtotals.size()));
+      for (Total& total : totals_) {
+        if (!total.AddSubtotal(r)) return NotSelected();
+      }
+      return 0;
+    }
     auto cells = SplitCsv(value);
     if (!cells || cells->size() != plan_.inputs.size() - plan_.keys) return NotSelected();
     size_t bytes = 0;
@@ -138,6 +154,25 @@ class TotalRows final : public ReduceFunction {
   std::vector<Total> totals_;  // one for each item
 };
 
+// Folds the values of a key into one, if the query's totals permit. Else passes them on.
+class SubtotalRows final : public TotalRows {
+ public:
+  using TotalRows::TotalRows;
+
+  absl::Status Reduce(std::string_view key, Values* values, Emitter* out) override {
+    bool folds = HasSubtotals();
+    if (folds) Reset();
+    absl::Status status;
+    for (std::string_view value; status.ok() && values->Next(&value);)
+      status = folds ? Add(value).status() : out->Emit(key, value);
+    if (!folds || !status.ok()) return status;
+    std::string state(kSubtotals);
+    Writer w(&state);
+    for (const Total& total : totals_) total.WriteSubtotal(w);
+    return out->Emit(key, state);
+  }
+};
+
 }  // namespace
 
 std::vector<Builtin> QueryBuiltins() {
@@ -150,6 +185,11 @@ std::vector<Builtin> QueryBuiltins() {
   return {
       {"select", "of each row what a query groups by, and what it totals", all,
        [](ParameterReader* p) { return std::make_unique<SelectRows>(p); }},
+      {"subtotals",
+       "combines what select emits, for totals",
+       {select},
+       nullptr,
+       [](ParameterReader* p) { return std::make_unique<SubtotalRows>(p); }},
       {"totals", "the rows of a query's result, as CSV", {select}, nullptr, [](ParameterReader* p) {
          return std::make_unique<TotalRows>(p);
        }}};

@@ -101,6 +101,29 @@ absl::Status Total::Add(std::span<const std::string> inputs) {
   return absl::OkStatus();
 }
 
+void Total::WriteSubtotal(Writer& w) const {
+  std::string state = extreme_.second;
+  if (sum_ != WideDecimal()) sum_.Encode(&state);
+  w.Varint(count_);
+  w.Bytes(state);
+}
+
+bool Total::AddSubtotal(Reader& r) {
+  uint64_t count = r.Varint();
+  std::string_view state = r.Bytes();
+  if (item_->kind == Item::Kind::kMin || item_->kind == Item::Kind::kMax) {
+    uint64_t before = count_;
+    if (!Add({{std::string(state)}}).ok()) return false;
+    count_ = before;
+  } else if (!state.empty()) {
+    WideDecimal sum;
+    if (!sum.Decode(&state)) return false;
+    sum_.Add(sum);
+  }
+  count_ += count;
+  return r.ok();
+}
+
 // Interpolates between the two nearest ranks, as SQL's percentile_cont does.
 double Total::Percentile() {
   double rank = item_->constant * static_cast<double>(numbers_.size() - 1) / 100;

@@ -6,6 +6,7 @@
 #include "absl/container/flat_hash_set.h"
 #include "mapreduce/dataflow/wide_decimal.h"
 #include "mapreduce/query/expression.h"
+#include "proto/codec.h"
 
 namespace kvd::mapreduce {
 
@@ -15,6 +16,11 @@ struct Item {
   Kind kind = Kind::kKey;
   double constant = 0;             // kPercentile: the percent; kTop: how many
   std::vector<Expression> inputs;  // one; of kTop also the labels
+
+  // Whether a state of a fixed size stands for any number of rows.
+  bool HasSubtotals() const {
+    return kind != Kind::kDistinct && kind != Kind::kPercentile && kind != Kind::kTop;
+  }
 };
 
 Item CompileItem(const Syntax& syntax, Compiler* compiler);
@@ -26,6 +32,9 @@ class Total {
 
   // The item's inputs of one row. A null is left out.
   absl::Status Add(std::span<const std::string> inputs);
+  // Both require Item::HasSubtotals. False: the subtotal is malformed.
+  void WriteSubtotal(Writer& w) const;
+  bool AddSubtotal(Reader& r);
   // The cells of each row of the result: one row, but of kTop.
   std::vector<std::vector<std::string>> Finish();
   // Of the values that it holds.

@@ -56,6 +56,17 @@ class Questions(unittest.TestCase):
         told = self.cluster.ctl("job", "run", *words, code=code)
         return told if code else [line.split("\t") for line in told.splitlines()]
 
+    def test_subtotals_of_many_slices_and_spills_add_up(self):
+        rows = [(n % 7, "" if n % 7 == 3 else (n % 11 - 5) * (n % 7)) for n in range(120_000)]
+        self.cluster.ctl("import", "-", "--prefix", "many/", "--columns", "g,x",
+                         text="".join(f"{g},{x}\n" for g, x in rows))
+        self.sql("create table many(g, x)").executemany(
+            "insert into many values (?, nullif(?, ''))", rows)
+        select = "g, count(), count(x), sum(x), avg(x), min(x), max(x)"
+        answer = self.job("query", "--memory-mb=1", "--slice-mb=2", over="many/", select=select)
+        self.assertEqual(comparable(answer[1:]),
+                         comparable(self.sql(f"select {select} from many group by g")))
+
     def file(self, text):
         (self.cluster.home / "code").write_text(text)
         return self.cluster.home / "code"
