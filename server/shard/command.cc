@@ -1,5 +1,6 @@
 #include "server/shard/command.h"
 
+#include <algorithm>
 #include <set>
 
 #include "absl/strings/str_cat.h"
@@ -148,6 +149,9 @@ absl::Status CheckOperations(std::string_view field, const std::vector<Operation
   if (operations.size() > kBatchOperationsMax) {
     return LimitError(field, kBatchOperationsMax, operations.size(), "operations");
   }
+  // Keys that rise, as those of an import do, need no set to show that they differ.
+  bool rising = std::ranges::adjacent_find(operations, std::greater_equal<>(), &Operation::key) ==
+                operations.end();
   std::set<std::string_view> keys;
   for (const Operation& op : operations) {
     absl::Status key = CheckKey(field, op.key);
@@ -159,7 +163,7 @@ absl::Status CheckOperations(std::string_view field, const std::vector<Operation
     if (op.ttl_ms > kTtlMillisMax) {
       return LimitError(absl::StrCat(ToAbsl(field), ".ttl_ms"), kTtlMillisMax, op.ttl_ms, "ms");
     }
-    if (operations.size() > 1 && !keys.insert(op.key).second) {
+    if (!rising && !keys.insert(op.key).second) {
       return absl::InvalidArgumentError(
           absl::StrCat(ToAbsl(field), " names key ", Printable(op.key), " twice"));
     }

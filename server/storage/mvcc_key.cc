@@ -7,10 +7,9 @@ namespace kvd::storage {
 namespace {
 
 void AppendEscaped(std::string* out, std::string_view user_key) {
-  for (char c : user_key) {
-    out->push_back(c);
-    if (c == '\0') out->push_back('\xff');
-  }
+  for (size_t zero; (zero = user_key.find('\0')) != user_key.npos; user_key.remove_prefix(zero + 1))
+    out->append(user_key.substr(0, zero + 1)).push_back('\xff');
+  out->append(user_key);
   out->push_back('\0');
   out->push_back('\x01');
 }
@@ -21,23 +20,16 @@ bool IsKeyOf(Space space, std::string_view engine_key) {
          static_cast<uint8_t>(engine_key[kSpacePrefixBytes - 1]) == static_cast<uint8_t>(space);
 }
 
-std::optional<std::string> Unescape(std::string_view escaped) {
-  std::string out;
-  out.reserve(escaped.size());
-  for (size_t i = 0; i < escaped.size(); ++i) {
-    if (escaped[i] != '\0') {
-      out.push_back(escaped[i]);
-      continue;
-    }
-    if (++i == escaped.size()) return std::nullopt;
-    if (escaped[i] == '\x01') {
-      if (i + 1 != escaped.size()) return std::nullopt;
-      return out;
-    }
-    if (escaped[i] != '\xff') return std::nullopt;
-    out.push_back('\0');
+bool Unescape(std::string_view engine_key, std::string* out) {
+  std::string_view escaped = PrefixOf(engine_key).substr(kSpacePrefixBytes);
+  out->clear();
+  for (size_t zero; (zero = escaped.find('\0')) != escaped.npos; escaped.remove_prefix(zero + 2)) {
+    out->append(escaped.substr(0, zero));
+    if (zero + 2 >= escaped.size()) return escaped.back() == '\x01';
+    if (escaped[zero + 1] != '\xff') return false;
+    out->push_back('\0');
   }
-  return std::nullopt;
+  return false;
 }
 
 // The spaces of versions and of staged rows are laid out alike.
@@ -100,13 +92,15 @@ bool IsStagedKey(std::string_view engine_key) { return IsKeyOf(Space::kStaged, e
 GroupId GroupOf(std::string_view engine_key) { return GroupId(Reader(engine_key).Fixed32()); }
 
 std::optional<std::string> UserKeyOf(std::string_view version_key) {
-  if (!IsVersionKey(version_key)) return std::nullopt;
-  return Unescape(PrefixOf(version_key).substr(kSpacePrefixBytes));
+  std::string key;
+  if (!IsVersionKey(version_key) || !Unescape(version_key, &key)) return std::nullopt;
+  return key;
 }
 
 std::optional<std::string> StagedUserKeyOf(std::string_view staged_key) {
-  if (!IsStagedKey(staged_key)) return std::nullopt;
-  return Unescape(PrefixOf(staged_key).substr(kSpacePrefixBytes));
+  std::string key;
+  if (!IsStagedKey(staged_key) || !Unescape(staged_key, &key)) return std::nullopt;
+  return key;
 }
 
 std::string StagedKey(GroupId group, std::string_view user_key, Timestamp token) {
