@@ -71,18 +71,17 @@ bool TakeExponent(std::string_view* text, int* exponent) {
   return true;
 }
 
-// Of the common case: up to nine digits in front of the point, nothing else.
+// The common case: an integer of up to 18 digits.
 bool ParseSmall(std::string_view text, Decimal* value) {
   bool negative = !text.empty() && text.front() == '-';
   if (negative) text.remove_prefix(1);
-  if (text.empty() || text.size() > 9) return false;
+  if (text.empty() || text.size() > 18) return false;
   int64_t digits = 0;
   for (char c : text) {
     if (!IsDigit(c)) return false;
     digits = digits * 10 + (c - '0');
   }
-  digits *= kDecimalUnit;
-  *value = negative ? -digits : digits;
+  *value = Decimal{negative ? -digits : digits} * kDecimalUnit;
   return true;
 }
 

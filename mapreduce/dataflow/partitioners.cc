@@ -43,8 +43,15 @@ uint32_t RangePartitioner::PartitionOf(std::string_view key, uint32_t partitions
   if (order > 0) {
     at = splitters_.size();
   } else if (order == 0) {
-    auto [first, last] =
-        std::equal_range(prefixes_.begin(), prefixes_.end(), KeyPrefix(key.substr(common_)));
+    // A binary search without branches, which keys in random order would mispredict.
+    uint64_t prefix = KeyPrefix(key.substr(common_));
+    auto first = prefixes_.begin();
+    for (auto n = std::ssize(prefixes_); n > 1; n -= n / 2)
+      first += (first[n / 2] < prefix) * (n / 2);
+    first += *first < prefix;
+    auto last = first;
+    if (first != prefixes_.end() && *first == prefix)
+      last = std::upper_bound(first, prefixes_.end(), prefix);
     // Among splitters that begin alike the whole key decides.
     auto begin = splitters_.begin() + (first - prefixes_.begin());
     auto end = splitters_.begin() + (last - prefixes_.begin());

@@ -79,7 +79,7 @@ class ColumnReader final : public FieldReader {
     if (!more_rows_) return false;
     while (lines_ && !rest_.empty() && IsLineEnd(rest_.front())) rest_.remove_prefix(1);
     ++rows_;
-    unquoted_.clear();
+    if (!unquoted_.empty()) unquoted_.clear();
     begin_ = rest_.data();
     more_ = true;
     FindLineEnd();
