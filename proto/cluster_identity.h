@@ -16,7 +16,7 @@ namespace kvd {
 //   3  a write may have keys of several groups
 //   4  a condition may be on a range
 //   5  leases, and own keys of the stores
-//   6  users, roles, invitations of stores, and pins of history
+//   6  users, roles, invitations of stores, pins of history, standing jobs and pipes
 inline constexpr uint32_t kFirstClusterVersion = 1;
 inline constexpr uint32_t kAccessClusterVersion = 6;
 inline constexpr uint32_t kProgramClusterVersion = 6;

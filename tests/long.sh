@@ -23,7 +23,10 @@ bin=.build/tests/tests
 
 step_seeds() { $bin/sim/soak --seeds 20000; }
 step_worlds() { $bin/sim/world_soak --seeds 5000; }
-step_jobs() { $bin/mapreduce/coordinator/jobs_soak --seeds 5000 && $bin/cluster/job_chaos --runs 100; }
+step_jobs() {
+  $bin/mapreduce/coordinator/jobs_soak --seeds 5000 &&
+    $bin/mapreduce/coordinator/jobs_soak --seeds 5000 --first 1000000000 && $bin/cluster/job_chaos --runs 100
+}
 step_cores() { $bin/raft/core_chaos --seeds 100000; }
 step_mutants() { tests/mutants/mutants.py; }
 step_nemesis() { $bin/cluster/nemesis --runs 50 --seconds 60; }

@@ -78,6 +78,8 @@ std::shared_ptr<JobOptions> JobOptions::AddTo(CLI::App* command) {
       ->add_flag("--replace", o->replace_,
                  "Replace all keys under the prefix, also those that no job has written")
       ->excludes(merge);
+  command->add_flag("--standing", o->standing_,
+                    "Keep --output prefix:P up to date as the input changes, until job cancel");
   command->add_flag("--allow-empty", o->allow_empty_,
                     "An input without a key is no error: the job may replace rows by nothing");
   command
@@ -106,7 +108,8 @@ void JobOptions::AddCode(CLI::App* command) {
   auto add = [&](const char* name, auto* value, const char* help) {
     return command->add_option(name, *value, help)->group(kGroup);
   };
-  add("--map", &map_, "builtin:NAME, lua:FILE or native:NAME; likewise the next three");
+  add("--map", &map_,
+      "builtin:NAME, lua:FILE or native:NAME, as the next three; or 'pipe:PROGRAM ARGUMENT...'");
   add("--combine", &combine_, "Works on what one map task emits, key by key");
   add("--reduce", &reduce_, "Gets each key with all its values");
   add("--partition", &partition_, "Says which reducer gets a key");
@@ -193,6 +196,7 @@ v1::JobSpec JobOptions::WithOptions(const Context& context, v1::JobSpec spec) co
     spec.mutable_output()->set_replace_all(true);
   }
   if (allow_empty_) spec.set_allow_empty(true);
+  if (standing_) spec.set_standing(true);
   for (const std::string& text : parameters_) {
     absl::Status status = ParseParameter(text, &spec);
     if (!status.ok()) throw Failure{status};

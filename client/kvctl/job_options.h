@@ -43,6 +43,7 @@ class JobOptions {
   bool merge_ = false;
   bool replace_ = false;
   bool allow_empty_ = false;
+  bool standing_ = false;
   std::optional<uint32_t> top_, reducers_, priority_;
   std::optional<uint64_t> timestamp_, slice_mb_;
   std::map<std::string, uint64_t> limits_;  // by flag

@@ -40,7 +40,7 @@ void ForRows(client::JobsClient* client, uint64_t job, uint64_t limit, const Sho
 // Rows are printed of an output that was to be inline, also if it became too large for that.
 void ShowEnd(const Context& context, client::JobsClient* client, const v1::JobStatus& job,
              bool is_inline, uint64_t limit) {
-  bool done = job.state() == v1::JobStatus::DONE;
+  bool done = ExitCodeOf(job) == 0;
   auto kind = job.spec().output().kind();
   bool rows = done && is_inline;
   if (context.json()) {

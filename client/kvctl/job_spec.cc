@@ -129,9 +129,12 @@ absl::Status ParseCode(const std::string& text, const FileReader& read, v1::Code
     code->set_builtin(std::string(rest));
   } else if (absl::ConsumePrefix(&rest, "native:")) {
     code->set_native(std::string(rest));
+  } else if (absl::ConsumePrefix(&rest, "pipe:")) {
+    code->set_pipe(std::string(rest));
   } else {
-    return absl::InvalidArgumentError(
-        absl::StrCat(text, " is no code: it must be builtin:NAME, lua:FILE or native:NAME"));
+    return absl::InvalidArgumentError(absl::StrCat(text,
+                                                   " is no code: it must be builtin:NAME, lua:FILE "
+                                                   "or native:NAME, for map also pipe:COMMAND"));
   }
   return absl::OkStatus();
 }
@@ -161,6 +164,7 @@ absl::Status ParseParameter(const std::string& text, v1::JobSpec* spec) {
 std::string DefaultName(const v1::JobSpec& spec, const std::string& file) {
   if (spec.map().has_builtin()) return spec.map().builtin();
   if (spec.map().has_native()) return spec.map().native();
+  if (spec.map().has_pipe()) return "pipe";
   std::string stem = std::filesystem::path(file).stem().string();
   return stem.empty() ? "script" : stem;
 }

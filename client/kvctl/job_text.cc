@@ -67,9 +67,15 @@ std::string OutputText(const v1::JobOutput& output) {
   }
 }
 
+std::string StateText(const v1::JobStatus& job) {
+  if (job.has_standing() && job.state() == v1::JobStatus::PENDING) return "standing";
+  return StateName(job.state());
+}
+
 std::string CodeText(const v1::Code& code) {
   std::string out = code.has_builtin()  ? "builtin:" + Escape(code.builtin())
                     : code.has_native() ? "native:" + Escape(code.native())
+                    : code.has_pipe()   ? "pipe:" + Escape(code.pipe())
                                         : absl::StrCat("lua, ", code.lua().size(), " B");
   std::map<std::string, std::string> sorted(code.parameters().begin(), code.parameters().end());
   for (const auto& [name, value] : sorted) {
@@ -159,8 +165,8 @@ const Phase* Present(const v1::JobStatus& job) {
 }
 
 std::string Headline(const v1::JobStatus& job) {
-  std::string out = absl::StrCat("job ", job.job_id(), " ", Escape(job.spec().name()), ": ",
-                                 StateName(job.state()));
+  std::string out =
+      absl::StrCat("job ", job.job_id(), " ", Escape(job.spec().name()), ": ", StateText(job));
   if (job.left_ms() != 0) absl::StrAppend(&out, ", about ", DurationText(job.left_ms()), " left");
   if (!job.reason().empty()) absl::StrAppend(&out, ": ", Escape(job.reason()));
   return out;
@@ -200,7 +206,7 @@ std::string JobsText(const v1::ListJobsResponse& jobs) {
   for (const v1::JobStatus& job : jobs.jobs()) {
     const Phase* present = job.state() == v1::JobStatus::RUNNING ? Present(job) : nullptr;
     rows.push_back(
-        {std::to_string(job.job_id()), Escape(job.spec().name()), StateName(job.state()),
+        {std::to_string(job.job_id()), Escape(job.spec().name()), StateText(job),
          present == nullptr ? "-" : absl::StrCat(PhaseName(*present), " ", Percent(*present), " %"),
          JobTimeText(job.submitted()),
          job.ended() == 0 ? "-" : DurationText(MillisBetween(job.started(), job.ended())),
@@ -214,7 +220,7 @@ std::string JobText(const v1::JobStatus& job) {
   const v1::JobSpec& spec = job.spec();
   Fields fields = {{"job", std::to_string(job.job_id())},
                    {"name", Escape(spec.name())},
-                   {"state", StateName(job.state())}};
+                   {"state", StateText(job)}};
   if (!job.reason().empty()) fields.emplace_back("why", Escape(job.reason()));
   for (const v1::JobInput& input : spec.inputs()) fields.emplace_back("input", InputText(input));
   AddCode(spec, &fields);
@@ -228,6 +234,14 @@ std::string JobText(const v1::JobStatus& job) {
     fields.emplace_back("took", absl::StrCat(DurationText(MillisBetween(begun, job.ended())),
                                              ", after waiting for ",
                                              DurationText(MillisBetween(job.submitted(), begun))));
+  }
+  if (job.has_standing()) {
+    const auto& standing = job.standing();
+    fields.emplace_back("up to date", "as of " + JobTimeText(standing.current()));
+    fields.emplace_back(
+        "runs", absl::StrCat(standing.runs(), "; the last took ", DurationText(standing.took_ms()),
+                             " for ", standing.slices() - standing.slices_kept(), " of ",
+                             standing.slices(), " slices"));
   }
   if (job.left_ms() != 0) fields.emplace_back("left", "about " + DurationText(job.left_ms()));
   if (job.input_timestamp() != 0) {
@@ -250,7 +264,7 @@ std::string JobText(const v1::JobStatus& job) {
 }
 
 std::string WarningsText(const v1::JobStatus& job) {
-  if (job.state() != v1::JobStatus::DONE) return "";
+  if (job.state() != v1::JobStatus::DONE && !job.has_standing()) return "";
   int64_t records = CounterOf(job, "kvd.map_records", 0);
   int64_t without_field = CounterOf(job, "rows_without_field", 0);
   std::string out;

@@ -133,8 +133,11 @@ v1::JobStatus AwaitJob(const Context& context, client::JobsClient* client, uint6
                            over.get_future(),
                            [&progress](const std::string& text) { progress.Note(text); });
     }
-    return true;
+    return !status.has_standing();
   });
+  if (last.ok() && !client::IsOver(last->state()))
+    progress.Note(
+        absl::StrCat("job ", job, " keeps its output up to date until: kvctl job cancel ", job));
   if (last.ok()) return *std::move(last);
   if (absl::IsNotFound(last.status())) throw Failure{last.status()};
   throw Failure{
@@ -142,6 +145,8 @@ v1::JobStatus AwaitJob(const Context& context, client::JobsClient* client, uint6
                                                       context.json() ? "; " : "\n", GoesOn(job)))};
 }
 
-int ExitCodeOf(const v1::JobStatus& job) { return job.state() == v1::JobStatus::DONE ? 0 : 1; }
+int ExitCodeOf(const v1::JobStatus& job) {
+  return job.state() == v1::JobStatus::DONE || !client::IsOver(job.state()) ? 0 : 1;
+}
 
 }  // namespace kvd::kvctl

@@ -14,11 +14,11 @@ inline client::JobsClient JobsOf(const Context& context) {
           context.security()};
 }
 
-// Shows the job on standard error until it is over, which the job does not notice if it ends early:
-// Ctrl-C says so, and so does an error.
+// Shows the job on standard error until it is over, or a standing job has published a run. After
+// Ctrl-C or an error the job goes on, and a message says so.
 v1::JobStatus AwaitJob(const Context& context, client::JobsClient* client, uint64_t job);
 
-// 0 if the job is done, else 1.
+// 0 if the job is done or standing, else 1.
 int ExitCodeOf(const v1::JobStatus& job);
 
 }  // namespace kvd::kvctl

@@ -6,10 +6,11 @@
 #include <string_view>
 #include <vector>
 
+#include "proto/split_words.h"
+
 namespace kvd::kvctl {
 
-// Words as a shell would split them: quotes of both kinds, backslash. False if a quote stays open.
-bool SplitWords(std::string_view line, std::vector<std::string>* words);
+using kvd::SplitWords;
 
 // The inverse, for any POSIX shell too: quoted where a word needs it.
 std::string JoinWords(const std::vector<std::string>& words);

@@ -35,6 +35,7 @@ absl::Status WriteCode(std::string_view field, const JobCode& code, const Add& a
   if (code.kind == JobCode::Kind::kBuiltin) out->set_builtin(code.text);
   if (code.kind == JobCode::Kind::kLua) out->set_lua(code.text);
   if (code.kind == JobCode::Kind::kNative) out->set_native(code.text);
+  if (code.kind == JobCode::Kind::kPipe) out->set_pipe(code.text);
   absl::Status status = CheckText(field, code.text);
   status.Update(WriteParameters(field, code.parameters, out->mutable_parameters()));
   return status;
@@ -51,6 +52,10 @@ JobCode FromCode(const v1::Code& message) {
     case v1::Code::kLua:
       code.kind = JobCode::Kind::kLua;
       code.text = message.lua();
+      break;
+    case v1::Code::kPipe:
+      code.kind = JobCode::Kind::kPipe;
+      code.text = message.pipe();
       break;
     case v1::Code::kNative:
       code.kind = JobCode::Kind::kNative;
@@ -122,6 +127,7 @@ JobSpec FromSpec(const v1::JobSpec& message) {
   spec.limits = FromLimits(message.limits());
   spec.priority = message.priority();
   spec.slice_bytes = message.slice_bytes();
+  spec.standing = message.standing();
   return spec;
 }
 
@@ -194,6 +200,7 @@ absl::StatusOr<v1::JobSpec> ToMessage(const JobSpec& spec) {
   WriteLimits(spec.limits, out.mutable_limits());
   out.set_priority(spec.priority);
   out.set_slice_bytes(spec.slice_bytes);
+  out.set_standing(spec.standing);
   return out;
 }
 
@@ -204,6 +211,7 @@ JobStatus FromMessage(const v1::JobStatus& message) {
   status.state = static_cast<JobState>(message.state());
   status.reason = message.reason();
   status.submitted = message.submitted();
+  status.current = message.standing().current();
   status.started = message.started();
   status.ended = message.ended();
   status.input_timestamp = message.input_timestamp();

@@ -7,6 +7,8 @@
 namespace kvd::jobs {
 namespace {
 
+constexpr uint8_t kHasRun = 1 << 7;
+
 void EncodeTask(Writer& w, const TaskId& task) {
   w.Byte(static_cast<uint8_t>(task.phase));
   w.Varint(task.number);
@@ -53,6 +55,23 @@ bool DecodeLost(Reader& r, Command* c) {
   return r.ok();
 }
 
+void EncodeRenew(Writer& w, const Command& c) {
+  w.Fixed64(c.since.value());
+  w.Fixed64(c.at.value());
+  w.Varint(c.value);
+  w.Varint(c.changed.size());
+  for (uint32_t slice : c.changed) w.Varint(slice);
+}
+
+bool DecodeRenew(Reader& r, Command* c) {
+  c->since = Timestamp(r.Fixed64());
+  c->at = Timestamp(r.Fixed64());
+  c->value = r.Varint();
+  c->changed.resize(r.Count());
+  for (uint32_t& slice : c->changed) slice = static_cast<uint32_t>(r.Varint());
+  return r.ok();
+}
+
 void EncodeFields(Writer& w, const Command& c) {
   switch (c.kind) {
     case CommandKind::kSubmit: w.Fixed64(c.nonce); return EncodeSpec(w, c.spec);
@@ -67,6 +86,7 @@ void EncodeFields(Writer& w, const Command& c) {
       if (!c.skipped.empty()) EncodeBadRecords(w, c.skipped);
       return;
     case CommandKind::kLost: return EncodeLost(w, c);
+    case CommandKind::kRenew: return EncodeRenew(w, c);
     case CommandKind::kSkip:
       EncodeTask(w, c.task);
       w.Bytes(c.bad.key);
@@ -97,6 +117,7 @@ bool DecodeFields(Reader& r, Command* c) {
       if (!r.rest().empty()) c->skipped = DecodeBadRecords(r);
       return r.ok();
     case CommandKind::kLost: return DecodeLost(r, c);
+    case CommandKind::kRenew: return DecodeRenew(r, c);
     case CommandKind::kSkip:
       if (!DecodeTask(r, &c->task)) return false;
       c->bad.key = r.Bytes();
@@ -166,6 +187,7 @@ absl::Status Validate(const Command& c) {
     case CommandKind::kLost:
       return AtMost("attempts", kLostAtOnceMax, c.attempts.size(), "attempts");
     case CommandKind::kSkip: return CheckBadRecord(c.bad);
+    case CommandKind::kRenew: return AtMost("changed", kSlicesMax, c.changed.size(), "slices");
     case CommandKind::kCrashed:
       return AtMost("crash's reason", kCrashReasonBytesMax, c.crash.reason.size(), "bytes");
     case CommandKind::kDecide: return AtMost("result", kResultBytesMax, c.text.size(), "bytes");
@@ -184,8 +206,9 @@ std::string Encode(const Command& c) {
   std::string out;
   Writer w(&out);
   w.Byte(kCommandFormat);
-  w.Byte(static_cast<uint8_t>(c.kind));
+  w.Byte(static_cast<uint8_t>(c.kind) | (c.run != 0 ? kHasRun : 0));
   w.Varint(c.job);
+  if (c.run != 0) w.Varint(c.run);
   EncodeFields(w, c);
   return out;
 }
@@ -194,8 +217,10 @@ absl::StatusOr<Command> DecodeCommand(std::string_view bytes) {
   Reader r(bytes);
   Command c;
   uint8_t format = r.Byte();
-  c.kind = static_cast<CommandKind>(r.Byte());
+  uint8_t kind = r.Byte();
+  c.kind = static_cast<CommandKind>(kind & ~kHasRun);
   c.job = r.Id<JobId>();
+  if ((kind & kHasRun) != 0) c.run = r.Varint();
   if (format != kCommandFormat || !DecodeFields(r, &c) || !r.Done()) {
     return absl::InvalidArgumentError("a command of the jobs' coordinator is malformed");
   }

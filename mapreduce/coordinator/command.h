@@ -1,7 +1,7 @@
 // Commands of the log that change jobs, and their results. Values; pure codec.
 //
 //   command = kCommandFormat (1 B, apart from other machines' in the group) kind (1 B)
-//             fields-of-kind
+//             job [run, if bit 7 of kind is set] fields-of-kind
 #pragma once
 
 #include <string>
@@ -33,18 +33,22 @@ enum class CommandKind : uint8_t {
   kSet = 13,       // setting `text` becomes `value`
   kCrashed = 14,   // adds `crash` to `task`; only from cluster version 2 on
   kToFiles = 15,   // an INLINE output becomes JSON_LINES; only of jobs with JobSpec::version_2
+  kRenew = 16,  // moves a resting job's pin from `since` to `at`; it runs if slices have `changed`
 };
 
 struct Command {
   CommandKind kind = CommandKind::kForget;
-  JobId job;                           // all but kSubmit, kGrant, kForget, kSet
-  JobSpec spec;                        // kSubmit
-  uint64_t nonce = 0;                  // kSubmit
-  Timestamp at;                        // kGrant, kStart, kDecide
-  uint32_t first = 0;                  // kPlan
-  bool final = false;                  // kPlan
-  uint32_t reducers = 0;               // kPlan, if final
-  std::vector<Slice> slices;           // kPlan
+  JobId job;                      // all but kSubmit, kGrant, kForget, kSet
+  uint64_t run = 0;               // Standing::runs when the command was made: later runs refuse it
+  JobSpec spec;                   // kSubmit
+  uint64_t nonce = 0;             // kSubmit
+  Timestamp at;                   // kGrant, kStart, kDecide, kRenew
+  Timestamp since;                // kRenew
+  std::vector<uint32_t> changed;  // kRenew: numbers of slices
+  uint32_t first = 0;             // kPlan
+  bool final = false;             // kPlan
+  uint32_t reducers = 0;          // kPlan, if final
+  std::vector<Slice> slices;      // kPlan
   std::vector<std::string> strings;    // kSplitters
   TaskId task;                         // kComplete, kSkip, kCrashed
   Output output;                       // kComplete
@@ -56,7 +60,7 @@ struct Command {
   JobState state = JobState::kFailed;  // kEnd
   // kEnd, kToFiles: the reason; kDecide: the result, if it is INLINE; kSet: the setting
   std::string text;
-  uint64_t value = 0;  // kSet
+  uint64_t value = 0;  // kSet; kRenew: the number of the last attempt that was assigned
 
   bool operator==(const Command&) const = default;
 };

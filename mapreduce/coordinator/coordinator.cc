@@ -22,6 +22,9 @@ Coordinator::Coordinator(uint64_t term, MonotonicTime now, const State* state, P
       now_(now) {
   for (const auto& [id, entry] : state->jobs()) {
     if (entry.job.state == JobState::kRunning) inherited_.insert(id);
+    // With standing jobs, a leader uses up its term's numbers within months and goes on in later
+    // ones.
+    next_attempt_ = std::max(next_attempt_, entry.job.standing.fence + (1 << (kAttemptBits - 1)));
   }
 }
 
@@ -81,6 +84,7 @@ Command Coordinator::JobCommand(CommandKind kind, JobId id) const {
   Command command;
   command.kind = kind;
   command.job = id;
+  if (const Entry* entry = state_->Find(id)) command.run = entry->job.standing.runs;
   return command;
 }
 

@@ -38,6 +38,8 @@ struct CoordinatorOptions {
   Duration retry_after_max = milliseconds(2'000);
   // A younger attempt gets no backup.
   Duration backup_after = std::chrono::seconds(2);
+  // Between two checks of a standing job's input.
+  Duration standing_pause = std::chrono::seconds(1);
   uint32_t bad_hits = 2;
   uint32_t unreachable_hits = 2;
   uint32_t samples_max = 10;
@@ -119,6 +121,10 @@ class Coordinator {
   std::function<void(absl::StatusOr<T>)> Then(JobId id, std::function<void(const T&)> next);
   void ProposeStep(const Command& command, std::function<void(const Result&)> next);
 
+  // coordinator_standing.cc
+  void LookForChanges(JobId id, const Entry& entry);
+  void Renew(const Command& command);
+
   // coordinator_poll.cc: what stores say.
   Worker* Hear(const Poll& poll);
   void TakeFiles(StoreId store, const std::vector<AttemptId>& files);
@@ -184,7 +190,7 @@ class Coordinator {
   MonotonicTime now_;
   Timestamp clock_;
   std::set<JobId> inherited_;  // jobs that ran when this leader began
-  uint64_t next_attempt_ = 1;
+  uint64_t next_attempt_ = (term_ << kAttemptBits) + 1;
   std::map<StoreId, Worker> workers_;
   // Stores that fell silent while they ran attempts, since when, and the tasks of those attempts.
   // Whether such a store crashed is known when it polls again.

@@ -174,7 +174,7 @@ Assignment Coordinator::Begin(JobId id, const Entry& entry, const TaskId& task, 
                               bool backup) {
   JobRun& run = runs_[id];
   Assignment a;
-  a.id = {id, task, (term_ << kAttemptBits) + next_attempt_++};
+  a.id = {id, task, next_attempt_++};
   a.spec = entry.spec;
   a.limits = Effective(entry.spec->limits, state_->settings());
   a.at = entry.job.pin;

@@ -248,14 +248,15 @@ void Coordinator::TellDrops(const Poll& poll, PollAnswer* answer) const {
     const Entry* entry = state_->Find(id);
     // A job that this leader does not know may be known to a later leader.
     if (entry == nullptr && id >= state_->ids().next_job) continue;
-    if (entry != nullptr && !IsOver(entry->job.state)) continue;
+    bool rests = entry != nullptr && entry->job.IsResting();
+    if (entry != nullptr && !IsOver(entry->job.state) && !rests) continue;
     Drop drop{id, {}};
     bool keeps =
         entry != nullptr && entry->job.state == JobState::kDone && entry->spec->output.IsFiles();
-    if (keeps) {
-      Phase phase = entry->direct() ? Phase::kMap : Phase::kReduce;
+    if (keeps || rests) {
+      Phase phase = entry->direct() || rests ? Phase::kMap : Phase::kReduce;
       uint32_t number = 0;
-      for (const Task& task : entry->outputs()) {
+      for (const Task& task : rests ? entry->maps : entry->outputs()) {
         bool here = task.output && task.output->store == poll.store;
         if (here) drop.keep.push_back({id, {phase, number}, task.output->attempt});
         ++number;

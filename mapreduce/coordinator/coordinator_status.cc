@@ -99,6 +99,10 @@ absl::StatusOr<JobStatus> Coordinator::Status(JobId id, MonotonicTime now) {
     }
   }
   const JobRun& run = runs_[id];
+  if (entry->job.IsResting()) {
+    status.reason = run.trouble.empty() ? "waits for changes of its input" : run.trouble;
+    return status;
+  }
   if (entry->job.state == JobState::kPending) {
     status.reason = run.trouble.empty() ? "waits for its turn" : run.trouble;
   } else if (Waits(id, now_)) {
@@ -155,7 +159,7 @@ void Coordinator::TellMarks(const Poll& poll, PollAnswer* answer) {
 void Coordinator::TakeMarks(const Poll& poll) {
   for (const ProgressMark& mark : poll.marks) {
     const Entry* entry = state_->Find(mark.job);
-    if (entry == nullptr || IsOver(entry->job.state)) continue;
+    if (entry == nullptr || IsOver(entry->job.state) || entry->job.IsResting()) continue;
     uint64_t& known = runs_[mark.job].phases[mark.phase].mark;
     known = std::max(known, mark.bytes);
   }

@@ -2,10 +2,9 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "mapreduce/coordinator/coordinator.h"
+#include "mapreduce/coordinator/coordinator_then.h"
 #include "mapreduce/coordinator/input_check.h"
 #include "proto/bytes.h"
-#include "proto/error.h"
 
 namespace kvd::jobs {
 namespace {
@@ -14,36 +13,6 @@ namespace {
 constexpr size_t kSampledKeysMax = 2'000;
 
 }  // namespace
-
-// What was asked for by an earlier leader, or came to nothing, is asked for again.
-template <class T>
-std::function<void(absl::StatusOr<T>)> Coordinator::Then(JobId id,
-                                                         std::function<void(const T&)> next) {
-  JobRun& run = runs_[id];
-  run.busy = true;
-  return [this, id, next = std::move(next),
-          alive = std::weak_ptr<bool>(alive_)](const absl::StatusOr<T>& answer) {
-    auto held = alive.lock();
-    if (held == nullptr || !*held) return;
-    auto it = runs_.find(id);
-    if (it == runs_.end()) return;
-    JobRun& run = it->second;
-    run.busy = false;
-    if (answer.ok()) {
-      run.pause = Duration::zero();
-      run.trouble.clear();
-      return next(*answer);
-    }
-    run.pause = std::clamp(run.pause * 2, options_.retry_after_min, options_.retry_after_max);
-    run.retry_at = now_ + run.pause;
-    run.trouble = std::string(FromAbsl(answer.status().message()));
-    // It would be so each time. Of a full disk the job's own files may have the better part.
-    if (absl::IsInvalidArgument(answer.status()) ||
-        InfoOf(answer.status()).kind == ErrorKind::kDiskFull) {
-      EndJob(id, JobState::kFailed, run.trouble);
-    }
-  };
-}
 
 void Coordinator::ProposeStep(const Command& command, std::function<void(const Result&)> next) {
   propose_(command, Then<Result>(command.job, std::move(next)));
@@ -54,7 +23,7 @@ void Coordinator::Drive(JobId id, const Entry& entry) {
   CheckDeadline(id, entry);
   if (run.busy || now_ < run.retry_at) return;
   switch (entry.job.state) {
-    case JobState::kPending: return;
+    case JobState::kPending: return LookForChanges(id, entry);
     case JobState::kPublishing: return Publish(id, entry);
     case JobState::kDone:
     case JobState::kFailed:
@@ -80,6 +49,7 @@ void Coordinator::StartJobs() {
   uint32_t priority = 0;
   for (const auto& [id, entry] : state_->jobs()) {
     if (entry.job.state != JobState::kPending || now_ < runs_[id].retry_at) continue;
+    if (entry.job.IsResting()) continue;
     if (best && entry.spec->priority <= priority) continue;
     best = id;
     priority = entry.spec->priority;
@@ -118,8 +88,8 @@ void Coordinator::NotStarted(JobId id, const absl::Status& status) {
 void Coordinator::CheckDeadline(JobId id, const Entry& entry) {
   uint64_t deadline = entry.spec->limits.deadline_ms;
   bool open = entry.job.state == JobState::kPending || entry.job.state == JobState::kRunning;
-  if (!open || deadline == 0) return;
-  uint64_t age = MillisOf(clock_) - std::min(MillisOf(clock_), MillisOf(entry.job.submitted));
+  if (!open || deadline == 0 || entry.job.IsResting()) return;
+  uint64_t age = MillisOf(clock_) - std::min(MillisOf(clock_), MillisOf(entry.job.run_submitted()));
   if (age < deadline) return;
   EndJob(id, JobState::kFailed,
          absl::StrCat("it was not done within its deadline of ", deadline, " ms"));
@@ -137,7 +107,7 @@ void Coordinator::EndJob(JobId id, JobState state, const std::string& reason) {
 }
 
 void Coordinator::Plan(JobId id, const Entry& entry) {
-  port_->Cut({id, entry.job.submitted}, *entry.spec, entry.job.pin,
+  port_->Cut({id, entry.job.run_submitted()}, *entry.spec, entry.job.pin,
              Then<std::vector<Slice>>(id, [this, id](const std::vector<Slice>& slices) {
                if (slices.size() > kSlicesMax) {
                  return EndJob(
@@ -213,7 +183,7 @@ void Coordinator::Stage(JobId id, const Entry& entry) {
     TaskId name{phase, static_cast<uint32_t>(winners.size())};
     winners.push_back({{id, name, task.output->attempt}, task.output->store, task.output->hash});
   }
-  port_->Stage({id, entry.job.submitted}, *entry.spec, winners,
+  port_->Stage({id, entry.job.run_submitted()}, *entry.spec, winners,
                Then<Staged>(id, [this, id, phase, winners](const Staged& staged) {
                  OnStaged(id, phase, winners, staged);
                }));
@@ -245,20 +215,17 @@ void Coordinator::OnStaged(JobId id, Phase phase, const std::vector<Port::Winner
 }
 
 void Coordinator::Publish(JobId id, const Entry& entry) {
-  port_->Publish({id, entry.job.submitted}, *entry.spec, entry.job.shown,
-                 Then<Nothing>(id, [this, id](const Nothing&) {
-                   Command end = JobCommand(CommandKind::kEnd, id);
-                   end.state = JobState::kDone;
-                   // That the output is in files instead of with the job.
-                   const Entry* entry = state_->Find(id);
-                   if (entry != nullptr) end.text = entry->job.reason;
-                   ProposeStep(end, [](const Result&) {});
-                 }));
+  Command end = JobCommand(CommandKind::kEnd, id);
+  end.state = JobState::kDone;
+  end.text = entry.job.reason;  // may say that the output is in files instead of inline
+  port_->Publish(
+      {id, entry.job.run_submitted()}, *entry.spec, entry.job.shown,
+      Then<Nothing>(id, [this, end](const Nothing&) { ProposeStep(end, [](const Result&) {}); }));
 }
 
 void Coordinator::Sweep(JobId id, const Entry& entry) {
   bool published = entry.job.state == JobState::kDone;
-  port_->Sweep({id, entry.job.submitted}, *entry.spec, published,
+  port_->Sweep({id, entry.job.run_submitted()}, *entry.spec, published,
                Then<Nothing>(id, [this, id](const Nothing&) { SweepTasks(id); }));
 }
 

@@ -31,6 +31,8 @@ std::string DescribeInput(const KeyRange& input) {
 
 std::string FindEmptyInput(const Entry& entry) {
   if (!entry.spec->version_2 || entry.spec->allow_empty) return "";
+  // The output of a standing job follows an input that becomes empty.
+  if (entry.job.standing.runs > 0) return "";
   for (const KeyRange& input : entry.spec->inputs) {
     bool found = std::any_of(entry.maps.begin(), entry.maps.end(), [&input](const Task& map) {
       return input.Contains(map.slice.range.start) && !ReadNothing(map);

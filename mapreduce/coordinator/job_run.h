@@ -45,7 +45,8 @@ struct JobRun {
   bool busy = false;
   MonotonicTime retry_at = kLongAgo;
   Duration pause = Duration::zero();
-  std::string trouble;  // why the last step failed
+  std::string trouble;       // why the last step failed
+  uint64_t rests_after = 0;  // Standing::runs when this was last reset
 
   std::map<TaskId, TaskRun> tasks;
   std::map<Phase, PhaseRun> phases;

@@ -71,6 +71,9 @@ absl::Status JobsMachine::Handle(const Command& command, const Context& context,
     default: break;
   }
   if (state_.Find(command.job) == nullptr) return NoJob(command.job);
+  bool cancels = command.kind == CommandKind::kEnd && command.state == JobState::kCancelled;
+  if (!cancels && command.run != state_.Find(command.job)->job.standing.runs)
+    return absl::FailedPreconditionError("the command belongs to an earlier run of the job");
   result->job = command.job;
   return HandleJob(command, context, result);
 }
@@ -87,6 +90,7 @@ absl::Status JobsMachine::HandleJob(const Command& command, const Context& conte
     case CommandKind::kCrashed: return Crashed(command, context);
     case CommandKind::kToFiles: return ToFiles(command, context);
     case CommandKind::kDecide: return Decide(command, context);
+    case CommandKind::kRenew: return Renew(command, context);
     case CommandKind::kEnd: return EndJob(command, context);
     case CommandKind::kSwept: return Swept(command, context, result);
     default: return absl::InvalidArgumentError("unknown kind of command of jobs");
@@ -154,16 +158,22 @@ void JobsMachine::Grant(const Command& command, const Context& context, Result* 
   result->at = ids.granted;
 }
 
-absl::Status JobsMachine::Start(const Command& command, const Context& context, Result* result) {
-  const Entry& entry = *state_.Find(command.job);
-  result->at = entry.job.pin;
-  if (entry.job.state == JobState::kRunning) return absl::OkStatus();
-  if (entry.job.state != JobState::kPending) return IsIn(command.job, entry.job.state, "begin");
+absl::Status JobsMachine::CheckRoom() const {
   uint64_t most = state_.settings()[Setting::kJobsAtOnce];
   size_t run = state_.CountIn(JobState::kRunning) + state_.CountIn(JobState::kPublishing);
   if (run >= most) {
     return BusyError(absl::StrCat(most, " jobs run (jobs-at-once)"), 1'000);
   }
+  return absl::OkStatus();
+}
+
+absl::Status JobsMachine::Start(const Command& command, const Context& context, Result* result) {
+  const Entry& entry = *state_.Find(command.job);
+  result->at = entry.job.pin;
+  if (entry.job.state == JobState::kRunning) return absl::OkStatus();
+  if (entry.job.state != JobState::kPending || entry.job.IsResting())
+    return IsIn(command.job, entry.job.state, "begin");
+  if (absl::Status room = CheckRoom(); !room.ok()) return room;
   Job job = entry.job;
   job.state = JobState::kRunning;
   job.started = context.now;
@@ -211,6 +221,10 @@ absl::Status JobsMachine::EndJob(const Command& command, const Context& context)
   const Job& job = state_.Find(command.job)->job;
   if (job.state == command.state) return absl::OkStatus();
   bool decided = job.state == JobState::kPublishing;
+  if (decided && state_.Find(command.job)->spec->standing && command.state != JobState::kFailed) {
+    EndRun(command, context);
+    return absl::OkStatus();
+  }
   if (IsOver(job.state) || decided != (command.state == JobState::kDone)) {
     return IsIn(command.job, job.state, absl::StrCat("become ", ToAbsl(ToString(command.state))));
   }

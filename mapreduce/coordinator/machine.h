@@ -39,6 +39,14 @@ class JobsMachine : public storage::RecordMachine {
   void Forget(const Context& context);
   void Finish(JobId id, JobState state, const std::string& reason, const Context& context);
 
+  // RESOURCE_EXHAUSTED if no further job may run.
+  absl::Status CheckRoom() const;
+
+  // machine_standing.cc
+  void EndRun(const Command& command, const Context& context);
+  absl::Status Renew(const Command& command, const Context& context);
+  void ResetTasks(const Command& command, const Context& context, Job* job);
+
   // machine_tasks.cc
   absl::Status Plan(const Command& command, const Context& context);
   absl::Status FinishPlan(const Command& command, const Context& context);

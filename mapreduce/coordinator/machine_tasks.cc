@@ -46,6 +46,7 @@ absl::Status JobsMachine::Plan(const Command& command, const Context& context) {
   for (const Slice& slice : command.slices) {
     Task task;
     task.slice = slice;
+    task.over_upto = entry.job.standing.fence;
     state_.Put(command.job, {Phase::kMap, number++}, task, context.records);
   }
   return command.final ? FinishPlan(command, context) : absl::OkStatus();
@@ -66,7 +67,8 @@ absl::Status JobsMachine::FinishPlan(const Command& command, const Context& cont
   job.maps = static_cast<uint32_t>(entry.maps.size());
   job.reducers = command.reducers;
   for (uint32_t i = 0; i < job.reducers; ++i) {
-    state_.Put(command.job, {Phase::kReduce, i}, Task(), context.records);
+    state_.Put(command.job, {Phase::kReduce, i}, Task{.over_upto = job.standing.fence},
+               context.records);
   }
   state_.Put(command.job, job, context.records);
   return absl::OkStatus();

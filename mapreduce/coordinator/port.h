@@ -45,6 +45,10 @@ class Port {
   // inputs has logged a clock advance to `at`: no write takes a timestamp at or below it any more.
   virtual void Cut(const JobKey& job, const JobSpec& spec, Timestamp at,
                    Done<std::vector<Slice>> done) = 0;
+  // Numbers of the slices that may have a write above `since`, up to `at`. Advances clocks as Cut
+  // does.
+  virtual void Changed(const JobSpec& spec, std::vector<KeyRange> slices, Timestamp since,
+                       Timestamp at, Done<std::vector<uint32_t>> done) = 0;
   // Stores that have the slice's data now, the ones that should rather read it first. Asked often:
   // from memory, as far as is known.
   virtual std::vector<StoreId> Holders(const Slice& slice) = 0;

@@ -103,6 +103,11 @@ std::string Encode(const Job& job) {
     w.Varint(n);
   }
   EncodeRepeats(w, job.repeats);
+  const Standing& s = job.standing;
+  if (s.runs == 0) return out;
+  for (uint64_t n :
+       {s.runs, s.renewed.value(), s.current.value(), s.fence, uint64_t{s.kept}, s.took_ms})
+    w.Varint(n);
   return out;
 }
 
@@ -130,6 +135,15 @@ std::optional<Job> DecodeJob(std::string_view bytes) {
     *n = r.Varint();
   }
   job.repeats = DecodeRepeats(r);
+  if (!r.rest().empty()) {
+    job.standing = {r.Varint(),
+                    Timestamp(r.Varint()),
+                    Timestamp(r.Varint()),
+                    r.Varint(),
+                    static_cast<uint32_t>(r.Varint()),
+                    r.Varint()};
+    valid = valid && job.standing.runs > 0;
+  }
   return Checked(r, valid && flags < 16, std::move(job));
 }
 

@@ -9,7 +9,8 @@
 //   "jv" name                            setting: a number
 //
 // A value begins with its format (1 B, now 1), a result with nothing. A task's record ends with its
-// crashes if it has any; only stores that serve cluster version 2 read those. Pure functions.
+// crashes if it has any; only stores that serve cluster version 2 read those. A standing job's
+// record ends with its progress (version 6). Pure functions.
 #pragma once
 
 #include <optional>

@@ -30,6 +30,10 @@ absl::Status CheckCode(std::string_view field, Role role, const Code& code,
                        const FunctionCatalog* catalog) {
   std::string name(field);
   size_t most = code.kind == CodeKind::kLua ? kScriptBytesMax : kFunctionNameBytesMax;
+  if (code.kind == CodeKind::kPipe) {
+    if (role != Role::kMap) return Invalid(field, "is a pipe, which only map can be");
+    most = kCommandLineBytesMax;
+  }
   absl::Status status = CheckSize(name, 1, most, code.text.size());
   status.Update(
       CheckAtMost(name + ".parameters", kParametersMax, code.parameters.size(), "parameters"));
@@ -87,6 +91,10 @@ absl::Status CheckInputs(const JobSpec& spec) {
 
 absl::Status CheckOutput(const JobSpec& spec) {
   const Destination& output = spec.output;
+  if (spec.standing && !output.IsKeys())
+    return Invalid("standing", "requires an output in keys (kvctl: --output prefix:P)");
+  if (spec.standing && spec.timestamp)
+    return Invalid("timestamp", "is given, but a standing job reads the present");
   if (!output.IsKeys()) {
     return output.prefix.empty()
                ? absl::OkStatus()

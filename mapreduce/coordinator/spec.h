@@ -16,11 +16,11 @@
 
 namespace kvd::jobs {
 
-enum class CodeKind : uint8_t { kNone = 0, kBuiltin = 1, kLua = 2, kNative = 3 };
+enum class CodeKind : uint8_t { kNone = 0, kBuiltin = 1, kLua = 2, kNative = 3, kPipe = 4 };
 
 struct Code {
   CodeKind kind = CodeKind::kNone;
-  std::string text;  // a name, or the source
+  std::string text;  // a name, the source, or a command line
   std::map<std::string, std::string> parameters;
 
   explicit operator bool() const { return kind != CodeKind::kNone; }
@@ -94,6 +94,7 @@ struct JobSpec {
   // checked, and may what the job writes have forms that version 1 can't read.
   bool version_2 = false;
   std::string submitter;  // a user's name; empty: users were off. Requires version_2
+  bool standing = false;  // runs again when its input changes. Requires version_2
 
   bool operator==(const JobSpec&) const = default;
 };
@@ -132,6 +133,7 @@ inline constexpr size_t kNameBytesMax = 128;
 inline constexpr size_t kInputsMax = 64;
 inline constexpr size_t kFunctionNameBytesMax = 64;
 inline constexpr size_t kScriptBytesMax = 1 << 20;  // of all of a job's scripts together
+inline constexpr size_t kCommandLineBytesMax = 64 << 10;
 inline constexpr size_t kParametersMax = 32;
 inline constexpr size_t kParameterNameBytesMax = 64;
 inline constexpr size_t kParameterBytesMax = 4 << 10;

@@ -3,9 +3,9 @@
 //   spec  = name inputs timestamp (8 B) code (map) code (combine) code (reduce) code (partition)
 //           aggregator (1 B) top order (1 B) reducers output (1 B) prefix limits priority
 //           slice_bytes [submitter]
-//   output = kind (bits 0 to 3), bit 7 version_2, and only with it bit 6 allow_empty, bit 5
-//           replace_all, bit 4 a submitter follows: without bit 7 the released version 1 reads
-//           the spec
+//   output = kind (bits 0 to 2), bit 7 version_2, and only with it bit 6 allow_empty, bit 5
+//           replace_all, bit 4 a submitter follows, bit 3 standing: without bit 7 the released
+//           version 1 reads the spec
 //   code  = kind (1 B) text parameters
 #include "mapreduce/coordinator/codec.h"
 #include "mapreduce/coordinator/spec.h"
@@ -17,13 +17,15 @@ constexpr uint8_t kVersion2 = 1 << 7;
 constexpr uint8_t kAllowEmpty = 1 << 6;
 constexpr uint8_t kReplaceAll = 1 << 5;
 constexpr uint8_t kSubmitter = 1 << 4;
+constexpr uint8_t kStanding = 1 << 3;
 
 uint8_t OutputByte(const JobSpec& spec) {
   auto kind = static_cast<uint8_t>(spec.output.kind);
   if (!spec.version_2) return kind;
   return static_cast<uint8_t>(kind | kVersion2 | (spec.allow_empty ? kAllowEmpty : 0) |
                               (spec.output.replace_all ? kReplaceAll : 0) |
-                              (spec.submitter.empty() ? 0 : kSubmitter));
+                              (spec.submitter.empty() ? 0 : kSubmitter) |
+                              (spec.standing ? kStanding : 0));
 }
 
 bool TakeOutputByte(uint8_t byte, JobSpec* spec) {
@@ -31,7 +33,8 @@ bool TakeOutputByte(uint8_t byte, JobSpec* spec) {
   if (spec->version_2) {
     spec->allow_empty = (byte & kAllowEmpty) != 0;
     spec->output.replace_all = (byte & kReplaceAll) != 0;
-    byte &= static_cast<uint8_t>(~(kVersion2 | kAllowEmpty | kReplaceAll | kSubmitter));
+    spec->standing = (byte & kStanding) != 0;
+    byte &= static_cast<uint8_t>(~(kVersion2 | kAllowEmpty | kReplaceAll | kSubmitter | kStanding));
   }
   spec->output.kind = static_cast<OutputKind>(byte);
   return spec->output.kind >= OutputKind::kReplace && spec->output.kind <= OutputKind::kInline;
@@ -48,7 +51,7 @@ void EncodeCode(Writer& w, const Code& code) {
 }
 
 bool DecodeCode(Reader& r, Code* code) {
-  if (!DecodeEnum(r, CodeKind::kNone, CodeKind::kNative, &code->kind)) return false;
+  if (!DecodeEnum(r, CodeKind::kNone, CodeKind::kPipe, &code->kind)) return false;
   code->text = r.Bytes();
   for (uint64_t n = r.Count(); n > 0; --n) {
     std::string name(r.Bytes());

@@ -60,7 +60,7 @@ size_t State::CountOpen() const {
 Timestamp State::OldestUnclean() const {
   Timestamp oldest = kTimestampMax;
   for (const auto& [id, entry] : jobs_) {
-    if (!entry.job.clean) oldest = std::min(oldest, entry.job.submitted);
+    if (!entry.job.clean) oldest = std::min(oldest, entry.job.run_submitted());
   }
   return oldest;
 }
@@ -69,8 +69,8 @@ Timestamp State::LowestPin() const {
   Timestamp lowest = kTimestampMax;
   for (const auto& [id, entry] : jobs_) {
     const Job& job = entry.job;
-    // A job that is being published reads its input no more.
-    bool reads = !IsOver(job.state) && job.state != JobState::kPublishing;
+    // A job that is being published reads its input no more, unless it is a standing one.
+    bool reads = !IsOver(job.state) && (job.state != JobState::kPublishing || entry.spec->standing);
     if (job.pin && reads) lowest = std::min(lowest, job.pin);
   }
   return lowest;

@@ -50,7 +50,9 @@ void CheckJob(const Entry& entry, const Ids& ids) {
   // The history that the job reads is kept.
   bool reads = open && job.state != JobState::kPublishing;
   KVD_CHECK(!reads || !job.pin || ids.granted <= job.pin);
-  if (job.state == JobState::kPending) {
+  if (job.IsResting()) {
+    KVD_CHECK(entry.spec->standing && job.planned && job.standing.current == job.pin);
+  } else if (job.state == JobState::kPending) {
     KVD_CHECK(!job.started && !job.planned && entry.maps.empty());
     KVD_CHECK(job.pin == entry.spec->timestamp);
   }

@@ -27,7 +27,7 @@ struct JobKey {
 };
 
 enum class JobState : uint8_t {
-  kPending = 1,  // waits for its turn
+  kPending = 1,  // waits for its turn; a standing job also for changes
   kRunning = 2,
   kPublishing = 3,  // the output is decided: the job can't fail or be cancelled
   kDone = 4,
@@ -135,6 +135,18 @@ struct Repeats {
   bool operator==(const Repeats&) const = default;
 };
 
+// The progress of a standing job. All 0 until its first run is published.
+struct Standing {
+  uint64_t runs = 0;     // that were published
+  Timestamp renewed;     // replaces the time of submission in the present run's JobKey
+  Timestamp current;     // the published output is that of the input at this time
+  uint64_t fence = 0;    // attempts up to this number belong to earlier runs
+  uint32_t kept = 0;     // map outputs that the latest run took from earlier runs
+  uint64_t took_ms = 0;  // of the last published run
+
+  bool operator==(const Standing&) const = default;
+};
+
 struct Job {
   uint64_t nonce = 0;
   JobState state = JobState::kPending;
@@ -161,7 +173,11 @@ struct Job {
   uint64_t output_records = 0;
   uint64_t output_bytes = 0;
   bool has_result = false;  // there is a result record
+  Standing standing;
 
+  // Whether it is a standing job between two runs.
+  bool IsResting() const { return state == JobState::kPending && standing.runs > 0; }
+  Timestamp run_submitted() const { return standing.runs > 0 ? standing.renewed : submitted; }
   bool operator==(const Job&) const = default;
 };
 

@@ -60,6 +60,10 @@ Order OrderOf(const Recipe& recipe) {
 
 // What the code takes; nothing: that can't be told here, and it is given everything.
 std::optional<std::vector<ParameterInfo>> KnownTo(const Code& code, Role role) {
+  if (code.kind == CodeKind::kPipe) {
+    return std::vector<ParameterInfo>{{"keys", "false", "true: KEY TAB precedes each value"},
+                                      {"exit-code-max", "0", "the highest exit code of a success"}};
+  }
   if (code.kind != CodeKind::kBuiltin || role == Role::kPartition) return std::nullopt;
   auto found = mapreduce::FindFunction(
       role == Role::kMap ? mapreduce::Role::kMap : mapreduce::Role::kReduce, code.text);

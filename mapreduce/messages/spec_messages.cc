@@ -29,6 +29,10 @@ Code FromCode(const v1::Code& message) {
       code.kind = CodeKind::kNative;
       code.text = message.native();
       break;
+    case v1::Code::kPipe:
+      code.kind = CodeKind::kPipe;
+      code.text = message.pipe();
+      break;
     case v1::Code::CODE_NOT_SET: break;
   }
   return code;
@@ -119,6 +123,7 @@ void WriteCode(const Code& code, v1::Code* out) {
   if (code.kind == CodeKind::kBuiltin) out->set_builtin(code.text);
   if (code.kind == CodeKind::kLua) out->set_lua(code.text);
   if (code.kind == CodeKind::kNative) out->set_native(code.text);
+  if (code.kind == CodeKind::kPipe) out->set_pipe(code.text);
   out->mutable_parameters()->insert(code.parameters.begin(), code.parameters.end());
 }
 
@@ -173,6 +178,7 @@ absl::StatusOr<JobSpec> FromMessage(const v1::JobSpec& message) {
   spec.slice_bytes = message.slice_bytes();
   spec.submitter = message.submitter();
   spec.allow_empty = message.allow_empty();
+  spec.standing = message.standing();
   if (!message.recipe().empty()) {
     auto recipe = FindRecipe(message.recipe());
     if (!recipe.ok()) return recipe.status();
@@ -213,6 +219,7 @@ v1::JobSpec ToMessage(const JobSpec& spec) {
   out.set_slice_bytes(spec.slice_bytes);
   out.set_submitter(spec.submitter);
   out.set_allow_empty(spec.allow_empty);
+  out.set_standing(spec.standing);
   return out;
 }
 

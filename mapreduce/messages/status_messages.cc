@@ -7,6 +7,7 @@ namespace {
 
 void Shorten(v1::Code* code) {
   if (code->has_lua()) code->set_lua("");
+  if (code->has_pipe()) code->set_pipe("");
   code->clear_parameters();
 }
 
@@ -28,6 +29,14 @@ void WritePhase(const PhaseStatus& phase, v1::JobStatus::Phase* out) {
   out->set_backups(phase.repeats.backups);
   out->set_bytes(phase.bytes);
   out->set_bytes_done(phase.bytes_done);
+}
+
+void WriteStanding(const Job& job, v1::JobStatus::Standing* out) {
+  out->set_runs(job.standing.runs);
+  out->set_current(job.standing.current.value());
+  out->set_slices(job.maps);
+  out->set_slices_kept(job.standing.kept);
+  out->set_took_ms(job.standing.took_ms);
 }
 
 // Names of counters and reasons come from the job's code: any bytes.
@@ -64,6 +73,7 @@ v1::JobStatus ToMessage(const JobStatus& status, bool brief) {
   out.set_input_bytes(job.input_bytes);
   out.set_output_records(job.output_records);
   out.set_output_bytes(job.output_bytes);
+  if (job.standing.runs > 0) WriteStanding(job, out.mutable_standing());
   if (!brief) WriteDetails(job, &out);
   return out;
 }

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "mapreduce/functions/registry.h"
+#include "mapreduce/worker/pipe_command.h"
 #include "proto/bytes.h"
 
 namespace kvd::jobs {
@@ -52,6 +53,8 @@ absl::Status CodeCatalog::CheckGuest(Role role, const Code& code) const {
   spec.role = RoleOf(role);
   (code.kind == CodeKind::kLua ? spec.lua : spec.native) = code.text;
   spec.parameters.assign(code.parameters.begin(), code.parameters.end());
+  if (code.kind == CodeKind::kPipe)
+    return mapreduce::FindPipeCommand(guests_, code.text, spec.parameters).status();
   absl::Status status = mapreduce::CheckCode(guests_, std::move(spec));
   if (status.ok() || absl::IsUnavailable(status)) return status;
   // There is no job yet that could be named.

@@ -109,7 +109,9 @@ class DryRunner {
     NotingEmitter emitter(&result_);
     for (const Row& row : rows) {
       Record record{row.key, row.value};
-      emitter.Begin(row.key, (*task)->output());
+      // A pipe does not tell which record a line comes from.
+      bool piped = code_.spec().map.kind == CodeKind::kPipe;
+      emitter.Begin(piped ? "" : row.key, (*task)->output());
       ++result_.records;
       absl::Status status = (*task)->Map({&record, 1}, &emitter);
       if (!status.ok()) return status;

@@ -8,6 +8,7 @@
 #include "mapreduce/functions/registry.h"
 #include "mapreduce/runner/guarded_map.h"
 #include "mapreduce/worker/guest_functions.h"
+#include "mapreduce/worker/pipe_map.h"
 #include "proto/bytes.h"
 
 namespace kvd::jobs {
@@ -91,6 +92,8 @@ absl::Status JobCode::CheckHere(const Code& code) const {
 
 absl::StatusOr<std::unique_ptr<mapreduce::MapFunction>> JobCode::Map() const {
   const Code& code = spec_->map;
+  if (code.kind == CodeKind::kPipe)
+    return mapreduce::StartPipeMap(*place_.guests, code.text, GuestSpecOf(code));
   if (code.kind == CodeKind::kBuiltin) {
     GuardedMap::Make make = [spec = spec_] {
       return mapreduce::MakeMap(spec->map.text, spec->map.parameters);

@@ -8,8 +8,9 @@ set(PROTOCOL_HDRS protocol.h system_calls.h)
 # The store's side: processes, and user code in them as functions of a job.
 kvd_library(kvd_worker_host
   SRCS ${PROTOCOL_SRCS} answer.cc guest_functions.cc guest_session.cc guest_session_errors.cc host_channel.cc launch.cc
-       native_workers.cc worker_process.cc
+       file_rules.cc native_workers.cc pipe_command.cc pipe_map.cc worker_process.cc
   HDRS ${PROTOCOL_HDRS} answer.h guest_functions.h guest_session.h host_channel.h launch.h native_workers.h worker_process.h
+       file_rules.h pipe_command.h pipe_map.h
   DEPS kvd_mapreduce_function kvd_runtime absl::status absl::statusor
   PRIVATE_DEPS kvd_vocabulary absl::strings)
 

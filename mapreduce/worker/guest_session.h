@@ -45,6 +45,8 @@ struct GuestHost {
   std::string directory;
   // Whom they run as; nothing: as the store.
   std::optional<UserIds> user;
+  // Programs that jobs may run behind a pipe.
+  NativeWorkers programs;
 };
 
 inline constexpr uint64_t kMemoryBytesMin = 1 << 20;

@@ -52,6 +52,16 @@ int PlaceFiles(LaunchPlan* plan) {
   return program;
 }
 
+// Gives a program behind a pipe its three streams, and limits which files it may open.
+void ConfineProgram(LaunchPlan* plan) {
+  if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0 ||
+      syscall(SYS_landlock_restrict_self, plan->file_rules, 0) != 0)
+    GiveUp(plan, "landlock");
+  if (dup2(plan->socket, 0) < 0 || dup2(plan->socket, 1) < 0 || dup2(plan->errors, 2) < 0)
+    GiveUp(plan, "dup2");
+  if (syscall(SYS_close_range, 3, ~0U, 0) != 0) GiveUp(plan, "close_range");
+}
+
 // The C library's functions for this would change all of the store's threads.
 void ChangeUser(LaunchPlan* plan) {
   if (!plan->changes_user) return;
@@ -72,7 +82,9 @@ void BeFirstToGo() {
   ResetSignals();
   if (setsid() < 0) GiveUp(plan, "setsid");
   BeFirstToGo();
-  int program = PlaceFiles(plan);
+  bool piped = plan->arguments != nullptr;
+  if (piped) ConfineProgram(plan);
+  int program = piped ? -1 : PlaceFiles(plan);
   if (chdir(plan->directory) != 0) GiveUp(plan, "chdir");
   ChangeUser(plan);
   for (size_t i = 0; i < plan->limit_count; ++i)
@@ -88,6 +100,13 @@ void BeFirstToGo() {
   for (size_t at : plan->filter->own_id_at) plan->filter->program[at].k = self;
   if (!SetFilter(plan->filter->program.data(), plan->filter->program.size()))
     GiveUp(plan, "seccomp");
+  if (piped) {
+    // Fixed hash seeds: a second attempt must print the same lines in the same order.
+    const char* variables[] = {"LC_ALL=C.UTF-8", "TZ=UTC0", "PYTHONHASHSEED=0", "PERL_HASH_SEED=0",
+                               nullptr};
+    syscall(SYS_execve, plan->arguments[0], plan->arguments, variables);
+    GiveUp(plan, "exec");
+  }
   const char* arguments[] = {plan->name, nullptr};
   const char* environment[] = {nullptr};
   syscall(SYS_execveat, program, "", arguments, environment, AT_EMPTY_PATH);

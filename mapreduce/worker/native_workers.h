@@ -28,6 +28,7 @@ class NativeWorkers {
   // FAILED_PRECONDITION: it is not in the list, or not as OpenProgram wants it.
   absl::StatusOr<OwnedFd> Open(std::string_view name) const;
   std::vector<std::string> names() const;
+  const auto& paths() const { return paths_; }
 
  private:
   std::map<std::string, std::string, std::less<>> paths_;

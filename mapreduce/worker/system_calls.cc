@@ -251,6 +251,62 @@ SystemCallFilter UserCodeFilter() {
   return a.Take();
 }
 
+SystemCallFilter PipeFilter() {
+  Assembler a;
+  for (long number : {SYS_read,
+                      SYS_write,
+                      SYS_readv,
+                      SYS_writev,
+                      SYS_pread64,
+                      SYS_lseek,
+                      SYS_close,
+                      SYS_dup,
+                      SYS_dup3,
+                      SYS_mmap,
+                      SYS_mprotect,
+                      SYS_execve,
+                      SYS_fstat,
+                      SYS_newfstatat,
+                      SYS_statx,
+                      SYS_faccessat,
+                      SYS_faccessat2,
+                      SYS_readlinkat,
+                      SYS_getdents64,
+                      SYS_getcwd,
+                      SYS_rt_sigaction,
+                      SYS_set_tid_address,
+                      SYS_set_robust_list,
+                      SYS_rseq,
+                      SYS_getuid,
+                      SYS_geteuid,
+                      SYS_getgid,
+                      SYS_getegid,
+                      SYS_getgroups,
+                      SYS_getppid,
+                      SYS_getrandom,
+                      SYS_uname,
+                      SYS_sysinfo,
+                      SYS_clock_gettime,
+                      SYS_ppoll})
+    a.Always(number, SECCOMP_RET_ALLOW);
+#if defined(__x86_64__)
+  for (long number :
+       {SYS_arch_prctl, SYS_access, SYS_readlink, SYS_stat, SYS_lstat, SYS_dup2, SYS_poll})
+    a.Always(number, SECCOMP_RET_ALLOW);
+  a.If(SYS_open, 1, BPF_JSET, kWriting, kRefuse, SECCOMP_RET_ALLOW);
+#endif
+  for (long number : kAllowed) a.Always(number, SECCOMP_RET_ALLOW);
+  a.If(SYS_openat, 2, BPF_JSET, kWriting, kRefuse, SECCOMP_RET_ALLOW);
+  // Later commands lock files, or send signals to other processes.
+  a.If(SYS_fcntl, 1, BPF_JGT, F_SETFL, SECCOMP_RET_ERRNO | EINVAL, SECCOMP_RET_ALLOW);
+  a.Always(SYS_ioctl, SECCOMP_RET_ERRNO | ENOTTY);
+  // Its own limits, which it can only lower.
+  a.If(SYS_prlimit64, 0, BPF_JEQ, 0, SECCOMP_RET_ALLOW, kRefuse);
+  a.OnlyToItself(SYS_tgkill);
+  a.Return(kRefuse);
+  return a.Take();
+}
+
 bool SetFilter(const sock_filter* program, size_t size) {
   sock_fprog filter{static_cast<unsigned short>(size), const_cast<sock_filter*>(program)};
   return prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter) == 0;

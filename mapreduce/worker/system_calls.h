@@ -27,6 +27,10 @@ SystemCallFilter LaunchFilter();
 // libraries ask and can do without is refused with EPERM. Anything else raises SIGSYS.
 SystemCallFilter UserCodeFilter();
 
+// Instead of both for a program behind a pipe: it may also load libraries and read files and the
+// clock. Other calls fail with EPERM.
+SystemCallFilter PipeFilter();
+
 // Sets it on the calling thread, for good. PR_SET_NO_NEW_PRIVS must be set. Makes one system call
 // and allocates nothing, so it may be called between fork and exec. False: errno tells.
 bool SetFilter(const sock_filter* program, size_t size);

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "mapreduce/worker/file_rules.h"
 #include "mapreduce/worker/launch.h"
 
 namespace kvd::mapreduce {
@@ -160,6 +161,19 @@ absl::Status WorkerProcess::Launch(const ProcessOptions& options) {
   plan.limit_count = limits.size();
   plan.filter = &filter;
   plan.parent = getpid();
+  std::vector<char*> arguments;
+  OwnedFd file_rules;
+  if (!options.command.empty()) {
+    file_rules = ProgramFileRules(options.program_fd);
+    if (file_rules.get() < 0) return SystemError(options.name, "Landlock (Linux 5.13)", errno);
+    for (const std::string& word : options.command)
+      arguments.push_back(const_cast<char*>(word.c_str()));
+    arguments.push_back(nullptr);
+    filter = PipeFilter();
+    plan.arguments = arguments.data();
+    plan.errors = options.errors;
+    plan.file_rules = file_rules.get();
+  }
   {
     SignalsBlocked blocked;
     pid_ = mapreduce::Launch(&plan);

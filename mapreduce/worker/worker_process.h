@@ -12,6 +12,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -56,6 +57,9 @@ struct ProcessOptions {
   uint64_t address_space_bytes = 0;
   // Rounded up to seconds.
   uint64_t cpu_ms = 0;
+  // Only for a program behind a pipe (pipe_map.h): its path and arguments, and its standard error.
+  std::vector<std::string> command;
+  int errors = -1;
 };
 
 // How a process ended.
@@ -78,6 +82,8 @@ class WorkerProcess {
   ~WorkerProcess();
 
   pid_t pid() const { return pid_; }
+  // Becomes readable when the process has exited.
+  int handle() const { return handle_.get(); }
   // Does not block.
   int socket() const { return socket_.get(); }
   const wire::Slot& slot() const { return *slot_; }

@@ -100,6 +100,8 @@ void AddResourceFlags(CLI::App& app, ServerOptions& o) {
                  "User that users' code runs as (default: nobody, if the store runs as root)");
   app.add_option("--native-worker", o.native_workers,
                  "NAME=PATH of a worker program that jobs may name; may be repeated");
+  app.add_option("--pipe-program", o.pipe_programs,
+                 "NAME=PATH of a program that jobs may run as --map pipe:NAME; may be repeated");
   app.add_option(
       "--label", o.labels,
       "NAME=VALUE, may be repeated: stores of one zone never get all replicas of a group "

@@ -38,6 +38,7 @@ struct ServerOptions {
   uint64_t job_target_ms = 10;      // requests should take no longer beside jobs, but one in 100
   std::string job_user;             // whom users' code runs as; empty: nobody, where that can be
   std::vector<std::string> native_workers;  // NAME=PATH: programs that jobs may name
+  std::vector<std::string> pipe_programs;   // NAME=PATH: programs that jobs may run behind a pipe
   std::string tls_dir;                      // empty: no TLS
   std::string tls_mode;                     // accept, prefer or require; empty: require
   bool tls_anonymous = false;               // clients need no certificate while users are off

@@ -41,6 +41,11 @@ absl::Status SetGuests(const ServerOptions& options, jobs::RunnerOptions* out) {
         absl::StrCat("--native-worker: ", std::string(native.status().message())));
   }
   out->guests.native = *std::move(native);
+  auto programs = mapreduce::NativeWorkers::Parse(options.pipe_programs);
+  if (!programs.ok())
+    return absl::InvalidArgumentError(
+        absl::StrCat("--pipe-program: ", programs.status().message()));
+  out->guests.programs = *std::move(programs);
   // It may come later.
   for (const std::string& name : out->guests.native.names()) {
     auto program = out->guests.native.Open(name);

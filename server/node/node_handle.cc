@@ -8,7 +8,6 @@
 #include "raft/runtime/running_loop.h"
 #include "server/node/access/access_role.h"
 #include "server/node/controller/pins.h"
-#include "server/node/jobs/job_cut.h"
 #include "server/node/node.h"
 #include "server/shard/output_codec.h"
 #include "server/shard/shard_codec.h"
@@ -307,45 +306,6 @@ void Node::AskJobs(const wire::StoreRequest& request, const StoreDone& done) {
   if (jobs_ == nullptr || !jobs_->ready())
     return done(absl::UnavailableError("the controller's new leader is not ready yet"));
   jobs_->Handle(request, done);
-}
-
-void Node::CutRange(const shard::DataGroup& group, const wire::JobCutRequest& request,
-                    const StoreDone& done) {
-  if (station_ == nullptr) return done(absl::NotFoundError("this store has no part in jobs"));
-  ServedPart part = FindServed(group, {request.range().start(), request.range().end()});
-  station_->store()->Cut(
-      [engine = &group.engine(), id = group.group(), part = std::move(part),
-       slice_bytes = request.slice_bytes(), find = request.find_client_keys()] {
-        return find ? FindClientKeys(*engine, id, part) : CutServed(*engine, id, part, slice_bytes);
-      },
-      [this, alive = std::weak_ptr<bool>(alive_), id = request.group_id(),
-       done](absl::StatusOr<wire::JobCutResponse> cut) {
-        if (alive.expired()) return;
-        if (!cut.ok()) {
-          auto local = Leading(id);
-          return done(local.ok() ? (*local)->group->Unreadable(cut.status()) : cut.status());
-        }
-        wire::StoreResponse response;
-        response.mutable_job_cut()->Swap(&*cut);
-        done(std::move(response));
-      });
-}
-
-// Read as of `at`, the group lets nothing be written there any more.
-void Node::CutJob(const wire::JobCutRequest& request, const StoreDone& done) {
-  auto local = Leading(request.group_id());
-  if (!local.ok()) return done(local.status());
-  shard::DataGroup* group = (*local)->group.get();
-  if (request.has_range()) return CutRange(*group, request, done);
-  shard::ReadSpec read;
-  read.consistency = shard::Consistency::kSnapshot;
-  read.timestamp = Timestamp(request.at());
-  group->PrepareRead(read, [done](const absl::StatusOr<shard::ReadPoint>& point) {
-    if (!point.ok()) return done(point.status());
-    wire::StoreResponse response;
-    response.mutable_job_cut()->set_clock(point->at.value());
-    done(std::move(response));
-  });
 }
 
 }  // namespace kvd::node

@@ -41,8 +41,10 @@ struct JobCode {
   static JobCode Lua(std::string source, Parameters parameters = {});
   // A worker program by its name in the stores' lists: see kvd/mapreduce.h.
   static JobCode Native(std::string name, Parameters parameters = {});
+  // As map: a program of the stores' lists with its arguments. Lines in, KEY TAB VALUE lines out.
+  static JobCode Pipe(std::string command_line, Parameters parameters = {});
 
-  enum class Kind { kNone, kBuiltin, kLua, kNative };
+  enum class Kind { kNone, kBuiltin, kLua, kNative, kPipe };
   Kind kind = Kind::kNone;  // kNone: the recipe's function, with these parameters
   std::string text;
   Parameters parameters;
@@ -128,6 +130,8 @@ struct JobSpec {
   JobLimits limits;
   uint32_t priority = 0;     // those with more go first, 0 to 10
   uint64_t slice_bytes = 0;  // of input for a map task; 0: as suits all of it, 4 to 64 MiB
+  // Keeps an output in keys up to date. Such a job is over only when it fails or is cancelled.
+  bool standing = false;
 };
 
 enum class JobState {
@@ -170,6 +174,7 @@ struct JobStatus {
   uint64_t input_bytes = 0;
   uint64_t output_records = 0;
   uint64_t output_bytes = 0;
+  uint64_t current = 0;  // a standing job's output is that of the input at this timestamp
 };
 
 struct JobListOptions {

@@ -97,6 +97,7 @@ void JobsPort::Now(const jobs::JobSpec& spec, Done<Timestamp> done) {
 struct JobsPort::Cutting {
   std::vector<KeyRange> inputs;
   uint64_t slice_bytes = 0;  // as the job wants them; 0: as suits their size
+  uint64_t slices_min = 0;
   size_t waits = 0;
   std::vector<jobs::Slice> parts;
   uint64_t bytes = 0;
@@ -132,6 +133,8 @@ void JobsPort::CutInputs(const jobs::JobSpec& spec, Timestamp at,
   auto cutting = std::make_shared<Cutting>();
   cutting->inputs = SortedInputs(spec);
   cutting->slice_bytes = spec.slice_bytes;
+  // With small slices, a change costs a standing job little.
+  cutting->slices_min = spec.standing ? 256 : 0;
   cutting->done = std::move(done);
   // First all clocks: what is written from then on is above, wherever shards move.
   Clocks(cutting->inputs, at,
@@ -170,7 +173,7 @@ void JobsPort::CutFrom(const std::shared_ptr<Cutting>& cutting, GroupId group, s
     if (--cutting->waits > 0) return;
     if (!cutting->failed.ok()) return cutting->done(cutting->failed);
     cutting->done(JoinParts(cutting->inputs, std::move(cutting->parts), cutting->slice_bytes,
-                            SlicesWanted()));
+                            std::max(SlicesWanted(), cutting->slices_min)));
   };
   caller_->ToLeader(group, std::move(request), kJobCallTimeout, std::move(taken));
 }

@@ -31,6 +31,8 @@ class JobsPort : public jobs::Port {
   void Now(const jobs::JobSpec& spec, Done<Timestamp> done) override;
   void Cut(const jobs::JobKey& job, const jobs::JobSpec& spec, Timestamp at,
            Done<std::vector<jobs::Slice>> done) override;
+  void Changed(const jobs::JobSpec& spec, std::vector<KeyRange> slices, Timestamp since,
+               Timestamp at, Done<std::vector<uint32_t>> done) override;
   std::vector<StoreId> Holders(const jobs::Slice& slice) override;
   void Stage(const jobs::JobKey& job, const jobs::JobSpec& spec, const std::vector<Winner>& winners,
              Done<jobs::Staged> done) override;
@@ -41,9 +43,10 @@ class JobsPort : public jobs::Port {
 
  private:
   struct Cutting;
-  struct Looking;  // jobs_port_rows.cc
-  struct Staging;  // jobs_port_output.cc
-  class Rows;      // jobs_port_rows.cc
+  struct Comparing;  // jobs_port_changes.cc
+  struct Looking;    // jobs_port_rows.cc
+  struct Staging;    // jobs_port_output.cc
+  class Rows;        // jobs_port_rows.cc
 
   // Groups that have keys of the ranges, or are about to.
   std::vector<GroupId> GroupsOf(const std::vector<KeyRange>& ranges) const;
@@ -55,6 +58,10 @@ class JobsPort : public jobs::Port {
   void CutInputs(const jobs::JobSpec& spec, Timestamp at, Done<std::vector<jobs::Slice>> done);
   void CutFrom(const std::shared_ptr<Cutting>& cutting, GroupId group, size_t input,
                const std::string& from);
+
+  // jobs_port_changes.cc
+  void CompareFrom(const std::shared_ptr<Comparing>& comparing, GroupId group,
+                   const std::string& from);
 
   // jobs_port_rows.cc: INVALID_ARGUMENT if the output would replace keys that no job has
   // written, and may not.

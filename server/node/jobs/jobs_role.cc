@@ -56,6 +56,7 @@ void JobsRole::WakeStores() {
   bool open = false;
   for (const auto& [id, entry] : state().jobs()) {
     open = open || !entry.job.clean;
+    if (entry.job.IsResting()) told_.erase(id);
     if (entry.job.state != jobs::JobState::kRunning || !entry.job.planned) continue;
     jobs::Phase& told = told_[id];
     news = news || told != entry.phase();

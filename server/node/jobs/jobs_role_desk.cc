@@ -70,7 +70,13 @@ void JobsRole::Submit(const v1::SubmitJobRequest& request, const StoreDone& done
   if (!spec.ok()) return done(spec.status());
   constexpr uint32_t kChecksVersion = 2;
   spec->version_2 = cluster_->identity().version >= kChecksVersion;
-  if (cluster_->identity().version < kAccessClusterVersion) spec->submitter.clear();
+  if (cluster_->identity().version < kAccessClusterVersion) {
+    spec->submitter.clear();
+    if (spec->standing || spec->map.kind == jobs::CodeKind::kPipe)
+      return done(absl::FailedPreconditionError(
+          absl::StrCat("standing jobs and pipes need cluster version ", kAccessClusterVersion,
+                       ", it is ", cluster_->identity().version, ": upgrade all stores")));
+  }
   coordinator_->Submit(*spec, request.nonce(), [done](const absl::StatusOr<jobs::JobId>& id) {
     if (!id.ok()) return done(id.status());
     wire::StoreResponse response;

@@ -27,6 +27,10 @@ class TestPort : public Port {
     }
     calls.push_back([done, slices] { done(slices); });
   }
+  void Changed(const JobSpec&, std::vector<KeyRange>, Timestamp, Timestamp,
+               Done<std::vector<uint32_t>>) override {
+    ADD_FAILURE() << "no job of these tests is standing";
+  }
   std::vector<StoreId> Holders(const Slice& slice) override {
     return {StoreId(slice.range.start == "k" ? 1 : 2)};
   }

@@ -267,6 +267,7 @@ JobsReport JobsWorld::Run(Duration duration) {
   scheduler_.RunUntil(scheduler_.now() + std::chrono::seconds(5));
   MonotonicTime limit = scheduler_.now() + std::chrono::seconds(400);
   while (!(AllOver() && LeftAtStores().empty()) && scheduler_.now() < limit) {
+    CancelCurrentJobs();
     scheduler_.RunUntil(scheduler_.now() + std::chrono::seconds(1));
   }
   if (!AllOver()) Fail("not all is over long after the last fault");

@@ -74,8 +74,8 @@ class JobsWorld {
     std::unique_ptr<Coordinator> coordinator;  // while it believes to lead
     uint64_t term = 0;
     MonotonicTime began;
-    std::set<JobId> ran;                                   // when it began to lead
-    std::map<std::pair<JobId, Phase>, uint64_t> progress;  // the last that it told
+    std::set<JobId> ran;                                              // when it began to lead
+    std::map<std::tuple<JobId, uint64_t, Phase>, uint64_t> progress;  // last told, of each run
   };
   struct LogEntry {
     std::string command;
@@ -139,6 +139,12 @@ class JobsWorld {
   JobSpec RandomSpec();
   void CancelOne();
 
+  // jobs_world_standing.cc
+  JobSpec PerhapsStanding(JobSpec spec);
+  bool IsEarlierRun(const JobKey& job) const;
+  void ObserveRuns(const Command& command, const Entry& entry);
+  void CancelCurrentJobs();
+
   // jobs_world_checks.cc
   void CheckAlways();
   void CheckProgress();
@@ -177,6 +183,7 @@ class JobsWorld {
   std::map<JobId, Timestamp> shown_at_;
   std::map<JobId, Timestamp> written_;  // the newest write when it was submitted
   std::set<JobId> swept_;
+  std::map<JobId, Pairs> standing_;                        // the output of the last run
   std::map<std::pair<JobId, TaskId>, uint64_t> accepted_;  // the attempt whose output counts
   std::map<std::pair<JobId, TaskId>, Hash> hashes_;
   std::map<std::pair<JobId, TaskId>, uint64_t> injected_;

@@ -25,6 +25,7 @@ void JobsWorld::Observe(const Command& command, const absl::StatusOr<std::string
                 command.text.c_str());
   }
   const Entry* entry = state().Find(command.job);
+  if (entry != nullptr && entry->spec->standing) ObserveRuns(command, *entry);
   switch (command.kind) {
     case CommandKind::kSubmit: {
       auto [it, fresh] = by_nonce_.emplace(command.nonce, result.job);
@@ -89,7 +90,7 @@ void JobsWorld::CheckProgress() {
       auto status = replica.coordinator->Status(id, scheduler_.now());
       if (!status.ok()) Fail("no status of a job");
       for (const PhaseStatus& phase : status->phases) {
-        uint64_t& last = replica.progress[{id, phase.phase}];
+        uint64_t& last = replica.progress[{id, entry.job.standing.runs, phase.phase}];
         if (phase.bytes_done < last || phase.bytes_done > phase.bytes) {
           Fail(absl::StrCat("progress of job ", id.value(), " fell from ", last, " to ",
                             phase.bytes_done, " of ", phase.bytes));
@@ -170,6 +171,7 @@ void JobsWorld::CheckDone(JobId id, const Entry& entry) {
   }
   Counters counters = entry.job.counters;
   counters.erase("out");
+  counters.erase("kvd.map_bytes");
   if (entry.direct() || spec.reducers > 0) {
     int64_t out = entry.direct() ? 0 : entry.job.counters.at("out");
     if (!entry.direct() && out != reference.counters.at("out")) Fail(name + " counted wrong");

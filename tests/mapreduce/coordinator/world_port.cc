@@ -51,11 +51,24 @@ void JobsWorld::WorldPort::Cut(const JobKey& key, const JobSpec& spec, Timestamp
     }
     // The history that a job reads may be gone once the job is over.
     const Entry* entry = world_->state().Find(job);
-    if (entry != nullptr && !IsOver(entry->job.state)) {
+    if (entry != nullptr && !IsOver(entry->job.state) && entry->job.standing.runs == 0) {
       auto [it, fresh] = world_->inputs_.emplace(job, all);
       if (!fresh && it->second != all) world_->Fail("the input at one timestamp has changed");
     }
     return slices;
+  });
+}
+
+void JobsWorld::WorldPort::Changed(const JobSpec&, std::vector<KeyRange> slices, Timestamp since,
+                                   Timestamp at, Done<std::vector<uint32_t>> done) {
+  Call<std::vector<uint32_t>>(std::move(done), [=, this] {
+    world_->data_clock_ = std::max(world_->data_clock_, at);
+    std::vector<uint32_t> changed;
+    for (uint32_t i = 0; i < slices.size(); ++i) {
+      if (world_->data_.Read(slices[i], since) != world_->data_.Read(slices[i], at))
+        changed.push_back(i);
+    }
+    return changed;
   });
 }
 
@@ -95,13 +108,16 @@ absl::StatusOr<Staged> JobsWorld::WorldPort::StageNow(JobId job, const JobSpec& 
 
 void JobsWorld::WorldPort::Stage(const JobKey& job, const JobSpec& spec,
                                  const std::vector<Winner>& winners, Done<Staged> done) {
-  Call<Staged>(std::move(done),
-               [this, job = job.id, spec, winners] { return StageNow(job, spec, winners); });
+  Call<Staged>(std::move(done), [this, job, spec, winners]() -> absl::StatusOr<Staged> {
+    if (world_->IsEarlierRun(job)) return absl::FailedPreconditionError("the run is over");
+    return StageNow(job.id, spec, winners);
+  });
 }
 
 void JobsWorld::WorldPort::Publish(const JobKey& key, const JobSpec&, Timestamp at,
                                    Done<Nothing> done) {
-  Call<Nothing>(std::move(done), [this, job = key.id, at]() -> absl::StatusOr<Nothing> {
+  Call<Nothing>(std::move(done), [this, key, job = key.id, at]() -> absl::StatusOr<Nothing> {
+    if (world_->IsEarlierRun(key)) return Nothing();
     const Entry* entry = world_->state().Find(job);
     // All leaders must publish at the same time.
     auto [known, fresh] = world_->shown_at_.emplace(job, at);
@@ -221,7 +237,8 @@ AttemptResult JobsWorld::WorldRunner::Compute(const Assignment& a) {
 void JobsWorld::WorldRunner::ComputeMap(const Assignment& a, AttemptResult* result) {
   const Entry* entry = world_->state().Find(a.id.job);
   // Attempts of a job that is being published are not needed.
-  bool needed = entry != nullptr && entry->job.state == JobState::kRunning;
+  bool needed =
+      entry != nullptr && entry->job.state == JobState::kRunning && a.at == entry->job.pin;
   if (a.at < world_->data_.safe_point()) {
     if (needed) world_->Fail(ToString(a.id) + " reads history that is gone");
     result->outcome = Outcome::kFailed;
@@ -241,6 +258,8 @@ void JobsWorld::WorldRunner::ComputeMap(const Assignment& a, AttemptResult* resu
     return;
   }
   result->output.skipped = static_cast<uint32_t>(a.skip.size());
+  // The slice has grown: the next run cuts the input anew.
+  if (a.spec->standing && world_->random_.Chance(0.05)) file->counters["kvd.map_bytes"] = 1 << 30;
   Keep(a.id, *std::move(file), result);
 }
 

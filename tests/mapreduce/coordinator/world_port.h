@@ -16,6 +16,8 @@ class JobsWorld::WorldPort : public Port {
   void Now(const JobSpec& spec, Done<Timestamp> done) override;
   void Cut(const JobKey& job, const JobSpec& spec, Timestamp at,
            Done<std::vector<Slice>> done) override;
+  void Changed(const JobSpec&, std::vector<KeyRange> slices, Timestamp since, Timestamp at,
+               Done<std::vector<uint32_t>> done) override;
   std::vector<StoreId> Holders(const Slice& slice) override;
   void Stage(const JobKey& job, const JobSpec& spec, const std::vector<Winner>& winners,
              Done<Staged> done) override;
