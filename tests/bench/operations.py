@@ -59,7 +59,7 @@ def encryption():
 
 
 def files():
-    """A log of 500 MB, and a thousand small files, into one store."""
+    """A log of 500 MB, and a thousand small files, into one store; a standing job over the log."""
     with Cluster(1) as cluster:
         (cluster.home / "small").mkdir()
         for n in range(1000):
@@ -74,6 +74,25 @@ def files():
             began = time.monotonic()
             cluster.ctl("import", cluster.home / name, "--prefix", name + "/")
             print(f"{name}: {time.monotonic() - began:.1f} s")
+        for job, pattern in enumerate((" ([1-5]00) ", "items/([0-9]{1,5})"), 1):
+            standing(cluster, job, pattern)
+
+
+def standing(cluster, job, pattern):
+    """Counts the lines by what `pattern` finds, then changes one line five times."""
+    def progress():
+        return cluster.json("job", "show", job)[0]["standing"]
+    cluster.ctl("job", "run", "query", "--select", f"match(line, '{pattern}'), count()",
+                "--input", "prefix:access.log/", "--output", f"prefix:{job}/", "--standing")
+    full, later = progress(), []
+    for n in range(1, 6):
+        cluster.ctl("put", f"access.log/access.log/{n * 500_000:010}", "GET items/1 200 0")
+        time.sleep(2)
+        until(lambda: int(progress()["runs"]) > n)
+        later.append(int(progress()["took_ms"]))
+    cluster.ctl("job", "cancel", job)
+    print(f"standing, {cluster.ctl('scan', f'{job}/', '--count').strip()} rows: "
+          f"{full['slices']} slices {full['took_ms']} ms, one {statistics.median(later)} ms")
 
 
 def cpu_seconds(process):

@@ -23,11 +23,10 @@ text_records() { # file
     length(value) > 4000 { print sprintf("text/%08d", ++n) "\t" value; value = "" }
     END { if (value != "") print sprintf("text/%08d", ++n) "\t" value }' "$1"
 }
-row_records() { mawk '{ print sprintf("rows/%08d", NR) "\t" $0 }' "$1"; }
 kvd_import() { kvd_ctl import --format raw --window 4096 -; }
 kvd_load() {
   text_records "$text" | kvd_import
-  row_records "$rows" | kvd_import
+  kvd_ctl import "$rows" --format text --prefix r/ --name r
   on_kvd kvd-pipeline --workload load --keys "$get_keys" --in-flight 256 >/dev/null
   await 600 settled
 }
@@ -60,17 +59,17 @@ kvd_grep() {
   fetch | cut -f2 >"$out"
 }
 kvd_group_by() {
-  run_job group-by -p key=1 -p value=2 -p delimiter=, --input prefix:rows/ --output csv
+  run_job group-by -p key=1 -p value=2 -p delimiter=, --input prefix:r/ --output csv
   fetch | tr '\t' , >"$out"
 }
 # Its rows carry the keys of the records too.
 kvd_sort() {
-  run_job sort-by-value --input prefix:rows/ --output csv
+  run_job sort-by-value --input prefix:r/ --output csv
   fetch | cut -f1 >"$out"
 }
 kvd_empty() {
   local i
-  for i in 1 2 3 4 5; do run_job copy --input prefix:none/; done
+  for i in 1 2 3 4 5; do run_job copy --input prefix:none/ --allow-empty; done
   : >"$out"
 }
 
