@@ -1,6 +1,8 @@
 // The values of some expressions, for each row that meets the parameter `where`. One thread.
 #pragma once
 
+#include <optional>
+
 #include "mapreduce/functions/field_reader.h"
 #include "mapreduce/query/expression.h"
 

@@ -1,5 +1,7 @@
 #include "client/kvctl/tables/table_text.h"
 
+#include <utility>
+
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/kvctl/format.h"
@@ -45,7 +47,7 @@ absl::StatusOr<std::string> TableText::Rows(std::string_view value) {
     if (row != CsvParser::Row::kWhole || parser.fields().size() != columns.size())
       return absl::FailedPreconditionError(absl::StrCat(
           "the value ", Printable(value), " is no row of ", columns.size(), " columns"));
-    lines += Row(std::move(parser.fields()));
+    lines += Row(std::exchange(parser.fields(), {}));
   }
   return lines;
 }
