@@ -118,7 +118,9 @@ JobSpec FromSpec(const v1::JobSpec& message) {
   spec.top = message.top();
   spec.order = static_cast<JobOrder>(message.order());
   spec.reducers = message.reducers();
-  if (message.output().replace_all()) {
+  if (message.standing() && message.output().kind() == v1::JobOutput::REPLACE) {
+    spec.output.kind = JobOutput::Kind::kStanding;
+  } else if (message.output().replace_all()) {
     spec.output.kind = JobOutput::Kind::kReplaceAll;
   } else if (message.output().kind() != v1::JobOutput::KIND_UNSPECIFIED) {
     spec.output.kind = static_cast<JobOutput::Kind>(message.output().kind() - 1);
@@ -127,7 +129,6 @@ JobSpec FromSpec(const v1::JobSpec& message) {
   spec.limits = FromLimits(message.limits());
   spec.priority = message.priority();
   spec.slice_bytes = message.slice_bytes();
-  spec.standing = message.standing();
   return spec;
 }
 
@@ -189,18 +190,19 @@ absl::StatusOr<v1::JobSpec> ToMessage(const JobSpec& spec) {
   out.set_top(spec.top);
   out.set_order(static_cast<v1::JobSpec::Order>(spec.order));
   out.set_reducers(spec.reducers);
+  out.set_standing(spec.output.kind == JobOutput::Kind::kStanding);
   bool replace_all = spec.output.kind == JobOutput::Kind::kReplaceAll;
   out.mutable_output()->set_kind(
-      replace_all ? v1::JobOutput::REPLACE
-                  : static_cast<v1::JobOutput::Kind>(static_cast<int>(spec.output.kind) + 1));
+      replace_all || out.standing()
+          ? v1::JobOutput::REPLACE
+          : static_cast<v1::JobOutput::Kind>(static_cast<int>(spec.output.kind) + 1));
   out.mutable_output()->set_replace_all(replace_all);
   // Only a replacement loses anything by an input that has no keys.
-  out.set_allow_empty(spec.output.kind != JobOutput::Kind::kReplace);
+  out.set_allow_empty(spec.output.kind != JobOutput::Kind::kReplace && !out.standing());
   out.mutable_output()->set_prefix(spec.output.prefix);
   WriteLimits(spec.limits, out.mutable_limits());
   out.set_priority(spec.priority);
   out.set_slice_bytes(spec.slice_bytes);
-  out.set_standing(spec.standing);
   return out;
 }
 
@@ -211,7 +213,6 @@ JobStatus FromMessage(const v1::JobStatus& message) {
   status.state = static_cast<JobState>(message.state());
   status.reason = message.reason();
   status.submitted = message.submitted();
-  status.current = message.standing().current();
   status.started = message.started();
   status.ended = message.ended();
   status.input_timestamp = message.input_timestamp();

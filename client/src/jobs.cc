@@ -181,6 +181,7 @@ JobOutput JobOutput::Replace(std::string prefix) { return {Kind::kReplace, std::
 JobOutput JobOutput::ReplaceAll(std::string prefix) {
   return {Kind::kReplaceAll, std::move(prefix)};
 }
+JobOutput JobOutput::Standing(std::string prefix) { return {Kind::kStanding, std::move(prefix)}; }
 JobOutput JobOutput::Merge(std::string prefix) { return {Kind::kMerge, std::move(prefix)}; }
 
 bool IsOver(JobState state) { return state >= JobState::kDone; }

@@ -59,6 +59,18 @@ TEST(JobConvert, OnlyReplaceAllTakesWhatNoJobHasWritten) {
   }
 }
 
+TEST(JobConvert, AStandingJobWithAPipeComesBack) {
+  JobSpec spec = Full();
+  spec.map = JobCode::Pipe("cut -f 2");
+  spec.output = JobOutput::Standing("out/");
+  v1::JobStatus status;
+  *status.mutable_spec() = ToMessage(spec).value();
+  EXPECT_TRUE(status.spec().standing());
+  EXPECT_EQ(status.spec().output().kind(), v1::JobOutput::REPLACE);
+  EXPECT_EQ(status.spec().map().pipe(), "cut -f 2");
+  EXPECT_EQ(ToMessage(FromMessage(status).spec)->DebugString(), status.spec().DebugString());
+}
+
 TEST(JobConvert, NothingIsGivenThatWasNot) {
   auto message = ToMessage(JobSpec());
   ASSERT_TRUE(message.ok()) << message.status();

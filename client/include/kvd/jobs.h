@@ -67,6 +67,9 @@ struct JobOutput {
   static JobOutput ReplaceAll(std::string prefix);
   // Rows under the prefix are added to what is there.
   static JobOutput Merge(std::string prefix);
+  // As Replace, and again whenever the input changes, until the job fails or is cancelled. Between
+  // two runs the job is pending, and its output is that of JobStatus::input_timestamp.
+  static JobOutput Standing(std::string prefix);
 
   enum class Kind {
     kReplace,
@@ -75,6 +78,7 @@ struct JobOutput {
     kCsv,        // likewise
     kInline,     // with the job, at most 1 MiB: likewise
     kReplaceAll,
+    kStanding,
   };
   Kind kind = Kind::kInline;
   std::string prefix;
@@ -130,8 +134,6 @@ struct JobSpec {
   JobLimits limits;
   uint32_t priority = 0;     // those with more go first, 0 to 10
   uint64_t slice_bytes = 0;  // of input for a map task; 0: as suits all of it, 4 to 64 MiB
-  // Keeps an output in keys up to date. Such a job is over only when it fails or is cancelled.
-  bool standing = false;
 };
 
 enum class JobState {
@@ -174,7 +176,6 @@ struct JobStatus {
   uint64_t input_bytes = 0;
   uint64_t output_records = 0;
   uint64_t output_bytes = 0;
-  uint64_t current = 0;  // a standing job's output is that of the input at this timestamp
 };
 
 struct JobListOptions {
