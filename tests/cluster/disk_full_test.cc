@@ -100,8 +100,9 @@ TEST_F(DiskFull, AFullFollowerLagsAndCatchesUp) {
   }
   auto client = cluster_->Connect();
   Ballast(3, 10);
-  ASSERT_TRUE(MiniCluster::Await([&] { return cluster_->Metric(3, "kvd_disk_state") >= 1; }, 30));
-  Ballast(3, 10);
+  // The store reports a low disk before it gives its reserve back. That room must be filled too.
+  ASSERT_TRUE(MiniCluster::Await([&] { return ReserveBytes(3) == 0; }, 30));
+  BallastForGood(3, 10);
   ASSERT_TRUE(AwaitDiskState(3, 2)) << cluster_->Metrics(3);
   for (int i = 0; i < 300; ++i) {
     std::string key = absl::StrCat("key", i);
