@@ -58,7 +58,9 @@ absl::StatusOr<Pairs> RunRecipe(const std::string& name, const Parameters& map_p
   job.directory = scratch.path();
   job.memory_bytes = memory_bytes;
   job.map = [&] { return *MakeMap(recipe.map, map_parameters); };
-  if (recipe.combine != nullptr) job.combine = [&] { return *MakeReduce(recipe.combine, {}); };
+  Parameters combine_parameters = name == "query" ? reduce_parameters : Parameters();
+  if (recipe.combine != nullptr)
+    job.combine = [&] { return *MakeReduce(recipe.combine, combine_parameters); };
   if (recipe.reduce != nullptr) {
     job.reduce = [&] { return *MakeReduce(recipe.reduce, reduce_parameters); };
     job.reduce_keeps_order = FindFunction(Role::kReduce, recipe.reduce)->keeps_order;
