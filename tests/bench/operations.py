@@ -87,7 +87,7 @@ def standing(cluster, job, pattern):
     full, later = progress(), []
     for n in range(1, 6):
         cluster.ctl("put", f"access.log/access.log/{n * 500_000:010}", "GET items/1 200 0")
-        time.sleep(2)
+        time.sleep(2)  # polling with kvctl would take processor time from the measured run
         until(lambda: int(progress()["runs"]) > n)
         later.append(int(progress()["took_ms"]))
     cluster.ctl("job", "cancel", job)
