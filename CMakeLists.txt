@@ -194,8 +194,7 @@ if(KVD_TESTS)
 endif()
 
 # Code that no request and no record passes through.
-foreach(COLD kvd kvd_server kvd_health kvd_data_directory kvd_job_messages kvd_cluster_client kvd_store_calls kvd_grpc kvd_tls kvd_query_syntax
-    kvd_kvctl_format kvd_jobs)
+foreach(COLD kvd kvd_server kvd_health kvd_data_directory kvd_job_messages kvd_cluster_client kvd_store_calls kvd_grpc kvd_tls kvd_query_syntax kvd_jobs)
   target_compile_options(${COLD} PRIVATE ${KVD_BUILD_FAST})
 endforeach()
 
