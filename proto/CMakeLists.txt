@@ -20,8 +20,25 @@ list(REMOVE_ITEM GRPC_SRCS ${GEN}/kvd/v1/common.grpc.pb.cc ${GEN}/kvd/v1/routing
 add_library(kvd_proto STATIC ${PB_SRCS})
 target_include_directories(kvd_proto SYSTEM PUBLIC ${GEN})
 target_link_libraries(kvd_proto PUBLIC protobuf::libprotobuf)
+
+# etcd's protocol, apart from kvd's: a program that uses the SDK may link its own copy. No stubs are generated.
+set(ETCD_SRCS)
+foreach(M etcd/mvcc etcd/kv etcd/watch etcd/lease etcd/cluster etcd/permission etcd/auth etcd/lock etcd/election etcd/import
+          kvd/internal/v1/etcd)
+  add_custom_command(
+    OUTPUT ${GEN}/${M}.pb.cc ${GEN}/${M}.pb.h
+    COMMAND protobuf::protoc -I ${CMAKE_CURRENT_SOURCE_DIR} --cpp_out=${GEN} ${CMAKE_CURRENT_SOURCE_DIR}/${M}.proto
+    DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${M}.proto)
+  list(APPEND ETCD_SRCS ${GEN}/${M}.pb.cc)
+endforeach()
+add_library(kvd_etcd_proto STATIC ${ETCD_SRCS})
+target_include_directories(kvd_etcd_proto SYSTEM PUBLIC ${GEN})
+target_link_libraries(kvd_etcd_proto PUBLIC protobuf::libprotobuf)
+target_compile_options(kvd_etcd_proto PRIVATE ${KVD_BUILD_FAST})
+set_target_properties(kvd_etcd_proto PROPERTIES UNITY_BUILD ${KVD_UNITY} UNITY_BUILD_BATCH_SIZE 0)
+
 # Each generated file has two static arrays of the same names.
-set_target_properties(kvd_proto PROPERTIES UNITY_BUILD_UNIQUE_ID KVD_FILE UNITY_BUILD_CODE_BEFORE_INCLUDE [[
+set_target_properties(kvd_proto kvd_etcd_proto PROPERTIES UNITY_BUILD_UNIQUE_ID KVD_FILE UNITY_BUILD_CODE_BEFORE_INCLUDE [[
 #define KVD_JOIN(a, b) a##b
 #define KVD_OWN(a, b) KVD_JOIN(a, b)
 #include <google/protobuf/generated_message_reflection.h>
@@ -33,7 +50,7 @@ target_link_libraries(kvd_grpc PUBLIC kvd_proto gRPC::grpc++)
 # The small vocabulary every module shares. No protobuf header is visible to its users.
 kvd_library(kvd_vocabulary
   SRCS check.cc bytes.cc crc32c.cc crc64.cc error.cc host_port.cc output_step.cc shard.cc utf8.cc
-  HDRS bytes.h check.h cluster_identity.h codec.h crc32c.h crc64.h csv.h disk_state.h error.h fault_point.h files.h host_port.h ids.h key_range.h lease_records.h limits.h output_step.h own_keys.h request_id.h seal.h settings.h shard.h
+  HDRS bytes.h check.h cluster_identity.h codec.h crc32c.h crc64.h csv.h disk_state.h error.h etcd_keyspace.h fault_point.h files.h host_port.h ids.h key_range.h lease_records.h limits.h output_step.h own_keys.h request_id.h seal.h settings.h shard.h
        split_words.h timestamp.h user_names.h utf8.h
   DEPS absl::status absl::statusor absl::strings absl::hash
   PRIVATE_DEPS kvd_proto ${KVD_ISAL})
