@@ -40,7 +40,7 @@ kvd_library(kvd_health
 # Users, roles, and the rights that requests need.
 kvd_library(kvd_access
   SRCS access/access_machine.cc access/change.cc access/need.cc access/rules.cc access/secrets.cc
-  HDRS access/access_machine.h access/change.h access/need.h access/rate_limit.h access/rules.h access/secrets.h
+  HDRS access/access_machine.h access/change.h access/need.h access/peer.h access/rate_limit.h access/rules.h access/secrets.h
   DEPS kvd_storage kvd_proto kvd_runtime absl::inlined_vector
   PRIVATE_DEPS absl::flat_hash_map OpenSSL::Crypto)
 

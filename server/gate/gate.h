@@ -11,11 +11,8 @@
 
 #include "absl/status/status.h"
 #include "raft/runtime/loop.h"
-#include "server/access/need.h"
+#include "server/access/peer.h"
 
-namespace kvd::acl {
-class Rights;
-}
 namespace kvd::node {
 class GroupCaller;
 class RulesCopy;
@@ -25,23 +22,6 @@ namespace kvd::service {
 
 class AuditLog;
 class Dispatcher;
-
-// The other end of one call, which may be a stream of many requests.
-struct Peer {
-  std::string address;
-  bool tls = false;
-  std::string certified;  // common name of its verified certificate; empty: it showed none
-  std::string token;      // decides in place of the certificate
-  MonotonicTime began;    // the token must have been valid then
-
-  // What the rules of one generation make of the above.
-  uint64_t generation = 0;
-  std::string name;                           // empty: anonymous
-  acl::Level level = acl::Level::kAnybody;    // calls up to this level need no further check
-  std::shared_ptr<const acl::Rights> rights;  // null unless it is a user, and users are on
-  absl::Status refusal;                       // of other calls, without `rights`
-  std::string audit_fields;
-};
 
 struct GatePolicy {
   const node::RulesCopy* rules = nullptr;  // null: the store has no TLS, and so no users
