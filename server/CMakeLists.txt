@@ -100,14 +100,14 @@ kvd_library(kvd_server
        daemon/log_counts.cc daemon/loop_thread.cc daemon/random_id.cc daemon/reclaimer.cc daemon/server.cc
        daemon/server_options.cc daemon/state_rebuild.cc daemon/status_log.cc daemon/store.cc daemon/store_files.cc
        daemon/store_jobs.cc daemon/store_membership.cc daemon/store_network.cc daemon/store_pages.cc
-       daemon/store_services.cc grpc/listener.cc grpc/tls_credentials.cc daemon/machine_limits.cc daemon/store_security.cc
+       daemon/store_services.cc grpc/first_bytes.cc grpc/listener.cc grpc/tls_credentials.cc daemon/machine_limits.cc daemon/store_security.cc
   HDRS daemon/cluster_metrics.h daemon/data_disk.h daemon/database_metrics.h daemon/databases.h daemon/disk_room.h
        daemon/ending.h daemon/file_check.h daemon/found_cluster.h daemon/group_states.h daemon/group_loops.h daemon/grpc_port.h
        daemon/host_metrics.h daemon/host_view.h daemon/identity_watch.h daemon/join_cluster.h daemon/log_counts.h
        daemon/loop_thread.h daemon/random_id.h daemon/reclaimer.h daemon/server.h daemon/server_options.h
        daemon/state_rebuild.h daemon/status_log.h daemon/store.h daemon/store_files.h daemon/store_jobs.h
        daemon/store_membership.h daemon/store_network.h daemon/store_pages.h daemon/store_services.h grpc/listener.h
-       grpc/tls_credentials.h daemon/machine_limits.h daemon/store_security.h
+       grpc/first_bytes.h grpc/tls_credentials.h daemon/machine_limits.h daemon/store_security.h
   DEPS kvd_raft_core kvd_raft
   PRIVATE_DEPS kvd_data_directory kvd_local_jobs kvd_services kvd_raft_grpc kvd_rocks_common kvd_rocks_log kvd_rocks_engine kvd_thread_worker
                RocksDB::rocksdb-shared spdlog::spdlog)

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "proto/check.h"
 #include "raft/runtime/channel.h"  // deadlines by the steady clock
 
 namespace kvd::server {
@@ -26,6 +27,21 @@ GrpcPort::GrpcPort(std::unique_ptr<Listener> listener) : listener_(std::move(lis
   ApplyLimits(*builder_);
 }
 
+absl::Status GrpcPort::TakeEtcd(const std::string& listen) {
+  auto bound = Listener::Bind(listen);
+  if (!bound.ok()) {
+    return absl::UnavailableError(absl::StrCat(
+        "--etcd-listen ", listen, " can't be used: ", std::string(bound.status().message())));
+  }
+  etcd_listener_ = *std::move(bound);
+  return absl::OkStatus();
+}
+
+void GrpcPort::set_etcd_http(std::function<void(int fd)> take) {
+  KVD_CHECK(etcd_listener_ != nullptr);
+  etcd_listener_->set_http(std::move(take));
+}
+
 std::unique_ptr<grpc::ServerCompletionQueue> GrpcPort::AddQueue() {
   return builder_->AddCompletionQueue();
 }
@@ -34,15 +50,18 @@ absl::Status GrpcPort::Serve(const std::vector<grpc::Service*>& services,
                              const service::PortSecurity& security) {
   for (grpc::Service* service : services) builder_->RegisterService(service);
   listener_->AddTo(*builder_, security);
+  if (etcd_listener_ != nullptr) etcd_listener_->AddTo(*builder_, security);
   server_ = builder_->BuildAndStart();
   builder_.reset();
   if (server_ == nullptr) return absl::InternalError("the gRPC server can't be started");
   listener_->Start();
+  if (etcd_listener_ != nullptr) etcd_listener_->Start();
   return absl::OkStatus();
 }
 
 void GrpcPort::Stop() {
   listener_->Stop();
+  if (etcd_listener_ != nullptr) etcd_listener_->Stop();
   server_->Shutdown(std::chrono::steady_clock::now() + std::chrono::milliseconds(300));
 }
 

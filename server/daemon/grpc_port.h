@@ -5,6 +5,7 @@
 #include <grpcpp/server.h>
 #include <grpcpp/server_builder.h>
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -18,6 +19,13 @@ class GrpcPort {
  public:
   // `listen`: HOST:PORT. Connections are turned away until Serve. The error names the flag.
   static absl::StatusOr<std::unique_ptr<GrpcPort>> Take(const std::string& listen);
+
+  // Takes a second port, for clients of etcd's API; the same server answers on it. Before Serve.
+  // The error names the flag.
+  absl::Status TakeEtcd(const std::string& listen);
+  // `take` gets the HTTP/1 connections of that port, on its listener's thread and until Stop, and
+  // owns their descriptors. Before Serve. Requires: TakeEtcd gave OK.
+  void set_etcd_http(std::function<void(int fd)> take);
 
   // Where a loop gets its calls from: one for each loop that answers any. Before Serve.
   std::unique_ptr<grpc::ServerCompletionQueue> AddQueue();
@@ -33,6 +41,7 @@ class GrpcPort {
   std::unique_ptr<grpc::ServerBuilder> builder_;  // null once it has built
   std::unique_ptr<grpc::Server> server_;
   const std::unique_ptr<Listener> listener_;
+  std::unique_ptr<Listener> etcd_listener_;  // may be null
 };
 
 }  // namespace kvd::server

@@ -14,7 +14,9 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <utility>
 
+#include "server/grpc/first_bytes.h"
 #include "server/grpc/tls_credentials.h"
 #include "server/http/listening_sockets.h"
 
@@ -34,6 +36,9 @@ int RaiseDescriptorLimit() {
   if (setrlimit(RLIMIT_NOFILE, &raised) == 0) limit = raised;
   return static_cast<int>(std::min(limit.rlim_cur, kEnough));
 }
+
+// poll reports the connection as readable once it has this many bytes.
+void WakeAt(int fd, int bytes) { setsockopt(fd, SOL_SOCKET, SO_RCVLOWAT, &bytes, sizeof bytes); }
 
 }  // namespace
 
@@ -111,7 +116,12 @@ void Listener::AcceptLoop() {
     // What waits on the sockets can't be taken for now: only the order to stop is waited for.
     if (poll(waiting.data(), able ? waiting.size() : 1, timeout_ms) < 0) continue;
     if (waiting[0].revents != 0) return;
-    std::erase_if(silent_, [this](const Accepted& accepted) { return HandOver(accepted); });
+    auto now = std::chrono::steady_clock::now();
+    std::vector<Accepted> before = std::exchange(silent_, {});
+    for (size_t i = 0; i < before.size(); ++i) {
+      bool due = !able || waiting[1 + sockets_.size() + i].revents != 0 || now >= before[i].end;
+      if (!due || !HandOver(&before[i], /*readable=*/able)) silent_.push_back(before[i]);
+    }
     able = true;
     for (int fd : sockets_) able = AcceptFrom(fd) && able;
   }
@@ -143,24 +153,42 @@ bool Listener::AcceptFrom(int socket) {
     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &no_delay, sizeof no_delay);
     auto patience = std::chrono::milliseconds(ListenerLimits::kHandshakeMillisMax);
     Accepted accepted{socket, fd, std::chrono::steady_clock::now() + patience};
-    if (!HandOver(accepted)) silent_.push_back(accepted);
+    if (!HandOver(&accepted, /*readable=*/false)) silent_.push_back(accepted);
   }
 }
 
-bool Listener::HandOver(const Accepted& accepted) {
-  char first = plain_ == nullptr ? service::kTlsHandshakeByte : '\0';
-  if (plain_ != nullptr && tls_ != nullptr) {
-    ssize_t got = recv(accepted.fd, &first, 1, MSG_PEEK);
-    if (got < 0 && errno == EAGAIN && std::chrono::steady_clock::now() < accepted.end) return false;
-    if (got <= 0) {
-      close(accepted.fd);
-      return true;
+bool Listener::HandOver(Accepted* accepted, bool readable) {
+  char first[kFirstBytesMax];
+  first[0] = '\0';
+  Protocol protocol = Protocol::kGrpc;
+  if (http_ != nullptr || (plain_ != nullptr && tls_ != nullptr)) {
+    ssize_t got = recv(accepted->fd, first, http_ != nullptr ? sizeof first : 1, MSG_PEEK);
+    bool ended = got == 0 || (got < 0 && errno != EAGAIN);
+    size_t size = std::max<ssize_t>(got, 0);
+    if (size == 0 || http_ != nullptr) protocol = ProtocolOf({first, size});
+    if (protocol == Protocol::kUnknown) {
+      // Readable without a new byte: the client has closed its end behind the bytes seen before.
+      ended = ended || (readable && size == accepted->seen_bytes);
+      if (ended || std::chrono::steady_clock::now() >= accepted->end) {
+        close(accepted->fd);
+        return true;
+      }
+      // The bytes stay in the socket: without this, poll would return at once.
+      if (size > 0) WakeAt(accepted->fd, static_cast<int>(size + 1));
+      accepted->seen_bytes = size;
+      return false;
     }
   }
+  if (accepted->seen_bytes > 0) WakeAt(accepted->fd, 1);
+  if (protocol == Protocol::kHttp1) {
+    http_(accepted->fd);
+    return true;
+  }
   grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters connection;
-  connection.listener_fd = accepted.socket;
-  connection.fd = accepted.fd;
-  (first == service::kTlsHandshakeByte ? tls_ : plain_)->HandleNewConnection(&connection);
+  connection.listener_fd = accepted->socket;
+  connection.fd = accepted->fd;
+  bool tls = plain_ == nullptr || (tls_ != nullptr && first[0] == service::kTlsHandshakeByte);
+  (tls ? tls_ : plain_)->HandleNewConnection(&connection);
   return true;
 }
 

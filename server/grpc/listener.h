@@ -6,6 +6,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <string>
 #include <thread>
@@ -74,6 +75,9 @@ class Listener {
 
   // Connections will go to the server that is being built. Once, before it is built.
   void AddTo(grpc::ServerBuilder& builder, const service::PortSecurity& security);
+  // Connections that speak HTTP/1 (first_bytes.h) go to `take` instead, unread and non-blocking. It
+  // runs on the listener's thread and owns the descriptor. Before Start.
+  void set_http(std::function<void(int fd)> take) { http_ = std::move(take); }
   // Hands connections to the server, which runs, from now on.
   void Start() { serves_ = true; }
   // Accepts no more; waits for the thread. Before the server ends.
@@ -87,10 +91,12 @@ class Listener {
   struct Accepted {
     int socket;
     int fd;
-    std::chrono::steady_clock::time_point end;  // closed then, if it has sent nothing
+    std::chrono::steady_clock::time_point end;  // closed then, if its kind is still unknown
+    size_t seen_bytes = 0;
   };
-  // False if it has to wait: where both kinds are accepted, its first byte tells TLS from HTTP/2.
-  bool HandOver(const Accepted& accepted);
+  // False if the connection has to wait: where several kinds are accepted, its first bytes tell TLS
+  // from plain text, and gRPC from HTTP/1. `readable`: poll has reported it.
+  bool HandOver(Accepted* accepted, bool readable);
 
   const std::vector<int> sockets_;
   const int stop_event_;
@@ -98,7 +104,8 @@ class Listener {
   const int connection_descriptor_max_;
   // Null: that kind of connection is not accepted.
   std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> plain_, tls_;
-  std::vector<Accepted> silent_;  // the thread's
+  std::function<void(int fd)> http_;  // null: all connections are gRPC
+  std::vector<Accepted> silent_;      // the thread's
   std::atomic<bool> serves_{false};
   bool full_ = false;  // the thread's
   std::thread thread_;
