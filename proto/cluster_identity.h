@@ -17,9 +17,11 @@ namespace kvd {
 //   4  a condition may be on a range
 //   5  leases, and own keys of the stores
 //   6  users, roles, invitations of stores, pins of history, standing jobs and pipes
+//   7  etcd's keyspace
 inline constexpr uint32_t kFirstClusterVersion = 1;
 inline constexpr uint32_t kAccessClusterVersion = 6;
-inline constexpr uint32_t kProgramClusterVersion = 6;
+inline constexpr uint32_t kEtcdClusterVersion = 7;
+inline constexpr uint32_t kProgramClusterVersion = 7;
 
 struct ClusterIdentity {
   uint32_t version = kFirstClusterVersion;  // in force

@@ -45,6 +45,7 @@ absl::StatusOr<std::string> Machine::Apply(std::string_view command, const Posit
   Result result;
   absl::Status handled = Handle(*decoded, {position, &changes}, &result);
   if (!handled.ok()) return handled;
+  ChooseEtcdGroup({position, &changes});
   changes.GiveTo(records, position.timestamp, &changes_);
   changes_.Reach(position.timestamp);
   result.config = state_.ids().config;
@@ -73,6 +74,7 @@ absl::Status Machine::Handle(const Command& command, const Context& context, Res
         return absl::FailedPreconditionError(
             "setting client-ahead-max-ms can be set once all stores run this version of kvd");
       }
+      if (absl::Status fits = CheckEtcdSetting(command); !fits.ok()) return fits;
       state_.PutSetting(command.name, command.value, context.records);
       return absl::OkStatus();
   }

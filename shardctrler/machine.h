@@ -41,6 +41,13 @@ class Machine : public storage::RecordMachine {
   // Whether a store serves beside `but`.
   bool AnotherServes(StoreId but) const;
 
+  // machine_etcd.cc
+  absl::Status CheckEtcdSetting(const Command& command) const;
+  // FAILED_PRECONDITION for the group of etcd's keyspace.
+  absl::Status CheckOrdinary(GroupId group) const;
+  // Names that group once it has the keyspace's shard alone.
+  void ChooseEtcdGroup(const Context& context);
+
   // machine_version.cc
   absl::Status RaiseVersion(const Command& command, const Context& context);
   void BeginReign(const Context& context);

@@ -70,6 +70,7 @@ absl::StatusOr<ShardMap::Position> Machine::FreeShard(ShardId id, Epoch epoch) c
                                                       epoch.value()));
   }
   absl::Status served = CheckNotRestarting(shard->second.group);
+  served.Update(CheckOrdinary(shard->second.group));
   if (!served.ok()) return served;
   return shard;
 }
@@ -105,7 +106,8 @@ absl::Status Machine::OpenMove(Operation* o) const {
   if (target->state != GroupState::kServing) return NotServing(o->to, target->state);
   o->epoch = known.epoch;
   o->group = known.group;
-  return CheckNotRestarting(o->to);
+  absl::Status ordinary = CheckOrdinary(o->to);
+  return ordinary.ok() ? CheckNotRestarting(o->to) : ordinary;
 }
 
 absl::Status Machine::OpenSplit(Operation* o, Ids* ids) const {

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "proto/etcd_keyspace.h"
 #include "proto/settings.h"
 
 namespace kvd::shardctrler {
@@ -24,11 +25,13 @@ enum class Setting : uint8_t {
   kAutoMerge,
   kAutoBalance,
   kClientAheadMillis,
+  kEtcdKeyspace,
+  kEtcdGroup,
 };
 
 inline constexpr std::string_view kClientAheadSetting = "client-ahead-max-ms";
 
-inline constexpr std::array<SettingInfo<Setting>, 14> kSettings = {{
+inline constexpr std::array<SettingInfo<Setting>, 16> kSettings = {{
     {Setting::kReplicas, "replicas", 3, 1, 7,
      "voters of each data group, once there are as many stores"},
     {Setting::kCoresPerGroup, "cores-per-group", 4, 1, 4096,
@@ -54,6 +57,10 @@ inline constexpr std::array<SettingInfo<Setting>, 14> kSettings = {{
      "1: shards, replicas and leaders move so that all have as much to do"},
     {Setting::kClientAheadMillis, kClientAheadSetting, 500, 500, 3'600'000,
      "milliseconds that a client's timestamp may be ahead of the cluster's clock"},
+    {Setting::kEtcdKeyspace, kEtcdKeyspaceSetting, 0, 0, 1,
+     "1: etcd's keyspace has a group of its own; kvd --etcd-listen sets it, for good"},
+    {Setting::kEtcdGroup, kEtcdGroupSetting, 0, 0, UINT32_MAX,
+     "the group of etcd's keyspace, once it is ready; the controller sets it"},
 }};
 
 using Settings = kvd::Settings<kSettings>;

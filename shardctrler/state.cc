@@ -30,6 +30,13 @@ const Store* State::FindStore(StoreId id) const { return Lookup(stores_, id); }
 const Group* State::FindGroup(GroupId id) const { return groups_.Find(id); }
 const Operation* State::FindOperation(OperationId id) const { return Lookup(operations_, id); }
 
+bool State::AwaitsShard(GroupId group) const {
+  for (const auto& [id, o] : operations_) {
+    if (IsOpen(o.phase) && o.kind == OperationKind::kMove && o.to == group) return true;
+  }
+  return false;
+}
+
 bool State::HoldsReplica(StoreId store) const {
   if (!groups_.On(store).empty()) return true;
   auto on_store = [store](const Replica& r) { return r.store == store; };

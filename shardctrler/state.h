@@ -31,6 +31,12 @@ class State {
   const std::map<OperationId, Operation>& operations() const { return operations_; }
   size_t open_operations() const { return operations_.size() - closed_; }
   const Settings& settings() const { return settings_; }
+  // The group that has etcd's keyspace, in one shard, and nothing else; 0: none.
+  GroupId etcd_group() const { return GroupId(settings_[Setting::kEtcdGroup]); }
+  // Whether that group is asked for, and not there yet.
+  bool lacks_etcd_group() const { return settings_[Setting::kEtcdKeyspace] != 0 && !etcd_group(); }
+  // Whether a shard is moving to the group.
+  bool AwaitsShard(GroupId group) const;
 
   // Rises with each change of anything, and with each one of stores, groups or settings: what was
   // found out at a version holds while it stays. They say nothing to another replica.

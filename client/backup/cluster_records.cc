@@ -5,6 +5,7 @@
 #include "kvd/v1/access.grpc.pb.h"
 #include "kvd/v1/controller.grpc.pb.h"
 #include "kvd/v1/jobs.grpc.pb.h"
+#include "proto/etcd_keyspace.h"
 
 namespace kvd::backup {
 namespace {
@@ -15,7 +16,9 @@ template <class Listed>
 absl::Status KeepChanged(const absl::StatusOr<Listed>& listed, SettingValues* values) {
   if (!listed.ok()) return listed.status();
   for (const auto& setting : listed->settings()) {
-    if (setting.value() != setting.initial()) (*values)[setting.name()] = setting.value();
+    // The controller of each cluster chooses that group itself.
+    if (setting.value() != setting.initial() && setting.name() != kEtcdGroupSetting)
+      (*values)[setting.name()] = setting.value();
   }
   return absl::OkStatus();
 }

@@ -26,7 +26,8 @@ class Balance {
     std::vector<std::pair<double, GroupId>> weights;
     weights.reserve(state.groups().size());
     for (const auto& [id, group] : state.groups()) {
-      if (id == kControllerGroup || group.state != GroupState::kServing) continue;
+      if (id == kControllerGroup || id == state.etcd_group() || group.state != GroupState::kServing)
+        continue;
       // It can neither give shards nor take them in.
       if (!standing_.HasMajority(id)) continue;
       double weight = static_cast<double>(state.shards().Of(id).size());
@@ -35,8 +36,10 @@ class Balance {
       weights.emplace_back(weight, id);
     }
     if (weights.size() < 2) return;
-    if (load_ != nullptr)
-      slack_ = kSlack * WeightOf(load_->total()) / static_cast<double>(weights.size());
+    if (load_ != nullptr) {
+      double total = WeightOf(load_->total()) - WeightOf(load_->Of(state.etcd_group()));
+      slack_ = kSlack * total / static_cast<double>(weights.size());
+    }
     // Mostly there is nothing to do: then they need not be put in order.
     auto [least, most] = std::minmax_element(weights.begin(), weights.end());
     if (!Differ(most->first - least->first)) return;

@@ -50,7 +50,8 @@ void Replicas::CreateGroups() {
   uint64_t wanted =
       std::min(std::max<uint64_t>(cores / state_.settings()[Setting::kCoresPerGroup], 1),
                state_.settings()[Setting::kGroupsMax]);
-  uint64_t there = state_.groups().size() - 1;  // without the controller's
+  // Without the controller's, and that of etcd's keyspace.
+  uint64_t there = state_.groups().size() - (state_.etcd_group() ? 2 : 1);
   size_t replicas = VotersFor(asked, placement_.usable().size());
   for (; there < wanted && left_ > 0 && replicas > 0; ++there) {
     Operation o;

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "shardctrler/scheduler/balance.h"
+#include "shardctrler/scheduler/etcd_group.h"
 #include "shardctrler/scheduler/replicas.h"
 #include "shardctrler/scheduler/sizing.h"
 #include "shardctrler/scheduler/standing.h"
@@ -54,6 +55,11 @@ ShardPlan ScheduleShards(const State& state, const View& view) {
       Left(state, standing, Setting::kMovesAtOnce, {OperationKind::kSplit, OperationKind::kMerge});
   ShardPlan plan;
   plan.merges_from = view.merges_from;
+  // Balance would fill the group that is being set apart, and merges would undo the splits.
+  if (state.lacks_etcd_group()) {
+    if (auto next = NextForEtcdGroup(state, view)) plan.operations.push_back(*std::move(next));
+    return plan;
+  }
   std::set<ShardId> taken;
   auto take = [&](std::vector<Operation>& operations) {
     for (Operation& o : operations) {

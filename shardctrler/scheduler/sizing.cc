@@ -22,6 +22,11 @@ std::string Of(const ShardReport& report) {
                          report.load());
 }
 
+// Groups over which shards spread.
+uint64_t OrdinaryGroups(const State& state) {
+  return state.group_table().serving() - (state.etcd_group() ? 1 : 0);
+}
+
 class Merging {
  public:
   Merging(const State& state, const View& view, size_t most, size_t moves)
@@ -74,6 +79,7 @@ class Merging {
   // Whether the two would be one shard that is far from being split, and nothing keeps them apart.
   bool Fits(const Shard& left, const Shard& right) const {
     if (left.operation || right.operation || right.keep) return false;
+    if (left.group == state_.etcd_group() || right.group == state_.etcd_group()) return false;
     if (taken_.contains(left.id) || taken_.contains(right.id)) return false;
     const ShardReport* a = view_.load->Find(left.id);
     const ShardReport* b = a == nullptr ? nullptr : view_.load->Find(right.id);
@@ -149,9 +155,10 @@ class Merging {
 SizeLimits LimitsFor(const State& state, const ClusterLoad& load) {
   SizeLimits limits;
   limits.bytes = state.settings()[Setting::kShardMegabytesMax] * kMiB;
-  uint64_t groups = state.group_table().serving();
+  uint64_t groups = OrdinaryGroups(state);
   if (groups < 2) return limits;
-  limits.bytes = std::clamp(load.total().bytes / (kShardsPerGroup * groups), kMiB, limits.bytes);
+  uint64_t bytes = load.total().bytes - load.Of(state.etcd_group()).bytes;
+  limits.bytes = std::clamp(bytes / (kShardsPerGroup * groups), kMiB, limits.bytes);
   limits.load = static_cast<double>(state.settings()[Setting::kShardLoadMax]);
   return limits;
 }
@@ -166,6 +173,7 @@ std::vector<Operation> SplitShards(const State& state, const View& view, size_t 
     const ShardReport& report = *load.Find(id);
     auto shard = state.shards().Find(id);
     if (shard == state.shards().end() || shard->second.operation) continue;
+    if (shard->second.group == state.etcd_group()) continue;
     if (!standing.HasMajority(shard->second.group)) continue;
     // It has changed since.
     if (report.epoch != shard->second.epoch) continue;
@@ -190,7 +198,7 @@ std::vector<Operation> SplitShards(const State& state, const View& view, size_t 
 }
 
 Merges MergeShards(const State& state, const View& view, size_t most, size_t moves) {
-  size_t enough = kShardsPerGroup * std::max<size_t>(state.group_table().serving(), 1);
+  size_t enough = kShardsPerGroup * std::max<size_t>(OrdinaryGroups(state), 1);
   if (state.shards().size() <= enough) return {{}, view.merges_from};
   // As many as are too many.
   Merging merging(state, view, std::min(most, state.shards().size() - enough), moves);

@@ -19,7 +19,8 @@ class Standing {
 
   // Most of the group's replicas are on stores that answer. False if there is no such group.
   bool HasMajority(GroupId group) const;
-  // Shards may move there: most of its replicas have room too, and it is not being restarted.
+  // Shards may move there: most of its replicas have room too, it is not being restarted, and it is
+  // not the group of etcd's keyspace.
   bool TakesShards(GroupId group) const;
   // Whether the operation can go on: no group that it needs is without a majority.
   bool CanGoOn(const Operation& operation) const;
