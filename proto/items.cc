@@ -1,5 +1,6 @@
 #include "proto/items.h"
 
+#include "proto/etcd_keyspace.h"
 #include "proto/own_keys.h"
 
 namespace kvd {
@@ -25,6 +26,9 @@ const std::string& FirstKey(const v1::BatchRequest& request) {
 
 // Their records are together, in the stores' own keys.
 const std::string& FirstKey(const v1::LeaseRequest&) { return OwnKeysStart(); }
+
+const std::string& FirstKey(const v1::EtcdWriteRequest&) { return EtcdRange().start; }
+const std::string& FirstKey(const v1::EtcdReadRequest&) { return EtcdRange().start; }
 
 // Any other request has one key, a range, or a start.
 template <class Request>

@@ -56,6 +56,8 @@ constexpr bool Reads(KvKind kind) {
   KVD_UNARY_OPERATIONS(ROW)                                                            \
   ROW("scan", Scan, scan, scan, kReadsRange)                                           \
   ROW("transaction_step", TransactionStep, transaction_step, transaction_step, kSteps) \
+  ROW("etcd_write", EtcdWrite, etcd_write, etcd, kWrites)                              \
+  ROW("etcd_read", EtcdRead, etcd_read, etcd, kWaits)                                  \
   ROW("changes", Changes, changes, changes, kWaits)
 
 // Each row as a type, for code that needs the operation's own messages: kv::Get, kv::Put, ...

@@ -6,24 +6,28 @@ kvd_library(kvd_storage
        storage/mvcc_reader.h storage/record_machine.h storage/row_cache.h storage/staged_overlay.h storage/version.h
   DEPS kvd_vocabulary kvd_disk_reader absl::flat_hash_set absl::statusor)
 
+add_subdirectory(etcd)
+
 # The replicated state machine of a data group.
 kvd_library(kvd_shard
-  SRCS shard/change_log.cc shard/command.cc shard/data_group.cc shard/data_group_apply.cc shard/data_group_clock.cc shard/data_group_duty.cc shard/data_group_expiring.cc shard/data_group_machine.cc shard/data_group_outputs.cc
-       shard/data_group_read.cc shard/data_group_shards.cc shard/data_group_snapshot.cc shard/data_group_transactions.cc shard/executor.cc shard/executor_transaction.cc shard/expirer.cc shard/expiring_clock.cc shard/shard_export.cc shard/shard_load.cc shard/group_meta.cc
+  SRCS shard/change_log.cc shard/command.cc shard/data_group.cc shard/data_group_apply.cc shard/data_group_clock.cc shard/data_group_duty.cc shard/data_group_etcd.cc shard/data_group_expiring.cc shard/data_group_machine.cc shard/data_group_outputs.cc
+       shard/data_group_read.cc shard/data_group_shards.cc shard/data_group_snapshot.cc shard/data_group_transactions.cc shard/executor.cc shard/executor_etcd.cc shard/executor_transaction.cc shard/expirer.cc shard/expiring_clock.cc shard/shard_export.cc shard/shard_load.cc shard/group_meta.cc
        shard/disk_watch.cc shard/output_codec.cc shard/output_steps.cc shard/output_table.cc shard/rebuilder.cc shard/shard_codec.cc shard/shard_steps.cc shard/shard_table.cc shard/snapshot_installation.cc shard/snapshot_pairs.cc shard/state_hash.cc shard/transaction_codec.cc shard/transaction_table.cc shard/verifier.cc
   HDRS shard/applied_times.h shard/boxed.h shard/change_log.h shard/cluster_clock.h shard/command.h shard/command_proposal.h shard/data_group.h shard/disk_watch.h shard/executor.h shard/expirer.h shard/expiring_clock.h shard/group_clock.h
        shard/group_meta.h shard/output_codec.h shard/output_table.h shard/rebuilder.h shard/recent_writes.h shard/shard_export.h shard/shard_load.h shard/shard_codec.h shard/shard_table.h shard/snapshot_installation.h shard/snapshot_pairs.h shard/state_hash.h shard/touched_keys.h shard/transaction_codec.h shard/transaction_step.h shard/transaction_table.h shard/verifier.h shard/write_outcome.h shard/writer_table.h
-  DEPS kvd_raft kvd_storage absl::flat_hash_map absl::time)
+  DEPS kvd_raft kvd_storage kvd_etcd_state absl::flat_hash_map absl::time)
 
 find_library(KVD_RE2 re2 REQUIRED)
 
 # What every way in shares: translation and dispatch. Messages only, no gRPC.
 kvd_library(kvd_dispatch
-  SRCS lease/attach.cc lease/attached_keys.cc lease/lease_answers.cc lease/lease_check.cc lease/lease_ending.cc lease/lease_keeper.cc lease/record_tidying.cc
+  SRCS etcd/query/answer_query.cc etcd/query/read_events.cc request/dispatcher_etcd.cc request/etcd_primary.cc
+       lease/attach.cc lease/attached_keys.cc lease/lease_answers.cc lease/lease_check.cc lease/lease_ending.cc lease/lease_keeper.cc lease/record_tidying.cc
        request/atomic_deletion.cc request/client_keys.cc request/dispatcher.cc request/dispatcher_leader.cc request/dispatcher_read.cc request/multi_get_gathering.cc
        request/request_keys.cc request/request_options.cc request/scan_page.cc request/scan_reader.cc request/to_command.cc request/transactions.cc request/translate.cc request/turns.cc request/txn.cc
        watch/change_page.cc watch/change_poll.cc watch/change_polls.cc watch/change_polls_wait.cc watch/history_room.cc watch/history_scan.cc watch/watch_reader.cc
-  HDRS lease/attach.h lease/attached_keys.h lease/lease_check.h lease/lease_ending.h lease/lease_keeper.h lease/lease_terms.h lease/record_tidying.h
+  HDRS etcd/query/answer_query.h etcd/query/read_events.h request/etcd_primary.h
+       lease/attach.h lease/attached_keys.h lease/lease_check.h lease/lease_ending.h lease/lease_keeper.h lease/lease_terms.h lease/record_tidying.h
        request/atomic_deletion.h request/client_keys.h request/transactions.h request/dispatcher.h request/request_cost.h request/request_keys.h request/request_options.h request/router.h request/scan_page.h
        request/scan_reader.h request/translate.h request/turns.h request/txn.h
        watch/change_page.h watch/change_point.h watch/change_poll.h watch/change_polls.h watch/history_room.h watch/history_scan.h watch/range_index.h watch/watch_reader.h
@@ -106,8 +110,8 @@ kvd_library(kvd_server
        daemon/host_metrics.h daemon/host_view.h daemon/identity_watch.h daemon/join_cluster.h daemon/log_counts.h
        daemon/loop_thread.h daemon/random_id.h daemon/reclaimer.h daemon/server.h daemon/server_options.h
        daemon/state_rebuild.h daemon/status_log.h daemon/store.h daemon/store_files.h daemon/store_jobs.h
-       daemon/store_membership.h daemon/store_network.h daemon/store_pages.h daemon/store_services.h grpc/listener.h
-       grpc/first_bytes.h grpc/tls_credentials.h daemon/machine_limits.h daemon/store_security.h
+       daemon/store_membership.h daemon/store_network.h daemon/store_pages.h daemon/store_services.h grpc/first_bytes.h grpc/listener.h
+       grpc/tls_credentials.h daemon/machine_limits.h daemon/store_security.h
   DEPS kvd_raft_core kvd_raft
   PRIVATE_DEPS kvd_data_directory kvd_local_jobs kvd_services kvd_raft_grpc kvd_rocks_common kvd_rocks_log kvd_rocks_engine kvd_thread_worker
                RocksDB::rocksdb-shared spdlog::spdlog)

@@ -49,6 +49,9 @@ Node::Node(Loop* loop, raft::HostSet* host, Groups* groups, StoreCaller* caller,
     service::Dispatcher* dispatcher = &lanes_[host_->IndexOf(id)]->dispatcher();
     local->group->on_shards_changed = [dispatcher] { dispatcher->OnShardsChanged(); };
     local->group->on_changes = [dispatcher, id] { dispatcher->OnChanges(id); };
+    local->group->on_revision = [dispatcher](int64_t revision) {
+      dispatcher->OnRevision(revision);
+    };
     local->group->on_transactions = [dispatcher, id] { dispatcher->TendTransactions(id); };
     if (local->machine != nullptr) {
       controller_ = std::make_unique<ControllerRole>(

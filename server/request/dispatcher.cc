@@ -10,6 +10,7 @@
 #include "server/lease/attach.h"
 #include "server/request/atomic_deletion.h"
 #include "server/request/client_keys.h"
+#include "server/request/etcd_primary.h"
 #include "server/request/request_keys.h"
 #include "server/request/request_options.h"
 #include "server/shard/transaction_codec.h"
@@ -67,6 +68,7 @@ Dispatcher::~Dispatcher() {
   leases_.reset();
   std::deque<Held> held;
   held.swap(held_);
+  for (auto& [id, awaiting] : std::exchange(awaiting_, {})) held.push_back({awaiting.request});
   for (Held& h : held) {
     Refuse(h.request->item, Route(), absl::UnavailableError("the store is stopping"),
            h.request->done);
@@ -90,6 +92,8 @@ absl::Status Dispatcher::Check(const RequestItem& item) const {
   if (bytes > kMessageBytesMax) return LimitError("request", kRequestBytesMax, bytes, "bytes");
   if (item.has_transaction_step() && !header->forwarded())
     return absl::InvalidArgumentError("transaction_step: only stores send it; use batch");
+  if ((item.has_etcd_write() || item.has_etcd_read()) && !header->forwarded())
+    return absl::InvalidArgumentError("etcd_write, etcd_read: only stores send them");
   // What a store passes on was checked there, or comes from an older one that lets more through.
   if (!header->forwarded()) {
     absl::Status options = CheckOptions(item);
@@ -118,6 +122,7 @@ void Dispatcher::Execute(RequestItem item, ItemCallback done) {
   if (!HeaderOf(item)->forwarded()) {
     // A put with a lease adds keys of the stores' own.
     status = KeepToClientsKeys(&item);
+    if (status.ok()) status = LeadWithEtcdKey(&item, &done);
     if (status.ok()) status = lease::Attach(&item, &done);
     if (!status.ok()) return Refuse(item, Route(), status, done);
     if (item.delete_range().atomic()) return DeleteAtomically(loop_, this, item, std::move(done));
@@ -207,7 +212,7 @@ void Dispatcher::Dispatch(const RequestPtr& request) {
   if (route.here == nullptr) {
     return Refuse(request->item, route, NotLeadingError(route, identity_.store), request->done);
   }
-  if (read && AwaitTurn(request, route)) return;
+  if (read && (AwaitTurn(request, route) || AwaitRevision(request, route))) return;
   if (read) return ExecuteRead(request, route, /*read_index=*/false);
   if (request->item.has_changes()) return AwaitChanges(request, route);
   if (request->item.has_lease()) return AskOfLeases(request, route);

@@ -6,6 +6,7 @@
 
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 
@@ -77,6 +78,11 @@ class Dispatcher {
   // Calls back exactly once, perhaps at once.
   void Execute(RequestItem item, ItemCallback done);
 
+  // The same for a request of this store's to etcd's keyspace, which no client may send.
+  void ExecuteEtcd(RequestItem item, ItemCallback done);
+  // Reads that wait for a revision up to this one go on: DataGroup::on_revision.
+  void OnRevision(int64_t revision);
+
   // The shards of a group here have changed, or an output is published: what was held may go on.
   void OnShardsChanged();
 
@@ -111,6 +117,12 @@ class Dispatcher {
     std::unique_ptr<Timer> timer;
     uint64_t id = 0;
     absl::Status late;  // what to say if it has waited in vain
+  };
+
+  struct Awaiting {
+    RequestPtr request;
+    int64_t revision = 0;
+    std::unique_ptr<Timer> timer;
   };
 
   absl::Status Check(const RequestItem& item) const;
@@ -149,6 +161,12 @@ class Dispatcher {
   // The group refused when applying: with whom to ask instead.
   absl::Status WithNewOwner(const absl::Status& refusal, const Request& request,
                             const Route& route);
+
+  // dispatcher_etcd.cc
+  // Whether the read waits for a revision.
+  bool AwaitRevision(const RequestPtr& request, const Route& route);
+  void EndAwaiting(uint64_t id);
+  absl::Status ReadEtcd(const RequestItem& item, const Route& route, ResponseItem* out) const;
 
   // dispatcher_read.cc
   // As Answer, of whichever group has the key. If it can't, `pieces` has what it lacks in memory,
@@ -195,6 +213,7 @@ class Dispatcher {
   std::unique_ptr<lease::LeaseKeeper> leases_;
   std::deque<Held> held_;
   size_t held_bytes_ = 0;
+  std::map<uint64_t, Awaiting> awaiting_;
   uint64_t next_held_ = 1;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

@@ -152,6 +152,7 @@ absl::Status Dispatcher::ReadAny(const RequestItem& item, const Route& route, Ti
                                  ResponseItem* out) const {
   if (item.has_get()) return ReadGet(item, route, at, out);
   if (item.has_scan()) return ReadScan(item, route, at, out);
+  if (item.has_etcd_read()) return ReadEtcd(item, route, out);
   return ReadMultiGet(item, route, at, out);
 }
 

@@ -68,6 +68,8 @@ absl::Status CheckLimits(const v1::LocateRequest& request) {
 
 absl::Status CheckLimits(const v1::LeaseRequest& request) { return lease::CheckLease(request); }
 
+absl::Status CheckLimits(const v1::EtcdReadRequest&) { return absl::OkStatus(); }
+
 absl::Status CheckLimits(const v1::ChangesRequest& request) {
   // It may be the bound of a range.
   if (request.key().empty()) return LimitError("key", 1, 0, "bytes");

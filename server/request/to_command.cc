@@ -167,6 +167,14 @@ absl::Status FillCommand(v1::TransactionStepRequest* request, Command* c) {
   return absl::OkStatus();
 }
 
+absl::Status FillCommand(v1::EtcdWriteRequest* request, Command* c) {
+  c->kind = shard::CommandKind::kEtcd;
+  c->payload = std::move(*request->mutable_command());
+  c->etcd = etcd::ParseCommand(c->payload);
+  if (c->etcd != nullptr) return absl::OkStatus();
+  return absl::InvalidArgumentError("etcd_write.command: malformed");
+}
+
 // FillResponse: for each response that a write may have.
 
 void FillResponse(const shard::CommandResult& result, v1::WriteResponse* response) {
@@ -187,6 +195,10 @@ void FillResponse(const shard::CommandResult& result, v1::DeleteRangeResponse* r
 }
 
 void FillResponse(const shard::CommandResult& result, v1::TransactionStepResponse* response) {
+  response->set_answer(result.answer);
+}
+
+void FillResponse(const shard::CommandResult& result, v1::EtcdResponse* response) {
   response->set_answer(result.answer);
 }
 

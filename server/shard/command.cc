@@ -126,6 +126,10 @@ bool DecodeFields(Reader& r, Command* c) {
     case CommandKind::kSafePoint: c->safe_point = Timestamp(r.Fixed64()); return true;
     case CommandKind::kVerify: c->verification = r.Fixed64(); return true;
     case CommandKind::kMachine: c->payload = r.Raw(r.rest().size()); return true;
+    case CommandKind::kEtcd:
+      c->etcd = etcd::ParseCommand(r.rest());
+      c->payload = r.Raw(r.rest().size());
+      return c->etcd != nullptr;
     case CommandKind::kShard: return DecodeStep(r, &*c->step);
     case CommandKind::kFence: c->operation = r.Id<OperationId>(); return true;
     case CommandKind::kOutput: return DecodeOutputStep(r, &*c->output);
@@ -262,6 +266,7 @@ std::string Encode(const Command& c) {
     case CommandKind::kClockAdvance: break;
     case CommandKind::kSafePoint: w.Fixed64(c.safe_point.value()); break;
     case CommandKind::kVerify: w.Fixed64(c.verification); break;
+    case CommandKind::kEtcd:
     case CommandKind::kMachine: w.Raw(c.payload); break;
     case CommandKind::kShard: EncodeStep(w, *c.step); break;
     case CommandKind::kFence: w.Varint(c.operation); break;
@@ -298,6 +303,7 @@ Timestamp TimestampOfCommand(std::string_view bytes) {
 }
 
 bool AddsData(const Command& c) {
+  if (c.kind == CommandKind::kEtcd) return etcd::AddsData(*c.etcd);
   if (c.kind == CommandKind::kShard) return c.step->kind == StepKind::kImport;
   if (c.kind == CommandKind::kOutput) return c.output->kind == OutputStepKind::kStage;
   for (const auto* operations : {&c.operations, &c.otherwise}) {

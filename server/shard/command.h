@@ -13,6 +13,7 @@
 //   fields of kOutput = output_codec.h
 //   fields of kExpire = limit (varint) wall clock (8 B) marks (expiring_clock.h)
 //   fields of kTransaction = as of kWrite, then transaction_codec.h; from cluster version 3 on
+//   fields of kEtcd = a kvd.internal.v1.EtcdCommand, to the end; from cluster version 7 on
 #pragma once
 
 #include <cstdint>
@@ -26,6 +27,7 @@
 #include "proto/ids.h"
 #include "proto/key_range.h"
 #include "proto/timestamp.h"
+#include "server/etcd/state/command_keys.h"
 #include "server/shard/boxed.h"
 #include "server/shard/expiring_clock.h"
 #include "server/shard/output_table.h"
@@ -48,6 +50,7 @@ enum class CommandKind : uint8_t {
   kOutput = 9,        // a step of a job's output on its way into the data
   kExpire = 10,       // deletes keys whose time to live is over
   kTransaction = 11,  // a step of a write whose keys several groups own
+  kEtcd = 12,         // a request of etcd's API
 };
 
 struct Condition {
@@ -105,7 +108,8 @@ struct Command {
 
   uint64_t verification = 0;  // kVerify: tells it from others; random, not 0
 
-  std::string payload;  // kMachine
+  std::string payload;    // kMachine, kEtcd
+  etcd::CommandPtr etcd;  // kEtcd: the payload, parsed
 
   Boxed<ShardStep> step;  // kShard
 
@@ -155,7 +159,7 @@ struct CommandResult {
   bool more = false;     // the limit ended it
   std::string resume_key;
 
-  std::string answer;  // kMachine; kShard: StepAnswer; kOutput: OutputAnswer; kTransaction
+  std::string answer;  // kMachine; kShard: StepAnswer; kOutput: OutputAnswer; kTransaction; kEtcd
 };
 
 // Whether applying it may add to what is stored, other than tombstones and outcomes.

@@ -116,6 +116,7 @@ void DataGroup::OnRoleChange(bool leads, Term term) {
   duty_proposed_ = false;
   awaits_clock_ = false;
   expiring_.Restart();
+  lease_clock_ = {};
   peer_clocks_.Clear();
   expire_proposed_ = false;
   resolved_runs_.clear();
@@ -142,6 +143,8 @@ void DataGroup::Submit(Command command, CommandCallback callback) {
     return callback(absl::FailedPreconditionError(
         "conditions on ranges are for clusters whose stores all know them: finish the upgrade"));
   }
+  if (command.kind == CommandKind::kEtcd && cluster_version_ < kEtcdClusterVersion)
+    return callback(absl::UnavailableError("not all stores know etcd's API: finish the upgrade"));
   if (!leads_ || !serves()) return callback(NotLeaderError(group_, host_->LeaderStore(group_), ""));
   if (!ready()) return Hold(std::move(command), std::move(callback));
   bool resolve = command.kind == CommandKind::kTransaction &&

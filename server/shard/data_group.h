@@ -13,6 +13,7 @@
 #include "raft/runtime/disk_reader.h"
 #include "raft/runtime/running_loop.h"
 #include "raft/runtime/worker.h"
+#include "server/etcd/state/lease_clock.h"
 #include "server/shard/applied_times.h"
 #include "server/shard/cluster_clock.h"
 #include "server/shard/command.h"
@@ -157,6 +158,11 @@ class DataGroup : public raft::StateMachine {
            meta_.transactions.MustWait(range, at);
   }
   const storage::RowCache& row_cache() const { return row_cache_; }
+  // For reads to go through; null while the engine is behind what is in memory, or damaged.
+  storage::RowCache* current_rows() { return EngineIsCurrent() ? &row_cache_ : nullptr; }
+  // When etcd's leases end. Requires: ready().
+  etcd::LeaseClock& lease_clock();
+  const raft::Host& host() const { return *host_; }
   // Ranges that hold no live key here: for a scan to go around, and to add to if it reads at the
   // group's clock. Null while the engine is behind what is in memory, or damaged.
   storage::EmptyRanges* empty_ranges() {
@@ -255,6 +261,8 @@ class DataGroup : public raft::StateMachine {
   // Keys have changed while ChangeLog::Listen was on; or this replica leads from now on, or no
   // more.
   std::function<void()> on_changes;
+  // Entries were applied to etcd's keyspace, which has this revision now.
+  std::function<void(int64_t)> on_revision;
   // Told of every applied command: for checkers and metrics.
   std::function<void(const raft::Entry&, const CommandResult&)> on_applied;
 
@@ -309,6 +317,12 @@ class DataGroup : public raft::StateMachine {
                                                    Term term, storage::WriteBatch& batch);
   void KeepClear(const KeyRange& range);
   void SubmitResolve(Command&& command, CommandCallback callback);
+
+  // data_group_etcd.cc
+  absl::StatusOr<CommandResult> ExecuteEtcd(const Command& command, Timestamp timestamp, Term term,
+                                            storage::WriteBatch& batch);
+  void EndEtcdLeases();
+  void RetryRevoke(int64_t id, Timestamp granted);
 
   // data_group_snapshot.cc
   absl::Status TakeOver(SnapshotInstallation::Result& installed, const raft::SnapshotMeta& meta,
@@ -388,9 +402,10 @@ class DataGroup : public raft::StateMachine {
   ShardLoad load_;
   MonotonicTime next_roll_ = kLongAgo;
   Timestamp next_expiry_;
-  Index next_expiry_at_;    // applied index that it was looked up at; 0: not yet
-  ExpiringClock expiring_;  // of a leader
-  PeerClocks peer_clocks_;  // likewise
+  Index next_expiry_at_;          // applied index that it was looked up at; 0: not yet
+  ExpiringClock expiring_;        // of a leader
+  PeerClocks peer_clocks_;        // likewise
+  etcd::LeaseClock lease_clock_;  // likewise
   bool expire_proposed_ = false;
   MonotonicTime led_since_ = kLongAgo;
   uint64_t resumed_by_wall_ = 0;

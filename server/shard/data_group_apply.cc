@@ -66,6 +66,7 @@ absl::StatusOr<size_t> DataGroup::Apply(absl::Span<const raft::ApplyItem> items)
   if (*applied == 0) return 0;
   if (loop_ != nullptr) applied_times_.Note(loop_->Now(), meta_.clock);
   if (on_changes && recent_.changes().has_fresh()) on_changes();
+  if (on_revision && meta_.etcd.open()) on_revision(meta_.etcd.revision);
   if (duty_rests_) AwaitDuty();
   if (!ready() || waiting_.empty() || awaits_clock_) return applied;
   KVD_FAULT_POINT(kLeaderReady);
@@ -77,9 +78,10 @@ absl::StatusOr<size_t> DataGroup::Apply(absl::Span<const raft::ApplyItem> items)
 void DataGroup::Rehearse(const raft::Entry& entry, std::shared_ptr<Pieces>* pieces) {
   if (entry.type != raft::EntryType::kCommand) return;
   auto command = DecodeCommand(entry.data);
-  bool write = command.ok() && (command->kind == CommandKind::kWrite ||
-                                command->kind == CommandKind::kDeleteRange ||
-                                command->kind == CommandKind::kTransaction);
+  bool write =
+      command.ok() &&
+      (command->kind == CommandKind::kWrite || command->kind == CommandKind::kDeleteRange ||
+       command->kind == CommandKind::kTransaction || command->kind == CommandKind::kEtcd);
   if (!write || !Reads(*command)) return;
   Attempt rehearsal = Attempt::Rehearsal(pieces);
   auto batch = engine_->NewBatch();
@@ -131,7 +133,7 @@ absl::Status DataGroup::WriteBatch(std::unique_ptr<storage::WriteBatch>& batch) 
 // Whether applying the command looks at versions: it must not miss those in an unwritten batch.
 bool DataGroup::Reads(const Command& command) const {
   if (command.kind == CommandKind::kDeleteRange || command.kind == CommandKind::kVerify ||
-      command.kind == CommandKind::kExpire)
+      command.kind == CommandKind::kExpire || command.kind == CommandKind::kEtcd)
     return true;
   if (command.kind == CommandKind::kOutput) {
     return command.output->kind == OutputStepKind::kResolve ||
@@ -143,7 +145,7 @@ bool DataGroup::Reads(const Command& command) const {
   }
   if (command.kind == CommandKind::kClockAdvance) return !no_expiries_;
   if (command.kind != CommandKind::kWrite) return false;
-  if (!command.conditions.empty()) return true;
+  if (!command.conditions.empty() || meta_.etcd.open()) return true;
   for (const Operation& op : command.operations) {
     if (op.type != Operation::Type::kPut) return true;
   }
@@ -197,6 +199,7 @@ absl::StatusOr<CommandResult> DataGroup::Execute(const Command& command, Timesta
     case CommandKind::kWrite:
     case CommandKind::kDeleteRange: return Write(command, timestamp, term, batch);
     case CommandKind::kTransaction: return ExecuteTransaction(command, timestamp, term, batch);
+    case CommandKind::kEtcd: return ExecuteEtcd(command, timestamp, term, batch);
     case CommandKind::kClockAdvance: ExecuteClock(timestamp, batch); break;
     case CommandKind::kSafePoint: RaiseSafePoint(command.safe_point, timestamp, batch); break;
     case CommandKind::kVerify: BeginVerification(command.verification, timestamp); break;
@@ -207,6 +210,10 @@ absl::StatusOr<CommandResult> DataGroup::Execute(const Command& command, Timesta
       result.status = ExecuteShard(command, timestamp, &result, batch);
       break;
     case CommandKind::kOutput: {
+      if (meta_.etcd.open() && command.output->kind == OutputStepKind::kOpen) {
+        result.status = absl::FailedPreconditionError("jobs can't publish in etcd's keyspace");
+        break;
+      }
       applied_times_.Clear();
       absl::Status read = ExecuteOutput(*command.output, timestamp, &result, batch);
       if (!read.ok()) return read;
@@ -225,6 +232,7 @@ absl::StatusOr<CommandResult> DataGroup::Run(Executor& executor, const Command& 
                                              Timestamp timestamp, Term term) {
   if (command.kind == CommandKind::kWrite) return executor.Write(command, timestamp);
   if (command.kind == CommandKind::kDeleteRange) return executor.DeleteRange(command, timestamp);
+  if (command.kind == CommandKind::kEtcd) return executor.Etcd(command, timestamp);
   const TransactionStep& step = *command.transaction;
   if (step.kind == TransactionStepKind::kPrepare) return executor.Prepare(command, timestamp);
   if (step.kind == TransactionStepKind::kDecide) return executor.Decide(command, timestamp, term);
@@ -245,12 +253,10 @@ absl::StatusOr<CommandResult> DataGroup::Write(const Command& command, Timestamp
   return result;
 }
 
-// Not beyond what a shard that is being copied still needs, or an output that replaces what is
-// there.
+// Not beyond the history that is pinned.
 void DataGroup::RaiseSafePoint(Timestamp to, Timestamp now, storage::WriteBatch& batch) {
   if (to >= now) return;
-  Timestamp given_up =
-      std::min({to, meta_.shards.pin(), meta_.outputs.pin(), meta_.transactions.pin()});
+  Timestamp given_up = std::min(to, meta_.pin());
   if (to <= meta_.floor && given_up <= meta_.safe_point) return;
   KVD_FAULT_POINT(kSafePointRaised);
   meta_.safe_point = std::max(meta_.safe_point, given_up);

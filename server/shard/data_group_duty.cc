@@ -93,7 +93,7 @@ void DataGroup::Measure() {
 
 bool DataGroup::HasNothingAhead() {
   return !NextExpiry() && !NextDue() && !expiry_look_up_.fetching() && !due_look_up_.fetching() &&
-         waiting_.empty() && meta_.transactions.empty();
+         waiting_.empty() && meta_.transactions.empty() && meta_.etcd.leases.empty();
 }
 
 void DataGroup::AwaitDuty() {
@@ -117,6 +117,7 @@ void DataGroup::Duty() {
   Measure();
   YieldIfLow();
   Expire();
+  if (meta_.etcd.open()) EndEtcdLeases();
   if (!waiting_.empty()) TakeHeld();
   if (!meta_.transactions.empty() && on_transactions) on_transactions();
   // Beside the other duties: under load there are such decisions every time.
@@ -151,8 +152,7 @@ void DataGroup::Duty() {
     // Unless room is short: then even its last deletes must be forgotten.
     command.kind = CommandKind::kSafePoint;
     command.safe_point =
-        std::min({TimestampFromMillis(MillisOf(now) - retention), meta_.clock, meta_.shards.pin(),
-                  meta_.outputs.pin(), meta_.transactions.pin()});
+        std::min({TimestampFromMillis(MillisOf(now) - retention), meta_.clock, meta_.pin()});
     wanted_safe_point_ = command.safe_point > granted_ ? command.safe_point : Timestamp();
     command.safe_point = std::min(command.safe_point, granted_);
     if (command.safe_point <= meta_.safe_point) return;

@@ -289,6 +289,7 @@ absl::StatusOr<WriteFailure> Executor::Plan(const Command& command, const Operat
     planned->push_back(std::move(plan));
     return WriteFailure::kNone;
   }
+  plan.amends = true;
   if (exists) {
     plan.value = (*found)->version.value;
     plan.expiry = (*found)->version.expiry;
@@ -339,6 +340,7 @@ storage::Version Executor::VersionOf(Planned* planned, const storage::WriterId& 
   version.kind = planned->kind;
   version.writer = writer;
   version.expiry = planned->expiry;
+  version.stamp = planned->stamp;
   version.crc32c = planned->crc32c;
   version.value = std::move(planned->value);
   return version;
@@ -422,6 +424,8 @@ absl::StatusOr<CommandResult> Executor::Write(const Command& command, Timestamp 
   result.failed_condition = outcome.failed_condition;
   result.current_version = outcome.current_version;
   if (!planned.empty()) result.version = timestamp;
+  read = Number(timestamp, &planned);
+  if (!read.ok()) return read;
   // What was read does not count, and the command is executed again.
   if (Attempt::HasMissed()) return result;
   Commit(command, timestamp, std::move(planned), outcome);
@@ -474,6 +478,8 @@ absl::StatusOr<CommandResult> Executor::DeleteRange(const Command& command, Time
   result.more = outcome.more;
   result.resume_key = outcome.resume_key;
   if (!planned.empty()) result.version = timestamp;
+  absl::Status read = Number(timestamp, &planned);
+  if (!read.ok()) return read;
   // What was read does not count, and the command is executed again.
   if (Attempt::HasMissed()) return result;
   Commit(command, timestamp, std::move(planned), outcome);

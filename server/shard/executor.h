@@ -21,6 +21,7 @@ class Executor {
            storage::WriteBatch* batch, storage::RowCache* rows, RecentWrites* recent,
            ShardLoad* load)
       : group_(group),
+        view_(view),
         reader_(view, group),
         meta_(meta),
         writers_(writers),
@@ -41,6 +42,9 @@ class Executor {
   // Whether locks have ended.
   bool Resolve(const TransactionStep& step);
 
+  // executor_etcd.cc: a request of etcd's API.
+  absl::StatusOr<CommandResult> Etcd(const Command& command, Timestamp timestamp);
+
   // When the first and the last of the written versions die: of a tombstone now, else at its
   // expiry. first_death() > last_death() if none does.
   Timestamp first_death() const { return first_death_; }
@@ -55,6 +59,8 @@ class Executor {
     std::string value;
     uint32_t crc32c = 0;
     Timestamp expiry;
+    bool amends = false;  // an append or an increment: the key keeps its lease of etcd's
+    std::string stamp;
   };
   struct Outcome {
     bool otherwise = false;
@@ -99,6 +105,10 @@ class Executor {
                                      const std::vector<Operation>& operations, Timestamp timestamp,
                                      std::vector<Planned>* planned) const;
   Timestamp ExpiryFor(const Command& command, uint64_t ttl_ms, Timestamp timestamp) const;
+  // In etcd's keyspace: makes the planned versions the next revision, unless the attempt has
+  // missed.
+  absl::Status Number(Timestamp timestamp, std::vector<Planned>* planned);
+  bool MayOpenEtcd(GroupId chosen) const;
   void Commit(const Command& command, Timestamp timestamp, std::vector<Planned> planned,
               const Outcome& outcome);
   static CommandResult Whole(const Command& command, CommandResult known);
@@ -109,6 +119,7 @@ class Executor {
   static absl::Status FailureStatus(WriteFailure failure, const std::string& key);
 
   const GroupId group_;
+  const storage::View* const view_;
   storage::MvccReader reader_;
   GroupMeta* const meta_;
   WriterTable* const writers_;

@@ -19,6 +19,10 @@ absl::StatusOr<CommandResult> Executor::Prepare(const Command& command, Timestam
   if (result.status.ok()) result.status = CheckLocks(command);
   if (result.status.ok() && meta_->transactions.parts().contains(step.run))
     result.status = BusyError("keys of two parts have come into one group", 5);
+  // A part is written as of an earlier time: revisions would not rise with timestamps.
+  if (meta_->etcd.open() && !(command.operations.empty() && command.otherwise.empty()))
+    result.status.Update(absl::FailedPreconditionError(
+        "a write over several groups that changes etcd's keyspace must begin with a key of it"));
   if (!result.status.ok()) return result;
 
   Outcome outcome;
@@ -129,6 +133,8 @@ absl::StatusOr<CommandResult> Executor::Decide(const Command& command, Timestamp
     outcome.items = result.items = all.items;
     if (all.writes) result.version = timestamp;
   }
+  read = Number(timestamp, &planned);
+  if (!read.ok()) return read;
   // What was read does not count, and the command is executed again.
   if (Attempt::HasMissed()) return result;
   Commit(command, timestamp, std::move(planned), outcome);

@@ -4,6 +4,7 @@
 
 #include "proto/key_range.h"
 #include "raft/runtime/attempt.h"
+#include "server/etcd/state/stamp.h"
 #include "server/storage/mvcc_key.h"
 
 namespace kvd::shard {
@@ -59,15 +60,21 @@ absl::StatusOr<CommandResult> Expirer::Run(const Command& command, Timestamp tim
   if (!taken.ok()) return taken;
   // What was read does not count, and the command is executed again.
   if (Attempt::HasMissed()) return std::move(result_);
-  for (const std::string& key : due_) Delete(key);
+  etcd::NextRevision revision(group_, &meta_->etcd, timestamp, batch_);
+  std::string stamp = meta_->etcd.open() ? etcd::Stamp{revision.number()}.Encode() : "";
+  for (const std::string& key : due_) {
+    Delete(key, stamp);
+    if (meta_->etcd.open()) revision.Add(key);
+  }
   result_.deleted = due_.size();
   meta_->StoreExpiring(*batch_, group_);
   return std::move(result_);
 }
 
-void Expirer::Delete(const std::string& key) {
+void Expirer::Delete(const std::string& key, std::string_view stamp) {
   storage::Version tombstone;
   tombstone.kind = storage::VersionKind::kTombstone;
+  tombstone.stamp = stamp;
   std::string encoded = storage::Encode(tombstone);
   batch_->Put(storage::VersionKey(group_, key, timestamp_), encoded);
   if (!recent_->empty()) recent_->Note(key, timestamp_);
@@ -135,6 +142,8 @@ absl::Status Expirer::Take(std::string_view key) {
   uint64_t end_ms = EndOf(version.expiry);
   bool due = version.kind == storage::VersionKind::kValue && end_ms != 0 &&
              end_ms <= meta_->expiring.millis;
+  // Two records may name the same key, and etcd's watchers must get one event.
+  if (due && meta_->etcd.open()) due = std::find(due_.begin(), due_.end(), key) == due_.end();
   if (due) due_.emplace_back(key);
   return absl::OkStatus();
 }

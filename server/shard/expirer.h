@@ -47,7 +47,7 @@ class Expirer {
   absl::Status TakeParked();
   absl::Status TakeDue();
   absl::Status Take(std::string_view key);
-  void Delete(const std::string& key);
+  void Delete(const std::string& key, std::string_view stamp);
   bool full() const;
 
   const GroupId group_;

@@ -156,8 +156,9 @@ absl::StatusOr<GroupMeta> GroupMeta::Load(const storage::View& view, GroupId gro
     absl::Status taken = meta.Take(record.name, **bytes);
     if (!taken.ok()) return taken;
   }
-  for (char kind : {kShardRecord, kFinishedRecord, kOutputRecord, kOutputOverRecord,
-                    kPreparedRecord, kDecisionRecord}) {
+  for (char kind :
+       {kShardRecord, kFinishedRecord, kOutputRecord, kOutputOverRecord, kPreparedRecord,
+        kDecisionRecord, etcd::Keyspace::kHeadRecord, etcd::Keyspace::kLeaseRecord}) {
     absl::Status loaded = LoadAll(view, group, kind, &meta);
     if (!loaded.ok()) return loaded;
   }
@@ -170,6 +171,9 @@ absl::Status GroupMeta::Take(std::string_view name, std::string_view bytes) {
     Reader reader(bytes);
     return record.decode(reader, this) ? absl::OkStatus() : Damaged(record.name);
   }
+  if (name.starts_with(etcd::Keyspace::kHeadRecord) ||
+      name.starts_with(etcd::Keyspace::kLeaseRecord))
+    return etcd.Take(name, bytes) ? absl::OkStatus() : Damaged("etcd");
   // Keys of users follow: of any length.
   if (!name.empty() && (name[0] == kDueRecord || name[0] == kParkedRecord)) return absl::OkStatus();
   if (name.size() == 1 + sizeof(uint64_t)) {
@@ -238,6 +242,7 @@ std::string GroupMeta::EncodeApplied() const {
 
 void GroupMeta::StoreApplied(storage::WriteBatch& batch, GroupId group) const {
   batch.Put(AppliedKey(group), EncodeApplied());
+  if (etcd.open()) etcd.StoreHead(batch, group);
 }
 
 void GroupMeta::StoreConfiguration(storage::WriteBatch& batch, GroupId group) const {

@@ -21,8 +21,10 @@
 //   meta "y" end key   (end: milliseconds on the expiring clock, 8 B big-endian) the key may be due
 //                      then: a hint, the key's newest version decides
 //   meta "z" shard key (shard: 8 B big-endian) the key was due while nothing could be written there
+//   meta "E", "K", "L", "R"  etcd's keyspace: etcd/state/keyspace.h
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <string>
 #include <vector>
@@ -31,6 +33,7 @@
 #include "proto/key_range.h"
 #include "proto/timestamp.h"
 #include "raft/core/types.h"
+#include "server/etcd/state/keyspace.h"
 #include "server/shard/expiring_clock.h"
 #include "server/shard/output_table.h"
 #include "server/shard/shard_table.h"
@@ -58,12 +61,18 @@ struct GroupMeta {
   // and an iterator would have to step over each.
   std::string due_from;
   bool parked = false;  // there may be "z" records
+  etcd::Keyspace etcd;
+
+  // The history above must be kept; kTimestampMax: nothing depends on it.
+  Timestamp pin() const {
+    return std::min({shards.pin(), outputs.pin(), transactions.pin(), etcd.pin()});
+  }
 
   static absl::StatusOr<GroupMeta> Load(const storage::View& view, GroupId group);
   // Takes over what one record says, by its name in the meta space. DATA_LOSS if it is malformed.
   absl::Status Take(std::string_view name, std::string_view bytes);
 
-  // Each writes one of the records above.
+  // Each writes one of the records above; the first one "E" too.
   void StoreApplied(storage::WriteBatch& batch, GroupId group) const;
   void StoreConfiguration(storage::WriteBatch& batch, GroupId group) const;
   void StoreSafePoint(storage::WriteBatch& batch, GroupId group) const;

@@ -16,15 +16,14 @@ class TouchedKeys {
   // A step that ends locks writes keys that it does not name: add those too.
   void Add(const Command& command) {
     if (command.kind == CommandKind::kClockAdvance) return;
-    any_ = any_ || !NamesItsKeys(command);
-    ForEachKey(command, [this](std::string_view key) { Add(key); });
+    if (!ForEachKey(command, [this](std::string_view key) { Add(key); })) any_ = true;
   }
   bool MayHaveKeyOf(const Command& command) const {
-    if (any_ || !NamesItsKeys(command)) return true;
+    if (any_) return true;
     bool has = false;
     for (const Condition& condition : command.conditions) has = has || condition.on_range();
-    ForEachKey(command, [&](std::string_view key) { has = has || places_.test(PlaceOf(key)); });
-    return has;
+    auto test = [&](std::string_view key) { has = has || places_.test(PlaceOf(key)); };
+    return !ForEachKey(command, test) || has;
   }
   void Clear() {
     any_ = false;
@@ -34,9 +33,6 @@ class TouchedKeys {
  private:
   static constexpr size_t kPlaces = 4096;
 
-  static bool NamesItsKeys(const Command& command) {
-    return command.kind == CommandKind::kWrite || command.kind == CommandKind::kTransaction;
-  }
   // The same in every process: a batch's end is where a simulated store may crash. Keys that are
   // written together differ mostly in their last bytes.
   static size_t PlaceOf(std::string_view key) {
@@ -45,12 +41,15 @@ class TouchedKeys {
       last = last << 8 ^ static_cast<uint8_t>(c);
     return last * 0x9E3779B97F4A7C15 >> 32 & (kPlaces - 1);
   }
+  // False if the command does not name all of its keys.
   template <class F>
-  static void ForEachKey(const Command& command, F f) {
+  static bool ForEachKey(const Command& command, F f) {
+    if (command.kind == CommandKind::kEtcd) return etcd::ForEachKey(*command.etcd, f);
     for (const Condition& condition : command.conditions) f(condition.key);
     for (const auto* operations : {&command.operations, &command.otherwise}) {
       for (const Operation& op : *operations) f(op.key);
     }
+    return command.kind == CommandKind::kWrite || command.kind == CommandKind::kTransaction;
   }
 
   bool any_ = false;

@@ -9,23 +9,25 @@ constexpr uint8_t kKindMask = 0x03;
 constexpr uint8_t kHasWriter = 0x04;
 constexpr uint8_t kHasExpiry = 0x08;
 constexpr uint8_t kHasOutcome = 0x10;
-constexpr uint8_t kKnownFlags = kKindMask | kHasWriter | kHasExpiry | kHasOutcome;
+constexpr uint8_t kHasStamp = 0x20;
+constexpr uint8_t kKnownFlags = kKindMask | kHasWriter | kHasExpiry | kHasOutcome | kHasStamp;
 
 }  // namespace
 
 std::string Encode(const Version& v) {
   std::string out;
-  out.reserve(v.value.size() + v.outcome.size() + 32);
+  out.reserve(v.value.size() + v.outcome.size() + v.stamp.size() + 32);
   Writer writer(&out);
-  writer.Byte(static_cast<uint8_t>(static_cast<uint8_t>(v.kind) | (v.writer ? kHasWriter : 0) |
-                                   (v.expiry ? kHasExpiry : 0) |
-                                   (v.outcome.empty() ? 0 : kHasOutcome)));
+  writer.Byte(static_cast<uint8_t>(
+      static_cast<uint8_t>(v.kind) | (v.writer ? kHasWriter : 0) | (v.expiry ? kHasExpiry : 0) |
+      (v.outcome.empty() ? 0 : kHasOutcome) | (v.stamp.empty() ? 0 : kHasStamp)));
   if (v.writer) {
     writer.Fixed64(v.writer.client.value());
     writer.Varint(v.writer.sequence);
   }
   if (v.expiry) writer.Fixed64(v.expiry.value());
   if (!v.outcome.empty()) writer.Bytes(v.outcome);
+  if (!v.stamp.empty()) writer.Bytes(v.stamp);
   writer.Fixed32(v.crc32c);
   writer.Raw(v.value);
   return out;
@@ -46,6 +48,7 @@ std::optional<Version> DecodeVersion(std::string_view bytes) {
   }
   if ((flags & kHasExpiry) != 0) v.expiry = Timestamp(reader.Fixed64());
   if ((flags & kHasOutcome) != 0) v.outcome = reader.Bytes();
+  if ((flags & kHasStamp) != 0) v.stamp = reader.Bytes();
   v.crc32c = reader.Fixed32();
   v.value = reader.rest();
   if (!reader.ok()) return std::nullopt;

@@ -1,10 +1,11 @@
 // The stored form of one version of a key:
 //
-//   version  = flags [writer] [expiry] [outcome] crc32c value
-//   flags    = 1 B: kind (bits 0, 1), bit 2 writer, bit 3 expiry, bit 4 outcome
+//   version  = flags [writer] [expiry] [outcome] [stamp] crc32c value
+//   flags    = 1 B: kind (bits 0, 1), bit 2 writer, bit 3 expiry, bit 4 outcome, bit 5 stamp
 //   writer   = client id (8 B), sequence (varint)
 //   expiry   = timestamp (8 B); its highest bit set: shard/expiring_clock.h
 //   outcome  = length (varint), bytes: what the command answered, beyond what the versions tell
+//   stamp    = length (varint), bytes: etcd/state/stamp.h; from cluster version 7 on
 //   crc32c   = 4 B, over the user key, then the value; made by the writer
 //
 // Deletes are versions too. An outcome is a version that no read sees: it only tells a delayed
@@ -36,6 +37,7 @@ struct Version {
   WriterId writer;
   Timestamp expiry;  // 0: never
   std::string_view outcome;
+  std::string_view stamp;
   uint32_t crc32c = 0;
   std::string_view value;
 

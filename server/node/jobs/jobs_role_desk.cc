@@ -77,6 +77,13 @@ void JobsRole::Submit(const v1::SubmitJobRequest& request, const StoreDone& done
           absl::StrCat("standing jobs and pipes need cluster version ", kAccessClusterVersion,
                        ", it is ", cluster_->identity().version, ": upgrade all stores")));
   }
+  const std::string& prefix = spec->output.prefix;
+  if (cluster_->settings()[shardctrler::Setting::kEtcdKeyspace] != 0 && spec->output.IsKeys() &&
+      EtcdRange().Overlaps({prefix, PrefixEnd(prefix)})) {
+    return done(absl::FailedPreconditionError(
+        absl::StrCat("output.prefix ", Printable(prefix), " has keys of etcd's keyspace ",
+                     Printable(kEtcdPrefix), ": jobs read there, but publish elsewhere")));
+  }
   coordinator_->Submit(*spec, request.nonce(), [done](const absl::StatusOr<jobs::JobId>& id) {
     if (!id.ok()) return done(id.status());
     wire::StoreResponse response;
