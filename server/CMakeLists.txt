@@ -99,21 +99,21 @@ kvd_library(kvd_data_directory
 # The daemon, put together.
 kvd_library(kvd_server
   SRCS daemon/cluster_metrics.cc daemon/data_disk.cc daemon/database_metrics.cc daemon/databases.cc
-       daemon/disk_room.cc daemon/ending.cc daemon/file_check.cc daemon/found_cluster.cc daemon/group_states.cc
+       daemon/disk_room.cc daemon/ending.cc daemon/etcd_options.cc daemon/file_check.cc daemon/found_cluster.cc daemon/group_states.cc
        daemon/group_loops.cc daemon/grpc_port.cc daemon/host_metrics.cc daemon/host_view.cc daemon/identity_watch.cc daemon/join_cluster.cc
        daemon/log_counts.cc daemon/loop_thread.cc daemon/random_id.cc daemon/reclaimer.cc daemon/server.cc
-       daemon/server_options.cc daemon/state_rebuild.cc daemon/status_log.cc daemon/store.cc daemon/store_files.cc
+       daemon/server_options.cc daemon/state_rebuild.cc daemon/status_log.cc daemon/store.cc daemon/store_etcd.cc daemon/store_files.cc
        daemon/store_jobs.cc daemon/store_membership.cc daemon/store_network.cc daemon/store_pages.cc
        daemon/store_services.cc grpc/first_bytes.cc grpc/listener.cc grpc/tls_credentials.cc daemon/machine_limits.cc daemon/store_security.cc
   HDRS daemon/cluster_metrics.h daemon/data_disk.h daemon/database_metrics.h daemon/databases.h daemon/disk_room.h
-       daemon/ending.h daemon/file_check.h daemon/found_cluster.h daemon/group_states.h daemon/group_loops.h daemon/grpc_port.h
+       daemon/ending.h daemon/etcd_options.h daemon/etcd_ports.h daemon/file_check.h daemon/found_cluster.h daemon/group_states.h daemon/group_loops.h daemon/grpc_port.h
        daemon/host_metrics.h daemon/host_view.h daemon/identity_watch.h daemon/join_cluster.h daemon/log_counts.h
        daemon/loop_thread.h daemon/random_id.h daemon/reclaimer.h daemon/server.h daemon/server_options.h
-       daemon/state_rebuild.h daemon/status_log.h daemon/store.h daemon/store_files.h daemon/store_jobs.h
+       daemon/state_rebuild.h daemon/status_log.h daemon/store.h daemon/store_etcd.h daemon/store_files.h daemon/store_jobs.h
        daemon/store_membership.h daemon/store_network.h daemon/store_pages.h daemon/store_services.h grpc/first_bytes.h grpc/listener.h
        grpc/tls_credentials.h daemon/machine_limits.h daemon/store_security.h
   DEPS kvd_raft_core kvd_raft
-  PRIVATE_DEPS kvd_data_directory kvd_local_jobs kvd_services kvd_raft_grpc kvd_rocks_common kvd_rocks_log kvd_rocks_engine kvd_thread_worker
+  PRIVATE_DEPS kvd_data_directory kvd_etcd_services kvd_local_jobs kvd_services kvd_raft_grpc kvd_rocks_common kvd_rocks_log kvd_rocks_engine kvd_thread_worker
                RocksDB::rocksdb-shared spdlog::spdlog)
 find_library(KVD_SYSTEMD systemd REQUIRED)
 add_executable(kvd daemon/flags.cc daemon/flags.h daemon/logging.cc daemon/logging.h daemon/main.cc daemon/toml_file.h)

@@ -135,6 +135,27 @@ void AddSecurityFlags(CLI::App& app, ServerOptions& o) {
   app.add_flag("--audit-reads", o.audit_reads, "Audit reads too");
 }
 
+void AddEtcdFlags(CLI::App& app, EtcdOptions& o) {
+  app.add_option("--etcd-listen", o.listen,
+                 "HOST:PORT to serve etcd's v3 API on, as gRPC and JSON");
+  app.add_option("--etcd-advertise", o.advertise,
+                 "URL of that port in etcd's member list (default: by --etcd-listen)");
+  app.add_option("--etcd-compaction-mode", o.compaction_mode,
+                 "How etcd's history is compacted by itself: periodic or revision")
+      ->capture_default_str();
+  app.add_option("--etcd-compaction-retention", o.compaction_retention,
+                 "History that this keeps: hours or a time such as 30m; or revisions (0: all)")
+      ->capture_default_str();
+  app.add_option("--etcd-progress-ms", o.progress_ms,
+                 "Between progress notifications of an idle watch")
+      ->capture_default_str();
+  app.add_option("--etcd-txn-ops-max", o.txn_operations_max,
+                 "Operations in a transaction of etcd's API")
+      ->capture_default_str();
+  app.add_option("--etcd-request-bytes-max", o.request_bytes_max, "Size of a write of etcd's API")
+      ->capture_default_str();
+}
+
 void AddLogFlags(CLI::App& app, Flags& flags) {
   app.add_option("--log-level", flags.log.level, "trace, debug, info, warn or error")
       ->check(CLI::IsMember({"trace", "debug", "info", "warn", "error"}))
@@ -192,6 +213,7 @@ absl::StatusOr<Flags> ParseFlags(int argc, char** argv) {
   AddClusterFlags(app, flags.server);
   AddResourceFlags(app, flags.server);
   AddSecurityFlags(app, flags.server);
+  AddEtcdFlags(app, flags.server.etcd);
   AddLogFlags(app, flags);
   app.add_flag("--found", flags.found,
                "Make the empty --data-dir that of a new cluster's first store, and end")

@@ -14,6 +14,7 @@
 #include "server/daemon/host_metrics.h"
 #include "server/daemon/loop_thread.h"
 #include "server/daemon/store.h"
+#include "server/daemon/store_etcd.h"
 #include "server/daemon/store_jobs.h"
 #include "server/daemon/store_pages.h"
 #include "server/daemon/store_services.h"
@@ -45,6 +46,7 @@ struct Server::Parts {
   std::unique_ptr<Store> store;
   std::unique_ptr<StoreJobs> jobs;
   std::unique_ptr<StoreServices> services;
+  std::unique_ptr<StoreEtcd> etcd;  // null without --etcd-listen
   std::unique_ptr<GrpcPort> port;
   std::unique_ptr<StorePages> pages;
 };
@@ -57,6 +59,9 @@ absl::Status Server::Parts::Open() {
   auto grpc = GrpcPort::Take(options.listen);
   if (!grpc.ok()) return grpc.status();
   port = *std::move(grpc);
+  absl::Status taken =
+      options.etcd.listen.empty() ? absl::OkStatus() : port->TakeEtcd(options.etcd.listen);
+  if (!taken.ok()) return taken;
   auto http = StorePages::TakePort(options, security->ports());
   if (!http.ok()) return http.status();
   absl::Status opened = OpenStorage();
@@ -96,12 +101,27 @@ absl::Status Server::Parts::Serve(std::unique_ptr<service::HttpServer> http) {
   jobs = *std::move(created);
   absl::Status connected = security->Connect(on, &store->node()->caller(), files.get());
   if (!connected.ok()) return connected;
-  services = std::make_unique<StoreServices>(StoreServices::Sources{
-      on, loops.get(), store->node(), store->hosts(), network.get(), jobs->store(), &metrics,
-      &files->directory(), &store->disk(), &store->verifier(), store->rebuild()->rebuilder(),
-      security.get(), milliseconds(options.slow_request_ms)});
+  StoreServices::Sources sources{on,
+                                 loops.get(),
+                                 store->node(),
+                                 store->hosts(),
+                                 network.get(),
+                                 jobs->store(),
+                                 &metrics,
+                                 &files->directory(),
+                                 &store->disk(),
+                                 &store->verifier(),
+                                 store->rebuild()->rebuilder(),
+                                 security.get(),
+                                 milliseconds(options.slow_request_ms)};
+  services = std::make_unique<StoreServices>(sources);
   store->on_serves = [this](bool serves) { services->SetServing(serves); };
-  absl::Status served = port->Serve(services->all(), security->ports());
+  std::vector<grpc::Service*> all = services->all();
+  if (!options.etcd.listen.empty()) {
+    etcd = std::make_unique<StoreEtcd>(options, sources, services.get());
+    all.push_back(etcd->service());
+  }
+  absl::Status served = port->Serve(all, security->ports());
   if (!served.ok()) return served;
   pages = std::make_unique<StorePages>(
       std::move(http),
@@ -119,6 +139,7 @@ absl::Status Server::Parts::Begin() {
   databases->engine()->SetLoops(all);
   security->Start();
   services->Start(loop->queue());
+  if (etcd != nullptr) etcd->Start(loop->queue());
   store->Watch();
   jobs->Start();
   pages->Begin();
@@ -184,6 +205,7 @@ void Server::Stop() {
   p.jobs->EndAttempts();
   p.loop->Call([&p] {
     p.jobs->Stop();
+    if (p.etcd != nullptr) p.etcd->Stop();
     p.services->Stop();
     p.network->Stop();
     p.store->Stop();

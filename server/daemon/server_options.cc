@@ -6,8 +6,10 @@
 #include <chrono>
 
 #include "absl/strings/str_cat.h"
+#include "proto/etcd_keyspace.h"
 #include "proto/host_port.h"
 #include "raft/log/rocks_log_store.h"
+#include "server/daemon/etcd_options.h"
 #include "server/daemon/machine_limits.h"
 #include "server/storage/disk_guard.h"
 #include "shardctrler/command.h"
@@ -124,6 +126,9 @@ std::string Validate(const ServerOptions& o) {
       CheckNumber("--audit-log-mb", o.audit_log_mb, 1, 1 << 20),
       CheckNumber("--slow-request-ms", o.slow_request_ms, 0, 3'600'000),
       CheckSecurity(o),
+      CheckNumber("--etcd-progress-ms", o.etcd.progress_ms, 100, 86'400'000),
+      CheckNumber("--etcd-txn-ops-max", o.etcd.txn_operations_max, 1, 32'768),
+      CheckNumber("--etcd-request-bytes-max", o.etcd.request_bytes_max, 1024, 12 << 20),
   };
   for (const std::string& label : o.labels) problems.push_back(CheckLabel(label));
   for (const std::string& seed : o.join) problems.push_back(CheckAddress("--join", seed));
@@ -137,7 +142,8 @@ std::string Validate(const ServerOptions& o) {
   for (const std::string& problem : problems) {
     if (!problem.empty()) return problem;
   }
-  return CheckPorts(o);
+  std::string problem = CheckPorts(o);
+  return problem.empty() ? CheckEtcd(o) : problem;
 }
 
 std::string AddressOf(const ServerOptions& options) {
@@ -183,6 +189,7 @@ std::map<std::string, std::string> LabelsOf(const ServerOptions& options) {
     size_t equals = label.find('=');
     labels[label.substr(0, equals)] = label.substr(equals + 1);
   }
+  if (!options.etcd.listen.empty()) labels[std::string(kEtcdUrlLabel)] = EtcdUrlOf(options);
   return labels;
 }
 

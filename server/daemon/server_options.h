@@ -11,6 +11,19 @@
 
 namespace kvd::server {
 
+// The flags that begin with --etcd-. The defaults are etcd's.
+struct EtcdOptions {
+  std::string listen;     // empty: the store does not serve etcd's API
+  std::string advertise;  // a URL; empty: by `listen`
+  std::string compaction_mode = "periodic";
+  std::string compaction_retention = "0";
+  uint64_t progress_ms = 600'000;
+  uint64_t txn_operations_max = 128;
+  uint64_t request_bytes_max = 3 << 19;
+
+  bool operator==(const EtcdOptions&) const = default;
+};
+
 struct ServerOptions {
   std::string data_dir = "kvd-data";
   std::string listen = "127.0.0.1:7480";
@@ -51,6 +64,7 @@ struct ServerOptions {
   uint64_t audit_log_mb = 64;
   bool audit_reads = false;
   uint64_t slow_request_ms = 1000;  // 0: none are logged
+  EtcdOptions etcd;
   // Replaces this process by a new one on the same data directory; returns only if that fails.
   // Without it the process ends, for whoever looks after it to start it again.
   std::function<void()> start_anew;
@@ -75,7 +89,7 @@ bool IsExposed(const ServerOptions& options);
 uint32_t CoresOf(const ServerOptions& options);
 // That have groups; at least 1.
 size_t LoopsOf(const ServerOptions& options);
-// Values of --label by their names.
+// Values of --label by their names, and the URL of etcd's API.
 std::map<std::string, std::string> LabelsOf(const ServerOptions& options);
 // A store that was not heard of for so long is taken for gone when another one asks for its
 // address.

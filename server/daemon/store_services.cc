@@ -92,9 +92,7 @@ void StoreServices::Start(grpc::ServerCompletionQueue* queue) {
   jobs_.Start(queue, &gate_);
   stores_.Start(queue, &gate_);
   access_.Start(queue, &gate_);
-  bool checks = policy_.rules != nullptr || policy_.audit != nullptr;
-  for (size_t i = 0; i < kv_.size(); ++i)
-    kv_[i]->Start(loops_->at(i).queue(), checks ? gates_[i].get() : nullptr);
+  for (size_t i = 0; i < kv_.size(); ++i) kv_[i]->Start(loops_->at(i).queue(), gate_of(i));
   cluster_.Start(queue, &gate_);
   raft_.Start(loops_->at(0).queue());
   health_.Start(queue);

@@ -55,7 +55,14 @@ class StoreServices {
   void Start(grpc::ServerCompletionQueue* queue);
   // Tells those who ask for the store's health.
   void SetServing(bool serving) { health_.SetServing(serving); }
-  const service::ClusterService& cluster() const { return cluster_; }
+  service::ClusterService& cluster() { return cluster_; }
+  service::AccessService& access() { return access_; }
+  // The gates of the store's loop, and of one of the groups' loops for calls about keys. The latter
+  // is null where nothing is checked or audited.
+  service::Gate* own_gate() { return &gate_; }
+  service::Gate* gate_of(size_t loop) {
+    return policy_.rules != nullptr || policy_.audit != nullptr ? gates_[loop].get() : nullptr;
+  }
   // Takes no more calls, and answers what waits. On the loop, before the node stops.
   void Stop();
 

@@ -3,3 +3,19 @@ kvd_library(kvd_etcd_state
   SRCS state/command_keys.cc state/command_runner.cc state/keyspace.cc state/keyspace_reader.cc state/range_builder.cc state/transaction.cc state/transaction_choice.cc
   HDRS state/command_keys.h state/command_runner.h state/errors.h state/keyspace.h state/keyspace_reader.h state/lease_clock.h state/range_builder.h state/stamp.h state/transaction.h
   DEPS kvd_storage kvd_etcd_proto)
+
+# The services, apart from any transport. query/ is a part of kvd_dispatch.
+kvd_library(kvd_etcd_api
+  SRCS api/api.cc api/check_request.cc api/copies_service.cc api/keyspace_client.cc api/kv_service.cc api/lease_service.cc api/line.cc api/methods.cc
+       api/ranges.cc api/recipes_service.cc api/rights.cc api/watch_hub.cc api/watch_service.cc
+  HDRS api/api.h api/call.h api/check_request.h api/keyspace_client.h api/line.h api/methods.h api/ranges.h api/rights.h api/services.h api/watch_hub.h
+  DEPS kvd_etcd_state kvd_items kvd_runtime absl::inlined_vector
+  PRIVATE_DEPS absl::str_format OpenSSL::Crypto)
+
+# The services about the cluster, and all services on gRPC.
+kvd_library(kvd_etcd_services
+  SRCS admin/auth_changes.cc admin/auth_service.cc admin/cluster_service.cc admin/keyspace_duty.cc grpc/grpc_services.cc grpc/grpc_stream.cc grpc/grpc_unary.cc
+  HDRS admin/auth_changes.h admin/auto_compaction.h admin/keyspace_duty.h admin/store_port.h grpc/grpc_call.h grpc/grpc_services.h
+  DEPS kvd_etcd_api kvd_services)
+target_compile_options(kvd_etcd_api PRIVATE ${KVD_BUILD_FAST})
+target_compile_options(kvd_etcd_services PRIVATE ${KVD_BUILD_FAST})

@@ -38,9 +38,13 @@ absl::Status Unidentified(const Peer& peer) {
 // A change of the cluster as one line of text, without its secrets.
 std::string DetailOf(const Gate::Message& request) {
   constexpr size_t kDetailBytesMax = 1024;
+  // An import of etcd's keys holds values, and may be large.
+  if (request.GetDescriptor()->FindFieldByName("events") != nullptr) return "";
   std::unique_ptr<Gate::Message> copy(request.New());
   copy->CopyFrom(request);
   copy->DiscardUnknownFields();
+  if (const auto* password = copy->GetDescriptor()->FindFieldByName("password"))
+    copy->GetReflection()->SetString(copy.get(), password, "hidden");
   if (auto* join = DynamicCastToGenerated<v1::JoinRequest>(copy.get())) join->clear_invitation();
   auto* change = DynamicCastToGenerated<v1::ChangeAccessRequest>(copy.get());
   if (change != nullptr && change->has_set_user()) {
@@ -131,15 +135,36 @@ void Gate::Record(const Peer& peer, const acl::Need& need, const Message* reques
   if (policy_.audit != nullptr) policy_.audit->Add(peer.audit_fields, need, detail, verdict);
 }
 
+// A refusal is not audited: the client sends the request again.
+absl::Status Gate::Count(const Peer& peer, const Message& request) const {
+  absl::Status within = peer.rights->CountRequest(loop_->Now());
+  if (within.ok()) CountBytes(peer, request);
+  return within;
+}
+
+absl::Status Gate::CheckNeed(Peer* peer, const acl::Need& need, const Message& request) {
+  absl::Status verdict = Decide(peer, need);
+  if (verdict.ok() && peer->rights != nullptr) {
+    absl::Status within = Count(*peer, request);
+    if (!within.ok()) return within;
+  }
+  Record(*peer, need, &request, verdict);
+  return verdict;
+}
+
+absl::Status Gate::Recheck(Peer* peer, const acl::Need& need) {
+  absl::Status verdict = Decide(peer, need);
+  if (!verdict.ok()) Record(*peer, need, nullptr, verdict);
+  return verdict;
+}
+
 std::optional<absl::Status> Gate::Check(Peer* peer, Message* request) {
   acl::Need need = acl::NeedOf(*request);
   absl::Status verdict = Decide(peer, need);
   const acl::Rights* user = peer->rights.get();
   if (verdict.ok() && user != nullptr) {
-    // Not audited: the client sends the request again.
-    absl::Status within = user->CountRequest(loop_->Now());
+    absl::Status within = Count(*peer, *request);
     if (!within.ok()) return within;
-    CountBytes(*peer, *request);
     if (!user->admin() && (need.job != 0 || need.lease != 0)) return std::nullopt;
   }
   Record(*peer, need, request, verdict);
@@ -167,12 +192,7 @@ bool Gate::Outdated(const Peer& peer) const {
 
 absl::Status Gate::CheckNext(Peer* peer, const Message& request, const Message& answer,
                              bool first) {
-  absl::Status verdict;
-  if (Outdated(*peer)) {
-    acl::Need need = acl::NeedOf(request);
-    verdict = Decide(peer, need);
-    if (!verdict.ok()) Record(*peer, need, &request, verdict);
-  }
+  absl::Status verdict = Outdated(*peer) ? Recheck(peer, acl::NeedOf(request)) : absl::OkStatus();
   if (verdict.ok() && !first && peer->rights != nullptr)
     verdict = peer->rights->CountRequest(loop_->Now());
   if (verdict.ok()) CountBytes(*peer, answer);

@@ -51,6 +51,10 @@ class Gate {
   void LookUp(Peer* peer, const Message& request, const Done& done);
   // Check, and LookUp if need be.
   void Admit(Peer* peer, Message* request, const Done& done);
+  // Check, for a request whose needs the caller has found: one of etcd's API.
+  absl::Status CheckNeed(Peer* peer, const acl::Need& need, const Message& request);
+  // Whether the peer of a stream still has these rights. Counts nothing, and audits only a refusal.
+  absl::Status Recheck(Peer* peer, const acl::Need& need);
   // For a stream that only stores may open.
   absl::Status CheckStore(const grpc::ServerContext& context, std::string_view action);
 
@@ -65,6 +69,7 @@ class Gate {
  private:
   void Resolve(Peer* peer) const;
   absl::Status Decide(Peer* peer, const acl::Need& need) const;
+  absl::Status Count(const Peer& peer, const Message& request) const;
   void Record(const Peer& peer, const acl::Need& need, const Message* request,
               const absl::Status& verdict) const;
 

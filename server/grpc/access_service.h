@@ -22,14 +22,15 @@ class AccessService {
   void Start(grpc::ServerCompletionQueue* queue, Gate* gate);
   void Stop();
 
- private:
+  // The methods, for a caller that the gate has admitted.
   template <class Response>
   using Answer = std::function<void(const absl::Status&, Response*)>;
-
   void Login(const Peer& peer, const v1::LoginRequest& request,
              const Answer<v1::LoginResponse>& answer);
   void Show(const v1::ShowAccessRequest& request, const Answer<v1::ShowAccessResponse>& answer);
   void Change(v1::ChangeAccessRequest* request, const Answer<v1::ChangeAccessResponse>& answer);
+
+ private:
   void Propose(const v1::ChangeAccessRequest& change,
                const Answer<v1::ChangeAccessResponse>& answer);
   // Runs `work` on the thread, and `done` on the loop with its result. Busy if too many wait.

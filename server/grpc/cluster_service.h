@@ -47,15 +47,16 @@ class ClusterService {
   // Whether the loop has not come round for 10 s: nothing is answered. Thread-safe.
   bool IsStalled() const;
 
- private:
   template <class Response>
   using Answer = std::function<void(const absl::Status&, Response*)>;
+  // The method TransferLeadership, for a caller that the gate has admitted.
+  void Transfer(v1::TransferLeadershipRequest* request,
+                const Answer<v1::TransferLeadershipResponse>& answer);
 
+ private:
   void Status(v1::StatusRequest* request, const Answer<v1::StatusResponse>& answer);
   void Members(v1::MembersRequest* request, const Answer<v1::MembersResponse>& answer);
   void Health(v1::HealthRequest* request, const Answer<v1::HealthResponse>& answer);
-  void Transfer(v1::TransferLeadershipRequest* request,
-                const Answer<v1::TransferLeadershipResponse>& answer);
   void Join(v1::JoinRequest* request, const Answer<v1::JoinResponse>& answer);
   // cluster_health.cc
   struct Survey;

@@ -1,0 +1,220 @@
+#include "server/etcd/admin/auth_changes.h"
+
+#include <algorithm>
+#include <set>
+
+#include "proto/etcd_keyspace.h"
+#include "proto/user_names.h"
+#include "server/etcd/state/errors.h"
+
+namespace kvd::etcd {
+namespace {
+
+namespace pb = etcdserverpb;
+using authpb::Permission;
+using kvd::v1::ChangeAccessRequest;
+
+constexpr char kRoot[] = "root";
+
+std::string KvdRole(const std::string& name) { return name == kRoot ? kAdminRole : name; }
+
+template <class List>
+const typename List::value_type* Named(const List& list, const std::string& name) {
+  auto found = std::find_if(list.begin(), list.end(),
+                            [&name](const auto& item) { return item.name() == name; });
+  return found != list.end() ? &*found : nullptr;
+}
+
+bool HasRole(const kvd::v1::User& user, const std::string& role) {
+  return std::count(user.roles().begin(), user.roles().end(), KvdRole(role)) != 0;
+}
+
+absl::Status CheckUser(const AccessRules& rules, const std::string& name) {
+  return Named(rules.users(), name) != nullptr ? absl::OkStatus() : Unfit("user name not found");
+}
+
+absl::Status CheckRole(const AccessRules& rules, const std::string& name) {
+  bool there = KvdRole(name) == kAdminRole || Named(rules.roles(), name) != nullptr;
+  return there ? absl::OkStatus() : Unfit("role name not found");
+}
+
+absl::Status KeepsRoot() { return Invalid("invalid auth management"); }
+
+ChangeAccessRequest::SetUser* SetUser(const std::string& name, AccessChanges* changes) {
+  ChangeAccessRequest::SetUser* set = changes->emplace_back().mutable_set_user();
+  set->set_name(name);
+  return set;
+}
+
+// kvd's prefix for a permission's keys.
+absl::StatusOr<std::string> PrefixOf(const std::string& key, const std::string& range_end) {
+  const std::string zero(1, '\0');
+  if (range_end == zero && (key.empty() || key == zero)) return std::string(kEtcdPrefix);
+  std::string end = PrefixEnd(key);
+  if (!key.empty() && range_end == (end.empty() ? zero : end))
+    return std::string(kEtcdPrefix) + key;
+  return Invalid("kvd's permissions are on prefixes, not on single keys or other ranges");
+}
+
+const kvd::v1::Grant* GrantOn(const kvd::v1::Role* role, const std::string& prefix) {
+  if (role == nullptr) return nullptr;
+  auto found = std::find_if(role->grants().begin(), role->grants().end(),
+                            [&prefix](const auto& grant) { return grant.prefix() == prefix; });
+  return found != role->grants().end() ? &*found : nullptr;
+}
+
+void SetRights(const std::string& role, const std::string& prefix, bool read, bool write,
+               kvd::v1::Role* out) {
+  out->set_name(KvdRole(role));
+  kvd::v1::Grant* grant = out->add_grants();
+  grant->set_prefix(prefix);
+  grant->set_read(read);
+  grant->set_write(write);
+}
+
+}  // namespace
+
+absl::Status Translate(const pb::AuthEnableRequest&, const AccessRules& rules, AccessChanges* out) {
+  const kvd::v1::User* root = Named(rules.users(), kRoot);
+  if (rules.enabled()) return absl::OkStatus();
+  if (root == nullptr) return Unfit("root user does not exist");
+  if (!HasRole(*root, kRoot)) return Unfit("root user does not have root role");
+  out->emplace_back().set_enable(true);
+  return absl::OkStatus();
+}
+
+absl::Status Translate(const pb::AuthDisableRequest&, const AccessRules&, AccessChanges* out) {
+  out->emplace_back().set_enable(false);
+  return absl::OkStatus();
+}
+
+absl::Status Translate(const pb::AuthUserAddRequest& r, const AccessRules& rules,
+                       AccessChanges* out) {
+  if (r.name().empty()) return Invalid("user name is empty");
+  if (CheckUser(rules, r.name()).ok()) return Unfit("user name already exists");
+  ChangeAccessRequest::SetUser* set = SetUser(r.name(), out);
+  set->set_create(true);
+  if (!r.options().no_password()) set->set_password(r.password());
+  return absl::OkStatus();
+}
+
+absl::Status Translate(const pb::AuthUserDeleteRequest& r, const AccessRules& rules,
+                       AccessChanges* out) {
+  if (rules.enabled() && r.name() == kRoot) return KeepsRoot();
+  out->emplace_back().set_remove_user(r.name());
+  return CheckUser(rules, r.name());
+}
+
+absl::Status Translate(const pb::AuthUserChangePasswordRequest& r, const AccessRules& rules,
+                       AccessChanges* out) {
+  SetUser(r.name(), out)->set_password(r.password());
+  return CheckUser(rules, r.name());
+}
+
+absl::Status Translate(const pb::AuthUserGrantRoleRequest& r, const AccessRules& rules,
+                       AccessChanges* out) {
+  SetUser(r.user(), out)->add_add_roles(KvdRole(r.role()));
+  absl::Status status = CheckUser(rules, r.user());
+  return status.ok() ? CheckRole(rules, r.role()) : status;
+}
+
+absl::Status Translate(const pb::AuthUserRevokeRoleRequest& r, const AccessRules& rules,
+                       AccessChanges* out) {
+  if (rules.enabled() && r.name() == kRoot && r.role() == kRoot) return KeepsRoot();
+  const kvd::v1::User* user = Named(rules.users(), r.name());
+  if (user == nullptr) return CheckUser(rules, r.name());
+  if (!HasRole(*user, r.role())) return Unfit("role is not granted to the user");
+  SetUser(r.name(), out)->add_remove_roles(KvdRole(r.role()));
+  return absl::OkStatus();
+}
+
+// The role root is always there. etcd's instructions add it first, so that is no error.
+absl::Status Translate(const pb::AuthRoleAddRequest& r, const AccessRules& rules,
+                       AccessChanges* out) {
+  if (r.name().empty()) return Invalid("role name is empty");
+  if (r.name() == kRoot) return absl::OkStatus();
+  if (CheckRole(rules, r.name()).ok()) return Unfit("role name already exists");
+  out->emplace_back().mutable_grant()->set_name(r.name());
+  return absl::OkStatus();
+}
+
+absl::Status Translate(const pb::AuthRoleDeleteRequest& r, const AccessRules& rules,
+                       AccessChanges* out) {
+  if (KvdRole(r.role()) == kAdminRole) return KeepsRoot();
+  out->emplace_back().set_remove_role(r.role());
+  return CheckRole(rules, r.role());
+}
+
+// A permission replaces the one on the same keys.
+absl::Status Translate(const pb::AuthRoleGrantPermissionRequest& r, const AccessRules& rules,
+                       AccessChanges* out) {
+  absl::Status there = CheckRole(rules, r.name());
+  if (!there.ok() || KvdRole(r.name()) == kAdminRole) return there;
+  auto prefix = PrefixOf(r.perm().key(), r.perm().range_end());
+  if (!prefix.ok()) return prefix.status();
+  bool read = r.perm().permtype() != Permission::WRITE;
+  bool write = r.perm().permtype() != Permission::READ;
+  SetRights(r.name(), *prefix, read, write, out->emplace_back().mutable_grant());
+  if (!(read && write) && GrantOn(Named(rules.roles(), r.name()), *prefix) != nullptr)
+    SetRights(r.name(), *prefix, !read, !write, out->emplace_back().mutable_revoke());
+  return absl::OkStatus();
+}
+
+absl::Status Translate(const pb::AuthRoleRevokePermissionRequest& r, const AccessRules& rules,
+                       AccessChanges* out) {
+  absl::Status there = CheckRole(rules, r.role());
+  if (!there.ok()) return there;
+  auto prefix = PrefixOf(r.key(), r.range_end());
+  if (!prefix.ok() || GrantOn(Named(rules.roles(), r.role()), *prefix) == nullptr)
+    return Unfit("permission is not granted to the role");
+  SetRights(r.role(), *prefix, true, true, out->emplace_back().mutable_revoke());
+  return absl::OkStatus();
+}
+
+absl::Status Translate(const pb::AuthUserGetRequest& r, const AccessRules& rules,
+                       pb::AuthUserGetResponse* out) {
+  const kvd::v1::User* user = Named(rules.users(), r.name());
+  if (user == nullptr) return CheckUser(rules, r.name());
+  for (const std::string& role : user->roles()) out->add_roles(role == kAdminRole ? kRoot : role);
+  std::sort(out->mutable_roles()->begin(), out->mutable_roles()->end());
+  return absl::OkStatus();
+}
+
+absl::Status Translate(const pb::AuthUserListRequest&, const AccessRules& rules,
+                       pb::AuthUserListResponse* out) {
+  for (const kvd::v1::User& user : rules.users()) out->add_users(user.name());
+  return absl::OkStatus();
+}
+
+// Lists the grants that reach into etcd's keyspace.
+absl::Status Translate(const pb::AuthRoleGetRequest& r, const AccessRules& rules,
+                       pb::AuthRoleGetResponse* out) {
+  const kvd::v1::Role* role = Named(rules.roles(), KvdRole(r.role()));
+  if (role == nullptr) return CheckRole(rules, r.role());
+  for (const kvd::v1::Grant& grant : role->grants()) {
+    bool whole = kEtcdPrefix.starts_with(grant.prefix());
+    if ((!whole && !IsEtcdKey(grant.prefix())) || (!grant.read() && !grant.write())) continue;
+    Permission* permission = out->add_perm();
+    permission->set_permtype(!grant.write() ? Permission::READ
+                             : grant.read() ? Permission::READWRITE
+                                            : Permission::WRITE);
+    std::string key = whole ? "" : grant.prefix().substr(kEtcdPrefix.size());
+    std::string end = PrefixEnd(key);
+    permission->set_key(whole ? std::string(1, '\0') : key);
+    permission->set_range_end(end.empty() ? std::string(1, '\0') : end);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Translate(const pb::AuthRoleListRequest&, const AccessRules& rules,
+                       pb::AuthRoleListResponse* out) {
+  std::set<std::string> names;
+  for (const kvd::v1::Role& role : rules.roles()) names.insert(role.name());
+  for (const kvd::v1::User& user : rules.users()) {
+    if (HasRole(user, kRoot)) names.insert(kRoot);
+  }
+  for (const std::string& name : names) out->add_roles(name);
+  return absl::OkStatus();
+}
+
+}  // namespace kvd::etcd

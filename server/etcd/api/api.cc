@@ -1,0 +1,108 @@
+#include "server/etcd/api/api.h"
+
+#include <vector>
+
+#include "proto/check.h"
+#include "server/etcd/api/methods.h"
+#include "server/etcd/api/services.h"
+#include "server/etcd/state/errors.h"
+
+namespace kvd::etcd {
+
+void Exchange::Receive(MessagePtr request) {
+  if (ended_ || request_ != nullptr) return;
+  request_ = std::move(request);
+  absl::Status allowed;
+  if (api().guard_ != nullptr) {
+    Needed needed(*request_);
+    allowed = Admit(needed, *request_);
+  }
+  allowed.ok() ? Handle() : End(allowed);
+}
+
+absl::Status Exchange::Admit(Needed& needed, const Message& request) {
+  if (api().guard_ == nullptr) return absl::OkStatus();
+  return ToAuthError(api().guard_->CheckNeed(&caller().peer, needed.need(), request),
+                     caller().peer);
+}
+
+absl::Status Exchange::Readmit(const Message& request) {
+  if (api().guard_ == nullptr) return absl::OkStatus();
+  return ToAuthError(api().guard_->Recheck(&caller().peer, Needed(request).need()), caller().peer);
+}
+
+bool Exchange::RightsAreOutdated() const {
+  return api().guard_ != nullptr && api().guard_->Outdated(ends_.caller.peer);
+}
+
+void Exchange::SendFilled(const Message& response) {
+  if (ended_) return;
+  if (api().guard_ != nullptr) api().guard_->CountBytes(caller().peer, response);
+  ends_.reply->Send(response);
+}
+
+void Exchange::End(const absl::Status& status) {
+  if (std::exchange(ended_, true)) return;
+  ExchangePtr self = shared_from_this();
+  if (handler_ == nullptr) api().streams_.erase(this);
+  std::exchange(ends_.reply, nullptr)->Finish(status);
+  OnEnd(status);
+}
+
+bool Exchange::HasRoom() const {
+  constexpr size_t kUnsentBytesMax = 2 << 20;
+  return !ended_ && ends_.reply->unsent_bytes() < kUnsentBytesMax;
+}
+
+Api::Api(Loop* loop, KeyspacePort port, KeyspaceView* view, Guard* guard, const ApiOptions& options)
+    : options_(options), guard_(guard), client_(loop, std::move(port), view) {
+  for (auto serve : {ServeKv, ServeWatch, ServeLease, ServeRecipes, ServeCopies}) serve(this);
+}
+
+Api::Entry& Api::EntryOf(const std::string& name) {
+  auto method = std::find_if(Methods().begin(), Methods().end(),
+                             [&name](Method m) { return m->full_name() == name; });
+  KVD_CHECK(method != Methods().end());
+  return entries_[*method];
+}
+
+std::shared_ptr<Call> Api::Begin(Method method, Caller caller, std::shared_ptr<Reply> reply) {
+  const Entry& entry = entries_.at(method);
+  bool lacks_leader = caller.requires_leader && client_.leaderless();
+  Exchange::Ends ends{this, std::move(caller), std::move(reply)};
+  ExchangePtr exchange = entry.make ? entry.make(std::move(ends))
+                                    : std::make_shared<Exchange>(std::move(ends), &entry.handler);
+  if (client_.stopped() || lacks_leader) {
+    exchange->End(client_.stopped() ? Stopped() : NoLeader());
+  } else if (entry.make) {
+    streams_[exchange.get()] = exchange;
+    if (leader_watch_ == nullptr) WatchLeader();
+  }
+  return exchange;
+}
+
+void Api::WatchLeader() {
+  leader_watch_ = client_.loop()->After(milliseconds(500), [this] {
+    if (client_.leaderless()) {
+      for (const auto& [key, stream] : std::map(streams_)) {
+        if (stream->caller().requires_leader) stream->End(NoLeader());
+      }
+    }
+    streams_.empty() ? leader_watch_.reset() : WatchLeader();
+  });
+}
+
+void Api::Stop() {
+  client_.Stop();
+  while (!streams_.empty()) streams_.begin()->second->End(Stopped());
+  hub_.Stop();
+  leader_watch_.reset();
+}
+
+KeyspaceClient::Done OrEnd(ExchangePtr exchange, std::function<void(wire::EtcdAnswer&)> then) {
+  return [exchange = std::move(exchange), then = std::move(then)](auto& answer) {
+    answer.ok() ? then(*answer) : exchange->End(answer.status());
+  };
+}
+
+}  // namespace kvd::etcd

@@ -1,0 +1,147 @@
+// etcd's services on one of a store's loops: the table of their methods, and what they share. Uses
+// no gRPC, so the simulator runs the same code.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "server/etcd/api/call.h"
+#include "server/etcd/api/keyspace_client.h"
+#include "server/etcd/api/ranges.h"
+#include "server/etcd/api/rights.h"
+#include "server/etcd/api/watch_hub.h"
+
+namespace kvd::etcd {
+
+// The defaults are etcd's.
+struct ApiOptions {
+  size_t txn_operations_max = 128;
+  size_t request_bytes_max = 3 << 19;
+  Duration progress_interval = std::chrono::minutes(10);
+};
+
+class Api;
+
+// A call that a service answers. As it is, one with one request and one response.
+class Exchange : public Call, public std::enable_shared_from_this<Exchange> {
+ public:
+  using Handler = std::function<void(const std::shared_ptr<Exchange>&)>;
+  struct Ends {
+    Api* api = nullptr;
+    Caller caller;
+    std::shared_ptr<Reply> reply;
+  };
+
+  // `handler` outlives it.
+  explicit Exchange(Ends ends, const Handler* handler = nullptr)
+      : ends_(std::move(ends)), handler_(handler) {}
+
+  // Checks the caller's rights, and passes the request to Handle.
+  void Receive(MessagePtr request) override;
+  void Cancel() override { End(absl::CancelledError("the client went away")); }
+
+  Api& api() const { return *ends_.api; }
+  Caller& caller() { return ends_.caller; }
+  template <class Request>
+  Request& request() const {
+    return static_cast<Request&>(*request_);
+  }
+  // OK, or etcd's error.
+  absl::Status Admit(Needed& needed, const Message& request);
+  // The same for a call that goes on: whether it still may. Counts nothing.
+  absl::Status Readmit(const Message& request);
+  // Whether users or roles have changed since the last of these two.
+  bool RightsAreOutdated() const;
+
+  // Fills in the header; `revision` as for KeyspaceClient::FillHeader.
+  template <class Response>
+  void Send(Response* response, int64_t revision = 0);
+  template <class Response>
+  void Answer(Response* response, int64_t revision = 0) {
+    Send(response, revision);
+    End(absl::OkStatus());
+  }
+  // Only the first call counts.
+  void End(const absl::Status& status);
+  bool ended() const { return ended_; }
+
+ protected:
+  virtual void Handle() { (*handler_)(shared_from_this()); }
+  virtual void OnEnd(const absl::Status&) {}
+  // Whether the client has taken enough of the responses for more to be made.
+  bool HasRoom() const;
+  template <class Self>
+  std::shared_ptr<Self> Share(Self* self) {
+    return {shared_from_this(), self};
+  }
+
+ private:
+  void SendFilled(const Message& response);
+
+  Ends ends_;
+  const Handler* const handler_;
+  MessagePtr request_;
+  bool ended_ = false;
+};
+using ExchangePtr = std::shared_ptr<Exchange>;
+
+class Api : public CallServer {
+ public:
+  // Has the services KV, Watch, Lease, Lock, Election and Import, and Maintenance's snapshots and
+  // hashes. `guard` may be null: all is allowed. All given outlive it.
+  Api(Loop* loop, KeyspacePort port, KeyspaceView* view, Guard* guard, const ApiOptions& options);
+
+  // `name`: a method's full name. `handle` takes the request and the exchange.
+  template <class Request, class Handle>
+  void Serve(const std::string& name, Handle handle) {
+    EntryOf(name).handler = [handle](const ExchangePtr& x) { handle(x->request<Request>(), x); };
+  }
+  // For calls that last: they end when the store stops, or lack the leader that they require.
+  template <class Stream>
+  void ServeStream(const std::string& name) {
+    EntryOf(name).make = [](Exchange::Ends ends) {
+      return std::make_shared<Stream>(std::move(ends));
+    };
+  }
+  bool Serves(Method method) const { return entries_.contains(method); }
+  bool Lasts(Method method) const { return entries_.at(method).make != nullptr; }
+
+  // Requires: Serves(method).
+  std::shared_ptr<Call> Begin(Method method, Caller caller, std::shared_ptr<Reply> reply) override;
+  // Ends all calls, and refuses further ones.
+  void Stop();
+
+  KeyspaceClient& client() { return client_; }
+  Ranges& ranges() { return ranges_; }
+  WatchHub& hub() { return hub_; }
+  const ApiOptions& options() const { return options_; }
+
+ private:
+  friend class Exchange;
+  struct Entry {
+    Exchange::Handler handler;
+    std::function<ExchangePtr(Exchange::Ends)> make;
+  };
+
+  Entry& EntryOf(const std::string& name);
+  void WatchLeader();
+
+  const ApiOptions options_;
+  Guard* const guard_;
+  KeyspaceClient client_;
+  Ranges ranges_{&client_};
+  WatchHub hub_{&client_};
+  std::map<Method, Entry> entries_;
+  std::map<const Exchange*, ExchangePtr> streams_;
+  std::unique_ptr<Timer> leader_watch_;
+};
+
+template <class Response>
+void Exchange::Send(Response* response, int64_t revision) {
+  api().client().FillHeader(revision, response->mutable_header());
+  SendFilled(*response);
+}
+
+}  // namespace kvd::etcd

@@ -1,0 +1,143 @@
+#include "server/etcd/api/keyspace_client.h"
+
+#include "proto/error.h"
+#include "proto/limits.h"
+#include "server/etcd/state/errors.h"
+
+namespace kvd::etcd {
+namespace {
+
+constexpr Duration kRetryPause = milliseconds(20);
+// A read that is under way is sent again if another store leads by then.
+constexpr Duration kLeaderCheck = milliseconds(250);
+constexpr Duration kLeaderlessAfter = std::chrono::seconds(3);
+
+template <class Number>
+void Raise(std::atomic<Number>* known, Number seen) {
+  Number before = known->load();
+  while (before < seen && !known->compare_exchange_weak(before, seen)) {
+  }
+}
+
+// Whether nothing was executed, and another attempt may succeed.
+bool MayPassLater(const absl::Status& status) {
+  ErrorKind kind = InfoOf(status).kind;
+  return absl::IsUnavailable(status) || kind == ErrorKind::kNotLeader ||
+         kind == ErrorKind::kShardMoved || kind == ErrorKind::kBusy;
+}
+
+// `status` is that of the last attempt.
+absl::Status AfterTimeout(const absl::Status& status) {
+  if (status == NotOpen()) return status;
+  if (InfoOf(status).kind == ErrorKind::kBusy) return Exhausted("too many requests");
+  return Unavailable("request timed out");
+}
+
+absl::Status ToEtcdError(const absl::Status& status) {
+  switch (InfoOf(status).kind) {
+    case ErrorKind::kDiskFull: return Exhausted("mvcc: database space exceeded");
+    case ErrorKind::kOutcomeUnknown:
+      return Unavailable("request timed out, possibly due to previous leader failure");
+    default: return {status.code(), status.message()};
+  }
+}
+
+}  // namespace
+
+void KeyspaceClient::Write(const wire::EtcdCommand& command, Done done) {
+  Begin({.done = std::move(done), .command = command.SerializeAsString()});
+}
+
+void KeyspaceClient::Read(wire::EtcdQuery query, Freshness freshness, Done done,
+                          int64_t await_revision) {
+  // A read that waits for a revision follows a replica, however far behind that is.
+  if (freshness == Freshness::kStale)
+    query.set_stale_from(await_revision != 0 ? 1 : view_->revision.load());
+  Begin({.done = std::move(done), .query = std::move(query), .await_revision = await_revision});
+}
+
+void KeyspaceClient::Begin(Pending pending) {
+  uint64_t id = next_id_++;
+  pending.deadline = loop_->Now() + kRequestTimeout;
+  pending_.emplace_hint(pending_.end(), id, std::move(pending));
+  stopped_ ? Finish(id, Stopped()) : Send(id);
+}
+
+void KeyspaceClient::Send(uint64_t id) {
+  Pending& pending = pending_.at(id);
+  RequestItem item;
+  if (pending.command.empty()) {
+    kvd::v1::EtcdReadRequest* read = item.mutable_etcd_read();
+    pending.query.SerializeToString(read->mutable_query());
+    read->set_await_revision(pending.await_revision);
+    if (pending.query.stale_from() != 0) {
+      read->mutable_read()->set_consistency(kvd::v1::ReadOptions::BOUNDED_STALE);
+      read->mutable_read()->set_staleness_ms_max(kStalenessMillisMax);
+    }
+  } else {
+    item.mutable_etcd_write()->set_command(pending.command);
+  }
+  pending.refusal = absl::OkStatus();
+  port_.execute(std::move(item),
+                [this, alive = std::weak_ptr<bool>(alive_), id](const ResponseItem& answer) {
+                  if (!alive.expired()) OnAnswer(id, answer);
+                });
+  auto open = pending_.find(id);
+  if (open == pending_.end() || !open->second.refusal.ok()) return;
+  open->second.leader = port_.leader();
+  open->second.timer = loop_->After(kLeaderCheck, [this, id] { OnTimer(id); });
+}
+
+void KeyspaceClient::OnAnswer(uint64_t id, const ResponseItem& item) {
+  if (!pending_.contains(id)) return;
+  if (item.has_error()) return OnFailure(id, ParseStatus(item.error().SerializeAsString()));
+  wire::EtcdAnswer answer;
+  if (!item.has_etcd() || !answer.ParseFromString(item.etcd().answer()))
+    return Finish(id, absl::InternalError("the answer of the keyspace's group is malformed"));
+  Raise(&view_->revision, answer.revision());
+  Raise(&view_->term, answer.term());
+  if (answer.leader() != 0) view_->led_at = loop_->Now();
+  Finish(id, std::move(answer));
+}
+
+void KeyspaceClient::OnFailure(uint64_t id, const absl::Status& status) {
+  Pending& pending = pending_.at(id);
+  if (status == ReplicaBehind() && pending.query.stale_from() != 0) {
+    pending.query.clear_stale_from();
+    return Send(id);
+  }
+  if (!MayPassLater(status)) return Finish(id, ToEtcdError(status));
+  pending.refusal = status;
+  pending.timer = loop_->After(kRetryPause, [this, id] { OnTimer(id); });
+}
+
+void KeyspaceClient::OnTimer(uint64_t id) {
+  Pending& pending = pending_.at(id);
+  if (loop_->Now() >= pending.deadline) return Finish(id, AfterTimeout(pending.refusal));
+  bool stranded = pending.command.empty() && port_.leader() != pending.leader;
+  if (stranded || !pending.refusal.ok()) return Send(id);
+  pending.timer = loop_->After(kLeaderCheck, [this, id] { OnTimer(id); });
+}
+
+void KeyspaceClient::Finish(uint64_t id, absl::StatusOr<wire::EtcdAnswer> answer) {
+  Done done = std::move(pending_.extract(id).mapped().done);
+  done(answer);
+}
+
+void KeyspaceClient::Stop() {
+  stopped_ = true;
+  while (!pending_.empty()) Finish(pending_.begin()->first, Stopped());
+}
+
+void KeyspaceClient::FillHeader(int64_t revision, pb::ResponseHeader* header) const {
+  header->set_cluster_id(view_->cluster.value());
+  header->set_member_id(view_->store.value());
+  header->set_revision(revision != 0 ? revision : view_->revision.load());
+  header->set_raft_term(view_->term);
+}
+
+bool KeyspaceClient::leaderless() const {
+  return loop_->Now() - view_->led_at.load() > kLeaderlessAfter;
+}
+
+}  // namespace kvd::etcd

@@ -1,0 +1,100 @@
+// Takes commands and queries from one of a store's loops to the group of etcd's keyspace. As etcd
+// does, it waits for a leader: whatever was certainly not executed is sent again.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "kvd/internal/v1/etcd.pb.h"
+#include "proto/ids.h"
+#include "proto/kv_operations.h"
+#include "raft/runtime/loop.h"
+
+namespace kvd::etcd {
+
+namespace pb = etcdserverpb;
+namespace wire = internal::v1;
+
+// What a store has learnt of the keyspace, shared by its loops. Thread-safe.
+struct KeyspaceView {
+  ClusterId cluster;
+  StoreId store;
+  // The highest revision that the store has told to anybody. No later answer is older.
+  std::atomic<int64_t> revision{1};
+  std::atomic<uint64_t> term{0};
+  // When the group was last seen to have a leader.
+  std::atomic<MonotonicTime> led_at{};
+};
+
+// The store's dispatcher, as a KeyspaceClient needs it.
+struct KeyspacePort {
+  std::function<void(RequestItem, std::function<void(ResponseItem)>)> execute;
+  // The store that is believed to lead the group; 0: none.
+  std::function<StoreId()> leader;
+};
+
+enum class Freshness : uint8_t {
+  kLinearizable,
+  kStale,  // any replica that has reached KeyspaceView::revision
+};
+
+class KeyspaceClient {
+ public:
+  // The errors are etcd's. The function may move from the answer.
+  using Done = std::function<void(absl::StatusOr<wire::EtcdAnswer>&)>;
+
+  // etcd's own default.
+  static constexpr Duration kRequestTimeout = std::chrono::seconds(7);
+
+  // `loop` and `view` outlive it.
+  KeyspaceClient(Loop* loop, KeyspacePort port, KeyspaceView* view)
+      : loop_(loop), port_(std::move(port)), view_(view) {}
+
+  // Both call back once, perhaps at once.
+  void Write(const wire::EtcdCommand& command, Done done);
+  // Waits up to a second for `await_revision`.
+  void Read(wire::EtcdQuery query, Freshness freshness, Done done, int64_t await_revision = 0);
+  // Fails all that is under way, and all that comes.
+  void Stop();
+
+  // `revision` 0: the highest that is known.
+  void FillHeader(int64_t revision, pb::ResponseHeader* header) const;
+  // Whether no leader has been seen for several election timeouts.
+  bool leaderless() const;
+  bool stopped() const { return stopped_; }
+  Loop* loop() const { return loop_; }
+  KeyspaceView& view() const { return *view_; }
+
+ private:
+  struct Pending {
+    Done done;
+    std::string command;  // empty: it is a read
+    wire::EtcdQuery query;
+    int64_t await_revision = 0;
+    MonotonicTime deadline;
+    StoreId leader;        // when it was sent last
+    absl::Status refusal;  // of the last attempt; OK while that is under way
+    std::unique_ptr<Timer> timer;
+  };
+
+  void Begin(Pending pending);
+  void Send(uint64_t id);
+  void OnAnswer(uint64_t id, const ResponseItem& item);
+  void OnFailure(uint64_t id, const absl::Status& status);
+  void OnTimer(uint64_t id);
+  void Finish(uint64_t id, absl::StatusOr<wire::EtcdAnswer> answer);
+
+  Loop* const loop_;
+  const KeyspacePort port_;
+  KeyspaceView* const view_;
+  std::map<uint64_t, Pending> pending_;
+  uint64_t next_id_ = 1;
+  bool stopped_ = false;
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace kvd::etcd

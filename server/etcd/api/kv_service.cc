@@ -1,0 +1,114 @@
+// The services KV and Import.
+#include <algorithm>
+
+#include "server/etcd/api/check_request.h"
+#include "server/etcd/api/services.h"
+#include "server/etcd/state/errors.h"
+
+namespace kvd::etcd {
+namespace {
+
+template <class Test>
+bool AllOperations(const pb::TxnRequest& txn, Test test) {
+  return std::all_of(txn.success().begin(), txn.success().end(), test) &&
+         std::all_of(txn.failure().begin(), txn.failure().end(), test);
+}
+
+bool OnlyReads(const pb::RequestOp& op) {
+  return op.has_request_range() ||
+         (op.has_request_txn() && AllOperations(op.request_txn(), OnlyReads));
+}
+
+// etcd lets a transaction without operations read stale keys; kvd does not.
+bool MayBeStale(const pb::TxnRequest& txn) {
+  return txn.success_size() + txn.failure_size() > 0 &&
+         AllOperations(txn, [](const auto& op) { return op.request_range().serializable(); });
+}
+
+void OnRange(const pb::RangeRequest& request, const ExchangePtr& x) {
+  absl::Status valid = CheckRangeRequest(request);
+  if (!valid.ok()) return x->End(valid);
+  x->api().ranges().Read(&request, [x](const absl::Status& status, pb::RangeResponse* response) {
+    status.ok() ? x->Answer(response, response->header().revision()) : x->End(status);
+  });
+}
+
+void OnPut(pb::PutRequest& request, const ExchangePtr& x) {
+  pb::RequestOp operation;
+  operation.mutable_request_put()->Swap(&request);
+  Execute(std::move(operation), x, [x](pb::ResponseOp* response, int64_t revision) {
+    x->Answer(response->mutable_response_put(), revision);
+  });
+}
+
+void OnDeleteRange(pb::DeleteRangeRequest& request, const ExchangePtr& x) {
+  pb::RequestOp operation;
+  operation.mutable_request_delete_range()->Swap(&request);
+  Execute(std::move(operation), x, [x](pb::ResponseOp* response, int64_t revision) {
+    x->Answer(response->mutable_response_delete_range(), revision);
+  });
+}
+
+void OnTxn(pb::TxnRequest& request, const ExchangePtr& x) {
+  pb::RequestOp operation;
+  operation.mutable_request_txn()->Swap(&request);
+  Execute(std::move(operation), x, [x](pb::ResponseOp* response, int64_t revision) {
+    x->Answer(response->mutable_response_txn(), revision);
+  });
+}
+
+template <class Response>
+void WriteAndAnswer(const wire::EtcdCommand& command, const ExchangePtr& x) {
+  x->api().client().Write(command, OrEnd(x, [x](wire::EtcdAnswer& answer) {
+                            Response response;
+                            x->Answer(&response, answer.revision());
+                          }));
+}
+
+void OnCompact(const pb::CompactionRequest& request, const ExchangePtr& x) {
+  wire::EtcdCommand command;
+  *command.mutable_compact() = request;
+  WriteAndAnswer<pb::CompactionResponse>(command, x);
+}
+
+void OnLoad(v1::LoadRequest& request, const ExchangePtr& x) {
+  absl::Status valid = CheckLoad(request);
+  if (!valid.ok()) return x->End(valid);
+  wire::EtcdCommand command;
+  command.mutable_load()->Swap(&request);
+  WriteAndAnswer<v1::LoadResponse>(command, x);
+}
+
+}  // namespace
+
+void Execute(pb::RequestOp operation, const ExchangePtr& exchange,
+             std::function<void(pb::ResponseOp*, int64_t)> done) {
+  Api& api = exchange->api();
+  absl::Status valid = CheckOperation(operation, api.options().txn_operations_max);
+  if (!valid.ok()) return exchange->End(valid);
+  KeyspaceClient::Done answered = OrEnd(exchange, [done = std::move(done)](auto& answer) {
+    done(answer.mutable_operation(), answer.revision());
+  });
+  if (operation.ByteSizeLong() > api.options().request_bytes_max)
+    return exchange->End(Invalid("request is too large"));
+  if (operation.has_request_txn() && OnlyReads(operation)) {
+    wire::EtcdQuery query;
+    query.mutable_txn()->Swap(operation.mutable_request_txn());
+    Freshness freshness = MayBeStale(query.txn()) ? Freshness::kStale : Freshness::kLinearizable;
+    return api.client().Read(std::move(query), freshness, std::move(answered));
+  }
+  wire::EtcdCommand command;
+  command.mutable_operation()->Swap(&operation);
+  api.client().Write(command, std::move(answered));
+}
+
+void ServeKv(Api* api) {
+  api->Serve<pb::RangeRequest>("etcdserverpb.KV.Range", OnRange);
+  api->Serve<pb::PutRequest>("etcdserverpb.KV.Put", OnPut);
+  api->Serve<pb::DeleteRangeRequest>("etcdserverpb.KV.DeleteRange", OnDeleteRange);
+  api->Serve<pb::TxnRequest>("etcdserverpb.KV.Txn", OnTxn);
+  api->Serve<pb::CompactionRequest>("etcdserverpb.KV.Compact", OnCompact);
+  api->Serve<v1::LoadRequest>("kvd.etcd.v1.Import.Load", OnLoad);
+}
+
+}  // namespace kvd::etcd

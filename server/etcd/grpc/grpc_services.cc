@@ -1,0 +1,78 @@
+#include "server/etcd/grpc/grpc_services.h"
+
+#include <grpcpp/impl/codegen/proto_utils.h>
+#include <grpcpp/impl/rpc_service_method.h>
+
+#include "absl/strings/str_cat.h"
+#include "server/etcd/api/methods.h"
+#include "server/etcd/grpc/grpc_call.h"
+#include "server/gate/gate.h"
+
+namespace kvd::etcd {
+
+// As generated code does it.
+GrpcServices::Table::Table(const Api& api) {
+  using grpc::internal::RpcMethod;
+  for (Method method : Methods()) {
+    paths_.push_back(absl::StrCat("/", method->service()->full_name(), "/", method->name()));
+    streams_.push_back(api.Lasts(method));
+    AddMethod(new grpc::internal::RpcServiceMethod(
+        paths_.back().c_str(), streams_.back() ? RpcMethod::BIDI_STREAMING : RpcMethod::NORMAL_RPC,
+        nullptr));
+    MarkMethodRaw(static_cast<int>(streams_.size()) - 1);
+  }
+}
+
+GrpcServices::GrpcServices(const Api& api) : table_(std::make_unique<Table>(api)) {}
+GrpcServices::~GrpcServices() = default;
+
+grpc::Service* GrpcServices::service() { return table_.get(); }
+
+void GrpcServices::Accept(const Lane* lane, const std::function<bool(Method)>& takes) {
+  for (int number = 0; number < static_cast<int>(Methods().size()); ++number) {
+    Method method = Methods()[static_cast<size_t>(number)];
+    if (!takes(method)) continue;
+    GrpcMethod accepted{
+        table_.get(), lane, number, method,
+        google::protobuf::MessageFactory::generated_factory()->GetPrototype(method->input_type())};
+    int ahead = method->service()->name() == "KV" ? 32 : 4;
+    for (int i = 0; i < ahead; ++i)
+      table_->IsStream(number) ? AcceptStream(accepted) : AcceptUnary(accepted);
+  }
+}
+
+Caller CallerOf(const GrpcMethod& method, const grpc::ServerContext& context) {
+  Caller caller;
+  const auto& metadata = context.client_metadata();
+  auto required = metadata.find("hasleader");
+  caller.requires_leader = required != metadata.end() && required->second == "true";
+  if (method.lane->gate == nullptr) return caller;
+  caller.peer = method.lane->gate->Identify(context);
+  auto token = metadata.find("token");
+  if (caller.peer.tls && token != metadata.end())
+    caller.peer.token.assign(token->second.data(), token->second.size());
+  return caller;
+}
+
+MessagePtr Parse(const GrpcMethod& method, grpc::ByteBuffer* bytes) {
+  MessagePtr request(method.request->New());
+  bool parsed = grpc::SerializationTraits<Message>::Deserialize(bytes, request.get()).ok();
+  return parsed ? std::move(request) : nullptr;
+}
+
+grpc::ByteBuffer Serialize(const Message& message) {
+  grpc::ByteBuffer bytes;
+  bool owns = false;
+  (void)grpc::SerializationTraits<Message>::Serialize(message, &bytes, &owns);
+  return bytes;
+}
+
+grpc::Status ToGrpcStatus(const absl::Status& status) {
+  return {static_cast<grpc::StatusCode>(status.code()), std::string(status.message())};
+}
+
+absl::Status MalformedRequest() {
+  return absl::InvalidArgumentError("the request is no message of the method's type");
+}
+
+}  // namespace kvd::etcd

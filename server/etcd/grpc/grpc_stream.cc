@@ -1,0 +1,118 @@
+// A call that lasts. It reads no more requests while its client does not take the responses.
+#include <grpcpp/support/async_stream.h>
+
+#include <optional>
+
+#include "raft/runtime/cq_loop.h"
+#include "server/etcd/grpc/grpc_call.h"
+
+namespace kvd::etcd {
+namespace {
+
+class GrpcStream : public Reply, public std::enable_shared_from_this<GrpcStream> {
+ public:
+  explicit GrpcStream(const GrpcMethod& method) : method_(method), stream_(&context_) {}
+
+  void Accept() {
+    CqTag* done = Tag([this](bool) { OnDone(); });
+    context_.AsyncNotifyWhenDone(done);
+    grpc::ServerCompletionQueue* queue = method_.lane->queue;
+    method_.table->RequestAsyncBidiStreaming(
+        method_.number, &context_, &stream_, queue, queue, Tag([this, done](bool ok) {
+          // gRPC never delivers that tag for a call that did not begin.
+          if (!ok) return done->Proceed(false);
+          if (!method_.lane->api->client().stopped()) AcceptStream(method_);
+          call_ = method_.lane->api->Begin(method_.method, CallerOf(method_, context_),
+                                           shared_from_this());
+          Read();
+        }));
+  }
+
+  void Send(const Message& response) override {
+    if (gone_) return;
+    unsent_bytes_ += unsent_.emplace_back(Serialize(response)).Length() + kMessageBytes;
+    if (!writing_) Write();
+  }
+
+  void Finish(const absl::Status& status) override {
+    status_ = status;
+    if (!writing_) Write();
+  }
+
+  size_t unsent_bytes() const override { return unsent_bytes_; }
+
+ private:
+  static constexpr size_t kMessageBytes = 64;  // of memory, beside its own
+  static constexpr size_t kUnsentBytesMax = 8 << 20;
+
+  template <class F>
+  CqTag* Tag(F f) {
+    return CqOnce::Make([self = shared_from_this(), f](bool ok) { f(ok); });
+  }
+
+  void Read() {
+    paused_ = unsent_bytes_ > kUnsentBytesMax;
+    if (paused_ || gone_ || status_) return;
+    stream_.Read(&request_, Tag([this](bool ok) { OnRequest(ok); }));
+  }
+
+  void OnRequest(bool ok) {
+    std::shared_ptr<Call> call = call_;
+    if (call == nullptr || status_) return;
+    bool streams = method_.method->client_streaming();
+    if (!ok && streams) return call->EndOfRequests();
+    MessagePtr request = ok ? Parse(method_, &request_) : nullptr;
+    if (request == nullptr) return static_cast<Exchange&>(*call).End(MalformedRequest());
+    call->Receive(std::move(request));
+    if (streams) Read();
+  }
+
+  void Write() {
+    if (gone_) return;
+    if (unsent_.empty()) {
+      if (!status_) return;
+      gone_ = true;
+      return stream_.Finish(ToGrpcStatus(*status_), Tag([](bool) {}));
+    }
+    writing_ = true;
+    grpc::WriteOptions options;
+    // Responses that wait together leave in one system call.
+    if (unsent_.size() > 1) options.set_buffer_hint();
+    stream_.Write(unsent_.front(), options, Tag([this](bool ok) { OnWritten(ok); }));
+  }
+
+  void OnWritten(bool ok) {
+    writing_ = false;
+    if (!ok) return OnDone();
+    unsent_bytes_ -= unsent_.front().Length() + kMessageBytes;
+    unsent_.pop_front();
+    Write();
+    if (!unsent_.empty()) return;
+    if (paused_) Read();
+    if (std::shared_ptr<Call> call = call_; call != nullptr && !status_) call->OnDrained();
+  }
+
+  void OnDone() {
+    gone_ = true;
+    std::shared_ptr<Call> call = std::move(call_);
+    if (call != nullptr) call->Cancel();
+  }
+
+  const GrpcMethod method_;
+  grpc::ServerContext context_;
+  grpc::ServerAsyncReaderWriter<grpc::ByteBuffer, grpc::ByteBuffer> stream_;
+  std::shared_ptr<Call> call_;
+  grpc::ByteBuffer request_;
+  std::deque<grpc::ByteBuffer> unsent_;
+  size_t unsent_bytes_ = 0;
+  std::optional<absl::Status> status_;
+  bool writing_ = false;
+  bool paused_ = false;  // reading
+  bool gone_ = false;    // no further operation may begin
+};
+
+}  // namespace
+
+void AcceptStream(const GrpcMethod& method) { std::make_shared<GrpcStream>(method)->Accept(); }
+
+}  // namespace kvd::etcd
