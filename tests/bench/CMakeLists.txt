@@ -1,15 +1,19 @@
-# kvbench: one program for load on kvd and on etcd. etcd's messages are generated here alone.
+# kvbench: one program for load on kvd and on etcd. gRPC's stubs for etcd's services are generated here alone.
 set(GEN ${CMAKE_CURRENT_BINARY_DIR}/gen)
-file(MAKE_DIRECTORY ${GEN}/tests/bench)
-set(ETCD ${GEN}/tests/bench/etcd)
+file(MAKE_DIRECTORY ${GEN})
+set(PROTOS kv watch lease)
+list(TRANSFORM PROTOS REPLACE "(.+)" "${GEN}/etcd/\\1.grpc.pb.cc" OUTPUT_VARIABLE STUBS)
+list(TRANSFORM PROTOS REPLACE "(.+)" "${GEN}/etcd/\\1.grpc.pb.h" OUTPUT_VARIABLE STUB_HEADERS)
+list(TRANSFORM PROTOS REPLACE "(.+)" "${PROJECT_SOURCE_DIR}/proto/etcd/\\1.proto")
 add_custom_command(
-  OUTPUT ${ETCD}.pb.cc ${ETCD}.pb.h ${ETCD}.grpc.pb.cc ${ETCD}.grpc.pb.h
-  COMMAND protobuf::protoc -I ${PROJECT_SOURCE_DIR} --cpp_out=${GEN} --grpc_out=${GEN}
-          --plugin=protoc-gen-grpc=${KVD_GRPC_PLUGIN} ${CMAKE_CURRENT_SOURCE_DIR}/etcd.proto
-  DEPENDS etcd.proto)
-add_library(kvd_bench_etcd STATIC ${ETCD}.pb.cc ${ETCD}.grpc.pb.cc)
+  OUTPUT ${STUBS} ${STUB_HEADERS}
+  COMMAND protobuf::protoc -I ${PROJECT_SOURCE_DIR}/proto --grpc_out=${GEN} --plugin=protoc-gen-grpc=${KVD_GRPC_PLUGIN} ${PROTOS}
+  DEPENDS ${PROTOS})
+add_library(kvd_bench_etcd STATIC ${STUBS})
 target_include_directories(kvd_bench_etcd SYSTEM PUBLIC ${GEN})
-target_link_libraries(kvd_bench_etcd PUBLIC gRPC::grpc++ protobuf::libprotobuf)
+target_link_libraries(kvd_bench_etcd PUBLIC gRPC::grpc++ kvd_etcd_proto)
+target_compile_options(kvd_bench_etcd PRIVATE ${KVD_BUILD_FAST})
+set_target_properties(kvd_bench_etcd PROPERTIES UNITY_BUILD ${KVD_UNITY})
 
 kvd_library(kvd_bench
   SRCS generator.cc options.cc report.cc targets.cc usage.cc workload.cc

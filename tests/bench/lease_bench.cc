@@ -9,8 +9,8 @@
 #include <nlohmann/json.hpp>
 #include <thread>
 
+#include "etcd/lease.grpc.pb.h"
 #include "kvd/v1/kv.grpc.pb.h"
-#include "tests/bench/etcd.grpc.pb.h"
 #include "tests/bench/servers_flags.h"
 #include "tests/bench/usage.h"
 

@@ -1,7 +1,7 @@
 // The databases that can be asked: kvd by unary calls or through the SDK's Pipeline, and etcd.
 #include "absl/strings/str_cat.h"
+#include "etcd/kv.grpc.pb.h"
 #include "kvd/v1/kv.grpc.pb.h"
-#include "tests/bench/etcd.grpc.pb.h"
 #include "tests/bench/pipeline_target.h"
 #include "tests/bench/unary_target.h"
 

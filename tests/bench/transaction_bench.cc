@@ -14,8 +14,8 @@
 #include <thread>
 
 #include "absl/strings/str_cat.h"
+#include "etcd/kv.grpc.pb.h"
 #include "kvd/client.h"
-#include "tests/bench/etcd.grpc.pb.h"
 #include "tests/bench/histogram.h"
 #include "tests/bench/servers_flags.h"
 #include "tests/bench/usage.h"

@@ -11,8 +11,9 @@
 #include <nlohmann/json.hpp>
 #include <thread>
 
+#include "etcd/kv.grpc.pb.h"
+#include "etcd/watch.grpc.pb.h"
 #include "kvd/v1/kv.grpc.pb.h"
-#include "tests/bench/etcd.grpc.pb.h"
 #include "tests/bench/histogram.h"
 #include "tests/bench/servers_flags.h"
 #include "tests/bench/usage.h"
