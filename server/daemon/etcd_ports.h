@@ -40,6 +40,7 @@ class OwnStore : public etcd::StorePort {
     sources_.node->caller().ToLeader(shardctrler::kControllerGroup, std::move(request),
                                      milliseconds(1500), std::move(done));
   }
+  const client::Routing& routing() const override { return sources_.node->routing(); }
   void MoveLeader(StoreId to, std::function<void(const absl::Status&)> done) override {
     auto request = std::make_shared<v1::TransferLeadershipRequest>();
     request->set_group_id(sources_.node->router().Find(kEtcdPrefix).group.value());

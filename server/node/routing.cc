@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "proto/etcd_keyspace.h"
+
 namespace kvd::client {
 
 v1::RoutingRequest Routing::Request() const {
@@ -61,6 +63,8 @@ void Routing::Take(const v1::RoutingResponse& answer) {
 void Routing::TakeStore(const v1::RoutingResponse::Store& told, Timestamp version) {
   Store& known = stores_[StoreId(told.store_id())];
   known.gone = told.state() == v1::RoutingResponse::Store::GONE;
+  auto url = told.labels().find(std::string(kEtcdUrlLabel));
+  known.etcd_url = url != told.labels().end() ? url->second : "";
   bool changed = known.recorded.empty() ? !known.told_itself : known.recorded != told.address();
   if (changed || known.address.empty()) known.address = told.address();
   // What was remembered since the last start is no record.

@@ -23,6 +23,7 @@ class Routing {
     bool gone = false;
     bool told_itself = false;  // its address
     std::string recorded;      // the address that the controller said last
+    std::string etcd_url;      // empty: it does not serve etcd's API
   };
   struct Member {
     ReplicaId replica;

@@ -1,10 +1,26 @@
 // The service Auth, on kvd's own users and roles.
+#include <algorithm>
+
+#include "server/access/rules.h"
 #include "server/etcd/admin/auth_changes.h"
 #include "server/etcd/admin/store_port.h"
 #include "server/etcd/state/errors.h"
 
 namespace kvd::etcd {
 namespace {
+
+// Whether the request reads the user, or a role of that user: any user may do so.
+template <class Request>
+bool IsAbout(const std::string& name, const Request& request, const AccessRules& rules) {
+  if constexpr (requires { request.name(); }) return request.name() == name;
+  if constexpr (requires { request.role(); }) {
+    for (const auto& user : rules.users()) {
+      if (user.name() == name)
+        return std::count(user.roles().begin(), user.roles().end(), request.role()) != 0;
+    }
+  }
+  return false;
+}
 
 // Makes the changes from `next` on, one after the other.
 void MakeChanges(StorePort* store, const std::shared_ptr<AccessChanges>& changes, size_t next,
@@ -23,7 +39,10 @@ void Carry(StorePort* store, const Request& request, const AccessRules& rules,
     status.ok() ? x->Answer(response.get()) : x->End(status);
   };
   if constexpr (requires { Translate(request, rules, response.get()); }) {
-    answer(Translate(request, rules, response.get()));
+    const service::Peer& peer = x->caller().peer;
+    bool may = peer.rights == nullptr || peer.rights->admin() || IsAbout(peer.name, request, rules);
+    answer(may ? Translate(request, rules, response.get())
+               : Refusal(absl::StatusCode::kPermissionDenied, "permission denied"));
   } else {
     auto changes = std::make_shared<AccessChanges>();
     absl::Status fits = Translate(request, rules, changes.get());

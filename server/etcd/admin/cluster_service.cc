@@ -3,7 +3,6 @@
 #include <spdlog/spdlog.h>
 
 #include "etcd/cluster.pb.h"
-#include "proto/etcd_keyspace.h"
 #include "server/etcd/admin/store_port.h"
 #include "server/etcd/api/methods.h"
 #include "server/etcd/api/services.h"
@@ -12,32 +11,21 @@
 namespace kvd::etcd {
 namespace {
 
-pb::MemberListResponse MembersOf(const kvd::v1::ListStoresResponse& stores) {
+// From the store's own map: clients ask for members when others have failed.
+void ListMembers(const StorePort* store, const ExchangePtr& x) {
   pb::MemberListResponse response;
-  for (const auto& listed : stores.stores()) {
-    const auto& store = listed.store();
-    auto url = store.labels().find(std::string(kEtcdUrlLabel));
-    if (url == store.labels().end() || store.state() == kvd::v1::RoutingResponse::Store::GONE)
-      continue;
+  for (const auto& [id, known] : store->routing().stores()) {
+    if (known.gone || known.etcd_url.empty()) continue;
     pb::Member* member = response.add_members();
-    member->set_id(store.store_id());
-    member->set_name(absl::StrCat("store-", store.store_id()));
-    member->add_peerurls(url->second.substr(0, url->second.find(':')) + "://" + store.address());
-    member->add_clienturls(url->second);
+    member->set_id(id.value());
+    member->set_name(absl::StrCat("store-", id.value()));
+    member->add_peerurls(known.etcd_url.substr(0, known.etcd_url.find(':')) + "://" +
+                         known.address);
+    member->add_clienturls(known.etcd_url);
   }
-  return response;
-}
-
-// Clients ask for members when a store has failed, so the last list serves while the controller
-// has no leader.
-void ListMembers(StorePort* store, const std::shared_ptr<pb::MemberListResponse>& last,
-                 const ExchangePtr& x) {
-  wire::StoreRequest request;
-  request.mutable_list_stores();
-  store->AskController(std::move(request), [last, x](const auto& told) {
-    if (told.ok()) *last = MembersOf(told->list_stores());
-    last->members().empty() && !told.ok() ? x->End(NoLeader()) : x->Answer(last.get());
-  });
+  // A client that took an empty list would have no endpoints left.
+  if (response.members().empty()) return x->End(NoLeader());
+  x->Answer(&response);
 }
 
 void TellStatus(const StorePort* store, const ExchangePtr& x) {
@@ -85,21 +73,24 @@ void Defragment(const pb::DefragmentRequest&, const ExchangePtr& x) {
 }
 
 void MoveLeader(StorePort* store, const pb::MoveLeaderRequest& request, const ExchangePtr& x) {
-  absl::Status unfit = Unfit("bad leader transferee");
-  if (request.targetid() == 0) return x->End(unfit);
-  store->MoveLeader(StoreId(request.targetid()), [x, unfit](const absl::Status& status) {
-    if (!status.ok()) return x->End(absl::IsInvalidArgument(status) ? unfit : status);
+  auto moved = [x](const absl::Status& status) {
+    if (absl::IsInvalidArgument(status)) return x->End(Unfit("bad leader transferee"));
     pb::MoveLeaderResponse response;
-    x->Answer(&response);
-  });
+    status.ok() ? x->Answer(&response) : x->End(status);
+  };
+  auto move = [store, to = StoreId(request.targetid()), x, moved](wire::EtcdAnswer& now) {
+    if (now.leader() != x->api().client().view().store.value()) return x->End(Unfit("not leader"));
+    if (!to) return moved(absl::InvalidArgumentError("no store is named"));
+    to.value() == now.leader() ? moved(absl::OkStatus()) : store->MoveLeader(to, moved);
+  };
+  x->api().client().Read({}, Freshness::kStale, OrEnd(x, move));
 }
 
 }  // namespace
 
 void ServeCluster(Api* api, StorePort* store) {
-  auto last = std::make_shared<pb::MemberListResponse>();
   api->Serve<Message>("etcdserverpb.Cluster.MemberList",
-                      [store, last](const auto&, const auto& x) { ListMembers(store, last, x); });
+                      [store](const auto&, const auto& x) { ListMembers(store, x); });
   for (const char* change : {"Add", "Remove", "Update", "Promote"}) {
     api->Serve<Message>(absl::StrCat("etcdserverpb.Cluster.Member", change),
                         [](const auto&, const ExchangePtr& x) {

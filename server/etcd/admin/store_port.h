@@ -9,6 +9,7 @@
 #include "kvd/internal/v1/store.pb.h"
 #include "kvd/v1/access.pb.h"
 #include "server/etcd/api/api.h"
+#include "server/node/routing.h"
 
 namespace kvd::etcd {
 
@@ -21,6 +22,8 @@ class StorePort {
   // Asks the controller's leader.
   virtual void AskController(wire::StoreRequest request,
                              std::function<void(absl::StatusOr<wire::StoreResponse>)> done) = 0;
+  // What the store knows of the cluster.
+  virtual const client::Routing& routing() const = 0;
   // Has a store lead the group of the keyspace.
   virtual void MoveLeader(StoreId to, std::function<void(const absl::Status&)> done) = 0;
   // Whether this store's disk is too full to add data.

@@ -27,8 +27,13 @@ absl::Status Exchange::Admit(Needed& needed, const Message& request) {
 }
 
 absl::Status Exchange::Readmit(const Message& request) {
+  Needed needed(request);
+  return Readmit(needed);
+}
+
+absl::Status Exchange::Readmit(Needed& needed) {
   if (api().guard_ == nullptr) return absl::OkStatus();
-  return ToAuthError(api().guard_->Recheck(&caller().peer, Needed(request).need()), caller().peer);
+  return ToAuthError(api().guard_->Recheck(&caller().peer, needed.need()), caller().peer);
 }
 
 bool Exchange::RightsAreOutdated() const {

@@ -51,6 +51,7 @@ class Exchange : public Call, public std::enable_shared_from_this<Exchange> {
   // OK, or etcd's error.
   absl::Status Admit(Needed& needed, const Message& request);
   // The same for a call that goes on: whether it still may. Counts nothing.
+  absl::Status Readmit(Needed& needed);
   absl::Status Readmit(const Message& request);
   // Whether users or roles have changed since the last of these two.
   bool RightsAreOutdated() const;

@@ -1,5 +1,7 @@
 #include "server/etcd/api/keyspace_client.h"
 
+#include <algorithm>
+
 #include "proto/error.h"
 #include "proto/limits.h"
 #include "server/etcd/state/errors.h"
@@ -132,7 +134,7 @@ void KeyspaceClient::Stop() {
 void KeyspaceClient::FillHeader(int64_t revision, pb::ResponseHeader* header) const {
   header->set_cluster_id(view_->cluster.value());
   header->set_member_id(view_->store.value());
-  header->set_revision(revision != 0 ? revision : view_->revision.load());
+  header->set_revision(revision != 0 ? std::max<int64_t>(revision, 0) : view_->revision.load());
   header->set_raft_term(view_->term);
 }
 

@@ -61,7 +61,7 @@ class KeyspaceClient {
   // Fails all that is under way, and all that comes.
   void Stop();
 
-  // `revision` 0: the highest that is known.
+  // `revision` 0: the highest that is known; negative: none.
   void FillHeader(int64_t revision, pb::ResponseHeader* header) const;
   // Whether no leader has been seen for several election timeouts.
   bool leaderless() const;

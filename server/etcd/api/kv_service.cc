@@ -25,6 +25,23 @@ bool MayBeStale(const pb::TxnRequest& txn) {
          AllOperations(txn, [](const auto& op) { return op.request_range().serializable(); });
 }
 
+void CollectLeases(const pb::RequestOp& op, std::set<int64_t>* leases) {
+  if (op.request_put().lease() != 0) leases->insert(op.request_put().lease());
+  for (const pb::RequestOp& nested : op.request_txn().success()) CollectLeases(nested, leases);
+  for (const pb::RequestOp& nested : op.request_txn().failure()) CollectLeases(nested, leases);
+}
+
+// Somewhat above the limit, it is etcd's gRPC library that refuses a request.
+absl::Status CheckSize(const pb::RequestOp& op, size_t bytes_max) {
+  constexpr size_t kGrpcMarginBytes = 512 << 10;
+  size_t bytes = op.ByteSizeLong();
+  if (bytes <= bytes_max) return absl::OkStatus();
+  if (bytes <= bytes_max + kGrpcMarginBytes) return Invalid("request is too large");
+  return absl::ResourceExhaustedError(absl::StrCat("grpc: received message larger than max (",
+                                                   bytes, " vs. ", bytes_max + kGrpcMarginBytes,
+                                                   ")"));
+}
+
 void OnRange(const pb::RangeRequest& request, const ExchangePtr& x) {
   absl::Status valid = CheckRangeRequest(request);
   if (!valid.ok()) return x->End(valid);
@@ -85,21 +102,25 @@ void Execute(pb::RequestOp operation, const ExchangePtr& exchange,
              std::function<void(pb::ResponseOp*, int64_t)> done) {
   Api& api = exchange->api();
   absl::Status valid = CheckOperation(operation, api.options().txn_operations_max);
+  valid.Update(CheckSize(operation, api.options().request_bytes_max));
   if (!valid.ok()) return exchange->End(valid);
   KeyspaceClient::Done answered = OrEnd(exchange, [done = std::move(done)](auto& answer) {
     done(answer.mutable_operation(), answer.revision());
   });
-  if (operation.ByteSizeLong() > api.options().request_bytes_max)
-    return exchange->End(Invalid("request is too large"));
   if (operation.has_request_txn() && OnlyReads(operation)) {
     wire::EtcdQuery query;
     query.mutable_txn()->Swap(operation.mutable_request_txn());
     Freshness freshness = MayBeStale(query.txn()) ? Freshness::kStale : Freshness::kLinearizable;
     return api.client().Read(std::move(query), freshness, std::move(answered));
   }
+  std::set<int64_t> leases;
+  if (!MayWriteAll(exchange->caller().peer)) CollectLeases(operation, &leases);
   wire::EtcdCommand command;
   command.mutable_operation()->Swap(&operation);
-  api.client().Write(command, std::move(answered));
+  if (leases.empty()) return api.client().Write(command, std::move(answered));
+  // Else the key would keep the lease's owner from revoking it.
+  CheckLeaseKeys(leases, exchange,
+                 [&api, command, answered] { api.client().Write(command, answered); });
 }
 
 void ServeKv(Api* api) {

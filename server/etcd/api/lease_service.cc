@@ -23,40 +23,32 @@ void OnGrant(const pb::LeaseGrantRequest& request, const ExchangePtr& x) {
 }
 
 // Reads the lease; the caller needs the right on each key that is listed.
-void ShowLease(const pb::LeaseTimeToLiveRequest& asked, const Message& request, acl::Right right,
-               const ExchangePtr& x, const std::function<void(wire::EtcdAnswer&)>& then) {
+void ShowLease(const pb::LeaseTimeToLiveRequest& asked, acl::Right right, const ExchangePtr& x,
+               const std::function<void(wire::EtcdAnswer&)>& then) {
   wire::EtcdQuery query;
   *query.mutable_time_to_live() = asked;
-  auto check = [&request, right, x, then](wire::EtcdAnswer& answer) {
-    absl::Status allowed;
-    if (x->caller().peer.rights != nullptr && !answer.lease().keys().empty()) {
-      Needed needed(request);
-      for (const std::string& key : answer.lease().keys()) needed.Add(right, key);
-      allowed = x->Admit(needed, request);
-    }
+  auto check = [right, x, then](wire::EtcdAnswer& answer) {
+    Needed needed(x->request<Message>());
+    for (const std::string& key : answer.lease().keys()) needed.Add(right, key);
+    absl::Status allowed = x->Readmit(needed);
     allowed.ok() ? then(answer) : x->End(allowed);
   };
   x->api().client().Read(std::move(query), Freshness::kLinearizable, OrEnd(x, check));
 }
 
 void OnRevoke(const pb::LeaseRevokeRequest& request, const ExchangePtr& x) {
-  auto revoke = [&request, x] {
+  CheckLeaseKeys({request.id()}, x, [&request, x] {
     wire::EtcdCommand command;
     command.mutable_revoke()->set_id(request.id());
     x->api().client().Write(command, OrEnd(x, [x](wire::EtcdAnswer& answer) {
                               pb::LeaseRevokeResponse response;
                               x->Answer(&response, answer.revision());
                             }));
-  };
-  if (x->caller().peer.rights == nullptr) return revoke();
-  pb::LeaseTimeToLiveRequest show;
-  show.set_id(request.id());
-  show.set_keys(true);
-  ShowLease(show, request, acl::Right::kWrite, x, [revoke](wire::EtcdAnswer&) { revoke(); });
+  });
 }
 
 void OnTimeToLive(const pb::LeaseTimeToLiveRequest& request, const ExchangePtr& x) {
-  ShowLease(request, request, acl::Right::kRead, x, [x](wire::EtcdAnswer& answer) {
+  ShowLease(request, acl::Right::kRead, x, [x](wire::EtcdAnswer& answer) {
     x->Answer(answer.mutable_lease(), answer.revision());
   });
 }
@@ -129,6 +121,17 @@ class KeepAliveStream : public Exchange {
 };
 
 }  // namespace
+
+void CheckLeaseKeys(std::set<int64_t> leases, const ExchangePtr& exchange,
+                    const std::function<void()>& then) {
+  if (leases.empty() || MayWriteAll(exchange->caller().peer)) return then();
+  pb::LeaseTimeToLiveRequest show;
+  show.set_id(*leases.begin());
+  show.set_keys(true);
+  leases.erase(leases.begin());
+  ShowLease(show, acl::Right::kWrite, exchange,
+            [leases, exchange, then](auto&) { CheckLeaseKeys(leases, exchange, then); });
+}
 
 void GrantLease(pb::LeaseGrantRequest request, KeyspaceClient* client, KeyspaceClient::Done done) {
   constexpr auto kIdMax = static_cast<uint64_t>(std::numeric_limits<int64_t>::max());

@@ -8,6 +8,8 @@
 #include "etcd/lease.pb.h"
 #include "etcd/lock.pb.h"
 #include "etcd/watch.pb.h"
+#include "proto/etcd_keyspace.h"
+#include "server/access/rules.h"
 #include "server/etcd/state/errors.h"
 #include "server/etcd/state/keyspace_reader.h"
 
@@ -101,10 +103,11 @@ const Rules* MakeRules() {
            WatchCreateRequest, WatchProgressRequest, LeaseKeepAliveRequest, LeaseTimeToLiveRequest,
            LeaseLeasesRequest, MemberListRequest, StatusRequest, AlarmRequest,
            v3lockpb::LockRequest, v3lockpb::UnlockRequest, CampaignRequest, LeaderRequest,
-           ProclaimRequest, ResignRequest>(Level::kUser, kReads, rules);
+           ProclaimRequest, ResignRequest, AuthUserGetRequest, AuthRoleGetRequest>(Level::kUser,
+                                                                                   kReads, rules);
   AddRules<LeaseGrantRequest, LeaseRevokeRequest>(Level::kUser, kChanges, rules);
-  AddRules<HashRequest, HashKVRequest, SnapshotRequest, AuthUserGetRequest, AuthUserListRequest,
-           AuthRoleGetRequest, AuthRoleListRequest>(Level::kAdmin, kReads, rules);
+  AddRules<HashRequest, HashKVRequest, SnapshotRequest, AuthUserListRequest, AuthRoleListRequest>(
+      Level::kAdmin, kReads, rules);
   return rules;
 }
 
@@ -130,6 +133,14 @@ void Needed::Add(Right right, std::string_view key, std::string_view range_end) 
   } else {
     need_.uses.push_back({right, acl::Use::Shape::kRange, range.start, range.end});
   }
+}
+
+bool MayWriteAll(const service::Peer& peer) {
+  return peer.rights == nullptr ||
+         peer.rights
+             ->Check({.level = Level::kUser,
+                      .uses = {{Right::kWrite, acl::Use::Shape::kPrefix, kEtcdPrefix}}})
+             .ok();
 }
 
 absl::Status ToAuthError(const absl::Status& verdict, const service::Peer& peer) {

@@ -40,6 +40,9 @@ class Guard {
   virtual void CountBytes(const service::Peer& peer, const Message& message) const = 0;
 };
 
+// Whether the caller, which the guard has admitted, may write every key of the keyspace.
+bool MayWriteAll(const service::Peer& peer);
+
 // A verdict of the guard as etcd tells it.
 absl::Status ToAuthError(const absl::Status& verdict, const service::Peer& peer);
 

@@ -12,6 +12,9 @@ namespace {
 // In a response that is for no single watch.
 constexpr int64_t kNoWatch = -1;
 
+// For a header that has none: no client may take it for progress.
+constexpr int64_t kNoRevision = -1;
+
 // As Go prints an error of gRPC: clients compare the text.
 std::string AsGoError(const absl::Status& status) {
   const char* code = absl::IsPermissionDenied(status)    ? "PermissionDenied"
@@ -139,7 +142,7 @@ class WatchStream : public Exchange {
     response.set_watch_id(id);
     response.set_canceled(true);
     response.set_compact_revision(compact_revision);
-    Send(&response);
+    Send(&response, kNoRevision);
   }
 
   // Cancels the watches whose rights are gone.
