@@ -337,10 +337,10 @@ MUTANTS = [
     ("an entry is applied before its values are there", "server/shard/data_group_apply.cc",
      "if (Attempt::HasMissed()) return absl::OkStatus();", "", "if (!attempt.whole()) {", "if (false) {"),
     ("a write that lacks values tells the row cache", "server/shard/executor.cc",
-     "result.current_version = outcome.current_version;\n  if (!planned.empty()) result.version = timestamp;\n"
+     "timestamp;\n  read = Number(timestamp, &planned);\n  if (!read.ok()) return read;\n"
      "  // What was read does not count, and the command is executed again.\n"
      "  if (Attempt::HasMissed()) return result;",
-     "result.current_version = outcome.current_version;\n  if (!planned.empty()) result.version = timestamp;"),
+     "timestamp;"),
     ("keys that end are passed over while they are read", "server/shard/data_group_expiring.cc",
      "if (Attempt::HasMissed()) {\n    meta_.expiring", "if (false) {\n    meta_.expiring"),
     ("an output leaves out the rows that are being read", "server/shard/data_group_outputs.cc",

@@ -56,6 +56,8 @@ TABLE = [
     ("Kv.Pipeline", {"items": [{"scan": RANGE}]}, READ),
     ("Kv.Pipeline", {"items": [{"transaction_step": KEY}]}, STORE),
     ("Kv.Pipeline", {"items": [{"changes": KEY}]}, STORE),
+    ("Kv.Pipeline", {"items": [{"etcd_write": {}}]}, STORE),
+    ("Kv.Pipeline", {"items": [{"etcd_read": {}}]}, STORE),
     ("Jobs.SubmitJob Jobs.DryRun", {"spec": SPEC}, OWNER),
     ("Jobs.SubmitJob", {"spec": {**SPEC, "output": {"kind": "MERGE", "prefix": b"c/"}}}, ADMIN),
     ("Jobs.GetJob Jobs.WatchJob Jobs.FetchResult Jobs.FetchLog Jobs.CancelJob",

@@ -44,6 +44,7 @@ std::vector<Item> AllKinds() {
     if (oneof->field(i)->name() == "sealed") continue;
     if (oneof->field(i)->name() == "transaction_step") continue;
     if (oneof->field(i)->name() == "changes") continue;
+    if (oneof->field(i)->name().starts_with("etcd")) continue;
     Item& made = all.emplace_back();
     made.GetReflection()->MutableMessage(&made, oneof->field(i));
   }
@@ -100,7 +101,8 @@ TEST(Operations, EachRequestOfTheProtocolHasARow) {
   size_t rows = 0;
   for (const KvOperation& row : kKvOperations)
     rows += row.name != nullptr && row.kind != KvKind::kSteps && row.kind != KvKind::kWaits ? 1 : 0;
-  EXPECT_EQ(rows, requests.size());
+  // And etcd_write, which only stores send.
+  EXPECT_EQ(rows, requests.size() + 1);
 }
 
 TEST(Operations, TheResponseIsTheOneOfTheServicesMethod) {
