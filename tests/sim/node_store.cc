@@ -8,6 +8,7 @@ namespace kvd::sim {
 
 NodeProcess::~NodeProcess() {
   // In the reverse order of dependence; callbacks of dropped proposals may still run.
+  guest.reset();
   if (groups) groups->Detach();
   disk_watch.reset();
   host.reset();

@@ -50,6 +50,8 @@ struct NodeProcess {
   // Those that were begun here: one that is never answered ends with the process.
   std::vector<std::shared_ptr<service::ScanReader>> scans;
   std::vector<std::shared_ptr<watch::WatchReader>> watches;
+  // A part of the daemon that a test has added. It ends first.
+  std::shared_ptr<void> guest;
 
   ~NodeProcess();
 };
