@@ -43,6 +43,18 @@ std::optional<size_t> HttpSocket::Send(std::string_view bytes) {
                        : send(fd_, bytes.data(), bytes.size(), MSG_NOSIGNAL));
 }
 
+std::string HttpSocket::certified_name() const {
+  if (!has_certificate()) return "";
+  const X509_NAME* subject = X509_get_subject_name(SSL_get0_peer_certificate(ssl_.get()));
+  int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+  if (at < 0) return "";
+  unsigned char* text = nullptr;
+  int size = ASN1_STRING_to_UTF8(&text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
+  std::string name = size > 0 ? std::string(reinterpret_cast<char*>(text), size) : "";
+  OPENSSL_free(text);
+  return name;
+}
+
 bool HttpSocket::EndSending() {
   if (tls() && SSL_shutdown(ssl_.get()) < 0) ERR_clear_error();
   return shutdown(fd_, SHUT_WR) == 0;

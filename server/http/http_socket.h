@@ -30,6 +30,8 @@ class HttpSocket {
   bool wants_write() const { return ssl_ != nullptr && SSL_want_write(ssl_.get()); }
   bool tls() const { return ssl_ != nullptr; }
   bool has_certificate() const { return tls() && SSL_get0_peer_certificate(ssl_.get()) != nullptr; }
+  // The common name of the client's certificate, which the handshake has verified; else empty.
+  std::string certified_name() const;
 
  private:
   std::optional<size_t> Outcome(ssize_t result) const;

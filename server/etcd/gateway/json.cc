@@ -1,0 +1,139 @@
+#include "server/etcd/gateway/json.h"
+
+#include <google/protobuf/struct.pb.h>
+#include <google/protobuf/util/json_util.h>
+#include <google/protobuf/util/type_resolver_util.h>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "proto/utf8.h"
+#include "server/etcd/api/methods.h"
+
+namespace kvd::etcd {
+namespace {
+
+namespace pb = google::protobuf;
+
+// The position of the quote that ends the string which opens at `at`, or one behind the text.
+size_t EndOfString(std::string_view text, size_t at) {
+  for (++at; at < text.size() && text[at] != '"'; ++at) {
+    if (text[at] == '\\') ++at;
+  }
+  return at;
+}
+
+absl::Status ParseJson(std::string_view object, bool ignore_unknown, Message* message) {
+  // Protobuf quotes the text that it can't parse, which may have megabytes.
+  constexpr size_t kCauseBytesMax = 200;
+  pb::util::JsonParseOptions options;
+  options.ignore_unknown_fields = ignore_unknown;
+  auto status = pb::util::JsonStringToMessage({object.data(), object.size()}, message, options);
+  if (status.ok()) return absl::OkStatus();
+  return absl::InvalidArgumentError(std::string(status.message().substr(0, kCauseBytesMax)));
+}
+
+absl::Status CheckEnums(const pb::Descriptor* type, const pb::Struct& object);
+
+absl::Status CheckEnums(const pb::FieldDescriptor* field, const pb::Value& value) {
+  for (const pb::Value& element : value.list_value().values()) {
+    if (absl::Status status = CheckEnums(field, element); !status.ok()) return status;
+  }
+  if (field->message_type() != nullptr)
+    return CheckEnums(field->message_type(), value.struct_value());
+  const pb::EnumDescriptor* names = field->enum_type();
+  if (names == nullptr || !value.has_string_value()) return absl::OkStatus();
+  if (names->FindValueByName(value.string_value()) != nullptr) return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat(
+      "unknown value \"", value.string_value().substr(0, 100), "\" for enum ", names->full_name()));
+}
+
+absl::Status CheckEnums(const pb::Descriptor* type, const pb::Struct& object) {
+  for (const auto& [name, value] : object.fields()) {
+    const pb::FieldDescriptor* field = type->FindFieldByName(name);
+    if (field == nullptr) field = type->FindFieldByCamelcaseName(name);
+    if (field == nullptr) continue;
+    if (absl::Status status = CheckEnums(field, value); !status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+JsonObjects SplitObjects(std::string_view body) {
+  JsonObjects split;
+  size_t depth = 0, begin = 0, values = 0;
+  for (size_t at = 0; at < body.size(); ++at) {
+    char c = body[at];
+    if (depth == 0) {
+      if (absl::ascii_isspace(c)) continue;
+      if (c != '{') {
+        split.rest =
+            absl::InvalidArgumentError(absl::StrCat("the body has no JSON object at byte ", at));
+        return split;
+      }
+      begin = at;
+    }
+    // Protobuf accepts strings in single quotes, which would hide brackets from the limits below.
+    if (c == '\'') {
+      split.rest =
+          absl::InvalidArgumentError(absl::StrCat("the body has a single quote at byte ", at));
+      return split;
+    }
+    if (c == '"') at = EndOfString(body, at);
+    if ((c == '{' || c == '[') && ++depth > kJsonDepthMax) {
+      return {{},
+              absl::ResourceExhaustedError(absl::StrCat("the body's JSON is nested more than ",
+                                                        kJsonDepthMax, " levels deep"))};
+    }
+    if ((c == '{' || c == '[' || c == ',') && ++values > kJsonValuesMax) {
+      return {{},
+              absl::ResourceExhaustedError(
+                  absl::StrCat("the body has more than ", kJsonValuesMax, " JSON values"))};
+    }
+    if ((c == '}' || c == ']') && --depth == 0)
+      split.objects.push_back(body.substr(begin, at + 1 - begin));
+  }
+  if (depth > 0) split.rest = absl::InvalidArgumentError("unexpected EOF");
+  return split;
+}
+
+absl::StatusOr<MessagePtr> ParseRequest(const pb::Descriptor* type, std::string_view object) {
+  MessagePtr request = NewMessage(type);
+  if (ParseJson(object, /*ignore_unknown=*/false, request.get()).ok()) return request;
+  // With unknown fields Protobuf ignores unknown names of enums too: a comparison with a misspelt
+  // target would compare versions.
+  pb::Struct fields;
+  absl::Status status = ParseJson(object, /*ignore_unknown=*/true, request.get());
+  if (status.ok()) status = ParseJson(object, /*ignore_unknown=*/false, &fields);
+  if (status.ok()) status = CheckEnums(type, fields);
+  if (!status.ok()) return status;
+  return request;
+}
+
+absl::StatusOr<std::string> FormatMessage(const pb::Descriptor* type,
+                                          const std::string& serialized) {
+  static pb::util::TypeResolver* const resolver =
+      pb::util::NewTypeResolverForDescriptorPool("types", pb::DescriptorPool::generated_pool());
+  pb::util::JsonPrintOptions options;
+  options.preserve_proto_field_names = true;
+  std::string json;
+  auto status = pb::util::BinaryToJsonString(resolver, "types/" + type->full_name(), serialized,
+                                             &json, options);
+  if (!status.ok()) return absl::InternalError(status.ToString());
+  return json;
+}
+
+std::string QuoteJson(std::string_view text) {
+  std::string quoted = "\"";
+  for (char c : ToUtf8(text)) {
+    if (auto byte = static_cast<unsigned char>(c); byte < ' ') {
+      absl::StrAppend(&quoted, "\\u", absl::Hex(byte, absl::kZeroPad4));
+      continue;
+    }
+    if (c == '"' || c == '\\') quoted += '\\';
+    quoted += c;
+  }
+  return quoted + '"';
+}
+
+}  // namespace kvd::etcd
