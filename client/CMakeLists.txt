@@ -45,6 +45,8 @@ kvd_library(kvd_files
   DEPS kvd_client kvd_vocabulary absl::flat_hash_set xxhash
   PRIVATE_DEPS lzma z zstd)
 
+add_subdirectory(etcd)
+
 # The command line.
 find_library(KVD_EDIT edit REQUIRED)
 kvd_library(kvd_cluster_client
@@ -79,9 +81,9 @@ add_executable(kvctl
   kvctl/security/password.h kvctl/security/probe.cc kvctl/security/probe.h
   kvctl/import_pairs.cc kvctl/job_chain.cc kvctl/tables/export_rows.cc kvctl/tables/job_tables.cc kvctl/tables/job_tables.h
   kvctl/operations/backup_commands.cc kvctl/operations/restore_command.cc
-  kvctl/operations/debug_command.cc kvctl/operations/doctor_command.cc)
+  kvctl/operations/debug_command.cc kvctl/operations/doctor_command.cc kvctl/operations/etcd_command.cc)
 target_compile_options(kvctl PRIVATE ${KVD_BUILD_FAST})
-target_link_libraries(kvctl PRIVATE kvd_backup kvd_files kvd_query_syntax kvd_tls kvd_client kvd_cluster_client kvd_kvctl_format kvd_kvctl_rows kvd_durable_file kvd_steady_wait CLI11::CLI11
+target_link_libraries(kvctl PRIVATE kvd_backup kvd_etcd_import kvd_files kvd_query_syntax kvd_tls kvd_client kvd_cluster_client kvd_kvctl_format kvd_kvctl_rows kvd_durable_file kvd_steady_wait CLI11::CLI11
   ${KVD_EDIT} kvd_options)
 # Imports and restores allocate on one thread and free on another.
 if(KVD_STATIC)

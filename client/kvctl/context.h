@@ -102,6 +102,7 @@ void AddCertCommands(CLI::App& app);
 void AddAccessCommands(CLI::App& app, Context& context);
 void AddBackupCommands(CLI::App& app, Context& context);
 void AddRestoreCommand(CLI::App& app, Context& context);
+void AddEtcdCommands(CLI::App& app, Context& context);
 void AddDoctorCommand(CLI::App& app, Context& context, int* exit_code);
 void AddDebugCommand(CLI::App& app, Context& context);
 void AddShellCommand(CLI::App& app, Context& context, int* exit_code);

@@ -107,6 +107,7 @@ void AddCommandLine(CLI::App& app, Context& context, int* exit_code, bool in_she
   AddAccessCommands(app, context);
   AddBackupCommands(app, context);
   AddRestoreCommand(app, context);
+  AddEtcdCommands(app, context);
   AddDoctorCommand(app, context, exit_code);
   AddDebugCommand(app, context);
   if (in_shell) return;
