@@ -113,7 +113,7 @@ kvd_library(kvd_server
        daemon/store_membership.h daemon/store_network.h daemon/store_pages.h daemon/store_services.h grpc/first_bytes.h grpc/listener.h
        grpc/tls_credentials.h daemon/machine_limits.h daemon/store_security.h
   DEPS kvd_raft_core kvd_raft
-  PRIVATE_DEPS kvd_data_directory kvd_etcd_services kvd_local_jobs kvd_services kvd_raft_grpc kvd_rocks_common kvd_rocks_log kvd_rocks_engine kvd_thread_worker
+  PRIVATE_DEPS kvd_data_directory kvd_etcd_gateway kvd_etcd_services kvd_local_jobs kvd_services kvd_raft_grpc kvd_rocks_common kvd_rocks_log kvd_rocks_engine kvd_thread_worker
                RocksDB::rocksdb-shared spdlog::spdlog)
 find_library(KVD_SYSTEMD systemd REQUIRED)
 add_executable(kvd daemon/flags.cc daemon/flags.h daemon/logging.cc daemon/logging.h daemon/main.cc daemon/toml_file.h)

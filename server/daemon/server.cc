@@ -120,6 +120,8 @@ absl::Status Server::Parts::Serve(std::unique_ptr<service::HttpServer> http) {
   if (!options.etcd.listen.empty()) {
     etcd = std::make_unique<StoreEtcd>(options, sources, services.get());
     all.push_back(etcd->service());
+    absl::Status opened = etcd->OpenGateway(port.get(), security->ports());
+    if (!opened.ok()) return opened;
   }
   absl::Status served = port->Serve(all, security->ports());
   if (!served.ok()) return served;
@@ -214,6 +216,7 @@ void Server::Stop() {
   // Whoever waits for it is answered while the loop runs.
   p.databases->reader()->Stop();
   p.port->Stop();
+  if (p.etcd != nullptr) p.etcd->CloseGateway();
   p.loops->Stop();
   p.store->StopWorkers();
   // What is left of the other parts uses none of these any more.

@@ -1,10 +1,14 @@
 #include "server/daemon/store_etcd.h"
 
+#include <atomic>
+
 #include "proto/etcd_keyspace.h"
 #include "server/daemon/etcd_options.h"
 #include "server/daemon/etcd_ports.h"
 #include "server/etcd/admin/keyspace_duty.h"
+#include "server/etcd/gateway/gateway.h"
 #include "server/etcd/grpc/grpc_services.h"
+#include "server/http/listening_sockets.h"
 
 namespace kvd::server {
 namespace {
@@ -70,6 +74,7 @@ struct StoreEtcd::Parts {
   }
 
   const GroupLoops* const loops;
+  std::atomic<bool> started = false;
   bool stopped = false;
   etcd::KeyspaceView view;
   OwnStore store;
@@ -77,6 +82,7 @@ struct StoreEtcd::Parts {
   etcd::KeyspaceDuty duty;
   std::unique_ptr<etcd::GrpcServices> grpc;
   std::vector<std::unique_ptr<EtcdLane>> lanes;
+  std::unique_ptr<etcd::Gateway> gateway;
 };
 
 StoreEtcd::StoreEtcd(const ServerOptions& options, const StoreServices::Sources& sources,
@@ -86,6 +92,20 @@ StoreEtcd::StoreEtcd(const ServerOptions& options, const StoreServices::Sources&
 StoreEtcd::~StoreEtcd() = default;
 
 grpc::Service* StoreEtcd::service() { return parts_->grpc->service(); }
+
+absl::Status StoreEtcd::OpenGateway(GrpcPort* port, const service::PortSecurity& security) {
+  etcd::Api& api = parts_->own.api;
+  auto started = etcd::Gateway::Start(api.client().loop(), &api, security);
+  if (!started.ok()) return started.status();
+  parts_->gateway = *std::move(started);
+  port->set_etcd_http([&p = *parts_](int fd) {
+    // The port serves before the store has started; a call must not run until then.
+    p.started ? p.gateway->Take(fd) : service::TurnAway(fd);
+  });
+  return absl::OkStatus();
+}
+
+void StoreEtcd::CloseGateway() { parts_->gateway->Stop(); }
 
 void StoreEtcd::Start(grpc::ServerCompletionQueue* queue) {
   Parts& p = *parts_;
@@ -97,6 +117,7 @@ void StoreEtcd::Start(grpc::ServerCompletionQueue* queue) {
   p.own.calls.queue = queue;
   p.grpc->Accept(&p.own.calls, std::not_fn(of_keys));
   p.duty.Start();
+  p.started = true;
 }
 
 void StoreEtcd::Stop() {

@@ -5,6 +5,7 @@
 #include <memory>
 #include <vector>
 
+#include "server/daemon/grpc_port.h"
 #include "server/daemon/server_options.h"
 #include "server/daemon/store_services.h"
 
@@ -19,6 +20,11 @@ class StoreEtcd {
 
   // For the server, which runs before Start.
   grpc::Service* service();
+  // Starts the JSON gateway, which takes the HTTP/1 connections of `port` and runs their calls on
+  // the store's loop. Before the port serves.
+  absl::Status OpenGateway(GrpcPort* port, const service::PortSecurity& security);
+  // Closes the gateway's connections. After the port has stopped, and before the loops do.
+  void CloseGateway();
   // On the store's loop, whose queue is given: takes calls from now on.
   void Start(grpc::ServerCompletionQueue* queue);
   // Ends all calls. On the store's loop, before the other services and the node stop.

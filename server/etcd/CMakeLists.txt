@@ -19,3 +19,5 @@ kvd_library(kvd_etcd_services
   DEPS kvd_etcd_api kvd_services)
 target_compile_options(kvd_etcd_api PRIVATE ${KVD_BUILD_FAST})
 target_compile_options(kvd_etcd_services PRIVATE ${KVD_BUILD_FAST})
+
+add_subdirectory(gateway)
