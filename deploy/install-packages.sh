@@ -1,17 +1,18 @@
 #!/usr/bin/env bash
 # Installs the Debian packages that kvd needs, if any is missing.
 #
-#   deploy/install-packages.sh build|test|lint|bench|mrmpi|postgres|node|machines|sanitizers
+#   deploy/install-packages.sh build|test|lint|bench|mrmpi|postgres|patroni|node|machines|sanitizers
 #
 #   build                  what a release build and the quick start need
 #   test                   that, and what the tests need
 #   lint                   what tests/lint.sh needs, alone
 #   bench                  as test, and the peers to compare with
 #   mrmpi, postgres, node  a peer of jobs each, or what it runs on, alone
+#   patroni                what tests/long.sh patroni needs, alone
 #   machines               what tests/long.sh manual needs, alone
 #   sanitizers             as test, and clang with its tools
 #
-# Servers among them (prometheus, etcd, redis, postgresql) are wanted as programs: none is started as a service.
+# Servers among them (prometheus, etcd, redis, postgresql, patroni) are wanted as programs: none is started as a service.
 set -euo pipefail
 build=(g++ cmake ninja-build pkg-config ccache libgrpc++-dev libgrpc-dev protobuf-compiler-grpc
   protobuf-compiler libprotobuf-dev librocksdb-dev libabsl-dev prometheus-cpp-dev libcli11-dev
@@ -19,11 +20,13 @@ build=(g++ cmake ninja-build pkg-config ccache libgrpc++-dev libgrpc-dev protobu
   libsimdjson-dev libsnappy-dev libbz2-dev zlib1g-dev libssl-dev libre2-dev libc-ares-dev libjemalloc-dev libgflags-dev libhttp-parser-dev
   libcurl4-openssl-dev liblua5.4-dev liblzma-dev nlohmann-json3-dev libsystemd-dev dpkg-dev file wamerican procps curl)
 tests=(libgtest-dev libgmock-dev libbenchmark-dev python3 python3-grpcio python3-protobuf git prometheus
-  xz-utils zstd iproute2 nftables iptables strace e2fsprogs mount util-linux openssl)
-lint=(git clang-format clang-tidy shellcheck flake8)
-bench=(etcd-server redis-server redis-tools)
+  xz-utils zstd iproute2 nftables iptables strace e2fsprogs mount util-linux openssl
+  etcd-server etcd-client golang-go golang-etcd-server-dev python3-etcd3)
+lint=(git clang-format clang-tidy shellcheck flake8 golang-go)
+bench=(redis-server redis-tools)
 mrmpi=(g++ libmrmpi-dev libopenmpi-dev openmpi-bin)
 postgres=(postgresql-15)
+patroni=(postgresql-15 patroni python3-etcd)
 node=(nodejs npm)
 sanitizers=(clang-14 clang clang-format clang-tidy libclang-rt-14-dev llvm-14)
 case "${1:-}" in
@@ -33,10 +36,11 @@ case "${1:-}" in
   bench) wanted=("${build[@]}" "${tests[@]}" "${bench[@]}") ;;
   mrmpi) wanted=("${mrmpi[@]}") ;;
   postgres) wanted=("${postgres[@]}") ;;
+  patroni) wanted=("${patroni[@]}") ;;
   node) wanted=("${node[@]}") ;;
   machines) wanted=(debootstrap systemd-container python3-yaml) ;;
   sanitizers) wanted=("${build[@]}" "${tests[@]}" "${sanitizers[@]}") ;;
-  *) echo "usage: $0 build|test|lint|bench|mrmpi|postgres|node|machines|sanitizers" >&2; exit 2 ;;
+  *) echo "usage: $0 build|test|lint|bench|mrmpi|postgres|patroni|node|machines|sanitizers" >&2; exit 2 ;;
 esac
 missing=()
 for package in "${wanted[@]}"; do
@@ -67,7 +71,7 @@ rm -f "$log"
 # Nor at the next boot.
 for package in "${missing[@]}"; do
   case $package in
-    prometheus | redis-server) unit=$package ;;
+    prometheus | redis-server | patroni) unit=$package ;;
     etcd-server) unit=etcd ;;
     postgresql-15) unit=postgresql ;;
     *) continue ;;
