@@ -3,7 +3,7 @@
 #
 #   tests/lint.sh [format] [scripts] [tidy]
 #
-#   format    clang-format over the whole tree, in seconds
+#   format    clang-format and gofmt over the whole tree, in seconds
 #   scripts   shellcheck and flake8 over scripts that are new since the released version; whether the code that
 #             mutants replace is still there
 #   tidy      clang-tidy over C++ files that are new since then: about 20 s of processor time each. Uses the
@@ -29,7 +29,12 @@ has_released() {
   return 1
 }
 
-step_format() { git ls-files -z '*.cc' '*.h' | xargs -0 -n 50 -P "$(nproc)" clang-format --dry-run -Werror; }
+step_format() {
+  git ls-files -z '*.cc' '*.h' | xargs -0 -n 50 -P "$(nproc)" clang-format --dry-run -Werror || return
+  local differences
+  differences=$(git ls-files -z '*.go' | xargs -0 -r gofmt -d) || return
+  [ -z "$differences" ] || { echo "$differences"; return 1; }
+}
 
 step_scripts() {
   has_released || return 0
