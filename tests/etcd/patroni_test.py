@@ -1,0 +1,110 @@
+"""Patroni keeps two PostgreSQL servers in the stores, through the JSON gateway. The primary and
+the leading store are killed together; the replica takes over, and the old primary follows it."""
+import contextlib
+import json
+import os
+import pathlib
+import shutil
+import signal
+import subprocess
+import tempfile
+import unittest
+
+import cluster
+import ports
+from stores import run, until
+
+POSTGRES = pathlib.Path("/usr/lib/postgresql/15/bin")
+# PostgreSQL refuses to run as root.
+ACCOUNT = {"user": "postgres", "group": "postgres", "extra_groups": []} if os.getuid() == 0 else {}
+SECONDS = 180
+
+
+class Database(contextlib.ExitStack):
+    """One Patroni with its PostgreSQL."""
+
+    def __init__(self, name, endpoints):
+        super().__init__()
+        self.name, self.patroni = name, None
+        self.home = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory(prefix="patroni-")))
+        if ACCOUNT:
+            shutil.chown(self.home, ACCOUNT["user"])
+        self.port = self.enter_context(ports.pair())
+        self.callback(self.kill)
+        postgres, api = (f"127.0.0.1:{self.port + n}" for n in (0, 1))
+        (self.home / "patroni.yml").write_text(json.dumps({
+            "scope": "shop", "name": name, "etcd3": {"hosts": endpoints},
+            "restapi": {"listen": api, "connect_address": api}, "watchdog": {"mode": "off"},
+            "bootstrap": {
+                "dcs": {"ttl": 20, "loop_wait": 2, "retry_timeout": 8,
+                        "postgresql": {"use_pg_rewind": True}},
+                "initdb": ["no-sync", "data-checksums", {"auth": "trust"}]},
+            "postgresql": {
+                "listen": postgres, "connect_address": postgres, "bin_dir": str(POSTGRES),
+                "data_dir": f"{self.home}/data", "pgpass": f"{self.home}/pgpass",
+                "parameters": {"unix_socket_directories": str(self.home)},
+                "authentication": {"superuser": {"username": "postgres"},
+                                   "replication": {"username": "replicator"}}}}))
+
+    def start(self):
+        with open(self.home / "log", "a") as log:
+            self.patroni = subprocess.Popen(
+                ["/usr/bin/patroni", "patroni.yml"], cwd=self.home, stdout=log, stderr=log,
+                env={"PATH": "/usr/bin:/bin", "HOME": str(self.home)}, **ACCOUNT)
+
+    def kill(self):
+        """Ends both without a word to the stores: the leader's lease has to expire."""
+        if not self.patroni:
+            return
+        self.patroni.kill()
+        self.patroni.wait()
+        self.patroni = None
+        pid_file = self.home / "data/postmaster.pid"
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            os.kill(int(pid_file.read_text().split()[0]), signal.SIGQUIT)
+            until(lambda: not pid_file.exists())
+
+    def sql(self, statement):
+        return run(POSTGRES / "psql", "-XAtq", "-h", "127.0.0.1", "-p", self.port, "-U", "postgres",
+                   "-c", statement, code=None).strip()
+
+    def wait_for(self, statement, result):
+        try:
+            until(lambda: self.sql(statement) == result, SECONDS)
+        except AssertionError as error:
+            raise AssertionError((self.home / "log").read_text()[-5000:]) from error
+
+
+class FailOver(unittest.TestCase):
+    def test_the_replica_takes_over_while_a_store_is_down(self):
+        stores = self.enterContext(cluster.tested(3))
+        first, second = (self.enterContext(Database(name, stores.endpoints()))
+                         for name in ("first", "second"))
+        first.start()
+        first.wait_for("select pg_is_in_recovery()", "f")
+        second.start()
+        first.sql("create table sales as select 1 as amount")
+        second.wait_for("select sum(amount) from sales", "1")
+        self.assertEqual(self.primary(stores), "first")
+
+        leader = stores.leader()
+        stores.kill(leader)
+        first.kill()
+        second.wait_for("select pg_is_in_recovery()", "f")
+        self.assertEqual(self.primary(stores), "second")
+        second.sql("insert into sales values (2)")
+
+        stores.start(leader)
+        first.start()
+        first.wait_for("select sum(amount), pg_is_in_recovery() from sales", "3|t")
+        members = run("/usr/bin/patronictl", "-c", first.home / "patroni.yml", "list", "-f", "json",
+                      env=cluster.ENVIRONMENT)
+        self.assertEqual({one["Member"]: one["Role"] for one in json.loads(members)},
+                         {"first": "Replica", "second": "Leader"})
+
+    def primary(self, stores):
+        return until(lambda: stores.etcdctl("get", "/service/shop/leader")).split()[1]
+
+
+if __name__ == "__main__":
+    unittest.main()
