@@ -3,6 +3,7 @@
 # step that fails is named, and the others run on. About three hours on two cores.
 #
 #   tests/long.sh [seeds] [worlds] [jobs] [cores] [mutants] [nemesis] [kills] [places] [fuzz] [scale] [manual] [fetch]
+#                 [differential] [robustness] [clients] [patroni]
 #
 #   seeds     20,000 seeds of the simulated cluster, with the coverage that they must have
 #   worlds    5,000 seeds of clusters that look after themselves
@@ -16,9 +17,16 @@
 #   scale     the controller of 4,000 stores, 32,000 groups and 4,000,000 shards
 #   manual    deploy/README.md, with the packages, on minimal Debian machines
 #   fetch     a program that takes the SDK from this repository with FetchContent
+#
+# and of etcd's API:
+#
+#   differential  a million random requests get the same answers from etcd and from three stores
+#   robustness    300 faults under clients and watches, whose history is checked
+#   clients       npm's etcd3, and etcdctl check
+#   patroni       a fail-over of PostgreSQL while a store is down
 set -uo pipefail
 cd "$(dirname "$0")/.."
-case "${1:-}" in --help | -h) sed -n '2,19s/^# \{0,1\}//p' "$0"; exit 0 ;; esac
+case "${1:-}" in --help | -h) sed -n '2,26s/^# \{0,1\}//p' "$0"; exit 0 ;; esac
 bin=.build/tests/tests
 
 step_seeds() { $bin/sim/soak --seeds 20000; }
@@ -42,8 +50,14 @@ step_fetch() {
     cmake --build .build/fetched
 }
 step_fuzz() { FUZZ_SECONDS=300 tests/sanitizers.sh fuzz; }
+# Requests go one after the other, so the data is kept in memory, where a sync takes no time.
+step_differential() { TMPDIR=/dev/shm tests/etcd/run.sh differential --seeds 10 --requests 100000 --parallel 2; }
+step_robustness() { tests/etcd/run.sh robustness --seeds 10 --rounds 5; }
+step_clients() { deploy/install-packages.sh node && tests/etcd/run.sh node_client && tests/etcd/run.sh etcdctl_check; }
+step_patroni() { deploy/install-packages.sh patroni && tests/etcd/run.sh patroni; }
 
-[ $# -gt 0 ] || set -- seeds worlds jobs cores mutants nemesis kills places fuzz scale manual fetch
+[ $# -gt 0 ] || set -- seeds worlds jobs cores mutants nemesis kills places fuzz scale manual fetch \
+  differential robustness clients patroni
 failed=()
 for step in "$@"; do
   declare -F "step_$step" >/dev/null || { echo "$0: no step $step; see --help" >&2; exit 2; }
