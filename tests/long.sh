@@ -22,7 +22,7 @@
 #
 #   differential  a million random requests get the same answers from etcd and from three stores
 #   robustness    300 faults under clients and watches, whose history is checked
-#   clients       npm's etcd3, and etcdctl check
+#   clients       npm's etcd3, etcdctl check, and automatic compaction by revision
 #   patroni       a fail-over of PostgreSQL while a store is down
 set -uo pipefail
 cd "$(dirname "$0")/.."
@@ -53,7 +53,10 @@ step_fuzz() { FUZZ_SECONDS=300 tests/sanitizers.sh fuzz; }
 # Requests go one after the other, so the data is kept in memory, where a sync takes no time.
 step_differential() { TMPDIR=/dev/shm tests/etcd/run.sh differential --seeds 10 --requests 100000 --parallel 2; }
 step_robustness() { tests/etcd/run.sh robustness --seeds 10 --rounds 5; }
-step_clients() { deploy/install-packages.sh node && tests/etcd/run.sh node_client && tests/etcd/run.sh etcdctl_check; }
+step_clients() {
+  deploy/install-packages.sh node && tests/etcd/run.sh node_client && tests/etcd/run.sh etcdctl_check &&
+    KVD_TEST_LONG=1 tests/etcd/run.sh python_client
+}
 step_patroni() { deploy/install-packages.sh patroni && tests/etcd/run.sh patroni; }
 
 [ $# -gt 0 ] || set -- seeds worlds jobs cores mutants nemesis kills places fuzz scale manual fetch \

@@ -1,6 +1,7 @@
 """Debian's python3-etcd3 on three stores, and automatic compaction."""
 import io
 import itertools
+import os
 import unittest
 
 import etcd3
@@ -107,10 +108,10 @@ class AutomaticCompaction(unittest.TestCase):
         until(lambda: self.is_compacted(client, last - 1))
         self.assertEqual(client.get("k")[0], b"19")
 
-    @unittest.skipIf(cluster.ON_ETCD, "etcd compacts by revision every five minutes")
+    @unittest.skipUnless(os.environ.get("KVD_TEST_LONG"), "it takes five minutes, as with etcd")
     def test_by_revision(self):
         client, last = self.start("revision", "5")
-        until(lambda: self.is_compacted(client, last - 6))
+        until(lambda: self.is_compacted(client, last - 6), 400)
         self.assertFalse(self.is_compacted(client, last - 5))
 
 
