@@ -76,7 +76,8 @@ CALLS = [
     ("Auth.RoleRevokePermission", {"role": "reads", **PREFIX}, NOBODY),
     ("Import.Load", {}, NOBODY),
 ]
-REFUSALS = ("permission denied", "user name is empty", "invalid auth token")
+REFUSALS = {"permission denied": "PERMISSION_DENIED", "user name is empty": "INVALID_ARGUMENT",
+            "invalid auth token": "UNAUTHENTICATED"}
 
 
 def caller(side, token=None):
@@ -96,6 +97,14 @@ def outcome(one, method, request):
         return getattr(one.call(method, **request), "cancel_reason", "") or "OK"
     except grpc.RpcError as error:
         return f"{error.code().name}: {error.details()}"
+
+
+def with_code(text):
+    """etcd 3.4.23 refuses Lock, Election and Maintenance calls as UNKNOWN; kvd as any other."""
+    refusal = text.split(": ")[-1]
+    if text.startswith("UNKNOWN") and refusal in REFUSALS and not ON_ETCD:
+        return f"{REFUSALS[refusal]}: etcdserver: {refusal}"
+    return text
 
 
 def is_refusal(text):
@@ -169,7 +178,7 @@ class Auth(SideBySide):
         """etcd 3.4.23 lets anybody make several calls that kvd refuses."""
         want, got = (outcome(one, method, request) for one in (reference, tested))
         if allowed or is_refusal(want):
-            self.assertEqual(want, got)
+            self.assertEqual(with_code(want), got)
         if not ON_ETCD:
             self.assertEqual(is_refusal(got), not allowed, got)
 

@@ -41,8 +41,11 @@ func TestLockServicePassesTheLockOn(t *testing.T) {
 	f.equal(<-held, keyOf(1))
 	must(f.c.Revoke(f.ctx, clientv3.LeaseID(leases[1])))
 	f.equal(<-held, keyOf(2))
-	f.fails(errorOf(client.Lock(f.ctx, &lock.LockRequest{Name: name, Lease: leases[1]})),
-		status.Error(codes.Unknown, rpctypes.ErrLeaseNotFound.Error()))
+	want := rpctypes.ErrGRPCLeaseNotFound
+	if harness.OnEtcd { // etcd 3.4.23 loses the code in this service
+		want = status.Error(codes.Unknown, rpctypes.ErrLeaseNotFound.Error())
+	}
+	f.fails(errorOf(client.Lock(f.ctx, &lock.LockRequest{Name: name, Lease: leases[1]})), want)
 }
 
 func TestLockServiceForgetsWaitersThatAreGone(t *testing.T) {
