@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs what takes too long for every change, on what tests/run.sh has built. All steps, or those named; a
-# step that fails is named, and the others run on. About three hours on two cores.
+# step that fails is named, and the others run on. About four hours on two cores.
 #
 #   tests/long.sh [seeds] [worlds] [jobs] [cores] [mutants] [nemesis] [kills] [places] [fuzz] [scale] [manual] [fetch]
 #                 [differential] [robustness] [clients] [patroni]
