@@ -1,4 +1,4 @@
-// CRC-32C (Castagnoli), hardware-accelerated by ISA-L. Pure and thread-safe.
+// CRC-32C (Castagnoli), hardware-accelerated. Pure and thread-safe.
 #pragma once
 
 #include <cstdint>
