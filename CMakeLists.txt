@@ -155,6 +155,8 @@ function(kvd_link_statically TARGET)
   endwhile()
   list(TRANSFORM OWN REPLACE "(.+)" "$<TARGET_FILE:\\1>")
   target_link_options(${TARGET} PRIVATE -Wl,--as-needed)
+  # rocksdb::crc32c::Extend: see raft/rocks/fast_crc32c.h.
+  target_link_options(${TARGET} PRIVATE -Wl,--wrap=_ZN7rocksdb6crc32c6ExtendEjPKcm)
   target_link_libraries(${TARGET} PRIVATE -Wl,--start-group ${OWN} ${KVD_ARCHIVES} -Wl,--end-group
     ${KVD_JEMALLOC} bz2 gflags lz4 snappy zstd z cares re2 ssl crypto)
 endfunction()
