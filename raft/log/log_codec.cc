@@ -107,16 +107,18 @@ bool DecodeRecord(std::string_view bytes, GroupRecord* record) {
   return r.Done() && DecodeMeta(meta, record) && DecodeState(state, record);
 }
 
-std::string EncodeEntry(std::string_view key, const Entry& entry, Term previous) {
+std::string EncodeEntryHead(std::string_view key, const Entry& entry, Term previous) {
   std::string out;
-  out.reserve(entry.data.size() + 24);
   Writer w(&out);
   w.Varint(entry.term);
   w.Varint(previous);
   w.Byte(static_cast<uint8_t>(entry.type));
   w.Fixed32(EntryCrc(key, entry, previous));
-  w.Raw(entry.data);
   return out;
+}
+
+std::string EncodeEntry(std::string_view key, const Entry& entry, Term previous) {
+  return EncodeEntryHead(key, entry, previous).append(entry.data);
 }
 
 std::optional<Suspect> DecodeEntry(std::string_view key, std::string_view bytes) {

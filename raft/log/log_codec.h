@@ -46,6 +46,8 @@ bool DecodeState(std::string_view bytes, GroupRecord* record);
 bool DecodeRecord(std::string_view bytes, GroupRecord* record);
 
 std::string EncodeEntry(std::string_view key, const Entry& entry, Term previous);
+// The bytes of EncodeEntry that precede the entry's data.
+std::string EncodeEntryHead(std::string_view key, const Entry& entry, Term previous);
 // Empty if the bytes are damaged, or belong to another key.
 std::optional<Suspect> DecodeEntry(std::string_view key, std::string_view bytes);
 

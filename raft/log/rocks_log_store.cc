@@ -190,7 +190,9 @@ void RocksLogStore::AddEntries(rocksdb::WriteBatch& batch, const LogWrite& w, Gr
   Term previous = w.previous;
   for (const EntryPtr& entry : w.entries) {
     std::string key = EntryKey(w.group, entry->index);
-    batch.Put(key, EncodeEntry(key, *entry, previous));
+    std::string head = EncodeEntryHead(key, *entry, previous);
+    const rocksdb::Slice key_part = key, value_parts[] = {head, entry->data};
+    batch.Put(rocksdb::SliceParts(&key_part, 1), rocksdb::SliceParts(value_parts, 2));
     previous = entry->term;
   }
   stored.last = w.entries.back()->index;
