@@ -43,6 +43,8 @@ inline constexpr uint64_t kLogBufferBytes = 8 << 20;
 struct LogRoom {
   std::shared_ptr<rocksdb::SstFileManager> file_manager;
   std::shared_ptr<rocksdb::EventListener> listener;
+  // Flushed files may take so much of the disk while they wait for spare time (spare_time.h).
+  uint64_t uncompacted_bytes = 0;
 };
 
 struct LogStoreStats {

@@ -6,8 +6,10 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <set>
 #include <thread>
+#include <utility>
 
 #include "raft/runtime/mutex.h"
 
@@ -76,10 +78,19 @@ bool CanComeBack() {
 // Of one database.
 class SpareTimeListener : public rocksdb::EventListener {
  public:
+  explicit SpareTimeListener(int unread_buffers_max) : unread_buffers_max_(unread_buffers_max) {}
+
+  void NoteRead() {
+    // Nearly all reads end here, without a write to memory that the loops share.
+    if (reads_.load(std::memory_order_relaxed) >= kReadsMin || ++reads_ != kReadsMin) return;
+    MutexLock lock(&mutex_);
+    if (CompactionLags()) Threads().Raise(kCompactions);
+  }
+
   void OnMemTableSealed(const rocksdb::MemTableInfo& /*info*/) override {
     MutexLock lock(&mutex_);
     ++unflushed_;
-    ++since_compaction_;
+    ++uncompacted_;
     if (FlushLags()) Threads().Raise(kFlushes);
     if (CompactionLags()) Threads().Raise(kCompactions);
   }
@@ -100,34 +111,43 @@ class SpareTimeListener : public rocksdb::EventListener {
   void OnCompactionBegin(rocksdb::DB* /*db*/, const rocksdb::CompactionJobInfo& /*info*/) override {
     MutexLock lock(&mutex_);
     Threads().Begin(kCompactions, CompactionLags());
+    in_compaction_ = uncompacted_;
   }
   void OnCompactionCompleted(rocksdb::DB* /*db*/,
                              const rocksdb::CompactionJobInfo& /*info*/) override {
     MutexLock lock(&mutex_);
     Threads().End(kCompactions);
-    since_compaction_ = 0;
+    uncompacted_ -= std::exchange(in_compaction_, 0);
+    reads_ = 0;
   }
 
  private:
   bool FlushLags() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return unflushed_ > 1; }
   bool CompactionLags() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    return since_compaction_ >= kBuffersMax;
+    return uncompacted_ >= (reads_ >= kReadsMin ? kBuffersMax : unread_buffers_max_);
   }
 
+  const int unread_buffers_max_;
+  std::atomic<int> reads_ = 0;  // since a compaction ended, up to about kReadsMin
   Mutex mutex_;
-  // Buffers that are full: not flushed yet, of these in the flush under way, and since a compaction
-  // ended.
+  // Buffers that are full: not flushed yet, and of these in the flush under way; not compacted yet,
+  // and of these in the compaction under way.
   int unflushed_ ABSL_GUARDED_BY(mutex_) = 0;
   int in_flush_ ABSL_GUARDED_BY(mutex_) = 0;
-  int since_compaction_ ABSL_GUARDED_BY(mutex_) = 0;
+  int uncompacted_ ABSL_GUARDED_BY(mutex_) = 0;
+  int in_compaction_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace
 
-std::shared_ptr<rocksdb::EventListener> NewSpareTimeListener() {
+std::shared_ptr<rocksdb::EventListener> NewSpareTimeListener(int unread_buffers_max) {
   static const bool can_come_back = CanComeBack();
   if (!can_come_back) return nullptr;
-  return std::make_shared<SpareTimeListener>();
+  return std::make_shared<SpareTimeListener>(unread_buffers_max);
+}
+
+void NoteRead(rocksdb::EventListener* listener) {
+  static_cast<SpareTimeListener*>(listener)->NoteRead();
 }
 
 Hurry::Hurry() { Threads().AddHurry(1); }

@@ -4,13 +4,18 @@
 // is free.
 //
 // What lags is hurried: a flush when the next buffer is full before it is done, a compaction when
-// kBuffersMax buffers have filled up since the last one was. So what waits is bounded on a machine
-// that has no time left, as without. Where the system does not let a thread come back from
-// SCHED_IDLE (it takes root, CAP_SYS_NICE or an RLIMIT_NICE of 20), nothing is done at all.
+// kBuffersMax buffers wait for one. So what waits is bounded on a machine that has no time left, as
+// without. Where the system does not let a thread come back from SCHED_IDLE (it takes root,
+// CAP_SYS_NICE or an RLIMIT_NICE of 20), nothing is done at all.
+//
+// Flushed files slow down reads only. While a database is not read, as in a restore or an import,
+// more of them may wait: one large compaction rewrites less than several small ones.
 //
 // Thread-safe. RocksDB's threads belong to the process, and so does what is known of them.
 #pragma once
 
+#include <algorithm>
+#include <cstdint>
 #include <memory>
 
 namespace rocksdb {
@@ -20,9 +25,20 @@ class EventListener;
 namespace kvd::raft {
 
 inline constexpr int kBuffersMax = 8;  // twice of what a compaction begins with
+inline constexpr int kUnreadBuffersMax = 32;
+// A database counts as read once it had so many reads since its last compaction.
+inline constexpr int kReadsMin = 256;
+
+// How many buffers of an unread database may wait for a compaction, in `disk_bytes` of room.
+inline int UnreadBuffersIn(uint64_t disk_bytes, uint64_t buffer_bytes) {
+  return static_cast<int>(
+      std::clamp<uint64_t>(disk_bytes / buffer_bytes, kBuffersMax, kUnreadBuffersMax));
+}
 
 // For the options of one database. Nothing if a thread could not come back.
-std::shared_ptr<rocksdb::EventListener> NewSpareTimeListener();
+std::shared_ptr<rocksdb::EventListener> NewSpareTimeListener(int unread_buffers_max = kBuffersMax);
+// Counts a read of the database. Requires: NewSpareTimeListener made `listener`.
+void NoteRead(rocksdb::EventListener* listener);
 
 // While one lives, nothing has to wait for spare time: somebody waits for a flush, or for the end.
 class Hurry {

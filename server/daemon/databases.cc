@@ -94,8 +94,9 @@ absl::Status Databases::OpenLog() {
   // A store that bootstraps writes PEERS, with itself as the only voter, before it serves anybody.
   bool member = identity.state == StoreIdentity::State::kReady ||
                 (identity.state == StoreIdentity::State::kBootstrapping && files_->peers());
-  auto log = raft::RocksLogStore::Open(files_->directory().raft_path(), Die,
-                                       {compactions_.file_manager(), compactions_.listener()});
+  auto log = raft::RocksLogStore::Open(
+      files_->directory().raft_path(), Die,
+      {compactions_.file_manager(), compactions_.listener(), marks_.low_water_bytes / 4});
   std::string why;
   if (!log.ok()) {
     if (!member || !absl::IsDataLoss(log.status())) return log.status();
@@ -141,6 +142,7 @@ absl::Status Databases::OpenEngine() {
   uint64_t room = marks_.low_water_bytes + marks_.reserve_bytes - marks_.floor_bytes * 5 / 4;
   engine.overlap_bytes = std::min(room / 3, 25 * engine.file_bytes);
   engine.compaction_room = &compactions_;
+  engine.uncompacted_bytes = marks_.low_water_bytes / 2;
   engine.safe_point = [](const storage::Engine& e, GroupId group) {
     auto bytes = e.GetPersisted(shard::SafePointKey(group));
     if (!bytes.ok()) return Timestamp();

@@ -133,8 +133,9 @@ absl::StatusOr<std::unique_ptr<RocksEngine>> RocksEngine::Open(const std::string
     rocks.sst_file_manager = options.compaction_room->file_manager();
     rocks.listeners.push_back(options.compaction_room->listener());
   }
-  if (auto spare_time = raft::NewSpareTimeListener())
-    rocks.listeners.push_back(std::move(spare_time));
+  engine->spare_time_ = raft::NewSpareTimeListener(
+      raft::UnreadBuffersIn(options.uncompacted_bytes, options.write_buffer_bytes));
+  if (engine->spare_time_ != nullptr) rocks.listeners.push_back(engine->spare_time_);
   rocksdb::DB* raw = nullptr;
   rocksdb::Status opened = rocksdb::DB::Open(rocks, directory, &raw);
   if (!opened.ok()) return ConvertOpen(opened);
@@ -189,6 +190,7 @@ std::unique_ptr<Iterator> RocksEngine::NewPrefixIterator(const IterateOptions& o
 }
 
 std::unique_ptr<Iterator> RocksEngine::NewIterator(const IterateOptions& options) const {
+  if (options.fill_cache && spare_time_ != nullptr) raft::NoteRead(spare_time_.get());
   if (options.one_prefix && options.fill_cache) return NewPrefixIterator(options);
   return NewRocksIterator(db_.get(), filter_factory_->files(), nullptr, options);
 }

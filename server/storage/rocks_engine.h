@@ -38,6 +38,8 @@ struct RocksEngineOptions {
   size_t overlap_bytes = 0;
   // Bounds compactions; may be null. Outlives the engine.
   const CompactionRoom* compaction_room = nullptr;
+  // Flushed files may take so much of the disk while nobody reads (raft/rocks/spare_time.h).
+  uint64_t uncompacted_bytes = 0;
   // Told, on any thread, that a flush or compaction found the disk full: nothing is flushed from
   // there.
   std::function<void(const std::string&)> on_full_disk;
@@ -103,6 +105,7 @@ class RocksEngine : public Engine {
   const std::shared_ptr<std::atomic<uint64_t>> loop_reads_ =
       std::make_shared<std::atomic<uint64_t>>();
   const std::shared_ptr<raft::DatabaseLoad> load_ = std::make_shared<raft::DatabaseLoad>();
+  std::shared_ptr<rocksdb::EventListener> spare_time_;  // may be null
   std::unique_ptr<rocksdb::DB> db_;
   // An iterator that is kept for the next look-up of one key, and how often its loop has written
   // since.

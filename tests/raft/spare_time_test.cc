@@ -61,6 +61,34 @@ TEST_F(SpareTimeTest, ACompactionIsHurriedWhenMuchWasFlushedSinceTheLastOne) {
   EXPECT_EQ(sched_getscheduler(0), SCHED_IDLE);
 }
 
+TEST_F(SpareTimeTest, MoreBuffersWaitWhileNobodyReads) {
+  auto unread = NewSpareTimeListener(kUnreadBuffersMax);
+  unread->OnCompactionBegin(nullptr, compaction_);
+  for (int i = 1; i < kUnreadBuffersMax; ++i) unread->OnMemTableSealed(rocksdb::MemTableInfo());
+  EXPECT_EQ(sched_getscheduler(0), SCHED_IDLE);
+  unread->OnMemTableSealed(rocksdb::MemTableInfo());
+  EXPECT_EQ(sched_getscheduler(0), SCHED_OTHER);
+  // All of them came after this compaction began.
+  unread->OnCompactionCompleted(nullptr, compaction_);
+  unread->OnCompactionBegin(nullptr, compaction_);
+  EXPECT_EQ(sched_getscheduler(0), SCHED_OTHER);
+}
+
+TEST_F(SpareTimeTest, ReadsHurryACompactionThatWaited) {
+  auto unread = NewSpareTimeListener(kUnreadBuffersMax);
+  unread->OnCompactionBegin(nullptr, compaction_);
+  for (int i = 0; i < kBuffersMax; ++i) unread->OnMemTableSealed(rocksdb::MemTableInfo());
+  for (int i = 1; i < kReadsMin; ++i) NoteRead(unread.get());
+  EXPECT_EQ(sched_getscheduler(0), SCHED_IDLE);
+  NoteRead(unread.get());
+  EXPECT_EQ(sched_getscheduler(0), SCHED_OTHER);
+}
+
+TEST(UnreadBuffersIn, ASmallDiskGetsNoMoreThanADatabaseThatIsRead) {
+  EXPECT_EQ(UnreadBuffersIn(50 << 20, 16 << 20), kBuffersMax);
+  EXPECT_EQ(UnreadBuffersIn(1 << 30, 16 << 20), kUnreadBuffersMax);
+}
+
 TEST_F(SpareTimeTest, NothingWaitsWhileSomebodyIsInAHurry) {
   listener_->OnCompactionBegin(nullptr, compaction_);
   EXPECT_EQ(sched_getscheduler(0), SCHED_IDLE);
