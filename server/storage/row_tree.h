@@ -69,6 +69,8 @@ class RowTree {
   void SetLeast(Inner& inner, Row row);
   void Split(Inner& parent, uint32_t slot, const Target& target);
   void GrowRoot();
+  bool FollowsLast(const Target& target) const;
+  Node* DescendFor(Row row, const Target& target);
 
   const Compare& compare_;
   const std::function<char*(size_t)> allocate_;
@@ -76,6 +78,12 @@ class RowTree {
   std::atomic<Node*> root_;
   std::atomic<uint64_t> rows_ = 0;
   Node* first_leaf_;  // splits leave it where it is
+  // Of the writer: the place of the last row that it inserted, and whether that row came right
+  // behind the one before it, as the rows of a sorted load do.
+  Node* last_leaf_ = nullptr;
+  uint32_t last_slot_ = 0;
+  Row last_row_ = nullptr;
+  bool in_run_ = false;
 };
 
 struct RowTree::Position {

@@ -107,10 +107,20 @@ void RowTree::GrowRoot() {
   root_.store(root, std::memory_order_release);
 }
 
-void RowTree::Insert(Row row) {
-  Target target(KeyOf(row));
-  uint64_t version = version_.load(std::memory_order_relaxed);
-  version_.store(version + 1, std::memory_order_release);
+// Whether the target belongs right behind the last row, in a leaf that has room. Equal user keys
+// are left to the search.
+bool RowTree::FollowsLast(const Target& target) const {
+  uint32_t count = last_leaf_->count.Get();
+  if (count == kSlots || UserKey(KeyOf(last_row_)).compare(target.user_key()) >= 0) return false;
+  bool at_end = last_slot_ + 1 == count;
+  const Node* leaf = at_end ? last_leaf_->next.Get() : last_leaf_;
+  if (leaf == nullptr) return true;
+  return target.user_key().compare(UserKey(KeyOf(leaf->rows[at_end ? 0 : last_slot_ + 1].Get()))) <
+         0;
+}
+
+// The leaf in which the row belongs. Splits the full nodes on the way.
+RowTree::Node* RowTree::DescendFor(Row row, const Target& target) {
   if (root_.load(std::memory_order_relaxed)->count.Get() == kSlots) GrowRoot();
   Node* node = root_.load(std::memory_order_relaxed);
   while (node->is_inner) {
@@ -124,8 +134,22 @@ void RowTree::Insert(Row row) {
     }
     node = inner.children[slot].Get();
   }
-  FitPrefix(*node, target.user_key());
-  Place(*node, CountLess(*node, target), row, nullptr);
+  return node;
+}
+
+void RowTree::Insert(Row row) {
+  Target target(KeyOf(row));
+  uint64_t version = version_.load(std::memory_order_relaxed);
+  version_.store(version + 1, std::memory_order_release);
+  bool follows = in_run_ && FollowsLast(target);
+  Node* leaf = follows ? last_leaf_ : DescendFor(row, target);
+  FitPrefix(*leaf, target.user_key());
+  uint32_t slot = follows ? last_slot_ + 1 : CountLess(*leaf, target);
+  Place(*leaf, slot, row, nullptr);
+  in_run_ = slot > 0 && leaf->rows[slot - 1].Get() == last_row_;
+  last_leaf_ = leaf;
+  last_slot_ = slot;
+  last_row_ = row;
   version_.store(version + 2, std::memory_order_release);
   rows_.store(rows_.load(std::memory_order_relaxed) + 1, std::memory_order_relaxed);
 }

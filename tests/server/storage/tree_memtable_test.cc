@@ -118,6 +118,18 @@ class TreeMemtableTest : public testing::TestWithParam<Shape> {
   const std::unique_ptr<DB> plain_ = Open(scratch_.path() + "/plain", false);
 };
 
+// As imports write: runs that end, begin anew, and run into each other's keys.
+TEST_P(TreeMemtableTest, HoldsRunsOfAscendingKeys) {
+  Random random(GetParam().name[0]);
+  for (int run = 0; run < 100; ++run) {
+    uint64_t number = random.Below(10'000), step = 1 + random.Below(3);
+    for (uint64_t left = random.Below(300); left > 0; --left, number += step)
+      Put(absl::StrCat(GetParam().prefix, absl::Hex(number, absl::kZeroPad4)), "value");
+    CompareAt(absl::StrCat(GetParam().prefix, absl::Hex(number - step, absl::kZeroPad4)));
+  }
+  CompareAll(nullptr, nullptr);
+}
+
 TEST_P(TreeMemtableTest, HoldsWhatRocksDbsOwnHolds) {
   Random random(GetParam().name[0]);
   std::vector<std::string> keys;
