@@ -70,9 +70,21 @@ void AppendTimestamp(std::string* prefix, Timestamp timestamp) {
 }
 
 std::string VersionKey(GroupId group, std::string_view user_key, Timestamp timestamp) {
-  std::string out = VersionsPrefix(group, user_key);
-  AppendTimestamp(&out, timestamp);
+  std::string out;
+  out.reserve(kSpacePrefixBytes + user_key.size() + 2 + kTimestampBytes);
+  AssignVersionKey(group, user_key, timestamp, &out);
   return out;
+}
+
+void AssignVersionKey(GroupId group, std::string_view user_key, Timestamp timestamp,
+                      std::string* out) {
+  KVD_CHECK(group.value() <= kGroupIdMax);
+  out->clear();
+  Writer writer(out);
+  writer.Fixed32(static_cast<uint32_t>(group.value()));
+  writer.Byte(static_cast<uint8_t>(Space::kVersions));
+  AppendEscaped(out, user_key);
+  AppendTimestamp(out, timestamp);
 }
 
 std::pair<std::string, std::string> VersionBounds(GroupId group, const KeyRange& range) {
@@ -91,9 +103,13 @@ bool IsStagedKey(std::string_view engine_key) { return IsKeyOf(Space::kStaged, e
 
 GroupId GroupOf(std::string_view engine_key) { return GroupId(Reader(engine_key).Fixed32()); }
 
+bool AssignUserKey(std::string_view version_key, std::string* out) {
+  return IsVersionKey(version_key) && Unescape(version_key, out);
+}
+
 std::optional<std::string> UserKeyOf(std::string_view version_key) {
   std::string key;
-  if (!IsVersionKey(version_key) || !Unescape(version_key, &key)) return std::nullopt;
+  if (!AssignUserKey(version_key, &key)) return std::nullopt;
   return key;
 }
 

@@ -40,6 +40,9 @@ std::string MetaKey(GroupId group, std::string_view name);
 std::string VersionsPrefix(GroupId group, std::string_view user_key);
 void AppendTimestamp(std::string* prefix, Timestamp timestamp);
 std::string VersionKey(GroupId group, std::string_view user_key, Timestamp timestamp);
+// The same into `out`, whose memory is used again.
+void AssignVersionKey(GroupId group, std::string_view user_key, Timestamp timestamp,
+                      std::string* out);
 
 // The engine's bounds [first, second) for a range of user keys.
 std::pair<std::string, std::string> VersionBounds(GroupId group, const KeyRange& range);
@@ -65,5 +68,7 @@ bool IsVersionKey(std::string_view engine_key);
 GroupId GroupOf(std::string_view engine_key);
 // Empty if the escape is malformed.
 std::optional<std::string> UserKeyOf(std::string_view version_key);
+// The same into `out`, whose memory is used again. False if the escape is malformed.
+bool AssignUserKey(std::string_view version_key, std::string* out);
 
 }  // namespace kvd::storage

@@ -128,17 +128,19 @@ MvccReader::Scanned MvccReader::ScanForward(const ScanOptions& options, const Ro
   std::tie(iterate.lower, iterate.upper) = VersionBounds(group_, options.range);
   iterate.fill_cache = options.fill_cache;
   auto it = view_->NewIterator(iterate);
+  std::string user_key;
   std::string done_prefix;   // of the key that is decided already
   std::string first_prefix;  // not given back: who goes on there would get no further
   int skipped = 0;
   uint64_t dead = 0;
   for (it->Seek(iterate.lower); it->Valid();) {
-    std::string_view prefix = PrefixOf(it->key());
+    std::string_view key = it->key();
+    std::string_view prefix = PrefixOf(key);
     if (*examined == 0) first_prefix = prefix;
     if (++*examined > options.examined_max && options.examined_max != 0 && prefix != done_prefix &&
         prefix != first_prefix) {
-      auto here = UserKeyOf(it->key());
-      if (!here) return Malformed(it->key());
+      auto here = UserKeyOf(key);
+      if (!here) return Malformed(key);
       return here;
     }
     if (prefix == done_prefix) {
@@ -152,7 +154,7 @@ MvccReader::Scanned MvccReader::ScanForward(const ScanOptions& options, const Ro
       continue;
     }
     skipped = 0;
-    Timestamp timestamp = TimestampOf(it->key());
+    Timestamp timestamp = TimestampOf(key);
     if (timestamp > options.at) {
       std::string sought(prefix);
       AppendTimestamp(&sought, options.at);
@@ -160,16 +162,15 @@ MvccReader::Scanned MvccReader::ScanForward(const ScanOptions& options, const Ro
       continue;
     }
     auto version = DecodeVersion(it->value());
-    auto user_key = UserKeyOf(it->key());
-    if (!version || !user_key) return Malformed(it->key());
+    if (!version || !AssignUserKey(key, &user_key)) return Malformed(key);
     if (version->kind != VersionKind::kOutcome) {
       done_prefix = prefix;
       if (version->IsLiveAt(options.at)) {
-        absl::Status sum = CheckSum(*user_key, *version);
+        absl::Status sum = CheckSum(user_key, *version);
         if (!sum.ok()) return sum;
-        if (!row(*user_key, timestamp, *version)) return std::nullopt;
+        if (!row(user_key, timestamp, *version)) return std::nullopt;
       } else if (timestamp > options.safe_point || !IsDead(*version, options.safe_point)) {
-        if (options.dead_max != 0 && ++dead > options.dead_max) return user_key;
+        if (options.dead_max != 0 && ++dead > options.dead_max) return std::optional(user_key);
       }
     }
     it->Next();
