@@ -273,7 +273,7 @@ absl::StatusOr<WriteFailure> Executor::Plan(const Command& command, const Operat
   Planned plan;
   plan.key = op.key;
   if (op.type == Operation::Type::kPut) {
-    plan.value = op.value;
+    plan.given = &op.value;
     plan.crc32c = op.crc32c;
     plan.expiry = ExpiryFor(command, op.ttl_ms, timestamp);
     planned->push_back(std::move(plan));
@@ -319,6 +319,8 @@ absl::StatusOr<BranchVote> Executor::PlanAll(const Command& command,
                                              Timestamp timestamp,
                                              std::vector<Planned>* planned) const {
   BranchVote vote;
+  vote.items.reserve(operations.size());
+  planned->reserve(operations.size());
   for (const Operation& op : operations) {
     OperationResult item;
     auto failure = Plan(command, op, timestamp, planned, &item);
@@ -342,7 +344,7 @@ storage::Version Executor::VersionOf(Planned* planned, const storage::WriterId& 
   version.expiry = planned->expiry;
   version.stamp = planned->stamp;
   version.crc32c = planned->crc32c;
-  version.value = std::move(planned->value);
+  version.value = planned->given != nullptr ? *planned->given : planned->value;
   return version;
 }
 
@@ -376,7 +378,8 @@ void Executor::Commit(const Command& command, Timestamp timestamp, std::vector<P
 void Executor::PutVersion(const std::string& key, Timestamp timestamp,
                           const storage::Version& version) {
   std::string encoded = storage::Encode(version);
-  batch_->Put(storage::VersionKey(group_, key, timestamp), encoded);
+  storage::AssignVersionKey(group_, key, timestamp, &version_key_);
+  batch_->Put(version_key_, encoded);
   if (!recent_->empty()) recent_->Note(key, timestamp);
   const ShardDescriptor* shard = load_ != nullptr ? meta_->shards.At(key) : nullptr;
   if (shard != nullptr) load_->NoteWrite(shard->id, key, key.size() + encoded.size());

@@ -55,6 +55,8 @@ class Executor {
  private:
   struct Planned {
     std::string key;
+    // Not null: the value is this one of the command's, which outlives the plan.
+    const std::string* given = nullptr;
     storage::VersionKind kind = storage::VersionKind::kValue;
     std::string value;
     uint32_t crc32c = 0;
@@ -112,7 +114,7 @@ class Executor {
   void Commit(const Command& command, Timestamp timestamp, std::vector<Planned> planned,
               const Outcome& outcome);
   static CommandResult Whole(const Command& command, CommandResult known);
-  // Takes the planned value with it.
+  // Views the planned value.
   static storage::Version VersionOf(Planned* planned, const storage::WriterId& writer);
   void PutVersion(const std::string& key, Timestamp timestamp, const storage::Version& version);
   void NoteDeath(Timestamp at);
@@ -127,6 +129,7 @@ class Executor {
   storage::RowCache* const rows_;
   RecentWrites* const recent_;
   ShardLoad* const load_;
+  std::string version_key_;  // of PutVersion, which uses its memory again
   Timestamp first_death_ = kTimestampMax;
   Timestamp last_death_;
   bool ends_by_timestamp_ = false;
