@@ -146,6 +146,15 @@ RequestItem BatchItem(const std::vector<Operation>& operations, const WriteOptio
   return item;
 }
 
+RequestItem BatchPieceItem(const std::vector<Operation>& operations,
+                           const std::vector<size_t>& positions) {
+  RequestItem item;
+  auto* out = item.mutable_batch()->mutable_operations();
+  out->Reserve(static_cast<int>(positions.size()));
+  for (size_t position : positions) FillOperation(operations[position], out->Add());
+  return item;
+}
+
 absl::StatusOr<WriteResult> WriteAnswer(const absl::StatusOr<ResponseItem>& answer) {
   if (!answer.ok()) return answer.status();
   return ToResult(answer->write());
@@ -180,6 +189,7 @@ absl::StatusOr<BatchResult> BatchAnswer(const absl::StatusOr<ResponseItem>& answ
   BatchResult result;
   result.conditions_held = answer->batch().conditions_held();
   result.version = answer->batch().version();
+  result.items.reserve(answer->batch().items_size());
   for (const auto& in : answer->batch().items()) {
     WriteResult& out = result.items.emplace_back();
     out.version = result.version;

@@ -18,6 +18,9 @@ RequestItem IncrementItem(std::string_view key, int64_t delta, const WriteOption
 RequestItem MultiGetItem(const std::vector<std::string>& keys, const ReadOptions& options);
 RequestItem BatchItem(const std::vector<Operation>& operations, const WriteOptions& options,
                       const std::vector<Operation>& otherwise);
+// A batch without conditions, of the operations at these positions.
+RequestItem BatchPieceItem(const std::vector<Operation>& operations,
+                           const std::vector<size_t>& positions);
 
 // What a call answers; values are checked against their checksums: DATA_LOSS if one does not match.
 absl::StatusOr<WriteResult> WriteAnswer(const absl::StatusOr<ResponseItem>& answer);

@@ -40,10 +40,8 @@ void SplitBatch::Locate(const std::string& key) {
 
 void SplitBatch::Send(Piece piece) {
   ++running_;
-  std::vector<Operation> operations;
-  operations.reserve(piece.size());
-  for (size_t i : piece) operations.push_back(operations_[i]);
-  session_->Submit(BatchItem(operations, {}, {}), loop_->Now() + step_,
+  RequestItem item = BatchPieceItem(operations_, piece);
+  session_->Submit(std::move(item), loop_->Now() + step_,
                    [self = shared_from_this(), piece = std::move(piece)](const auto& answer) {
                      self->OnAnswer(piece, answer);
                    });
