@@ -4,7 +4,9 @@
 #include <unistd.h>
 #include <zstd.h>
 
+#include <deque>
 #include <fstream>
+#include <future>
 
 #include "absl/strings/str_cat.h"
 #include "proto/bytes.h"
@@ -18,6 +20,8 @@ namespace {
 constexpr size_t kHeadBytes = 8;
 // Above the largest answer of a store.
 constexpr size_t kFrameBytesMax = 64 << 20;
+// Other threads unpack and check so many frames at a time, ahead of the rows' taker.
+constexpr size_t kFramesAhead = 3;
 
 std::string DataPath(const Link& link) { return link.path + "/DATA"; }
 
@@ -30,21 +34,36 @@ absl::Status CheckValues(const Rows& rows) {
   return absl::OkStatus();
 }
 
-bool ReadFrame(std::istream& in, std::string* frame, Rows* rows) {
-  frame->resize(kHeadBytes);
-  if (!in.read(frame->data(), kHeadBytes)) return false;
-  Reader head(*frame);
-  uint32_t size = head.Fixed32();
-  uint32_t crc = head.Fixed32();
-  if (size > kFrameBytesMax) return false;
-  frame->resize(kHeadBytes + size);
-  char* packed = frame->data() + kHeadBytes;
-  if (!in.read(packed, size) || Crc32c({packed, size}) != crc) return false;
-  uint64_t plain_bytes = ZSTD_getFrameContentSize(packed, size);
-  if (plain_bytes > kFrameBytesMax) return false;
+// Empty if the file ends in the frame, or its size is beyond the limit.
+std::string ReadFrame(std::istream& in) {
+  std::string frame(kHeadBytes, '\0');
+  if (!in.read(frame.data(), kHeadBytes)) return "";
+  uint32_t size = Reader(frame).Fixed32();
+  if (size > kFrameBytesMax) return "";
+  frame.resize(kHeadBytes + size);
+  if (!in.read(frame.data() + kHeadBytes, size)) return "";
+  return frame;
+}
+
+struct UnpackedFrame {
+  google::protobuf::Arena arena;
+  Rows* rows = google::protobuf::Arena::CreateMessage<Rows>(&arena);
+};
+
+// Null if the frame is empty or damaged.
+std::unique_ptr<UnpackedFrame> UnpackFrame(const std::string& frame) {
+  Reader reader(frame);
+  uint32_t size = reader.Fixed32();
+  uint32_t crc = reader.Fixed32();
+  std::string_view packed = reader.Raw(size);
+  if (!reader.Done() || Crc32c(packed) != crc) return nullptr;
+  uint64_t plain_bytes = ZSTD_getFrameContentSize(packed.data(), size);
+  if (plain_bytes > kFrameBytesMax) return nullptr;
   std::string plain(plain_bytes, '\0');
-  return ZSTD_decompress(plain.data(), plain.size(), packed, size) == plain.size() &&
-         rows->ParseFromString(plain) && CheckValues(*rows).ok();
+  auto out = std::make_unique<UnpackedFrame>();
+  bool whole = ZSTD_decompress(plain.data(), plain.size(), packed.data(), size) == plain.size() &&
+               out->rows->ParseFromString(plain) && CheckValues(*out->rows).ok();
+  return whole ? std::move(out) : nullptr;
 }
 
 }  // namespace
@@ -99,15 +118,23 @@ absl::Status ReadRows(const Link& link, const std::function<absl::Status(Row&)>&
   if (!link.damage.ok()) return link.damage;
   std::ifstream in(DataPath(link), std::ios::binary);
   if (!in) return absl::DataLossError(FileError(DataPath(link)).message());
-  std::string frame;
-  Rows rows;
+  std::deque<std::pair<uint64_t, std::future<std::unique_ptr<UnpackedFrame>>>> ahead;  // by offset
   uint32_t crc = 0;
-  for (uint64_t at = 0; at < link.manifest.bytes(); at += frame.size()) {
-    if (!ReadFrame(in, &frame, &rows))
-      return absl::DataLossError(
-          absl::StrCat(DataPath(link), " is damaged or cut off in the frame at byte ", at));
-    crc = Crc32c(frame, crc);
-    for (Row& row : *rows.mutable_rows()) {
+  for (uint64_t at = 0; at < link.manifest.bytes() || !ahead.empty();) {
+    if (at < link.manifest.bytes() && ahead.size() < kFramesAhead) {
+      std::string frame = ReadFrame(in);
+      crc = Crc32c(frame, crc);
+      uint64_t next = frame.empty() ? link.manifest.bytes() : at + frame.size();
+      ahead.emplace_back(at, std::async(UnpackFrame, std::move(frame)));
+      at = next;
+      continue;
+    }
+    std::unique_ptr<UnpackedFrame> unpacked = ahead.front().second.get();
+    if (unpacked == nullptr)
+      return absl::DataLossError(absl::StrCat(
+          DataPath(link), " is damaged or cut off in the frame at byte ", ahead.front().first));
+    ahead.pop_front();
+    for (Row& row : *unpacked->rows->mutable_rows()) {
       absl::Status taken = take(row);
       if (!taken.ok()) return taken;
     }
