@@ -97,6 +97,7 @@ absl::Status ClusterReader::ReadLocal(const Local& local, Timestamp at,
   options.range = local.range;
   options.at = at;
   options.fill_cache = false;
+  options.bulk = true;
   absl::Status given;
   auto row = [&](const std::string& key, Timestamp, const storage::Version& version) {
     given = batch->Add(key, version.value);

@@ -33,6 +33,8 @@ struct IterateOptions {
   // answer. Each key sought must be whole, with its timestamp.
   bool one_prefix = false;
   bool fill_cache = true;
+  // A hint for a snapshot: many rows are read, by Seek and Next alone, and not on a loop.
+  bool bulk = false;
 };
 
 // key() and value() are valid until the iterator moves.

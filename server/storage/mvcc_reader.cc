@@ -127,6 +127,7 @@ MvccReader::Scanned MvccReader::ScanForward(const ScanOptions& options, const Ro
   IterateOptions iterate;
   std::tie(iterate.lower, iterate.upper) = VersionBounds(group_, options.range);
   iterate.fill_cache = options.fill_cache;
+  iterate.bulk = options.bulk;
   auto it = view_->NewIterator(iterate);
   std::string user_key;
   std::string done_prefix;   // of the key that is decided already

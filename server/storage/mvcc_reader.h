@@ -35,6 +35,7 @@ struct ScanOptions {
   Timestamp at;
   bool reverse = false;
   bool fill_cache = true;
+  bool bulk = false;  // see IterateOptions
   // Ends the scan after this many versions were looked at, live or not, but not within its first
   // key; 0: no bound. How many there are differs between replicas: never for what must be the same
   // on all.

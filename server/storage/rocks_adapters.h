@@ -23,6 +23,7 @@
 #include "server/storage/engine.h"
 #include "server/storage/gc_filter.h"
 #include "server/storage/mvcc_key.h"
+#include "server/storage/unflushed_deletes.h"
 
 namespace kvd::storage {
 
@@ -75,11 +76,16 @@ class RocksBatch : public WriteBatch {
  public:
   void Reserve(size_t bytes) override { batch = rocksdb::WriteBatch(bytes); }
   void Put(std::string_view key, std::string_view value) override { batch.Put(S(key), S(value)); }
-  void Delete(std::string_view key) override { batch.Delete(S(key)); }
+  void Delete(std::string_view key) override {
+    batch.Delete(S(key));
+    deletes_versions = deletes_versions || MayHoldVersions(key, key);
+  }
   void DeleteRange(std::string_view begin, std::string_view end) override {
     batch.DeleteRange(S(begin), S(end));
+    deletes_versions = deletes_versions || MayHoldVersions(begin, end);
   }
   rocksdb::WriteBatch batch;
+  bool deletes_versions = false;
 };
 
 class RocksGcFilter : public rocksdb::CompactionFilter {

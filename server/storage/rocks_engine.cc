@@ -91,7 +91,7 @@ absl::StatusOr<std::unique_ptr<RocksEngine>> RocksEngine::Open(const std::string
   // Two wait, one takes in what is written (database_load.h). From four that wait on RocksDB would
   // slow writes down.
   rocks.max_write_buffer_number = 5;
-  rocks.listeners.push_back(engine->load_);
+  rocks.listeners = {engine->load_, engine->deletes_};
   rocks.target_file_size_base = options.file_bytes;
   rocks.max_compaction_bytes = options.overlap_bytes;
   // What flushed files are compacted into, at most: that has to fit on a small disk too.
@@ -206,11 +206,15 @@ absl::Status RocksEngine::Write(WriteBatch& batch) {
   if (mine != nullptr && ++mine->writes_since > kWritesWithoutLookUpMax) mine->look_up.reset();
   rocksdb::WriteOptions options;
   options.disableWAL = true;
-  return Convert(db_->Write(options, &static_cast<RocksBatch&>(batch).batch));
+  auto& rocks = static_cast<RocksBatch&>(batch);
+  if (rocks.deletes_versions) deletes_->BeginWrite();
+  rocksdb::Status written = db_->Write(options, &rocks.batch);
+  if (rocks.deletes_versions) deletes_->EndWrite(db_->GetLatestSequenceNumber());
+  return Convert(written);
 }
 
 std::unique_ptr<View> RocksEngine::Snapshot() {
-  return std::make_unique<RocksView>(db_.get(), filter_factory_->files());
+  return std::make_unique<RocksView>(db_.get(), filter_factory_->files(), deletes_.get());
 }
 
 absl::StatusOr<std::optional<std::string>> RocksEngine::GetPersisted(std::string_view key) const {
@@ -242,7 +246,9 @@ absl::Status RocksEngine::MakeWay(Staging* staging) {
   rocksdb::Slice last = S(staged.end());
   rocksdb::WriteOptions write;
   write.disableWAL = true;
+  deletes_->BeginWrite();
   status = Convert(db_->DeleteRange(write, db_->DefaultColumnFamily(), first, last));
+  deletes_->EndWrite(db_->GetLatestSequenceNumber());
   if (status.ok()) status = Convert(db_->Flush(rocksdb::FlushOptions()));
   if (!status.ok()) return status;
   // All is hidden, durably: in which order it goes does not matter now.

@@ -15,6 +15,7 @@
 #include "raft/runtime/loop.h"
 #include "server/storage/compaction_room.h"
 #include "server/storage/engine.h"
+#include "server/storage/unflushed_deletes.h"
 
 namespace rocksdb {
 class Env;
@@ -105,6 +106,7 @@ class RocksEngine : public Engine {
   const std::shared_ptr<std::atomic<uint64_t>> loop_reads_ =
       std::make_shared<std::atomic<uint64_t>>();
   const std::shared_ptr<raft::DatabaseLoad> load_ = std::make_shared<raft::DatabaseLoad>();
+  const std::shared_ptr<UnflushedDeletes> deletes_ = std::make_shared<UnflushedDeletes>();
   std::shared_ptr<rocksdb::EventListener> spare_time_;  // may be null
   std::unique_ptr<rocksdb::DB> db_;
   // An iterator that is kept for the next look-up of one key, and how often its loop has written

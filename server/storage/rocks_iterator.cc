@@ -7,6 +7,7 @@
 
 #include "proto/check.h"
 #include "raft/runtime/attempt.h"
+#include "server/storage/direct_iterator.h"
 #include "server/storage/mvcc_key.h"
 #include "server/storage/rocks_adapters.h"
 
@@ -49,13 +50,22 @@ FileStarts StartsIn(const rocksdb::ColumnFamilyMetaData& family) {
 }  // namespace
 
 std::shared_ptr<const FileStarts> RocksFiles::StartsOf(rocksdb::Iterator& it) {
+  MutexLock lock(&mutex_);
+  return Describes(it) ? starts_ : nullptr;
+}
+
+std::shared_ptr<const rocksdb::ColumnFamilyMetaData> RocksFiles::FilesOf(rocksdb::Iterator& it) {
+  MutexLock lock(&mutex_);
+  return Describes(it) ? files_ : nullptr;
+}
+
+bool RocksFiles::Describes(rocksdb::Iterator& it) {
   static const std::string name = "rocksdb.iterator.super-version-number";
   std::string number;
   KVD_CHECK(it.GetProperty(name, &number).ok());
   uint64_t version = std::strtoull(number.c_str(), nullptr, 10);
-  MutexLock lock(&mutex_);
   if (version_ != version) Refresh();
-  return version_ == version ? starts_ : nullptr;
+  return version_ == version;
 }
 
 void RocksFiles::Refresh() {
@@ -70,6 +80,7 @@ void RocksFiles::Refresh() {
     db_->GetColumnFamilyMetaData(&family);
   } while (current() != version_);
   starts_ = std::make_shared<const FileStarts>(StartsIn(family));
+  files_ = std::make_shared<const rocksdb::ColumnFamilyMetaData>(std::move(family));
 }
 
 RocksCursor::RocksCursor(rocksdb::DB* db, const rocksdb::Snapshot* snapshot,
@@ -222,12 +233,14 @@ std::unique_ptr<Iterator> NewRocksIterator(rocksdb::DB* db, RocksFiles* files,
   }
 }
 
-RocksView::RocksView(rocksdb::DB* db, RocksFiles* files)
-    : db_(db), files_(files), snapshot_(db->GetSnapshot()) {}
+RocksView::RocksView(rocksdb::DB* db, RocksFiles* files, const UnflushedDeletes* deletes)
+    : db_(db), files_(files), deletes_(deletes), snapshot_(db->GetSnapshot()) {}
 
 RocksView::~RocksView() { db_->ReleaseSnapshot(snapshot_); }
 
 std::unique_ptr<Iterator> RocksView::NewIterator(const IterateOptions& options) const {
+  if (options.bulk && deletes_->NoneIn(options.lower, options.upper))
+    return std::make_unique<DirectIterator>(db_, files_, snapshot_, options);
   return NewRocksIterator(db_, files_, snapshot_, options);
 }
 

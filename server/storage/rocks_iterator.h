@@ -4,6 +4,7 @@
 
 #include <rocksdb/db.h>
 #include <rocksdb/iterator.h>
+#include <rocksdb/metadata.h>
 #include <rocksdb/options.h>
 
 #include <memory>
@@ -14,24 +15,30 @@
 #include "raft/runtime/mutex.h"
 #include "server/storage/checked_iterator.h"
 #include "server/storage/engine.h"
+#include "server/storage/unflushed_deletes.h"
 
 namespace kvd::storage {
 
-// Knows where the sorted files begin that an iterator reads. Thread-safe.
+// Knows the sorted files that an iterator reads, and where they begin. Thread-safe.
 class RocksFiles {
  public:
   explicit RocksFiles(rocksdb::DB* db) : db_(db) {}
   // Null if files were added or replaced since the iterator was made: make another one.
   std::shared_ptr<const FileStarts> StartsOf(rocksdb::Iterator& it);
+  // Null in the same case. The files exist as long as the iterator does.
+  std::shared_ptr<const rocksdb::ColumnFamilyMetaData> FilesOf(rocksdb::Iterator& it);
 
  private:
+  // Whether the members describe the iterator's files, after a refresh if need be.
+  bool Describes(rocksdb::Iterator& it) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Refresh() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   rocksdb::DB* const db_;
   Mutex mutex_;
-  // RocksDB's number of the set of files that `starts_` describes.
+  // RocksDB's number of the set of files that `starts_` and `files_` describe.
   uint64_t version_ ABSL_GUARDED_BY(mutex_) = 0;
   std::shared_ptr<const FileStarts> starts_ ABSL_GUARDED_BY(mutex_);
+  std::shared_ptr<const rocksdb::ColumnFamilyMetaData> files_ ABSL_GUARDED_BY(mutex_);
 };
 
 // A RocksDB iterator within bounds, for CheckedIterator.
@@ -126,7 +133,7 @@ std::unique_ptr<Iterator> NewRocksIterator(rocksdb::DB* db, RocksFiles* files,
 // The state at the time of its construction.
 class RocksView : public View {
  public:
-  RocksView(rocksdb::DB* db, RocksFiles* files);
+  RocksView(rocksdb::DB* db, RocksFiles* files, const UnflushedDeletes* deletes);
   ~RocksView() override;
   std::unique_ptr<Iterator> NewIterator(const IterateOptions& options) const override;
   absl::StatusOr<std::optional<std::string>> Get(std::string_view key) const override;
@@ -134,6 +141,7 @@ class RocksView : public View {
  private:
   rocksdb::DB* const db_;
   RocksFiles* const files_;
+  const UnflushedDeletes* const deletes_;
   const rocksdb::Snapshot* const snapshot_;
 };
 

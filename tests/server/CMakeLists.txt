@@ -2,6 +2,7 @@ kvd_test(database_load_test SRCS storage/database_load_test.cc DEPS kvd_rocks_en
 kvd_test(http_server_test SRCS http_server_test.cc metrics_test.cc DEPS kvd_services)
 kvd_test(engine_test SRCS storage/engine_test.cc DEPS kvd_rocks_engine RocksDB::rocksdb-shared)
 kvd_test(copied_range_test SRCS storage/copied_range_test.cc DEPS kvd_storage kvd_runtime)
+kvd_test(direct_iterator_test SRCS storage/direct_iterator_test.cc DEPS kvd_rocks_engine kvd_file_cipher RocksDB::rocksdb-shared)
 kvd_test(skipped_rows_test SRCS storage/skipped_rows_test.cc DEPS kvd_rocks_engine RocksDB::rocksdb-shared)
 kvd_test(cold_files_test SRCS shard/cold_commands_test.cc storage/cold_files.cc storage/cold_files_test.cc DEPS kvd_shard kvd_rocks_engine RocksDB::rocksdb-shared)
 kvd_test(compaction_plan_test SRCS storage/compaction_plan_test.cc DEPS kvd_storage)
