@@ -1,5 +1,8 @@
 #include "mapreduce/dataflow/decimal.h"
 
+#include <algorithm>
+#include <iterator>
+
 #include "absl/strings/str_cat.h"
 #include "proto/bytes.h"
 
@@ -85,6 +88,22 @@ bool ParseSmall(std::string_view text, Decimal* value) {
   return true;
 }
 
+// DecodeDecimal in 64 bits, for a well-formed state of up to nine bytes. Else it takes nothing.
+bool DecodeSmall(std::string_view* in, Decimal* value) {
+  uint64_t bits = 0;
+  for (size_t i = 0; i < std::min<size_t>(in->size(), 9); ++i) {
+    auto b = static_cast<uint8_t>((*in)[i]);
+    bits |= uint64_t{b & 0x7fU} << (7 * i);
+    if ((b & 0x80) != 0) continue;
+    if (b == 0 && i > 0) return false;
+    auto number = static_cast<int64_t>((bits & 2) != 0 ? ~(bits >> 2) : bits >> 2);
+    *value = (bits & 1) != 0 ? Decimal{number} : Decimal{number} * kDecimalUnit;
+    in->remove_prefix(i + 1);
+    return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 absl::StatusOr<Decimal> ParseDecimal(std::string_view text) {
@@ -126,12 +145,15 @@ void AppendDecimal(Decimal value, std::string* out) {
   auto behind = static_cast<uint32_t>(units % kDecimalUnit);
   // A sum of 128 bits has up to 30 digits in front of the point.
   char digits[48];
-  int n = 0;
+  char* first = std::end(digits);
+  for (; whole > UINT64_MAX; whole /= 10) *--first = static_cast<char>('0' + whole % 10);
+  // In 64 bits, a division by ten is one multiplication.
+  auto rest = static_cast<uint64_t>(whole);
   do {
-    digits[n++] = static_cast<char>('0' + static_cast<int>(whole % 10));
-    whole /= 10;
-  } while (whole != 0);
-  while (n > 0) out->push_back(digits[--n]);
+    *--first = static_cast<char>('0' + rest % 10);
+    rest /= 10;
+  } while (rest != 0);
+  out->append(first, std::end(digits) - first);
   if (behind == 0) return;
   char fraction[10] = {'.'};
   for (int i = 9; i > 0; --i, behind /= 10) fraction[i] = static_cast<char>('0' + behind % 10);
@@ -165,6 +187,7 @@ void EncodeDecimal(Decimal value, std::string* out) {
 }
 
 bool DecodeDecimal(std::string_view* in, Decimal* value) {
+  if (DecodeSmall(in, value)) return true;
   Unsigned bits = 0;
   for (int shift = 0; shift < 128; shift += 7) {
     if (in->empty()) return false;

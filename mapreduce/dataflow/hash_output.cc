@@ -59,11 +59,19 @@ void HashOutput::Grow() {
   slots_ = Region();
   slots_ = Region(size_t{slots} * sizeof(uint64_t));
   mask_ = slots - 1;
+  // The slots of kQueue entries are fetched from memory together.
   for (size_t at = 0; at < used_;) {
-    auto offset = static_cast<uint32_t>(at / 8);
-    Entry* entry = At(offset);
-    NoteSlot(entry->hash, offset);
-    at += entry->size();
+    size_t end = at;
+    for (size_t i = 0; i < kQueue && end < used_; ++i) {
+      const Entry* entry = At(static_cast<uint32_t>(end / 8));
+      __builtin_prefetch(slots_.data() + size_t{entry->hash & mask_} * sizeof(uint64_t));
+      end += entry->size();
+    }
+    while (at < end) {
+      auto offset = static_cast<uint32_t>(at / 8);
+      NoteSlot(At(offset)->hash, offset);
+      at += At(offset)->size();
+    }
   }
 }
 
@@ -115,7 +123,7 @@ absl::Status HashOutput::Flush() {
   const auto* slots = reinterpret_cast<const uint64_t*>(slots_.data());
   for (size_t i = 0; i < queued_; ++i) {
     uint64_t slot = slots[queue_[i].hash & mask_];
-    if (slot != 0) __builtin_prefetch(At(static_cast<uint32_t>(slot) - 1));
+    if (slot != 0) PrefetchPair(At(static_cast<uint32_t>(slot) - 1));
   }
   for (size_t i = 0; i < queued_; ++i) {
     const Queued& pair = queue_[i];
@@ -204,7 +212,7 @@ absl::Status HashOutput::WriteMemory(BlockFileWriter* out) {
   SortItems(items, options_.partitions, *this);
   std::string state;
   for (size_t i = 0; i < items.size(); ++i) {
-    if (i + 8 < items.size()) __builtin_prefetch(At(items[i + 8].offset));
+    if (i + kPrefetchedItems < items.size()) PrefetchPair(At(items[i + kPrefetchedItems].offset));
     const Entry* entry = At(items[i].offset);
     aggregator_.Encode(entry->state, &state);
     absl::Status status = out->Add(items[i].partition, entry->key_view(), state);

@@ -27,4 +27,13 @@ class KeyTable {
 // offset), in place. Requires: partitions below `partitions`.
 void SortItems(std::span<SortItem> items, uint32_t partitions, const KeyTable& keys);
 
+// Sorted items point all over memory: their reader fetches the pair so many items ahead.
+inline constexpr size_t kPrefetchedItems = 16;
+// Even a short pair often lies in two cache lines.
+inline void PrefetchPair(const void* pair) {
+  constexpr size_t kShortPairBytes = 40;
+  __builtin_prefetch(pair);
+  __builtin_prefetch(static_cast<const char*>(pair) + kShortPairBytes - 1);
+}
+
 }  // namespace kvd::mapreduce

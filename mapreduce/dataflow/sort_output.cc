@@ -172,7 +172,8 @@ absl::Status SortOutput::WriteMemory(BlockFileWriter* out) {
     status = WriteCombined(out, items);
   } else {
     for (size_t i = 0; i < items.size() && status.ok(); ++i) {
-      if (i + 8 < items.size()) __builtin_prefetch(region_.data() + items[i + 8].offset);
+      if (i + kPrefetchedItems < items.size())
+        PrefetchPair(region_.data() + items[i + kPrefetchedItems].offset);
       Record pair = PairAt(items[i].offset);
       status = out->Add(items[i].partition, pair.key, pair.value);
     }
