@@ -12,6 +12,7 @@ option(KVD_SDK_ONLY "Build the C++ client library alone: it needs Abseil, gRPC, 
 option(KVD_TESTS "Build the tests" ON)
 option(KVD_WERROR "Treat warnings as errors" OFF)
 option(KVD_UNITY "Compile several files of the large targets at a time" OFF)
+option(KVD_PRECOMPILE "Precompile the headers of other libraries (with KVD_UNITY; clang-tidy can't read them)" OFF)
 option(KVD_FUZZ "Build the fuzz targets under libFuzzer (clang only)" OFF)
 set(KVD_SIM_SEEDS 1600 CACHE STRING "Seeds of the simulator that the tests run")
 set(KVD_WORLD_SEEDS 500 CACHE STRING "Seeds of clusters that look after themselves that the tests run")
@@ -49,7 +50,12 @@ endif()
 find_program(KVD_CCACHE ccache)
 if(KVD_CCACHE)
   # Paths in the cache are relative to the checkout, so that all checkouts on a machine share it.
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1 ${KVD_CCACHE})
+  set(CCACHE_SETTINGS CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1)
+  if(KVD_PRECOMPILE)
+    # In depend mode a miss costs no extra run of the preprocessor, but checkouts don't share unity objects.
+    list(APPEND CCACHE_SETTINGS CCACHE_DEPEND=1 CCACHE_SLOPPINESS=pch_defines,time_macros)
+  endif()
+  set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env ${CCACHE_SETTINGS} ${KVD_CCACHE})
 endif()
 
 add_library(kvd_options INTERFACE)
@@ -195,10 +201,21 @@ if(KVD_TESTS)
   kvd_link_statically(kvbench)
 endif()
 
-# Code that no request and no record passes through.
-foreach(COLD kvd kvd_server kvd_health kvd_data_directory kvd_job_messages kvd_cluster_client kvd_store_calls kvd_grpc kvd_tls kvd_query_syntax kvd_jobs)
+# Code in which requests and records spend little or no time.
+foreach(COLD kvd_server kvd_services kvd_node kvd_shardctrler kvd_health kvd_data_directory kvd_job_messages kvd_cluster_client kvd_store_calls
+        kvd_grpc kvd_tls kvd_query_syntax kvd_jobs kvd_job_runner kvd_worker_host)
   target_compile_options(${COLD} PRIVATE ${KVD_BUILD_FAST})
 endforeach()
+# All other code has -O2, but for the inner loops of jobs. With -fPIC alone, gcc inlines no function that has external
+# linkage, not even within its own file.
+set(KVD_BUILD_WELL $<$<CONFIG:Release>:-O2> -fno-semantic-interposition)
+foreach(LIBRARY ${PRODUCT_LIBRARIES} kvd_client kvd_proto)
+  get_target_property(OPTIONS ${LIBRARY} COMPILE_OPTIONS)
+  if(NOT KVD_BUILD_FAST IN_LIST OPTIONS)
+    target_compile_options(${LIBRARY} PRIVATE ${KVD_BUILD_WELL})
+  endif()
+endforeach()
+target_compile_options(kvd_dataflow PRIVATE $<$<CONFIG:Release>:-O3>)
 
 # Most of the time to compile a file goes into headers that it shares with its neighbours, so each library is
 # compiled as one file. Names in unnamed namespaces must differ within a target.
@@ -209,4 +226,8 @@ if(KVD_UNITY)
     list(APPEND IN_PARTS kvd_sim kvd_bench fuzz_replay shardctrler_test)
   endif()
   set_target_properties(${IN_PARTS} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 6)
+  if(KVD_PRECOMPILE)
+    include(deploy/precompiled_headers.cmake)
+    kvd_precompile(${PRODUCT_LIBRARIES} kvd kvctl kvd_client kvd_grpc)
+  endif()
 endif()

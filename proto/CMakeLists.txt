@@ -3,12 +3,18 @@ set(GEN ${CMAKE_CURRENT_BINARY_DIR}/gen)
 file(MAKE_DIRECTORY ${GEN})
 set(MESSAGES kvd/v1/common kvd/v1/kv kvd/v1/cluster kvd/v1/routing kvd/v1/controller kvd/v1/jobs kvd/internal/v1/raft kvd/internal/v1/store
     kvd/v1/access kvd/internal/v1/backup kvd/internal/v1/rules grpc/health/v1/health grpc/reflection/v1alpha/reflection)
+# These messages are rare: Protobuf parses and writes them by reflection, and generates less than half of the code.
+set(RARE kvd/v1/cluster kvd/v1/controller kvd/v1/access kvd/internal/v1/rules grpc/health/v1/health grpc/reflection/v1alpha/reflection)
 set(PB_SRCS)
 set(GRPC_SRCS)
 foreach(M ${MESSAGES})
+  set(MODE speed)
+  if(M IN_LIST RARE)
+    set(MODE code_size)
+  endif()
   add_custom_command(
     OUTPUT ${GEN}/${M}.pb.cc ${GEN}/${M}.pb.h ${GEN}/${M}.grpc.pb.cc ${GEN}/${M}.grpc.pb.h
-    COMMAND protobuf::protoc -I ${CMAKE_CURRENT_SOURCE_DIR} --cpp_out=${GEN} --grpc_out=${GEN}
+    COMMAND protobuf::protoc -I ${CMAKE_CURRENT_SOURCE_DIR} --cpp_out=${MODE}:${GEN} --grpc_out=${GEN}
             --plugin=protoc-gen-grpc=${KVD_GRPC_PLUGIN} ${CMAKE_CURRENT_SOURCE_DIR}/${M}.proto
     DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${M}.proto)
   list(APPEND PB_SRCS ${GEN}/${M}.pb.cc)
