@@ -14,7 +14,6 @@ add_subdirectory(released)
 add_subdirectory(server)
 add_subdirectory(shardctrler)
 add_subdirectory(sim)
-include(etcd/moving.cmake)
 add_test(NAME install_example_test
   COMMAND ${KVD_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/released/ports.py
     ${CMAKE_CURRENT_SOURCE_DIR}/install/example_test.sh ${CMAKE_BINARY_DIR} ${PROJECT_SOURCE_DIR})

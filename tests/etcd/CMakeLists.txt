@@ -4,4 +4,13 @@ foreach(TEST auth differential etcdctl go_client own_api python_client robustnes
   set_tests_properties(etcd_${TEST}_test PROPERTIES TIMEOUT 900 LABELS "cluster;grpc"
     ENVIRONMENT "KVD_BIN=${CMAKE_BINARY_DIR}/bin")
 endforeach()
-include(${CMAKE_CURRENT_SOURCE_DIR}/moving.cmake OPTIONAL)
+
+# The JSON gateway, and kvctl etcd import.
+kvd_test(etcd_gateway_parsers_test SRCS gateway_parsers_test.cc
+  DEPS kvd_etcd_gateway kvd_etcd_proto kvd_server kvd_tls)
+foreach(TEST gateway import)
+  add_test(NAME etcd_${TEST}_test COMMAND /usr/bin/python3 -B -m unittest -v ${TEST}_test
+    WORKING_DIRECTORY ${CMAKE_CURRENT_LIST_DIR})
+  set_tests_properties(etcd_${TEST}_test PROPERTIES TIMEOUT 600 LABELS "cluster;grpc"
+    ENVIRONMENT "KVD_BIN=${CMAKE_BINARY_DIR}/bin;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/released:${PROJECT_SOURCE_DIR}/tests/operations")
+endforeach()

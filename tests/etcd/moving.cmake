@@ -1,9 +1,0 @@
-# The JSON gateway, and kvctl etcd import.
-kvd_test(etcd_gateway_parsers_test SRCS etcd/gateway_parsers_test.cc
-  DEPS kvd_etcd_gateway kvd_etcd_proto kvd_server kvd_tls)
-foreach(TEST gateway import)
-  add_test(NAME etcd_${TEST}_test COMMAND /usr/bin/python3 -B -m unittest -v ${TEST}_test
-    WORKING_DIRECTORY ${CMAKE_CURRENT_LIST_DIR})
-  set_tests_properties(etcd_${TEST}_test PROPERTIES TIMEOUT 600 LABELS "cluster;grpc"
-    ENVIRONMENT "KVD_BIN=${CMAKE_BINARY_DIR}/bin;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/released:${PROJECT_SOURCE_DIR}/tests/operations")
-endforeach()
