@@ -3,6 +3,7 @@
 #include "proto/bytes.h"
 #include "proto/fault_point.h"
 #include "proto/limits.h"
+#include "server/etcd/query/answer_query.h"
 #include "server/request/dispatcher.h"
 #include "server/request/request_keys.h"
 #include "server/request/scan_page.h"
@@ -12,6 +13,9 @@ namespace {
 
 // Of a file, at a time, for a scan: it goes on from there.
 constexpr size_t kScanReadBytes = 32 << 10;
+
+// The same for a range of etcd's keyspace, which is read whole, for its count.
+constexpr size_t kEtcdRangeReadBytes = 512 << 10;
 
 // A client that has tried for longer does not come earlier for it.
 constexpr uint64_t kTriedMillisMax = 60'000;
@@ -124,12 +128,16 @@ void Dispatcher::Read(const RequestPtr& request, const Route& route,
   ResponseItem out;
   out.set_id(request->item.id());
   absl::Status status;
-  bool whole;
+  bool whole, first = request->pieces == nullptr;
   {
     bool scan = request->item.has_scan() && !request->item.scan().probe();
     Attempt attempt(&request->pieces, scan ? kScanReadBytes : 0);
     status = ReadAny(request->item, route, point->at, &out);
     whole = attempt.whole();
+  }
+  if (!whole && first && etcd::ReadsRange(request->item.etcd_read().query())) {
+    request->pieces = std::make_shared<Pieces>(kEtcdRangeReadBytes);
+    return Read(request, route, point);
   }
   if (!whole) return AwaitDisk(request, route);
   if (InfoOf(status).kind == ErrorKind::kShardMoved)

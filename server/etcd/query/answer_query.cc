@@ -107,6 +107,11 @@ void ReadStatus(bool with_bytes, const shard::DataGroup& group, EtcdAnswer::Stat
 
 }  // namespace
 
+bool ReadsRange(const std::string& query) {
+  EtcdQuery parsed;
+  return parsed.ParseFromString(query) && !parsed.page().range_end().empty();
+}
+
 absl::Status AnswerQuery(const EtcdQuery& query, shard::DataGroup* group, MonotonicTime now,
                          EtcdAnswer* answer) {
   const shard::GroupMeta& meta = group->meta();

@@ -2,6 +2,8 @@
 // an attempt (raft/runtime/attempt.h).
 #pragma once
 
+#include <string>
+
 #include "absl/status/status.h"
 #include "kvd/internal/v1/etcd.pb.h"
 #include "raft/runtime/time.h"
@@ -13,5 +15,8 @@ namespace kvd::etcd {
 // that the state could not be read.
 absl::Status AnswerQuery(const internal::v1::EtcdQuery& query, shard::DataGroup* group,
                          MonotonicTime now, internal::v1::EtcdAnswer* answer);
+
+// Whether the bytes are an EtcdQuery for a page of more than one key.
+bool ReadsRange(const std::string& query);
 
 }  // namespace kvd::etcd
