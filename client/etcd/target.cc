@@ -63,9 +63,18 @@ absl::Status Target::Call(const std::string& method, const Message& request, Mes
       "no store at --connect serves kvd's import of etcd's keys: the stores need --etcd-listen");
 }
 
-absl::Status Target::Load(const etcd::v1::LoadRequest& request) {
-  etcd::v1::LoadResponse response;
-  return Call("/kvd.etcd.v1.Import/Load", request, &response);
+// The token is old if an earlier attempt was applied unheard of. To apply it again changes nothing.
+absl::Status Target::Load(etcd::v1::LoadRequest* request) {
+  constexpr int kAttemptsMax = 5;
+  for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
+    request->set_token(token_);
+    etcd::v1::LoadResponse response;
+    absl::Status status = Call("/kvd.etcd.v1.Import/Load", *request, &response);
+    if (!status.ok()) return status;
+    token_ = response.token();
+    if (response.applied()) return status;
+  }
+  return absl::FailedPreconditionError("another import is writing to kvd's etcd keyspace");
 }
 
 absl::StatusOr<uint64_t> Target::Check() {
@@ -90,7 +99,7 @@ absl::Status Target::Begin(int64_t revision, uint64_t keys_total) {
   // must not send it: even an empty request discards the keyspace's history.
   etcd::v1::LoadRequest empty;
   empty.set_revision(1);
-  absl::Status status = Load(empty);
+  absl::Status status = Load(&empty);
   begun_ = status.ok();
   if (!status.ok() || !replace_) return status;
   status = RemoveKeys();
@@ -114,7 +123,7 @@ absl::Status Target::RemoveKeys() {
       event->mutable_kv()->set_key(pair.key());
       event->mutable_kv()->set_mod_revision(batch_.revision());
     }
-    if (status = Load(removal); !status.ok()) return status;
+    if (status = Load(&removal); !status.ok()) return status;
     range.set_key(page.kvs().rbegin()->key() + '\0');
   }
 }
@@ -168,7 +177,7 @@ absl::Status Target::FlushIfFull() {
 absl::Status Target::Flush() {
   if (!batch_.events().empty() || !batch_.leases().empty() ||
       batch_.revision() != loaded_revision_) {
-    if (absl::Status status = Load(batch_); !status.ok()) {
+    if (absl::Status status = Load(&batch_); !status.ok()) {
       // A lease that has ended explains why a put has not found it.
       absl::Status lost = renewer_.status();
       return lost.ok() ? status : lost;

@@ -73,7 +73,7 @@ class Target {
 
  private:
   absl::Status Call(const std::string& method, const Message& request, Message* response);
-  absl::Status Load(const etcd::v1::LoadRequest& request);
+  absl::Status Load(etcd::v1::LoadRequest* request);
   absl::Status RemoveKeys();
   absl::Status RemoveLeases();
   absl::Status Revoke(int64_t id);
@@ -85,6 +85,7 @@ class Target {
   client::AnyStore stores_;
   LeaseRenewer renewer_;
   bool begun_ = false;
+  uint64_t token_ = 0;  // of the last LoadResponse
   std::map<int64_t, int64_t> leases_;
   etcd::v1::LoadRequest batch_;
   size_t batch_bytes_ = 0;

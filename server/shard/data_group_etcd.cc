@@ -11,8 +11,9 @@ absl::StatusOr<CommandResult> DataGroup::ExecuteEtcd(const Command& command, Tim
   if (!counts || Attempt::HasMissed() || !result.ok() || !result->status.ok()) return result;
   const internal::v1::EtcdCommand& asked = *command.etcd;
   auto note = [&](int64_t id) {
-    const etcd::LeaseRecord& lease = meta_.etcd.leases.at(id);
-    if (lease.granted == timestamp) lease_clock_.Set(id, lease.ttl_s, loop_->Now());
+    auto lease = meta_.etcd.leases.find(id);
+    if (lease != meta_.etcd.leases.end() && lease->second.granted == timestamp)
+      lease_clock_.Set(id, lease->second.ttl_s, loop_->Now());
   };
   if (asked.has_grant()) note(asked.grant().id());
   for (const auto& lease : asked.load().leases()) note(lease.id());

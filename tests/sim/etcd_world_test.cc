@@ -56,6 +56,39 @@ TEST(EtcdWorld, TheCheckFindsALostEventAndAStaleRead) {
   EXPECT_NE(stale.Check(), "");
 }
 
+template <class Response>
+Response Ask(ScenarioWorld* world, const std::string& method, const auto& request) {
+  auto told = std::make_shared<std::vector<Response>>();
+  auto reply = std::make_shared<SimReply<Response>>([told](const auto& r) { told->push_back(r); });
+  SimEtcd::Post(world->store(1), [=](const auto& etcd) { etcd->Begin(method, request, reply); });
+  EXPECT_TRUE(world->Await([&] { return !told->empty(); })) << method;
+  return told->empty() ? Response() : told->front();
+}
+
+TEST(EtcdWorld, ALoadThatArrivesLateUndoesNothing) {
+  using etcd::v1::LoadResponse;
+  ScenarioWorld world(/*seed=*/3, /*stores=*/3);
+  EtcdWork work(&world, 3);
+  ASSERT_TRUE(world.Await([&] { return work.open(); }));
+  etcd::v1::LoadRequest put;
+  put.set_revision(7);
+  put.set_token(Ask<LoadResponse>(&world, "Load", put).token());
+  mvccpb::KeyValue* kv = put.add_events()->mutable_kv();
+  kv->set_key("a");
+  kv->set_create_revision(5);
+  kv->set_mod_revision(6);
+  kv->set_version(2);
+  etcd::v1::LoadRequest removal = put;
+  removal.mutable_events(0)->set_type(mvccpb::Event::DELETE);
+  removal.set_token(Ask<LoadResponse>(&world, "Load", put).token());
+  etcdserverpb::RangeRequest get;
+  get.set_key("a");
+  EXPECT_EQ(Ask<etcdserverpb::RangeResponse>(&world, "Range", get).count(), 1);
+  EXPECT_TRUE(Ask<LoadResponse>(&world, "Load", removal).applied());
+  EXPECT_FALSE(Ask<LoadResponse>(&world, "Load", put).applied());
+  EXPECT_EQ(Ask<etcdserverpb::RangeResponse>(&world, "Range", get).count(), 0);
+}
+
 TEST(EtcdWorld, KeysInSeveralShardsBecomeOneThatStays) {
   ScenarioWorld world(/*seed=*/2, /*stores=*/3);
   ASSERT_TRUE(world.Fill(".etcd:a", 20).ok());

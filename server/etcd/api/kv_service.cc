@@ -74,18 +74,13 @@ void OnTxn(pb::TxnRequest& request, const ExchangePtr& x) {
   });
 }
 
-template <class Response>
-void WriteAndAnswer(const wire::EtcdCommand& command, const ExchangePtr& x) {
-  x->api().client().Write(command, OrEnd(x, [x](wire::EtcdAnswer& answer) {
-                            Response response;
-                            x->Answer(&response, answer.revision());
-                          }));
-}
-
 void OnCompact(const pb::CompactionRequest& request, const ExchangePtr& x) {
   wire::EtcdCommand command;
   *command.mutable_compact() = request;
-  WriteAndAnswer<pb::CompactionResponse>(command, x);
+  x->api().client().Write(command, OrEnd(x, [x](wire::EtcdAnswer& answer) {
+                            pb::CompactionResponse response;
+                            x->Answer(&response, answer.revision());
+                          }));
 }
 
 void OnLoad(v1::LoadRequest& request, const ExchangePtr& x) {
@@ -93,7 +88,9 @@ void OnLoad(v1::LoadRequest& request, const ExchangePtr& x) {
   if (!valid.ok()) return x->End(valid);
   wire::EtcdCommand command;
   command.mutable_load()->Swap(&request);
-  WriteAndAnswer<v1::LoadResponse>(command, x);
+  x->api().client().Write(command, OrEnd(x, [x](wire::EtcdAnswer& answer) {
+                            x->Answer(answer.mutable_load(), answer.revision());
+                          }));
 }
 
 }  // namespace

@@ -59,6 +59,12 @@ absl::Status CommandRunner::PlanRevoke(const Command::Revoke& revoke) {
 }
 
 absl::Status CommandRunner::PlanLoad(const v1::LoadRequest& load) {
+  // Each load moves the timestamp of the oldest revision on.
+  Timestamp token = reader_.keyspace().oldest_at;
+  bool applies = load.token() == 0 || load.token() == token.value();
+  answer_.mutable_load()->set_applied(applies);
+  answer_.mutable_load()->set_token((applies ? reader_.now() : token).value());
+  if (!applies) return absl::OkStatus();
   std::set<int64_t> granted = {0};
   for (const auto& lease : load.leases()) granted.insert(lease.id());
   for (const mvccpb::Event& event : load.events()) {
@@ -112,6 +118,7 @@ void CommandRunner::CommitRecords(Keyspace* keyspace, storage::WriteBatch* batch
       keyspace->leases.erase(command_.revoke().id());
       return keyspace->StoreLease(command_.revoke().id(), *batch, reader_.group());
     case Command::kLoad: {
+      if (!answer_.load().applied()) return;
       for (const auto& lease : command_.load().leases()) Grant(lease, keyspace, batch);
       int64_t revision = std::max(keyspace->revision, command_.load().revision());
       DropEvents(revision + 1, keyspace, batch);
@@ -127,7 +134,7 @@ bool CommandRunner::Commit(
     Keyspace* keyspace, storage::WriteBatch* batch,
     absl::FunctionRef<void(const std::string&, const storage::Version&)> put) {
   NextRevision revision(reader_.group(), keyspace, reader_.now(), batch);
-  bool all_events = !command_.has_load();
+  bool all_events = !answer_.load().applied();
   for (const Change& change : changes()) {
     std::string stamp = change.stamp.Encode();
     storage::Version version{.kind = storage::VersionKind::kTombstone, .stamp = stamp};
