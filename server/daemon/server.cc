@@ -120,7 +120,8 @@ absl::Status Server::Parts::Serve(std::unique_ptr<service::HttpServer> http) {
   if (!options.etcd.listen.empty()) {
     etcd = std::make_unique<StoreEtcd>(options, sources, services.get());
     all.push_back(etcd->service());
-    absl::Status opened = etcd->OpenGateway(port.get(), security->ports());
+    absl::Status opened =
+        etcd->OpenGateway(port.get(), security->ports(), [this] { return pages->RenderMetrics(); });
     if (!opened.ok()) return opened;
   }
   absl::Status served = port->Serve(all, security->ports());

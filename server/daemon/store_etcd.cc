@@ -93,9 +93,10 @@ StoreEtcd::~StoreEtcd() = default;
 
 grpc::Service* StoreEtcd::service() { return parts_->grpc->service(); }
 
-absl::Status StoreEtcd::OpenGateway(GrpcPort* port, const service::PortSecurity& security) {
+absl::Status StoreEtcd::OpenGateway(GrpcPort* port, const service::PortSecurity& security,
+                                    std::function<std::string()> metrics) {
   etcd::Api& api = parts_->own.api;
-  auto started = etcd::Gateway::Start(api.client().loop(), &api, security);
+  auto started = etcd::Gateway::Start(api.client().loop(), &api, security, std::move(metrics));
   if (!started.ok()) return started.status();
   parts_->gateway = *std::move(started);
   port->set_etcd_http([&p = *parts_](int fd) {

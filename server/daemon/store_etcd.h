@@ -2,7 +2,9 @@
 // loops, those about the cluster on the store's own.
 #pragma once
 
+#include <functional>
 #include <memory>
+#include <string>
 #include <vector>
 
 #include "server/daemon/grpc_port.h"
@@ -21,8 +23,9 @@ class StoreEtcd {
   // For the server, which runs before Start.
   grpc::Service* service();
   // Starts the JSON gateway, which takes the HTTP/1 connections of `port` and runs their calls on
-  // the store's loop. Before the port serves.
-  absl::Status OpenGateway(GrpcPort* port, const service::PortSecurity& security);
+  // the store's loop. Before the port serves. `metrics` is called on its thread, from Start on.
+  absl::Status OpenGateway(GrpcPort* port, const service::PortSecurity& security,
+                           std::function<std::string()> metrics);
   // Closes the gateway's connections. After the port has stopped, and before the loops do.
   void CloseGateway();
   // On the store's loop, whose queue is given: takes calls from now on.

@@ -40,15 +40,19 @@ class StorePages {
   void Begin() { begun_ = true; }
   // Closes the port. Before any other part stops. The loop may still have metrics to collect for
   // this object, which must outlive it.
-  void Stop() { port_.reset(); }
+  void Stop() {
+    port_.reset();
+    begun_ = false;
+  }
+  // The page /metrics. On any thread but a loop.
+  std::string RenderMetrics();
 
  private:
-  std::string RenderMetrics();
   void Collect();
   service::HttpServer::Response HealthPage() const;
 
   const Sources sources_;
-  bool begun_ = false;  // the loop's
+  std::atomic<bool> begun_ = false;  // and not stopped
   // When the metrics were collected last.
   std::atomic<std::chrono::steady_clock::time_point> collected_at_{
       std::chrono::steady_clock::now()};

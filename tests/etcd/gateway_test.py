@@ -8,7 +8,7 @@ import socket
 import ssl
 import unittest
 
-from moving import Endpoint, EtcdStores, b64, start_etcd
+from json_endpoints import Endpoint, EtcdStores, b64, start_etcd
 from stores import run, until
 
 KEY = {"key": b64("a")}
@@ -84,6 +84,7 @@ class Plain(unittest.TestCase):
                 code, text = endpoint.request("POST", "/v3/kv/range", body)
                 self.assertEqual((code, json.loads(text)["code"]), (400, 3), body)
         self.assertEqual(json.loads(self.kvd.request("GET", "/version")[1])["etcdcluster"], "3.4.0")
+        self.assertIn("process_resident_memory_bytes", self.kvd.request("GET", "/metrics")[1])
 
     def test_streams(self):
         self.kvd.put("a", "1")
@@ -233,3 +234,4 @@ class Tls(unittest.TestCase):
             answer = self.nobody.request("POST", "/v3/kv/put", json.dumps(KEY), Authorization=given)
             self.assertEqual(answer[0], code, answer)
         self.assertTrue(self.nobody.healthy())
+        self.assertEqual(self.nobody.request("GET", "/metrics")[0], 403)

@@ -8,7 +8,7 @@ import threading
 import unittest
 
 import ports
-from moving import ALL, EtcdStores, b64, start_etcd
+from json_endpoints import ALL, EtcdStores, b64, start_etcd
 from stores import Cluster, run, until
 
 

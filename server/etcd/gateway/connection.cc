@@ -34,10 +34,12 @@ void ProbeWhenSilent(int fd) {
 }  // namespace
 
 HttpConnection::HttpConnection(int fd, const service::PortSecurity* security, Loop* loop,
-                               CallServer* server, std::function<void()> wake)
+                               CallServer* server, const std::function<std::string()>* metrics,
+                               std::function<void()> wake)
     : security_(security),
       loop_(loop),
       server_(server),
+      metrics_(metrics),
       wake_(std::move(wake)),
       socket_(fd, security) {
   ProbeWhenSilent(fd);

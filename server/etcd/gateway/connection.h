@@ -20,7 +20,7 @@ class HttpConnection {
   // Takes the descriptor. `wake` runs on the loop, and asks for a call of Proceed. All pointers
   // outlive this.
   HttpConnection(int fd, const service::PortSecurity* security, Loop* loop, CallServer* server,
-                 std::function<void()> wake);
+                 const std::function<std::string()>* metrics, std::function<void()> wake);
   // Cancels its call.
   ~HttpConnection();
 
@@ -54,6 +54,7 @@ class HttpConnection {
   void Route(HttpRequest request);
   void BeginCall(Method method, HttpRequest request);
   void BeginHealthCheck();
+  void AnswerMetrics();
   void Start(Method method, Caller caller, std::vector<MessagePtr> requests);
   void TakeOutput();
   void AppendToStream(const absl::Status& status, std::string_view bytes);
@@ -64,6 +65,7 @@ class HttpConnection {
   const service::PortSecurity* const security_;
   Loop* const loop_;
   CallServer* const server_;
+  const std::function<std::string()>* const metrics_;
   const std::function<void()> wake_;
   service::HttpSocket socket_;
   HttpReader reader_;

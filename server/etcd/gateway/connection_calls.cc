@@ -56,15 +56,24 @@ void HttpConnection::Route(HttpRequest request) {
   if (request.method == HTTP_OPTIONS) return Answer(HTTP_STATUS_OK, kTextType, "");
   std::optional<std::string_view> route = WithoutVersion(request.path);
   Method method = route ? MethodAt(*route) : nullptr;
-  if (method == nullptr && request.path != "/health" && request.path != "/version")
+  bool page = request.path == "/health" || request.path == "/version" || request.path == "/metrics";
+  if (method == nullptr && !page)
     return Answer(HTTP_STATUS_NOT_FOUND, kTextType, route ? "Not Found\n" : "404 page not found\n");
   if (request.method != (method != nullptr ? HTTP_POST : HTTP_GET))
     return Answer(HTTP_STATUS_METHOD_NOT_ALLOWED, kTextType, "Method Not Allowed\n");
   if (method != nullptr) return BeginCall(method, std::move(request));
   if (request.path == "/health") return BeginHealthCheck();
+  if (request.path == "/metrics") return AnswerMetrics();
   Answer(HTTP_STATUS_OK, kJsonType,
          absl::StrCat(R"({"etcdserver":")", kEtcdVersion, R"(","etcdcluster":")",
                       kEtcdClusterVersion, R"("})"));
+}
+
+// For the same clients as on the store's HTTP port.
+void HttpConnection::AnswerMetrics() {
+  if (!security_->plain && !security_->anonymous && !socket_.has_certificate())
+    return Answer(HTTP_STATUS_FORBIDDEN, kTextType, "This page requires a client certificate.\n");
+  Answer(HTTP_STATUS_OK, "text/plain; version=0.0.4", (*metrics_)());
 }
 
 void HttpConnection::BeginCall(Method method, HttpRequest request) {

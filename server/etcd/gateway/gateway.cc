@@ -58,7 +58,8 @@ struct Gateway::Mailbox {
 };
 
 absl::StatusOr<std::unique_ptr<Gateway>> Gateway::Start(Loop* loop, CallServer* server,
-                                                        service::PortSecurity security) {
+                                                        service::PortSecurity security,
+                                                        Metrics metrics) {
   auto mailbox = std::make_shared<Mailbox>();
   int epoll = mailbox->event < 0 ? -1 : epoll_create1(EPOLL_CLOEXEC);
   if (epoll < 0 || !Await(epoll, EPOLL_CTL_ADD, mailbox->event, kMailboxId, EPOLLIN)) {
@@ -66,15 +67,16 @@ absl::StatusOr<std::unique_ptr<Gateway>> Gateway::Start(Loop* loop, CallServer* 
     if (epoll >= 0) close(epoll);
     return absl::UnavailableError(absl::StrCat("the JSON gateway can't be started: ", cause));
   }
-  return std::unique_ptr<Gateway>(
-      new Gateway(loop, server, std::move(security), epoll, std::move(mailbox)));
+  return std::unique_ptr<Gateway>(new Gateway(loop, server, std::move(security), std::move(metrics),
+                                              epoll, std::move(mailbox)));
 }
 
-Gateway::Gateway(Loop* loop, CallServer* server, service::PortSecurity security, int epoll,
-                 std::shared_ptr<Mailbox> mailbox)
+Gateway::Gateway(Loop* loop, CallServer* server, service::PortSecurity security, Metrics metrics,
+                 int epoll, std::shared_ptr<Mailbox> mailbox)
     : loop_(loop),
       server_(server),
       security_(std::move(security)),
+      metrics_(std::move(metrics)),
       epoll_(epoll),
       mailbox_(std::move(mailbox)),
       thread_([this] { Run(); }) {}
@@ -132,7 +134,8 @@ void Gateway::Add(int fd) {
   auto wake = [mailbox = mailbox_, id] {
     mailbox->Put([id](Mailbox::Mail& mail) { mail.woken.push_back(id); });
   };
-  auto connection = std::make_unique<HttpConnection>(fd, &security_, loop_, server_, wake);
+  auto connection =
+      std::make_unique<HttpConnection>(fd, &security_, loop_, server_, &metrics_, wake);
   uint32_t awaited = connection->awaited();
   if (Await(epoll_, EPOLL_CTL_ADD, fd, id, awaited))
     entries_[id] = {std::move(connection), fd, awaited};

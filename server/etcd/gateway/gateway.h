@@ -2,8 +2,10 @@
 // calls of etcd's API on a loop. Thread-safe.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
+#include <string>
 #include <thread>
 
 #include "absl/status/statusor.h"
@@ -21,9 +23,13 @@ class Gateway {
   // connections are closed whose bytes have not moved for the longest time.
   static constexpr size_t kHeldBytesMax = 256 << 20;
 
+  // Makes the page /metrics, on the gateway's thread.
+  using Metrics = std::function<std::string()>;
+
   // `server` lives on `loop`. Both outlive this, and the tasks that Stop posts.
   static absl::StatusOr<std::unique_ptr<Gateway>> Start(Loop* loop, CallServer* server,
-                                                        service::PortSecurity security);
+                                                        service::PortSecurity security,
+                                                        Metrics metrics);
   // Stops.
   ~Gateway();
 
@@ -43,8 +49,8 @@ class Gateway {
   };
   using Entries = std::map<uint64_t, Entry>;
 
-  Gateway(Loop* loop, CallServer* server, service::PortSecurity security, int epoll,
-          std::shared_ptr<Mailbox> mailbox);
+  Gateway(Loop* loop, CallServer* server, service::PortSecurity security, Metrics metrics,
+          int epoll, std::shared_ptr<Mailbox> mailbox);
   void Run();
   // False: the gateway stops.
   bool ReadMailbox();
@@ -57,6 +63,7 @@ class Gateway {
   Loop* const loop_;
   CallServer* const server_;
   const service::PortSecurity security_;
+  const Metrics metrics_;
   const int epoll_;
   // Calls share it, as they may outlive the gateway.
   const std::shared_ptr<Mailbox> mailbox_;
