@@ -70,7 +70,7 @@ def speed(loads, options):
         "put": lambda system: loads.kvbench(system, "put", *timed, "--warmup", 0.5),
         "range of one key": lambda system: loads.kvbench(system, "get", *timed, "--warmup", 0.5),
         "update by mod revision": lambda system: loads.go(system, "update", *timed),
-        "events to 1,000 watches": lambda system: loads.go(system, "watch", *timed, "--in-flight=4"),
+        "events, 1,000 watches": lambda system: loads.go(system, "watch", *timed, "--in-flight=4"),
     }
     head("load", "a second: kvd, etcd", "ratio, bar 2", "p99 ms: kvd, etcd", "ratio, bar 0.5",
          "servers' CPU-us each: kvd, etcd", "client's")
