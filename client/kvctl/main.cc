@@ -6,6 +6,13 @@
 #include "client/kvctl/context.h"
 #include "client/kvctl/standard_output.h"
 
+// Read by jemalloc, if it is the allocator: a thread's cache holds the small objects of a whole
+// batch, which it would else exchange with the arena under a lock.
+extern "C" {
+extern const char* malloc_conf;
+const char* malloc_conf = "lg_tcache_nslots_mul:4,tcache_nslots_small_max:4096";
+}
+
 int main(int argc, char** argv) {
   // gRPC's own resolver asks a name server for the IPv6 address of a name that /etc/hosts has with
   // an IPv4 address alone, and waits for it.
