@@ -228,7 +228,8 @@ class Files(Base):
         theirs, ours = (self.save(one, "s").read_bytes() for one in (self.etcd, self.kvd))
         for whole in (theirs, ours):
             flipped = whole[:-40] + bytes([whole[-40] ^ 1]) + whole[-39:]
-            for content in (flipped, whole[:-1], whole[:len(whole) // 1024 * 512 or 512], whole + b"\n"):
+            half = whole[:len(whole) // 1024 * 512 or 512]
+            for content in (flipped, whole[:-1], half, whole + b"\n"):
                 self.assertIn("is damaged", self.load_bytes(content, "--replace", code=6))
         endless = ours[:20] + b"\xff" * 492
         self.assertIn("the limit is", self.load_bytes(endless + hashlib.sha256(endless).digest(),
