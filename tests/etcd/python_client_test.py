@@ -56,10 +56,15 @@ class Client(unittest.TestCase):
                          [("PutEvent", b"1", b""), ("PutEvent", b"2", b"1"),
                           ("DeleteEvent", b"", b"2")])
         cancel()
-        self.other.compact(first + 1, physical=True)
-        with self.assertRaises(etcd3.exceptions.RevisionCompactedError) as raised:
-            next(self.other.watch("w/a", start_revision=first)[0])
-        self.assertEqual(raised.exception.compacted_revision, first + 1)
+
+    def test_a_store_that_answered_a_compaction_has_applied_it(self):
+        for asked in [self.one, self.other] * 20:
+            first = asked.put("c", "1").header.revision
+            asked.put("c", "2")
+            asked.compact(first + 1, physical=True)
+            with self.assertRaises(etcd3.exceptions.RevisionCompactedError) as raised:
+                next(asked.watch("c", start_revision=first)[0])
+            self.assertEqual(raised.exception.compacted_revision, first + 1)
 
     def test_leases(self):
         lease = self.one.lease(500)
