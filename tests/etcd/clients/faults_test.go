@@ -76,6 +76,8 @@ func TestFaultNodeWithoutALeader(t *testing.T) {
 	renewals := must(pb.NewLeaseClient(conn).LeaseKeepAlive(required))
 	harness.Must(renewals.Send(&pb.LeaseKeepAliveRequest{ID: f.lease()}))
 	must(renewals.Recv())
+	// A store knows the members once it has heard the controller; the client retries until then.
+	must(c.MemberList(f.ctx))
 	restart := f.kill(survivor+1, survivor+2)
 
 	ended := <-strict
