@@ -93,6 +93,8 @@ absl::StatusOr<int64_t> ImportEtcdFile(const EtcdImportWords& words, etcd_import
 
 absl::StatusOr<int64_t> ImportLiveEtcd(const Context& context, const EtcdImportWords& words,
                                        etcd_import::Target* target) {
+  // A kvd that can't take the import is told before a password is asked for.
+  uint64_t own_cluster = OrFail(target->Check());
   etcd_import::SourceOptions options = words.source;
   options.timeout = std::chrono::milliseconds(context.timeout_ms);
   if (!options.user.empty()) {
@@ -105,7 +107,7 @@ absl::StatusOr<int64_t> ImportLiveEtcd(const Context& context, const EtcdImportW
     throw Failure{absl::UnknownError(source.status().message()), ExitCode(source.status())};
   }
   OrFail(source.status());
-  if (OrFail(target->Check()) == (*source)->cluster_id())
+  if (own_cluster == (*source)->cluster_id())
     return absl::InvalidArgumentError(options.endpoints + " is the cluster that is imported into");
   // Until the copy has caught up, a signal ends the process as usual.
   std::optional<EndRequest> end;
