@@ -107,7 +107,10 @@ def make_callers(cluster, other):
 
 class Callers(unittest.TestCase):
     def test_every_method_has_a_row(self):
-        self.assertEqual({name for row in TABLE for name in row[0].split()}, set(METHODS))
+        # The methods of etcd's API have their table in tests/etcd/auth_test.py.
+        own = {name for name, (path, _) in METHODS.items()
+               if not path.startswith(("/etcdserverpb.", "/v3", "/kvd.etcd."))}
+        self.assertEqual({name for row in TABLE for name in row[0].split()}, own)
 
     def test_each_caller_is_allowed_or_refused(self):
         cluster = self.enterContext(Cluster(1, tls=True))
