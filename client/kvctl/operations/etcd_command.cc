@@ -93,7 +93,7 @@ absl::StatusOr<int64_t> ImportEtcdFile(const EtcdImportWords& words, etcd_import
 
 absl::StatusOr<int64_t> ImportLiveEtcd(const Context& context, const EtcdImportWords& words,
                                        etcd_import::Target* target) {
-  // A kvd that can't take the import is told before a password is asked for.
+  // Check kvd first, so that its error comes before the password prompt.
   uint64_t own_cluster = OrFail(target->Check());
   etcd_import::SourceOptions options = words.source;
   options.timeout = std::chrono::milliseconds(context.timeout_ms);
