@@ -1,5 +1,7 @@
 #include "raft/core/rounds.h"
 
+#include <algorithm>
+
 namespace kvd::raft {
 
 void Rounds::Restart(Index last) {
@@ -27,7 +29,11 @@ void Rounds::Committed(Index commit, Index last, MonotonicTime now) {
 bool Rounds::Hold(Index last, Index stable, Index commit, MonotonicTime now) const {
   if (held_bytes_ >= options_.bytes_max) return false;
   if (stable < released_) return true;
-  if (commit < released_) return now < released_at_ + options_.commit_wait_max;
+  if (commit < released_) {
+    // A round of many commands takes longer on busy replicas, and a second one would slow it more.
+    int64_t waits = std::clamp<int64_t>(static_cast<int64_t>(commands_) / 4, 1, 4);
+    return now < released_at_ + waits * options_.commit_wait_max;
+  }
   return last < gather_until_ && now < gather_end_;
 }
 

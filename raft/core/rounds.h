@@ -2,11 +2,11 @@
 // for a hundred, on every replica: commands leave in rounds, and one with nothing before it leaves
 // at once.
 //
-// - While a round is under way, what comes in waits for its end.
-// - Who was answered by a round is likely to ask again. So when a round of some commands ends while
-// the next
-//   ones wait, these wait for those answered to join them, for a short time: else two crowds of
-//   callers alternate for ever, each with its own syncs (group commit's delay; DeWitt et al. 1984,
+// - While a round is under way, new commands wait for its end. They wait for its quorum for
+//   `commit_wait_max` for each four commands of the round, at least once and at most four times.
+// - A caller that was answered is likely to ask again. So when a round of some commands ends, the
+//   commands that wait give these callers a short time to join them. Else two crowds of callers
+//   alternate for ever, each with its own syncs (group commit's delay; DeWitt et al. 1984,
 //   section 3).
 //
 // Pure bookkeeping of the core's leader: not thread-safe.

@@ -60,6 +60,16 @@ TEST_F(RoundsTest, AQuorumIsNotWaitedForLongerThanTheBound) {
   EXPECT_TRUE(rounds_.Hold(last_, /*stable=*/commit_, commit_, now_)) << "the own write is";
 }
 
+TEST_F(RoundsTest, TheQuorumOfALargeRoundIsWaitedForLonger) {
+  Append(40);
+  Release();
+  Append(1);
+  now_ += 3 * Options().commit_wait_max;
+  EXPECT_TRUE(rounds_.Hold(last_, /*stable=*/rounds_.released(), commit_, now_));
+  now_ += Options().commit_wait_max;
+  EXPECT_FALSE(rounds_.Hold(last_, /*stable=*/rounds_.released(), commit_, now_));
+}
+
 TEST_F(RoundsTest, ThoseJustAnsweredAreWaitedFor) {
   Append(8);
   Release();
