@@ -25,7 +25,7 @@ class BulkWriter {
       batch_.push_back(std::move(operation));
       if ((batch_weight_ += weight) >= kBatchWeight) Send();
     }
-    return AwaitRoom(8 * kBatchWeight);
+    return AwaitRoom(kBatchesUnderWay * kBatchWeight);
   }
   // Waits until all are applied.
   absl::Status Flush() {
@@ -37,6 +37,7 @@ class BulkWriter {
   // In bytes: a batch has at most 1,024 operations.
   static constexpr size_t kOperationWeight = 256;
   static constexpr size_t kBatchWeight = 256 << 10;
+  static constexpr size_t kBatchesUnderWay = 24;
   static constexpr std::chrono::minutes kDeadline{1};
 
   template <class Result>

@@ -4,6 +4,7 @@
 #include <unistd.h>
 #include <zstd.h>
 
+#include <cstring>
 #include <deque>
 #include <fstream>
 #include <future>
@@ -12,6 +13,7 @@
 #include "proto/bytes.h"
 #include "proto/codec.h"
 #include "proto/crc32c.h"
+#include "proto/own_keys.h"
 #include "raft/log/durable_file.h"
 
 namespace kvd::backup {
@@ -50,8 +52,8 @@ struct UnpackedFrame {
   Rows* rows = google::protobuf::Arena::CreateMessage<Rows>(&arena);
 };
 
-// Null if the frame is empty or damaged.
-std::unique_ptr<UnpackedFrame> UnpackFrame(const std::string& frame) {
+// Null if the frame is empty or damaged. Without rows if it does not contain the bytes of `wanted`.
+std::unique_ptr<UnpackedFrame> UnpackFrame(const std::string& frame, std::string_view wanted) {
   Reader reader(frame);
   uint32_t size = reader.Fixed32();
   uint32_t crc = reader.Fixed32();
@@ -59,11 +61,43 @@ std::unique_ptr<UnpackedFrame> UnpackFrame(const std::string& frame) {
   if (!reader.Done() || Crc32c(packed) != crc) return nullptr;
   uint64_t plain_bytes = ZSTD_getFrameContentSize(packed.data(), size);
   if (plain_bytes > kFrameBytesMax) return nullptr;
-  std::string plain(plain_bytes, '\0');
+  auto plain = std::make_unique_for_overwrite<char[]>(plain_bytes);
+  if (ZSTD_decompress(plain.get(), plain_bytes, packed.data(), size) != plain_bytes) return nullptr;
   auto out = std::make_unique<UnpackedFrame>();
-  bool whole = ZSTD_decompress(plain.data(), plain.size(), packed.data(), size) == plain.size() &&
-               out->rows->ParseFromString(plain) && CheckValues(*out->rows).ok();
+  if (memmem(plain.get(), plain_bytes, wanted.data(), wanted.size()) == nullptr) return out;
+  bool whole = out->rows->ParseFromArray(plain.get(), static_cast<int>(plain_bytes)) &&
+               CheckValues(*out->rows).ok();
   return whole ? std::move(out) : nullptr;
+}
+
+absl::Status ReadFramesWith(std::string_view wanted, const Link& link,
+                            const std::function<absl::Status(Row&)>& take) {
+  if (!link.damage.ok()) return link.damage;
+  std::ifstream in(DataPath(link), std::ios::binary);
+  if (!in) return absl::DataLossError(FileError(DataPath(link)).message());
+  std::deque<std::pair<uint64_t, std::future<std::unique_ptr<UnpackedFrame>>>> ahead;  // by offset
+  uint32_t crc = 0;
+  for (uint64_t at = 0; at < link.manifest.bytes() || !ahead.empty();) {
+    if (at < link.manifest.bytes() && ahead.size() < kFramesAhead) {
+      std::string frame = ReadFrame(in);
+      crc = Crc32c(frame, crc);
+      uint64_t next = frame.empty() ? link.manifest.bytes() : at + frame.size();
+      ahead.emplace_back(at, std::async(UnpackFrame, std::move(frame), wanted));
+      at = next;
+      continue;
+    }
+    std::unique_ptr<UnpackedFrame> unpacked = ahead.front().second.get();
+    if (unpacked == nullptr)
+      return absl::DataLossError(absl::StrCat(
+          DataPath(link), " is damaged or cut off in the frame at byte ", ahead.front().first));
+    ahead.pop_front();
+    for (Row& row : *unpacked->rows->mutable_rows()) {
+      absl::Status taken = take(row);
+      if (!taken.ok()) return taken;
+    }
+  }
+  if (crc == link.manifest.crc32c()) return absl::OkStatus();
+  return absl::DataLossError(DataPath(link) + " does not match the checksum in its manifest");
 }
 
 }  // namespace
@@ -115,32 +149,13 @@ absl::Status DataWriter::Checkpoint() {
 }
 
 absl::Status ReadRows(const Link& link, const std::function<absl::Status(Row&)>& take) {
-  if (!link.damage.ok()) return link.damage;
-  std::ifstream in(DataPath(link), std::ios::binary);
-  if (!in) return absl::DataLossError(FileError(DataPath(link)).message());
-  std::deque<std::pair<uint64_t, std::future<std::unique_ptr<UnpackedFrame>>>> ahead;  // by offset
-  uint32_t crc = 0;
-  for (uint64_t at = 0; at < link.manifest.bytes() || !ahead.empty();) {
-    if (at < link.manifest.bytes() && ahead.size() < kFramesAhead) {
-      std::string frame = ReadFrame(in);
-      crc = Crc32c(frame, crc);
-      uint64_t next = frame.empty() ? link.manifest.bytes() : at + frame.size();
-      ahead.emplace_back(at, std::async(UnpackFrame, std::move(frame)));
-      at = next;
-      continue;
-    }
-    std::unique_ptr<UnpackedFrame> unpacked = ahead.front().second.get();
-    if (unpacked == nullptr)
-      return absl::DataLossError(absl::StrCat(
-          DataPath(link), " is damaged or cut off in the frame at byte ", ahead.front().first));
-    ahead.pop_front();
-    for (Row& row : *unpacked->rows->mutable_rows()) {
-      absl::Status taken = take(row);
-      if (!taken.ok()) return taken;
-    }
-  }
-  if (crc == link.manifest.crc32c()) return absl::OkStatus();
-  return absl::DataLossError(DataPath(link) + " does not match the checksum in its manifest");
+  return ReadFramesWith("", link, take);
+}
+
+absl::Status ReadOwnRows(const Link& link, const std::function<absl::Status(Row&)>& take) {
+  return ReadFramesWith(OwnKeysStart(), link, [&take](Row& row) {
+    return IsOwnKey(row.key()) ? take(row) : absl::OkStatus();
+  });
 }
 
 absl::Status VerifyRows(const Link& link) {

@@ -39,8 +39,8 @@ class Restoration {
   absl::Status ReadLeases(const std::vector<Link>& chain) {
     std::map<std::string, v1::Version> records;
     for (const Link& link : chain) {
-      absl::Status read = ReadRows(link, [&](Row& row) {
-        if (!IsOwnKey(row.key()) || row.version().version() > options_.at) return absl::OkStatus();
+      absl::Status read = ReadOwnRows(link, [&](Row& row) {
+        if (row.version().version() > options_.at) return absl::OkStatus();
         records.erase(row.key());
         if (!row.deleted()) records.emplace(row.key(), row.version());
         return absl::OkStatus();

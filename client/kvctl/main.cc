@@ -7,10 +7,11 @@
 #include "client/kvctl/standard_output.h"
 
 // Read by jemalloc, if it is the allocator: a thread's cache holds the small objects of a whole
-// batch, which it would else exchange with the arena under a lock.
+// batch, which it would else exchange with the arena under a lock. There is one arena, since
+// jemalloc returns the pages of an arena whose last thread has ended.
 extern "C" {
 extern const char* malloc_conf;
-const char* malloc_conf = "lg_tcache_nslots_mul:4,tcache_nslots_small_max:4096";
+const char* malloc_conf = "narenas:1,lg_tcache_nslots_mul:4,tcache_nslots_small_max:4096";
 }
 
 int main(int argc, char** argv) {
