@@ -48,13 +48,10 @@ if(KVD_SANITIZE OR NOT KVD_JEMALLOC OR KVD_ARCHIVES MATCHES "NOTFOUND")
   set(KVD_STATIC OFF)
 endif()
 find_program(KVD_CCACHE ccache)
-if(KVD_CCACHE)
+# With precompiled headers, checkouts could share no objects, and ccache would hash the headers for each file.
+if(KVD_CCACHE AND NOT KVD_PRECOMPILE)
   # Paths in the cache are relative to the checkout, so that all checkouts on a machine share it.
   set(CCACHE_SETTINGS CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1)
-  if(KVD_PRECOMPILE)
-    # In depend mode a miss costs no extra run of the preprocessor, but checkouts don't share unity objects.
-    list(APPEND CCACHE_SETTINGS CCACHE_DEPEND=1 CCACHE_SLOPPINESS=pch_defines,time_macros)
-  endif()
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env ${CCACHE_SETTINGS} ${KVD_CCACHE})
 endif()
 
