@@ -93,8 +93,8 @@ bool BlockBuilder::Add(std::string_view key, std::string_view value) {
   out += value.size();
   used_ = static_cast<size_t>(out - raw_.data());
   ++records_;
-  last_key_.resize(shared);
-  last_key_.append(key.substr(shared));
+  if (last_key_.size() != key.size()) last_key_.resize(key.size());
+  CopyShort(last_key_.data() + shared, key.data() + shared, rest);
   return true;
 }
 

@@ -35,14 +35,15 @@ class ColumnReader final : public FieldReader {
     more_rows_ = true;
   }
 
-  absl::StatusOr<bool> Next(std::vector<std::string_view>* fields) override {
+  [[gnu::flatten]] absl::StatusOr<bool> Next(std::vector<std::string_view>* fields) override {
     if (rows_ == 0 && header_) {
       absl::Status named = ReadHeader();
       if (!named.ok()) return named;
     }
-    fields->assign(places_.size(), std::string_view());
     if (!BeginRow()) return false;
+    fields->resize(places_.size());
     for (size_t i = 0; i < places_.size(); ++i) {
+      (*fields)[i] = std::string_view();
       if (places_[i].kind == FieldPlace::kKey) (*fields)[i] = record_.key;
       if (places_[i].kind == FieldPlace::kValue) (*fields)[i] = record_.value;
     }
@@ -122,7 +123,7 @@ class ColumnReader final : public FieldReader {
   }
 
   // RFC 4180: two quotes within a quoted field are one.
-  absl::Status TakeQuoted(std::string_view* field) {
+  [[gnu::noinline]] absl::Status TakeQuoted(std::string_view* field) {
     std::string& out = unquoted_.emplace_back();
     rest_.remove_prefix(1);
     while (true) {
@@ -148,7 +149,7 @@ class ColumnReader final : public FieldReader {
     return absl::OkStatus();
   }
 
-  absl::Status ReadHeader() {
+  [[gnu::noinline]] absl::Status ReadHeader() {
     BeginRow();
     std::vector<std::string> names;
     std::string_view name;

@@ -19,38 +19,38 @@ constexpr Duration kFetchTimeout = std::chrono::seconds(5);
 // the rows alone, not on the shard or the store that they come from: what is made of them must not.
 class ClusterReader::Batch {
  public:
-  explicit Batch(const RowSink& sink) : sink_(sink) { bytes_.reserve(kBatchBytes); }
+  explicit Batch(const RowSink& sink) : sink_(sink) {}
 
   absl::Status Add(std::string_view key, std::string_view value) {
     // Records point into the bytes: these must not move.
-    if (!ends_.empty() &&
-        (bytes_.size() + key.size() + value.size() > kBatchBytes || ends_.size() == kBatchRows)) {
+    size_t size = key.size() + value.size();
+    if (used_ + size > kBatchBytes || records_.size() == kBatchRows) {
       absl::Status given = Give();
       if (!given.ok()) return given;
     }
-    bytes_.append(key).append(value);
-    ends_.emplace_back(key.size(), value.size());
+    if (used_ + size > bytes_.size()) bytes_.resize(size);
+    char* at = bytes_.data() + used_;
+    key.copy(at, key.size());
+    value.copy(at + key.size(), value.size());
+    used_ += size;
+    mapreduce::Record& record = records_.emplace_back();
+    record.key = {at, key.size()};
+    record.value = {at + key.size(), value.size()};
     return absl::OkStatus();
   }
 
   absl::Status Give() {
-    if (ends_.empty()) return absl::OkStatus();
-    records_.clear();
-    const char* at = bytes_.data();
-    for (auto [key, value] : ends_) {
-      records_.push_back({{at, key}, {at + key, value}});
-      at += key + value;
-    }
+    if (records_.empty()) return absl::OkStatus();
     absl::Status given = sink_(records_);
-    bytes_.clear();
-    ends_.clear();
+    records_.clear();
+    used_ = 0;
     return given;
   }
 
  private:
   const RowSink& sink_;
-  std::string bytes_;
-  std::vector<std::pair<size_t, size_t>> ends_;
+  std::string bytes_ = std::string(kBatchBytes, '\0');  // grows for a larger row
+  size_t used_ = 0;
   std::vector<mapreduce::Record> records_;
 };
 

@@ -24,9 +24,10 @@ constexpr Duration kExpectsFor = std::chrono::seconds(10);
 
 // How many entries were applied: all of them, or those before the first that needs the disk.
 absl::StatusOr<size_t> DataGroup::ApplyUntilMissing(absl::Span<const raft::ApplyItem> items) {
-  constexpr size_t kEach = 64;  // a version's key and numbers, beyond what the entry has of them
+  // A version's key and numbers take more than the entry has of them, and an entry may have many.
+  constexpr size_t kEach = 64;
   size_t bytes = kEach;
-  for (const raft::ApplyItem& item : items) bytes += item.entry->data.size() + kEach;
+  for (const raft::ApplyItem& item : items) bytes += item.entry->data.size() * 5 / 4 + kEach;
   std::optional<MayWaitForDisk> may_wait;
   if (loop_disk_.waits()) may_wait.emplace();
   auto batch = engine_->NewBatch();

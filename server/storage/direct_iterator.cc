@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "proto/check.h"
+#include "server/storage/overwrite.h"
 #include "server/storage/rocks_adapters.h"
 
 namespace kvd::storage {
@@ -136,7 +137,7 @@ bool DirectIterator::PassKey() {
 void DirectIterator::Settle() {
   while (!order_.empty()) {
     const RowSource::Row& newest = order_.front()->row();
-    key_.assign(newest.key);
+    Overwrite(newest.key, &key_);
     if (!newest.deleted || !PassKey()) return;
   }
 }

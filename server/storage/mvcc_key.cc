@@ -1,7 +1,10 @@
 #include "server/storage/mvcc_key.h"
 
+#include <endian.h>
+
 #include "proto/check.h"
 #include "proto/codec.h"
+#include "server/storage/overwrite.h"
 
 namespace kvd::storage {
 namespace {
@@ -14,6 +17,13 @@ void AppendEscaped(std::string* out, std::string_view user_key) {
   out->push_back('\x01');
 }
 
+// Returns the end of what it wrote.
+template <class Word>
+char* PutBigEndian(Word word, char* out) {
+  for (size_t i = sizeof word; i-- > 0; word >>= 8) out[i] = static_cast<char>(word);
+  return out + sizeof word;
+}
+
 // Long enough for a key's end and a timestamp, and of this space.
 bool IsKeyOf(Space space, std::string_view engine_key) {
   return engine_key.size() >= kSpacePrefixBytes + 2 + kTimestampBytes &&
@@ -22,6 +32,11 @@ bool IsKeyOf(Space space, std::string_view engine_key) {
 
 bool Unescape(std::string_view engine_key, std::string* out) {
   std::string_view escaped = PrefixOf(engine_key).substr(kSpacePrefixBytes);
+  // Most keys have no zero byte.
+  if (escaped.find('\0') == escaped.size() - 2) {
+    Overwrite(escaped.substr(0, escaped.size() - 2), out);
+    return escaped.back() == '\x01';
+  }
   out->clear();
   for (size_t zero; (zero = escaped.find('\0')) != escaped.npos; escaped.remove_prefix(zero + 2)) {
     out->append(escaped.substr(0, zero));
@@ -79,6 +94,17 @@ std::string VersionKey(GroupId group, std::string_view user_key, Timestamp times
 void AssignVersionKey(GroupId group, std::string_view user_key, Timestamp timestamp,
                       std::string* out) {
   KVD_CHECK(group.value() <= kGroupIdMax);
+  if (user_key.find('\0') == user_key.npos) {
+    size_t size = kSpacePrefixBytes + user_key.size() + 2 + kTimestampBytes;
+    if (out->size() != size) out->resize(size);
+    char* at = PutBigEndian(static_cast<uint32_t>(group.value()), out->data());
+    *at++ = static_cast<char>(Space::kVersions);
+    at += user_key.copy(at, user_key.size());
+    *at++ = '\0';
+    *at++ = '\x01';
+    PutBigEndian(~timestamp.value(), at);
+    return;
+  }
   out->clear();
   Writer writer(out);
   writer.Fixed32(static_cast<uint32_t>(group.value()));
@@ -95,7 +121,10 @@ std::pair<std::string, std::string> VersionBounds(GroupId group, const KeyRange&
 }
 
 Timestamp TimestampOf(std::string_view version_key) {
-  return Timestamp(~Reader(version_key.substr(version_key.size() - kTimestampBytes)).Fixed64());
+  uint64_t big_endian = 0;
+  version_key.copy(reinterpret_cast<char*>(&big_endian), kTimestampBytes,
+                   version_key.size() - kTimestampBytes);
+  return Timestamp(~be64toh(big_endian));
 }
 
 bool IsVersionKey(std::string_view engine_key) { return IsKeyOf(Space::kVersions, engine_key); }

@@ -5,6 +5,7 @@
 #include "proto/crc32c.h"
 #include "proto/error.h"
 #include "server/storage/gc_filter.h"
+#include "server/storage/overwrite.h"
 
 namespace kvd::storage {
 namespace {
@@ -165,7 +166,7 @@ MvccReader::Scanned MvccReader::ScanForward(const ScanOptions& options, const Ro
     auto version = DecodeVersion(it->value());
     if (!version || !AssignUserKey(key, &user_key)) return Malformed(key);
     if (version->kind != VersionKind::kOutcome) {
-      done_prefix = prefix;
+      Overwrite(prefix, &done_prefix);
       if (version->IsLiveAt(options.at)) {
         absl::Status sum = CheckSum(user_key, *version);
         if (!sum.ok()) return sum;

@@ -35,7 +35,7 @@ void BlockEntries::Open(std::string_view block) {
   key_bytes_ = 0;
 }
 
-bool BlockEntries::Next() {
+[[gnu::flatten]] bool BlockEntries::Next() {
   if (rest_.empty()) return false;
   Reader reader(rest_);
   uint64_t shared = reader.Varint();

@@ -33,7 +33,7 @@ std::string Encode(const Version& v) {
   return out;
 }
 
-std::optional<Version> DecodeVersion(std::string_view bytes) {
+[[gnu::flatten]] std::optional<Version> DecodeVersion(std::string_view bytes) {
   Reader reader(bytes);
   Version v;
   uint8_t flags = reader.Byte();
