@@ -56,6 +56,15 @@ class Questions(unittest.TestCase):
         told = self.cluster.ctl("job", "run", *words, code=code)
         return told if code else [line.split("\t") for line in told.splitlines()]
 
+    def test_a_job_with_an_aggregator_has_fewer_slices(self):
+        self.cluster.ctl("import", "-", "--prefix", "wide/", "--format", "text",
+                         text="".join(f"{n % 2},1,{n:0400}\n" for n in range(120_000)))
+
+        def slices(*words):
+            run = self.cluster.json("job", "run", *words, "--input=prefix:wide/", "--output=csv")
+            return next(one["tasks"] for one in run[0]["job"]["phases"] if one["name"] == "MAP")
+        self.assertLess(slices("group-by", "-pkey=1", "-pvalue=2", "-pdelimiter=,"), slices("copy"))
+
     def test_subtotals_of_many_slices_and_spills_add_up(self):
         rows = [(n % 7, "" if n % 7 == 3 else (n % 11 - 5) * (n % 7)) for n in range(120_000)]
         self.cluster.ctl("import", "-", "--prefix", "many/", "--columns", "g,x",

@@ -98,6 +98,7 @@ struct JobsPort::Cutting {
   std::vector<KeyRange> inputs;
   uint64_t slice_bytes = 0;  // as the job wants them; 0: as suits their size
   uint64_t slices_min = 0;
+  bool aggregates_in_one_group = false;
   size_t waits = 0;
   std::vector<jobs::Slice> parts;
   uint64_t bytes = 0;
@@ -136,12 +137,15 @@ void JobsPort::CutInputs(const jobs::JobSpec& spec, Timestamp at,
   // With small slices, a change costs a standing job little.
   cutting->slices_min = spec.standing ? 256 : 0;
   cutting->done = std::move(done);
+  bool aggregates = spec.aggregator != jobs::Aggregator::kNone && !spec.standing &&
+                    spec.map.kind == jobs::CodeKind::kBuiltin;
   // First all clocks: what is written from then on is above, wherever shards move.
   Clocks(cutting->inputs, at,
-         [this, alive = std::weak_ptr<bool>(alive_), cutting](const auto& clock) {
+         [this, alive = std::weak_ptr<bool>(alive_), cutting, aggregates](const auto& clock) {
            if (alive.expired()) return;
            if (!clock.ok()) return cutting->done(clock.status());
            std::vector<GroupId> groups = GroupsOf(cutting->inputs);
+           cutting->aggregates_in_one_group = aggregates && groups.size() == 1;
            cutting->waits = groups.size() * cutting->inputs.size();
            if (cutting->waits == 0)
              return cutting->done(absl::UnavailableError("there is no group yet"));
@@ -172,7 +176,14 @@ void JobsPort::CutFrom(const std::shared_ptr<Cutting>& cutting, GroupId group, s
     }
     if (--cutting->waits > 0) return;
     if (!cutting->failed.ok()) return cutting->done(cutting->failed);
-    cutting->done(JoinParts(cutting->inputs, std::move(cutting->parts), cutting->slice_bytes,
+    uint64_t slice_bytes = cutting->slice_bytes;
+    // Each slice shuffles a state for each key that it meets, so fewer slices shuffle less. Over
+    // several groups, a large slice would have to read much from other stores.
+    if (slice_bytes == 0 && cutting->aggregates_in_one_group) {
+      slice_bytes =
+          std::clamp(2 * cutting->bytes / SlicesWanted(), kFineSliceBytes, 4 * kCoarseSliceBytes);
+    }
+    cutting->done(JoinParts(cutting->inputs, std::move(cutting->parts), slice_bytes,
                             std::max(SlicesWanted(), cutting->slices_min)));
   };
   caller_->ToLeader(group, std::move(request), kJobCallTimeout, std::move(taken));
