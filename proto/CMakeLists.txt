@@ -40,7 +40,7 @@ endforeach()
 add_library(kvd_etcd_proto STATIC ${ETCD_SRCS})
 target_include_directories(kvd_etcd_proto SYSTEM PUBLIC ${GEN})
 target_link_libraries(kvd_etcd_proto PUBLIC protobuf::libprotobuf)
-target_compile_options(kvd_etcd_proto PRIVATE ${KVD_BUILD_FAST})
+target_compile_options(kvd_etcd_proto PRIVATE $<$<CONFIG:Release>:-O2> -fno-semantic-interposition)
 set_target_properties(kvd_etcd_proto PROPERTIES UNITY_BUILD ${KVD_UNITY} UNITY_BUILD_BATCH_SIZE 0)
 
 # Each generated file has two static arrays of the same names.

@@ -3,7 +3,7 @@ kvd_library(kvd_storage
   SRCS storage/cached_get.cc storage/copied_range.cc storage/compaction_plan.cc storage/disk_guard.cc storage/empty_ranges.cc storage/gc_filter.cc storage/sweeper.cc storage/memory_engine.cc storage/mvcc_key.cc storage/machine_set.cc storage/middle.cc storage/mvcc_reader.cc storage/mvcc_reader_staged.cc storage/staged_overlay.cc
        storage/row_cache.cc storage/version.cc
   HDRS storage/cached_get.h storage/checked_iterator.h storage/copied_range.h storage/compaction_plan.h storage/disk_guard.h storage/empty_ranges.h storage/engine.h storage/machine_set.h storage/message_record.h storage/middle.h storage/gc_filter.h storage/sweeper.h storage/memory_engine.h storage/mvcc_key.h
-       storage/mvcc_reader.h storage/record_machine.h storage/row_cache.h storage/staged_overlay.h storage/version.h
+       storage/mvcc_reader.h storage/overwrite.h storage/record_machine.h storage/row_cache.h storage/staged_overlay.h storage/version.h
   DEPS kvd_vocabulary kvd_disk_reader absl::flat_hash_set absl::statusor)
 
 add_subdirectory(etcd)
@@ -73,6 +73,11 @@ kvd_library(kvd_rocks_engine
   DEPS kvd_runtime kvd_storage
   PRIVATE_DEPS kvd_rocks_common RocksDB::rocksdb-shared lz4)
 
+kvd_library(kvd_response_batch
+  SRCS grpc/response_batch.cc
+  HDRS grpc/response_batch.h
+  DEPS kvd_runtime)
+
 # gRPC services and the HTTP endpoint.
 kvd_library(kvd_services
   SRCS grpc/answer_budget.cc grpc/cluster_members.cc grpc/cluster_recovery.cc grpc/cluster_service.cc grpc/cluster_verification.cc grpc/controller_service.cc grpc/health_service.cc http/http_message.cc http/http_server.cc grpc/job_streams.cc grpc/jobs_service.cc grpc/kv_service.cc http/listening_sockets.cc http/metrics.cc grpc/pipeline_stream.cc grpc/scan_stream.cc grpc/watch_stream.cc
@@ -115,7 +120,7 @@ kvd_library(kvd_server
        daemon/store_membership.h daemon/store_network.h daemon/store_pages.h daemon/store_services.h grpc/first_bytes.h grpc/listener.h
        grpc/tls_credentials.h daemon/machine_limits.h daemon/store_security.h
   DEPS kvd_raft_core kvd_raft
-  PRIVATE_DEPS kvd_data_directory kvd_etcd_gateway kvd_etcd_services kvd_local_jobs kvd_services kvd_raft_grpc kvd_rocks_common kvd_rocks_log kvd_rocks_engine kvd_thread_worker
+  PRIVATE_DEPS kvd_data_directory kvd_etcd_gateway kvd_etcd_services kvd_local_jobs kvd_response_batch kvd_services kvd_raft_grpc kvd_rocks_common kvd_rocks_log kvd_rocks_engine kvd_thread_worker
                RocksDB::rocksdb-shared spdlog::spdlog)
 find_library(KVD_SYSTEMD systemd REQUIRED)
 add_executable(kvd daemon/flags.cc daemon/flags.h daemon/logging.cc daemon/logging.h daemon/main.cc daemon/toml_file.h)

@@ -16,8 +16,7 @@ kvd_library(kvd_etcd_api
 kvd_library(kvd_etcd_services
   SRCS admin/auth_changes.cc admin/auth_service.cc admin/cluster_service.cc admin/keyspace_duty.cc grpc/grpc_services.cc grpc/grpc_stream.cc grpc/grpc_unary.cc
   HDRS admin/auth_changes.h admin/auto_compaction.h admin/keyspace_duty.h admin/store_port.h grpc/grpc_call.h grpc/grpc_services.h
-  DEPS kvd_etcd_api kvd_services)
-target_compile_options(kvd_etcd_api PRIVATE ${KVD_BUILD_FAST})
-target_compile_options(kvd_etcd_services PRIVATE ${KVD_BUILD_FAST})
+  DEPS kvd_etcd_api kvd_services
+  PRIVATE_DEPS kvd_response_batch)
 
 add_subdirectory(gateway)

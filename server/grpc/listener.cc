@@ -17,6 +17,7 @@
 #include <utility>
 
 #include "server/grpc/first_bytes.h"
+#include "server/grpc/response_batch.h"
 #include "server/grpc/tls_credentials.h"
 #include "server/http/listening_sockets.h"
 
@@ -56,6 +57,7 @@ void ApplyLimits(grpc::ServerBuilder& builder, const ListenerPatience& patience)
   builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_TIME_MS, patience.keepalive_millis);
   builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, patience.keepalive_timeout_millis);
   builder.AddChannelArgument(GRPC_ARG_MAX_CONNECTION_IDLE_MS, patience.idle_millis_max);
+  builder.AddChannelArgument(GRPC_ARG_ENABLE_CHANNELZ, 0);  // nothing reads its counters
   grpc::ResourceQuota quota("kvd");
   quota.Resize(patience.memory_bytes);
   builder.SetResourceQuota(quota);
@@ -184,6 +186,7 @@ bool Listener::HandOver(Accepted* accepted, bool readable) {
     http_(accepted->fd);
     return true;
   }
+  service::NoteSocket(accepted->fd);
   grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters connection;
   connection.listener_fd = accepted->socket;
   connection.fd = accepted->fd;

@@ -1,5 +1,6 @@
 kvd_test(database_load_test SRCS storage/database_load_test.cc DEPS kvd_rocks_engine RocksDB::rocksdb-shared)
 kvd_test(http_server_test SRCS http_server_test.cc metrics_test.cc DEPS kvd_services)
+kvd_test(response_batch_test SRCS response_batch_test.cc DEPS kvd_response_batch)
 kvd_test(engine_test SRCS storage/engine_test.cc DEPS kvd_rocks_engine RocksDB::rocksdb-shared)
 kvd_test(copied_range_test SRCS storage/copied_range_test.cc DEPS kvd_storage kvd_runtime)
 kvd_test(direct_iterator_test SRCS storage/direct_iterator_test.cc DEPS kvd_rocks_engine kvd_file_cipher RocksDB::rocksdb-shared)

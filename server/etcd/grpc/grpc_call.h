@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "server/etcd/grpc/grpc_services.h"
+#include "server/grpc/response_batch.h"
 
 namespace kvd::etcd {
 
@@ -34,7 +35,8 @@ struct GrpcMethod {
   const GrpcServices::Lane* lane;
   int number;
   Method method;
-  const Message* request;  // its prototype
+  const Message* request;                             // its prototype
+  std::shared_ptr<service::ResponseBatch> responses;  // of the lane
 };
 
 void AcceptUnary(const GrpcMethod& method);

@@ -29,13 +29,19 @@ GrpcServices::~GrpcServices() = default;
 grpc::Service* GrpcServices::service() { return table_.get(); }
 
 void GrpcServices::Accept(const Lane* lane, const std::function<bool(Method)>& takes) {
+  auto responses = std::make_shared<service::ResponseBatch>(lane->api->client().loop());
   for (int number = 0; number < static_cast<int>(Methods().size()); ++number) {
     Method method = Methods()[static_cast<size_t>(number)];
     if (!takes(method)) continue;
     GrpcMethod accepted{
-        table_.get(), lane, number, method,
-        google::protobuf::MessageFactory::generated_factory()->GetPrototype(method->input_type())};
-    int ahead = method->service()->name() == "KV" ? 32 : 4;
+        table_.get(),
+        lane,
+        number,
+        method,
+        google::protobuf::MessageFactory::generated_factory()->GetPrototype(method->input_type()),
+        responses};
+    // Further calls wait in gRPC. Debian's gRPC searches all acceptors of a queue at each event.
+    int ahead = method->service()->name() == "KV" ? 8 : 1;
     for (int i = 0; i < ahead; ++i)
       table_->IsStream(number) ? AcceptStream(accepted) : AcceptUnary(accepted);
   }

@@ -23,7 +23,8 @@ class GrpcUnary : public CqTag, public Reply {
     if (!method_.lane->api->client().stopped()) AcceptUnary(method_);
     loop_ = CqLoop::Current();
     if (loop_ == nullptr) return self_.reset();
-    connection_ = loop_->requests()->Of(context_.peer());
+    peer_ = context_.peer();
+    connection_ = loop_->requests()->Of(peer_);
     loop_->requests()->Add(connection_, [this] { Begin(); });
   }
 
@@ -35,15 +36,21 @@ class GrpcUnary : public CqTag, public Reply {
       method_.lane->observe(method_.method->name() == "Range", static_cast<int>(status.code()),
                             loop_->Now() - began_);
     }
+    method_.responses->Add(peer_, [this, status] { Respond(status); });
+    // A loop that has stopped runs no more tasks.
+    if (method_.lane->api->client().stopped()) method_.responses->Flush();
+  }
+
+  size_t unsent_bytes() const override { return 0; }
+
+ private:
+  void Respond(const absl::Status& status) {
     CqTag* tag = this;
     status.ok() ? responder_.Finish(bytes_, grpc::Status::OK, tag)
                 : responder_.FinishWithError(ToGrpcStatus(status), tag);
     bytes_.Clear();
   }
 
-  size_t unsent_bytes() const override { return 0; }
-
- private:
   void Begin() {
     began_ = loop_->Now();
     cost_.bytes = bytes_.Length();
@@ -60,6 +67,7 @@ class GrpcUnary : public CqTag, public Reply {
   grpc::ByteBuffer bytes_;  // of the request, then of the response
   grpc::ServerAsyncResponseWriter<grpc::ByteBuffer> responder_;
   CqLoop* loop_ = nullptr;
+  std::string peer_;
   RequestQueue::ConnectionPtr connection_;
   RequestCost cost_;
   MonotonicTime began_;
