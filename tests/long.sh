@@ -3,7 +3,7 @@
 # step that fails is named, and the others run on. About four hours on two cores.
 #
 #   tests/long.sh [seeds] [worlds] [jobs] [cores] [mutants] [nemesis] [kills] [places] [fuzz] [scale] [manual] [fetch]
-#                 [differential] [robustness] [clients] [patroni]
+#                 [differential] [robustness] [clients] [patroni] [kubernetes]
 #
 #   seeds     20,000 seeds of the simulated cluster, with the coverage that they must have
 #   worlds    5,000 seeds of clusters that look after themselves
@@ -21,12 +21,13 @@
 # and of etcd's API:
 #
 #   differential  a million random requests get the same answers from etcd and from three stores
-#   robustness    300 faults under clients and watches, whose history is checked
+#   robustness    320 faults under clients and watches, whose history is checked
 #   clients       npm's etcd3, etcdctl check, and automatic compaction by revision
 #   patroni       a fail-over of PostgreSQL while a store is down
+#   kubernetes    Kubernetes' API server and controllers keep their state in three stores
 set -uo pipefail
 cd "$(dirname "$0")/.."
-case "${1:-}" in --help | -h) sed -n '2,26s/^# \{0,1\}//p' "$0"; exit 0 ;; esac
+case "${1:-}" in --help | -h) sed -n '2,27s/^# \{0,1\}//p' "$0"; exit 0 ;; esac
 bin=.build/tests/tests
 
 step_seeds() { $bin/sim/soak --seeds 20000; }
@@ -52,15 +53,23 @@ step_fetch() {
 step_fuzz() { FUZZ_SECONDS=300 tests/sanitizers.sh fuzz; }
 # Requests go one after the other, so the data is kept in memory, where a sync takes no time.
 step_differential() { TMPDIR=/dev/shm tests/etcd/run.sh differential --seeds 10 --requests 100000 --parallel 2; }
-step_robustness() { tests/etcd/run.sh robustness --seeds 10 --rounds 5; }
+step_robustness() { tests/etcd/run.sh robustness --seeds 10 --rounds 4; }
 step_clients() {
   deploy/install-packages.sh node && tests/etcd/run.sh node_client && tests/etcd/run.sh etcdctl_check &&
     KVD_TEST_LONG=1 tests/etcd/run.sh python_client
 }
 step_patroni() { deploy/install-packages.sh patroni && tests/etcd/run.sh patroni; }
+# Debian has no Kubernetes server. Without one on the PATH, micromamba installs conda-forge's.
+step_kubernetes() {
+  local home=$PWD/.build/kubernetes
+  local PATH=$PATH:$home/bin
+  command -v kube-apiserver >/dev/null || micromamba create -qy -p "$home" -c conda-forge kubernetes-server=1.34 ||
+    { echo "$0: put kube-apiserver and kube-controller-manager, or micromamba, on the PATH" >&2; return 1; }
+  tests/etcd/run.sh kubernetes
+}
 
 [ $# -gt 0 ] || set -- seeds worlds jobs cores mutants nemesis kills places fuzz scale manual fetch \
-  differential robustness clients patroni
+  differential robustness clients patroni kubernetes
 failed=()
 for step in "$@"; do
   declare -F "step_$step" >/dev/null || { echo "$0: no step $step; see --help" >&2; exit 2; }

@@ -9,6 +9,7 @@ import pathlib
 import subprocess
 import tempfile
 
+import links
 import ports
 import stores
 from stores import run, until
@@ -66,7 +67,10 @@ class Stores(Server, stores.Cluster):
         return f"127.0.0.1:{self.port(('etcd', n))}"
 
     def kvd(self, n):
-        return [*super().kvd(n), "--etcd-listen", self.endpoint(n)]
+        return [*links.as_node(n), *super().kvd(n), "--etcd-listen", self.endpoint(n)]
+
+    def peer_port(self, n):
+        return self.port(n)
 
     def group(self):
         """The id of the keyspace's group, or 0."""
@@ -110,13 +114,17 @@ class Members(Server, contextlib.ExitStack):
     def endpoint(self, n=1):
         return f"127.0.0.1:{self.ports[n]}"
 
+    def peer_port(self, n):
+        return self.ports[n] + 1
+
     def start(self, n):
         url = f"{'https' if self.tls else 'http'}://{self.endpoint(n)}"
-        peers = {m: f"http://127.0.0.1:{port + 1}" for m, port in self.ports.items()}
+        peers = {m: f"http://127.0.0.1:{self.peer_port(m)}" for m in self.nodes()}
         with open(self.home / f"{n}.log", "w") as log:
             self.processes[n] = self.spawn(
-                "etcd", "--name", f"m{n}", "--data-dir", self.home / str(n), "--logger=zap",
-                "--log-level=error", "--listen-client-urls", url, "--advertise-client-urls", url,
+                *links.as_node(n), "etcd", "--name", f"m{n}", "--data-dir", self.home / str(n),
+                "--logger=zap", "--log-level=error",
+                "--listen-client-urls", url, "--advertise-client-urls", url,
                 "--listen-peer-urls", peers[n], "--initial-advertise-peer-urls", peers[n],
                 "--initial-cluster", ",".join(f"m{m}={peer}" for m, peer in peers.items()),
                 *self.flags, env=self.environment, stdout=log, stderr=subprocess.STDOUT)

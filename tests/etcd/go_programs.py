@@ -6,6 +6,7 @@ import signal
 import socket
 import subprocess
 
+import links
 from cluster import ENVIRONMENT, ON_ETCD
 from stores import run
 
@@ -33,13 +34,17 @@ def obey(cluster, command, n):
     """Carries out a command of harness/cluster.go."""
     if command in ("kill", "start"):
         getattr(cluster, command)(n)
+    elif command == "cut":
+        links.cut(cluster, n)
+    elif command == "heal":
+        links.heal()
     else:
         signals = {"pause": signal.SIGSTOP, "resume": signal.SIGCONT}
         cluster.processes[n].send_signal(signals[command])
 
 
 def run_on(cluster, *words):
-    """Runs a program that may kill, start, pause and resume the nodes. It must succeed."""
+    """Runs a program that may kill, pause and cut off the nodes. It must succeed."""
     ours, theirs = socket.socketpair()
     environment = {**ENVIRONMENT, "KVD_TEST_ENDPOINTS": cluster.endpoints(),
                    "KVD_TEST_CONTROL_FD": str(theirs.fileno()),

@@ -126,8 +126,8 @@ var control struct {
 	socket *os.File
 }
 
-// Do has a node killed (SIGKILL), started, paused (SIGSTOP) or resumed, and waits until that is
-// done. The command is "kill", "start", "pause" or "resume".
+// Do begins or ends a fault of a node, and waits until that is done. The commands are "kill"
+// (SIGKILL) and "start", "pause" (SIGSTOP) and "resume", "cut" (off the other nodes) and "heal".
 func Do(command string, node int) {
 	control.Lock()
 	defer control.Unlock()

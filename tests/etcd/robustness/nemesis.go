@@ -19,9 +19,11 @@ type nemesis struct {
 var faults = []func(n *nemesis, leader, follower int){
 	func(n *nemesis, leader, _ int) { n.interrupt("kill", "start", leader) },
 	func(n *nemesis, leader, _ int) { n.interrupt("pause", "resume", leader) },
+	func(n *nemesis, leader, _ int) { n.interrupt("cut", "heal", leader) },
 	(*nemesis).moveLeader,
 	func(n *nemesis, _, follower int) { n.interrupt("kill", "start", follower) },
 	func(n *nemesis, _, follower int) { n.interrupt("pause", "resume", follower) },
+	func(n *nemesis, _, follower int) { n.interrupt("cut", "heal", follower) },
 	func(n *nemesis, _, _ int) { n.interrupt("kill", "start", n.Perm(len(n.conns))...) },
 }
 

@@ -1,0 +1,157 @@
+"""Kubernetes' API server and controller manager, from the PATH, keep their state in three stores.
+
+No kubelet runs, so pods are created and never started.
+"""
+import contextlib
+import json
+import ssl
+import subprocess
+import unittest
+import urllib.error
+import urllib.request
+
+import cluster
+import ports
+from stores import run, until
+
+SECONDS = 180
+TOKEN = "token-of-the-test"
+MAPS = "/api/v1/namespaces/default/configmaps"
+
+
+class Kubernetes(contextlib.ExitStack):
+    def __init__(self, stores):
+        super().__init__()
+        self.stores, self.home = stores, stores.home
+        self.port = self.enter_context(ports.pair())
+        self.url = f"https://127.0.0.1:{self.port}"
+        self.key, self.certificate = self.home / "kubernetes.key", self.home / "kubernetes.crt"
+        run("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=kubernetes",
+            "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", self.key, "-out", self.certificate)
+        (self.home / "tokens").write_text(f"{TOKEN},admin,admin,system:masters\n")
+        self.opener = urllib.request.build_opener(
+            urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(
+                context=ssl.create_default_context(cafile=self.certificate)))
+
+    def spawn(self, program, *flags):
+        with open(self.home / f"{program}.log", "a") as log:
+            return self.stores.spawn(program, *flags, env=cluster.ENVIRONMENT, stdout=log,
+                                     stderr=subprocess.STDOUT)
+
+    def start_server(self):
+        self.server = self.spawn(
+            "kube-apiserver", "--bind-address=127.0.0.1", "--advertise-address=127.0.0.1",
+            "--endpoint-reconciler-type=none", "--secure-port", self.port,
+            "--tls-cert-file", self.certificate, "--tls-private-key-file", self.key,
+            "--token-auth-file", self.home / "tokens", "--service-account-issuer=test",
+            "--service-account-key-file", self.key, "--service-account-signing-key-file", self.key,
+            "--service-cluster-ip-range=10.0.0.0/24", "--event-ttl=5s",
+            "--etcd-compaction-interval=5s", "--etcd-servers",
+            ",".join(f"http://{self.stores.endpoint(n)}" for n in self.stores.nodes()))
+        until(lambda: self.status("GET", "/readyz") == 200, SECONDS)
+
+    def start_controllers(self):
+        (self.home / "kubeconfig").write_text(json.dumps({
+            "apiVersion": "v1", "kind": "Config", "current-context": "test",
+            "clusters": [{"name": "test", "cluster": {
+                "server": self.url, "certificate-authority": str(self.certificate)}}],
+            "users": [{"name": "test", "user": {"token": TOKEN}}],
+            "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}]}))
+        self.spawn("kube-controller-manager", "--kubeconfig", self.home / "kubeconfig",
+                   "--secure-port=0", "--leader-elect-renew-deadline=40s",
+                   "--leader-elect-lease-duration=60s",
+                   "--controllers=deployment,replicaset,serviceaccount,garbagecollector")
+
+    def open(self, method, path, body=None):
+        kind = "application/merge-patch+json" if method == "PATCH" else "application/json"
+        return self.opener.open(urllib.request.Request(
+            self.url + path, body and json.dumps(body).encode(), method=method,
+            headers={"Authorization": f"Bearer {TOKEN}", "Content-Type": kind}), timeout=SECONDS)
+
+    def call(self, *request):
+        with self.open(*request) as response:
+            return json.load(response)
+
+    def status(self, *request):
+        """The status of HTTP, or None without a connection."""
+        try:
+            with self.open(*request) as response:
+                return response.status
+        except urllib.error.URLError as error:
+            return getattr(error, "code", None)
+
+    def names(self, path):
+        """Lists in pages of 100."""
+        names, token = [], ""
+        while token is not None:
+            page = self.call("GET", f"{path}?limit=100&continue={token}")
+            names += [item["metadata"]["name"] for item in page["items"]]
+            token = page["metadata"].get("continue")
+        return names
+
+
+class KubernetesTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.stores = cls.enterClassContext(cluster.tested(3))
+        cls.api = cls.enterClassContext(Kubernetes(cls.stores))
+        cls.api.start_server()
+        cls.api.start_controllers()
+
+    def create_map(self, name):
+        return self.api.call("POST", MAPS, {"metadata": {"name": name}, "data": {"a": "1"}})
+
+    def test_an_update_of_an_old_version_conflicts(self):
+        created = self.create_map("conflict")
+        self.api.call("PUT", f"{MAPS}/conflict", created | {"data": {"a": "2"}})
+        self.assertEqual(self.api.status("PUT", f"{MAPS}/conflict", created), 409)
+
+    def test_a_list_and_a_watch_have_each_object_once_and_outlast_the_server(self):
+        version = self.api.call("GET", MAPS)["metadata"]["resourceVersion"]
+        names = [f"many-{n:04}" for n in range(550)]
+        with self.api.open("GET", f"{MAPS}?watch=1&resourceVersion={version}") as events:
+            for name in names:
+                self.create_map(name)
+            watched = [json.loads(events.readline())["object"]["metadata"]["name"] for _ in names]
+        self.assertEqual(watched, names)
+        self.api.server.kill()
+        self.api.server.wait()
+        self.api.start_server()
+        self.assertEqual([name for name in self.api.names(MAPS) if name.startswith("many-")], names)
+
+    def test_a_compacted_version_is_gone(self):
+        version = self.create_map("compacted")["metadata"]["resourceVersion"]
+        exact = f"{MAPS}?resourceVersion={version}&resourceVersionMatch=Exact"
+        self.assertEqual(self.api.status("GET", exact), 200)
+        until(lambda: self.api.status("GET", exact) == 410, SECONDS)
+
+    def test_an_event_ends_with_its_lease(self):
+        events = "/api/v1/namespaces/default/events"
+        self.api.call("POST", events, {"metadata": {"name": "short"},
+                                       "involvedObject": {"namespace": "default"}})
+        until(lambda: self.api.status("GET", f"{events}/short") == 404, SECONDS)
+
+    def test_controllers_scale_a_deployment_while_the_leading_store_is_down(self):
+        deployments = "/apis/apps/v1/namespaces/default/deployments"
+        labels = {"app": "web"}
+
+        def await_pods(count):
+            until(lambda: len(self.api.names("/api/v1/namespaces/default/pods")) == count, SECONDS)
+        self.api.call("POST", deployments, {"metadata": {"name": "web"}, "spec": {
+            "replicas": 10, "selector": {"matchLabels": labels}, "template": {
+                "metadata": {"labels": labels},
+                "spec": {"containers": [{"name": "web", "image": "web"}]}}}})
+        await_pods(10)
+        leader = self.stores.leader()
+        self.stores.kill(leader)
+        until(lambda: self.api.status("PATCH", f"{deployments}/web", {"spec": {"replicas": 50}})
+              == 200, SECONDS)
+        await_pods(50)
+        self.stores.start(leader)
+        self.stores.await_health()
+        self.api.call("DELETE", f"{deployments}/web")
+        await_pods(0)
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
