@@ -44,7 +44,7 @@ class Loads:
 
     def kvbench(self, system, workload, *words):
         return self.run(system, os.environ["KVBENCH"], "--target", "etcd", "--json",
-                        "--keys", 10000, "--in-flight", 64, "--workload", workload, *words)
+                        "--keys", 10000, "--workload", workload, *words)
 
 
 def row(*cells):
@@ -66,10 +66,12 @@ def medians(results):
 
 def speed(loads, options):
     timed = ["--seconds", options.seconds]
+    crowd = [*timed, "--in-flight", options.in_flight]
     cells = {
-        "put": lambda system: loads.kvbench(system, "put", *timed, "--warmup", 0.5),
-        "range of one key": lambda system: loads.kvbench(system, "get", *timed, "--warmup", 0.5),
-        "update by mod revision": lambda system: loads.go(system, "update", *timed),
+        "put": lambda system: loads.kvbench(system, "put", *crowd, "--warmup", 0.5),
+        "put from Go": lambda system: loads.go(system, "put", *crowd),
+        "range of one key": lambda system: loads.kvbench(system, "get", *crowd, "--warmup", 0.5),
+        "update by mod revision": lambda system: loads.go(system, "update", *crowd),
         "events, 1,000 watches": lambda system: loads.go(system, "watch", *timed, "--in-flight=4"),
     }
     head("load", "a second: kvd, etcd", "ratio, bar 2", "p99 ms: kvd, etcd", "ratio, bar 0.5",
@@ -139,6 +141,7 @@ def main():
     for name, default, meaning in (("parts", "speed,large", "which tables"),
                                    ("seconds", 5.0, "of each measurement"),
                                    ("rounds", 3, "of speed, whose medians are printed"),
+                                   ("in-flight", 64, "requests of speed, but for watches"),
                                    ("gigabytes", 10.0, "of large"),
                                    ("systems", "kvd,etcd", "of large")):
         parser.add_argument(f"--{name}", type=type(default), default=default,

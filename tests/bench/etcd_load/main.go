@@ -20,11 +20,11 @@ import (
 
 var (
 	address    = flag.String("connect", "", "HOST:PORT")
-	workload   = flag.String("workload", "", "update, watch, fill or list")
-	seconds    = flag.Float64("seconds", 5, "of update, watch and list")
+	workload   = flag.String("workload", "", "put, update, watch, fill or list")
+	seconds    = flag.Float64("seconds", 5, "of put, update, watch and list")
 	inFlight   = flag.Int("in-flight", 64, "requests under way")
 	valueBytes = flag.Int("value-bytes", 256, "size of a value")
-	keys       = flag.Int("keys", 10000, "of fill and list")
+	keys       = flag.Int("keys", 10000, "of put, fill and list")
 	watchers   = flag.Int("watchers", 1000, "of watch")
 	pids       = flag.String("pids", "", "the servers' processes, comma-separated")
 )
@@ -89,10 +89,10 @@ func together(count int, work func(i int, conn *grpc.ClientConn)) {
 func main() {
 	flag.Parse()
 	debug.SetGCPercent(1000)
-	run := map[string]func(*measurement){"update": update, "watch": watch, "fill": fill,
-		"list": list}[*workload]
+	run := map[string]func(*measurement){"put": put, "update": update, "watch": watch,
+		"fill": fill, "list": list}[*workload]
 	if run == nil {
-		fmt.Fprintf(os.Stderr, "-workload %q is not one of: update, watch, fill, list\n", *workload)
+		fmt.Fprintf(os.Stderr, "-workload %q is not one of: put, update, watch, fill, list\n", *workload)
 		os.Exit(2)
 	}
 	for i := 0; i < 4; i++ {

@@ -29,6 +29,21 @@ func randomValue(random *rand.Rand) []byte {
 	return value[:*valueBytes]
 }
 
+// put writes random ones of the keys.
+func put(m *measurement) {
+	m.start()
+	together(*inFlight, func(i int, conn *grpc.ClientConn) {
+		kv, random := pb.NewKVClient(conn), rand.New(rand.NewSource(int64(i)))
+		for m.running() {
+			request := &pb.PutRequest{Key: []byte(fmt.Sprintf("bench/%012d", random.Intn(*keys))),
+				Value: randomValue(random)}
+			began := time.Now()
+			must(kv.Put(background, request))
+			m.add(began)
+		}
+	})
+}
+
 // update has each caller rewrite 100 keys of its own in turn, if their mod revisions are as it knows.
 func update(m *measurement) {
 	m.start()
