@@ -24,7 +24,7 @@ constexpr Duration kExpectsFor = std::chrono::seconds(10);
 
 // How many entries were applied: all of them, or those before the first that needs the disk.
 absl::StatusOr<size_t> DataGroup::ApplyUntilMissing(absl::Span<const raft::ApplyItem> items) {
-  // A version's key and numbers take more than the entry has of them, and an entry may have many.
+  // Versions are larger than the operations of their entry: reserve a quarter more, and 64 B.
   constexpr size_t kEach = 64;
   size_t bytes = kEach;
   for (const raft::ApplyItem& item : items) bytes += item.entry->data.size() * 5 / 4 + kEach;

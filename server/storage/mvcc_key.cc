@@ -17,13 +17,6 @@ void AppendEscaped(std::string* out, std::string_view user_key) {
   out->push_back('\x01');
 }
 
-// Returns the end of what it wrote.
-template <class Word>
-char* PutBigEndian(Word word, char* out) {
-  for (size_t i = sizeof word; i-- > 0; word >>= 8) out[i] = static_cast<char>(word);
-  return out + sizeof word;
-}
-
 // Long enough for a key's end and a timestamp, and of this space.
 bool IsKeyOf(Space space, std::string_view engine_key) {
   return engine_key.size() >= kSpacePrefixBytes + 2 + kTimestampBytes &&
@@ -94,17 +87,6 @@ std::string VersionKey(GroupId group, std::string_view user_key, Timestamp times
 void AssignVersionKey(GroupId group, std::string_view user_key, Timestamp timestamp,
                       std::string* out) {
   KVD_CHECK(group.value() <= kGroupIdMax);
-  if (user_key.find('\0') == user_key.npos) {
-    size_t size = kSpacePrefixBytes + user_key.size() + 2 + kTimestampBytes;
-    if (out->size() != size) out->resize(size);
-    char* at = PutBigEndian(static_cast<uint32_t>(group.value()), out->data());
-    *at++ = static_cast<char>(Space::kVersions);
-    at += user_key.copy(at, user_key.size());
-    *at++ = '\0';
-    *at++ = '\x01';
-    PutBigEndian(~timestamp.value(), at);
-    return;
-  }
   out->clear();
   Writer writer(out);
   writer.Fixed32(static_cast<uint32_t>(group.value()));
