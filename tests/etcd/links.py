@@ -1,7 +1,7 @@
 """Cuts the links between the nodes of a cluster, while clients still reach every node.
 
 The test runs in a network namespace of its own. Each node has its number as its group id, by which
-nftables tells who has opened a connection to another node's peer port.
+nftables knows the node that has opened a connection to another node's peer port.
 """
 import os
 import subprocess
@@ -39,7 +39,8 @@ def prepare(cluster):
     marking = "".join(
         f"meta skgid {a} tcp dport {cluster.peer_port(b)} ct mark set {mark(a, b)}\n"
         for a in cluster.nodes() for b in cluster.nodes() if a != b)
-    run("nft", "-f", "-", text=f"""flush ruleset
+    run("nft", "-f", "-", text=f"""add table ip links
+        delete table ip links
         table ip links {{
             set cut {{ type mark; }}
             counter dropped {{}}
