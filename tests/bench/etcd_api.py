@@ -141,7 +141,7 @@ def main():
     for name, default, meaning in (("parts", "speed,large", "which tables"),
                                    ("seconds", 5.0, "of each measurement"),
                                    ("rounds", 3, "of speed, whose medians are printed"),
-                                   ("in-flight", 64, "requests of speed, but for watches"),
+                                   ("in-flight", 64, "requests under way in speed; watches have 4"),
                                    ("gigabytes", 10.0, "of large"),
                                    ("systems", "kvd,etcd", "of large")):
         parser.add_argument(f"--{name}", type=type(default), default=default,

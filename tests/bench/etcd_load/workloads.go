@@ -29,7 +29,7 @@ func randomValue(random *rand.Rand) []byte {
 	return value[:*valueBytes]
 }
 
-// put writes random ones of the keys.
+// put writes keys that it draws uniformly from -keys keys.
 func put(m *measurement) {
 	m.start()
 	together(*inFlight, func(i int, conn *grpc.ClientConn) {
