@@ -9,6 +9,9 @@ from stores import Cluster, until
 class Log(unittest.TestCase):
     def test_a_write_and_a_split_can_be_followed_on_all_replicas(self):
         cluster = self.enterContext(Cluster(3, "--log-level", "debug"))
+        # A store logs no operation that was over when it first looked at its controller's replica.
+        for n in (1, 2, 3):
+            until(lambda: "group=1 leader=store" in cluster.log(n))
         told = cluster.ctl("put", "k", "a secret", code=None, env=os.environ | {"KVD_TRACE": "1"})
         request, = set(re.findall(r"sending (request=\S+ )", told))
         cluster.ctl("shard", "split", "m")
