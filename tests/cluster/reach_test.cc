@@ -5,8 +5,10 @@
 #include <sys/wait.h>
 
 #include <fstream>
+#include <set>
 
 #include "absl/strings/str_cat.h"
+#include "client/src/cluster_client.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "kvd/client.h"
@@ -66,6 +68,25 @@ TEST(Reach, AProxyOfTheEnvironmentIsNotUsed) {
   for (const char* name : {"http_proxy", "https_proxy", "grpc_proxy"}) unsetenv(name);
 }
 
+// The store that founded the cluster leads both groups at first, and soon hands one over. Returns
+// the third store once that has happened, or 0 if it does not happen.
+int AwaitStoreThatLeadsNothing(const FaultCluster& cluster) {
+  client::ClusterClient admin(cluster.Addresses(), seconds(5));
+  std::set<uint64_t> leaders;
+  auto spread = [&] {
+    leaders.clear();
+    for (uint64_t group : {1, 2}) {
+      auto status = admin.Group(group);
+      if (status.ok() && status->leader_store_id() != 0) leaders.insert(status->leader_store_id());
+    }
+    return leaders.size() == 2;
+  };
+  if (!Await(spread, 60)) return 0;
+  int place = 1;
+  while (leaders.contains(cluster.StoreIdOf(place))) ++place;
+  return place;
+}
+
 // An attempt to connect ended after 100 to 600 ms, before it could succeed.
 class FarStores : public testing::TestWithParam<int> {};
 
@@ -78,10 +99,11 @@ TEST_P(FarStores, AreReachedWithinAFewRoundTrips) {
     setup.flags = {"--heartbeat-ms", "500", "--election-timeout-ms", "4000"};
     FaultCluster cluster(scratch.path(), setup);
     ASSERT_TRUE(cluster.StartAll().ok());
+    int follower = AwaitStoreThatLeadsNothing(cluster);
+    ASSERT_NE(follower, 0);
     // A packet between stores passes two links, there and back.
     milliseconds each(GetParam() / 4);
     for (int n = 1; n <= 3; ++n) cluster.network().slow_link(n)->Set({each, each});
-    int follower = cluster.Leader() % 3 + 1;
     cluster.Kill(follower);
     auto client = ConnectTo(cluster.Addresses(), seconds(20));
     auto put = client->Put("k", "v");
