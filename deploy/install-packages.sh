@@ -37,7 +37,11 @@ case "${1:-}" in
   mrmpi) wanted=("${mrmpi[@]}") ;;
   postgres) wanted=("${postgres[@]}") ;;
   patroni) wanted=("${patroni[@]}") ;;
-  node) wanted=("${node[@]}") ;;
+  node)
+    # Node's own package has npm in it, and conflicts with Debian's.
+    command -v node >/dev/null && command -v npm >/dev/null && exit 0
+    wanted=("${node[@]}")
+    ;;
   machines) wanted=(debootstrap systemd-container python3-yaml) ;;
   sanitizers) wanted=("${build[@]}" "${tests[@]}" "${sanitizers[@]}") ;;
   *) echo "usage: $0 build|test|lint|bench|mrmpi|postgres|patroni|node|machines|sanitizers" >&2; exit 2 ;;
