@@ -2,14 +2,28 @@
 
 #include <re2/re2.h>
 
+#include <algorithm>
+
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "mapreduce/dataflow/wide_decimal.h"
 #include "proto/bytes.h"
+#include "proto/utf8.h"
 
 namespace kvd::mapreduce {
 namespace {
+
+// For a message. A short text keeps its letters and signs, such as €; other bytes are escaped.
+std::string Quoted(std::string_view cell) {
+  constexpr size_t kShownBytesMax = 64;
+  auto needs_escape = [](unsigned char c) {
+    return absl::ascii_iscntrl(c) || c == '"' || c == '\\';
+  };
+  if (cell.size() > kShownBytesMax || !IsUtf8(cell) || std::ranges::any_of(cell, needs_escape))
+    return Printable(cell, kShownBytesMax);
+  return absl::StrCat("\"", ToAbsl(cell), "\"");
+}
 
 // Empty if it is no number of the style. Thousands must be grouped in threes, or as in India, so
 // that 1,5 is never read as 15.
@@ -40,7 +54,7 @@ absl::StatusOr<std::string> ReadNumber(std::string_view cell, NumberStyle style)
                          : WithoutStyle(cell, style);
   if (ParseNumber(text).ok()) return text;
   return absl::InvalidArgumentError(
-      absl::StrCat(Printable(cell),
+      absl::StrCat(Quoted(cell),
                    " is no number; -p numbers=point reads $1,234.5, -p numbers=comma 1.234,5, -p "
                    "null=n/a leaves n/a out; "
                    "text(X) and time(X) compare texts and dates"));
@@ -63,7 +77,7 @@ absl::StatusOr<absl::Time> ReadTime(std::string_view cell, const std::string& fo
   if (format.empty() ? std::any_of(std::begin(kIso), std::end(kIso), reads) : reads(format))
     return time;
   return absl::InvalidArgumentError(absl::StrCat(
-      Printable(cell), " is no date of the form ",
+      Quoted(cell), " is no date of the form ",
       format.empty() ? "2030-01-31 or 2030-01-31T12:00:00Z; -p dates=%d/%m/%Y names another"
                      : format));
 }

@@ -163,7 +163,7 @@ class Questions(unittest.TestCase):
                                    ("mean(id)", 2, "avg"), ("percentile(id, 0.9)", 2, "1 to 100"),
                                    ("sum($5)", 1, "-p numbers"), ("year(date)", 1, "-p dates")):
             self.assertIn(told, self.job("query", select=select, code=code))
-        self.assertIn("no number", self.job("query", select="sum($5)", numbers="point", null="n/a",
-                                            code=1))
+        self.assertIn(' €" is no number',
+                      self.job("query", select="sum($5)", numbers="point", null="n/a", code=1))
         endless = self.file("function map() while true do end end")
         self.assertIn("endless loop", self.job("--map", f"lua:{endless}", "--attempts", 2, code=1))
