@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <array>
 #include <atomic>
+#include <chrono>
 #include <set>
 #include <thread>
 #include <utility>
@@ -15,6 +16,8 @@
 
 namespace kvd::raft {
 namespace {
+
+using Clock = std::chrono::steady_clock;
 
 enum Pool { kFlushes, kCompactions };
 
@@ -40,6 +43,13 @@ class BackgroundThreads {
     if (waiting_[pool].erase(gettid()) != 0) SetPolicy(gettid(), SCHED_OTHER);
   }
 
+  // Between Begin and End: sleeps for `time` at most. False if the thread is hurried.
+  bool Sleep(Pool pool, Clock::duration time) {
+    MutexLock lock(&mutex_);
+    if (waiting_[pool].contains(gettid())) raised_.WaitFor(&mutex_, time);
+    return waiting_[pool].contains(gettid());
+  }
+
   void Raise(Pool pool) {
     MutexLock lock(&mutex_);
     RaiseLocked(pool);
@@ -56,9 +66,11 @@ class BackgroundThreads {
   void RaiseLocked(Pool pool) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     for (pid_t thread : waiting_[pool]) SetPolicy(thread, SCHED_OTHER);
     waiting_[pool].clear();
+    raised_.NotifyAll();
   }
 
   Mutex mutex_;
+  ConditionVariable raised_;
   std::array<std::set<pid_t>, 2> waiting_ ABSL_GUARDED_BY(mutex_);  // that run in spare time
   int hurries_ ABSL_GUARDED_BY(mutex_) = 0;
 };
@@ -78,7 +90,8 @@ bool CanComeBack() {
 // Of one database.
 class SpareTimeListener : public rocksdb::EventListener {
  public:
-  explicit SpareTimeListener(int unread_buffers_max) : unread_buffers_max_(unread_buffers_max) {}
+  SpareTimeListener(int unread_buffers_max, Clock::duration load_pause)
+      : unread_buffers_max_(unread_buffers_max), load_pause_(load_pause) {}
 
   void NoteRead() {
     // Nearly all reads end here, without a write to memory that the loops share.
@@ -91,6 +104,7 @@ class SpareTimeListener : public rocksdb::EventListener {
     MutexLock lock(&mutex_);
     ++unflushed_;
     ++uncompacted_;
+    load_ends_ = Clock::now() + load_pause_;
     if (FlushLags()) Threads().Raise(kFlushes);
     if (CompactionLags()) Threads().Raise(kCompactions);
   }
@@ -108,10 +122,16 @@ class SpareTimeListener : public rocksdb::EventListener {
     in_flush_ = 0;
   }
 
-  void OnCompactionBegin(rocksdb::DB* /*db*/, const rocksdb::CompactionJobInfo& /*info*/) override {
-    MutexLock lock(&mutex_);
-    Threads().Begin(kCompactions, CompactionLags());
-    in_compaction_ = uncompacted_;
+  void OnCompactionBegin(rocksdb::DB* /*db*/, const rocksdb::CompactionJobInfo& info) override {
+    {
+      MutexLock lock(&mutex_);
+      Threads().Begin(kCompactions, CompactionLags());
+      in_compaction_ = uncompacted_;
+    }
+    if (info.compaction_reason != rocksdb::CompactionReason::kLevelL0FilesNum) return;
+    constexpr std::chrono::milliseconds kLookEvery(200);
+    while (IsLoading() && Threads().Sleep(kCompactions, kLookEvery)) {
+    }
   }
   void OnCompactionCompleted(rocksdb::DB* /*db*/,
                              const rocksdb::CompactionJobInfo& /*info*/) override {
@@ -122,12 +142,17 @@ class SpareTimeListener : public rocksdb::EventListener {
   }
 
  private:
+  bool IsLoading() {
+    MutexLock lock(&mutex_);
+    return reads_ < kReadsMin && Clock::now() < load_ends_;
+  }
   bool FlushLags() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return unflushed_ > 1; }
   bool CompactionLags() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     return uncompacted_ >= (reads_ >= kReadsMin ? kBuffersMax : unread_buffers_max_);
   }
 
   const int unread_buffers_max_;
+  const Clock::duration load_pause_;
   std::atomic<int> reads_ = 0;  // since a compaction ended, up to about kReadsMin
   Mutex mutex_;
   // Buffers that are full: not flushed yet, and of these in the flush under way; not compacted yet,
@@ -136,14 +161,16 @@ class SpareTimeListener : public rocksdb::EventListener {
   int in_flush_ ABSL_GUARDED_BY(mutex_) = 0;
   int uncompacted_ ABSL_GUARDED_BY(mutex_) = 0;
   int in_compaction_ ABSL_GUARDED_BY(mutex_) = 0;
+  Clock::time_point load_ends_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace
 
-std::shared_ptr<rocksdb::EventListener> NewSpareTimeListener(int unread_buffers_max) {
+std::shared_ptr<rocksdb::EventListener> NewSpareTimeListener(int unread_buffers_max,
+                                                             std::chrono::seconds load_pause) {
   static const bool can_come_back = CanComeBack();
   if (!can_come_back) return nullptr;
-  return std::make_shared<SpareTimeListener>(unread_buffers_max);
+  return std::make_shared<SpareTimeListener>(unread_buffers_max, load_pause);
 }
 
 void NoteRead(rocksdb::EventListener* listener) {

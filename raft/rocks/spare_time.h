@@ -9,12 +9,15 @@
 // CAP_SYS_NICE or an RLIMIT_NICE of 20), nothing is done at all.
 //
 // Flushed files slow down reads only. While a database is not read, as in a restore or an import,
-// more of them may wait: one large compaction rewrites less than several small ones.
+// more of them may wait: one large compaction rewrites less than several small ones. Their
+// compaction does not even begin while such a load goes on. SCHED_IDLE is not enough for that: a
+// core that runs such a thread does not take over the threads that wait for another core.
 //
 // Thread-safe. RocksDB's threads belong to the process, and so does what is known of them.
 #pragma once
 
 #include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <memory>
 
@@ -28,6 +31,8 @@ inline constexpr int kBuffersMax = 8;  // twice of what a compaction begins with
 inline constexpr int kUnreadBuffersMax = 32;
 // A database counts as read once it had so many reads since its last compaction.
 inline constexpr int kReadsMin = 256;
+// A load is over once no buffer has filled up for so long.
+inline constexpr std::chrono::seconds kLoadPause(2);
 
 // How many buffers of an unread database may wait for a compaction, in `disk_bytes` of room.
 inline int UnreadBuffersIn(uint64_t disk_bytes, uint64_t buffer_bytes) {
@@ -36,7 +41,8 @@ inline int UnreadBuffersIn(uint64_t disk_bytes, uint64_t buffer_bytes) {
 }
 
 // For the options of one database. Nothing if a thread could not come back.
-std::shared_ptr<rocksdb::EventListener> NewSpareTimeListener(int unread_buffers_max = kBuffersMax);
+std::shared_ptr<rocksdb::EventListener> NewSpareTimeListener(
+    int unread_buffers_max = kBuffersMax, std::chrono::seconds load_pause = kLoadPause);
 // Counts a read of the database. Requires: NewSpareTimeListener made `listener`.
 void NoteRead(rocksdb::EventListener* listener);
 

@@ -105,6 +105,8 @@ absl::StatusOr<std::unique_ptr<RocksEngine>> RocksEngine::Open(const std::string
   rocks.level0_stop_writes_trigger = 400;
   rocks.level_compaction_dynamic_level_bytes = true;
   rocks.compression = rocksdb::kLZ4Compression;
+  // Level 0 is not compressed: writes wait for flushes, and a compaction soon rewrites its files.
+  rocks.compression_per_level = {rocksdb::kNoCompression, rocksdb::kLZ4Compression};
   rocks.keep_log_file_num = 4;
   rocks.max_log_file_size = 1 << 20;
   rocks.max_open_files = 1024;

@@ -5,6 +5,8 @@
 #include <rocksdb/listener.h>
 #include <sched.h>
 
+#include <chrono>
+#include <future>
 #include <memory>
 #include <thread>
 
@@ -82,6 +84,51 @@ TEST_F(SpareTimeTest, ReadsHurryACompactionThatWaited) {
   EXPECT_EQ(sched_getscheduler(0), SCHED_IDLE);
   NoteRead(unread.get());
   EXPECT_EQ(sched_getscheduler(0), SCHED_OTHER);
+}
+
+// A compaction of flushed files on a thread of its own, during a load that never ends.
+class DuringALoadTest : public SpareTimeTest {
+ protected:
+  void Begin() {
+    loaded_->OnMemTableSealed(rocksdb::MemTableInfo());
+    begun_ = std::async(std::launch::async, [this] {
+      rocksdb::CompactionJobInfo info{};
+      info.compaction_reason = rocksdb::CompactionReason::kLevelL0FilesNum;
+      loaded_->OnCompactionBegin(nullptr, info);
+      loaded_->OnCompactionCompleted(nullptr, info);
+    });
+    EXPECT_EQ(begun_.wait_for(std::chrono::milliseconds(300)), std::future_status::timeout);
+  }
+
+  const std::shared_ptr<rocksdb::EventListener> loaded_ =
+      NewSpareTimeListener(kUnreadBuffersMax, std::chrono::hours(1));
+  std::future<void> begun_;
+};
+
+TEST_F(DuringALoadTest, ACompactionBeginsWhenItLags) {
+  Begin();
+  for (int i = 1; i < kUnreadBuffersMax; ++i) loaded_->OnMemTableSealed(rocksdb::MemTableInfo());
+  begun_.get();
+}
+
+TEST_F(DuringALoadTest, ACompactionBeginsWhenTheDatabaseIsRead) {
+  Begin();
+  for (int i = 0; i < kReadsMin; ++i) NoteRead(loaded_.get());
+  begun_.get();
+}
+
+TEST_F(DuringALoadTest, ACompactionBeginsWhenSomebodyIsInAHurry) {
+  Begin();
+  Hurry hurry;
+  begun_.get();
+}
+
+TEST_F(SpareTimeTest, ACompactionBeginsWhenTheLoadIsOver) {
+  Seal(1);
+  rocksdb::CompactionJobInfo info{};
+  info.compaction_reason = rocksdb::CompactionReason::kLevelL0FilesNum;
+  listener_->OnCompactionBegin(nullptr, info);
+  EXPECT_EQ(sched_getscheduler(0), SCHED_IDLE);
 }
 
 TEST(UnreadBuffersIn, ASmallDiskGetsNoMoreThanADatabaseThatIsRead) {
