@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/check.h"
+#include "raft/rocks/spare_time.h"
 
 namespace kvd {
 namespace {
@@ -90,7 +91,8 @@ void DiskFull::BallastForGood(int n, uint64_t left_mb) {
       least = free_mb();
       quiet_since = Clock::now();
     }
-    return Clock::now() > quiet_since + kQuiet;
+    // The compaction of a load begins only after a pause.
+    return Clock::now() > quiet_since + raft::kLoadPause + kQuiet;
   }));
   quiet_since = Clock::now();
   EXPECT_TRUE(MiniCluster::Await([&] {
