@@ -10,8 +10,7 @@
 //
 // Flushed files slow down reads only. While a database is not read, as in a restore or an import,
 // more of them may wait: one large compaction rewrites less than several small ones. Their
-// compaction does not even begin while such a load goes on. SCHED_IDLE is not enough for that: a
-// core that runs such a thread does not take over the threads that wait for another core.
+// compaction does not begin while such a load goes on, unless it lags or is hurried.
 //
 // Thread-safe. RocksDB's threads belong to the process, and so does what is known of them.
 #pragma once
