@@ -57,7 +57,7 @@ class Client(unittest.TestCase):
                           ("DeleteEvent", b"", b"2")])
         cancel()
 
-    def test_a_store_that_answered_a_compaction_has_applied_it(self):
+    def test_a_store_that_answered_a_compaction_refuses_older_watches(self):
         for asked in [self.one, self.other] * 20:
             first = asked.put("c", "1").header.revision
             asked.put("c", "2")

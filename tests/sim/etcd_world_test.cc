@@ -56,13 +56,57 @@ TEST(EtcdWorld, TheCheckFindsALostEventAndAStaleRead) {
   EXPECT_NE(stale.Check(), "");
 }
 
+// Waits for `count` responses, or for the call's end.
 template <class Response>
-Response Ask(ScenarioWorld* world, const std::string& method, const auto& request) {
+std::vector<Response> Responses(ScenarioWorld* world, uint64_t store, const std::string& method,
+                                const auto& request, size_t count = 1) {
   auto told = std::make_shared<std::vector<Response>>();
   auto reply = std::make_shared<SimReply<Response>>([told](const auto& r) { told->push_back(r); });
-  SimEtcd::Post(world->store(1), [=](const auto& etcd) { etcd->Begin(method, request, reply); });
-  EXPECT_TRUE(world->Await([&] { return !told->empty(); })) << method;
-  return told->empty() ? Response() : told->front();
+  SimEtcd::Post(world->store(store),
+                [=](const auto& etcd) { etcd->Begin(method, request, reply); });
+  EXPECT_TRUE(world->Await([&] { return told->size() >= count || reply->ended; })) << method;
+  return *told;
+}
+
+template <class Response>
+Response Ask(ScenarioWorld* world, const std::string& method, const auto& request,
+             uint64_t store = 1) {
+  std::vector<Response> told = Responses<Response>(world, store, method, request);
+  EXPECT_FALSE(told.empty()) << method;
+  return told.empty() ? Response() : told.front();
+}
+
+TEST(EtcdWorld, AStoreThatAnsweredACompactionRefusesOlderRevisionsWhileItsReplicaLags) {
+  namespace pb = etcdserverpb;
+  ScenarioWorld world(/*seed=*/4, /*stores=*/3);
+  EtcdWork work(&world, 4);
+  ASSERT_TRUE(world.Await([&] { return work.open(); }));
+  pb::PutRequest put;
+  put.set_key("a");
+  int64_t old = Ask<pb::PutResponse>(&world, "Put", put).header().revision();
+  pb::CompactionRequest compaction;
+  compaction.set_revision(Ask<pb::PutResponse>(&world, "Put", put).header().revision());
+  world.Elapse(std::chrono::seconds(10));
+  uint64_t follower = world.Leader(world.state()->etcd_group())->id().value() % 3 + 1;
+  world.network().endpoints.at(follower).on_messages = nullptr;
+  Ask<pb::CompactionResponse>(&world, "Compact", compaction, follower);
+
+  pb::WatchRequest watch;
+  watch.mutable_create_request()->set_key("a");
+  watch.mutable_create_request()->set_start_revision(old);
+  EXPECT_EQ(
+      Responses<pb::WatchResponse>(&world, follower, "Watch", watch, 2).at(1).compact_revision(),
+      compaction.revision());
+  pb::TxnRequest txn;
+  pb::RangeRequest* range = txn.add_success()->mutable_request_range();
+  range->set_key("a");
+  range->set_serializable(true);
+  for (int64_t revision : {old, compaction.revision()}) {
+    range->set_revision(revision);
+    size_t answers = revision == old ? 0 : 1;
+    EXPECT_EQ(Responses<pb::RangeResponse>(&world, follower, "Range", *range).size(), answers);
+    EXPECT_EQ(Responses<pb::TxnResponse>(&world, follower, "Txn", txn).size(), answers);
+  }
 }
 
 TEST(EtcdWorld, ALoadThatArrivesLateUndoesNothing) {

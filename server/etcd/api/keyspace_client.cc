@@ -44,6 +44,15 @@ absl::Status ToEtcdError(const absl::Status& status) {
   }
 }
 
+// Whether a range in the query names a revision below `compacted`.
+bool ReadsBelow(const wire::EtcdQuery& query, int64_t compacted) {
+  auto below = [compacted](int64_t revision) { return revision > 0 && revision < compacted; };
+  auto reads_below = [&](const pb::RequestOp& op) { return below(op.request_range().revision()); };
+  return (query.page().timestamp() == 0 && below(query.page().revision())) ||
+         std::ranges::any_of(query.txn().success(), reads_below) ||
+         std::ranges::any_of(query.txn().failure(), reads_below);
+}
+
 }  // namespace
 
 void KeyspaceClient::Write(const wire::EtcdCommand& command, Done done) {
@@ -52,11 +61,15 @@ void KeyspaceClient::Write(const wire::EtcdCommand& command, Done done) {
 
 void KeyspaceClient::Read(wire::EtcdQuery query, Freshness freshness, Done done,
                           int64_t await_revision) {
+  // The leader has applied the compaction, and refuses the read.
+  if (ReadsBelow(query, view_->compacted)) freshness = Freshness::kLinearizable;
   // A read that waits for a revision follows a replica, however far behind that is.
   if (freshness == Freshness::kStale)
     query.set_stale_from(await_revision != 0 ? 1 : view_->revision.load());
   Begin({.done = std::move(done), .query = std::move(query), .await_revision = await_revision});
 }
+
+void KeyspaceClient::NoteCompacted(int64_t revision) { Raise(&view_->compacted, revision); }
 
 void KeyspaceClient::Begin(Pending pending) {
   uint64_t id = next_id_++;

@@ -8,8 +8,6 @@
 namespace kvd::etcd {
 namespace {
 
-constexpr Duration kReplicaWaitMax = std::chrono::seconds(1);
-
 template <class Test>
 bool AllOperations(const pb::TxnRequest& txn, Test test) {
   return std::all_of(txn.success().begin(), txn.success().end(), test) &&
@@ -76,30 +74,13 @@ void OnTxn(pb::TxnRequest& request, const ExchangePtr& x) {
   });
 }
 
-// etcd answers a compaction once the member that was asked has applied it, so that the client's
-// next watch there is refused. This waits for the store's replica likewise, until `deadline`.
-void AnswerCompaction(const ExchangePtr& x, int64_t revision, MonotonicTime deadline) {
-  auto looked = [x, revision, deadline](const absl::StatusOr<wire::EtcdAnswer>& here) {
-    KeyspaceClient& client = x->api().client();
-    int64_t compacted = x->request<pb::CompactionRequest>().revision();
-    bool behind = here.ok() && here->status().compact_revision() < compacted;
-    if (!behind || client.loop()->Now() >= deadline) {
-      pb::CompactionResponse response;
-      return x->Answer(&response, revision);
-    }
-    // A round trip to the leader is the pause before the next look.
-    client.Read({}, Freshness::kLinearizable, [x, revision, deadline](const auto& led) {
-      AnswerCompaction(x, revision, led.ok() ? deadline : MonotonicTime());
-    });
-  };
-  x->api().client().Read({}, Freshness::kStale, looked);
-}
-
 void OnCompact(const pb::CompactionRequest& request, const ExchangePtr& x) {
   wire::EtcdCommand command;
   *command.mutable_compact() = request;
-  auto answer = [x](const wire::EtcdAnswer& done) {
-    AnswerCompaction(x, done.revision(), x->api().client().loop()->Now() + kReplicaWaitMax);
+  auto answer = [x, compacted = request.revision()](const wire::EtcdAnswer& done) {
+    x->api().client().NoteCompacted(compacted);
+    pb::CompactionResponse response;
+    x->Answer(&response, done.revision());
   };
   x->api().client().Write(command, OrEnd(x, answer));
 }

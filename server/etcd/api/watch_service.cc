@@ -108,8 +108,9 @@ class WatchStream : public Exchange {
     int64_t from = request->start_revision() != 0 ? request->start_revision() : now.revision() + 1;
     Open& open = watches_[id];
     open.request.Swap(request);
-    if (from < now.status().compact_revision())
-      return OnCompacted(id, now.status().compact_revision());
+    int64_t compacted =
+        std::max(now.status().compact_revision(), api().client().view().compacted.load());
+    if (from < compacted) return OnCompacted(id, compacted);
     open.in_hub = api().hub().Add(
         {open.request.key(), open.request.range_end(), std::max<int64_t>(from, 1),
          open.request.prev_kv(), [this] { return MayDeliver(); },
