@@ -12,6 +12,7 @@ import ssl
 import statistics
 import subprocess
 import sys
+import tempfile
 import time
 
 TESTS = pathlib.Path(__file__).resolve().parents[1]
@@ -125,16 +126,22 @@ def handshakes(count=2000):
 
 
 def backup():
-    with Cluster(3) as source, Cluster(3) as target, Cluster(1) as single:
-        load(source, 1_000_000)
-        for cluster, *words in ((source, "backup", "create", source.home / "backups"),
-                                (source, "export", source.home / "export"),
-                                (single, "restore", source.home / "backups"),
-                                (target, "restore", source.home / "backups")):
-            began = time.monotonic()
-            cluster.ctl(*words)
-            print(f"{words[0]}, {cluster.size} stores: {time.monotonic() - began:.1f} s")
-        assert target.ctl("scan", "--count") == source.ctl("scan", "--count")
+    """A million keys. One cluster runs at a time, so that no other one compacts meanwhile."""
+    def timed(what, cluster, *words):
+        began = time.monotonic()
+        cluster.ctl(*words)
+        print(f"{what}, {cluster.size} stores: {time.monotonic() - began:.1f} s")
+    with tempfile.TemporaryDirectory() as backups:
+        with Cluster(3) as source:
+            load(source, 1_000_000)
+            timed("backup right after the load", source, "backup", "create", source.home / "first")
+            timed("export", source, "export", source.home / "export")
+            timed("backup", source, "backup", "create", backups)
+            count = source.ctl("scan", "--count")
+        for size in (1, 3):
+            with Cluster(size) as target:
+                timed("restore", target, "restore", backups)
+                assert target.ctl("scan", "--count") == count
 
 
 if __name__ == "__main__":
