@@ -66,9 +66,9 @@ kvd_library(kvd_node
 
 # The engine on RocksDB.
 kvd_library(kvd_rocks_engine
-  SRCS storage/compaction_room.cc storage/garbage_notes.cc storage/rocks_engine.cc storage/rocks_iterator.cc storage/rocks_sizes.cc storage/rocks_staging.cc storage/row_tree.cc storage/row_tree_insert.cc storage/tree_memtable.cc
+  SRCS storage/compaction_room.cc storage/garbage_notes.cc storage/newest_note.cc storage/rocks_engine.cc storage/rocks_iterator.cc storage/rocks_sizes.cc storage/rocks_staging.cc storage/row_tree.cc storage/row_tree_insert.cc storage/tree_memtable.cc
        storage/direct_iterator.cc storage/table_block.cc storage/table_cursor.cc storage/table_file.cc storage/unflushed_deletes.cc
-  HDRS storage/compaction_room.h storage/garbage_notes.h storage/rocks_adapters.h storage/rocks_engine.h storage/rocks_iterator.h storage/rocks_staging.h storage/row_tree.h storage/row_tree_node.h storage/tree_memtable.h
+  HDRS storage/compaction_room.h storage/garbage_notes.h storage/newest_note.h storage/rocks_adapters.h storage/rocks_engine.h storage/rocks_iterator.h storage/rocks_staging.h storage/row_tree.h storage/row_tree_node.h storage/tree_memtable.h
        storage/direct_iterator.h storage/table_block.h storage/table_cursor.h storage/table_file.h storage/unflushed_deletes.h
   DEPS kvd_runtime kvd_storage
   PRIVATE_DEPS kvd_rocks_common RocksDB::rocksdb-shared lz4)

@@ -11,6 +11,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "proto/timestamp.h"
 
 namespace kvd::storage {
 
@@ -35,6 +36,9 @@ struct IterateOptions {
   bool fill_cache = true;
   // A hint for a snapshot: many rows are read, by Seek and Next alone, and not on a loop.
   bool bulk = false;
+  // A hint, not with `bulk`: only versions above this timestamp matter. Other pairs may be left
+  // out, and pairs that were deleted may appear.
+  Timestamp above;
 };
 
 // key() and value() are valid until the iterator moves.

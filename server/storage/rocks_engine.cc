@@ -19,6 +19,7 @@
 #include "raft/rocks/watched_files.h"
 #include "raft/runtime/running_loop.h"
 #include "server/storage/garbage_notes.h"
+#include "server/storage/newest_note.h"
 #include "server/storage/rocks_adapters.h"
 #include "server/storage/rocks_iterator.h"
 #include "server/storage/rocks_staging.h"
@@ -116,7 +117,7 @@ absl::StatusOr<std::unique_ptr<RocksEngine>> RocksEngine::Open(const std::string
   rocks.allow_concurrent_memtable_write = false;  // its writers take turns
   rocks.memtable_prefix_bloom_size_ratio = 0.05;
   rocks.compaction_filter_factory = engine->filter_factory_;
-  rocks.table_properties_collector_factories = {NewGarbageNotes()};
+  rocks.table_properties_collector_factories = {NewGarbageNotes(), NewNewestNotes()};
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = NewBlockCache(options.block_cache_bytes);
   table.cache_index_and_filter_blocks = true;

@@ -9,6 +9,7 @@
 #include "raft/runtime/attempt.h"
 #include "server/storage/direct_iterator.h"
 #include "server/storage/mvcc_key.h"
+#include "server/storage/newest_note.h"
 #include "server/storage/rocks_adapters.h"
 
 namespace kvd::storage {
@@ -96,6 +97,11 @@ RocksCursor::RocksCursor(rocksdb::DB* db, const rocksdb::Snapshot* snapshot,
   if (!options.upper.empty()) read.iterate_upper_bound = &options_->upper_slice;
   read.fill_cache = options.fill_cache;
   read.total_order_seek = true;
+  if (options.above) {
+    read.table_filter = [above = options.above](const rocksdb::TableProperties& file) {
+      return MayHoldVersionAbove(file, above);
+    };
+  }
   it_.reset(db->NewIterator(read));
 }
 

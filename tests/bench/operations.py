@@ -80,20 +80,33 @@ def files():
 
 
 def standing(cluster, job, pattern):
-    """Counts the lines by what `pattern` finds, then changes one line five times."""
+    """Counts the lines by what `pattern` finds, then changes one line five times.
+
+    The store's CPU time includes its search for changes, which a run's own time does not."""
     def progress():
         return cluster.json("job", "show", job)[0]["standing"]
+    def at_rest():
+        """The store's CPU time, once it has used next to none for two seconds."""
+        while True:
+            before = cpu_seconds(cluster.processes[1])
+            time.sleep(2)
+            if (after := cpu_seconds(cluster.processes[1])) - before < 0.05:
+                return after
+    used = [at_rest()]
     cluster.ctl("job", "run", "query", "--select", f"match(line, '{pattern}'), count()",
                 "--input", "prefix:access.log/", "--output", f"prefix:{job}/", "--standing")
     full, later = progress(), []
+    used.append(at_rest())
     for n in range(1, 6):
         cluster.ctl("put", f"access.log/access.log/{n * 500_000:010}", "GET items/1 200 0")
-        time.sleep(2)  # polling with kvctl would take processor time from the measured run
+        used.append(at_rest())
         until(lambda: int(progress()["runs"]) > n)
         later.append(int(progress()["took_ms"]))
     cluster.ctl("job", "cancel", job)
+    first, *others = (after - before for before, after in zip(used, used[1:]))
     print(f"standing, {cluster.ctl('scan', f'{job}/', '--count').strip()} rows: "
-          f"{full['slices']} slices {full['took_ms']} ms, one {statistics.median(later)} ms")
+          f"{full['slices']} slices {full['took_ms']} ms, one {statistics.median(later)} ms; "
+          f"CPU time {first:.2f} s, {statistics.median(others):.2f} s")
 
 
 def cpu_seconds(process):

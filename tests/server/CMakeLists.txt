@@ -8,6 +8,7 @@ kvd_test(skipped_rows_test SRCS storage/skipped_rows_test.cc DEPS kvd_rocks_engi
 kvd_test(cold_files_test SRCS shard/cold_commands_test.cc storage/cold_files.cc storage/cold_files_test.cc DEPS kvd_shard kvd_rocks_engine RocksDB::rocksdb-shared)
 kvd_test(compaction_plan_test SRCS storage/compaction_plan_test.cc DEPS kvd_storage)
 kvd_test(garbage_notes_test SRCS storage/garbage_notes_test.cc DEPS kvd_rocks_engine RocksDB::rocksdb-shared)
+kvd_test(newest_note_test SRCS storage/newest_note_test.cc DEPS kvd_rocks_engine RocksDB::rocksdb-shared)
 kvd_test(disk_guard_test SRCS storage/disk_guard_test.cc DEPS kvd_storage kvd_runtime)
 kvd_test(mvcc_test SRCS storage/mvcc_test.cc DEPS kvd_storage kvd_runtime)
 kvd_test(row_cache_test SRCS storage/row_cache_test.cc DEPS kvd_storage kvd_runtime)

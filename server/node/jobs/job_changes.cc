@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "server/node/jobs/job_cut.h"
+#include "server/storage/mvcc_key.h"
 
 namespace kvd::node {
 namespace {
@@ -48,7 +49,7 @@ CutAnswer UnchangedInLog(const shard::ChangeLog& log, const std::vector<KeyRange
   return out;
 }
 
-absl::StatusOr<CutAnswer> UnchangedInEngine(const storage::MvccReader& reader,
+absl::StatusOr<CutAnswer> UnchangedInEngine(const storage::View& view, GroupId group,
                                             const std::vector<KeyRange>& parts, Timestamp since,
                                             Timestamp at) {
   // In bytes; a version costs as much as 256 B of values.
@@ -56,20 +57,22 @@ absl::StatusOr<CutAnswer> UnchangedInEngine(const storage::MvccReader& reader,
   CutAnswer out;
   size_t cost = 0;
   for (const KeyRange& part : parts) {
+    storage::IterateOptions options{.fill_cache = false, .above = since};
+    std::tie(options.lower, options.upper) = storage::VersionBounds(group, part);
+    auto it = view.NewIterator(options);
     bool changed = false;
-    std::string last;
-    auto look = [&](const std::string& key, Timestamp written, const storage::Version& version) {
-      if (cost > kCostMax && key != last) {
-        out.set_next_key(key);
-        return false;
+    std::string last;  // the prefix of the version before
+    for (it->Seek(options.lower); it->Valid() && !changed; it->Next()) {
+      if (cost > kCostMax && !storage::IsVersionOf(last, it->key())) {
+        if (storage::AssignUserKey(it->key(), out.mutable_next_key())) break;
+        return absl::DataLossError("the key of a stored version is malformed");
       }
-      last = key;
-      cost += 256 + version.value.size();
+      last = storage::PrefixOf(it->key());
+      cost += 256 + it->value().size();
+      Timestamp written = storage::TimestampOf(it->key());
       changed = written > since && written <= at;
-      return !changed;
-    };
-    absl::Status read = reader.DeltaScan(part, Timestamp(), kTimestampMax, look);
-    if (!read.ok()) return read;
+    }
+    if (!it->status().ok()) return it->status();
     if (!changed)
       AddUnchanged({part.start, out.next_key().empty() ? part.end : out.next_key()}, &out);
     if (!out.next_key().empty()) break;
@@ -90,7 +93,7 @@ std::function<absl::StatusOr<CutAnswer>()> FindUnchanged(
   if (group.changes().since() <= since)
     return [out = UnchangedInLog(group.changes(), parts, since, at)] { return out; };
   return [view, id = group.group(), parts = std::move(parts), since, at] {
-    return UnchangedInEngine(storage::MvccReader(view.get(), id), parts, since, at);
+    return UnchangedInEngine(*view, id, parts, since, at);
   };
 }
 

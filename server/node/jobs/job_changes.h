@@ -10,9 +10,10 @@
 
 namespace kvd::node {
 
-// Call it on the group's loop, and the result on any thread. That scans a snapshot for tenths of a
-// second if the group's ChangeLog does not reach back to `request.since()`. Its answer holds if the
-// group's state_version() is still the same.
+// Call it on the group's loop, and the result on any thread. If the group's ChangeLog does not
+// reach back to `request.since()`, that scans the write buffers and the files with newer versions,
+// for tenths of a second at most. Its answer holds if the group's state_version() is still the
+// same.
 std::function<absl::StatusOr<internal::v1::JobCutResponse>()> FindUnchanged(
     const shard::DataGroup& group, const internal::v1::JobCutRequest& request);
 
