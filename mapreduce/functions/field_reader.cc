@@ -68,11 +68,14 @@ FieldPlace PlaceOf(ParameterReader* p, const WantedField& field, const Naming& n
     at = std::ranges::find_if(naming.columns, alike);
     return {FieldPlace::kColumn, static_cast<size_t>(at - naming.columns.begin()), ""};
   }
+  const char* columns = naming.columns.empty()
+                            ? ", but none has a name: the input is empty, or no file with a header "
+                              "was imported there; -p columns=A,B names them"
+                            : ": ";
   p->Wrong(field.parameter,
            absl::StrCat(name == p->Text(field.parameter) ? "it" : Printable(name),
                         " must be @key, @value, a number from 1 to ", kColumnsMax,
-                        " or one of the columns", naming.columns.empty() ? "" : ": ",
-                        JoinCsv(naming.columns)));
+                        " or one of the columns", columns, JoinCsv(naming.columns)));
   return {};
 }
 

@@ -165,5 +165,8 @@ class Questions(unittest.TestCase):
             self.assertIn(told, self.job("query", select=select, code=code))
         self.assertIn(' €" is no number',
                       self.job("query", select="sum($5)", numbers="point", null="n/a", code=1))
+        self.cluster.ctl("import", self.file(""), "--prefix", "empty/")
+        self.assertIn("the input is empty", self.cluster.ctl(
+            "job", "run", "query", "--select", "sum(amount)", "--input", "prefix:empty/", code=2))
         endless = self.file("function map() while true do end end")
         self.assertIn("endless loop", self.job("--map", f"lua:{endless}", "--attempts", 2, code=1))
