@@ -85,6 +85,7 @@ def standing(cluster, job, pattern):
     The store's CPU time includes its search for changes, which a run's own time does not."""
     def progress():
         return cluster.json("job", "show", job)[0]["standing"]
+
     def at_rest():
         """The store's CPU time, once it has used next to none for two seconds."""
         while True:
