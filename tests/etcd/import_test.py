@@ -116,6 +116,20 @@ class Live(Base):
         self.end(process)
         until(lambda: not self.kvd.get("kept"))
 
+    def test_leases_that_began_and_ended_while_it_lagged_are_gone_at_its_end(self):
+        process = self.follow()
+        self.etcd.put("followed")
+        until(lambda: self.kvd.get("followed"))
+        process.send_signal(signal.SIGSTOP)
+        for lease in range(1, 101):
+            self.etcd.call("lease/grant", ID=lease, TTL=900)
+            self.etcd.put("leased", lease=lease)
+            self.etcd.call("lease/revoke", ID=lease)
+        process.send_signal(signal.SIGINT)
+        process.send_signal(signal.SIGCONT)
+        self.assertEqual(process.wait(120), 0, process.log())
+        self.assert_copied()
+
     def test_a_compaction_of_needed_revisions_is_reported(self):
         process = self.follow()
         process.send_signal(signal.SIGSTOP)
