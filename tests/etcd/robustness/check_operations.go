@@ -67,15 +67,27 @@ func (r *replay) writes(op *operation, revision int64) (result, bool) {
 
 // checkResponses checks that each operation has made its revision, or has read it and changed nothing.
 func (r *replay) checkResponses(operations []operation) *violation {
+	var answered []*operation
 	for i := range operations {
 		op := &operations[i]
-		if op.revision == 0 {
-			continue
-		}
 		if op.revision > r.last {
 			return broken("durable", "%+v is beyond the last revision, %d", *op, r.last)
 		}
-		if res, ok := r.writes(op, op.revision); ok && res.equals(op.result) {
+		if op.revision != 0 {
+			answered = append(answered, op)
+		}
+	}
+	// The response to a revocation does not tell whether it has deleted keys: a delete may have
+	// removed the lease's last key just before. So it gets only a revision that nothing else has
+	// made, and that was not seen before it began.
+	sort.SliceStable(answered, func(i, j int) bool {
+		return answered[i].txn != nil && answered[j].txn == nil
+	})
+	deadlines := r.deadlines(operations)
+	for _, op := range answered {
+		mayWrite := op.txn != nil ||
+			(r.writers[op.revision] == nil && op.start <= deadlines[op.revision])
+		if res, ok := r.writes(op, op.revision); mayWrite && ok && res.equals(op.result) {
 			if r.writers[op.revision] != nil {
 				return broken("one writer", "%+v and %+v", *op, *r.writers[op.revision])
 			}

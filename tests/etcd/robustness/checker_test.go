@@ -46,12 +46,25 @@ func correctHistory() *history {
 
 func TestCheckerJudgesOperations(t *testing.T) {
 	readFirstValue := func(h *history) { h.operations[2].result.read[0] = h.events[0].Kv }
+	deleteLeasedKey := func(end time.Duration, revision int64) func(h *history) {
+		return func(h *history) {
+			h.operations = append(h.operations, operation{
+				txn:   txnOf(&pb.DeleteRangeRequest{Key: []byte("b")}),
+				start: 66, end: end, revision: revision, result: result{succeeded: true, deleted: 1}})
+		}
+	}
 	for _, c := range []struct {
 		name, promise string
 		plant         func(h *history)
 	}{
 		{"nothing", "", func(h *history) {}},
 		{"a lost response", "", func(h *history) { h.operations[4].revision = 0 }},
+		{"a delete of a lease's last key before its revocation", "", deleteLeasedKey(68, 7)},
+		{"the same beside it", "", deleteLeasedKey(80, 7)},
+		{"a revocation applied before it is sent", "requested", func(h *history) {
+			h.operations[2].revision, h.operations[2].result.read = 7, nil
+			h.operations[2].start, h.operations[2].end = 66, 68
+		}},
 		{"a stale serializable read", "", func(h *history) {
 			readFirstValue(h)
 			h.operations[2].revision, h.operations[2].stale = 2, true
