@@ -242,8 +242,8 @@ absl::StatusOr<int64_t> CopyLive(Source* source, Target* target,
     if (lists) listed_at = Clock::now();
     status = lists ? copy.CatchUp(/*all_leases=*/true) : copy.Listen();
   }
-  // Leases are compared before a catch-up, so the changes that are missing must come first: they
-  // may name leases that have ended since.
+  // A missing change may add a lease that has since ended at the source. The first call applies
+  // those changes, so that the second one finds such leases and revokes them.
   if (status.ok()) status = copy.CatchUp(/*all_leases=*/false);
   if (status.ok()) status = copy.CatchUp(/*all_leases=*/true);
   if (!status.ok()) return status;

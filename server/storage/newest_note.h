@@ -1,5 +1,5 @@
 // A note in each sorted file of the state: the highest timestamp of its versions. A search for
-// recent changes skips the files that have none.
+// recent changes skips the files whose versions are all older.
 #pragma once
 
 #include <rocksdb/table_properties.h>

@@ -61,7 +61,7 @@ void KeyspaceClient::Write(const wire::EtcdCommand& command, Done done) {
 
 void KeyspaceClient::Read(wire::EtcdQuery query, Freshness freshness, Done done,
                           int64_t await_revision) {
-  // The leader has applied the compaction, and refuses the read.
+  // A replica that lags would serve a compacted revision. The leader refuses it.
   if (ReadsBelow(query, view_->compacted)) freshness = Freshness::kLinearizable;
   // A read that waits for a revision follows a replica, however far behind that is.
   if (freshness == Freshness::kStale)

@@ -25,8 +25,8 @@ struct KeyspaceView {
   StoreId store;
   // The highest revision that the store has told to anybody. No later answer is older.
   std::atomic<int64_t> revision{1};
-  // The highest compaction that the store has answered. As in etcd, it serves no older revision
-  // afterwards, even if its replica has not applied the compaction yet.
+  // The revision of the latest compaction that the store has acknowledged. As in etcd, the store
+  // serves no older revision afterwards, even if its replica has not applied the compaction yet.
   std::atomic<int64_t> compacted{-1};
   std::atomic<uint64_t> term{0};
   // When the group was last seen to have a leader.
@@ -61,6 +61,7 @@ class KeyspaceClient {
   void Write(const wire::EtcdCommand& command, Done done);
   // Waits up to a second for `await_revision`.
   void Read(wire::EtcdQuery query, Freshness freshness, Done done, int64_t await_revision = 0);
+  // Raises KeyspaceView::compacted. Call it before a compaction is acknowledged.
   void NoteCompacted(int64_t revision);
   // Fails all that is under way, and all that comes.
   void Stop();
