@@ -10,12 +10,6 @@
 
 namespace kvd::service {
 
-grpc::Status ToGrpc(const absl::Status& status) {
-  if (status.ok()) return grpc::Status::OK;
-  return grpc::Status(static_cast<grpc::StatusCode>(status.code()), std::string(status.message()),
-                      SerializeStatus(status));
-}
-
 void PipelineForwarder::Forward(const std::string& address, RequestItem item,
                                 std::function<void(absl::StatusOr<ResponseItem>)> done) {
   client::GrpcNetwork* network = item.has_transaction_step() ? steps_ : network_;

@@ -1,5 +1,5 @@
-// One asynchronous unary call on the loop's queue: waits for its connection's turn, hands the
-// request to a function, answers once. Owns itself.
+// One asynchronous unary call on the loop's queue. It passes the gate, waits for its connection's
+// turn, hands the request to a function, and answers once. It owns itself.
 #pragma once
 
 #include <grpcpp/server_context.h>
@@ -9,8 +9,6 @@
 #include <memory>
 
 #include "absl/status/status.h"
-#include "absl/strings/str_cat.h"
-#include "proto/limits.h"
 #include "raft/runtime/cq_loop.h"
 #include "server/gate/gate.h"
 #include "server/grpc/answer_budget.h"
@@ -26,141 +24,108 @@ enum class Caller {
   kStore,   // its calls run at once: reports to the controller must not wait for clients
 };
 
-template <class Request, class Response>
+// The state that all calls of one method share.
+struct UnaryMethod {
+  const bool* stopped;
+  Gate* gate;                            // null: anybody may call
+  std::shared_ptr<AnswerBudget> budget;  // null: its answers are small
+  Caller caller;
+  size_t accepted = 0;   // calls that are not over
+  size_t not_asked = 0;  // accepts that were put off because `accepted` was at its limit
+};
+
+// The part of a call that does not depend on its message types, so that it is compiled only once.
 class UnaryCall : public CqTag {
  public:
-  using Responder = grpc::ServerAsyncResponseWriter<Response>;
-  using Answer = std::function<void(const absl::Status&, Response*)>;
-  struct Method {
-    std::function<void(grpc::ServerContext*, Request*, Responder*, void* tag)> accept;
-    std::function<void(const Peer&, Request*, Answer)> handle;
-    const bool* stopped;
-    Gate* gate;                            // null: anybody may call
-    std::shared_ptr<AnswerBudget> budget;  // null: its answers are small
-    Caller caller = Caller::kClient;
-    size_t accepted = 0;   // calls that are not over
-    size_t not_asked = 0;  // acceptors that were left out since then
-  };
-  // Calls of one method at a time that are accepted; further ones wait in gRPC, in order.
+  // Calls of one method that are accepted at a time; further ones wait in gRPC, in order.
   static constexpr size_t kAcceptedMax = 16'384;
 
-  explicit UnaryCall(std::shared_ptr<Method> method)
-      : method_(std::move(method)), responder_(&context_) {
-    method_->accept(&context_, &request_, &responder_, this);
-  }
+  ~UnaryCall() override;
+  void Proceed(bool ok) final;
 
-  ~UnaryCall() override {
-    if (counted_ > 0) method_->budget->Return(counted_);
-  }
+ protected:
+  explicit UnaryCall(std::shared_ptr<UnaryMethod> method);
 
-  void Proceed(bool ok) override {
-    if (taken_ || !ok) return End();
-    taken_ = true;
-    if (*method_->stopped) return Stop();
-    // Accepted before it is the call's turn: gRPC hands calls out in the order in which they came,
-    // whatever their connections.
-    if (++method_->accepted < kAcceptedMax) {
-      new UnaryCall(method_);
-    } else {
-      ++method_->not_asked;
-    }
-    if (method_->gate == nullptr) return Enqueue();
-    peer_ = method_->gate->Identify(context_);
-    method_->gate->Admit(&peer_, &request_, [this](const absl::Status& allowed) {
-      allowed.ok() ? Enqueue() : responder_.FinishWithError(ToGrpc(allowed), this);
-    });
+  // Ends the call's turn. Returns true if the caller must now send `response`; otherwise the call
+  // has been answered with an error. `response` may be null unless `status` is OK.
+  bool Conclude(absl::Status status, const Gate::Message* response);
+
+  const std::shared_ptr<UnaryMethod> method_;
+  grpc::ServerContext context_;
+  Peer peer_;
+
+ private:
+  // Makes another call of the same method, which waits for the next client.
+  virtual void AcceptNext() = 0;
+  virtual Gate::Message* request() = 0;
+  virtual RequestCost Cost() const = 0;
+  // Hands the request to the method's function, whose answer leads to Conclude.
+  virtual void Execute() = 0;
+  virtual void Fail(const grpc::Status& status) = 0;
+
+  void Enqueue();
+  void Handle();
+  void Stop();
+  void End();
+  absl::Status TakeBudget(size_t bytes);
+  void NoteSize(size_t bytes);
+
+  RequestQueue* queue_ = nullptr;  // null: the call takes no turn
+  RequestQueue::ConnectionPtr connection_;
+  RequestCost cost_;
+  bool taken_ = false;  // a client has made this call
+  size_t counted_ = 0;  // bytes taken from the budget
+};
+
+// A call of one method; Serve describes `Accept` and `Handler`.
+template <class Request, class Response, class Accept, class Handler>
+class TypedCall final : public UnaryCall {
+ public:
+  struct Method : UnaryMethod {
+    Accept accept;
+    Handler handle;
+  };
+
+  explicit TypedCall(std::shared_ptr<UnaryMethod> method)
+      : UnaryCall(std::move(method)), responder_(&context_) {
+    functions().accept(&context_, &request_, &responder_, this);
   }
 
  private:
-  void Enqueue() {
-    if (method_->caller == Caller::kStore) return Handle(nullptr);
-    RequestQueue* queue = CqLoop::Current()->requests();
-    connection_ = queue->Of(context_.peer());
-    queue->Add(connection_, [this, queue] { Handle(queue); });
-  }
+  using Answer = std::function<void(const absl::Status&, Response*)>;
 
-  void Stop() {
-    responder_.FinishWithError({grpc::StatusCode::UNAVAILABLE, "the store is stopping"}, this);
-  }
+  Method& functions() { return static_cast<Method&>(*method_); }
+  void AcceptNext() override { new TypedCall(method_); }
+  Gate::Message* request() override { return &request_; }
+  RequestCost Cost() const override { return CostOf(request_); }
+  void Fail(const grpc::Status& status) override { responder_.FinishWithError(status, this); }
 
-  // A client of gRPC refuses a larger message unless it is told otherwise, and its error says so in
-  // gRPC's words alone. The metadata comes first, and stays readable beside that error.
-  void NoteSize(size_t bytes) {
-    constexpr size_t kUsualBytesMax = 4 << 20;
-    if (bytes <= kUsualBytesMax) return;
-    context_.AddInitialMetadata(
-        "kvd-answer-bytes",
-        absl::StrCat(bytes, "; set grpc.max_receive_message_length to ", kMessageBytesMax));
-  }
-
-  void Handle(RequestQueue* queue) {
-    if (*method_->stopped) return Stop();
-    RequestCost cost;
-    if (queue != nullptr) {
-      cost = CostOf(request_);
-      queue->Begin(connection_.get(), cost);
+  void Execute() override {
+    Answer answer = [this](const absl::Status& status, Response* response) {
+      if (Conclude(status, response)) responder_.Finish(*response, grpc::Status::OK, this);
+    };
+    if constexpr (std::is_invocable_v<Handler, const Peer&, Request*, Answer>) {
+      functions().handle(peer_, &request_, std::move(answer));
+    } else {
+      functions().handle(&request_, std::move(answer));
     }
-    method_->handle(peer_, &request_, [this, queue, cost](absl::Status status, Response* response) {
-      if (queue != nullptr) queue->End(connection_, cost);
-      if (status.ok() && method_->budget != nullptr) status = Count(response->ByteSizeLong());
-      if (status.ok()) {
-        NoteSize(response->ByteSizeLong());
-        if (method_->gate != nullptr) method_->gate->CountBytes(peer_, *response);
-        responder_.Finish(*response, grpc::Status::OK, this);
-      } else {
-        responder_.FinishWithError(ToGrpc(status), this);
-      }
-    });
   }
 
-  void End() {
-    if (taken_ && method_->accepted > 0) --method_->accepted;
-    if (method_->not_asked > 0 && !*method_->stopped) {
-      --method_->not_asked;
-      new UnaryCall(method_);
-    }
-    delete this;
-  }
-
-  absl::Status Count(size_t bytes) {
-    if (bytes < AnswerBudget::kCountedBytesMin) return absl::OkStatus();
-    absl::Status room = method_->budget->Check(bytes);
-    if (!room.ok()) return room;
-    method_->budget->Take(bytes);
-    counted_ = bytes;
-    return absl::OkStatus();
-  }
-
-  const std::shared_ptr<Method> method_;
-  grpc::ServerContext context_;
   Request request_;
-  Responder responder_;
-  Peer peer_;
-  RequestQueue::ConnectionPtr connection_;
-  bool taken_ = false;
-  size_t counted_ = 0;  // taken from the budget
+  grpc::ServerAsyncResponseWriter<Response> responder_;
 };
 
-// Accepts calls of one method from now on, `ahead` of them at a time. Large answers take from
-// `budget`: give one only for methods that change nothing, since without room the answer is an
-// error. `handle` takes the request and the answer, and may take the peer before them.
-template <class Request, class Response, class Accept, class Handle>
-void Serve(int ahead, const bool* stopped, Gate* gate, Accept accept, Handle handle,
+// Accepts calls of one method from now on, `ahead` of them at a time. `accept` asks gRPC for one
+// call, given its context, request, responder and tag. `handle` takes the request and the function
+// that answers, and may take the peer before them. Large answers take from `budget`: give one only
+// for methods that change nothing, since without room the answer is an error.
+template <class Request, class Response, class Accept, class Handler>
+void Serve(int ahead, const bool* stopped, Gate* gate, Accept accept, Handler handle,
            const std::shared_ptr<AnswerBudget>& budget = nullptr, Caller caller = Caller::kClient) {
-  using Call = UnaryCall<Request, Response>;
-  auto method = std::make_shared<typename Call::Method>();
-  method->accept = std::move(accept);
-  if constexpr (std::is_invocable_v<Handle, const Peer&, Request*, typename Call::Answer>) {
-    method->handle = std::move(handle);
-  } else {
-    method->handle = [handle](const Peer&, Request* request, typename Call::Answer answer) {
-      handle(request, std::move(answer));
-    };
-  }
-  method->stopped = stopped;
-  method->gate = gate;
-  method->budget = budget;
-  method->caller = caller;
+  using Call = TypedCall<Request, Response, Accept, Handler>;
+  using Method = typename Call::Method;
+  std::shared_ptr<UnaryMethod> method = std::make_shared<Method>(
+      Method{{stopped, gate, budget, caller}, std::move(accept), std::move(handle)});
   for (int i = 0; i < ahead; ++i) new Call(method);
 }
 
