@@ -79,9 +79,8 @@ if(KVD_FUZZ)
   target_compile_options(kvd_options INTERFACE -fsanitize=fuzzer-no-link)
 endif()
 
-# gcc collects its garbage less often: a release builds faster, with up to 1 GiB more for each compiler.
-if(KVD_UNITY AND NOT KVD_TESTS AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  add_compile_options(--param=ggc-min-heapsize=1048576)
+if(KVD_UNITY)
+  include(deploy/compilers.cmake)
 endif()
 
 if(KVD_SDK_ONLY)
@@ -200,7 +199,7 @@ endif()
 
 # Code in which requests and records spend little or no time.
 foreach(COLD kvd_server kvd_services kvd_node kvd_shardctrler kvd_health kvd_data_directory kvd_job_messages kvd_cluster_client kvd_store_calls
-        kvd_grpc kvd_tls kvd_query_syntax kvd_jobs kvd_job_runner kvd_worker_host)
+        kvd_grpc kvd_tls kvd_query_syntax kvd_jobs kvd_job_runner kvd_worker_host kvd_backup kvd_kvctl_format)
   target_compile_options(${COLD} PRIVATE ${KVD_BUILD_FAST})
 endforeach()
 # All other code has -O2, but for the inner loops of jobs. With -fPIC alone, gcc inlines no function that has external
@@ -217,7 +216,7 @@ target_compile_options(kvd_dataflow PRIVATE $<$<CONFIG:Release>:-O3>)
 # Most of the time to compile a file goes into headers that it shares with its neighbours, so each library is
 # compiled as one file. Names in unnamed namespaces must differ within a target.
 if(KVD_UNITY)
-  set_target_properties(${PRODUCT_LIBRARIES} kvd kvctl kvd_client kvd_proto kvd_grpc PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
+  set_target_properties(${PRODUCT_LIBRARIES} kvd kvctl kvd-worker kvd_client kvd_proto kvd_grpc PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
   set(IN_PARTS kvd_client_objects)
   if(KVD_TESTS)
     list(APPEND IN_PARTS kvd_sim kvd_bench fuzz_replay shardctrler_test)

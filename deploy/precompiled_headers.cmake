@@ -5,7 +5,8 @@ set(KVD_COMMON_HEADERS <algorithm> <array> <atomic> <chrono> <condition_variable
   <absl/functional/any_invocable.h> <absl/status/statusor.h> <absl/strings/str_cat.h>)
 set(KVD_PROTOCOL_HEADERS ${KVD_COMMON_HEADERS} <absl/container/flat_hash_map.h> <absl/container/flat_hash_set.h>
   <kvd/v1/cluster.pb.h> <kvd/v1/jobs.pb.h> <kvd/v1/kv.pb.h> <kvd/v1/controller.pb.h>)
-set(KVD_SERVICE_HEADERS ${KVD_PROTOCOL_HEADERS} <kvd/internal/v1/store.pb.h> <kvd/v1/cluster.grpc.pb.h>)
+set(KVD_SERVICE_HEADERS ${KVD_PROTOCOL_HEADERS} <kvd/internal/v1/store.pb.h> <grpcpp/grpcpp.h>
+  <kvd/v1/cluster.grpc.pb.h> <kvd/v1/controller.grpc.pb.h> <kvd/v1/jobs.grpc.pb.h> <kvd/v1/kv.grpc.pb.h>)
 
 # Sets RESULT to whether the sources of TARGET may include the generated messages.
 function(kvd_sees_messages TARGET RESULT)
@@ -38,7 +39,10 @@ function(kvd_precompile)
       continue()
     elseif(KVD_BUILD_FAST IN_LIST OPTIONS)
       set(LEVEL cold)
-      set(FLAGS ${KVD_BUILD_FAST})
+      # gcc then marks no end of an object's life, which saves it 8 % of its time and keeps a few dead stores.
+      set(NO_LIFETIMES $<$<CXX_COMPILER_ID:GNU>:-fno-lifetime-dse>)
+      target_compile_options(${TARGET} PRIVATE ${NO_LIFETIMES})
+      set(FLAGS ${KVD_BUILD_FAST} ${NO_LIFETIMES})
       set(HEADERS ${KVD_SERVICE_HEADERS})
     else()
       set(LEVEL hot)

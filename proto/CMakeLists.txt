@@ -4,14 +4,21 @@ file(MAKE_DIRECTORY ${GEN})
 set(MESSAGES kvd/v1/common kvd/v1/kv kvd/v1/cluster kvd/v1/routing kvd/v1/controller kvd/v1/jobs kvd/internal/v1/raft kvd/internal/v1/store
     kvd/v1/access kvd/internal/v1/backup kvd/internal/v1/rules grpc/health/v1/health grpc/reflection/v1alpha/reflection)
 # These messages are rare: Protobuf parses and writes them by reflection, and generates less than half of the code.
-set(RARE kvd/v1/cluster kvd/v1/controller kvd/v1/access kvd/internal/v1/rules grpc/health/v1/health grpc/reflection/v1alpha/reflection)
+set(RARE kvd/v1/cluster kvd/v1/controller kvd/v1/access kvd/internal/v1/rules grpc/health/v1/health grpc/reflection/v1alpha/reflection
+    etcd/auth etcd/cluster etcd/election etcd/lock etcd/permission)
+
+# Sets RESULT to protoc's optimisation mode for FILE, which is named without ".proto".
+function(kvd_generator_mode FILE RESULT)
+  set(${RESULT} speed PARENT_SCOPE)
+  if(FILE IN_LIST RARE)
+    set(${RESULT} code_size PARENT_SCOPE)
+  endif()
+endfunction()
+
 set(PB_SRCS)
 set(GRPC_SRCS)
 foreach(M ${MESSAGES})
-  set(MODE speed)
-  if(M IN_LIST RARE)
-    set(MODE code_size)
-  endif()
+  kvd_generator_mode(${M} MODE)
   add_custom_command(
     OUTPUT ${GEN}/${M}.pb.cc ${GEN}/${M}.pb.h ${GEN}/${M}.grpc.pb.cc ${GEN}/${M}.grpc.pb.h
     COMMAND protobuf::protoc -I ${CMAKE_CURRENT_SOURCE_DIR} --cpp_out=${MODE}:${GEN} --grpc_out=${GEN}
@@ -31,9 +38,10 @@ target_link_libraries(kvd_proto PUBLIC protobuf::libprotobuf)
 set(ETCD_SRCS)
 foreach(M etcd/mvcc etcd/kv etcd/watch etcd/lease etcd/cluster etcd/permission etcd/auth etcd/lock etcd/election etcd/import
           kvd/internal/v1/etcd)
+  kvd_generator_mode(${M} MODE)
   add_custom_command(
     OUTPUT ${GEN}/${M}.pb.cc ${GEN}/${M}.pb.h
-    COMMAND protobuf::protoc -I ${CMAKE_CURRENT_SOURCE_DIR} --cpp_out=${GEN} ${CMAKE_CURRENT_SOURCE_DIR}/${M}.proto
+    COMMAND protobuf::protoc -I ${CMAKE_CURRENT_SOURCE_DIR} --cpp_out=${MODE}:${GEN} ${CMAKE_CURRENT_SOURCE_DIR}/${M}.proto
     DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${M}.proto)
   list(APPEND ETCD_SRCS ${GEN}/${M}.pb.cc)
 endforeach()
