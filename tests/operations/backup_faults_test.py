@@ -1,10 +1,14 @@
 """Backups while shards move, stores are killed, history is given up, and the target is full."""
 import concurrent.futures
+import itertools
 import os
 import random
 import threading
 import unittest
 
+import grpc
+
+from backup_files import rows_of
 from rpc import Caller
 from stores import Cluster, run, until
 
@@ -13,6 +17,16 @@ def fill(cluster, keys):
     chance = random.Random(2)
     lines = "".join(f"k{n:05}\t{chance.randbytes(400).hex()}\n" for n in range(keys))
     cluster.ctl("import", "--format", "raw", "-", text=lines)
+
+
+def answers_unless_unavailable(caller, method, request):
+    """While a shard moves, stores answer UNAVAILABLE, and a plain gRPC client must ask again."""
+    try:
+        return list(caller.stream(method, [request]))
+    except grpc.RpcError as error:
+        if error.code() != grpc.StatusCode.UNAVAILABLE:
+            raise
+        return None
 
 
 class BackupFaults(unittest.TestCase):
@@ -24,10 +38,15 @@ class BackupFaults(unittest.TestCase):
             until(lambda: "OK" in source.ctl("shard", "split", key, code=None))
         source.ctl("shard", "scatter")
         source.settle()
+        written = {}  # the keys of each transaction, by its version
+        one_writer = threading.Lock()
 
         def write():
             a, b = (f"k{n:05}" for n in chance.sample(range(8000), 2))
-            source.ctl("txn", text=f"put {a} new\ndelete {b}\nincr count\n")
+            with one_writer:
+                source.ctl("txn", text=f"put {a} new\ndelete {b}\nincr count\n")
+                count, = source.json("get", "count")
+                written[int(count["version"])] = [a.encode(), b.encode(), b"count"]
 
         def move():
             source.ctl("shard", "split", f"k0{chance.randrange(8)}", code=None)
@@ -51,11 +70,44 @@ class BackupFaults(unittest.TestCase):
             for thread in load:
                 thread.result()
         self.assertEqual([link["kind"] for link in links], ["full"] + ["incremental"] * 3)
+        self.compare_versions(Caller(source.address()), directory, links, written)
+        instants = [link["timestamp"] for link in links]
+        for after, upto in itertools.pairwise(instants.copy()):
+            instants.append(chance.choice([at for at in written if after < at <= upto]))
         target = self.enterContext(Cluster(1))
-        for link in links:
-            self.assertGreater(link["rows"], 0)
-            target.ctl("restore", directory, "--replace", "--at", link["timestamp"])
-            self.assertTrue(target.ctl("scan") == source.ctl("scan", "--at", link["timestamp"]))
+        for at in instants:
+            target.ctl("restore", directory, "--replace", "--at", at)
+            self.assertTrue(target.ctl("scan") == source.ctl("scan", "--at", at))
+
+    def compare_versions(self, source, directory, links, written):
+        """Replays the files, and compares each version with the source's snapshot of that time."""
+        state = {}
+
+        def apply(rows):
+            for row in rows:
+                state[row.key] = None if row.deleted else row.version
+
+        def read_at(at, method, **fields):
+            request = fields | {"read": {"consistency": "SNAPSHOT", "timestamp": at}}
+            return until(lambda: answers_unless_unavailable(source, method, request))
+        after = None
+        for link, path in zip(links, sorted(directory.glob("*.backup")), strict=True):
+            rows, upto = rows_of(path), link["timestamp"]
+            if after is None:
+                apply(rows)
+            else:
+                changes = {at: list(some) for at, some in
+                           itertools.groupby(rows, lambda row: row.version.version)}
+                self.assertEqual(list(changes), sorted(at for at in written if after < at <= upto))
+                for at, some in changes.items():
+                    apply(some)
+                    for key in written[at]:
+                        read, = read_at(at, "Kv.Get", key=key)
+                        self.assertEqual(state.get(key), read.version if read.found else None)
+            pages = read_at(upto, "Kv.Scan")
+            self.assertTrue({row.key: row.version for page in pages for row in page.rows}
+                            == {key: version for key, version in state.items() if version})
+            after = upto
 
     @unittest.skipUnless(os.geteuid() == 0, "a small disk can be mounted by root only")
     def test_a_backup_that_ran_out_of_room_is_resumed_beyond_the_retention(self):
