@@ -33,10 +33,10 @@ add_subdirectory(sdk)
 
 # Backups: their files, and how they are made and restored.
 kvd_library(kvd_backup
-  SRCS backup/catalog.cc backup/cluster_records.cc backup/copy_rows.cc backup/create.cc backup/data_file.cc backup/restore.cc backup/source.cc
-  HDRS backup/bulk_writer.h backup/catalog.h backup/cluster_records.h backup/copy_rows.h backup/create.h backup/data_file.h backup/restore.h backup/source.h
+  SRCS backup/catalog.cc backup/cluster_records.cc backup/copy_rows.cc backup/create.cc backup/data_file.cc backup/etcd_leases.cc backup/restore.cc backup/source.cc
+  HDRS backup/bulk_writer.h backup/catalog.h backup/cluster_records.h backup/copy_rows.h backup/create.h backup/data_file.h backup/etcd_leases.h backup/restore.h backup/source.h
   DEPS kvd_client kvd_store_calls
-  PRIVATE_DEPS kvd_durable_file absl::time zstd)
+  PRIVATE_DEPS kvd_durable_file kvd_etcd_import absl::time zstd)
 
 # Files as people have them, and how their records are stored.
 kvd_library(kvd_files

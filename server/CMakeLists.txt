@@ -28,7 +28,7 @@ kvd_library(kvd_dispatch
        watch/change_page.cc watch/change_poll.cc watch/change_polls.cc watch/change_polls_wait.cc watch/history_room.cc watch/history_scan.cc watch/watch_reader.cc
   HDRS etcd/query/answer_query.h etcd/query/read_events.h request/etcd_primary.h
        lease/attach.h lease/attached_keys.h lease/lease_check.h lease/lease_ending.h lease/lease_keeper.h lease/lease_terms.h lease/record_tidying.h
-       request/atomic_deletion.h request/client_keys.h request/transactions.h request/dispatcher.h request/request_cost.h request/request_keys.h request/request_options.h request/router.h request/scan_page.h
+       request/atomic_deletion.h request/client_keys.h request/transactions.h request/dispatcher.h request/etcd_lease_note.h request/request_cost.h request/request_keys.h request/request_options.h request/router.h request/scan_page.h
        request/scan_reader.h request/translate.h request/turns.h request/txn.h
        watch/change_page.h watch/change_point.h watch/change_poll.h watch/change_polls.h watch/history_room.h watch/history_scan.h watch/range_index.h watch/watch_reader.h
   DEPS kvd_shard kvd_proto kvd_items

@@ -4,6 +4,7 @@
 #include <unistd.h>
 #include <zstd.h>
 
+#include <algorithm>
 #include <cstring>
 #include <deque>
 #include <fstream>
@@ -128,7 +129,9 @@ absl::StatusOr<Frame> PackRows(const Rows& rows) {
   writer.Fixed32(static_cast<uint32_t>(size));
   writer.Fixed32(Crc32c(packed));
   writer.Raw(packed);
-  return Frame{std::move(frame), static_cast<uint64_t>(rows.rows_size())};
+  bool etcd_leases = std::any_of(rows.rows().begin(), rows.rows().end(),
+                                 [](const Row& row) { return row.version().has_etcd_lease(); });
+  return Frame{std::move(frame), static_cast<uint64_t>(rows.rows_size()), etcd_leases};
 }
 
 absl::Status DataWriter::Append(const Frame& frame) {
@@ -141,6 +144,7 @@ absl::Status DataWriter::Append(const Frame& frame) {
   manifest.set_bytes(manifest.bytes() + frame.bytes.size());
   manifest.set_crc32c(Crc32c(frame.bytes, manifest.crc32c()));
   manifest.set_rows(manifest.rows() + frame.rows);
+  if (frame.etcd_leases) manifest.set_etcd_leases(true);
   return absl::OkStatus();
 }
 

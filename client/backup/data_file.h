@@ -16,6 +16,7 @@ using Row = v1::WatchEvent;
 struct Frame {
   std::string bytes;  // empty if it has no rows
   uint64_t rows = 0;
+  bool etcd_leases = false;  // a row has a lease of etcd's API
 };
 // DATA_LOSS if a value does not match its checksum. Pure.
 absl::StatusOr<Frame> PackRows(const Rows& rows);

@@ -1,11 +1,13 @@
 #include "client/backup/restore.h"
 
+#include <algorithm>
 #include <map>
 
 #include "absl/strings/str_cat.h"
 #include "client/backup/bulk_writer.h"
 #include "client/backup/data_file.h"
 #include "proto/bytes.h"
+#include "proto/etcd_keyspace.h"
 #include "proto/lease_records.h"
 #include "proto/timestamp.h"
 
@@ -16,11 +18,12 @@ using std::chrono::milliseconds;
 
 class Restoration {
  public:
-  Restoration(const RestoreOptions& options, Client* client)
-      : options_(options), client_(client), writer_(client) {}
+  Restoration(const RestoreOptions& options, Client* client, EtcdLeases* etcd_leases)
+      : options_(options), client_(client), etcd_leases_(etcd_leases), writer_(client) {}
 
   absl::StatusOr<uint64_t> Run(const std::vector<Link>& chain) {
     absl::Status status = ReadLeases(chain);
+    if (status.ok() && NeedsEtcdApi(chain)) status = etcd_leases_->Check();
     if (status.ok()) status = MakeRoom();
     if (!status.ok()) return status;
     for (const Link& link : chain) {
@@ -28,7 +31,9 @@ class Restoration {
     }
     if (status.ok()) status = WriteChanges();
     if (status.ok()) status = WriteLeases();
-    if (status.ok()) return ended_;
+    absl::StatusOr<uint64_t> etcd_ended = status.ok() ? etcd_leases_->Write() : status;
+    if (etcd_ended.ok()) return ended_ + *etcd_ended;
+    status = etcd_ended.status();
     return absl::Status(
         status.code(),
         absl::StrCat(status.message(), "; the restore is incomplete: run it again with --replace"));
@@ -57,6 +62,12 @@ class Restoration {
     return absl::OkStatus();
   }
 
+  bool NeedsEtcdApi(const std::vector<Link>& chain) const {
+    return options_.range.Overlaps(EtcdRange()) &&
+           std::any_of(chain.begin(), chain.end(),
+                       [](const Link& link) { return link.manifest.etcd_leases(); });
+  }
+
   absl::Status MakeRoom() {
     const KeyRange& range = options_.range;
     if (options_.replace) return client_->DeleteRange(range.start, range.end).status();
@@ -79,6 +90,7 @@ class Restoration {
       leased_[row.key()] = row.version();
       row.set_deleted(true);
     }
+    if (etcd_leases_->Hold(row)) row.set_deleted(true);
     if (full) return Write(row);
     // Only the last change of each key is written.
     changes_[row.key()].Swap(&row);
@@ -86,7 +98,8 @@ class Restoration {
     return change_bytes_ < kChangeBytesMax ? absl::OkStatus() : WriteChanges();
   }
 
-  // Until the version's end; zero: it has none. Nothing, and counted, if it has ended.
+  // The time left until the version expires; zero if it never does. A version that has expired
+  // gives nothing, and is counted in `ended_`.
   std::optional<milliseconds> TtlOf(const v1::Version& version) {
     if (version.expires_at() == 0) return milliseconds(0);
     auto passed = std::chrono::floor<milliseconds>(std::chrono::steady_clock::now() - began_);
@@ -136,6 +149,7 @@ class Restoration {
 
   const RestoreOptions& options_;
   Client* const client_;
+  EtcdLeases* const etcd_leases_;
   const std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
   BulkWriter writer_;
   std::map<uint64_t, milliseconds> ttls_;                          // by lease
@@ -149,8 +163,8 @@ class Restoration {
 }  // namespace
 
 absl::StatusOr<uint64_t> Restore(const std::vector<Link>& chain, const RestoreOptions& options,
-                                 Client* client) {
-  return Restoration(options, client).Run(chain);
+                                 Client* client, EtcdLeases* etcd_leases) {
+  return Restoration(options, client, etcd_leases).Run(chain);
 }
 
 }  // namespace kvd::backup

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "client/backup/catalog.h"
+#include "client/backup/etcd_leases.h"
 #include "kvd/client.h"
 #include "proto/key_range.h"
 
@@ -21,6 +22,6 @@ struct RestoreOptions {
 // Checks the whole chain before it changes anything. Not atomic. Gives the number of rows that
 // were left out because their time to live, or their lease, has ended.
 absl::StatusOr<uint64_t> Restore(const std::vector<Link>& chain, const RestoreOptions& options,
-                                 Client* client);
+                                 Client* client, EtcdLeases* etcd_leases);
 
 }  // namespace kvd::backup

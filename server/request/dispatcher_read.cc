@@ -11,13 +11,13 @@
 namespace kvd::service {
 namespace {
 
-// Of a file, at a time, for a scan: it goes on from there.
+// How much of a file a scan reads from the disk at a time.
 constexpr size_t kScanReadBytes = 32 << 10;
 
 // The same for a range of etcd's keyspace, which is read whole, for its count.
 constexpr size_t kEtcdRangeReadBytes = 512 << 10;
 
-// A client that has tried for longer does not come earlier for it.
+// Clients that have tried for longer get their turn at a key earlier, up to this age.
 constexpr uint64_t kTriedMillisMax = 60'000;
 
 // A key that the group does not serve.
@@ -26,7 +26,7 @@ absl::Status Elsewhere(std::string_view key) {
   return ShardMovedError(std::string(key), none);
 }
 
-// An output is being published there: whether it counts at the timestamp is not known yet.
+// A job's output is being published at the key, and may yet become visible at the read's timestamp.
 absl::Status Undecided(std::string_view key) {
   return BusyError(absl::StrCat("the output of a job is being published at key ", Printable(key)),
                    50);
@@ -142,7 +142,7 @@ void Dispatcher::Read(const RequestPtr& request, const Route& route,
   if (!whole) return AwaitDisk(request, route);
   if (InfoOf(status).kind == ErrorKind::kShardMoved)
     return NotServed(request, route, FromAbsl(status.message()));
-  // Then it is prepared anew: it must see what others have seen by then.
+  // A held read gets a new timestamp later, so that it sees all writes acknowledged by then.
   if (InfoOf(status).kind == ErrorKind::kBusy) {
     route.here->HurryResolves();
     return Hold(request, status);
@@ -172,7 +172,7 @@ absl::Status Dispatcher::ReadGet(const RequestItem& item, const Route& route, Ti
   if (route.here->MustWait(key, at)) return Undecided(key);
   auto found = route.here->Get(key, at);
   if (!found.ok()) return route.here->Unreadable(found.status());
-  // Of several attempts the one that has everything counts.
+  // Count the load once: in the attempt that had all of its blocks in memory.
   if (!Attempt::HasMissed()) route.here->NoteRead(*shard, key);
   v1::GetResponse* response = out->mutable_get();
   response->set_read_timestamp(at.value());
@@ -217,7 +217,7 @@ absl::Status Dispatcher::ReadMultiGet(const RequestItem& item, const Route& rout
 
 namespace {
 
-// Most pages that are bounded in rows end in their first shards; the others may be many thousand.
+// A scan with a limit first looks at this many shards of thousands: most pages end in them.
 constexpr size_t kLookedAtFirst = 32;
 
 KeyRange Served(const shard::ShardTable& shards, const v1::ScanRequest& request,
@@ -231,9 +231,9 @@ bool HasEnough(const v1::ScanRequest& request, const v1::ScanResponse& response)
   return request.limit() != 0 && response.count() >= request.limit();
 }
 
-// What the page tells of: up to its last row if there are enough, or to where the next one begins.
-// As of now all that is served: what comes on later pages is read at the same timestamp, and must
-// not be older than what others have seen when the first one began.
+// The range in which no write may be undecided when the page is sent. It ends at the last row if
+// the limit is reached, else where the next page begins. For a read of the present it is all of
+// `served`: later pages use the same timestamp, and must have all writes acknowledged before it.
 KeyRange Told(const v1::ScanRequest& request, const v1::ScanResponse& page,
               const KeyRange& served) {
   const v1::ReadOptions& read = request.read();
@@ -249,8 +249,8 @@ KeyRange Told(const v1::ScanRequest& request, const v1::ScanResponse& page,
 
 }  // namespace
 
-// Fills in the rows; the part of the range that this group serves, of which they are the first. May
-// be less than it serves if that has rows enough.
+// Fills in the first rows, and gives the part of the range that this group serves. If the rows
+// reach the request's limit, it may give only the beginning of that part.
 absl::StatusOr<KeyRange> Dispatcher::FillScan(const v1::ScanRequest& request, const Route& route,
                                               Timestamp at, v1::ScanResponse* response) {
   const shard::ShardTable& shards = route.here->meta().shards;
@@ -258,7 +258,7 @@ absl::StatusOr<KeyRange> Dispatcher::FillScan(const v1::ScanRequest& request, co
   KeyRange served = Served(shards, request, few ? kLookedAtFirst : ~size_t{0});
   if (served.Empty() || request.probe()) return served;
   ScanSource source{route.here->reader(), at, route.here->empty_ranges(),
-                    at >= route.here->meta().clock};
+                    at >= route.here->meta().clock, &route.here->meta().etcd};
   absl::Status filled = FillPage(request, served, source, response);
   if (!filled.ok()) return filled;
   if (!few || HasEnough(request, *response)) return served;
@@ -270,7 +270,7 @@ absl::StatusOr<KeyRange> Dispatcher::FillScan(const v1::ScanRequest& request, co
   return all;
 }
 
-// One page, of what this group serves of the range without a gap.
+// Reads one page from the first unbroken part of the range that this group serves.
 absl::Status Dispatcher::ReadScan(const RequestItem& item, const Route& route, Timestamp at,
                                   ResponseItem* out) const {
   const v1::ScanRequest& request = item.scan();

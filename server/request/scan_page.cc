@@ -5,21 +5,22 @@
 
 #include "proto/limits.h"
 #include "raft/runtime/attempt.h"
+#include "server/request/etcd_lease_note.h"
 
 namespace kvd::service {
 namespace {
 
-// Counting sends nothing: bounded in rows instead.
+// A count sends no bytes, so a page is bounded in rows too.
 constexpr uint64_t kPageRowsMax = 10'000;
 // Dead versions cost time as well.
 constexpr uint64_t kExaminedMax = 50'000;
-// Clients of gRPC refuse larger messages than 4 MiB unless they are told otherwise. What a message
-// has beside its rows, and a row beside its key and value, takes less than this.
+// By default gRPC clients refuse messages above 4 MiB. A page takes less than 4 KiB beside its
+// rows, and a row less than kRowBytes beside its key and value.
 constexpr size_t kUsualMessageBytesMax = (4 << 20) - (4 << 10);
 constexpr size_t kRowBytes = 48;
 
-// What lies behind the last row of a page. Where it holds no live key, though many dead versions,
-// it is remembered.
+// The range behind the last row found. If it has many dead versions and no live key, it is added to
+// the source's empty ranges, so that later scans skip it.
 class Barren {
  public:
   Barren(const ScanSource& source, const KeyRange& range, bool reverse)
@@ -96,8 +97,8 @@ class PageFiller {
     auto take = [this](const std::string& key, Timestamp timestamp, const storage::Version& v) {
       return Take(key, timestamp, v);
     };
-    // In steps, where it is to be learnt how much lies dead: one without a row has read enough that
-    // the range is worth keeping. Backwards keys are counted, each of which is sought by itself.
+    // Read in steps to find empty ranges: a step without a row has passed enough dead versions to
+    // be worth remembering. A reverse scan seeks each key, so its steps are a tenth as long.
     bool steps = source_.empty != nullptr && (request_.limit() != 0 || left_.has_value());
     uint64_t step = steps ? source_.empty->worth() : 0;
     if (request_.reverse()) step = step / 10 + 1;
@@ -144,6 +145,8 @@ class PageFiller {
       auto* out = page_->add_rows();
       out->set_key(key);
       ToVersion(timestamp, version, request_.keys_only(), out->mutable_version());
+      if (request_.own_keys() && source_.etcd != nullptr)
+        NoteEtcdLease(*source_.etcd, version, out->mutable_version());
       bytes_ += key.size() + value_bytes + 16;
       message_bytes_ += row_bytes;
     }
@@ -151,7 +154,7 @@ class PageFiller {
     return !full_;
   }
 
-  // Of a range in which `key` is still to be read: its start, or its exclusive end.
+  // The bound at which a scan goes on with `key`: its start, or in reverse its exclusive end.
   std::string StartAt(const std::string& key) const {
     return request_.reverse() ? key + '\0' : key;
   }

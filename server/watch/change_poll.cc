@@ -4,6 +4,7 @@
 
 #include "proto/error.h"
 #include "raft/runtime/attempt.h"
+#include "server/request/etcd_lease_note.h"
 #include "server/request/translate.h"
 
 namespace kvd::watch {
@@ -52,6 +53,7 @@ bool ChangePolls::Poll::Add(const shard::DataGroup& here, const ChangePoint& poi
   event.set_key(point.key);
   event.set_deleted(version.kind == storage::VersionKind::kTombstone);
   service::ToVersion(point.at, version, watch.keys_only(), event.mutable_version());
+  if (watch.own_keys()) service::NoteEtcdLease(here.meta().etcd, version, event.mutable_version());
   if (watch.previous()) {
     auto before = here.reader().Get(point.key, point.at - 1);
     if (!before.ok()) {
@@ -71,7 +73,7 @@ bool ChangePolls::Poll::Add(const shard::DataGroup& here, const ChangePoint& poi
 ChangePoint ChangePolls::Poll::FillFromHistory(const shard::DataGroup& here, PageBound* bound,
                                                v1::ChangesResponse* response,
                                                absl::Status* failed) const {
-  // Each is read by itself, and the loop must get its turn.
+  // Each version takes a read of its own, so a page is bounded to let the loop serve others.
   constexpr ptrdiff_t kAtOnce = 1'000;
   const std::vector<ChangePoint>& found = history->found();
   auto next = std::lower_bound(found.begin(), found.end(), from);

@@ -8,6 +8,7 @@
 #include "client/kvctl/context.h"
 #include "client/kvctl/format.h"
 #include "client/kvctl/transfer_progress.h"
+#include "proto/etcd_keyspace.h"
 #include "proto/timestamp.h"
 
 namespace kvd::kvctl {
@@ -69,7 +70,8 @@ void RunRestore(Context& context, const RestoreWords& words) {
   options.progress = [&](uint64_t so_far, uint64_t bytes) {
     if ((rows = so_far) % 256 == 0) progress.Show(rows, bytes);
   };
-  auto ended = backup::Restore(chain, options, OrFail(context.client()));
+  backup::EtcdLeases etcd_leases(&stores, context.addresses.size());
+  auto ended = backup::Restore(chain, options, OrFail(context.client()), &etcd_leases);
   progress.Clear();
   OrFail(ended.status());
   if (records) OrFail(backup::RestoreRecords(manifest, &stores));
@@ -84,6 +86,10 @@ void RunRestore(Context& context, const RestoreWords& words) {
   if (records && manifest.access().enabled())
     std::cerr << "kvctl: the backup's cluster had users on; a restore does not turn them on: kvctl "
                  "auth enable\n";
+  if (other && options.range.Overlaps(EtcdRange()) &&
+      manifest.settings().contains(std::string(kEtcdKeyspaceSetting)))
+    std::cerr << "kvctl: etcd's keys have new revisions, which may be lower than before: restart "
+                 "the clients of etcd's API\n";
 }
 
 }  // namespace

@@ -1,0 +1,92 @@
+"""Keys of etcd's API keep their leases through kvctl backup and kvctl restore."""
+import json
+import unittest
+
+import stores
+from cluster import Stores
+from own_api_test import get, values
+from rpc import Caller
+from stores import until
+
+
+def grant(cluster, seconds):
+    return json.loads(cluster.etcdctl("lease", "grant", seconds, "-w", "json"))["ID"]
+
+
+def leases(cluster):
+    """The lease of each key; 0: none."""
+    return {key: pair.get("lease", 0) for key, pair in get(cluster, "--prefix", "")[1].items()}
+
+
+def granted_ttl(cluster, lease):
+    shown = cluster.etcdctl("lease", "timetolive", f"{lease:x}", "-w", "json")
+    return json.loads(shown)["granted-ttl"]
+
+
+class Backup(unittest.TestCase):
+    def setUp(self):
+        self.source = self.enterContext(Stores(1))
+        self.directory = self.source.home / "backups"
+
+    def put(self, key, lease=0):
+        self.source.etcdctl("put", key, f"{key} {lease}", f"--lease={lease:x}")
+
+    def create(self):
+        return self.source.json("backup", "create", self.directory)[-1]
+
+    def test_each_link_restores_keys_with_their_leases(self):
+        kept, other, revoked = (grant(self.source, seconds) for seconds in (600, 700, 800))
+        for key, lease in (("plain", 0), ("held", kept), ("freed", kept), ("moved", kept),
+                           ("deleted", kept), ("gone", revoked)):
+            self.put(key, lease)
+        full, at_full = self.create(), leases(self.source)
+        for key, lease in (("freed", 0), ("moved", other), ("plain", other), ("new", kept)):
+            self.put(key, lease)
+        self.source.etcdctl("del", "deleted")
+        self.source.etcdctl("lease", "revoke", f"{revoked:x}")
+        self.assertEqual(self.create()["kind"], "incremental")
+        with Stores(1) as target:
+            told = target.ctl("restore", self.directory, code=None)
+            self.assertIn("restart the clients of etcd's API", told)
+            self.assertEqual(leases(target), leases(self.source))
+            self.assertEqual(*(values(one, "--prefix", "") for one in (target, self.source)))
+            self.assertEqual([granted_ttl(target, lease) for lease in (kept, other)], [600, 700])
+            target.ctl("restore", self.directory, "--replace", "--at", full["timestamp"])
+            self.assertEqual(leases(target), at_full)
+            target.etcdctl("lease", "revoke", f"{kept:x}")
+            self.assertEqual(leases(target), {"plain": 0, "gone": revoked})
+
+    def test_a_key_stays_away_if_its_lease_had_ended_before_the_backup(self):
+        self.create()
+        lease = grant(self.source, 600)
+        self.put("lock", lease)
+        at = Caller(self.source.address()).call("Kv.Get", key=b".etcd:lock").version.version
+        self.source.etcdctl("lease", "revoke", f"{lease:x}")
+        self.create()
+        restored, = self.source.json("restore", self.directory, "--at", at)
+        self.assertEqual((restored["expired"], leases(self.source)), (1, {}))
+
+    def test_many_leases_come_back_through_the_one_store_that_serves_them(self):
+        caller = Caller(self.source.address())
+        for lease in range(-20, 21):
+            caller.call("Lease.LeaseGrant", ID=lease or 99, TTL=600)
+            for n in range(5):
+                caller.call("KV.Put", key=b"%d/%d" % (n, lease), lease=lease or 99)
+        self.source.ctl("put", "own", "saved")
+        self.create()
+        with stores.Cluster(1) as target:
+            target.ctl("put", "own", "stays")
+            refusal = target.ctl("restore", self.directory, "--replace", code=5)
+            self.assertIn("--etcd-listen", refusal)
+            self.assertEqual(target.ctl("scan").split(), ["own", "stays"])
+            target.ctl("restore", self.directory, "--replace", "--prefix", "own")
+            target.start(2, "--etcd-listen", target.address("etcd"))
+            served = Caller(target.address(2))
+            until(lambda: served.code("KV.Range", key=b"-") == "OK", 120)
+            target.ctl("restore", self.directory, "--replace")
+            pairs = served.call("KV.Range", key=b"\0", range_end=b"\0").kvs
+            self.assertEqual({pair.key.decode(): pair.lease for pair in pairs}, leases(self.source))
+
+
+if __name__ == "__main__":
+    unittest.main()
