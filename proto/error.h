@@ -1,5 +1,5 @@
 // kvd's typed errors: absl::Status whose payload says what the caller should do. The table is in
-// proto/README.md. Pure: no protobuf header is visible here; the payload's bytes are those of
+// deploy/reference.md. Pure: no protobuf header is visible here; the payload's bytes are those of
 // kvd.v1.ErrorDetail, so the services pass them on as they are. Thread-safe.
 #pragma once
 
@@ -24,7 +24,7 @@ enum class ErrorKind {
   kBusy,            // nothing applied; retry after a delay
   kWrongCluster,    // the request is at the wrong cluster; do not retry
   kCorruption,      // bytes do not match their checksum
-  kDiskFull,        // nothing applied; until somebody deletes data or makes room, it will not be
+  kDiskFull,        // nothing applied; retry once data is deleted or the disk has room
 };
 
 // The detail of a status in plain form. Only the fields of its kind are set.
@@ -35,7 +35,7 @@ struct ErrorInfo {
   Timestamp safe_point;
   Timestamp fresh_token;
   uint64_t retry_after_ms = 0;
-  // kShardMoved: who has it now, as far as the refuser knows.
+  // kShardMoved: the shard's present owner, as far as the refusing store knows.
   ShardId shard;
   Epoch epoch;
   GroupId group;
@@ -43,9 +43,9 @@ struct ErrorInfo {
 
 absl::Status NotLeaderError(GroupId group, StoreId leader, std::string_view leader_address);
 absl::Status SessionExpiredError(Timestamp safe_point, Timestamp fresh_token);
-// `key`: what it is about; empty: a key says nothing of that, or there is none.
+// `key` is the key in conflict; empty if the conflict is not about one key.
 absl::Status ConflictError(std::string_view key, std::string_view why);
-// A write whose keys are several groups', as far as is known: nothing was applied by this attempt.
+// The keys of a write seem to belong to several groups: nothing was applied by this attempt.
 // INVALID_ARGUMENT.
 absl::Status AcrossGroupsError(std::string_view key, std::string_view why);
 // "`field` is `seen` `unit`, the limit is `limit`" as INVALID_ARGUMENT; "it must be at least
@@ -54,13 +54,13 @@ absl::Status LimitError(std::string_view field, uint64_t limit, uint64_t seen,
                         std::string_view unit);
 absl::Status OutcomeUnknownError(std::string_view why);
 absl::Status BusyError(std::string_view what, uint64_t retry_after_ms);
-// Of a store that leads; with store 0: of too many of the others.
+// The disk of the leading `store` is full; with store 0, the disks of too many followers are.
 absl::Status DiskFullError(StoreId store, uint64_t free_bytes, uint64_t needed_bytes);
 absl::Status WrongClusterError(ClusterId ours, ClusterId named);
-// The other one has the same cluster id, and is another cluster all the same: `why`.
+// The peer has our cluster id but belongs to another cluster; `why` tells how that is known.
 absl::Status StrangerError(ClusterId ours, std::string_view why);
 absl::Status CorruptionError(std::string_view what, std::string_view key);
-// The key belongs to no shard that this group serves. With whom to ask, if that is known.
+// The key belongs to no shard that this group serves. `now` names its owner, if that is known.
 absl::Status ShardMovedError(std::string_view why, const ErrorInfo& now = {});
 
 ErrorInfo InfoOf(const absl::Status& status);

@@ -28,16 +28,27 @@ def metrics(cluster):
     return table("Metrics", ["name", "meaning", "type"], sorted(found))
 
 
+def errors():
+    """From the comments of ErrorDetail, whose codes vocabulary_test compares with the stores'."""
+    proto = (SOURCE / "proto/kvd/v1/common.proto").read_text()
+    detail = re.search(r"// Errors without a detail:.*?\n}", proto, re.DOTALL)[0]
+    unwrapped = re.sub(r"\n *// (?![A-Z_, ]+: )", " ", detail)
+    rows = re.findall(r"// ([A-Z_, ]+): (.*)(?:\n +(\w+) )?", unwrapped)
+    return table("Errors of gRPC calls", ["code", "detail", "meaning"],
+                 sorted((code, name or "none", text) for code, text, name in rows))
+
+
 def reference(cluster):
     flags = re.findall(r"^  (--.*?)(?: {2,}|\n +| (?=[A-Z][a-z]))(\S.*)",
                        run(BIN / "kvd", "--help"), re.MULTILINE)
     text = ("# Reference\n\nMade from the programs by `KVD_REWRITE=1 tests/run.sh -R "
-            "^reference_test`. Error codes: `proto/README.md`.\n")
+            "^reference_test`.\n")
     text += table("Flags of kvd", ["flag, type, default", "meaning"], flags)
     for program in ("kvd", "kvctl"):
         codes = " ".join(run(BIN / program, "--help").split("Exit codes:")[1].split())
         text += table(f"Exit codes of {program}", ["code", "meaning"],
                       (code.split(" ", 1) for code in codes.rstrip(".").split("; ")))
+    text += errors()
     text += settings("Settings: kvctl setting set", cluster.json("setting", "list"))
     text += settings("Settings: kvctl job setting set", cluster.json("job", "setting", "list"))
     return text + metrics(cluster)

@@ -1,1 +1,2 @@
-kvd_test(vocabulary_test SRCS host_port_test.cc vocabulary_test.cc DEPS kvd_vocabulary)
+kvd_test(vocabulary_test SRCS error_codes_test.cc host_port_test.cc vocabulary_test.cc DEPS kvd_vocabulary)
+target_compile_definitions(vocabulary_test PRIVATE KVD_SOURCE="${PROJECT_SOURCE_DIR}")
