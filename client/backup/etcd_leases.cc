@@ -75,9 +75,12 @@ absl::Status EtcdLeases::Put(const std::string& key, const v1::Version& version)
 
 absl::StatusOr<uint64_t> EtcdLeases::WriteShare(const std::vector<const Held::value_type*>& keys,
                                                 std::atomic<size_t>* next) const {
+  // A thread draws several keys at a time: each thread grants every lease that it meets.
+  constexpr size_t kDrawn = 16;
+  auto after = [next](size_t i) { return (i + 1) % kDrawn == 0 ? next->fetch_add(kDrawn) : i + 1; };
   uint64_t ended = 0;
   int64_t granted = 0;
-  for (size_t i = (*next)++; i < keys.size(); i = (*next)++) {
+  for (size_t i = next->fetch_add(kDrawn); i < keys.size(); i = after(i)) {
     const auto& [key, version] = *keys[i];
     const v1::EtcdLease& lease = version.etcd_lease();
     absl::Status status;
@@ -98,7 +101,7 @@ absl::StatusOr<uint64_t> EtcdLeases::WriteShare(const std::vector<const Held::va
 }
 
 absl::StatusOr<uint64_t> EtcdLeases::Write() const {
-  constexpr size_t kCallsUnderWay = 16;
+  constexpr size_t kCallsUnderWay = 32;
   // The keys of a lease follow each other, so that it does not end between them.
   std::vector<const Held::value_type*> keys;
   keys.reserve(held_.size());
