@@ -74,9 +74,12 @@ def start_pod(machines, name, pod, container):
         variables.setdefault(variable["name"], expand(variable.get("value", "")))
     inside = [*machines.enter(name), *map("=".join, variables.items()), "setpriv", "--reuid=748",
               "--regid=748", "--clear-groups", "--nnp", "env", "-C", container["workingDir"]]
-    # It ends with its machine.
-    subprocess.Popen(inside + [expand(word) for word in container["command"] + container["args"]],
-                     stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    command = [expand(word) for word in container["command"] + container["args"]]
+    nsenter = machines.enter_context(
+        subprocess.Popen(inside + command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))
+    # The store must end before its machine. A shutdown stops all processes with SIGSTOP; nsenter
+    # then stops too and never reaps the store, for which the shutdown waits without end.
+    machines.callback(run, "pkill", "-KILL", "-P", nsenter.pid, code=None)
     return inside
 
 
