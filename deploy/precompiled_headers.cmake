@@ -39,7 +39,7 @@ function(kvd_precompile)
       continue()
     elseif(KVD_BUILD_FAST IN_LIST OPTIONS)
       set(LEVEL cold)
-      # gcc then marks no end of an object's life, which saves it 8 % of its time and keeps a few dead stores.
+      # With this flag gcc does not track the lifetimes of objects: it compiles 8 % faster, and removes fewer dead stores.
       set(NO_LIFETIMES $<$<CXX_COMPILER_ID:GNU>:-fno-lifetime-dse>)
       target_compile_options(${TARGET} PRIVATE ${NO_LIFETIMES})
       set(FLAGS ${KVD_BUILD_FAST} ${NO_LIFETIMES})

@@ -75,7 +75,7 @@ absl::Status EtcdLeases::Put(const std::string& key, const v1::Version& version)
 
 absl::StatusOr<uint64_t> EtcdLeases::WriteShare(const std::vector<const Held::value_type*>& keys,
                                                 std::atomic<size_t>* next) const {
-  // A thread draws several keys at a time: each thread grants every lease that it meets.
+  // Each thread grants every lease that it meets, so it takes several adjacent keys at a time.
   constexpr size_t kDrawn = 16;
   auto after = [next](size_t i) { return (i + 1) % kDrawn == 0 ? next->fetch_add(kDrawn) : i + 1; };
   uint64_t ended = 0;

@@ -217,7 +217,7 @@ absl::Status Dispatcher::ReadMultiGet(const RequestItem& item, const Route& rout
 
 namespace {
 
-// A scan with a limit first looks at this many shards of thousands: most pages end in them.
+// A scan with a limit first reads only this many shards: a group may have thousands of them.
 constexpr size_t kLookedAtFirst = 32;
 
 KeyRange Served(const shard::ShardTable& shards, const v1::ScanRequest& request,
