@@ -54,6 +54,8 @@ class Machine : public storage::RecordMachine {
 
   // machine_recover.cc
   void Recover(const Command& command, const Context& context);
+  // Records that a data group may have lost acknowledged writes.
+  void NoteRecovery(const Context& context);
   absl::Status AdoptMembers(const Command& command, const Context& context);
 
   // machine_open.cc: each fills in what the operation lacks, or says why it can't begin.

@@ -59,6 +59,13 @@ void Machine::Recover(const Command& command, const Context& context) {
   changes_.Restart(context.position.timestamp);
 }
 
+void Machine::NoteRecovery(const Context& context) {
+  if (state_.identity().version < kClusterVersion8) return;
+  Ids ids = state_.ids();
+  ids.recovered_at = context.position.timestamp;
+  state_.Put(ids, context.records);
+}
+
 // What a leader says counts only where the record is known to be wrong: it names replicas that were
 // put out, or lacks some that may have come in by entries that were lost. Anything else is a change
 // under way, whose operation tells when it is done.
@@ -83,6 +90,7 @@ absl::Status Machine::AdoptMembers(const Command& command, const Context& contex
   if (!possible.ok()) return possible;
   if (lost || group.replicas.empty()) group.replicas = told.added;
   state_.Put(told.group, group, context.records);
+  if (expelled) NoteRecovery(context);
   // It goes by members that are not those of now: it is taken back, unless it was carried out.
   const Operation* open = group.operation ? state_.FindOperation(group.operation) : nullptr;
   if (open != nullptr && open->kind == OperationKind::kChangeReplicas &&

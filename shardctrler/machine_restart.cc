@@ -115,6 +115,7 @@ void Machine::EnterRestartGroup(const Operation& o, const Context& context) {
     state_.PutShard(start, shard, context.records);
   }
   state_.PutConfig(context.position.timestamp, context.records);
+  NoteRecovery(context);
 }
 
 }  // namespace kvd::shardctrler

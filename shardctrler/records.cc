@@ -130,13 +130,14 @@ std::string Encode(const Ids& ids) {
   w.Varint(ids.next_replica);
   w.Varint(ids.next_shard);
   // Of most clusters nothing was ever lost, and nothing is said.
-  if (ids.operations_from == 0) return out;
+  if (ids.operations_from == 0 && !ids.recovered_at) return out;
   w.Varint(ids.operations_from);
   w.Varint(ids.lost_replicas.size());
   for (const auto& [first, second] : ids.lost_replicas) {
     w.Varint(first);
     w.Varint(second);
   }
+  if (ids.recovered_at) w.Fixed64(ids.recovered_at.value());
   return out;
 }
 
@@ -156,7 +157,9 @@ std::optional<Ids> DecodeIds(std::string_view bytes) {
     first = r.Id<ReplicaId>();
     second = r.Id<ReplicaId>();
   }
-  return Checked(r, ids.operations_from != 0, std::move(ids));
+  if (r.ok() && !r.Done()) ids.recovered_at = Timestamp(r.Fixed64());
+  bool needs_tail = ids.operations_from != 0 || ids.recovered_at != Timestamp();
+  return Checked(r, needs_tail, std::move(ids));
 }
 
 std::string Encode(const Store& store) {

@@ -2,7 +2,7 @@
 //
 //   "c" number (8 B big-endian)    config: timestamp since when it holds (8 B)
 //   "g" group (8 B)                group
-//   "i"                            cluster, newest config, next ids, what was skipped of them
+//   "i"                            cluster, newest config, next ids, skipped ids, last recovery
 //   "o" operation (8 B)            operation
 //   "s" start key                  shard
 //   "t" store (8 B)                store
@@ -37,6 +37,8 @@ struct Ids {
   // Ids that a controller that was lost may have given out: [first, second). Replicas of such ids
   // may be in use though nothing is known of them here.
   std::vector<std::pair<ReplicaId, ReplicaId>> lost_replicas = {};
+  // When a data group was last recovered, with or without its data. From cluster version 8 on.
+  Timestamp recovered_at = {};
 
   bool MayBeLost(ReplicaId id) const;
   bool operator==(const Ids&) const = default;

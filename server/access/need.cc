@@ -76,7 +76,9 @@ void Add(const v1::LeaseRequest& request, Need* need) {
   }
 }
 
-void Add(const v1::PinRequest& request, Need* need) { need->changes = !request.name().empty(); }
+void Add(const v1::PinRequest& request, Need* need) {
+  need->changes = !request.name().empty() || request.history().mark() != 0;
+}
 
 void Add(const v1::JobSpec& spec, Need* need) {
   for (Right right : {Right::kJob, Right::kRead}) {

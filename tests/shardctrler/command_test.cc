@@ -82,6 +82,9 @@ TEST(ControllerCommandTest, LimitsAreNamed) {
 TEST(ControllerRecordTest, IsReadAsItWasWritten) {
   Ids ids{ClusterId(7), ConfigNumber(300), StoreId(2), GroupId(3), ReplicaId(4), ShardId(5)};
   EXPECT_EQ(DecodeIds(Encode(ids)), ids);
+  Ids recovered = ids;
+  recovered.recovered_at = Timestamp(9);
+  EXPECT_EQ(DecodeIds(Encode(recovered)), recovered);
   ids.operations_from = 1 << 20;
   ids.lost_replicas = {{ReplicaId(4), ReplicaId(1 << 20)}};
   EXPECT_EQ(DecodeIds(Encode(ids)), ids);

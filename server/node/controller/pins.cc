@@ -17,6 +17,8 @@ constexpr uint64_t kPinSecondsMax = uint64_t{31} * 24 * 3600;
 }  // namespace
 
 absl::Status PinMachine::Load(const storage::MvccReader& reader, Timestamp at) {
+  absl::Status loaded = marks_.Load(reader, at);
+  if (!loaded.ok()) return loaded;
   return storage::LoadMessage(reader, kByte, at, &pins_);
 }
 
@@ -30,6 +32,7 @@ v1::PinResponse PinMachine::PinsAt(Timestamp now) const {
 
 absl::StatusOr<std::string> PinMachine::Apply(std::string_view command, const Position& position,
                                               storage::RecordSink* records) {
+  if (BackupMarks::IsCommand(command)) return marks_.Apply(command, records);
   v1::PinRequest request;
   if (!request.ParseFromString(std::string(command.substr(1))))
     return absl::InvalidArgumentError("pin: malformed command");
@@ -56,7 +59,25 @@ absl::StatusOr<std::string> PinMachine::Apply(std::string_view command, const Po
   return std::string();
 }
 
+void PinRole::HandleHistory(const v1::PinRequest::History& request, const StoreDone& done) {
+  if (request.name().size() > kPinNameBytesMax)
+    return done(LimitError("history.name", kPinNameBytesMax, request.name().size(), "bytes"));
+  auto respond = [this, done, name = request.name()](const absl::Status& status) {
+    if (!status.ok()) return done(status);
+    wire::StoreResponse response;
+    *response.mutable_pin() = machine_->PinsAt(group_->Time());
+    *response.mutable_pin()->mutable_history() = machine_->marks().Describe(name, *cluster_);
+    done(std::move(response));
+  };
+  if (request.mark() == 0) return log_.Confirm(respond);
+  log_.Propose(BackupMarks::CommandFor(request), respond);
+}
+
 void PinRole::Handle(const v1::PinRequest& request, const StoreDone& done) {
+  if (request.has_history() && !request.name().empty())
+    return done(absl::InvalidArgumentError("name must be empty in a request with history"));
+  if (request.has_history() && cluster_->identity().version >= kClusterVersion8)
+    return HandleHistory(request.history(), done);
   if (request.name().size() > kPinNameBytesMax)
     return done(LimitError("name", kPinNameBytesMax, request.name().size(), "bytes"));
   if (request.seconds() > kPinSecondsMax)

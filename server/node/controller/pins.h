@@ -3,12 +3,15 @@
 //
 //   command = 'p' kvd.v1.PinRequest
 //   record  = "p" -> kvd.v1.PinResponse
+//
+// The machine also holds the marks of backups: backup_marks.h.
 #pragma once
 
 #include <string>
 
 #include "mapreduce/coordinator/machine.h"
 #include "server/node/calls/store_caller.h"
+#include "server/node/controller/backup_marks.h"
 #include "server/node/controller/machine_log.h"
 
 namespace kvd::node {
@@ -27,10 +30,12 @@ class PinMachine : public storage::RecordMachine {
 
   // Pins that have not ended.
   v1::PinResponse PinsAt(Timestamp now) const;
+  const BackupMarks& marks() const { return marks_; }
 
  private:
   const jobs::JobsMachine* const jobs_;
   v1::PinResponse pins_;
+  BackupMarks marks_;
 };
 
 // The leader's part. Lives on the store's loop.
@@ -39,7 +44,7 @@ class PinRole {
   // All given outlive it.
   PinRole(Loop* loop, shard::DataGroup* group, const PinMachine* machine,
           const shardctrler::State* cluster)
-      : group_(group), machine_(machine), log_(loop, group, cluster) {}
+      : group_(group), machine_(machine), cluster_(cluster), log_(loop, group, cluster) {}
 
   void Tick() { log_.Tick(); }
   // Requires: the group is ready.
@@ -48,8 +53,11 @@ class PinRole {
   Timestamp Lowest() const;
 
  private:
+  void HandleHistory(const v1::PinRequest::History& request, const StoreDone& done);
+
   shard::DataGroup* const group_;
   const PinMachine* const machine_;
+  const shardctrler::State* const cluster_;
   size_t proposed_ = 0;
   MachineLog log_;
 };
