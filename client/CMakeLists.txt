@@ -34,9 +34,11 @@ add_subdirectory(sdk)
 # Backups: their files, and how they are made and restored.
 kvd_library(kvd_backup
   SRCS backup/catalog.cc backup/cluster_records.cc backup/copy_rows.cc backup/create.cc backup/data_file.cc backup/etcd_leases.cc backup/restore.cc backup/source.cc
+       backup/file_lock.cc backup/history.cc
   HDRS backup/bulk_writer.h backup/catalog.h backup/cluster_records.h backup/copy_rows.h backup/create.h backup/data_file.h backup/etcd_leases.h backup/restore.h backup/source.h
+       backup/file_lock.h backup/history.h
   DEPS kvd_client kvd_store_calls
-  PRIVATE_DEPS kvd_durable_file kvd_etcd_import absl::time zstd)
+  PRIVATE_DEPS kvd_durable_file kvd_etcd_import absl::flat_hash_map absl::hash absl::time zstd)
 
 # Files as people have them, and how their records are stored.
 kvd_library(kvd_files

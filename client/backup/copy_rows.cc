@@ -4,11 +4,15 @@
 
 #include "client/backup/source.h"
 #include "kvd/v1/kv.grpc.pb.h"
+#include "proto/budget.h"
 
 namespace kvd::backup {
 namespace {
 
-constexpr size_t kStreamsMax = 8;
+size_t StreamsMax() { return Budget(size_t{8}, 2); }
+std::chrono::milliseconds CheckpointInterval() {
+  return std::chrono::milliseconds(Budget(2000, 20));
+}
 
 class RowCopy {
  public:
@@ -30,7 +34,7 @@ class RowCopy {
         return Take(rows, [&] { manifest_->set_resume(*resume); });
       }));
     }
-    std::vector<std::thread> streams(std::min(plan_.unread().size(), kStreamsMax));
+    std::vector<std::thread> streams(std::min(plan_.unread().size(), StreamsMax()));
     for (std::thread& stream : streams) stream = std::thread([this] { CopyParts(); });
     for (std::thread& stream : streams) stream.join();
     return status_.ok() ? writer_.Checkpoint() : status_;
@@ -91,7 +95,7 @@ class RowCopy {
       renew_pin_();
       pinned_at_ = Clock::now();
     }
-    if (Clock::now() - saved_at_ > std::chrono::seconds(2)) {
+    if (Clock::now() - saved_at_ > CheckpointInterval()) {
       status_ = writer_.Checkpoint();
       saved_at_ = Clock::now();
     }

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/backup/cluster_records.h"
 #include "client/backup/copy_rows.h"
+#include "client/backup/history.h"
 #include "client/backup/source.h"
 #include "kvd/v1/cluster.grpc.pb.h"
 
@@ -25,8 +26,12 @@ class Creation {
     if (!status.ok()) return status;
     auto after = FindBase();
     status = after.ok() ? Make(*after) : after.status();
-    // A controller that was recovered may not know how much history the groups have given up.
-    if (absl::IsOutOfRange(status)) status = Make(0);
+    // The history can change during a backup, and a controller that was recovered may not know how
+    // much of it the groups have discarded.
+    if (absl::IsOutOfRange(status)) {
+      NoteFull(status.message());
+      status = Make(0);
+    }
     if (status.ok())
       status = PinHistory(stores_, pin_, made_.back().timestamp, options_.keep_history_s).status();
     if (!status.ok()) return status;
@@ -58,8 +63,39 @@ class Creation {
     return PinHistory(stores_, pin_, from, std::max(kPinSeconds, options_.keep_history_s));
   }
 
+  void NoteFull(absl::string_view reason) const {
+    options_.note(absl::StrCat("making a full backup: ", reason));
+  }
+
+  // The newest complete backup, if its chain is intact and belongs to `history`.
+  absl::StatusOr<Link> UsableBase(const History& history) const {
+    auto chain = ChainTo(links_, 0);
+    if (!chain.ok()) return chain.status();
+    absl::Status status = history.CheckIncludes(chain->back());
+    if (status.ok()) status = options_.checker->Check(*chain);
+    if (!status.ok()) return status;
+    return chain->back();
+  }
+
+  absl::Status CheckResumable(const Link& link, const History& history) const {
+    if (!link.damage.ok()) return link.damage;
+    absl::Status included = history.CheckIncludes(link);
+    if (!included.ok()) return included;
+    if (!link.full()) {
+      if (options_.full) return absl::CancelledError("it is incremental, and --full was given");
+      auto base = UsableBase(history);
+      if (!base.ok()) return base.status();
+      if (base->timestamp != link.manifest.after())
+        return absl::DataLossError(
+            absl::StrCat("it follows the backup ", link.manifest.after(), ", which is missing"));
+    }
+    return VerifyRows(link);
+  }
+
   absl::Status Resume(Link* link) {
-    absl::Status status = VerifyRows(*link);
+    auto history = History::Fetch(stores_, pin_);
+    if (!history.ok()) return history.status();
+    absl::Status status = CheckResumable(*link, *history);
     if (status.ok()) {
       options_.note(
           absl::StrCat("resuming ", link->path, " behind ", link->manifest.rows(), " rows"));
@@ -73,18 +109,41 @@ class Creation {
   // The timestamp of the backup that the new one can follow; 0: it has to be full.
   absl::StatusOr<uint64_t> FindBase() {
     bool has_full = !made_.empty() && made_.back().full();
-    auto chain = ChainTo(links_, 0);
-    if ((options_.full && !has_full) || absl::IsNotFound(chain.status())) return 0;
-    if (!chain.ok()) {
-      options_.note(absl::StrCat("making a full backup: ", chain.status().message()));
+    if ((options_.full && !has_full) || NewestComplete() == nullptr) return 0;
+    auto history = History::Fetch(stores_, pin_);
+    if (!history.ok()) return history.status();
+    auto base = UsableBase(*history);
+    if (!base.ok()) {
+      NoteFull(base.status().message());
       return 0;
     }
-    absl::Status pinned = Pin(chain->back().timestamp).status();
-    if (pinned.ok()) return chain->back().timestamp;
+    absl::Status pinned = Pin(base->timestamp).status();
+    if (pinned.ok()) return base->timestamp;
     if (!absl::IsOutOfRange(pinned)) return pinned;
-    options_.note(
-        "making a full backup: the history since the last one is gone; see --keep-history-hours");
+    NoteFull("the history since the last one is gone; see --keep-history-hours");
     return 0;
+  }
+
+  // Null if there is none.
+  const Link* NewestComplete() const {
+    auto newest =
+        std::find_if(links_.rbegin(), links_.rend(), [](const Link& l) { return !l.partial; });
+    return newest == links_.rend() ? nullptr : &*newest;
+  }
+
+  // Has the cluster mark the manifest's timestamp, and records its history in the manifest.
+  absl::Status RecordHistory(Manifest* manifest) {
+    absl::Status advanced = AdvanceGroups(stores_, manifest->timestamp());
+    if (!advanced.ok()) return advanced;
+    auto history = History::Fetch(stores_, pin_, manifest->timestamp());
+    if (!history.ok()) return history.status();
+    *manifest->mutable_history() = history->record();
+    const Link* previous = NewestComplete();
+    if (previous == nullptr) return absl::OkStatus();
+    // The base was checked before the mark existed: a rollback in between shows only here.
+    if (manifest->after() != 0) return history->CheckUnchangedSince(*previous);
+    manifest->set_new_history(history->Divergence(*previous));
+    return absl::OkStatus();
   }
 
   absl::Status Make(uint64_t after) {
@@ -98,7 +157,8 @@ class Creation {
     manifest.set_after(after);
     manifest.set_timestamp(
         std::max({*now, *latest, links_.empty() ? 0 : links_.back().timestamp + 1}));
-    absl::Status fetched = FetchRecords(stores_, &manifest);
+    absl::Status fetched = RecordHistory(&manifest);
+    if (fetched.ok()) fetched = FetchRecords(stores_, &manifest);
     if (!fetched.ok()) return fetched;
     auto parts = LocateParts(stores_);
     if (!parts.ok()) return parts.status();
@@ -110,8 +170,8 @@ class Creation {
     auto link = BeginLink(options_.directory, manifest);
     if (!link.ok()) return link.status();
     absl::Status filled = Fill(&*link);
-    if (absl::IsOutOfRange(filled)) filled.Update(RemoveLink(*link));
-    return filled;
+    absl::Status removed = absl::IsOutOfRange(filled) ? RemoveLink(*link) : absl::OkStatus();
+    return removed.ok() ? filled : removed;
   }
 
   absl::Status Fill(Link* link) {
@@ -121,6 +181,9 @@ class Creation {
     if (status.ok())
       status = CopyRows(
           stores_, options_, [&] { Pin(from).IgnoreError(); }, link);
+    // Streams survive restarts of stores, so the rows may have come from two histories.
+    auto history = status.ok() ? History::Fetch(stores_, pin_) : status;
+    status = history.ok() ? history->CheckUnchangedSince(*link) : history.status();
     if (status.ok()) status = CompleteLink(link);
     if (status.ok()) made_.push_back(*link);
     return status;

@@ -2,9 +2,11 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <string>
 
 #include "client/backup/catalog.h"
+#include "client/backup/data_file.h"
 #include "client/src/any_store.h"
 
 namespace kvd::backup {
@@ -20,10 +22,13 @@ struct CreateOptions {
   std::function<void(uint64_t rows, uint64_t bytes)> progress;
   // Connects anew, to these addresses before the user's own. Thread-safe.
   std::function<client::AnyStore(std::vector<std::string> first)> connect;
+  // Shared by copies of the options, so that a continuous archive reads each file once.
+  std::shared_ptr<DataChecker> checker = std::make_shared<DataChecker>();
 };
 
 // Finishes a partial backup if it can, and then makes one as of now: an incremental one if the
-// cluster still has the history since the last one. Gives these one or two.
+// newest chain is complete, belongs to the cluster's history, and the cluster still has the changes
+// since. Returns these one or two.
 absl::StatusOr<std::vector<Link>> Create(client::AnyStore* stores, const CreateOptions& options);
 
 }  // namespace kvd::backup

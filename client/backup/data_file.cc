@@ -9,6 +9,7 @@
 #include <deque>
 #include <fstream>
 #include <future>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "proto/bytes.h"
@@ -101,6 +102,22 @@ absl::Status ReadFramesWith(std::string_view wanted, const Link& link,
   return absl::DataLossError(DataPath(link) + " does not match the checksum in its manifest");
 }
 
+absl::Status CheckFileChecksum(const Link& link) {
+  std::ifstream in(DataPath(link), std::ios::binary);
+  if (!in) return absl::DataLossError(FileError(DataPath(link)).message());
+  std::string chunk;
+  uint32_t crc = 0;
+  for (uint64_t left = link.manifest.bytes(); left > 0; left -= chunk.size()) {
+    chunk.resize(std::min(left, uint64_t{1} << 20));
+    if (!in.read(chunk.data(), static_cast<std::streamsize>(chunk.size())))
+      return absl::DataLossError(absl::StrCat(DataPath(link), " is shorter than the ",
+                                              link.manifest.bytes(), " bytes in its manifest"));
+    crc = Crc32c(chunk, crc);
+  }
+  if (crc == link.manifest.crc32c()) return absl::OkStatus();
+  return absl::DataLossError(DataPath(link) + " does not match the checksum in its manifest");
+}
+
 }  // namespace
 
 DataWriter::~DataWriter() {
@@ -164,6 +181,21 @@ absl::Status ReadOwnRows(const Link& link, const std::function<absl::Status(Row&
 
 absl::Status VerifyRows(const Link& link) {
   return ReadRows(link, [](Row&) { return absl::OkStatus(); });
+}
+
+absl::Status DataChecker::Check(const std::vector<Link>& chain) {
+  auto earlier = std::exchange(passed_, {});
+  for (const Link& link : chain) {
+    std::error_code error;
+    auto modified = std::filesystem::last_write_time(DataPath(link), error);
+    auto known = earlier.find(link.path);
+    if (error || known == earlier.end() || known->second != modified) {
+      absl::Status intact = CheckFileChecksum(link);
+      if (!intact.ok()) return intact;
+    }
+    passed_[link.path] = modified;
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace kvd::backup

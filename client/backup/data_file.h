@@ -4,7 +4,11 @@
 //   frame = size (4 B) crc32c (4 B) BackupRows, compressed by zstd (size B)
 #pragma once
 
+#include <filesystem>
 #include <functional>
+#include <map>
+#include <string>
+#include <vector>
 
 #include "client/backup/catalog.h"
 
@@ -48,5 +52,16 @@ absl::Status ReadRows(const Link& link, const std::function<absl::Status(Row&)>&
 absl::Status ReadOwnRows(const Link& link, const std::function<absl::Status(Row&)>& take);
 // Reads and checks all rows.
 absl::Status VerifyRows(const Link& link);
+
+// Checks data files against the size and checksum in their manifests, without decompressing them.
+// A file that has passed is read again only after it was modified. One thread.
+class DataChecker {
+ public:
+  // DATA_LOSS if a file of the chain is missing, truncated or corrupt.
+  absl::Status Check(const std::vector<Link>& chain);
+
+ private:
+  std::map<std::string, std::filesystem::file_time_type> passed_;  // modification time by path
+};
 
 }  // namespace kvd::backup

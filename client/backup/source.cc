@@ -1,11 +1,17 @@
 #include "client/backup/source.h"
 
+#include <algorithm>
 #include <set>
 #include <thread>
 
+#include "absl/strings/str_cat.h"
 #include "client/network/grpc_network.h"
 #include "client/src/message_stream.h"
+#include "kvd/v1/cluster.grpc.pb.h"
 #include "kvd/v1/controller.grpc.pb.h"
+#include "proto/budget.h"
+#include "proto/bytes.h"
+#include "proto/limits.h"
 #include "proto/timestamp.h"
 
 namespace kvd::backup {
@@ -14,12 +20,52 @@ namespace {
 using client::AnyStore;
 using Clock = std::chrono::steady_clock;
 
-constexpr uint64_t kPageBytes = 1 << 20;
+uint64_t PageBytes() { return Budget(uint64_t{1} << 20, kScanPageBytesMin); }
 
-// Reads a stream until `take` gives true or fails. `take` keeps `request` such that a new stream
-// goes on where this one is. Gives up once nothing has come for the deadline of `stores`.
+// The effect of one message of a stream.
+enum class Progress {
+  kDone,
+  kAdvanced,  // a new stream would begin further on
+  kWorking,   // the store has advanced, but a new stream would repeat that work
+  kNone,
+};
+
+// When a stream that does not advance from now on is aborted: after the deadline of a call, and the
+// time that a fail-over may take.
+AnyStore::Time StallDeadline(const AnyStore& stores) {
+  Clock::duration timeout = stores.Deadline() - Clock::now();
+  return stores.Deadline() + 3 * std::min<Clock::duration>(timeout, std::chrono::seconds(10));
+}
+
+// The worst health problem of the cluster, as the end of an error message.
+std::string HealthHint(AnyStore* stores) {
+  auto listed = stores->Call(&v1::Cluster::Stub::ListTroubles, {});
+  if (!listed.ok()) return "; no store responds to a health check";
+  if (listed->troubles().empty())
+    return "; kvctl health reports no problem: if the stores are slow, raise --timeout-ms";
+  const auto& worst = listed->troubles(0);
+  return absl::StrCat("; kvctl health reports ", worst.name(), ": ", worst.what());
+}
+
+// UNKNOWN: a store that the read was forwarded to has not responded.
+bool IsTransient(const absl::Status& status) {
+  return client::IsPassing(status) || absl::IsResourceExhausted(status) ||
+         absl::IsUnknown(status) || absl::IsCancelled(status);
+}
+
+// Reads a stream until `take` returns kDone or fails. `take` updates `request` so that a new stream
+// continues where this one is. Fails if no store responds within the deadline of `stores`, or the
+// stream does not advance until the StallDeadline; the error has the `activity` and its cause.
 template <class Response, class Method, class Request, class Take>
-absl::Status Follow(AnyStore* stores, Method method, const Request& request, Take take) {
+absl::Status Follow(AnyStore* stores, Method method, const Request& request, Take take,
+                    const std::function<std::string()>& activity) {
+  AnyStore::Time advanced_at = Clock::now();
+  AnyStore::Time stalled_at = StallDeadline(*stores);
+  auto stalled = [&](absl::string_view cause) {
+    auto seconds = std::chrono::round<std::chrono::seconds>(Clock::now() - advanced_at).count();
+    return absl::DeadlineExceededError(absl::StrCat("no progress for ", seconds, " s ", activity(),
+                                                    ": ", cause, HealthHint(stores)));
+  };
   for (AnyStore::Time end = stores->Deadline();;) {
     std::unique_ptr<client::MessageStream<Response>> stream;
     Response page;
@@ -32,35 +78,52 @@ absl::Status Follow(AnyStore* stores, Method method, const Request& request, Tak
     absl::Status status = stores->Try(open, end);
     if (status.ok()) {
       do {
-        absl::StatusOr<bool> over = take(page);
-        if (!over.ok() || *over) return over.status();
+        absl::StatusOr<Progress> progress = take(page);
+        if (!progress.ok() || *progress == Progress::kDone) return progress.status();
+        if (*progress == Progress::kAdvanced) {
+          advanced_at = Clock::now();
+          stalled_at = StallDeadline(*stores);
+        }
+        if (*progress == Progress::kNone && Clock::now() >= stalled_at)
+          return stalled("the store responds, but a group does not deliver its changes");
       } while (stream->Read(&page, stores->Deadline()));
       end = stores->Deadline();
       status = client::FromGrpc(stream->Finish());
+      if (status.ok()) status = absl::UnavailableError("the store closed the stream early");
     }
-    // UNKNOWN: a store that the read was forwarded to has not answered.
-    bool passes = status.ok() || client::IsPassing(status) || absl::IsResourceExhausted(status) ||
-                  absl::IsUnknown(status) || absl::IsCancelled(status);
-    if (!passes || (!status.ok() && Clock::now() >= end)) return status;
+    if (!IsTransient(status)) return status;
+    if (Clock::now() >= std::min(end, stalled_at)) return stalled(status.message());
     stores->Skip();
     std::this_thread::sleep_for(std::chrono::milliseconds(100));
   }
 }
 
-// A read at `timestamp` brings a group's clock there. Without it a watch waits up to 10 s for an
-// idle group, so errors cost only time.
-void AdvanceGroups(AnyStore* stores, uint64_t timestamp) {
-  v1::GetRequest get;
-  get.set_token_only(true);
-  get.mutable_read()->set_consistency(v1::ReadOptions::SNAPSHOT);
-  get.mutable_read()->set_timestamp(timestamp);
-  auto parts = LocateParts(stores);
-  if (!parts.ok()) return;
-  std::set<uint64_t> groups;
-  for (const auto& part : *parts) {
-    get.set_key(std::max(part.start(), std::string(1, '\0')));
-    if (groups.insert(part.group_id()).second) stores->Call(&v1::Kv::Stub::Get, get).IgnoreError();
-  }
+// The timestamp that a scan reads at.
+absl::StatusOr<uint64_t> BeginScan(AnyStore* stores, v1::ScanRequest request) {
+  request.set_keys_only(true);
+  request.set_page_bytes(kScanPageBytesMin);
+  uint64_t timestamp = 0;
+  auto on_page = [&](const v1::ScanResponse& page) {
+    timestamp = page.read_timestamp();
+    return Progress::kDone;
+  };
+  absl::Status status =
+      Follow<v1::ScanResponse>(stores, &v1::Kv::Stub::PrepareAsyncScan, request, on_page,
+                               [] { return "reading the timestamps of the groups"; });
+  if (!status.ok()) return status;
+  return timestamp;
+}
+
+// A read at `timestamp` advances the clock of the key's group to it.
+absl::Status AdvanceGroupOf(const std::string& key, uint64_t timestamp, AnyStore* stores) {
+  // Unlike a Get, a scan can address the stores' own keys.
+  v1::ScanRequest scan;
+  scan.mutable_range()->set_start(key);
+  scan.mutable_range()->set_end(key + '\0');
+  scan.set_own_keys(true);
+  scan.mutable_read()->set_consistency(v1::ReadOptions::SNAPSHOT);
+  scan.mutable_read()->set_timestamp(timestamp);
+  return BeginScan(stores, std::move(scan)).status();
 }
 
 }  // namespace
@@ -91,10 +154,10 @@ absl::Status FetchKeys(AnyStore* stores, const Manifest& manifest, const v1::Key
   *request.mutable_range() = range;
   request.mutable_read()->set_consistency(v1::ReadOptions::SNAPSHOT);
   request.mutable_read()->set_timestamp(manifest.timestamp());
-  request.set_page_bytes(kPageBytes);
+  request.set_page_bytes(PageBytes());
   request.set_own_keys(true);
   Rows rows;
-  auto on_page = [&](v1::ScanResponse& page) -> absl::StatusOr<bool> {
+  auto on_page = [&](v1::ScanResponse& page) -> absl::StatusOr<Progress> {
     if (!page.rows().empty())
       request.mutable_range()->set_start(page.rows().rbegin()->key() + '\0');
     rows.Clear();
@@ -106,27 +169,29 @@ absl::Status FetchKeys(AnyStore* stores, const Manifest& manifest, const v1::Key
     bool done = page.done() || (!range.end().empty() && request.range().start() >= range.end());
     absl::Status taken = take(rows, done ? std::nullopt : std::optional(request.range().start()));
     if (!taken.ok()) return taken;
-    return done;
+    if (done) return Progress::kDone;
+    return rows.rows().empty() ? Progress::kWorking : Progress::kAdvanced;
   };
-  return Follow<v1::ScanResponse>(stores, &v1::Kv::Stub::PrepareAsyncScan, request, on_page);
+  return Follow<v1::ScanResponse>(stores, &v1::Kv::Stub::PrepareAsyncScan, request, on_page, [&] {
+    return "reading the keys from " + Printable(request.range().start());
+  });
 }
 
 absl::Status FetchChanges(AnyStore* stores, const Manifest& manifest, const TakeRows& take) {
-  AdvanceGroups(stores, manifest.timestamp());
   v1::WatchRequest request;
   request.mutable_header()->set_cluster_id(manifest.cluster_id());
   request.set_resume(manifest.resume());
   if (manifest.resume().empty()) request.set_after(manifest.after());
-  request.set_page_bytes(kPageBytes);
+  request.set_page_bytes(PageBytes());
   request.set_progress_ms(100);
   request.set_own_keys(true);
-  // A watch sends empty messages for as long as a group is away.
-  auto patience = [stores] { return stores->Deadline() + std::chrono::seconds(30); };
-  AnyStore::Time stuck_at = patience();
-  auto on_page = [&](v1::WatchResponse& page) -> absl::StatusOr<bool> {
-    if (page.resume() != request.resume()) stuck_at = patience();
-    if (Clock::now() > stuck_at)
-      return absl::DeadlineExceededError("a group does not tell its changes: see kvctl health");
+  uint64_t resolved = manifest.after();
+  auto on_page = [&](v1::WatchResponse& page) -> absl::StatusOr<Progress> {
+    // A watch sends empty messages while it waits for a group. Those of older stores can lack the
+    // token, and a request without one would watch from now on.
+    if (page.resume().empty() && page.events().empty()) return Progress::kNone;
+    bool advanced = !page.events().empty() || page.resolved() > resolved;
+    resolved = std::max(resolved, page.resolved());
     request.clear_after();
     request.set_resume(page.resume());
     Rows rows;
@@ -135,9 +200,11 @@ absl::Status FetchChanges(AnyStore* stores, const Manifest& manifest, const Take
     }
     absl::Status taken = take(rows, page.resume());
     if (!taken.ok()) return taken;
-    return page.resolved() >= manifest.timestamp();
+    if (page.resolved() >= manifest.timestamp()) return Progress::kDone;
+    return advanced ? Progress::kAdvanced : Progress::kNone;
   };
-  return Follow<v1::WatchResponse>(stores, &v1::Kv::Stub::PrepareAsyncWatch, request, on_page);
+  return Follow<v1::WatchResponse>(stores, &v1::Kv::Stub::PrepareAsyncWatch, request, on_page,
+                                   [&] { return "reading the changes after " + TimeOf(resolved); });
 }
 
 absl::StatusOr<uint64_t> PinHistory(AnyStore* stores, const std::string& name, uint64_t from,
@@ -160,17 +227,20 @@ absl::StatusOr<uint64_t> PinHistory(AnyStore* stores, const std::string& name, u
 
 absl::StatusOr<uint64_t> LatestTimestamp(AnyStore* stores) {
   // A scan without a limit asks all groups before its first page.
-  v1::ScanRequest request;
-  request.set_keys_only(true);
-  request.set_page_bytes(1024);
-  uint64_t latest = 0;
-  absl::Status status = Follow<v1::ScanResponse>(stores, &v1::Kv::Stub::PrepareAsyncScan, request,
-                                                 [&](const v1::ScanResponse& page) {
-                                                   latest = page.read_timestamp();
-                                                   return true;
-                                                 });
-  if (!status.ok()) return status;
-  return latest;
+  return BeginScan(stores, {});
+}
+
+absl::Status AdvanceGroups(AnyStore* stores, uint64_t timestamp) {
+  auto parts = LocateParts(stores);
+  if (!parts.ok()) return parts.status();
+  std::set<uint64_t> groups;
+  for (const auto& part : *parts) {
+    if (!groups.insert(part.group_id()).second) continue;
+    absl::Status advanced =
+        AdvanceGroupOf(std::max(part.start(), std::string(1, '\0')), timestamp, stores);
+    if (!advanced.ok()) return advanced;
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace kvd::backup

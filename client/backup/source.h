@@ -1,4 +1,5 @@
-// Reads a cluster for a backup. Goes on at another store when one fails.
+// Reads a cluster for a backup. Continues at another store when one fails. A read that makes no
+// progress ends with DEADLINE_EXCEEDED and the cause.
 #pragma once
 
 #include <functional>
@@ -18,6 +19,10 @@ absl::StatusOr<uint64_t> PinHistory(client::AnyStore* stores, const std::string&
 
 // A timestamp at or above every write that was acknowledged before the call.
 absl::StatusOr<uint64_t> LatestTimestamp(client::AnyStore* stores);
+
+// Advances the clock of every group to `timestamp`: the state at that timestamp is then final, and
+// a watch does not wait for idle groups to reach it.
+absl::Status AdvanceGroups(client::AnyStore* stores, uint64_t timestamp);
 
 // All shards, with neighbours of one group joined.
 absl::StatusOr<std::vector<v1::LocateResponse::Shard>> LocateParts(client::AnyStore* stores);

@@ -1,9 +1,11 @@
-"""Reads a backup's DATA as client/backup/README.md describes it, with none of kvctl's code."""
+"""Reads a backup's files as client/backup/README.md describes them, with none of kvctl's code."""
+import contextlib
 import subprocess
 
 from rpc import FACTORY, POOL
 
 Rows = FACTORY.GetPrototype(POOL.FindMessageTypeByName("kvd.internal.v1.BackupRows"))
+Manifest = FACTORY.GetPrototype(POOL.FindMessageTypeByName("kvd.internal.v1.BackupManifest"))
 
 
 def rows_of(link):
@@ -16,3 +18,21 @@ def rows_of(link):
     # Both zstd and Protobuf read messages that follow each other as one.
     plain = subprocess.run(["zstd", "-d"], input=b"".join(frames), capture_output=True, check=True)
     return Rows.FromString(plain.stdout).rows
+
+
+def crc32c(data):
+    crc = 0xFFFFFFFF
+    for byte in data:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ (0x82F63B78 if crc & 1 else 0)
+    return crc ^ 0xFFFFFFFF
+
+
+@contextlib.contextmanager
+def edited_manifest(link):
+    """Yields the manifest of the backup in the directory `link`, and then saves it."""
+    manifest = Manifest.FromString((link / "MANIFEST").read_bytes()[4:])
+    yield manifest
+    message = manifest.SerializeToString()
+    (link / "MANIFEST").write_bytes(crc32c(message).to_bytes(4, "big") + message)

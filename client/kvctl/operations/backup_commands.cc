@@ -1,35 +1,31 @@
 // backup create, list, verify, prune, pins.
-#include <fcntl.h>
-#include <sys/file.h>
-#include <unistd.h>
-
 #include <filesystem>
 #include <thread>
 
-#include "absl/cleanup/cleanup.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/backup/create.h"
+#include "client/backup/file_lock.h"
+#include "client/backup/history.h"
 #include "client/backup/source.h"
 #include "client/kvctl/context.h"
 #include "client/kvctl/format.h"
 #include "client/kvctl/message_json.h"
 #include "client/kvctl/transfer_progress.h"
 #include "kvd/v1/controller.grpc.pb.h"
-#include "raft/log/durable_file.h"
 
 namespace kvd::kvctl {
 namespace {
 
 using backup::Link;
 
-// Waits until no other process changes the directory; the result holds the lock.
-auto LockBackups(const std::string& directory) {
-  int fd = open((directory + "/LOCK").c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-  if (fd < 0) throw Failure{FileError(directory), kFileFailed};
-  absl::Cleanup unlock = [fd] { close(fd); };
-  if (flock(fd, LOCK_EX) != 0) throw Failure{FileError(directory), kFileFailed};
-  return unlock;
+void PrintBackupNote(const std::string& text) { std::cerr << "kvctl: " << text << "\n"; }
+
+// Waits until no other process changes the directory.
+backup::FileLock LockBackups(const std::string& directory) {
+  auto lock = backup::FileLock::ForWriting(directory, PrintBackupNote);
+  if (!lock.ok()) throw Failure{lock.status(), kFileFailed};
+  return *std::move(lock);
 }
 
 void ShowLinks(const Context& context, const std::vector<Link>& links) {
@@ -45,9 +41,19 @@ void ShowLinks(const Context& context, const std::vector<Link>& links) {
     if (!context.json()) continue;
     std::cout << "{" << JsonNumber("timestamp", link.timestamp) << ", \"time\": \"" << time
               << "\", \"kind\": \"" << kind << "\", \"rows\": " << link.manifest.rows()
-              << ", \"bytes\": " << link.manifest.bytes() << "}\n";
+              << ", \"bytes\": " << link.manifest.bytes()
+              << (link.manifest.new_history().empty() ? "" : ", \"new_history\": true") << "}\n";
   }
   std::cout << (context.json() ? "" : Table(rows)) << std::flush;
+}
+
+// Shows all backups of a directory, and where its histories begin.
+void ShowDirectory(const Context& context, const std::vector<Link>& links) {
+  ShowLinks(context, links);
+  for (const Link& link : links) {
+    std::string note = backup::NewHistoryNote(links, link);
+    if (!note.empty()) PrintBackupNote(note);
+  }
 }
 
 absl::Status CreateBackup(const Context& context, client::AnyStore* stores,
@@ -57,7 +63,7 @@ absl::Status CreateBackup(const Context& context, client::AnyStore* stores,
   auto lock = LockBackups(options.directory);
   TransferProgress progress("saved", 0);
   options.progress = [&progress](uint64_t rows, uint64_t bytes) { progress.Show(rows, bytes); };
-  options.note = [](const std::string& text) { std::cerr << "kvctl: " << text << "\n"; };
+  options.note = PrintBackupNote;
   options.connect = [&context, security = context.security()](std::vector<std::string> addresses) {
     addresses.insert(addresses.end(), context.addresses.begin(), context.addresses.end());
     return client::AnyStore(addresses, std::chrono::milliseconds(context.timeout_ms), security);
@@ -117,11 +123,13 @@ void VerifyBackups(const Context& context, const std::string& directory) {
     all.Update(link.damage);
     before = &link;
   }
-  if (!links.empty()) ShowLinks(context, links);
+  if (!links.empty()) ShowDirectory(context, links);
   OrFail(all);
 }
 
 void PruneBackups(const Context& context, const std::string& directory, uint64_t keep) {
+  // First, so that backups continue while this waits for a restore.
+  auto no_restore = backup::FileLock::ForRemoving(directory, PrintBackupNote);
   auto lock = LockBackups(directory);
   std::vector<Link> links = OrFail(backup::ListLinks(directory));
   auto link = links.rbegin();
@@ -162,7 +170,7 @@ void AddBackupCommands(CLI::App& app, Context& context) {
     return command;
   };
   add("list", "Show the backups")->callback([&context, directory] {
-    ShowLinks(context, OrFail(backup::ListLinks(*directory)));
+    ShowDirectory(context, OrFail(backup::ListLinks(*directory)));
   });
   add("verify", "Read all backups, and check their checksums and chains")
       ->callback([&context, directory] { VerifyBackups(context, *directory); });
