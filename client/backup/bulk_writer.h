@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "kvd/client.h"
+#include "proto/budget.h"
 
 namespace kvd::backup {
 
@@ -23,9 +24,9 @@ class BulkWriter {
                         Expect<WriteResult>(weight));
     } else {
       batch_.push_back(std::move(operation));
-      if ((batch_weight_ += weight) >= kBatchWeight) Send();
+      if ((batch_weight_ += weight) >= batch_weight_max_) Send();
     }
-    return AwaitRoom(kBatchesUnderWay * kBatchWeight);
+    return AwaitRoom(kBatchesUnderWay * batch_weight_max_);
   }
   // Waits until all are applied.
   absl::Status Flush() {
@@ -65,6 +66,7 @@ class BulkWriter {
   }
 
   Client* const client_;
+  const size_t batch_weight_max_ = Budget(kBatchWeight, 8 * kOperationWeight);
   std::vector<Operation> batch_;
   size_t batch_weight_ = 0;
   std::deque<std::pair<std::future<absl::Status>, size_t>> under_way_;

@@ -6,9 +6,11 @@
 #include "absl/strings/str_cat.h"
 #include "client/backup/bulk_writer.h"
 #include "client/backup/data_file.h"
+#include "proto/budget.h"
 #include "proto/bytes.h"
 #include "proto/etcd_keyspace.h"
 #include "proto/lease_records.h"
+#include "proto/limits.h"
 #include "proto/timestamp.h"
 
 namespace kvd::backup {
@@ -24,6 +26,9 @@ class Restoration {
   absl::StatusOr<uint64_t> Run(const std::vector<Link>& chain) {
     absl::Status status = ReadLeases(chain);
     if (status.ok() && NeedsEtcdApi(chain)) status = etcd_leases_->Check();
+    if (status.ok() && !options_.replace) status = CheckRangeIsEmpty();
+    // Every check belongs above this line, every change below it.
+    if (status.ok() && options_.dry_run) return 0;
     if (status.ok()) status = MakeRoom();
     if (!status.ok()) return status;
     for (const Link& link : chain) {
@@ -33,10 +38,7 @@ class Restoration {
     if (status.ok()) status = WriteLeases();
     absl::StatusOr<uint64_t> etcd_ended = status.ok() ? etcd_leases_->Write() : status;
     if (etcd_ended.ok()) return ended_ + *etcd_ended;
-    status = etcd_ended.status();
-    return absl::Status(
-        status.code(),
-        absl::StrCat(status.message(), "; the restore is incomplete: run it again with --replace"));
+    return Incomplete(etcd_ended.status());
   }
 
  private:
@@ -46,6 +48,10 @@ class Restoration {
     for (const Link& link : chain) {
       absl::Status read = ReadOwnRows(link, [&](Row& row) {
         if (row.version().version() > options_.at) return absl::OkStatus();
+        // Also of versions that a later link replaces: they must not be written without a lease.
+        if (auto record = lease::ParseRecordKey(row.key());
+            record && !record->key.empty() && !row.deleted())
+          attached_[{record->key, row.version().version()}] = record->lease;
         records.erase(row.key());
         if (!row.deleted()) records.emplace(row.key(), row.version());
         return absl::OkStatus();
@@ -56,8 +62,6 @@ class Restoration {
       auto record = lease::ParseRecordKey(key);
       if (record && record->key.empty())
         ttls_[record->lease] = milliseconds(lease::DecodeTtl(version.value()));
-      if (record && !record->key.empty())
-        attached_[{record->key, version.version()}] = record->lease;
     }
     return absl::OkStatus();
   }
@@ -70,7 +74,19 @@ class Restoration {
 
   absl::Status MakeRoom() {
     const KeyRange& range = options_.range;
-    if (options_.replace) return client_->DeleteRange(range.start, range.end).status();
+    if (!options_.replace) return absl::OkStatus();
+    absl::Status status = client_->DeleteRange(range.start, range.end).status();
+    return status.ok() ? status : Incomplete(status);
+  }
+
+  static absl::Status Incomplete(const absl::Status& cause) {
+    return absl::Status(
+        cause.code(),
+        absl::StrCat(cause.message(), "; the restore is incomplete: run it again with --replace"));
+  }
+
+  absl::Status CheckRangeIsEmpty() {
+    const KeyRange& range = options_.range;
     auto scanner = client_->Scan({.start = range.start, .end = range.end, .limit = 1});
     if (!scanner->Next()) return scanner->status();
     return absl::FailedPreconditionError(
@@ -79,7 +95,6 @@ class Restoration {
   }
 
   absl::Status Take(Row& row, bool full) {
-    constexpr size_t kChangeBytesMax = 64 << 20;
     if (IsOwnKey(row.key()) || !options_.range.Contains(row.key()) ||
         row.version().version() > options_.at)
       return absl::OkStatus();
@@ -95,7 +110,7 @@ class Restoration {
     // Only the last change of each key is written.
     changes_[row.key()].Swap(&row);
     change_bytes_ += bytes + sizeof(Row) + sizeof(v1::Version);
-    return change_bytes_ < kChangeBytesMax ? absl::OkStatus() : WriteChanges();
+    return change_bytes_ < Budget(size_t{64} << 20, 4096) ? absl::OkStatus() : WriteChanges();
   }
 
   // The time left until the version expires; zero if it never does. A version that has expired
@@ -105,7 +120,8 @@ class Restoration {
     auto passed = std::chrono::floor<milliseconds>(std::chrono::steady_clock::now() - began_);
     milliseconds left = milliseconds(MillisOf(Timestamp(version.expires_at()))) -
                         milliseconds(MillisOf(Timestamp(options_.now))) - passed;
-    if (left.count() > 0) return left;
+    // The clock of this cluster can be behind that of the backup's.
+    if (left.count() > 0) return std::min(left, milliseconds(kTtlMillisMax));
     ++ended_;
     return std::nullopt;
   }

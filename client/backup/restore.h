@@ -15,6 +15,7 @@ struct RestoreOptions {
   uint64_t at = 0;  // a timestamp that the chain covers
   KeyRange range;
   bool replace = false;  // deletes the keys of the range first; else it must have none
+  bool dry_run = false;  // runs the checks, and changes nothing
   uint64_t now = 0;      // the cluster's time, as a timestamp: times to live count from it
   std::function<void(uint64_t rows, uint64_t bytes)> progress;
 };

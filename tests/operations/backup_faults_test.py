@@ -151,11 +151,14 @@ class BackupFaults(unittest.TestCase):
         ctl("shard", "split", "k001")
         ctl("shard", "move", 2, 3)
         before = ctl("scan")
-        ctl("backup", "create", directory)
+        last, = cluster.json("backup", "create", directory)
         cluster.kill(2)
         until(lambda: "OK" in ctl("store", "remove", 2, "--lost", "--force", code=None))
         ctl("recover", "--group", 3, "--empty", "--yes")
         until(lambda: ctl("scan", "--count", code=None) == "100\n")
-        ctl("backup", "create", directory)  # an archive that runs on keeps the lost keys
-        ctl("restore", directory, "--range", "k001", "")
+        after, = cluster.json("backup", "create", directory)
+        self.assertEqual((after["kind"], after["rows"]), ("full", 100))
+        restore = ["restore", directory, "--range", "k001", ""]
+        self.assertIn(f"--at {last['timestamp']}", ctl(*restore, code=5))
+        ctl(*restore, "--at", last["timestamp"])
         self.assertTrue(ctl("scan") == before)

@@ -59,7 +59,7 @@ class Backup(unittest.TestCase):
         restore = ["restore", self.directory, "--prefix", "a/"]
         self.assertIn("--replace", ctl(*restore, code=5))
         for at, state in states.items():
-            ctl(*restore, "--replace", "--at", at)
+            ctl(*restore, "--replace", "--at", at, *([] if state else ["--allow-empty"]))
             self.assertEqual(ctl("scan", "a/"), state)
         for at in (first["timestamp"] - 1, last["timestamp"] + 1, "yesterday", ""):
             ctl(*restore, "--replace", "--at", at, code=2)

@@ -3,10 +3,14 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "client/backup/cluster_records.h"
+#include "client/backup/contents.h"
+#include "client/backup/file_lock.h"
+#include "client/backup/history.h"
 #include "client/backup/restore.h"
 #include "client/backup/source.h"
 #include "client/kvctl/context.h"
 #include "client/kvctl/format.h"
+#include "client/kvctl/operations/restore_checks.h"
 #include "client/kvctl/transfer_progress.h"
 #include "proto/etcd_keyspace.h"
 #include "proto/timestamp.h"
@@ -20,6 +24,9 @@ struct RestoreWords {
   std::vector<std::string> range;
   bool replace = false;
   bool keys_only = false;
+  bool dry_run = false;
+  bool allow_empty = false;
+  bool skip_space_check = false;
 };
 
 // A time means the end of its millisecond, or the backup that was made in it.
@@ -52,8 +59,60 @@ KeyRange RangeToRestore(const Context& context, const RestoreWords& words) {
   return range;
 }
 
+void PrintRestoreNote(const std::string& text) { std::cerr << "kvctl: " << text << "\n"; }
+
+// A cluster that was created again with the same id is another one.
+bool IsOtherCluster(const backup::Manifest& manifest, client::AnyStore* stores) {
+  return OrFail(stores->Call(&v1::Cluster::Stub::Members, {})).cluster_id() !=
+             manifest.cluster_id() ||
+         OrFail(backup::WasCreatedAgain(stores, manifest));
+}
+
+// Throws unless the cluster can take the chain's keys. Changes nothing.
+backup::Contents CheckKeys(Context& context, const RestoreWords& words,
+                           const std::vector<backup::Link>& links,
+                           const std::vector<backup::Link>& chain,
+                           const backup::RestoreOptions& options) {
+  backup::Contents contents = OrFail(backup::ReadContents(chain, options.at, options.range));
+  std::string new_history = words.at ? "" : backup::NewHistoryNote(links, chain.front());
+  if (!new_history.empty()) PrintRestoreNote(new_history);
+  std::optional<std::string> live = OrFail(FirstKeyIn(OrFail(context.client()), options.range));
+  if (contents.keys == 0 && !words.allow_empty) {
+    std::string none = absl::StrCat("the backup as of ", backup::TimeOf(options.at), " has no keys",
+                                    words.prefix          ? " with the prefix " + *words.prefix
+                                    : words.range.empty() ? ""
+                                                          : " in the range");
+    if (live)
+      OrFail(absl::FailedPreconditionError(
+          absl::StrCat(none, ", but the cluster has some, such as ", Escape(*live),
+                       "; nothing was changed. --replace --allow-empty deletes them")));
+    if (!new_history.empty())
+      OrFail(absl::FailedPreconditionError(none + "; select an earlier backup with --at"));
+    PrintRestoreNote(none);
+  }
+  if (!words.skip_space_check) OrFail(CheckFreeSpace(context, contents.bytes));
+  return contents;
+}
+
+void ShowDryRun(Context& context, const backup::RestoreOptions& options,
+                const backup::Contents& contents, bool records) {
+  uint64_t deleted = OrFail(CountKeysIn(OrFail(context.client()), options.range));
+  if (context.json()) {
+    std::cout << "{" << JsonNumber("timestamp", options.at) << ", \"dry_run\": true"
+              << ", \"keys\": " << contents.keys << ", \"bytes\": " << contents.bytes
+              << ", \"deleted\": " << deleted
+              << ", \"users_and_settings\": " << (records ? "true" : "false") << "}\n";
+    return;
+  }
+  std::cout << "would delete " << deleted << " keys and restore " << contents.keys << " keys ("
+            << HumanBytes(contents.bytes) << ")" << (records ? ", users and settings" : "")
+            << " as of " << backup::TimeOf(options.at) << "; nothing was changed\n";
+}
+
 void RunRestore(Context& context, const RestoreWords& words) {
-  backup::RestoreOptions options{.range = RangeToRestore(context, words), .replace = words.replace};
+  backup::RestoreOptions options{
+      .range = RangeToRestore(context, words), .replace = words.replace, .dry_run = words.dry_run};
+  auto no_prune = backup::FileLock::ForReading(words.directory, PrintRestoreNote);
   auto links = OrFail(backup::ListLinks(words.directory));
   if (words.at) options.at = ParseInstant(*words.at, links);
   auto chain = OrFail(backup::ChainTo(links, options.at));
@@ -61,9 +120,13 @@ void RunRestore(Context& context, const RestoreWords& words) {
   if (!words.at) options.at = manifest.timestamp();
   client::AnyStore stores = context.stores();
   // The cluster that was backed up has newer users: one that was removed must not come back.
-  bool other =
-      OrFail(stores.Call(&v1::Cluster::Stub::Members, {})).cluster_id() != manifest.cluster_id();
+  bool other = IsOtherCluster(manifest, &stores);
   bool records = other && !words.keys_only && options.range == KeyRange();
+  if (records) {
+    for (const std::string& warning : OrFail(backup::CheckRecords(manifest, &stores)))
+      PrintRestoreNote(warning);
+  }
+  backup::Contents contents = CheckKeys(context, words, links, chain, options);
   options.now = OrFail(backup::PinHistory(&stores, "restore", 0, 30));
   TransferProgress progress("restored", 0);
   uint64_t rows = 0;
@@ -74,6 +137,7 @@ void RunRestore(Context& context, const RestoreWords& words) {
   auto ended = backup::Restore(chain, options, OrFail(context.client()), &etcd_leases);
   progress.Clear();
   OrFail(ended.status());
+  if (words.dry_run) return ShowDryRun(context, options, contents, records);
   if (records) OrFail(backup::RestoreRecords(manifest, &stores));
   if (context.json()) {
     std::cout << "{" << JsonNumber("timestamp", options.at) << ", \"rows\": " << rows
@@ -112,6 +176,12 @@ void AddRestoreCommand(CLI::App& app, Context& context) {
                     "First delete all keys that the cluster has there");
   command->add_flag("--keys-only", words->keys_only,
                     "No users and settings, which a whole restore into another cluster brings");
+  command->add_flag("--dry-run", words->dry_run,
+                    "Run all checks and count the keys to delete and restore; change nothing");
+  command->add_flag("--allow-empty", words->allow_empty,
+                    "Restore even if the backup has no keys there: --replace then only deletes");
+  command->add_flag("--skip-space-check", words->skip_space_check,
+                    "Restore even if the uncompressed data exceeds the stores' free disk space");
   command->callback([&context, words] { RunRestore(context, *words); });
 }
 

@@ -1,0 +1,160 @@
+"""A restore refuses before its first change, and keeps TTLs, leases and permissions."""
+import os
+import shutil
+import unittest
+import unittest.mock
+
+from backup_files import edited_manifest
+from rpc import Caller
+from stores import Cluster
+
+
+class Restore(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.enterClassContext(unittest.mock.patch.dict(os.environ, KVD_SMALL_BUDGETS="1"))
+        cls.source, cls.target = (cls.enterClassContext(Cluster(1)) for _ in range(2))
+
+    def setUp(self):
+        self.directory = self.source.home / self.id()
+        for cluster in (self.source, self.target):
+            cluster.ctl("put", "live/key", "stays")
+
+    def create(self):
+        return self.source.json("backup", "create", self.directory)[-1]["timestamp"]
+
+    def restore(self, *flags, **options):
+        return self.target.ctl("restore", self.directory, *flags, **options)
+
+    def state(self):
+        rows = Caller(self.target.address()).stream("Kv.Scan", [{}])
+        return ([(row.key, row.version.version) for page in rows for row in page.rows
+                 if not row.version.expires_at],
+                [self.target.ctl(listed, "list") for listed in ("user", "role", "setting")])
+
+    def expect_refusal(self, cause, *flags):
+        before = self.state()
+        self.assertIn(cause, self.restore(*flags, code=5))
+        self.assertIn(cause, self.restore(*flags, "--dry-run", code=5))
+        self.assertEqual(self.state(), before)
+
+    def test_a_backup_without_keys_in_the_range_deletes_nothing(self):
+        self.source.ctl("put", "none/deleted", "v")
+        had_key = self.create()
+        self.source.ctl("delete", "none/deleted")
+        self.create()
+        self.target.ctl("put", "none/live", "v")
+        for part in (["--prefix", "none/l"], ["--prefix", "none/"], ["--range", "none/", "none0"],
+                     ["--prefix", "none/l", "--at", had_key]):
+            self.expect_refusal("--allow-empty", "--replace", *part)
+        self.restore("--replace", "--prefix", "none/", "--allow-empty")
+        self.assertEqual(self.target.ctl("scan", "none/"), "")
+        self.assertIn("has no keys", self.restore("--prefix", "none/", code=None))
+
+    def test_a_dry_run_counts_and_changes_nothing(self):
+        self.source.ctl("import", "--format", "raw", "-",
+                        text="".join(f"dry/{n:03}\t{n:013}\n" for n in range(300)))
+        self.create()
+        self.source.ctl("delete", "--prefix", "dry/1")
+        self.source.ctl("put", "dry/000", "longer than before")
+        self.source.ctl("put", "dry/new", "v")
+        self.create()
+        self.target.ctl("put", "dry/old", "v")
+        self.expect_refusal("--replace", "--prefix", "dry/")
+        before = self.state()
+        plan, = self.target.json("restore", self.directory, "--prefix", "dry/", "--replace",
+                                 "--dry-run")
+        self.assertEqual((plan["keys"], plan["bytes"], plan["deleted"]), (201, 4000 + 5 + 8, 1))
+        self.assertIn("nothing was changed", self.restore("--replace", "--dry-run"))
+        self.assertEqual(self.state(), before)
+        self.restore("--prefix", "dry/", "--replace")
+        self.assertEqual(*(one.ctl("scan", "dry/") for one in (self.source, self.target)))
+
+    def test_nothing_is_deleted_without_disk_space(self):
+        self.create()
+        low_water_mb = shutil.disk_usage(self.target.home).total // 2**20 + 1
+        if low_water_mb > 2**20:
+            self.skipTest("the disk is larger than the highest low-water mark")
+
+        def restart(*flags):
+            self.target.stop(1)
+            self.target.start(1, *flags)
+        restart("--disk-low-water-mb", low_water_mb)
+        self.addCleanup(restart)
+        self.target.ctl("get", "live/key")
+        self.expect_refusal("not enough disk space", "--replace", "--prefix", "live/")
+        self.restore("--replace", "--prefix", "live/", "--skip-space-check", "--dry-run")
+
+    def test_a_setting_that_the_target_rejects_is_found_first(self):
+        self.create()
+        with edited_manifest(next(self.directory.glob("*.backup"))) as manifest:
+            manifest.settings["replicas"] = 1000
+        self.expect_refusal("replicas to 1000", "--replace")
+
+    def test_no_user_gets_a_role_with_other_permissions(self):
+        self.source.ctl("role", "grant", "shop", "read", "shop/")
+        self.source.ctl("user", "add", "web", "--roles", "shop")
+        self.addCleanup(self.source.ctl, "user", "remove", "web")
+        self.create()
+        self.target.ctl("role", "grant", "shop", "read,write", "s")
+        self.expect_refusal('role shop has read,write on "s" in this cluster', "--replace")
+        self.restore("--replace", "--keys-only")
+        self.target.ctl("user", "add", "web")
+        output = self.restore("--replace", code=None)
+        self.assertIn("the role is not restored", output)
+        self.assertIn("user web exists", output)
+        self.target.ctl("user", "remove", "web")
+        self.target.ctl("role", "remove", "shop")
+        self.restore("--replace")
+        for listed in ("user", "role"):
+            self.assertEqual(*(one.ctl(listed, "list") for one in (self.source, self.target)))
+
+    def grant(self):
+        return self.source.ctl("lease", "grant", "--ttl-ms", 3_600_000).strip()
+
+    def temporary_keys(self, cluster, lease):
+        """The keys under t/ that have a TTL, and those of the lease."""
+        pages = Caller(cluster.address()).stream(
+            "Kv.Scan", [{"range": {"start": b"t/", "end": b"t0"}}])
+        shown = cluster.ctl("lease", "show", lease).split()
+        return ([row.key for page in pages for row in page.rows if row.version.expires_at],
+                [word for word in shown if word.startswith("t/")])
+
+    def test_every_route_keeps_ttls_and_leases(self):
+        ctl, lease, states = self.source.ctl, self.grant(), {}
+        for n in range(3):
+            ctl("put", f"t/ttl{n}", 1, "--ttl-ms", 3_600_000)
+            ctl("put", f"t/lease{n}", 1, "--lease", lease)
+            if n == 1:
+                ctl("put", "t/ttl0", 1, "--lease", lease)
+                ctl("put", "t/lease0", 1, "--ttl-ms", 3_600_000)
+            if n == 2:
+                ctl("append", "t/ttl1", 1)
+                ctl("txn", text="incr t/lease1\nincr t/lease0\n")
+            # The second state lies inside an incremental backup.
+            at = self.create() if n != 1 else Caller(self.source.address()).call(
+                "Kv.Get", key=b"t/lease0").version.version
+            states[at] = self.temporary_keys(self.source, lease), ctl("scan", "t/")
+        for at, state in states.items():
+            for part in (["--keys-only"], ["--prefix", "t/"]):
+                self.restore("--replace", "--at", at, *part)
+                self.assertEqual(
+                    (self.temporary_keys(self.target, lease), self.target.ctl("scan", "t/")), state)
+
+    def test_a_key_of_an_ended_lease_is_never_written_as_a_permanent_one(self):
+        lease = self.grant()
+        self.source.ctl("put", "ended/lock", "holder", "--lease", lease)
+        self.source.ctl("put", "ended/plain", "v")
+        self.create()
+        self.source.ctl("lease", "revoke", lease)
+        self.create()
+        caller = Caller(self.target.address())
+        before = caller.call("Kv.Put", key=b"live/key").version
+        self.restore("--prefix", "ended/")
+        after, written = caller.call("Kv.Put", key=b"live/key").version, []
+        for page in caller.stream("Kv.Watch", [{"range": {"start": b"ended/", "end": b"ended0"},
+                                                "after": before, "progress_ms": 100}]):
+            written += [event.key for event in page.events if not event.deleted]
+            if page.resolved >= after:
+                break
+        self.assertEqual(written, [b"ended/plain"])
