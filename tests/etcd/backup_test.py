@@ -56,6 +56,18 @@ class Backup(unittest.TestCase):
             target.etcdctl("lease", "revoke", f"{kept:x}")
             self.assertEqual(leases(target), {"plain": 0, "gone": revoked})
 
+    def test_a_prefix_at_any_timestamp_keeps_its_leases(self):
+        lease, caller = grant(self.source, 600), Caller(self.source.address())
+        self.put("p/full", lease)
+        self.create()
+        self.put("p/incremental", lease)
+        self.source.etcdctl("put", "p/full", "modified", "--ignore-lease")
+        at = caller.call("Kv.Get", key=b".etcd:p/full").version.version
+        self.put("p/full")
+        self.create()
+        self.source.ctl("restore", self.directory, "--replace", "--prefix", ".etcd:p/", "--at", at)
+        self.assertEqual(leases(self.source), {"p/full": lease, "p/incremental": lease})
+
     def test_a_key_stays_away_if_its_lease_had_ended_before_the_backup(self):
         self.create()
         lease = grant(self.source, 600)

@@ -2,6 +2,8 @@
 import concurrent.futures
 import fcntl
 import itertools
+import json
+import os
 import shlex
 import shutil
 import subprocess
@@ -14,14 +16,19 @@ from backup_files import edited_manifest
 from rpc import FACTORY, POOL, Caller
 from stores import BIN, Cluster, run, until
 
-WatchResponse = FACTORY.GetPrototype(POOL.FindMessageTypeByName("kvd.v1.WatchResponse"))
+PinRequest, WatchResponse = (FACTORY.GetPrototype(POOL.FindMessageTypeByName(f"kvd.v1.{name}"))
+                             for name in ("PinRequest", "WatchResponse"))
 
 
 class Proxy(grpc.GenericRpcHandler):
-    """Forwards calls to a store. The generator `watch(context)` serves the first watch."""
+    """Forwards calls to a store. The generator `watch(context)` serves the first watch.
 
-    def __init__(self, cluster, watch):
-        self.channel, self.watches = Caller(cluster.address()).channel, [watch]
+    Without `marks` the store ignores requests for its history, as below cluster version 8.
+    """
+
+    def __init__(self, cluster, watch=None, marks=True):
+        self.channel, self.marks = Caller(cluster.address()).channel, marks
+        self.watches = [watch] if watch else []
         server = grpc.server(concurrent.futures.ThreadPoolExecutor(8), [self])
         self.address = f"127.0.0.1:{server.add_insecure_port('127.0.0.1:0')}"
         server.start()
@@ -35,6 +42,10 @@ class Proxy(grpc.GenericRpcHandler):
                 for page in self.watches.pop()(context):
                     yield page.SerializeToString()
                 return
+            if method.endswith("/Pin") and not self.marks:
+                pin = PinRequest.FromString(request)
+                pin.ClearField("history")
+                request = pin.SerializeToString()
             call = self.channel.unary_stream(method)(request, timeout=60)
             context.add_callback(call.cancel)
             try:
@@ -86,15 +97,20 @@ class OneStore(BackupCase):
         self.cluster.start(1)
         self.cluster.settle()
 
+    def snapshot(self):
+        """Copies the data directory. Returns a function that rolls the cluster back to the copy."""
+        copy = self.directory.with_name(self.directory.name + "-copy")
+        self.restart(lambda data: run("cp", "-a", "--sparse=always", data, copy))
+        return lambda: self.restart(lambda data: (shutil.rmtree(data), copy.rename(data)))
+
     def diverge(self):
         """Makes two backups, and rolls the cluster back to a copy from between them."""
-        copy = self.directory.with_name(self.directory.name + "-copy")
         self.create("full")
-        self.restart(lambda data: run("cp", "-a", "--sparse=always", data, copy))
+        roll_back = self.snapshot()
         self.ctl("delete", "keep")
         self.ctl("put", "junk", 1)
         last = self.create("incremental")
-        self.restart(lambda data: (shutil.rmtree(data), copy.rename(data)))
+        roll_back()
         return last
 
     def test_a_rollback_begins_a_new_history(self):
@@ -160,6 +176,32 @@ class OneStore(BackupCase):
         return run(BIN / "kvctl", "--connect", Proxy(self.cluster, watch).address,
                    "--timeout-ms", timeout_ms, "backup", "create", self.directory, **options)
 
+    def test_a_rollback_during_a_backup_is_detected(self):
+        self.create("full")
+        roll_back = self.snapshot()
+
+        def watch(context):
+            yield WatchResponse()
+            roll_back()
+            context.abort(grpc.StatusCode.UNAVAILABLE, "the store is stopping")
+        output = self.create_through(watch, 120_000, code=None)
+        self.assertRegex(output, "(?s) full .*making a full backup: .* rollback")
+        self.assertEqual(len(list(self.directory.glob("*.*"))), 2)
+
+    def test_without_marks_a_chain_is_extended_only_under_its_pin(self):
+        def create(*flags):
+            output = run(BIN / "kvctl", "--connect", Proxy(self.cluster, marks=False).address,
+                         "--timeout-ms", 30_000, "-o", "json", "backup", "create", self.directory,
+                         *flags)
+            return json.loads(output)["kind"]
+        keep = ("--keep-history-hours", 1)
+        self.assertEqual([create(), create(*keep)], ["full", "full"])
+        roll_back = self.snapshot()
+        self.assertEqual(create(*keep), "incremental")
+        roll_back()
+        self.assertEqual(create(*keep), "full")
+        self.create("full", "version has changed")
+
     def test_a_message_without_a_token_loses_no_change(self):
         def watch(context):
             yield WatchResponse()
@@ -185,12 +227,18 @@ class OneStore(BackupCase):
     def test_waiting_for_the_directory_is_reported(self):
         self.create("full")
         log = self.directory / "log"
-        with open(self.directory / "LOCK") as lock, open(log, "w") as errors:
-            fcntl.flock(lock, fcntl.LOCK_EX)
-            waiting = self.cluster.spawn(*self.cluster.kvctl(), "backup", "create", self.directory,
-                                         stdout=subprocess.DEVNULL, stderr=errors)
-            until(lambda: "waiting for another backup" in log.read_text(), 30)
-        self.assertEqual(waiting.wait(60), 0)
+        for locked, mode, command, cause in (
+                ("LOCK", fcntl.LOCK_EX, ["backup", "create"], "another backup"),
+                (".", fcntl.LOCK_SH, ["backup", "prune", "--keep", 1], "a restore"),
+                (".", fcntl.LOCK_EX, ["restore", "--replace"], "a prune")):
+            lock = os.open(self.directory / locked, os.O_RDONLY)
+            fcntl.flock(lock, mode)
+            with open(log, "w") as errors:
+                waiting = self.cluster.spawn(*self.cluster.kvctl(), *command, self.directory,
+                                             stdout=subprocess.DEVNULL, stderr=errors)
+            until(lambda: f"waiting for {cause}" in log.read_text(), 30)
+            os.close(lock)
+            self.assertEqual(waiting.wait(60), 0)
 
 
 class Recovery(BackupCase):
