@@ -16,8 +16,6 @@ using kvd::v1::ChangeAccessRequest;
 
 constexpr char kRoot[] = "root";
 
-std::string KvdRole(const std::string& name) { return name == kRoot ? kAdminRole : name; }
-
 template <class List>
 const typename List::value_type* Named(const List& list, const std::string& name) {
   auto found = std::find_if(list.begin(), list.end(),
@@ -34,7 +32,7 @@ absl::Status CheckUser(const AccessRules& rules, const std::string& name) {
 }
 
 absl::Status CheckRole(const AccessRules& rules, const std::string& name) {
-  bool there = KvdRole(name) == kAdminRole || Named(rules.roles(), name) != nullptr;
+  bool there = name == kRoot || Named(rules.roles(), KvdRole(name)) != nullptr;
   return there ? absl::OkStatus() : Unfit("role name not found");
 }
 
@@ -72,7 +70,15 @@ void SetRights(const std::string& role, const std::string& prefix, bool read, bo
   grant->set_write(write);
 }
 
+// The mapping is its own inverse.
+std::string EtcdRole(const std::string& kvd_name) { return KvdRole(kvd_name); }
+
 }  // namespace
+
+std::string KvdRole(const std::string& etcd_name) {
+  if (etcd_name == kRoot) return kAdminRole;
+  return etcd_name == kAdminRole ? kRoot : etcd_name;
+}
 
 absl::Status Translate(const pb::AuthEnableRequest&, const AccessRules& rules, AccessChanges* out) {
   const kvd::v1::User* root = Named(rules.users(), kRoot);
@@ -134,14 +140,14 @@ absl::Status Translate(const pb::AuthRoleAddRequest& r, const AccessRules& rules
   if (r.name().empty()) return Invalid("role name is empty");
   if (r.name() == kRoot) return absl::OkStatus();
   if (CheckRole(rules, r.name()).ok()) return Unfit("role name already exists");
-  out->emplace_back().mutable_grant()->set_name(r.name());
+  out->emplace_back().mutable_grant()->set_name(KvdRole(r.name()));
   return absl::OkStatus();
 }
 
 absl::Status Translate(const pb::AuthRoleDeleteRequest& r, const AccessRules& rules,
                        AccessChanges* out) {
-  if (KvdRole(r.role()) == kAdminRole) return KeepsRoot();
-  out->emplace_back().set_remove_role(r.role());
+  if (r.role() == kRoot) return KeepsRoot();
+  out->emplace_back().set_remove_role(KvdRole(r.role()));
   return CheckRole(rules, r.role());
 }
 
@@ -149,14 +155,19 @@ absl::Status Translate(const pb::AuthRoleDeleteRequest& r, const AccessRules& ru
 absl::Status Translate(const pb::AuthRoleGrantPermissionRequest& r, const AccessRules& rules,
                        AccessChanges* out) {
   absl::Status there = CheckRole(rules, r.name());
-  if (!there.ok() || KvdRole(r.name()) == kAdminRole) return there;
+  if (!there.ok() || r.name() == kRoot) return there;
+  if (!Permission::Type_IsValid(r.perm().permtype())) {
+    return Invalid(absl::StrCat("permType ", r.perm().permtype(),
+                                " is not valid: use READ, WRITE or READWRITE"));
+  }
   auto prefix = PrefixOf(r.perm().key(), r.perm().range_end());
   if (!prefix.ok()) return prefix.status();
   bool read = r.perm().permtype() != Permission::WRITE;
   bool write = r.perm().permtype() != Permission::READ;
-  SetRights(r.name(), *prefix, read, write, out->emplace_back().mutable_grant());
-  if (!(read && write) && GrantOn(Named(rules.roles(), r.name()), *prefix) != nullptr)
+  // Revoke first: between the two changes, the role must not have both permissions.
+  if (!(read && write) && GrantOn(Named(rules.roles(), KvdRole(r.name())), *prefix) != nullptr)
     SetRights(r.name(), *prefix, !read, !write, out->emplace_back().mutable_revoke());
+  SetRights(r.name(), *prefix, read, write, out->emplace_back().mutable_grant());
   return absl::OkStatus();
 }
 
@@ -165,7 +176,7 @@ absl::Status Translate(const pb::AuthRoleRevokePermissionRequest& r, const Acces
   absl::Status there = CheckRole(rules, r.role());
   if (!there.ok()) return there;
   auto prefix = PrefixOf(r.key(), r.range_end());
-  if (!prefix.ok() || GrantOn(Named(rules.roles(), r.role()), *prefix) == nullptr)
+  if (!prefix.ok() || GrantOn(Named(rules.roles(), KvdRole(r.role())), *prefix) == nullptr)
     return Unfit("permission is not granted to the role");
   SetRights(r.role(), *prefix, true, true, out->emplace_back().mutable_revoke());
   return absl::OkStatus();
@@ -175,7 +186,7 @@ absl::Status Translate(const pb::AuthUserGetRequest& r, const AccessRules& rules
                        pb::AuthUserGetResponse* out) {
   const kvd::v1::User* user = Named(rules.users(), r.name());
   if (user == nullptr) return CheckUser(rules, r.name());
-  for (const std::string& role : user->roles()) out->add_roles(role == kAdminRole ? kRoot : role);
+  for (const std::string& role : user->roles()) out->add_roles(EtcdRole(role));
   std::sort(out->mutable_roles()->begin(), out->mutable_roles()->end());
   return absl::OkStatus();
 }
@@ -209,7 +220,7 @@ absl::Status Translate(const pb::AuthRoleGetRequest& r, const AccessRules& rules
 absl::Status Translate(const pb::AuthRoleListRequest&, const AccessRules& rules,
                        pb::AuthRoleListResponse* out) {
   std::set<std::string> names;
-  for (const kvd::v1::Role& role : rules.roles()) names.insert(role.name());
+  for (const kvd::v1::Role& role : rules.roles()) names.insert(EtcdRole(role.name()));
   for (const kvd::v1::User& user : rules.users()) {
     if (HasRole(user, kRoot)) names.insert(kRoot);
   }

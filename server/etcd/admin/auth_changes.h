@@ -1,5 +1,4 @@
-// The requests of etcd's Auth service in terms of kvd's users and roles. etcd's role "root" is
-// kvd's "admin". Pure.
+// The requests of etcd's Auth service in terms of kvd's users and roles. Pure.
 #pragma once
 
 #include <string>
@@ -13,6 +12,10 @@ namespace kvd::etcd {
 
 using AccessRules = kvd::v1::ShowAccessResponse;
 using AccessChanges = std::vector<kvd::v1::ChangeAccessRequest>;
+
+// kvd's name of a role. The role with all permissions is "root" in etcd and "admin" in kvd, and the
+// other name is an ordinary one in each, so the two names are exchanged. Other names are equal.
+std::string KvdRole(const std::string& etcd_name);
 
 // Each gives the changes to make in order, or fills in the response; or etcd's error.
 absl::Status Translate(const etcdserverpb::AuthEnableRequest&, const AccessRules&, AccessChanges*);

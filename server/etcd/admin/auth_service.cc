@@ -16,7 +16,7 @@ bool IsAbout(const std::string& name, const Request& request, const AccessRules&
   if constexpr (requires { request.role(); }) {
     for (const auto& user : rules.users()) {
       if (user.name() == name)
-        return std::count(user.roles().begin(), user.roles().end(), request.role()) != 0;
+        return std::count(user.roles().begin(), user.roles().end(), KvdRole(request.role())) != 0;
     }
   }
   return false;
