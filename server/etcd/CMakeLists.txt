@@ -6,9 +6,9 @@ kvd_library(kvd_etcd_state
 
 # The services, apart from any transport. query/ is a part of kvd_dispatch.
 kvd_library(kvd_etcd_api
-  SRCS api/api.cc api/check_request.cc api/copies_service.cc api/keyspace_client.cc api/kv_service.cc api/lease_service.cc api/line.cc api/methods.cc
-       api/ranges.cc api/recipes_service.cc api/rights.cc api/watch_hub.cc api/watch_service.cc
-  HDRS api/api.h api/call.h api/check_request.h api/keyspace_client.h api/line.h api/methods.h api/ranges.h api/rights.h api/services.h api/watch_hub.h
+  SRCS api/api.cc api/check_request.cc api/copies_service.cc api/keyspace_client.cc api/kv_service.cc api/lease_access.cc api/lease_service.cc api/line.cc
+       api/methods.cc api/ranges.cc api/recipes_service.cc api/rights.cc api/watch_hub.cc api/watch_service.cc
+  HDRS api/api.h api/call.h api/check_request.h api/keyspace_client.h api/lease_access.h api/line.h api/methods.h api/ranges.h api/rights.h api/services.h api/watch_hub.h
   DEPS kvd_etcd_state kvd_items kvd_access
   PRIVATE_DEPS absl::str_format OpenSSL::Crypto)
 

@@ -1,7 +1,9 @@
 // The services KV and Import.
 #include <algorithm>
+#include <set>
 
 #include "server/etcd/api/check_request.h"
+#include "server/etcd/api/lease_access.h"
 #include "server/etcd/api/services.h"
 #include "server/etcd/state/errors.h"
 
@@ -113,13 +115,14 @@ void Execute(pb::RequestOp operation, const ExchangePtr& exchange,
     return api.client().Read(std::move(query), freshness, std::move(answered));
   }
   std::set<int64_t> leases;
-  if (!MayWriteAll(exchange->caller().peer)) CollectLeases(operation, &leases);
+  if (!MayUseAllKeys(exchange->caller().peer, acl::Right::kWrite))
+    CollectLeases(operation, &leases);
   wire::EtcdCommand command;
   command.mutable_operation()->Swap(&operation);
   if (leases.empty()) return api.client().Write(command, std::move(answered));
   // Else the key would keep the lease's owner from revoking it.
-  CheckLeaseKeys(leases, exchange,
-                 [&api, command, answered] { api.client().Write(command, answered); });
+  RequireLeases({leases.begin(), leases.end()}, acl::Right::kWrite, exchange,
+                [&api, command, answered] { api.client().Write(command, answered); });
 }
 
 void ServeKv(Api* api) {

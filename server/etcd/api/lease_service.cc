@@ -3,8 +3,10 @@
 #include <deque>
 #include <limits>
 #include <optional>
+#include <vector>
 
 #include "server/etcd/api/check_request.h"
+#include "server/etcd/api/lease_access.h"
 #include "server/etcd/api/services.h"
 #include "server/etcd/state/errors.h"
 
@@ -22,22 +24,8 @@ void OnGrant(const pb::LeaseGrantRequest& request, const ExchangePtr& x) {
              }));
 }
 
-// Reads the lease; the caller needs the right on each key that is listed.
-void ShowLease(const pb::LeaseTimeToLiveRequest& asked, acl::Right right, const ExchangePtr& x,
-               const std::function<void(wire::EtcdAnswer&)>& then) {
-  wire::EtcdQuery query;
-  *query.mutable_time_to_live() = asked;
-  auto check = [right, x, then](wire::EtcdAnswer& answer) {
-    Needed needed(x->request<Message>());
-    for (const std::string& key : answer.lease().keys()) needed.Add(right, key);
-    absl::Status allowed = x->Readmit(needed);
-    allowed.ok() ? then(answer) : x->End(allowed);
-  };
-  x->api().client().Read(std::move(query), Freshness::kLinearizable, OrEnd(x, check));
-}
-
 void OnRevoke(const pb::LeaseRevokeRequest& request, const ExchangePtr& x) {
-  CheckLeaseKeys({request.id()}, x, [&request, x] {
+  RequireLeases({request.id()}, acl::Right::kWrite, x, [&request, x] {
     wire::EtcdCommand command;
     command.mutable_revoke()->set_id(request.id());
     x->api().client().Write(command, OrEnd(x, [x](wire::EtcdAnswer& answer) {
@@ -48,17 +36,30 @@ void OnRevoke(const pb::LeaseRevokeRequest& request, const ExchangePtr& x) {
 }
 
 void OnTimeToLive(const pb::LeaseTimeToLiveRequest& request, const ExchangePtr& x) {
-  ShowLease(request, acl::Right::kRead, x, [x](wire::EtcdAnswer& answer) {
-    x->Answer(answer.mutable_lease(), answer.revision());
-  });
+  wire::EtcdQuery query;
+  *query.mutable_time_to_live() = request;
+  auto respond = [x](wire::EtcdAnswer& answer) {
+    absl::Status allowed = CheckListedKeys(answer.lease(), acl::Right::kRead,
+                                           pb::LeaseTimeToLiveRequest::descriptor(), x.get());
+    allowed.ok() ? x->Answer(answer.mutable_lease(), answer.revision()) : x->End(allowed);
+  };
+  x->api().client().Read(std::move(query), Freshness::kLinearizable, OrEnd(x, respond));
 }
 
+// The list is complete or refused: a filtered one would show other users' leases that have no keys
+// yet, which anybody may revoke.
 void OnLeases(const pb::LeaseLeasesRequest&, const ExchangePtr& x) {
   ListLeases(&x->api().client(), [x](const absl::Status& status, const LeaseList& leases) {
     if (!status.ok()) return x->End(status);
-    pb::LeaseLeasesResponse response;
-    for (const auto& [id, ttl_s] : leases) response.add_leases()->set_id(id);
-    x->Answer(&response);
+    auto response = std::make_shared<pb::LeaseLeasesResponse>();
+    std::vector<int64_t> ids;
+    ids.reserve(leases.size());
+    for (const auto& [id, ttl_s] : leases) {
+      response->add_leases()->set_id(id);
+      ids.push_back(id);
+    }
+    RequireLeases(std::move(ids), acl::Right::kRead, x,
+                  [x, response] { x->Answer(response.get()); });
   });
 }
 
@@ -76,7 +77,8 @@ void ListLeasesFrom(int64_t id, const std::shared_ptr<LeaseList>& leases, Keyspa
   });
 }
 
-// Keep-alives are under way side by side, and answered in order.
+// Keep-alives run concurrently, and their responses are sent in order. A refused one ends the
+// stream after the responses to earlier ones.
 class KeepAliveStream : public Exchange {
  public:
   using Exchange::Exchange;
@@ -88,14 +90,14 @@ class KeepAliveStream : public Exchange {
     absl::Status allowed = Admit(needed, *request);
     if (answers_.size() >= kUnderWayMax) allowed.Update(Exhausted("too many requests"));
     if (!allowed.ok()) return End(allowed);
-    wire::EtcdQuery query;
-    query.mutable_keep_alive()->Swap(static_cast<pb::LeaseKeepAliveRequest*>(request.get()));
-    std::optional<wire::EtcdAnswer>* slot = &answers_.emplace_back();
-    api().client().Read(std::move(query), Freshness::kLinearizable,
-                        OrEnd(shared_from_this(), [this, slot](wire::EtcdAnswer& answer) {
-                          *slot = std::move(answer);
-                          SendAnswers();
-                        }));
+    int64_t id = static_cast<pb::LeaseKeepAliveRequest&>(*request).id();
+    Slot* slot = &answers_.emplace_back();
+    CheckLeases({id}, acl::Right::kWrite, request->GetDescriptor(), shared_from_this(),
+                [this, id, slot](const absl::Status& verdict) {
+                  if (verdict.ok()) return Renew(id, slot);
+                  *slot = verdict;
+                  SendAnswers();
+                });
   }
 
   void EndOfRequests() override {
@@ -104,10 +106,24 @@ class KeepAliveStream : public Exchange {
   }
 
  private:
+  using Slot = std::optional<absl::StatusOr<wire::EtcdAnswer>>;
+
+  void Renew(int64_t id, Slot* slot) {
+    wire::EtcdQuery query;
+    query.mutable_keep_alive()->set_id(id);
+    api().client().Read(std::move(query), Freshness::kLinearizable,
+                        OrEnd(shared_from_this(), [this, slot](wire::EtcdAnswer& answer) {
+                          *slot = std::move(answer);
+                          SendAnswers();
+                        }));
+  }
+
   void SendAnswers() {
     for (; !answers_.empty(); answers_.pop_front()) {
-      const std::optional<wire::EtcdAnswer>& answer = answers_.front();
-      if (!answer.has_value()) return;
+      const Slot& slot = answers_.front();
+      if (!slot.has_value()) return;
+      const absl::StatusOr<wire::EtcdAnswer>& answer = *slot;
+      if (!answer.ok()) return End(answer.status());
       pb::LeaseKeepAliveResponse response;
       response.set_id(answer->lease().id());
       response.set_ttl(answer->lease().ttl());
@@ -116,22 +132,11 @@ class KeepAliveStream : public Exchange {
     if (closed_) End(absl::OkStatus());
   }
 
-  std::deque<std::optional<wire::EtcdAnswer>> answers_;
+  std::deque<Slot> answers_;
   bool closed_ = false;
 };
 
 }  // namespace
-
-void CheckLeaseKeys(std::set<int64_t> leases, const ExchangePtr& exchange,
-                    const std::function<void()>& then) {
-  if (leases.empty() || MayWriteAll(exchange->caller().peer)) return then();
-  pb::LeaseTimeToLiveRequest show;
-  show.set_id(*leases.begin());
-  show.set_keys(true);
-  leases.erase(leases.begin());
-  ShowLease(show, acl::Right::kWrite, exchange,
-            [leases, exchange, then](auto&) { CheckLeaseKeys(leases, exchange, then); });
-}
 
 void GrantLease(pb::LeaseGrantRequest request, KeyspaceClient* client, KeyspaceClient::Done done) {
   constexpr auto kIdMax = static_cast<uint64_t>(std::numeric_limits<int64_t>::max());

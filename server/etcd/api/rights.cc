@@ -111,17 +111,25 @@ const Rules* MakeRules() {
   return rules;
 }
 
+Rule RuleOf(const google::protobuf::Descriptor* type) {
+  static const Rules* rules = MakeRules();
+  auto found = rules->find(type);
+  return found != rules->end() ? found->second : Rule();
+}
+
 }  // namespace
 
-Needed::Needed(const Message& request) {
-  static const Rules* rules = MakeRules();
+Needed::Needed(const google::protobuf::Descriptor* type) {
   constexpr std::string_view kSuffix = "Request";
-  auto found = rules->find(request.GetDescriptor());
-  Rule rule = found != rules->end() ? found->second : Rule();
-  need_.action = request.GetDescriptor()->full_name();
+  Rule rule = RuleOf(type);
+  need_.action = type->full_name();
   if (need_.action.ends_with(kSuffix)) need_.action.remove_suffix(kSuffix.size());
   need_.level = rule.level;
   need_.changes = rule.changes;
+}
+
+Needed::Needed(const Message& request) : Needed(request.GetDescriptor()) {
+  Rule rule = RuleOf(request.GetDescriptor());
   if (rule.add != nullptr) rule.add(request, this);
 }
 
@@ -135,11 +143,11 @@ void Needed::Add(Right right, std::string_view key, std::string_view range_end) 
   }
 }
 
-bool MayWriteAll(const service::Peer& peer) {
+bool MayUseAllKeys(const service::Peer& peer, Right right) {
   return peer.rights == nullptr ||
          peer.rights
-             ->Check({.level = Level::kUser,
-                      .uses = {{Right::kWrite, acl::Use::Shape::kPrefix, kEtcdPrefix}}})
+             ->Check(
+                 {.level = Level::kUser, .uses = {{right, acl::Use::Shape::kPrefix, kEtcdPrefix}}})
              .ok();
 }
 

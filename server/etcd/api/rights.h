@@ -17,6 +17,8 @@ class Needed {
   // A request that this has no rule for needs the role admin. A watch's rights are those of its
   // WatchCreateRequest.
   explicit Needed(const Message& request);
+  // The same for a request of this type, without the keys that the request names.
+  explicit Needed(const google::protobuf::Descriptor* type);
   Needed(const Needed&) = delete;
   Needed& operator=(const Needed&) = delete;
 
@@ -40,8 +42,9 @@ class Guard {
   virtual void CountBytes(const service::Peer& peer, const Message& message) const = 0;
 };
 
-// Whether the caller, which the guard has admitted, may write every key of the keyspace.
-bool MayWriteAll(const service::Peer& peer);
+// Whether the caller, which the guard has admitted, has the permission on every key of the
+// keyspace.
+bool MayUseAllKeys(const service::Peer& peer, acl::Right right);
 
 // A verdict of the guard as etcd tells it.
 absl::Status ToAuthError(const absl::Status& verdict, const service::Peer& peer);

@@ -3,7 +3,6 @@
 
 #include <functional>
 #include <map>
-#include <set>
 
 #include "server/etcd/api/api.h"
 
@@ -22,9 +21,6 @@ void ServeCopies(Api* api);
 // and `done` is not called.
 void Execute(pb::RequestOp operation, const ExchangePtr& exchange,
              std::function<void(pb::ResponseOp*, int64_t revision)> done);
-// Calls `then` if the caller may write all keys of these leases; else the call ends.
-void CheckLeaseKeys(std::set<int64_t> leases, const ExchangePtr& exchange,
-                    const std::function<void()>& then);
 // Grants a lease. Its id is chosen if `request` has none.
 void GrantLease(pb::LeaseGrantRequest request, KeyspaceClient* client, KeyspaceClient::Done done);
 // Seconds to live, by id.
