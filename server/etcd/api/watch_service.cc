@@ -205,7 +205,17 @@ class WatchStream : public Exchange {
       if (watch.in_hub == 0 || hub.Delivered(watch.in_hub) >= revision) continue;
       return hub.AfterDelivery([self = Share(this)] { self->TellProgress(); });
     }
-    for (; progress_owed_ > 0; --progress_owed_) SendProgress(kNoWatch, revision);
+    // A client applies a response for kNoWatch to all its watches. One that starts at a future
+    // revision would then resume below its start, so only the others get progress, each by its id.
+    auto starts_later = [revision](const auto& watch) {
+      return watch.second.request.start_revision() > revision + 1;
+    };
+    bool for_all = std::none_of(watches_.begin(), watches_.end(), starts_later);
+    for (; progress_owed_ > 0 && for_all; --progress_owed_) SendProgress(kNoWatch, revision);
+    if (std::exchange(progress_owed_, 0) == 0) return;
+    for (const auto& watch : watches_) {
+      if (watch.second.in_hub != 0 && !starts_later(watch)) SendProgress(watch.first, revision);
+    }
   }
 
   void SendProgress(int64_t id, int64_t revision) {

@@ -22,6 +22,7 @@ type received struct {
 	events     []*mvccpb.Event
 	ends       []*pb.WatchResponse // compacted or cancelled
 	revision   int64               // of the last event
+	progress   int64               // of the last progress response for this watch alone
 	fragments  int
 	oversized  bool // a response was large enough to be split
 	inFragment bool
@@ -78,8 +79,10 @@ func (s *watchStream) record(r *pb.WatchResponse) error {
 		return fmt.Errorf("a response for no watch: %v", r)
 	case r.Canceled:
 		w.ends = append(w.ends, r)
-	case len(r.Events) == 0 || len(w.ends) > 0:
-		return fmt.Errorf("a response without events, or after the end of its watch: %v", r)
+	case len(w.ends) > 0:
+		return fmt.Errorf("a response after the end of its watch: %v", r)
+	case len(r.Events) == 0:
+		w.progress = r.Header.Revision
 	case r.Header.Revision < r.Events[len(r.Events)-1].Kv.ModRevision:
 		return fmt.Errorf("an event is newer than its header: %v", r)
 	case !w.inFragment && w.revision == r.Events[0].Kv.ModRevision:

@@ -4,6 +4,7 @@ package main
 // of all keys tells how many events to wait for.
 
 import (
+	"context"
 	"fmt"
 
 	"../harness"
@@ -26,6 +27,7 @@ type watch struct {
 // Two streams that get the same requests.
 type streamPair struct {
 	reference, tested *watchStream
+	node              *grpc.ClientConn
 	watches           []*watch // oldest first
 }
 
@@ -67,11 +69,45 @@ func (r *run) progress(p *streamPair) {
 		ProgressRequest: &pb.WatchProgressRequest{}}}
 	r.count(request.GetProgressRequest(), nil)
 	want, got := p.reference.request(request), answer{}
+	// For a node that lags, a watch from the next revision would be one from the future.
+	_, err := pb.NewKVClient(p.node).Range(context.Background(),
+		&pb.RangeRequest{Key: []byte("a"), CountOnly: true})
+	harness.Must(err)
+	for _, w := range p.watches {
+		if r.startsLater(w) && !harness.OnEtcd {
+			r.progressByWatch(p, request)
+			return
+		}
+	}
 	if !harness.Until(func() bool {
 		got = p.tested.request(request)
 		return want.equals(got) || got.err != nil
 	}) || got.err != nil {
 		r.differ(request, want, got)
+	}
+}
+
+func (r *run) startsLater(w *watch) bool { return w.request.StartRevision > r.revision+1 }
+
+// progressByWatch checks kvd's replies on a stream that has a watch from a future revision: each
+// other watch gets its own. etcd 3.4.23 sends one for all watches.
+func (r *run) progressByWatch(p *streamPair, request *pb.WatchRequest) {
+	r.counts["progress by watch"]++
+	harness.Must(p.tested.Send(request))
+	err := p.tested.await(func() bool {
+		for _, w := range p.watches {
+			got := p.tested.watches[w.id]
+			if !r.startsLater(w) && len(got.ends) == 0 && got.progress != r.revision {
+				return false
+			}
+		}
+		return true
+	})
+	// The node handles a stream's requests in order. Before the next write, wait for a later one.
+	empty := creation(&pb.WatchCreateRequest{Key: []byte("b"), RangeEnd: []byte("a")})
+	got := p.tested.request(empty)
+	if reply, _ := got.response.(*pb.WatchResponse); err != nil || !reply.GetCreated() {
+		r.differ(request, "progress for each watch that has started", fmt.Sprint(err, got))
 	}
 }
 
@@ -121,9 +157,9 @@ func (r *run) createWatch(p *streamPair, request *pb.WatchCreateRequest) {
 // cancelWatch cancels the oldest watch, and then once more, which has no reply.
 func (r *run) cancelWatch(p *streamPair) {
 	w := p.watches[0]
-	p.watches = p.watches[1:]
 	r.compareEvents(p, w)
 	r.progress(p) // the reply has the revision of the node
+	p.watches = p.watches[1:]
 	request := &pb.WatchCancelRequest{WatchId: w.id}
 	r.count(request, nil)
 	for _, stream := range []*watchStream{p.reference, p.tested, p.reference, p.tested} {
@@ -205,5 +241,5 @@ func (r *run) reopenStreams(node int) {
 		p.tested.close()
 	}
 	r.streams[node] = &streamPair{reference: openWatchStream(r.reference),
-		tested: openWatchStream(r.nodes[node])}
+		tested: openWatchStream(r.nodes[node]), node: r.nodes[node]}
 }
