@@ -2,6 +2,7 @@
 
 #include <vector>
 
+#include "proto/budget.h"
 #include "proto/check.h"
 #include "server/etcd/api/methods.h"
 #include "server/etcd/api/services.h"
@@ -55,8 +56,7 @@ void Exchange::End(const absl::Status& status) {
 }
 
 bool Exchange::HasRoom() const {
-  constexpr size_t kUnsentBytesMax = 2 << 20;
-  return !ended_ && ends_.reply->unsent_bytes() < kUnsentBytesMax;
+  return !ended_ && ends_.reply->unsent_bytes() < Budget<size_t>(2 << 20, 4 << 10);
 }
 
 Api::Api(Loop* loop, KeyspacePort port, KeyspaceView* view, Guard* guard, const ApiOptions& options)

@@ -2,6 +2,7 @@
 
 #include <optional>
 
+#include "proto/budget.h"
 #include "server/etcd/state/errors.h"
 #include "server/etcd/state/range_builder.h"
 
@@ -85,7 +86,6 @@ void Ranges::Continue(const std::shared_ptr<Reading>& reading) {
 }
 
 void Ranges::Finish(Reading* reading) {
-  constexpr size_t kCountsMax = 1024;
   const pb::RangeRequest& request = reading->request;
   pb::RangeResponse response;
   reading->builder.Finish(reading->known_count.value_or(reading->count), &response);
@@ -97,7 +97,7 @@ void Ranges::Finish(Reading* reading) {
               response.kvs().rbegin()->key() + '\0', request.range_end()};
     auto [count, added] = counts_.emplace(std::move(rest), response.count() - request.limit());
     if (added) counts_by_age_.push_back(count);
-    if (counts_.size() > kCountsMax) {
+    if (counts_.size() > Budget<size_t>(1024, 4)) {
       counts_.erase(counts_by_age_.front());
       counts_by_age_.pop_front();
     }

@@ -2,11 +2,13 @@
 
 #include <algorithm>
 
+#include "proto/budget.h"
+
 namespace kvd::etcd {
 namespace {
 
 // Watches that read their own range at a time.
-constexpr size_t kReadingMax = 16;
+size_t ReadingWatchesMax() { return Budget<size_t>(16, 2); }
 constexpr Duration kFetchPause = milliseconds(100);
 
 KeyRange RangeOf(const Watch& watch) {
@@ -73,7 +75,7 @@ void WatchHub::Schedule() {
   client_->loop()->Post([this] {
     scheduled_ = false;
     if (live_ != 0 && !following_) Follow();
-    for (size_t due = behind_.size(); due > 0 && reading_ < kReadingMax; --due) {
+    for (size_t due = behind_.size(); due > 0 && reading_ < ReadingWatchesMax(); --due) {
       auto entry = entries_.find(behind_.front());
       behind_.pop_front();
       if (entry != entries_.end()) CatchUp(entry->first, entry->second);

@@ -1,5 +1,6 @@
 #include "server/etcd/query/answer_query.h"
 
+#include "proto/budget.h"
 #include "proto/etcd_keyspace.h"
 #include "server/etcd/query/read_events.h"
 #include "server/etcd/state/errors.h"
@@ -12,10 +13,11 @@ using internal::v1::EtcdAnswer;
 using internal::v1::EtcdQuery;
 
 // Of one page: about a millisecond or two of the loop.
-constexpr size_t kPageBytes = 1 << 20;
-constexpr size_t kPageCountedBytes = 4 << 20;
-constexpr uint64_t kPageVersions = 4'000;
-constexpr int kPageLeases = 20'000;
+size_t EtcdPageBytes() { return Budget<size_t>(1 << 20, 2 << 10); }
+size_t EtcdPageCountedBytes() { return Budget<size_t>(4 << 20, 8 << 10); }
+// At most kCopiedRowsMax (api/copies_service.cc): a snapshot needs every row of a page.
+uint64_t EtcdPageVersions() { return Budget<uint64_t>(4'000, 16); }
+int EtcdPageLeases() { return Budget(20'000, 3); }
 
 absl::Status ReadPage(const EtcdQuery::Page& asked, const KeyspaceReader& reader,
                       Timestamp safe_point, EtcdAnswer::Page* page) {
@@ -30,7 +32,7 @@ absl::Status ReadPage(const EtcdQuery::Page& asked, const KeyspaceReader& reader
   };
   size_t returned = 0, counted = 0;
   auto visit = [&](const Row& row) {
-    if (returned >= kPageBytes || counted >= kPageCountedBytes) {
+    if (returned >= EtcdPageBytes() || counted >= EtcdPageCountedBytes()) {
       go_on_at(row.key);
       return false;
     }
@@ -42,7 +44,8 @@ absl::Status ReadPage(const EtcdQuery::Page& asked, const KeyspaceReader& reader
     }
     return !asked.uncounted() || page->kvs_size() < asked.rows_max();
   };
-  auto next = reader.Scan(StoredRange(asked.key(), asked.range_end()), *at, visit, kPageVersions);
+  auto next =
+      reader.Scan(StoredRange(asked.key(), asked.range_end()), *at, visit, EtcdPageVersions());
   if (next.ok() && next->has_value()) go_on_at(**next);
   return next.status();
 }
@@ -88,7 +91,7 @@ absl::Status ReadLease(const etcdserverpb::LeaseTimeToLiveRequest& asked,
 
 void ListLeases(int64_t from, const Keyspace& keyspace, EtcdAnswer::Leases* out) {
   auto lease = keyspace.leases.lower_bound(from);
-  for (; lease != keyspace.leases.end() && out->leases_size() < kPageLeases; ++lease) {
+  for (; lease != keyspace.leases.end() && out->leases_size() < EtcdPageLeases(); ++lease) {
     etcdserverpb::LeaseGrantRequest* listed = out->add_leases();
     listed->set_id(lease->first);
     listed->set_ttl(lease->second.ttl_s);

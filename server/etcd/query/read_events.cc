@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "proto/budget.h"
 #include "proto/check.h"
 
 namespace kvd::etcd {
@@ -11,9 +12,9 @@ namespace {
 using Asked = internal::v1::EtcdQuery::Events;
 using Events = internal::v1::EtcdAnswer::Events;
 
-constexpr size_t kEventsBytes = 1 << 20;
-constexpr int kEventsMax = 500;
-constexpr int kExaminedChangesMax = 8'000;
+size_t EventPageBytes() { return Budget<size_t>(1 << 20, 2 << 10); }
+int EventPageEvents() { return Budget(500, 5); }
+int EventPageExaminedChanges() { return Budget(8'000, 20); }
 
 class EventPage {
  public:
@@ -44,8 +45,8 @@ class EventPage {
 };
 
 bool EventPage::EndsBefore(int64_t revision, uint32_t index) {
-  if (bytes_ < kEventsBytes && out_->events_size() < kEventsMax &&
-      ++examined_ <= kExaminedChangesMax)
+  if (bytes_ < EventPageBytes() && out_->events_size() < EventPageEvents() &&
+      ++examined_ <= EventPageExaminedChanges())
     return false;
   out_->set_upto(revision - 1);
   out_->set_skipped(index);
