@@ -3,14 +3,17 @@
 //   key    revision:8 "_" index:8, and "t" for a deletion -> mvccpb.KeyValue
 //   lease  id:8 -> a message with the id in field 1 and the TTL in field 2
 //   meta   "finishedCompactRev", "scheduledCompactRev" -> revision:8 "_" index:8
-#include <google/protobuf/unknown_field_set.h>
-
+//          "consistent_index" -> 8 bytes: the database has the WAL's entries up to this one
 #include <algorithm>
+#include <filesystem>
+#include <optional>
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/str_cat.h"
 #include "client/etcd/bolt_reader.h"
+#include "client/etcd/message_fields.h"
 #include "client/etcd/snapshots.h"
+#include "client/etcd/wal_tail.h"
 
 namespace kvd::etcd_import {
 namespace {
@@ -21,6 +24,7 @@ constexpr size_t kChangeKeyBytes = 17;
 // The result of the first pass.
 struct Contents {
   int64_t revision = 1;
+  uint64_t applied_index = 0;
   std::map<int64_t, int64_t> lease_ttls_s;
   // For each change in the bucket "key": whether it is the last one of a key that exists.
   std::vector<bool> current;
@@ -68,28 +72,83 @@ absl::Status ReadChanges(const InputFile& file, const BoltReader& bolt, Contents
 
 absl::Status ReadLeases(const InputFile& file, const BoltReader& bolt, Contents* contents) {
   return bolt.ForEach("lease", [&](std::string_view key, std::string_view value) {
-    google::protobuf::UnknownFieldSet fields;
-    bool parsed = fields.ParseFromArray(value.data(), static_cast<int>(value.size()));
-    int64_t ttl_s = 0;
-    for (int i = 0; parsed && i < fields.field_count(); ++i) {
-      const auto& field = fields.field(i);
-      if (field.number() == 2 && field.type() == google::protobuf::UnknownField::TYPE_VARINT)
-        ttl_s = static_cast<int64_t>(field.varint());
-    }
+    MessageFields fields;
+    int64_t ttl_s = fields.Parse(value) ? static_cast<int64_t>(fields.Number(2)) : 0;
     if (key.size() != sizeof(int64_t) || ttl_s <= 0) return file.Damaged("a lease is malformed");
     contents->lease_ttls_s[static_cast<int64_t>(BigEndian(key, sizeof(int64_t)))] = ttl_s;
     return absl::OkStatus();
   });
 }
 
-// A compaction may have removed the deletions that had the highest revisions.
-absl::Status ReadCompaction(const BoltReader& bolt, Contents* contents) {
+absl::Status ReadMetaBucket(const BoltReader& bolt, Contents* contents) {
   return bolt.ForEach("meta", [&](std::string_view key, std::string_view value) {
-    bool compaction = key == "finishedCompactRev" || key == "scheduledCompactRev";
-    if (compaction && value.size() >= kRevisionBytes)
+    if (value.size() < kRevisionBytes) return absl::OkStatus();
+    // A compaction may have removed the deletions that had the highest revisions.
+    if (key == "finishedCompactRev" || key == "scheduledCompactRev")
       contents->revision = std::max(contents->revision, RevisionOf(value));
+    if (key == "consistent_index") contents->applied_index = BigEndian(value, sizeof(uint64_t));
     return absl::OkStatus();
   });
+}
+
+absl::Status ForEachCurrentKey(const InputFile& file, const BoltReader& bolt,
+                               const Contents& contents,
+                               const std::function<absl::Status(mvccpb::KeyValue*)>& visit) {
+  size_t change = 0;
+  return bolt.ForEach("key", [&](std::string_view, std::string_view value) {
+    if (change == contents.current.size()) return file.Damaged("it has changed meanwhile");
+    if (!contents.current[change++]) return absl::OkStatus();
+    mvccpb::KeyValue pair;
+    if (!Parse(value, &pair)) return file.Damaged("it has changed meanwhile");
+    // etcd, too, keeps a key permanently if its lease is missing from the file.
+    if (!contents.lease_ttls_s.contains(pair.lease())) pair.clear_lease();
+    return visit(&pair);
+  });
+}
+
+// OK if the WAL shows that the database has all writes. Else the message is the reason for doubt.
+absl::Status CompareWithWal(const InputFile& file, const BoltReader& bolt, const Contents& contents,
+                            const std::string& directory) {
+  auto entries = ReadWalAfter(directory, contents.applied_index);
+  if (absl::IsNotFound(entries.status())) {
+    return absl::NotFoundError(
+        absl::StrCat("it is a member's database, not a snapshot, and its WAL is not there (",
+                     entries.status().message(), "; --wal-dir names another directory)"));
+  }
+  if (!entries.ok()) return entries.status();
+  auto tail = WalTail::Parse(*entries);
+  if (!tail.ok() || tail->empty()) return tail.status();
+  absl::Status status = ForEachCurrentKey(file, bolt, contents, [&tail](mvccpb::KeyValue* pair) {
+    tail->AddKey(std::move(*pair));
+    return absl::OkStatus();
+  });
+  std::optional<uint64_t> missing = tail->FirstMissing(contents.lease_ttls_s);
+  if (!status.ok() || !missing) return status;
+  return absl::DataLossError(absl::StrCat(
+      "the WAL in ", directory, " has writes that are not in the database, from entry ", *missing,
+      " to at most entry ", entries->rbegin()->first));
+}
+
+absl::Status CheckMember(const InputFile& file, const BoltReader& bolt, const Contents& contents,
+                         const MemberOptions& member) {
+  std::string directory = member.wal_directory;
+  if (directory.empty()) {
+    std::error_code ignored;
+    directory =
+        std::filesystem::canonical(file.path(), ignored).parent_path().parent_path() / "wal";
+  }
+  absl::Status complete = CompareWithWal(file, bolt, contents, directory);
+  if (complete.ok()) return complete;
+  std::string doubt =
+      absl::StrCat(file.path(), " may lack acknowledged writes: ", complete.message());
+  if (member.on_incomplete) {
+    member.on_incomplete(doubt);
+    return absl::OkStatus();
+  }
+  return absl::FailedPreconditionError(
+      doubt +
+      ". Start etcd on its data directory, and import its endpoints or a file of `etcdctl snapshot "
+      "save`; --force imports the database as it is");
 }
 
 absl::Status WriteContents(const InputFile& file, const BoltReader& bolt, const Contents& contents,
@@ -99,21 +158,16 @@ absl::Status WriteContents(const InputFile& file, const BoltReader& bolt, const 
     if (status.ok()) status = target->AddLease(id, ttl_s);
   }
   if (!status.ok()) return status;
-  size_t change = 0;
-  return bolt.ForEach("key", [&](std::string_view, std::string_view value) {
-    if (change == contents.current.size()) return file.Damaged("it has changed meanwhile");
-    if (!contents.current[change++]) return absl::OkStatus();
+  return ForEachCurrentKey(file, bolt, contents, [target](mvccpb::KeyValue* pair) {
     mvccpb::Event put;
-    if (!Parse(value, put.mutable_kv())) return file.Damaged("it has changed meanwhile");
-    // etcd, too, keeps a key for good whose lease is missing from the file.
-    if (!contents.lease_ttls_s.contains(put.kv().lease())) put.mutable_kv()->clear_lease();
+    put.mutable_kv()->Swap(pair);
     return target->Add(std::move(put));
   });
 }
 
 }  // namespace
 
-absl::Status CopyEtcdSnapshot(const InputFile& file, Target* target) {
+absl::Status CopyEtcdSnapshot(const InputFile& file, const MemberOptions& member, Target* target) {
   constexpr uint64_t kBlockBytes = 512;
   absl::StatusOr<BoltReader> bolt = BoltReader::Open(&file);
   if (!bolt.ok()) return bolt.status();
@@ -125,11 +179,12 @@ absl::Status CopyEtcdSnapshot(const InputFile& file, Target* target) {
   Contents contents;
   if (status.ok()) status = ReadChanges(file, *bolt, &contents);
   if (status.ok()) status = ReadLeases(file, *bolt, &contents);
-  if (status.ok()) status = ReadCompaction(*bolt, &contents);
+  if (status.ok()) status = ReadMetaBucket(*bolt, &contents);
   if (absl::IsNotFound(status)) {
     return absl::InvalidArgumentError(
         absl::StrCat(file.path(), " is a bbolt database, but not etcd's: ", status.message()));
   }
+  if (status.ok() && trailer_bytes == 0) status = CheckMember(file, *bolt, contents, member);
   if (status.ok()) status = WriteContents(file, *bolt, contents, target);
   return status.ok() ? target->EndCopy() : status;
 }

@@ -91,7 +91,7 @@ class Live(Base):
         self.etcd.put("other")
         told = self.cluster.json("etcd", "import", "--replace", self.etcd.url[len("http://"):])
         self.assertEqual((told[0]["keys"], told[0]["revision"]), (1893, 39))
-        self.assert_copied()
+        self.assertTrue(self.kvd.contents()[1:] == self.etcd.contents()[1:], "the copy differs")
         self.kvd.call("lease/revoke", ID=-7)
         self.assertIsNone(self.kvd.get(b"\0"))
 
@@ -265,7 +265,7 @@ class Files(Base):
             for _ in range(3):
                 at = rand.randrange(len(damaged) // 4096) * 4096 + rand.randrange(64)
                 damaged[at] = rand.choice([0, 1, 2, 255, rand.randrange(20), rand.randrange(256)])
-            told = self.load_bytes(damaged, "--replace", code=None)
+            told = self.load_bytes(damaged, "--replace", "--force", code=None)
             self.assertRegex(told, "imported |is damaged: |is no snapshot|not etcd's")
             refused += "is damaged" in told
         self.assertGreater(refused, 0)

@@ -20,6 +20,8 @@ constexpr const char* kEtcdImportFooter =
     "are\n"
     "not copied. Leases live while the import runs, and have their whole TTL when it ends. The\n"
     "stores need --etcd-listen. No client may write to kvd's etcd keyspace meanwhile.\n"
+    "In a keyspace that has been written before, the revision rises above all earlier ones, and\n"
+    "watches are cancelled as compacted.\n"
     "To move a live etcd:\n"
     "  kvctl etcd import --follow https://etcd-1:2379,https://etcd-2:2379 --source-cacert ca.crt\n"
     "  wait for \"lag 0\", stop etcd's clients, press Ctrl-C, start the clients against kvd";
@@ -28,7 +30,9 @@ struct EtcdImportWords {
   etcd_import::SourceOptions source;  // `endpoints` may name a file
   std::string password_file;
   bool follow = false;
-  bool replace = false;
+  etcd_import::TargetOptions target;
+  std::string wal_directory;
+  bool force = false;
 };
 
 // A line that changes on a terminal; elsewhere a new line when there is news, every 2 s at most.
@@ -86,8 +90,14 @@ absl::StatusOr<int64_t> ImportEtcdFile(const EtcdImportWords& words, etcd_import
     return absl::InvalidArgumentError("--follow needs a live etcd, and " + path + " is a file");
   auto file = OrFail(etcd_import::InputFile::Open(path));
   OrFail(target->Check());
+  etcd_import::MemberOptions member{.wal_directory = words.wal_directory};
+  if (words.force) {
+    member.on_incomplete = [](const std::string& doubt) {
+      std::cerr << "kvctl: warning: " << doubt << "\n";
+    };
+  }
   absl::Status status = etcd_import::IsKvdSnapshot(*file) ? CopyKvdSnapshot(*file, target)
-                                                          : CopyEtcdSnapshot(*file, target);
+                                                          : CopyEtcdSnapshot(*file, member, target);
   return status.ok() ? target->Finish() : status;
 }
 
@@ -124,7 +134,7 @@ absl::StatusOr<int64_t> ImportLiveEtcd(const Context& context, const EtcdImportW
 void RunEtcdImport(const Context& context, const EtcdImportWords& words) {
   std::optional<EtcdProgressLine> line(std::in_place);
   etcd_import::Target target(context.addresses, std::chrono::milliseconds(context.timeout_ms),
-                             context.security(), words.replace,
+                             context.security(), words.target,
                              [&line](const etcd_import::Progress& now) { line->Show(now); });
   std::error_code error;
   bool is_file = std::filesystem::exists(words.source.endpoints, error) ||
@@ -132,7 +142,7 @@ void RunEtcdImport(const Context& context, const EtcdImportWords& words) {
   auto keys = is_file ? ImportEtcdFile(words, &target) : ImportLiveEtcd(context, words, &target);
   line.reset();
   const etcd_import::Progress& done = target.progress();
-  if (!keys.ok() && done.keys + done.changes > 0) {
+  if (!keys.ok() && (done.keys + done.changes > 0 || done.keys_removed > 0)) {
     std::string state = done.copied ? absl::StrCat("the changes up to revision ", done.revision)
                                     : "only a part of the keys";
     throw Failure{
@@ -142,11 +152,16 @@ void RunEtcdImport(const Context& context, const EtcdImportWords& words) {
   if (context.json()) {
     std::cout << "{\"keys\": " << *keys << ", \"leases\": " << done.leases
               << ", \"changes\": " << done.changes << ", \"bytes\": " << done.bytes << ", "
-              << JsonNumber("revision", done.revision) << "}\n";
+              << JsonNumber("revision", done.revision) << ", "
+              << JsonNumber("target_revision", done.target_revision) << "}\n";
     return;
   }
   std::cout << "imported " << *keys << " keys and " << done.leases << " leases at revision "
             << done.revision << ", " << HumanBytes(done.bytes) << "\n";
+  if (done.target_revision != done.revision) {
+    std::cout << "kvd continues from revision " << done.target_revision
+              << "; watches from earlier revisions are cancelled as compacted\n";
+  }
   if (done.changes > 0 && !words.follow) {
     std::cerr << "kvctl: the source has changed during the import, and its later changes are not "
                  "in kvd; --follow takes them over\n";
@@ -167,7 +182,17 @@ void AddEtcdCommands(CLI::App& app, Context& context) {
                    "from etcd or from kvd; or a stopped member's member/snap/db")
       ->required();
   command->add_flag("--follow", words->follow, "Go on copying changes until interrupted");
-  command->add_flag("--replace", words->replace, "First remove the keys and leases that are there");
+  command->add_flag("--replace", words->target.replace,
+                    "First remove the keys and leases that are there");
+  command
+      ->add_option("--bump-revision", words->target.bump_revision,
+                   "Continue at least this far above the source's revision, for clients that have "
+                   "seen later revisions than a snapshot has")
+      ->check(CLI::Range(int64_t{1}, int64_t{1'000'000'000'000'000}));
+  command->add_option("--wal-dir", words->wal_directory,
+                      "Directory with the WAL of a member/snap/db (default: member/wal)");
+  command->add_flag("--force", words->force,
+                    "Import a member/snap/db even if its WAL is missing or has later writes");
   command->add_option("--source-cacert", words->source.ca_file,
                       "File with the CA of etcd's certificates (default: the system's)");
   CLI::Option* certificate = command->add_option("--source-cert", words->source.certificate_file,

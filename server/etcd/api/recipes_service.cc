@@ -71,7 +71,10 @@ class ObserveStream : public Exchange {
   }
 
   void Tell(const mvccpb::KeyValue& leader, int64_t revision) {
-    if (leader.key() == told_.kv().key() && leader.mod_revision() == told_.kv().mod_revision())
+    // An import may replace the value with one that has the same revision.
+    const mvccpb::KeyValue& last = told_.kv();
+    if (leader.key() == last.key() && leader.mod_revision() == last.mod_revision() &&
+        leader.value() == last.value())
       return;
     *told_.mutable_kv() = leader;
     Send(&told_, revision);
