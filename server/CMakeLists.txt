@@ -25,12 +25,12 @@ kvd_library(kvd_dispatch
        lease/attach.cc lease/attached_keys.cc lease/lease_answers.cc lease/lease_check.cc lease/lease_ending.cc lease/lease_keeper.cc lease/record_tidying.cc
        request/atomic_deletion.cc request/client_keys.cc request/dispatcher.cc request/dispatcher_leader.cc request/dispatcher_read.cc request/multi_get_gathering.cc
        request/request_keys.cc request/request_options.cc request/scan_page.cc request/scan_reader.cc request/to_command.cc request/transactions.cc request/translate.cc request/turns.cc request/txn.cc
-       watch/change_page.cc watch/change_poll.cc watch/change_polls.cc watch/change_polls_wait.cc watch/history_room.cc watch/history_scan.cc watch/watch_reader.cc
+       watch/change_page.cc watch/change_poll.cc watch/change_polls.cc watch/change_polls_wait.cc watch/history_scan.cc watch/history_searches.cc watch/watch_reader.cc
   HDRS etcd/query/answer_query.h etcd/query/read_events.h request/etcd_primary.h
        lease/attach.h lease/attached_keys.h lease/lease_check.h lease/lease_ending.h lease/lease_keeper.h lease/lease_terms.h lease/record_tidying.h
        request/atomic_deletion.h request/client_keys.h request/transactions.h request/dispatcher.h request/etcd_lease_note.h request/request_cost.h request/request_keys.h request/request_options.h request/router.h request/scan_page.h
        request/scan_reader.h request/translate.h request/turns.h request/txn.h
-       watch/change_page.h watch/change_point.h watch/change_poll.h watch/change_polls.h watch/history_room.h watch/history_scan.h watch/range_index.h watch/watch_reader.h
+       watch/change_page.h watch/change_poll.h watch/change_polls.h watch/history_scan.h watch/history_searches.h watch/range_index.h watch/watch_budgets.h watch/watch_reader.h
   DEPS kvd_shard kvd_proto kvd_items
   PRIVATE_DEPS ${KVD_RE2})
 

@@ -54,7 +54,7 @@ Dispatcher::Dispatcher(Loop* loop, Router* router, Forwarder* forwarder, Identit
             SendStep(key, step, std::move(answer));
           })),
       turns_(loop),
-      watches_(std::make_unique<watch::ChangePolls>(loop, router)),
+      watches_(std::make_unique<watch::ChangePolls>(loop, router, options.watch)),
       leases_(std::make_unique<lease::LeaseKeeper>(
           loop, router, [this](const lease::Office& office, RequestItem item, ItemCallback done) {
             ExecuteIn(office, std::move(item), std::move(done));

@@ -55,12 +55,14 @@ struct DispatcherOptions {
   Duration hold_max = milliseconds(2000);
   size_t held_max = 8192;
   size_t held_bytes_max = 64 << 20;
+  watch::WatchBudgets watch;
 };
 
 class Dispatcher {
  public:
   // Requests that went on to another store.
   uint64_t forwarded() const { return forwarded_; }
+  const DispatcherOptions& options() const { return options_; }
   // All given outlive the dispatcher, which lives on `loop`. `forwarder` may be null: then nothing
   // is forwarded.
   Dispatcher(Loop* loop, Router* router, Forwarder* forwarder, Identity identity,

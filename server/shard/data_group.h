@@ -7,6 +7,7 @@
 #include <memory>
 #include <vector>
 
+#include "proto/budget.h"
 #include "proto/cluster_identity.h"
 #include "raft/host/host.h"
 #include "raft/host/state_machine.h"
@@ -55,7 +56,7 @@ struct DataGroupOptions {
   // Of memory for the keys that were written to shards while they move.
   size_t recent_writes_bytes_max = 16 << 20;
   // Of memory for the latest changes, which watchers get from there.
-  size_t changes_bytes_max = 16 << 20;
+  size_t changes_bytes_max = Budget<size_t>(16 << 20, 4 << 10);
   size_t waiting_max = 16'384;  // commands held while a new leader gets ready
   size_t waiting_bytes_max = 64 << 20;
   raft::ReadMode read_mode = raft::ReadMode::kLease;

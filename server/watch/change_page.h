@@ -7,8 +7,8 @@
 
 #include "absl/status/status.h"
 #include "kvd/v1/kv.pb.h"
+#include "proto/change_point.h"
 #include "server/storage/version.h"
-#include "server/watch/change_point.h"
 
 namespace re2 {
 class RE2;

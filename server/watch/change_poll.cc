@@ -9,13 +9,23 @@
 
 namespace kvd::watch {
 
-ChangePolls::Poll::Poll(GroupId group, v1::ChangesRequest asked, Done done)
-    : group(group),
+ChangePolls::Poll::Poll(GroupId group, v1::ChangesRequest asked, Done done,
+                        const WatchBudgets& budgets)
+    : budgets(budgets),
+      group(group),
       request(std::move(asked)),
       range{request.watch().range().start(), request.watch().range().end()},
       filter(request.watch()),
       done(std::move(done)),
       from{Timestamp(request.from()), request.from_key()} {}
+
+v1::ChangesResponse ChangePolls::Poll::Position() const {
+  v1::ChangesResponse response;
+  response.set_shards(request.shards());
+  response.set_upto(from.at.value());
+  response.set_upto_key(from.key);
+  return response;
+}
 
 std::vector<KeyRange> ChangePolls::Poll::Served(const shard::DataGroup& here) const {
   const shard::ShardTable& shards = here.meta().shards;
@@ -74,11 +84,13 @@ ChangePoint ChangePolls::Poll::FillFromHistory(const shard::DataGroup& here, Pag
                                                v1::ChangesResponse* response,
                                                absl::Status* failed) const {
   // Each version takes a read of its own, so a page is bounded to let the loop serve others.
-  constexpr ptrdiff_t kAtOnce = 1'000;
+  auto versions_max = static_cast<ptrdiff_t>(budgets.page_versions_max);
   const std::vector<ChangePoint>& found = history->found();
   auto next = std::lower_bound(found.begin(), found.end(), from);
-  auto end = std::min(next + std::min(kAtOnce, found.end() - next), found.end());
+  auto end = next + std::min(versions_max, found.end() - next);
   for (; next != end; ++next) {
+    // The versions of a shard that has moved away may have been removed since the search.
+    if (!here.meta().shards.Serving(next->key)) continue;
     auto version = here.reader().At(next->key, next->at);
     if (version.ok() && !version->has_value() && !Attempt::HasMissed())
       version = CorruptionError("a version that was there is gone", next->key);
@@ -94,7 +106,7 @@ absl::StatusOr<Timestamp> ChangePolls::Poll::Fill(const shard::DataGroup& here, 
                                                   v1::ChangesResponse* response) const {
   using Change = shard::ChangeLog::Change;
   response->clear_events();
-  PageBound bound(kScanPageBytesMax);
+  PageBound bound(budgets.page_bytes_max);
   ChangePoint upto = ChangePoint::After(settled);
   Timestamp later = untold;
   absl::Status failed;

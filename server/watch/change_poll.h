@@ -11,7 +11,7 @@
 namespace kvd::watch {
 
 struct ChangePolls::Poll {
-  Poll(GroupId group, v1::ChangesRequest request, Done done);
+  Poll(GroupId group, v1::ChangesRequest request, Done done, const WatchBudgets& budgets);
 
   // What the group serves of the range.
   std::vector<KeyRange> Served(const shard::DataGroup& here) const;
@@ -26,6 +26,10 @@ struct ChangePolls::Poll {
   absl::StatusOr<Timestamp> Fill(const shard::DataGroup& here, Timestamp settled,
                                  v1::ChangesResponse* response) const;
 
+  // A response without events: the position of the poll, and the shards of its request.
+  v1::ChangesResponse Position() const;
+
+  const WatchBudgets budgets;
   const GroupId group;
   const v1::ChangesRequest request;
   const KeyRange range;
@@ -39,10 +43,12 @@ struct ChangePolls::Poll {
   bool skipped = false;  // changes came that were not noted
   bool late = false;     // it has waited long enough
   std::unique_ptr<Timer> timer;
-  std::unique_ptr<HistoryScan> search;  // under way
-  HistoryRoom::Turn turn;               // of a search that takes long
-  std::shared_ptr<const HistoryScan> history;
-  LookUp look_up{32 << 10};
+  HistorySearches::Owner owner;
+  // Null unless `from` is older than the group's ChangeLog.
+  std::shared_ptr<HistoryScan> history;
+  bool stepping = false;  // a step of `history` is queued or in progress
+  LookUp page_look_up{32 << 10};
+  LookUp step_look_up{32 << 10};
 
  private:
   // False: the page is full, or something can't be read.

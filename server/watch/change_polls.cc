@@ -11,9 +11,6 @@
 namespace kvd::watch {
 namespace {
 
-// Of places of changes that were found in the engine: some hundred thousand.
-constexpr size_t kHistoryBytes = 16 << 20;
-
 absl::Status NotLeading(GroupId group) { return NotLeaderError(group, StoreId(), ""); }
 
 }  // namespace
@@ -54,18 +51,29 @@ void ChangePolls::Begin(GroupId group, v1::ChangesRequest request, Done done) {
   auto before = known.ids.find(request.watch_id());
   if (before != known.ids.end()) {
     PollPtr replaced = polls_.at(before->second);
-    Finish(replaced, absl::CancelledError("another request has taken its place"));
+    // Requests can be reordered, so the reader may still be waiting for this one: it asks again.
+    Finish(replaced, replaced->Position());
   }
-  auto poll = std::make_shared<Poll>(group, std::move(request), std::move(done));
+  auto poll = std::make_shared<Poll>(group, std::move(request), std::move(done), budgets_);
+  uint64_t watch = poll->request.watch_id();
+  poll->owner = {group, watch != 0 ? watch : loop_->random().Next()};
   poll->from.at ? Look(poll) : TellHowFar(poll);
 }
 
 void ChangePolls::TellHowFar(const PollPtr& poll) {
   shard::DataGroup* here = Leader(poll->group);
   if (here == nullptr) return Finish(poll, NotLeading(poll->group));
-  here->PrepareRead({}, [this, alive = std::weak_ptr<bool>(alive_), poll](const auto& point) {
+  shard::ReadSpec spec;
+  if (Timestamp reach(poll->request.reach()); reach > here->meta().clock) {
+    spec.consistency = shard::Consistency::kSnapshot;
+    spec.timestamp = reach;
+  }
+  here->PrepareRead(spec, [this, alive = std::weak_ptr<bool>(alive_), poll](const auto& point) {
     if (alive.expired()) return poll->done(absl::UnavailableError("the store is stopping"));
     shard::DataGroup* here = Leader(poll->group);
+    // This store has not learned yet that another group has issued the timestamp.
+    if (absl::IsInvalidArgument(point.status()))
+      return Finish(poll, absl::UnavailableError(point.status().message()));
     if (!point.ok()) return Finish(poll, point.status());
     if (here == nullptr || !here->Confirm(*point)) return Finish(poll, NotLeading(poll->group));
     poll->from = ChangePoint::After(point->at);
@@ -78,12 +86,12 @@ std::function<void()> ChangePolls::Later(const PollPtr& poll,
   return [this, alive = std::weak_ptr<bool>(alive_), poll, what] {
     if (!alive.expired()) return (this->*what)(poll);
     // Those that wait have been told.
-    if (poll->id == 0) poll->done(absl::UnavailableError("the store is stopping"));
+    if (poll->id == 0 && poll->done) poll->done(absl::UnavailableError("the store is stopping"));
   };
 }
 
 void ChangePolls::Look(const PollPtr& poll) {
-  if (poll->done == nullptr || poll->search != nullptr) return;
+  if (poll->done == nullptr || poll->stepping) return;
   shard::DataGroup* here = Leader(poll->group);
   if (here == nullptr) return Finish(poll, NotLeading(poll->group));
   if (here->meta().shards.Serving(poll->request.key()) == nullptr) {
@@ -91,19 +99,17 @@ void ChangePolls::Look(const PollPtr& poll) {
     return Finish(poll, ShardMovedError(poll->request.key(), none));
   }
   Timestamp settled = poll->SettledUpto(*here);
-  if (poll->history == nullptr) poll->SkipWhatIsKnown(settled);
+  poll->SkipWhatIsKnown(settled);
   if (poll->from.resolved() < std::min(here->meta().floor, here->changes().since())) {
     return Finish(poll, absl::OutOfRangeError(absl::StrCat(
                             "timestamp ", poll->from.resolved().value(),
                             " is older than the history kept, which begins at ",
                             here->meta().floor.value(), ": read the range, and watch from there")));
   }
-  v1::ChangesResponse response;
   uint64_t mark = ServedMark(&groups_[poll->group], *here);
-  response.set_shards(mark);
   if (poll->request.shards() != mark) {
-    response.set_upto(poll->from.at.value());
-    response.set_upto_key(poll->from.key);
+    v1::ChangesResponse response = poll->Position();
+    response.set_shards(mark);
     for (KeyRange& part : poll->Served(*here)) {
       auto* range = response.add_served();
       range->set_start(std::move(part.start));
@@ -111,17 +117,20 @@ void ChangePolls::Look(const PollPtr& poll) {
     }
     return Finish(poll, std::move(response));
   }
-  if (poll->history == nullptr && poll->from.at <= settled &&
-      poll->from.resolved() < here->changes().since()) {
+  poll->history = nullptr;
+  if (poll->from.at <= settled && poll->from.resolved() < here->changes().since()) {
     KVD_FAULT_POINT(kWatchReadsHistory);
-    poll->history = history_room_.Take(OwnerOf(*poll), poll->from);
-    if (poll->history == nullptr) {
-      poll->search = std::make_unique<HistoryScan>(poll->range, poll->from, settled, kHistoryBytes);
-      return LookThroughHistory(poll);
-    }
+    poll->history = searches_.FindOrStart(poll->owner, mark, poll->range, poll->from, settled);
+    poll->skipped = true;
+    if (!poll->history->done()) return QueueStep(poll);
   }
+  SendPage(poll, here, settled);
+}
+
+void ChangePolls::SendPage(const PollPtr& poll, shard::DataGroup* here, Timestamp settled) {
+  v1::ChangesResponse response = poll->Position();
   absl::StatusOr<Timestamp> untold = Timestamp();
-  bool whole = poll->look_up.Try(
+  bool whole = poll->page_look_up.Try(
       here->disk(), [&] { untold = poll->Fill(*here, settled, &response); },
       Later(poll, &ChangePolls::Look));
   if (!whole) return;
@@ -135,61 +144,62 @@ void ChangePolls::Look(const PollPtr& poll) {
   Timestamp reach(poll->request.reach());
   bool reached = reach && settled >= reach;
   poll->from = std::max(poll->from, upto);
-  bool more = poll->history != nullptr && poll->from < poll->history->end();
-  if (!response.events().empty() || reached || poll->late) {
-    if (more) history_room_.Keep(OwnerOf(*poll), std::move(poll->history));
-    return Finish(poll, std::move(response));
-  }
-  if (poll->history != nullptr) {
-    // Nothing up to there: on with what came later.
-    if (!more) poll->history = nullptr;
-    return loop_->Post(Later(poll, &ChangePolls::Look));
-  }
+  bool from_history = poll->history != nullptr;
+  if (from_history && poll->from >= poll->history->end()) searches_.Remove(poll->owner);
+  if (!response.events().empty() || reached || poll->late) return Finish(poll, std::move(response));
+  // The page is empty: continue with the next one.
+  if (from_history) return loop_->Post(Later(poll, &ChangePolls::Look));
   // Of changes that can't be told yet some may not be known of any more.
   bool unknown = poll->from.resolved() < here->changes().since();
   Wait(poll);
   poll->skipped = unknown;
-  if (poll->id == 0 || reach <= here->meta().clock) return;
+  if (poll->id == 0 || !reach) return;
+  if (reach <= here->meta().clock) {
+    // A lock in the range keeps `settled` below `reach`.
+    groups_[poll->group].held.insert(poll->id);
+    return;
+  }
   groups_[poll->group].reaching.insert(poll->id);
   Advance(poll->group, std::max(reach, here->Time()));
 }
 
-void ChangePolls::LookThroughHistory(const PollPtr& poll) {
-  shard::DataGroup* here = Leader(poll->group);
+void ChangePolls::QueueStep(const PollPtr& poll) {
+  // A search may take longer than any timeout between here and the client. The watch's next request
+  // continues it, which requires a watch id.
+  if (poll->late && poll->request.watch_id() != 0) return Finish(poll, poll->Position());
+  Wait(poll);
   if (poll->done == nullptr) return;
-  if (here == nullptr) return Finish(poll, NotLeading(poll->group));
-  std::function<void()> again = Later(poll, &ChangePolls::LookThroughHistory);
-  bool more = true;
-  absl::Status read;
-  bool whole = poll->look_up.Try(
-      here->disk(),
-      [&] {
-        auto step = poll->search->Step(*here, poll->filter);
-        read = step.status();
-        more = step.ok() && *step;
-      },
-      again);
-  if (!whole) return;
-  if (!read.ok()) return Finish(poll, here->Unreadable(read));
-  // Versions that it has not come to yet may be gone: that is told at once.
-  if (poll->from.resolved() < here->meta().floor) {
-    poll->search = nullptr;
-    return Look(poll);
-  }
-  if (more && poll->turn == nullptr) {
-    return history_room_.AwaitTurn([poll, again](HistoryRoom::Turn turn) {
-      poll->turn = std::move(turn);
-      again();
-    });
-  }
-  if (more) return loop_->Post(again);
-  poll->history = std::move(poll->search);
-  poll->turn = nullptr;
-  Look(poll);
+  poll->stepping = true;
+  step_queue_.push_back(poll);
+  StartSteps();
 }
 
-HistoryRoom::Owner ChangePolls::OwnerOf(const Poll& poll) {
-  return {poll.group, poll.request.watch_id(), poll.request.shards()};
+void ChangePolls::StartSteps() {
+  for (; steps_ < budgets_.steps_max && !step_queue_.empty(); step_queue_.pop_front()) {
+    ++steps_;
+    loop_->Post(Later(step_queue_.front(), &ChangePolls::Step));
+  }
+}
+
+void ChangePolls::Step(const PollPtr& poll) {
+  shard::DataGroup* here = Leader(poll->group);
+  if (poll->done != nullptr && here != nullptr && !poll->history->done()) {
+    absl::Status read;
+    bool whole = poll->step_look_up.Try(
+        here->disk(), [&] { read = poll->history->Step(*here, poll->filter, budgets_); },
+        Later(poll, &ChangePolls::Step));
+    if (!whole) return;
+    if (poll->from.resolved() < here->meta().floor) {
+      // Unread versions may be gone, so the result is useless. Look reports the lost history.
+      searches_.Remove(poll->owner);
+    }
+    if (!read.ok()) Finish(poll, here->Unreadable(read));
+  }
+  poll->stepping = false;
+  --steps_;
+  StartSteps();
+  // Leadership, shards and the history floor may have changed since the last step.
+  Look(poll);
 }
 
 void ChangePolls::Finish(const PollPtr& poll, absl::StatusOr<v1::ChangesResponse> answer) {
@@ -206,6 +216,7 @@ void ChangePolls::Finish(const PollPtr& poll, absl::StatusOr<v1::ChangesResponse
     shard::DataGroup* here = router_->To(poll->group).here;
     if (group.all.empty() && here != nullptr) here->changes().Listen(false);
   }
+  if (poll->request.watch_id() == 0) searches_.Remove(poll->owner);
   // This may be its call.
   loop_->Post([ended = std::shared_ptr<Timer>(std::move(poll->timer))] {});
   std::exchange(poll->done, nullptr)(std::move(answer));

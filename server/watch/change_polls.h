@@ -15,8 +15,9 @@
 #include <vector>
 
 #include "server/request/router.h"
-#include "server/watch/history_room.h"
+#include "server/watch/history_searches.h"
 #include "server/watch/range_index.h"
+#include "server/watch/watch_budgets.h"
 
 namespace kvd::watch {
 
@@ -26,8 +27,8 @@ class ChangePolls {
   using Done = std::function<void(absl::StatusOr<v1::ChangesResponse>)>;
 
   // Both outlive it.
-  ChangePolls(Loop* loop, service::Router* router)
-      : loop_(loop), router_(router), history_room_(loop) {}
+  ChangePolls(Loop* loop, service::Router* router, const WatchBudgets& budgets)
+      : loop_(loop), router_(router), budgets_(budgets), searches_(loop, budgets) {}
   // Calls back for all that wait: UNAVAILABLE.
   ~ChangePolls();
 
@@ -58,13 +59,19 @@ class ChangePolls {
   // The leader's replica; null if it is not here.
   shard::DataGroup* Leader(GroupId group);
 
+  // Starts the poll at the group's clock, which is first raised to the request's `reach`.
   void TellHowFar(const PollPtr& poll);
   // Answers, or leaves the poll waiting.
   void Look(const PollPtr& poll);
   // Calls `what`, or the poll's callback if this has ended by then.
   std::function<void()> Later(const PollPtr& poll, void (ChangePolls::*what)(const PollPtr&));
-  void LookThroughHistory(const PollPtr& poll);
-  static HistoryRoom::Owner OwnerOf(const Poll& poll);
+  // Responds with the poll's next page, or leaves the poll waiting if the page is empty.
+  void SendPage(const PollPtr& poll, shard::DataGroup* here, Timestamp settled);
+  // Queues one step of the poll's history search. Searches take steps in turn, and none keeps its
+  // turn between two steps.
+  void QueueStep(const PollPtr& poll);
+  void StartSteps();
+  void Step(const PollPtr& poll);
   void Wait(const PollPtr& poll);
   void OnTime(const PollPtr& poll);
   void Wake(const std::set<uint64_t>& ids);
@@ -75,12 +82,15 @@ class ChangePolls {
 
   Loop* const loop_;
   service::Router* const router_;
+  const WatchBudgets budgets_;
   std::map<GroupId, Group> groups_;
   std::unordered_map<uint64_t, PollPtr> polls_;  // that wait
   std::deque<uint64_t> awake_;                   // of those, to be looked at
   bool looks_ = false;                           // soon
   uint64_t next_id_ = 1;
-  HistoryRoom history_room_;
+  HistorySearches searches_;
+  std::deque<PollPtr> step_queue_;
+  size_t steps_ = 0;  // in progress; at most budgets_.steps_max
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

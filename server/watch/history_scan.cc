@@ -8,44 +8,55 @@
 namespace kvd::watch {
 namespace {
 
-// Of one step: the loop must get its turn.
-constexpr uint64_t kVersionsMax = 4'000;
-constexpr size_t kBytesMax = 4 << 20;
-
 size_t CostOf(const ChangePoint& point) { return sizeof(point) + point.key.size(); }
 
 }  // namespace
 
-absl::StatusOr<bool> HistoryScan::Step(const shard::DataGroup& group, const ChangeFilter& filter) {
+absl::Status HistoryScan::Step(const shard::DataGroup& group, const ChangeFilter& filter,
+                               const WatchBudgets& budgets) {
   std::vector<ChangePoint> changes;
-  uint64_t looked_at = 0;
+  size_t versions = 0;
   size_t bytes = 0;
-  std::string last;
-  std::string next;
-  absl::Status read = group.reader().DeltaScan(
-      range_, Timestamp(), kTimestampMax,
-      [&](const std::string& key, Timestamp at, const storage::Version& version) {
-        bool full = looked_at >= kVersionsMax || bytes >= kBytesMax;
-        if (full && key != last) {
-          next = key;
-          return false;
-        }
-        ++looked_at;
-        bytes += version.value.size();
-        last = key;
-        ChangePoint point{at, key};
-        if (point >= from_ && point < end_ && filter.Wants(version))
-          changes.push_back(std::move(point));
-        return true;
-      });
-  if (!read.ok()) return read;
-  if (Attempt::HasMissed()) return true;
+  std::optional<ChangePoint> unread;  // the first version beyond the budget
+  auto row = [&](const std::string& key, Timestamp at, const storage::Version& version) {
+    ChangePoint point{at, key};
+    if (versions >= budgets.step_versions_max || bytes >= budgets.step_bytes_max) {
+      unread = std::move(point);
+      return false;
+    }
+    ++versions;
+    bytes += version.value.size();
+    if (point >= from_ && point < end_ && filter.Wants(version))
+      changes.push_back(std::move(point));
+    return true;
+  };
+  absl::Status read =
+      key_rest_ ? group.reader().KeyHistory(range_.start, key_rest_->after, key_rest_->upto, row)
+                : group.reader().DeltaScan(range_, Timestamp(), kTimestampMax, row);
+  if (!read.ok() || Attempt::HasMissed()) return read;
   for (ChangePoint& point : changes) Add(std::move(point));
-  range_.start = next;
-  if (!next.empty()) return true;
+  // DeltaScan returns a key's versions newest first, and KeyHistory oldest first.
+  if (!key_rest_ && unread) {
+    range_.start = unread->key;
+    key_rest_ = KeyRest{from_.resolved(), unread->at};
+  } else if (key_rest_ && unread && unread->at <= end_.at) {
+    key_rest_->after = unread->at - 1;
+  } else if (key_rest_) {
+    key_rest_.reset();
+    range_.start.push_back('\0');
+  } else {
+    done_ = true;
+    Cut();
+    found_.shrink_to_fit();
+  }
+  return absl::OkStatus();
+}
+
+void HistoryScan::Limit(size_t bytes_max) {
+  bytes_max_ = std::min(bytes_max_, bytes_max);
+  if (bytes_ <= bytes_max_) return;
   Cut();
   found_.shrink_to_fit();
-  return false;
 }
 
 void HistoryScan::Add(ChangePoint point) {

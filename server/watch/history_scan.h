@@ -3,6 +3,7 @@
 // kept. Lives on the group's loop.
 #pragma once
 
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -10,6 +11,7 @@
 #include "proto/key_range.h"
 #include "server/shard/data_group.h"
 #include "server/watch/change_page.h"
+#include "server/watch/watch_budgets.h"
 
 namespace kvd::watch {
 
@@ -22,24 +24,37 @@ class HistoryScan {
         end_(ChangePoint::After(upto)),
         bytes_max_(bytes_max) {}
 
-  // Looks at some more. False: the range is done. To be repeated if the attempt around it is not
-  // whole. Not OK if something can't be read.
-  absl::StatusOr<bool> Step(const shard::DataGroup& group, const ChangeFilter& filter);
+  // Reads the next versions, as many as `budgets` allow. Has no effect if the attempt around it is
+  // not whole. Fails if a version can't be read. Requires: !done().
+  absl::Status Step(const shard::DataGroup& group, const ChangeFilter& filter,
+                    const WatchBudgets& budgets);
+  // Lowers `bytes_max`, which may move end() back.
+  void Limit(size_t bytes_max);
 
+  bool done() const { return done_; }
   const ChangePoint& from() const { return from_; }
-  // Once the range is done: all changes that there are from `from` up to end(), in order.
+  // Once done(): all changes that there are from `from` up to end(), in order.
   const std::vector<ChangePoint>& found() const { return found_; }
   const ChangePoint& end() const { return end_; }
 
  private:
+  // The versions of one key with after < timestamp <= upto.
+  struct KeyRest {
+    Timestamp after;
+    Timestamp upto;
+  };
+
   void Add(ChangePoint point);
   // Puts them in order, and leaves what there is no room for to the next scan.
   void Cut();
 
   KeyRange range_;  // what is left of it
+  // Set if a step ended within the versions of the key range_.start: the unread ones.
+  std::optional<KeyRest> key_rest_;
+  bool done_ = false;
   const ChangePoint from_;
   ChangePoint end_;
-  const size_t bytes_max_;
+  size_t bytes_max_;
   std::vector<ChangePoint> found_;
   size_t bytes_ = 0;
 };

@@ -18,12 +18,16 @@ constexpr Duration kAgainAfter = milliseconds(20);
 // Elections, moves and restarts take less.
 constexpr Duration kPatience = std::chrono::seconds(15);
 constexpr uint64_t kProgressMillisDefault = 5'000;
+// A forwarded request times out after 10 s.
+constexpr Duration kPollWaitMax = std::chrono::seconds(5);
 
+// CANCELLED and UNKNOWN report a lost request: a broken connection, or a reordered request that a
+// store of an earlier version has replaced.
 bool MayPass(const absl::Status& status) {
   ErrorKind kind = InfoOf(status).kind;
   return kind == ErrorKind::kNotLeader || kind == ErrorKind::kShardMoved ||
          kind == ErrorKind::kBusy || absl::IsUnavailable(status) ||
-         absl::IsDeadlineExceeded(status);
+         absl::IsDeadlineExceeded(status) || absl::IsCancelled(status) || absl::IsUnknown(status);
 }
 
 v1::WatchRequest ToClientsEnd(v1::WatchRequest request) {
@@ -43,12 +47,12 @@ WatchReader::WatchReader(Loop* loop, service::Dispatcher* dispatcher, v1::WatchR
     : loop_(loop),
       dispatcher_(dispatcher),
       request_(ToClientsEnd(std::move(request))),
+      budgets_(dispatcher->options().watch),
       range_{request_.range().start(), request_.range().end()},
       watch_(loop->random().Next() | 1),
       progress_(milliseconds(request_.progress_ms() == 0 ? kProgressMillisDefault
                                                          : request_.progress_ms())),
-      told_(StartOf(request_)),
-      going_since_(loop->Now()) {}
+      told_(StartOf(request_)) {}
 
 void WatchReader::Next(Page page) {
   page_ = std::move(page);
@@ -84,8 +88,21 @@ ChangePoint WatchReader::ToldByAll() const {
   return told;
 }
 
+ChangePoint WatchReader::Deliverable() const {
+  ChangePoint upto = ToldByAll();
+  if (upto.key.empty()) return upto;
+  size_t bytes = 0;
+  for (const auto& [group, part] : parts_) {
+    for (const v1::WatchEvent& event : part.events) {
+      if (event.version().version() == upto.at.value() && event.key() < upto.key)
+        bytes += BytesOf(event);
+    }
+  }
+  return bytes > kMessageBytesUsual ? upto : ChangePoint{upto.at, ""};
+}
+
 void WatchReader::GoOn() {
-  if (page_ == nullptr || again_ != nullptr) return;
+  if (page_ == nullptr || again_ != nullptr || clocks_behind_ > 0) return;
   if (!covered_) {
     bool overlap = false;
     auto gap = FirstGap(&overlap);
@@ -93,25 +110,60 @@ void WatchReader::GoOn() {
     if (gap) return Discover(*gap);
     covered_ = true;
   }
-  if (!told_.at) {
-    // From now on: from when every group had everything that was acknowledged before.
-    for (const auto& [group, part] : parts_) told_ = std::max(told_, part.upto);
-    for (auto& [group, part] : parts_) part.upto = told_;
-  }
-  ChangePoint upto = ToldByAll();
-  if (!std::exchange(begun_, true)) return Tell(upto);
-  Timestamp latest;
-  bool ready = false;
-  for (const auto& [group, part] : parts_) {
-    if (part.events.empty()) continue;
-    ready = ready || PointOf(part.events.front()) < upto;
-    latest = std::max(latest, PointOf(part.events.back()).at);
-  }
-  if (ready || loop_->Now() - asked_at_ >= progress_) return Tell(upto);
-  // What a group has of its changes waits for the others.
+  if (!told_.at) return StartNow();
+  ChangePoint upto = Deliverable();
+  bool ready = std::any_of(parts_.begin(), parts_.end(), [&](const auto& entry) {
+    return !entry.second.events.empty() && PointOf(entry.second.events.front()) < upto;
+  });
+  if (!std::exchange(begun_, true) || ready || loop_->Now() - asked_at_ >= progress_)
+    return Tell(upto);
+  AskGroups();
+}
+
+void WatchReader::StartNow() {
+  for (const auto& [group, part] : parts_) told_ = std::max(told_, part.upto);
+  // Otherwise a group whose clock lags could give a later write a timestamp before the start.
+  std::vector<std::pair<GroupId, RequestItem>> requests;
   for (auto& [group, part] : parts_) {
+    if (std::exchange(part.upto, told_) == told_) continue;
+    v1::ChangesRequest& request =
+        *requests.emplace_back(group, RequestItem()).second.mutable_changes();
+    request = RequestFor(part.key);
+    request.clear_from();
+    request.set_reach(told_.resolved().value());
+  }
+  clocks_behind_ = requests.size();
+  if (requests.empty()) return GoOn();
+  uint64_t round = ++round_;
+  for (auto& [group, item] : requests) {
+    dispatcher_->Execute(std::move(item),
+                         [self = shared_from_this(), id = group, round](const auto& answer) {
+                           if (self->round_ == round) self->OnClockRaised(id, answer);
+                         });
+  }
+}
+
+void WatchReader::OnClockRaised(GroupId group, const ResponseItem& answer) {
+  absl::Status status = service::ErrorOf(answer);
+  if (!status.ok()) return StartOver(status);
+  if (answer.changes().shards() != parts_.at(group).shards)
+    return StartOver(absl::UnavailableError("shards of the range are moving"));
+  --clocks_behind_;
+  GoOn();
+}
+
+void WatchReader::AskGroups() {
+  ChangePoint slowest = ToldByAll();
+  Timestamp latest;
+  for (const auto& [group, part] : parts_) {
+    if (!part.events.empty()) latest = std::max(latest, PointOf(part.events.back()).at);
+  }
+  for (auto& [group, part] : parts_) {
+    if (part.bytes >= budgets_.read_ahead_bytes_max && part.upto > slowest) continue;
     Timestamp reach = part.upto.at <= latest ? latest : Timestamp();
-    if (part.asked == 0 || reach > part.reach) Ask(group, &part, reach);
+    // A request that has a `reach` is never replaced: a busy group would raise it faster than a
+    // slow group responds.
+    if (part.asked == 0 || (reach && !part.reach)) Ask(group, &part, reach);
     if (page_ == nullptr || !covered_) return;  // it was answered at once
   }
 }
@@ -163,7 +215,8 @@ void WatchReader::Ask(GroupId group, Part* part, Timestamp reach) {
   request.set_reach(reach.value());
   request.set_shards(part->shards);
   request.set_watch_id(watch_);
-  Duration left = std::max<Duration>(progress_ - (loop_->Now() - asked_at_), milliseconds(1));
+  Duration left =
+      std::clamp<Duration>(progress_ - (loop_->Now() - asked_at_), milliseconds(1), kPollWaitMax);
   request.set_wait_ms(
       static_cast<uint64_t>(std::chrono::duration_cast<milliseconds>(left).count()) + 1);
   dispatcher_->Execute(std::move(item), [self = shared_from_this(), group,
@@ -182,8 +235,11 @@ void WatchReader::OnAnswer(GroupId group, uint64_t number, ResponseItem answer) 
   v1::ChangesResponse& changes = *answer.mutable_changes();
   bool same = changes.shards() == part.shards && GroupId(changes.header().group_id()) == group;
   if (!same) return StartOver(absl::UnavailableError("shards of the range are moving"));
-  going_since_ = loop_->Now();
-  for (v1::WatchEvent& event : *changes.mutable_events()) part.events.emplace_back().Swap(&event);
+  failing_since_.reset();
+  for (v1::WatchEvent& event : *changes.mutable_events()) {
+    part.bytes += BytesOf(event);
+    part.events.emplace_back().Swap(&event);
+  }
   part.upto = {Timestamp(changes.upto()), changes.upto_key()};
   GoOn();
 }
@@ -192,12 +248,20 @@ void WatchReader::StartOver(const absl::Status& why) {
   KVD_FAULT_POINT(kWatchStartsOver);
   parts_.clear();
   covered_ = false;
+  clocks_behind_ = 0;
   ++round_;
+  if (!begun_) told_ = StartOf(request_);
   if (absl::IsInvalidArgument(why)) {
     return Finish(absl::UnavailableError(
         "a store that runs an earlier version can't tell of changes: finish the upgrade first"));
   }
-  if (!MayPass(why) || loop_->Now() - going_since_ >= kPatience) return Finish(why);
+  if (!MayPass(why)) return Finish(why);
+  if (!failing_since_) failing_since_ = loop_->Now();
+  if (loop_->Now() - *failing_since_ >= kPatience) {
+    // Clients resume after UNAVAILABLE.
+    bool lost = absl::IsCancelled(why) || absl::IsUnknown(why);
+    return Finish(lost ? absl::UnavailableError(why.message()) : why);
+  }
   again_ = loop_->After(kAgainAfter, [self = shared_from_this()] {
     // Not from within its own timer.
     self->loop_->Post([self] {
@@ -232,13 +296,14 @@ std::optional<ChangePoint> WatchReader::TakeTimestamp(Timestamp at, const Change
     v1::WatchEvent& event = next->events.front();
     if (bytes != 0 && bytes + BytesOf(event) > bytes_max) return PointOf(event);
     bytes += BytesOf(event);
+    next->bytes -= BytesOf(event);
     page->Add()->Swap(&event);
     next->events.pop_front();
   }
 }
 
 void WatchReader::Tell(const ChangePoint& upto) {
-  size_t bytes_max = request_.page_bytes() == 0 ? kScanPageBytesDefault : request_.page_bytes();
+  size_t bytes_max = request_.page_bytes() == 0 ? budgets_.message_bytes : request_.page_bytes();
   v1::WatchResponse page;
   ChangePoint end = upto;
   size_t bytes = 0;

@@ -40,6 +40,7 @@ class WatchReader : public std::enable_shared_from_this<WatchReader> {
     uint64_t shards = 0;
     ChangePoint upto;
     std::deque<v1::WatchEvent> events;  // below `upto`, not passed on
+    size_t bytes = 0;                   // of `events`
     uint64_t asked = 0;                 // number of the request that is under way; 0: none
     Timestamp reach;                    // of that request
   };
@@ -51,10 +52,18 @@ class WatchReader : public std::enable_shared_from_this<WatchReader> {
   // Asks whichever group has the key what it serves.
   void Discover(const std::string& key);
   void OnDiscovered(const std::string& key, const service::ResponseItem& answer);
+  // Starts a watch "from now" at the highest clock of its groups, and raises the other clocks to
+  // it.
+  void StartNow();
+  void OnClockRaised(GroupId group, const service::ResponseItem& answer);
+  // Requests more changes from the groups that the next message may depend on.
+  void AskGroups();
   void Ask(GroupId group, Part* part, Timestamp reach);
   void OnAnswer(GroupId group, uint64_t number, service::ResponseItem answer);
   v1::ChangesRequest RequestFor(const std::string& key) const;
   ChangePoint ToldByAll() const;
+  // ToldByAll(), or the start of its timestamp if that one is incomplete and may fit in a message.
+  ChangePoint Deliverable() const;
   // Passes on what comes before `upto`, as much as a message takes.
   void Tell(const ChangePoint& upto);
   // Moves changes of the timestamp to the message, by key, those before `upto`. If it is full then:
@@ -68,17 +77,19 @@ class WatchReader : public std::enable_shared_from_this<WatchReader> {
   Loop* const loop_;
   service::Dispatcher* const dispatcher_;
   const v1::WatchRequest request_;
+  const WatchBudgets budgets_;
   const KeyRange range_;
   const uint64_t watch_;
   const Duration progress_;
   ChangePoint told_;    // the client has everything before
   bool begun_ = false;  // and the client was told
   Page page_;
-  MonotonicTime asked_at_ = kLongAgo;  // when the client was ready for the next message
-  MonotonicTime going_since_;          // since then some group has answered, now and then
+  MonotonicTime asked_at_ = kLongAgo;           // when the client was ready for the next message
+  std::optional<MonotonicTime> failing_since_;  // the first error since the last response
   std::map<GroupId, Part> parts_;
-  uint64_t round_ = 0;    // of discovery
-  bool covered_ = false;  // the parts have all of the range
+  uint64_t round_ = 0;        // of discovery
+  bool covered_ = false;      // the parts have all of the range
+  size_t clocks_behind_ = 0;  // groups whose clocks StartNow is raising
   uint64_t next_number_ = 1;
   std::unique_ptr<Timer> again_;
 };

@@ -18,16 +18,25 @@ TEST(HistoryScan, GivesEveryChangeOnceAndInOrderHoweverFewAtATime) {
     if (KeyRange{"k1", "k5"}.Contains(key)) written.push_back({replica.now(), key});
   }
   ChangeFilter everything{v1::WatchRequest()};
-  for (size_t bytes : {1, 100, 1'000'000}) {
+  // A key has about ten versions, so small steps end within a key.
+  for (auto [bytes, step] : {std::pair<size_t, size_t>{1, 1'000},
+                             {100, 3},
+                             {1'000'000, 1},
+                             {1'000'000, 7},
+                             {1'000'000, 1'000}}) {
+    WatchBudgets budgets;
+    budgets.step_versions_max = step;
     std::vector<ChangePoint> told;
     ChangePoint from = ChangePoint::After(begun);
     while (from < ChangePoint::After(replica.now())) {
       HistoryScan scan({"k1", "k5"}, from, replica.now(), bytes);
-      for (bool more = true; more;) {
-        auto step = scan.Step(*replica.group, everything);
-        ASSERT_TRUE(step.ok()) << step.status();
-        more = *step;
+      size_t steps = 0;
+      for (; !scan.done(); ++steps) {
+        absl::Status read = scan.Step(*replica.group, everything, budgets);
+        ASSERT_TRUE(read.ok()) << read;
       }
+      EXPECT_GE(steps * step, scan.found().size());
+      if (step == 7) scan.Limit(500);
       told.insert(told.end(), scan.found().begin(), scan.found().end());
       ASSERT_GT(scan.end(), from);
       from = scan.end();
