@@ -73,6 +73,7 @@ void Session::Send(uint64_t id) {
       writer->set_sequence(next_sequence_++);
       // Above every write this client knows of, and below whatever this one will become.
       writer->set_token(token_.value());
+      for (const auto& sent : std::exchange(on_next_write_, {})) sent(token_);
     }
     writer->set_attempt(call.attempt);
   }

@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -66,6 +67,11 @@ class Session {
   void NoteLeader(const std::string& address);
   // `fresh`: it is at or above the group's clock when the call was made.
   void NoteToken(Timestamp token, bool fresh);
+  // Calls `sent` once, when the next write is first sent. The versions of that write and of all
+  // later ones are above the token passed.
+  void OnNextWrite(std::function<void(Timestamp)> sent) {
+    on_next_write_.push_back(std::move(sent));
+  }
   // Where the keys are, as far as this client was told.
   const RangeCache& ranges() const { return ranges_; }
   void NoteLocated(const v1::LocateResponse& located);
@@ -118,6 +124,7 @@ class Session {
   // The reads that fetch a token, by the group they are sent to; 0: the group is not known.
   std::map<GroupId, uint64_t> token_fetches_;
   std::vector<uint64_t> wait_for_token_;  // writes
+  std::vector<std::function<void(Timestamp)>> on_next_write_;
   std::string leader_;
   RangeCache ranges_;
   bool locating_ = false;

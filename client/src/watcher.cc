@@ -4,6 +4,7 @@
 
 #include "client/network/grpc_network.h"
 #include "client/src/client_impl.h"
+#include "proto/change_point.h"
 #include "proto/crc32c.h"
 #include "proto/error.h"
 
@@ -17,6 +18,9 @@ constexpr std::chrono::milliseconds kProgress(2'000);
 constexpr std::chrono::seconds kQuietMax(10);
 // Of one look for a store that answers: then it is seen whether the watch is still wanted.
 constexpr std::chrono::seconds kSearchMax(3);
+// The time for a stream's first message doubles after each timeout: it needs every group's leader.
+constexpr std::chrono::milliseconds kOpenTimeMin(1'000);
+constexpr std::chrono::milliseconds kOpenTimeMax(8'000);
 constexpr std::chrono::milliseconds kPause(50);
 // Messages that wait to be taken: then no more are read, and the store waits too.
 constexpr size_t kGivenMax = 4;
@@ -36,6 +40,12 @@ v1::WatchRequest RequestOf(const ClientOptions& client, const WatchOptions& opti
   return request;
 }
 
+// gRPC reports a broken connection as UNAVAILABLE, CANCELLED or UNKNOWN, depending on the moment.
+bool MayResume(const absl::Status& status) {
+  return IsPassing(status) || absl::IsResourceExhausted(status) || absl::IsCancelled(status) ||
+         absl::IsUnknown(status);
+}
+
 absl::Status CheckValue(const std::string& key, const v1::Version& version) {
   if (ValueChecksum(key, version.value()) == version.crc32c()) return absl::OkStatus();
   return CorruptionError("the value received does not match its checksum", key);
@@ -48,7 +58,55 @@ WatchFeed::WatchFeed(const ClientOptions& client, const Security& security,
     : seen_(std::move(seen)),
       stores_(client.addresses, kSearchMax, security),
       finder_(&stores_, client.cluster_id),
-      request_(RequestOf(client, options)) {}
+      request_(RequestOf(client, options)),
+      open_time_(kOpenTimeMin) {
+  // Next may time out before any store has responded.
+  told_.resume = options.resume;
+  if (options.resume.empty() && options.after != 0)
+    told_.resume = watch::Encode(watch::ChangePoint::After(Timestamp(options.after)));
+}
+
+Timestamp WatchFeed::StartNow(std::chrono::milliseconds wait) {
+  AnyStore::Time end = steady_clock::now() + AtMostTimeMax(wait);
+  while (steady_clock::now() < end) {
+    std::unique_ptr<Stream> stream;
+    v1::WatchResponse first;
+    absl::Status status = Open(end, &stream, &first);
+    if (status.ok()) {
+      // The first message has no events. Run opens its own stream at this position.
+      request_.set_resume(first.resume());
+      told_.resume = first.resume();
+      told_.resolved = first.resolved();
+      return Timestamp(first.resolved());
+    }
+    if (!MayResume(status)) break;
+    std::this_thread::sleep_for(kPause);
+  }
+  return {};
+}
+
+absl::Status WatchFeed::Open(AnyStore::Time end, std::unique_ptr<Stream>* stream,
+                             v1::WatchResponse* message) {
+  bool late = false;
+  absl::Status status = stores_.Try(
+      [&](const auto& channel, AnyStore::Time until) {
+        v1::Kv::Stub stub(channel);
+        grpc::Status first = ReadFirst<v1::WatchResponse>(
+            [&](auto* context, auto* queue) {
+              return stub.PrepareAsyncWatch(context, request_, queue);
+            },
+            until, stream, message);
+        late = late || first.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED;
+        return first;
+      },
+      std::min(end, std::max(stores_.Deadline(), steady_clock::now() + open_time_)),
+      {.takes = open_time_});
+  if (status.ok()) return status;
+  if (late) open_time_ = std::min(2 * open_time_, kOpenTimeMax);
+  // The time may have run out before every store was tried.
+  stores_.Skip();
+  return status;
+}
 
 void WatchFeed::End() {
   {
@@ -69,19 +127,15 @@ void WatchFeed::Run() {
     (void)finder_.Find();
     std::unique_ptr<Stream> stream;
     v1::WatchResponse message;
-    absl::Status status = stores_.Try(
-        [&](const auto& channel, AnyStore::Time until) {
-          v1::Kv::Stub stub(channel);
-          return ReadFirst<v1::WatchResponse>(
-              [&](auto* context, auto* queue) {
-                return stub.PrepareAsyncWatch(context, request_, queue);
-              },
-              until, &stream, &message);
-        },
-        stores_.Deadline());
+    absl::Status status = Open(AnyStore::Time::max(), &stream, &message);
+    bool from_now = request_.after() == 0 && request_.resume().empty();
+    if (uint64_t start = start_max_; from_now && start != 0 && start < message.resolved()) {
+      request_.set_after(start);
+      continue;
+    }
     if (status.ok()) status = ReadAll(stream.release(), &message);
     // While no store answers, the watch waits for one.
-    if (!status.ok() && !IsPassing(status) && !absl::IsResourceExhausted(status)) {
+    if (!status.ok() && !MayResume(status)) {
       Give(status);
       return;
     }
@@ -113,7 +167,7 @@ absl::Status WatchFeed::ReadAll(Stream* stream, v1::WatchResponse* message) {
   if (status.ok()) status = FromGrpc(stream->Finish());
   // One that ends without a word is left as well.
   if (status.ok()) status = absl::UnavailableError("the store ended the watch");
-  if (absl::IsUnavailable(status)) stores_.Skip();
+  if (MayResume(status)) stores_.Skip();
   return status;
 }
 
@@ -196,8 +250,19 @@ absl::StatusOr<Changes> WatcherImpl::Next(std::chrono::milliseconds wait) {
 }
 
 std::unique_ptr<Watcher> ClientImpl::Watch(const WatchOptions& options, Watcher::Seen seen) {
-  return std::make_unique<WatcherImpl>(
-      std::make_shared<WatchFeed>(options_, security_, options, std::move(seen)));
+  auto feed = std::make_shared<WatchFeed>(options_, security_, options, std::move(seen));
+  if (options.after == 0 && options.resume.empty() && !thread_->process().forked()) {
+    Timestamp start = feed->StartNow(options_.deadline);
+    // This task runs before every write that is submitted after Watch has returned.
+    thread_->Post([session = thread_->session(), start, weak = std::weak_ptr<WatchFeed>(feed)] {
+      // Stores of earlier versions do not raise their groups' clocks to the start. The token does.
+      if (start) return session->NoteToken(start, /*fresh=*/false);
+      session->OnNextWrite([weak](Timestamp token) {
+        if (auto unstarted = weak.lock()) unstarted->StartNoLaterThan(token);
+      });
+    });
+  }
+  return std::make_unique<WatcherImpl>(std::move(feed));
 }
 
 }  // namespace kvd::client

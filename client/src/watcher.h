@@ -1,6 +1,9 @@
 // A watch at whichever store answers, on a thread of its own.
 #pragma once
 
+#include <algorithm>
+#include <atomic>
+#include <chrono>
 #include <condition_variable>
 #include <deque>
 #include <memory>
@@ -21,6 +24,13 @@ class WatchFeed {
   WatchFeed(const ClientOptions& client, const Security& security, const WatchOptions& options,
             Watcher::Seen seen);
 
+  // Fixes the start of a watch "from now" and returns its timestamp. Returns 0 if no store responds
+  // within `wait`, or if the watch is refused, which Run then reports. Requires: Run has not begun.
+  Timestamp StartNow(std::chrono::milliseconds wait);
+  // After StartNow has returned 0: the client is sending a write whose version will be above
+  // `token`, so the watch must not start later than that. Thread-safe.
+  void StartNoLaterThan(Timestamp token) { start_max_ = std::max<uint64_t>(token.value(), 1); }
+
   // The thread's work: until the watch is ended, or an error is final.
   void Run();
   // Thread-safe.
@@ -31,6 +41,9 @@ class WatchFeed {
  private:
   using Stream = MessageStream<v1::WatchResponse>;
 
+  // Opens a stream at any store and reads its first message, no later than `end`.
+  absl::Status Open(AnyStore::Time end, std::unique_ptr<Stream>* stream,
+                    v1::WatchResponse* message);
   // Until the stream ends, or an error that is final.
   absl::Status ReadAll(Stream* stream, v1::WatchResponse* message);
   absl::StatusOr<Changes> Take(v1::WatchResponse* message);
@@ -42,6 +55,8 @@ class WatchFeed {
   AnyStore stores_;
   StoreFinder finder_;
   v1::WatchRequest request_;
+  std::chrono::milliseconds open_time_;  // that a store has for its first message
+  std::atomic<uint64_t> start_max_{0};   // see StartNoLaterThan; 0: no limit
 
   std::mutex mutex_;
   std::condition_variable changed_;

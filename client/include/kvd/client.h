@@ -253,6 +253,9 @@ class Client {
   //     for (const kvd::Change& change : next->changes) Use(change);
   //   }
   //
+  // A watch from now on covers everything that this client writes after the call. For that, the
+  // call waits for a store, at most ClientOptions::deadline.
+  //
   // With `seen` a thread of the watcher's calls that with each answer instead, until it is
   // destroyed; an error is the last one. A class derived from Client need not have it: null.
   virtual std::unique_ptr<Watcher> Watch(const WatchOptions& /*options*/,

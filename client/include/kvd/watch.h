@@ -41,7 +41,9 @@ struct Changes {
   // is more than 4 MiB.
   std::vector<Change> changes;
   uint64_t resolved = 0;  // everything up to this timestamp has been told
-  std::string resume;     // for WatchOptions, to go on behind this
+  // For WatchOptions, to continue after these changes. Empty only while a watch "from now" has not
+  // reached any store.
+  std::string resume;
 };
 
 // One watch. It goes on at other stores by itself, without a gap and without telling anything
