@@ -1,9 +1,11 @@
 #include "client/kvctl/change_files.h"
 
 #include <fcntl.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <filesystem>
 #include <fstream>
 #include <utility>
@@ -30,10 +32,12 @@ ChangeFiles::ChangeFiles(ChangeFiles&& other) noexcept
       resume_(std::move(other.resume_)),
       number_(other.number_),
       length_(other.length_),
-      file_(std::exchange(other.file_, -1)) {}
+      file_(std::exchange(other.file_, -1)),
+      lock_(std::exchange(other.lock_, -1)) {}
 
 ChangeFiles::~ChangeFiles() {
   if (file_ >= 0) close(file_);
+  if (lock_ >= 0) close(lock_);
 }
 
 std::string ChangeFiles::FileName() const {
@@ -47,17 +51,32 @@ absl::StatusOr<ChangeFiles> ChangeFiles::Open(const std::string& directory,
   if (error)
     return absl::UnavailableError(absl::StrCat(directory, " can't be made: ", error.message()));
   ChangeFiles files(directory, range, file_bytes);
-  absl::Status loaded = files.Load();
+  absl::Status loaded = files.Lock();
+  if (loaded.ok()) loaded = files.Load();
   if (loaded.ok()) loaded = files.OpenFile();
   if (!loaded.ok()) return loaded;
   return files;
+}
+
+absl::Status ChangeFiles::Lock() {
+  std::string name = directory_ + "/LOCK";
+  lock_ = open(name.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
+  if (lock_ < 0) return FileError(name);
+  if (flock(lock_, LOCK_EX | LOCK_NB) == 0) return absl::OkStatus();
+  if (errno != EWOULDBLOCK) return FileError(name);
+  return absl::FailedPreconditionError(
+      absl::StrCat(directory_, " is in use by another kvctl changes"));
 }
 
 // A line each: the file's number, its length, where to watch on, the range.
 absl::Status ChangeFiles::Load() {
   std::ifstream in(directory_ + "/" + kCheckpoint);
   if (!in) {
-    if (!std::filesystem::exists(FileName())) return absl::OkStatus();
+    // A first run that never reached a store leaves an empty file.
+    std::error_code missing;
+    if (std::filesystem::file_size(FileName(), missing) == 0 ||
+        missing == std::errc::no_such_file_or_directory)
+      return absl::OkStatus();
     return absl::FailedPreconditionError(
         absl::StrCat(directory_, " has changes, but no ", kCheckpoint, ": use another directory"));
   }
@@ -92,6 +111,7 @@ absl::Status ChangeFiles::NoteCheckpoint() const {
 }
 
 absl::Status ChangeFiles::Append(std::string_view lines, const std::string& resume) {
+  if (lines.empty() && resume == resume_) return absl::OkStatus();
   if (!lines.empty() && length_ >= file_bytes_) {
     close(std::exchange(file_, -1));
     ++number_;

@@ -13,8 +13,8 @@ namespace kvd::kvctl {
 
 class ChangeFiles {
  public:
-  // Goes on with what is in the directory, which is made if it is not there. FAILED_PRECONDITION if
-  // it is of another range.
+  // Opens or creates the directory, and locks it until this object is destroyed.
+  // FAILED_PRECONDITION if it holds another range, or if another process has locked it.
   static absl::StatusOr<ChangeFiles> Open(const std::string& directory, const std::string& range,
                                           uint64_t file_bytes);
   ChangeFiles(ChangeFiles&& other) noexcept;
@@ -30,6 +30,7 @@ class ChangeFiles {
   ChangeFiles(std::string directory, std::string range, uint64_t file_bytes)
       : directory_(std::move(directory)), range_(std::move(range)), file_bytes_(file_bytes) {}
   std::string FileName() const;
+  absl::Status Lock();
   absl::Status Load();
   absl::Status OpenFile();
   absl::Status NoteCheckpoint() const;
@@ -41,6 +42,7 @@ class ChangeFiles {
   uint64_t number_ = 1;
   uint64_t length_ = 0;  // of the file
   int file_ = -1;
+  int lock_ = -1;
 };
 
 }  // namespace kvd::kvctl

@@ -1,28 +1,44 @@
 // watch, changes.
+#include <chrono>
+#include <memory>
+#include <string>
+#include <utility>
+
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/kvctl/change_files.h"
 #include "client/kvctl/format.h"
 #include "client/kvctl/kv_commands.h"
+#include "client/src/time_max.h"
 #include "proto/key_range.h"
 
 namespace kvd::kvctl {
 namespace {
 
-// The first answer, which says that the watch has begun. Later ones may take for ever.
-Changes Begin(const Context& context, Watcher* watcher) {
-  Changes first = OrFail(watcher->Next(std::chrono::milliseconds(context.timeout_ms)));
-  if (first.resolved == 0)
-    throw Failure{absl::DeadlineExceededError(
-        absl::StrCat("no store has answered within ", context.timeout_ms, " ms at ",
-                     absl::StrJoin(context.addresses, ", "), ": is one running there?"))};
-  return first;
+// How often the position of an idle watch is printed or saved.
+constexpr std::chrono::seconds kPositionInterval(2);
+// The checkpoint of a feed whose snapshot is incomplete. It is not a valid resume token.
+constexpr char kResyncing[] = "resync";
+
+// Starts a watch and returns its first response. Only that one has a timeout.
+absl::StatusOr<Changes> StartWatch(Context& context, const WatchOptions& options,
+                                   std::unique_ptr<Watcher>* watcher) {
+  using std::chrono::milliseconds;
+  auto end =
+      std::chrono::steady_clock::now() + client::AtMostTimeMax(milliseconds(context.timeout_ms));
+  *watcher = OrFail(context.client())->Watch(options);
+  auto first =
+      (*watcher)->Next(std::chrono::ceil<milliseconds>(end - std::chrono::steady_clock::now()));
+  if (!first.ok() || first->resolved != 0) return first;
+  return absl::DeadlineExceededError(
+      absl::StrCat("no store has answered within ", context.timeout_ms, " ms at ",
+                   absl::StrJoin(context.addresses, ", "), ": is one running there?"));
 }
 
 struct WatchArgs {
   std::string prefix, start, end, only, value_matches;
   uint64_t after = 0, limit = 0;
-  bool previous = false, keys_only = false;
+  bool previous = false, keys_only = false, progress = false;
 };
 
 std::string JsonOf(const Change& change, bool keys_only) {
@@ -53,9 +69,10 @@ void RunWatch(Context& context, const WatchArgs& args) {
   options.value_matches = args.value_matches;
   if (args.only == "puts") options.only = WatchOptions::Only::kPuts;
   if (args.only == "deletes") options.only = WatchOptions::Only::kDeletes;
-  auto watcher = OrFail(context.client())->Watch(options);
-  uint64_t shown = 0;
-  for (Changes next = Begin(context, watcher.get());; next = OrFail(watcher->Next())) {
+  std::unique_ptr<Watcher> watcher;
+  uint64_t shown = 0, resolved = 0;
+  for (Changes next = OrFail(StartWatch(context, options, &watcher));;
+       next = OrFail(watcher->Next(kPositionInterval))) {
     for (const Change& change : next.changes) {
       if (context.json()) {
         std::cout << JsonOf(change, args.keys_only);
@@ -64,6 +81,11 @@ void RunWatch(Context& context, const WatchArgs& args) {
       }
       if (++shown == args.limit) return;
     }
+    if (args.progress && next.resolved > resolved) {
+      resolved = next.resolved;
+      std::cout << (context.json() ? absl::StrCat("{", JsonNumber("resolved", resolved), "}\n")
+                                   : absl::StrCat("resolved\t", resolved, "\n"));
+    }
     std::cout.flush();
   }
 }
@@ -71,8 +93,54 @@ void RunWatch(Context& context, const WatchArgs& args) {
 struct ChangesArgs {
   std::string prefix, directory;
   uint64_t after = 0, file_mib = 64, limit = 0;
-  bool previous = false;
+  bool previous = false, resync = false;
 };
+
+void AppendOrFail(ChangeFiles* files, const std::string& lines, const std::string& resume) {
+  absl::Status appended = files->Append(lines, resume);
+  if (!appended.ok()) throw Failure{appended, kFileFailed};
+}
+
+// Writes all keys of the range between two marker lines, and returns the snapshot's timestamp.
+uint64_t WriteSnapshot(Context& context, const WatchOptions& range, ChangeFiles* files) {
+  constexpr size_t kChunkBytes = size_t{1} << 20;
+  ScanOptions options;
+  options.start = range.start;
+  options.end = range.end;
+  auto scanner = OrFail(context.client())->Scan(options);
+  bool more = scanner->Next();
+  auto marker = [&](const char* name) {
+    return absl::StrCat("{\"snapshot\": \"", name, "\", ",
+                        JsonNumber("version", scanner->timestamp()), "}\n");
+  };
+  std::string lines = marker("begin");
+  for (; more; more = scanner->Next()) {
+    Change row;
+    row.key = scanner->key();
+    row.value = scanner->value().bytes;
+    row.version = scanner->value().version;
+    lines += JsonOf(row, /*keys_only=*/false);
+    if (lines.size() >= kChunkBytes) AppendOrFail(files, std::exchange(lines, {}), kResyncing);
+  }
+  if (!scanner->status().ok()) throw Failure{scanner->status()};
+  AppendOrFail(files, lines + marker("end"), kResyncing);
+  return scanner->timestamp();
+}
+
+// Appends changes until `*written` reaches the limit, or the watch fails.
+absl::Status FollowChanges(Context& context, const ChangesArgs& args, const WatchOptions& options,
+                           ChangeFiles* files, uint64_t* written) {
+  std::unique_ptr<Watcher> watcher;
+  auto next = StartWatch(context, options, &watcher);
+  for (; next.ok(); next = watcher->Next(kPositionInterval)) {
+    std::string lines;
+    for (const Change& change : next->changes) lines += JsonOf(change, /*keys_only=*/false);
+    AppendOrFail(files, lines, next->resume);
+    *written += next->changes.size();
+    if (args.limit != 0 && *written >= args.limit) break;
+  }
+  return next.status();
+}
 
 void RunChanges(Context& context, const ChangesArgs& args) {
   std::string prefix = OrFail(context.Bytes(args.prefix));
@@ -84,15 +152,20 @@ void RunChanges(Context& context, const ChangesArgs& args) {
   options.previous = args.previous;
   options.resume = files.resume();
   if (options.resume.empty()) options.after = args.after;
-  auto watcher = OrFail(context.client())->Watch(options);
-  Changes next = Begin(context, watcher.get());
-  for (uint64_t written = 0;; next = OrFail(watcher->Next(std::chrono::seconds(60)))) {
-    std::string lines;
-    for (const Change& change : next.changes) lines += JsonOf(change, /*keys_only=*/false);
-    absl::Status appended = files.Append(lines, next.resume);
-    if (!appended.ok()) throw Failure{appended, kFileFailed};
-    written += next.changes.size();
-    if (args.limit != 0 && written >= args.limit) return;
+  uint64_t written = 0;
+  for (bool behind = options.resume == kResyncing;; behind = true) {
+    if (behind) {
+      options.resume.clear();
+      options.after = WriteSnapshot(context, options, &files);
+    }
+    absl::Status status = FollowChanges(context, args, options, &files, &written);
+    if (status.ok()) return;
+    if (!absl::IsOutOfRange(status)) throw Failure{status};
+    if (args.resync) continue;
+    throw Failure{absl::OutOfRangeError(absl::StrCat(
+        "the feed in ", args.directory,
+        " needs changes that the cluster no longer keeps (kvd --retention-s): add --resync to "
+        "continue from a snapshot of the keys"))};
   }
 }
 
@@ -111,10 +184,17 @@ void AddChangesCommand(CLI::App& app, Context& context) {
       ->check(CLI::Range(1, 1 << 20));
   command->add_option("--limit", args->limit, "End after this many changes or more; 0: go on");
   command->add_flag("--previous", args->previous, "What each key was before, too");
+  command->add_flag("--resync", args->resync,
+                    "If the feed is behind the retained history, continue from a snapshot");
   command->footer(
       "DIRECTORY/changes-00000001.jsonl and so on have a change a line, as watch -o json prints\n"
       "them, each once and in order. CHECKPOINT says how far they are: run the command again\n"
-      "after a crash, and it goes on there. What lies behind that in the last file is not final.");
+      "after a crash, and it goes on there. What lies behind that in the last file is not final.\n"
+      "\n"
+      "With --resync, a snapshot replaces the lost changes: a line {\"snapshot\": \"begin\", "
+      "...},\n"
+      "a line for each key, and {\"snapshot\": \"end\", ...}. At \"begin\", a consumer discards\n"
+      "the keys that it has. An interrupted snapshot starts again with another \"begin\".");
   command->callback([&context, args] { RunChanges(context, *args); });
 }
 
@@ -134,6 +214,9 @@ void AddWatchCommand(CLI::App& app, Context& context) {
                       "Only puts whose value this regular expression (RE2) finds");
   command->add_flag("--previous", args->previous, "With --output json: what the key was before");
   command->add_flag("--keys-only", args->keys_only, "Without values");
+  command->add_flag("--progress", args->progress,
+                    "Also print the timestamp up to which the output is complete; the first such "
+                    "line shows that the watch has started");
   command->callback([&context, args] { RunWatch(context, *args); });
 }
 
