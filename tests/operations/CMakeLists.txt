@@ -11,3 +11,7 @@ foreach(TEST backup_history restore)
   set_tests_properties(${TEST}_test PROPERTIES TIMEOUT 600 LABELS "cluster;grpc"
     ENVIRONMENT "KVD_BIN=${CMAKE_BINARY_DIR}/bin;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/released")
 endforeach()
+add_test(NAME watch_history_test COMMAND /usr/bin/python3 -B -m unittest -v watch_history_test
+  WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+set_tests_properties(watch_history_test PROPERTIES TIMEOUT 600 LABELS "cluster;grpc"
+  ENVIRONMENT "KVD_BIN=${CMAKE_BINARY_DIR}/bin;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/released")
