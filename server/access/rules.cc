@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "proto/error.h"
+#include "proto/table_descriptor.h"
 #include "proto/user_names.h"
 #include "server/access/secrets.h"
 
@@ -57,6 +58,38 @@ Rights::Rights(const v1::User& user, const std::map<std::string, const v1::Role*
 }
 
 bool Rights::Allows(const Use& use) const {
+  bool may_have_descriptors =
+      use.shape != Use::Shape::kKey || use.start.starts_with(kDescriptorPrefix);
+  if (use.right == Right::kJob || !may_have_descriptors) return IsGranted(use);
+  return AllowsDescriptors(use);
+}
+
+// The permission to read a row includes its descriptor. Changing a descriptor needs the permission
+// to write its whole prefix, whatever is granted on the descriptor's own key.
+bool Rights::AllowsDescriptors(const Use& use) const {
+  if (use.shape == Use::Shape::kKey) {
+    std::string_view prefix = use.start.substr(kDescriptorPrefix.size());
+    if (use.right == Right::kWrite) return IsGranted({use.right, Use::Shape::kPrefix, prefix});
+    const std::vector<KeyRange>& readable = ranges_[static_cast<size_t>(Right::kRead)];
+    KeyRange rows = PrefixRange(std::string(prefix));
+    return IsGranted(use) || std::any_of(readable.begin(), readable.end(),
+                                         [&rows](const KeyRange& r) { return r.Overlaps(rows); });
+  }
+  KeyRange keys{std::string(use.start), std::string(use.end)};
+  if (use.shape == Use::Shape::kPrefix) keys.end = PrefixEnd(keys.start);
+  KeyRange all = DescriptorKeys({});
+  if (keys.Empty() || !keys.Overlaps(all)) return IsGranted(use);
+  auto prefix_of = [](std::string_view bound) {
+    return bound.starts_with(kDescriptorPrefix) ? bound.substr(kDescriptorPrefix.size())
+                                                : std::string_view();
+  };
+  bool by_rows =
+      IsGranted({use.right, Use::Shape::kRange, prefix_of(keys.start), prefix_of(keys.end)});
+  if (use.right == Right::kRead) return IsGranted(use) || (by_rows && all.Contains(keys));
+  return by_rows && (all.Contains(keys) || IsGranted(use));
+}
+
+bool Rights::IsGranted(const Use& use) const {
   const std::vector<KeyRange>& ranges = ranges_[static_cast<size_t>(use.right)];
   auto after = std::upper_bound(
       ranges.begin(), ranges.end(), use.start,

@@ -35,6 +35,9 @@ class Rights {
 
  private:
   bool Allows(const Use& use) const;
+  // By the grants alone, without the rules for table descriptors.
+  bool IsGranted(const Use& use) const;
+  bool AllowsDescriptors(const Use& use) const;
 
   const std::string name_;
   const std::string password_hash_;
