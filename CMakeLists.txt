@@ -199,7 +199,7 @@ endif()
 
 # Code in which requests and records spend little or no time.
 foreach(COLD kvd_server kvd_services kvd_node kvd_shardctrler kvd_health kvd_data_directory kvd_job_messages kvd_cluster_client kvd_store_calls
-        kvd_grpc kvd_tls kvd_query_syntax kvd_jobs kvd_job_runner kvd_worker_host kvd_backup kvd_kvctl_format)
+        kvd_grpc kvd_tls kvd_query_syntax kvd_tables kvd_jobs kvd_job_tables kvd_job_runner kvd_worker_host kvd_backup kvd_kvctl_format)
   target_compile_options(${COLD} PRIVATE ${KVD_BUILD_FAST})
 endforeach()
 # All other code has -O2, but for the inner loops of jobs. With -fPIC alone, gcc inlines no function that has external

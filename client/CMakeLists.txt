@@ -31,20 +31,26 @@ target_include_directories(kvd_client PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/include
 target_link_libraries(kvd_client PUBLIC absl::status absl::statusor PRIVATE kvd_store_calls kvd_tls kvd_options)
 add_subdirectory(sdk)
 
+# Table descriptors during imports, exports and restores.
+kvd_library(kvd_tables
+  SRCS tables/descriptors.cc tables/table_import.cc tables/table_transfer.cc
+  HDRS tables/descriptors.h tables/table_import.h tables/table_transfer.h
+  DEPS kvd_client kvd_vocabulary)
+
 # Backups: their files, and how they are made and restored.
 kvd_library(kvd_backup
   SRCS backup/catalog.cc backup/cluster_records.cc backup/copy_rows.cc backup/create.cc backup/data_file.cc backup/etcd_leases.cc backup/restore.cc backup/source.cc
-       backup/contents.cc backup/file_lock.cc backup/history.cc
+       backup/contents.cc backup/file_lock.cc backup/history.cc backup/restore_tables.cc
   HDRS backup/bulk_writer.h backup/catalog.h backup/cluster_records.h backup/copy_rows.h backup/create.h backup/data_file.h backup/etcd_leases.h backup/restore.h backup/source.h
-       backup/contents.h backup/file_lock.h backup/history.h
-  DEPS kvd_client kvd_store_calls
+       backup/contents.h backup/file_lock.h backup/history.h backup/restore_tables.h
+  DEPS kvd_client kvd_store_calls kvd_tables
   PRIVATE_DEPS kvd_durable_file kvd_etcd_import absl::flat_hash_map absl::hash absl::time zstd)
 
 # Files as people have them, and how their records are stored.
 kvd_library(kvd_files
-  SRCS files/bytes.cc files/guess_table.cc files/json.cc files/layout.cc files/loader.cc files/paths.cc files/record_file.cc files/shape.cc files/unpack.cc
-  HDRS files/bytes.h files/json.h files/layout.h files/loader.h files/paths.h files/record_file.h files/seen_keys.h files/shape.h
-  DEPS kvd_client kvd_vocabulary absl::flat_hash_set xxhash
+  SRCS files/bytes.cc files/guess_table.cc files/json.cc files/loader.cc files/paths.cc files/record_file.cc files/shape.cc files/unpack.cc
+  HDRS files/bytes.h files/json.h files/loader.h files/paths.h files/record_file.h files/seen_keys.h files/shape.h
+  DEPS kvd_client kvd_tables kvd_vocabulary absl::flat_hash_set xxhash
   PRIVATE_DEPS lzma z zstd)
 
 add_subdirectory(etcd)

@@ -42,5 +42,6 @@ kvd_library(kvd_dataflow
   PRIVATE_DEPS kvd_file_cipher kvd_query_syntax absl::flat_hash_set absl::time absl::str_format ${KVD_LZ4} ${KVD_RE2} ${KVD_SIMDJSON})
 add_subdirectory(worker)
 add_subdirectory(coordinator)
+add_subdirectory(tables)
 add_subdirectory(messages)
 add_subdirectory(runner)

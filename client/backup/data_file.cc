@@ -179,6 +179,13 @@ absl::Status ReadOwnRows(const Link& link, const std::function<absl::Status(Row&
   });
 }
 
+absl::Status ReadRowsUnder(const Link& link, std::string_view prefix,
+                           const std::function<absl::Status(Row&)>& take) {
+  return ReadFramesWith(prefix, link, [&](Row& row) {
+    return row.key().starts_with(prefix) ? take(row) : absl::OkStatus();
+  });
+}
+
 absl::Status VerifyRows(const Link& link) {
   return ReadRows(link, [](Row&) { return absl::OkStatus(); });
 }

@@ -50,6 +50,9 @@ class DataWriter {
 absl::Status ReadRows(const Link& link, const std::function<absl::Status(Row&)>& take);
 // Likewise for the rows of the stores' own keys. Other frames are checked by their checksums alone.
 absl::Status ReadOwnRows(const Link& link, const std::function<absl::Status(Row&)>& take);
+// Likewise for the rows whose keys begin with `prefix`.
+absl::Status ReadRowsUnder(const Link& link, std::string_view prefix,
+                           const std::function<absl::Status(Row&)>& take);
 // Reads and checks all rows.
 absl::Status VerifyRows(const Link& link);
 

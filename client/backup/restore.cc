@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/backup/bulk_writer.h"
 #include "client/backup/data_file.h"
+#include "client/backup/restore_tables.h"
 #include "proto/budget.h"
 #include "proto/bytes.h"
 #include "proto/etcd_keyspace.h"
@@ -27,6 +28,7 @@ class Restoration {
     absl::Status status = ReadLeases(chain);
     if (status.ok() && NeedsEtcdApi(chain)) status = etcd_leases_->Check();
     if (status.ok() && !options_.replace) status = CheckRangeIsEmpty();
+    if (status.ok()) status = tables_.Plan(chain);
     // Every check belongs above this line, every change below it.
     if (status.ok() && options_.dry_run) return 0;
     if (status.ok()) status = MakeRoom();
@@ -35,6 +37,7 @@ class Restoration {
       if (status.ok()) status = ReadRows(link, [&](Row& row) { return Take(row, link.full()); });
     }
     if (status.ok()) status = WriteChanges();
+    if (status.ok()) status = tables_.Finish();
     if (status.ok()) status = WriteLeases();
     absl::StatusOr<uint64_t> etcd_ended = status.ok() ? etcd_leases_->Write() : status;
     if (etcd_ended.ok()) return ended_ + *etcd_ended;
@@ -73,9 +76,8 @@ class Restoration {
   }
 
   absl::Status MakeRoom() {
-    const KeyRange& range = options_.range;
-    if (!options_.replace) return absl::OkStatus();
-    absl::Status status = client_->DeleteRange(range.start, range.end).status();
+    absl::Status status = tables_.Begin();
+    if (status.ok() && options_.replace) status = tables_.DeleteRows();
     return status.ok() ? status : Incomplete(status);
   }
 
@@ -100,6 +102,7 @@ class Restoration {
       return absl::OkStatus();
     size_t bytes = row.key().size() + row.version().value().size();
     options_.progress(++rows_, bytes_ += bytes);
+    if (tables_.Handles(row.key())) return absl::OkStatus();
     leased_.erase(row.key());
     if (!attached_.empty() && attached_.contains({row.key(), row.version().version()})) {
       leased_[row.key()] = row.version();
@@ -168,6 +171,7 @@ class Restoration {
   EtcdLeases* const etcd_leases_;
   const std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
   BulkWriter writer_;
+  RestoredTables tables_{options_, client_};
   std::map<uint64_t, milliseconds> ttls_;                          // by lease
   std::map<std::pair<std::string, uint64_t>, uint64_t> attached_;  // lease by key and version
   std::map<std::string, v1::Version> leased_;                      // held back for WriteLeases

@@ -13,14 +13,7 @@
 namespace kvd::files {
 namespace {
 
-absl::StatusOr<bool> HasKeys(Client* client, const KeyRange& range) {
-  auto scanner = client->Scan({.start = range.start, .end = range.end, .limit = 1});
-  if (scanner->Next()) return true;
-  if (scanner->status().ok()) return false;
-  return scanner->status();
-}
-
-Layout LayoutOf(const Shape& shape) {
+TableLayout LayoutOf(const Shape& shape) {
   if (shape.kind == Shape::Kind::kTable) return {"csv", shape.dialect.delimiter, shape.columns};
   if (shape.kind == Shape::Kind::kText || shape.kind == Shape::Kind::kValue)
     return {"text", '\n', {"line"}};
@@ -53,25 +46,34 @@ const char* DoubtAbout(const std::vector<std::string>& cells) {
 
 }  // namespace
 
-absl::Status Loader::AgreeOnLayout(const Shape& shape) {
-  if (!had_keys_) {
-    auto has = HasKeys(client_, {options_.prefix, PrefixEnd(options_.prefix)});
-    if (!has.ok()) return has.status();
-    had_keys_ = *has;
-    auto known = FindLayout(client_, options_.prefix);
-    if (!known.ok()) return known.status();
-    if (*has) layout_ = *known;
-    if (*has && !options_.key.empty())
+absl::StatusOr<std::optional<KeyRange>> Loader::ReplacedBy(const std::string& name,
+                                                           const Shape& shape) {
+  if (!*had_keys_) return std::nullopt;
+  if (!options_.key.empty()) {
+    // Keys made of columns don't show which file they came from.
+    if (options_.replace && !begun_) return PrefixRange(options_.prefix);
+    if (!begun_)
       options_.note("the prefix has keys already: records replace those of the same key");
+    return std::nullopt;
   }
-  Layout layout = LayoutOf(shape);
-  if (!layout_) return SaveLayout(client_, options_.prefix, layout_.emplace(layout));
-  if (layout.format == layout_->format && layout.columns == layout_->columns)
-    return absl::OkStatus();
-  return absl::InvalidArgumentError(
-      absl::StrCat("it is ", Describe(layout), ", but ", Printable(options_.prefix), " holds ",
-                   Describe(*layout_),
-                   ": name another --prefix or delete this one, or see --format and --columns"));
+  std::string start = options_.prefix + name;
+  KeyRange own =
+      shape.kind == Shape::Kind::kValue ? KeyRange{start, start + '\0'} : PrefixRange(start + "/");
+  auto has = tables::HasKeys(client_, own);
+  if (!has.ok()) return has.status();
+  if (*has && !options_.replace) {
+    return absl::FailedPreconditionError(
+        Printable(own.start, kKeyBytesMax) +
+        " holds a file of this name: --replace deletes it first, --name keeps both");
+  }
+  if (!options_.replace) return std::nullopt;
+  if (*has || begun_ || LayoutOf(shape).format == "text") return own;
+  auto keyed = table_.FindKeyedRow();
+  if (!keyed.ok()) return keyed.status();
+  if (!*keyed) return own;
+  return absl::FailedPreconditionError(absl::StrCat(
+      "--replace finds no earlier file of this name, but keys such as ", Printable(**keyed),
+      ", which --key may have made: delete the prefix first, or leave out --replace to keep them"));
 }
 
 absl::Status Loader::Prepare(const std::string& name, const Shape& shape) {
@@ -81,17 +83,36 @@ absl::Status Loader::Prepare(const std::string& name, const Shape& shape) {
     return absl::InvalidArgumentError(
         absl::StrCat("--key ", column, " is no column: the file is ", Describe(LayoutOf(shape))));
   }
-  absl::Status agreed = AgreeOnLayout(shape);
-  if (!agreed.ok() || !*had_keys_ || !options_.key.empty()) return agreed;
-  std::string start = options_.prefix + name;
-  KeyRange own = shape.kind == Shape::Kind::kValue ? KeyRange{start, start + '\0'}
-                                                   : KeyRange{start + "/", PrefixEnd(start + "/")};
-  if (options_.replace) return client_->DeleteRange(own.start, own.end).status();
-  auto has = HasKeys(client_, own);
-  if (!has.ok() || !*has) return has.status();
-  return absl::FailedPreconditionError(
-      Printable(own.start, kKeyBytesMax) +
-      " holds a file of this name: --replace deletes it first, --name keeps both");
+  if (!had_keys_) {
+    auto has = tables::HasKeys(client_, PrefixRange(options_.prefix));
+    if (!has.ok()) return has.status();
+    had_keys_ = *has;
+  }
+  auto replaced = ReplacedBy(name, shape);
+  if (!replaced.ok()) return replaced.status();
+  begun_ = true;
+  auto deleted = table_.BeginFile(name, LayoutOf(shape), *replaced);
+  deleted_ = deleted_ || (*replaced && (!deleted.ok() || *deleted > 0));
+  if (deleted.ok() && *deleted > 0 && !options_.key.empty())
+    options_.note(absl::StrCat("--replace deleted the ", *deleted, " keys of the prefix"));
+  return deleted.status();
+}
+
+// An empty file has no layout to check.
+absl::Status Loader::ReplaceByNothing(const std::string& name) {
+  if (!options_.replace) return absl::OkStatus();
+  if (!options_.key.empty()) {
+    options_.note(Printable(name) + " is empty: --replace deletes no keys for it");
+    return absl::OkStatus();
+  }
+  KeyRange own = PrefixRange(options_.prefix + name + "/");
+  return client_->DeleteRange(own.start, own.end).status();
+}
+
+absl::Status Loader::Finish(absl::Status status) {
+  status.Update(Flush());
+  if (status.ok() || (records_ == 0 && !deleted_)) status.Update(table_.Finish());
+  return status;
 }
 
 std::string Loader::KeyOf(const std::string& name, const Shape& shape, FileRecord* record) const {
@@ -136,11 +157,17 @@ absl::Status Loader::Load(const std::string& path, const std::string& name, Reco
   const Shape& shape = file->shape();
   FileRecord record;
   bool more = file->Next(&record);
-  absl::Status status = more || !shape.columns.empty() ? Prepare(name, shape) : absl::OkStatus();
+  absl::Status status =
+      more || !shape.columns.empty() ? Prepare(name, shape) : ReplaceByNothing(name);
   if (!status.ok()) return {status.code(), absl::StrCat(path, ": ", status.message())};
   for (; more; more = status.ok() && file->Next(&record)) {
     std::string key = record.fault.empty() ? KeyOf(name, shape, &record) : "";
-    if (shape.kind == Shape::Kind::kTable) record.text = JoinCsv(record.cells, layout_->delimiter);
+    absl::StatusOr<char> delimiter = table_.DelimiterAt(key);
+    if (!delimiter.ok()) {
+      record.fault = std::string(delimiter.status().message());
+    } else if (shape.kind == Shape::Kind::kTable) {
+      record.text = JoinCsv(record.cells, *delimiter);
+    }
     if (key.size() > kKeyBytesMax)
       record.fault =
           absl::StrCat("the key has ", key.size(), " bytes, the limit is ", kKeyBytesMax);

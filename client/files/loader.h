@@ -5,16 +5,16 @@
 #include <set>
 
 #include "client/backup/bulk_writer.h"
-#include "client/files/layout.h"
 #include "client/files/record_file.h"
 #include "client/files/seen_keys.h"
+#include "client/tables/table_import.h"
 
 namespace kvd::files {
 
 struct LoadOptions {
   std::string prefix;
   std::vector<std::string> key;  // columns; none: the file's name and the record's number
-  bool replace = false;          // deletes what an earlier file of the same name has left
+  bool replace = false;          // deletes an earlier file of this name; with `key`, all rows
   uint64_t bad_records = 100;    // the load ends at one more
   std::function<void(const std::string&)> note;  // a line for the user
   std::function<void(uint64_t records, uint64_t bytes)> progress;
@@ -24,12 +24,18 @@ class Loader {
  public:
   // `client` outlives it.
   Loader(Client* client, LoadOptions options)
-      : client_(client), options_(std::move(options)), writer_(client) {}
+      : client_(client),
+        options_(std::move(options)),
+        writer_(client),
+        table_(client, options_.prefix) {}
 
   // `path` is for messages, `name` for keys.
   absl::Status Load(const std::string& path, const std::string& name, RecordFile* file);
   // Waits until all is stored.
   absl::Status Flush();
+  // Ends the import, whose result so far is `status`. After a failure that has changed rows, a new
+  // or replaced table stays incomplete.
+  absl::Status Finish(absl::Status status);
 
   uint64_t records() const { return records_; }
   uint64_t bytes() const { return bytes_; }
@@ -38,7 +44,9 @@ class Loader {
 
  private:
   absl::Status Prepare(const std::string& name, const Shape& shape);
-  absl::Status AgreeOnLayout(const Shape& shape);
+  absl::Status ReplaceByNothing(const std::string& name);
+  // The keys that the file replaces, if any.
+  absl::StatusOr<std::optional<KeyRange>> ReplacedBy(const std::string& name, const Shape& shape);
   // Sets the record's fault if it has no key.
   std::string KeyOf(const std::string& name, const Shape& shape, FileRecord* record) const;
   absl::Status Put(std::string key, std::string value);
@@ -47,7 +55,9 @@ class Loader {
   const LoadOptions options_;
   backup::BulkWriter writer_;
   std::optional<bool> had_keys_;  // the prefix, before the first file
-  std::optional<Layout> layout_;
+  tables::TableImport table_;
+  bool begun_ = false;    // a file has been prepared
+  bool deleted_ = false;  // rows of an earlier import may have been deleted
   SeenKeys seen_;
   std::set<const char*> doubts_;              // that the user was told of
   std::map<std::string, std::string> later_;  // values of keys that may still be under way

@@ -3,6 +3,7 @@
 #include "client/kvctl/export_file.h"
 #include "client/kvctl/transfer_commands.h"
 #include "client/kvctl/transfer_progress.h"
+#include "client/tables/descriptors.h"
 #include "proto/key_range.h"
 #include "proto/timestamp.h"
 
@@ -35,6 +36,8 @@ class Exporter {
     // The file stays as it is until there is an answer.
     bool more = scanner->Next();
     if (!more && !scanner->status().ok()) Interrupt(scanner->status());
+    if (more && format_ == RecordFormat::kJson && file_.timestamp() == 0)
+      ReadTables(scanner->timestamp());
     if (!to_output_) Check(file_.Begin(scanner->timestamp()));
     for (; more; more = scanner->Next()) Add(*scanner);
     if (!scanner->status().ok()) Interrupt(scanner->status());
@@ -56,12 +59,25 @@ class Exporter {
     return options;
   }
 
+  // The rows can be exported even while the group of the descriptors is down.
+  void ReadTables(uint64_t at) {
+    auto catalog = tables::ReadCatalog(OrFail(context_.client()), PrefixRange(prefix_), at);
+    if (!catalog.ok()) {
+      std::cerr << "kvctl: warning: the export has no table descriptors: "
+                << catalog.status().message() << "\n";
+      return;
+    }
+    for (const auto& [prefix, descriptor] : *catalog)
+      tables_[prefix] = EncodeDescriptor(descriptor);
+    file_.set_tables(tables_);
+  }
+
   void Add(const Scanner& scanner) {
     const Value& value = scanner.value();
     TransferRecord record{scanner.key(), value.bytes, MillisOf(Timestamp(value.expires_at))};
     bytes_ += record.key.size() + record.value.size();
     if (to_output_) {
-      ExportNote note{scanner.timestamp(), prefix_};
+      ExportNote note{scanner.timestamp(), prefix_, std::exchange(tables_, {})};
       bool with_note = records_ == 0 && format_ == RecordFormat::kJson;
       std::cout << RecordText(format_, record, with_note ? &note : nullptr) << "\n";
     } else {
@@ -106,6 +122,7 @@ class Exporter {
   const std::string prefix_;
   const bool to_output_;
   ExportFile file_;
+  std::map<std::string, std::string> tables_;  // until the first record is written
   TransferProgress progress_{"exported", 0};
   uint64_t records_ = 0;
   uint64_t bytes_ = 0;

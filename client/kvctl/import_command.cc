@@ -76,8 +76,7 @@ int ImportRecords(Context& context, ImportArgs& args) {
     std::cerr << line << "\n";
   };
   files::Loader loader(OrFail(context.client()), args.load);
-  absl::Status status = LoadFiles(context, args, &loader);
-  status.Update(loader.Flush());
+  absl::Status status = loader.Finish(LoadFiles(context, args, &loader));
   uint64_t records = loader.records(), repeats = loader.repeated_keys();
   progress.Clear();
   if (!status.ok() && records > 0)
@@ -135,7 +134,7 @@ void AddRecordOptions(CLI::App* command, ImportArgs* args) {
         command->add_flag("--ragged", hints.ragged, "Take rows with fewer fields than the header"),
         command->add_option("--name", args->name, "In keys, in place of the file's name"),
         command->add_flag("--replace", args->load.replace,
-                          "Delete the records of an earlier file of the same name"),
+                          "Delete an earlier file of the same name; with --key, the whole prefix"),
         command->add_option("--bad-records", args->load.bad_records,
                             "Stop when more are refused; else 100")})
     option->group(kWithPrefix);

@@ -10,6 +10,8 @@
 #include "client/kvctl/importer.h"
 #include "client/kvctl/transfer_commands.h"
 #include "client/kvctl/transfer_progress.h"
+#include "client/tables/table_transfer.h"
+#include "proto/bytes.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -48,8 +50,10 @@ class FileImport {
     if (!sent.ok())
       status =
           absl::Status(sent.code(), absl::StrCat(args_.file, ":", std::string(sent.message())));
-    progress.Done(records_, bytes_);
-    if (seen_.repeats() > 0)
+    if (status.ok() && tables_) status = tables_->Finish();
+    records_ = importer_.acknowledged() + (status.ok() ? descriptors_ : 0);
+    progress.Done(records_, records_ == 0 ? 0 : bytes_);
+    if (sent.ok() && seen_.repeats() > 0)
       std::cerr << seen_.repeats() << " records repeat a key: " << records_ - seen_.repeats()
                 << " keys are stored\n";
     if (expired_ > 0) std::cerr << "left out " << expired_ << " records that have expired\n";
@@ -74,6 +78,9 @@ class FileImport {
     uint64_t skip = Skipped();
     for (std::string text; ReadPairLine(in, &text); ++line_) {
       bytes_ += text.size() + 1;
+      if (line_ == 0 && format == RecordFormat::kJson) {
+        if (absl::Status begun = BeginTables(text); !begun.ok()) return begun;
+      }
       if (line_ < skip || text.empty() || text == "\r") continue;
       auto record = ParseRecord(format, text);
       if (!record.ok()) {
@@ -81,6 +88,10 @@ class FileImport {
             absl::StrCat(args_.file, ":", line_ + 1, ": ", std::string(record.status().message())));
       }
       record->key.insert(0, args_.prefix);
+      if (IsTransferredDescriptor(record->key)) {
+        ++descriptors_;
+        continue;
+      }
       bool more = true;
       absl::Status status = Put(*record, &more);
       if (!status.ok() || !more) return status;
@@ -91,6 +102,30 @@ class FileImport {
     read_error_ = true;
     return absl::UnavailableError(absl::StrCat(from_input_ ? "standard input" : args_.file,
                                                " can't be read: ", in->status().message()));
+  }
+
+  // The first record of an export lists the descriptors of its rows.
+  absl::Status BeginTables(const std::string& first_line) {
+    std::optional<ExportNote> note = ParseNote(first_line);
+    if (!note || note->tables.empty()) return absl::OkStatus();
+    KeyRange range = PrefixRange(args_.prefix + note->prefix);
+    for (const auto& [prefix, descriptor] : note->tables)
+      exported_[args_.prefix + prefix] = DecodeDescriptor(descriptor);
+    tables_.emplace(
+        client_, tables::TransferSource{"import of an export of " + Printable(note->prefix), range,
+                                        exported_});
+    absl::Status status = tables_->Plan();
+    if (status.ok()) status = tables_->Begin();
+    if (!absl::IsPermissionDenied(status)) return status;
+    // Stores of earlier versions ask for a grant on the descriptors' own keys.
+    std::cerr << "kvctl: warning: " << status.message() << "\n";
+    tables_.reset();
+    return absl::OkStatus();
+  }
+
+  bool IsTransferredDescriptor(const std::string& key) const {
+    return tables_ && key.starts_with(kDescriptorPrefix) &&
+           exported_.contains(key.substr(kDescriptorPrefix.size()));
   }
 
   // One that has expired is left out. `more` is false once a put has failed.
@@ -121,7 +156,7 @@ class FileImport {
   [[noreturn]] void Fail(const absl::Status& status) {
     std::string message(status.message());
     // Of a directory, say, there is nothing to go on with.
-    if (line_ == 0 && args_.prefix.empty() && args_.format == "json")
+    if (line_ == 0 && exported_.empty() && args_.prefix.empty() && args_.format == "json")
       message += "; CSV, logs, other JSON and folders need --prefix";
     if (!from_input_ && line_ > 0) {
       std::vector<std::string> words = {"import", "--resume"};
@@ -147,7 +182,10 @@ class FileImport {
   Importer importer_;
   files::SeenKeys seen_;
   ClusterTime time_;
-  uint64_t line_ = 0;  // from 0
+  TableCatalog exported_;
+  std::optional<tables::TableTransfer> tables_;
+  uint64_t descriptors_ = 0;  // records that `tables_` stores
+  uint64_t line_ = 0;         // from 0
   uint64_t bytes_ = 0;
   uint64_t records_ = 0;
   uint64_t expired_ = 0;

@@ -30,6 +30,7 @@ void Importer::Ended(uint64_t line, const std::string& key, const absl::Status& 
   MutexLock lock(&mutex_);
   if (status.ok()) {
     open_bytes_ -= open_.extract(line).mapped();
+    ++acknowledged_;
   } else if (failure_.ok()) {
     std::string shown = Escape(key.substr(0, kShownBytesMax));
     failure_ = absl::Status(status.code(), absl::StrCat(line + 1, ": key ", shown,
@@ -44,6 +45,11 @@ absl::Status Importer::Wait() {
   MutexLock lock(&mutex_);
   while (ended_ != sent_) changed_.Wait(&mutex_);
   return failure_;
+}
+
+uint64_t Importer::acknowledged() {
+  MutexLock lock(&mutex_);
+  return acknowledged_;
 }
 
 uint64_t Importer::AcknowledgedBefore(uint64_t next) {

@@ -22,6 +22,8 @@ class Importer {
   bool Put(uint64_t line, const TransferRecord& record, std::chrono::milliseconds ttl);
   // Until nothing is under way. An error names the line, counted from 1, and the key.
   absl::Status Wait();
+  // The number of puts that the cluster has acknowledged.
+  uint64_t acknowledged();
   // All lines before this one are acknowledged; `next` if none is open.
   uint64_t AcknowledgedBefore(uint64_t next);
 
@@ -36,6 +38,7 @@ class Importer {
   std::map<uint64_t, size_t> open_ ABSL_GUARDED_BY(mutex_);  // bytes by line
   size_t open_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t ended_ ABSL_GUARDED_BY(mutex_) = 0;
+  uint64_t acknowledged_ ABSL_GUARDED_BY(mutex_) = 0;
   absl::Status failure_ ABSL_GUARDED_BY(mutex_);
 };
 

@@ -126,8 +126,9 @@ void AddSubmit(CLI::App* job, Context& context) {
     client::JobsClient client = JobsOf(context);
     uint64_t id = Submit(&client, spec);
     if (!spec.output().prefix().empty() &&
-        (spec.recipe() == "query" || spec.recipe() == "join-tables"))
-      std::cerr << "kvctl: only job run notes the columns of an output prefix\n";
+        (spec.recipe() == "query" || spec.recipe() == "join-tables") &&
+        !StoresResolveTables(context))
+      std::cerr << "kvctl: below cluster version 8, only job run stores an output's columns\n";
     std::cout << (context.json() ? absl::StrCat("{\"job_id\": \"", id, "\"}\n")
                                  : absl::StrCat(id, "\n"));
   });

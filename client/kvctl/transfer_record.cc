@@ -105,8 +105,13 @@ absl::StatusOr<TransferRecord> ParseRaw(std::string_view line) {
 }
 
 std::string NoteField(const ExportNote& note) {
+  std::string tables;
+  for (const auto& [prefix, descriptor] : note.tables) {
+    absl::StrAppend(&tables, tables.empty() ? ", \"tables\": [{" : ", {",
+                    JsonBytes("prefix", prefix), ", ", JsonBytes("descriptor", descriptor), "}");
+  }
   return absl::StrCat("\"export\": {\"timestamp\": \"", note.timestamp, "\", ",
-                      JsonBytes("prefix", note.prefix), "}");
+                      JsonBytes("prefix", note.prefix), tables, tables.empty() ? "}" : "]}");
 }
 
 }  // namespace
@@ -143,6 +148,13 @@ std::optional<ExportNote> ParseNote(const std::string& line) {
   ExportNote note;
   if (!timestamp || !prefix || !absl::SimpleAtoi(*timestamp, &note.timestamp)) return std::nullopt;
   note.prefix = *std::move(prefix);
+  auto tables = fields.fields().find("tables");
+  if (tables == fields.fields().end()) return note;
+  for (const auto& table : tables->second.list_value().values()) {
+    auto of = BytesField(table.struct_value(), "prefix");
+    auto descriptor = BytesField(table.struct_value(), "descriptor");
+    if (of && descriptor) note.tables[*of] = *descriptor;
+  }
   return note;
 }
 

@@ -10,6 +10,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 
@@ -25,10 +26,11 @@ struct TransferRecord {
   uint64_t expires_ms = 0;  // milliseconds since the Unix epoch; 0: never
 };
 
-// What an export that was interrupted needs to go on.
+// Lets an interrupted export resume, and an import restore the columns of tables.
 struct ExportNote {
-  uint64_t timestamp = 0;  // all records are as of it
-  std::string prefix;      // of all keys
+  uint64_t timestamp = 0;                     // all records are as of it
+  std::string prefix;                         // of all keys
+  std::map<std::string, std::string> tables;  // the descriptors of the rows, by prefix
 };
 
 // Without the line's end. A note needs kJson.

@@ -24,6 +24,8 @@ void EncodeOutput(Writer& w, const Output& output);
 Output DecodeOutput(Reader& r);
 void EncodeJobLimits(Writer& w, const JobLimits& limits);
 JobLimits DecodeJobLimits(Reader& r);
+void EncodeTables(Writer& w, const std::vector<InputTable>& tables);
+std::vector<InputTable> DecodeTables(Reader& r);
 void EncodeCrash(Writer& w, const Crash& crash);
 Crash DecodeCrash(Reader& r);
 void EncodeStrings(Writer& w, const std::vector<std::string>& strings);

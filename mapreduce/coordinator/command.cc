@@ -61,6 +61,7 @@ void EncodeRenew(Writer& w, const Command& c) {
   w.Varint(c.value);
   w.Varint(c.changed.size());
   for (uint32_t slice : c.changed) w.Varint(slice);
+  if (c.tables) EncodeTables(w, *c.tables);
 }
 
 bool DecodeRenew(Reader& r, Command* c) {
@@ -69,6 +70,7 @@ bool DecodeRenew(Reader& r, Command* c) {
   c->value = r.Varint();
   c->changed.resize(r.Count());
   for (uint32_t& slice : c->changed) slice = static_cast<uint32_t>(r.Varint());
+  if (!r.rest().empty()) c->tables = DecodeTables(r);
   return r.ok();
 }
 
@@ -87,6 +89,7 @@ void EncodeFields(Writer& w, const Command& c) {
       return;
     case CommandKind::kLost: return EncodeLost(w, c);
     case CommandKind::kRenew: return EncodeRenew(w, c);
+    case CommandKind::kTables: return EncodeTables(w, c.tables.value_or(std::vector<InputTable>()));
     case CommandKind::kSkip:
       EncodeTask(w, c.task);
       w.Bytes(c.bad.key);
@@ -118,6 +121,7 @@ bool DecodeFields(Reader& r, Command* c) {
       return r.ok();
     case CommandKind::kLost: return DecodeLost(r, c);
     case CommandKind::kRenew: return DecodeRenew(r, c);
+    case CommandKind::kTables: c->tables = DecodeTables(r); return r.ok();
     case CommandKind::kSkip:
       if (!DecodeTask(r, &c->task)) return false;
       c->bad.key = r.Bytes();
@@ -196,6 +200,7 @@ absl::Status Validate(const Command& c) {
     case CommandKind::kSet: return Settings::Check(c.text, c.value);
     case CommandKind::kGrant:
     case CommandKind::kStart:
+    case CommandKind::kTables:
     case CommandKind::kSwept:
     case CommandKind::kForget: return absl::OkStatus();
   }

@@ -4,6 +4,7 @@
 //             job [run, if bit 7 of kind is set] fields-of-kind
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -33,7 +34,8 @@ enum class CommandKind : uint8_t {
   kSet = 13,       // setting `text` becomes `value`
   kCrashed = 14,   // adds `crash` to `task`; only from cluster version 2 on
   kToFiles = 15,   // an INLINE output becomes JSON_LINES; only of jobs with JobSpec::version_2
-  kRenew = 16,  // moves a resting job's pin from `since` to `at`; it runs if slices have `changed`
+  kRenew = 16,   // moves a resting job's pin from `since` to `at`; it runs if slices have `changed`
+  kTables = 17,  // sets JobSpec::tables before the job is planned; from cluster version 8 on
 };
 
 struct Command {
@@ -44,11 +46,13 @@ struct Command {
   uint64_t nonce = 0;             // kSubmit
   Timestamp at;                   // kGrant, kStart, kDecide, kRenew
   Timestamp since;                // kRenew
-  std::vector<uint32_t> changed;  // kRenew: numbers of slices
-  uint32_t first = 0;             // kPlan
-  bool final = false;             // kPlan
-  uint32_t reducers = 0;          // kPlan, if final
-  std::vector<Slice> slices;      // kPlan
+  std::vector<uint32_t> changed;  // kRenew: numbers of slices; one beyond the last: the output
+  // kTables; kRenew if they have changed, from cluster version 8 on
+  std::optional<std::vector<InputTable>> tables;
+  uint32_t first = 0;                  // kPlan
+  bool final = false;                  // kPlan
+  uint32_t reducers = 0;               // kPlan, if final
+  std::vector<Slice> slices;           // kPlan
   std::vector<std::string> strings;    // kSplitters
   TaskId task;                         // kComplete, kSkip, kCrashed
   Output output;                       // kComplete

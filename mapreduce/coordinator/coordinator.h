@@ -102,6 +102,7 @@ class Coordinator {
   void StartJob(JobId id, Timestamp at);
   void NotStarted(JobId id, const absl::Status& status);
   void Plan(JobId id, const Entry& entry);
+  void CutInput(JobId id);
   void PlanPart(JobId id, std::shared_ptr<std::vector<Slice>> slices, size_t first);
   uint32_t ReducersFor(const Entry& entry, const std::vector<Slice>& slices) const;
   void ChooseSplit(JobId id, const Entry& entry);
@@ -123,7 +124,10 @@ class Coordinator {
 
   // coordinator_standing.cc
   void LookForChanges(JobId id, const Entry& entry);
-  void Renew(const Command& command);
+  void CompareTables(const Command& command);
+  void CompareInput(const Command& command);
+  void CompareOutput(const Command& command);
+  void Renew(Command command);
 
   // coordinator_poll.cc: what stores say.
   Worker* Hear(const Poll& poll);

@@ -107,6 +107,24 @@ void Coordinator::EndJob(JobId id, JobState state, const std::string& reason) {
 }
 
 void Coordinator::Plan(JobId id, const Entry& entry) {
+  auto resolved = Then<std::vector<InputTable>>(
+      id, [this, id, spec = entry.spec](const std::vector<InputTable>& tables) {
+        if (tables == spec->tables) return CutInput(id);
+        Command command = JobCommand(CommandKind::kTables, id);
+        command.tables = tables;
+        ProposeStep(command, [this, id](const Result&) { CutInput(id); });
+      });
+  port_->ResolveTables(*entry.spec, entry.job.pin, [resolved](const auto& tables) {
+    // The pin does not move, so a table that is incomplete there stays so: the job fails.
+    if (!absl::IsFailedPrecondition(tables.status())) return resolved(tables);
+    resolved(absl::InvalidArgumentError(tables.status().message()));
+  });
+}
+
+void Coordinator::CutInput(JobId id) {
+  const Entry* found = state_->Find(id);
+  if (found == nullptr || found->job.state != JobState::kRunning) return;
+  const Entry& entry = *found;
   port_->Cut({id, entry.job.run_submitted()}, *entry.spec, entry.job.pin,
              Then<std::vector<Slice>>(id, [this, id](const std::vector<Slice>& slices) {
                if (slices.size() > kSlicesMax) {

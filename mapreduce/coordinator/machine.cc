@@ -82,6 +82,7 @@ absl::Status JobsMachine::HandleJob(const Command& command, const Context& conte
                                     Result* result) {
   switch (command.kind) {
     case CommandKind::kStart: return Start(command, context, result);
+    case CommandKind::kTables: return SetTables(command, context);
     case CommandKind::kPlan: return Plan(command, context);
     case CommandKind::kSplitters: return Splitters(command, context);
     case CommandKind::kComplete: return Complete(command, context);

@@ -48,6 +48,8 @@ class JobsMachine : public storage::RecordMachine {
   void ResetTasks(const Command& command, const Context& context, Job* job);
 
   // machine_tasks.cc
+  absl::Status SetTables(const Command& command, const Context& context);
+  void PutTables(const Command& command, const Context& context);
   absl::Status Plan(const Command& command, const Context& context);
   absl::Status FinishPlan(const Command& command, const Context& context);
   absl::Status Splitters(const Command& command, const Context& context);

@@ -47,7 +47,7 @@ absl::Status JobsMachine::Renew(const Command& command, const Context& context) 
     return absl::FailedPreconditionError("the job has moved on since its input was compared");
   job.pin = command.at;
   job.standing.renewed = context.now;
-  if (command.changed.empty()) {
+  if (command.changed.empty() && !command.tables) {
     job.standing.current = job.pin;
     state_.Put(command.job, job, context.records);
     return absl::OkStatus();
@@ -57,7 +57,9 @@ absl::Status JobsMachine::Renew(const Command& command, const Context& context) 
   job.started = context.now;
   job.shown = Timestamp();
   job.standing.fence = command.value;
-  if (HasOutgrownPlan(entry)) {
+  PutTables(command, context);
+  // The outputs of earlier maps were read by other descriptors.
+  if (command.tables || HasOutgrownPlan(entry)) {
     for (Phase phase : {Phase::kMap, Phase::kReduce})
       state_.EraseTasks(command.job, phase, 0, context.records);
     job.planned = job.split = false;

@@ -32,6 +32,21 @@ std::string ExplainCrashes(JobId job, const TaskId& id, const Task& task) {
 
 }  // namespace
 
+absl::Status JobsMachine::SetTables(const Command& command, const Context& context) {
+  const Job& job = state_.Find(command.job)->job;
+  if (job.state != JobState::kRunning || job.planned)
+    return Refuse(command.job, "its tables are set only before it is planned");
+  PutTables(command, context);
+  return absl::OkStatus();
+}
+
+void JobsMachine::PutTables(const Command& command, const Context& context) {
+  if (!command.tables) return;
+  JobSpec spec = *state_.Find(command.job)->spec;
+  spec.tables = *command.tables;
+  state_.PutSpec(command.job, spec, context.records);
+}
+
 // The first part of a new leader's plan replaces an earlier leader's unfinished plan.
 absl::Status JobsMachine::Plan(const Command& command, const Context& context) {
   const Entry& entry = *state_.Find(command.job);

@@ -38,7 +38,8 @@ class Port {
     Hash hash;
   };
 
-  // A time at or above that of every write to the inputs which was acknowledged before the call.
+  // A time at or above that of every write to the inputs, or to their descriptors, which was
+  // acknowledged before the call.
   virtual void Now(const JobSpec& spec, Done<Timestamp> done) = 0;
   // Cuts the inputs, in the order of their keys, into slices of about spec.slice_bytes, which
   // together are exactly the inputs; at most kSlicesMax. Before it answers, every group of the
@@ -49,6 +50,18 @@ class Port {
   // does.
   virtual void Changed(const JobSpec& spec, std::vector<KeyRange> slices, Timestamp since,
                        Timestamp at, Done<std::vector<uint32_t>> done) = 0;
+  // The value of JobSpec::tables for a run that reads at `at`. FAILED_PRECONDITION while a table is
+  // incomplete. A port without descriptors leaves the tables as they are.
+  virtual void ResolveTables(const JobSpec& spec, Timestamp /*at*/,
+                             Done<std::vector<InputTable>> done) {
+    done(spec.tables);
+  }
+  // Whether the rows or descriptors of the output may have a write above `since`, up to `at`. False
+  // for a port whose outputs only jobs write.
+  virtual void OutputChanged(const JobSpec& /*spec*/, Timestamp /*since*/, Timestamp /*at*/,
+                             Done<bool> done) {
+    done(false);
+  }
   // Stores that have the slice's data now, the ones that should rather read it first. Asked often:
   // from memory, as far as is known.
   virtual std::vector<StoreId> Holders(const Slice& slice) = 0;

@@ -73,6 +73,15 @@ struct JobLimits {
   bool operator==(const JobLimits&) const = default;
 };
 
+// A part of the input that has one table descriptor. It extends to the start of the next part.
+struct InputTable {
+  std::string start;
+  std::string prefix;      // of the descriptor
+  std::string descriptor;  // see proto/table_descriptor.h; empty: the rows have none
+
+  bool operator==(const InputTable&) const = default;
+};
+
 struct JobSpec {
   std::string name;
   std::vector<KeyRange> inputs;
@@ -95,6 +104,9 @@ struct JobSpec {
   bool version_2 = false;
   std::string submitter;  // a user's name; empty: users were off. Requires version_2
   bool standing = false;  // runs again when its input changes. Requires version_2
+  // Not submitted: the descriptors at the timestamp that the current run reads, in key order. Empty
+  // if the job needs none, and always below cluster version 8.
+  std::vector<InputTable> tables;
 
   bool operator==(const JobSpec&) const = default;
 };
@@ -137,6 +149,7 @@ inline constexpr size_t kCommandLineBytesMax = 64 << 10;
 inline constexpr size_t kParametersMax = 32;
 inline constexpr size_t kParameterNameBytesMax = 64;
 inline constexpr size_t kParameterBytesMax = 4 << 10;
+inline constexpr size_t kInputTableBytesMax = 1 << 20;
 inline constexpr uint32_t kTopMax = 1'000;
 inline constexpr uint32_t kReducersMax = 1'000;
 inline constexpr uint32_t kPriorityMax = 10;

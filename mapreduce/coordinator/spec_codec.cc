@@ -2,7 +2,9 @@
 //
 //   spec  = name inputs timestamp (8 B) code (map) code (combine) code (reduce) code (partition)
 //           aggregator (1 B) top order (1 B) reducers output (1 B) prefix limits priority
-//           slice_bytes [submitter]
+//           slice_bytes [submitter] [tables]
+//   order = bit 7: tables follow, from cluster version 8 on
+//   tables = count { start prefix descriptor }
 //   output = kind (bits 0 to 2), bit 7 version_2, and only with it bit 6 allow_empty, bit 5
 //           replace_all, bit 4 a submitter follows, bit 3 standing: without bit 7 the released
 //           version 1 reads the spec
@@ -18,6 +20,7 @@ constexpr uint8_t kAllowEmpty = 1 << 6;
 constexpr uint8_t kReplaceAll = 1 << 5;
 constexpr uint8_t kSubmitter = 1 << 4;
 constexpr uint8_t kStanding = 1 << 3;
+constexpr uint8_t kHasTables = 1 << 7;
 
 uint8_t OutputByte(const JobSpec& spec) {
   auto kind = static_cast<uint8_t>(spec.output.kind);
@@ -86,6 +89,25 @@ JobLimits DecodeJobLimits(Reader& r) {
   return limits;
 }
 
+void EncodeTables(Writer& w, const std::vector<InputTable>& tables) {
+  w.Varint(tables.size());
+  for (const InputTable& table : tables) {
+    w.Bytes(table.start);
+    w.Bytes(table.prefix);
+    w.Bytes(table.descriptor);
+  }
+}
+
+std::vector<InputTable> DecodeTables(Reader& r) {
+  std::vector<InputTable> tables(r.Count());
+  for (InputTable& table : tables) {
+    table.start = r.Bytes();
+    table.prefix = r.Bytes();
+    table.descriptor = r.Bytes();
+  }
+  return tables;
+}
+
 void EncodeSpec(Writer& w, const JobSpec& spec) {
   w.Bytes(spec.name);
   w.Varint(spec.inputs.size());
@@ -96,7 +118,7 @@ void EncodeSpec(Writer& w, const JobSpec& spec) {
   }
   w.Byte(static_cast<uint8_t>(spec.aggregator));
   w.Varint(spec.top);
-  w.Byte(static_cast<uint8_t>(spec.order));
+  w.Byte(static_cast<uint8_t>(spec.order) | (spec.tables.empty() ? 0 : kHasTables));
   w.Varint(spec.reducers);
   w.Byte(OutputByte(spec));
   w.Bytes(spec.output.prefix);
@@ -104,6 +126,7 @@ void EncodeSpec(Writer& w, const JobSpec& spec) {
   w.Varint(spec.priority);
   w.Varint(spec.slice_bytes);
   if ((OutputByte(spec) & kSubmitter) != 0) w.Bytes(spec.submitter);
+  if (!spec.tables.empty()) EncodeTables(w, spec.tables);
 }
 
 bool DecodeSpec(Reader& r, JobSpec* spec) {
@@ -116,7 +139,9 @@ bool DecodeSpec(Reader& r, JobSpec* spec) {
   }
   if (!DecodeEnum(r, Aggregator::kNone, Aggregator::kHll, &spec->aggregator)) return false;
   spec->top = static_cast<uint32_t>(r.Varint());
-  if (!DecodeEnum(r, Order::kNone, Order::kTotal, &spec->order)) return false;
+  uint8_t order = r.Byte();
+  spec->order = static_cast<Order>(order & ~kHasTables);
+  if (spec->order > Order::kTotal) return false;
   spec->reducers = static_cast<uint32_t>(r.Varint());
   uint8_t output = r.Byte();
   if (!TakeOutputByte(output, spec) || !r.ok()) return false;
@@ -124,9 +149,13 @@ bool DecodeSpec(Reader& r, JobSpec* spec) {
   spec->limits = DecodeJobLimits(r);
   spec->priority = static_cast<uint32_t>(r.Varint());
   spec->slice_bytes = r.Varint();
-  if ((output & kSubmitter) == 0) return r.ok();
-  spec->submitter = r.Bytes();
-  return !spec->submitter.empty();
+  if ((output & kSubmitter) != 0) {
+    spec->submitter = r.Bytes();
+    if (spec->submitter.empty()) return false;
+  }
+  if ((order & kHasTables) == 0) return r.ok();
+  spec->tables = DecodeTables(r);
+  return r.ok() && !spec->tables.empty();
 }
 
 }  // namespace kvd::jobs

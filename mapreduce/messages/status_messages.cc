@@ -1,5 +1,6 @@
 // What is told of a job, and what an operator may set, to messages.
 #include "mapreduce/messages/messages.h"
+#include "mapreduce/tables/input_tables.h"
 #include "proto/utf8.h"
 
 namespace kvd::jobs {
@@ -12,7 +13,7 @@ void Shorten(v1::Code* code) {
 }
 
 void WriteSpec(const JobSpec& spec, bool brief, v1::JobSpec* out) {
-  *out = ToMessage(spec);
+  *out = ToMessage(brief ? spec : BindTables(spec));
   if (!brief) return;
   if (out->has_map()) Shorten(out->mutable_map());
   if (out->has_combine()) Shorten(out->mutable_combine());

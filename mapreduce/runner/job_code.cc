@@ -7,6 +7,8 @@
 #include "mapreduce/dataflow/partitioners.h"
 #include "mapreduce/functions/registry.h"
 #include "mapreduce/runner/guarded_map.h"
+#include "mapreduce/tables/input_tables.h"
+#include "mapreduce/tables/table_map.h"
 #include "mapreduce/worker/guest_functions.h"
 #include "mapreduce/worker/pipe_map.h"
 #include "proto/bytes.h"
@@ -95,9 +97,7 @@ absl::StatusOr<std::unique_ptr<mapreduce::MapFunction>> JobCode::Map() const {
   if (code.kind == CodeKind::kPipe)
     return mapreduce::StartPipeMap(*place_.guests, code.text, GuestSpecOf(code));
   if (code.kind == CodeKind::kBuiltin) {
-    GuardedMap::Make make = [spec = spec_] {
-      return mapreduce::MakeMap(spec->map.text, spec->map.parameters);
-    };
+    GuardedMap::Make make = [spec = spec_] { return MakeTableMap(*spec); };
     auto function = make();
     if (!function.ok()) return function.status();
     return std::make_unique<GuardedMap>(code.text, *std::move(function), std::move(make));
@@ -121,7 +121,7 @@ absl::StatusOr<std::unique_ptr<mapreduce::ReduceFunction>> JobCode::Combine() co
 }
 
 absl::StatusOr<std::unique_ptr<mapreduce::ReduceFunction>> JobCode::Reduce() const {
-  return MakeReduce(spec_->reduce, wire::Role::kReduce);
+  return MakeReduce(BindTables(*spec_).reduce, wire::Role::kReduce);
 }
 
 absl::StatusOr<std::unique_ptr<mapreduce::Partitioner>> JobCode::Partitioner(

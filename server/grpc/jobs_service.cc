@@ -3,7 +3,10 @@
 #include <algorithm>
 
 #include "mapreduce/messages/messages.h"
+#include "mapreduce/tables/input_tables.h"
 #include "server/grpc/unary.h"
+#include "server/node/jobs/table_reader.h"
+#include "server/request/translate.h"
 
 namespace kvd::service {
 namespace {
@@ -55,6 +58,7 @@ void JobsService::ServeOwn() {
       [this](v1::ListFunctionsRequest*, auto answer) {
         v1::ListFunctionsResponse response = jobs::FunctionsMessage();
         for (std::string& name : store_->NativeWorkers()) response.add_native(std::move(name));
+        response.set_resolves_tables(node_->identity().version >= kClusterVersion8);
         answer(absl::OkStatus(), &response);
       });
 }
@@ -71,6 +75,39 @@ void JobsService::Start(grpc::ServerCompletionQueue* queue, Gate* gate) {
   AcceptResult();
 }
 
+void JobsService::Check(const jobs::JobSpec& spec,
+                        const node::JobStore::Done<jobs::JobSpec>& done) {
+  auto check = [this, done](const jobs::JobSpec& resolved) {
+    store_->Check(resolved, [resolved, done](const absl::StatusOr<jobs::Nothing>& checked) {
+      checked.ok() ? done(resolved) : done(checked.status());
+    });
+  };
+  jobs::JobSpec without_limits = spec;
+  without_limits.limits = {};
+  if (node_->identity().version < kClusterVersion8 || !jobs::ReadsByDescriptor(spec) ||
+      !Validate(without_limits, jobs::Settings()).ok())
+    return check(spec);
+  auto execute = [this](RequestItem item, std::function<void(ResponseItem)> respond) {
+    if (!stopped_) return node_->dispatcher().Execute(std::move(item), std::move(respond));
+    ResponseItem refusal;
+    SetError(absl::UnavailableError("the store is stopping"), &refusal);
+    respond(std::move(refusal));
+  };
+  auto resolve = [this, resolved = spec, check,
+                  done](const absl::StatusOr<std::vector<TablePart>>& parts) mutable {
+    if (stopped_) return done(absl::UnavailableError("the store is stopping"));
+    if (!parts.ok()) return done(parts.status());
+    auto tables = jobs::ChooseTables(resolved, *parts);
+    if (!tables.ok()) return done(tables.status());
+    resolved.tables = *std::move(tables);
+    check(resolved);
+  };
+  node::ReadTableParts(
+      loop_, execute,
+      {jobs::InputRanges(spec), spec.timestamp, node::TableRead::Probe::kIfSeveralLayouts},
+      resolve);
+}
+
 // What can be told to be wrong with the code is told before there is a job.
 void JobsService::Submit(v1::SubmitJobRequest* request,
                          const Answer<v1::SubmitJobResponse>& answer) {
@@ -81,7 +118,7 @@ void JobsService::Submit(v1::SubmitJobRequest* request,
   // Zero is none.
   if (wire->submit_job().nonce() == 0)
     wire->mutable_submit_job()->set_nonce(loop_->random().Next() | 1);
-  store_->Check(*spec, [this, wire, answer](const absl::StatusOr<jobs::Nothing>& checked) {
+  Check(*spec, [this, wire, answer](const absl::StatusOr<jobs::JobSpec>& checked) {
     if (!checked.ok()) return answer(checked.status(), nullptr);
     if (stopped_) return answer(absl::UnavailableError("the store is stopping"), nullptr);
     node_->caller().ToLeader(shardctrler::kControllerGroup, std::move(*wire), kLeaderTimeout,
@@ -97,14 +134,13 @@ void JobsService::DryRun(const v1::DryRunRequest& request,
   auto spec = jobs::FromMessage(request.spec());
   if (!spec.ok()) return answer(spec.status(), nullptr);
   uint32_t records = request.records();
-  store_->Check(
-      *spec, [this, spec = *spec, records, answer](const absl::StatusOr<jobs::Nothing>& checked) {
-        if (!checked.ok()) return answer(checked.status(), nullptr);
-        store_->DryRun(spec, records, [answer](absl::StatusOr<v1::DryRunResponse> run) {
-          if (!run.ok()) return answer(run.status(), nullptr);
-          answer(absl::OkStatus(), &*run);
-        });
-      });
+  Check(*spec, [this, records, answer](const absl::StatusOr<jobs::JobSpec>& checked) {
+    if (!checked.ok()) return answer(checked.status(), nullptr);
+    store_->DryRun(*checked, records, [answer](absl::StatusOr<v1::DryRunResponse> run) {
+      if (!run.ok()) return answer(run.status(), nullptr);
+      answer(absl::OkStatus(), &*run);
+    });
+  });
 }
 
 void JobsService::FetchLog(const v1::FetchLogRequest& request,

@@ -29,6 +29,8 @@ class JobsService {
 
   void ServeLeaders();
   void ServeOwn();
+  // Checks the job's code against the present descriptors of its input. Gives the spec with them.
+  void Check(const jobs::JobSpec& spec, const node::JobStore::Done<jobs::JobSpec>& done);
   void Submit(v1::SubmitJobRequest* request, const Answer<v1::SubmitJobResponse>& answer);
   void DryRun(const v1::DryRunRequest& request, const Answer<v1::DryRunResponse>& answer);
   void FetchLog(const v1::FetchLogRequest& request, const Answer<v1::FetchLogResponse>& answer);

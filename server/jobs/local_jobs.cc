@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "mapreduce/dataflow/number_key.h"
 #include "mapreduce/exception.h"
+#include "mapreduce/tables/table_map.h"
 #include "proto/error.h"
 #include "proto/utf8.h"
 #include "raft/log/durable_file.h"
@@ -208,7 +209,8 @@ void LocalJobs::Check(const JobSpec& spec, Done<Nothing> done) {
     // The coordinator checks the limits that the operator has set.
     JobSpec without_limits = spec;
     without_limits.limits = {};
-    absl::Status valid = Validate(without_limits, Settings(), &runner_->catalog());
+    TableFunctionCatalog functions(&spec, &runner_->catalog());
+    absl::Status valid = Validate(without_limits, Settings(), &functions);
     // NOT_FOUND would mean that there is no such job.
     if (absl::IsNotFound(valid)) return absl::InvalidArgumentError(valid.message());
     if (!valid.ok()) return valid;

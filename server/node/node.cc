@@ -58,8 +58,9 @@ Node::Node(Loop* loop, raft::HostSet* host, Groups* groups, StoreCaller* caller,
           loop_, local->group.get(), local->machine.get(), port_.get(), options_.controller);
       controller_->set_birth(identity_.birth);
       desk_ = std::make_unique<ControllerDesk>(controller_.get(), local->group.get());
-      jobs_ = std::make_unique<JobsRole>(loop_, local->group.get(), local->jobs.get(),
-                                         &local->machine->state(), caller_.get(), &routing_);
+      jobs_ = std::make_unique<JobsRole>(
+          loop_, local->group.get(), local->jobs.get(), &local->machine->state(), caller_.get(),
+          &routing_, std::bind_front(&service::Dispatcher::Execute, &this->dispatcher()));
       access_ = std::make_unique<AccessRole>(loop_, local->group.get(), local->access.get(),
                                              &local->machine->state(), jobs_.get());
       pins_ = std::make_unique<PinRole>(loop_, local->group.get(), local->pins.get(),

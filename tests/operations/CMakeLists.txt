@@ -15,3 +15,7 @@ add_test(NAME watch_history_test COMMAND /usr/bin/python3 -B -m unittest -v watc
   WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
 set_tests_properties(watch_history_test PROPERTIES TIMEOUT 600 LABELS "cluster;grpc"
   ENVIRONMENT "KVD_BIN=${CMAKE_BINARY_DIR}/bin;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/released")
+add_test(NAME tables_test COMMAND /usr/bin/python3 -B -m unittest -v tables_test
+  WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+set_tests_properties(tables_test PROPERTIES TIMEOUT 600 LABELS "cluster;grpc"
+  ENVIRONMENT "KVD_BIN=${CMAKE_BINARY_DIR}/bin;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/released")

@@ -1,24 +1,47 @@
 // The values under a prefix as CSV, JSON lines or text.
+#include <algorithm>
 #include <cstring>
 #include <fstream>
 
 #include "absl/strings/str_cat.h"
 #include "client/files/json.h"
-#include "client/files/layout.h"
 #include "client/kvctl/format.h"
 #include "client/kvctl/tables/table_text.h"
 #include "client/kvctl/transfer_commands.h"
 #include "client/kvctl/transfer_progress.h"
+#include "client/tables/descriptors.h"
+#include "proto/csv.h"
 
 namespace kvd::kvctl {
 namespace {
 
+// Rows are written under one header, so their tables must have the same columns, in any order.
+void CheckSameColumns(const std::vector<TablePart>& parts) {
+  const TableLayout& first = parts[0].descriptor.layout;
+  for (const TablePart& part : parts) {
+    const TableLayout& layout = part.descriptor.layout;
+    if (layout.format != "csv" && first.format != "csv") continue;
+    if (layout.format == first.format && std::ranges::is_permutation(layout.columns, first.columns))
+      continue;
+    throw Failure{absl::FailedPreconditionError(absl::StrCat(
+        "the range holds ", Describe(first), " and, from key ", Escape(part.range.start), ", ",
+        Describe(layout), ": choose a longer prefix"))};
+  }
+}
+
+const TablePart& PartOfKey(const std::vector<TablePart>& parts, const std::string& key) {
+  return *(std::partition_point(parts.begin() + 1, parts.end(),
+                                [&key](const TablePart& part) { return part.range.start <= key; }) -
+           1);
+}
+
 // Nothing: the values are written as they are.
-std::optional<TableText> TableFor(Client* client, const RowExport& args) {
-  auto layout = OrFail(files::FindLayout(client, args.prefix));
-  if (args.format == "text" || (args.format == "jsonl" && (!layout || layout->format == "json")))
+std::optional<TableText> TableFor(const std::vector<TablePart>& parts, const RowExport& args) {
+  CheckSameColumns(parts);
+  const TableLayout& layout = parts[0].descriptor.layout;
+  if (args.format == "text" || (args.format == "jsonl" && (!layout || layout.format == "json")))
     return std::nullopt;
-  if (!layout || layout->format != "csv") {
+  if (layout.format != "csv") {
     throw Failure{absl::FailedPreconditionError(
         "the prefix \"" + Escape(args.prefix) +
         "\" has no columns: import of a CSV and the recipe query make tables")};
@@ -26,7 +49,7 @@ std::optional<TableText> TableFor(Client* client, const RowExport& args) {
   RowFormat format = args.format == "csv"     ? RowFormat::kCsv
                      : args.format == "jsonl" ? RowFormat::kJson
                                               : RowFormat::kText;
-  return TableText{format, layout->columns, layout->delimiter, !args.verbatim};
+  return TableText{format, layout.columns, layout.delimiter, !args.verbatim};
 }
 
 absl::StatusOr<std::string> ValueLine(const RowExport& args, const std::string& value) {
@@ -40,11 +63,15 @@ absl::StatusOr<std::string> ValueLine(const RowExport& args, const std::string& 
 
 void ExportRows(Context& context, const RowExport& args, const ScanOptions& scan) {
   Client* client = OrFail(context.client());
-  std::optional<TableText> table = TableFor(client, args);
   auto scanner = client->Scan(scan);
   // The file stays as it is until there is an answer.
   bool more = scanner->Next();
   OrFail(scanner->status());
+  std::vector<TablePart> parts(1);
+  if (args.format != "text")
+    parts = OrFail(tables::ReadParts(client, {scan.start, scan.end}, scanner->timestamp()));
+  std::optional<TableText> table = TableFor(parts, args);
+  const TablePart* part = nullptr;
   std::ofstream file;
   if (args.file != "-") file.open(args.file, std::ios::binary);
   std::ostream& out = args.file == "-" ? std::cout : file;
@@ -53,6 +80,10 @@ void ExportRows(Context& context, const RowExport& args, const ScanOptions& scan
   uint64_t records = 0, bytes = 0;
   for (; more && out; more = out && scanner->Next()) {
     const std::string& value = scanner->value().bytes;
+    if (table && (part == nullptr || !part->range.Contains(scanner->key()))) {
+      part = &PartOfKey(parts, scanner->key());
+      table->SetStoredLayout(part->descriptor.layout.columns, part->descriptor.layout.delimiter);
+    }
     auto lines = table ? table->Rows(value) : ValueLine(args, value);
     if (!lines.ok())
       throw Failure{absl::FailedPreconditionError(

@@ -6,18 +6,29 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
-#include "client/files/layout.h"
 #include "client/kvctl/format.h"
+#include "client/kvctl/job_view.h"
 #include "client/kvctl/tables/table_text.h"
+#include "client/tables/descriptors.h"
 #include "mapreduce/query/syntax.h"
 #include "proto/csv.h"
 
 namespace kvd::kvctl {
 namespace {
 
-std::optional<files::Layout> LayoutOfInput(Context& context, const v1::JobInput& input) {
-  return OrFail(files::FindLayout(OrFail(context.client()),
-                                  input.has_range() ? input.range().start() : input.prefix()));
+std::optional<TableLayout> LayoutOfInput(Context& context, const v1::JobInput& input) {
+  KeyRange range = input.has_range() ? KeyRange{input.range().start(), input.range().end()}
+                                     : PrefixRange(input.prefix());
+  // The store names the mistake.
+  if (range.Empty()) return std::nullopt;
+  std::vector<TablePart> parts = OrFail(tables::ReadParts(OrFail(context.client()), range));
+  if (HasSeveralLayouts(parts)) {
+    throw Failure{absl::FailedPreconditionError(
+        "the input from key " + Escape(range.start) +
+        " has tables of several layouts, which needs cluster version 8: upgrade all stores")};
+  }
+  if (!parts[0].described) return std::nullopt;
+  return parts[0].descriptor.layout;
 }
 
 // A parameter has at most 4 KiB: of a wide table only the names that the job mentions are kept.
@@ -30,7 +41,7 @@ std::string ColumnsParameter(std::vector<std::string> columns, const v1::JobSpec
   return JoinCsv(columns);
 }
 
-void GiveLayout(const files::Layout& layout, const std::string& side, v1::JobSpec* spec) {
+void GiveLayout(const TableLayout& layout, const std::string& side, v1::JobSpec* spec) {
   auto& parameters = *spec->mutable_parameters();
   auto given = [&](const std::string& name) {
     return parameters.contains(name) || parameters.contains(side + name) ||
@@ -70,16 +81,23 @@ std::string Aligned(const std::string& lines) {
 
 }  // namespace
 
+bool StoresResolveTables(Context& context) {
+  return OrFail(JobsOf(context).Call(&v1::Jobs::Stub::ListFunctions, v1::ListFunctionsRequest()))
+      .resolves_tables();
+}
+
 void AddLayouts(Context& context, v1::JobSpec* spec) {
   bool of_recipe = spec->map().code_case() == v1::Code::CODE_NOT_SET;
   std::string name =
       absl::StrReplaceAll(of_recipe ? spec->recipe() : spec->map().builtin(), {{"-", ""}});
+  bool reads_fields =
+      std::set<std::string>{"join",          "joinsides", "jointables", "tablesides", "groupby",
+                            "countdistinct", "fields",    "query",      "select"}
+          .contains(name);
+  if (!reads_fields || spec->inputs().empty() || StoresResolveTables(context)) return;
   if (name == "join" || name == "joinsides") return GiveSides(context, /*selects=*/false, spec);
   if (name == "jointables" || name == "tablesides")
     return GiveSides(context, /*selects=*/true, spec);
-  if (!std::set<std::string>{"groupby", "countdistinct", "fields", "query", "select"}.contains(
-          name))
-    return;
   if (spec->parameters().contains("format")) return;
   auto layout = LayoutOfInput(context, spec->inputs(0));
   for (int i = 1; i < spec->inputs_size(); ++i) {
@@ -91,9 +109,13 @@ void AddLayouts(Context& context, v1::JobSpec* spec) {
 }
 
 void SaveResultLayout(Context& context, const v1::JobSpec& spec) {
-  files::Layout layout{"csv", ',', ResultColumns(spec)};
-  if (layout.columns.empty() || spec.output().prefix().empty()) return;
-  OrFail(files::SaveLayout(OrFail(context.client()), spec.output().prefix(), layout));
+  TableLayout layout{"csv", ',', ResultColumns(spec)};
+  if (layout.columns.empty() || spec.output().prefix().empty() || StoresResolveTables(context))
+    return;
+  OrFail(tables::UpdateDescriptor(OrFail(context.client()), spec.output().prefix(),
+                                  [&layout](const auto&) {
+                                    return TableDescriptor{layout, {}};
+                                  }));
 }
 
 bool PrintResultTable(const v1::JobSpec& spec, client::ResultReader* reader, RowFormat format,

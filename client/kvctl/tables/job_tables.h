@@ -7,6 +7,9 @@
 
 namespace kvd::kvctl {
 
+// Whether the stores handle the table descriptors of jobs. If so, the next two functions do
+// nothing.
+bool StoresResolveTables(Context& context);
 // Gives a job that reads fields the format and the columns of its inputs, unless it names a format.
 void AddLayouts(Context& context, v1::JobSpec* spec);
 // Notes the columns of the prefix that a finished job has written a table to.

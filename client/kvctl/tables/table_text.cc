@@ -1,5 +1,6 @@
 #include "client/kvctl/tables/table_text.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -36,6 +37,14 @@ std::string TableText::Row(std::vector<std::string> cells) {
   return (format == RowFormat::kCsv ? JoinCsv(cells) : absl::StrJoin(cells, "\t")) + "\n";
 }
 
+void TableText::SetStoredLayout(const std::vector<std::string>& stored, char stored_delimiter) {
+  delimiter = stored_delimiter;
+  places.clear();
+  if (stored == columns) return;
+  for (const std::string& name : columns)
+    places.push_back(static_cast<size_t>(std::ranges::find(stored, name) - stored.begin()));
+}
+
 absl::StatusOr<std::string> TableText::Rows(std::string_view value) {
   std::string lines;
   CsvParser parser({delimiter});
@@ -47,7 +56,12 @@ absl::StatusOr<std::string> TableText::Rows(std::string_view value) {
     if (row != CsvParser::Row::kWhole || parser.fields().size() != columns.size())
       return absl::FailedPreconditionError(absl::StrCat(
           "the value ", Printable(value), " is no row of ", columns.size(), " columns"));
-    lines += Row(std::exchange(parser.fields(), {}));
+    std::vector<std::string> cells = std::exchange(parser.fields(), {});
+    if (!places.empty()) {
+      std::vector<std::string> stored = cells;
+      for (size_t i = 0; i < places.size(); ++i) cells[i] = std::move(stored[places[i]]);
+    }
+    lines += Row(std::move(cells));
   }
   return lines;
 }

@@ -16,7 +16,11 @@ struct TableText {
   // In CSV, puts ' before a cell that a spreadsheet would run as a formula.
   bool guards = true;
   uint64_t guarded = 0;
+  std::vector<size_t> places;  // of each column in a stored row; empty: in the order of `columns`
 
+  // Following rows are stored with this delimiter. Requires: `stored` is a permutation of
+  // `columns`.
+  void SetStoredLayout(const std::vector<std::string>& stored, char stored_delimiter);
   // Empty for JSON.
   std::string Header();
   // The lines for a value, which holds rows of CSV.

@@ -91,7 +91,9 @@ void JobsPort::Now(const jobs::JobSpec& spec, Done<Timestamp> done) {
   if (spec.timestamp) {
     return loop_->Post([done = std::move(done), at = spec.timestamp] { done(at); });
   }
-  Clocks(spec.inputs, Timestamp(), std::move(done));
+  std::vector<KeyRange> ranges = spec.inputs;
+  if (HandlesTables()) ranges.push_back(DescriptorKeys({}));
+  Clocks(ranges, Timestamp(), std::move(done));
 }
 
 struct JobsPort::Cutting {
@@ -120,13 +122,14 @@ struct JobsPort::Cutting {
 };
 
 // What the output may not replace is told before anything is computed.
-void JobsPort::Cut(const jobs::JobKey&, const jobs::JobSpec& spec, Timestamp at,
+void JobsPort::Cut(const jobs::JobKey& job, const jobs::JobSpec& spec, Timestamp at,
                    Done<std::vector<jobs::Slice>> done) {
-  CheckReplaced(spec, [this, alive = std::weak_ptr<bool>(alive_), spec, at,
-                       done = std::move(done)](const absl::StatusOr<jobs::Nothing>& may) {
-    if (alive.expired()) return;
-    may.ok() ? CutInputs(spec, at, done) : done(may.status());
-  });
+  CheckReplaced(job, spec,
+                [this, alive = std::weak_ptr<bool>(alive_), spec, at,
+                 done = std::move(done)](const absl::StatusOr<jobs::Nothing>& may) {
+                  if (alive.expired()) return;
+                  may.ok() ? CutInputs(spec, at, done) : done(may.status());
+                });
 }
 
 void JobsPort::CutInputs(const jobs::JobSpec& spec, Timestamp at,

@@ -5,6 +5,7 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -12,6 +13,7 @@
 #include "mapreduce/coordinator/state.h"
 #include "proto/output_step.h"
 #include "server/node/calls/group_caller.h"
+#include "server/node/jobs/table_reader.h"
 #include "shardctrler/state.h"
 
 namespace kvd::node {
@@ -20,19 +22,25 @@ class JobsPort : public jobs::Port {
  public:
   // All given outlive it. `term`: in which this replica leads the controller's group.
   JobsPort(Loop* loop, GroupCaller* caller, const client::Routing* routing,
-           const shardctrler::State* cluster, const jobs::State* jobs, std::function<Term()> term)
+           const shardctrler::State* cluster, const jobs::State* jobs, std::function<Term()> term,
+           ExecuteRequest execute)
       : loop_(loop),
         caller_(caller),
         routing_(routing),
         cluster_(cluster),
         jobs_(jobs),
-        term_(std::move(term)) {}
+        term_(std::move(term)),
+        execute_(std::move(execute)) {}
 
   void Now(const jobs::JobSpec& spec, Done<Timestamp> done) override;
   void Cut(const jobs::JobKey& job, const jobs::JobSpec& spec, Timestamp at,
            Done<std::vector<jobs::Slice>> done) override;
   void Changed(const jobs::JobSpec& spec, std::vector<KeyRange> slices, Timestamp since,
                Timestamp at, Done<std::vector<uint32_t>> done) override;
+  void ResolveTables(const jobs::JobSpec& spec, Timestamp at,
+                     Done<std::vector<jobs::InputTable>> done) override;
+  void OutputChanged(const jobs::JobSpec& spec, Timestamp since, Timestamp at,
+                     Done<bool> done) override;
   std::vector<StoreId> Holders(const jobs::Slice& slice) override;
   void Stage(const jobs::JobKey& job, const jobs::JobSpec& spec, const std::vector<Winner>& winners,
              Done<jobs::Staged> done) override;
@@ -45,7 +53,7 @@ class JobsPort : public jobs::Port {
   struct Cutting;
   struct Comparing;  // jobs_port_changes.cc
   struct Looking;    // jobs_port_rows.cc
-  struct Staging;    // jobs_port_output.cc
+  struct Staging;    // jobs_port_staging.h
   class Rows;        // jobs_port_rows.cc
 
   // Groups that have keys of the ranges, or are about to.
@@ -60,12 +68,15 @@ class JobsPort : public jobs::Port {
                const std::string& from);
 
   // jobs_port_changes.cc
+  // As Changed; the slices cover `ranges`.
+  void Compare(const std::vector<KeyRange>& ranges, std::vector<KeyRange> slices, Timestamp since,
+               Timestamp at, Done<std::vector<uint32_t>> done);
   void CompareFrom(const std::shared_ptr<Comparing>& comparing, GroupId group,
                    const std::string& from);
 
   // jobs_port_rows.cc: INVALID_ARGUMENT if the output would replace keys that no job has
   // written, and may not.
-  void CheckReplaced(const jobs::JobSpec& spec, Done<jobs::Nothing> done);
+  void CheckReplaced(const jobs::JobKey& job, const jobs::JobSpec& spec, Done<jobs::Nothing> done);
   void LookFrom(const std::shared_ptr<Looking>& looking, GroupId group, const std::string& from);
 
   // jobs_port_output.cc
@@ -74,7 +85,9 @@ class JobsPort : public jobs::Port {
   void StepAll(std::map<GroupId, OutputStep> steps, Done<StepAnswers> done);
   void FindDecision(const std::shared_ptr<Staging>& staging);
   void Open(const std::shared_ptr<Staging>& staging);
-  void OnOpen(const std::shared_ptr<Staging>& staging, const StepAnswers& answers);
+  // The groups that serve a part of the range. UNAVAILABLE unless they serve all of it.
+  static absl::StatusOr<StepAnswers> TargetsOf(const StepAnswers& opened, const KeyRange& all);
+  absl::Status OnOpen(const std::shared_ptr<Staging>& staging, const StepAnswers& answers);
   void StageNext(const std::shared_ptr<Staging>& staging);
   void StageOne(const std::shared_ptr<Staging>& staging, size_t winner);
   void OnStaged(const std::shared_ptr<Staging>& staging, size_t winner,
@@ -84,8 +97,32 @@ class JobsPort : public jobs::Port {
   void Fail(const std::shared_ptr<Staging>& staging, const absl::Status& status);
   std::map<GroupId, OutputStep> OpenSteps(const Staging& staging);
   void Unlock(const std::shared_ptr<Staging>& staging, const absl::Status& status);
+  void PublishRange(const jobs::JobKey& owner, const KeyRange& range, Timestamp at,
+                    const Done<jobs::Nothing>& done);
   void Resolve(GroupId group, const OutputStep& step,
                std::function<void(const absl::Status&)> done);
+
+  // jobs_port_tables.cc
+  bool HandlesTables() const;
+  // The keys that are published with the output's rows, if there are any.
+  std::optional<KeyRange> DescriptorKeysOf(const jobs::JobSpec& spec) const;
+  // Whether it is a standing job after its first run. Such a job owns its output prefix.
+  bool HasPublished(const jobs::JobKey& job) const;
+  void ReadParts(TableRead read, Done<std::vector<TablePart>> done);
+  // The output's descriptors, given the state of its prefix at `at` (0: now).
+  void PlanDescriptors(const jobs::JobKey& job, const jobs::JobSpec& spec, Timestamp at,
+                       Done<TableCatalog> done);
+
+  // jobs_port_descriptors.cc
+  // Calls `next` with a result of the present round. An error unlocks the output.
+  template <class T>
+  Done<T> InRound(const std::shared_ptr<Staging>& staging, std::function<void(const T&)> next);
+  // Of the round that OpenSteps has just begun.
+  std::map<GroupId, OutputStep> OpenDescriptorSteps(const Staging& staging) const;
+  std::map<GroupId, OutputStep> DescriptorSteps(OutputStepKind kind, const Staging& staging) const;
+  void OpenDescriptors(const std::shared_ptr<Staging>& staging,
+                       std::map<GroupId, OutputStep> steps);
+  void PrepareDescriptors(const std::shared_ptr<Staging>& staging);
 
   Loop* const loop_;
   GroupCaller* const caller_;
@@ -93,6 +130,7 @@ class JobsPort : public jobs::Port {
   const shardctrler::State* const cluster_;
   const jobs::State* const jobs_;
   const std::function<Term()> term_;
+  const ExecuteRequest execute_;
   uint64_t round_ = 0;  // of the last output that was opened: the term, and how many in it
   std::map<uint64_t, Timestamp> opened_;  // when a job's first round was, until it is published
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

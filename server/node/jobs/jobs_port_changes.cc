@@ -16,16 +16,20 @@ struct JobsPort::Comparing {
 
 void JobsPort::Changed(const jobs::JobSpec& spec, std::vector<KeyRange> slices, Timestamp since,
                        Timestamp at, Done<std::vector<uint32_t>> done) {
+  Compare(spec.inputs, std::move(slices), since, at, std::move(done));
+}
+
+void JobsPort::Compare(const std::vector<KeyRange>& ranges, std::vector<KeyRange> slices,
+                       Timestamp since, Timestamp at, Done<std::vector<uint32_t>> done) {
   auto comparing =
       std::make_shared<Comparing>(Comparing{std::move(slices), since, at, std::move(done)});
-  Clocks(spec.inputs, at,
-         [this, alive = std::weak_ptr<bool>(alive_), comparing](const auto& clock) {
-           if (alive.expired()) return;
-           if (!clock.ok()) return comparing->done(clock.status());
-           std::vector<GroupId> groups = GroupsOf(comparing->slices);
-           comparing->waits = groups.size();
-           for (GroupId group : groups) CompareFrom(comparing, group, "");
-         });
+  Clocks(ranges, at, [this, alive = std::weak_ptr<bool>(alive_), comparing](const auto& clock) {
+    if (alive.expired()) return;
+    if (!clock.ok()) return comparing->done(clock.status());
+    std::vector<GroupId> groups = GroupsOf(comparing->slices);
+    comparing->waits = groups.size();
+    for (GroupId group : groups) CompareFrom(comparing, group, "");
+  });
 }
 
 void JobsPort::CompareFrom(const std::shared_ptr<Comparing>& comparing, GroupId group,

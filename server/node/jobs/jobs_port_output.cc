@@ -6,6 +6,7 @@
 #include "server/node/jobs/job_store.h"
 #include "server/node/jobs/jobs_port.h"
 #include "server/node/jobs/jobs_port_rows.h"
+#include "server/node/jobs/jobs_port_staging.h"
 #include "server/shard/output_codec.h"
 
 namespace kvd::node {
@@ -31,20 +32,6 @@ KeyRange RangeOf(const jobs::JobSpec& spec) {
 }
 
 }  // namespace
-
-struct JobsPort::Staging {
-  jobs::JobKey job;
-  jobs::JobSpec spec;
-  std::vector<Winner> winners;
-  Done<jobs::Staged> done;  // null once it was answered
-  Term term;                // of the leader that wants it
-  int rounds = 0;
-  uint64_t round = 0;  // of the last Open
-  StepAnswers targets;
-  std::map<StoreId, int> busy;
-  std::vector<size_t> waiting;
-  size_t left = 0;
-};
 
 OutputStep JobsPort::StepOf(OutputStepKind kind, const jobs::JobKey& job) const {
   OutputStep step;
@@ -85,6 +72,7 @@ void JobsPort::Stage(const jobs::JobKey& job, const jobs::JobSpec& spec,
   staging->winners = winners;
   staging->done = std::move(done);
   staging->term = term_();
+  staging->descriptor_keys = DescriptorKeysOf(spec);
   FindDecision(staging);
 }
 
@@ -97,13 +85,19 @@ void JobsPort::FindDecision(const std::shared_ptr<Staging>& staging) {
     absl::Status failed;
   };
   auto finding = std::make_shared<Finding>();
-  std::vector<GroupId> groups = GroupsOf({RangeOf(staging->spec)});
-  finding->waits = groups.size();
-  if (groups.empty()) return Fail(staging, absl::UnavailableError("there is no group yet"));
-  for (GroupId group : groups) {
-    StepAll({{group, StepOf(OutputStepKind::kResolve, staging->job)}},
+  std::vector<std::pair<GroupId, jobs::JobKey>> outputs;
+  for (GroupId group : GroupsOf({RangeOf(staging->spec)}))
+    outputs.emplace_back(group, staging->job);
+  if (staging->descriptor_keys) {
+    for (GroupId group : GroupsOf({*staging->descriptor_keys}))
+      outputs.emplace_back(group, DescriptorOwner(staging->job));
+  }
+  finding->waits = outputs.size();
+  if (outputs.empty()) return Fail(staging, absl::UnavailableError("there is no group yet"));
+  for (const auto& [group, owner] : outputs) {
+    StepAll({{group, StepOf(OutputStepKind::kResolve, owner)}},
             [this, alive = std::weak_ptr<bool>(alive_), staging, finding,
-             group](const absl::StatusOr<StepAnswers>& answers) {
+             group = group](const absl::StatusOr<StepAnswers>& answers) {
               if (alive.expired()) return;
               if (answers.ok() && answers->contains(group))
                 finding->at = std::max(finding->at, answers->at(group).prepared);
@@ -150,27 +144,29 @@ void JobsPort::Open(const std::shared_ptr<Staging>& staging) {
     return Fail(staging, absl::UnavailableError("shards of the output's prefix are on the move"));
   std::map<GroupId, OutputStep> steps = OpenSteps(*staging);
   staging->round = round_;
-  StepAll(std::move(steps), [this, alive = std::weak_ptr<bool>(alive_),
-                             staging](const absl::StatusOr<StepAnswers>& answers) {
+  StepAll(std::move(steps), [this, alive = std::weak_ptr<bool>(alive_), staging,
+                             descriptors = OpenDescriptorSteps(*staging)](
+                                const absl::StatusOr<StepAnswers>& answers) {
     if (alive.expired()) return;
-    if (!answers.ok()) return Fail(staging, answers.status());
-    OnOpen(staging, *answers);
+    absl::Status opened = answers.ok() ? OnOpen(staging, *answers) : answers.status();
+    if (opened.ok()) return OpenDescriptors(staging, descriptors);
+    // An earlier round may have locked the descriptors.
+    StepAll(descriptors, [](const absl::StatusOr<StepAnswers>&) {});
+    Fail(staging, opened);
   });
 }
 
-void JobsPort::OnOpen(const std::shared_ptr<Staging>& staging, const StepAnswers& answers) {
+absl::StatusOr<JobsPort::StepAnswers> JobsPort::TargetsOf(const StepAnswers& opened,
+                                                          const KeyRange& all) {
+  StepAnswers targets;
   std::vector<KeyRange> ranges;
-  staging->targets.clear();
-  for (const auto& [group, answer] : answers) {
+  for (const auto& [group, answer] : opened) {
     if (answer.ranges.empty()) continue;
-    Timestamp& since = opened_[staging->job.id.value()];
-    if (!since) since = answer.token;
-    staging->targets[group] = answer;
+    targets[group] = answer;
     ranges.insert(ranges.end(), answer.ranges.begin(), answer.ranges.end());
   }
   std::sort(ranges.begin(), ranges.end(),
             [](const KeyRange& a, const KeyRange& b) { return a.start < b.start; });
-  KeyRange all = RangeOf(staging->spec);
   std::string upto = all.start;
   bool whole = !ranges.empty();
   for (const KeyRange& range : ranges) {
@@ -179,12 +175,22 @@ void JobsPort::OnOpen(const std::shared_ptr<Staging>& staging, const StepAnswers
   }
   // A shard is just between two groups.
   if (!whole || upto != all.end)
-    return Fail(staging, absl::UnavailableError("a shard of the output's prefix is on the move"));
+    return absl::UnavailableError("a shard of the output's prefix is on the move");
+  return targets;
+}
+
+absl::Status JobsPort::OnOpen(const std::shared_ptr<Staging>& staging, const StepAnswers& answers) {
+  for (const auto& [group, answer] : answers) {
+    if (!answer.ranges.empty()) opened_.emplace(staging->job.id.value(), answer.token);
+  }
+  auto targets = TargetsOf(answers, RangeOf(staging->spec));
+  if (!targets.ok()) return targets.status();
+  staging->targets = *std::move(targets);
   staging->busy.clear();
   staging->left = staging->winners.size();
   staging->waiting.clear();
   for (size_t i = staging->winners.size(); i > 0; --i) staging->waiting.push_back(i - 1);
-  StageNext(staging);
+  return absl::OkStatus();
 }
 
 void JobsPort::StageNext(const std::shared_ptr<Staging>& staging) {
@@ -249,7 +255,9 @@ void JobsPort::OnStaged(const std::shared_ptr<Staging>& staging, size_t winner,
 // gives up what this one has prepared.
 void JobsPort::Unlock(const std::shared_ptr<Staging>& staging, const absl::Status& status) {
   if (term_() != staging->term) return Fail(staging, status);
-  StepAll(OpenSteps(*staging),
+  std::map<GroupId, OutputStep> steps = OpenSteps(*staging);
+  StepAll(OpenDescriptorSteps(*staging), [](const absl::StatusOr<StepAnswers>&) {});
+  StepAll(std::move(steps),
           [this, alive = std::weak_ptr<bool>(alive_), staging, status](const auto&) {
             if (!alive.expired()) Fail(staging, status);
           });
@@ -257,11 +265,12 @@ void JobsPort::Unlock(const std::shared_ptr<Staging>& staging, const absl::Statu
 
 // Clients may have written there while the job ran.
 void JobsPort::CheckAndPrepare(const std::shared_ptr<Staging>& staging) {
-  CheckReplaced(staging->spec, [this, alive = std::weak_ptr<bool>(alive_), staging,
-                                round = staging->round](const absl::StatusOr<jobs::Nothing>& may) {
-    if (alive.expired() || !staging->done || staging->round != round) return;
-    may.ok() ? Prepare(staging) : Fail(staging, may.status());
-  });
+  CheckReplaced(staging->job, staging->spec,
+                [this, alive = std::weak_ptr<bool>(alive_), staging,
+                 round = staging->round](const absl::StatusOr<jobs::Nothing>& may) {
+                  if (alive.expired() || !staging->done || staging->round != round) return;
+                  may.ok() ? PrepareDescriptors(staging) : Fail(staging, may.status());
+                });
 }
 
 void JobsPort::Prepare(const std::shared_ptr<Staging>& staging) {
@@ -276,26 +285,25 @@ void JobsPort::Prepare(const std::shared_ptr<Staging>& staging) {
     if (absl::IsNotFound(answers.status())) return Open(staging);
     if (!answers.ok()) return Unlock(staging, answers.status());
     jobs::Staged staged;
+    staged.at = staging->descriptors_prepared;
     for (const auto& [group, answer] : *answers) staged.at = std::max(staged.at, answer.prepared);
     std::exchange(staging->done, nullptr)(std::move(staged));
   });
 }
 
 // Each group by itself: one that can't be reached keeps no other one locked.
-void JobsPort::Publish(const jobs::JobKey& job, const jobs::JobSpec& spec, Timestamp at,
-                       Done<jobs::Nothing> done) {
+void JobsPort::PublishRange(const jobs::JobKey& owner, const KeyRange& range, Timestamp at,
+                            const Done<jobs::Nothing>& done) {
   struct Publishing {
     size_t waits = 0;
     absl::Status failed;
   };
-  opened_.erase(job.id.value());
-  std::vector<GroupId> groups;
-  if (spec.output.IsKeys()) groups = GroupsOf({RangeOf(spec)});
-  if (groups.empty()) return loop_->Post([done = std::move(done)] { done(jobs::Nothing()); });
+  std::vector<GroupId> groups = GroupsOf({range});
+  if (groups.empty()) return loop_->Post([done] { done(jobs::Nothing()); });
   auto publishing = std::make_shared<Publishing>();
   publishing->waits = groups.size();
   for (GroupId group : groups) {
-    OutputStep commit = StepOf(OutputStepKind::kCommit, job);
+    OutputStep commit = StepOf(OutputStepKind::kCommit, owner);
     commit.at = at;
     Resolve(group, commit, [publishing, done](const absl::Status& status) {
       publishing->failed.Update(status);
@@ -326,12 +334,22 @@ void JobsPort::Sweep(const jobs::JobKey& job, const jobs::JobSpec& spec, bool pu
   opened_.erase(job.id.value());
   if (!spec.output.IsKeys() || published)
     return loop_->Post([done = std::move(done)] { done(jobs::Nothing()); });
-  std::map<GroupId, OutputStep> steps;
+  std::map<GroupId, OutputStep> rows, descriptors;
   for (GroupId group : GroupsOf({RangeOf(spec)}))
-    steps[group] = StepOf(OutputStepKind::kDiscard, job);
-  StepAll(std::move(steps), [done = std::move(done)](const absl::StatusOr<StepAnswers>& answers) {
-    if (!answers.ok()) return done(answers.status());
-    done(jobs::Nothing());
+    rows[group] = StepOf(OutputStepKind::kDiscard, job);
+  if (auto keys = DescriptorKeysOf(spec)) {
+    for (GroupId group : GroupsOf({*keys}))
+      descriptors[group] = StepOf(OutputStepKind::kDiscard, DescriptorOwner(job));
+  }
+  // The descriptors are unlocked even if a group of the rows can't be reached.
+  StepAll(std::move(rows), [this, alive = std::weak_ptr<bool>(alive_), descriptors,
+                            done = std::move(done)](const absl::StatusOr<StepAnswers>& first) {
+    if (alive.expired()) return;
+    StepAll(descriptors,
+            [status = first.status(), done](const absl::StatusOr<StepAnswers>& second) {
+              if (status.ok() && second.ok()) return done(jobs::Nothing());
+              done(status.ok() ? second.status() : status);
+            });
   });
 }
 

@@ -115,10 +115,11 @@ struct JobsPort::Looking {
   }
 };
 
-void JobsPort::CheckReplaced(const jobs::JobSpec& spec, Done<jobs::Nothing> done) {
+void JobsPort::CheckReplaced(const jobs::JobKey& job, const jobs::JobSpec& spec,
+                             Done<jobs::Nothing> done) {
   bool guarded =
       spec.version_2 && spec.output.kind == jobs::OutputKind::kReplace && !spec.output.replace_all;
-  if (!guarded) return done(jobs::Nothing());
+  if (!guarded || HasPublished(job)) return done(jobs::Nothing());
   auto looking = std::make_shared<Looking>();
   looking->prefix = spec.output.prefix;
   looking->done = std::move(done);

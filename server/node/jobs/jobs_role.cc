@@ -6,15 +6,16 @@ namespace kvd::node {
 
 JobsRole::JobsRole(Loop* loop, shard::DataGroup* group, const jobs::JobsMachine* jobs,
                    const shardctrler::State* cluster, GroupCaller* caller,
-                   const client::Routing* routing)
+                   const client::Routing* routing, ExecuteRequest execute)
     : loop_(loop),
       group_(group),
       jobs_(jobs),
       cluster_(cluster),
       routing_(routing),
       caller_(caller),
-      port_(loop, caller, routing, cluster, &jobs->state(),
-            [group] { return group->applied().term; }) {}
+      port_(
+          loop, caller, routing, cluster, &jobs->state(), [group] { return group->applied().term; },
+          std::move(execute)) {}
 
 void JobsRole::Tick() {
   Term term = group_->applied().term;

@@ -18,7 +18,8 @@ class JobsRole {
  public:
   // All given outlive it.
   JobsRole(Loop* loop, shard::DataGroup* group, const jobs::JobsMachine* jobs,
-           const shardctrler::State* cluster, GroupCaller* caller, const client::Routing* routing);
+           const shardctrler::State* cluster, GroupCaller* caller, const client::Routing* routing,
+           ExecuteRequest execute);
 
   // Several times a second.
   void Tick();

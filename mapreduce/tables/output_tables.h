@@ -1,0 +1,25 @@
+// The descriptors that are published with the rows of a job's output. Pure.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "mapreduce/coordinator/spec.h"
+#include "proto/table_descriptor.h"
+
+namespace kvd::jobs {
+
+// The keys of the descriptors at and below the output prefix. Nothing if the output is not in keys,
+// overlaps the descriptors' own keys, or has a prefix too long for a descriptor.
+std::optional<KeyRange> OutputDescriptorKeys(const JobSpec& spec);
+// The output's range, split at the tables that the job writes.
+std::vector<KeyRange> OutputRanges(const JobSpec& spec);
+
+// All descriptors at and below the output prefix once the output is published. `present`: the parts
+// of OutputRanges(spec), with `has_rows` if the output is merged. INVALID_ARGUMENT if rows of two
+// layouts would share a descriptor.
+absl::StatusOr<TableCatalog> OutputDescriptors(const JobSpec& spec,
+                                               const std::vector<TablePart>& present);
+
+}  // namespace kvd::jobs
