@@ -32,9 +32,8 @@ class Exporter {
     if (args_.resume && to_output_)
       throw Failure{absl::InvalidArgumentError("--resume: standard output can't be resumed")};
     if (args_.resume) Check(file_.Resume());
-    auto scanner = OrFail(context_.client())->Scan(Options());
     // The file stays as it is until there is an answer.
-    bool more = scanner->Next();
+    auto [scanner, more] = tables::ScanTable(OrFail(context_.client()), Options());
     if (!more && !scanner->status().ok()) Interrupt(scanner->status());
     if (more && format_ == RecordFormat::kJson && file_.timestamp() == 0)
       ReadTables(scanner->timestamp());

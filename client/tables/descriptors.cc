@@ -111,6 +111,28 @@ absl::StatusOr<std::vector<TablePart>> ReadParts(Client* client, const KeyRange&
       *std::find_if(all.begin(), all.end(), [](const TablePart& part) { return part.described; })};
 }
 
+// A scan reads at the clock of its own groups, which may be behind that of the descriptors' group.
+OpenScan ScanTable(Client* client, ScanOptions options) {
+  uint64_t descriptors_at = 0;
+  KeyRange keys = DescriptorKeys({options.start, options.end});
+  if (options.read.consistency == Consistency::kLinearizable && !keys.Empty()) {
+    auto descriptors = client->Scan({.start = keys.start, .end = keys.end, .count_only = true});
+    while (descriptors->Next()) {
+    }
+    // A failure shows again when the descriptors are read.
+    if (descriptors->status().ok()) descriptors_at = descriptors->timestamp();
+  }
+  OpenScan scan{client->Scan(options)};
+  scan.more = scan.scanner->Next();
+  if ((!scan.more && !scan.scanner->status().ok()) || scan.scanner->timestamp() >= descriptors_at)
+    return scan;
+  options.read.consistency = Consistency::kSnapshot;
+  options.read.timestamp = descriptors_at;
+  scan.scanner = client->Scan(options);
+  scan.more = scan.scanner->Next();
+  return scan;
+}
+
 absl::Status UpdateDescriptor(Client* client, const std::string& prefix,
                               const DescriptorChange& change) {
   std::string key = DescriptorKey(prefix);

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -26,6 +27,15 @@ absl::StatusOr<TableCatalog> ReadCatalog(Client* client, const KeyRange& range, 
 // Never empty. FAILED_PRECONDITION if a table is incomplete or its descriptor malformed.
 absl::StatusOr<std::vector<TablePart>> ReadParts(Client* client, const KeyRange& range,
                                                  uint64_t at = 0);
+
+// Opens a scan and moves it to its first row, if there is one (`more`). The timestamp of a
+// linearizable scan also covers all changes of the range's descriptors that were acknowledged
+// before.
+struct OpenScan {
+  std::unique_ptr<Scanner> scanner;
+  bool more = false;
+};
+OpenScan ScanTable(Client* client, ScanOptions options);
 
 // Replaces a descriptor atomically with the result of `change`, which may be called several times.
 // Nothing stands for no descriptor. Waits while a job publishes the descriptor.

@@ -16,9 +16,10 @@ SWAPPED = "shop, sum(price) as price, sum(qty) as qty"
 class Tables(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(Cluster(1, "--cores", 4, tls=True))
+        cls.cluster = cls.enterClassContext(Cluster(1, "--cores", 2, tls=True))
         cls.ctl = cls.cluster.ctl
         # Descriptors and rows are in different groups.
+        cls.ctl("setting", "set", "cores-per-group", 1)
         until(lambda: len(cls.cluster.json("group", "list")[0]["groups"]) > 2)
         until(lambda: "OK" in cls.ctl("shard", "split", "a", code=None))
         cls.ctl("shard", "scatter")
@@ -200,6 +201,7 @@ class Tables(unittest.TestCase):
 
     def test_an_export_carries_its_descriptors(self):
         self.load("ex/", QTY_PRICE)
+        self.assertEqual(self.ctl("export", "-", "--prefix", "ex/", "--format", "csv"), QTY_PRICE)
         export = self.ctl("export", "-", "--prefix", "ex/")
         self.ctl("import", "-", "--prefix", "moved/", text=export)
         self.assertEqual(self.total("moved/ex/"), "1")

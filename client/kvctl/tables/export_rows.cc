@@ -63,9 +63,8 @@ absl::StatusOr<std::string> ValueLine(const RowExport& args, const std::string& 
 
 void ExportRows(Context& context, const RowExport& args, const ScanOptions& scan) {
   Client* client = OrFail(context.client());
-  auto scanner = client->Scan(scan);
   // The file stays as it is until there is an answer.
-  bool more = scanner->Next();
+  auto [scanner, more] = tables::ScanTable(client, scan);
   OrFail(scanner->status());
   std::vector<TablePart> parts(1);
   if (args.format != "text")
