@@ -169,9 +169,9 @@ class Tables(unittest.TestCase):
         self.assertEqual(self.total("re/"), "1")
 
     def test_jobs_refuse_a_table_whose_restore_was_interrupted(self):
-        self.load("half/", "qty,note\n" + f"1,{'x' * 1000}\n" * 600)
+        self.load("half/", "qty,note\n" + f"1,{'x' * 2000}\n" * 600)
         backup = self.backup("half")
-        self.add_user("slow", "--roles", "admin", "--bytes-per-second", 2000)
+        self.add_user("slow", "--roles", "admin", "--bytes-per-second", 30_000)
         before = self.ctl("scan", "half/", "--limit", 1, "-o", "json")
         restore = self.cluster.spawn(*self.cluster.kvctl("slow"), "restore", backup, "--prefix",
                                      "half/", "--replace")
