@@ -1,6 +1,9 @@
 #include "mapreduce/worker/lua_parsers.h"
 
+#include <limits>
 #include <nlohmann/json.hpp>
+#include <utility>
+#include <vector>
 
 #include "proto/csv.h"
 
@@ -15,6 +18,62 @@ struct Scratch {
 } scratch;
 
 constexpr int kDepthMax = 200;
+
+// Builds a document in which an integer beyond Lua's 64 bits is the string of its digits. As
+// floats, different identifiers would be equal.
+class DocumentBuilder final : public nlohmann::json::json_sax_t {
+ public:
+  explicit DocumentBuilder(nlohmann::json* root) : next_(root) {}
+
+  bool null() override { return Add(nullptr); }
+  bool boolean(bool value) override { return Add(value); }
+  bool number_integer(int64_t value) override { return Add(value); }
+  bool number_unsigned(uint64_t value) override {
+    return value > uint64_t{std::numeric_limits<int64_t>::max()} ? Add(std::to_string(value))
+                                                                 : Add(value);
+  }
+  bool number_float(double value, const std::string& text) override {
+    return text.find_first_of(".eE") == text.npos ? Add(text) : Add(value);
+  }
+  bool string(std::string& text) override { return Add(std::move(text)); }
+  bool binary(binary_t&) override { return false; }
+  bool start_object(size_t) override { return Open(nlohmann::json::object()); }
+  bool start_array(size_t) override { return Open(nlohmann::json::array()); }
+  bool end_object() override { return Close(); }
+  bool end_array() override { return Close(); }
+  bool key(std::string& name) override {
+    next_ = &(*open_.back())[name];
+    return true;
+  }
+  bool parse_error(size_t, const std::string&, const nlohmann::json::exception&) override {
+    return false;
+  }
+
+ private:
+  bool Add(nlohmann::json value) {
+    if (!open_.empty() && open_.back()->is_array()) next_ = &open_.back()->emplace_back();
+    *next_ = std::move(value);
+    return true;
+  }
+  bool Open(nlohmann::json container) {
+    Add(std::move(container));
+    open_.push_back(next_);
+    return true;
+  }
+  bool Close() {
+    open_.pop_back();
+    return true;
+  }
+
+  nlohmann::json* next_;  // the place of the next value, unless that is an element of an array
+  std::vector<nlohmann::json*> open_;
+};
+
+// Calls nothing of Lua, so the builder is always destroyed.
+bool ParseDocument(std::string_view text, nlohmann::json* document) {
+  DocumentBuilder builder(document);
+  return nlohmann::json::sax_parse(text, &builder);
+}
 
 std::string_view TextArgument(lua_State* state, int index) {
   size_t size = 0;
@@ -39,7 +98,7 @@ void PushJson(lua_State* state, const nlohmann::json& json, int depth) {
     }
   } else if (json.is_string()) {
     PushText(state, json.get_ref<const std::string&>());
-  } else if (json.is_number_float() || (json.is_number_unsigned() && json.get<int64_t>() < 0)) {
+  } else if (json.is_number_float()) {
     lua_pushnumber(state, json.get<double>());
   } else if (json.is_number()) {
     lua_pushinteger(state, json.get<int64_t>());
@@ -62,8 +121,8 @@ int WithScratch(lua_State* state) {
 
 int DecodeJson(lua_State* state) {
   std::string_view text = TextArgument(state, 1);
-  scratch.json = nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
-  if (scratch.json.is_discarded()) return luaL_error(state, "json.decode: the text is no JSON");
+  if (!ParseDocument(text, &scratch.json))
+    return luaL_error(state, "json.decode: the text is no JSON");
   PushJson(state, scratch.json, 0);
   return 1;
 }
