@@ -1,7 +1,7 @@
 # What a job's code is to the rest, and what its errors are.
 kvd_library(kvd_mapreduce_function
   SRCS bad_record.cc
-  HDRS bad_record.h exception.h function.h
+  HDRS bad_record.h exception.h field_counters.h function.h
   DEPS absl::status
   PRIVATE_DEPS kvd_vocabulary absl::strings)
 
@@ -27,7 +27,7 @@ kvd_library(kvd_dataflow
        functions/field_reader.cc functions/fields.cc
        functions/join.cc functions/json_reader.cc functions/lists.cc functions/parameters.cc
        functions/recipes.cc functions/registry.cc functions/text.cc functions/words.cc
-       query/cells.cc query/expression.cc query/join_tables.cc query/query.cc query/selection.cc query/totals.cc
+       query/cells.cc query/date_pattern.cc query/dates.cc query/expression.cc query/join_tables.cc query/query.cc query/selection.cc query/totals.cc
   HDRS dataflow/aggregator.h dataflow/block.h dataflow/block_file.h dataflow/block_source.h
        dataflow/decimal.h dataflow/emitters.h dataflow/file.h dataflow/fold.h dataflow/hash.h
        dataflow/hash_output.h dataflow/hyperloglog.h dataflow/limits.h dataflow/map_output.h
@@ -37,7 +37,7 @@ kvd_library(kvd_dataflow
        dataflow/sort.h dataflow/sort_output.h dataflow/top_values.h
        dataflow/wide_decimal.h
        functions/builtin.h functions/field_reader.h functions/parameters.h functions/recipes.h
-       functions/registry.h functions/words.h query/cells.h query/expression.h query/selection.h query/totals.h
+       functions/registry.h functions/words.h query/cells.h query/date_pattern.h query/dates.h query/expression.h query/selection.h query/totals.h
   DEPS kvd_mapreduce_function kvd_vocabulary absl::status absl::statusor absl::strings
   PRIVATE_DEPS kvd_file_cipher kvd_query_syntax absl::flat_hash_set absl::time absl::str_format ${KVD_LZ4} ${KVD_RE2} ${KVD_SIMDJSON})
 add_subdirectory(worker)

@@ -195,6 +195,9 @@ void Coordinator::Stage(JobId id, const Entry& entry) {
   if (std::string why = FindEmptyInput(entry); !why.empty()) {
     return EndJob(id, JobState::kFailed, why);
   }
+  if (std::string why = FindAbsentField(entry); !why.empty()) {
+    return EndJob(id, JobState::kFailed, why);
+  }
   std::vector<Port::Winner> winners;
   Phase phase = entry.direct() ? Phase::kMap : Phase::kReduce;
   for (const Task& task : entry.outputs()) {

@@ -3,7 +3,9 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "mapreduce/field_counters.h"
 #include "proto/bytes.h"
+#include "proto/utf8.h"
 
 namespace kvd::jobs {
 namespace {
@@ -40,6 +42,27 @@ std::string FindEmptyInput(const Entry& entry) {
     if (found) continue;
     return absl::StrCat("an input is empty: ", DescribeInput(input),
                         ". Nothing was written; allow_empty (kvctl: --allow-empty) permits it");
+  }
+  return "";
+}
+
+std::string FindAbsentField(const Entry& entry) {
+  // The output of a standing job follows an input that loses the last row with a field.
+  if (entry.spec->map.kind != CodeKind::kBuiltin || entry.job.standing.runs > 0) return "";
+  for (const auto& [counter, rows] : entry.counters) {
+    if (rows == 0 || !counter.starts_with(mapreduce::kRowsWithoutField)) continue;
+    std::string field = counter.substr(mapreduce::kRowsWithoutField.size());
+    std::string with = mapreduce::FieldCounter(mapreduce::kRowsWithField, field);
+    // A task without the counter proves nothing: a store of an earlier version may have run it.
+    bool absent = std::all_of(entry.maps.begin(), entry.maps.end(), [&with](const Task& map) {
+      if (!map.output) return false;
+      auto count = map.output->counters.find(with);
+      return count == map.output->counters.end() ? ReadNothing(map) : count->second == 0;
+    });
+    if (!absent) continue;
+    return absl::StrCat("no row has the JSON field \"", ToUtf8(field), "\" (", rows,
+                        " rows were read). Names are case-sensitive, and a nested field is written "
+                        "a.b. Nothing was written; -p optional=FIELD reads the field as null");
   }
   return "";
 }

@@ -1,4 +1,4 @@
-// Whether a job has read anything. Pure.
+// Whether a job has read any row, and each field that it names. Pure.
 #pragma once
 
 #include <string>
@@ -10,5 +10,8 @@ namespace kvd::jobs {
 // Why a job whose maps are done must not write its output: an input is empty, and may not be.
 // Empty: it may.
 std::string FindEmptyInput(const Entry& entry);
+
+// The same for a JSON field that the job's built-in map function names and no row has.
+std::string FindAbsentField(const Entry& entry);
 
 }  // namespace kvd::jobs

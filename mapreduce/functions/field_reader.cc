@@ -6,6 +6,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "proto/bytes.h"
 #include "proto/csv.h"
 
@@ -47,13 +48,22 @@ struct Naming {
   bool json = false;
   bool header = false;
   std::vector<std::string> columns;
+  std::string side;
 };
 
 FieldPlace PlaceOf(ParameterReader* p, const WantedField& field, const Naming& naming) {
   const std::string& name = field.name;
   if (name == "@key") return {FieldPlace::kKey, 0, ""};
   if (name == "@value") return {FieldPlace::kValue, 0, ""};
-  if (naming.json) return {FieldPlace::kNamed, 0, PointerTo(name)};
+  if (naming.json) {
+    FieldPlace place{FieldPlace::kNamed, 0, PointerTo(name)};
+    if (!name.starts_with('/') && absl::StrContains(name, '.'))
+      place.nested = absl::StrReplaceAll(place.name, {{".", "/"}});
+    std::vector<std::string> optional = SplitColumns(p->Text("optional"));
+    if (field.required && std::ranges::count(optional, name) == 0)
+      place.counted_as = naming.side + name;
+    return place;
+  }
   auto at = std::find(naming.columns.begin(), naming.columns.end(), name);
   if (at != naming.columns.end()) {
     return {FieldPlace::kColumn, static_cast<size_t>(at - naming.columns.begin()), ""};
@@ -91,7 +101,8 @@ std::vector<ParameterInfo> FieldParameters() {
   return {{"format", "delimited", "what the rows of a value are: delimited, csv or json"},
           {"delimiter", "", "one byte between fields; else a tab, of CSV a comma"},
           {"columns", "", "names of the fields in their order, with commas between"},
-          {"header", "false", "true: the first row of each value has the names of the fields"}};
+          {"header", "false", "true: the first row of each value has the names of the fields"},
+          {"optional", "", "JSON fields that may be absent from all rows, with commas between"}};
 }
 
 std::vector<ParameterInfo> SideParameters() {
@@ -114,7 +125,8 @@ std::unique_ptr<FieldReader> MakeFieldReader(ParameterReader* p,
   if (delimiter.size() > 1 || delimiter == "\"")
     p->Wrong(own("delimiter"), "it must be one byte, no \"");
   char byte = !delimiter.empty() ? delimiter[0] : format == kCsv ? ',' : '\t';
-  Naming naming{format == kJson, p->Flag(own("header")), SplitColumns(p->Text(own("columns")))};
+  Naming naming{format == kJson, p->Flag(own("header")), SplitColumns(p->Text(own("columns"))),
+                side.empty() ? "" : side.substr(0, side.size() - 1) + ":"};
   if (naming.header && format == kJson) p->Wrong(own("header"), "JSON objects name their fields");
   std::vector<FieldPlace> places;
   places.reserve(fields.size());

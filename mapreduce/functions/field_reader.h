@@ -25,6 +25,9 @@ class FieldReader {
   // that is not there has data() == nullptr. False: there are no more rows. INVALID_ARGUMENT if the
   // row is malformed, as far as it had to be read: then there are no more either.
   virtual absl::StatusOr<bool> Next(std::vector<std::string_view>* fields) = 0;
+  // After the task's last record: counts the rows with and without each required JSON field, so
+  // that the coordinator can fail a job that names a field which no row has.
+  virtual void CountFields(Emitter* /*out*/) {}
   // The row that Next gave, without what ends its line.
   std::string_view row() const { return row_; }
 
@@ -37,13 +40,16 @@ struct FieldPlace {
   enum Kind { kKey, kValue, kColumn, kNamed } kind = kColumn;
   size_t column = 0;  // kColumn, from 0
   std::string name;   // kNamed: in the first row; JSON: a pointer
+  // JSON: the pointer for a name with dots, used in rows that have no field of that very name.
+  std::string nested;
+  std::string counted_as;  // JSON: its name in the counters of CountFields; empty: not counted
 };
 
 // Whether any field has to be looked for in the value; else the whole value is one row.
 bool ReadsRows(const std::vector<FieldPlace>& places);
 
-// format, delimiter, columns, header: what a function that reads fields takes beside the fields'
-// names.
+// format, delimiter, columns, header, optional: what a function that reads fields takes beside the
+// fields' names.
 std::vector<ParameterInfo> FieldParameters();
 
 // The same for each side of a join: left-format, right-format and so on.
@@ -54,6 +60,7 @@ struct WantedField {
   // A number from 1, a name among `columns` or of the header (CSV and delimited), a name or a JSON
   // pointer beginning with / (JSON), @key or @value.
   std::string name;
+  bool required = true;  // a JSON field must be in some row, unless the parameter optional has it
 };
 // `side`: "left-" or "right-", whose parameters go before those for both. Notes in `p` what is
 // wrong.

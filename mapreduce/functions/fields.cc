@@ -24,6 +24,10 @@ class Fields final : public MapFunction {
     if (missing > 0) out->Count("rows_without_field", missing);
     return absl::OkStatus();
   }
+  absl::Status Finish(Emitter* out) override {
+    reader_->CountFields(out);
+    return absl::OkStatus();
+  }
 
  private:
   absl::Status MapOne(const Record& record, Emitter* out, int64_t* missing) {
@@ -75,6 +79,10 @@ class SelectedFields final : public MapFunction {
       if (!status.ok()) return Blame(status, "fields", record);
     }
     selection_.CountNulls(out);
+    return absl::OkStatus();
+  }
+  absl::Status Finish(Emitter* out) override {
+    selection_.CountFields(out);
     return absl::OkStatus();
   }
 

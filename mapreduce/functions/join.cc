@@ -36,6 +36,12 @@ class JoinSides final : public MapFunction {
     }
     return absl::OkStatus();
   }
+  absl::Status Finish(Emitter* out) override {
+    for (const Side& side : sides_) {
+      if (side.on != nullptr) side.on->CountFields(out);
+    }
+    return absl::OkStatus();
+  }
 
  private:
   absl::Status MapOne(const Record& record, Emitter* out) {

@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
+#include "mapreduce/field_counters.h"
 #include "mapreduce/functions/field_reader.h"
 #include "proto/bytes.h"
 
@@ -68,7 +69,7 @@ size_t ValueEnd(std::string_view text, size_t begin) {
 class JsonReader final : public FieldReader {
  public:
   explicit JsonReader(std::vector<FieldPlace> places)
-      : places_(std::move(places)), reads_(ReadsRows(places_)) {}
+      : places_(std::move(places)), reads_(ReadsRows(places_)), rows_with_(places_.size()) {}
 
   void Open(const Record& record) override {
     record_ = record;
@@ -101,6 +102,18 @@ class JsonReader final : public FieldReader {
     return true;
   }
 
+  void CountFields(Emitter* out) override {
+    for (size_t i = 0; i < places_.size(); ++i) {
+      const std::string& name = places_[i].counted_as;
+      auto same = [&name](const FieldPlace& place) { return place.counted_as == name; };
+      if (name.empty() || std::any_of(places_.data(), places_.data() + i, same)) continue;
+      // Also 0, which shows the coordinator that this task has looked for the field.
+      out->Count(FieldCounter(kRowsWithField, name), rows_with_[i]);
+      if (rows_with_[i] < rows_read_)
+        out->Count(FieldCounter(kRowsWithoutField, name), rows_read_ - rows_with_[i]);
+    }
+  }
+
  private:
   absl::Status ReadRow(size_t begin, size_t size, std::vector<std::string_view>* fields) {
     texts_.clear();
@@ -113,9 +126,14 @@ class JsonReader final : public FieldReader {
     bool fields_can_be = root == ondemand::json_type::object || root == ondemand::json_type::array;
     if (error == simdjson::SUCCESS && !fields_can_be) error = simdjson::INCORRECT_TYPE;
     if (error != simdjson::SUCCESS) return BadRow("", error);
+    ++rows_read_;
     for (size_t i = 0; i < places_.size(); ++i) {
       if (places_[i].kind != FieldPlace::kNamed) continue;
-      error = ReadField(&document, places_[i].name, &(*fields)[i]);
+      bool found = false;
+      error = ReadField(&document, places_[i].name, &(*fields)[i], &found);
+      if (error == simdjson::SUCCESS && !found && !places_[i].nested.empty())
+        error = ReadField(&document, places_[i].nested, &(*fields)[i], &found);
+      rows_with_[i] += found;
       if (error != simdjson::SUCCESS) {
         return BadRow(absl::StrCat("field ", Printable(places_[i].name), ": "), error);
       }
@@ -158,8 +176,9 @@ class JsonReader final : public FieldReader {
     return simdjson::NO_SUCH_FIELD;
   }
 
+  // A field whose value is null is found, and leaves `field` unset.
   simdjson::error_code ReadField(ondemand::document* document, const std::string& pointer,
-                                 std::string_view* field) {
+                                 std::string_view* field, bool* found) {
     ondemand::value value;
     // simdjson gives up a malformed document, and must not be asked about it again.
     if (!document->is_alive()) return simdjson::TAPE_ERROR;
@@ -172,6 +191,7 @@ class JsonReader final : public FieldReader {
       return simdjson::SUCCESS;
     }
     if (error != simdjson::SUCCESS) return error;
+    *found = true;
     ondemand::json_type type;
     if ((error = value.type().get(type)) != simdjson::SUCCESS) return error;
     std::string& text = texts_.emplace_back();
@@ -212,6 +232,8 @@ class JsonReader final : public FieldReader {
 
   const std::vector<FieldPlace> places_;
   const bool reads_;
+  std::vector<int64_t> rows_with_;  // each of places_
+  int64_t rows_read_ = 0;
   Record record_;
   // Where the next row begins, or white space before it.
   size_t next_ = 0;

@@ -14,17 +14,6 @@
 namespace kvd::mapreduce {
 namespace {
 
-// For a message. A short text keeps its letters and signs, such as €; other bytes are escaped.
-std::string Quoted(std::string_view cell) {
-  constexpr size_t kShownBytesMax = 64;
-  auto needs_escape = [](unsigned char c) {
-    return absl::ascii_iscntrl(c) || c == '"' || c == '\\';
-  };
-  if (cell.size() > kShownBytesMax || !IsUtf8(cell) || std::ranges::any_of(cell, needs_escape))
-    return Printable(cell, kShownBytesMax);
-  return absl::StrCat("\"", ToAbsl(cell), "\"");
-}
-
 // Empty if it is no number of the style. Thousands must be grouped in threes, or as in India, so
 // that 1,5 is never read as 15.
 std::string WithoutStyle(std::string_view cell, NumberStyle style) {
@@ -54,32 +43,20 @@ absl::StatusOr<std::string> ReadNumber(std::string_view cell, NumberStyle style)
                          : WithoutStyle(cell, style);
   if (ParseNumber(text).ok()) return text;
   return absl::InvalidArgumentError(
-      absl::StrCat(Quoted(cell),
+      absl::StrCat(QuotedCell(cell),
                    " is no number; -p numbers=point reads $1,234.5, -p numbers=comma 1.234,5, -p "
                    "null=n/a leaves n/a out; "
                    "text(X) and time(X) compare texts and dates"));
 }
 
-absl::StatusOr<absl::Time> ReadTime(std::string_view cell, const std::string& format) {
-  absl::Time time;
-  auto reads = [&](absl::string_view as) {
-    // %Y takes the 24 of 1/2/24 for a year.
-    return absl::ParseTime(as, ToAbsl(cell), &time, nullptr) && time != absl::InfiniteFuture() &&
-           absl::ToCivilYear(time, absl::UTCTimeZone()).year() >= 1000;
+std::string QuotedCell(std::string_view cell) {
+  constexpr size_t kShownBytesMax = 64;
+  auto needs_escape = [](unsigned char c) {
+    return absl::ascii_iscntrl(c) || c == '"' || c == '\\';
   };
-  constexpr const char* kIso[] = {"%Y-%m-%d",
-                                  "%Y-%m-%dT%H:%M:%E*S%Ez",
-                                  "%Y-%m-%d %H:%M:%E*S",
-                                  "%Y-%m-%dT%H:%M:%E*S",
-                                  "%Y-%m-%d %H:%M:%E*S %Ez",
-                                  "%Y-%m-%d %H:%M",
-                                  "%Y-%m-%dT%H:%M"};
-  if (format.empty() ? std::any_of(std::begin(kIso), std::end(kIso), reads) : reads(format))
-    return time;
-  return absl::InvalidArgumentError(absl::StrCat(
-      Quoted(cell), " is no date of the form ",
-      format.empty() ? "2030-01-31 or 2030-01-31T12:00:00Z; -p dates=%d/%m/%Y names another"
-                     : format));
+  if (cell.size() > kShownBytesMax || !IsUtf8(cell) || std::ranges::any_of(cell, needs_escape))
+    return Printable(cell, kShownBytesMax);
+  return absl::StrCat("\"", ToAbsl(cell), "\"");
 }
 
 }  // namespace kvd::mapreduce

@@ -1,10 +1,9 @@
-// Numbers and dates as people write them. Pure.
+// Numbers as people write them. Pure.
 #pragma once
 
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "absl/time/time.h"
 
 namespace kvd::mapreduce {
 
@@ -17,7 +16,8 @@ enum class NumberStyle {
 // A text that ParseNumber takes. INVALID_ARGUMENT names the cell, and the parameters that may help.
 absl::StatusOr<std::string> ReadNumber(std::string_view cell, NumberStyle style);
 
-// `format`: as for strptime; empty: ISO 8601. A time without a zone is in UTC.
-absl::StatusOr<absl::Time> ReadTime(std::string_view cell, const std::string& format);
+// A cell in quotes, for a message. A short text keeps its letters and signs, such as €; other bytes
+// are escaped.
+std::string QuotedCell(std::string_view cell);
 
 }  // namespace kvd::mapreduce

@@ -29,14 +29,51 @@ Expression Changed(Type type, Expression of, const std::string& name,
           }};
 }
 
-// Their results sort as the times do.
-constexpr std::pair<const char*, const char*> kTruncations[] = {{"year", "%Y"},
-                                                                {"month", "%Y-%m"},
-                                                                {"week", "%G-W%V"},
-                                                                {"day", "%Y-%m-%d"},
-                                                                {"hour", "%Y-%m-%d %H:00"},
-                                                                {"minute", "%Y-%m-%d %H:%M"},
-                                                                {"time", "%Y-%m-%d %H:%M:%E*S"}};
+bool HasOrder(const std::string& signs) {
+  return absl::StrContains(signs, '<') != absl::StrContains(signs, '>');
+}
+
+// `signs`: of the orders in which the comparison holds.
+template <class Value>
+std::string Holds(const std::string& signs, const Value& a, const Value& b) {
+  return TruthText(absl::StrContains(signs, a < b ? '<' : b < a ? '>' : '='));
+}
+
+absl::Status DateError(const std::string& name, std::string_view cell, const absl::Status& why) {
+  return absl::InvalidArgumentError(absl::StrCat(name, ": ", QuotedCell(cell), " ", why.message()));
+}
+
+template <class Civil>
+absl::Time StartOf(absl::Time time) {
+  return absl::FromCivil(Civil(absl::ToCivilSecond(time, absl::UTCTimeZone())),
+                         absl::UTCTimeZone());
+}
+
+absl::Time StartOfWeek(absl::Time time) {
+  absl::CivilDay day = absl::ToCivilDay(time, absl::UTCTimeZone());
+  return absl::FromCivil(absl::PrevWeekday(day + 1, absl::Weekday::monday), absl::UTCTimeZone());
+}
+
+struct Truncation {
+  const char* name;
+  const char* format;  // its results sort as the times do
+  absl::Time (*start)(absl::Time);
+};
+constexpr Truncation kTruncations[] = {
+    {"year", "%Y", StartOf<absl::CivilYear>},
+    {"month", "%Y-%m", StartOf<absl::CivilMonth>},
+    {"week", "%G-W%V", StartOfWeek},
+    {"day", "%Y-%m-%d", StartOf<absl::CivilDay>},
+    {"hour", "%Y-%m-%d %H:00", StartOf<absl::CivilHour>},
+    {"minute", "%Y-%m-%d %H:%M", StartOf<absl::CivilMinute>},
+    {"time", "%Y-%m-%d %H:%M:%E*S", [](absl::Time time) { return time; }}};
+
+const Truncation* FindTruncation(const std::string& name) {
+  for (const Truncation& unit : kTruncations) {
+    if (name == unit.name) return &unit;
+  }
+  return nullptr;
+}
 
 }  // namespace
 
@@ -73,13 +110,101 @@ Expression Compiler::Truth(const Syntax& syntax) {
              : Wrong(Printable(syntax.text) + " is no condition, such as X >= 500");
 }
 
-// As numbers if a side is one, and to order two cells; else as texts.
+TimeOfRow Compiler::AsTime(const Syntax& syntax, const Expression& of, bool is_operand) {
+  if (of.time) return of.time;
+  if (syntax.kind == Syntax::Kind::kText || syntax.kind == Syntax::Kind::kNumber) {
+    auto time = dates_.ReadOperand(syntax.text);
+    if (time.ok()) return [constant = *time](RowInHand*) { return constant; };
+    Wrong(absl::StrCat(QuotedCell(syntax.text), " ", time.status().message()));
+    return nullptr;
+  }
+  return [of, name = syntax.text, dates = dates_,
+          is_operand](RowInHand* row) -> std::optional<absl::Time> {
+    std::string cell = of.value(row);
+    if (cell.empty()) return std::nullopt;
+    auto time = dates.Read(cell);
+    // A column may hold years, or the ISO dates of an earlier query.
+    if (is_operand && (!time.ok() || dates.is_epoch())) time = dates.ReadOperand(cell);
+    if (time.ok()) return *time;
+    row->status.Update(DateError(name, cell, time.status()));
+    return std::nullopt;
+  };
+}
+
+Expression Compiler::Truncate(const Syntax& call) {
+  const Truncation* unit = FindTruncation(call.text);
+  const Syntax& of = call.arguments[0];
+  TimeOfRow start = [unit, exact = AsTime(of, Any(of), /*is_operand=*/false)](RowInHand* row) {
+    std::optional<absl::Time> time = exact(row);
+    return time ? std::optional(unit->start(*time)) : std::nullopt;
+  };
+  auto text = [unit, start](RowInHand* row) {
+    std::optional<absl::Time> time = start(row);
+    return time ? absl::FormatTime(unit->format, *time, absl::UTCTimeZone()) : std::string();
+  };
+  return {Type::kText, text, start};
+}
+
+std::optional<Expression> Compiler::CompareColumnWithDate(const Syntax& call,
+                                                          const Expression& left,
+                                                          const Expression& right) {
+  static const auto* iso_day = new RE2(R"(\d{4}-\d\d-\d\d)");
+  static const auto* local_day = new RE2(R"(^\d\d?[-/.]\d\d?[-/.]\d{4}\b)");
+  bool literal_first = call.arguments[0].kind == Syntax::Kind::kText;
+  const Syntax& literal = call.arguments[literal_first ? 0 : 1];
+  const Syntax& column = call.arguments[literal_first ? 1 : 0];
+  const Expression& cells = literal_first ? right : left;
+  if (literal.kind != Syntax::Kind::kText || cells.type != Type::kCell || column.text == "@key")
+    return std::nullopt;
+  bool orders = HasOrder(call.text);
+  if (!DateFormat().Read(literal.text).ok() &&
+      (dates_.is_epoch() || !dates_.Read(literal.text).ok())) {
+    if (!orders || !RE2::PartialMatch(literal.text, *local_day)) return std::nullopt;
+    return Wrong(QuotedCell(literal.text) +
+                 " looks like a date: name its format, as in -p dates=%d/%m/%Y, or compare texts "
+                 "with text(X)");
+  }
+  TimeOfRow constant = AsTime(literal, {}, /*is_operand=*/true);
+  auto compare = [=, signs = call.text, dates = dates_, text = literal.text,
+                  name = column.text](RowInHand* row) {
+    std::string cell = cells.value(row);
+    if (cell.empty()) return cell;
+    auto holds = [&](const auto& of_cell, const auto& of_literal) {
+      return literal_first ? Holds(signs, of_literal, of_cell) : Holds(signs, of_cell, of_literal);
+    };
+    auto time = dates.Read(cell);
+    if (!time.ok() || dates.is_epoch()) time = dates.ReadOperand(cell);
+    if (time.ok()) return holds(*time, *constant(row));
+    // A log line that begins with an ISO day has the right order as a text, relative to a day.
+    if (!orders || (RE2::FullMatch(text, *iso_day) && RE2::FullMatch(cell.substr(0, 10), *iso_day)))
+      return holds(cell, text);
+    row->status.Update(absl::InvalidArgumentError(
+        absl::StrCat(DateError(name, cell, time.status()).message(), "; text(X) compares texts")));
+    return std::string();
+  };
+  return Expression{Type::kTruth, compare};
+}
+
+// As dates if a side is one. As numbers if a side is one, and to order two cells. Else as texts.
 Expression Compiler::Compare(const Syntax& call) {
   Expression left = Any(call.arguments[0]), right = Any(call.arguments[1]);
   std::string signs = call.text;  // of the orders in which it holds
-  bool orders = absl::StrContains(signs, '<') != absl::StrContains(signs, '>');
   bool numbers = left.type == Type::kNumber || right.type == Type::kNumber ||
-                 (orders && left.type == Type::kCell && right.type == Type::kCell);
+                 (HasOrder(signs) && left.type == Type::kCell && right.type == Type::kCell);
+  auto calls = [&call](const char* function) {
+    return std::any_of(call.arguments.begin(), call.arguments.end(), [function](const Syntax& of) {
+      return of.kind == Syntax::Kind::kCall && of.text == function;
+    });
+  };
+  if ((left.time || right.time) && !calls("text") && !(numbers && calls("year"))) {
+    return {Type::kTruth,
+            [signs, first = AsTime(call.arguments[0], left, /*is_operand=*/true),
+             second = AsTime(call.arguments[1], right, /*is_operand=*/true)](RowInHand* row) {
+              std::optional<absl::Time> a = first(row), b = second(row);
+              return a && b ? Holds(signs, *a, *b) : std::string();
+            }};
+  }
+  if (auto dated = CompareColumnWithDate(call, left, right)) return *std::move(dated);
   if (numbers) {
     left = AsNumber(left, call.arguments[0].text);
     right = AsNumber(right, call.arguments[1].text);
@@ -149,16 +274,7 @@ Expression Compiler::Call(const Syntax& call) {
         return ReadNumber(shortest, NumberStyle::kPlain);  // rounding may have passed the limit
       });
     }
-    for (const auto& unit : kTruncations) {
-      if (name != unit.first) continue;
-      return Changed(
-          Type::kText, Any(of), of.text,
-          [unit, dates = dates_](const std::string& cell) -> absl::StatusOr<std::string> {
-            auto time = ReadTime(cell, dates);
-            if (!time.ok()) return time.status();
-            return absl::FormatTime(unit.second, *time, absl::UTCTimeZone());
-          });
-    }
+    if (FindTruncation(name) != nullptr) return Truncate(call);
   }
   return Wrong(absl::StrCat("there is no function ", Printable(name), " of ", call.arguments.size(),
                             " arguments here; there are number, text, trim, year, month, week, "

@@ -2,9 +2,11 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <span>
 
 #include "mapreduce/query/cells.h"
+#include "mapreduce/query/dates.h"
 #include "mapreduce/query/syntax.h"
 
 namespace kvd::mapreduce {
@@ -14,16 +16,21 @@ struct RowInHand {
   absl::Status status;                   // the first cell that could not be read
 };
 
+// Nothing: null.
+using TimeOfRow = std::function<std::optional<absl::Time>(RowInHand*)>;
+
 struct Expression {
   enum class Type { kCell, kText, kNumber, kTruth };
   Type type = Type::kCell;
   // Empty: null. A truth is "true" or "false".
   std::function<std::string(RowInHand*)> value;
+  // Set for a date, whose type is kText: its first instant.
+  TimeOfRow time;
 };
 
 class Compiler {
  public:
-  Compiler(NumberStyle numbers, std::string dates) : numbers_(numbers), dates_(std::move(dates)) {}
+  Compiler(NumberStyle numbers, DateFormat dates) : numbers_(numbers), dates_(std::move(dates)) {}
 
   // After an error, which status() keeps, what they give must not be run.
   Expression Any(const Syntax& syntax);
@@ -37,13 +44,19 @@ class Compiler {
 
  private:
   Expression AsNumber(Expression of, const std::string& name) const;
+  // Reads `of`, the expression of `syntax`, as a date. `is_operand`: see DateFormat::ReadOperand.
+  TimeOfRow AsTime(const Syntax& syntax, const Expression& of, bool is_operand);
+  Expression Truncate(const Syntax& call);
+  // Nothing unless the comparison is of a column with a literal that is a date.
+  std::optional<Expression> CompareColumnWithDate(const Syntax& call, const Expression& left,
+                                                  const Expression& right);
   Expression Call(const Syntax& call);
   Expression Compare(const Syntax& call);
   Expression Connect(const Syntax& call);
   Expression Match(const Syntax& call);
 
   const NumberStyle numbers_;
-  const std::string dates_;
+  const DateFormat dates_;
   std::vector<std::string> columns_;
   absl::Status status_;
 };

@@ -49,6 +49,10 @@ class TableSides final : public MapFunction {
     for (Side& side : sides_) side.rows.CountNulls(out);
     return absl::OkStatus();
   }
+  absl::Status Finish(Emitter* out) override {
+    for (Side& side : sides_) side.rows.CountFields(out);
+    return absl::OkStatus();
+  }
 
  private:
   struct Side {

@@ -60,6 +60,7 @@ class SelectRows final : public MapFunction {
   }
   // A row of nulls, so that a count of no rows is 0.
   absl::Status Finish(Emitter* out) override {
+    selection_.CountFields(out);
     if (plan_.keys > 0) return absl::OkStatus();
     return out->Emit(kAllRows, JoinCsv(std::vector<std::string>(plan_.inputs.size())));
   }
@@ -73,7 +74,7 @@ class SelectRows final : public MapFunction {
 class TotalRows : public ReduceFunction {
  public:
   explicit TotalRows(ParameterReader* p) {
-    Compiler compiler(NumberStyle::kPlain, "");
+    Compiler compiler(NumberStyle::kPlain, DateFormat());
     plan_ = Plan(p, &compiler);
     if (!compiler.status().ok()) p->Wrong("select", std::string(compiler.status().message()));
   }

@@ -5,11 +5,23 @@
 #include "proto/utf8.h"
 
 namespace kvd::mapreduce {
+namespace {
+
+DateFormat DateFormatIn(ParameterReader* p) {
+  uint64_t year = p->Text("year").empty() ? 0 : p->Number("year", 1000, 9999);
+  auto format = DateFormat::Parse(p->Text("dates"), static_cast<int>(year));
+  if (format.ok()) return *std::move(format);
+  p->Wrong("dates", FromAbsl(format.status().message()));
+  return {};
+}
+
+}  // namespace
 
 std::vector<ParameterInfo> SelectionParameters() {
   return {{"where", "", "only rows that meet it, such as status >= 500 and path ~ '^/api'"},
           {"numbers", "plain", "plain: 1234.5; point: $1,234.50; comma: 1.234,50 EUR"},
-          {"dates", "", "their form as for strptime, such as %d/%m/%Y; else ISO 8601"},
+          {"dates", "", "a strptime format such as %d/%m/%Y, or epoch-ms; default ISO 8601"},
+          {"year", "", "the year of dates whose format has none"},
           {"null", "", "texts that stand for no value, with commas between, such as n/a,NULL"}};
 }
 
@@ -25,7 +37,7 @@ Selection::Selection(ParameterReader* p, const std::string& parameter, const Com
                      const std::string& side) {
   null_texts_ = absl::StrSplit(p->Text("null"), ',', absl::SkipEmpty());
   Compiler compiler(static_cast<NumberStyle>(p->Choice("numbers", {"plain", "point", "comma"})),
-                    p->Text("dates"));
+                    DateFormatIn(p));
   std::vector<WantedField> wanted;
   auto note = [&](const std::string& of) {
     if (!compiler.status().ok()) p->Wrong(of, FromAbsl(compiler.status().message()));
@@ -44,7 +56,7 @@ Selection::Selection(ParameterReader* p, const std::string& parameter, const Com
     nulls_.emplace_back(counter, 0);
   }
   // A reader without a field takes a whole value for one row.
-  if (wanted.empty()) wanted.push_back({parameter, "1"});
+  if (wanted.empty()) wanted.push_back({parameter, "1", /*required=*/false});
   reader_ = MakeFieldReader(p, wanted, side);
 }
 

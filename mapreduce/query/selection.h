@@ -8,7 +8,7 @@
 
 namespace kvd::mapreduce {
 
-// where, numbers, dates, null.
+// where, numbers, dates, year, null.
 std::vector<ParameterInfo> SelectionParameters();
 // The list in a parameter; empty if that is. Notes in `p` what is wrong.
 std::vector<Syntax> ListIn(ParameterReader* p, const std::string& parameter);
@@ -23,8 +23,10 @@ class Selection {
             const std::string& side = "");
 
   absl::Status ForRows(const Record& record, const Take& take);
-  // Counts the nulls of each column since the last call: that shows a misspelt JSON field.
+  // Counts the nulls of each column since the last call.
   void CountNulls(Emitter* out);
+  // After the last record: see FieldReader::CountFields.
+  void CountFields(Emitter* out) { reader_->CountFields(out); }
 
  private:
   std::unique_ptr<FieldReader> reader_;

@@ -159,7 +159,7 @@ Parameters ArbitraryRows::ParametersOf(const std::vector<ParameterInfo>& known) 
     std::string name = parameter.name;
     if (parameter.fallback != nullptr && random_.Chance(0.4)) continue;
     // Mostly left out, so that the functions are made as often as without them.
-    bool rare = name.ends_with("where") || name == "null" || name == "dates" ||
+    bool rare = name.ends_with("where") || name == "null" || name == "dates" || name == "year" ||
                 name.ends_with("-format") || name.ends_with("-delimiter") ||
                 name.ends_with("-columns") || name.ends_with("-header") ||
                 (name == "numbers" && known.size() > 1);
@@ -174,6 +174,8 @@ Parameters ArbitraryRows::ParametersOf(const std::vector<ParameterInfo>& known) 
       value = Pick({"$1 > 1 or not $2 ~ 'a'", "t is not null and a != b", "$1 <= $2", "$1"});
     } else if (name == "numbers" && known.size() > 1) {
       value = Pick({"point", "comma"});
+    } else if (name == "dates") {
+      value = Pick({"%s", "epoch-ms", "%Y", "%d/%m/%y %T%z", "%G%V%u", "%b %e", "%"});
     } else if (name == "format") {
       value = Pick({"delimited", "csv", "json", "json"});
     } else if (name == "delimiter") {

@@ -90,7 +90,8 @@ class Questions(unittest.TestCase):
                 ("count(*), sum(X)", "id < 0", ""),
                 ("shop, count(distinct customer)", "X > 220000 or X is null", "group by 1"),
                 ("sum(X), shop, month(date)", "not (X <= 1000 and shop != 'Oslo')", "group by 2,3"),
-                ("customer, min(day(date)), max(text(shop))", "day(date)>'2030-06'", "group by 1"),
+                ("customer, min(day(date)), max(text(shop))", "day(date)>='2030-06'",
+                 "group by 1"),
                 ("id, shop", "X < 3000", "")):
             sql = f"select {select} from sales where {where} {rest}".replace("X", "amount")
             sql = sql.replace("month(date)", "substr(date, 1, 7)")
