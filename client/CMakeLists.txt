@@ -49,7 +49,8 @@ kvd_library(kvd_backup
 # Files as people have them, and how their records are stored.
 kvd_library(kvd_files
   SRCS files/bytes.cc files/guess_table.cc files/json.cc files/loader.cc files/paths.cc files/record_file.cc files/shape.cc files/unpack.cc
-  HDRS files/bytes.h files/json.h files/loader.h files/paths.h files/record_file.h files/seen_keys.h files/shape.h
+       files/omissions.cc files/record_file_json.cc
+  HDRS files/bytes.h files/json.h files/loader.h files/omissions.h files/paths.h files/record_file.h files/seen_keys.h files/shape.h
   DEPS kvd_client kvd_tables kvd_vocabulary absl::flat_hash_set xxhash
   PRIVATE_DEPS lzma z zstd)
 

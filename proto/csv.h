@@ -11,8 +11,9 @@ namespace kvd {
 
 struct CsvDialect {
   char delimiter = ',';
-  bool quotes = true;  // false: a quote is a character like any other
-  bool trims = false;  // spaces around a field are not part of it
+  bool quotes = true;        // false: a quote is a character like any other
+  bool trims = false;        // spaces around a field are not part of it
+  bool backslashes = false;  // within quotes, \" is a quote and \\ a backslash
 };
 
 // Splits rows into fields, line by line.
@@ -55,9 +56,15 @@ class CsvParser {
   // Gives the position behind the closing quote, or the line's size.
   size_t TakeQuoted(std::string_view line, size_t at) {
     for (;; ++at) {
-      size_t quote = std::min(line.find('"', at), line.size());
+      size_t quote = dialect_.backslashes ? line.find_first_of("\"\\", at) : line.find('"', at);
+      quote = std::min(quote, line.size());
       fields_.back().append(line.substr(at, quote - at));
       if (quote == line.size()) return quote;
+      if (line[quote] == '\\') {
+        at = line.find_first_of("\"\\", quote + 1) == quote + 1 ? quote + 1 : quote;
+        fields_.back() += line[at];
+        continue;
+      }
       at = quote + 1;
       open_ = at < line.size() && line[at] == '"';
       if (!open_) return at;

@@ -38,6 +38,8 @@ Bytes Unpack(Bytes packed);
 
 // iconv's name of the likeliest encoding; empty: the bytes are no text.
 std::string GuessEncoding(std::string_view head);
+// A few words of a UTF-8 text, each with another non-ASCII character; empty: it has none.
+std::string NonAsciiSample(std::string_view text);
 // As UTF-8, without a byte-order mark. UTF-8 passes unchecked.
 Bytes Decode(Bytes text, const std::string& encoding);
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -25,8 +26,17 @@ struct JsonField {
   std::string text;  // empty for null, an object or an array
   bool is_string = false;
 };
-// Checks the value, and gives its fields if it is an object.
-absl::StatusOr<std::map<std::string, JsonField>> JsonFields(std::string_view value);
+// Checks the value, and gives its fields if it is an object. `nested`: also the fields of objects
+// within it, named a.b.
+absl::StatusOr<std::map<std::string, JsonField>> JsonFields(std::string_view value,
+                                                            bool nested = false);
+// Whether `text` is a valid JSON value, or could be continued to one.
+bool IsJsonPrefix(std::string_view text);
+// The name (a.b) of the longest array of objects in an object; empty: there is none. `text` may be
+// cut off.
+std::string FindWrappedArray(std::string_view text);
+// The text of a JSON string; nothing if `value` is not one.
+std::optional<std::string> JsonString(std::string_view value);
 
 // A valid value on one line.
 std::string JsonLine(std::string_view value);

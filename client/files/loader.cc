@@ -121,7 +121,8 @@ std::string Loader::KeyOf(const std::string& name, const Shape& shape, FileRecor
     return absl::StrCat(options_.prefix, name, "/", absl::Dec(record->number, absl::kZeroPad10));
   bool is_table = shape.kind == Shape::Kind::kTable;
   std::map<std::string, JsonField> fields;
-  if (!is_table) fields = *JsonFields(record->text);
+  auto is_nested = [](const std::string& column) { return absl::StrContains(column, '.'); };
+  if (!is_table) fields = *JsonFields(record->text, std::ranges::any_of(options_.key, is_nested));
   std::string key = options_.prefix;
   for (const std::string& column : options_.key) {
     const std::string& part =
@@ -175,7 +176,7 @@ absl::Status Loader::Load(const std::string& path, const std::string& name, Reco
       record.fault = absl::StrCat("the value has ", record.text.size(), " bytes, the limit is ",
                                   kValueBytesMax);
     if (record.fault.empty()) {
-      const char* doubt = DoubtAbout(record.cells);
+      const char* doubt = record.doubt != nullptr ? record.doubt : DoubtAbout(record.cells);
       if (doubt != nullptr && doubts_.insert(doubt).second)
         options_.note(absl::StrCat(path, ":", record.line, ": warning: ", doubt));
       status = Put(std::move(key), std::exchange(record.text, {}));
@@ -186,9 +187,6 @@ absl::Status Loader::Load(const std::string& path, const std::string& name, Reco
       status = absl::InvalidArgumentError(
           absl::StrCat("more records were refused than --bad-records ", options_.bad_records));
   }
-  if (file->repeated_headers() > 0)
-    options_.note(absl::StrCat(path, ": left out ", file->repeated_headers(),
-                               " rows that repeat the header"));
   status.Update(file->status());
   return {status.code(), absl::StrCat(path, ": ", status.message(),
                                       "; the import stopped behind line ", file->lines())};

@@ -1,5 +1,8 @@
 #include "client/files/record_file.h"
 
+#include <algorithm>
+#include <utility>
+
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "client/files/json.h"
@@ -17,23 +20,21 @@ std::string TooLong() {
 
 // The beginning, in whole lines where it has any.
 std::string_view HeadOf(Bytes* bytes) {
-  std::string_view head = bytes->Peek(kGuessedBytes).substr(0, kGuessedBytes);
-  size_t end = head.find_last_of("\r\n");
-  return head.size() < kGuessedBytes || end == head.npos ? head : head.substr(0, end + 1);
+  for (size_t size = kGuessedBytes;; size *= 2) {
+    std::string_view head = bytes->Peek(size).substr(0, size);
+    if (head.size() < size) return head;
+    if (size_t end = head.find_last_of("\r\n"); end != head.npos) return head.substr(0, end + 1);
+    // An export is recognized by its whole first line, where a byte of the value takes up to six.
+    if (!head.starts_with("{\"key") || size > size_t{6} * kValueBytesMax) return head;
+  }
 }
 
-// 0x1a ends files of DOS.
-bool IsBlank(std::string_view text) { return text.find_first_not_of(" \t\r\n\x1a") == text.npos; }
-
-void FitToColumns(const Shape& shape, FileRecord* record) {
-  std::vector<std::string>& cells = record->cells;
-  size_t columns = shape.columns.size();
-  while (cells.size() > columns && IsBlank(cells.back())) cells.pop_back();
-  if (cells.size() > columns || (cells.size() < columns && !shape.ragged)) {
-    record->fault = absl::StrCat("the row has ", cells.size(), " fields, the table ", columns,
-                                 cells.size() < columns ? "; --ragged takes short rows" : "");
-  }
-  cells.resize(columns);
+void NoteGuessedEncoding(std::string_view head, Shape* shape) {
+  if (shape->encoding.starts_with("UTF-")) return;
+  shape->notes.push_back(absl::StrCat(
+      "the encoding ", shape->encoding, " is a guess, and gives: ", NonAsciiSample(head),
+      "; if that is garbled, import with --encoding, such as Windows-1250 (Central European), "
+      "Windows-1251 (Cyrillic) or Shift_JIS"));
 }
 
 }  // namespace
@@ -54,13 +55,14 @@ absl::StatusOr<RecordFile> RecordFile::Open(const std::string& name, Bytes bytes
   absl::Status status;
   if (!shape.encoding.empty()) {
     bytes = Decode(std::move(bytes), shape.encoding);
+    if (hints.encoding.empty()) NoteGuessedEncoding(HeadOf(&bytes), &shape);
     status = GuessShape(name, HeadOf(&bytes), hints, &shape);
   }
   status.Update(bytes.status());
   if (!status.ok()) return status;
   RecordFile file(std::move(bytes), shape);
-  for (std::string fault; file.lines_ < shape.skip && !file.NextLine(&fault).empty();) {
-  }
+  for (std::string fault; file.lines_ < shape.skip && !file.NextLine(&fault).empty();)
+    file.omissions_.Add(Omissions::kSkipped, file.lines_);
   return file;
 }
 
@@ -91,90 +93,111 @@ std::string_view RecordFile::NextLine(std::string* fault) {
 }
 
 bool RecordFile::NextText(FileRecord* record) {
-  std::string_view line;
-  do {
+  bool is_text = shape_.kind == Shape::Kind::kText;
+  for (std::string_view line; !(line = NextLine(&record->fault)).empty();) {
+    if (!is_text && record->fault.empty() && IsBlank(line)) {
+      omissions_.Add(Omissions::kBlank, lines_);
+      continue;
+    }
+    record->line = record->number = lines_;
+    record->text = line.substr(0, line.find_last_not_of("\r\n") + 1);
+    if (is_text && !IsUtf8(line))
+      record->doubt = "this line is not valid UTF-8, and is stored unchanged; see --encoding";
+    return true;
+  }
+  return false;
+}
+
+void RecordFile::FitToColumns(FileRecord* record) const {
+  std::vector<std::string>& cells = record->cells;
+  size_t columns = shape_.columns.size();
+  while (cells.size() > columns && IsBlank(cells.back())) cells.pop_back();
+  if (cells.size() > columns || (cells.size() < columns && !shape_.ragged)) {
+    const char* advice = cells.size() < columns ? "; --ragged takes short rows"
+                         : columns == 1         ? "; quote the value, or name another --delimiter"
+                                                : "";
+    record->fault =
+        absl::StrCat("the row has ", cells.size(), " fields, the table ", columns, advice);
+  }
+  cells.resize(columns);
+}
+
+bool RecordFile::ParseRow(std::string_view line, FileRecord* record) {
+  CsvParser parser(shape_.dialect);
+  CsvParser::Row row = parser.Feed(line);
+  std::string spanned(row == CsvParser::Row::kOpen ? line : "");
+  auto advice = [&] {
+    bool escapes = spanned.find("\\\"") != spanned.npos || line.find("\\\"") != line.npos;
+    return escapes && !shape_.dialect.backslashes ? R"(; --backslashes yes reads \" as a quote)"
+                                                  : "; --quotes no reads quotes as text";
+  };
+  for (; row == CsvParser::Row::kOpen; row = parser.Feed(line)) {
     line = NextLine(&record->fault);
-    if (line.empty()) return false;
-  } while (shape_.kind != Shape::Kind::kText && record->fault.empty() && IsBlank(line));
-  record->line = record->number = lines_;
-  record->text = line.substr(0, line.find_last_not_of("\r\n") + 1);
+    if (line.empty() || spanned.append(line).size() > kValueBytesMax || !record->fault.empty())
+      return Fail(absl::StrCat("a quote in line ", record->line, " is not closed", advice()));
+  }
+  record->cells.swap(parser.fields());
+  if (row == CsvParser::Row::kMalformed)
+    record->fault = absl::StrCat("text follows a closing quote in line ", lines_, advice());
+  if (!spanned.empty() && LinesLookLikeRows(shape_, spanned)) {
+    record->doubt =
+        "a quote joins lines that look like separate rows; --quotes no reads quotes as text";
+  }
   return true;
+}
+
+std::optional<Omissions::Reason> RecordFile::OmissionOf(const FileRecord& record,
+                                                        bool blank_line) const {
+  const std::vector<std::string>& cells = record.cells;
+  if (!record.fault.empty()) return std::nullopt;
+  bool header_is_ahead = !shape_.header.empty() && omissions_.count(Omissions::kHeader) == 0;
+  if (std::all_of(cells.begin(), cells.end(), IsBlank)) {
+    // In a table of one column, a blank line is a row with an empty field.
+    if (blank_line && cells.size() == 1 && shape_.columns.size() != 1) return Omissions::kBlank;
+    if (header_is_ahead || shape_.columns.empty()) return Omissions::kBlank;
+    return shape_.empty_rows ? std::nullopt : std::optional(Omissions::kEmptyRow);
+  }
+  if (cells != shape_.header) return std::nullopt;
+  if (header_is_ahead) return Omissions::kHeader;
+  return cells.size() > 1 ? std::optional(Omissions::kRepeatedHeader) : std::nullopt;
 }
 
 bool RecordFile::NextRow(FileRecord* record) {
-  for (CsvParser parser(shape_.dialect);;) {
-    std::string_view line = NextLine(&record->fault);
-    if (line.empty()) return false;
+  for (std::string_view line; !(line = NextLine(&record->fault)).empty();) {
     record->line = record->number = lines_;
     if (!record->fault.empty()) return true;
-    if (shape_.comments && line.starts_with('#')) continue;
-    CsvParser::Row row = parser.Feed(line);
-    for (size_t bytes = 0; row == CsvParser::Row::kOpen; row = parser.Feed(line)) {
-      line = NextLine(&record->fault);
-      if (line.empty() || (bytes += line.size()) > kValueBytesMax || !record->fault.empty())
-        return Fail(absl::StrCat("a quote in line ", record->line,
-                                 " is not closed; --quotes no reads quotes as text"));
+    if (IsComment(shape_, lines_ - 1, line)) {
+      omissions_.Add(Omissions::kComment, lines_);
+      continue;
     }
-    std::vector<std::string>& cells = record->cells;
-    cells.swap(parser.fields());
-    if (row == CsvParser::Row::kMalformed) {
-      record->fault = absl::StrCat("text follows a closing quote in line ", lines_,
-                                   "; --quotes no reads quotes as text");
-    } else if (std::all_of(cells.begin(), cells.end(), IsBlank)) {
+    bool blank_line = IsBlank(line), marked = shape_.comments && line.starts_with('#');
+    if (!ParseRow(line, record)) return false;
+    uint64_t continued = lines_ - record->line;
+    if (auto reason = OmissionOf(*record, blank_line)) {
+      omissions_.Add(*reason, record->line, 1 + continued);
+      record->doubt = nullptr;
       continue;
-    } else if (cells == shape_.header && (headers_ == 0 || cells.size() > 1)) {
-      ++headers_;
-      continue;
-    } else if (!std::all_of(cells.begin(), cells.end(), IsUtf8)) {
-      record->fault = "the row is no UTF-8: see --encoding";
+    }
+    if (continued > 0) omissions_.Add(Omissions::kContinued, record->line + 1, continued);
+    if (marked) {
+      record->doubt =
+          "this line begins with # but has the fields of a row, and is stored; --comments yes "
+          "leaves such lines out";
+    }
+    if (!record->fault.empty()) return true;
+    if (std::all_of(record->cells.begin(), record->cells.end(), IsUtf8)) {
+      FitToColumns(record);
     } else {
-      FitToColumns(shape_, record);
+      record->fault = "the row is no UTF-8: see --encoding";
     }
     return true;
   }
-}
-
-std::string_view RecordFile::SkipSpace() {
-  for (;; bytes_.Skip(1)) {
-    std::string_view next = bytes_.Peek(1).substr(0, 1);
-    if (next.empty() || !IsBlank(next)) return next;
-    lines_ += next[0] == shape_.line_end;
-  }
-}
-
-bool RecordFile::NextJson(FileRecord* record) {
-  if (shape_.kind == Shape::Kind::kJsonArray) {
-    if (SkipSpace() == (values_ == 0 ? "[" : ",")) {
-      bytes_.Skip(1);
-    } else if (values_ == 0 || SkipSpace() != "]") {
-      return Fail("the JSON array lacks a bracket or a comma");
-    }
-    if (SkipSpace() == "]") {
-      bytes_.Skip(1);
-      return !SkipSpace().empty() && Fail("text follows the JSON array; see --format jsonl");
-    }
-  } else if (SkipSpace().empty()) {
-    return false;
-  }
-  JsonEnd end;
-  std::string_view text;
-  size_t size = 0;
-  for (size_t seen = 0; size == 0; seen = text.size()) {
-    if (seen > kValueBytesMax) return Fail(TooLong());
-    text = bytes_.Peek(seen + 1);
-    if (text.size() == seen) return Fail("the file ends within a JSON value");
-    size = end.Find(text);
-  }
-  record->text = text.substr(0, size);
-  record->line = lines_ + 1;
-  record->number = ++values_;
-  lines_ += std::count(record->text.begin(), record->text.end(), shape_.line_end);
-  bytes_.Skip(size);
-  return true;
+  return false;
 }
 
 bool RecordFile::Next(FileRecord* record) {
   record->fault.clear();
+  record->doubt = nullptr;
   if (shape_.kind == Shape::Kind::kTable) return NextRow(record);
   if (shape_.kind == Shape::Kind::kText) return NextText(record);
   if (shape_.kind == Shape::Kind::kValue) {

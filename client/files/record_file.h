@@ -2,8 +2,10 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 
 #include "client/files/bytes.h"
+#include "client/files/omissions.h"
 #include "client/files/shape.h"
 
 namespace kvd::files {
@@ -14,6 +16,7 @@ struct FileRecord {
   std::string text;                // but of a table
   std::vector<std::string> cells;  // of a table: one for each column
   std::string fault;               // why it is refused; empty: it is not
+  const char* doubt = nullptr;     // why it may have been misread
 };
 
 class RecordFile {
@@ -26,8 +29,7 @@ class RecordFile {
   const Shape& shape() const { return shape_; }
   // Lines that were read.
   uint64_t lines() const { return lines_; }
-  // Rows that repeat the header, and were left out.
-  uint64_t repeated_headers() const { return headers_ > 0 ? headers_ - 1 : 0; }
+  const Omissions& omissions() const { return omissions_; }
   // The text that is not read yet.
   Bytes& bytes() { return bytes_; }
 
@@ -39,9 +41,29 @@ class RecordFile {
   std::string_view NextLine(std::string* fault);
   bool NextText(FileRecord* record);
   bool NextRow(FileRecord* record);
+  // Reads the row that begins with `line`. False after an error.
+  bool ParseRow(std::string_view line, FileRecord* record);
+  // The reason why the row is not a record; nothing: it is one.
+  std::optional<Omissions::Reason> OmissionOf(const FileRecord& record, bool blank_line) const;
+
+  // Those that return bool return false after an error, or at the end.
   bool NextJson(FileRecord* record);
+  bool SeekElement();
+  bool EnterArray();
+  bool LeaveArray();
+  bool TakeName(std::string* name);
+  bool TakeValue(std::string* value);
+  bool SkipMember();
+  // Consumes the next character that is not white space, if it is `sign`.
+  bool TakeSign(std::string_view sign);
   // Gives the next character that is no white space; empty at the end.
   std::string_view SkipSpace();
+
+  // 0x1a ends files of DOS.
+  static bool IsBlank(std::string_view text) {
+    return text.find_first_not_of(" \t\r\n\x1a") == text.npos;
+  }
+  void FitToColumns(FileRecord* record) const;
   bool Fail(const std::string& why);
 
   Bytes bytes_;
@@ -49,7 +71,8 @@ class RecordFile {
   absl::Status status_;
   uint64_t lines_ = 0;
   uint64_t values_ = 0;
-  uint64_t headers_ = 0;
+  bool in_array_ = false;
+  Omissions omissions_;
 };
 
 }  // namespace kvd::files

@@ -4,6 +4,9 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
 #include "client/files/bytes.h"
 #include "client/files/json.h"
 #include "proto/bytes.h"
@@ -42,7 +45,9 @@ bool IsKeyAndValue(std::map<std::string, JsonField> fields) {
 
 // `said`: the user or the file's name says that it is JSON. kText: it is none.
 Kind GuessJson(std::string_view head, char line_end, bool said) {
-  head = FromAbsl(absl::StripAsciiWhitespace(ToAbsl(head)));
+  head = FromAbsl(absl::StripLeadingAsciiWhitespace(ToAbsl(head)));
+  bool has_line_end = head.find(line_end) != head.npos;
+  head = FromAbsl(absl::StripTrailingAsciiWhitespace(ToAbsl(head)));
   Kind otherwise = said ? Kind::kJsonLines : Kind::kText;
   if (!head.starts_with('{') && !head.starts_with('[')) return otherwise;
   std::string_view line = head.substr(0, head.find(line_end));
@@ -53,7 +58,27 @@ Kind GuessJson(std::string_view head, char line_end, bool said) {
   if (head[0] == '[')
     return said || size == 0 || size == head.size() ? Kind::kJsonArray : otherwise;
   bool spans_lines = size > line.size() || absl::StripAsciiWhitespace(ToAbsl(line)) == "{";
-  return spans_lines ? Kind::kJsonValues : otherwise;
+  if (spans_lines) return Kind::kJsonValues;
+  // The first value may be longer than the head.
+  if (size != 0 || !IsJsonPrefix(head)) return otherwise;
+  return has_line_end ? Kind::kJsonValues : Kind::kJsonLines;
+}
+
+std::vector<std::string> RecordsPath(const std::string& text) {
+  if (!text.starts_with('/')) return absl::StrSplit(text, '.');
+  std::vector<std::string> names = absl::StrSplit(text.substr(1), '/');
+  for (std::string& name : names) absl::StrReplaceAll({{"~1", "/"}, {"~0", "~"}}, &name);
+  return names;
+}
+
+void NoteWrappedArray(std::string_view head, Shape* shape) {
+  head = FromAbsl(absl::StripAsciiWhitespace(ToAbsl(head)));
+  size_t size = JsonEnd().Find(head);
+  std::string name = size == 0 || size == head.size() ? FindWrappedArray(head) : "";
+  if (name.empty()) return;
+  std::replace_if(name.begin(), name.end(), absl::ascii_iscntrl, '?');
+  shape->notes.push_back(absl::StrCat("a whole JSON document is one record; --records ", name,
+                                      " stores each element of that array instead"));
 }
 
 std::vector<std::string_view> FirstLines(std::string_view head, char line_end) {
@@ -78,7 +103,9 @@ std::string ForeignFormat(std::string_view head) {
       {"\x89HDF", "HDF5"},
       {"7z\xbc\xaf", "a 7z archive"},
       {"Rar!\x1a", "a RAR archive"},
-      {"\4\"M\x18", "compressed by lz4"}};
+      {"\4\"M\x18", "compressed by lz4"},
+      {"\x1f\x9d", "compressed by compress (.Z)"},
+      {"LZIP\1", "compressed by lzip"}};
   for (auto [mark, name] : kMarks) {
     if (head.starts_with(mark)) return name;
   }
@@ -86,6 +113,8 @@ std::string ForeignFormat(std::string_view head) {
     return head.size() > at && head.substr(at).starts_with(mark);
   };
   if (has(0, "BZh") && has(4, "1AY&SY")) return "compressed by bzip2";
+  if (has(0, {"]\0\0", 3}) && has(5, "\xff\xff\xff\xff\xff\xff\xff\xff"))
+    return "compressed by lzma";
   if (!CompressionOf(head).empty()) return "compressed twice";
   if (head.find('\0') == head.npos) return "";
   if (has(0, "ORC")) return "ORC";
@@ -105,12 +134,16 @@ absl::Status GuessShape(const std::string& name, std::string_view head, const Hi
   std::string said = hints.format.empty() ? ExtensionOf(name) : "." + hints.format;
   bool is_table = said == ".csv" || said == ".tsv" || said == ".tab" || hints.delimiter ||
                   hints.header || !hints.columns.empty();
-  shape->kind = hints.format == "json-array" ? Kind::kJsonArray : Kind::kText;
-  if (hints.format == "text" || hints.format == "json-array") return absl::OkStatus();
+  if (!hints.records.empty()) shape->records = RecordsPath(hints.records);
+  bool is_array = hints.format == "json-array" || !hints.records.empty();
+  shape->kind = is_array ? Kind::kJsonArray : Kind::kText;
+  if (hints.format == "text" || is_array) return absl::OkStatus();
   if (hints.format != "csv" && hints.format != "tsv" && !hints.delimiter)
     shape->kind =
         GuessJson(head, shape->line_end, said == ".json" || said == ".jsonl" || said == ".ndjson");
   if (hints.format == "jsonl" && shape->kind != Kind::kJsonValues) shape->kind = Kind::kJsonLines;
+  if (shape->kind == Kind::kJsonLines || shape->kind == Kind::kJsonValues)
+    NoteWrappedArray(head, shape);
   if (shape->kind != Kind::kText) return absl::OkStatus();
   std::string start = absl::AsciiStrToLower(ToAbsl(head.substr(0, 5)));
   if ((is_table || said == ".xls") &&
@@ -138,10 +171,12 @@ std::string Describe(const Shape& shape) {
   add(!shape.encoding.empty(), shape.encoding);
   add(shape.line_end == '\r', "lines end with CR");
   add(shape.skip > 0, "from line ", shape.skip + 1);
+  add(!shape.records.empty(), "in the field ", absl::StrJoin(shape.records, "."));
   if (shape.kind != Kind::kTable) return text;
   add(true, "delimiter ",
       shape.dialect.delimiter == '\t' ? "tab" : Printable({&shape.dialect.delimiter, 1}));
   add(!shape.dialect.quotes, "no quoting");
+  add(shape.dialect.quotes && shape.dialect.backslashes, "backslash escapes");
   add(shape.dialect.trims, "fields trimmed");
   add(shape.comments, "# comments");
   std::string names = JoinCsv(shape.columns);

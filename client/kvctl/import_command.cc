@@ -17,6 +17,7 @@ struct ImportArgs {
   PairImport pairs;
   files::Hints hints;
   files::LoadOptions load;
+  files::Omissions omissions;  // of the files that were read
 };
 
 files::Bytes OpenImported(const Context& context, const std::string& path) {
@@ -49,6 +50,8 @@ absl::Status LoadFiles(Context& context, ImportArgs& args, files::Loader* loader
       return {file.status().code(), absl::StrCat(path, ": ", file.status().message())};
     if (std::exchange(told, Describe(file->shape())) != told)
       args.load.note(absl::StrCat(Escape(path), ": ", told));
+    for (const std::string& note : file->shape().notes)
+      args.load.note(absl::StrCat(Escape(path), ": ", note));
     if (file->shape().kind == files::Shape::Kind::kKeysAndValues) {
       if (!args.load.key.empty())
         return absl::InvalidArgumentError(path + " has its own keys: --key needs --format jsonl");
@@ -60,6 +63,7 @@ absl::Status LoadFiles(Context& context, ImportArgs& args, files::Loader* loader
       return absl::InvalidArgumentError(
           "--resume is for lines of key and value; --replace imports a file anew");
     absl::Status loaded = loader->Load(path, args.name.empty() ? name : args.name, &*file);
+    args.omissions.Merge(file->omissions(), Escape(path));
     if (!loaded.ok()) return loaded;
   }
   return absl::OkStatus();
@@ -88,10 +92,12 @@ int ImportRecords(Context& context, ImportArgs& args) {
   if (repeats > 0)
     std::cerr << repeats << " records repeat a key, and the last one counts: " << records - repeats
               << " keys are stored\n";
+  for (const std::string& line : args.omissions.Describe()) std::cerr << line << "\n";
   if (loader.refused() > 0) std::cerr << "refused " << loader.refused() << " records\n";
   if (context.json())
     std::cout << "{\"imported\": " << records << ", \"repeated_keys\": " << repeats
-              << ", \"refused\": " << loader.refused() << "}\n";
+              << ", \"refused\": " << loader.refused()
+              << ", \"other_lines\": " << args.omissions.Json() << "}\n";
   return loader.refused() > 0 ? kFileFailed : 0;
 }
 
@@ -125,6 +131,7 @@ void AddRecordOptions(CLI::App* command, ImportArgs* args) {
   });
   add_choice("--header", "Whether the first row names the columns", &hints.header);
   add_choice("--quotes", "Whether fields may stand in quotes", &hints.quotes);
+  add_choice("--backslashes", R"(Whether \" within quotes is a quote)", &hints.backslashes);
   add_choice("--trim", "Whether spaces around fields are dropped", &hints.trim);
   add_choice("--comments", "Whether rows that begin with # are left out", &hints.comments);
   for (CLI::Option* option :
@@ -132,6 +139,10 @@ void AddRecordOptions(CLI::App* command, ImportArgs* args) {
             ->check(CLI::IsMember({"lf", "cr"})),
         command->add_option("--skip", hints.skip, "Lines to leave out at the beginning"),
         command->add_flag("--ragged", hints.ragged, "Take rows with fewer fields than the header"),
+        command->add_flag("--empty-rows", hints.empty_rows,
+                          "Store rows whose fields are all empty"),
+        command->add_option("--records", hints.records,
+                            "The JSON field whose array holds the records, such as data.items"),
         command->add_option("--name", args->name, "In keys, in place of the file's name"),
         command->add_flag("--replace", args->load.replace,
                           "Delete an earlier file of the same name; with --key, the whole prefix"),
@@ -158,7 +169,7 @@ void AddTransferCommands(CLI::App& app, Context& context, int* exit_code) {
                    "Else guessed, or without --prefix json; value: a whole file")
       ->check(CLI::IsMember({"json", "raw", "csv", "tsv", "jsonl", "json-array", "text", "value"}));
   command->add_option("--encoding", args->hints.encoding,
-                      "Such as UTF-8, UTF-16LE, Latin-1, Windows-1252; else guessed");
+                      "Such as UTF-8, UTF-16LE, Windows-1250, Windows-1252; else guessed");
   command->add_flag("--resume", args->pairs.resume,
                     "Go on where an import of keys and values stopped");
   command
@@ -174,6 +185,8 @@ void AddTransferCommands(CLI::App& app, Context& context, int* exit_code) {
     args->pairs.prefix = args->load.prefix = OrFail(context.Bytes(args->load.prefix));
     const std::string& format = args->hints.format;
     bool pairs = format == "json" || format == "raw";
+    if (!args->hints.records.empty() && !format.empty() && !format.starts_with("json"))
+      throw Failure{absl::InvalidArgumentError("--records is for JSON, not --format " + format)};
     if (!pairs && !args->load.prefix.empty()) {
       *exit_code = ImportRecords(context, *args);
       return;

@@ -57,6 +57,7 @@ class FileImport {
       std::cerr << seen_.repeats() << " records repeat a key: " << records_ - seen_.repeats()
                 << " keys are stored\n";
     if (expired_ > 0) std::cerr << "left out " << expired_ << " records that have expired\n";
+    if (blank_ > 0) std::cerr << "left out " << blank_ << " blank lines\n";
     if (!status.ok()) Fail(status);
     std::filesystem::remove(state_, ignored);
     if (context_.json()) {
@@ -81,7 +82,11 @@ class FileImport {
       if (line_ == 0 && format == RecordFormat::kJson) {
         if (absl::Status begun = BeginTables(text); !begun.ok()) return begun;
       }
-      if (line_ < skip || text.empty() || text == "\r") continue;
+      if (line_ < skip) continue;
+      if (text.empty() || text == "\r") {
+        ++blank_;
+        continue;
+      }
       auto record = ParseRecord(format, text);
       if (!record.ok()) {
         return absl::InvalidArgumentError(
@@ -189,6 +194,7 @@ class FileImport {
   uint64_t bytes_ = 0;
   uint64_t records_ = 0;
   uint64_t expired_ = 0;
+  uint64_t blank_ = 0;  // lines
   bool read_error_ = false;
 };
 
