@@ -19,3 +19,7 @@ add_test(NAME tables_test COMMAND /usr/bin/python3 -B -m unittest -v tables_test
   WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
 set_tests_properties(tables_test PROPERTIES TIMEOUT 600 LABELS "cluster;grpc"
   ENVIRONMENT "KVD_BIN=${CMAKE_BINARY_DIR}/bin;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/released")
+add_test(NAME file_reading_test COMMAND /usr/bin/python3 -B -m unittest -v file_reading_test
+  WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+set_tests_properties(file_reading_test PROPERTIES TIMEOUT 600 LABELS "cluster;grpc"
+  ENVIRONMENT "KVD_BIN=${CMAKE_BINARY_DIR}/bin;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/released")
