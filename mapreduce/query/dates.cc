@@ -105,11 +105,11 @@ absl::StatusOr<absl::Time> DateFormat::ReadEpoch(std::string_view cell) const {
   }
   absl::Time time = absl::UnixEpoch() + since;
   // A present-day time in the wrong unit lies thousands of years ahead, or in the first weeks of
-  // 1970. Whole minutes of those weeks (dates of birth) and 9999-12-31 ("never") are real values.
+  // 1970. Whole days of those weeks (dates of birth) and 9999-12-31 ("never") are real values.
   bool too_late = YearOf(time) > 2999 && DayText(time) != "9999-12-31";
   bool too_early = units_per_second_ > 1 && since > absl::ZeroDuration() &&
                    since < absl::Seconds(4'000'000) &&
-                   since % absl::Minutes(1) != absl::ZeroDuration();
+                   since % absl::Hours(24) != absl::ZeroDuration();
   if (HasValidYear(time) && !too_late && !too_early) return time;
   return absl::InvalidArgumentError(
       absl::StrCat("would be ", DayText(time), " with -p dates=", text_,

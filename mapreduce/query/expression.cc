@@ -111,7 +111,7 @@ Expression Compiler::Truth(const Syntax& syntax) {
 }
 
 TimeOfRow Compiler::AsTime(const Syntax& syntax, const Expression& of, bool is_operand) {
-  if (of.time) return of.time;
+  if (of.time || !reads_dates_) return of.time;
   if (syntax.kind == Syntax::Kind::kText || syntax.kind == Syntax::Kind::kNumber) {
     auto time = dates_.ReadOperand(syntax.text);
     if (time.ok()) return [constant = *time](RowInHand*) { return constant; };
@@ -204,6 +204,7 @@ Expression Compiler::Compare(const Syntax& call) {
               return a && b ? Holds(signs, *a, *b) : std::string();
             }};
   }
+  if (!reads_dates_) return {Type::kTruth};
   if (auto dated = CompareColumnWithDate(call, left, right)) return *std::move(dated);
   if (numbers) {
     left = AsNumber(left, call.arguments[0].text);

@@ -30,6 +30,8 @@ struct Expression {
 
 class Compiler {
  public:
+  // For reducers, which need the types of expressions but never run them, and lack the date format.
+  Compiler() : numbers_(NumberStyle::kPlain), reads_dates_(false) {}
   Compiler(NumberStyle numbers, DateFormat dates) : numbers_(numbers), dates_(std::move(dates)) {}
 
   // After an error, which status() keeps, what they give must not be run.
@@ -57,6 +59,7 @@ class Compiler {
 
   const NumberStyle numbers_;
   const DateFormat dates_;
+  const bool reads_dates_ = true;
   std::vector<std::string> columns_;
   absl::Status status_;
 };

@@ -74,7 +74,7 @@ class SelectRows final : public MapFunction {
 class TotalRows : public ReduceFunction {
  public:
   explicit TotalRows(ParameterReader* p) {
-    Compiler compiler(NumberStyle::kPlain, DateFormat());
+    Compiler compiler;
     plan_ = Plan(p, &compiler);
     if (!compiler.status().ok()) p->Wrong("select", std::string(compiler.status().message()));
   }

@@ -34,8 +34,8 @@ class Case(unittest.TestCase):
         words = [*CLUSTER.kvctl(), "-o", "json", "import", path, "--prefix", self.prefix, *flags]
         done = subprocess.run(list(map(str, words)), capture_output=True, text=True, timeout=300)
         self.assertEqual(done.returncode, code, done.stderr)
-        self.summary = json.loads(done.stdout) if code < 2 else None
-        return done.stderr + done.stdout
+        self.summary = json.loads(done.stdout)
+        return done.stderr + self.summary.get("error", "")
 
     def values(self):
         return CLUSTER.ctl("export", "-", "--prefix", self.prefix, "--format", "text").splitlines()
