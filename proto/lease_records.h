@@ -2,6 +2,7 @@
 //
 //   a lease = mark 'l' id (8 B)               -> milliseconds that it is granted for (8 B)
 //   a key that was put with it = ... the key  -> nothing
+//   its owner, if any = mark 'o' id           -> the user's name
 //   a lease that has ended = mark 'e' id      -> nothing, for a minute: no copy of the request that
 //                                                granted it may begin it again
 //
@@ -35,6 +36,20 @@ inline std::string EndedKey(uint64_t id) {
   std::string key = OwnKeysStart() + 'e';
   Writer(&key).Fixed64(id);
   return key;
+}
+
+// A record of its own: earlier versions of kvctl restore accept only a TTL in the lease's record.
+inline std::string OwnersPrefix() { return OwnKeysStart() + 'o'; }
+inline std::string OwnerKey(uint64_t id) {
+  std::string key = OwnersPrefix();
+  Writer(&key).Fixed64(id);
+  return key;
+}
+
+// The lease, if `record` is an OwnerKey.
+inline std::optional<uint64_t> ParseOwnerKey(std::string_view record) {
+  if (record.size() != kLeaseKeyBytes || !record.starts_with(OwnersPrefix())) return std::nullopt;
+  return Reader(record.substr(kOwnMarkBytes + 1)).Fixed64();
 }
 
 inline std::string AttachedKey(uint64_t id, std::string_view key) {

@@ -82,11 +82,11 @@ kvd_library(kvd_response_batch
 kvd_library(kvd_services
   SRCS grpc/answer_budget.cc grpc/cluster_members.cc grpc/cluster_recovery.cc grpc/cluster_service.cc grpc/cluster_verification.cc grpc/controller_service.cc grpc/health_service.cc http/http_message.cc http/http_server.cc grpc/job_streams.cc grpc/jobs_service.cc grpc/kv_service.cc http/listening_sockets.cc http/metrics.cc grpc/pipeline_stream.cc grpc/scan_stream.cc grpc/watch_stream.cc
        grpc/reflection_service.cc grpc/store_service.cc grpc/unary.cc
-       grpc/cluster_health.cc grpc/access_service.cc gate/audit_log.cc gate/gate.cc gate/gate_look_up.cc http/http_socket.cc
+       grpc/cluster_health.cc grpc/access_service.cc gate/audit_log.cc gate/gate.cc gate/gate_look_up.cc gate/lease_access.cc http/http_socket.cc
   HDRS grpc/answer_budget.h grpc/cluster_forward.h grpc/cluster_service.h grpc/controller_service.h grpc/health_service.h http/http_message.h http/http_server.h grpc/jobs_service.h
        grpc/kv_service.h http/listening_sockets.h http/metrics.h grpc/reflection_service.h
        grpc/store_service.h grpc/unary.h
-       grpc/access_service.h gate/audit_log.h gate/gate.h gate/stream_pass.h http/http_socket.h http/port_security.h
+       grpc/access_service.h gate/audit_log.h gate/gate.h gate/lease_access.h gate/stream_pass.h http/http_socket.h http/port_security.h
   DEPS kvd_node kvd_tls kvd_thread_worker spdlog::spdlog kvd_client_grpc prometheus-cpp::core)
 
 # A store's part in jobs away from its loop.

@@ -1,11 +1,14 @@
 #include "server/access/need.h"
 
+#include <algorithm>
+
 #include "absl/container/flat_hash_map.h"
 #include "kvd/v1/access.pb.h"
 #include "kvd/v1/cluster.pb.h"
 #include "kvd/v1/controller.pb.h"
 #include "kvd/v1/jobs.pb.h"
 #include "kvd/v1/kv.pb.h"
+#include "proto/limits.h"
 
 namespace kvd::acl {
 namespace {
@@ -28,11 +31,21 @@ void Add(const RepeatedPtrField<v1::Condition>& conditions, Need* need) {
   }
 }
 
+void AddAttached(uint64_t lease, Need* need) {
+  if (lease != 0 &&
+      std::find(need->leases.begin(), need->leases.end(), lease) == need->leases.end())
+    need->leases.push_back(lease);
+}
+
+void Add(const v1::PutRequest& request, Need* need) { AddAttached(request.lease_id(), need); }
+
 // The answer to an increment tells the value.
 void Add(const RepeatedPtrField<v1::BatchOperation>& operations, Need* need) {
   for (const v1::BatchOperation& operation : operations) {
     AddKey(Right::kWrite, operation.key(), need);
     if (operation.has_increment()) AddKey(Right::kRead, operation.key(), need);
+    // A longer list is refused later; the bound keeps the search for duplicates cheap.
+    if (need->leases.size() <= kBatchOperationsMax) AddAttached(operation.put().lease_id(), need);
   }
 }
 
@@ -61,6 +74,15 @@ void Add(const v1::TxnRequest& request, Need* need) {
   for (const std::string& key : request.gets()) AddKey(Right::kRead, key, need);
 }
 
+LeaseUse LeaseUseOf(const v1::LeaseRequest& request) {
+  switch (request.action()) {
+    case v1::LeaseRequest::GRANT: return LeaseUse::kGrant;
+    case v1::LeaseRequest::KEEP_ALIVE: return LeaseUse::kKeepAlive;
+    case v1::LeaseRequest::REVOKE: return LeaseUse::kRevoke;
+    default: return request.keys() ? LeaseUse::kShowKeys : LeaseUse::kShow;
+  }
+}
+
 void Add(const v1::LeaseRequest& request, Need* need) {
   bool revokes = request.action() == v1::LeaseRequest::REVOKE;
   bool grants = request.action() == v1::LeaseRequest::GRANT;
@@ -68,12 +90,10 @@ void Add(const v1::LeaseRequest& request, Need* need) {
   if (need->changes) need->action = revokes ? "RevokeLease" : "GrantLease";
   if (request.action() == v1::LeaseRequest::SHOW && request.lease_ids().empty())
     need->level = Level::kAdmin;
-  if (!revokes && !request.keys()) return;
-  if (request.lease_ids_size() == 1) {
-    need->lease = request.lease_ids(0);
-  } else {
-    need->level = Level::kAdmin;
-  }
+  if (request.has_restore()) need->level = Level::kAdmin;
+  if ((revokes || request.keys()) && request.lease_ids_size() != 1) need->level = Level::kAdmin;
+  need->leases.assign(request.lease_ids().begin(), request.lease_ids().end());
+  need->lease_use = LeaseUseOf(request);
 }
 
 void Add(const v1::PinRequest& request, Need* need) {

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/container/inlined_vector.h"
 
@@ -26,14 +27,18 @@ struct Use {
   std::string_view end = {};  // of a range; empty: to the last key
 };
 
+// What a request does with the leases that it names.
+enum class LeaseUse : uint8_t { kShow, kShowKeys, kKeepAlive, kGrant, kAttach, kRevoke };
+
 struct Need {
   std::string_view action;  // the message's name without "Request"
   Level level = Level::kStore;
   bool changes = false;    // data or the cluster
   bool forwarded = false;  // by a store, which has checked and audited the request
   absl::InlinedVector<Use, 2> uses;
-  uint64_t job = 0;    // the caller must have submitted this job, and still have its rights
-  uint64_t lease = 0;  // the caller must have the right to read, or to change, all keys of it
+  uint64_t job = 0;  // the caller must have submitted this job, and still have its rights
+  std::vector<uint64_t> leases = {};  // the caller must have access to them: gate/lease_access.h
+  LeaseUse lease_use = LeaseUse::kAttach;
 };
 
 // A message without a row in the table is for stores alone. A JobSpec needs what its job does.

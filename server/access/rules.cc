@@ -129,6 +129,12 @@ absl::Status Rights::CountRequest(MonotonicTime now) const {
   return absl::OkStatus();
 }
 
+bool Rights::CountKeepAlive(MonotonicTime now) const {
+  if (keep_alives_.Wait(now) != Duration::zero()) return false;
+  keep_alives_.Charge(1, now);
+  return true;
+}
+
 Rules::Rules(const internal::v1::AccessRecord& record)
     : enabled_(record.rules().enabled()),
       revision_(record.revision()),

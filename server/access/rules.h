@@ -22,10 +22,13 @@ class Rights {
  public:
   Rights(const v1::User& user, const std::map<std::string, const v1::Role*>& roles);
 
-  // PERMISSION_DENIED names the first right that is missing. Ignores `need.job` and `need.lease`.
+  // PERMISSION_DENIED names the first right that is missing. Ignores `need.job` and `need.leases`.
   absl::Status Check(const Need& need) const;
   // A Busy error if the user is over a limit; else counts one request.
   absl::Status CountRequest(MonotonicTime now) const;
+  // Counts a keep-alive that CountRequest has refused, against a limit of its own: a user's other
+  // requests must not make its leases expire. False if that limit is reached too.
+  bool CountKeepAlive(MonotonicTime now) const;
   bool limits_bytes() const { return bytes_.per_second() != 0; }
   void CountBytes(size_t bytes, MonotonicTime now) const { bytes_.Charge(bytes, now); }
 
@@ -34,6 +37,8 @@ class Rights {
   bool admin() const { return admin_; }
 
  private:
+  static constexpr uint64_t kKeepAlivesPerSecond = 1'000;
+
   bool Allows(const Use& use) const;
   // By the grants alone, without the rules for table descriptors.
   bool IsGranted(const Use& use) const;
@@ -45,6 +50,7 @@ class Rights {
   std::array<std::vector<KeyRange>, 3> ranges_;  // by Right; in order, with gaps between them
   mutable RateLimit requests_;
   mutable RateLimit bytes_;
+  mutable RateLimit keep_alives_{kKeepAlivesPerSecond};
 };
 
 class Rules {

@@ -97,7 +97,7 @@ void AuditLog::Add(const std::string& caller, const acl::Need& need, std::string
   out->append(stamp_).append(caller).append(R"(,"action":")").append(need.action).push_back('"');
   AppendUses(need, out);
   if (need.job != 0) absl::StrAppend(out, R"(,"job":)", need.job);
-  if (need.lease != 0) absl::StrAppend(out, R"(,"lease":")", need.lease, "\"");
+  if (need.leases.size() == 1) absl::StrAppend(out, R"(,"lease":")", need.leases[0], "\"");
   if (!detail.empty()) AppendText(detail, &out->append(R"(,"detail":)"));
   if (!verdict.ok()) AppendText(FromAbsl(verdict.message()), &out->append(R"(,"reason":)"));
   out->append(verdict.ok() ? ",\"allowed\":true}\n" : ",\"allowed\":false}\n");

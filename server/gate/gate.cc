@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "kvd/v1/cluster.pb.h"
+#include "kvd/v1/kv.pb.h"
 #include "proto/user_names.h"
 #include "server/gate/audit_log.h"
 #include "server/node/access/rules_copy.h"
@@ -62,6 +63,14 @@ void NameSubmitter(const acl::Rights* user, const acl::Need& need, Gate::Message
   } else if (need.action == "ListJobs" && user != nullptr && !user->admin()) {
     static_cast<v1::ListJobsRequest*>(request)->set_submitter(user->name());
   }
+}
+
+void NameLeaseUser(const Peer& peer, const acl::Need& need, Gate::Message* request) {
+  if (need.forwarded || request->GetDescriptor() != v1::LeaseRequest::descriptor()) return;
+  auto* lease = static_cast<v1::LeaseRequest*>(request);
+  // With authentication off, a certificate may have any name.
+  lease->set_user(CheckUserName("user", peer.name).ok() ? peer.name : "");
+  lease->set_restricted(peer.rights != nullptr && !peer.rights->admin());
 }
 
 }  // namespace
@@ -138,8 +147,13 @@ void Gate::Record(const Peer& peer, const acl::Need& need, const Message* reques
 // A refusal is not audited: the client sends the request again.
 absl::Status Gate::Count(const Peer& peer, const Message& request) const {
   absl::Status within = peer.rights->CountRequest(loop_->Now());
-  if (within.ok()) CountBytes(peer, request);
-  return within;
+  if (within.ok()) {
+    CountBytes(peer, request);
+    return within;
+  }
+  const auto* lease = DynamicCastToGenerated<v1::LeaseRequest>(&request);
+  bool keep_alive = lease != nullptr && lease->action() == v1::LeaseRequest::KEEP_ALIVE;
+  return keep_alive && peer.rights->CountKeepAlive(loop_->Now()) ? absl::OkStatus() : within;
 }
 
 absl::Status Gate::CheckNeed(Peer* peer, const acl::Need& need, const Message& request) {
@@ -161,11 +175,12 @@ absl::Status Gate::Recheck(Peer* peer, const acl::Need& need) {
 std::optional<absl::Status> Gate::Check(Peer* peer, Message* request) {
   acl::Need need = acl::NeedOf(*request);
   absl::Status verdict = Decide(peer, need);
+  NameLeaseUser(*peer, need, request);
   const acl::Rights* user = peer->rights.get();
   if (verdict.ok() && user != nullptr) {
     absl::Status within = Count(*peer, *request);
     if (!within.ok()) return within;
-    if (!user->admin() && (need.job != 0 || need.lease != 0)) return std::nullopt;
+    if (!user->admin() && (need.job != 0 || !need.leases.empty())) return std::nullopt;
   }
   Record(*peer, need, request, verdict);
   NameSubmitter(user, need, request);

@@ -37,7 +37,7 @@ class Gate {
   using Message = google::protobuf::Message;
   using Done = std::function<void(const absl::Status&)>;
 
-  // `dispatcher` looks up the keys of leases, `caller` jobs; null on a loop without such calls. All
+  // `dispatcher` looks up leases, `caller` jobs; null on a loop without such calls. All
   // given outlive it.
   Gate(Loop* loop, const GatePolicy& policy, Dispatcher* dispatcher, node::GroupCaller* caller)
       : loop_(loop), policy_(policy), dispatcher_(dispatcher), caller_(caller) {}
@@ -45,7 +45,7 @@ class Gate {
   Peer Identify(const grpc::ServerContext& context) const;
 
   // Whether the request may be executed. Nothing: that depends on a lease or a job, and LookUp
-  // tells. Writes the user's name into requests about jobs.
+  // tells. Writes the user's name into requests about jobs and leases.
   std::optional<absl::Status> Check(Peer* peer, Message* request);
   // `peer` and `request` live until `done`.
   void LookUp(Peer* peer, const Message& request, const Done& done);

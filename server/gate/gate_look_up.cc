@@ -1,7 +1,13 @@
-// Requests that name a job or a lease by its id: the rights that they need depend on its keys.
+// Requests that name a job or a lease by its id: the permissions that they need depend on its
+// owner and its keys.
+#include <memory>
+#include <vector>
+
 #include "absl/strings/str_cat.h"
+#include "proto/error.h"
 #include "server/access/rules.h"
 #include "server/gate/gate.h"
+#include "server/gate/lease_access.h"
 #include "server/node/calls/group_caller.h"
 #include "server/request/dispatcher.h"
 #include "shardctrler/types.h"
@@ -15,21 +21,57 @@ absl::Status CheckJob(const acl::Rights& user, const v1::JobStatus& job) {
       absl::StrCat("user ", user.name(), " has not submitted job ", job.job_id()));
 }
 
-absl::Status CheckLease(const acl::Rights& user, acl::Right right, const v1::LeaseResponse& shown) {
-  for (const auto& lease : shown.leases()) {
-    acl::Need need{.level = acl::Level::kUser};
-    for (const std::string& key : lease.keys())
-      need.uses.push_back({right, acl::Use::Shape::kKey, key});
-    if (lease.more_keys()) need.uses.push_back({right, acl::Use::Shape::kPrefix, ""});
-    if (user.Check(need).ok()) continue;
-    // The user must not learn the key.
-    return absl::PermissionDeniedError(absl::StrCat(
-        "user ", user.name(), " has no ", acl::kRightNames[static_cast<size_t>(right)],
-        " right on ", lease.more_keys() ? "all keys, as is needed for over 1,000 keys" : "a key",
-        " of lease ", lease.lease_id()));
+// Reads the leases of one request, and the keys of those for which access depends on them.
+class LeaseLookUp : public std::enable_shared_from_this<LeaseLookUp> {
+ public:
+  // Calls one of `decided` and `failed`, once.
+  LeaseLookUp(Dispatcher* dispatcher, std::shared_ptr<const acl::Rights> user, acl::LeaseUse use,
+              Gate::Done decided, Gate::Done failed)
+      : dispatcher_(dispatcher),
+        user_(std::move(user)),
+        use_(use),
+        decided_(std::move(decided)),
+        failed_(std::move(failed)) {}
+
+  void Show(const std::vector<uint64_t>& ids, bool keys) {
+    RequestItem show;
+    show.mutable_lease()->mutable_lease_ids()->Add(ids.begin(), ids.end());
+    show.mutable_lease()->set_keys(keys);
+    dispatcher_->Execute(std::move(show),
+                         [self = shared_from_this(), keys](const ResponseItem& response) {
+                           self->OnShown(response, keys);
+                         });
   }
-  return absl::OkStatus();
-}
+
+ private:
+  void OnShown(const ResponseItem& response, bool with_keys) {
+    absl::Status error = ErrorOf(response);
+    // A redirect concerns the group of the leases, which need not be the group of the request.
+    ErrorKind kind = InfoOf(error).kind;
+    if (kind == ErrorKind::kNotLeader || kind == ErrorKind::kShardMoved)
+      return failed_(BusyError(FromAbsl(error.message()), 50));
+    if (!error.ok()) return failed_(error);
+    for (const auto& lease : response.lease().leases()) {
+      if (!with_keys && AccessDependsOnKeys(*user_, use_, lease)) {
+        need_keys_.push_back(lease.lease_id());
+        continue;
+      }
+      absl::Status allowed = CheckLeaseAccess(*user_, use_, lease);
+      if (!allowed.ok()) return decided_(allowed);
+    }
+    if (need_keys_.empty()) return decided_(absl::OkStatus());
+    uint64_t next = need_keys_.back();
+    need_keys_.pop_back();
+    Show({next}, /*keys=*/true);
+  }
+
+  Dispatcher* const dispatcher_;
+  const std::shared_ptr<const acl::Rights> user_;
+  const acl::LeaseUse use_;
+  const Gate::Done decided_;
+  const Gate::Done failed_;
+  std::vector<uint64_t> need_keys_;
+};
 
 }  // namespace
 
@@ -48,14 +90,8 @@ void Gate::LookUp(Peer* peer, const Message& request, const Done& done) {
                                          : done(told.status());
                              });
   }
-  RequestItem show;
-  show.mutable_lease()->add_lease_ids(need.lease);
-  show.mutable_lease()->set_keys(true);
-  acl::Right right = need.changes ? acl::Right::kWrite : acl::Right::kRead;
-  dispatcher_->Execute(
-      std::move(show), [user = peer->rights, right, decided, done](const ResponseItem& told) {
-        told.has_error() ? done(ErrorOf(told)) : decided(CheckLease(*user, right, told.lease()));
-      });
+  std::make_shared<LeaseLookUp>(dispatcher_, peer->rights, need.lease_use, decided, done)
+      ->Show(need.leases, /*keys=*/false);
 }
 
 }  // namespace kvd::service

@@ -9,6 +9,7 @@
 #include "proto/error.h"
 #include "proto/lease_records.h"
 #include "proto/limits.h"
+#include "server/lease/lease_check.h"
 
 namespace kvd::lease {
 namespace {
@@ -25,9 +26,7 @@ ResponseItem WithoutRecords(ResponseItem out, int conditions, int operations) {
   if (!batch->conditions_held() && batch->failed_condition() >= static_cast<uint32_t>(conditions)) {
     ResponseItem ended;
     ended.set_id(out.id());
-    absl::Status why =
-        absl::NotFoundError("lease_id: the lease has ended, or never was; nothing was written");
-    KVD_CHECK(ended.mutable_error()->ParseFromString(SerializeStatus(why)));
+    KVD_CHECK(ended.mutable_error()->ParseFromString(SerializeStatus(NoLeaseToAttachError())));
     return ended;
   }
   while (batch->items_size() > operations) batch->mutable_items()->RemoveLast();

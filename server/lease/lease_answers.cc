@@ -5,6 +5,7 @@
 #include "proto/error.h"
 #include "proto/lease_records.h"
 #include "proto/limits.h"
+#include "server/lease/lease_check.h"
 #include "server/lease/lease_keeper.h"
 #include "server/request/translate.h"
 
@@ -12,6 +13,29 @@ namespace kvd::lease {
 namespace {
 
 constexpr size_t kWaitingMax = 10'000;
+// Each user can have this many leases even at kLeasesMax: one user can't lock out the others.
+constexpr size_t kLeasesReservedPerUser = 100;
+
+const std::string& NewOwner(const v1::LeaseRequest& grant) {
+  return grant.has_restore() ? grant.restore().owner() : grant.user();
+}
+
+RequestItem GrantRecords(uint64_t id, uint64_t ttl_ms, const std::string& owner,
+                         uint64_t ended_at) {
+  RequestItem item;
+  v1::BatchRequest* batch = item.mutable_batch();
+  v1::Condition* ended = batch->add_conditions();
+  ended->set_key(EndedKey(id));
+  ended_at == 0 ? ended->set_absent(true) : ended->set_version_equals(ended_at);
+  v1::BatchOperation* record = batch->add_operations();
+  record->set_key(LeaseKey(id));
+  record->mutable_put()->set_value(EncodeTtl(ttl_ms));
+  if (owner.empty()) return item;
+  record = batch->add_operations();
+  record->set_key(OwnerKey(id));
+  record->mutable_put()->set_value(owner);
+  return item;
+}
 
 }  // namespace
 
@@ -26,11 +50,31 @@ void LeaseKeeper::Begin(GroupId group, const v1::LeaseRequest& request, Done don
   waiting_.push_back({request, std::move(done)});
 }
 
+// The gate has checked this too, but a lease may have been granted since.
+absl::Status LeaseKeeper::CheckOwner(const v1::LeaseRequest& request) const {
+  if (!request.restricted()) return absl::OkStatus();
+  for (uint64_t id : request.lease_ids()) {
+    const LeaseTerms::Lease* lease = terms_.Find(id);
+    if (lease != nullptr && !lease->owner.empty() && lease->owner != request.user())
+      return NotOwnerError(request.user(), id);
+  }
+  return absl::OkStatus();
+}
+
+void LeaseKeeper::Revoke(const v1::LeaseRequest& request, const Done& done) {
+  uint64_t id = request.lease_ids(0);
+  // Another user's grant of this id may be in flight.
+  bool unknown = terms_.Find(id) == nullptr && !ending_.contains(id);
+  request.restricted() && unknown ? Show(request, done) : End(id, done);
+}
+
 void LeaseKeeper::Answer(const v1::LeaseRequest& request, const Done& done) {
+  absl::Status allowed = CheckOwner(request);
+  if (!allowed.ok()) return done(allowed);
   switch (request.action()) {
     case v1::LeaseRequest::GRANT: return Grant(request, done);
     case v1::LeaseRequest::KEEP_ALIVE: return KeepAlive(request, done);
-    case v1::LeaseRequest::REVOKE: return End(request.lease_ids(0), done);
+    case v1::LeaseRequest::REVOKE: return Revoke(request, done);
     default: return Show(request, done);
   }
 }
@@ -41,6 +85,7 @@ void LeaseKeeper::Tell(uint64_t id, v1::LeaseResponse* response) const {
   const LeaseTerms::Lease* lease = terms_.Find(id);
   if (lease == nullptr) return;
   told->set_ttl_ms(lease->ttl_ms);
+  told->set_owner(lease->owner);
   Duration left = std::max<Duration>(lease->until - loop_->Now(), Duration::zero());
   told->set_left_ms(static_cast<uint64_t>(std::chrono::duration_cast<milliseconds>(left).count()));
 }
@@ -114,23 +159,33 @@ void LeaseKeeper::Grant(const v1::LeaseRequest& request, const Done& done) {
       return done(absl::AlreadyExistsError(absl::StrCat("lease ", id, " was granted already, for ",
                                                         lease->ttl_ms, " ms and not ", ttl_ms)));
     }
+    const std::string& restored = request.restore().owner();
+    if (!restored.empty() && !lease->owner.empty() && lease->owner != restored) {
+      return done(absl::AlreadyExistsError(
+          absl::StrCat("lease ", id, " is owned by user ", lease->owner, ", not ", restored)));
+    }
     v1::LeaseRequest keep;
     keep.add_lease_ids(id);
     return KeepAlive(keep, done);
   }
   if (ending_.contains(id)) return done(BusyError("the last lease with this id is ending", 50));
-  if (terms_.all().size() >= kLeasesMax)
+  const std::string& owner = NewOwner(request);
+  bool reserved = !owner.empty() && router_->To(office_->group).here->CanRecordLeaseOwners() &&
+                  terms_.OwnedBy(owner) < kLeasesReservedPerUser;
+  if (terms_.all().size() >= kLeasesMax && !reserved)
     return done(absl::ResourceExhaustedError(
         absl::StrCat("there are ", kLeasesMax, " leases already, which is the limit")));
-  RequestItem item;
-  v1::Condition* anew = item.mutable_batch()->add_conditions();
-  anew->set_key(EndedKey(id));
-  anew->set_absent(true);
-  v1::BatchOperation* record = item.mutable_batch()->add_operations();
-  record->set_key(LeaseKey(id));
-  record->mutable_put()->set_value(EncodeTtl(ttl_ms));
+  WriteGrant(request, id, /*ended_at=*/0, done);
+}
+
+void LeaseKeeper::WriteGrant(const v1::LeaseRequest& request, uint64_t id, uint64_t ended_at,
+                             const Done& done) {
+  uint64_t ttl_ms = request.ttl_ms();
+  bool owned = router_->To(office_->group).here->CanRecordLeaseOwners();
+  std::string owner = owned ? NewOwner(request) : "";
+  RequestItem item = GrantRecords(id, ttl_ms, owner, ended_at);
   InOffice()(std::move(item), [this, alive = std::weak_ptr<bool>(alive_), office = *office_, id,
-                               ttl_ms, done](const ResponseItem& out) {
+                               ttl_ms, owner, request, done](const ResponseItem& out) {
     if (alive.expired()) return done(Stopping());
     absl::Status status = service::ErrorOf(out);
     if (!status.ok()) {
@@ -138,11 +193,18 @@ void LeaseKeeper::Grant(const v1::LeaseRequest& request, const Done& done) {
       if (InfoOf(status).kind == ErrorKind::kOutcomeUnknown) BeginAnew();
       return done(absl::UnavailableError(status.message()));
     }
-    if (!out.batch().conditions_held())
-      return done(absl::FailedPreconditionError(absl::StrCat("lease ", id, " has ended")));
+    if (!out.batch().conditions_held()) {
+      uint64_t ended = out.batch().current_version();
+      if (!request.has_restore() || ended > request.restore().ended_before())
+        return done(absl::FailedPreconditionError(absl::StrCat("lease ", id, " has ended")));
+      if (!IsStillLeader(office) || router_->To(office.group).here == nullptr)
+        return done(NotLeaderError(GroupId(), StoreId(), ""));
+      return WriteGrant(request, id, ended, done);
+    }
     v1::LeaseResponse response;
     if (IsStillLeader(office)) {
       terms_.Begin(id, ttl_ms, loop_->Now());
+      terms_.SetOwner(id, owner);
       WakeAt(terms_.Find(id)->until);
       Tell(id, &response);
     } else {
@@ -151,6 +213,7 @@ void LeaseKeeper::Grant(const v1::LeaseRequest& request, const Done& done) {
       lease->set_lease_id(id);
       lease->set_ttl_ms(ttl_ms);
       lease->set_left_ms(ttl_ms);
+      lease->set_owner(owner);
     }
     done(std::move(response));
   });

@@ -1,7 +1,9 @@
 #include "server/lease/lease_check.h"
 
+#include "absl/strings/str_cat.h"
 #include "proto/error.h"
 #include "proto/limits.h"
+#include "proto/user_names.h"
 
 namespace kvd::lease {
 namespace {
@@ -32,7 +34,19 @@ absl::Status CheckLease(const v1::LeaseRequest& request) {
   if (named > most) return LimitError("lease_ids", most, named, "leases");
   if (request.keys() && request.action() != v1::LeaseRequest::SHOW)
     return absl::InvalidArgumentError("keys has no effect unless action is SHOW");
+  if (request.has_restore() && request.action() != v1::LeaseRequest::GRANT)
+    return absl::InvalidArgumentError("restore has no effect unless action is GRANT");
+  if (size_t bytes = request.restore().owner().size(); bytes > kUserNameBytesMax)
+    return LimitError("restore.owner", kUserNameBytesMax, bytes, "bytes");
   return CheckTtl(request);
+}
+
+absl::Status NotOwnerError(const std::string& user, uint64_t lease) {
+  return absl::PermissionDeniedError(absl::StrCat("user ", user, " does not own lease ", lease));
+}
+
+absl::Status NoLeaseToAttachError() {
+  return absl::NotFoundError("lease_id: the lease has ended, or never was; nothing was written");
 }
 
 }  // namespace kvd::lease

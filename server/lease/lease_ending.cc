@@ -41,6 +41,7 @@ void LeaseEnding::Delete(const AttachedKeys& attached) {
   AddPresent(first, batch);
   if (!begun_) {
     AddDelete(first, batch);
+    AddDelete(OwnerKey(lease_), batch);
     v1::BatchOperation* ended = batch->add_operations();
     ended->set_key(EndedKey(lease_));
     ended->mutable_put()->set_ttl_ms(kEndedMillis);

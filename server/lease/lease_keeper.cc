@@ -102,7 +102,7 @@ Execute LeaseKeeper::InOffice() const {
 void LeaseKeeper::Load(const std::string& from) {
   RequestItem item;
   item.mutable_scan()->mutable_range()->set_start(from);
-  item.mutable_scan()->mutable_range()->set_end(PrefixEnd(LeasesPrefix()));
+  item.mutable_scan()->mutable_range()->set_end(PrefixEnd(OwnersPrefix()));
   InOffice()(std::move(item),
              [this, alive = std::weak_ptr<bool>(alive_), round = round_](const ResponseItem& out) {
                if (alive.expired() || round != round_) return;
@@ -112,6 +112,9 @@ void LeaseKeeper::Load(const std::string& from) {
                  return WakeAt(loop_->Now() + kAgainAfter);
                }
                for (const auto& row : out.scan().rows()) {
+                 // Owners sort after all leases.
+                 if (auto owned = ParseOwnerKey(row.key()))
+                   terms_.SetOwner(*owned, row.version().value());
                  auto record = ParseRecordKey(row.key());
                  if (!record) continue;
                  if (record->key.empty()) {

@@ -70,7 +70,14 @@ class LeaseKeeper {
   void Load(const std::string& from);
   void OnLoaded();
   void Answer(const v1::LeaseRequest& request, const Done& done);
+  // PERMISSION_DENIED if the request names a lease of a user other than its restricted caller.
+  absl::Status CheckOwner(const v1::LeaseRequest& request) const;
+  void Revoke(const v1::LeaseRequest& request, const Done& done);
   void Grant(const v1::LeaseRequest& request, const Done& done);
+  // Writes the records of a new lease if the record that its id has ended has the version
+  // `ended_at`; 0: if there is no such record.
+  void WriteGrant(const v1::LeaseRequest& request, uint64_t id, uint64_t ended_at,
+                  const Done& done);
   void Show(const v1::LeaseRequest& request, const Done& done);
   void ShowKeys(uint64_t id, const Done& done);
   void KeepAlive(const v1::LeaseRequest& request, const Done& done);

@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -18,6 +19,7 @@ class LeaseTerms {
     uint64_t ttl_ms = 0;
     MonotonicTime until;
     bool ends = false;  // it is being deleted
+    std::string owner;  // empty: none
   };
 
   const std::map<uint64_t, Lease>& all() const { return leases_; }
@@ -30,8 +32,23 @@ class LeaseTerms {
   void Begin(uint64_t id, uint64_t ttl_ms, MonotonicTime now) {
     Lease& lease = leases_[id];
     order_.erase({lease.until, id});
-    lease = {ttl_ms, now + milliseconds(ttl_ms), false};
+    lease.ttl_ms = ttl_ms;
+    lease.until = now + milliseconds(ttl_ms);
+    lease.ends = false;
     order_.insert({lease.until, id});
+  }
+  // Does nothing if there is no such lease.
+  void SetOwner(uint64_t id, const std::string& owner) {
+    auto found = leases_.find(id);
+    if (found == leases_.end()) return;
+    std::string before = std::exchange(found->second.owner, owner);
+    if (!before.empty() && --owned_[before] == 0) owned_.erase(before);
+    if (!owner.empty()) ++owned_[owner];
+  }
+  // The number of leases that the user owns.
+  size_t OwnedBy(const std::string& user) const {
+    auto found = owned_.find(user);
+    return found == owned_.end() ? 0 : found->second;
   }
   // It is neither due nor found any more.
   void End(uint64_t id) {
@@ -42,10 +59,12 @@ class LeaseTerms {
   }
   void Forget(uint64_t id) {
     End(id);
+    SetOwner(id, "");
     leases_.erase(id);
   }
   void Clear() {
     leases_.clear();
+    owned_.clear();
     order_.clear();
   }
   // When the next one ends.
@@ -65,6 +84,7 @@ class LeaseTerms {
 
  private:
   std::map<uint64_t, Lease> leases_;
+  std::map<std::string, size_t> owned_;                 // number of leases by owner
   std::set<std::pair<MonotonicTime, uint64_t>> order_;  // of those that are not being deleted
 };
 

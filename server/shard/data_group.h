@@ -202,6 +202,8 @@ class DataGroup : public raft::StateMachine {
   bool CanTransact() const { return cluster_version_ >= 3; }
   // Whether all stores leave their own keys out of what clients read.
   bool CanLease() const { return cluster_version_ >= 5; }
+  // Whether all stores delete the record of a lease's owner with the lease.
+  bool CanRecordLeaseOwners() const { return cluster_version_ >= kClusterVersion8; }
   // The latest changes, for who watches them.
   ChangeLog& changes() { return recent_.changes(); }
   const ChangeLog& changes() const { return recent_.changes(); }
