@@ -91,6 +91,7 @@ ClientImpl::~ClientImpl() {
   AwaitRevoked();
   // Its thread may wait for an answer, which comes when the calls end.
   if (leases_ != nullptr) leases_->Stop();
+  if (lease_thread_ != nullptr) lease_thread_->End();
   thread_->End();
   if (leases_ != nullptr) leases_->Join();
 }

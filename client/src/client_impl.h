@@ -102,13 +102,20 @@ class ClientImpl : public Client {
   void RevokeLater(uint64_t lease);
   // For a while: a program that ends gives back what it had.
   void AwaitRevoked();
-  absl::StatusOr<v1::LeaseResponse> AskOfLeases(const v1::LeaseRequest& request,
+  // Sends the request on `thread`, and waits.
+  absl::StatusOr<v1::LeaseResponse> AskOfLeases(SessionThread* thread,
+                                                const v1::LeaseRequest& request,
                                                 std::chrono::milliseconds deadline);
+  // Sets lease_thread_ and leases_, unless they are set.
+  void StartLeaseKeeping();
 
   const ClientOptions options_;
   const Security security_;
   // Made at the first Grant.
   std::mutex leases_mutex_;
+  // Keep-alives have their own thread and connections: on thread_ they would wait behind the
+  // program's requests and callbacks.
+  std::shared_ptr<SessionThread> lease_thread_;
   std::shared_ptr<LeaseKeeping> leases_;
   int revoking_ = 0;  // leases whose objects are gone
   std::condition_variable revoked_;

@@ -10,6 +10,8 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr milliseconds kAgainAfter{100};
+constexpr milliseconds kCheckKeysEvery{500};
+constexpr size_t kKeysPerRead = 256;
 
 // The store's clock may run faster than this one.
 milliseconds CertainPart(milliseconds ttl) { return ttl - ttl / 20; }
@@ -28,10 +30,19 @@ void LeaseKeeping::Remove(uint64_t id) {
   leases_.erase(id);
 }
 
-bool LeaseKeeping::Holds(uint64_t id) {
+LeaseKeeping::Clock::time_point LeaseKeeping::HeldUntil(uint64_t id) {
   std::lock_guard lock(mutex_);
   auto lease = leases_.find(id);
-  return lease != leases_.end() && Clock::now() < lease->second.until;
+  return lease == leases_.end() ? Clock::time_point() : lease->second.until;
+}
+
+void LeaseKeeping::DependOn(uint64_t id, KeyVersion key) {
+  std::lock_guard lock(mutex_);
+  auto lease = leases_.find(id);
+  if (lease == leases_.end()) return;
+  lease->second.depends_on = std::move(key);
+  check_keys_at_ = std::min(check_keys_at_, Clock::now() + kCheckKeysEvery);
+  changed_.notify_all();
 }
 
 void LeaseKeeping::Stop() {
@@ -50,15 +61,31 @@ void LeaseKeeping::KeepDue(std::unique_lock<std::mutex>* lock) {
   Clock::time_point asked = Clock::now();
   milliseconds deadline = milliseconds::max();
   for (const auto& [id, lease] : leases_) {
+    // Also of leases that are not due: their renewal must not wait for this request.
+    deadline = std::min(deadline, lease.ttl / 3);
     if (lease.next > asked + lease.ttl / 10) continue;
     request.add_lease_ids(id);
-    deadline = std::min(deadline, lease.ttl / 3);
     if (request.lease_ids_size() == 10'000) break;
   }
-  if (request.lease_ids().empty()) return;
+  if (!request.lease_ids().empty()) Renew(request, deadline, lock);
+}
+
+void LeaseKeeping::Renew(const v1::LeaseRequest& request, milliseconds deadline,
+                         std::unique_lock<std::mutex>* lock) {
+  Clock::time_point asked = Clock::now();
   lock->unlock();
   auto answer = ask_(request, deadline);
   lock->lock();
+  // One lease that the user may no longer renew must not make the others expire.
+  if (absl::IsPermissionDenied(answer.status()) && request.lease_ids_size() > 1) {
+    auto middle = request.lease_ids().begin() + request.lease_ids_size() / 2;
+    v1::LeaseRequest half;
+    half.set_action(v1::LeaseRequest::KEEP_ALIVE);
+    half.mutable_lease_ids()->Assign(request.lease_ids().begin(), middle);
+    Renew(half, deadline, lock);
+    half.mutable_lease_ids()->Assign(middle, request.lease_ids().end());
+    return Renew(half, deadline, lock);
+  }
   if (!answer.ok()) {
     for (uint64_t id : request.lease_ids()) {
       auto lease = leases_.find(id);
@@ -69,9 +96,43 @@ void LeaseKeeping::KeepDue(std::unique_lock<std::mutex>* lock) {
   for (const auto& told : answer->leases()) {
     auto lease = leases_.find(told.lease_id());
     if (lease == leases_.end()) continue;
-    bool ended = told.ttl_ms() == 0;
+    bool ended = told.ttl_ms() == 0 || lease->second.key_lost;
     lease->second.next = asked + lease->second.ttl / 3;
     lease->second.until = ended ? Clock::time_point() : asked + CertainPart(lease->second.ttl);
+  }
+}
+
+void LeaseKeeping::CheckKeys(std::unique_lock<std::mutex>* lock) {
+  if (Clock::now() < check_keys_at_) return;
+  std::vector<std::vector<std::pair<uint64_t, KeyVersion>>> reads;
+  for (const auto& [id, lease] : leases_) {
+    if (lease.depends_on.key.empty()) continue;
+    if (reads.empty() || reads.back().size() == kKeysPerRead) reads.emplace_back();
+    reads.back().emplace_back(id, lease.depends_on);
+  }
+  check_keys_at_ = reads.empty() ? Clock::time_point::max() : Clock::now() + kCheckKeysEvery;
+  lock->unlock();
+  for (auto& leases : reads) {
+    std::vector<std::string> keys;
+    keys.reserve(leases.size());
+    for (const auto& [id, depends_on] : leases) keys.push_back(depends_on.key);
+    read_(keys, [this, leases = std::move(leases)](const auto& read) { OnKeysRead(leases, read); });
+  }
+  lock->lock();
+}
+
+void LeaseKeeping::OnKeysRead(const std::vector<std::pair<uint64_t, KeyVersion>>& leases,
+                              const v1::MultiGetResponse& read) {
+  if (static_cast<size_t>(read.items_size()) != leases.size()) return;
+  std::lock_guard lock(mutex_);
+  auto item = read.items().begin();
+  for (const auto& [id, expected] : leases) {
+    bool intact = item++->version().version() == expected.version;
+    auto lease = leases_.find(id);
+    if (intact || lease == leases_.end() || lease->second.depends_on != expected) continue;
+    lease->second.key_lost = true;
+    lease->second.until = Clock::time_point();
+    changed_.notify_all();
   }
 }
 
@@ -93,8 +154,9 @@ void LeaseKeeping::Run() {
   std::unique_lock lock(mutex_);
   while (!stopped_) {
     KeepDue(&lock);
+    CheckKeys(&lock);
     DropEnded(&lock);
-    Clock::time_point next = Clock::time_point::max();
+    Clock::time_point next = check_keys_at_;
     for (const auto& [id, lease] : leases_) next = std::min({next, lease.next, lease.until});
     if (stopped_) return;
     if (leases_.empty()) {

@@ -11,7 +11,20 @@ namespace {
 
 using std::chrono::milliseconds;
 
-class LeaseImpl : public Lease {
+constexpr milliseconds kReadKeysDeadline{2'000};
+
+// Starts a read that calls back only on success.
+void ReadKeys(SessionThread* thread, const std::vector<std::string>& keys,
+              std::function<void(const v1::MultiGetResponse&)> done) {
+  thread->Post([thread, item = MultiGetItem(keys, {}), done = std::move(done)]() mutable {
+    thread->session()->Submit(std::move(item), thread->loop()->Now() + kReadKeysDeadline,
+                              [done = std::move(done)](const auto& response) {
+                                if (response.ok()) done(response->multi_get());
+                              });
+  });
+}
+
+class LeaseImpl : public KeptLease {
  public:
   LeaseImpl(uint64_t id, std::shared_ptr<LeaseKeeping> keeping, Client* client,
             std::function<void(uint64_t)> revoke_later)
@@ -26,7 +39,13 @@ class LeaseImpl : public Lease {
   }
 
   uint64_t id() const override { return id_; }
-  bool Holds() const override { return keeping_ != nullptr && keeping_->Holds(id_); }
+  bool Holds() const override { return LeaseKeeping::Clock::now() < HeldUntil(); }
+  LeaseKeeping::Clock::time_point HeldUntil() const override {
+    return keeping_ != nullptr ? keeping_->HeldUntil(id_) : LeaseKeeping::Clock::time_point();
+  }
+  void DependOn(const KeyVersion& key) override {
+    if (keeping_ != nullptr) keeping_->DependOn(id_, key);
+  }
   absl::Status Revoke() override {
     if (keeping_ != nullptr) keeping_->Remove(id_);
     absl::Status over = client_->Revoke(id_);
@@ -51,7 +70,8 @@ RequestItem RevokeItem(uint64_t id) {
 
 }  // namespace
 
-absl::StatusOr<v1::LeaseResponse> ClientImpl::AskOfLeases(const v1::LeaseRequest& request,
+absl::StatusOr<v1::LeaseResponse> ClientImpl::AskOfLeases(SessionThread* thread,
+                                                          const v1::LeaseRequest& request,
                                                           milliseconds deadline) {
   absl::Status may = thread_->CheckMayWait("Leases");
   auto time = TimeFor(deadline, options_);
@@ -61,14 +81,38 @@ absl::StatusOr<v1::LeaseResponse> ClientImpl::AskOfLeases(const v1::LeaseRequest
   Waiter<absl::StatusOr<ResponseItem>> waiter;
   // Leases are kept alive while the client is destroyed, too: then a request may be dropped, and
   // its callback is never called.
-  bool sent = thread_->Post([&] {
-    thread_->session()->Submit(std::move(item), thread_->loop()->Now() + *time,
-                               [&waiter](auto answer) { waiter.Set(std::move(answer)); });
+  bool sent = thread->Post([&] {
+    thread->session()->Submit(std::move(item), thread->loop()->Now() + *time,
+                              [&waiter](auto answer) { waiter.Set(std::move(answer)); });
   });
   if (!sent) return absl::UnavailableError("the client is ending");
   auto answer = waiter.Wait();
   if (!answer.ok()) return answer.status();
   return std::move(*answer->mutable_lease());
+}
+
+void ClientImpl::StartLeaseKeeping() {
+  {
+    std::lock_guard lock(leases_mutex_);
+    if (leases_ != nullptr) return;
+  }
+  // The stores in the options may be gone by now. Not under the mutex, which callbacks take.
+  SessionOptions session;
+  session.addresses = options_.addresses;
+  (void)thread_->Run([&] {
+    session.addresses = thread_->session()->addresses();
+    session.cluster = thread_->session()->cluster();
+  });
+  std::lock_guard lock(leases_mutex_);
+  if (leases_ != nullptr) return;
+  lease_thread_ = SessionThread::Start(session, security_);
+  leases_ = std::make_shared<LeaseKeeping>(
+      [this](const auto& request, milliseconds deadline) {
+        return AskOfLeases(lease_thread_.get(), request, deadline);
+      },
+      [this](const auto& keys, auto done) {
+        ReadKeys(lease_thread_.get(), keys, std::move(done));
+      });
 }
 
 absl::StatusOr<std::unique_ptr<Lease>> ClientImpl::Grant(const LeaseOptions& options) {
@@ -77,24 +121,19 @@ absl::StatusOr<std::unique_ptr<Lease>> ClientImpl::Grant(const LeaseOptions& opt
   v1::LeaseRequest request;
   request.set_action(v1::LeaseRequest::GRANT);
   request.set_ttl_ms(static_cast<uint64_t>(std::max<int64_t>(options.ttl.count(), 0)));
+  if (options.keep) StartLeaseKeeping();
+  // Time that the grant spends in a queue counts against the TTL.
+  SessionThread* thread = options.keep ? lease_thread_.get() : thread_.get();
   uint64_t id = options.id;
   // Chosen here, so that a second attempt begins no other lease.
-  while (id == 0 && thread_->Run([&] { id = thread_->loop()->random().Next(); })) {
+  while (id == 0 && thread->Run([&] { id = thread->loop()->random().Next(); })) {
   }
   request.add_lease_ids(id);
   auto asked = LeaseKeeping::Clock::now();
-  auto granted = AskOfLeases(request, options_.deadline);
+  auto granted = AskOfLeases(thread, request, options_.deadline);
   if (!granted.ok()) return granted.status();
-  std::shared_ptr<LeaseKeeping> keeping;
-  if (options.keep) {
-    std::lock_guard lock(leases_mutex_);
-    if (leases_ == nullptr) {
-      leases_ = std::make_shared<LeaseKeeping>(
-          [this](const auto& ask, milliseconds deadline) { return AskOfLeases(ask, deadline); });
-    }
-    keeping = leases_;
-    keeping->Add(id, options, asked);
-  }
+  std::shared_ptr<LeaseKeeping> keeping = options.keep ? leases_ : nullptr;
+  if (keeping != nullptr) keeping->Add(id, options, asked);
   return std::make_unique<LeaseImpl>(id, std::move(keeping), this,
                                      [this](uint64_t ended) { RevokeLater(ended); });
 }
@@ -129,7 +168,7 @@ absl::StatusOr<std::vector<LeaseInfo>> ClientImpl::Leases(uint64_t id) {
   v1::LeaseRequest request;
   if (id != 0) request.add_lease_ids(id);
   request.set_keys(id != 0);
-  auto answer = AskOfLeases(request, options_.deadline);
+  auto answer = AskOfLeases(thread_.get(), request, options_.deadline);
   if (!answer.ok()) return answer.status();
   std::vector<LeaseInfo> leases;
   for (const auto& told : answer->leases()) {

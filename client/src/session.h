@@ -60,6 +60,8 @@ class Session {
   Timestamp token() const { return token_; }
   ClientId client_id() const { return client_id_; }
   ClusterId cluster() const { return cluster_; }
+  // The stores known so far.
+  const std::vector<std::string>& addresses() const { return addresses_; }
   // The store believed to lead.
   const std::string& leader() const { return leader_; }
   // A store to try when the believed leader did not answer.
