@@ -23,7 +23,7 @@ kvd_library(kvd_store_calls
 add_library(kvd_client STATIC
   src/address.cc src/address.h src/check_options.cc src/check_options.h src/client.cc src/client_impl.h src/convert.cc
   src/convert.h src/job_convert.cc src/job_convert.h src/jobs.cc src/lease_keeping.cc src/lease_keeping.h src/leases.cc src/process_mark.cc src/range_deletion.cc src/range_deletion.h
-  src/recipes/barrier.cc src/recipes/locks.cc src/recipes/place.cc src/recipes/place.h src/recipes/work_queue.cc
+  src/kept_lease.h src/recipes/barrier.cc src/recipes/entries.cc src/recipes/entries.h src/recipes/locks.cc src/recipes/place.cc src/recipes/place.h src/recipes/work_queue.cc
   src/scanner.cc src/scanner.h src/security.cc src/security.h src/session_thread.cc src/session_thread.h src/split_batch.cc src/split_batch.h
   src/transact.cc src/transaction_keys.cc src/transaction_keys.h src/waiter.h src/watcher.cc src/watcher.h
   include/kvd/client.h include/kvd/jobs.h include/kvd/lease.h include/kvd/recipes.h include/kvd/transaction.h include/kvd/watch.h)

@@ -61,7 +61,8 @@ void AddElectCommand(CLI::App& app, Context& context) {
     while (office->Holds() && !interrupted)
       std::this_thread::sleep_for(std::chrono::milliseconds(50));
     if (!interrupted)
-      throw Failure{absl::AbortedError("no longer the leader: the lease has ended")};
+      throw Failure{
+          absl::AbortedError("no longer the leader: the lease has ended, or its key was deleted")};
     (void)office->Release();
   });
 }

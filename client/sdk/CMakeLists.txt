@@ -29,7 +29,7 @@ set(SRCS
   client/src/address.cc client/src/any_store.cc client/src/check_options.cc client/src/client.cc client/src/convert.cc
   client/network/grpc_network.cc client/src/job_convert.cc client/src/jobs.cc
   client/src/jobs_client.cc client/src/lease_keeping.cc client/src/leases.cc client/src/process_mark.cc
-  client/src/recipes/barrier.cc client/src/recipes/locks.cc client/src/recipes/place.cc client/src/recipes/work_queue.cc
+  client/src/recipes/barrier.cc client/src/recipes/entries.cc client/src/recipes/locks.cc client/src/recipes/place.cc client/src/recipes/work_queue.cc
   client/src/range_cache.cc client/src/range_deletion.cc client/src/scanner.cc
   client/src/send_window.cc client/src/session.cc client/src/session_routing.cc client/src/session_thread.cc
   client/src/session_token.cc client/src/session_window.cc client/src/split_batch.cc client/src/store_finder.cc client/src/transact.cc

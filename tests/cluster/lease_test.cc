@@ -31,6 +31,12 @@ class Leases : public testing::Test {
     EXPECT_TRUE(value.ok()) << value.status();
     return value.ok() && value->has_value();
   }
+  bool HasPlaces(const std::string& name) {
+    auto scanner = client_->Scan({.start = name + "/", .end = name + "0"});
+    bool any = scanner->Next();
+    EXPECT_TRUE(any || scanner->status().ok()) << scanner->status();
+    return any;
+  }
   // kvctl in the background; its output is in output_.
   pid_t Kvctl(std::vector<std::string> words) {
     std::vector<std::string> all = {KvctlPath(), "--connect", cluster_.Addresses()};
@@ -113,8 +119,11 @@ TEST_F(Leases, ClientsDoNotSeeTheStoresOwnKeys) {
 TEST_F(Leases, APausedHolderLosesItsLockAndCanNotWriteAnyMore) {
   pid_t holder = Kvctl({"lock", "locks/a", "--ttl-ms", "2000", "sh", "-c",
                         "echo \"holds $KVD_LOCK_KEY.\"; sleep 100"});
-  ASSERT_TRUE(Says("holds locks/a/0000000000000001."));
-  Condition held = Condition::Present("locks/a/0000000000000001");
+  ASSERT_TRUE(Says("holds locks/a/"));
+  auto first = AwaitLeader(client_.get(), "locks/a");
+  ASSERT_TRUE(first.ok()) << first.status();
+  Condition held = Condition::Present(absl::StrCat("locks/a/", first->number));
+  EXPECT_TRUE(Says("holds " + held.key + "."));
   EXPECT_TRUE(client_->Put("report", "of the holder", {.conditions = {held}})->applied);
   auto refused = AcquireLock(client_.get(), "locks/a", {.wait = milliseconds(500)});
   EXPECT_TRUE(absl::IsDeadlineExceeded(refused.status())) << refused.status();
@@ -124,7 +133,7 @@ TEST_F(Leases, APausedHolderLosesItsLockAndCanNotWriteAnyMore) {
   kill(holder, SIGSTOP);
   auto next = AcquireLock(client_.get(), "locks/a", {.wait = seconds(20)});
   ASSERT_TRUE(next.ok()) << next.status();
-  EXPECT_GT((*next)->number(), 1u);
+  EXPECT_GT((*next)->number(), first->number);
   // What the first one had begun to write arrives now.
   EXPECT_FALSE(client_->Put("report", "late", {.conditions = {held}})->applied);
   EXPECT_TRUE(client_->Put("report", "new", {.conditions = {(*next)->StillHeld()}})->applied);
@@ -159,7 +168,7 @@ TEST_F(Leases, SharedLocksAndPermitsOfAPausedHolderAreFreed) {
 
 TEST_F(Leases, AnotherLeadsWhileTheFirstOneIsPausedAndObserversAreTold) {
   pid_t first = Kvctl({"elect", "lead", "--owner", "first", "--ttl-ms", "2000"});
-  ASSERT_TRUE(Says("1\tfirst"));
+  ASSERT_TRUE(Says("\tfirst"));
   auto leader = AwaitLeader(client_.get(), "lead");
   ASSERT_TRUE(leader.ok()) << leader.status();
   EXPECT_EQ(leader->owner, "first");
@@ -221,9 +230,9 @@ TEST_F(Leases, WorkOfAPausedProgramIsDoneByAnother) {
 
 TEST_F(Leases, APausedPartyOfABarrierDoesNotCount) {
   pid_t party = Use("barrier", "start");
-  ASSERT_TRUE(MiniCluster::Await([&] { return There("start/0000000000000001"); }));
+  ASSERT_TRUE(MiniCluster::Await([&] { return HasPlaces("start"); }));
   kill(party, SIGSTOP);
-  EXPECT_TRUE(MiniCluster::Await([&] { return !There("start/0000000000000001"); }));
+  EXPECT_TRUE(MiniCluster::Await([&] { return !HasPlaces("start"); }));
   auto arrive = [&](milliseconds wait) {
     return ArriveAtBarrier(client_.get(), "start", 3, wait).code();
   };
@@ -254,7 +263,7 @@ TEST_F(Leases, ABarrierOpensWhenTheLastOneHasCome) {
   EXPECT_TRUE(
       absl::IsDeadlineExceeded(ArriveAtBarrier(client_.get(), "barrier", 4, milliseconds(100))))
       << "the next round begins anew";
-  EXPECT_FALSE(There("barrier/0000000000000005")) << "one whose wait is over does not count";
+  EXPECT_FALSE(HasPlaces("barrier")) << "one whose wait is over does not count";
 }
 
 }  // namespace

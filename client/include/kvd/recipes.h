@@ -9,8 +9,9 @@
 // condition StillHeld: kvd applies it only while the program has the lock. Another system can use
 // number() instead: it has to refuse each number that is lower than one it has seen.
 //
-// Everything is kept in keys that begin with the recipe's name: `name#`, `name/...` and `name!...`.
-// Use them for nothing else. The functions wait: see Client for where that is not permitted.
+// A recipe's keys are `name#`, `name!`, and `name/` or `name!` followed by 16 digits. Use them for
+// nothing else. Different names are independent, also `mail` and `mail/urgent`. The functions wait:
+// see Client for where that is not permitted.
 #pragma once
 
 #include <chrono>
@@ -31,7 +32,7 @@ struct HoldOptions {
   std::chrono::milliseconds wait = std::chrono::milliseconds::max();
   // The holder's name, such as its host or address. Other programs can read it.
   std::string owner;
-  // As LeaseOptions::on_lost.
+  // As LeaseOptions::on_lost. Also called if the holder's key is deleted, by a restore for example.
   std::function<void()> on_lost;
 };
 
@@ -42,11 +43,12 @@ class Held {
   // Gives it back, without waiting for an answer.
   virtual ~Held() = default;
 
-  // Each later holder has a higher number.
+  // The fencing number. Each later holder has a higher one, also after a delete or a restore of the
+  // recipe's keys. Numbers are not consecutive.
   virtual uint64_t number() const = 0;
   // For writes that must not happen after others have got it.
   virtual Condition StillHeld() const = 0;
-  // As Lease::Holds.
+  // As Lease::Holds. Also false about half a second after the holder's key was deleted.
   virtual bool Holds() const = 0;
   // Gives it back.
   virtual absl::Status Release() = 0;
@@ -80,7 +82,7 @@ absl::StatusOr<Leader> AwaitLeader(
 // Waits until as many calls as there are parties, at most 1,000, wait here; then the next ones are
 // counted anew. One whose wait is over, DEADLINE_EXCEEDED, does not count, nor one whose program is
 // gone, from `ttl` later on. ABORTED: this program was paused or cut off for longer than that, and
-// others may have passed with it or without it.
+// others may have passed with it or without it; or its key was deleted.
 absl::Status ArriveAtBarrier(Client* client, std::string_view name, uint64_t parties,
                              std::chrono::milliseconds wait = std::chrono::milliseconds::max(),
                              std::chrono::milliseconds ttl = std::chrono::seconds(10));

@@ -1,6 +1,9 @@
 // Each party has a place in a line, which is deleted when its lease ends. The party that completes
 // a round opens the barrier: it deletes the first places, and writes the number of the last of
 // them.
+#include <cstdlib>
+#include <vector>
+
 #include "absl/strings/str_cat.h"
 #include "client/src/recipes/place.h"
 #include "proto/bytes.h"
@@ -9,27 +12,44 @@
 namespace kvd {
 namespace {
 
-constexpr char kParty = 'p';
 // Their places are deleted in one transaction.
 constexpr uint64_t kPartiesMax = 1000;
 
 // Has the number of the last place that has passed.
 std::string PassedOf(std::string_view name) { return std::string(name) + '!'; }
 
-uint64_t NumberOr0(const std::optional<std::string>& value) {
-  return value ? std::strtoull(value->c_str(), nullptr, 10) : 0;
-}
-
 // Opens the barrier if there are enough places.
 absl::Status TryToOpen(Client* client, std::string_view name, uint64_t parties) {
-  return client->Transact([&](Transaction& t) -> absl::Status {
-    auto places = t.Scan(absl::StrCat(ToAbsl(name), "/"), absl::StrCat(ToAbsl(name), "0"), parties);
+  while (true) {
+    recipes::EntryQuery round{.prefix = recipes::LineOf(name), .limit = parties, .keys_only = true};
+    auto places = recipes::ReadEntries(client, round);
     if (!places.ok()) return places.status();
-    if (places->size() < parties) return absl::OkStatus();
-    for (const auto& [key, owner] : *places) t.Delete(key);
-    t.Put(PassedOf(name), std::to_string(recipes::NumberIn(places->back().first).value_or(0)));
-    return absl::OkStatus();
-  });
+    if (places->rows.size() < parties) return absl::OkStatus();
+    std::vector<Operation> open;
+    open.reserve(parties + 1);
+    for (const recipes::Entry& place : places->rows) open.push_back(Operation::Delete(place.key));
+    open.push_back(Operation::Put(PassedOf(name), std::to_string(places->rows.back().number)));
+    Condition unchanged = Condition::Unchanged(places->rows.front().key,
+                                               places->rows.back().key + '\0', places->timestamp);
+    auto opened = client->Batch(open, {.conditions = {unchanged}});
+    if (!opened.ok() || opened->conditions_held) return opened.status();
+  }
+}
+
+// For a party whose place is gone: OK if the barrier has opened for it, else ABORTED.
+absl::Status CheckPassed(Client* client, std::string_view name, const recipes::Place& place) {
+  auto passed = client->Get(PassedOf(name));
+  if (!passed.ok()) return passed.status();
+  // Else it may have been others that passed, without this one.
+  if (!place.Holds()) {
+    return absl::AbortedError(absl::StrCat("barrier ", Printable(name),
+                                           ": this program was cut off for too long: others may "
+                                           "have passed with it, or not"));
+  }
+  uint64_t last = passed->has_value() ? std::strtoull((*passed)->bytes.c_str(), nullptr, 10) : 0;
+  if (last >= place.number()) return absl::OkStatus();
+  return absl::AbortedError(absl::StrCat("barrier ", Printable(name), ": key ",
+                                         Printable(place.key()), " was deleted while waiting"));
 }
 
 // Whether the place was still there.
@@ -55,30 +75,21 @@ absl::Status ArriveAtBarrier(Client* client, std::string_view name, uint64_t par
   auto until = recipes::EndOf(wait);
   HoldOptions options;
   options.ttl = ttl;
-  auto place = recipes::Place::Take(client, name, kParty, options);
+  auto place = recipes::Place::Take(client, name, recipes::kParty, options);
   if (!place.ok()) return place.status();
   absl::Status tried = TryToOpen(client, name, parties);
   if (!tried.ok()) return tried;
-  std::string passed = PassedOf(name);
+  uint64_t number = (*place)->number();
+  recipes::EntryQuery own{.prefix = recipes::LineOf(name), .first = number, .last = number};
   while (true) {
-    ScanOptions number;
-    number.start = passed;
-    number.end = passed + '\0';
-    auto rows = recipes::Read(client, number);
-    if (!rows.ok()) return rows.status();
-    // Else it may have been others that passed, without this one.
-    if (!(*place)->Holds()) {
-      return absl::AbortedError(absl::StrCat("barrier ", Printable(name),
-                                             ": this program was cut off for too long: others may "
-                                             "have passed with it, or not"));
-    }
-    bool open = !rows->rows.empty() && NumberOr0(rows->rows[0].second) >= (*place)->number();
-    if (open) return absl::OkStatus();
+    auto read = recipes::ReadEntries(client, own);
+    if (!read.ok()) return read.status();
+    if (read->rows.empty() || !(*place)->Holds()) return CheckPassed(client, name, **place);
     if (recipes::Clock::now() < until) {
-      recipes::AwaitChange(client, number.start, number.end, rows->timestamp, until);
+      recipes::AwaitChange(client, {own}, read->timestamp, until);
       continue;
     }
-    auto left = Leave(client, (*place)->StillHeld().key);
+    auto left = Leave(client, (*place)->key());
     if (!left.ok()) return left.status();
     if (*left) {
       return absl::DeadlineExceededError(

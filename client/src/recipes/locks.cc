@@ -1,20 +1,18 @@
 // Locks and elections: a place has its turn when the places before it allow it.
 #include <algorithm>
+#include <vector>
 
-#include "absl/strings/str_cat.h"
 #include "client/src/recipes/place.h"
-#include "proto/bytes.h"
 #include "proto/error.h"
 
 namespace kvd {
 
+using recipes::Entry;
+using recipes::kExclusive;
+using recipes::kShared;
 using recipes::Place;
-using recipes::Rows;
 
 namespace {
-
-constexpr char kExclusive = 'x';
-constexpr char kShared = 's';
 
 absl::StatusOr<std::unique_ptr<Held>> Acquire(Client* client, std::string_view name, char kind,
                                               const Place::Turn& turn, const HoldOptions& options) {
@@ -33,16 +31,16 @@ absl::StatusOr<std::unique_ptr<Held>> AcquireLock(Client* client, std::string_vi
                                                   const HoldOptions& options) {
   Place::Turn turn;
   turn.last_only = true;
-  turn.has_come = [](const Rows& ahead) { return ahead.rows.empty(); };
+  turn.has_come = [](const std::vector<Entry>& ahead) { return ahead.empty(); };
   return Acquire(client, name, kExclusive, turn, options);
 }
 
 absl::StatusOr<std::unique_ptr<Held>> AcquireSharedLock(Client* client, std::string_view name,
                                                         const HoldOptions& options) {
   Place::Turn turn;
-  turn.has_come = [](const Rows& ahead) {
-    return std::none_of(ahead.rows.begin(), ahead.rows.end(),
-                        [](const auto& row) { return row.second.starts_with(kExclusive); });
+  turn.has_come = [](const std::vector<Entry>& ahead) {
+    return std::none_of(ahead.begin(), ahead.end(),
+                        [](const Entry& row) { return row.value.bytes.starts_with(kExclusive); });
   };
   return Acquire(client, name, kShared, turn, options);
 }
@@ -52,7 +50,7 @@ absl::StatusOr<std::unique_ptr<Held>> AcquirePermit(Client* client, std::string_
   if (permits == 0) return LimitError("permits", 1, 0, "");
   Place::Turn turn;
   turn.limit = permits;
-  turn.has_come = [permits](const Rows& ahead) { return ahead.rows.size() < permits; };
+  turn.has_come = [permits](const std::vector<Entry>& ahead) { return ahead.size() < permits; };
   return Acquire(client, name, kExclusive, turn, options);
 }
 
@@ -64,22 +62,20 @@ absl::StatusOr<std::unique_ptr<Held>> Lead(Client* client, std::string_view name
 absl::StatusOr<Leader> AwaitLeader(Client* client, std::string_view name, uint64_t other_than,
                                    std::chrono::milliseconds wait) {
   auto until = recipes::EndOf(wait);
-  ScanOptions first;
-  first.start = absl::StrCat(ToAbsl(name), "/");
-  first.end = absl::StrCat(ToAbsl(name), "0");  // the character after '/'
-  first.limit = 1;
+  recipes::EntryQuery first{.prefix = recipes::LineOf(name), .limit = 1};
   while (true) {
-    auto rows = recipes::Read(client, first);
+    auto rows = recipes::ReadEntries(client, first);
     if (!rows.ok()) return rows.status();
     Leader leader;
     if (!rows->rows.empty()) {
-      leader.number = recipes::NumberIn(rows->rows[0].first).value_or(0);
-      leader.owner = rows->rows[0].second.substr(1);
+      const Entry& place = rows->rows[0];
+      leader.number = place.number;
+      if (!place.value.bytes.empty()) leader.owner = place.value.bytes.substr(1);
     }
     if (leader.number != other_than) return leader;
     if (recipes::Clock::now() >= until)
       return absl::DeadlineExceededError("the leader is still the same");
-    recipes::AwaitChange(client, first.start, first.end, rows->timestamp, until);
+    recipes::AwaitChange(client, {first}, rows->timestamp, until);
   }
 }
 

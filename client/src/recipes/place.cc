@@ -2,72 +2,59 @@
 
 #include <algorithm>
 #include <charconv>
-#include <thread>
+#include <optional>
 
 #include "absl/strings/str_cat.h"
-#include "client/src/time_max.h"
+#include "client/src/kept_lease.h"
 #include "proto/bytes.h"
+#include "proto/timestamp.h"
 
 namespace kvd::recipes {
 namespace {
 
-using std::chrono::milliseconds;
+// The cluster's time in microseconds, with the timestamp's counter in place of the fraction of a
+// millisecond. It has 16 digits, and is exact as a double, until the year 2255.
+uint64_t NumberAt(Timestamp time) {
+  uint64_t millis = MillisOf(time);
+  uint64_t counter = time.value() - TimestampFromMillis(millis).value();
+  return millis * 1'000 + std::min<uint64_t>(counter, 999);
+}
 
-constexpr size_t kDigits = 16;
+// The timestamp of a read of the key: it is at or above the key's last write or deletion.
+absl::StatusOr<Timestamp> TimeAt(Client* client, const std::string& key) {
+  auto scanner = client->Scan({.start = key, .end = key + '\0', .keys_only = true});
+  while (scanner->Next()) {
+  }
+  if (!scanner->status().ok()) return scanner->status();
+  return Timestamp(scanner->timestamp());
+}
 
-std::optional<uint64_t> ParseNumber(std::string_view text) {
-  uint64_t number = 0;
-  auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
+// The counter orders places, also those of clients that only increment it. A delete or a restore
+// can lower it; the clock keeps numbers from repeating then.
+absl::StatusOr<uint64_t> IssueNumber(Client* client, const std::string& counter, Transaction& t) {
+  auto value = t.Get(counter);
+  if (!value.ok()) return value.status();
+  if (!value->has_value()) {
+    // A scan also conflicts with a counter that is created and deleted again before the commit.
+    auto absent = t.Scan(counter, counter + '\0');
+    if (!absent.ok()) return absent.status();
+  }
+  std::string text = value->value_or("0");
+  uint64_t last = 0;
+  auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), last);
+  if (error != std::errc() || end != text.data() + text.size() || last >= kNumberMax) {
+    return absl::FailedPreconditionError(absl::StrCat("key ", Printable(counter), " has the value ",
+                                                      Printable(text), ", not a number below ",
+                                                      kNumberMax));
+  }
+  auto now = TimeAt(client, counter);
+  if (!now.ok()) return now.status();
+  uint64_t number = std::max(last + 1, NumberAt(*now));
+  t.Put(counter, std::to_string(number));
   return number;
 }
 
 }  // namespace
-
-Clock::time_point EndOf(milliseconds wait) { return Clock::now() + client::AtMostTimeMax(wait); }
-
-milliseconds Left(Clock::time_point until) {
-  return std::max(milliseconds(0), std::chrono::duration_cast<milliseconds>(until - Clock::now()));
-}
-
-std::string CounterOf(std::string_view name) { return std::string(name) + '#'; }
-
-std::string NumberedKey(std::string_view prefix, uint64_t number) {
-  return absl::StrCat(ToAbsl(prefix), absl::Dec(number, absl::kZeroPad16));
-}
-
-std::optional<uint64_t> NumberIn(std::string_view key) {
-  if (key.size() < kDigits) return std::nullopt;
-  return ParseNumber(key.substr(key.size() - kDigits));
-}
-
-absl::StatusOr<Rows> Read(Client* client, const ScanOptions& range) {
-  Rows out;
-  auto scanner = client->Scan(range);
-  while (scanner->Next()) out.rows.emplace_back(scanner->key(), scanner->value().bytes);
-  if (!scanner->status().ok()) return scanner->status();
-  out.timestamp = scanner->timestamp();
-  return out;
-}
-
-void AwaitChange(Client* client, const std::string& start, const std::string& end, uint64_t after,
-                 Clock::time_point until) {
-  // Now and then a look at the line itself: whether this program still has its own place.
-  constexpr milliseconds kLookAgainAfter{2'000};
-  WatchOptions options;
-  options.start = start;
-  options.end = end;
-  options.after = after;
-  options.keys_only = true;
-  auto watcher = client->Watch(options);
-  Clock::time_point look = std::min(until, Clock::now() + kLookAgainAfter);
-  while (Clock::now() < look) {
-    auto next = watcher->Next(Left(look));
-    if (next.ok() && next->changes.empty()) continue;
-    if (!next.ok()) std::this_thread::sleep_for(milliseconds(50));
-    return;
-  }
-}
 
 absl::StatusOr<std::unique_ptr<Place>> Place::Take(Client* client, std::string_view name, char kind,
                                                    const HoldOptions& options) {
@@ -79,16 +66,10 @@ absl::StatusOr<std::unique_ptr<Place>> Place::Take(Client* client, std::string_v
   if (!granted.ok()) return granted.status();
   place->lease_ = *std::move(granted);
   auto take = [&](Transaction& t) -> absl::Status {
-    auto last = t.Get(CounterOf(name));
-    if (!last.ok()) return last.status();
-    auto number = ParseNumber(last->value_or("0"));
-    if (!number) {
-      return absl::FailedPreconditionError(
-          absl::StrCat("key ", Printable(CounterOf(name)), " has no number, but other data"));
-    }
-    place->number_ = *number + 1;
-    place->key_ = NumberedKey(absl::StrCat(ToAbsl(name), "/"), place->number_);
-    t.Put(CounterOf(name), std::to_string(place->number_));
+    auto number = IssueNumber(client, CounterOf(name), t);
+    if (!number.ok()) return number.status();
+    place->number_ = *number;
+    place->key_ = NumberedKey(LineOf(name), *number);
     return t.PutWithLease(place->key_, kind + options.owner, place->lease_->id());
   };
   absl::Status taken = client->Transact(take);
@@ -96,27 +77,47 @@ absl::StatusOr<std::unique_ptr<Place>> Place::Take(Client* client, std::string_v
   return place;
 }
 
-absl::Status Place::Await(const Turn& turn, milliseconds wait) {
+absl::Status Place::Await(const Turn& turn, std::chrono::milliseconds wait) {
   Clock::time_point until = EndOf(wait);
-  ScanOptions ahead;
-  ahead.start = name_ + "/";
-  ahead.end = key_;
-  ahead.reverse = turn.last_only;
-  ahead.limit = turn.last_only ? 1 : turn.limit;
+  // With this place: it must exist in the snapshot in which its turn has come.
+  EntryQuery line{.prefix = LineOf(name_),
+                  .last = number_,
+                  .limit = turn.last_only ? 2 : turn.limit,
+                  .reverse = turn.last_only};
   while (true) {
-    auto others = Read(client_, ahead);
-    if (!others.ok()) return others.status();
+    auto read = ReadEntries(client_, line);
+    if (!read.ok()) return read.status();
     if (!lease_->Holds())
       return absl::AbortedError("the lease of this program's place has ended: begin again");
-    if (turn.has_come(*others)) return absl::OkStatus();
-    const auto& [key, owner] = others->rows.front();
-    if (Clock::now() >= until) {
-      return absl::DeadlineExceededError(
-          absl::StrCat(Printable(name_), " is held", owner.size() > 1 ? " by " : "",
-                       Printable(std::string_view(owner).substr(1))));
+    std::vector<Entry>& ahead = read->rows;
+    bool cut_off = !line.reverse && line.limit != 0 && ahead.size() == line.limit;
+    auto own = std::find_if(ahead.begin(), ahead.end(),
+                            [this](const Entry& entry) { return entry.number == number_; });
+    if (own != ahead.end()) {
+      version_ = own->value.version;
+      ahead.erase(own);
+    } else if (!cut_off) {
+      return absl::AbortedError(
+          absl::StrCat("key ", Printable(key_), " was deleted while waiting: begin again"));
     }
-    AwaitChange(client_, turn.last_only ? key : ahead.start, key_, others->timestamp, until);
+    if (turn.has_come(ahead)) {
+      client::DependOn(lease_.get(), {key_, version_});
+      return absl::OkStatus();
+    }
+    if (Clock::now() >= until) {
+      std::string_view owner = ahead.front().value.bytes;
+      owner.remove_prefix(std::min<size_t>(owner.size(), 1));
+      return absl::DeadlineExceededError(absl::StrCat(
+          Printable(name_), " is held", owner.empty() ? "" : " by ", Printable(owner)));
+    }
+    EntryQuery watched{
+        .prefix = line.prefix, .first = turn.last_only ? ahead.front().number : 0, .last = number_};
+    AwaitChange(client_, {watched}, read->timestamp, until);
   }
+}
+
+Clock::time_point Place::HeldUntil() const {
+  return dynamic_cast<const client::KeptLease&>(*lease_).HeldUntil();
 }
 
 }  // namespace kvd::recipes

@@ -5,41 +5,21 @@
 #include <chrono>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "client/src/recipes/entries.h"
 #include "kvd/recipes.h"
 
 namespace kvd::recipes {
 
-using Clock = std::chrono::steady_clock;
-
-// When a wait ends that begins now.
-Clock::time_point EndOf(std::chrono::milliseconds wait);
-std::chrono::milliseconds Left(Clock::time_point until);
-
-// The key that has the last number of a line.
-std::string CounterOf(std::string_view name);
-// name + "/" + the number, so that keys are in the order of numbers.
-std::string NumberedKey(std::string_view prefix, uint64_t number);
-std::optional<uint64_t> NumberIn(std::string_view key);
-
-// A range as it is at one instant.
-struct Rows {
-  std::vector<std::pair<std::string, std::string>> rows;
-  uint64_t timestamp = 0;
-};
-absl::StatusOr<Rows> Read(Client* client, const ScanOptions& range);
-// Waits for a change of [start, end) after the timestamp, or until `until`. Errors end the wait
-// too: the caller looks at the range again in any case.
-void AwaitChange(Client* client, const std::string& start, const std::string& end, uint64_t after,
-                 Clock::time_point until);
+// The prefix of the places, or the work items, of a name.
+inline std::string LineOf(std::string_view name) { return std::string(name) + '/'; }
 
 class Place : public Held {
  public:
-  // Gets in line. `kind` is told to those behind, before the owner.
+  // Gets in line. The key's value is `kind`, and then the owner.
   static absl::StatusOr<std::unique_ptr<Place>> Take(Client* client, std::string_view name,
                                                      char kind, const HoldOptions& options);
 
@@ -47,12 +27,19 @@ class Place : public Held {
   struct Turn {
     bool last_only = false;  // the one just ahead
     uint64_t limit = 0;      // so many of the first ones; 0: all
-    std::function<bool(const Rows& ahead)> has_come;
+    std::function<bool(const std::vector<Entry>& ahead)> has_come;
   };
+  // ABORTED if the place has expired or was deleted. After success, the place is lost when its key
+  // is deleted or overwritten.
   absl::Status Await(const Turn& turn, std::chrono::milliseconds wait);
 
+  const std::string& key() const { return key_; }
+  // As KeptLease::HeldUntil. Requires: the client is one that Client::Connect has returned.
+  Clock::time_point HeldUntil() const;
+
   uint64_t number() const override { return number_; }
-  Condition StillHeld() const override { return Condition::Present(key_); }
+  // Requires: Await has succeeded. A copy of the key, as an import writes it, has another version.
+  Condition StillHeld() const override { return Condition::VersionEquals(key_, version_); }
   bool Holds() const override { return lease_->Holds(); }
   absl::Status Release() override { return lease_->Revoke(); }
 
@@ -63,6 +50,7 @@ class Place : public Held {
   const std::string name_;
   uint64_t number_ = 0;
   std::string key_;
+  uint64_t version_ = 0;  // of the key
   std::unique_ptr<Lease> lease_;
 };
 

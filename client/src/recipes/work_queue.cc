@@ -3,33 +3,30 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "client/src/kept_lease.h"
 #include "client/src/recipes/place.h"
 #include "proto/bytes.h"
 
 namespace kvd {
 namespace {
 
-std::string ClaimOf(std::string_view queue, uint64_t number) {
-  return recipes::NumberedKey(absl::StrCat(ToAbsl(queue), "!"), number);
-}
-std::string WorkKey(std::string_view queue, uint64_t number) {
-  return recipes::NumberedKey(absl::StrCat(ToAbsl(queue), "/"), number);
-}
+std::string ClaimsOf(std::string_view queue) { return std::string(queue) + '!'; }
 
 class TakenWork : public Work {
  public:
-  TakenWork(Client* client, std::string_view queue, uint64_t number, std::string value,
-            uint64_t claimed, std::unique_ptr<Lease> lease)
+  TakenWork(Client* client, recipes::Entry item, std::string claim, uint64_t claimed,
+            std::unique_ptr<Lease> lease)
       : client_(client),
-        key_(WorkKey(queue, number)),
-        claim_(ClaimOf(queue, number)),
+        key_(std::move(item.key)),
+        claim_(std::move(claim)),
         claimed_(claimed),
-        number_(number),
-        value_(std::move(value)),
-        lease_(std::move(lease)) {}
+        value_(std::move(item.value.bytes)),
+        lease_(std::move(lease)) {
+    client::DependOn(lease_.get(), {claim_, claimed_});
+  }
 
-  uint64_t number() const override { return number_; }
-  // The next client that takes the work writes the claim anew.
+  // Each holder writes the claim, and versions of a key only rise.
+  uint64_t number() const override { return claimed_; }
   Condition StillHeld() const override { return Condition::VersionEquals(claim_, claimed_); }
   bool Holds() const override { return lease_->Holds(); }
   absl::Status Release() override { return lease_->Revoke(); }
@@ -37,18 +34,21 @@ class TakenWork : public Work {
   absl::Status Done() override {
     WriteOptions mine;
     mine.conditions = {StillHeld()};
+    // This deletion of the claim is not a loss.
+    client::DependOn(lease_.get(), {});
     auto gone = client_->Batch({Operation::Delete(key_), Operation::Delete(claim_)}, mine);
+    if (gone.ok() && gone->conditions_held) return absl::OkStatus();
+    client::DependOn(lease_.get(), {claim_, claimed_});
     if (!gone.ok()) return gone.status();
-    if (gone->conditions_held) return absl::OkStatus();
-    return absl::AbortedError("this program's lease has ended: others may have taken the work");
+    return absl::AbortedError(
+        "this program's claim has expired or was deleted: others may have taken the work");
   }
 
  private:
   Client* const client_;
   const std::string key_;
   const std::string claim_;
-  const uint64_t claimed_;
-  const uint64_t number_;
+  const uint64_t claimed_;  // the version of the claim
   const std::string value_;
   const std::unique_ptr<Lease> lease_;
 };
@@ -59,33 +59,26 @@ absl::StatusOr<std::unique_ptr<Work>> TryToTake(Client* client, std::string_view
                                                 std::unique_ptr<Lease>* lease,
                                                 uint64_t* timestamp) {
   constexpr uint64_t kMoreThanTaken = 8;
-  ScanOptions claims;
-  claims.start = absl::StrCat(ToAbsl(queue), "!");
-  claims.end = absl::StrCat(ToAbsl(queue), "\"");  // the character after '!'
-  claims.keys_only = true;
-  auto taken = recipes::Read(client, claims);
+  auto taken = recipes::ReadEntries(client, {.prefix = ClaimsOf(queue), .keys_only = true});
   if (!taken.ok()) return taken.status();
   // A change of either after this is waited for.
   *timestamp = taken->timestamp;
-  ScanOptions all;
-  all.start = absl::StrCat(ToAbsl(queue), "/");
-  all.end = absl::StrCat(ToAbsl(queue), "0");
-  all.limit = taken->rows.size() + kMoreThanTaken;
-  auto there = recipes::Read(client, all);
+  auto there = recipes::ReadEntries(
+      client, {.prefix = recipes::LineOf(queue), .limit = taken->rows.size() + kMoreThanTaken});
   if (!there.ok()) return there.status();
-  for (auto& [key, value] : there->rows) {
-    auto number = recipes::NumberIn(key);
-    if (!number) continue;
-    std::string claim = ClaimOf(queue, *number);
+  for (recipes::Entry& item : there->rows) {
     bool is_taken = std::any_of(taken->rows.begin(), taken->rows.end(),
-                                [&](const auto& row) { return row.first == claim; });
+                                [&](const auto& claim) { return claim.number == item.number; });
     if (is_taken) continue;
+    std::string claim = recipes::NumberedKey(ClaimsOf(queue), item.number);
     WriteOptions free;
-    free.conditions = {Condition::Absent(claim), Condition::Present(key)};
+    // After a restore the same key may have another item.
+    free.conditions = {Condition::Absent(claim),
+                       Condition::VersionEquals(item.key, item.value.version)};
     auto mine = client->PutWithLease(claim, options.owner, (*lease)->id(), free);
     if (!mine.ok()) return mine.status();
     if (!mine->applied) continue;
-    return std::make_unique<TakenWork>(client, queue, *number, std::move(value), mine->version,
+    return std::make_unique<TakenWork>(client, std::move(item), std::move(claim), mine->version,
                                        std::move(*lease));
   }
   return nullptr;
@@ -94,9 +87,28 @@ absl::StatusOr<std::unique_ptr<Work>> TryToTake(Client* client, std::string_view
 }  // namespace
 
 absl::Status PushWork(Client* client, std::string_view queue, std::string_view value) {
-  auto number = client->Increment(recipes::CounterOf(queue), 1);
-  if (!number.ok()) return number.status();
-  return client->Put(WorkKey(queue, static_cast<uint64_t>(number->counter)), value).status();
+  std::string counter = recipes::CounterOf(queue);
+  std::string line = recipes::LineOf(queue);
+  for (int64_t step = 1;;) {
+    auto counted = client->Increment(counter, step);
+    if (!counted.ok()) return counted.status();
+    auto number = static_cast<uint64_t>(counted->counter);
+    if (number > recipes::kNumberMax) {
+      return absl::FailedPreconditionError(absl::StrCat("key ", Printable(counter),
+                                                        " has the value ", counted->counter,
+                                                        ", outside of 0 to ", recipes::kNumberMax));
+    }
+    std::string key = recipes::NumberedKey(line, number);
+    auto put = client->Put(key, value, {.conditions = {Condition::Absent(key)}});
+    // The condition needs the read permission on items, which a producer need not have.
+    if (absl::IsPermissionDenied(put.status())) return client->Put(key, value).status();
+    if (!put.ok() || put->applied) return put.status();
+    // A delete or a restore has lowered the counter: continue behind the last item.
+    auto last = recipes::ReadEntries(
+        client, {.prefix = line, .first = number, .limit = 1, .reverse = true, .keys_only = true});
+    if (!last.ok()) return last.status();
+    step = last->rows.empty() ? 1 : static_cast<int64_t>(last->rows[0].number - number) + 1;
+  }
 }
 
 absl::StatusOr<std::unique_ptr<Work>> TakeWork(Client* client, std::string_view queue,
@@ -114,7 +126,7 @@ absl::StatusOr<std::unique_ptr<Work>> TakeWork(Client* client, std::string_view 
     if (recipes::Clock::now() >= until)
       return absl::DeadlineExceededError(
           absl::StrCat("queue ", Printable(queue), " has no work that is free"));
-    recipes::AwaitChange(client, absl::StrCat(ToAbsl(queue), "!"), absl::StrCat(ToAbsl(queue), "0"),
+    recipes::AwaitChange(client, {{.prefix = ClaimsOf(queue)}, {.prefix = recipes::LineOf(queue)}},
                          timestamp, until);
   }
 }
