@@ -82,7 +82,7 @@ add_executable(kvctl
   kvctl/importer.h kvctl/input_files.cc kvctl/input_files.h
   kvctl/job_commands.cc kvctl/job_commands.h kvctl/job_options.cc kvctl/job_options.h
   kvctl/job_result_command.cc kvctl/job_run_commands.cc kvctl/job_view.cc kvctl/job_view.h kvctl/kv_commands.cc
-  kvctl/elect_command.cc kvctl/kv_commands.h kvctl/kv_delete_command.cc kvctl/kv_read_commands.cc kvctl/lease_commands.cc kvctl/lock_command.cc kvctl/lock_options.h
+  kvctl/elect_command.cc kvctl/kv_commands.h kvctl/kv_delete_command.cc kvctl/kv_read_commands.cc kvctl/lease_commands.cc kvctl/lock_command.cc kvctl/lock_guard.cc kvctl/lock_guard.h kvctl/lock_options.h
   kvctl/main.cc kvctl/recover_command.cc kvctl/run_command.cc kvctl/shard_commands.cc kvctl/shell.cc
   kvctl/show_commands.cc kvctl/standard_output.cc kvctl/standard_output.h kvctl/top_command.cc
   kvctl/transfer_commands.h kvctl/transfer_progress.cc kvctl/transfer_progress.h kvctl/txn_command.cc kvctl/verify_command.cc kvctl/watch_command.cc

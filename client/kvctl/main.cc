@@ -2,8 +2,10 @@
 #include <grpc/support/log.h>
 
 #include <cstdlib>
+#include <string_view>
 
 #include "client/kvctl/context.h"
+#include "client/kvctl/lock_guard.h"
 #include "client/kvctl/standard_output.h"
 
 // Read by jemalloc, if it is the allocator: a thread's cache holds the small objects of a whole
@@ -15,6 +17,8 @@ const char* malloc_conf = "narenas:1,lg_tcache_nslots_mul:4,tcache_nslots_small_
 }
 
 int main(int argc, char** argv) {
+  if (argc > 0 && std::string_view(argv[0]) == kvd::kvctl::kLockGuardName)
+    return kvd::kvctl::RunLockGuard(argv);
   // gRPC's own resolver asks a name server for the IPv6 address of a name that /etc/hosts has with
   // an IPv4 address alone, and waits for it.
   setenv("GRPC_DNS_RESOLVER", "native", /*overwrite=*/0);
