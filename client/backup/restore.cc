@@ -2,16 +2,19 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 
 #include "absl/strings/str_cat.h"
 #include "client/backup/bulk_writer.h"
 #include "client/backup/data_file.h"
 #include "client/backup/restore_tables.h"
+#include "kvd/v1/kv.grpc.pb.h"
 #include "proto/budget.h"
 #include "proto/bytes.h"
 #include "proto/etcd_keyspace.h"
 #include "proto/lease_records.h"
 #include "proto/limits.h"
+#include "proto/recipe_keys.h"
 #include "proto/timestamp.h"
 
 namespace kvd::backup {
@@ -62,6 +65,7 @@ class Restoration {
       if (!read.ok()) return read;
     }
     for (const auto& [key, version] : records) {
+      if (auto owned = lease::ParseOwnerKey(key)) owners_[*owned] = version.value();
       auto record = lease::ParseRecordKey(key);
       if (record && record->key.empty())
         ttls_[record->lease] = milliseconds(lease::DecodeTtl(version.value()));
@@ -97,6 +101,7 @@ class Restoration {
   }
 
   absl::Status Take(Row& row, bool full) {
+    if (!attached_.empty() && row.key().ends_with('#')) counters_.insert(row.key());
     if (IsOwnKey(row.key()) || !options_.range.Contains(row.key()) ||
         row.version().version() > options_.at)
       return absl::OkStatus();
@@ -146,15 +151,42 @@ class Restoration {
     return status.ok() ? writer_.Flush() : status;
   }
 
+  // Whether a key with a lease is the holder or a waiter of a lock, election or barrier.
+  bool IsPlace(const std::string& key, const v1::Version& version) const {
+    auto name = recipes::NameOfPlace(key, version.value());
+    return name && counters_.contains(recipes::CounterOf(*name));
+  }
+
+  // NOT_FOUND if the lease has ended during the restore, or another lease has its id.
+  absl::Status GrantAgain(uint64_t id, milliseconds ttl) {
+    v1::LeaseRequest request;
+    request.set_action(v1::LeaseRequest::GRANT);
+    request.add_lease_ids(id);
+    request.set_ttl_ms(static_cast<uint64_t>(ttl.count()));
+    request.mutable_restore()->set_owner(owners_[id]);
+    request.mutable_restore()->set_ended_before(options_.now);
+    absl::Status status = options_.stores->Call(&v1::Kv::Stub::Lease, request).status();
+    bool gone = absl::IsFailedPrecondition(status) || absl::IsAlreadyExists(status);
+    return gone ? absl::NotFoundError(status.message()) : status;
+  }
+
   // Last, so that holders have a whole term to come back.
   absl::Status WriteLeases() {
     std::map<uint64_t, std::vector<std::string>> keys;
-    for (const auto& [key, version] : leased_)
-      keys[attached_.at({key, version.version()})].push_back(key);
+    std::set<uint64_t> of_places;
+    for (const auto& [key, version] : leased_) {
+      uint64_t id = attached_.at({key, version.version()});
+      // A lock may have had other holders since: its key would let fenced writes pass again.
+      if (IsPlace(key, version)) {
+        of_places.insert(id);
+        ++ended_;
+      } else {
+        keys[id].push_back(key);
+      }
+    }
     for (const auto& [id, ttl] : ttls_) {
-      if (!keys.contains(id) && options_.range != KeyRange()) continue;
-      // NOT_FOUND: the lease has ended in this cluster.
-      absl::Status status = client_->Grant({.ttl = ttl, .id = id, .keep = false}).status();
+      if (!keys.contains(id) && (options_.range != KeyRange() || of_places.contains(id))) continue;
+      absl::Status status = GrantAgain(id, ttl);
       for (const std::string& key : keys[id]) {
         std::optional<milliseconds> left = TtlOf(leased_[key]);
         if (status.ok() && left)
@@ -175,6 +207,8 @@ class Restoration {
   std::map<uint64_t, milliseconds> ttls_;                          // by lease
   std::map<std::pair<std::string, uint64_t>, uint64_t> attached_;  // lease by key and version
   std::map<std::string, v1::Version> leased_;                      // held back for WriteLeases
+  std::map<uint64_t, std::string> owners_;                         // by lease
+  std::set<std::string> counters_;  // keys that may be the counters of recipes
   std::map<std::string, Row> changes_;
   size_t change_bytes_ = 0;
   uint64_t rows_ = 0, bytes_ = 0, ended_ = 0;

@@ -6,6 +6,7 @@
 
 #include "client/backup/catalog.h"
 #include "client/backup/etcd_leases.h"
+#include "client/src/any_store.h"
 #include "kvd/client.h"
 #include "proto/key_range.h"
 
@@ -18,6 +19,7 @@ struct RestoreOptions {
   bool dry_run = false;  // runs the checks, and changes nothing
   uint64_t now = 0;      // the cluster's time, as a timestamp: times to live count from it
   std::function<void(uint64_t rows, uint64_t bytes)> progress;
+  client::AnyStore* stores = nullptr;  // grants the leases
 };
 
 // Checks the whole chain before it changes anything. Not atomic. Gives the number of rows that

@@ -5,7 +5,7 @@ foreach(TEST backup backup_faults callers encryption import log pipe questions r
   set_tests_properties(${TEST}_test PROPERTIES TIMEOUT 600 LABELS "cluster;grpc"
     ENVIRONMENT "KVD_BIN=${CMAKE_BINARY_DIR}/bin;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/released")
 endforeach()
-foreach(TEST backup_history restore)
+foreach(TEST backup_history lease_owners locks restore)
   add_test(NAME ${TEST}_test COMMAND /usr/bin/python3 -B -m unittest -v ${TEST}_test
     WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
   set_tests_properties(${TEST}_test PROPERTIES TIMEOUT 600 LABELS "cluster;grpc"

@@ -133,6 +133,7 @@ void RunRestore(Context& context, const RestoreWords& words) {
   options.progress = [&](uint64_t so_far, uint64_t bytes) {
     if ((rows = so_far) % 256 == 0) progress.Show(rows, bytes);
   };
+  options.stores = &stores;
   backup::EtcdLeases etcd_leases(&stores, context.addresses.size());
   auto ended = backup::Restore(chain, options, OrFail(context.client()), &etcd_leases);
   progress.Clear();

@@ -1,0 +1,95 @@
+"""No user can see, renew, revoke or block the lease of another one."""
+import unittest
+
+from rpc import Caller, as_user
+from stores import Cluster, until
+
+DENIED = "PERMISSION_DENIED"
+
+
+def uses(lease, key):
+    """Every request that names a lease; the last one revokes it."""
+    named = {"lease_ids": [lease]}
+    operations = [{"key": key, "put": {"lease_id": lease}}]
+    return [("Kv.Lease", named),
+            ("Kv.Lease", {**named, "keys": True}),
+            ("Kv.Lease", {**named, "action": "KEEP_ALIVE"}),
+            ("Kv.Lease", {"lease_ids": [1, lease], "action": "KEEP_ALIVE"}),
+            ("Kv.Lease", {**named, "action": "KEEP_ALIVE", "user": "ann", "restricted": False}),
+            ("Kv.Lease", {**named, "action": "GRANT", "ttl_ms": 600_000}),
+            ("Kv.Put", {"key": key, "lease_id": lease}),
+            ("Kv.Batch", {"operations": operations}),
+            ("Kv.Txn", {"success": operations}),
+            ("Kv.Pipeline", {"items": [{"id": 1, "put": {"key": key, "lease_id": lease}}]}),
+            ("Kv.Lease", {**named, "action": "REVOKE"})]
+
+
+class LeaseOwners(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = cls.enterClassContext(Cluster(1, "--cores", 4, "--loops", 2, tls=True))
+        cls.ctl = cls.cluster.ctl
+        cls.cluster.issue("--users", "ann,bob,slow")
+        for user in ("ann", "bob", "slow"):
+            cls.ctl("role", "grant", user, "read,write", f"{user}/")
+            cls.ctl("user", "add", user, "--roles", user)
+        cls.before_authentication = cls.grant("ann")
+        cls.ctl("auth", "enable")
+
+    @classmethod
+    def grant(cls, user):
+        return int(cls.ctl("lease", "grant", "--ttl-ms", 600_000, user=user))
+
+    def expect(self, user, lease, code):
+        caller = as_user(self.cluster, user)
+        for method, fields in uses(lease, f"{user}/attached".encode()):
+            self.assertEqual(caller.code(method, **fields), code, (user, method, fields))
+
+    def expect_only_ann(self, lease):
+        self.expect("bob", lease, DENIED)
+        self.expect("ann", lease, "OK")
+        self.ctl("lease", "show", lease, code=1)
+
+    def test_only_the_owner_and_admins_use_a_lease(self):
+        self.expect_only_ann(self.grant("ann"))
+        self.expect_only_ann(self.before_authentication)
+        self.expect("admin", self.grant("ann"), "OK")
+        self.expect("ann", self.grant("admin"), DENIED)
+        self.ctl("lease", "list", user="bob", code=8)
+
+    def test_a_user_cannot_choose_the_owner(self):
+        bob, grant = as_user(self.cluster, "bob"), {"action": "GRANT", "ttl_ms": 600_000}
+        self.assertEqual(bob.call("Kv.Lease", **grant, user="ann").leases[0].owner, "bob")
+        self.assertEqual(bob.code("Kv.Lease", **grant, restore={"owner": "ann"}), DENIED)
+
+    def test_the_owner_revokes_whatever_keys_the_lease_has(self):
+        lease = self.grant("ann")
+        self.ctl("put", "elsewhere", "v", "--lease", lease)
+        self.assertNotIn("elsewhere", self.ctl("lease", "show", lease, user="ann", code=8))
+        self.ctl("lease", "revoke", lease, user="ann")
+        self.ctl("get", "elsewhere", code=1)
+
+    def test_the_keys_decide_for_a_lease_without_an_owner(self):
+        store = Caller(self.cluster.address(), self.cluster.certs, self.cluster.store_tls)
+        lease = store.call("Kv.Lease", action="GRANT", ttl_ms=600_000).leases[0].lease_id
+        self.ctl("put", "ann/key", "v", "--lease", lease, user="ann")
+        self.expect_only_ann(lease)
+
+    def test_the_owner_survives_a_restore_and_a_restart(self):
+        lease, backups = self.grant("ann"), self.cluster.home / "backups"
+        self.ctl("put", "ann/restored", "v", "--lease", lease, user="ann")
+        self.ctl("backup", "create", backups)
+        self.ctl("lease", "revoke", lease, user="ann")
+        self.ctl("restore", backups, "--prefix", "ann/restored")
+        self.cluster.stop(1)
+        self.cluster.start(1)
+        until(lambda: as_user(self.cluster, "ann").code("Kv.Lease", lease_ids=[lease]) == "OK")
+        self.expect_only_ann(lease)
+        self.ctl("get", "ann/restored", code=1)
+
+    def test_a_rate_limit_does_not_hold_up_keep_alives(self):
+        lease, slow = self.grant("slow"), as_user(self.cluster, "slow")
+        self.ctl("user", "set", "slow", "--bytes-per-second", 1000)
+        until(lambda: slow.code("Kv.Put", key=b"slow/k", value=bytes(1 << 20)) != "OK")
+        self.assertEqual(slow.code("Kv.Lease", action="KEEP_ALIVE", lease_ids=[lease]), "OK")
+        self.assertNotEqual(slow.code("Kv.Get", key=b"slow/k"), "OK")
