@@ -161,8 +161,8 @@ void GuessComments(const Lines& lines, const Sample& sample, Shape* shape) {
   shape->width = std::max<size_t>(sample.width, 1);
   for (; at < sample.rows.front().line && !above_header; ++at) {
     Cells cells = cells_of(at);
-    if (cells.size() == sample.width && !HasSpaceAfterMark(lines[at]) && lines[at][0] == '#' &&
-        IsFigure(cells[0]))
+    if (cells.size() == shape->width && sample.width > 1 && !HasSpaceAfterMark(lines[at]) &&
+        lines[at][0] == '#' && IsFigure(cells[0]))
       break;
   }
   shape->comments_until = above_header ? sample.rows.front().line : at;
