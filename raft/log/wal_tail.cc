@@ -13,47 +13,14 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "proto/crc32c.h"
 #include "proto/files.h"
 #include "raft/encryption/file_cipher.h"
+#include "raft/rocks/log_records.h"
 
 namespace kvd::raft {
 namespace {
 
-constexpr size_t kBlockBytes = 32 << 10;
-constexpr size_t kHeaderBytes = 7;
 constexpr size_t kBatchHeaderBytes = 12;
-
-enum RecordType : uint8_t { kWhole = 1, kFirst = 2, kMiddle = 3, kLast = 4 };
-
-uint64_t Little(std::string_view bytes) {
-  uint64_t value = 0;
-  for (size_t i = bytes.size(); i-- > 0;) value = value << 8 | static_cast<uint8_t>(bytes[i]);
-  return value;
-}
-
-uint32_t Unmask(uint32_t masked) {
-  uint32_t rotated = masked - 0xa282ead8u;
-  return rotated >> 17 | rotated << 15;
-}
-
-struct Record {
-  uint8_t type;
-  std::string_view payload;
-};
-
-// None if what stands at `at` is no undamaged record.
-std::optional<Record> RecordAt(std::string_view file, size_t at) {
-  if (at + kHeaderBytes > file.size()) return std::nullopt;
-  size_t length = Little(file.substr(at + 4, 2));
-  size_t end = at + kHeaderBytes + length;
-  if (end > file.size() || (end - 1) / kBlockBytes != at / kBlockBytes) return std::nullopt;
-  auto type = static_cast<uint8_t>(file[at + 6]);
-  if (type < kWhole || type > kLast) return std::nullopt;
-  auto stored = static_cast<uint32_t>(Little(file.substr(at, 4)));
-  if (Crc32c(file.substr(at + 6, 1 + length)) != Unmask(stored)) return std::nullopt;
-  return Record{type, file.substr(at + kHeaderBytes, length)};
-}
 
 // The newest first.
 std::vector<std::filesystem::path> LogsOf(const std::string& directory) {
@@ -104,20 +71,20 @@ WalTail FindWalTail(std::string_view file) {
   bool inside = false;  // of a batch that began in an earlier record
   std::string header;   // of that batch, as far as it has come: it may lie across two blocks
   size_t at = 0;
-  while (auto record = RecordAt(file, at)) {
-    bool begins = record->type == kWhole || record->type == kFirst;
+  while (auto record = LogRecordAt(file, at)) {
+    bool begins = record->type == LogRecord::kWhole || record->type == LogRecord::kFirst;
     if (begins == inside) break;
     if (begins) header.clear();
     header += record->payload.substr(0, kBatchHeaderBytes - header.size());
-    at += kHeaderBytes + record->payload.size();
-    inside = record->type == kFirst || record->type == kMiddle;
-    size_t left = kBlockBytes - at % kBlockBytes;
-    bool padded = left < kHeaderBytes;
+    at += LogRecord::kHeaderBytes + record->payload.size();
+    inside = record->type == LogRecord::kFirst || record->type == LogRecord::kMiddle;
+    size_t left = LogRecord::kBlockBytes - at % LogRecord::kBlockBytes;
+    bool padded = left < LogRecord::kHeaderBytes;
     if (!inside) {
       if (header.size() < kBatchHeaderBytes) break;
-      uint64_t operations = Little(std::string_view(header).substr(8, 4));
-      tail.last_sequence =
-          Little(std::string_view(header).substr(0, 8)) + std::max<uint64_t>(operations, 1) - 1;
+      uint64_t operations = LittleEndianOf(std::string_view(header).substr(8, 4));
+      tail.last_sequence = LittleEndianOf(std::string_view(header).substr(0, 8)) +
+                           std::max<uint64_t>(operations, 1) - 1;
       tail.whole_bytes = std::min<uint64_t>(padded ? at + left : at, file.size());
     }
     if (padded) at += left;

@@ -2,7 +2,12 @@
 
 #include <rocksdb/env_encryption.h>
 
+#include <algorithm>
+#include <cstdint>
+#include <string>
+
 #include "raft/encryption/file_cipher.h"
+#include "raft/rocks/log_records.h"
 
 namespace kvd::raft {
 namespace {
@@ -18,10 +23,11 @@ constexpr size_t kPrefixBytes = FileCipher::kHeaderBytes;
 // RocksDB's own stream calls the cipher for each 16 bytes.
 class CipherStream : public rocksdb::BlockAccessCipherStream {
  public:
-  explicit CipherStream(std::string_view header) : cipher_(header) {}
+  // Bytes from offset `end` on are left as they are.
+  CipherStream(std::string_view header, uint64_t end) : cipher_(header), end_(end) {}
   size_t BlockSize() override { return 16; }
   Status Encrypt(uint64_t offset, char* data, size_t size) override {
-    cipher_.Apply(offset, data, size);
+    if (offset < end_) cipher_.Apply(offset, data, std::min<uint64_t>(size, end_ - offset));
     return Status::OK();
   }
   Status Decrypt(uint64_t offset, char* data, size_t size) override {
@@ -35,11 +41,27 @@ class CipherStream : public rocksdb::BlockAccessCipherStream {
 
  private:
   const FileCipher cipher_;
+  const uint64_t end_;
 };
 
+bool IsManifest(std::string_view path) {
+  return path.substr(path.rfind('/') + 1).starts_with("MANIFEST-");
+}
+
 bool IsEncrypted(std::string_view path) {
-  std::string_view name = path.substr(path.rfind('/') + 1);
-  return name.ends_with(".sst") || name.ends_with(".log") || name.starts_with("MANIFEST-");
+  return path.ends_with(".sst") || path.ends_with(".log") || IsManifest(path);
+}
+
+// After a power loss a file can end in zeros that were never written. RocksDB skips them in a
+// MANIFEST, but they would decrypt to a corrupt record. Returns the offset at which they begin. The
+// ciphertext of the last record may end in zeros too, so the records are parsed.
+uint64_t ZeroTailOf(std::string file) {
+  size_t zeros = file.find_last_not_of('\0') + 1;
+  if (zeros == file.size() || file.size() < kPrefixBytes) return UINT64_MAX;
+  FileCipher(std::string_view(file).substr(0, kPrefixBytes))
+      .Apply(kPrefixBytes, file.data() + kPrefixBytes, file.size() - kPrefixBytes);
+  return std::max(zeros,
+                  kPrefixBytes + EndOfLogRecords(std::string_view(file).substr(kPrefixBytes)));
 }
 
 // A file that a crash has left shorter than its header is empty.
@@ -48,8 +70,8 @@ uint64_t PlainSize(std::string_view path, uint64_t size) {
 }
 
 template <class Encrypted, class File>
-void Encipher(std::string_view header, std::unique_ptr<File>* file) {
-  *file = std::make_unique<Encrypted>(std::move(*file), std::make_unique<CipherStream>(header),
+void Encipher(std::string_view header, std::unique_ptr<File>* file, uint64_t end = UINT64_MAX) {
+  *file = std::make_unique<Encrypted>(std::move(*file), std::make_unique<CipherStream>(header, end),
                                       kPrefixBytes);
 }
 
@@ -87,10 +109,14 @@ class CipherFileSystem : public rocksdb::FileSystemWrapper {
                              IODebugContext* dbg) override {
     IOStatus status = target()->NewSequentialFile(name, options, file, dbg);
     if (!status.ok() || !IsEncrypted(name)) return status;
+    std::string manifest;
+    if (IsManifest(name)) status = rocksdb::ReadFileToString(target(), name, &manifest);
+    if (!status.ok()) return status;
     char room[kPrefixBytes];
     rocksdb::Slice header;
     status = (*file)->Read(kPrefixBytes, options.io_options, &header, room, dbg);
-    Encipher<rocksdb::EncryptedSequentialFile>(header.ToStringView(), file);
+    Encipher<rocksdb::EncryptedSequentialFile>(header.ToStringView(), file,
+                                               ZeroTailOf(std::move(manifest)));
     return status;
   }
   IOStatus NewRandomAccessFile(const std::string& name, const FileOptions& options,
