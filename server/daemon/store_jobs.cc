@@ -5,11 +5,11 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <fstream>
 #include <string>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "server/daemon/machine_limits.h"
 
 namespace kvd::server {
 namespace {
@@ -27,9 +27,7 @@ std::string WorkerProgram() {
 uint64_t MachineBytes() {
   auto bytes = static_cast<uint64_t>(sysconf(_SC_PHYS_PAGES)) *
                static_cast<uint64_t>(sysconf(_SC_PAGE_SIZE));
-  uint64_t allowed = 0;
-  std::ifstream limit("/sys/fs/cgroup/memory.max");  // "max": there is none
-  return limit >> allowed ? std::min(bytes, allowed) : bytes;
+  return std::min(bytes, OwnLimits().memory_bytes);
 }
 
 // Which programs users' code runs in, and as whom.
