@@ -18,6 +18,16 @@ bool IsIpv6(const std::string& host) {
   return inet_pton(AF_INET6, host.substr(0, host.find('%')).c_str(), &address) == 1;
 }
 
+// An IPv6 address as inet_ntop writes it, with its zone. Requires: IsIpv6(host).
+std::string CanonicalIpv6(const std::string& host) {
+  size_t zone = std::min(host.find('%'), host.size());
+  in6_addr address = {};
+  char text[INET6_ADDRSTRLEN] = "";
+  inet_pton(AF_INET6, host.substr(0, zone).c_str(), &address);
+  inet_ntop(AF_INET6, &address, text, sizeof text);
+  return text + host.substr(zone);
+}
+
 // Digits alone: no sign, no spaces. 0 if it is no port.
 uint16_t PortOf(const std::string& text) {
   uint32_t port = 0;
@@ -69,7 +79,7 @@ absl::StatusOr<HostPort> ParseHostPort(const std::string& text) {
   HostPort parsed;
   parsed.port = PortOf(text.substr(colon + 1));
   if (parsed.port == 0) return error(" with a port from 1 to 65535");
-  parsed.host = host.front() == '[' ? host.substr(1, host.size() - 2) : host;
+  parsed.host = host.front() == '[' ? CanonicalIpv6(host.substr(1, host.size() - 2)) : host;
   return parsed;
 }
 

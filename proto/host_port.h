@@ -9,7 +9,7 @@
 namespace kvd {
 
 struct HostPort {
-  std::string host;  // a name or an IP address; an IPv6 address without its brackets
+  std::string host;  // a name or an IP address; an IPv6 address in canonical form, without brackets
   uint16_t port = 0;
 
   // HOST:PORT, an IPv6 address in brackets.

@@ -5,6 +5,7 @@
 #include <grpcpp/support/channel_arguments.h>
 
 #include "absl/strings/str_replace.h"
+#include "proto/host_port.h"
 #include "proto/limits.h"
 
 namespace kvd {
@@ -13,7 +14,10 @@ namespace {
 // Names the resolver: gRPC would take "dns:7480" or "unix:7480" for a scheme and its path. A path
 // of a URI has no brackets.
 std::string TargetOf(const std::string& address) {
-  return "dns:///" + absl::StrReplaceAll(address, {{"%", "%25"}, {"[", "%5B"}, {"]", "%5D"}});
+  // gRPC compares the host with a certificate's IP addresses as text, in their canonical form.
+  auto parsed = ParseHostPort(address);
+  return "dns:///" + absl::StrReplaceAll(parsed.ok() ? parsed->ToString() : address,
+                                         {{"%", "%25"}, {"[", "%5B"}, {"]", "%5D"}});
 }
 
 }  // namespace

@@ -1,0 +1,68 @@
+"""A store in its environment: files after a power loss, cgroups, and spellings of addresses."""
+import socket
+import subprocess
+import unittest
+
+from stores import Cluster, until
+
+# Runs a command with the files in $0 in place of its cgroups, in a mount namespace of its own.
+FAKE_CGROUPS = ["unshare", "--mount", "sh", "-ec", 'mount --bind "$0/fs" /sys/fs/cgroup; '
+                'mount --bind "$0/cgroup" /proc/$$/cgroup; exec "$@"']
+
+
+class Environment(unittest.TestCase):
+    def test_a_manifest_that_ends_in_zeros_opens(self):
+        for flags in ([], ["--encryption-key-command", f"echo {'5a' * 32}"]):
+            cluster = self.enterContext(Cluster(1, *flags))
+            for zeros in (3, 4096, 70_000):
+                cluster.ctl("put", "k", zeros)
+                cluster.stop(1)
+                for database in (cluster.home / "1/raft", cluster.home / "1/data"):
+                    with open(database / (database / "CURRENT").read_text().strip(), "ab") as file:
+                        file.write(bytes(zeros))
+                cluster.start(1)
+                self.assertNotIn("damaged", cluster.log(1))
+                self.assertEqual(cluster.ctl("get", "k").strip(), str(zeros))
+
+    def test_jobs_keep_to_the_memory_limit_of_any_cgroup(self):
+        if subprocess.call(["unshare", "--mount", "true"], stderr=subprocess.DEVNULL) != 0:
+            self.skipTest("needs permission to create a mount namespace")
+        cluster = self.enterContext(Cluster(1, "--block-cache-mb", 8, "--write-buffer-mb", 8))
+        cluster.ctl("import", "--format", "raw", "-",
+                    text="".join(f"in/{n}\t{str(n) * 1500}\n" for n in range(1000, 1500)))
+
+        def sorted_runs():
+            """A map task that is short of memory sorts its output in several runs."""
+            job = cluster.json("job", "submit", "sort-by-value", "--input", "prefix:in/",
+                               "--output", "csv")[0]["job_id"]
+            until(lambda: cluster.json("job", "show", job)[0]["state"] == "DONE")
+            return int(cluster.json("job", "show", job)[0]["counters"].get("kvd.map_runs", 0))
+        unlimited = sorted_runs()
+        for version, (line, file) in enumerate((
+                ("4:memory:/kvd", "memory/kvd/memory.limit_in_bytes"),
+                ("0::/system.slice/kvd.service", "system.slice/memory.max")), 1):
+            fake = cluster.home / f"v{version}"
+            (fake / "fs" / file).parent.mkdir(parents=True)
+            (fake / "fs" / file).write_text(f"{4 << 20}\n")
+            (fake / "cgroup").write_text(line + "\n")
+            cluster.stop(1)
+            with open(cluster.home / "1.log", "w") as log:
+                cluster.processes[1] = cluster.spawn(*FAKE_CGROUPS, fake, *cluster.kvd(1),
+                                                     stdout=log, stderr=log)
+            until(lambda: "serving address" in cluster.log(1))
+            with self.subTest(version=version):
+                self.assertGreater(sorted_runs(), unlimited)
+
+    def test_any_spelling_of_an_ipv6_address_matches_its_certificate(self):
+        try:
+            socket.create_server(("::1", 0), family=socket.AF_INET6).close()
+        except OSError:
+            self.skipTest("needs IPv6 on loopback")
+        cluster = self.enterContext(Cluster(0, tls=True))
+        cluster.issue("--stores", "0:0:0:0:0:0:0:1")
+        cluster.flags = ["--tls-dir", cluster.certs / "store-0:0:0:0:0:0:0:1"]
+        cluster.address = lambda n=1: f"[0:0::000{'1' if n == 1 else '0:1'}]:{cluster.port(n)}"
+        cluster.start(1, "--bootstrap")
+        cluster.ctl("put", "k", "v")
+        cluster.start(2, *cluster.invitation())
+        until(lambda: cluster.ctl("status", code=None).count(" up ") == 2)
