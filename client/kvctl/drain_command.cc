@@ -44,7 +44,8 @@ void AwaitDrained(Context& context, uint64_t store) {
     if (now.under_way || text != shown) moving = Clock::now();
     if (!context.json() && text != shown) std::cout << text << std::endl;
     shown = text;
-    if (Clock::now() - moving > kIdleMax) throw Failure{absl::FailedPreconditionError(text)};
+    if (Clock::now() - moving > kIdleMax)
+      throw Failure{absl::FailedPreconditionError(StuckText(store, now))};
     std::this_thread::sleep_for(kPollInterval);
   }
 }

@@ -25,10 +25,13 @@ DrainProgress ProgressOf(uint64_t store, const v1::ListStoresResponse& stores,
     if (here) progress.groups.push_back(group.group().group_id());
   }
   for (const auto& operation : operations.operations()) {
-    if (operation.kind() != "change-replicas") continue;
-    progress.under_way = true;
     bool concerned = std::find(progress.groups.begin(), progress.groups.end(),
                                operation.group_id()) != progress.groups.end();
+    // The drain also waits for a group that is being created, retired or restarted.
+    bool changes_group = operation.kind() == "create-group" || operation.kind() == "retire-group" ||
+                         operation.kind() == "restart-group";
+    if (operation.kind() != "change-replicas" && !changes_group) continue;
+    progress.under_way = true;
     if (!concerned || operation.trouble().empty()) continue;
     progress.held.push_back(absl::StrCat("operation ", operation.operation_id(), " on group ",
                                          operation.group_id(), ": ", Escape(operation.trouble())));
@@ -40,11 +43,15 @@ std::string ProgressText(uint64_t store, const DrainProgress& progress) {
   std::string text = absl::StrCat("store ", store, ": ", progress.groups.size(),
                                   progress.groups.size() == 1 ? " replica" : " replicas",
                                   " left, of groups ", absl::StrJoin(progress.groups, ", "));
-  if (!progress.held.empty()) return absl::StrCat(text, "; ", absl::StrJoin(progress.held, "; "));
-  if (progress.under_way) return text;
-  return absl::StrCat(text, "; nothing is under way: of the ", progress.others,
-                      " other stores that serve, none can take them now (which answer and "
-                      "have room: kvctl store list). Add a store; or kvctl store undrain ",
+  if (progress.held.empty()) return text;
+  return absl::StrCat(text, "; ", absl::StrJoin(progress.held, "; "));
+}
+
+std::string StuckText(uint64_t store, const DrainProgress& progress) {
+  return absl::StrCat(ProgressText(store, progress), "; no replica is being moved: of the ",
+                      progress.others,
+                      " other stores that serve, none can take them now (kvctl store list shows "
+                      "their state and free space). Add a store; or kvctl store undrain ",
                       store, "; or kvctl store drain ", store, " --force");
 }
 

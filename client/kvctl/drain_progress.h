@@ -23,5 +23,8 @@ DrainProgress ProgressOf(uint64_t store, const v1::ListStoresResponse& stores,
 
 // One line: how many replicas are left, and why.
 std::string ProgressText(uint64_t store, const DrainProgress& progress);
+// The same with the ways out, for a drain that has stopped. Between two operations of a healthy
+// drain none is in progress either, so one look is not enough to tell.
+std::string StuckText(uint64_t store, const DrainProgress& progress);
 
 }  // namespace kvd::kvctl

@@ -55,8 +55,9 @@ TEST_F(DrainProgressTest, ReplicasThatAreLeftAndWhatHoldsThemUp) {
             "store 4 has not caught up yet");
 }
 
-TEST_F(DrainProgressTest, ThatNothingIsUnderWayIsSaidWithWhatHelps) {
-  EXPECT_THAT(ProgressText(1, Now()),
+TEST_F(DrainProgressTest, OnlyAStuckDrainSuggestsForce) {
+  EXPECT_EQ(ProgressText(1, Now()), "store 1: 2 replicas left, of groups 2, 5");
+  EXPECT_THAT(StuckText(1, Now()),
               testing::AllOf(HasSubstr("of the 2 other stores that serve, none can take them now"),
                              EndsWith("kvctl store drain 1 --force")));
 }
