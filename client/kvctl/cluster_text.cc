@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/kvctl/controller_text.h"
 #include "client/kvctl/format.h"
+#include "proto/permissions_unknown.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -77,6 +78,11 @@ std::string VersionText(const StoreAnswers& answers) {
 
 }  // namespace
 
+bool IsRefusal(const absl::Status& status) {
+  return absl::IsPermissionDenied(status) || absl::IsUnauthenticated(status) ||
+         SaysPermissionsUnknown(status.message());
+}
+
 std::string StatusText(const v1::MembersResponse& members, const StoreAnswers& answers, bool json) {
   Commits commits;
   for (const auto& [store, answer] : answers) {
@@ -97,7 +103,8 @@ std::string StatusText(const v1::MembersResponse& members, const StoreAnswers& a
     if (answer.ok()) {
       rows.push_back(Row(store.store_id(), store.address(), *answer, commits));
     } else {
-      rows.push_back({std::to_string(store.store_id()), Escape(store.address()), "down"});
+      rows.push_back({std::to_string(store.store_id()), Escape(store.address()),
+                      IsRefusal(answer.status()) ? "refused" : "down"});
     }
   }
   if (!json)

@@ -13,6 +13,9 @@ namespace kvd::kvctl {
 // By store; one that did not answer has an error instead.
 using StoreAnswers = std::map<uint64_t, absl::StatusOr<v1::StatusResponse>>;
 
+// Whether a store is running, but refused the caller's credentials or could not check them.
+bool IsRefusal(const absl::Status& status);
+
 // Of every store of `members`. Each answer that is there holds a group.
 std::string StatusText(const v1::MembersResponse& members, const StoreAnswers& answers, bool json);
 std::string GroupText(const v1::GroupStatus& group, bool json);

@@ -40,6 +40,12 @@ RecoveryPlan Plan(Context& context) {
   v1::MembersResponse members = OrFail(context.cluster().Members());
   StoreAnswers answers =
       AskStatus(members, std::chrono::milliseconds(context.timeout_ms), context.security());
+  // The plan would count a store that refuses the caller as lost.
+  for (const auto& [store, answer] : answers) {
+    if (!IsRefusal(answer.status())) continue;
+    throw Failure{absl::Status(answer.status().code(),
+                               absl::StrCat("store ", store, ": ", answer.status().message()))};
+  }
   v1::ListGroupsResponse known = KnownGroups(context);
   std::set<uint64_t> groups;
   for (const auto& group : known.groups()) groups.insert(group.group().group_id());

@@ -5,6 +5,7 @@
 
 #include "client/network/grpc_network.h"
 #include "proto/error.h"
+#include "proto/permissions_unknown.h"
 #include "raft/runtime/channel.h"
 
 namespace kvd::client {
@@ -50,10 +51,12 @@ absl::Status AnyStore::Try(const Attempt& attempt, Time end, const CallOptions& 
           return status;
         }
       }
-      last = absl::Status(status.code(), address + ": " + std::string(status.message()));
+      absl::Status failed(status.code(), address + ": " + std::string(status.message()));
       // A store that does not lead has done nothing.
       bool begun = channel != nullptr && InfoOf(status).kind != ErrorKind::kNotLeader;
-      if (!options.repeatable && begun) return last;
+      if (!options.repeatable && begun) return failed;
+      bool responded = channel != nullptr && absl::IsUnavailable(status);
+      if (responded || !SaysPermissionsUnknown(last.message())) last = failed;
       Leave(address);
     }
     std::this_thread::sleep_for(kPause);

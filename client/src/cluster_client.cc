@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/network/grpc_network.h"
 #include "proto/error.h"
+#include "proto/permissions_unknown.h"
 #include "raft/runtime/channel.h"
 
 namespace kvd::client {
@@ -30,6 +31,7 @@ absl::Status ClusterClient::Anywhere(
       absl::Status status = FromGrpc(call(stub.get(), &context));
       if (!absl::IsUnavailable(status) && !absl::IsDeadlineExceeded(status)) return status;
       moves = moves || InfoOf(status).kind == ErrorKind::kNotLeader;
+      if (SaysPermissionsUnknown(last.message())) continue;
       last =
           absl::Status(status.code(), absl::StrCat(address, ": ", std::string(status.message())));
     }

@@ -7,6 +7,7 @@
 #include "proto/check.h"
 #include "proto/error.h"
 #include "proto/limits.h"
+#include "proto/permissions_unknown.h"
 
 namespace kvd::client {
 
@@ -103,7 +104,8 @@ void Session::OnAnswer(uint64_t id, uint32_t attempt, absl::StatusOr<ResponseIte
     if (leader_ == call.address) leader_.clear();
     ranges_.NoteLost(call.address);
     if (!absl::IsUnavailable(answer.status())) call.maybe_applied = true;
-    call.last_error = absl::StrCat(call.address, ": ", std::string(answer.status().message()));
+    if (!SaysPermissionsUnknown(call.last_error))
+      call.last_error = absl::StrCat(call.address, ": ", std::string(answer.status().message()));
     return RetryAfter(id, call, Backoff(call));
   }
   if (answer->has_error()) {

@@ -8,6 +8,7 @@
 #include "absl/strings/str_replace.h"
 #include "kvd/v1/cluster.pb.h"
 #include "kvd/v1/kv.pb.h"
+#include "proto/permissions_unknown.h"
 #include "proto/user_names.h"
 #include "server/gate/audit_log.h"
 #include "server/node/access/rules_copy.h"
@@ -125,8 +126,11 @@ absl::Status Gate::Decide(Peer* peer, const acl::Need& need) const {
   bool trusted = policy_.rules == nullptr || policy_.rules->Trusted(loop_->Now());
   Resolve(peer);
   if (!trusted && peer->name != kStoreUser)
-    return absl::UnavailableError(
-        "this store does not know the current rights of users: the controller does not answer");
+    return absl::UnavailableError(absl::StrCat(
+        kPermissionsUnknown,
+        ": the controller does not answer. Until it does, passwords and user certificates are "
+        "refused, also those of administrators. A store's certificate still works: give kvctl "
+        "the --tls-dir of any store, without --user"));
   if (need.level <= peer->level) return absl::OkStatus();
   return peer->rights != nullptr ? peer->rights->Check(need) : peer->refusal;
 }
