@@ -40,9 +40,9 @@ kvd_library(kvd_tables
 # Backups: their files, and how they are made and restored.
 kvd_library(kvd_backup
   SRCS backup/catalog.cc backup/cluster_records.cc backup/copy_rows.cc backup/create.cc backup/data_file.cc backup/etcd_leases.cc backup/restore.cc backup/source.cc
-       backup/contents.cc backup/file_lock.cc backup/history.cc backup/restore_tables.cc
+       backup/contents.cc backup/file_lock.cc backup/history.cc backup/report.cc backup/restore_tables.cc
   HDRS backup/bulk_writer.h backup/catalog.h backup/cluster_records.h backup/copy_rows.h backup/create.h backup/data_file.h backup/etcd_leases.h backup/restore.h backup/source.h
-       backup/contents.h backup/file_lock.h backup/history.h backup/restore_tables.h
+       backup/contents.h backup/file_lock.h backup/history.h backup/report.h backup/restore_tables.h
   DEPS kvd_client kvd_store_calls kvd_tables
   PRIVATE_DEPS kvd_durable_file kvd_etcd_import absl::flat_hash_map absl::hash absl::time zstd)
 
@@ -90,7 +90,7 @@ add_executable(kvctl
   kvctl/security/password.h kvctl/security/probe.cc kvctl/security/probe.h
   kvctl/import_pairs.cc kvctl/job_chain.cc kvctl/tables/export_rows.cc kvctl/tables/job_tables.cc kvctl/tables/job_tables.h
   kvctl/operations/backup_commands.cc kvctl/operations/restore_command.cc kvctl/operations/restore_checks.cc kvctl/operations/restore_checks.h
-  kvctl/operations/debug_command.cc kvctl/operations/doctor_command.cc kvctl/operations/etcd_command.cc)
+  kvctl/operations/backup_status_command.cc kvctl/operations/debug_command.cc kvctl/operations/doctor_command.cc kvctl/operations/etcd_command.cc)
 target_compile_options(kvctl PRIVATE ${KVD_BUILD_FAST})
 target_link_libraries(kvctl PRIVATE kvd_backup kvd_etcd_import kvd_files kvd_query_syntax kvd_tls kvd_client kvd_cluster_client kvd_kvctl_format kvd_kvctl_rows kvd_durable_file kvd_steady_wait CLI11::CLI11
   ${KVD_EDIT} kvd_options)

@@ -36,8 +36,8 @@ kvd_library(kvd_dispatch
 
 # The table of troubles, and how they are found.
 kvd_library(kvd_health
-  SRCS health/alerts.cc health/cluster_troubles.cc health/health_watch.cc health/store_troubles.cc health/trouble_table.cc
-  HDRS health/cluster_troubles.h health/health_watch.h health/store_troubles.h health/trouble_table.h
+  SRCS health/alerts.cc health/background_troubles.cc health/cluster_troubles.cc health/health_watch.cc health/store_troubles.cc health/trouble_table.cc
+  HDRS health/background_troubles.h health/cluster_troubles.h health/health_watch.h health/store_troubles.h health/trouble_table.h
   DEPS kvd_raft kvd_proto kvd_shardctrler
   PRIVATE_DEPS absl::strings absl::time)
 
@@ -51,7 +51,7 @@ kvd_library(kvd_access
 # A store as one of a cluster: its groups, its part of the controller, and what it knows of the others.
 kvd_library(kvd_node
   SRCS node/controller/controller_desk.cc node/controller/controller_desk_commands.cc node/controller/controller_role.cc node/calls/group_caller.cc node/controller/controller_explain.cc node/controller/controller_lookup.cc node/controller/controller_reports.cc node/controller/controller_version.cc node/membership/groups.cc node/membership/importer.cc node/issued_timestamps.cc node/membership/load_report.cc node/lane.cc node/node.cc node/node_lanes.cc node/node_copies.cc node/node_handle.cc node/node_identity.cc node/node_recover.cc
-       node/controller/controller_health.cc node/controller/controller_lists.cc
+       node/controller/background_machine.cc node/controller/background_role.cc node/controller/controller_health.cc node/controller/controller_lists.cc
        node/jobs/job_changes.cc node/jobs/jobs_port_changes.cc node/jobs/jobs_port_descriptors.cc node/jobs/jobs_port_tables.cc node/jobs/table_reader.cc
        node/jobs/job_cut.cc node/jobs/job_stager.cc node/jobs/job_station.cc node/jobs/jobs_port.cc node/jobs/jobs_port_output.cc
        node/jobs/jobs_port_rows.cc node/jobs/jobs_role.cc node/jobs/jobs_role_desk.cc
@@ -60,7 +60,7 @@ kvd_library(kvd_node
   HDRS node/controller/controller_desk.h node/controller/controller_role.h node/calls/group_caller.h node/membership/groups.h node/membership/importer.h node/issued_timestamps.h node/jobs/job_changes.h node/jobs/job_cut.h node/jobs/job_stager.h node/jobs/job_station.h node/jobs/job_store.h
        node/jobs/jobs_port.h node/jobs/jobs_port_rows.h node/jobs/jobs_port_staging.h node/jobs/table_reader.h node/jobs/jobs_role.h node/membership/load_report.h node/lane.h node/loop_mail.h node/node.h
        node/node_router.h node/routing.h node/controller/operator_gate.h node/jobs/output_page.h node/controller/remote_port.h node/membership/replica_change.h node/controller/routing_answer.h node/calls/store_caller.h
-       node/access/access_role.h node/access/rules_copy.h node/controller/backup_marks.h node/controller/machine_log.h node/controller/pins.h
+       node/access/access_role.h node/access/rules_copy.h node/controller/background_machine.h node/controller/background_role.h node/controller/backup_marks.h node/controller/machine_log.h node/controller/pins.h
   DEPS kvd_access kvd_dispatch kvd_shardctrler kvd_jobs kvd_job_messages kvd_job_tables kvd_health
   PRIVATE_DEPS kvd_dataflow)
 

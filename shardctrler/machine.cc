@@ -2,6 +2,9 @@
 
 #include <optional>
 
+#include "absl/strings/str_cat.h"
+#include "proto/cluster_identity.h"
+
 namespace kvd::shardctrler {
 namespace {
 
@@ -73,6 +76,11 @@ absl::Status Machine::Handle(const Command& command, const Context& context, Res
       if (command.name == kClientAheadSetting && state_.identity().version < 2) {
         return absl::FailedPreconditionError(
             "setting client-ahead-max-ms can be set once all stores run this version of kvd");
+      }
+      if (NeedsVersion8(command.name) && state_.identity().version < kClusterVersion8) {
+        return absl::FailedPreconditionError(absl::StrCat(
+            "setting ", command.name, " needs cluster version ", kClusterVersion8,
+            ", and the cluster has version ", state_.identity().version, ": upgrade all stores"));
       }
       if (absl::Status fits = CheckEtcdSetting(command); !fits.ok()) return fits;
       state_.PutSetting(command.name, command.value, context.records);

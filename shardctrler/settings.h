@@ -27,11 +27,14 @@ enum class Setting : uint8_t {
   kClientAheadMillis,
   kEtcdKeyspace,
   kEtcdGroup,
+  kBackgroundStallSeconds,
+  kBackupAgeSecondsMax,
+  kPinAgeSecondsMax,
 };
 
 inline constexpr std::string_view kClientAheadSetting = "client-ahead-max-ms";
 
-inline constexpr std::array<SettingInfo<Setting>, 16> kSettings = {{
+inline constexpr std::array<SettingInfo<Setting>, 19> kSettings = {{
     {Setting::kReplicas, "replicas", 3, 1, 7,
      "voters of each data group, once there are as many stores"},
     {Setting::kCoresPerGroup, "cores-per-group", 4, 1, 4096,
@@ -61,7 +64,21 @@ inline constexpr std::array<SettingInfo<Setting>, 16> kSettings = {{
      "1: etcd's keyspace has a group of its own; kvd --etcd-listen sets it, for good"},
     {Setting::kEtcdGroup, kEtcdGroupSetting, 0, 0, UINT32_MAX,
      "the group of etcd's keyspace, once it is ready; the controller sets it"},
+    {Setting::kBackgroundStallSeconds, "background-stall-s", 600, 5, 31'536'000,
+     "seconds without progress after which health reports a backup or a standing job"},
+    {Setting::kBackupAgeSecondsMax, "backup-age-max-s", 0, 0, 31'536'000,
+     "age in seconds at which health reports the last good backup as too old (0: never)"},
+    {Setting::kPinAgeSecondsMax, "pin-age-max-s", 172'800, 1, 31'536'000,
+     "age in seconds at which health reports a pin that keeps history beyond the retention"},
 }};
+
+// Whether programs before cluster version 8 refuse the setting as unknown.
+constexpr bool NeedsVersion8(std::string_view name) {
+  for (const SettingInfo<Setting>& info : kSettings) {
+    if (info.name == name) return info.setting > Setting::kEtcdGroup;
+  }
+  return false;
+}
 
 using Settings = kvd::Settings<kSettings>;
 

@@ -7,6 +7,7 @@
 #include "client/backup/cluster_records.h"
 #include "client/backup/copy_rows.h"
 #include "client/backup/history.h"
+#include "client/backup/report.h"
 #include "client/backup/source.h"
 #include "kvd/v1/cluster.grpc.pb.h"
 
@@ -200,7 +201,8 @@ class Creation {
 }  // namespace
 
 absl::StatusOr<std::vector<Link>> Create(client::AnyStore* stores, const CreateOptions& options) {
-  return Creation(stores, options).Run();
+  return WithReports(stores, options,
+                     [stores](const CreateOptions& own) { return Creation(stores, own).Run(); });
 }
 
 }  // namespace kvd::backup

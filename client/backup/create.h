@@ -24,6 +24,7 @@ struct CreateOptions {
   std::function<client::AnyStore(std::vector<std::string> first)> connect;
   // Shared by copies of the options, so that a continuous archive reads each file once.
   std::shared_ptr<DataChecker> checker = std::make_shared<DataChecker>();
+  uint64_t every_s = 0;  // seconds until the next backup, for health checks; 0: unknown
 };
 
 // Finishes a partial backup if it can, and then makes one as of now: an incremental one if the

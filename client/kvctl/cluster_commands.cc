@@ -1,11 +1,16 @@
 // status, health, member.
+#include <algorithm>
 #include <future>
 
+#include "absl/strings/str_cat.h"
 #include "client/kvctl/ask_stores.h"
 #include "client/kvctl/cluster_text.h"
 #include "client/kvctl/context.h"
+#include "client/kvctl/format.h"
 #include "client/kvctl/health_text.h"
+#include "client/kvctl/security/probe.h"
 #include "client/src/any_store.h"
+#include "proto/utf8.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -19,6 +24,35 @@ absl::StatusOr<v1::ListTroublesResponse> Troubles(const Context& context) {
                      {.takes = kHealthTakes});
 }
 
+// Adds the stores that this client can't connect to because of TLS. The stores can't detect that
+// if they trust a CA that the client does not.
+void AddTlsMismatches(const Context& context, const v1::MembersResponse& members,
+                      const StoreAnswers& answers, v1::ListTroublesResponse* out) {
+  using Trouble = v1::ListTroublesResponse::Trouble;
+  constexpr char kName[] = "certificate-mismatch";
+  if (context.tls_dir.empty()) return;
+  for (const auto& store : members.stores()) {
+    const absl::Status& status = answers.at(store.store_id()).status();
+    bool listed = std::any_of(out->troubles().begin(), out->troubles().end(), [&](const auto& t) {
+      return t.name() == kName && t.store_id() == store.store_id();
+    });
+    if (listed || !absl::IsUnavailable(status) || IsRefusal(status)) continue;
+    std::string cause = FindTlsMismatch(store.address(), context.tls_dir);
+    if (cause.empty()) continue;
+    Trouble* trouble = out->add_troubles();
+    trouble->set_name(kName);
+    trouble->set_severity(Trouble::WARNING);
+    trouble->set_store_id(store.store_id());
+    trouble->set_what(ToUtf8(absl::StrCat("store ", store.store_id(), ": ", cause)));
+    trouble->set_meaning(
+        "Clients with this --tls-dir can't connect to the store. Append the store's CA to their "
+        "ca.crt, or give the store a certificate and a ca.crt that match theirs.");
+    trouble->set_command("kvctl cert issue --help");
+  }
+  std::stable_sort(out->mutable_troubles()->begin(), out->mutable_troubles()->end(),
+                   [](const Trouble& a, const Trouble& b) { return a.severity() > b.severity(); });
+}
+
 // The exit code: 0 healthy, 1 in trouble. Without an answer the command fails.
 int ShowHealth(const Context& context) {
   auto told = Troubles(context);
@@ -29,6 +63,13 @@ int ShowHealth(const Context& context) {
                                  "with --connect, or use kvctl status")};
   }
   v1::ListTroublesResponse troubles = OrFail(std::move(told));
+  if (!context.tls_dir.empty()) {
+    auto members = context.cluster().Members();
+    std::chrono::milliseconds timeout(context.timeout_ms);
+    if (members.ok())
+      AddTlsMismatches(context, *members, AskStatus(*members, timeout, context.security()),
+                       &troubles);
+  }
   std::string text = context.json() ? HealthJson(troubles) : HealthText(troubles);
   std::cout << text << std::flush;
   std::string note = context.json() ? "" : context.ConnectNote(text);
@@ -44,8 +85,17 @@ int ShowStatus(Context& context) {
   auto told = std::async(std::launch::async, [&context] { return Troubles(context); });
   StoreAnswers answers =
       AskStatus(members, std::chrono::milliseconds(context.timeout_ms), context.security());
-  std::cout << StatusText(members, answers, context.json());
+  for (const auto& [store, answer] : answers) {
+    if (absl::IsPermissionDenied(answer.status())) throw Failure{answer.status()};
+  }
+  std::cout << StatusText(members, answers, context.json()) << std::flush;
+  for (const auto& [store, answer] : answers) {
+    if (!context.json() && IsRefusal(answer.status()))
+      std::cerr << "kvctl: store " << store << ": "
+                << Escape(std::string(answer.status().message())) << "\n";
+  }
   auto troubles = told.get();
+  if (troubles.ok()) AddTlsMismatches(context, members, answers, &*troubles);
   bool healthy = troubles.ok() ? IsHealthy(*troubles)
                                : absl::IsUnimplemented(troubles.status()) && AllUp(answers);
   if (healthy) return 0;

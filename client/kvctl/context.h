@@ -101,6 +101,7 @@ void AddCertCommands(CLI::App& app);
 // auth, user, role, and store invite.
 void AddAccessCommands(CLI::App& app, Context& context);
 void AddBackupCommands(CLI::App& app, Context& context);
+void AddBackupStatusCommand(CLI::App* group, const Context& context);
 void AddRestoreCommand(CLI::App& app, Context& context);
 void AddEtcdCommands(CLI::App& app, Context& context);
 void AddDoctorCommand(CLI::App& app, Context& context, int* exit_code);

@@ -4,6 +4,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "client/kvctl/controller_text.h"
 #include "client/kvctl/format.h"
 
@@ -22,6 +23,16 @@ std::string Count(int64_t n, const char* name) {
   return absl::StrCat(n, " ", name, n == 1 ? "" : "s");
 }
 
+std::string AgeLine(const char* label, const v1::ListTroublesResponse::Age& age) {
+  return absl::StrCat(label, ": ", absl::FormatDuration(absl::Seconds(age.seconds())), " old (",
+                      Escape(age.name()), ")\n");
+}
+
+std::string AgeJson(const char* field, const v1::ListTroublesResponse::Age& age) {
+  return absl::StrCat(", \"", field, "\": {\"name\": ", JsonText(age.name()),
+                      ", \"seconds\": ", age.seconds(), "}");
+}
+
 }  // namespace
 
 bool IsHealthy(const v1::ListTroublesResponse& told) {
@@ -36,6 +47,10 @@ std::string HealthText(const v1::ListTroublesResponse& told) {
   std::string out = troubles == 0 ? "healthy" : Count(troubles, "trouble");
   if (notices > 0) absl::StrAppend(&out, ", ", Count(notices, "notice"));
   out += "\n";
+  if (!told.whole() && troubles == 0)
+    out += "incomplete: the controller's leader is newly elected, or runs an older program\n";
+  if (told.has_last_backup()) out += AgeLine("last good backup", told.last_backup());
+  if (told.has_oldest_pin()) out += AgeLine("oldest pin", told.oldest_pin());
   for (const Trouble& t : told.troubles()) {
     absl::StrAppend(&out, "\n", SeverityName(t), " ", Escape(t.name()), ": ", Escape(t.what()),
                     "\n  ", Escape(t.meaning()), "\n");
@@ -50,7 +65,9 @@ std::string HealthJson(const v1::ListTroublesResponse& told) {
     absl::StrAppend(&troubles, troubles.empty() ? "" : ", ", ToJson(t));
   return absl::StrCat("{\"healthy\": ", IsHealthy(told) ? "true" : "false",
                       ", \"whole\": ", told.whole() ? "true" : "false", ", \"troubles\": [",
-                      troubles, "]}\n");
+                      troubles, "]",
+                      told.has_last_backup() ? AgeJson("last_backup", told.last_backup()) : "",
+                      told.has_oldest_pin() ? AgeJson("oldest_pin", told.oldest_pin()) : "", "}\n");
 }
 
 bool AllUp(const StoreAnswers& answers) {

@@ -15,10 +15,10 @@ inline constexpr int kInTrouble = 1;
 // Whether the cluster is healthy: no trouble is more than a notice.
 bool IsHealthy(const v1::ListTroublesResponse& told);
 
-// The verdict in the first line; then each trouble, the worst first, with what it means and the
-// command that helps.
+// The verdict in the first line; the ages of the last good backup and the oldest pin, if there are
+// any; then each trouble, the worst first, with its meaning and the command that helps.
 std::string HealthText(const v1::ListTroublesResponse& told);
-// {"healthy": ..., "whole": ..., "troubles": [...]}
+// {"healthy": ..., "whole": ..., "troubles": [...]}, and "last_backup" and "oldest_pin" if set.
 std::string HealthJson(const v1::ListTroublesResponse& told);
 
 // Whether all stores answered, and none tells of a damaged or missing state.

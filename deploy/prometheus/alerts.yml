@@ -236,3 +236,66 @@ groups:
           summary: "Store {{ $labels.store }}: Anybody who reaches the store's port can read and delete all data. Turn TLS on, or start it with --insecure."
           command: "kvctl cert --help"
           runbook: "runbook.md#withouttls"
+      - alert: CertificateMismatch
+        expr: max by (job, store) (kvd_trouble{trouble="certificate-mismatch"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Store {{ $labels.store }}: The store and its peers do not trust each other's CA. Open connections still work, but new ones fail, also those of clients. Put a certificate of the cluster's CA into its --tls-dir, or append the new CA to every ca.crt."
+          command: "kvctl cert issue --help"
+          runbook: "runbook.md#certificatemismatch"
+      - alert: StandingJobFailed
+        expr: max by (job) (kvd_trouble{trouble="standing-job-failed"}) > 0
+        for: 0s
+        labels:
+          severity: warning
+        annotations:
+          summary: "The job's output no longer follows its input. Remove the cause and submit the job again with the same output, or acknowledge the failure with kvctl job cancel."
+          command: "kvctl health"
+          runbook: "runbook.md#standingjobfailed"
+      - alert: StandingJobBehind
+        expr: max by (job) (kvd_trouble{trouble="standing-job-behind"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The job's output is out of date, and the stores keep all history since its timestamp."
+          command: "kvctl health"
+          runbook: "runbook.md#standingjobbehind"
+      - alert: BackupFailed
+        expr: max by (job) (kvd_trouble{trouble="backup-failed"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Writes since the last good backup can't be restored. Remove the cause and run the backup again, or clear this with kvctl backup status --dismiss."
+          command: "kvctl backup status"
+          runbook: "runbook.md#backupfailed"
+      - alert: BackupStalled
+        expr: max by (job) (kvd_trouble{trouble="backup-stalled"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The backup hangs, or its process was killed. Stop it and run it again, which resumes it, or clear this with kvctl backup status --dismiss."
+          command: "kvctl backup status"
+          runbook: "runbook.md#backupstalled"
+      - alert: BackupOverdue
+        expr: max by (job) (kvd_trouble{trouble="backup-overdue"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Writes since the last good backup can't be restored. Make a backup. If a directory is no longer in use, remove it from the list with kvctl backup status --dismiss."
+          command: "kvctl backup status"
+          runbook: "runbook.md#backupoverdue"
+      - alert: PinHoldsHistory
+        expr: max by (job) (kvd_trouble{trouble="pin-holds-history"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The stores keep every version since the pin, so deletes and overwrites free no disk space. Release it with kvctl backup pins --release, or cancel the job that holds it."
+          command: "kvctl backup pins"
+          runbook: "runbook.md#pinholdshistory"

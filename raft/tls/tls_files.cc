@@ -13,6 +13,15 @@
 namespace kvd::tls {
 namespace {
 
+// The first 8 bytes of the SHA-256 of the public key, which a renewal of a CA keeps.
+uint64_t KeyHashOf(const X509* certificate) {
+  unsigned char digest[EVP_MAX_MD_SIZE] = {};
+  X509_pubkey_digest(certificate, EVP_sha256(), digest, nullptr);
+  uint64_t hash = 0;
+  for (size_t i = 0; i < sizeof hash; ++i) hash = hash << 8 | digest[i];
+  return hash;
+}
+
 // Each of these gives what is wrong, beginning with a file's name; empty if nothing is.
 
 std::string VerifyChain(int purpose, Material* material) {
@@ -31,8 +40,13 @@ std::string VerifyChain(int purpose, Material* material) {
   }
   STACK_OF(X509)* chain = X509_STORE_CTX_get0_chain(check.get());
   material->end_s = INT64_MAX;
-  for (int i = 0; i < sk_X509_num(chain); ++i)
+  material->chain_keys.clear();
+  for (int i = 0; i < sk_X509_num(chain); ++i) {
     material->end_s = std::min(material->end_s, EndOf(sk_X509_value(chain, i)));
+    // A self-signed certificate is its own CA.
+    if (i > 0 || sk_X509_num(chain) == 1)
+      material->chain_keys.push_back(KeyHashOf(sk_X509_value(chain, i)));
+  }
   return "";
 }
 
@@ -79,8 +93,10 @@ std::string MakeContext(Material* material) {
   SSL_CTX_set_options(context, SSL_OP_NO_TICKET);
   SSL_CTX_set_num_tickets(context, 0);
   std::vector<Certificate> authorities = ParseCertificates(material->ca);
-  for (const Certificate& ca : authorities)
+  for (const Certificate& ca : authorities) {
     X509_STORE_add_cert(SSL_CTX_get_cert_store(context), ca.get());
+    material->trusted_keys.push_back(KeyHashOf(ca.get()));
+  }
   return authorities.empty() ? "ca.crt holds no whole certificate in PEM" : "";
 }
 

@@ -6,6 +6,7 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "raft/runtime/channel.h"
@@ -19,6 +20,8 @@ struct Material {
   std::string ca, certificate, key;
   std::string name;   // the certificate's common name
   int64_t end_s = 0;  // Unix time at which the first certificate of its chain expires
+  // Hashes of the public keys of the certificate's CAs, and of the certificates in `ca`.
+  std::vector<uint64_t> chain_keys, trusted_keys;
   // For connections outside of gRPC, as client or server. Verifies certificates that peers show.
   std::shared_ptr<SSL_CTX> context;
 };

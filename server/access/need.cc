@@ -97,7 +97,8 @@ void Add(const v1::LeaseRequest& request, Need* need) {
 }
 
 void Add(const v1::PinRequest& request, Need* need) {
-  need->changes = !request.name().empty() || request.history().mark() != 0;
+  need->changes = !request.name().empty() || request.history().mark() != 0 ||
+                  request.backup().state() == v1::BackupReport::DISMISSED;
 }
 
 void Add(const v1::JobSpec& spec, Need* need) {

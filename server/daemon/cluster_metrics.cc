@@ -1,10 +1,10 @@
 #include "server/daemon/cluster_metrics.h"
 
 #include <chrono>
+#include <limits>
 #include <map>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "server/health/trouble_table.h"
 #include "server/node/controller/controller_health.h"
@@ -66,7 +66,7 @@ void CollectStores(const node::ControllerRole& role, service::Metrics* metrics) 
 
 // A series for each trouble, and for each kind one that is always there: an alert on a kind without
 // series could not be told from one that is misspelt.
-void CollectTroubles(const std::vector<health::Trouble>& troubles, service::Metrics* metrics) {
+void CollectTroubles(const v1::ListTroublesResponse& own, service::Metrics* metrics) {
   auto set = [metrics](double value, const std::map<std::string, std::string>& labels) {
     metrics->Set("kvd_trouble", "1 while the trouble lasts; kvctl health explains it", value,
                  labels);
@@ -74,7 +74,7 @@ void CollectTroubles(const std::vector<health::Trouble>& troubles, service::Metr
   for (const health::TroubleInfo& info : health::TroubleTable()) {
     if (info.expression.empty()) set(0, {{"trouble", Text(info.name)}});
   }
-  for (const health::Trouble& trouble : troubles) {
+  for (const health::Trouble& trouble : own.troubles()) {
     std::map<std::string, std::string> labels = {{"trouble", trouble.name()}};
     if (trouble.group_id() != 0) labels["group"] = std::to_string(trouble.group_id());
     if (trouble.store_id() != 0) labels["store"] = std::to_string(trouble.store_id());
@@ -101,8 +101,8 @@ void CollectCluster(node::Node* node, const service::ClusterService& cluster,
   const node::ControllerRole* role = node->controller();
   bool leads = role != nullptr && role->ready();
   metrics->Set("kvd_controller_leads", "1 if this store leads the controller", leads ? 1 : 0);
-  bool sees_all = false;
-  CollectTroubles(cluster.OwnTroubles(&sees_all), metrics);
+  v1::ListTroublesResponse own = cluster.OwnTroubles();
+  CollectTroubles(own, metrics);
   if (!leads) return;
   const shardctrler::State& state = role->state();
   std::map<std::string, std::string> labels = {{"by", "leader"}};
@@ -115,6 +115,13 @@ void CollectCluster(node::Node* node, const service::ClusterService& cluster,
   set("kvd_controller_bytes", "What all shards take on disk, about", role->load().total().bytes);
   set("kvd_controller_schedule_seconds", "Time of the last look at what to begin",
       std::chrono::duration<double>(role->schedule_time()).count());
+  if (own.whole()) {
+    set("kvd_backup_age_seconds", "Age of the last good backup; +Inf if there is none",
+        own.has_last_backup() ? static_cast<double>(own.last_backup().seconds())
+                              : std::numeric_limits<double>::infinity());
+    set("kvd_pin_age_seconds", "Age of the oldest history that a backup or a job pins; 0 if none",
+        own.oldest_pin().seconds());
+  }
   CollectOperations(*role, metrics);
   CollectStores(*role, metrics);
 }

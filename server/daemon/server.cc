@@ -101,6 +101,7 @@ absl::Status Server::Parts::Serve(std::unique_ptr<service::HttpServer> http) {
   jobs = *std::move(created);
   absl::Status connected = security->Connect(on, &store->node()->caller(), files.get());
   if (!connected.ok()) return connected;
+  store->node()->on_report = [this](auto* report) { security->FillReport(report); };
   StoreServices::Sources sources{on,
                                  loops.get(),
                                  store->node(),

@@ -87,6 +87,14 @@ health::StoreView::Security StoreSecurity::View() const {
   return view;
 }
 
+void StoreSecurity::FillReport(internal::v1::ReportRequest* report) const {
+  if (tls_ == nullptr) return;
+  auto material = tls_->current();
+  internal::v1::Authorities* authorities = report->mutable_authorities();
+  for (uint64_t key : material->chain_keys) authorities->add_chain(key);
+  for (uint64_t key : material->trusted_keys) authorities->add_trusted(key);
+}
+
 void StoreSecurity::Collect(service::Metrics* metrics) const {
   if (audit_ != nullptr)
     metrics->SetTotal("kvd_audit_lines_lost_total",

@@ -31,10 +31,12 @@ class StoreSecurity {
   // Opens the audit log. Once, before all below. All given are used until Stop.
   absl::Status Connect(Loop* loop, node::GroupCaller* caller, StoreFiles* files);
   service::GatePolicy policy() const;
-  // These four on the loop.
+  // These five on the loop.
   void Start();
   void Stop();
   health::StoreView::Security View() const;
+  // Adds the CAs that are in use, if the store has TLS.
+  void FillReport(internal::v1::ReportRequest* report) const;
   void Collect(service::Metrics* metrics) const;
 
  private:

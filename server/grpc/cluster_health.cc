@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/bytes.h"
 #include "server/grpc/cluster_forward.h"
+#include "server/node/controller/background_role.h"
 #include "server/node/controller/controller_health.h"
 
 namespace kvd::service {
@@ -20,8 +21,16 @@ struct ClusterService::Survey {
   Answer<v1::ListTroublesResponse> answer;
   MonotonicTime patience;  // until when all are asked again if none leads the controller
   std::vector<health::Trouble> troubles;
-  bool whole = false;
+  v1::ListTroublesResponse of_leader;  // without its troubles; empty until the leader responds
+  bool has_leader = false;             // the controller has served a request
   size_t awaited = 0;
+
+  void Add(const v1::ListTroublesResponse& response) {
+    troubles.insert(troubles.end(), response.troubles().begin(), response.troubles().end());
+    if (!response.whole()) return;
+    of_leader = response;
+    of_leader.clear_troubles();
+  }
 };
 
 bool ClusterService::IsStalled() const {
@@ -63,17 +72,23 @@ void ClusterService::NoteLeaderless(const node::ControllerRole& role) {
   }
 }
 
-std::vector<health::Trouble> ClusterService::OwnTroubles(bool* leads) const {
+v1::ListTroublesResponse ClusterService::OwnTroubles() const {
+  v1::ListTroublesResponse response;
   std::vector<health::Trouble> troubles = health_.Troubles();
   const node::ControllerRole* role = node_->controller();
-  *leads = role != nullptr && role->ready() && node::KnowsStores(*role);
-  if (!*leads) return troubles;
-  health::ClusterView view = node::HealthOf(*role);
-  view.now_ms = loop_->WallMillis();
-  for (const auto& [group, since] : leaderless_) view.leaderless[group] = loop_->Now() - since;
-  std::vector<health::Trouble> seen = health::TroublesOf(view);
-  std::move(seen.begin(), seen.end(), std::back_inserter(troubles));
-  return health::Summarize(troubles);
+  if (role != nullptr && role->ready() && node::KnowsStores(*role)) {
+    response.set_whole(true);
+    health::ClusterView view = node::HealthOf(*role);
+    view.now_ms = loop_->WallMillis();
+    for (const auto& [group, since] : leaderless_) view.leaderless[group] = loop_->Now() - since;
+    health::BackgroundView background = node_->background()->View();
+    health::FillAges(background, &response);
+    for (const auto& seen : {health::TroublesOf(view), health::TroublesOf(background, view)})
+      troubles.insert(troubles.end(), seen.begin(), seen.end());
+    troubles = health::Summarize(troubles);
+  }
+  for (health::Trouble& trouble : troubles) *response.add_troubles() = std::move(trouble);
+  return response;
 }
 
 void ClusterService::ListTroubles(v1::ListTroublesRequest* request,
@@ -84,16 +99,13 @@ void ClusterService::ListTroubles(v1::ListTroublesRequest* request,
     survey->patience = loop_->Now() + kControllerPatience;
     return AskStores(survey);
   }
-  v1::ListTroublesResponse response;
-  bool leads = false;
-  for (health::Trouble& trouble : OwnTroubles(&leads))
-    *response.add_troubles() = std::move(trouble);
-  response.set_whole(leads);
+  v1::ListTroublesResponse response = OwnTroubles();
   answer(absl::OkStatus(), &response);
 }
 
 void ClusterService::AskStores(const std::shared_ptr<Survey>& survey) {
-  survey->troubles = OwnTroubles(&survey->whole);
+  survey->troubles.clear();
+  survey->Add(OwnTroubles());
   survey->awaited = 1;
   v1::ListTroublesRequest own;
   own.set_own(true);
@@ -113,13 +125,23 @@ void ClusterService::AskStores(const std::shared_ptr<Survey>& survey) {
   FinishSurvey(survey);
 }
 
+// A leader gives no view of the cluster if it runs a program without ListTroubles, or while it
+// waits for the stores' first reports. Both happen in a rolling upgrade.
+void ClusterService::ProbeController(const std::shared_ptr<Survey>& survey) {
+  internal::v1::StoreRequest request;
+  request.mutable_list_settings();
+  node_->caller().ToLeader(shardctrler::kControllerGroup, std::move(request), kHealthTimeout,
+                           [survey](const absl::StatusOr<internal::v1::StoreResponse>& response) {
+                             survey->has_leader = survey->has_leader || response.ok();
+                           });
+}
+
 void ClusterService::OnStore(const std::shared_ptr<Survey>& survey, StoreId id,
                              const std::string& address, const absl::Status& status,
                              const v1::ListTroublesResponse& told) {
   std::string store = absl::StrCat("store ", id.value(), " at ", Printable(address));
   if (status.ok()) {
-    survey->troubles.insert(survey->troubles.end(), told.troubles().begin(), told.troubles().end());
-    survey->whole = survey->whole || told.whole();
+    survey->Add(told);
   } else if (absl::IsUnimplemented(status)) {
     survey->troubles.push_back(health::MakeTrouble(
         health::TroubleKind::kUpgradeUnfinished, {},
@@ -135,18 +157,18 @@ void ClusterService::OnStore(const std::shared_ptr<Survey>& survey, StoreId id,
 void ClusterService::FinishSurvey(const std::shared_ptr<Survey>& survey) {
   if (--survey->awaited > 0) return;
   auto finish = [survey] {
-    if (!survey->whole) {
+    if (!survey->of_leader.whole() && !survey->has_leader) {
       survey->troubles.push_back(
           health::MakeTrouble(health::TroubleKind::kControllerWithoutLeader, {},
                               "none of the stores that answer leads the controller"));
     }
-    v1::ListTroublesResponse response;
+    v1::ListTroublesResponse response = survey->of_leader;
     for (health::Trouble& trouble : health::Summarize(survey->troubles))
       *response.add_troubles() = std::move(trouble);
-    response.set_whole(survey->whole);
     survey->answer(absl::OkStatus(), &response);
   };
-  if (survey->whole || loop_->Now() >= survey->patience) return finish();
+  if (survey->of_leader.whole() || loop_->Now() >= survey->patience) return finish();
+  if (!survey->has_leader && !stopped_) ProbeController(survey);
   Later([this, survey] { AskStores(survey); }, finish, kPause);
 }
 

@@ -42,8 +42,8 @@ class ClusterService {
   void Stop();
   // What this store sees by itself. Thread-safe: its Lines().
   const health::HealthWatch& health() const { return health_; }
-  // The same, and what the controller's leader sees if that is this store: then `*leads` is set.
-  std::vector<health::Trouble> OwnTroubles(bool* leads) const;
+  // The same, and the view of the controller's leader if that is this store: then `whole` is set.
+  v1::ListTroublesResponse OwnTroubles() const;
   // Whether the loop has not come round for 10 s: nothing is answered. Thread-safe.
   bool IsStalled() const;
 
@@ -63,6 +63,7 @@ class ClusterService {
   void ListTroubles(v1::ListTroublesRequest* request,
                     const Answer<v1::ListTroublesResponse>& answer);
   void AskStores(const std::shared_ptr<Survey>& survey);
+  void ProbeController(const std::shared_ptr<Survey>& survey);
   void OnStore(const std::shared_ptr<Survey>& survey, StoreId id, const std::string& address,
                const absl::Status& status, const v1::ListTroublesResponse& told);
   void FinishSurvey(const std::shared_ptr<Survey>& survey);

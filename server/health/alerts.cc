@@ -37,9 +37,11 @@ std::string AlertSubject(Scope scope) {
   }
 }
 
-// For alerts of kinds that have an operation, kvctl health names it.
+// Operations and jobs are not labels of an alert: kvctl health names them.
 std::string AlertCommand(const TroubleInfo& info) {
-  if (info.command.find("{operation}") != std::string_view::npos) return "kvctl health";
+  for (std::string_view placeholder : {"{operation}", "{name}"}) {
+    if (info.command.find(placeholder) != std::string_view::npos) return "kvctl health";
+  }
   return absl::StrReplaceAll(std::string(info.command), {{"{store}", "{{ $labels.store }}"},
                                                          {"{group}", "{{ $labels.group }}"}});
 }

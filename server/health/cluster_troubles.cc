@@ -111,12 +111,24 @@ bool CanGrow(const ClusterView& view, const Group& group) {
   return false;
 }
 
+// Whether the group needs no replacement for its replica on `store`.
+bool HasSpare(const ClusterView& view, const Group& group, StoreId store) {
+  auto stays = [&](const shardctrler::Replica& r) {
+    const Store* holder = view.state->FindStore(r.store);
+    return r.store != store && holder != nullptr && holder->state == StoreState::kServing &&
+           !view.silent.contains(r.store);
+  };
+  auto staying = std::count_if(group.replicas.begin(), group.replicas.end(), stays);
+  return static_cast<uint64_t>(staying) >=
+         std::max<uint64_t>(view.state->settings()[Setting::kReplicas], 3);
+}
+
 // Replicas that should leave a store and can't.
 size_t StuckOn(const ClusterView& view, StoreId store) {
   size_t stuck = 0;
   for (GroupId id : view.state->group_table().On(store)) {
     const Group& group = *view.state->FindGroup(id);
-    if (!group.operation && !CanGrow(view, group)) ++stuck;
+    if (!group.operation && !CanGrow(view, group) && !HasSpare(view, group, store)) ++stuck;
   }
   return stuck;
 }
@@ -159,6 +171,51 @@ void AddStore(const ClusterView& view, StoreId id, const Store& store, std::vect
   out->push_back(MakeTrouble(TroubleKind::kDrainStuck, {.store = id},
                              absl::StrCat("no store can take ", stuck, " of the replicas of store ",
                                           id.value(), ", which drains")));
+}
+
+bool Trusts(const Authorities& verifier, const Authorities& peer) {
+  return std::any_of(peer.chain.begin(), peer.chain.end(),
+                     [&verifier](uint64_t ca) { return verifier.trusted.contains(ca); });
+}
+
+// Certificates are checked only when a connection opens, so a cluster keeps working with one that
+// the other stores would refuse. Of two stores that don't match, the one that matches fewer stores
+// is reported.
+void AddCertificates(const ClusterView& view, std::vector<Trouble>* out) {
+  // Nearly all stores have the same CAs: compare these sets, not all pairs of stores.
+  struct Alike {
+    const Authorities* authorities = nullptr;
+    std::vector<StoreId> stores;
+    size_t mismatches = 0;  // stores
+  };
+  std::map<std::pair<std::set<uint64_t>, std::set<uint64_t>>, Alike> sets;
+  for (const auto& [id, authorities] : view.authorities) {
+    Alike& alike = sets[{authorities.chain, authorities.trusted}];
+    alike.authorities = &authorities;
+    alike.stores.push_back(id);
+  }
+  auto match = [](const Alike& a, const Alike& b) {
+    return Trusts(*a.authorities, *b.authorities) && Trusts(*b.authorities, *a.authorities);
+  };
+  for (auto& [key, own] : sets) {
+    for (const auto& [other_key, other] : sets)
+      own.mismatches += match(own, other) ? 0 : other.stores.size();
+  }
+  for (const auto& [key, own] : sets) {
+    auto peer = std::find_if(sets.begin(), sets.end(), [&match, &own = own](const auto& other) {
+      return !match(own, other.second) && own.mismatches >= other.second.mismatches;
+    });
+    if (peer == sets.end()) continue;
+    const char* cause = Trusts(*peer->second.authorities, *own.authorities)
+                            ? " has a ca.crt that lacks the CA of store "
+                            : " has a certificate whose CA is not in the ca.crt of store ";
+    for (StoreId id : own.stores) {
+      out->push_back(MakeTrouble(
+          TroubleKind::kCertificateMismatch, {.store = id},
+          absl::StrCat("store ", id.value(), cause, peer->second.stores[0].value(),
+                       ", and can't open a connection to ", own.mismatches, " of the stores")));
+    }
+  }
 }
 
 void AddOperation(const ClusterView& view, OperationId id, const Operation& o,
@@ -218,6 +275,7 @@ std::vector<Trouble> TroublesOf(const ClusterView& view) {
   for (const auto& [id, o] : state.operations()) {
     if (shardctrler::IsOpen(o.phase)) AddOperation(view, id, o, &out);
   }
+  AddCertificates(view, &out);
   if (state.identity().version < view.program_version) {
     out.push_back(
         MakeTrouble(TroubleKind::kUpgradeUnfinished, {},

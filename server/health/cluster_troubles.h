@@ -12,6 +12,12 @@
 
 namespace kvd::health {
 
+// The CAs of a store, as hashes of their public keys.
+struct Authorities {
+  std::set<uint64_t> chain;    // of its own certificate
+  std::set<uint64_t> trusted;  // in its ca.crt
+};
+
 // All pointers outlive the view.
 struct ClusterView {
   const shardctrler::State* state = nullptr;
@@ -27,6 +33,8 @@ struct ClusterView {
   std::map<GroupId, Duration> leaderless;
   // Why open operations do not get on; those without a known reason are left out.
   std::map<OperationId, std::string> obstacles;
+  // Of the stores that report a certificate and are not silent.
+  std::map<StoreId, Authorities> authorities;
   uint64_t now_ms = 0;  // since the Unix epoch, by the clock that operations are dated with
   uint32_t program_version = 0;  // cluster version that the leader's program serves
 };

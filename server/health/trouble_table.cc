@@ -120,6 +120,34 @@ constexpr std::array<TroubleInfo, kTroubleKinds> kTable = {{
      "Anybody who reaches the store's port can read and delete all data. Turn TLS on, or start it "
      "with --insecure.",
      "kvctl cert --help", "1h", ""},
+    {Kind::kCertificateMismatch, "certificate-mismatch", kWarning, Scope::kStore,
+     "The store and its peers do not trust each other's CA. Open connections still work, but new "
+     "ones fail, also those of clients. Put a certificate of the cluster's CA into its --tls-dir, "
+     "or append the new CA to every ca.crt.",
+     "kvctl cert issue --help", "1m", ""},
+    {Kind::kStandingJobFailed, "standing-job-failed", kWarning, Scope::kCluster,
+     "The job's output no longer follows its input. Remove the cause and submit the job again with "
+     "the same output, or acknowledge the failure with kvctl job cancel.",
+     "kvctl job show {name}", "0s", ""},
+    {Kind::kStandingJobBehind, "standing-job-behind", kWarning, Scope::kCluster,
+     "The job's output is out of date, and the stores keep all history since its timestamp.",
+     "kvctl job show {name}", "1m", ""},
+    {Kind::kBackupFailed, "backup-failed", kWarning, Scope::kCluster,
+     "Writes since the last good backup can't be restored. Remove the cause and run the backup "
+     "again, or clear this with kvctl backup status --dismiss.",
+     "kvctl backup status", "5m", ""},
+    {Kind::kBackupStalled, "backup-stalled", kWarning, Scope::kCluster,
+     "The backup hangs, or its process was killed. Stop it and run it again, which resumes it, or "
+     "clear this with kvctl backup status --dismiss.",
+     "kvctl backup status", "1m", ""},
+    {Kind::kBackupOverdue, "backup-overdue", kWarning, Scope::kCluster,
+     "Writes since the last good backup can't be restored. Make a backup. If a directory is no "
+     "longer in use, remove it from the list with kvctl backup status --dismiss.",
+     "kvctl backup status", "1m", ""},
+    {Kind::kPinHoldsHistory, "pin-holds-history", kWarning, Scope::kCluster,
+     "The stores keep every version since the pin, so deletes and overwrites free no disk space. "
+     "Release it with kvctl backup pins --release, or cancel the job that holds it.",
+     "kvctl backup pins", "1m", ""},
 }};
 
 constexpr bool InOrder() {
@@ -171,11 +199,13 @@ Trouble MakeTrouble(TroubleKind kind, const Subject& subject, std::string what) 
   trouble.set_store_id(subject.store.value());
   trouble.set_group_id(subject.group.value());
   trouble.set_shard_id(subject.shard.value());
+  trouble.set_subject(subject.name);
   trouble.set_what(std::move(what));
   trouble.set_meaning(std::string(info.meaning));
   trouble.set_command(absl::StrReplaceAll(
       std::string(info.command), {{"{store}", absl::StrCat(subject.store.value())},
                                   {"{group}", absl::StrCat(subject.group.value())},
+                                  {"{name}", subject.name},
                                   {"{operation}", absl::StrCat(subject.operation.value())}}));
   return trouble;
 }
@@ -184,11 +214,12 @@ std::vector<Trouble> Summarize(const std::vector<Trouble>& troubles) {
   std::set<Key> all;
   for (const Trouble& t : troubles) all.emplace(t.name(), t.group_id(), t.store_id());
   std::vector<Trouble> listed;
-  std::set<std::tuple<std::string, uint64_t, uint64_t, std::string>> seen;
+  std::set<std::tuple<std::string, uint64_t, uint64_t, std::string, std::string>> seen;
   std::map<std::string, size_t> counts;
   for (const Trouble& t : troubles) {
     // Several stores may tell of one group; commands tell operations apart.
-    bool is_new = seen.emplace(t.name(), t.store_id(), t.group_id(), t.command()).second;
+    bool is_new =
+        seen.emplace(t.name(), t.store_id(), t.group_id(), t.command(), t.subject()).second;
     if (!is_new || Follows(t, all)) continue;
     if (++counts[t.name()] <= kListedMax) listed.push_back(t);
   }

@@ -44,8 +44,15 @@ enum class TroubleKind : uint8_t {
   kRightsUnknown,
   kAuditIncomplete,
   kWithoutTls,
+  kCertificateMismatch,
+  kStandingJobFailed,
+  kStandingJobBehind,
+  kBackupFailed,
+  kBackupStalled,
+  kBackupOverdue,
+  kPinHoldsHistory,
 };
-inline constexpr size_t kTroubleKinds = 26;
+inline constexpr size_t kTroubleKinds = 33;
 
 // What a trouble is about. The series of kvd_trouble, and so its alert, have a label for each part.
 enum class Scope : uint8_t {
@@ -64,7 +71,7 @@ struct TroubleInfo {
   Severity severity;
   Scope scope;
   std::string_view meaning;
-  std::string_view command;  // {store}, {group} and {operation} stand for ids
+  std::string_view command;  // {store}, {group}, {operation} and {name} stand for the subject
   std::string_view hold;     // how long it lasts until the alert fires, as Prometheus writes it
   // PromQL of the alert; empty: the trouble is in kvd_trouble.
   std::string_view expression;
@@ -80,6 +87,7 @@ struct Subject {
   GroupId group = {};
   ShardId shard = {};
   OperationId operation = {};
+  std::string name = {};  // a job's number, a pin's name or a backup directory
 };
 
 // `what` is the case, with its figures.

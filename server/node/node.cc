@@ -5,6 +5,7 @@
 #include "raft/runtime/running_loop.h"
 #include "raft/transport/who.h"
 #include "server/node/access/access_role.h"
+#include "server/node/controller/background_role.h"
 #include "server/node/controller/pins.h"
 
 namespace kvd::node {
@@ -65,6 +66,10 @@ Node::Node(Loop* loop, raft::HostSet* host, Groups* groups, StoreCaller* caller,
                                              &local->machine->state(), jobs_.get());
       pins_ = std::make_unique<PinRole>(loop_, local->group.get(), local->pins.get(),
                                         &local->machine->state());
+      background_ = std::make_unique<BackgroundRole>(
+          loop_, local->group.get(),
+          BackgroundRole::Machines{local->background.get(), local->pins.get(),
+                                   &local->jobs->state(), &local->machine->state()});
     } else {
       local->group->SetGranted(granted_);
     }
@@ -74,6 +79,7 @@ Node::Node(Loop* loop, raft::HostSet* host, Groups* groups, StoreCaller* caller,
     importer_->Forget(id);
     if (id == shardctrler::kControllerGroup) {
       access_.reset();
+      background_.reset();
       pins_.reset();
       jobs_.reset();
       desk_.reset();
@@ -102,6 +108,7 @@ void Node::Stop() {
   // What they call back touches what is still here.
   station_.reset();
   access_.reset();
+  background_.reset();
   pins_.reset();
   jobs_.reset();
   importer_.reset();
@@ -133,6 +140,7 @@ void Node::Tick() {
   if (jobs_ != nullptr) jobs_->Tick();
   if (access_ != nullptr) access_->Tick();
   if (pins_ != nullptr) pins_->Tick();
+  if (background_ != nullptr) background_->Tick();
   if (station_ != nullptr) station_->Tick();
   if (loop_->Now() >= next_report_) Report();
   // The controller may be away, or be this store's own idea.
@@ -184,6 +192,7 @@ void Node::Report() {
   FillMembers(request.mutable_report());
   request.mutable_report()->set_wanted_safe_point(WantedSafePoint().value());
   request.mutable_report()->set_issued(issued_->Highest().value());
+  if (on_report) on_report(request.mutable_report());
   KVD_FAULT_POINT(kReportLeaves);
   caller_->ToLeader(shardctrler::kControllerGroup, request, options_.report_interval,
                     [this, request](absl::StatusOr<wire::StoreResponse> answer) {

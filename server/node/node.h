@@ -30,6 +30,7 @@
 namespace kvd::node {
 
 class AccessRole;
+class BackgroundRole;
 class PinRole;
 
 struct NodeOptions {
@@ -91,6 +92,8 @@ class Node {
   const Importer& importer() const { return *importer_; }
   // Null unless there is a replica of the controller's group here.
   JobsRole* jobs() { return jobs_.get(); }
+  // Null unless there is a replica of the controller's group here.
+  const BackgroundRole* background() const { return background_.get(); }
   // Null if this store has no part in jobs.
   const JobStation* station() const { return station_.get(); }
   // A store has said where it is.
@@ -129,6 +132,8 @@ class Node {
   std::function<void(const std::string& why)> on_stranger;
   // Told whenever an answer of the controller's was taken in.
   std::function<void()> on_routing;
+  // Called with each report to the controller before it is sent, to add to it. May be empty.
+  std::function<void(wire::ReportRequest*)> on_report;
   // Told once removed() holds, by whoever knew.
   std::function<void()> on_removed;
 
@@ -224,6 +229,7 @@ class Node {
   std::unique_ptr<JobsRole> jobs_;
   std::unique_ptr<AccessRole> access_;
   std::unique_ptr<PinRole> pins_;
+  std::unique_ptr<BackgroundRole> background_;
   std::unique_ptr<JobStation> station_;
   ClusterIdentity identity_;
   uint32_t marked_version_;

@@ -7,6 +7,7 @@
 #include "proto/fault_point.h"
 #include "raft/runtime/running_loop.h"
 #include "server/node/access/access_role.h"
+#include "server/node/controller/background_role.h"
 #include "server/node/controller/pins.h"
 #include "server/node/node.h"
 #include "server/shard/output_codec.h"
@@ -283,6 +284,7 @@ void Node::TakeReport(const wire::StoreRequest& asked, const StoreDone& done) {
   if (!report.ok()) return done(report.status());
   wire::StoreResponse response;
   *response.mutable_report() = *std::move(report);
+  background_->NoteWanted(Timestamp(request.wanted_safe_point()));
   jobs_->Want(std::min(Timestamp(request.wanted_safe_point()), pins_->Lowest()));
   response.mutable_report()->set_granted_safe_point(jobs_->granted().value());
   issued_->Hear(Timestamp(request.issued()));
@@ -296,6 +298,7 @@ void Node::AskDesk(const wire::StoreRequest& request, const StoreDone& done) {
   if (desk_ == nullptr || !controller_->ready())
     return done(absl::UnavailableError("the controller's new leader is not ready yet"));
   if (request.has_access()) return access_->Handle(request.access(), done);
+  if (request.pin().has_backup()) return background_->HandleBackup(request.pin(), done);
   if (request.has_pin()) return pins_->Handle(request.pin(), done);
   desk_->Handle(request, done);
 }
@@ -305,6 +308,9 @@ void Node::AskJobs(const wire::StoreRequest& request, const StoreDone& done) {
   if (!local.ok()) return done(local.status());
   if (jobs_ == nullptr || !jobs_->ready())
     return done(absl::UnavailableError("the controller's new leader is not ready yet"));
+  jobs::JobId cancelled(request.cancel_job().job_id());
+  if (cancelled && background_->HasFailed(cancelled))
+    return background_->DismissJob(cancelled, done);
   jobs_->Handle(request, done);
 }
 

@@ -91,6 +91,7 @@ void AddBackupCreate(CLI::App* command, const Context& context) {
                    "Go on until interrupted, with a backup every so many seconds")
       ->check(CLI::Range(1, 86'400));
   command->callback([&context, options, every_s] {
+    options->every_s = *every_s;
     if (*every_s != 0)
       options->keep_history_s = std::max(options->keep_history_s, *every_s + backup::kPinSeconds);
     client::AnyStore stores = context.stores();
@@ -184,6 +185,7 @@ void AddBackupCommands(CLI::App& app, Context& context) {
   prune->callback([&context, directory, keep] { PruneBackups(context, *directory, *keep); });
   AddBackupPins(group->add_subcommand("pins", "Show the history that stores keep for backups"),
                 context);
+  AddBackupStatusCommand(group, context);
 }
 
 }  // namespace kvd::kvctl

@@ -35,6 +35,9 @@ void PrintBundle(const Context& context) {
     PrintPart("operations", stores.Call(&Controller::ListOperations, operations));
     PrintPart("settings", stores.Call(&Controller::ListSettings, {}));
     PrintPart("pins", stores.Call(&Controller::Pin, {}));
+    v1::PinRequest backups;
+    backups.mutable_backup();
+    PrintPart("backups", stores.Call(&Controller::Pin, backups));
   }
   std::cout << "}\n";
 }

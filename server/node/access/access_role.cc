@@ -20,6 +20,10 @@ wire::StoreResponse Wrapped(const wire::AccessResponse& answer) {
 
 }  // namespace
 
+std::string LostPermissionReason(const std::string& user) {
+  return absl::StrCat("user ", user, " has lost a right that the job needs");
+}
+
 void AccessRole::Tick() {
   log_.Tick();
   if (!group_->ready() || !machine_->record().rules().enabled() || loop_->Now() < next_job_check_)
@@ -124,8 +128,7 @@ void AccessRole::CancelJobsWithoutRights() {
     if (user != nullptr && user->Check(acl::NeedOf(spec)).ok()) continue;
     wire::StoreRequest cancel;
     cancel.mutable_cancel_job()->set_job_id(id.value());
-    cancel.mutable_cancel_job()->set_reason(
-        absl::StrCat("user ", spec.submitter(), " has lost a right that the job needs"));
+    cancel.mutable_cancel_job()->set_reason(LostPermissionReason(spec.submitter()));
     jobs_->Handle(cancel, [](const auto&) {});
   }
 }

@@ -14,6 +14,9 @@
 
 namespace kvd::node {
 
+// The reason with which a job is cancelled when its submitter no longer has a permission it needs.
+std::string LostPermissionReason(const std::string& user);
+
 class AccessRole {
  public:
   // All given outlive it.

@@ -45,6 +45,14 @@ health::ClusterView HealthOf(const ControllerRole& role) {
     view.silent.emplace(id, role.SilenceOf(id));
     if (!WasHeard(role, id)) view.unheard.insert(id);
   }
+  for (const auto& [id, store] : role.state().stores()) {
+    const internal::v1::Authorities* cas = role.AuthoritiesOf(id);
+    if (cas == nullptr || store.state == shardctrler::StoreState::kGone || view.silent.contains(id))
+      continue;
+    health::Authorities& authorities = view.authorities[id];
+    authorities.chain.insert(cas->chain().begin(), cas->chain().end());
+    authorities.trusted.insert(cas->trusted().begin(), cas->trusted().end());
+  }
   for (const auto& [id, o] : role.state().operations()) {
     if (!shardctrler::IsOpen(o.phase)) continue;
     std::string obstacle = role.Trouble(id);

@@ -147,6 +147,7 @@ absl::StatusOr<wire::ReportResponse> ControllerRole::Report(const wire::ReportRe
   heard.at = loop_->Now();
   heard.serves = std::max(report.version(), kFirstClusterVersion);
   heard.marked = std::max(report.noted_version(), kFirstClusterVersion);
+  heard.authorities = report.authorities();
   bool taken = Take(report, &heard);
   FindOrphans(id, &out);
   Transfers(id, &out);

@@ -80,6 +80,12 @@ Duration ControllerRole::SilenceOf(StoreId store) const {
   return loop_->Now() - (it == heard_.end() ? led_since_ : it->second.at);
 }
 
+const wire::Authorities* ControllerRole::AuthoritiesOf(StoreId store) const {
+  auto it = heard_.find(store);
+  if (it == heard_.end() || it->second.authorities.chain().empty()) return nullptr;
+  return &it->second.authorities;
+}
+
 // What was asked for and is not in the state yet would be asked for again.
 void ControllerRole::Begin() {
   auto began = loop_->Now();

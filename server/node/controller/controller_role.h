@@ -54,6 +54,8 @@ class ControllerRole {
   Duration SilenceOf(StoreId store) const;
   // Whether the store has reported to this leader.
   bool HasHeardOf(StoreId store) const { return heard_.contains(store); }
+  // The CAs in the store's last report. Null if it had none.
+  const internal::v1::Authorities* AuthoritiesOf(StoreId store) const;
   // By which operators' commands come to the log. Requires: ready().
   OperatorGate& gate() {
     // Who was heard of counts since this replica leads.
@@ -104,6 +106,7 @@ class ControllerRole {
     uint32_t serves = kFirstClusterVersion;  // the store's program, at most
     uint32_t marked = kFirstClusterVersion;  // the store's data directory
     std::vector<internal::v1::ReportRequest::Held> held;
+    internal::v1::Authorities authorities;
     Timestamp checked;  // for orphans, with what was known up to here
   };
 

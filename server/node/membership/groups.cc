@@ -6,6 +6,7 @@
 #include "raft/runtime/loop_worker.h"
 #include "raft/runtime/running_loop.h"
 #include "server/access/access_machine.h"
+#include "server/node/controller/background_machine.h"
 #include "server/node/controller/pins.h"
 #include "server/storage/mvcc_key.h"
 
@@ -27,6 +28,9 @@ absl::StatusOr<LocalGroup> OpenOne(storage::Engine* engine, shard::DataGroupOpti
                         local.access.get());
     local.pins = std::make_shared<PinMachine>(local.jobs.get());
     local.machines->Add(PinMachine::kByte, {&PinMachine::kByte, 1}, local.pins.get());
+    local.background = std::make_shared<BackgroundMachine>(local.jobs.get());
+    local.machines->Add(BackgroundMachine::kByte, {&BackgroundMachine::kByte, 1},
+                        local.background.get());
     options.machine = local.machines.get();
   }
   auto opened = shard::DataGroup::Open(engine, id, options);

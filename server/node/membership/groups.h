@@ -20,6 +20,7 @@ class AccessMachine;
 
 namespace kvd::node {
 
+class BackgroundMachine;
 class PinMachine;
 
 // A replica here.
@@ -29,6 +30,7 @@ struct LocalGroup {
   std::unique_ptr<jobs::JobsMachine> jobs;
   std::shared_ptr<acl::AccessMachine> access;
   std::shared_ptr<PinMachine> pins;
+  std::shared_ptr<BackgroundMachine> background;
   std::unique_ptr<storage::MachineSet> machines;  // all of these
   std::unique_ptr<shard::DataGroup> group;
   std::unique_ptr<ReplicaChange> change;

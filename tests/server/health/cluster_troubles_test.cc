@@ -3,6 +3,7 @@
 #include "server/health/cluster_troubles.h"
 
 #include "gmock/gmock.h"
+#include "server/health/background_troubles.h"
 #include "tests/shardctrler/obedient_cluster.h"
 
 namespace kvd::health {
@@ -106,6 +107,66 @@ TEST_F(ClusterTroubles, ADownStoreIsReplacedOnlyWhereThereIsRoom) {
   EXPECT_THAT(Names(), ElementsAre("store-down")) << "the fourth store can take its replicas";
   for (uint64_t n = 1; n <= 4; ++n) Report(n, /*disk_low=*/true);
   EXPECT_THAT(Names(), testing::Contains("no-room-to-repair"));
+}
+
+TEST_F(ClusterTroubles, ADrainIsNotStuckOnAGroupWithASpareReplica) {
+  Grow(5);
+  ASSERT_EQ(state().FindGroup(shardctrler::kControllerGroup)->replicas.size(), 5u);
+  Do(StateCommand(1, StoreState::kDraining));
+  EXPECT_THAT(Names(), IsEmpty());
+}
+
+TEST_F(ClusterTroubles, TheStoreWhoseCaDiffersFromMostIsNamed) {
+  Grow(3);
+  health_.authorities[StoreId(1)] = health_.authorities[StoreId(3)] = {{7}, {7, 8}};
+  health_.authorities[StoreId(2)] = {{8}, {7, 8}};
+  EXPECT_THAT(Names(), IsEmpty()) << "a step of a CA's replacement";
+  health_.authorities[StoreId(2)] = {{8}, {8}};
+  auto troubles = TroublesOf(health_);
+  ASSERT_EQ(troubles.size(), 1u);
+  EXPECT_THAT(troubles[0].what(), HasSubstr("store 2 has a ca.crt that lacks the CA of store 1"));
+  health_.authorities.erase(StoreId(3));
+  EXPECT_THAT(Names(), ElementsAre("certificate-mismatch", "certificate-mismatch"));
+}
+
+TEST_F(ClusterTroubles, AYoungPinIsReportedOnlyIfItKeepsHistoryOnAFullDisk) {
+  Grow(3);
+  BackgroundView view;
+  view.now = TimestampFromMillis(4'000'000);
+  view.pins = {{"nightly", TimestampFromMillis(1'000'000), /*blocks=*/true},
+               {"recent", TimestampFromMillis(3'999'000), /*blocks=*/false}};
+  EXPECT_THAT(TroublesOf(view, health_), IsEmpty());
+  Report(2, /*disk_low=*/true);
+  auto troubles = TroublesOf(view, health_);
+  ASSERT_EQ(troubles.size(), 1u);
+  EXPECT_EQ(troubles[0].what(),
+            "pin \"nightly\" keeps 3000 s of history, and store 2 has only 5 MiB free");
+}
+
+TEST_F(ClusterTroubles, AStandingJobIsBehindAfterSeveralOfItsRunsAndTheStallTime) {
+  BackgroundView view;
+  view.now = TimestampFromMillis(2'000'000);
+  view.standing_jobs = {{4, TimestampFromMillis(1'000'000), /*took_ms=*/300'000},
+                        {5, TimestampFromMillis(1'000'000), /*took_ms=*/2'000}};
+  auto troubles = TroublesOf(view, health_);
+  ASSERT_EQ(troubles.size(), 1u);
+  EXPECT_EQ(troubles[0].name(), "standing-job-behind");
+  EXPECT_EQ(troubles[0].command(), "kvctl job show 5");
+}
+
+TEST_F(ClusterTroubles, APeriodicBackupThatHasStoppedIsOverdue) {
+  BackgroundView view;
+  v1::BackupList::Directory* directory = view.backups.add_directories();
+  directory->mutable_report()->set_state(v1::BackupReport::COMPLETED);
+  directory->set_reported(TimestampFromMillis(1'000'000).value());
+  view.now = TimestampFromMillis(2'000'000);
+  EXPECT_THAT(TroublesOf(view, health_), IsEmpty()) << "a single backup is never due again";
+  directory->mutable_report()->set_interval_s(401);
+  EXPECT_THAT(TroublesOf(view, health_), IsEmpty());
+  directory->mutable_report()->set_interval_s(400);
+  auto troubles = TroublesOf(view, health_);
+  ASSERT_EQ(troubles.size(), 1u);
+  EXPECT_EQ(troubles[0].name(), "backup-overdue");
 }
 
 TEST_F(ClusterTroubles, ADiskThatIsLow) {

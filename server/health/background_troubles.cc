@@ -1,0 +1,124 @@
+#include "server/health/background_troubles.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "proto/bytes.h"
+
+namespace kvd::health {
+namespace {
+
+using BackupDirectory = v1::BackupList::Directory;
+
+uint64_t SecondsSince(Timestamp then, Timestamp now) {
+  return (MillisOf(now) - std::min(MillisOf(now), MillisOf(then))) / 1000;
+}
+
+std::string LastGoodText(uint64_t timestamp, Timestamp now) {
+  if (timestamp == 0) return "no backup has completed";
+  return absl::StrCat("the last good backup is ", SecondsSince(Timestamp(timestamp), now),
+                      " s old");
+}
+
+void AddBackup(const BackupDirectory& backup, Timestamp now, uint64_t stall_s,
+               std::vector<Trouble>* out) {
+  const v1::BackupReport& report = backup.report();
+  auto add = [&](TroubleKind kind, const std::string& what) {
+    out->push_back(MakeTrouble(kind, {.name = report.directory()},
+                               absl::StrCat("the backup to ", report.directory(), " ", what, "; ",
+                                            LastGoodText(backup.last_good(), now), " there")));
+  };
+  bool running = report.state() == v1::BackupReport::RUNNING;
+  uint64_t silent_s = SecondsSince(Timestamp(backup.reported()), now);
+  if (running && silent_s >= stall_s) {
+    add(TroubleKind::kBackupStalled,
+        absl::StrCat("has made no progress for ", silent_s, " s, after ", report.rows(), " rows"));
+  } else if (!backup.error().empty()) {
+    add(TroubleKind::kBackupFailed, "has failed: " + backup.error());
+  } else if (!running && report.interval_s() != 0 && silent_s >= report.interval_s() + stall_s) {
+    add(TroubleKind::kBackupOverdue, absl::StrCat("is due every ", report.interval_s(),
+                                                  " s, and has not run for ", silent_s, " s"));
+  }
+}
+
+void AddBackupAge(const BackgroundView& view, uint64_t age_max_s, std::vector<Trouble>* out) {
+  uint64_t last = view.backups.last_good().timestamp();
+  if (age_max_s == 0 || SecondsSince(Timestamp(last), view.now) < age_max_s) return;
+  out->push_back(MakeTrouble(
+      TroubleKind::kBackupOverdue, {},
+      absl::StrCat(LastGoodText(last, view.now), ", and backup-age-max-s is ", age_max_s)));
+}
+
+void AddJobs(const BackgroundView& view, uint64_t stall_s, std::vector<Trouble>* out) {
+  for (const BackgroundView::FailedJob& job : view.failed_jobs) {
+    out->push_back(MakeTrouble(TroubleKind::kStandingJobFailed, {.name = absl::StrCat(job.id)},
+                               absl::StrCat("standing job ", job.id, " no longer updates ",
+                                            Printable(job.prefix), ": ", job.reason)));
+  }
+  for (const BackgroundView::StandingJob& job : view.standing_jobs) {
+    // If the input keeps changing, the output of a healthy job is up to two runs old.
+    uint64_t age_s = SecondsSince(job.current, view.now);
+    if (age_s < stall_s + 4 * job.took_ms / 1000) continue;
+    out->push_back(MakeTrouble(TroubleKind::kStandingJobBehind, {.name = absl::StrCat(job.id)},
+                               absl::StrCat("the output of standing job ", job.id, " is ", age_s,
+                                            " s old, and its last run took ", job.took_ms, " ms")));
+  }
+}
+
+// Describes a store whose data has used up four fifths of the space that is available to it. Empty
+// if there is none.
+std::string NearlyFullStore(const ClusterView& cluster) {
+  for (const auto& [id, store] : cluster.state->stores()) {
+    const shardctrler::StoreReport* report = cluster.load->Find(id);
+    if (report == nullptr || report->disk_size == 0) continue;
+    uint64_t bytes = 0;
+    for (GroupId group : cluster.state->group_table().On(id))
+      bytes += cluster.load->Of(group).bytes;
+    if (!report->disk_low && report->disk_free >= bytes / 4) continue;
+    return absl::StrCat("store ", id.value(), " has only ", report->disk_free >> 20, " MiB free");
+  }
+  return "";
+}
+
+void AddPins(const BackgroundView& view, const ClusterView& cluster, std::vector<Trouble>* out) {
+  if (view.pins.empty()) return;
+  uint64_t age_max_s = cluster.state->settings()[shardctrler::Setting::kPinAgeSecondsMax];
+  std::string full = NearlyFullStore(cluster);
+  for (const BackgroundView::Pin& pin : view.pins) {
+    uint64_t age_s = SecondsSince(pin.from, view.now);
+    if (!pin.blocks || (age_s < age_max_s && full.empty())) continue;
+    out->push_back(MakeTrouble(
+        TroubleKind::kPinHoldsHistory, {.name = pin.name},
+        absl::StrCat("pin ", Printable(pin.name), " keeps ", age_s, " s of history, and ",
+                     full.empty() ? absl::StrCat("pin-age-max-s is ", age_max_s) : full)));
+  }
+}
+
+}  // namespace
+
+std::vector<Trouble> TroublesOf(const BackgroundView& view, const ClusterView& cluster) {
+  const shardctrler::Settings& settings = cluster.state->settings();
+  uint64_t stall_s = settings[shardctrler::Setting::kBackgroundStallSeconds];
+  std::vector<Trouble> out;
+  AddJobs(view, stall_s, &out);
+  for (const BackupDirectory& backup : view.backups.directories())
+    AddBackup(backup, view.now, stall_s, &out);
+  AddBackupAge(view, settings[shardctrler::Setting::kBackupAgeSecondsMax], &out);
+  AddPins(view, cluster, &out);
+  return out;
+}
+
+void FillAges(const BackgroundView& view, v1::ListTroublesResponse* out) {
+  if (view.backups.has_last_good()) {
+    const v1::BackupReport& last = view.backups.last_good();
+    out->mutable_last_backup()->set_name(last.directory());
+    out->mutable_last_backup()->set_seconds(SecondsSince(Timestamp(last.timestamp()), view.now));
+  }
+  auto oldest = std::min_element(view.pins.begin(), view.pins.end(),
+                                 [](const auto& a, const auto& b) { return a.from < b.from; });
+  if (oldest == view.pins.end()) return;
+  out->mutable_oldest_pin()->set_name(oldest->name);
+  out->mutable_oldest_pin()->set_seconds(SecondsSince(oldest->from, view.now));
+}
+
+}  // namespace kvd::health

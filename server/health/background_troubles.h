@@ -1,0 +1,46 @@
+// Health problems of background work: backups, standing jobs, and the history that they pin. Pure.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "kvd/v1/controller.pb.h"
+#include "proto/timestamp.h"
+#include "server/health/cluster_troubles.h"
+
+namespace kvd::health {
+
+// Background work, as the controller's leader knows it.
+struct BackgroundView {
+  struct FailedJob {
+    uint64_t id = 0;
+    std::string prefix;  // of its output
+    std::string reason;
+  };
+  // One that has published an output and has not ended.
+  struct StandingJob {
+    uint64_t id = 0;
+    Timestamp current;     // the output is that of the input at this timestamp
+    uint64_t took_ms = 0;  // duration of the last run
+  };
+  struct Pin {
+    std::string name;  // "job N" if a job holds it
+    Timestamp from;
+    bool blocks = false;  // a group would discard this history if it were not pinned
+  };
+
+  Timestamp now;  // by the controller's clock
+  v1::BackupList backups;
+  std::vector<FailedJob> failed_jobs;
+  std::vector<StandingJob> standing_jobs;
+  std::vector<Pin> pins;
+};
+
+// `cluster` has the settings and the stores' disks.
+std::vector<Trouble> TroublesOf(const BackgroundView& view, const ClusterView& cluster);
+
+// Sets last_backup and oldest_pin, if there is a backup or a pin.
+void FillAges(const BackgroundView& view, v1::ListTroublesResponse* out);
+
+}  // namespace kvd::health
