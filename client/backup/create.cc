@@ -90,7 +90,7 @@ class Creation {
         return absl::DataLossError(
             absl::StrCat("it follows the backup ", link.manifest.after(), ", which is missing"));
     }
-    return VerifyRows(link);
+    return options_.checker->CheckRows(link);
   }
 
   absl::Status Resume(Link* link) {

@@ -102,7 +102,7 @@ absl::Status ReadFramesWith(std::string_view wanted, const Link& link,
   return absl::DataLossError(DataPath(link) + " does not match the checksum in its manifest");
 }
 
-absl::Status CheckFileChecksum(const Link& link) {
+absl::Status CheckFileChecksum(const Link& link, std::atomic<uint64_t>* chunks) {
   std::ifstream in(DataPath(link), std::ios::binary);
   if (!in) return absl::DataLossError(FileError(DataPath(link)).message());
   std::string chunk;
@@ -113,6 +113,7 @@ absl::Status CheckFileChecksum(const Link& link) {
       return absl::DataLossError(absl::StrCat(DataPath(link), " is shorter than the ",
                                               link.manifest.bytes(), " bytes in its manifest"));
     crc = Crc32c(chunk, crc);
+    ++*chunks;
   }
   if (crc == link.manifest.crc32c()) return absl::OkStatus();
   return absl::DataLossError(DataPath(link) + " does not match the checksum in its manifest");
@@ -190,6 +191,13 @@ absl::Status VerifyRows(const Link& link) {
   return ReadRows(link, [](Row&) { return absl::OkStatus(); });
 }
 
+absl::Status DataChecker::CheckRows(const Link& link) {
+  return ReadRows(link, [this](Row&) {
+    ++progress_;
+    return absl::OkStatus();
+  });
+}
+
 absl::Status DataChecker::Check(const std::vector<Link>& chain) {
   auto earlier = std::exchange(passed_, {});
   for (const Link& link : chain) {
@@ -197,7 +205,7 @@ absl::Status DataChecker::Check(const std::vector<Link>& chain) {
     auto modified = std::filesystem::last_write_time(DataPath(link), error);
     auto known = earlier.find(link.path);
     if (error || known == earlier.end() || known->second != modified) {
-      absl::Status intact = CheckFileChecksum(link);
+      absl::Status intact = CheckFileChecksum(link, &progress_);
       if (!intact.ok()) return intact;
     }
     passed_[link.path] = modified;

@@ -4,6 +4,7 @@
 //   frame = size (4 B) crc32c (4 B) BackupRows, compressed by zstd (size B)
 #pragma once
 
+#include <atomic>
 #include <filesystem>
 #include <functional>
 #include <map>
@@ -62,8 +63,13 @@ class DataChecker {
  public:
   // DATA_LOSS if a file of the chain is missing, truncated or corrupt.
   absl::Status Check(const std::vector<Link>& chain);
+  // As VerifyRows.
+  absl::Status CheckRows(const Link& link);
+  // Rises while a check makes progress. Thread-safe.
+  uint64_t progress() const { return progress_; }
 
  private:
+  std::atomic<uint64_t> progress_ = 0;
   std::map<std::string, std::filesystem::file_time_type> passed_;  // modification time by path
 };
 

@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <random>
 #include <thread>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "kvd/v1/controller.grpc.pb.h"
@@ -27,7 +28,8 @@ std::string ReportText(const std::string& bytes) {
 // controller. Nothing is sent without progress: that is how the cluster detects a hang.
 class Reporter {
  public:
-  Reporter(client::AnyStore* stores, const CreateOptions& options) : stores_(stores) {
+  Reporter(client::AnyStore* stores, const CreateOptions& options)
+      : stores_(stores), checker_(options.checker.get()) {
     constexpr uint64_t kIntervalSecondsMax = uint64_t{31} * 24 * 3600;
     std::random_device random;
     base_.set_directory(ReportedName(options.directory));
@@ -83,13 +85,16 @@ class Reporter {
   void SendProgress() {
     v1::BackupReport report = base_;
     report.set_state(v1::BackupReport::RUNNING);
+    uint64_t checked = checker_->progress();
     for (bool due = true;;) {
       bool delivered = !due || Send(report, ShortDeadline()).ok();
       MutexLock lock(&mutex_);
       for (auto next = Clock::now() + kReportInterval; !stopped_ && Clock::now() < next;)
         changed_.WaitFor(&mutex_, next - Clock::now());
       if (stopped_) return;
-      due = unsent_ || !delivered;
+      // Checking the earlier backups of a large chain takes long, and saves no row.
+      uint64_t before = std::exchange(checked, checker_->progress());
+      due = unsent_ || !delivered || checked != before;
       unsent_ = false;
       report.set_rows(rows_);
     }
@@ -109,6 +114,7 @@ class Reporter {
   }
 
   client::AnyStore* const stores_;
+  const DataChecker* const checker_;
   v1::BackupReport base_;  // the fields that all reports share; constant once the thread runs
   Mutex mutex_;
   ConditionVariable changed_;
