@@ -6,8 +6,9 @@
 //   a lease that has ended = mark 'e' id      -> nothing, for a minute: no copy of the request that
 //                                                granted it may begin it again
 //
-// A key and its record are written at one instant. So a key whose version is another one than its
-// record's has been written again, without the lease or with another one.
+// A key and its record are put atomically, so they have the same version. A modified value keeps
+// the timestamp of its put (storage::Version::put_at). If that differs from the record's version,
+// the key was put again, without the lease or with another one.
 #pragma once
 
 #include <cstdint>

@@ -13,8 +13,10 @@ kvd_library(kvd_shard
   SRCS shard/change_log.cc shard/command.cc shard/data_group.cc shard/data_group_apply.cc shard/data_group_clock.cc shard/data_group_duty.cc shard/data_group_etcd.cc shard/data_group_expiring.cc shard/data_group_machine.cc shard/data_group_outputs.cc
        shard/data_group_read.cc shard/data_group_shards.cc shard/data_group_snapshot.cc shard/data_group_transactions.cc shard/executor.cc shard/executor_etcd.cc shard/executor_transaction.cc shard/expirer.cc shard/expiring_clock.cc shard/shard_export.cc shard/shard_load.cc shard/group_meta.cc
        shard/disk_watch.cc shard/output_codec.cc shard/output_steps.cc shard/output_table.cc shard/rebuilder.cc shard/shard_codec.cc shard/shard_steps.cc shard/shard_table.cc shard/snapshot_installation.cc shard/snapshot_pairs.cc shard/state_hash.cc shard/transaction_codec.cc shard/transaction_table.cc shard/verifier.cc
+       shard/data_group_ranges.cc shard/executor_delete_range.cc shard/range_changes.cc
   HDRS shard/applied_times.h shard/boxed.h shard/change_log.h shard/cluster_clock.h shard/command.h shard/command_proposal.h shard/data_group.h shard/disk_watch.h shard/executor.h shard/expirer.h shard/expiring_clock.h shard/group_clock.h
        shard/group_meta.h shard/output_codec.h shard/output_table.h shard/rebuilder.h shard/recent_writes.h shard/shard_export.h shard/shard_load.h shard/shard_codec.h shard/shard_table.h shard/snapshot_installation.h shard/snapshot_pairs.h shard/state_hash.h shard/touched_keys.h shard/transaction_codec.h shard/transaction_step.h shard/transaction_table.h shard/verifier.h shard/write_outcome.h shard/writer_table.h
+       shard/range_changes.h shard/version_lifetime.h
   DEPS kvd_raft kvd_storage kvd_etcd_state absl::flat_hash_map absl::time)
 
 find_library(KVD_RE2 re2 REQUIRED)

@@ -109,6 +109,9 @@ class Restoration {
     options_.progress(++rows_, bytes_ += bytes);
     if (tables_.Handles(row.key())) return absl::OkStatus();
     leased_.erase(row.key());
+    // A lease's record has the version of the put, whatever modifications followed.
+    if (row.version().put_version() != 0)
+      row.mutable_version()->set_version(row.version().put_version());
     if (!attached_.empty() && attached_.contains({row.key(), row.version().version()})) {
       leased_[row.key()] = row.version();
       row.set_deleted(true);

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "proto/budget.h"
 #include "proto/check.h"
 #include "proto/request_id.h"
 #include "server/daemon/ending.h"
@@ -55,7 +56,11 @@ shard::DataGroupOptions GroupOptionsOf(const ServerOptions& options, Worker* sna
                                        Worker* snapshot_installer) {
   shard::DataGroupOptions group;
   group.retention = std::chrono::seconds(options.retention_s);
-  group.row_cache_bytes = options.row_cache_mb << 20;
+  // These counts are the leader's, and travel in its log entries.
+  group.expired_keys_max = Budget(group.expired_keys_max, 4);
+  group.resolved_rows_max = Budget(group.resolved_rows_max, 16);
+  group.resolved_keys_max = Budget(group.resolved_keys_max, 64);
+  group.row_cache_bytes = options.row_cache_mb << Budget(20, 10);
   // A few large values must not push out everything else.
   group.row_cache_row_bytes_max = group.row_cache_bytes / 64;
   group.read_mode =

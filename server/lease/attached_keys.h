@@ -20,7 +20,8 @@ struct AttachedKeys {
     uint64_t lease = 0;
     std::string key;
     uint64_t version = 0;   // that was written with the lease
-    bool attached = false;  // that version is still the key's
+    bool attached = false;  // that version is still the key's last put
+    bool modified = false;  // the value was modified since that put
   };
   std::vector<Key> keys;
   uint64_t read_at = 0;  // their records: a timestamp

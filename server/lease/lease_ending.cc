@@ -57,7 +57,12 @@ void LeaseEnding::Delete(const AttachedKeys& attached) {
     if (!key.attached) continue;
     v1::Condition* same = batch->add_conditions();
     same->set_key(key.key);
-    same->set_version_equals(key.version);
+    // Further modifications must not postpone the end of the lease.
+    if (key.modified) {
+      same->set_put_version_equals(key.version);
+    } else {
+      same->set_version_equals(key.version);
+    }
     AddDelete(key.key, batch);
   }
   KVD_FAULT_POINT(kLeaseEnds);

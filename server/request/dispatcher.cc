@@ -259,6 +259,11 @@ void Dispatcher::ExecuteWrite(const RequestPtr& request, const Route& route) {
   std::function<void()> end_turns = EndOfTurns(request->item);
   auto command = ToCommand(&request->item);
   if (!command.ok()) return Refuse(request->item, route, command.status(), request->done);
+  // The steps of a write over several groups follow their coordinator's choice.
+  if (command->kind == shard::CommandKind::kWrite && !route.here->KeepsLifetimes()) {
+    absl::Status known = WithoutLifetimes(&*command);
+    if (!known.ok()) return Refuse(request->item, route, known, request->done);
+  }
   if (command->kind == shard::CommandKind::kTransaction &&
       command->transaction->kind == shard::TransactionStepKind::kSettle &&
       transactions_->Coordinates(command->transaction->run)) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "proto/budget.h"
 #include "proto/limits.h"
 #include "raft/runtime/attempt.h"
 #include "server/request/etcd_lease_note.h"
@@ -11,9 +12,10 @@ namespace kvd::service {
 namespace {
 
 // A count sends no bytes, so a page is bounded in rows too.
-constexpr uint64_t kPageRowsMax = 10'000;
-// Dead versions cost time as well.
-constexpr uint64_t kExaminedMax = 50'000;
+uint64_t PageRowsMax() { return Budget<uint64_t>(10'000, 32); }
+// Dead versions cost time as well, and large ones more: a page reads about 12 MiB at most.
+uint64_t ExaminedMax() { return Budget<uint64_t>(50'000, 128); }
+constexpr uint64_t kExaminedUnitBytes = 256;
 // By default gRPC clients refuse messages above 4 MiB. A page takes less than 4 KiB beside its
 // rows, and a row less than kRowBytes beside its key and value.
 constexpr size_t kUsualMessageBytesMax = (4 << 20) - (4 << 10);
@@ -94,6 +96,7 @@ class PageFiller {
     options.range = std::move(part);
     options.at = source_.at;
     options.reverse = request_.reverse();
+    options.examined_unit_bytes = kExaminedUnitBytes;
     auto take = [this](const std::string& key, Timestamp timestamp, const storage::Version& v) {
       return Take(key, timestamp, v);
     };
@@ -104,7 +107,7 @@ class PageFiller {
     if (request_.reverse()) step = step / 10 + 1;
     std::string& next = request_.reverse() ? options.range.end : options.range.start;
     while (true) {
-      options.examined_max = steps ? std::min(step, kExaminedMax - examined_) : kExaminedMax;
+      options.examined_max = steps ? std::min(step, ExaminedMax() - examined_) : ExaminedMax();
       uint64_t rows = rows_;
       auto scanned = source_.reader.Scan(options, take);
       if (!scanned.ok()) return scanned.status();
@@ -118,7 +121,7 @@ class PageFiller {
         if (rows == rows_) barren_.NoteCost();
         next = StartAt(**scanned);
       }
-      if (examined_ >= kExaminedMax) {
+      if (examined_ >= ExaminedMax()) {
         barren_.End(&next);
         Resume(next);
         return absl::OkStatus();
@@ -135,7 +138,7 @@ class PageFiller {
     bool fits =
         rows_ == 0 || request_.count_only() || message_bytes_ + row_bytes <= kUsualMessageBytesMax;
     if (!fits || bytes_ >= page_bytes_ || examined_bytes_ >= kScanPageBytesMax ||
-        rows_ == kPageRowsMax) {
+        rows_ == PageRowsMax()) {
       Resume(StartAt(key));
       return false;
     }

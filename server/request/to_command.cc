@@ -1,9 +1,12 @@
 // Writes: from the request to the command that goes into the group's log, and from the command's
 // result to the response.
+#include <set>
+
 #include "absl/strings/str_cat.h"
 #include "proto/bytes.h"
 #include "proto/crc32c.h"
 #include "proto/error.h"
+#include "proto/lease_records.h"
 #include "server/request/translate.h"
 
 namespace kvd::service {
@@ -42,6 +45,7 @@ absl::Status TakePut(Put* put, std::string* key, Operation* op) {
 template <class Append>
 absl::Status TakeAppend(Append* append, std::string* key, Operation* op) {
   op->type = Operation::Type::kAppend;
+  op->keeps_lifetime = true;
   op->key = std::move(*key);
   op->value = std::move(*append->mutable_suffix());
   if (HasChecksum(*append) && append->crc32c() != ValueChecksum(op->key, op->value)) {
@@ -57,6 +61,7 @@ void TakeDelete(std::string* key, Operation* op) {
 
 void TakeIncrement(int64_t delta, std::string* key, Operation* op) {
   op->type = Operation::Type::kIncrement;
+  op->keeps_lifetime = true;
   op->key = std::move(*key);
   op->delta = delta;
 }
@@ -74,6 +79,10 @@ absl::Status TakeConditions(google::protobuf::RepeatedPtrField<v1::Condition>* f
       case v1::Condition::kVersionEquals:
         out.test = shard::Condition::Test::kVersionEquals;
         out.version = Timestamp(in.version_equals());
+        break;
+      case v1::Condition::kPutVersionEquals:
+        out.test = shard::Condition::Test::kPutVersionEquals;
+        out.version = Timestamp(in.put_version_equals());
         break;
       case v1::Condition::kAbsent:
         out.test = in.absent() ? shard::Condition::Test::kAbsent : shard::Condition::Test::kPresent;
@@ -99,6 +108,7 @@ absl::Status TakeOperations(google::protobuf::RepeatedPtrField<v1::BatchOperatio
     switch (in.operation_case()) {
       case v1::BatchOperation::kPut:
         status = TakePut(in.mutable_put(), in.mutable_key(), out);
+        out->keeps_lifetime = in.put().keep_lifetime();
         break;
       case v1::BatchOperation::kAppend:
         status = TakeAppend(in.mutable_append(), in.mutable_key(), out);
@@ -112,6 +122,26 @@ absl::Status TakeOperations(google::protobuf::RepeatedPtrField<v1::BatchOperatio
             absl::StrCat("operations: no operation given for key ", Printable(in.key())));
     }
     if (!status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+// Marks the puts for which lease::Attach has added a record.
+absl::Status MarkLeased(std::vector<Operation>* operations) {
+  std::set<std::string> attached;
+  for (const Operation& op : *operations) {
+    if (op.type != Operation::Type::kPut || !IsOwnKey(op.key)) continue;
+    auto record = lease::ParseRecordKey(op.key);
+    if (record) attached.insert(std::move(record->key));
+  }
+  for (Operation& op : *operations) {
+    if (op.type != Operation::Type::kPut) continue;
+    op.leased = attached.contains(op.key);
+    if (op.keeps_lifetime && (op.leased || op.ttl_ms != 0)) {
+      return absl::InvalidArgumentError(absl::StrCat("keep_lifetime: the put of key ",
+                                                     Printable(op.key), " also sets ",
+                                                     op.leased ? "lease_id" : "ttl_ms"));
+    }
   }
   return absl::OkStatus();
 }
@@ -150,6 +180,8 @@ absl::Status FillCommand(v1::BatchRequest* batch, Command* c) {
   absl::Status status = TakeConditions(batch->mutable_conditions(), &c->conditions);
   if (status.ok()) status = TakeOperations(batch->mutable_operations(), &c->operations);
   if (status.ok()) status = TakeOperations(batch->mutable_otherwise(), &c->otherwise);
+  if (status.ok()) status = MarkLeased(&c->operations);
+  if (status.ok()) status = MarkLeased(&c->otherwise);
   return status;
 }
 
@@ -237,6 +269,18 @@ absl::StatusOr<Command> ToCommand(RequestItem* item) {
   status = shard::Validate(command);
   if (!status.ok()) return status;
   return command;
+}
+
+absl::Status WithoutLifetimes(Command* command) {
+  for (const shard::Condition& condition : command->conditions) {
+    if (condition.test != shard::Condition::Test::kPutVersionEquals) continue;
+    return absl::FailedPreconditionError(
+        "conditions.put_version_equals needs cluster version 8: finish the upgrade");
+  }
+  for (auto* operations : {&command->operations, &command->otherwise}) {
+    for (Operation& op : *operations) op.keeps_lifetime = op.leased = false;
+  }
+  return absl::OkStatus();
 }
 
 void ToResponse(const RequestItem& item, const shard::CommandResult& result, ResponseItem* out) {

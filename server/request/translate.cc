@@ -5,6 +5,7 @@
 #include "proto/check.h"
 #include "proto/error.h"
 #include "proto/limits.h"
+#include "server/shard/version_lifetime.h"
 
 namespace kvd::service {
 
@@ -65,6 +66,8 @@ void ToVersion(Timestamp timestamp, const storage::Version& version, bool keys_o
   uint64_t end_ms = shard::EndOf(version.expiry);
   Timestamp end = end_ms != 0 ? TimestampFromMillis(end_ms) : version.expiry;
   out->set_expires_at(end.value());
+  out->set_leased(shard::IsLeased(version));
+  out->set_put_version(version.put_at.value());
 }
 
 void SetError(const absl::Status& status, ResponseItem* out) {

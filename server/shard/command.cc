@@ -19,11 +19,21 @@ namespace {
 
 constexpr uint8_t kFormat = 1;
 constexpr uint8_t kFormatWithExpiring = 2;
+// Flags beside an operation's type.
+constexpr uint8_t kKeepsLifetime = 0x40;
+constexpr uint8_t kLeased = 0x80;
+
+bool HasVersion(const Condition& c) {
+  return c.test == Condition::Test::kVersionEquals ||
+         c.test == Condition::Test::kPutVersionEquals || c.on_range();
+}
 
 void EncodeOperations(Writer& w, const std::vector<Operation>& operations) {
   w.Varint(operations.size());
   for (const Operation& op : operations) {
-    w.Byte(static_cast<uint8_t>(op.type));
+    w.Byte(static_cast<uint8_t>(static_cast<uint8_t>(op.type) |
+                                (op.keeps_lifetime ? kKeepsLifetime : 0) |
+                                (op.leased ? kLeased : 0)));
     w.Bytes(op.key);
     switch (op.type) {
       case Operation::Type::kPut:
@@ -44,7 +54,10 @@ bool DecodeOperations(Reader& r, std::vector<Operation>* out) {
   if (count > kBatchOperationsMax) return false;
   out->resize(count);
   for (Operation& op : *out) {
-    op.type = static_cast<Operation::Type>(r.Byte());
+    uint8_t type = r.Byte();
+    op.keeps_lifetime = (type & kKeepsLifetime) != 0;
+    op.leased = (type & kLeased) != 0;
+    op.type = static_cast<Operation::Type>(type & ~(kKeepsLifetime | kLeased));
     op.key = r.Bytes();
     switch (op.type) {
       case Operation::Type::kPut:
@@ -67,7 +80,7 @@ void EncodeConditions(Writer& w, const std::vector<Condition>& conditions) {
     w.Byte(static_cast<uint8_t>(c.test));
     w.Bytes(c.key);
     if (c.test == Condition::Test::kValueEquals) w.Bytes(c.value);
-    if (c.test == Condition::Test::kVersionEquals || c.on_range()) w.Fixed64(c.version.value());
+    if (HasVersion(c)) w.Fixed64(c.version.value());
     if (c.on_range()) w.Bytes(c.end);
   }
 }
@@ -78,12 +91,10 @@ bool DecodeConditions(Reader& r, std::vector<Condition>* out) {
   out->resize(count);
   for (Condition& c : *out) {
     c.test = static_cast<Condition::Test>(r.Byte());
-    if (c.test < Condition::Test::kValueEquals || c.test > Condition::Test::kUnchanged)
-      return false;
+    if (c.test < Condition::Test::kValueEquals || c.test > Condition::Test::kChanged) return false;
     c.key = r.Bytes();
     if (c.test == Condition::Test::kValueEquals) c.value = r.Bytes();
-    if (c.test == Condition::Test::kVersionEquals || c.on_range())
-      c.version = Timestamp(r.Fixed64());
+    if (HasVersion(c)) c.version = Timestamp(r.Fixed64());
     if (c.on_range()) c.end = r.Bytes();
   }
   return r.ok();
@@ -101,6 +112,23 @@ void DecodeWriter(Reader& r, Command* c) {
   c->writer.sequence = r.Id<Sequence>();
   c->attempt = static_cast<uint32_t>(r.Varint());
   c->token = Timestamp(r.Fixed64());
+}
+
+void EncodeListing(Writer& w, const KeyListing& listing) {
+  w.Fixed64(listing.at.value());
+  w.Bytes(listing.end);
+  w.Varint(listing.keys.size());
+  for (const std::string& key : listing.keys) w.Bytes(key);
+}
+
+bool DecodeListing(Reader& r, KeyListing* listing) {
+  listing->at = Timestamp(r.Fixed64());
+  listing->end = r.Bytes();
+  uint64_t count = r.Count();
+  if (count > kDeleteRangeKeysMax) return false;
+  listing->keys.resize(count);
+  for (std::string& key : listing->keys) key = r.Bytes();
+  return r.ok() && listing->at;
 }
 
 bool DecodeFields(Reader& r, Command* c) {
@@ -121,7 +149,7 @@ bool DecodeFields(Reader& r, Command* c) {
       c->limit = static_cast<uint32_t>(r.Varint());
       if (r.Done()) return true;
       c->limit_bytes = static_cast<uint32_t>(r.Varint());
-      return c->limit_bytes != 0;
+      return c->limit_bytes != 0 && (r.Done() || DecodeListing(r, &*c->listing));
     case CommandKind::kClockAdvance: return true;
     case CommandKind::kSafePoint: c->safe_point = Timestamp(r.Fixed64()); return true;
     case CommandKind::kVerify: c->verification = r.Fixed64(); return true;
@@ -220,6 +248,7 @@ size_t EncodedBytes(const Command& c) {
   constexpr size_t kEach = 24;  // lengths, numbers, the type
   size_t bytes = kHead + c.range.start.size() + c.range.end.size() + c.payload.size() +
                  c.step->rows.size() + c.output->rows.size();
+  for (const std::string& key : c.listing->keys) bytes += kEach + key.size();
   for (const Condition& condition : c.conditions) {
     bytes += kEach + condition.key.size() + condition.value.size() + condition.end.size();
   }
@@ -261,7 +290,9 @@ std::string Encode(const Command& c) {
       w.Bytes(c.range.start);
       w.Bytes(c.range.end);
       w.Varint(c.limit);
+      KVD_CHECK(c.limit_bytes != 0 || !c.listing->at);
       if (c.limit_bytes != 0) w.Varint(c.limit_bytes);
+      if (c.listing->at) EncodeListing(w, *c.listing);
       break;
     case CommandKind::kClockAdvance: break;
     case CommandKind::kSafePoint: w.Fixed64(c.safe_point.value()); break;

@@ -5,7 +5,11 @@
 //           | 2 (1 B) kind (1 B) timestamp expiring fields-of-kind
 //   expiring = where the group's expiring clock stands, milliseconds (8 B): expiring_clock.h. In
 //              commands that need it; from cluster version 2 on
-//   fields of kDeleteRange = writer start end limit [limit_bytes (varint): from cluster version 6]
+//   fields of kDeleteRange = writer start end limit [limit_bytes (varint): from cluster version 6
+//                            [listing: from cluster version 8]]
+//   listing = timestamp (8 B) end (bytes) count (varint) { key (bytes) }
+//   type of an operation = 1 B: Operation::Type; from cluster version 8 on, bit 6 keeps_lifetime,
+//                          bit 7 leased
 //   fields of kVerify = the verification's id (8 B big-endian)
 //   fields of kMachine = what the machine is told, to the end
 //   fields of kShard = shard_codec.h
@@ -60,15 +64,18 @@ struct Condition {
     kAbsent = 3,
     kPresent = 4,
     kUnchanged = 5,  // no key of the range has a later version. From cluster version 4 on
+    // From cluster version 8 on.
+    kPutVersionEquals = 6,  // of the key's last put, whatever modifications followed
+    kChanged = 7,           // a kUnchanged that the leader has found false: it never holds
   };
   std::string key;  // kUnchanged: the start of the range
   Test test = Test::kAbsent;
   std::string value;  // kValueEquals
-  Timestamp version;  // kVersionEquals, kUnchanged
+  Timestamp version;  // kVersionEquals, kPutVersionEquals, kUnchanged
   std::string end;    // kUnchanged
 
   // The keys that it depends on.
-  bool on_range() const { return test == Test::kUnchanged; }
+  bool on_range() const { return test == Test::kUnchanged || test == Test::kChanged; }
   KeyRange range() const { return {key, on_range() ? end : key + '\0'}; }
 };
 
@@ -80,6 +87,18 @@ struct Operation {
   uint32_t crc32c = 0;  // kPut: of key, then value
   uint64_t ttl_ms = 0;  // kPut
   int64_t delta = 0;    // kIncrement
+  // The new version keeps the key's TTL and lease. Without it kAppend and kIncrement keep the TTL
+  // and a lease of etcd's API, but not one of kvd's. From cluster version 8 on.
+  bool keeps_lifetime = false;
+  bool leased = false;  // kPut: the write attaches a lease. From cluster version 8 on
+};
+
+// The keys that the leader found live in the first part of a range delete. Replicas delete these,
+// corrected by the changes since, and need not read the range and its history themselves.
+struct KeyListing {
+  Timestamp at;     // no version at or below it can still arrive in the range; 0: no listing
+  std::string end;  // of the part that was read, exclusive; empty: the last key
+  std::vector<std::string> keys;
 };
 
 struct Command {
@@ -103,6 +122,9 @@ struct Command {
   uint32_t limit = 0;  // kDeleteRange, kExpire: keys
   // kDeleteRange ends once the deleted values have so many bytes; 0: no bound. Set by the leader.
   uint32_t limit_bytes = 0;
+  Boxed<KeyListing> listing;  // kDeleteRange. Set by the leader
+  // Not logged: the leader has read the command's ranges (data_group_ranges.cc).
+  bool ranges_read = false;
 
   Timestamp safe_point;  // kSafePoint
 

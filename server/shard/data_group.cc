@@ -198,6 +198,7 @@ absl::Status DataGroup::CheckDisk(const Command& command, size_t bytes) const {
 }
 
 void DataGroup::ProposeNow(Command&& command, CommandCallback callback) {
+  if (NeedsRangeRead(command)) return ReadRanges(std::move(command), std::move(callback));
   uint64_t physical_millis = PhysicalMillis();
   // Of a later attempt the history may no longer tell whether an earlier one was applied.
   if (command.writer && !command.token && command.attempt <= 1)

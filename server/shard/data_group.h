@@ -204,6 +204,8 @@ class DataGroup : public raft::StateMachine {
   bool CanLease() const { return cluster_version_ >= 5; }
   // Whether all stores delete the record of a lease's owner with the lease.
   bool CanRecordLeaseOwners() const { return cluster_version_ >= kClusterVersion8; }
+  // Whether all stores know modifications that keep a lease: Operation::keeps_lifetime.
+  bool KeepsLifetimes() const { return cluster_version_ >= kClusterVersion8; }
   // The latest changes, for who watches them.
   ChangeLog& changes() { return recent_.changes(); }
   const ChangeLog& changes() const { return recent_.changes(); }
@@ -314,6 +316,16 @@ class DataGroup : public raft::StateMachine {
   // Until the group is ready for it.
   void Hold(Command&& command, CommandCallback callback);
   void TakeHeld();
+
+  // data_group_ranges.cc: the leader reads a command's ranges before it proposes the command.
+  struct RangeRead;
+  bool NeedsRangeRead(const Command& command) const;
+  void ReadRanges(Command&& command, CommandCallback callback);
+  void ContinueRangeRead(const std::shared_ptr<RangeRead>& read);
+  absl::StatusOr<bool> ListKeys(Command* command) const;
+  absl::StatusOr<bool> SearchPage(RangeRead* read) const;
+  bool NeedsSearch(const Condition& condition) const;
+  Timestamp SettledIn(const KeyRange& range) const;
 
   // data_group_transactions.cc
   absl::StatusOr<CommandResult> ExecuteTransaction(const Command& command, Timestamp timestamp,

@@ -35,6 +35,10 @@ std::optional<int64_t> ParseInteger(std::string_view text) {
   return n;
 }
 
+Timestamp PutTimestampOf(const StoredVersion& stored) {
+  return stored.version.put_at ? stored.version.put_at : stored.timestamp;
+}
+
 }  // namespace
 
 std::string Executor::Outcome::Encode() const {
@@ -197,19 +201,25 @@ absl::StatusOr<CommandResult> Executor::ResultOf(const Command& command,
   return result;
 }
 
-absl::StatusOr<bool> Executor::HasChanged(const KeyRange& range, Timestamp since) const {
+// The leader raises `since` so that the change log normally covers it. The engine has the same
+// changes: it is read only for the entries around a restart, a snapshot or a burst of writes.
+absl::Status Executor::ForEachChanged(const KeyRange& range, Timestamp since,
+                                      ChangedKey changed) const {
+  if (since >= meta_->clock) return absl::OkStatus();
   const ChangeLog& log = recent_->changes();
-  if (since >= log.since()) {
-    return std::any_of(log.From(since + 1), log.changes().end(),
-                       [&](const auto& change) { return range.Contains(change.key); });
+  if (since < log.since()) return ScanChanges(*view_, group_, range, since, {}, changed).status();
+  for (auto change = log.From(since + 1); change != log.changes().end(); ++change) {
+    if (range.Contains(change->key) && !changed(change->key)) break;
   }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<bool> Executor::HasChanged(const KeyRange& range, Timestamp since) const {
   bool found = false;
-  absl::Status read =
-      reader_.DeltaScan(range, since, kTimestampMax,
-                        [&found](const std::string&, Timestamp, const storage::Version& version) {
-                          found = version.kind != VersionKind::kOutcome;
-                          return !found;
-                        });
+  absl::Status read = ForEachChanged(range, since, [&found](const std::string&) {
+    found = true;
+    return false;
+  });
   if (!read.ok()) return read;
   return found;
 }
@@ -225,6 +235,7 @@ absl::StatusOr<bool> Executor::Holds(const Condition& condition, Timestamp at,
   if (condition.on_range()) {
     // Which change is found first differs between replicas: none is told.
     *current = Timestamp();
+    if (condition.test == Condition::Test::kChanged) return false;
     // What has changed may be forgotten.
     if (condition.version < meta_->floor) return false;
     auto changed = HasChanged(condition.range(), condition.version);
@@ -240,7 +251,10 @@ absl::StatusOr<bool> Executor::Holds(const Condition& condition, Timestamp at,
     case Condition::Test::kVersionEquals: return exists && *current == condition.version;
     case Condition::Test::kAbsent: return !exists;
     case Condition::Test::kPresent: return exists;
-    case Condition::Test::kUnchanged: break;
+    case Condition::Test::kPutVersionEquals:
+      return exists && PutTimestampOf(**found) == condition.version;
+    case Condition::Test::kUnchanged:
+    case Condition::Test::kChanged: break;
   }
   return false;
 }
@@ -272,10 +286,14 @@ absl::StatusOr<WriteFailure> Executor::Plan(const Command& command, const Operat
                                             OperationResult* result) const {
   Planned plan;
   plan.key = op.key;
-  if (op.type == Operation::Type::kPut) {
+  bool put = op.type == Operation::Type::kPut;
+  if (put) {
     plan.given = &op.value;
     plan.crc32c = op.crc32c;
+  }
+  if (put && !op.keeps_lifetime) {
     plan.expiry = ExpiryFor(command, op.ttl_ms, timestamp);
+    plan.leased = op.leased;
     planned->push_back(std::move(plan));
     return WriteFailure::kNone;
   }
@@ -290,10 +308,16 @@ absl::StatusOr<WriteFailure> Executor::Plan(const Command& command, const Operat
     return WriteFailure::kNone;
   }
   plan.amends = true;
-  if (exists) {
-    plan.value = (*found)->version.value;
-    plan.expiry = (*found)->version.expiry;
+  if (exists) plan.expiry = (*found)->version.expiry;
+  if (exists && op.keeps_lifetime) {
+    plan.put_at = PutTimestampOf(**found);
+    plan.leased = (*found)->version.leased;
   }
+  if (put) {
+    planned->push_back(std::move(plan));
+    return WriteFailure::kNone;
+  }
+  if (exists) plan.value = (*found)->version.value;
   if (op.type == Operation::Type::kAppend) {
     if (plan.value.size() + op.value.size() > kValueBytesMax) return WriteFailure::kTooLarge;
     plan.value += op.value;
@@ -343,6 +367,8 @@ storage::Version Executor::VersionOf(Planned* planned, const storage::WriterId& 
   version.writer = writer;
   version.expiry = planned->expiry;
   version.stamp = planned->stamp;
+  version.put_at = planned->put_at;
+  version.leased = planned->leased;
   version.crc32c = planned->crc32c;
   version.value = planned->given != nullptr ? *planned->given : planned->value;
   return version;
@@ -428,60 +454,6 @@ absl::StatusOr<CommandResult> Executor::Write(const Command& command, Timestamp 
   result.current_version = outcome.current_version;
   if (!planned.empty()) result.version = timestamp;
   read = Number(timestamp, &planned);
-  if (!read.ok()) return read;
-  // What was read does not count, and the command is executed again.
-  if (Attempt::HasMissed()) return result;
-  Commit(command, timestamp, std::move(planned), outcome);
-  return result;
-}
-
-absl::StatusOr<CommandResult> Executor::DeleteRange(const Command& command, Timestamp timestamp) {
-  CommandResult result;
-  result.status = CheckOwner(command);
-  if (!result.status.ok()) return result;
-  auto duplicate = FindDuplicate(command);
-  if (!duplicate.ok()) return duplicate.status();
-  if (duplicate->has_value()) return **std::move(duplicate);
-  result.status = CheckLocks(command);
-  if (!result.status.ok()) return result;
-
-  Outcome outcome;
-  std::vector<Planned> planned;
-  size_t limit = command.limit == 0 ? kDeleteRangeKeysDefault : command.limit;
-  storage::ScanOptions scan;
-  scan.range = meta_->shards.ServedStart(command.range);
-  scan.at = timestamp;
-  scan.dead_max = kDeleteRangeDeadKeysMax;
-  scan.safe_point = meta_->safe_point;
-  size_t bytes = 0;
-  auto scanned =
-      reader_.Scan(scan, [&](const std::string& key, Timestamp, const storage::Version& version) {
-        if (planned.size() == limit || (command.limit_bytes != 0 && bytes >= command.limit_bytes)) {
-          outcome.more = true;
-          outcome.resume_key = key;
-          return false;
-        }
-        bytes += version.value.size();
-        Planned plan;
-        plan.key = key;
-        plan.kind = VersionKind::kTombstone;
-        planned.push_back(std::move(plan));
-        return true;
-      });
-  if (!scanned.ok()) return scanned.status();
-  if (scanned->has_value()) {
-    outcome.more = true;
-    outcome.resume_key = **scanned;
-  }
-  if (!outcome.more && scan.range != command.range) {
-    outcome.more = true;
-    outcome.resume_key = scan.range.end;
-  }
-  outcome.deleted = result.deleted = planned.size();
-  result.more = outcome.more;
-  result.resume_key = outcome.resume_key;
-  if (!planned.empty()) result.version = timestamp;
-  absl::Status read = Number(timestamp, &planned);
   if (!read.ok()) return read;
   // What was read does not count, and the command is executed again.
   if (Attempt::HasMissed()) return result;

@@ -5,6 +5,7 @@
 
 #include "server/shard/command.h"
 #include "server/shard/group_meta.h"
+#include "server/shard/range_changes.h"
 #include "server/shard/recent_writes.h"
 #include "server/shard/shard_load.h"
 #include "server/shard/writer_table.h"
@@ -33,6 +34,7 @@ class Executor {
   // Applies a write at `timestamp`, which is above every earlier one. INTERNAL or DATA_LOSS, beside
   // a result, means that the state could not be read: the replica must not go on.
   absl::StatusOr<CommandResult> Write(const Command& command, Timestamp timestamp);
+  // executor_delete_range.cc
   absl::StatusOr<CommandResult> DeleteRange(const Command& command, Timestamp timestamp);
 
   // executor_transaction.cc: steps of a write whose keys several groups own. `term` is that of the
@@ -61,7 +63,9 @@ class Executor {
     std::string value;
     uint32_t crc32c = 0;
     Timestamp expiry;
-    bool amends = false;  // an append or an increment: the key keeps its lease of etcd's
+    bool amends = false;  // a modification: the key keeps its lease of etcd's
+    Timestamp put_at;
+    bool leased = false;
     std::string stamp;
   };
   struct Outcome {
@@ -94,6 +98,9 @@ class Executor {
   // The key's live value as the command finds it.
   absl::StatusOr<std::optional<storage::StoredVersion>> Get(const std::string& key,
                                                             Timestamp timestamp) const;
+  // Calls `changed` for keys of the range that have a version above `since`, in any order and
+  // perhaps repeatedly, until it returns false. Requires: `since` is not below the floor.
+  absl::Status ForEachChanged(const KeyRange& range, Timestamp since, ChangedKey changed) const;
   // Whether a key of the range has a version above `since`.
   absl::StatusOr<bool> HasChanged(const KeyRange& range, Timestamp since) const;
   absl::StatusOr<bool> Holds(const Condition& condition, Timestamp at, Timestamp* current) const;
@@ -106,6 +113,14 @@ class Executor {
   absl::StatusOr<BranchVote> PlanAll(const Command& command,
                                      const std::vector<Operation>& operations, Timestamp timestamp,
                                      std::vector<Planned>* planned) const;
+  // Plan tombstones for the first live keys of `range`, which the group serves. If a limit ends
+  // them, they return the key at which to resume.
+  using Resume = absl::StatusOr<std::optional<std::string>>;
+  Resume PlanScannedDeletes(const Command& command, const KeyRange& range, Timestamp timestamp,
+                            std::vector<Planned>* planned) const;
+  Resume PlanListedDeletes(const Command& command, const KeyRange& range, Timestamp timestamp,
+                           std::vector<Planned>* planned) const;
+  static Planned Tombstone(const std::string& key);
   Timestamp ExpiryFor(const Command& command, uint64_t ttl_ms, Timestamp timestamp) const;
   // In etcd's keyspace: makes the planned versions the next revision, unless the attempt has
   // missed.

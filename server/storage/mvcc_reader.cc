@@ -1,5 +1,7 @@
 #include "server/storage/mvcc_reader.h"
 
+#include <algorithm>
+
 #include "proto/bytes.h"
 #include "proto/check.h"
 #include "proto/crc32c.h"
@@ -20,6 +22,14 @@ absl::Status CheckSum(std::string_view user_key, const Version& v) {
     return absl::OkStatus();
   }
   return CorruptionError("a stored value does not match its checksum", user_key);
+}
+
+// Stepping over a version reads its value. Beyond this size a seek is cheaper than more steps.
+constexpr size_t kSteppedOverBytesMax = size_t{64} << 10;
+
+// What a version of this size counts towards ScanOptions::examined_max, beyond 1.
+uint64_t ExtraWeight(const ScanOptions& options, size_t bytes) {
+  return options.examined_unit_bytes == 0 ? 0 : bytes / options.examined_unit_bytes;
 }
 
 IterateOptions OnePrefix(const std::string& prefix) {
@@ -145,9 +155,11 @@ MvccReader::Scanned MvccReader::ScanForward(const ScanOptions& options, const Ro
       if (!here) return Malformed(key);
       return here;
     }
+    if (options.examined_unit_bytes != 0)
+      *examined += ExtraWeight(options, key.size() + it->value().size());
     if (prefix == done_prefix) {
       // A key with a long history: jump over the rest of it.
-      if (++skipped > 8) {
+      if (++skipped > 8 || (!options.bulk && it->value().size() > kSteppedOverBytesMax)) {
         it->Seek(PrefixEnd(done_prefix));
         skipped = 0;
       } else {
@@ -194,6 +206,8 @@ MvccReader::Scanned MvccReader::ScanReverse(const ScanOptions& options, const Ro
     if (options.examined_max != 0 && ++*examined > options.examined_max) return user_key;
     auto found = NewestVersion(*user_key, options.at);
     if (!found.ok()) return found.status();
+    size_t newest_bytes = found->has_value() ? (*found)->bytes.size() : 0;
+    *examined += ExtraWeight(options, std::max(newest_bytes, it->value().size()));
     if (found->has_value() && (*found)->version.IsLiveAt(options.at) &&
         !row(*user_key, (*found)->timestamp, (*found)->version)) {
       return std::nullopt;

@@ -44,6 +44,8 @@ struct ScanOptions {
   // what lies dead below it may be gone already. 0: no bound. Forward only.
   uint64_t dead_max = 0;
   Timestamp safe_point;
+  // Towards `examined_max`, a version counts once more for every so many of its bytes; 0: once.
+  uint64_t examined_unit_bytes = 0;
 };
 
 // Whether a stored version, or a staged row, is well-formed and its value matches its checksum;

@@ -1,11 +1,13 @@
 // The stored form of one version of a key:
 //
-//   version  = flags [writer] [expiry] [outcome] [stamp] crc32c value
-//   flags    = 1 B: kind (bits 0, 1), bit 2 writer, bit 3 expiry, bit 4 outcome, bit 5 stamp
+//   version  = flags [writer] [expiry] [outcome] [stamp] [put_at] crc32c value
+//   flags    = 1 B: kind (bits 0, 1), bit 2 writer, bit 3 expiry, bit 4 outcome, bit 5 stamp,
+//              bit 6 put_at, bit 7 leased; the last two from cluster version 8 on
 //   writer   = client id (8 B), sequence (varint)
 //   expiry   = timestamp (8 B); its highest bit set: shard/expiring_clock.h
 //   outcome  = length (varint), bytes: what the command answered, beyond what the versions tell
 //   stamp    = length (varint), bytes: etcd/state/stamp.h; from cluster version 7 on
+//   put_at   = timestamp (8 B)
 //   crc32c   = 4 B, over the user key, then the value; made by the writer
 //
 // Deletes are versions too. An outcome is a version that no read sees: it only tells a delayed
@@ -40,6 +42,9 @@ struct Version {
   std::string_view stamp;
   uint32_t crc32c = 0;
   std::string_view value;
+  // Of a modified value: the timestamp of the put whose TTL and lease it keeps. 0: this is the put.
+  Timestamp put_at;
+  bool leased = false;  // the put attached one of kvd's leases (proto/lease_records.h)
 
   bool IsExpiredAt(Timestamp at) const { return expiry && at > expiry; }
   // Whether it gives a value to a reader at `at`, if it is the newest there.

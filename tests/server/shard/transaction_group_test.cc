@@ -145,6 +145,42 @@ TEST_F(TransactionGroupTest, AConditionOnARangeFailsOnceAKeyComesChangesOrGoes) 
   }
 }
 
+TEST_F(TransactionGroupTest, AListedRangeDeleteAppliesTheChangesSinceItsListing) {
+  for (bool remembers : {true, false}) {
+    for (const char* key : {"k1", "k2", "k8"}) replica_.Apply(Put(key, "old"));
+    Command range;
+    range.kind = CommandKind::kDeleteRange;
+    range.range = {"k", "l"};
+    range.limit_bytes = 1000;
+    *range.listing = {replica_.now(), "k8", {"k1", "k2"}};
+    Command gone = Put("k2", "");
+    gone.operations[0].type = Operation::Type::kDelete;
+    replica_.Apply(gone);
+    for (const char* key : {"k3", "k4", "k9"}) replica_.Apply(Put(key, "new"));
+    // After a restart the changes are found in the engine.
+    if (!remembers) replica_.Open();
+    CommandResult result = replica_.Apply(range);
+    EXPECT_EQ(result.deleted, 3u) << "k1, k3 and k4";
+    EXPECT_TRUE(result.more);
+    EXPECT_EQ(result.resume_key, "k8");
+    EXPECT_EQ(Get("k9", replica_.now()), "new");
+
+    Command safe_point;
+    safe_point.kind = CommandKind::kSafePoint;
+    safe_point.safe_point = replica_.now();
+    replica_.Apply(safe_point);
+    EXPECT_EQ(InfoOf(replica_.Apply(range).status).kind, ErrorKind::kBusy)
+        << "compactions may have removed the changes";
+  }
+}
+
+TEST_F(TransactionGroupTest, ARangeIsUnchangedSinceTheHighestTimestampOnEveryReplica) {
+  replica_.Apply(Put("c", "1"));
+  EXPECT_TRUE(replica_.Apply(IfUnchanged("b", "d", kTimestampMax)).conditions_held);
+  replica_.Open();
+  EXPECT_TRUE(replica_.Apply(IfUnchanged("b", "d", kTimestampMax)).conditions_held);
+}
+
 TEST_F(TransactionGroupTest, ARangeThatAConditionIsOnIsLockedAgainstNewKeys) {
   replica_.Apply(Put("b", "old"));
   Command prepare = IfUnchanged("b", "d", replica_.now());
