@@ -91,22 +91,41 @@ class Dispatcher::MultiGetGathering : public std::enable_shared_from_this<MultiG
     if (--waits_ == 0) Gathered();
   }
 
+  // Whether every group that answered as of a later timestamp had the same versions at `at`. A
+  // missing key may have been deleted since.
+  bool HoldsAt(Timestamp at) const {
+    for (const auto& [group, part] : parts_) {
+      if (part.at == at) continue;
+      for (int place : part.places) {
+        const auto& answer = answers_[static_cast<size_t>(place)];
+        if (!answer.found() || Timestamp(answer.version().version()) > at) return false;
+      }
+    }
+    return true;
+  }
+
   void Gathered() {
     if (failed_.has_error()) return Finish(std::move(failed_));
+    Timestamp lowest = kTimestampMax;
     Timestamp at;
-    for (const auto& [group, part] : parts_) at = std::max(at, part.at);
+    for (const auto& [group, part] : parts_) {
+      lowest = std::min(lowest, part.at);
+      at = std::max(at, part.at);
+    }
+    // Raising a group's clock needs its leader, which a stale read avoids where it can.
+    bool stale = request_->item.multi_get().read().consistency() == v1::ReadOptions::BOUNDED_STALE;
+    if (stale && HoldsAt(lowest)) at = lowest;
     std::vector<Part*> behind;
     for (auto& [group, part] : parts_) {
-      if (part.at != at) behind.push_back(&part);
+      if (part.at < at) behind.push_back(&part);
     }
-    // Each replica that may be stale has a state of its own, whatever the timestamp.
-    bool stale = request_->item.multi_get().read().consistency() == v1::ReadOptions::BOUNDED_STALE;
-    if (!behind.empty() && !stale) {
+    if (!behind.empty()) {
       KVD_FAULT_POINT(kGathersAgain);
       gathers_again_ = true;
       v1::ReadOptions read = request_->item.multi_get().read();
       read.set_consistency(v1::ReadOptions::SNAPSHOT);
       read.set_timestamp(at.value());
+      read.clear_staleness_ms_max();
       return Ask(behind, read);
     }
     ResponseItem out;

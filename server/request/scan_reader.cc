@@ -25,9 +25,10 @@ bool MayPass(const absl::Status& status) {
 ScanReader::ScanReader(Loop* loop, Dispatcher* dispatcher, v1::ScanRequest request)
     : loop_(loop), dispatcher_(dispatcher), request_(std::move(request)) {
   request_.clear_probe();
+  // A stale scan too: the first group's clock stands still while the group is idle, and says
+  // nothing about how stale the other groups would be at that timestamp.
   const v1::ReadOptions& read = request_.read();
-  as_of_now_ = read.consistency() == v1::ReadOptions::LINEARIZABLE ||
-               (read.consistency() == v1::ReadOptions::SNAPSHOT && read.timestamp() == 0);
+  as_of_now_ = read.consistency() != v1::ReadOptions::SNAPSHOT || read.timestamp() == 0;
 }
 
 void ScanReader::Next(Page page) {
