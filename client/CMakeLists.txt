@@ -24,6 +24,7 @@ add_library(kvd_client STATIC
   src/address.cc src/address.h src/check_options.cc src/check_options.h src/client.cc src/client_impl.h src/convert.cc
   src/convert.h src/job_convert.cc src/job_convert.h src/jobs.cc src/lease_keeping.cc src/lease_keeping.h src/leases.cc src/process_mark.cc src/range_deletion.cc src/range_deletion.h
   src/kept_lease.h src/recipes/barrier.cc src/recipes/entries.cc src/recipes/entries.h src/recipes/locks.cc src/recipes/place.cc src/recipes/place.h src/recipes/work_queue.cc
+  src/leased_rows.h src/locked_reads.h
   src/scanner.cc src/scanner.h src/security.cc src/security.h src/session_thread.cc src/session_thread.h src/split_batch.cc src/split_batch.h
   src/transact.cc src/transaction_keys.cc src/transaction_keys.h src/waiter.h src/watcher.cc src/watcher.h
   include/kvd/client.h include/kvd/jobs.h include/kvd/lease.h include/kvd/recipes.h include/kvd/transaction.h include/kvd/watch.h)
@@ -65,8 +66,10 @@ kvd_library(kvd_kvctl_format
   SRCS kvctl/cluster_text.cc kvctl/controller_text.cc kvctl/drain_progress.cc kvctl/format.cc kvctl/health_text.cc kvctl/job_spec.cc kvctl/job_text.cc
        kvctl/job_tools_text.cc kvctl/message_json.cc kvctl/recover_plan.cc kvctl/recover_text.cc kvctl/show_text.cc
        kvctl/transfer_record.cc kvctl/txn_script.cc kvctl/verdict.cc kvctl/words.cc
+       kvctl/decimal_text.cc kvctl/typed_line.cc
   HDRS kvctl/cluster_text.h kvctl/controller_text.h kvctl/drain_progress.h kvctl/format.h kvctl/health_text.h kvctl/job_spec.h kvctl/job_text.h
        kvctl/message_json.h kvctl/recover_plan.h kvctl/show_text.h kvctl/transfer_record.h kvctl/txn_script.h kvctl/verdict.h kvctl/words.h
+       kvctl/decimal_text.h kvctl/typed_line.h
   DEPS kvd_vocabulary kvd_proto absl::statusor absl::strings absl::time
   PRIVATE_DEPS kvd_client)
 kvd_library(kvd_kvctl_rows

@@ -8,7 +8,7 @@
 
 #include "client/kvctl/completion.h"
 #include "client/kvctl/context.h"
-#include "client/kvctl/words.h"
+#include "client/kvctl/typed_line.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -67,11 +67,13 @@ std::optional<std::string> ReadLine() {
 
 // The exit code of one line; nothing if the shell ends with it.
 std::optional<int> RunLine(Context& context, const std::string& line) {
-  std::vector<std::string> words;
-  if (!SplitWords(line, &words)) {
-    std::cerr << "kvctl: a quote is not closed\n";
+  auto typed = SplitTypedLine(line, /*comments=*/false);
+  if (!typed.ok()) {
+    std::cerr << "kvctl: " << typed.status().message() << "\n";
     return 2;
   }
+  std::vector<std::string> words;
+  for (TypedWord& word : *typed) words.push_back(std::move(word.text));
   if (words.empty() || words[0].starts_with('#')) return 0;
   if (words[0] == "exit" || words[0] == "quit") return std::nullopt;
   if (words[0] == "help") words = {"--help"};

@@ -36,7 +36,9 @@ absl::Status Run(Transaction& t, const TxnScript& script, Outcome* outcome) {
     auto values = t.MultiGet(keys);
     if (!values.ok()) return values.status();
     for (size_t i = 0; i < keys.size() && outcome->failed.empty(); ++i) {
-      if (!script.conditions[i].Holds((*values)[i])) outcome->failed = script.conditions[i].text;
+      auto holds = script.conditions[i].Holds((*values)[i]);
+      if (!holds.ok()) return holds.status();
+      if (!*holds) outcome->failed = script.conditions[i].text;
     }
   }
   for (const TxnOperation& op : outcome->failed.empty() ? script.operations : script.otherwise) {
@@ -85,6 +87,10 @@ void AddTxnCommand(CLI::App& app, Context& context, int* exit_code) {
       "  put order/17 hammer\n"
       "  else                         # if a condition does not hold\n"
       "  get stock/hammer\n"
+      "A JSON object or array needs no quotes: put user/1 {\"name\": \"bob\"}\n"
+      "Decimal numbers are compared as numbers, other values byte by byte; = '1.10' compares "
+      "bytes.\n"
+      "incr and append keep a key's TTL and lease; put replaces them.\n"
       "Exit code 1 says that a condition did not hold.");
   command->callback([&context, script, exit_code] {
     std::string text = *script;

@@ -1,37 +1,23 @@
 #include "client/kvctl/txn_script.h"
 
 #include <algorithm>
+#include <compare>
+#include <utility>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "client/kvctl/decimal_text.h"
+#include "client/kvctl/typed_line.h"
 #include "client/kvctl/words.h"
+#include "proto/bytes.h"
 
 namespace kvd::kvctl {
 namespace {
 
 using Words = std::vector<std::string>;
 
-// Without what begins with a # where a word would, unless that is quoted.
-std::string WithoutComment(std::string line) {
-  char quote = '\0';
-  bool begins = true;
-  for (size_t i = 0; i < line.size(); ++i) {
-    char c = line[i];
-    if (quote == '\0' && begins && c == '#') return line.substr(0, i);
-    begins = quote == '\0' && (c == ' ' || c == '\t');
-    if (c == '\\' && quote != '\'') {
-      ++i;
-    } else if (quote != '\0') {
-      if (c == quote) quote = '\0';
-    } else if (c == '\'' || c == '"') {
-      quote = c;
-    }
-  }
-  return line;
-}
-
-absl::StatusOr<TxnCondition> ParseCondition(const Words& words) {
+absl::StatusOr<TxnCondition> ParseCondition(const Words& words, bool last_quoted) {
   if (words.size() < 3) return absl::InvalidArgumentError("if needs a key and a test");
   TxnCondition condition{words[1], words[2], "",
                          absl::StrCat(JoinWords({words[1]}), " ", words[2])};
@@ -49,6 +35,7 @@ absl::StatusOr<TxnCondition> ParseCondition(const Words& words) {
   }
   if (compares) {
     condition.value = words[3];
+    condition.quoted = last_quoted;
     absl::StrAppend(&condition.text, " ", JoinWords({words[3]}));
   }
   return condition;
@@ -83,7 +70,11 @@ absl::StatusOr<TxnOperation> ParseOperation(const Words& words) {
 }
 
 // Where it goes: conditions come first, and `else` once.
-absl::Status Take(const Words& words, bool* otherwise, TxnScript* script) {
+absl::Status Take(std::string_view line, bool* otherwise, TxnScript* script) {
+  auto typed = SplitTypedLine(line, /*comments=*/true);
+  if (!typed.ok() || typed->empty()) return typed.status();
+  Words words;
+  for (const TypedWord& word : *typed) words.push_back(word.text);
   if (words[0] == "else") {
     if (words.size() > 1) return absl::InvalidArgumentError("else stands alone");
     if (std::exchange(*otherwise, true)) return absl::InvalidArgumentError("else comes twice");
@@ -93,7 +84,7 @@ absl::Status Take(const Words& words, bool* otherwise, TxnScript* script) {
   if (words[0] == "if") {
     if (*otherwise || !script->operations.empty())
       return absl::InvalidArgumentError("conditions come before everything else");
-    auto condition = ParseCondition(words);
+    auto condition = ParseCondition(words, typed->back().quoted);
     if (!condition.ok()) return condition.status();
     script->conditions.push_back(*std::move(condition));
     return absl::OkStatus();
@@ -106,13 +97,21 @@ absl::Status Take(const Words& words, bool* otherwise, TxnScript* script) {
 
 }  // namespace
 
-bool TxnCondition::Holds(const std::optional<std::string>& stored) const {
+absl::StatusOr<bool> TxnCondition::Holds(const std::optional<std::string>& stored) const {
   if (test == "exists") return stored.has_value();
   if (test == "missing") return !stored.has_value();
   if (!stored.has_value()) return test == "!=";
-  int64_t a = 0, b = 0;
-  bool numbers = absl::SimpleAtoi(*stored, &a) && absl::SimpleAtoi(value, &b);
-  int order = numbers ? (a > b) - (a < b) : stored->compare(value);
+  auto left = DecimalText::Parse(*stored);
+  auto right = DecimalText::Parse(value);
+  bool equality = test == "=" || test == "!=";
+  if (!equality && !quoted && right && !left) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("if ", text, ": the value of the key, ", Printable(*stored),
+                     ", is not a number; quote ", value, " to compare bytes"));
+  }
+  int64_t integer = 0;
+  bool as_text = !left || !right || (equality && quoted && !absl::SimpleAtoi(value, &integer));
+  std::strong_ordering order = as_text ? *stored <=> value : *left <=> *right;
   if (test == "=") return order == 0;
   if (test == "!=") return order != 0;
   if (test == "<") return order < 0;
@@ -128,11 +127,7 @@ absl::StatusOr<TxnScript> ParseTxn(std::string_view text) {
     ++number;
     std::string trimmed(line);
     if (trimmed.ends_with('\r')) trimmed.pop_back();
-    Words words;
-    if (!SplitWords(WithoutComment(std::move(trimmed)), &words))
-      return absl::InvalidArgumentError(absl::StrCat("line ", number, ": a quote is not closed"));
-    if (words.empty()) continue;
-    absl::Status taken = Take(words, &otherwise, &script);
+    absl::Status taken = Take(trimmed, &otherwise, &script);
     if (!taken.ok()) {
       return absl::InvalidArgumentError(
           absl::StrCat("line ", number, ": ", std::string(taken.message())));

@@ -17,13 +17,16 @@ namespace kvd::kvctl {
 
 struct TxnCondition {
   std::string key;
-  std::string test;   // as it is written
-  std::string value;  // empty for exists and missing
-  std::string text;   // the whole condition
+  std::string test;     // as it is written
+  std::string value;    // empty for exists and missing
+  std::string text;     // the whole condition
+  bool quoted = false;  // the value was written in quotes
 
-  // Whether it holds of the key's value. Two integers are compared as numbers, anything else byte
-  // by byte. A missing key is only missing, and unequal to everything.
-  bool Holds(const std::optional<std::string>& stored) const;
+  // Whether it holds of the key's value. Two decimal numbers are compared as numbers, except by =
+  // and != with a quoted value that is no integer; anything else byte by byte. A missing key is
+  // unequal to everything, and neither less nor greater. FAILED_PRECONDITION if an unquoted number
+  // is to be ordered against a value that is no number.
+  absl::StatusOr<bool> Holds(const std::optional<std::string>& stored) const;
 };
 
 struct TxnOperation {

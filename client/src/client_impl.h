@@ -7,6 +7,7 @@
 #include <mutex>
 
 #include "client/src/lease_keeping.h"
+#include "client/src/locked_reads.h"
 #include "client/src/session_thread.h"
 #include "kvd/client.h"
 
@@ -91,6 +92,7 @@ class ClientImpl : public Client {
     std::chrono::steady_clock::time_point end;
     std::string changed;   // the key that was in the way; empty: a range
     bool in_turn = false;  // transactions that want the key take turns
+    LockedReads locked;    // by the last commit, if it had no writes
   };
   absl::Status TryToTransact(const std::function<absl::Status(Transaction&)>& body,
                              Attempts* attempts);

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/src/check_options.h"
 #include "client/src/convert.h"
+#include "client/src/leased_rows.h"
 #include "client/src/message_stream.h"
 #include "kvd/v1/kv.grpc.pb.h"
 #include "proto/crc32c.h"
@@ -13,7 +14,7 @@
 namespace kvd::client {
 namespace {
 
-class StreamScanner : public Scanner {
+class StreamScanner : public LeaseAwareScanner {
  public:
   StreamScanner(std::shared_ptr<SessionThread> thread, const ClientOptions& client,
                 const ScanOptions& options)
@@ -47,6 +48,7 @@ class StreamScanner : public Scanner {
 
   const std::string& key() const override { return key_; }
   const Value& value() const override { return value_; }
+  bool leased() const override { return leased_; }
   absl::Status status() const override { return status_; }
   uint64_t count() const override { return request_.count_only() ? page_.count() : rows_; }
   uint64_t timestamp() const override { return request_.read().timestamp(); }
@@ -61,6 +63,7 @@ class StreamScanner : public Scanner {
       return Fail(CorruptionError("the value received does not match its checksum", key_));
     }
     value_ = {std::move(*version->mutable_value()), version->version(), version->expires_at()};
+    leased_ = version->leased();
     ++rows_;
     // Where to go on, should the stream break.
     if (request_.reverse()) {
@@ -153,6 +156,7 @@ class StreamScanner : public Scanner {
   absl::Status status_;
   std::string key_;
   Value value_;
+  bool leased_ = false;
 };
 
 }  // namespace

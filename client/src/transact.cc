@@ -62,7 +62,7 @@ absl::Status ClientImpl::TryToTransact(const std::function<absl::Status(Transact
   };
   std::string turn = std::exchange(attempts->changed, "");
   attempts->in_turn = false;
-  uint64_t snapshot = 0;
+  uint64_t snapshot = attempts->locked.timestamp();
   SteadyReads steady;
   auto read = [&](const std::vector<std::string>& keys) {
     ReadOptions as_of;
@@ -124,17 +124,26 @@ absl::Status ClientImpl::Commit(const TransactionKeys& keys, bool read_at_one_in
   // before. Where the reads don't tell, the commit does.
   bool scanned =
       !commit.conditions.empty() && commit.conditions.back().test == Condition::Test::kUnchanged;
-  bool steady = !scanned && (commit.conditions.size() <= 1 || read_at_one_instant);
-  if (operations.empty() && steady) return absl::OkStatus();
+  LockedReads locked = std::exchange(attempts->locked, {});
+  // A single key is current only if it was read at the present.
+  size_t current_max = locked.timestamp() == 0 ? 1 : 0;
+  bool steady = !scanned && (commit.conditions.size() <= current_max || read_at_one_instant);
+  if (operations.empty()) {
+    if (steady || locked.Cover(commit.conditions)) return absl::OkStatus();
+    locked.Widen(keys.scanned(), &commit.conditions);
+  }
   // A single put costs less than a batch of one.
-  bool put = operations.size() == 1 && operations[0].type == Operation::Type::kPut;
+  bool put = operations.size() == 1 && operations[0].type == Operation::Type::kPut &&
+             !keys.KeepsLifetime(operations[0].key);
   RequestItem item = put ? PutItem(operations[0].key, operations[0].value, commit)
                          : BatchItem(operations, commit, {});
   if (put) {
     item.mutable_put()->set_lease_id(keys.LeaseOf(operations[0].key));
   } else {
     for (v1::BatchOperation& op : *item.mutable_batch()->mutable_operations()) {
-      if (op.has_put()) op.mutable_put()->set_lease_id(keys.LeaseOf(op.key()));
+      if (!op.has_put()) continue;
+      op.mutable_put()->set_lease_id(keys.LeaseOf(op.key()));
+      op.mutable_put()->set_keep_lifetime(keys.KeepsLifetime(op.key()));
     }
   }
   auto answer = Call({"Transact", absl::OkStatus(), commit.deadline}, std::move(item));
@@ -143,7 +152,11 @@ absl::Status ClientImpl::Commit(const TransactionKeys& keys, bool read_at_one_in
   uint32_t failed = put ? answer->write().failed_condition() : answer->batch().failed_condition();
   bool known = failed < commit.conditions.size() &&
                commit.conditions[failed].test != Condition::Test::kUnchanged;
-  if (known) attempts->changed = commit.conditions[failed].key;
+  if (operations.empty()) {
+    attempts->locked.NoteFailure(std::move(commit.conditions), answer->batch().header().token());
+  } else if (known) {
+    attempts->changed = commit.conditions[failed].key;
+  }
   return ConflictError("", "a key that was read has changed");
 }
 

@@ -101,6 +101,7 @@ absl::StatusOr<Transaction::Rows> TransactionKeys::Scan(std::string_view start,
   bool cut = limit != 0 && stored->rows.size() == limit + deletes;
   std::string read_to = cut ? stored->rows.back().first + '\0' : std::string(end);
   ranges_.push_back(Condition::Unchanged(std::string(start), read_to, stored->timestamp));
+  scanned_.push_back(Condition::Unchanged(std::string(start), std::string(end), stored->timestamp));
 
   std::map<std::string, std::string> rows(std::make_move_iterator(stored->rows.begin()),
                                           std::make_move_iterator(stored->rows.end()));
@@ -127,6 +128,7 @@ absl::Status TransactionKeys::PutWithLease(std::string_view key, std::string_vie
 void TransactionKeys::Put(std::string_view key, std::string_view value) {
   Key& k = keys_[std::string(key)];
   k.lease = 0;
+  k.keeps_lifetime = false;
   k.value = std::string(value);
   k.write = Operation::Put(std::string(key), std::string(value));
 }
@@ -134,6 +136,7 @@ void TransactionKeys::Put(std::string_view key, std::string_view value) {
 void TransactionKeys::Delete(std::string_view key) {
   Key& k = keys_[std::string(key)];
   k.lease = 0;
+  k.keeps_lifetime = false;
   k.value.reset();
   k.write = Operation::Delete(std::string(key));
 }
@@ -145,6 +148,27 @@ absl::Status TransactionKeys::Know(std::string_view name) {
   return Fetch({std::string(name)});
 }
 
+// The store applies the modification itself where one operation can express it: then stores before
+// cluster version 8 keep the TTL too.
+void TransactionKeys::Modify(Key* key, Operation change, std::string value) {
+  using Type = Operation::Type;
+  std::optional<Operation>& write = key->write;
+  int64_t delta = 0;
+  if (!write.has_value()) {
+    write = std::move(change);
+  } else if (write->type == Type::kAppend && change.type == Type::kAppend) {
+    write->value += change.value;
+  } else if (write->type == Type::kIncrement && change.type == Type::kIncrement &&
+             !__builtin_add_overflow(write->delta, change.delta, &delta)) {
+    write->delta = delta;
+  } else {
+    // After a put or a delete of this transaction, the stored lifetime no longer applies.
+    if (write->type == Type::kAppend || write->type == Type::kIncrement) key->keeps_lifetime = true;
+    write = Operation::Put(std::move(change.key), value);
+  }
+  key->value = std::move(value);
+}
+
 absl::Status TransactionKeys::Append(std::string_view key, std::string_view suffix) {
   Key& k = keys_[std::string(key)];
   if (k.write.has_value() && k.write->type == Operation::Type::kIncrement) {
@@ -152,7 +176,8 @@ absl::Status TransactionKeys::Append(std::string_view key, std::string_view suff
     if (!known.ok()) return known;
   }
   if (IsKnown(k)) {
-    Put(key, absl::StrCat(k.value.value_or(""), std::string(suffix)));
+    Modify(&k, Operation::Append(std::string(key), std::string(suffix)),
+           k.value.value_or("").append(suffix));
   } else if (k.write.has_value()) {
     k.write->value.append(suffix);
   } else {
@@ -173,7 +198,7 @@ absl::Status TransactionKeys::Increment(std::string_view key, int64_t delta) {
   if (IsKnown(k)) {
     auto value = Sum(key, k.value, delta);
     if (!value.ok()) return value.status();
-    Put(key, *value);
+    Modify(&k, Operation::Increment(std::string(key), delta), *std::move(value));
   } else if (sums) {
     k.write->delta = sum;
   } else {

@@ -44,6 +44,10 @@ class TransactionKeys : public Transaction {
   std::vector<Operation> Operations() const;
   // The lease that the key is put with; 0: none.
   uint64_t LeaseOf(const std::string& key) const { return keys_.at(key).lease; }
+  // Whether the key's put stands for modifications, and so must keep its TTL and lease.
+  bool KeepsLifetime(const std::string& key) const { return keys_.at(key).keeps_lifetime; }
+  // A condition on the whole range of each scan, whatever its limit.
+  const std::vector<Condition>& scanned() const { return scanned_; }
   // The first error of a read.
   const absl::Status& failure() const { return failure_; }
 
@@ -52,20 +56,24 @@ class TransactionKeys : public Transaction {
     bool read = false;
     uint64_t version = 0;  // as it was read; 0: the key was missing
     std::optional<std::string> value;
-    // What becomes of it. kPut and kDelete: `value` is what it will be.
+    // What becomes of it. If the key IsKnown, `value` is the result.
     std::optional<Operation> write;
     uint64_t lease = 0;
+    bool keeps_lifetime = false;
   };
 
   absl::Status Fetch(const std::vector<std::string>& keys);
   // Whether the key's value is known without reading it.
   static bool IsKnown(const Key& key);
   absl::Status Know(std::string_view name);
+  // Adds an append or an increment to the write of a known key; `value` is its result.
+  static void Modify(Key* key, Operation change, std::string value);
 
   const Read read_;
   const ReadRange read_range_;
   std::map<std::string, Key, std::less<>> keys_;
   std::vector<Condition> ranges_;
+  std::vector<Condition> scanned_;
   absl::Status failure_;
 };
 

@@ -84,8 +84,22 @@ TEST_F(TransactionKeysTest, WhatIsOnlyAddedToIsNotRead) {
   EXPECT_EQ(Only().delta, 5);
   EXPECT_TRUE(asked_.empty());
   EXPECT_EQ(Get("a"), "6") << "the value that was read, and what was added before";
-  EXPECT_EQ(Only().type, Operation::Type::kPut);
+  EXPECT_EQ(Only().type, Operation::Type::kIncrement) << "a put would drop the TTL";
+  EXPECT_EQ(Only().delta, 5);
   EXPECT_EQ(keys_.Conditions().size(), 1u);
+}
+
+TEST_F(TransactionKeysTest, ModificationsKeepTheLifetimeAndAPutReplacesIt) {
+  EXPECT_TRUE(keys_.Increment("a", 2).ok());
+  EXPECT_TRUE(keys_.Append("a", "0").ok());
+  EXPECT_TRUE(keys_.Increment("a", 1).ok());
+  EXPECT_EQ(Only().value, "31");
+  EXPECT_TRUE(keys_.KeepsLifetime("a"));
+  EXPECT_TRUE(keys_.PutWithLease("a", "1", 17).ok());
+  EXPECT_TRUE(keys_.Increment("a", 1).ok());
+  EXPECT_EQ(Only().value, "2");
+  EXPECT_FALSE(keys_.KeepsLifetime("a"));
+  EXPECT_EQ(keys_.LeaseOf("a"), 17u);
 }
 
 TEST_F(TransactionKeysTest, OperationsOfTwoKindsGiveWhatAStoreWouldGive) {

@@ -38,12 +38,43 @@ TEST(TxnScript, AValueMayBeginLikeAComment) {
   EXPECT_EQ(ParseTxn("put a b#c")->operations[0].value, "b#c");
 }
 
+TEST(TxnScript, KeepsJsonAndBackslashesAndStillReadsShellQuoting) {
+  for (const auto& [typed, value] : std::vector<std::pair<std::string, std::string>>{
+           {R"({"name":"bob"})", R"({"name":"bob"})"},
+           {R"([{"a": "} # \" \n"}, 2] # a comment)", R"([{"a": "} # \" \n"}, 2])"},
+           {R"({\"name\":\"bob\"})", R"({"name":"bob"})"},
+           {R"('{"a": 1}')", R"({"a": 1})"},
+           {R"({user}/"a b")", "{user}/a b"},
+           {R"('it'\''s')", "it's"},
+           {R"(C:\dir)", R"(C:\dir)"},
+           {"[", "["}}) {
+    auto script = ParseTxn("put k " + typed);
+    ASSERT_TRUE(script.ok()) << typed << ": " << script.status();
+    EXPECT_EQ(script->operations[0].value, value);
+  }
+  EXPECT_THAT(std::string(ParseTxn(R"(put k {"a":1)").status().message()), HasSubstr("not closed"));
+}
+
+TEST(TxnScript, RefusesToOrderTextAgainstANumber) {
+  auto holds = ParseTxn("if price < 9")->conditions[0].Holds("10,5");
+  EXPECT_TRUE(absl::IsFailedPrecondition(holds.status()));
+  EXPECT_THAT(std::string(holds.status().message()), HasSubstr("10,5"));
+}
+
 TEST(TxnScript, ComparesNumbersAsNumbersAndTextsByTheirBytes) {
   auto holds = [](const std::string& test, const std::optional<std::string>& stored) {
     auto script = ParseTxn(absl::StrCat("if k ", test));
     EXPECT_TRUE(script.ok()) << script.status();
-    return script.ok() && script->conditions[0].Holds(stored);
+    return script.ok() && script->conditions[0].Holds(stored).value();
   };
+  EXPECT_FALSE(holds("< 9", "10.5"));
+  EXPECT_TRUE(holds("< -0.5", "-1e1"));
+  EXPECT_TRUE(holds("> .05", "0.5"));
+  EXPECT_TRUE(holds("= 0", "-0.00"));
+  EXPECT_TRUE(holds("= 1.10", "1.1"));
+  EXPECT_FALSE(holds("= '1.10'", "1.1"));
+  EXPECT_TRUE(holds("> 99999999999999999999", "100000000000000000000"));
+  EXPECT_TRUE(holds("> '2024'", "2024-03-10"));
   EXPECT_TRUE(holds("> 9", "10"));
   EXPECT_FALSE(holds("> 9x", "10"));
   EXPECT_TRUE(holds("= 007", "7"));

@@ -36,6 +36,27 @@ class Routing : public testing::Test {
   std::unique_ptr<Client> client_;
 };
 
+TEST_F(Routing, AReadOnlyTransactionFinishesWhileItsRangeKeepsChanging) {
+  ASSERT_TRUE(client_->Batch(Puts()).ok());
+  // In one group, in all groups, and with a limit whose last row moves in each attempt.
+  for (const auto& scan : std::vector<std::pair<int, uint64_t>>{{50, 0}, {999, 0}, {999, 3}}) {
+    int attempts = 0;
+    Transaction::Rows rows;
+    absl::Status done = client_->Transact([&](Transaction& t) -> absl::Status {
+      if (++attempts > 3) return absl::InternalError("too many attempts");
+      auto read = t.Scan(Key(0), Key(scan.first), scan.second);
+      if (!read.ok()) return read.status();
+      rows = *read;
+      return client_->Delete(rows.front().first).status();
+    });
+    ASSERT_TRUE(done.ok()) << done;
+    // The last attempt has seen every delete but its own.
+    auto scanner = client_->Scan({.start = Key(0), .limit = 1});
+    ASSERT_TRUE(scanner->Next());
+    EXPECT_EQ(scanner->key(), rows[1].first);
+  }
+}
+
 TEST_F(Routing, WhatReachesAcrossGroups) {
   WriteOptions guarded;
   guarded.conditions = {Condition::Absent(Key(3)), Condition::Absent(Key(950))};

@@ -273,7 +273,7 @@ class Client {
   virtual absl::StatusOr<std::unique_ptr<Lease>> Grant(const LeaseOptions& /*options*/) {
     return absl::UnimplementedError("this client has no leases");
   }
-  // As Put. The key is deleted when the lease ends, unless it was written again without the lease.
+  // As Put. The key is deleted when the lease ends, unless it was put again without the lease.
   // NOT_FOUND if the lease has ended. The key may have 4,023 B.
   virtual absl::StatusOr<WriteResult> PutWithLease(std::string_view /*key*/,
                                                    std::string_view /*value*/, uint64_t /*lease*/,

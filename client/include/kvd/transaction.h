@@ -34,6 +34,7 @@ class Transaction {
   // Nothing is sent before the function returns.
   virtual void Put(std::string_view key, std::string_view value) = 0;
   virtual void Delete(std::string_view key) = 0;
+  // These two keep the key's TTL and lease; Put replaces them.
   // A key that is only appended or added to is not read: other clients may do so at the same time.
   virtual absl::Status Append(std::string_view key, std::string_view suffix) = 0;
   // FAILED_PRECONDITION if the value is known to be no decimal 64-bit integer, OUT_OF_RANGE if the

@@ -1,0 +1,67 @@
+// Lets a read-only transaction finish although its keys keep changing. Pure.
+//
+// A commit evaluates all of its conditions at one timestamp, in one log entry or under shared
+// locks, even if one of them fails. The state of their keys at that timestamp was the true state at
+// a moment during the transaction. So a retry that reads only those keys, at that timestamp, is
+// strictly serializable without another commit.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+#include "kvd/client.h"
+#include "proto/key_range.h"
+#include "proto/limits.h"
+#include "proto/timestamp.h"
+
+namespace kvd::client {
+
+class LockedReads {
+ public:
+  // A commit without writes has evaluated `conditions` at `timestamp`, and one of them failed.
+  void NoteFailure(std::vector<Condition> conditions, uint64_t timestamp) {
+    locked_ = std::move(conditions);
+    timestamp_ = timestamp;
+  }
+
+  // The timestamp at which the next attempt reads; 0: the present.
+  uint64_t timestamp() const { return timestamp_; }
+
+  // Whether reads at timestamp() with these conditions need no commit.
+  bool Cover(const std::vector<Condition>& conditions) const {
+    return timestamp_ != 0 && std::all_of(conditions.begin(), conditions.end(),
+                                          [this](const auto& c) { return Has(locked_, c); });
+  }
+
+  // For an attempt whose reads were not covered. The next one may differ again, so this adds
+  // conditions that always hold: on the earlier attempts' keys, and on the whole `scanned` ranges,
+  // of which a scan with a limit reads a varying part.
+  void Widen(const std::vector<Condition>& scanned, std::vector<Condition>* conditions) const {
+    if (timestamp_ == 0) return;
+    for (const auto* others : {&scanned, &locked_}) {
+      for (const Condition& other : *others) {
+        if (conditions->size() >= kConditionsMax || Has(*conditions, other)) continue;
+        KeyRange range = RangeOf(other);
+        conditions->push_back(
+            Condition::Unchanged(range.start, range.end, kTimestampMax.value() - 1));
+      }
+    }
+  }
+
+ private:
+  static KeyRange RangeOf(const Condition& c) {
+    return {c.key, c.test == Condition::Test::kUnchanged ? c.value : c.key + '\0'};
+  }
+  static bool Has(const std::vector<Condition>& conditions, const Condition& wanted) {
+    KeyRange range = RangeOf(wanted);
+    return std::any_of(conditions.begin(), conditions.end(),
+                       [&range](const auto& c) { return RangeOf(c).Contains(range); });
+  }
+
+  std::vector<Condition> locked_;
+  uint64_t timestamp_ = 0;
+};
+
+}  // namespace kvd::client
