@@ -3,6 +3,7 @@
 #include "client/kvctl/export_file.h"
 #include "client/kvctl/transfer_commands.h"
 #include "client/kvctl/transfer_progress.h"
+#include "client/src/leased_rows.h"
 #include "client/tables/descriptors.h"
 #include "proto/key_range.h"
 #include "proto/timestamp.h"
@@ -43,6 +44,11 @@ class Exporter {
     absl::Status written = to_output_ ? absl::OkStatus() : file_.Finish();
     if (!written.ok()) Interrupt(written, kFileFailed);
     progress_.Done(records_, bytes_);
+    if (leased_ > 0) {
+      std::cerr << leased_
+                << " keys have a lease: their records expire at the time of the export, so import "
+                   "skips them\n";
+    }
     if (context_.json() && !to_output_) std::cout << "{\"exported\": " << records_ << "}\n";
   }
 
@@ -74,6 +80,11 @@ class Exporter {
   void Add(const Scanner& scanner) {
     const Value& value = scanner.value();
     TransferRecord record{scanner.key(), value.bytes, MillisOf(Timestamp(value.expires_at))};
+    // A lease is not exported, and its holder will not keep the copy alive.
+    if (client::IsLeased(scanner)) {
+      record.expires_ms = MillisOf(Timestamp(scanner.timestamp()));
+      ++leased_;
+    }
     bytes_ += record.key.size() + record.value.size();
     if (to_output_) {
       ExportNote note{scanner.timestamp(), prefix_, std::exchange(tables_, {})};
@@ -125,6 +136,7 @@ class Exporter {
   TransferProgress progress_{"exported", 0};
   uint64_t records_ = 0;
   uint64_t bytes_ = 0;
+  uint64_t leased_ = 0;
 };
 
 }  // namespace

@@ -277,6 +277,12 @@ std::string WarningsText(const v1::JobStatus& job) {
   } else if (without_field == records) {
     out = "no row has the field: see -p format, in kvctl job functions NAME\n";
   }
+  int64_t temporary = CounterOf(job, "kvd.map_temporary", 0);
+  auto kind = job.spec().output().kind();
+  if (temporary != 0 && (kind == v1::JobOutput::REPLACE || kind == v1::JobOutput::MERGE)) {
+    absl::StrAppend(&out, temporary, " input keys have a TTL or a lease, but the output under ",
+                    Escape(job.spec().output().prefix()), " is permanent\n");
+  }
   return out;
 }
 

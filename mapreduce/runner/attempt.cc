@@ -125,15 +125,16 @@ absl::Status Attempt::ReadSlice(const ClusterData::RowSink& sink) {
   steady_clock::time_point give_up = steady_clock::now() + kReadPatience;
   while (true) {
     absl::Status taken;
-    absl::Status status = shop_.data->Read(left, assignment_.at, cancellation_->flag(),
-                                           [&](std::span<const Record> batch) {
-                                             if (batch.empty()) return taken;
-                                             // After an error, reading goes on behind this row.
-                                             left.start.assign(batch.back().key).push_back('\0');
-                                             taken = TakeRows(batch, sink);
-                                             give_up = steady_clock::now() + kReadPatience;
-                                             return taken;
-                                           });
+    auto take = [&](std::span<const Record> batch) {
+      if (batch.empty()) return taken;
+      // After an error, reading goes on behind this row.
+      left.start.assign(batch.back().key).push_back('\0');
+      taken = TakeRows(batch, sink);
+      give_up = steady_clock::now() + kReadPatience;
+      return taken;
+    };
+    absl::Status status = shop_.data->ReadCounting(left, assignment_.at, cancellation_->flag(),
+                                                   take, &rows_temporary_);
     if (!taken.ok()) return taken;
     if (status.ok()) return status;
     if (cancellation_->IsSet()) return absl::CancelledError("the attempt was cancelled");
@@ -165,6 +166,8 @@ absl::Status Attempt::RunMap(AttemptResult* result) {
   const mapreduce::MapOutput& emitted = *(*task)->output();
   result->skipped = (*task)->skipped();
   rows_skipped_ += result->skipped.size();
+  if (rows_temporary_ != 0)
+    result->output.counters["kvd.map_temporary"] = static_cast<int64_t>(rows_temporary_);
   TellOutput(*info, emitted.counters(),
              {{"kvd.map_records", rows_read_ - rows_skipped_},
               {"kvd.map_bytes", bytes_done_},

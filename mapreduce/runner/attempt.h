@@ -87,6 +87,7 @@ class Attempt {
   uint64_t bytes_done_ = 0;
   uint64_t rows_read_ = 0;
   uint64_t rows_skipped_ = 0;
+  uint64_t rows_temporary_ = 0;  // with a TTL or a lease
   std::chrono::steady_clock::time_point told_;
   std::vector<LostSource> lost_;
 };

@@ -31,6 +31,13 @@ class ClusterData {
   virtual absl::Status Read(const KeyRange& range, Timestamp at, const std::atomic<bool>& cancelled,
                             const RowSink& sink) = 0;
 
+  // As Read; adds to `temporary_rows` the rows given to `sink` that have a TTL or a lease.
+  virtual absl::Status ReadCounting(const KeyRange& range, Timestamp at,
+                                    const std::atomic<bool>& cancelled, const RowSink& sink,
+                                    uint64_t* /*temporary_rows*/) {
+    return Read(range, at, cancelled, sink);
+  }
+
   // What ThreadRunner::ReadPart gives on that store, with its status. NOT_FOUND: the file is not
   // there; DATA_LOSS: it is damaged. With any other error the store could not be reached: it is
   // asked again, and after some seconds given up.

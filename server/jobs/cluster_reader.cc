@@ -4,6 +4,7 @@
 #include "proto/own_keys.h"
 #include "server/jobs/ask.h"
 #include "server/request/scan_reader.h"
+#include "server/shard/version_lifetime.h"
 
 namespace kvd::jobs {
 namespace {
@@ -19,9 +20,11 @@ constexpr Duration kFetchTimeout = std::chrono::seconds(5);
 // the rows alone, not on the shard or the store that they come from: what is made of them must not.
 class ClusterReader::Batch {
  public:
-  explicit Batch(const RowSink& sink) : sink_(sink) {}
+  // `temporary_rows` may be null.
+  Batch(const RowSink& sink, uint64_t* temporary_rows)
+      : sink_(sink), temporary_given_(temporary_rows) {}
 
-  absl::Status Add(std::string_view key, std::string_view value) {
+  absl::Status Add(std::string_view key, std::string_view value, bool temporary) {
     // Records point into the bytes: these must not move.
     size_t size = key.size() + value.size();
     if (used_ + size > kBatchBytes || records_.size() == kBatchRows) {
@@ -33,6 +36,7 @@ class ClusterReader::Batch {
     key.copy(at, key.size());
     value.copy(at + key.size(), value.size());
     used_ += size;
+    temporary_ += temporary ? 1 : 0;
     mapreduce::Record& record = records_.emplace_back();
     record.key = {at, key.size()};
     record.value = {at + key.size(), value.size()};
@@ -42,6 +46,8 @@ class ClusterReader::Batch {
   absl::Status Give() {
     if (records_.empty()) return absl::OkStatus();
     absl::Status given = sink_(records_);
+    if (temporary_given_ != nullptr) *temporary_given_ += temporary_;
+    temporary_ = 0;
     records_.clear();
     used_ = 0;
     return given;
@@ -49,6 +55,8 @@ class ClusterReader::Batch {
 
  private:
   const RowSink& sink_;
+  uint64_t* const temporary_given_;
+  uint64_t temporary_ = 0;                              // among records_
   std::string bytes_ = std::string(kBatchBytes, '\0');  // grows for a larger row
   size_t used_ = 0;
   std::vector<mapreduce::Record> records_;
@@ -100,7 +108,7 @@ absl::Status ClusterReader::ReadLocal(const Local& local, Timestamp at,
   options.bulk = true;
   absl::Status given;
   auto row = [&](const std::string& key, Timestamp, const storage::Version& version) {
-    given = batch->Add(key, version.value);
+    given = batch->Add(key, version.value, shard::IsTemporary(version));
     return given.ok() && !cancelled.load(std::memory_order_relaxed);
   };
   auto scanned = reader.Scan(options, row);
@@ -133,7 +141,8 @@ absl::Status ClusterReader::ReadPages(const v1::ScanRequest& request,
     if (last) loop_->Post([reader] { reader->reset(); });
     if (!page.ok()) return page.status();
     for (const auto& row : page->rows()) {
-      absl::Status given = batch->Add(row.key(), row.version().value());
+      bool temporary = row.version().expires_at() != 0 || row.version().leased();
+      absl::Status given = batch->Add(row.key(), row.version().value(), temporary);
       if (!given.ok()) return given;
     }
   }
@@ -167,14 +176,20 @@ absl::Status ClusterReader::ReadFirst(const KeyRange& range, uint64_t rows,
   request.mutable_range()->set_start(range.start);
   request.mutable_range()->set_end(range.end);
   request.set_limit(rows);
-  Batch batch(sink);
+  Batch batch(sink, nullptr);
   absl::Status read = ReadPages(request, cancelled, &batch);
   return read.ok() ? batch.Give() : read;
 }
 
 absl::Status ClusterReader::Read(const KeyRange& range, Timestamp at,
                                  const std::atomic<bool>& cancelled, const RowSink& sink) {
-  Batch batch(sink);
+  return ReadCounting(range, at, cancelled, sink, nullptr);
+}
+
+absl::Status ClusterReader::ReadCounting(const KeyRange& range, Timestamp at,
+                                         const std::atomic<bool>& cancelled, const RowSink& sink,
+                                         uint64_t* temporary_rows) {
+  Batch batch(sink, temporary_rows);
   KeyRange left{range.start, ClientsEnd(range.end)};
   while (!left.Empty()) {
     auto local = AskLoop<std::optional<Local>>(

@@ -17,6 +17,8 @@ class ClusterReader : public ClusterData {
 
   absl::Status Read(const KeyRange& range, Timestamp at, const std::atomic<bool>& cancelled,
                     const RowSink& sink) override;
+  absl::Status ReadCounting(const KeyRange& range, Timestamp at, const std::atomic<bool>& cancelled,
+                            const RowSink& sink, uint64_t* temporary_rows) override;
   // As of now, at most so many rows.
   absl::Status ReadFirst(const KeyRange& range, uint64_t rows, const std::atomic<bool>& cancelled,
                          const RowSink& sink);

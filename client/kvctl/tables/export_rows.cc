@@ -9,6 +9,7 @@
 #include "client/kvctl/tables/table_text.h"
 #include "client/kvctl/transfer_commands.h"
 #include "client/kvctl/transfer_progress.h"
+#include "client/src/leased_rows.h"
 #include "client/tables/descriptors.h"
 #include "proto/csv.h"
 
@@ -76,7 +77,7 @@ void ExportRows(Context& context, const RowExport& args, const ScanOptions& scan
   std::ostream& out = args.file == "-" ? std::cout : file;
   if (table) out << table->Header();
   TransferProgress progress("exported", 0);
-  uint64_t records = 0, bytes = 0;
+  uint64_t records = 0, bytes = 0, temporary = 0;
   for (; more && out; more = out && scanner->Next()) {
     const std::string& value = scanner->value().bytes;
     if (table && (part == nullptr || !part->range.Contains(scanner->key()))) {
@@ -88,6 +89,7 @@ void ExportRows(Context& context, const RowExport& args, const ScanOptions& scan
       throw Failure{absl::FailedPreconditionError(
           absl::StrCat("key ", Escape(scanner->key()), ": ", lines.status().message()))};
     if (args.file != "-") progress.Show(++records, bytes += lines->size());
+    if (scanner->value().expires_at != 0 || client::IsLeased(*scanner)) ++temporary;
     out << *lines;
   }
   OrFail(scanner->status());
@@ -97,6 +99,9 @@ void ExportRows(Context& context, const RowExport& args, const ScanOptions& scan
                   kFileFailed};
   if (args.file != "-") progress.Done(records, bytes);
   if (args.file != "-" && context.json()) std::cout << "{\"exported\": " << records << "}\n";
+  if (temporary > 0 && args.format != "table")
+    std::cerr << temporary << " keys have a TTL or a lease, which --format " << args.format
+              << " does not record: imported again, they are permanent\n";
   if (table && table->guarded > 0)
     std::cerr << "put ' before " << table->guarded
               << " cells that a spreadsheet would run; --verbatim leaves them\n";
