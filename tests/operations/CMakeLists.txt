@@ -1,5 +1,5 @@
 # An operator's work on real stores: README.md. Debian's Python has gRPC; another one on the PATH may not.
-foreach(TEST backup backup_faults callers encryption import log pipe questions reference service_manager standing tls users)
+foreach(TEST backup backup_faults callers encryption import lifetimes log pipe questions ranges reference service_manager standing tls users)
   add_test(NAME ${TEST}_test COMMAND /usr/bin/python3 -B -m unittest -v ${TEST}_test
     WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
   set_tests_properties(${TEST}_test PROPERTIES TIMEOUT 600 LABELS "cluster;grpc"

@@ -114,6 +114,13 @@ class Cluster(contextlib.ExitStack):
         """An object for each line of the output."""
         return [json.loads(line) for line in self.ctl("-o", "json", *words, **options).splitlines()]
 
+    def spread(self, key):
+        """Moves the keys from `key` on to a second group. Requires a new store with --cores 8."""
+        self.ctl("setting", "set", "replicas", 1, "--force")
+        self.ctl("setting", "set", "auto-balance", 0)
+        until(lambda: "OK" in self.ctl("shard", "split", key, code=None))
+        until(lambda: "OK" in self.ctl("shard", "move", 2, 3, code=None))
+
     def settle(self):
         """Waits until all groups have their replicas, and every store knows the version."""
         def grown():
