@@ -16,13 +16,13 @@ NodeStore& World::AnyStoreThere(Random& random) {
 
 void World::SendOutputStep(Random& random, GroupId group, const OutputStep& step,
                            const std::function<void(absl::StatusOr<OutputAnswer>)>& done) {
-  constexpr Duration kCallTimeout = milliseconds(1000);
   NodeStore& store = AnyStoreThere(random);
   if (!store.running()) return;
   internal::v1::StoreRequest request;
   request.mutable_output_step()->set_group_id(group.value());
   request.mutable_output_step()->set_step(shard::Encode(step));
   store.process().loop->Post([&store, group, request, done] {
+    constexpr Duration kCallTimeout = milliseconds(1000);
     store.node().caller().ToLeader(group, request, kCallTimeout, [done](const auto& response) {
       if (!response.ok()) return done(response.status());
       auto answer = shard::DecodeOutputAnswer(response->output_step().answer());
