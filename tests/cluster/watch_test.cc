@@ -128,6 +128,18 @@ class WatchOneStore : public testing::Test {
     return out;
   }
 
+  // Writes until the watch reports a change, so that a missed change is no endless wait.
+  std::string FirstChange(Watcher* watcher) {
+    std::string first;
+    MiniCluster::Await([&] {
+      auto next = watcher->Next(milliseconds(50));
+      if (next.ok() && !next->changes.empty())
+        first = next->changes[0].key + "=" + next->changes[0].value;
+      return !first.empty() || !client_->Put("later", "x").ok();
+    });
+    return first;
+  }
+
   MiniCluster cluster_;
   std::unique_ptr<Client> client_;
 };
@@ -157,6 +169,41 @@ TEST_F(WatchOneStore, TellsWhatIsAskedFor) {
             absl::StatusCode::kFailedPrecondition);
   auto bad = client_->Watch({.value_matches = "("});
   EXPECT_EQ(bad->Next().status().code(), absl::StatusCode::kInvalidArgument);
+}
+
+TEST_F(WatchOneStore, CoversTheWritesThatFollowTheCall) {
+  for (int i = 0; i < 20; ++i) {
+    std::string value = std::to_string(i);
+    ASSERT_TRUE(client_->Put("a", "before").ok());
+    auto watcher = client_->Watch({.start = "a"});
+    ASSERT_TRUE(client_->Put("a", value).ok());
+    ASSERT_EQ(FirstChange(watcher.get()), "a=" + value);
+  }
+}
+
+TEST_F(WatchOneStore, CoversTheWritesThatFollowACallWithoutAStore) {
+  auto impatient = cluster_.Connect(milliseconds(200));
+  cluster_.Kill(1);
+  auto watcher = impatient->Watch({.start = "a"});
+  WriteOptions patient;
+  patient.deadline = seconds(60);
+  std::thread writer([&] { EXPECT_TRUE(impatient->Put("a", "1", patient).ok()); });
+  EXPECT_TRUE(cluster_.Start(1));
+  writer.join();
+  EXPECT_EQ(FirstChange(watcher.get()), "a=1");
+}
+
+TEST_F(WatchOneStore, HasATokenBeforeAnyStoreResponds) {
+  uint64_t first = client_->Put("a", "1")->version;
+  ASSERT_TRUE(client_->Put("a", "2").ok());
+  cluster_.Kill(1);
+  auto after = client_->Watch({.after = first})->Next(milliseconds(0));
+  ASSERT_TRUE(after.ok()) << after.status();
+  ASSERT_NE(after->resume, "");
+  auto resumed = client_->Watch({.resume = after->resume});
+  EXPECT_EQ(resumed->Next(milliseconds(0))->resume, after->resume);
+  ASSERT_TRUE(cluster_.Start(1));
+  EXPECT_THAT(Next(resumed.get(), 1), ElementsAre("a=2"));
 }
 
 TEST_F(WatchOneStore, CallsBackUntilItIsDestroyed) {
