@@ -46,3 +46,4 @@ kvd_test(bad_input_scenario_test SRCS bad_input_scenario_test.cc DEPS kvd_scenar
 kvd_test(install_scenario_test SRCS install_scenario_test.cc DEPS kvd_scenario_world)
 kvd_test(output_scenario_test SRCS output_scenario_test.cc DEPS kvd_scenario_world)
 kvd_test(access_scenario_test SRCS access_scenario_test.cc DEPS kvd_scenario_world)
+kvd_test(watch_scenario_test SRCS watch_scenario_test.cc DEPS kvd_scenario_world)

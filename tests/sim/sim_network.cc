@@ -141,7 +141,9 @@ void SimCaller::Call(const std::string& address, internal::v1::StoreRequest requ
 
 void SimCaller::Forward(const std::string& address, service::RequestItem item,
                         std::function<void(absl::StatusOr<service::ResponseItem>)> done) {
-  Call(address, std::move(item), milliseconds(2000), std::move(done));
+  // A request for changes waits at the leader, so it has the timeout of a real store.
+  Duration timeout = milliseconds(item.has_changes() ? 10'000 : 2000);
+  Call(address, std::move(item), timeout, std::move(done));
 }
 
 }  // namespace kvd::sim

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/bytes.h"
 #include "proto/check.h"
+#include "proto/own_keys.h"
 #include "tests/sim/world.h"
 
 namespace kvd::sim {
@@ -13,6 +14,19 @@ namespace {
 constexpr Duration kSilenceMax = std::chrono::seconds(5);
 
 }  // namespace
+
+watch::WatchBudgets SmallWatchBudgets(size_t log_bytes) {
+  watch::WatchBudgets budgets;
+  // With a small log, nearly every change takes a search of the whole range.
+  budgets.step_versions_max = log_bytes < 1'000 ? 64 : 16;
+  budgets.steps_max = 2;
+  budgets.search_bytes_max = 4'000;
+  budgets.searches_bytes_max = 16'000;
+  budgets.page_versions_max = 7;
+  budgets.page_bytes_max = 500;
+  budgets.read_ahead_bytes_max = 500;
+  return budgets;
+}
 
 Watches::Watches(World* world, WorldReport* report, uint64_t seed)
     : world_(world), report_(report), random_(seed) {
@@ -30,9 +44,58 @@ Watches::Watches(World* world, WorldReport* report, uint64_t seed)
 
 void Watches::Start() { Tick(); }
 
+void Watches::AddFinite(Kind kind, Timestamp after) {
+  auto watch = std::make_unique<Watch>();
+  watch->kind = kind;
+  watch->since = watch->resolved = after;
+  watch->until = positions_.back();
+  watch->request.set_after(after.value());
+  watch->request.set_progress_ms(100);
+  watch->request.set_own_keys(kind == Kind::kBackup);
+  if (kind == Kind::kHistory) {
+    watch->request.set_previous(random_.Chance(0.3));
+    if (random_.Chance(0.3)) watch->request.mutable_range()->set_start("k2");
+  }
+  watches_.push_back(std::move(watch));
+}
+
+void Watches::StartFiniteWatches() {
+  Timestamp now = watches_.front()->resolved;
+  if (last_started_ || !now) return;
+  if (positions_.empty() || now > positions_.back()) positions_.push_back(now);
+  auto runs = [this](Kind kind) {
+    return std::any_of(watches_.begin(), watches_.end(),
+                       [kind](const auto& watch) { return watch->kind == kind && !watch->ended; });
+  };
+  if (random_.Chance(0.01) && !runs(Kind::kHistory))
+    AddFinite(Kind::kHistory, positions_[random_.Below(positions_.size())]);
+  // A full backup is a scan, and scans have a workload of their own.
+  if (!backed_up_) backed_up_ = positions_.back();
+  if (random_.Chance(0.03) && backed_up_ < now && !runs(Kind::kBackup))
+    AddFinite(Kind::kBackup, backed_up_);
+}
+
+void Watches::ReadAllHistory() {
+  last_started_ = true;
+  if (positions_.empty()) return;
+  AddFinite(Kind::kHistory, positions_.front());
+  AddFinite(Kind::kHistory, positions_[positions_.size() / 2]);
+  if (backed_up_) AddFinite(Kind::kBackup, backed_up_);
+}
+
+void Watches::End(Watch* watch, bool complete) {
+  watch->ended = true;
+  watch->reader = nullptr;
+  if (watch->kind == Kind::kBackup) backed_up_ = complete ? watch->until : Timestamp();
+  if (!complete) return;
+  ++(watch->kind == Kind::kBackup ? report_->incremental_backups : report_->history_watches);
+}
+
 void Watches::Tick() {
   if (stopped_) return;
+  StartFiniteWatches();
   for (auto& watch : watches_) {
+    if (watch->ended) continue;
     auto store = world_->stores().find(watch->store);
     bool there = store != world_->stores().end() && store->second->running() &&
                  store->second->starts() == watch->starts;
@@ -79,6 +142,7 @@ void Watches::Take(Watch* watch, absl::StatusOr<v1::WatchResponse> page) {
   if (absl::IsOutOfRange(page.status())) {
     // It has slept for longer than history is kept.
     ++report_->watches_too_late;
+    if (watch->kind != Kind::kLive) return End(watch, /*complete=*/false);
     watch->seen.clear();
     watch->request.clear_resume();
     watch->since = watch->resolved = Timestamp();
@@ -93,24 +157,30 @@ void Watches::Take(Watch* watch, absl::StatusOr<v1::WatchResponse> page) {
   Timestamp resolved(page->resolved());
   KVD_CHECK(resolved >= watch->resolved);
   if (!watch->since) watch->since = resolved;
+  KVD_CHECK_MSG(page->events().empty() || watch::PointOf(page->events(0)).at > watch->last.at,
+                absl::StrCat("the changes at ", watch->last.at.value(), " are in two messages"));
   for (const v1::WatchEvent& event : page->events()) {
     watch::ChangePoint point = watch::PointOf(event);
     KVD_CHECK_MSG(point > watch->last && point.at > watch->resolved,
                   absl::StrCat("key ", Printable(point.key), " was told of twice, or late, at ",
                                point.at.value(), "; ", Describe()));
     watch->last = point;
+    if (IsOwnKey(event.key())) continue;
     auto& value = watch->seen[event.key()][point.at];
     if (!event.deleted()) value = event.version().value();
     ++report_->changes_watched;
   }
   watch->resolved = resolved;
+  watch->request.clear_after();
   watch->request.set_resume(page->resume());
+  if (watch->kind != Kind::kLive && resolved >= watch->until) return End(watch, /*complete=*/true);
   // Some read no further until they are taken for lost: what they have not seen may be forgotten.
   if (!random_.Chance(0.002)) Next(watch);
 }
 
 bool Watches::HaveTold(const std::function<Timestamp(const KeyRange&)>& last_change) const {
   return std::all_of(watches_.begin(), watches_.end(), [&](const auto& watch) {
+    if (watch->kind != Kind::kLive) return watch->ended;
     const v1::KeyRange& range = watch->request.range();
     return watch->resolved && watch->resolved >= last_change({range.start(), range.end()});
   });
@@ -156,7 +226,7 @@ std::string Watches::Describe() const {
   for (const auto& watch : watches_) {
     absl::StrAppend(&out, " [", Printable(watch->request.range().start()), " since ",
                     watch->since.value(), " up to ", watch->resolved.value(), " at store ",
-                    watch->store.value(), "]");
+                    watch->store.value(), watch->ended ? ", ended]" : "]");
   }
   return out;
 }

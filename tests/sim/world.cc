@@ -58,6 +58,8 @@ void World::DrawOptions() {
   node.report_interval = milliseconds(random.Between(200, 1000));
   node.controller.by_hand = options_.by_hand;
   node.controller.schedule_interval = milliseconds(200);
+  if (options_.seed % 5 < 2)
+    node.dispatcher.watch = SmallWatchBudgets(store_options_.group.changes_bytes_max);
   node.importer.chunk_bytes = random.Between(20, 400);
   node.importer.bytes_per_second = random.Chance(0.5) ? 0 : 20'000;
   node.controller.driver.last_round_bytes_max = random.Between(50, 500);

@@ -218,6 +218,7 @@ void World::CheckWatches() {
     }
     return last;
   };
+  watches_->ReadAllHistory();
   auto all_told = [&] { return watches_->HaveTold(last_change); };
   KVD_CHECK_MSG(Await(all_told, std::chrono::seconds(60)), Describe());
   watches_->Stop();

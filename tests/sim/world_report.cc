@@ -61,6 +61,8 @@ constexpr WorldCounter kCounters[] = {
     {"ranges held", &WorldReport::ranges_held},
     {"audits", &WorldReport::audits},
     {"changes watched", &WorldReport::changes_watched},
+    {"watches from history", &WorldReport::history_watches},
+    {"incremental backups", &WorldReport::incremental_backups},
     {"watches that came too late", &WorldReport::watches_too_late},
     {"split by load", &WorldReport::load_splits},
     {"merged as they are small", &WorldReport::small_merges},

@@ -58,6 +58,8 @@ struct WorldReport {
   uint64_t ranges_held = 0;  // under the condition that they had not changed
   uint64_t audits = 0;
   uint64_t changes_watched = 0;
+  uint64_t history_watches = 0;  // completed
+  uint64_t incremental_backups = 0;
   uint64_t watches_too_late = 0;  // what they wanted was forgotten
   uint64_t load_splits = 0;
   uint64_t small_merges = 0;
