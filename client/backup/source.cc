@@ -201,7 +201,8 @@ absl::Status FetchChanges(AnyStore* stores, const Manifest& manifest, const Take
     absl::Status taken = take(rows, page.resume());
     if (!taken.ok()) return taken;
     if (page.resolved() >= manifest.timestamp()) return Progress::kDone;
-    return advanced ? Progress::kAdvanced : Progress::kNone;
+    if (advanced) return Progress::kAdvanced;
+    return page.searching() ? Progress::kWorking : Progress::kNone;
   };
   return Follow<v1::WatchResponse>(stores, &v1::Kv::Stub::PrepareAsyncWatch, request, on_page,
                                    [&] { return "reading the changes after " + TimeOf(resolved); });

@@ -24,6 +24,7 @@ v1::ChangesResponse ChangePolls::Poll::Position() const {
   response.set_shards(request.shards());
   response.set_upto(from.at.value());
   response.set_upto_key(from.key);
+  response.set_searching(searched);
   return response;
 }
 

@@ -46,6 +46,7 @@ struct ChangePolls::Poll {
   HistorySearches::Owner owner;
   // Null unless `from` is older than the group's ChangeLog.
   std::shared_ptr<HistoryScan> history;
+  bool searched = false;  // a step of `history` was queued
   bool stepping = false;  // a step of `history` is queued or in progress
   LookUp page_look_up{32 << 10};
   LookUp step_look_up{32 << 10};

@@ -169,7 +169,7 @@ void ChangePolls::QueueStep(const PollPtr& poll) {
   if (poll->late && poll->request.watch_id() != 0) return Finish(poll, poll->Position());
   Wait(poll);
   if (poll->done == nullptr) return;
-  poll->stepping = true;
+  poll->searched = poll->stepping = true;
   step_queue_.push_back(poll);
   StartSteps();
 }

@@ -236,6 +236,7 @@ void WatchReader::OnAnswer(GroupId group, uint64_t number, ResponseItem answer) 
   bool same = changes.shards() == part.shards && GroupId(changes.header().group_id()) == group;
   if (!same) return StartOver(absl::UnavailableError("shards of the range are moving"));
   failing_since_.reset();
+  searching_ = searching_ || changes.searching();
   for (v1::WatchEvent& event : *changes.mutable_events()) {
     part.bytes += BytesOf(event);
     part.events.emplace_back().Swap(&event);
@@ -330,6 +331,7 @@ void WatchReader::Tell(const ChangePoint& upto) {
   told_ = std::max(told_, end);
   page.set_resolved(told_.resolved().value());
   page.set_resume(Encode(told_));
+  page.set_searching(std::exchange(searching_, false));
   Finish(std::move(page));
 }
 

@@ -81,8 +81,9 @@ class WatchReader : public std::enable_shared_from_this<WatchReader> {
   const KeyRange range_;
   const uint64_t watch_;
   const Duration progress_;
-  ChangePoint told_;    // the client has everything before
-  bool begun_ = false;  // and the client was told
+  ChangePoint told_;        // the client has everything before
+  bool begun_ = false;      // and the client was told
+  bool searching_ = false;  // see WatchResponse.searching
   Page page_;
   MonotonicTime asked_at_ = kLongAgo;           // when the client was ready for the next message
   std::optional<MonotonicTime> failing_since_;  // the first error since the last response

@@ -117,6 +117,24 @@ class SmallBudgets(unittest.TestCase):
         versions = [version for message in told for version in {at for at, _ in message}]
         self.assertEqual(len(versions), len(set(versions)), "a write is in two messages")
 
+    def test_a_search_continues_with_the_next_request(self):
+        """A search of a large range takes longer than the timeouts of stores and clients."""
+        cluster = self.cluster
+        first = put(cluster, "a/long")
+        load(cluster, [f"a/long/{n:04}" for n in range(1_000)])
+        caller, searching = Caller(cluster.address()), []
+        poll = {"key": b"a", "watch": {"range": {"start": b"a/long/", "end": b"a/long0"}},
+                "from": first, "watch_id": 8, "wait_ms": 0}
+
+        def events():
+            item, = caller.call("Kv.Pipeline", items=[{"id": 1, "changes": poll}]).items
+            changes = item.changes
+            poll["shards"] = changes.shards
+            searching.append(changes.searching and not changes.events)
+            return changes.events
+        self.assertTrue(until(events)[0].key.startswith(b"a/long/"))
+        self.assertIn(True, searching)
+
     def test_a_replaced_request_is_no_error(self):
         """A paused store delivers a watch's requests to a leader in any order."""
         cluster = self.cluster
