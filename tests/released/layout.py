@@ -3,7 +3,11 @@
 that is built with the headers at hand: where each field lies, which entry of its class's table each
 virtual function has, and the value of each enumerator. While that is equal, programs built with
 older headers run with the library; when it differs, the library's SONAME has to.
+
+  layout.py [7f2fab7]    with the argument, it also covers the additions of that release
 """
+import sys
+
 FIELDS = {
     "ClientOptions": "addresses deadline cluster_id",
     "ReadOptions": "consistency timestamp staleness_max deadline",
@@ -52,6 +56,30 @@ ENUMERATORS = {
     "JobOrder": "kRecipe kNone kWithinPartition kTotal",
     "JobState": "kPending kRunning kPublishing kDone kFailed kCancelled",
 }
+FIELDS_7F2FAB7 = {
+    "Credentials": "tls_dir user password",
+    "TransactOptions": "deadline",
+    "LeaseOptions": "ttl id keep on_lost",
+    "LeaseInfo": "id ttl left keys",
+    "HoldOptions": "ttl wait owner on_lost",
+    "Leader": "number owner",
+    "WatchOptions": "start end after resume previous keys_only only value_matches",
+    "Change": "key deleted value version expires_at previous",
+    "Changes": "changes resolved resume",
+}
+VIRTUAL_7F2FAB7 = {
+    "Client": VIRTUAL["Client"] + " Transact Watch Grant PutWithLease Leases Revoke",
+    "Transaction": "Get MultiGet Scan Put Delete Append Increment PutWithLease",
+    "Lease": "id Holds Revoke",
+    "Held": "number StillHeld Holds Release",
+    "Work": "value Done",
+    "Watcher": "Next",
+}
+ENUMERATORS_7F2FAB7 = {
+    "Condition::Test": ENUMERATORS["Condition::Test"] + " kUnchanged",
+    "JobOutput::Kind": ENUMERATORS["JobOutput::Kind"] + " kReplaceAll kStanding",
+    "WatchOptions::Only": "kEverything kPuts kDeletes",
+}
 PROGRAM = """#include <kvd/jobs.h>
 
 #include <cstddef>
@@ -77,6 +105,11 @@ def each(table):
 
 
 def main():
+    if sys.argv[1:] == ["7f2fab7"]:
+        print("#include <kvd/recipes.h>")
+        FIELDS.update(FIELDS_7F2FAB7)
+        VIRTUAL.update(VIRTUAL_7F2FAB7)
+        ENUMERATORS.update(ENUMERATORS_7F2FAB7)
     print(PROGRAM, end="")
     for struct in FIELDS:
         print(f'  Print("size of {struct}", sizeof(kvd::{struct}));')

@@ -1,0 +1,114 @@
+"""A cluster of 7f2fab7 is upgraded store by store, with all its features in use.
+
+At each stage both versions of kvctl work, and the replicas are equal whichever version leads.
+"""
+import pathlib
+import subprocess
+import tempfile
+import unittest
+
+from cluster import Stores
+from stores import run, until
+
+HOUR_MS = 3_600_000
+
+
+class MixedStores(Stores):
+    def __init__(self, released):
+        super().__init__(3, "--cores", 4, tls=True)
+        self.released, self.upgraded = released, set()
+
+    def kvd(self, n):
+        words = super().kvd(n)
+        return words if n in self.upgraded else [self.released / "kvd", *words[1:]]
+
+    def old_ctl(self, *words):
+        return run(self.released / "kvctl", *self.kvctl()[1:], *words)
+
+    def restart(self, n, upgraded):
+        self.stop(n)
+        (self.upgraded.add if upgraded else self.upgraded.discard)(n)
+        self.start(n)
+        until(lambda: "healthy" in self.ctl("health", code=None).split("\n")[0].split())
+
+    def lead(self, n):
+        for one in self.json("group", "list")[0]["groups"]:
+            words = [*self.kvctl(), "member", "transfer", n, "--group", one["group"]["group_id"]]
+            until(lambda words=words: subprocess.run(
+                map(str, words), capture_output=True, check=False).returncode == 0)
+
+    def version(self, n):
+        return int((self.home / f"{n}/KVD").read_text().split("\nversion ")[1].split()[0])
+
+
+class Upgrade(unittest.TestCase):
+    def setUp(self):
+        released = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        unpacked = subprocess.run([pathlib.Path(__file__).with_name("programs.sh"), "7f2fab7",
+                                   released], capture_output=True, text=True, check=False)
+        if unpacked.returncode == 77:
+            self.skipTest(unpacked.stdout)
+        self.cluster = cluster = self.enterContext(MixedStores(released))
+        self.rounds = self.fence = 0
+        cluster.old_ctl("auth", "enable")
+        cluster.old_ctl("shard", "split", "m")
+        self.lease = cluster.old_ctl("lease", "grant", "--ttl-ms", HOUR_MS).strip()
+        cluster.old_ctl("put", "worker", "here", "--lease", self.lease)
+        self.add_sales(cluster.old_ctl)
+        cluster.old_ctl("job", "run", "query", "--input", "prefix:sales/", "--select",
+                        "shop, sum(qty) as qty", "--output", "prefix:totals/")
+        cluster.old_ctl("job", "submit", "query", "--input", "prefix:sales/", "--select",
+                        "shop, sum(qty) as qty", "--output", "prefix:live/", "--standing")
+
+    def add_sales(self, ctl):
+        self.rounds += 1
+        file = self.cluster.home / f"sales{self.rounds}.csv"
+        file.write_text("shop,price,qty\nLima,100,1\n")
+        ctl("import", file, "--prefix", "sales/")
+
+    def use_features(self, ctl):
+        cluster = self.cluster
+        self.add_sales(ctl)
+        ctl("put", "limit", 1, "--ttl-ms", HOUR_MS)
+        ctl("txn", "incr limit\nincr zone\nincr .etcd:count")
+        for key in ("zone", ".etcd:count"):
+            self.assertEqual(int(ctl("get", key)), self.rounds - 1)
+        ctl("txn", "put dead/1 a\nput dead/2 b")
+        ctl("delete", "--prefix", "dead/")
+        self.assertEqual(int(ctl("scan", "dead/", "--count")), 0)
+        fence = int(ctl("lock", "nightly", "sh", "-c", "echo $KVD_LOCK_NUMBER"))
+        self.assertGreater(fence, self.fence)
+        self.fence = fence
+        ctl("job", "run", "query", "--input", "prefix:sales/", "--select", "shop, sum(qty) as qty",
+            "--output", "prefix:totals/")
+        total = ctl("job", "run", "query", "--input", "prefix:totals/", "--select", "sum(qty)")
+        self.assertEqual(int(total.split()[-1]), self.rounds)
+        until(lambda: cluster.ctl("get", "live/Lima", code=None).strip() == f"Lima,{self.rounds}")
+        ctl("backup", "create", cluster.home / "backups")
+
+    def use_both_versions(self, leader):
+        self.cluster.lead(leader)
+        self.use_features(self.cluster.ctl)
+        self.use_features(self.cluster.old_ctl)
+        self.cluster.ctl("verify")
+
+    def test_store_by_store(self):
+        cluster = self.cluster
+        cluster.restart(1, upgraded=True)
+        self.use_both_versions(leader=1)
+        cluster.restart(1, upgraded=False)
+        cluster.restart(1, upgraded=True)
+        cluster.restart(2, upgraded=True)
+        self.use_both_versions(leader=3)
+        self.assertEqual(cluster.version(1), 7)
+        cluster.restart(3, upgraded=True)
+        until(lambda: all(cluster.version(n) == 8 for n in cluster.nodes()))
+        self.use_both_versions(leader=2)
+
+        # The chain has links of both versions.
+        before = cluster.ctl("scan", "sales/")
+        cluster.ctl("delete", "--prefix", "sales/sales1")
+        cluster.ctl("restore", cluster.home / "backups", "--prefix", "sales/", "--replace")
+        self.assertEqual(cluster.ctl("scan", "sales/"), before)
+        cluster.ctl("lease", "revoke", self.lease)
+        cluster.ctl("get", "worker", code=1)
