@@ -20,7 +20,7 @@ build=(g++ cmake ninja-build pkg-config ccache libgrpc++-dev libgrpc-dev protobu
   libsimdjson-dev libsnappy-dev libbz2-dev zlib1g-dev libssl-dev libre2-dev libc-ares-dev libjemalloc-dev libgflags-dev libhttp-parser-dev
   libcurl4-openssl-dev liblua5.4-dev liblzma-dev nlohmann-json3-dev libsystemd-dev dpkg-dev file wamerican procps curl)
 tests=(libgtest-dev libgmock-dev libbenchmark-dev python3 python3-grpcio python3-protobuf git prometheus
-  xz-utils zstd iproute2 nftables iptables strace e2fsprogs mount util-linux openssl
+  xz-utils zstd iproute2 nftables iptables strace e2fsprogs mount util-linux openssl jq
   etcd-server etcd-client golang-go golang-etcd-server-dev python3-etcd3)
 lint=(git clang-format clang-tidy shellcheck flake8 golang-go)
 bench=(redis-server redis-tools)

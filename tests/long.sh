@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Runs what takes too long for every change, on what tests/run.sh has built. All steps, or those named; a
-# step that fails is named, and the others run on. About four hours on two cores.
+# step that fails is named, and the others run on. About five hours on two cores.
 #
 #   tests/long.sh [seeds] [worlds] [jobs] [cores] [mutants] [nemesis] [kills] [places] [fuzz] [scale] [manual] [fetch]
-#                 [differential] [robustness] [clients] [patroni] [kubernetes]
+#                 [model] [differential] [robustness] [clients] [patroni] [kubernetes]
 #
 #   seeds     20,000 seeds of the simulated cluster, with the coverage that they must have
 #   worlds    5,000 seeds of clusters that look after themselves
@@ -17,6 +17,7 @@
 #   scale     the controller of 4,000 stores, 32,000 groups and 4,000,000 shards
 #   manual    deploy/README.md, with the packages, on minimal Debian machines
 #   fetch     a program that takes the SDK from this repository with FetchContent
+#   model     an hour of random operations of all features, compared with a reference model
 #
 # and of etcd's API:
 #
@@ -27,7 +28,7 @@
 #   kubernetes    Kubernetes' API server and controllers keep their state in three stores
 set -uo pipefail
 cd "$(dirname "$0")/.."
-case "${1:-}" in --help | -h) sed -n '2,27s/^# \{0,1\}//p' "$0"; exit 0 ;; esac
+case "${1:-}" in --help | -h) sed -n '2,28s/^# \{0,1\}//p' "$0"; exit 0 ;; esac
 bin=.build/tests/tests
 
 step_seeds() { $bin/sim/soak --seeds 20000; }
@@ -50,6 +51,7 @@ step_fetch() {
   cmake -G Ninja -S tests/install/fetched -B .build/fetched -DCMAKE_BUILD_TYPE=None -DKVD_URL="file://$PWD" &&
     cmake --build .build/fetched
 }
+step_model() { tests/model/run.sh --first 100 --minutes 60; }
 step_fuzz() { FUZZ_SECONDS=300 tests/sanitizers.sh fuzz; }
 # Requests go one after the other, so the data is kept in memory, where a sync takes no time.
 step_differential() { TMPDIR=/dev/shm tests/etcd/run.sh differential --seeds 10 --requests 100000 --parallel 2; }
@@ -68,7 +70,7 @@ step_kubernetes() {
   tests/etcd/run.sh kubernetes
 }
 
-[ $# -gt 0 ] || set -- seeds worlds jobs cores mutants nemesis kills places fuzz scale manual fetch \
+[ $# -gt 0 ] || set -- seeds worlds jobs cores mutants nemesis kills places fuzz scale manual fetch model \
   differential robustness clients patroni kubernetes
 failed=()
 for step in "$@"; do

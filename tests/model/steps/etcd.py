@@ -1,0 +1,103 @@
+"""Keys, leases and imports of etcd's API."""
+import copy
+import json
+
+from model import ETCD, Entry, Lease, replace_under, under
+from registry import ANY, FLAG, USERS, VALUES, step
+from shell import Raw, line, require, require_equal
+from watchers import decoded
+
+KEYS = ["e/k0", "e/k1", "f/k0"]
+
+
+def pick_lease(world, number, user):
+    own = [name for name, lease in world.data.leases.items() if lease.etcd and lease.owner == user]
+    if own:
+        return world.pick(own, number)
+    name = world.name("etcd_lease")
+    grant = world.words(user, "etcd", world.store, "lease", "grant", 3600)
+    world.data.leases[name] = Lease(int(world.shell.assign(name, f"{grant} | cut -d' ' -f2"), 16),
+                                    user, etcd=True)
+    return name
+
+
+def may_write_lease(world, user, name):
+    return all(world.model.may(user, "write", key)
+               for key, entry in world.data.keys.items() if name and entry.lease == name)
+
+
+@step("KV.Put, Lease.LeaseGrant", 5, key=KEYS, value=VALUES, user=USERS, leased=FLAG, number=ANY)
+def etcd_put(world, key, value, user, leased, number):
+    name = pick_lease(world, number, user) if leased else ""
+    allowed = world.model.may(user, "write", ETCD + key) and may_write_lease(world, user, name)
+    world.etcd("put", *([Raw(f'--lease="${name}"')] if name else []), "--", key, value or "-",
+               user=user, codes=[int(not allowed)])
+    if allowed:
+        world.data.keys[ETCD + key] = Entry(value or "-", lease=name)
+
+
+@step("KV.DeleteRange", prefix=["e/", "e/k0", "f/"])
+def etcd_delete(world, prefix):
+    deleted = world.etcd("del", prefix, "--prefix").out
+    require_equal(int(deleted), len(under(world.data.keys, ETCD + prefix)), "deleted keys")
+    world.data.delete_prefix(ETCD + prefix)
+
+
+@step("KV.Txn", 2, key=KEYS, other=KEYS)
+def etcd_transaction(world, key, other):
+    script = [f'create("{key}") = "0"', "", f"put {key} created", "", f"del {other}", ""]
+    world.shell.run(line("printf", r"%s\n", *script) + f" | etcd {world.store} txn")
+    absent = ETCD + key not in world.data.keys
+    world.data.apply([("put", ETCD + key, "created") if absent else ("delete", ETCD + other, "")])
+
+
+@step("Lease.LeaseRevoke, Lease.LeaseKeepAlive, Lease.LeaseTimeToLive, Lease.LeaseLeases",
+      number=ANY, owner=USERS, user=USERS)
+def etcd_revoke(world, number, owner, user):
+    """As in etcd, the permissions on a lease's keys decide."""
+    name = pick_lease(world, number, owner)
+    allowed = may_write_lease(world, user, name)
+    world.etcd("lease", "list")
+    kept = world.etcd("lease", "keep-alive", "--once", world.variable(name), user=user, codes=None)
+    require((kept.code == 0) == allowed, "permission to keep a lease alive", kept.err[-300:])
+    world.etcd("lease", "revoke", world.variable(name), user=user, codes=[int(not allowed)])
+    if allowed:
+        world.data.end_lease(name)
+
+
+@step("KV.Range, KV.Compact, Watch.Watch", key=KEYS)
+def etcd_read_past_and_compact(world, key):
+    before = {name[len(ETCD):]: entry.value for name, entry in under(world.data.keys, ETCD).items()}
+    world.shell.assign("past", f"etcd {world.store} put {key} newer -w json | jq .header.revision")
+    world.data.apply([("put", ETCD + key, "newer")])
+    read = ["get", "", "--prefix", "-w", "json", Raw("--rev=$((past - 1))")]
+    pairs = json.loads(world.etcd(*read).out).get("kvs", [])
+    require_equal({decoded(pair["key"]): decoded(pair.get("value", "")) for pair in pairs}, before,
+                  "a read at an earlier revision")
+    world.etcd("compact", world.variable("past"))
+    require("compacted" in world.etcd(*read, codes=[1]).err, "a read below the compaction")
+
+
+@step("etcd import, Import.Load, Maintenance.Snapshot", key=KEYS)
+def etcd_snapshot_and_import(world, key):
+    """The import undoes the put that follows the snapshot."""
+    saved = copy.deepcopy(world.data)
+    world.etcd("snapshot", "save", "etcd.snapshot")
+    world.etcd("put", key, "undone")
+    world.model.etcd_revision += 1
+    world.model.etcd_keys = {**world.model.etcd_keys, ETCD + key: "undone"}
+    world.kvctl("etcd", "import", "etcd.snapshot", "--replace")
+    replace_under(world.data.keys, ETCD, saved.keys)
+
+
+@step("Maintenance.Status, Maintenance.HashKV, Maintenance.Alarm, Cluster.MemberList, "
+      "Auth.UserList, Auth.RoleList", 0.5,
+      command=["endpoint status", "endpoint hashkv", "alarm list", "member list", "user list",
+               "role list"])
+def etcd_inspect(world, command):
+    world.etcd(*command.split())
+
+
+@step("KV.Txn", 0.5)
+def etcd_lock(world):
+    require_equal(world.etcd("lock", "f/lock", "echo", "held").out, "held\n", "etcdctl lock")

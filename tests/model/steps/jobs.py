@@ -1,0 +1,72 @@
+"""Jobs over ordinary keys, and a standing job."""
+from checks import STANDING_INPUT, STANDING_OUTPUT
+from model import DATA, under
+from registry import step
+from shell import eventually, line, require, require_equal
+
+POISON = "poison"
+MAP = f"function map(k, v) if v == '{POISON}' then error('bad record') end emit(k, #v) end"
+
+
+def expected_copy(world, prefix):
+    return {key: entry.value for key, entry in under(world.data.keys, prefix).items()}
+
+
+@step("Jobs.SubmitJob, Jobs.FetchResult", prefix=DATA)
+def sdk_job(world, prefix):
+    if expected := expected_copy(world, prefix):
+        require_equal(world.sdk("job", "copy", prefix), expected, "a job's result")
+
+
+@step("job result, job show, job logs, job list, job dry-run, Jobs.GetJob, Jobs.FetchLog, "
+      "Jobs.ListJobs, Jobs.DryRun", prefix=DATA)
+def submit_and_fetch(world, prefix):
+    if expected := expected_copy(world, prefix):
+        world.kvctl("job", "dry-run", "copy", "--input", f"prefix:{prefix}")
+        world.shell.assign("job", f"kvctl job submit copy --input prefix:{prefix} --output json")
+        for command in ("watch", "show", "logs"):
+            world.kvctl("job", command, world.variable("job"))
+        world.kvctl("job", "list")
+        rows = world.json("job", "result", world.variable("job"), "--format", "json")
+        require_equal({row["key"]: row["value"] for row in rows}, expected, "a job's result")
+
+
+def cancel_standing_job(world):
+    if world.model.standing:
+        world.kvctl("job", "cancel", world.variable(world.model.standing))
+        world.shell.run("await 'has_state $standing CANCELLED'")
+        world.model.standing = ""
+
+
+@step("job submit", 3)
+def start_standing_job(world):
+    if not world.model.standing:
+        world.shell.run(line("echo", MAP) + " >map.lua")
+        world.kvctl("delete", "--prefix", STANDING_OUTPUT)
+        world.shell.assign("standing", "kvctl job submit --map lua:map.lua --aggregator sum"
+                           f" --input prefix:{STANDING_INPUT} --output prefix:{STANDING_OUTPUT}"
+                           " --standing --allow-empty --attempts 1")
+        world.model.standing = "standing"
+
+
+@step("job cancel, Jobs.CancelJob", 0.5)
+def stop_standing_job(world):
+    cancel_standing_job(world)
+
+
+@step("delete")
+def delete_standing_output(world):
+    world.kvctl("delete", "--prefix", STANDING_OUTPUT)
+
+
+@step("health", 0.5)
+def poison_standing_job(world):
+    if not world.model.standing or world.model.stopped:
+        return
+    world.kvctl("put", f"{STANDING_INPUT}{POISON}", POISON)
+    world.shell.run("await 'has_state $standing FAILED'")
+    eventually(lambda: require(world.shell.holds("kvctl health | grep -q standing"),
+                               "health hides a failed standing job"), 30)
+    world.kvctl("delete", f"{STANDING_INPUT}{POISON}")
+    world.kvctl("job", "cancel", world.variable("standing"), codes=None)
+    world.model.standing = ""
