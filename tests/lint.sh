@@ -6,7 +6,7 @@
 #   format    clang-format and gofmt over the whole tree, in seconds
 #   scripts   shellcheck and flake8 over scripts that are new since the released version; whether the code that
 #             mutants replace is still there
-#   tidy      clang-tidy over C++ files that are new since then: about 20 s of processor time each. Uses the
+#   tidy      clang-tidy over C++ files that are new since then, several of a library at a time. Uses the
 #             compile commands and generated headers of tests/run.sh. A file that has passed, on this machine or
 #             in the commit $tidied, is looked at again when it, its header or the rules have changed
 #
@@ -17,7 +17,7 @@ cd "$(dirname "$0")/.." || exit
 case "${1:-}" in --help | -h) sed -n '2,16s/^# \{0,1\}//p' "$0"; exit 0 ;; esac
 released=d46fcbf
 # A commit of main that has passed the step tidy. Without it a new machine takes an hour for that step.
-export tidied=0076d63
+tidied=0076d63
 build=.build/tests
 
 # Paths of new files; the arguments are patterns of git's.
@@ -46,34 +46,44 @@ step_scripts() {
   tests/mutants/mutants.py --check
 }
 
-# clang-tidy's last argument is the file. What has passed is noted by the hash of all that counts.
-tidy_one() {
-  local file=${*: -1} passed=${XDG_CACHE_HOME:-$HOME/.cache}/kvd-lint hash
-  hash=$(cat "$file" "${file%.cc}.h" .clang-tidy tests/lint.sh 2>/dev/null | sha256sum | cut -c1-64)
-  [ -e "$passed/$hash" ] && return
-  git diff --quiet "$tidied" -- "$file" "${file%.cc}.h" .clang-tidy 2>/dev/null && return
-  clang-tidy "$@" || return
-  mkdir -p "$passed" && : >"$passed/$hash"
+# The file whose existence records that a source has passed, named by the hash of all that counts.
+passed_mark() {
+  echo "${XDG_CACHE_HOME:-$HOME/.cache}/kvd-lint/$(cat "$1" "${1%.cc}.h" .clang-tidy 2>/dev/null | sha256sum | cut -c1-64)"
 }
-export -f tidy_one
+
+# The arguments are a line of tidy_units.py. gcc's warnings are not all clang's. A header has the compile command of a
+# file with a similar name, which may not see all that the header includes.
+tidy_unit() {
+  local marks=() file
+  for file in "${@:1:$#-1}"; do marks+=("$(passed_mark "$file")"); done
+  clang-tidy -p "$build" --quiet --extra-arg=-Wno-unknown-warning-option --extra-arg="-I$PWD" \
+    --extra-arg="-I$PWD/client/include" --extra-arg="-isystem$PWD/$build/proto/gen" \
+    --header-filter="$new_pattern" "${*: -1}" || return
+  mkdir -p "$(dirname "${marks[0]}")" && touch "${marks[@]}"
+}
+export -f passed_mark tidy_unit
 
 # A header is looked at with the file of the same name, or else by itself.
 step_tidy() {
   has_released || return 0
-  local sources headers alone=() header
+  local sources headers alone=() pending=() header file
   # Copies of released sources stay as they are.
   mapfile -t sources < <(new_files '*.cc' ':(exclude,glob)tests/released/*/**')
   mapfile -t headers < <(new_files '*.h' ':(exclude,glob)tests/released/*/**')
   for header in "${headers[@]}"; do
     [[ " ${sources[*]} " == *" ${header%.h}.cc "* ]] || alone+=("$header")
   done
-  [ $((${#sources[@]} + ${#alone[@]})) -gt 0 ] || return 0
-  # gcc's warnings are not all clang's. A header has the compile command of a file with a similar name,
-  # which may not see all that the header includes. Headers that are not new are left alone.
-  printf '%s\n' "${sources[@]}" "${alone[@]}" | grep . | xargs -P "$(nproc)" -n 1 \
-    bash -c 'tidy_one "$@"' tidy -p "$build" --quiet --extra-arg=-Wno-unknown-warning-option \
-    --extra-arg="-I$PWD" --extra-arg="-I$PWD/client/include" --extra-arg="-isystem$PWD/$build/proto/gen" \
-    --header-filter="/($(IFS='|'; echo "${headers[*]//./\\.}"))\$" 2> >(grep -v ' warnings\? generated\.$' >&2)
+  for file in "${sources[@]}" "${alone[@]}"; do
+    [ -e "$(passed_mark "$file")" ] || git diff --quiet "$tidied" -- "$file" "${file%.cc}.h" .clang-tidy 2>/dev/null ||
+      pending+=("$file")
+  done
+  [ ${#pending[@]} -gt 0 ] || return 0
+  # Headers that are not new are left alone.
+  local new=("${headers[@]}" "${pending[@]}")
+  new_pattern="/($(IFS='|'; echo "${new[*]//./\\.}"))\$"
+  export new_pattern build
+  tests/tidy_units.py "$build" "${pending[@]}" | xargs -P "$(nproc)" -L 1 bash -c 'tidy_unit "$@"' tidy \
+    2> >(grep -v ' warnings\? generated\.$' >&2)
 }
 
 deploy/install-packages.sh lint || exit
