@@ -56,6 +56,10 @@ absl::StatusOr<std::vector<Link>> ListLinks(const std::string& directory) {
   }
   if (error)
     return absl::InvalidArgumentError(absl::StrCat(directory, " can't be read: ", error.message()));
+  if (links.empty() && std::filesystem::exists(directory + "/MANIFEST", error)) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        directory, " is a single backup: name its parent directory, and select it with --at"));
+  }
   std::sort(links.begin(), links.end(),
             [](const Link& a, const Link& b) { return a.timestamp < b.timestamp; });
   return links;

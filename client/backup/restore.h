@@ -17,7 +17,9 @@ struct RestoreOptions {
   KeyRange range;
   bool replace = false;  // deletes the keys of the range first; else it must have none
   bool dry_run = false;  // runs the checks, and changes nothing
-  uint64_t now = 0;      // the cluster's time, as a timestamp: times to live count from it
+  // Accepts a backup that was made while a restore into its range was unfinished.
+  bool accept_unfinished = false;
+  uint64_t now = 0;  // the cluster's time, as a timestamp: times to live count from it
   std::function<void(uint64_t rows, uint64_t bytes)> progress;
   client::AnyStore* stores = nullptr;  // grants the leases
 };

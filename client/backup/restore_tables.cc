@@ -1,5 +1,7 @@
 #include "client/backup/restore_tables.h"
 
+#include <utility>
+
 #include "absl/strings/str_cat.h"
 #include "client/backup/data_file.h"
 #include "proto/bytes.h"
@@ -44,12 +46,36 @@ std::string RestoreOperationName(const KeyRange& range) {
   return absl::StrCat("restore of ", Printable(range.start), " to ", Printable(range.end));
 }
 
+// A restore that was unfinished when the backup was made must stay marked. Under its own name, the
+// end of this restore would remove its mark.
+absl::Status KeepUnfinishedRestores(const RestoreOptions& options, TableCatalog& catalog) {
+  constexpr char kSuffix[] = " (unfinished in a backup)";
+  for (auto& [prefix, descriptor] : catalog) {
+    for (std::string operation : std::exchange(descriptor.pending, {})) {
+      if (operation.starts_with("restore of ") && !operation.ends_with(kSuffix)) {
+        if (!options.accept_unfinished) {
+          return absl::FailedPreconditionError(absl::StrCat(
+              "this backup was made while the ", operation,
+              " was unfinished, so it may lack keys; nothing was changed. Select an earlier backup "
+              "with --at, or this one with --at ",
+              options.at));
+        }
+        operation += kSuffix;
+      }
+      descriptor.pending.insert(std::move(operation));
+    }
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 absl::Status RestoredTables::Plan(const std::vector<Link>& chain) {
   if (PrefixRange(".kvd").Contains(options_.range)) return absl::OkStatus();
   auto catalog = ReadBackupCatalog(chain, options_);
   if (!catalog.ok()) return catalog.status();
+  absl::Status usable = KeepUnfinishedRestores(options_, *catalog);
+  if (!usable.ok()) return usable;
   auto has_rows = [&chain, at = options_.at](const KeyRange& range) {
     return BackupHasRows(chain, at, range);
   };

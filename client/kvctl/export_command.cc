@@ -1,6 +1,7 @@
 // export: a key range to a file, as of one timestamp.
 #include "absl/strings/str_cat.h"
 #include "client/kvctl/export_file.h"
+#include "client/kvctl/tables/incomplete_tables.h"
 #include "client/kvctl/transfer_commands.h"
 #include "client/kvctl/transfer_progress.h"
 #include "client/src/leased_rows.h"
@@ -72,6 +73,7 @@ class Exporter {
                 << catalog.status().message() << "\n";
       return;
     }
+    WarnOfIncompleteTables(*catalog, "export");
     for (const auto& [prefix, descriptor] : *catalog)
       tables_[prefix] = EncodeDescriptor(descriptor);
     file_.set_tables(tables_);

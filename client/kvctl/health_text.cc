@@ -24,8 +24,9 @@ std::string Count(int64_t n, const char* name) {
 }
 
 std::string AgeLine(const char* label, const v1::ListTroublesResponse::Age& age) {
-  return absl::StrCat(label, ": ", absl::FormatDuration(absl::Seconds(age.seconds())), " old (",
-                      Escape(age.name()), ")\n");
+  return absl::StrCat(
+      label, ": ", age.seconds() == 0 ? "0s" : absl::FormatDuration(absl::Seconds(age.seconds())),
+      " old (", Escape(age.name()), ")\n");
 }
 
 std::string AgeJson(const char* field, const v1::ListTroublesResponse::Age& age) {

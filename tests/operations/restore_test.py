@@ -51,6 +51,35 @@ class Restore(unittest.TestCase):
         self.assertEqual(self.target.ctl("scan", "none/"), "")
         self.assertIn("has no keys", self.restore("--prefix", "none/", code=None))
 
+    def test_a_restore_does_not_delete_the_lock_that_it_runs_under(self):
+        self.create()
+        restore = [*self.target.kvctl(), "restore", self.directory, "--replace", "--keys-only"]
+        self.assertIn("runs under the lock", self.target.ctl("lock", "ops", *restore, code=5))
+        self.assertEqual(self.target.ctl("get", "live/key").strip(), "stays")
+        self.target.ctl("lock", "ops", *restore, "--prefix", "live/")
+
+    def test_a_backup_of_an_unfinished_restore_is_not_taken_for_a_good_one(self):
+        good, mark = self.create(), ".kvd/tables/live/"
+        self.source.ctl("put", mark, 'incomplete,",",","",""","restore of ""live/"""')
+        self.addCleanup(self.source.ctl, "delete", mark)
+        for copy in (["backup", "create", self.directory], ["export", "-"]):
+            self.assertIn("was interrupted", self.source.ctl(*copy, code=None))
+        flags = ["--replace", "--prefix", "live/"]
+        self.expect_refusal("was unfinished", *flags)
+        newest = self.source.json("backup", "list", self.directory)[-1]["timestamp"]
+        self.restore(*flags, "--at", newest)
+        self.assertIn("unfinished in a backup", self.target.ctl("get", mark))
+        self.restore(*flags, "--at", good)
+        self.target.ctl("get", mark, code=1)
+        self.assertIn("its parent directory", self.target.ctl(
+            "restore", next(self.directory.glob("*.backup")), code=2))
+
+    def test_a_backup_to_a_missing_directory_counts_as_failed(self):
+        self.directory.symlink_to("missing")
+        self.source.ctl("backup", "create", self.directory / "b", code=1)
+        self.assertIn("backup-failed", self.source.ctl("health", code=1))
+        self.source.ctl("backup", "status", "--dismiss", self.directory / "b")
+
     def test_a_dry_run_counts_and_changes_nothing(self):
         self.source.ctl("import", "--format", "raw", "-",
                         text="".join(f"dry/{n:03}\t{n:013}\n" for n in range(300)))

@@ -7,11 +7,14 @@
 #include "client/backup/create.h"
 #include "client/backup/file_lock.h"
 #include "client/backup/history.h"
+#include "client/backup/report.h"
 #include "client/backup/source.h"
 #include "client/kvctl/context.h"
 #include "client/kvctl/format.h"
 #include "client/kvctl/message_json.h"
+#include "client/kvctl/tables/incomplete_tables.h"
 #include "client/kvctl/transfer_progress.h"
+#include "client/tables/descriptors.h"
 #include "kvd/v1/controller.grpc.pb.h"
 
 namespace kvd::kvctl {
@@ -56,11 +59,22 @@ void ShowDirectory(const Context& context, const std::vector<Link>& links) {
   }
 }
 
-absl::Status CreateBackup(const Context& context, client::AnyStore* stores,
+// The backup is a true copy of the cluster, but not of the data that its user expects there.
+void WarnOfUnfinishedChanges(Context& context, uint64_t at) {
+  auto client = context.client();
+  auto catalog = client.ok() ? tables::ReadCatalog(*client, {}, at) : client.status();
+  if (catalog.ok()) WarnOfIncompleteTables(*catalog, "backup");
+}
+
+absl::Status CreateBackup(Context& context, client::AnyStore* stores,
                           backup::CreateOptions options) {
   std::error_code told_by_the_lock;
   std::filesystem::create_directories(options.directory, told_by_the_lock);
-  auto lock = LockBackups(options.directory);
+  auto lock = backup::FileLock::ForWriting(options.directory, PrintBackupNote);
+  if (!lock.ok()) {
+    auto fail = [&lock](const backup::CreateOptions&) { return lock.status(); };
+    throw Failure{backup::WithReports(stores, options, fail).status(), kFileFailed};
+  }
   TransferProgress progress("saved", 0);
   options.progress = [&progress](uint64_t rows, uint64_t bytes) { progress.Show(rows, bytes); };
   options.note = PrintBackupNote;
@@ -70,11 +84,13 @@ absl::Status CreateBackup(const Context& context, client::AnyStore* stores,
   };
   auto made = backup::Create(stores, options);
   progress.Clear();
-  if (made.ok()) ShowLinks(context, *made);
-  return made.status();
+  if (!made.ok()) return made.status();
+  ShowLinks(context, *made);
+  WarnOfUnfinishedChanges(context, made->back().timestamp);
+  return absl::OkStatus();
 }
 
-void AddBackupCreate(CLI::App* command, const Context& context) {
+void AddBackupCreate(CLI::App* command, Context& context) {
   auto options = std::make_shared<backup::CreateOptions>();
   auto every_s = std::make_shared<uint64_t>(0);
   command->add_option("directory", options->directory, "For the backups of one cluster")

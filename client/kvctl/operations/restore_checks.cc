@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdlib>
 #include <map>
 #include <vector>
 
@@ -61,6 +62,18 @@ absl::StatusOr<uint64_t> CountKeysIn(Client* client, const KeyRange& range) {
   }
   if (!scanner->status().ok()) return scanner->status();
   return scanner->count();
+}
+
+absl::Status CheckSparesOwnLock(Client* client, const KeyRange& range) {
+  const char* key = std::getenv("KVD_LOCK_KEY");
+  if (key == nullptr || *key == '\0' || !range.Contains(std::string(key))) return absl::OkStatus();
+  // The lock may be in another cluster.
+  auto holder = client->Get(key);
+  if (!holder.ok() || !holder->has_value()) return holder.status();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "this restore runs under the lock ", Escape(key),
+      ", and would be terminated when it deletes that key; nothing was changed. Run it without "
+      "kvctl lock, or use a lock outside of the --prefix or --range to restore"));
 }
 
 absl::Status CheckFreeSpace(const Context& context, uint64_t bytes) {

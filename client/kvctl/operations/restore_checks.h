@@ -14,6 +14,10 @@ namespace kvd::kvctl {
 absl::StatusOr<std::optional<std::string>> FirstKeyIn(Client* client, const KeyRange& range);
 absl::StatusOr<uint64_t> CountKeysIn(Client* client, const KeyRange& range);
 
+// FAILED_PRECONDITION if this process runs under `kvctl lock`, and the lock's key is in the range.
+// Deleting that key would terminate the restore after it has deleted the data.
+absl::Status CheckSparesOwnLock(Client* client, const KeyRange& range);
+
 // FAILED_PRECONDITION if the stores lack the free disk space for all replicas of `bytes` of data,
 // however the shards are spread. Stores that are down are not counted.
 absl::Status CheckFreeSpace(const Context& context, uint64_t bytes);

@@ -1,4 +1,8 @@
 // restore.
+#include <unistd.h>
+
+#include <csignal>
+
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
@@ -90,6 +94,7 @@ backup::Contents CheckKeys(Context& context, const RestoreWords& words,
       OrFail(absl::FailedPreconditionError(none + "; select an earlier backup with --at"));
     PrintRestoreNote(none);
   }
+  if (words.replace) OrFail(CheckSparesOwnLock(OrFail(context.client()), options.range));
   if (!words.skip_space_check) OrFail(CheckFreeSpace(context, contents.bytes));
   return contents;
 }
@@ -109,11 +114,40 @@ void ShowDryRun(Context& context, const backup::RestoreOptions& options,
             << " as of " << backup::TimeOf(options.at) << "; nothing was changed\n";
 }
 
+void ReportInterruption(int signal_number) {
+  constexpr std::string_view kMessage =
+      "\nkvctl: interrupted; the restore may be incomplete: run it again with --replace\n";
+  [[maybe_unused]] ssize_t written = write(STDERR_FILENO, kMessage.data(), kMessage.size());
+  std::signal(signal_number, SIG_DFL);
+  std::raise(signal_number);
+}
+
+// While it exists, a signal that terminates the process first prints that the restore is
+// incomplete.
+class InterruptionNotice {
+ public:
+  InterruptionNotice() { Replace(SIG_DFL, ReportInterruption); }
+  ~InterruptionNotice() { Replace(ReportInterruption, SIG_DFL); }
+  InterruptionNotice(const InterruptionNotice&) = delete;
+  InterruptionNotice& operator=(const InterruptionNotice&) = delete;
+
+ private:
+  // Leaves other handlers, and ignored signals, as they are.
+  static void Replace(void (*from)(int), void (*to)(int)) {
+    for (int number : {SIGINT, SIGTERM, SIGHUP}) {
+      struct sigaction current = {};
+      if (sigaction(number, nullptr, &current) == 0 && current.sa_handler == from)
+        std::signal(number, to);
+    }
+  }
+};
+
 void RunRestore(Context& context, const RestoreWords& words) {
   backup::RestoreOptions options{
       .range = RangeToRestore(context, words), .replace = words.replace, .dry_run = words.dry_run};
   auto no_prune = backup::FileLock::ForReading(words.directory, PrintRestoreNote);
   auto links = OrFail(backup::ListLinks(words.directory));
+  options.accept_unfinished = words.at.has_value();
   if (words.at) options.at = ParseInstant(*words.at, links);
   auto chain = OrFail(backup::ChainTo(links, options.at));
   const backup::Manifest& manifest = chain.back().manifest;
@@ -135,6 +169,8 @@ void RunRestore(Context& context, const RestoreWords& words) {
   };
   options.stores = &stores;
   backup::EtcdLeases etcd_leases(&stores, context.addresses.size());
+  std::optional<InterruptionNotice> notice;
+  if (!words.dry_run) notice.emplace();
   auto ended = backup::Restore(chain, options, OrFail(context.client()), &etcd_leases);
   progress.Clear();
   OrFail(ended.status());
