@@ -192,11 +192,8 @@ void Coordinator::ChooseSplit(JobId id, const Entry& entry) {
 }
 
 void Coordinator::Stage(JobId id, const Entry& entry) {
-  if (std::string why = FindEmptyInput(entry); !why.empty()) {
-    return EndJob(id, JobState::kFailed, why);
-  }
-  if (std::string why = FindAbsentField(entry); !why.empty()) {
-    return EndJob(id, JobState::kFailed, why);
+  for (auto* check : {FindEmptyInput, FindAbsentField, FindTemporaryCopy}) {
+    if (std::string why = check(entry); !why.empty()) return EndJob(id, JobState::kFailed, why);
   }
   std::vector<Port::Winner> winners;
   Phase phase = entry.direct() ? Phase::kMap : Phase::kReduce;

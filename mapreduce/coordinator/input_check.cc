@@ -46,6 +46,22 @@ std::string FindEmptyInput(const Entry& entry) {
   return "";
 }
 
+std::string FindTemporaryCopy(const Entry& entry) {
+  const JobSpec& spec = *entry.spec;
+  bool copies = spec.map.kind == CodeKind::kBuiltin &&
+                (spec.map.text == "identity" || spec.map.text == "sample") && !spec.reduce &&
+                spec.aggregator == Aggregator::kNone && spec.output.IsKeys();
+  // A standing job deletes the copy of a key when that key expires.
+  if (!copies || spec.standing) return "";
+  auto permitted = spec.map.parameters.find("permanent");
+  if (permitted != spec.map.parameters.end() && permitted->second == "true") return "";
+  auto temporary = entry.counters.find("kvd.map_temporary");
+  if (temporary == entry.counters.end() || temporary->second == 0) return "";
+  return absl::StrCat(temporary->second,
+                      " input keys have a TTL or a lease, and their copies would be permanent. "
+                      "Nothing was written; -p permanent=true permits it");
+}
+
 std::string FindAbsentField(const Entry& entry) {
   // The output of a standing job follows an input that loses the last row with a field.
   if (entry.spec->map.kind != CodeKind::kBuiltin || entry.job.standing.runs > 0) return "";

@@ -125,11 +125,17 @@ class Sizes final : public MapFunction {
 }  // namespace
 
 std::vector<Builtin> BasicBuiltins() {
+  // The coordinator acts on this parameter; the functions only validate it.
+  const ParameterInfo permanent = {
+      "permanent", "false", "true: keys with a TTL or a lease may be copied to permanent ones"};
   return {
       {"identity",
        "the records as they are",
-       {},
-       [](ParameterReader*) { return std::make_unique<IdentityMap>(); },
+       {permanent},
+       [](ParameterReader* p) {
+         p->Flag("permanent");
+         return std::make_unique<IdentityMap>();
+       },
        [](ParameterReader*) { return std::make_unique<IdentityReduce>(); }},
       {"invert",
        "the value with the record's key",
@@ -138,8 +144,12 @@ std::vector<Builtin> BasicBuiltins() {
       {"sample",
        "some of the records, always the same ones",
        {{"rate", nullptr, "which part of the keys: 0 to 1"},
-        {"seed", "0", "another one takes others"}},
-       MakeSample},
+        {"seed", "0", "another one takes others"},
+        permanent},
+       [](ParameterReader* p) {
+         p->Flag("permanent");
+         return MakeSample(p);
+       }},
       {"sizes",
        "how many keys and values are of which size, in powers of two",
        {},

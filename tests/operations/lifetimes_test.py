@@ -135,11 +135,14 @@ class Lifetimes(unittest.TestCase):
         self.assertIn("2 keys have a TTL or a lease",
                       self.ctl("export", "-", "--prefix", "e/", "--format", "text", code=None))
 
-    def test_a_job_reports_the_temporary_keys_that_it_copies(self):
+    def test_a_job_copies_temporary_keys_only_if_asked_to(self):
         self.put_each_kind("j/")
+        copy = ["job", "run", "copy", "--input", "prefix:j/", "--output", "prefix:copied/"]
+        self.assertIn("would be permanent", self.ctl(*copy, code=1))
+        self.assertEqual(self.ctl("scan", "copied/"), "")
         self.assertIn("2 input keys have a TTL or a lease",
-                      self.ctl("job", "run", "copy", "--input", "prefix:j/",
-                               "--output", "prefix:copied/", code=None))
+                      self.ctl(*copy, "-p", "permanent=true", code=None))
+        self.assertNotEqual(self.ctl("scan", "copied/"), "")
 
     def test_txn_and_shell_store_json_as_it_is_typed(self):
         for command in ("txn", "shell"):

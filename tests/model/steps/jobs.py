@@ -31,6 +31,19 @@ def submit_and_fetch(world, prefix):
         require_equal({row["key"]: row["value"] for row in rows}, expected, "a job's result")
 
 
+@step("job run", prefix=["a/", "b/"])
+def copy_by_job(world, prefix):
+    """A copy must not make a temporary key permanent."""
+    entries = under(world.data.keys, prefix)
+    if entries:
+        temporary = any(entry.ttl or entry.lease for entry in entries.values())
+        world.kvctl("job", "run", "copy", "--input", f"prefix:{prefix}", "--replace",
+                    "--output", "prefix:c/copy/", codes=[int(temporary)])
+        if not temporary:
+            world.data.delete_prefix("c/copy/")
+            world.data.keys.update({f"c/copy/{key}": entry for key, entry in entries.items()})
+
+
 def cancel_standing_job(world):
     if world.model.standing:
         world.kvctl("job", "cancel", world.variable(world.model.standing))
