@@ -9,8 +9,6 @@ from steps.recipes import lose_locks
 from steps.tables import IMPORTED, OUTPUT, check_tables_around
 
 PREFIXES = [*DATA, ETCD, *IMPORTED, OUTPUT, STANDING_OUTPUT, "lock/", "queue/"]
-# The model does not know whether a backup has keys under these.
-OPAQUE = ("", STANDING_OUTPUT, "lock/", "queue/")
 
 
 @step("backup create, Controller.Pin", 4, how=["", "", "full", "locked"])
@@ -25,7 +23,7 @@ def backup(world, how):
 
 @step("restore", 5, number=ANY, prefix=[*PREFIXES, "", "", ""])
 def restore(world, number, prefix):
-    """A restore of a prefix under which the backup has no key must be refused."""
+    """A restore of a prefix under which the backup has no key must not delete the live ones."""
     name = world.pick(world.model.backups, number)
     if not name:
         return
@@ -34,7 +32,8 @@ def restore(world, number, prefix):
     result = world.kvctl("restore", "backups", "--replace", "--at", world.variable(name),
                          *(["--prefix", prefix] if prefix else []),
                          codes=[0] if has_keys or not prefix else None)
-    require(has_keys or prefix in OPAQUE or result.code, "a restore of nothing succeeds")
+    live = under(world.data.keys, prefix) or under(world.data.rows, prefix)
+    require(has_keys or not live or not prefix or result.code, "a restore of nothing deletes keys")
     if result.code == 0:
         world.data.restore(saved, prefix)
         lose_locks(world, prefix)
