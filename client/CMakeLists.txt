@@ -82,7 +82,7 @@ add_executable(kvctl
   kvctl/completion.cc kvctl/completion.h kvctl/config_commands.cc kvctl/context.cc kvctl/context.h
   kvctl/controller_commands.cc kvctl/drain_command.cc kvctl/drain_command.h
   kvctl/export_command.cc kvctl/export_file.cc kvctl/export_file.h kvctl/import_command.cc kvctl/importer.cc
-  kvctl/importer.h kvctl/input_files.cc kvctl/input_files.h
+  kvctl/import_interrupt.h kvctl/importer.h kvctl/input_files.cc kvctl/input_files.h
   kvctl/job_commands.cc kvctl/job_commands.h kvctl/job_options.cc kvctl/job_options.h
   kvctl/job_result_command.cc kvctl/job_run_commands.cc kvctl/job_view.cc kvctl/job_view.h kvctl/kv_commands.cc
   kvctl/elect_command.cc kvctl/kv_commands.h kvctl/kv_delete_command.cc kvctl/kv_read_commands.cc kvctl/lease_commands.cc kvctl/lock_command.cc kvctl/lock_guard.cc kvctl/lock_guard.h kvctl/lock_options.h

@@ -254,8 +254,9 @@ bool GuessTable(const Lines& lines, const Hints& hints, Shape* shape) {
   auto rows = std::span(sample.rows).subspan(titles);
   if (titles > 0) shape->skip = rows[0].line;
   int evidence = HeaderEvidence(rows);
-  bool has_header = hints.header.value_or(evidence >= (hints.columns.empty() ? 0 : 1) ||
-                                          rows[0].cells == hints.columns);
+  bool has_header =
+      hints.header.value_or(evidence >= (hints.columns.empty() ? 0 : 1) ||
+                            std::ranges::is_permutation(rows[0].cells, hints.columns));
   if (has_header) shape->header = rows[0].cells;
   Cells names = shape->header;
   size_t used = 0;  // columns up to the last one with a value

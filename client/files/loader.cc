@@ -46,6 +46,38 @@ const char* DoubtAbout(const std::vector<std::string>& cells) {
 
 }  // namespace
 
+KeyRange Loader::KeysOfFile(const std::string& name, const Shape& shape) const {
+  std::string start = options_.prefix + name;
+  return shape.kind == Shape::Kind::kValue ? KeyRange{start, start + '\0'}
+                                           : PrefixRange(start + "/");
+}
+
+absl::Status Loader::CheckOtherNames(const NamedPath& source, const Shape& shape) {
+  if (!*had_keys_ || !options_.key.empty() || source.other_names.empty()) return absl::OkStatus();
+  auto has_own = tables::HasKeys(client_, KeysOfFile(source.name, shape));
+  if (!has_own.ok()) return has_own.status();
+  std::string stored;
+  for (const std::string& name : source.other_names) {
+    // The stored name that matches most of the path is the file's.
+    if (name.size() < stored.size() || (*has_own && name.size() < source.name.size())) continue;
+    auto has = tables::HasKeys(client_, KeysOfFile(name, shape));
+    if (!has.ok() && !absl::IsPermissionDenied(has.status())) return has.status();
+    if (has.ok() && *has) stored = name;
+  }
+  if (stored.empty()) return absl::OkStatus();
+  std::string other = Printable(stored, kKeyBytesMax), own = Printable(source.name, kKeyBytesMax);
+  std::string problem = absl::StrCat("its name in this import is ", own,
+                                     ", but the prefix may hold the same file as ", other);
+  // A shorter name may as well belong to a file of another folder.
+  if (!options_.replace && stored.size() < source.name.size()) {
+    options_.note(absl::StrCat(source.path, ": warning: ", problem, "; both are kept"));
+    return absl::OkStatus();
+  }
+  return absl::FailedPreconditionError(
+      absl::StrCat(problem, ": import it alone, with --name ", other,
+                   " --replace to replace that file, or with --name ", own, " to keep both"));
+}
+
 absl::StatusOr<std::optional<KeyRange>> Loader::ReplacedBy(const std::string& name,
                                                            const Shape& shape) {
   if (!*had_keys_) return std::nullopt;
@@ -56,9 +88,7 @@ absl::StatusOr<std::optional<KeyRange>> Loader::ReplacedBy(const std::string& na
       options_.note("the prefix has keys already: records replace those of the same key");
     return std::nullopt;
   }
-  std::string start = options_.prefix + name;
-  KeyRange own =
-      shape.kind == Shape::Kind::kValue ? KeyRange{start, start + '\0'} : PrefixRange(start + "/");
+  KeyRange own = KeysOfFile(name, shape);
   auto has = tables::HasKeys(client_, own);
   if (!has.ok()) return has.status();
   if (*has && !options_.replace) {
@@ -76,7 +106,7 @@ absl::StatusOr<std::optional<KeyRange>> Loader::ReplacedBy(const std::string& na
       ", which --key may have made: delete the prefix first, or leave out --replace to keep them"));
 }
 
-absl::Status Loader::Prepare(const std::string& name, const Shape& shape) {
+absl::Status Loader::Prepare(const NamedPath& source, const Shape& shape) {
   for (const std::string& column : options_.key) {
     if (LayoutOf(shape).format == "json" || ColumnOf(shape, column) < shape.columns.size())
       continue;
@@ -88,11 +118,14 @@ absl::Status Loader::Prepare(const std::string& name, const Shape& shape) {
     if (!has.ok()) return has.status();
     had_keys_ = *has;
   }
-  auto replaced = ReplacedBy(name, shape);
+  if (absl::Status unique = CheckOtherNames(source, shape); !unique.ok()) return unique;
+  auto replaced = ReplacedBy(source.name, shape);
   if (!replaced.ok()) return replaced.status();
-  begun_ = true;
-  auto deleted = table_.BeginFile(name, LayoutOf(shape), *replaced);
-  deleted_ = deleted_ || (*replaced && (!deleted.ok() || *deleted > 0));
+  absl::Status status = table_.BeginFile(source.name, LayoutOf(shape), *replaced);
+  if (!status.ok()) return status;
+  begun_ = loading_ = true;
+  absl::StatusOr<uint64_t> deleted = *replaced ? table_.DeleteRows(**replaced) : uint64_t{0};
+  changed_ = !deleted.ok() || *deleted > 0;
   if (deleted.ok() && *deleted > 0 && !options_.key.empty())
     options_.note(absl::StrCat("--replace deleted the ", *deleted, " keys of the prefix"));
   return deleted.status();
@@ -106,13 +139,24 @@ absl::Status Loader::ReplaceByNothing(const std::string& name) {
     return absl::OkStatus();
   }
   KeyRange own = PrefixRange(options_.prefix + name + "/");
-  return client_->DeleteRange(own.start, own.end).status();
+  absl::Status deleted = client_->DeleteRange(own.start, own.end).status();
+  return deleted.ok() ? table_.RemoveMark(name) : deleted;
 }
 
 absl::Status Loader::Finish(absl::Status status) {
-  status.Update(Flush());
-  if (status.ok() || (records_ == 0 && !deleted_)) status.Update(table_.Finish());
-  return status;
+  absl::Status ended = Flush();
+  bool partial = loading_ && changed_;
+  if (ended.ok() && !partial) ended = table_.Finish(/*file_is_stored=*/begun_ && !loading_);
+  status.Update(ended);
+  if (status.ok() || records_ == 0) return status;
+  if (partial || !ended.ok()) {
+    return {status.code(), absl::StrCat(status.message(), "; up to ", records_,
+                                        " records are stored: import again with --replace")};
+  }
+  return {
+      status.code(),
+      absl::StrCat(status.message(), "; the ", records_,
+                   " records of the files before it are stored, and no later file is imported")};
 }
 
 std::string Loader::KeyOf(const std::string& name, const Shape& shape, FileRecord* record) const {
@@ -137,6 +181,7 @@ std::string Loader::KeyOf(const std::string& name, const Shape& shape, FileRecor
 }
 
 absl::Status Loader::Put(std::string key, std::string value) {
+  changed_ = true;
   options_.progress(++records_, bytes_ += value.size());
   if (options_.key.empty() || !seen_.Add(key))
     return writer_.Add(Operation::Put(std::move(key), std::move(value)));
@@ -154,12 +199,13 @@ absl::Status Loader::Flush() {
   return status.ok() ? writer_.Flush() : status;
 }
 
-absl::Status Loader::Load(const std::string& path, const std::string& name, RecordFile* file) {
+absl::Status Loader::Load(const NamedPath& source, RecordFile* file) {
+  const std::string &path = source.path, &name = source.name;
   const Shape& shape = file->shape();
   FileRecord record;
   bool more = file->Next(&record);
   absl::Status status =
-      more || !shape.columns.empty() ? Prepare(name, shape) : ReplaceByNothing(name);
+      more || !shape.columns.empty() ? Prepare(source, shape) : ReplaceByNothing(name);
   if (!status.ok()) return {status.code(), absl::StrCat(path, ": ", status.message())};
   for (; more; more = status.ok() && file->Next(&record)) {
     std::string key = record.fault.empty() ? KeyOf(name, shape, &record) : "";
@@ -188,6 +234,9 @@ absl::Status Loader::Load(const std::string& path, const std::string& name, Reco
           absl::StrCat("more records were refused than --bad-records ", options_.bad_records));
   }
   status.Update(file->status());
+  // The mark moves to the next file only when all rows of this one are stored.
+  if (status.ok() && table_.marked()) status = Flush();
+  if (status.ok()) loading_ = false;
   return {status.code(), absl::StrCat(path, ": ", status.message(),
                                       "; the import stopped behind line ", file->lines())};
 }

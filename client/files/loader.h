@@ -5,6 +5,7 @@
 #include <set>
 
 #include "client/backup/bulk_writer.h"
+#include "client/files/paths.h"
 #include "client/files/record_file.h"
 #include "client/files/seen_keys.h"
 #include "client/tables/table_import.h"
@@ -29,12 +30,11 @@ class Loader {
         writer_(client),
         table_(client, options_.prefix) {}
 
-  // `path` is for messages, `name` for keys.
-  absl::Status Load(const std::string& path, const std::string& name, RecordFile* file);
+  absl::Status Load(const NamedPath& source, RecordFile* file);
   // Waits until all is stored.
   absl::Status Flush();
-  // Ends the import, whose result so far is `status`. After a failure that has changed rows, a new
-  // or replaced table stays incomplete.
+  // Ends the import, whose result so far is `status`. A new or replaced table stays incomplete
+  // if a file is stored in part. An error states which records are stored.
   absl::Status Finish(absl::Status status);
 
   uint64_t records() const { return records_; }
@@ -43,7 +43,10 @@ class Loader {
   uint64_t repeated_keys() const { return seen_.repeats(); }
 
  private:
-  absl::Status Prepare(const std::string& name, const Shape& shape);
+  absl::Status Prepare(const NamedPath& source, const Shape& shape);
+  // FAILED_PRECONDITION if an earlier import seems to have stored the file under another name.
+  absl::Status CheckOtherNames(const NamedPath& source, const Shape& shape);
+  KeyRange KeysOfFile(const std::string& name, const Shape& shape) const;
   absl::Status ReplaceByNothing(const std::string& name);
   // The keys that the file replaces, if any.
   absl::StatusOr<std::optional<KeyRange>> ReplacedBy(const std::string& name, const Shape& shape);
@@ -57,7 +60,8 @@ class Loader {
   std::optional<bool> had_keys_;  // the prefix, before the first file
   tables::TableImport table_;
   bool begun_ = false;    // a file has been prepared
-  bool deleted_ = false;  // rows of an earlier import may have been deleted
+  bool loading_ = false;  // the last file that was prepared is not loaded to its end
+  bool changed_ = false;  // that file may have written or deleted rows
   SeenKeys seen_;
   std::set<const char*> doubts_;              // that the user was told of
   std::map<std::string, std::string> later_;  // values of keys that may still be under way

@@ -30,6 +30,18 @@ std::error_code AddFolder(const fs::path& folder, std::vector<NamedPath>* files)
   return error;
 }
 
+std::set<std::string> PossibleNames(const fs::path& path) {
+  std::set<std::string> names = {path.lexically_normal().relative_path()};
+  std::error_code error;
+  fs::path ending;
+  for (fs::path rest = fs::absolute(path, error).lexically_normal(); rest.has_filename();
+       rest = rest.parent_path()) {
+    ending = ending.empty() ? rest.filename() : rest.filename() / ending;
+    names.insert(ending);
+  }
+  return names;
+}
+
 }  // namespace
 
 absl::StatusOr<std::vector<NamedPath>> ListFiles(const std::vector<std::string>& paths) {
@@ -52,6 +64,12 @@ absl::StatusOr<std::vector<NamedPath>> ListFiles(const std::vector<std::string>&
     if (uses[file.name] > 1) file.name = fs::path(file.path).lexically_normal().relative_path();
     if (!names.insert(file.name).second)
       return absl::InvalidArgumentError(file.path + " is named twice");
+  }
+  for (NamedPath& file : files) {
+    if (file.path == "-") continue;
+    for (const std::string& name : PossibleNames(file.path)) {
+      if (!names.contains(name)) file.other_names.push_back(name);
+    }
   }
   return files;
 }

@@ -12,6 +12,9 @@ struct NamedPath {
   std::string path;  // -: standard input
   std::string
       name;  // for keys: its last part, or its path within a folder; if two are equal, `path`
+  // The names that it has beside other arguments, if no other file of this import has them: the
+  // endings of its path.
+  std::vector<std::string> other_names;
 };
 // A folder stands for the files in and below it, in the order of their paths, without hidden ones.
 absl::StatusOr<std::vector<NamedPath>> ListFiles(const std::vector<std::string>& paths);

@@ -6,6 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "client/files/json.h"
+#include "proto/bytes.h"
 #include "proto/limits.h"
 #include "proto/utf8.h"
 
@@ -37,6 +38,31 @@ void NoteGuessedEncoding(std::string_view head, Shape* shape) {
       "Windows-1251 (Cyrillic) or Shift_JIS"));
 }
 
+// --columns names by position, so a name that the header has elsewhere is most likely a mistake.
+absl::Status CheckRenamedColumns(const Hints& hints, Shape* shape) {
+  auto normalized = [](std::vector<std::string> names) {
+    for (std::string& name : names) name = absl::AsciiStrToLower(absl::StripAsciiWhitespace(name));
+    while (!names.empty() && names.back().empty()) names.pop_back();
+    return names;
+  };
+  std::vector<std::string> header = normalized(shape->header), given = normalized(hints.columns);
+  bool moves = false;
+  for (size_t i = 0; i < std::min(header.size(), given.size()); ++i)
+    moves |= !given[i].empty() && given[i] != header[i] && std::ranges::count(header, given[i]) > 0;
+  if (!moves) return absl::OkStatus();
+  std::string problem =
+      absl::StrCat("--columns renames by position and moves no data, but the header is ",
+                   Printable(JoinCsv(shape->header), /*bytes_max=*/300));
+  if (!std::ranges::is_permutation(header, given)) {
+    shape->notes.push_back("warning: " + problem);
+    return absl::OkStatus();
+  }
+  return absl::InvalidArgumentError(
+      problem +
+      ": leave out --columns, and add the file to a table of another order with a --prefix below "
+      "the table's, such as TABLE/2/; if the header is wrong, drop it with --header no --skip 1");
+}
+
 }  // namespace
 
 absl::StatusOr<RecordFile> RecordFile::Open(const std::string& name, Bytes bytes,
@@ -59,6 +85,7 @@ absl::StatusOr<RecordFile> RecordFile::Open(const std::string& name, Bytes bytes
     status = GuessShape(name, HeadOf(&bytes), hints, &shape);
   }
   status.Update(bytes.status());
+  status.Update(CheckRenamedColumns(hints, &shape));
   if (!status.ok()) return status;
   RecordFile file(std::move(bytes), shape);
   for (std::string fault; file.lines_ < shape.skip && !file.NextLine(&fault).empty();)

@@ -4,6 +4,7 @@
 #include "client/files/loader.h"
 #include "client/files/paths.h"
 #include "client/kvctl/format.h"
+#include "client/kvctl/import_interrupt.h"
 #include "client/kvctl/input_files.h"
 #include "client/kvctl/transfer_commands.h"
 #include "client/kvctl/transfer_progress.h"
@@ -20,21 +21,22 @@ struct ImportArgs {
   files::Omissions omissions;  // of the files that were read
 };
 
-files::Bytes OpenImported(const Context& context, const std::string& path) {
+absl::StatusOr<files::Bytes> OpenImported(const Context& context, const std::string& path) {
   if (path == "-") StandardInput(context);  // refused in the shell
-  return OrFail(files::OpenBytes(path));
+  return files::OpenBytes(path);
 }
 
 void ImportPairFiles(Context& context, ImportArgs& args) {
   if (args.hints.format == "raw") args.pairs.format = "raw";
   for (const std::string& path : args.paths) {
-    files::Bytes bytes = OpenImported(context, args.pairs.file = path);
+    files::Bytes bytes = OrFail(OpenImported(context, args.pairs.file = path));
     if (!files::CompressionOf(bytes.Peek(8)).empty()) bytes = files::Unpack(std::move(bytes));
     // Raw lines may hold any bytes.
     std::string encoding = args.hints.encoding;
     if (encoding.empty() && args.pairs.format == "json")
       encoding = files::GuessEncoding(bytes.Peek(8).substr(0, 8));
     if (!encoding.empty()) bytes = files::Decode(std::move(bytes), encoding);
+    ImportInterruptNote::BeginPairs();
     ImportPairs(context, args.pairs, &bytes);
   }
 }
@@ -44,8 +46,11 @@ absl::Status LoadFiles(Context& context, ImportArgs& args, files::Loader* loader
   if (!args.name.empty() && paths.size() != 1)
     return absl::InvalidArgumentError("--name is for one file");
   std::string told;
-  for (const auto& [path, name] : paths) {
-    auto file = files::RecordFile::Open(name, OpenImported(context, path), args.hints);
+  for (const files::NamedPath& source : paths) {
+    const std::string& path = source.path;
+    auto bytes = OpenImported(context, path);
+    if (!bytes.ok()) return bytes.status();
+    auto file = files::RecordFile::Open(source.name, *std::move(bytes), args.hints);
     if (!file.ok())
       return {file.status().code(), absl::StrCat(path, ": ", file.status().message())};
     if (std::exchange(told, Describe(file->shape())) != told)
@@ -56,13 +61,15 @@ absl::Status LoadFiles(Context& context, ImportArgs& args, files::Loader* loader
       if (!args.load.key.empty())
         return absl::InvalidArgumentError(path + " has its own keys: --key needs --format jsonl");
       args.pairs.file = path;
+      ImportInterruptNote::BeginPairs();
       ImportPairs(context, args.pairs, &file->bytes());
       continue;
     }
     if (args.pairs.resume)
       return absl::InvalidArgumentError(
           "--resume is for lines of key and value; --replace imports a file anew");
-    absl::Status loaded = loader->Load(path, args.name.empty() ? name : args.name, &*file);
+    absl::Status loaded =
+        loader->Load(args.name.empty() ? source : files::NamedPath{path, args.name}, &*file);
     args.omissions.Merge(file->omissions(), Escape(path));
     if (!loaded.ok()) return loaded;
   }
@@ -73,6 +80,7 @@ absl::Status LoadFiles(Context& context, ImportArgs& args, files::Loader* loader
 int ImportRecords(Context& context, ImportArgs& args) {
   TransferProgress progress("imported", 0);
   args.load.progress = [&](uint64_t records, uint64_t bytes) {
+    ImportInterruptNote::SetRecords(records);
     if (records % 256 == 0) progress.Show(records, bytes);
   };
   args.load.note = [&](const std::string& line) {
@@ -83,9 +91,6 @@ int ImportRecords(Context& context, ImportArgs& args) {
   absl::Status status = loader.Finish(LoadFiles(context, args, &loader));
   uint64_t records = loader.records(), repeats = loader.repeated_keys();
   progress.Clear();
-  if (!status.ok() && records > 0)
-    status = {status.code(), absl::StrCat(status.message(), "; up to ", records,
-                                          " records are stored: import again with --replace")};
   OrFail(status);
   if (records + loader.refused() == 0 && !args.pairs.file.empty()) return 0;
   progress.Done(records, loader.bytes());
@@ -121,7 +126,8 @@ void AddRecordOptions(CLI::App* command, ImportArgs* args) {
   };
   add_list("--key", "Columns that make the key, with commas between; else FILE/LINE",
            &args->load.key);
-  add_list("--columns", "Names of the columns, with commas between", &hints.columns);
+  add_list("--columns", "Names of the columns in the file's order, with commas between",
+           &hints.columns);
   add("--delimiter", "One character, or tab", [&hints](const std::string& text) {
     hints.delimiter = text == "tab" || text == "\\t" ? '\t' : text[0];
     if (hints.delimiter != '\t' &&
@@ -183,6 +189,7 @@ void AddTransferCommands(CLI::App& app, Context& context, int* exit_code) {
                   "out.\nExit code 1: some records were refused.");
   command->callback([&context, args, command, exit_code] {
     args->pairs.prefix = args->load.prefix = OrFail(context.Bytes(args->load.prefix));
+    ImportInterruptNote interrupt_note;
     const std::string& format = args->hints.format;
     bool pairs = format == "json" || format == "raw";
     if (!args->hints.records.empty() && !format.empty() && !format.starts_with("json"))

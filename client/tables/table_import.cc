@@ -17,9 +17,21 @@ bool HasSameColumns(const TableLayout& a, const TableLayout& b) {
 
 absl::Status OtherLayoutError(const TableLayout& layout, const std::string& prefix,
                               const TableLayout& present) {
-  return absl::InvalidArgumentError(absl::StrCat(
-      "it is ", Describe(layout), ", but ", Printable(prefix), " holds ", Describe(present),
-      ": name another --prefix or delete this one, or see --format and --columns"));
+  bool reordered = layout.format == present.format &&
+                   std::ranges::is_permutation(layout.columns, present.columns);
+  std::string remedy =
+      reordered ? absl::StrCat("import it with a --prefix below this one, such as ",
+                               Printable(prefix + "2/"), "; a query of ", Printable(prefix),
+                               " then reads both, and matches their columns by name")
+                : "name another --prefix or delete this one; --format sets the file's format, and "
+                  "--columns renames its columns by position";
+  return absl::InvalidArgumentError(absl::StrCat("it is ", Describe(layout), ", but ",
+                                                 Printable(prefix), " holds ", Describe(present),
+                                                 ": ", remedy));
+}
+
+std::string ImportOperation(const std::string& file) {
+  return "import of " + Printable(file, /*bytes_max=*/200);
 }
 
 // The length of PREFIX FILE/ in a key that ends with a line number; 0 in any other key.
@@ -32,17 +44,26 @@ size_t FilePrefixLength(const std::string& key) {
 
 }  // namespace
 
-absl::StatusOr<uint64_t> TableImport::BeginFile(const std::string& name, const TableLayout& layout,
-                                                const std::optional<KeyRange>& replaced) {
-  std::string operation = "import of " + Printable(name, /*bytes_max=*/200);
+absl::Status TableImport::BeginFile(const std::string& name, const TableLayout& layout,
+                                    const std::optional<KeyRange>& replaced) {
+  std::string operation = ImportOperation(name);
   if (!layout_) {
     operation_ = operation;
-    if (absl::Status begun = BeginTable(layout, replaced); !begun.ok()) return begun;
+    return BeginTable(layout, replaced);
   }
   if (!HasSameColumns(layout, layout_)) return OtherLayoutError(layout, prefix_, layout_);
-  files_.insert(operation);
-  if (!replaced) return 0;
-  return DeleteRows(*replaced);
+  if (marked_) {
+    absl::Status moved =
+        UpdateDescriptor(client_, prefix_, [&](std::optional<TableDescriptor> now) {
+          if (!now) now = {layout_, {}};
+          now->pending.erase(operation_);
+          marked_before_ = !now->pending.insert(operation).second;
+          return now;
+        });
+    if (!moved.ok()) return moved;
+  }
+  operation_ = operation;
+  return absl::OkStatus();
 }
 
 absl::Status TableImport::BeginTable(const TableLayout& layout,
@@ -64,7 +85,7 @@ absl::Status TableImport::BeginTable(const TableLayout& layout,
         UpdateDescriptor(client_, prefix_, [&](std::optional<TableDescriptor> now) {
           if (!now || !*keeps_rows) now.emplace();
           now->layout = chosen;
-          now->pending.insert(operation_);
+          marked_before_ = !now->pending.insert(operation_).second;
           return now;
         });
     if (!status.ok()) return status;
@@ -142,12 +163,21 @@ absl::StatusOr<char> TableImport::DelimiterAt(const std::string& key) const {
                    ", which holds ", Describe(table->second.layout), ", not ", Describe(layout_)));
 }
 
-absl::Status TableImport::Finish() {
-  if (!marked_) return absl::OkStatus();
+absl::Status TableImport::RemoveMark(const std::string& name) {
+  absl::Status status =
+      UpdateDescriptor(client_, prefix_, [&name](std::optional<TableDescriptor> now) {
+        if (now) now->pending.erase(ImportOperation(name));
+        return now;
+      });
+  // A user who may not change the descriptor can still replace a file.
+  return absl::IsPermissionDenied(status) ? absl::OkStatus() : status;
+}
+
+absl::Status TableImport::Finish(bool file_is_stored) {
+  if (!marked_ || (marked_before_ && !file_is_stored)) return absl::OkStatus();
   return CompleteDescriptor(client_, prefix_, operation_, layout_,
                             [this](std::optional<TableDescriptor> now) {
                               if (!now) now = {layout_, {}};
-                              for (const std::string& file : files_) now->pending.erase(file);
                               now->pending.erase(operation_);
                               return now;
                             });
