@@ -36,7 +36,7 @@ kvd_library(kvd_dataflow
        dataflow/shuffle_file.h
        dataflow/sort.h dataflow/sort_output.h dataflow/top_values.h
        dataflow/wide_decimal.h
-       functions/builtin.h functions/field_reader.h functions/parameters.h functions/recipes.h
+       functions/builtin.h functions/column_position.h functions/field_reader.h functions/parameters.h functions/recipes.h
        functions/registry.h functions/words.h query/cells.h query/date_pattern.h query/dates.h query/expression.h query/selection.h query/totals.h
   DEPS kvd_mapreduce_function kvd_vocabulary absl::status absl::statusor absl::strings
   PRIVATE_DEPS kvd_file_cipher kvd_query_syntax absl::flat_hash_set absl::time absl::str_format ${KVD_LZ4} ${KVD_RE2} ${KVD_SIMDJSON})

@@ -7,6 +7,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "mapreduce/functions/column_position.h"
 #include "proto/bytes.h"
 #include "proto/csv.h"
 
@@ -52,7 +53,7 @@ struct Naming {
 };
 
 FieldPlace PlaceOf(ParameterReader* p, const WantedField& field, const Naming& naming) {
-  const std::string& name = field.name;
+  std::string name = WithoutPositionMark(field.name);
   if (name == "@key") return {FieldPlace::kKey, 0, ""};
   if (name == "@value") return {FieldPlace::kValue, 0, ""};
   if (naming.json) {
@@ -64,13 +65,16 @@ FieldPlace PlaceOf(ParameterReader* p, const WantedField& field, const Naming& n
       place.counted_as = naming.side + name;
     return place;
   }
+  size_t column = 0;
+  auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), column);
+  bool whole = error == std::errc() && end == name.data() + name.size();
+  // $2030 in a table with fewer columns can only be a name.
+  if (name != field.name && whole && column >= 1 && column <= naming.columns.size())
+    return {FieldPlace::kColumn, column - 1, ""};
   auto at = std::find(naming.columns.begin(), naming.columns.end(), name);
   if (at != naming.columns.end()) {
     return {FieldPlace::kColumn, static_cast<size_t>(at - naming.columns.begin()), ""};
   }
-  size_t column = 0;
-  auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), column);
-  bool whole = error == std::errc() && end == name.data() + name.size();
   if (whole && column >= 1 && column <= kColumnsMax) return {FieldPlace::kColumn, column - 1, ""};
   if (naming.header && !name.empty()) return {FieldPlace::kNamed, 0, name};
   auto alike = [&name](const std::string& of) { return absl::EqualsIgnoreCase(of, name); };

@@ -150,15 +150,39 @@ class LineMatcher {
   std::string literal_;
 };
 
+// In the order of the choices of the parameter format.
+enum class GrepFormat { kText, kCsv, kJson };
+
+// The first line end from `at` that is outside of quotes and, in JSON, of brackets.
+size_t EndOfRow(std::string_view text, size_t at, GrepFormat format) {
+  bool quoted = false, json = format == GrepFormat::kJson;
+  for (int64_t depth = 0; at < text.size(); ++at) {
+    char c = text[at];
+    if (c == '\n' && !quoted && depth <= 0) return at;
+    if (c == '"') quoted = !quoted;
+    if (json && quoted && c == '\\') ++at;
+    if (json && !quoted && (c == '{' || c == '[')) ++depth;
+    if (json && !quoted && (c == '}' || c == ']')) --depth;
+  }
+  return text.size();
+}
+
 class Grep final : public MapFunction {
  public:
-  Grep(LineMatcher matcher, bool whole_record, bool invert)
-      : matcher_(std::move(matcher)), whole_record_(whole_record), invert_(invert) {}
+  Grep(LineMatcher matcher, bool whole_record, bool invert, GrepFormat format)
+      : matcher_(std::move(matcher)),
+        whole_record_(whole_record),
+        invert_(invert),
+        format_(format) {}
 
   absl::Status Map(std::span<const Record> batch, Emitter* out) override {
     int64_t lines = 0;
     for (const Record& record : batch) {
-      absl::Status status = invert_ ? MapOthers(record, out, &lines) : Map(record, out, &lines);
+      bool by_row = format_ != GrepFormat::kText && !whole_record_ &&
+                    record.value.find('\n') != std::string_view::npos;
+      absl::Status status = by_row    ? MapRows(record, out, &lines)
+                            : invert_ ? MapOthers(record, out, &lines)
+                                      : Map(record, out, &lines);
       if (!status.ok()) return Blame(status, "grep", record);
     }
     if (lines > 0) out->Count("matches", lines);
@@ -214,16 +238,33 @@ class Grep final : public MapFunction {
     return absl::OkStatus();
   }
 
+  // A row may span lines, and matches if one of them does.
+  absl::Status MapRows(const Record& record, Emitter* out, int64_t* rows) const {
+    std::string_view text = record.value;
+    for (size_t begin = 0; begin < text.size();) {
+      std::string_view row = text.substr(begin, EndOfRow(text, begin, format_) - begin);
+      begin += row.size() + 1;
+      size_t at = matcher_.ByLine(row) ? matcher_.FindLine(row, 0) : matcher_.Find(row, 0);
+      if ((at != row.npos) == invert_) continue;
+      ++*rows;
+      absl::Status status = out->Emit(record.key, row);
+      if (!status.ok()) return status;
+    }
+    return absl::OkStatus();
+  }
+
   const LineMatcher matcher_;
   const bool whole_record_;
   const bool invert_;
+  const GrepFormat format_;
 };
 
 std::unique_ptr<MapFunction> MakeGrep(ParameterReader* p) {
   LineMatcher matcher(p->Text("pattern"), p->Flag("ignore-case"));
   if (!matcher.ok()) p->Wrong("pattern", "which is no regular expression: " + matcher.error());
+  auto format = static_cast<GrepFormat>(p->Choice("format", {"text", "csv", "json"}));
   return std::make_unique<Grep>(std::move(matcher), p->Choice("emit", {"line", "record"}) == 1,
-                                p->Flag("invert"));
+                                p->Flag("invert"), format);
 }
 
 constexpr ParameterInfo kLower{"lower", "false", "true: words in small letters of ASCII"};
@@ -245,7 +286,8 @@ std::vector<Builtin> TextBuiltins() {
        {{"pattern", nullptr, "RE2 syntax; ^ and $ match at lines' ends, nothing matches those"},
         {"emit", "line", "line, or record: the whole value if one of its lines matches"},
         {"ignore-case", "false", "true: large and small letters are the same"},
-        {"invert", "false", "true: what does not match"}},
+        {"invert", "false", "true: what does not match"},
+        {"format", "text", "text; csv or json: a row that spans lines is kept whole"}},
        MakeGrep},
   };
 }

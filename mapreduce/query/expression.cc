@@ -6,6 +6,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "mapreduce/dataflow/wide_decimal.h"
+#include "mapreduce/functions/column_position.h"
 #include "proto/bytes.h"
 
 namespace kvd::mapreduce {
@@ -58,11 +59,12 @@ struct Truncation {
   const char* name;
   const char* format;  // its results sort as the times do
   absl::Time (*start)(absl::Time);
+  const char* periods = nullptr;  // RE2: the years, months or weeks that lie within one such unit
 };
 constexpr Truncation kTruncations[] = {
-    {"year", "%Y", StartOf<absl::CivilYear>},
-    {"month", "%Y-%m", StartOf<absl::CivilMonth>},
-    {"week", "%G-W%V", StartOfWeek},
+    {"year", "%Y", StartOf<absl::CivilYear>, R"([12]\d{3}(-\d\d)?)"},
+    {"month", "%Y-%m", StartOf<absl::CivilMonth>, R"([12]\d{3}-\d\d)"},
+    {"week", "%G-W%V", StartOfWeek, R"([12]\d{3}-W\d\d)"},
     {"day", "%Y-%m-%d", StartOf<absl::CivilDay>},
     {"hour", "%Y-%m-%d %H:00", StartOf<absl::CivilHour>},
     {"minute", "%Y-%m-%d %H:%M", StartOf<absl::CivilMinute>},
@@ -75,6 +77,21 @@ const Truncation* FindTruncation(const std::string& name) {
   return nullptr;
 }
 
+// Extends `exact` to cells that hold a period, such as the stored result of month(X).
+TimeOfRow WithPeriods(TimeOfRow exact, const Expression& cells, const char* periods,
+                      const DateFormat& dates) {
+  return [exact = std::move(exact), cells, dates,
+          pattern = std::make_shared<RE2>(periods)](RowInHand* row) -> std::optional<absl::Time> {
+    constexpr size_t kPeriodBytesMax = 8;
+    std::string cell = cells.value(row);
+    if (cell.size() <= kPeriodBytesMax && RE2::FullMatch(cell, *pattern) &&
+        !dates.Read(cell).ok()) {
+      if (auto time = DateFormat().ReadOperand(cell); time.ok()) return *time;
+    }
+    return exact(row);
+  };
+}
+
 }  // namespace
 
 Expression Compiler::Wrong(const std::string& why) {
@@ -85,8 +102,9 @@ Expression Compiler::Wrong(const std::string& why) {
 Expression Compiler::Any(const Syntax& syntax) {
   if (syntax.kind == Syntax::Kind::kCall) return Call(syntax);
   if (syntax.kind == Syntax::Kind::kColumn) {
-    size_t at = std::find(columns_.begin(), columns_.end(), syntax.text) - columns_.begin();
-    if (at == columns_.size()) columns_.push_back(syntax.text);
+    std::string name = syntax.arguments.empty() ? syntax.text : kPositionMark + syntax.text;
+    size_t at = std::find(columns_.begin(), columns_.end(), name) - columns_.begin();
+    if (at == columns_.size()) columns_.push_back(name);
     return {Type::kCell, [at](RowInHand* row) { return std::string(row->fields[at]); }};
   }
   bool number = syntax.kind == Syntax::Kind::kNumber;
@@ -134,7 +152,11 @@ TimeOfRow Compiler::AsTime(const Syntax& syntax, const Expression& of, bool is_o
 Expression Compiler::Truncate(const Syntax& call) {
   const Truncation* unit = FindTruncation(call.text);
   const Syntax& of = call.arguments[0];
-  TimeOfRow start = [unit, exact = AsTime(of, Any(of), /*is_operand=*/false)](RowInHand* row) {
+  Expression cells = Any(of);
+  TimeOfRow exact = AsTime(of, cells, /*is_operand=*/false);
+  if (unit->periods != nullptr && cells.type == Type::kCell)
+    exact = WithPeriods(std::move(exact), cells, unit->periods, dates_);
+  TimeOfRow start = [unit, exact](RowInHand* row) {
     std::optional<absl::Time> time = exact(row);
     return time ? std::optional(unit->start(*time)) : std::nullopt;
   };
@@ -150,6 +172,7 @@ std::optional<Expression> Compiler::CompareColumnWithDate(const Syntax& call,
                                                           const Expression& right) {
   static const auto* iso_day = new RE2(R"(\d{4}-\d\d-\d\d)");
   static const auto* local_day = new RE2(R"(^\d\d?[-/.]\d\d?[-/.]\d{4}\b)");
+  static const auto* iso_year = new RE2(R"(^[12]\d{3})");
   bool literal_first = call.arguments[0].kind == Syntax::Kind::kText;
   const Syntax& literal = call.arguments[literal_first ? 0 : 1];
   const Syntax& column = call.arguments[literal_first ? 1 : 0];
@@ -157,8 +180,13 @@ std::optional<Expression> Compiler::CompareColumnWithDate(const Syntax& call,
   if (literal.kind != Syntax::Kind::kText || cells.type != Type::kCell || column.text == "@key")
     return std::nullopt;
   bool orders = HasOrder(call.text);
-  if (!DateFormat().Read(literal.text).ok() &&
-      (dates_.is_epoch() || !dates_.Read(literal.text).ok())) {
+  bool is_whole = DateFormat().Read(literal.text).ok() ||
+                  (!dates_.is_epoch() && dates_.Read(literal.text).ok());
+  bool is_period = !is_whole && RE2::PartialMatch(literal.text, *iso_year) &&
+                   DateFormat().ReadOperand(literal.text).ok();
+  // Relative to a year or a month, ISO dates have the right order as texts.
+  bool as_texts = is_period && dates_.is_iso() && !absl::StrContains(literal.text, 'W');
+  if (!is_whole && !is_period) {
     if (!orders || !RE2::PartialMatch(literal.text, *local_day)) return std::nullopt;
     return Wrong(QuotedCell(literal.text) +
                  " looks like a date: name its format, as in -p dates=%d/%m/%Y, or compare texts "
@@ -172,9 +200,13 @@ std::optional<Expression> Compiler::CompareColumnWithDate(const Syntax& call,
     auto holds = [&](const auto& of_cell, const auto& of_literal) {
       return literal_first ? Holds(signs, of_literal, of_cell) : Holds(signs, of_cell, of_literal);
     };
+    // '2030' may also be a code: only cells that look like dates must be readable.
+    auto is_text = [&] { return is_period && !RE2::PartialMatch(cell, *local_day); };
+    if (as_texts && (!orders || is_text())) return holds(cell, text);
     auto time = dates.Read(cell);
     if (!time.ok() || dates.is_epoch()) time = dates.ReadOperand(cell);
     if (time.ok()) return holds(*time, *constant(row));
+    if (is_text()) return holds(cell, text);
     // A log line that begins with an ISO day has the right order as a text, relative to a day.
     if (!orders || (RE2::FullMatch(text, *iso_day) && RE2::FullMatch(cell.substr(0, 10), *iso_day)))
       return holds(cell, text);

@@ -1,7 +1,13 @@
 #include "mapreduce/query/selection.h"
 
+#include <algorithm>
+#include <set>
+
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "mapreduce/functions/column_position.h"
 #include "proto/bytes.h"
+#include "proto/csv.h"
 #include "proto/utf8.h"
 
 namespace kvd::mapreduce {
@@ -13,6 +19,37 @@ DateFormat DateFormatIn(ParameterReader* p) {
   if (format.ok()) return *std::move(format);
   p->Wrong("dates", FromAbsl(format.status().message()));
   return {};
+}
+
+// Collects the numbers that stand where a column is usual.
+void FindLoneNumbers(const Syntax& syntax, std::set<std::string>* numbers) {
+  if (syntax.kind == Syntax::Kind::kNumber) numbers->insert(syntax.text);
+  if (syntax.kind != Syntax::Kind::kCall) return;
+  const std::vector<Syntax>& of = syntax.arguments;
+  bool compares_row =
+      syntax.text.find_first_of("<=>") == 0 && std::ranges::any_of(of, [](const Syntax& side) {
+        return side.kind == Syntax::Kind::kColumn || side.kind == Syntax::Kind::kCall;
+      });
+  for (size_t i = 0; i < of.size(); ++i) {
+    bool takes_constant = compares_row || (syntax.text == "top" && i == 0) ||
+                          (syntax.text == "percentile" && i == 1) ||
+                          (syntax.text == "count" && of[i].text == "1");
+    if (!takes_constant || of[i].kind != Syntax::Kind::kNumber) FindLoneNumbers(of[i], numbers);
+  }
+}
+
+// Refuses sum(2030) over a table with a column of that name, unless the query also reads the column
+// (`read`), which shows that the constant is intended.
+void CheckLoneNumbers(ParameterReader* p, const std::string& parameter, const std::string& side,
+                      const std::vector<std::string>& read) {
+  std::set<std::string> numbers;
+  for (const Syntax& item : ListIn(p, parameter)) FindLoneNumbers(item, &numbers);
+  std::string columns = p->Text(p->Text(side + "columns").empty() ? "columns" : side + "columns");
+  for (const std::string& name : SplitCsv(columns).value_or(std::vector<std::string>())) {
+    if (!numbers.contains(name) || std::ranges::count(read, name) > 0) continue;
+    p->Wrong(parameter, absl::StrCat(name, " is both a number and the name of a column: write \"",
+                                     name, "\" for the column, or '", name, "' for the constant"));
+  }
 }
 
 }  // namespace
@@ -50,8 +87,11 @@ Selection::Selection(ParameterReader* p, const std::string& parameter, const Com
   if (where.size() > 1) compiler.Wrong("conditions are joined by \"and\", not by commas");
   if (!where.empty()) where_ = compiler.Truth(where[0]);
   note(side + "where");
+  CheckLoneNumbers(p, side + "where", side, compiler.columns());
+  if (parameter == side + "select") CheckLoneNumbers(p, parameter, side, compiler.columns());
+  if (!side.empty()) CheckLoneNumbers(p, side + "on", side, compiler.columns());
   for (const WantedField& field : wanted) {
-    std::string counter = ("nulls in " + side + field.name).substr(0, 64);
+    std::string counter = ("nulls in " + side + WithoutPositionMark(field.name)).substr(0, 64);
     while (!IsUtf8(counter)) counter.pop_back();
     nulls_.emplace_back(counter, 0);
   }

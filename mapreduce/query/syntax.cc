@@ -49,6 +49,15 @@ class QueryParser {
     return {Syntax::Kind::kCall, std::move(name), std::move(arguments)};
   }
 
+  // A position, such as $2, has its number as an argument, unlike a column that is named 2.
+  static Syntax Column(const std::string& word) {
+    if (!word.starts_with('$')) return {Syntax::Kind::kColumn, word};
+    Syntax column{Syntax::Kind::kColumn, word.substr(1)};
+    if (word.size() > 1 && std::all_of(word.begin() + 1, word.end(), absl::ascii_isdigit))
+      column.arguments.push_back({Syntax::Kind::kNumber, column.text});
+    return column;
+  }
+
   std::vector<Syntax> List() {
     std::vector<Syntax> list;
     do {
@@ -105,7 +114,7 @@ class QueryParser {
     if (Take("null")) Expected("\"is null\" in place of null");
     std::string word = Word();
     if (absl::ascii_isdigit(word[0])) return {Syntax::Kind::kNumber, word};
-    if (!Take("(")) return {Syntax::Kind::kColumn, word.substr(word[0] == '$' ? 1 : 0)};
+    if (!Take("(")) return Column(word);
     Syntax call = Call(absl::AsciiStrToLower(word), {});
     if (call.text == "count" && Take("distinct")) call.text = "distinct";
     if (!Take("*") && !absl::StartsWith(rest_, ")")) call.arguments = List();

@@ -173,6 +173,12 @@ absl::StatusOr<std::vector<InputTable>> ChooseTables(const JobSpec& spec,
 
 JobSpec BindTables(const JobSpec& spec, const InputTable* table) {
   JobSpec bound = spec;
+  // The output has the input's descriptor, so it must consist of whole rows.
+  if (MapsWith(spec, "grep") && !spec.tables.empty()) {
+    std::string format =
+        DecodeDescriptor((table != nullptr ? *table : spec.tables[0]).descriptor).layout.format;
+    if (format == "csv" || format == "json") bound.map.parameters.emplace("format", format);
+  }
   if (!ReadsByDescriptor(spec)) return bound;
   std::map<std::string, const InputTable*> sides;
   if (table != nullptr) sides[SideOfKey(spec, table->start)] = table;

@@ -60,7 +60,7 @@ class TableMap final : public mapreduce::MapFunction {
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<mapreduce::MapFunction>> MakeTableMap(const JobSpec& spec) {
-  if (spec.tables.size() < 2 || !ReadsByDescriptor(spec))
+  if (spec.tables.size() < 2 || !(ReadsByDescriptor(spec) || spec.map.text == "grep"))
     return mapreduce::MakeMap(spec.map.text, BindTables(spec).map.parameters);
   auto map = std::make_unique<TableMap>();
   std::set<std::string> sides;

@@ -124,7 +124,7 @@ TEST(JobSpecMessage, ErrorsSayWhatThereIs) {
             "inverted-index, join, join-tables, query, sample, sizes, sort-by-value, word-count");
   EXPECT_EQ(ErrorOf("recipe: 'grep' parameters {key: 'patern' value: 'x'}"),
             "parameters: none of the job's functions knows \"patern\"; there are: pattern, emit, "
-            "ignore-case, invert");
+            "ignore-case, invert, format");
   EXPECT_EQ(ErrorOf("inputs {prefix: 'a'} inputs {}"), "inputs[1] has neither prefix nor range");
   v1::JobSpec message;
   message.set_aggregator(static_cast<v1::JobSpec::Aggregator>(99));
