@@ -87,6 +87,18 @@ class Dates(Case):
         self.assertIn("ambiguous",
                       self.query("n", where="day(d) > '2024-01-02'", dates="%Y-%d-%m", code=2))
 
+    def test_a_period_beside_a_column_of_dates_is_a_date(self):
+        self.load("d,code\n15/01/2023,A\n03/06/2024,1x\n25/12/2022,3x\n")
+        self.check_conditions({"d >= '2024-01'": "010", "'2024' <= d": "010",
+                               "d < '2023-W10'": "101", "code >= '2024'": "101"}, dates="%d/%m/%Y")
+        self.assertIn("-p dates", self.query("d", where="d >= '2024-01'", code=1))
+
+    def test_a_stored_period_is_read_back(self):
+        self.load("y,m,w\n2024,2024-03,2024-W10\n", "--header", "yes")
+        self.assertEqual(self.query("year(y), year(m), month(m), week(w)"),
+                         [["2024", "2024", "2024-03", "2024-W10"]])
+        self.assertIn("is not a date", self.query("day(m)", code=1))
+
     def test_directives_agree_with_python(self):
         chance, zone = random.Random(1), datetime.timezone(datetime.timedelta(hours=-9.5))
         days = [datetime.datetime(year, 12, 28, tzinfo=zone) + datetime.timedelta(days=day)
@@ -124,6 +136,19 @@ class Dates(Case):
         self.assertIn("1970-01-20", self.query("day(s)", dates="epoch-ms", code=1))
         self.assertEqual(self.query("day(s)", dates="%s"), [["2024-03-09"]])
         self.assertIn("is not a date", self.query("day(iso)", code=1))
+
+
+class Columns(Case):
+    def test_a_number_that_names_a_column_is_refused(self):
+        self.load("country,2022,2023\nNO,5,7\nSE,6,8\n")
+        self.assertIn('write "2023"', self.query("sum(2023)", code=2))
+        self.assertIn('write "2023"', self.query("country", where="2023 > 7", code=2))
+        self.assertEqual(self.query("""sum("2023"), sum($2023), sum('2022')""",
+                                    where="$2 < 2022"), [["15", "15", "4044"]])
+
+    def test_a_dollar_sign_marks_a_position(self):
+        self.load("shop,1,2\na,10,200\n", "--header", "yes")
+        self.assertEqual(self.query('sum($2), sum("2"), count(1)'), [["10", "200", "1"]])
 
 
 class Lines(Case):

@@ -1,4 +1,5 @@
 """A table's columns travel with its rows, through imports, jobs, exports and restores."""
+import gzip
 import signal
 import subprocess
 import unittest
@@ -66,6 +67,15 @@ class Tables(unittest.TestCase):
     def add_user(self, user, *flags):
         self.cluster.issue("--users", user)
         self.ctl("user", "add", user, *flags)
+
+    def file(self, name, data):
+        path = self.cluster.home / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_bytes(data if isinstance(data, bytes) else data.encode())
+        return path
+
+    def files(self, prefix, *words, **options):
+        return self.ctl("import", *words, "--prefix", prefix, cwd=self.cluster.home, **options)
 
     def test_each_row_is_read_by_the_descriptor_with_the_longest_prefix(self):
         self.load("sub/", QTY_PRICE)
@@ -190,6 +200,78 @@ class Tables(unittest.TestCase):
                       self.ctl("job", "run", "word-count", "--input", "prefix:cut/", code=1))
         self.load("cut/", PRICE_QTY, "--replace")
         self.assertEqual(self.total("cut/"), "2")
+
+    def test_the_mark_names_the_file_that_is_incomplete(self):
+        packed = gzip.compress(("qty,note\n" + f"1,{'x' * 2000}\n" * 1000).encode())
+        self.file("s1.csv", "qty,note\n5,a\n")
+        self.file("cut.csv.gz", packed[:-200])
+        self.files("part/", "s1.csv", "cut.csv.gz", code=2)
+        self.assertIn('import of "cut.csv.gz"', self.query("part/", code=5))
+        self.files("part/", "s1.csv", "--replace")
+        self.assertIn('import of "cut.csv.gz"', self.query("part/", code=5))
+        self.file("cut.csv.gz", packed)
+        self.files("part/", "cut.csv.gz", "--replace")
+        self.assertEqual(self.total("part/"), "1005")
+        self.file("cut.csv.gz", packed[:-200])
+        self.files("part/", "s1.csv", "cut.csv.gz", "--replace", code=2)
+        self.file("cut.csv.gz", "")
+        self.files("part/", "cut.csv.gz", "--replace")
+        self.assertEqual(self.total("part/"), "5")
+
+    def test_a_file_is_not_stored_under_two_names(self):
+        self.file("years/y23/d.csv", QTY_PRICE)
+        self.file("years/y24/d.csv", QTY_PRICE)
+        both = ["years/y23/d.csv", "years/y24/d.csv"]
+        for prefix, first, name in (("m1/", both, both[1]), ("m2/", ["years"], "y24/d.csv")):
+            self.files(prefix, *first)
+            self.assertIn(f'--name "{name}" --replace',
+                          self.files(prefix, both[1], "--replace", code=5))
+            self.files(prefix, both[1], "--name", name, "--replace")
+            self.files(prefix, *first, "--replace")
+            self.assertEqual(self.total(prefix), "2")
+        self.files("m1/", "years", "--replace", code=5)
+        self.files("m3/", both[1])
+        for again in (both, ["years"]):
+            self.assertIn('as "d.csv"', self.files("m3/", *again, "--replace", code=5))
+        self.assertEqual(self.total("m3/"), "1")
+
+    def test_columns_in_another_order_go_below_the_table(self):
+        self.file("jan.csv", QTY_PRICE)
+        self.file("feb.csv", PRICE_QTY)
+        refusal = self.files("months/", "jan.csv", "feb.csv", code=2)
+        self.assertIn('"months/2/"', refusal)
+        self.assertNotIn("--replace", refusal)
+        self.assertEqual(self.total("months/"), "1")
+        rename = ["feb.csv", "--columns", "shop,qty,price"]
+        self.assertIn("renames by position", self.files("months/", *rename, code=2))
+        self.files("months/2/", "feb.csv")
+        self.assertEqual(self.total("months/"), "3")
+        self.files("renamed/", *rename, "--header", "no", "--skip", 1)
+        self.assertEqual(self.total("renamed/"), "200")
+
+    def test_grep_stores_whole_rows(self):
+        self.load("gg/", 'id,note\n1,"two\nlines"\n2,one\n')
+        self.ctl("import", "-", "--prefix", "gg/json/", text='{"id": 3,\n"note": "lines"}\n')
+        grep = ["job", "run", "grep", "-ppattern=lines", "--input=prefix:gg/"]
+        self.ctl(*grep, "--output=prefix:gh/")
+        self.assertEqual(self.query("gh/", select="id").split(), ["id", "1", "3"])
+        self.ctl(*grep, "-pinvert=true", "--output=prefix:gh/")
+        self.assertEqual(self.query("gh/", select="id").split(), ["id", "2"])
+        # One value of a query's result may hold several rows.
+        self.query("gg/f.csv/", "--output=prefix:gi/", select="top(2, id, note)")
+        self.ctl(*grep[:-1], "--input=prefix:gi/", "--output=prefix:gj/")
+        self.assertEqual(self.query("gj/", select="id").split(), ["id", "1"])
+
+    def test_ctrl_c_reports_the_records_of_an_import(self):
+        client = self.cluster.spawn(*self.cluster.kvctl(), "import", "-", "--prefix", "piped/",
+                                    stdin=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+        client.stdin.write("qty,note\n" + f"1,{'x' * 2000}\n" * 1000)
+        client.stdin.flush()
+        until(lambda: self.ctl("scan", "piped/", "--limit", 1, "--keys-only"))
+        client.send_signal(signal.SIGINT)
+        self.assertRegex(client.stderr.read(), r"up to \d+ records are stored.*--replace")
+        self.assertEqual(client.wait(), -signal.SIGINT)
+        self.assertIn('import of "stdin"', self.query("piped/", code=5))
 
     def test_replace_replaces(self):
         self.load("key/", LINES, "--key", "order")
