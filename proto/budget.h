@@ -15,7 +15,7 @@ namespace kvd {
 template <typename T>
 T Budget(T normal, [[maybe_unused]] std::type_identity_t<T> small) {
 #ifdef KVD_FAULTS
-  // NOLINTNEXTLINE(concurrency-mt-unsafe): kvd never modifies its environment.
+  // NOLINTNEXTLINE(readability-identifier-naming): a constant, initialised once.
   static const bool kShrunk = std::getenv("KVD_SMALL_BUDGETS") != nullptr;
   if (kShrunk) return small;
 #endif
