@@ -36,7 +36,7 @@ MAY_HANG = set()
 # The simulators, the quickest first, and what builds each.
 TARGETS = {"transfers": "raft_core_transfer_test", "groups": "shard_test", "outputs": "output_scenario_test",
            "disks": "slow_disk_scenario_test", "leases": "lease_scenario_test",
-           "transactions": "transaction_scenario_test",
+           "transactions": "transaction_scenario_test", "watches": "watch_scenario_test",
            "cores": "core_chaos", "scenarios": "scenario_test", "jobs": "jobs_soak", "cluster": "soak",
            "world": "world_soak"}
 
@@ -181,6 +181,7 @@ MUTANTS = [
     ("a watch goes on where its history is forgotten", "server/watch/change_polls.cc",
      "if (poll->from.resolved() < std::min(here->meta().floor, here->changes().since())) {", "if (false) {",
      "  if (poll->from.resolved() < here->meta().floor) {", "  if (false) {"),
+    ("a search of history keeps its turn", "server/watch/change_polls.cc", "  --steps_;\n", ""),
     ("a former leader keeps leases alive", "server/lease/lease_answers.cc",
      "  here->PrepareRead({}, [", "  if (loaded_) return then();\n  here->PrepareRead({}, ["),
     ("a former leader ends leases", "server/request/dispatcher.cc",
@@ -406,6 +407,7 @@ def simulators(directory, core_seeds, seeds, chosen):
              ("disks", [directory / "tests/sim/slow_disk_scenario_test", "--gtest_brief=1"], 1),
              ("leases", [directory / "tests/sim/lease_scenario_test", "--gtest_brief=1"], 1),
              ("transactions", [directory / "tests/sim/transaction_scenario_test", "--gtest_brief=1"], 1),
+             ("watches", [directory / "tests/sim/watch_scenario_test", "--gtest_brief=1"], 1),
              ("cores", [directory / "tests/raft/core_chaos", "--seeds", str(core_seeds)], core_seeds),
              ("scenarios", [directory / "tests/sim/scenario_test", "--gtest_brief=1"], 1),
              ("jobs", [directory / "tests/mapreduce/coordinator/jobs_soak", "--stop", "--seeds", str(seeds)], seeds),
