@@ -36,6 +36,9 @@ class GrpcStream : public Reply, public std::enable_shared_from_this<GrpcStream>
 
   void Finish(const absl::Status& status) override {
     status_ = status;
+    // A client would reopen the stream on the same connection, where gRPC's shutdown ends it with
+    // CANCELLED, which etcd's clients do not retry. Closing the connection gives UNAVAILABLE.
+    if (method_.lane->api->client().stopped()) gone_ = true;
     if (!writing_) Write();
   }
 
