@@ -159,9 +159,11 @@ void TransactionLoad::UseLists(Client& client, Random& random, uint64_t element)
   for (uint64_t i = random.Between(1, 3); i > 0; --i) reads.insert(List(random.Next()));
   for (uint64_t i = random.Below(3); i > 0; --i) appends.insert(List(random.Next()));
   check::ListTransaction seen;
+  const uint64_t called = Now();
   absl::Status ended = client.Transact([&](Transaction& t) -> absl::Status {
     seen = check::ListTransaction();
-    seen.began = Now();
+    // A read-only transaction may take effect at the commit of an earlier attempt.
+    seen.began = appends.empty() ? called : Now();
     for (const std::string& list : reads) {
       auto value = t.Get(list);
       if (!value.ok()) return value.status();
