@@ -172,6 +172,10 @@ void MiniCluster::Kill(int n) {
   kill(Pid(n), SIGKILL);
   waitpid(Pid(n), nullptr, 0);
   stores_[Slot(n)].pid = 0;
+  // A worker that the store has just forked holds its sockets until it is scheduled, at idle
+  // priority.
+  int port = stores_[Slot(n)].port;
+  Await([port] { return PortIsFree(port) && PortIsFree(port + 1); });
 }
 
 int MiniCluster::Terminate(int n) {
