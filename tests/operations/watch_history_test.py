@@ -105,7 +105,7 @@ class SmallBudgets(unittest.TestCase):
         keys = [f"n/whole/{n:04}" for n in range(1_010)]
         load(cluster, keys)
         caller = Caller(cluster.address())
-        caller.call("Kv.DeleteRange", range={"start": b"n/whole/", "end": b"n/whole0"})
+        caller.call("Kv.Batch", operations=[{"key": key.encode(), "delete": {}} for key in keys])
         # The new owner has the versions only in its engine.
         move(cluster, "n", 2)
         self.addCleanup(move, cluster, "n", 3)
