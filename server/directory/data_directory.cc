@@ -154,7 +154,8 @@ absl::StatusOr<StoreIdentity> ParseIdentity(const std::string& text) {
                                                       ", this kvd knows formats up to ",
                                                       kNewestFormat, "; start a newer kvd"));
   }
-  if (format != 0 && format < kOldestFormat) {
+  // A file without a state was cut short, perhaps after the first digit of its format.
+  if (format != 0 && format < kOldestFormat && !state.empty()) {
     return absl::FailedPreconditionError(
         absl::StrCat("it has format ", format, ", this kvd knows formats from ", kOldestFormat,
                      " on; export the data with the kvd that wrote it"));
@@ -176,7 +177,7 @@ absl::StatusOr<StoreIdentity> ParseIdentity(const std::string& text) {
   // checksum was cut short, perhaps within a number or before the line that requires TLS.
   bool whole = absl::StrContains(text, kChecksum) ||
                (format == kOldestFormat && absl::EndsWith(text, "state " + state + "\n"));
-  if (format == 0 || !whole || !(joining || (member && named)))
+  if (format < kOldestFormat || !whole || !(joining || (member && named)))
     return absl::DataLossError("its file KVD is damaged");
   return identity;
 }
