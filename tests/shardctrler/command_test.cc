@@ -100,12 +100,14 @@ TEST(ControllerRecordTest, IsReadAsItWasWritten) {
   operation.changed = Timestamp(2);
   EXPECT_EQ(DecodeOperation(Encode(operation)), operation);
   EXPECT_EQ(DecodeNumber(EncodeNumber(5)), 5u);
-  for (std::string bytes : {Encode(ids), Encode(store), Encode(group), Encode(shard),
-                            Encode(operation), EncodeNumber(5)}) {
-    bytes.pop_back();
-    EXPECT_FALSE(DecodeIds(bytes) || DecodeStore(bytes) || DecodeGroup(bytes) ||
-                 DecodeShard(bytes) || DecodeOperation(bytes) || DecodeNumber(bytes));
-  }
+  auto cut = [](const std::string& bytes) { return bytes.substr(0, bytes.size() - 1); };
+  EXPECT_FALSE(DecodeIds(cut(Encode(ids))));
+  EXPECT_FALSE(DecodeIds(cut(Encode(recovered))));
+  EXPECT_FALSE(DecodeStore(cut(Encode(store))));
+  EXPECT_FALSE(DecodeGroup(cut(Encode(group))));
+  EXPECT_FALSE(DecodeShard(cut(Encode(shard))));
+  EXPECT_FALSE(DecodeOperation(cut(Encode(operation))));
+  EXPECT_FALSE(DecodeNumber(cut(EncodeNumber(5))));
 }
 
 }  // namespace
