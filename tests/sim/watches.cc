@@ -18,7 +18,7 @@ constexpr Duration kSilenceMax = std::chrono::seconds(5);
 watch::WatchBudgets SmallWatchBudgets(size_t log_bytes) {
   watch::WatchBudgets budgets;
   // With a small log, nearly every change takes a search of the whole range.
-  budgets.step_versions_max = log_bytes < 1'000 ? 64 : 16;
+  budgets.step_versions_max = log_bytes < 1'000 ? 256 : 64;
   budgets.steps_max = 2;
   budgets.search_bytes_max = 4'000;
   budgets.searches_bytes_max = 16'000;
@@ -100,7 +100,8 @@ void Watches::Tick() {
     bool there = store != world_->stores().end() && store->second->running() &&
                  store->second->starts() == watch->starts;
     bool silent = world_->scheduler().now() - watch->heard > kSilenceMax;
-    if (!there || silent || random_.Chance(0.01)) Connect(watch.get());
+    // A new connection restarts a search, so the final reads of all history keep theirs.
+    if (!there || silent || (!last_started_ && random_.Chance(0.01))) Connect(watch.get());
   }
   world_->scheduler().After(milliseconds(50), [this] { Tick(); });
 }

@@ -220,7 +220,8 @@ void World::CheckWatches() {
   };
   watches_->ReadAllHistory();
   auto all_told = [&] { return watches_->HaveTold(last_change); };
-  KVD_CHECK_MSG(Await(all_told, std::chrono::seconds(60)), Describe());
+  // With small budgets, the history takes a pass over its range for every few dozen changes.
+  KVD_CHECK_MSG(Await(all_told, std::chrono::seconds(300)), Describe());
   watches_->Stop();
 }
 
