@@ -18,8 +18,8 @@ using std::chrono::seconds;
 
 class Recipes : public testing::Test {
  protected:
-  static void SetUpTestSuite() { cluster = new MiniCluster(1); }
-  static void TearDownTestSuite() { delete cluster; }
+  static void SetUpTestSuite() { cluster_ = new MiniCluster(1); }
+  static void TearDownTestSuite() { delete cluster_; }
 
   bool Passes(const Condition& condition) {
     auto put = client_->Put("fenced", "v", {.conditions = {condition}});
@@ -54,13 +54,13 @@ class Recipes : public testing::Test {
         [&] { return client_->Leases((*unkept)->id())->at(0).ttl.count() == 0; }, 60));
   }
 
-  static inline MiniCluster* cluster = nullptr;
+  static inline MiniCluster* cluster_ = nullptr;
   std::atomic<int> losses_ = 0;
-  std::unique_ptr<Client> client_ = cluster->Connect(seconds(60));
+  std::unique_ptr<Client> client_ = cluster_->Connect(seconds(60));
 };
 
 TEST_F(Recipes, KeepAlivesDoNotWaitBehindRequestsOrCallbacks) {
-  auto busy = cluster->Connect(seconds(60));
+  auto busy = cluster_->Connect(seconds(60));
   auto lock = AcquireLock(busy.get(), "busy", {.ttl = seconds(3)});
   ASSERT_TRUE(lock.ok()) << lock.status();
   // The first callback holds up the burst for longer than the TTL, however fast the store is.
