@@ -90,9 +90,10 @@ class ClientImpl : public Client {
   struct Attempts {
     std::chrono::steady_clock::time_point began;
     std::chrono::steady_clock::time_point end;
-    std::string changed;   // the key that was in the way; empty: a range
-    bool in_turn = false;  // transactions that want the key take turns
-    LockedReads locked;    // by the last commit, if it had no writes
+    std::string changed;            // the key that was in the way; empty: a range
+    bool in_turn = false;           // transactions that want the key take turns
+    LockedReads locked;             // by the last commit, if it had no writes
+    bool may_lock_prefixes = true;  // false: a commit with LockedReads::WidenToPrefixes has failed
   };
   absl::Status TryToTransact(const std::function<absl::Status(Transaction&)>& body,
                              Attempts* attempts);

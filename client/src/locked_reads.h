@@ -50,6 +50,27 @@ class LockedReads {
     }
   }
 
+  // For reads of other keys at each attempt, such as an entry named by a changing counter: adds a
+  // condition that always holds on the prefix that each new key shares with an earlier one.
+  // Prefixes only get shorter, so the attempts end. Returns whether it has added any.
+  bool WidenToPrefixes(std::vector<Condition>* conditions) const {
+    const size_t reads = conditions->size();
+    for (size_t i = 0; i < reads && timestamp_ != 0; ++i) {
+      const Condition read = (*conditions)[i];
+      if (Has(locked_, read)) continue;
+      size_t shared = 1;
+      for (const Condition& earlier : locked_) {
+        auto differ = std::ranges::mismatch(read.key, earlier.key).in1;
+        shared = std::max(shared, static_cast<size_t>(differ - read.key.begin()));
+      }
+      std::string prefix = read.key.substr(0, shared);
+      Condition range = Condition::Unchanged(prefix, PrefixEnd(prefix), kTimestampMax.value() - 1);
+      if (conditions->size() < kConditionsMax && !Has(*conditions, range))
+        conditions->push_back(std::move(range));
+    }
+    return conditions->size() > reads;
+  }
+
  private:
   static KeyRange RangeOf(const Condition& c) {
     return {c.key, c.test == Condition::Test::kUnchanged ? c.value : c.key + '\0'};

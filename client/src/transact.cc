@@ -128,8 +128,10 @@ absl::Status ClientImpl::Commit(const TransactionKeys& keys, bool read_at_one_in
   // A single key is current only if it was read at the present.
   size_t current_max = locked.timestamp() == 0 ? 1 : 0;
   bool steady = !scanned && (commit.conditions.size() <= current_max || read_at_one_instant);
+  bool prefixes = false;
   if (operations.empty()) {
     if (steady || locked.Cover(commit.conditions)) return absl::OkStatus();
+    prefixes = attempts->may_lock_prefixes && locked.WidenToPrefixes(&commit.conditions);
     locked.Widen(keys.scanned(), &commit.conditions);
   }
   // A single put costs less than a batch of one.
@@ -147,6 +149,11 @@ absl::Status ClientImpl::Commit(const TransactionKeys& keys, bool read_at_one_in
     }
   }
   auto answer = Call({"Transact", absl::OkStatus(), commit.deadline}, std::move(item));
+  // A prefix may exceed the user's permissions, or span too many groups.
+  if (!answer.ok() && prefixes) {
+    attempts->may_lock_prefixes = false;
+    return ConflictError("", std::string(answer.status().message()));
+  }
   if (!answer.ok()) return answer.status();
   if (put ? answer->write().applied() : answer->batch().conditions_held()) return absl::OkStatus();
   uint32_t failed = put ? answer->write().failed_condition() : answer->batch().failed_condition();

@@ -57,6 +57,24 @@ TEST_F(Routing, AReadOnlyTransactionFinishesWhileItsRangeKeepsChanging) {
   }
 }
 
+TEST_F(Routing, AReadOnlyTransactionFinishesThoughEachAttemptReadsAnotherKey) {
+  ASSERT_TRUE(client_->Batch(Puts()).ok());
+  int attempts = 0;
+  auto advance = [&] { return client_->Put("head", Key(attempts * 50)).status(); };
+  ASSERT_TRUE(advance().ok());
+  absl::Status done = client_->Transact([&](Transaction& t) -> absl::Status {
+    if (++attempts > 8) return absl::InternalError("too many attempts");
+    auto head = t.Get("head");
+    if (!head.ok()) return head.status();
+    absl::Status status = advance();
+    status.Update(t.Get(**head).status());
+    // With a scan, every attempt must be validated.
+    status.Update(t.Scan("x", "y").status());
+    return status;
+  });
+  EXPECT_TRUE(done.ok()) << done;
+}
+
 TEST_F(Routing, WhatReachesAcrossGroups) {
   WriteOptions guarded;
   guarded.conditions = {Condition::Absent(Key(3)), Condition::Absent(Key(950))};
