@@ -61,7 +61,7 @@ struct OutputStep {
   bool merge = false;
 
   Timestamp token;       // kStage, kPrepare: that kOpen has answered
-  std::string rows;      // kStage: server/shard/output_codec.h, keys rising
+  std::string rows;      // kStage: rows; kResolve: live keys, or empty. server/shard/output_codec.h
   bool distinct = true;  // kStage: other partitions may have a row for a key: then it is refused
 
   // kCommit: the highest of all that kPrepare has answered. kOpen: the first token that any group

@@ -24,6 +24,45 @@ storage::WriterId WriterOf(const OutputOwner& owner, uint32_t partition) {
   return {ClientId(owner.submitted.value()), Sequence(uint64_t{partition} + 1)};
 }
 
+// Sets the step's live keys, and ends its range where the step would be full of them. An unreadable
+// version leaves the step without a list: applying it then reports the error.
+void ListLiveKeys(const storage::MvccReader& reader, KeyRange range, Timestamp at,
+                  OutputStep* step) {
+  if (!step->range.end.empty()) range.end = step->range.end;
+  std::vector<std::string> keys;
+  auto list = [&](const std::string& key, Timestamp, const storage::Version&) {
+    bool full = keys.size() == std::min(step->limit, kResolvedRowsMax);
+    if (full) step->range.end = key;
+    if (!full) keys.push_back(key);
+    return !full;
+  };
+  if (reader.Scan({.range = range, .at = at, .fill_cache = false}, list).ok())
+    step->rows = EncodeLiveKeys(keys);
+}
+
+// Calls `row` as MvccReader::ScanOutput does with versions, but takes the keys that have no staged
+// row from `live`. These are reported with timestamp 0 and an empty version.
+absl::StatusOr<std::optional<std::string>> ScanListedOutput(const storage::MvccReader& reader,
+                                                            const storage::StagedOutput& output,
+                                                            const std::vector<std::string>& live,
+                                                            const storage::ScanOptions& scan,
+                                                            const storage::MvccReader::Row& row) {
+  auto listed = std::lower_bound(live.begin(), live.end(), scan.range.start);
+  bool more = true;
+  auto report_before = [&](const std::string& end) {
+    for (; more && listed != live.end() && (end.empty() || *listed < end); ++listed)
+      more = row(*listed, Timestamp(), {});
+  };
+  auto staged = [&](const std::string& key, Timestamp at, const storage::Version& version) {
+    report_before(key);
+    if (listed != live.end() && *listed == key) ++listed;
+    return more = more && row(key, at, version);
+  };
+  auto scanned = reader.ScanOutput(output, /*versions=*/false, scan, staged);
+  if (scanned.ok()) report_before(scan.range.end);
+  return scanned;
+}
+
 }  // namespace
 
 // Whether no other partition has a row for one of the keys.
@@ -66,6 +105,7 @@ absl::Status DataGroup::StageRows(const OutputStep& step, absl::Status* refusal,
 
 void DataGroup::BoundResolve(OutputStep* step) const {
   if (step->limit == 0) step->limit = options_.resolved_rows_max;
+  step->rows.clear();
   const OutputRecord* record = meta_.outputs.Find(step->owner);
   // What is merged replaces nothing: of the versions that are there none is looked at.
   if (record == nullptr || !record->at || record->merge) return;
@@ -83,10 +123,14 @@ void DataGroup::BoundResolve(OutputStep* step) const {
     it->Next();
     if (bytes >= 4 * kResolvedBytesMax) break;
   }
-  if (!it->Valid()) return;
-  std::string key = *storage::UserKeyOf(it->key());
-  // All of one key: that one at least.
-  step->range.end = key > start ? key : start + '\0';
+  if (it->Valid()) {
+    std::string key = *storage::UserKeyOf(it->key());
+    // A step covers at least one key, however long its history.
+    step->range.end = key > start ? key : start + '\0';
+  }
+  // While entries are being applied, the engine may lack the last writes before the lock.
+  if (unwritten_ || !it->status().ok()) return;
+  ListLiveKeys({engine_, group_}, {start, record->range.end}, record->at, step);
 }
 
 // The next rows become versions, and what they replace gets tombstones: the same on every replica,
@@ -121,6 +165,8 @@ absl::Status DataGroup::ResolveRows(const OutputStep& step, OutputEffect* effect
     return true;
   };
   size_t ranges = 0;
+  storage::MvccReader reader(engine_, group_);
+  auto live = DecodeLiveKeys(step.rows);
   const std::string& upto = step.range.end;
   for (const KeyRange& range : record.ranges) {
     if (!next.empty()) break;
@@ -134,8 +180,8 @@ absl::Status DataGroup::ResolveRows(const OutputStep& step, OutputEffect* effect
     scan.at = record.at;
     scan.dead_max = kDeleteRangeDeadKeysMax;
     scan.safe_point = meta_.safe_point;
-    auto scanned =
-        storage::MvccReader(engine_, group_).ScanOutput(output, !record.merge, scan, take);
+    auto scanned = live ? ScanListedOutput(reader, output, *live, scan, take)
+                        : reader.ScanOutput(output, !record.merge, scan, take);
     if (!scanned.ok()) return scanned.status();
     if (scanned->has_value()) next = **scanned;
     if (next.empty() && cut) next = upto;

@@ -62,6 +62,22 @@ std::string Encode(const OutputStep& step) {
   return out;
 }
 
+std::string EncodeLiveKeys(const std::vector<std::string>& keys) {
+  std::string out;
+  Writer w(&out);
+  w.Varint(keys.size());
+  for (const std::string& key : keys) w.Bytes(key);
+  return out;
+}
+
+std::optional<std::vector<std::string>> DecodeLiveKeys(std::string_view bytes) {
+  Reader r(bytes);
+  std::vector<std::string> keys;
+  for (uint64_t left = r.Count(); left > 0 && r.ok(); --left) keys.emplace_back(r.Bytes());
+  if (bytes.empty() || !r.Done()) return std::nullopt;
+  return keys;
+}
+
 std::string Encode(const OutputAnswer& answer) {
   std::string out;
   Writer w(&out);

@@ -1,12 +1,14 @@
 // The stored and logged forms of a job's output on its way into the data. Pure.
 //
 //   rows = { key (bytes) partition (varint) crc32c (4 B) value (bytes) }: keys rising
+//   live keys = count (varint) { key (bytes) }: keys rising
 #pragma once
 
 #include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "proto/codec.h"
 #include "server/shard/output_table.h"
@@ -37,6 +39,11 @@ struct OutputRow {
 void AppendOutputRow(std::string* rows, const OutputRow& row);
 // Calls `row` for each until it returns false. False if it did, or if the bytes are malformed.
 bool ForEachOutputRow(std::string_view rows, const std::function<bool(const OutputRow&)>& row);
+
+// The keys that an output replaces within the bounds of a resolve step, as its leader found them.
+std::string EncodeLiveKeys(const std::vector<std::string>& keys);
+// Nothing if `bytes` is empty or malformed.
+std::optional<std::vector<std::string>> DecodeLiveKeys(std::string_view bytes);
 
 // Whether a job has published the version, not a client. Its writer has the time of the job's
 // submission as client id, and the partition, from 1, as sequence (data_group_outputs.cc). The

@@ -188,6 +188,37 @@ TEST_F(OutputGroupTest, DeadKeysAreSteppedOverAFewAtATime) {
   EXPECT_GE(steps, 3);
 }
 
+// The leader's list replaces a scan, in which a replica would meet all that it has not compacted.
+TEST_F(OutputGroupTest, AResolveStepWithLiveKeysHasTheSameEffectAsOneWithout) {
+  Replica unlisted;
+  auto both = [&](const Command& command) {
+    unlisted.Apply(command);
+    return replica_.Apply(command);
+  };
+  for (int i = 100; i < 200; ++i) {
+    Command write = Put(absl::StrCat("o", i), "old");
+    both(write);
+    write.operations[0].type = Operation::Type::kDelete;
+    if (i % 3 != 0) both(write);
+  }
+  Timestamp token = AnswerOf(both(Of(OpenStep()))).token;
+  both(
+      Of(StageStep(token, {{"o", "a"}, {"o102", "b"}, {"o103", "c"}, {"o150", "d"}, {"o9", "e"}})));
+  both(Of(CommitStep(AnswerOf(both(Of(Step(OutputStepKind::kPrepare, token)))).prepared)));
+  for (bool done = false; !done;) {
+    OutputStep resolve = Step(OutputStepKind::kResolve);
+    resolve.owner = kJob;
+    resolve.limit = 7;
+    replica_.group->BoundResolve(&resolve);
+    ASSERT_TRUE(DecodeLiveKeys(resolve.rows).has_value());
+    done = Do(resolve).done;
+    resolve.rows.clear();
+    ASSERT_EQ(AnswerOf(unlisted.Apply(Of(resolve))).done, done);
+    ASSERT_EQ(unlisted.engine.contents(), replica_.engine.contents());
+  }
+  EXPECT_EQ(View(&replica_).Scan(kRange, replica_.now(), false, 0, 100).size(), 5u);
+}
+
 // Its history is copied up to what is settled, and the rest once that has its place in it.
 TEST_F(OutputGroupTest, AShardThatIsBeingCopiedWaitsForWhatIsPublished) {
   replica_.Apply(Put("o2", "old"));
