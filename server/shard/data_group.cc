@@ -198,11 +198,12 @@ absl::Status DataGroup::CheckDisk(const Command& command, size_t bytes) const {
 }
 
 void DataGroup::ProposeNow(Command&& command, CommandCallback callback) {
-  if (NeedsRangeRead(command)) return ReadRanges(std::move(command), std::move(callback));
   uint64_t physical_millis = PhysicalMillis();
   // Of a later attempt the history may no longer tell whether an earlier one was applied.
   if (command.writer && !command.token && command.attempt <= 1)
     command.token = FirstToken(meta_.floor, physical_millis, options_.retention);
+  AdvanceToken(&command);
+  if (NeedsRangeRead(command)) return ReadRanges(std::move(command), std::move(callback));
   // A step's is another group's clock, not a client's word.
   bool transaction = command.kind == CommandKind::kTransaction;
   bool client = command.kind != CommandKind::kShard && command.kind != CommandKind::kOutput;

@@ -184,8 +184,8 @@ class DataGroup : public raft::StateMachine {
     return EngineIsCurrent() ? engine_->Snapshot() : nullptr;
   }
   uint64_t state_version() const { return state_version_; }
-  // Before a kResolve step is proposed: how much it takes and how far it looks, the same on every
-  // replica. How many dead keys there are is up to each one's compactions.
+  // Before a kResolve step is proposed: sets its bounds, and lists the live keys within them. A
+  // replica that has compacted less than this one then need not step over its dead versions.
   void BoundResolve(OutputStep* step) const;
   // What the group's clock is at, whether or not anything is written. Of a leader.
   Timestamp Time() { return std::max(meta_.clock, TimestampFromMillis(PhysicalMillis())); }
@@ -322,6 +322,11 @@ class DataGroup : public raft::StateMachine {
   bool NeedsRangeRead(const Command& command) const;
   void ReadRanges(Command&& command, CommandCallback callback);
   void ContinueRangeRead(const std::shared_ptr<RangeRead>& read);
+  absl::StatusOr<bool> ReadRangePage(RangeRead* read) const;
+  bool HasOldToken(const Command& command) const;
+  void AdvanceToken(Command* command) const;
+  absl::Status SearchAttempt(RangeRead* read) const;
+  absl::StatusOr<bool> ListEtcdRanges(RangeRead* read) const;
   absl::StatusOr<bool> ListKeys(Command* command) const;
   absl::StatusOr<bool> SearchPage(RangeRead* read) const;
   bool NeedsSearch(const Condition& condition) const;

@@ -1,7 +1,8 @@
-// Commands that depend on a key range: range deletes, and writes with a range condition.
+// Commands that depend on history: range deletes, range conditions, ranges of etcd's API, and
+// writes with an old token, whose earlier attempt may be among the versions of their first key.
 //
-// A range can hold any amount of history, and no read is served while an entry waits for the disk.
-// So the leader reads the range before it proposes the command, a bounded page at a time, and
+// History can have any size, and no read is served while an entry waits for the disk.
+// So the leader reads the history before it proposes the command, a bounded page at a time, and
 // records the result in the command. Applying the entry needs only the changes since that read,
 // which every replica has in its change log.
 #include <algorithm>
@@ -14,7 +15,9 @@
 #include "proto/budget.h"
 #include "proto/bytes.h"
 #include "proto/error.h"
+#include "proto/etcd_keyspace.h"
 #include "proto/limits.h"
+#include "server/etcd/state/range_listing.h"
 #include "server/shard/data_group.h"
 #include "server/shard/range_changes.h"
 
@@ -27,6 +30,8 @@ constexpr uint64_t kRangePageUnitBytes = 256;
 constexpr size_t kRangeFetchBytes = size_t{32} << 10;
 // The change log can overflow during a search. Each further pass reads only the newest files.
 constexpr int kSearchPassesMax = 3;
+// The versions since a younger token were written a moment ago, and are searched while applying.
+uint64_t OldTokenMillis() { return Budget<uint64_t>(1'000, 20); }
 
 }  // namespace
 
@@ -35,6 +40,12 @@ struct DataGroup::RangeRead {
   CommandCallback callback;
   Term term;
   std::shared_ptr<Pieces> pieces;  // of the current page
+
+  bool searches_attempt = false;
+  Timestamp attempt_upto;     // where the search continues downwards; 0: it has not begun
+  Timestamp attempt_settled;  // when it began
+
+  std::optional<etcd::RangeLister> lister;
 
   size_t condition = 0;  // being searched
   int passes = 0;        // completed over its range
@@ -60,8 +71,31 @@ bool DataGroup::NeedsSearch(const Condition& condition) const {
          condition.version < changes().since() && meta_.shards.ServesRange(condition.range());
 }
 
+// Whether applying the command may search long history for an earlier attempt.
+bool DataGroup::HasOldToken(const Command& command) const {
+  if (!command.writer || MillisOf(command.token) + OldTokenMillis() >= MillisOf(meta_.clock))
+    return false;
+  bool searches = command.kind == CommandKind::kWrite ||
+                  command.kind == CommandKind::kDeleteRange ||
+                  (command.kind == CommandKind::kTransaction &&
+                   command.transaction->kind == TransactionStepKind::kDecide);
+  return searches && command.token >= meta_.floor &&
+         meta_.shards.Serving(command.PrimaryKey()) != nullptr;
+}
+
+// Raises the token over history in which the leader knows that there is no earlier attempt. A
+// replica that has restarted does not know that, and would search it.
+void DataGroup::AdvanceToken(Command* command) const {
+  if (!HasOldToken(*command) || !writers_.IsNew(command->writer, command->token)) return;
+  const std::string& key = command->PrimaryKey();
+  command->token = std::max(command->token, SettledIn({key, key + '\0'}));
+}
+
 bool DataGroup::NeedsRangeRead(const Command& command) const {
   if (command.ranges_read) return false;
+  if (HasOldToken(command)) return true;
+  if (command.kind == CommandKind::kEtcd)
+    return meta_.etcd.open() && etcd::ReadsRanges(*command.etcd);
   if (command.kind == CommandKind::kDeleteRange) return cluster_version_ >= kClusterVersion8;
   return std::any_of(command.conditions.begin(), command.conditions.end(),
                      [this](const Condition& condition) { return NeedsSearch(condition); });
@@ -69,6 +103,7 @@ bool DataGroup::NeedsRangeRead(const Command& command) const {
 
 void DataGroup::ReadRanges(Command&& command, CommandCallback callback) {
   auto read = std::make_shared<RangeRead>();
+  read->searches_attempt = HasOldToken(command);
   read->command = std::move(command);
   read->callback = std::move(callback);
   read->term = term_;
@@ -92,8 +127,7 @@ void DataGroup::ContinueRangeRead(const std::shared_ptr<RangeRead>& read) {
     std::optional<MayWaitForDisk> may_wait;
     if (loop_disk_.waits()) may_wait.emplace();
     Attempt attempt(&read->pieces, kRangeFetchBytes);
-    done = read->command.kind == CommandKind::kDeleteRange ? ListKeys(&read->command)
-                                                           : SearchPage(read.get());
+    done = ReadRangePage(read.get());
     whole = attempt.whole();
   }
   if (!whole) return loop_disk_.Fetch(read->pieces, std::move(again));
@@ -102,6 +136,62 @@ void DataGroup::ContinueRangeRead(const std::shared_ptr<RangeRead>& read) {
   if (!*done) return loop_->Post(std::move(again));
   read->command.ranges_read = true;
   ProposeNow(std::move(read->command), std::move(read->callback));
+}
+
+// Returns whether the command is ready to be proposed.
+absl::StatusOr<bool> DataGroup::ReadRangePage(RangeRead* read) const {
+  if (read->searches_attempt) {
+    absl::Status searched = SearchAttempt(read);
+    if (!searched.ok()) return searched;
+    if (read->searches_attempt) return false;
+  }
+  if (read->command.kind == CommandKind::kEtcd) return ListEtcdRanges(read);
+  if (read->command.kind != CommandKind::kDeleteRange) return SearchPage(read);
+  if (cluster_version_ < kClusterVersion8) return true;
+  return ListKeys(&read->command);
+}
+
+// Searches one page of the first key's versions for an earlier attempt. At the end the token is
+// raised to just below that attempt, or else over all versions searched.
+absl::Status DataGroup::SearchAttempt(RangeRead* read) const {
+  Command& command = read->command;
+  // Versions may have been removed meanwhile, by compactions or with their shard.
+  if (!HasOldToken(command)) {
+    read->searches_attempt = false;
+    return absl::OkStatus();
+  }
+  const std::string& key = command.PrimaryKey();
+  if (!read->attempt_upto)
+    read->attempt_upto = read->attempt_settled = SettledIn({key, key + '\0'});
+  auto page =
+      storage::MvccReader(engine_, group_)
+          .SearchWriter(key, command.token, read->attempt_upto, command.writer, RangePageBytes());
+  if (Attempt::HasMissed()) return absl::OkStatus();
+  if (!page.ok()) return page.status();
+  read->attempt_upto = page->resume;
+  if (page->resume) return absl::OkStatus();
+  read->searches_attempt = false;
+  Timestamp searched = page->found ? Timestamp(page->found.value() - 1) : read->attempt_settled;
+  command.token = std::max(command.token, searched);
+  return absl::OkStatus();
+}
+
+// Lists one page of the ranges of an etcd command. Returns whether all ranges are done.
+absl::StatusOr<bool> DataGroup::ListEtcdRanges(RangeRead* read) const {
+  Command& command = read->command;
+  if (!read->lister) {
+    read->lister.emplace(command.etcd->operation(),
+                         (kRequestBytesMax - command.payload.size()) / 2);
+  }
+  if (!read->lister->done()) {
+    etcd::KeyspaceReader reader(engine_, group_, &meta_.etcd, nullptr, SettledIn(EtcdRange()));
+    absl::Status listed = read->lister->ReadPage(reader);
+    if (!listed.ok()) return listed;
+  }
+  if (!read->lister->done()) return false;
+  // Protobuf merges concatenated messages.
+  command.payload += read->lister->Serialize();
+  return true;
 }
 
 // Sets the listing of a range delete from one page. Always returns true, or an error.

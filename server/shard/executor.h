@@ -99,7 +99,8 @@ class Executor {
   absl::StatusOr<std::optional<storage::StoredVersion>> Get(const std::string& key,
                                                             Timestamp timestamp) const;
   // Calls `changed` for keys of the range that have a version above `since`, in any order and
-  // perhaps repeatedly, until it returns false. Requires: `since` is not below the floor.
+  // perhaps repeatedly, until it returns false. If `since` is below the floor, deleted keys may be
+  // missing.
   absl::Status ForEachChanged(const KeyRange& range, Timestamp since, ChangedKey changed) const;
   // Whether a key of the range has a version above `since`.
   absl::StatusOr<bool> HasChanged(const KeyRange& range, Timestamp since) const;

@@ -3,6 +3,7 @@
 #include "raft/runtime/attempt.h"
 #include "server/etcd/state/command_runner.h"
 #include "server/etcd/state/errors.h"
+#include "server/etcd/state/range_listing.h"
 #include "server/shard/executor.h"
 
 namespace kvd::shard {
@@ -23,7 +24,13 @@ absl::StatusOr<CommandResult> Executor::Etcd(const Command& command, Timestamp t
     return result;
   }
   etcd::KeyspaceReader reader(view_, group_, &meta_->etcd, rows_, timestamp);
-  etcd::CommandRunner runner(&asked, &reader);
+  auto changes = [this](const KeyRange& range, Timestamp since, ChangedKey changed) {
+    return ForEachChanged(range, since, changed);
+  };
+  auto scan = [&](const etcd::RangeAt& wanted, etcd::RowVisitor visit) {
+    return etcd::ScanListed(asked, reader, changes, wanted, visit);
+  };
+  etcd::CommandRunner runner(&asked, &reader, scan);
   result.status = runner.Plan();
   // What was read does not count, and the command is executed again.
   if (Attempt::HasMissed() || etcd::IsRefusal(result.status)) return result;

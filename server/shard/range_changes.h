@@ -20,7 +20,7 @@ using ChangedKey = absl::FunctionRef<bool(const std::string&)>;
 // Calls `changed` once for each key of `range` that has a value or a tombstone above `since`, in
 // key order. SST files without such versions are not read. After about `bytes_max` bytes of
 // versions, but never within the first key, it stops and returns the key at which to resume.
-// Requires: `since` is not below the group's floor.
+// If `since` is below the group's floor, deleted keys may be missing.
 absl::StatusOr<std::optional<std::string>> ScanChanges(const storage::View& view, GroupId group,
                                                        const KeyRange& range, Timestamp since,
                                                        std::optional<uint64_t> bytes_max,

@@ -1,6 +1,7 @@
 #include "server/storage/mvcc_reader.h"
 
 #include <algorithm>
+#include <limits>
 
 #include "proto/bytes.h"
 #include "proto/check.h"
@@ -93,20 +94,34 @@ absl::StatusOr<std::optional<StoredVersion>> MvccReader::NewestVersion(std::stri
 absl::StatusOr<std::optional<StoredVersion>> MvccReader::FindWriter(std::string_view user_key,
                                                                     Timestamp after,
                                                                     const WriterId& writer) const {
-  std::string prefix = VersionsPrefix(group_, user_key);
-  auto it = view_->NewIterator(OnePrefix(prefix));
-  AppendTimestamp(&prefix, kTimestampMax);
-  for (it->Seek(prefix); it->Valid() && TimestampOf(it->key()) > after; it->Next()) {
+  constexpr uint64_t kUnbounded = std::numeric_limits<uint64_t>::max();
+  auto page = SearchWriter(user_key, after, after + 1, writer, kUnbounded);
+  if (page.ok() && !page->found)
+    page = SearchWriter(user_key, after + 1, kTimestampMax, writer, kUnbounded);
+  if (!page.ok()) return page.status();
+  if (!page->found) return std::nullopt;
+  return At(user_key, page->found);
+}
+
+absl::StatusOr<MvccReader::WriterPage> MvccReader::SearchWriter(std::string_view user_key,
+                                                                Timestamp after, Timestamp upto,
+                                                                const WriterId& writer,
+                                                                uint64_t bytes_max) const {
+  // Visiting a version takes time even if it is small.
+  constexpr uint64_t kVersionBytes = 256;
+  std::string sought = VersionsPrefix(group_, user_key);
+  auto it = view_->NewIterator(OnePrefix(sought));
+  AppendTimestamp(&sought, upto);
+  uint64_t bytes = 0;
+  for (it->Seek(sought); it->Valid() && TimestampOf(it->key()) > after; it->Next()) {
+    if (bytes > bytes_max) return WriterPage{.resume = TimestampOf(it->key())};
     auto version = DecodeVersion(it->value());
     if (!version) return Malformed(it->key());
-    if (version->writer != writer) continue;
-    absl::Status sum = CheckSum(user_key, *version);
-    if (!sum.ok()) return sum;
-    return std::optional<StoredVersion>(std::in_place, TimestampOf(it->key()),
-                                        std::string(it->value()));
+    if (version->writer == writer) return WriterPage{.found = TimestampOf(it->key())};
+    bytes += kVersionBytes + it->value().size();
   }
   if (!it->status().ok()) return it->status();
-  return std::nullopt;
+  return WriterPage();
 }
 
 absl::StatusOr<std::optional<StoredVersion>> MvccReader::At(std::string_view user_key,

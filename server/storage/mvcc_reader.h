@@ -66,10 +66,18 @@ class MvccReader {
   absl::StatusOr<std::optional<StoredVersion>> Newest(std::string_view user_key,
                                                       Timestamp at) const;
 
-  // The version that `writer` left on the key after `after`.
+  // The version that `writer` left on the key after `after`. One at `after` + 1 is found at once.
   absl::StatusOr<std::optional<StoredVersion>> FindWriter(std::string_view user_key,
                                                           Timestamp after,
                                                           const WriterId& writer) const;
+  // One page of the same search, from `upto` downwards over about `bytes_max` bytes of versions.
+  struct WriterPage {
+    Timestamp found;   // of the writer's version; 0: it is not in this page
+    Timestamp resume;  // `upto` of the next page; 0: the search is complete
+  };
+  absl::StatusOr<WriterPage> SearchWriter(std::string_view user_key, Timestamp after,
+                                          Timestamp upto, const WriterId& writer,
+                                          uint64_t bytes_max) const;
   // The version of exactly this timestamp, of any kind.
   absl::StatusOr<std::optional<StoredVersion>> At(std::string_view user_key,
                                                   Timestamp timestamp) const;

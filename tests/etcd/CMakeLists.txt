@@ -15,8 +15,8 @@ foreach(TEST gateway import)
     ENVIRONMENT "KVD_BIN=${CMAKE_BINARY_DIR}/bin;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/released:${PROJECT_SOURCE_DIR}/tests/operations")
 endforeach()
 
-# Imports under open watches and from a member's files; permissions of roles and on leases; streams at a shutdown.
-foreach(TEST import_history permissions shutdown)
+# Ranges over deleted data; imports under open watches and from a member's files; permissions of roles and on leases; streams at a shutdown.
+foreach(TEST history import_history permissions shutdown)
   add_test(NAME etcd_${TEST}_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.sh ${TEST})
   set_tests_properties(etcd_${TEST}_test PROPERTIES TIMEOUT 600 LABELS "cluster;grpc"
     ENVIRONMENT "KVD_BIN=${CMAKE_BINARY_DIR}/bin")

@@ -75,6 +75,24 @@ class Ranges(unittest.TestCase):
                 self.assertEqual(response.conditions_held, holds, (since, first, key))
         self.assertEqual(self.cluster.ctl("delete", "--prefix", "h/", "--atomic"), "OK deleted 0\n")
 
+    def test_a_retry_with_an_old_token_is_applied_once(self):
+        token = self.kv.call("Kv.Put", key=b"a/hot", value=b"0").version
+
+        def increment(sequence, attempt):
+            writer = {"client_id": 77, "sequence": sequence, "attempt": attempt, "token": token}
+            return self.kv.call("Kv.Increment", header={"writer": writer}, key=b"a/hot", delta=1)
+        first = increment(1, 1)
+        for _ in range(100):
+            self.kv.call("Kv.Put", key=b"a/hot", value=os.urandom(100_000))
+        self.restart()
+        # Timestamps count milliseconds from bit 18.
+        until(lambda: self.kv.call("Kv.Put", key=b"a/hot", value=b"10").version
+              > token + (1100 << 18))
+        self.assertEqual(increment(1, 2).version, first.version)
+        second = increment(2, 2)
+        self.assertEqual(increment(2, 3).version, second.version)
+        self.assertEqual(self.kv.call("Kv.Get", key=b"a/hot").version.value, b"11")
+
     def test_a_range_delete_never_splits_a_concurrent_batch(self):
         self.write_in_background(lambda n: [put(b"d/old", b""), put(b"d/%d" % (n % 8), b"")])
         everything = {"start": b"d/", "end": b"d0"}

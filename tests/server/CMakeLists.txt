@@ -17,7 +17,7 @@ kvd_test(dispatch_test SRCS lease/attach_test.cc request/request_test.cc request
 kvd_test(tree_memtable_test SRCS storage/tree_memtable_test.cc DEPS kvd_rocks_engine kvd_runtime RocksDB::rocksdb-shared)
 kvd_test(sweeper_test SRCS storage/sweeper_test.cc DEPS kvd_rocks_engine kvd_runtime)
 kvd_test(shard_test
-  SRCS shard/applied_times_test.cc shard/executor_test.cc shard/expirer_test.cc shard/expiring_clock_test.cc shard/group_clock_test.cc shard/output_group_test.cc shard/output_seeds_test.cc shard/output_table_test.cc shard/record_machine_test.cc shard/row_cache_test.cc shard/shard_load_test.cc shard/shard_move_test.cc shard/shard_table_test.cc
+  SRCS shard/applied_times_test.cc shard/executor_test.cc shard/expirer_test.cc shard/expiring_clock_test.cc shard/group_clock_test.cc shard/long_history_test.cc shard/output_group_test.cc shard/output_seeds_test.cc shard/output_table_test.cc shard/record_machine_test.cc shard/row_cache_test.cc shard/shard_load_test.cc shard/shard_move_test.cc shard/shard_table_test.cc
        shard/snapshot_install_test.cc shard/state_hash_test.cc shard/transaction_group_test.cc shard/verifier_test.cc
   DEPS kvd_shard kvd_rocks_engine)
 kvd_test(data_directory_test SRCS data_directory_test.cc DEPS kvd_server)

@@ -110,9 +110,16 @@ void Execute(pb::RequestOp operation, const ExchangePtr& exchange,
   });
   if (operation.has_request_txn() && OnlyReads(operation)) {
     wire::EtcdQuery query;
-    query.mutable_txn()->Swap(operation.mutable_request_txn());
+    *query.mutable_txn() = operation.request_txn();
+    query.set_may_defer(true);
     Freshness freshness = MayBeStale(query.txn()) ? Freshness::kStale : Freshness::kLinearizable;
-    return api.client().Read(std::move(query), freshness, std::move(answered));
+    auto read = [&api, operation = std::move(operation), answered](auto& answer) {
+      if (!answer.ok() || !answer->deferred()) return answered(answer);
+      wire::EtcdCommand command;
+      *command.mutable_operation() = operation;
+      api.client().Write(command, answered);
+    };
+    return api.client().Read(std::move(query), freshness, std::move(read));
   }
   std::set<int64_t> leases;
   if (!MayUseAllKeys(exchange->caller().peer, acl::Right::kWrite))

@@ -4,6 +4,7 @@
 #include "proto/etcd_keyspace.h"
 #include "server/etcd/query/read_events.h"
 #include "server/etcd/state/errors.h"
+#include "server/etcd/state/range_listing.h"
 #include "server/etcd/state/transaction.h"
 
 namespace kvd::etcd {
@@ -50,11 +51,23 @@ absl::Status ReadPage(const EtcdQuery::Page& asked, const KeyspaceReader& reader
   return next.status();
 }
 
-absl::Status ReadTxn(const etcdserverpb::TxnRequest& txn, const KeyspaceReader& reader,
-                     EtcdAnswer* answer) {
+// A query is evaluated in one step of the loop. Only a command can read long history in pages.
+absl::Status ReadTxn(const EtcdQuery& query, const KeyspaceReader& reader, EtcdAnswer* answer) {
+  auto scan = [&](const RangeAt& wanted, RowVisitor visit) {
+    for (KeyRange rest = wanted.range;;) {
+      auto page = ScanRangePage(reader, rest, wanted.at, visit);
+      if (!page.ok() || !page->resume) return page.status();
+      answer->set_deferred(page->mostly_dead && query.may_defer());
+      if (answer->deferred()) return absl::AbortedError("deferred");
+      rest.start = *page->resume;
+    }
+  };
   etcdserverpb::RequestOp operation;
-  *operation.mutable_request_txn() = txn;
-  return Transaction(&reader).Run(operation, answer->mutable_operation());
+  *operation.mutable_request_txn() = query.txn();
+  absl::Status status = Transaction(&reader, scan).Run(operation, answer->mutable_operation());
+  if (!answer->deferred()) return status;
+  answer->clear_operation();
+  return absl::OkStatus();
 }
 
 void KeepAlive(int64_t id, shard::DataGroup* group, MonotonicTime now,
@@ -130,7 +143,7 @@ absl::Status AnswerQuery(const EtcdQuery& query, shard::DataGroup* group, Monoto
   switch (query.query_case()) {
     case EtcdQuery::kPage:
       return ReadPage(query.page(), reader, meta.safe_point, answer->mutable_page());
-    case EtcdQuery::kTxn: return ReadTxn(query.txn(), reader, answer);
+    case EtcdQuery::kTxn: return ReadTxn(query, reader, answer);
     case EtcdQuery::kEvents:
       return ReadEvents(query.events(), *group, reader, answer->mutable_events());
     case EtcdQuery::kTimeToLive:

@@ -51,6 +51,11 @@ bool ForEachKey(const internal::v1::EtcdCommand& command, KeyVisitor f) {
   return command.has_operation() ? VisitKeys(command.operation(), f) : command.has_grant();
 }
 
+bool ReadsRanges(const internal::v1::EtcdCommand& command) {
+  return command.has_operation() && !command.operation().has_request_put() &&
+         !VisitKeys(command.operation(), [](std::string_view) {});
+}
+
 bool AddsData(const internal::v1::EtcdCommand& command) {
   return command.has_grant() || command.has_load() || HasPut(command.operation());
 }

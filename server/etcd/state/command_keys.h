@@ -23,6 +23,9 @@ CommandPtr ParseCommand(std::string_view bytes);
 bool ForEachKey(const internal::v1::EtcdCommand& command,
                 absl::FunctionRef<void(std::string_view)> f);
 
+// Whether its operation reads a key range, or a key at a past revision.
+bool ReadsRanges(const internal::v1::EtcdCommand& command);
+
 // Whether applying it may store a value.
 bool AddsData(const internal::v1::EtcdCommand& command);
 

@@ -18,9 +18,9 @@ inline constexpr size_t kLeasesMax = 2'000'000;
 
 class CommandRunner {
  public:
-  // Both outlive it. The reader's now() is the command's timestamp.
-  CommandRunner(const wire::EtcdCommand* command, const KeyspaceReader* reader)
-      : command_(*command), reader_(*reader), transaction_(reader) {}
+  // The arguments outlive it. The reader's now() is the command's timestamp.
+  CommandRunner(const wire::EtcdCommand* command, const KeyspaceReader* reader, RangeScanner scan)
+      : command_(*command), reader_(*reader), transaction_(reader, scan) {}
 
   // An error that is no refusal (errors.h) means that the state could not be read.
   absl::Status Plan();

@@ -54,15 +54,19 @@ absl::StatusOr<Timestamp> KeyspaceReader::TimestampOf(int64_t revision) const {
   return absl::DataLossError(absl::StrCat("the record of etcd's revision ", revision, " is lost"));
 }
 
-absl::StatusOr<std::optional<std::string>> KeyspaceReader::Scan(const KeyRange& range, Timestamp at,
-                                                                RowVisitor visit,
-                                                                uint64_t examined_max) const {
+absl::StatusOr<std::optional<std::string>> KeyspaceReader::Scan(
+    const KeyRange& range, Timestamp at, RowVisitor visit, uint64_t examined_max,
+    uint64_t examined_unit_bytes) const {
   storage::MvccReader reader(view_, group_);
   auto row = [visit](const std::string& key, Timestamp, const storage::Version& version) {
     return visit({key, Stamp::Decode(version.stamp), version.value});
   };
   if (!IsOneKey(range)) {
-    return reader.Scan({.range = range, .at = at, .examined_max = examined_max}, row);
+    return reader.Scan({.range = range,
+                        .at = at,
+                        .examined_max = examined_max,
+                        .examined_unit_bytes = examined_unit_bytes},
+                       row);
   }
   auto found = rows_ == nullptr ? reader.Get(range.start, at)
                                 : storage::GetThrough(rows_, reader, range.start, at, at >= now_,

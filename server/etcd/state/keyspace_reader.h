@@ -32,6 +32,15 @@ struct Row {
 // False ends the scan.
 using RowVisitor = absl::FunctionRef<bool(const Row&)>;
 
+// A range, and the revision at which a request reads it.
+struct RangeAt {
+  const KeyRange& range;
+  int64_t revision;  // 0 or less: the newest
+  Timestamp at;      // of the revision
+};
+// Visits the live keys of a range in order.
+using RangeScanner = absl::FunctionRef<absl::Status(const RangeAt&, RowVisitor)>;
+
 class KeyspaceReader {
  public:
   // `now` is at or above every version. `rows` may be null. All given outlive the reader.
@@ -48,8 +57,8 @@ class KeyspaceReader {
   // Visits the live keys of a range in order. Gives the key to go on at if `examined_max` versions
   // have ended the scan; see storage::ScanOptions.
   absl::StatusOr<std::optional<std::string>> Scan(const KeyRange& range, Timestamp at,
-                                                  RowVisitor visit,
-                                                  uint64_t examined_max = 0) const;
+                                                  RowVisitor visit, uint64_t examined_max = 0,
+                                                  uint64_t examined_unit_bytes = 0) const;
   // Visits the keys of a lease in order, without kvd's prefix, until `visit` returns false.
   absl::Status ScanLease(int64_t lease, absl::FunctionRef<bool(std::string_view)> visit) const;
 

@@ -27,7 +27,7 @@ absl::Status Transaction::Visit(const KeyRange& range, int64_t revision, RowVisi
       if (c.stamp.exists()) goes_on = visit({c.key, c.stamp, c.value});
     }
   };
-  auto scanned = reader_.Scan(range, *at, [&](const Row& row) {
+  absl::Status scanned = scan_({range, revision, *at}, [&](const Row& row) {
     visited_bytes_ += row.value.size();
     if (++visited_keys_ > kVisitedKeysMax || visited_bytes_ > kVisitedBytesMax) return false;
     visit_changes_before(row.key);
@@ -35,7 +35,7 @@ absl::Status Transaction::Visit(const KeyRange& range, int64_t revision, RowVisi
     if (goes_on && !changed) goes_on = visit(row);
     return goes_on;
   });
-  if (!scanned.ok()) return scanned.status();
+  if (!scanned.ok()) return scanned;
   if (visited_keys_ > kVisitedKeysMax || visited_bytes_ > kVisitedBytesMax) {
     return Exhausted(absl::StrCat("a delete or a transaction may cover ", kVisitedKeysMax,
                                   " keys and ", kVisitedBytesMax >> 20,

@@ -29,8 +29,8 @@ struct Change {
 
 class Transaction {
  public:
-  // `reader` outlives it.
-  explicit Transaction(const KeyspaceReader* reader) : reader_(*reader) {}
+  // `reader` and the function behind `scan` outlive it.
+  Transaction(const KeyspaceReader* reader, RangeScanner scan) : reader_(*reader), scan_(scan) {}
 
   // An error that is no refusal (errors.h) means that the state could not be read.
   absl::Status Run(const etcdserverpb::RequestOp& request, etcdserverpb::ResponseOp* response);
@@ -69,6 +69,7 @@ class Transaction {
                       etcdserverpb::DeleteRangeResponse* out);
 
   const KeyspaceReader& reader_;
+  const RangeScanner scan_;
   std::deque<Change> changes_;
   std::map<std::string_view, Change*> last_;  // of each key
   size_t visited_keys_ = 0;
