@@ -53,6 +53,17 @@ class OwnApi(unittest.TestCase):
         self.assertEqual(events(2), "PUT short lived DELETE short".split())
         self.assertEqual(get(self.stores, "short"), (self.before + 2, {}))
 
+    def test_a_snapshot_makes_no_temporary_key_permanent(self):
+        self.ctl("put", ".etcd:s/hour", "1", "--ttl-ms", 3_600_000)
+        self.ctl("put", ".etcd:s/permanent", "3")
+        snapshot = self.stores.home / "temporary.snapshot"
+        self.etcdctl("snapshot", "save", snapshot, n=1)
+        self.ctl("etcd", "import", snapshot, "--replace")
+        pairs = get(self.stores, "--prefix", "s/")[1]
+        self.assertNotIn("lease", pairs["s/permanent"])
+        self.assertRegex(self.etcdctl("lease", "timetolive", f"{pairs['s/hour']['lease']:x}"),
+                         r"granted with TTL\(3[3-6]\d\ds\)")
+
     def test_a_transaction_over_groups_has_one_revision(self):
         self.etcdctl("put", "t/stock", "5")
         events = self.watch("t/")

@@ -4,6 +4,7 @@
 #include "etcd/cluster.pb.h"
 #include "proto/codec.h"
 #include "proto/crc32c.h"
+#include "proto/timestamp.h"
 #include "server/etcd/api/check_request.h"
 #include "server/etcd/api/services.h"
 
@@ -63,8 +64,27 @@ class SnapshotStream : public Exchange {
                  }));
   }
 
+  // etcd's keys expire only through leases. So a key with a TTL of kvd's own API gets a lease for
+  // its remaining time: it must not become permanent.
+  void ConvertExpiries(wire::EtcdAnswer::Page* page, v1::LoadRequest* frame) {
+    const uint64_t now_ms = api().client().loop()->WallMillis();
+    for (const auto& [index, end_ms] : page->expiries()) {
+      if (index >= static_cast<uint32_t>(page->kvs_size())) continue;
+      auto left_s = static_cast<int64_t>((std::max(end_ms, now_ms) - now_ms + 999) / 1000);
+      int64_t ttl_s = std::max(left_s, kLeaseSecondsMin);
+      // Differs between snapshots, since an import keeps a lease that exists.
+      auto id =
+          static_cast<int64_t>(uint64_t{0x7f} << 56 |
+                               (page->timestamp() >> kTimestampCounterBits & 0xffffff) << 32) +
+          ttl_s;
+      if (leases_.emplace(id, ttl_s).second) AddLease(id, ttl_s, frame);
+      page->mutable_kvs(static_cast<int>(index))->set_lease(id);
+    }
+  }
+
   void SendPage(wire::EtcdAnswer::Page* page) {
     v1::LoadRequest frame;
+    ConvertExpiries(page, &frame);
     for (mvccpb::KeyValue& kv : *page->mutable_kvs()) {
       // A lease that has ended since the revision ends soon after a restore, too.
       if (kv.lease() != 0 && leases_.emplace(kv.lease(), kLeaseSecondsMin).second)
@@ -80,7 +100,7 @@ class SnapshotStream : public Exchange {
   void SendFrame(v1::LoadRequest* frame) {
     frame->set_revision(pages_->revision());
     Writer(&unsent_).Fixed32(static_cast<uint32_t>(frame->ByteSizeLong()));
-    frame->AppendToString(&unsent_);
+    unsent_ += frame->SerializeAsString();
     frame->Clear();
     Flush();
   }

@@ -20,6 +20,12 @@ size_t EtcdPageCountedBytes() { return Budget<size_t>(4 << 20, 8 << 10); }
 uint64_t EtcdPageVersions() { return Budget<uint64_t>(4'000, 16); }
 int EtcdPageLeases() { return Budget(20'000, 3); }
 
+// As in EtcdAnswer.Page.expiries.
+uint64_t ExpiryMillis(const Row& row) {
+  uint64_t end_ms = shard::EndOf(row.expiry);
+  return end_ms != 0 ? end_ms : MillisOf(row.expiry);
+}
+
 absl::Status ReadPage(const EtcdQuery::Page& asked, const KeyspaceReader& reader,
                       Timestamp safe_point, EtcdAnswer::Page* page) {
   absl::StatusOr<Timestamp> at = Timestamp(asked.timestamp());
@@ -40,6 +46,8 @@ absl::Status ReadPage(const EtcdQuery::Page& asked, const KeyspaceReader& reader
     page->set_count(page->count() + 1);
     counted += row.value.size();
     if (page->kvs_size() < asked.rows_max()) {
+      if (row.expiry)
+        (*page->mutable_expiries())[static_cast<uint32_t>(page->kvs_size())] = ExpiryMillis(row);
       row.Fill(page->add_kvs(), asked.keys_only());
       returned += row.key.size() + (asked.keys_only() ? 0 : row.value.size());
     }

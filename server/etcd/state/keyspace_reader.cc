@@ -59,7 +59,7 @@ absl::StatusOr<std::optional<std::string>> KeyspaceReader::Scan(
     uint64_t examined_unit_bytes) const {
   storage::MvccReader reader(view_, group_);
   auto row = [visit](const std::string& key, Timestamp, const storage::Version& version) {
-    return visit({key, Stamp::Decode(version.stamp), version.value});
+    return visit({key, Stamp::Decode(version.stamp), version.value, version.expiry});
   };
   if (!IsOneKey(range)) {
     return reader.Scan({.range = range,

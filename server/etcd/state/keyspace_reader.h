@@ -26,6 +26,8 @@ struct Row {
   std::string_view key;  // with kvd's prefix
   Stamp stamp;
   std::string_view value;
+  // Set through kvd's own API, and invisible in etcd's. As in storage::Version.
+  Timestamp expiry = {};
 
   void Fill(mvccpb::KeyValue* out, bool keys_only = false) const;
 };

@@ -78,6 +78,18 @@ def etcd_read_past_and_compact(world, key):
     require("compacted" in world.etcd(*read, codes=[1]).err, "a read below the compaction")
 
 
+def converted_lease(world, key):
+    """The lease that a snapshot has given to a key with a TTL."""
+    name = world.name("etcd_lease")
+    read = f"etcd {world.store} get {key[len(ETCD):]} -w fields | sed -n 's/^\"Lease\" : //p'"
+    number = int(world.shell.assign(name, f"{read} | xargs printf %x"), 16)
+    require(number != 0, "a snapshot has made a key with a TTL permanent", key)
+    known = [other for other, lease in world.data.leases.items() if lease.id == number]
+    if not known:
+        world.data.leases[name] = Lease(number, "admin", etcd=True)
+    return (known or [name])[0]
+
+
 @step("etcd import, Import.Load, Maintenance.Snapshot", key=KEYS)
 def etcd_snapshot_and_import(world, key):
     """The import undoes the put that follows the snapshot."""
@@ -88,6 +100,9 @@ def etcd_snapshot_and_import(world, key):
     world.model.etcd_keys = {**world.model.etcd_keys, ETCD + key: "undone"}
     world.kvctl("etcd", "import", "etcd.snapshot", "--replace")
     replace_under(world.data.keys, ETCD, saved.keys)
+    for name, entry in under(world.data.keys, ETCD).items():
+        if entry.ttl:
+            world.data.keys[name] = Entry(entry.value, lease=converted_lease(world, name))
 
 
 @step("Maintenance.Status, Maintenance.HashKV, Maintenance.Alarm, Cluster.MemberList, "
