@@ -87,7 +87,9 @@ void DiskFull::BallastForGood(int n, uint64_t left_mb) {
   auto quiet_since = Clock::now();
   uint64_t least = free_mb();
   EXPECT_TRUE(MiniCluster::Await([&] {
-    if (free_mb() + 4 < least) {
+    // On a busy machine a compaction, which has idle priority, can stand still for long.
+    bool compacts = cluster_->Metric(n, "kvd_rocksdb_running_compactions") > 0;
+    if (compacts || free_mb() + 4 < least) {
       least = free_mb();
       quiet_since = Clock::now();
     }
