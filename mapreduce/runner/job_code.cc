@@ -7,6 +7,7 @@
 #include "mapreduce/dataflow/partitioners.h"
 #include "mapreduce/functions/registry.h"
 #include "mapreduce/runner/guarded_map.h"
+#include "mapreduce/runner/worker_memory.h"
 #include "mapreduce/tables/input_tables.h"
 #include "mapreduce/tables/table_map.h"
 #include "mapreduce/worker/guest_functions.h"
@@ -72,7 +73,8 @@ mapreduce::GuestSpec JobCode::GuestSpecOf(const Code& code) const {
   guest.task = place_.task;
   (code.kind == CodeKind::kLua ? guest.lua : guest.native) = code.text;
   guest.parameters.assign(code.parameters.begin(), code.parameters.end());
-  guest.limits.memory_bytes = limits_.memory_bytes;
+  guest.limits.memory_bytes = ShareOf(*spec_, limits_, place_.guests->memory_bytes).limit_bytes;
+  guest.limits.memory_lowered = guest.limits.memory_bytes < limits_.memory_bytes;
   guest.limits.cpu_ms = limits_.cpu_ms;
   guest.limits.output_bytes = limits_.output_bytes;
   guest.limits.log_bytes = place_.log_bytes;

@@ -17,6 +17,7 @@
 #include "mapreduce/runner/catalog.h"
 #include "mapreduce/runner/crash_marks.h"
 #include "mapreduce/runner/part.h"
+#include "mapreduce/runner/worker_memory.h"
 #include "proto/bytes.h"
 #include "proto/error.h"
 
@@ -78,7 +79,8 @@ class ThreadRunner::Impl : public std::enable_shared_from_this<Impl> {
         catalog_(options_.guests),
         helpers_(std::min(2 * options_.threads + 1, 16U)),
         pace_(options_.threads),
-        floor_(options_.floor_percent) {
+        floor_(options_.floor_percent),
+        worker_memory_(options_.guests.memory_bytes) {
     shop_.store = options_.store;
     shop_.data = data;
     shop_.guests = &options_.guests;
@@ -143,6 +145,7 @@ class ThreadRunner::Impl : public std::enable_shared_from_this<Impl> {
   const CodeCatalog& catalog() const { return catalog_; }
   const Cancellation& dry_runs_over() const { return dry_runs_over_; }
   Pace* pace() { return &pace_; }
+  WorkerMemory* worker_memory() { return &worker_memory_; }
   void SetDiskRoom(int64_t bytes) { disk_room_.store(bytes, std::memory_order_relaxed); }
 
  private:
@@ -160,6 +163,10 @@ class ThreadRunner::Impl : public std::enable_shared_from_this<Impl> {
     floor_.EnterThread();
     CrashMarks::Thread mark(&marks_, number);
     while (std::shared_ptr<Running> next = Next()) {
+      WorkerShare share =
+          ShareOf(*next->assignment.spec, next->assignment.limits, options_.guests.memory_bytes);
+      WorkerMemory::Reservation memory(&worker_memory_, share.reserved_bytes, *next->cancellation);
+      if (!memory.granted()) continue;
       mark.Begin(next->assignment.id);
       AttemptResult result = Attempt(&shop_, &next->assignment, next->cancellation).Run();
       mark.End();
@@ -223,6 +230,7 @@ class ThreadRunner::Impl : public std::enable_shared_from_this<Impl> {
   Helpers helpers_;
   Pace pace_;
   Floor floor_;
+  WorkerMemory worker_memory_;
   mapreduce::DiskRoom disk_room_{INT64_MAX};
   Cancellation dry_runs_over_;
   Workshop shop_;
@@ -303,13 +311,17 @@ std::vector<LogLine> ThreadRunner::ReadLog(JobId job) const { return impl_->logs
 
 DryRunResult ThreadRunner::DryRun(const JobSpec& spec, const JobLimits& limits,
                                   const std::vector<Row>& rows) const {
+  constexpr std::chrono::seconds kMemoryTimeout{5};
+  WorkerShare share = ShareOf(spec, limits, impl_->options().guests.memory_bytes);
+  WorkerMemory::Reservation memory(impl_->worker_memory(), share.reserved_bytes,
+                                   impl_->dry_runs_over(), kMemoryTimeout);
+  if (!memory.granted())
+    return {.error = absl::UnavailableError(
+                "running jobs use all memory for worker processes on this store: try again later")};
   std::string directory =
       absl::StrCat(impl_->options().directory, "/", ToAbsl(kDryRunPrefix), "XXXXXX");
-  if (mkdtemp(directory.data()) == nullptr) {
-    DryRunResult result;
-    result.error = absl::ErrnoToStatus(errno, absl::StrCat("make ", directory));
-    return result;
-  }
+  if (mkdtemp(directory.data()) == nullptr)
+    return {.error = absl::ErrnoToStatus(errno, absl::StrCat("make ", directory))};
   DryRunResult result = jobs::DryRun(spec, limits, rows, impl_->options().attempt_memory_max,
                                      impl_->options().guests, directory, impl_->dry_runs_over());
   std::error_code ignored;

@@ -28,7 +28,7 @@ struct RunnerOptions {
   // Attempts at a time, 1 to 64; as the agent's slots.
   uint32_t threads = 2;
   // Bytes that an attempt may have in this process, 1 MiB or more: a job that asks for more spills
-  // earlier. User code has what the job asks for, in processes that the system ends first.
+  // earlier. For user code, see `guests.memory_bytes`.
   uint64_t attempt_memory_max = UINT64_MAX;
   // Percent of one processor that an attempt gets however busy the store is, 0 to 100; see
   // README.md for what the system must allow.

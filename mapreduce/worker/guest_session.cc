@@ -13,17 +13,13 @@ namespace {
 
 using wire::FrameType;
 
-// Of what user code allocates nothing but this goes off for the process itself: a frame at its
-// limit in both directions, while their buffers grow.
-constexpr uint64_t kFramesBytes = 48 << 20;
 // The program and its libraries, and the stack.
 constexpr uint64_t kProgramBytes = 80 << 20;
 
 const GuestSession::KeyAt kNoRecord = [](uint64_t) { return std::nullopt; };
 
 uint64_t DataOf(const GuestSpec& spec) {
-  // A script's small and its large values lie apart, each within the limit.
-  return spec.limits.memory_bytes * (spec.native.empty() ? 2 : 1) + kFramesBytes;
+  return spec.limits.memory_bytes * (spec.native.empty() ? kScriptHeaps : 1) + kFramesBytes;
 }
 
 absl::Status CheckSpec(const GuestSpec& spec) {

@@ -47,7 +47,15 @@ struct GuestHost {
   std::optional<UserIds> user;
   // Programs that jobs may run behind a pipe.
   NativeWorkers programs;
+  // The budget of all worker processes together (runner/worker_memory.h).
+  uint64_t memory_bytes = UINT64_MAX;
 };
+
+// A worker's memory beyond its limit: a frame of the largest size in both directions, while their
+// buffers grow.
+inline constexpr uint64_t kFramesBytes = 48 << 20;
+// A script's small and large values lie in separate heaps, each within the limit.
+inline constexpr uint64_t kScriptHeaps = 2;
 
 inline constexpr uint64_t kMemoryBytesMin = 1 << 20;
 inline constexpr uint64_t kMemoryBytesMax = uint64_t{64} << 30;
@@ -56,6 +64,7 @@ struct GuestLimits {
   // Of a script's values; for a native worker, of all that it allocates. From kMemoryBytesMin to
   // kMemoryBytesMax.
   uint64_t memory_bytes = 64 << 20;
+  bool memory_lowered = false;  // below the job's limit, to fit GuestHost::memory_bytes
   uint64_t cpu_ms = 600'000;
   // Of all frames that it sends.
   uint64_t output_bytes = uint64_t{16} << 30;

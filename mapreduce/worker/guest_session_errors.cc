@@ -54,8 +54,11 @@ absl::Status GuestSession::OverLimit(const std::string& reason, const KeyAt& key
 }
 
 std::string GuestSession::MemoryReason() const {
-  return absl::StrCat("killed: it used more than ", Megabytes(spec_.limits.memory_bytes),
-                      " of memory, the job's limit (memory_bytes)");
+  return absl::StrCat(
+      "killed: it used more than ", Megabytes(spec_.limits.memory_bytes),
+      spec_.limits.memory_lowered
+          ? " of memory, its share of the container's memory limit (all workers get a quarter)"
+          : " of memory, the job's limit (memory_bytes)");
 }
 
 absl::Status GuestSession::OnBroken(HostChannel::Result result, const KeyAt& key_at) {

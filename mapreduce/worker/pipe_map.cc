@@ -160,7 +160,6 @@ absl::StatusOr<std::unique_ptr<MapFunction>> StartPipeMap(const GuestHost& host,
                                                           const std::string& command_line,
                                                           GuestSpec spec) {
   // Room for an interpreter's own data, and for its libraries.
-  constexpr uint64_t kOwnDataBytes = 48 << 20;
   constexpr uint64_t kLibrariesBytes = 256 << 20;
   auto command = FindPipeCommand(host, command_line, spec.parameters);
   // Another store may have the program.
@@ -170,7 +169,7 @@ absl::StatusOr<std::unique_ptr<MapFunction>> StartPipeMap(const GuestHost& host,
     return absl::UnavailableError(absl::StrCat("pipe: ", strerrordesc_np(errno)));
   OwnedFd errors(ends[0]);
   OwnedFd their_errors(ends[1]);
-  uint64_t data_bytes = spec.limits.memory_bytes + kOwnDataBytes;
+  uint64_t data_bytes = spec.limits.memory_bytes + kFramesBytes;
   auto process = WorkerProcess::Start({.program_fd = command->program.get(),
                                        .name = command->name,
                                        .directory = host.directory,

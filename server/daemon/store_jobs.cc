@@ -33,6 +33,9 @@ uint64_t MachineBytes() {
 // Which programs users' code runs in, and as whom.
 absl::Status SetGuests(const ServerOptions& options, jobs::RunnerOptions* out) {
   out->guests.worker_program = WorkerProgram();
+  // Without a cgroup limit the kernel kills a worker first, and the store survives.
+  if (uint64_t limit = OwnLimits().memory_bytes; limit <= MachineBytes())
+    out->guests.memory_bytes = limit / 4;
   auto native = mapreduce::NativeWorkers::Parse(options.native_workers);
   if (!native.ok()) {
     return absl::InvalidArgumentError(

@@ -7,7 +7,7 @@ kvd_test(job_runner_test
   SRCS attempts_test.cc crash_marks_test.cc guarded_map_test.cc parts_test.cc recipes_test.cc
   DEPS kvd_runner_stores kvd_job_reference)
 kvd_test(job_runner_guests_test
-  SRCS dry_run_test.cc guests_test.cc passing_test.cc
+  SRCS dry_run_test.cc guests_test.cc passing_test.cc worker_memory_test.cc
   DEPS kvd_runner_stores kvd_worker_fixture)
 
 # The jobs of dataflow_bench, as attempts of a store.
