@@ -71,9 +71,10 @@ TimePoint<std::chrono::steady_clock::time_point>::TimePoint(
     time_ = gpr_inf_future(GPR_CLOCK_MONOTONIC);
     return;
   }
-  // libstdc++'s steady clock is the one that gRPC calls monotonic.
-  time_ = gpr_time_from_nanos(std::chrono::nanoseconds(time.time_since_epoch()).count(),
-                              GPR_CLOCK_MONOTONIC);
+  // gRPC's monotonic clock has an epoch of its own.
+  const std::chrono::nanoseconds left = time - steady_clock::now();
+  time_ =
+      gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC), gpr_time_from_nanos(left.count(), GPR_TIMESPAN));
 }
 
 }  // namespace grpc
