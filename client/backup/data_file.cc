@@ -51,7 +51,7 @@ std::string ReadFrame(std::istream& in) {
 
 struct UnpackedFrame {
   google::protobuf::Arena arena;
-  Rows* rows = google::protobuf::Arena::CreateMessage<Rows>(&arena);
+  Rows* rows = Rows::default_instance().New(&arena);
 };
 
 // Null if the frame is empty or damaged. Without rows if it does not contain the bytes of `wanted`.

@@ -4,6 +4,7 @@
 #include <google/protobuf/unknown_field_set.h>
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -21,10 +22,11 @@ class MessageFields {
     const Field* field = Find(number, Field::TYPE_VARINT);
     return field != nullptr ? field->varint() : 0;
   }
-  // Null if there is no such string or message.
-  const std::string* Bytes(int number) const {
+  // Nothing if there is no such string or message.
+  std::optional<std::string_view> Bytes(int number) const {
     const Field* field = Find(number, Field::TYPE_LENGTH_DELIMITED);
-    return field != nullptr ? &field->length_delimited() : nullptr;
+    if (field == nullptr) return std::nullopt;
+    return field->length_delimited();
   }
 
  private:

@@ -89,20 +89,20 @@ bool WalScan::AddRecord(std::string_view bytes) {
   auto stored_crc = static_cast<uint32_t>(record.Number(kCrcField));
   // Each file begins with the checksum that the previous one ended with.
   if (type == kWalChecksumRecord && crc_ == 0) crc_ = stored_crc;
-  const std::string* data = record.Bytes(kDataField);
-  if (data != nullptr) crc_ = Crc32c(*data, crc_);
+  auto data = record.Bytes(kDataField);
+  if (data) crc_ = Crc32c(*data, crc_);
   if (crc_ != stored_crc) return false;
   if (type != kWalEntryRecord && type != kWalSnapshotRecord) return true;
   MessageFields fields;
-  if (data == nullptr || !fields.Parse(*data)) return false;
+  if (!data || !fields.Parse(*data)) return false;
   if (type == kWalSnapshotRecord) {
     last_index_ = std::max(last_index_, fields.Number(kSnapshotIndexField));
     return true;
   }
   last_index_ = fields.Number(kEntryIndexField);
   entries_.erase(entries_.lower_bound(last_index_), entries_.end());
-  const std::string* request = fields.Bytes(kEntryDataField);
-  bool normal = fields.Number(kEntryTypeField) == 0 && request != nullptr;
+  auto request = fields.Bytes(kEntryDataField);
+  bool normal = fields.Number(kEntryTypeField) == 0 && request;
   if (last_index_ > applied_) entries_[last_index_] = normal ? *request : "";
   return true;
 }

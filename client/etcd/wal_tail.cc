@@ -46,20 +46,21 @@ absl::StatusOr<WalTail> WalTail::Parse(const WalEntries& entries) {
   for (const auto& [index, data] : entries) {
     MessageFields fields;
     bool valid = fields.Parse(data);
-    if (valid && fields.Bytes(kV2Field) != nullptr) continue;
+    if (valid && fields.Bytes(kV2Field)) continue;
     Request request{.index = index};
     etcdserverpb::LeaseGrantRequest grant;
     etcdserverpb::LeaseRevokeRequest revoke;
-    if (const std::string* put = fields.Bytes(kPutField)) {
-      valid = valid && request.operation.mutable_request_put()->ParseFromString(*put);
-    } else if (const std::string* deletion = fields.Bytes(kDeleteField)) {
-      valid = valid && request.operation.mutable_request_delete_range()->ParseFromString(*deletion);
-    } else if (const std::string* txn = fields.Bytes(kTxnField)) {
-      valid = valid && request.operation.mutable_request_txn()->ParseFromString(*txn);
-    } else if (const std::string* granted = fields.Bytes(kGrantField)) {
-      valid = valid && grant.ParseFromString(*granted);
-    } else if (const std::string* revoked = fields.Bytes(kRevokeField)) {
-      valid = valid && revoke.ParseFromString(*revoked);
+    if (auto put = fields.Bytes(kPutField)) {
+      valid = valid && request.operation.mutable_request_put()->ParseFromString(std::string(*put));
+    } else if (auto deletion = fields.Bytes(kDeleteField)) {
+      valid = valid && request.operation.mutable_request_delete_range()->ParseFromString(
+                           std::string(*deletion));
+    } else if (auto txn = fields.Bytes(kTxnField)) {
+      valid = valid && request.operation.mutable_request_txn()->ParseFromString(std::string(*txn));
+    } else if (auto granted = fields.Bytes(kGrantField)) {
+      valid = valid && grant.ParseFromString(std::string(*granted));
+    } else if (auto revoked = fields.Bytes(kRevokeField)) {
+      valid = valid && revoke.ParseFromString(std::string(*revoked));
     } else if (valid) {
       continue;
     }

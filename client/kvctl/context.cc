@@ -10,6 +10,7 @@
 #include "client/kvctl/security/password.h"
 #include "client/kvctl/words.h"
 #include "client/src/security.h"
+#include "proto/hex.h"
 
 namespace kvd::kvctl {
 
@@ -49,12 +50,9 @@ const std::vector<std::string>& Context::answering() const {
 
 absl::StatusOr<std::string> Context::Bytes(const std::string& argument) const {
   if (!hex) return argument;
-  for (char c : argument) {
-    if (!isxdigit(static_cast<unsigned char>(c)) || argument.size() % 2 != 0) {
-      return absl::InvalidArgumentError("--hex: " + argument + " is not hexadecimal");
-    }
-  }
-  return absl::HexStringToBytes(argument);
+  std::optional<std::string> bytes = FromHex(argument);
+  if (!bytes) return absl::InvalidArgumentError("--hex: " + argument + " is not hexadecimal");
+  return *std::move(bytes);
 }
 
 std::string Context::Command(std::vector<std::string> words) const {

@@ -1,6 +1,7 @@
 #include "client/kvctl/job_spec.h"
 
 #include <google/protobuf/io/tokenizer.h>
+#include <google/protobuf/stubs/common.h>
 #include <google/protobuf/text_format.h>
 
 #include <filesystem>
@@ -18,7 +19,11 @@ namespace {
 // The first one; both numbers from 1.
 class FirstError : public google::protobuf::io::ErrorCollector {
  public:
+#if GOOGLE_PROTOBUF_VERSION >= 4022000
+  void RecordError(int line, int column, absl::string_view message) override {
+#else
   void AddError(int line, int column, const std::string& message) override {
+#endif
     if (status.ok()) {
       status = absl::InvalidArgumentError(
           absl::StrCat("line ", line + 1, ", column ", column + 1, ": ", message));

@@ -53,7 +53,7 @@ std::string ValueJson(const Message& message, const FieldDescriptor* field, int 
     case FieldDescriptor::CPPTYPE_ENUM: {
       int number = get(&Reflection::GetEnumValue, &Reflection::GetRepeatedEnumValue);
       const auto* value = field->enum_type()->FindValueByNumber(number);
-      return value == nullptr ? std::to_string(number) : Quoted(value->name());
+      return value == nullptr ? std::to_string(number) : Quoted(std::string(value->name()));
     }
     case FieldDescriptor::CPPTYPE_STRING:
       return JsonText(get(&Reflection::GetString, &Reflection::GetRepeatedString));
@@ -91,7 +91,8 @@ std::string FieldJson(const Message& message, const FieldDescriptor* field) {
     return absl::StrCat(name, "[", out, "]");
   }
   if (field->type() == FieldDescriptor::TYPE_BYTES) {
-    return JsonBytes(field->name(), message.GetReflection()->GetString(message, field));
+    return JsonBytes(std::string(field->name()),
+                     message.GetReflection()->GetString(message, field));
   }
   return name + ValueJson(message, field, -1);
 }

@@ -17,6 +17,7 @@
 #include "raft/log/rocks_log_store.h"
 #include "raft/log/side_file.h"
 #include "raft/log/wal_tail.h"
+#include "raft/rocks/open_database.h"
 
 namespace kvd::raft {
 namespace {
@@ -120,9 +121,9 @@ class Opener {
   }
 
   rocksdb::Status OpenIn(const std::string& directory) {
-    rocksdb::DB* raw = nullptr;
-    rocksdb::Status status = rocksdb::DB::Open(options_, directory, &raw);
-    opened_.db.reset(raw);
+    std::unique_ptr<rocksdb::DB> db;
+    rocksdb::Status status = OpenDatabaseIn(directory, options_, &db);
+    opened_.db = std::move(db);
     return status;
   }
 

@@ -1,6 +1,6 @@
 // Debian builds RocksDB without SSE 4.2, so its CRC-32C of each byte of the Raft log is computed in
 // software. A program that links RocksDB's archive has the linker redirect these calls here
-// (kvd_link_statically in CMakeLists.txt).
+// (deploy/cmake/static_link.cmake).
 #pragma once
 
 #include <cstddef>

@@ -12,6 +12,7 @@
 #include "absl/strings/str_split.h"
 #include "proto/check.h"
 #include "proto/files.h"
+#include "proto/hex.h"
 #include "raft/log/durable_file.h"
 
 namespace kvd::server {
@@ -54,9 +55,9 @@ absl::StatusOr<std::vector<Key256>> ReadMasterKeys(const std::string& file,
   bool valid = true;
   for (absl::string_view key :
        absl::StrSplit(text, absl::ByAnyChar(" \t\r\n"), absl::SkipEmpty())) {
-    valid = valid && key.size() == 2 * sizeof(Key256) &&
-            std::all_of(key.begin(), key.end(), absl::ascii_isxdigit);
-    if (valid) bytes += absl::HexStringToBytes(key);
+    std::optional<std::string> decoded = FromHex({key.data(), key.size()});
+    valid = valid && decoded && decoded->size() == sizeof(Key256);
+    if (valid) bytes += *decoded;
   }
   if (valid && !bytes.empty()) return KeysIn(bytes);
   return absl::InvalidArgumentError(

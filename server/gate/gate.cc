@@ -1,5 +1,6 @@
 #include "server/gate/gate.h"
 
+#include <google/protobuf/text_format.h>
 #include <grpc/grpc_security_constants.h>
 #include <spdlog/spdlog.h>
 
@@ -17,7 +18,6 @@ namespace kvd::service {
 namespace {
 
 using acl::Level;
-using google::protobuf::DynamicCastToGenerated;
 
 // Empty unless the connection has exactly one such property.
 std::string PropertyOf(const grpc::AuthContext* auth, const char* name) {
@@ -47,14 +47,19 @@ std::string DetailOf(const Gate::Message& request) {
   copy->DiscardUnknownFields();
   if (const auto* password = copy->GetDescriptor()->FindFieldByName("password"))
     copy->GetReflection()->SetString(copy.get(), password, "hidden");
-  if (auto* join = DynamicCastToGenerated<v1::JoinRequest>(copy.get())) join->clear_invitation();
-  auto* change = DynamicCastToGenerated<v1::ChangeAccessRequest>(copy.get());
+  if (auto* join = dynamic_cast<v1::JoinRequest*>(copy.get())) join->clear_invitation();
+  auto* change = dynamic_cast<v1::ChangeAccessRequest*>(copy.get());
   if (change != nullptr && change->has_set_user()) {
     auto* user = change->mutable_set_user();
     if (!user->password().empty()) user->set_password("hidden");
     if (!user->password_hash().empty()) user->set_password_hash("hidden");
   }
-  return copy->ShortDebugString().substr(0, kDetailBytesMax);
+  google::protobuf::TextFormat::Printer printer;
+  printer.SetSingleLineMode(true);
+  printer.SetExpandAny(true);
+  std::string text;
+  if (printer.PrintToString(*copy, &text) && text.ends_with(' ')) text.pop_back();
+  return text.substr(0, kDetailBytesMax);
 }
 
 void NameSubmitter(const acl::Rights* user, const acl::Need& need, Gate::Message* request) {
@@ -155,7 +160,7 @@ absl::Status Gate::Count(const Peer& peer, const Message& request) const {
     CountBytes(peer, request);
     return within;
   }
-  const auto* lease = DynamicCastToGenerated<v1::LeaseRequest>(&request);
+  const auto* lease = dynamic_cast<const v1::LeaseRequest*>(&request);
   bool keep_alive = lease != nullptr && lease->action() == v1::LeaseRequest::KEEP_ALIVE;
   return keep_alive && peer.rights->CountKeepAlive(loop_->Now()) ? absl::OkStatus() : within;
 }

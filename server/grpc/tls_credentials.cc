@@ -3,6 +3,10 @@
 #include <grpc/grpc.h>
 #include <grpc/grpc_security.h>
 
+#if __has_include(<grpc/credentials.h>)
+#include <grpc/credentials.h>
+#endif
+
 namespace kvd::server {
 namespace {
 
@@ -10,17 +14,26 @@ namespace {
 // checked before they replace those in use.
 class FetchedCredentials : public grpc::ServerCredentials {
  public:
+#if __has_include(<grpc/credentials.h>)
+  // The base class owns the C object, and the server builder inspects it.
+  explicit FetchedCredentials(std::shared_ptr<tls::TlsFiles> files)
+      : ServerCredentials(Create(this)), files_(std::move(files)) {}
+#else
   explicit FetchedCredentials(std::shared_ptr<tls::TlsFiles> files) : files_(std::move(files)) {}
   void SetAuthMetadataProcessor(const std::shared_ptr<grpc::AuthMetadataProcessor>&) override {}
-
- private:
   int AddPortToServer(const std::string& address, grpc_server* server) override {
-    grpc_server_credentials* credentials = grpc_ssl_server_credentials_create_with_options(
-        grpc_ssl_server_credentials_create_options_using_config_fetcher(
-            GRPC_SSL_REQUEST_CLIENT_CERTIFICATE_AND_VERIFY, Fetch, this));
+    grpc_server_credentials* credentials = Create(this);
     int port = grpc_server_add_http2_port(server, address.c_str(), credentials);
     grpc_server_credentials_release(credentials);
     return port;
+  }
+#endif
+
+ private:
+  static grpc_server_credentials* Create(void* self) {
+    return grpc_ssl_server_credentials_create_with_options(
+        grpc_ssl_server_credentials_create_options_using_config_fetcher(
+            GRPC_SSL_REQUEST_CLIENT_CERTIFICATE_AND_VERIFY, Fetch, self));
   }
 
   static grpc_ssl_certificate_config_reload_status Fetch(

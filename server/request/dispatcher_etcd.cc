@@ -54,7 +54,7 @@ absl::Status Dispatcher::ReadEtcd(const RequestItem& item, const Route& route,
   if (Attempt::HasMissed()) return status;
   const shard::ShardDescriptor* shard = route.here->meta().shards.Serving(RoutingKey(item));
   if (shard != nullptr) route.here->NoteRead(*shard, shard->range.start);
-  answer.SerializeToString(out->mutable_etcd()->mutable_answer());
+  out->mutable_etcd()->set_answer(answer.SerializeAsString());
   return status;
 }
 

@@ -14,7 +14,7 @@ absl::Status LoadMessage(const MvccReader& reader, char key, Timestamp at, Messa
   auto found = reader.Get(std::string(1, key), at);
   if (!found.ok() || !found->has_value()) return found.status();
   if (message->ParseFromString(std::string((*found)->version.value))) return absl::OkStatus();
-  return absl::DataLossError("the record " + message->GetTypeName() + " is malformed");
+  return absl::DataLossError("the record " + std::string(message->GetTypeName()) + " is malformed");
 }
 
 }  // namespace kvd::storage

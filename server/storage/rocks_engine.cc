@@ -14,6 +14,7 @@
 #include "proto/files.h"
 #include "raft/rocks/buffer_size.h"
 #include "raft/rocks/encrypted_files.h"
+#include "raft/rocks/open_database.h"
 #include "raft/rocks/spare_time.h"
 #include "raft/rocks/table_files.h"
 #include "raft/rocks/watched_files.h"
@@ -139,11 +140,9 @@ absl::StatusOr<std::unique_ptr<RocksEngine>> RocksEngine::Open(const std::string
   engine->spare_time_ = raft::NewSpareTimeListener(
       raft::UnreadBuffersIn(options.uncompacted_bytes, options.write_buffer_bytes));
   if (engine->spare_time_ != nullptr) rocks.listeners.push_back(engine->spare_time_);
-  rocksdb::DB* raw = nullptr;
-  rocksdb::Status opened = rocksdb::DB::Open(rocks, directory, &raw);
+  rocksdb::Status opened = raft::OpenDatabaseIn(directory, rocks, &engine->db_);
   if (!opened.ok()) return ConvertOpen(opened);
-  engine->db_.reset(raw);
-  engine->load_->Refresh(raw);
+  engine->load_->Refresh(engine->db_.get());
   engine->filter_factory_->Use(engine.get());
   // What an interrupted snapshot left.
   std::error_code ignored;

@@ -11,6 +11,7 @@
 #include "server/storage/mvcc_key.h"
 #include "server/storage/newest_note.h"
 #include "server/storage/rocks_adapters.h"
+#include "server/storage/rocks_internals.h"
 
 namespace kvd::storage {
 namespace {
@@ -245,7 +246,7 @@ RocksView::RocksView(rocksdb::DB* db, RocksFiles* files, const UnflushedDeletes*
 RocksView::~RocksView() { db_->ReleaseSnapshot(snapshot_); }
 
 std::unique_ptr<Iterator> RocksView::NewIterator(const IterateOptions& options) const {
-  if (options.bulk && deletes_->NoneIn(options.lower, options.upper))
+  if (KVD_ROCKSDB_INTERNALS && options.bulk && deletes_->NoneIn(options.lower, options.upper))
     return std::make_unique<DirectIterator>(db_, files_, snapshot_, options);
   return NewRocksIterator(db_, files_, snapshot_, options);
 }

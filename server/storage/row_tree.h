@@ -40,7 +40,15 @@ class RowTree {
   Position Next(const Position& position) const;
   Position Previous(const Position& position) const;
 
-  rocksdb::Slice KeyOf(Row row) const { return compare_.decode_key(row); }
+  // As Compare::decode_key, which calls a function that RocksDB 11 does not export.
+  static rocksdb::Slice KeyOf(Row row) {
+    size_t size = 0;
+    for (int shift = 0;; shift += 7) {
+      auto byte = static_cast<uint8_t>(*row++);
+      size |= size_t{byte & 0x7fU} << shift;
+      if (byte < 0x80) return {row, size};
+    }
+  }
   int Order(Row row, const rocksdb::Slice& key) const { return compare_(row, key); }
 
  private:

@@ -10,9 +10,12 @@
 
 #include "proto/check.h"
 #include "raft/runtime/mutex.h"
+#include "server/storage/rocks_internals.h"
 #include "server/storage/row_tree.h"
 
 namespace kvd::storage {
+
+#if KVD_ROCKSDB_INTERNALS
 namespace {
 
 using rocksdb::Arena;
@@ -31,7 +34,7 @@ class TreeMemtable : public MemTableRep {
   }
 
   bool Contains(const char* key) const override {
-    Slice wanted = tree_.KeyOf(key);
+    Slice wanted = RowTree::KeyOf(key);
     const char* row = tree_.NotLess(wanted).row;
     return row != nullptr && tree_.Order(row, wanted) == 0;
   }
@@ -150,5 +153,10 @@ class TreeMemtableFactory : public rocksdb::MemTableRepFactory {
 std::shared_ptr<rocksdb::MemTableRepFactory> NewTreeMemtableFactory() {
   return std::make_shared<TreeMemtableFactory>();
 }
+#else
+std::shared_ptr<rocksdb::MemTableRepFactory> NewTreeMemtableFactory() {
+  return std::make_shared<rocksdb::SkipListFactory>();
+}
+#endif
 
 }  // namespace kvd::storage

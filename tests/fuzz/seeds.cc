@@ -431,7 +431,7 @@ void RequestSeeds(const Seeds& seeds) {
 std::string HelloMessage() {
   internal::v1::MessageBatch batch;
   internal::v1::Message* message = batch.add_messages();
-  message->ParseFromString(Append(0, raft::EntryType::kEmpty, ""));
+  KVD_CHECK(message->ParseFromString(Append(0, raft::EntryType::kEmpty, "")));
   return batch.SerializeAsString();
 }
 

@@ -83,7 +83,7 @@ void KeyspaceClient::Send(uint64_t id) {
   RequestItem item;
   if (pending.command.empty()) {
     kvd::v1::EtcdReadRequest* read = item.mutable_etcd_read();
-    pending.query.SerializeToString(read->mutable_query());
+    read->set_query(pending.query.SerializeAsString());
     read->set_await_revision(pending.await_revision);
     if (pending.query.stale_from() != 0) {
       read->mutable_read()->set_consistency(kvd::v1::ReadOptions::BOUNDED_STALE);

@@ -117,8 +117,8 @@ absl::StatusOr<std::string> FormatMessage(const pb::Descriptor* type,
   pb::util::JsonPrintOptions options;
   options.preserve_proto_field_names = true;
   std::string json;
-  auto status = pb::util::BinaryToJsonString(resolver, "types/" + type->full_name(), serialized,
-                                             &json, options);
+  auto status = pb::util::BinaryToJsonString(resolver, "types/" + std::string(type->full_name()),
+                                             serialized, &json, options);
   if (!status.ok()) return absl::InternalError(status.ToString());
   return json;
 }

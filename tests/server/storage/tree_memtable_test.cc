@@ -14,9 +14,17 @@
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
+#include "raft/rocks/open_database.h"
 #include "raft/runtime/random.h"
 #include "server/storage/row_tree.h"
 #include "tests/scratch_directory.h"
+
+#if ROCKSDB_MAJOR >= 10
+// A comparator's base class needs it, and the shared library does not export it.
+rocksdb::Slice rocksdb::GetLengthPrefixedSlice(const char* data) {
+  return kvd::storage::RowTree::KeyOf(data);
+}
+#endif
 
 namespace kvd::storage {
 namespace {
@@ -34,9 +42,9 @@ std::unique_ptr<DB> Open(const std::string& directory, bool tree) {
   options.allow_concurrent_memtable_write = false;
   options.prefix_extractor.reset(rocksdb::NewFixedPrefixTransform(3));
   if (tree) options.memtable_factory = NewTreeMemtableFactory();
-  DB* db = nullptr;
-  EXPECT_TRUE(DB::Open(options, directory, &db).ok());
-  return std::unique_ptr<DB>(db);
+  std::unique_ptr<DB> db;
+  EXPECT_TRUE(raft::OpenDatabaseIn(directory, options, &db).ok());
+  return db;
 }
 
 // What a test's keys look like.
