@@ -1,4 +1,5 @@
-image: kvd:0.1.0
+# Empty: kvd, with the chart's version as its tag.
+image: ""
 # Before it is lowered: kvctl store drain, and store remove.
 replicas: 3
 # With ca.crt, tls.crt and tls.key, valid for *.RELEASE.NAMESPACE.svc.

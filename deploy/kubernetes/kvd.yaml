@@ -52,11 +52,15 @@ spec:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: DoNotSchedule
+          # With fewer than three nodes a pod stays pending: two replicas on one node would fail together.
+          minDomains: 3
+          # Nodes that the pods can't use, such as a control plane, do not count as empty.
+          nodeTaintsPolicy: Honor
           labelSelector:
             matchLabels: {app: "kvd"}
       containers:
         - name: kvd
-          image: kvd:0.1.0
+          image: kvd:0.3.0
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}

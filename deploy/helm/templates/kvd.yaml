@@ -48,11 +48,15 @@ spec:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: DoNotSchedule
+          # With fewer than three nodes a pod stays pending: two replicas on one node would fail together.
+          minDomains: 3
+          # Nodes that the pods can't use, such as a control plane, do not count as empty.
+          nodeTaintsPolicy: Honor
           labelSelector:
             matchLabels: {app: "{{ .Release.Name }}"}
       containers:
         - name: kvd
-          image: {{ .Values.image }}
+          image: {{ .Values.image | default (printf "kvd:%s" .Chart.AppVersion) }}
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
