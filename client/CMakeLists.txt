@@ -95,12 +95,10 @@ add_executable(kvctl
   kvctl/operations/backup_commands.cc kvctl/operations/restore_command.cc kvctl/operations/restore_checks.cc kvctl/operations/restore_checks.h
   kvctl/operations/backup_status_command.cc kvctl/operations/debug_command.cc kvctl/operations/doctor_command.cc kvctl/operations/etcd_command.cc)
 target_compile_options(kvctl PRIVATE ${KVD_BUILD_FAST})
-target_link_libraries(kvctl PRIVATE kvd_backup kvd_etcd_import kvd_files kvd_query_syntax kvd_tls kvd_client kvd_cluster_client kvd_kvctl_format kvd_kvctl_rows kvd_durable_file kvd_steady_wait CLI11::CLI11
+target_link_libraries(kvctl PRIVATE kvd_backup kvd_etcd_import kvd_files kvd_query_syntax kvd_tls kvd_client kvd_cluster_client kvd_kvctl_format kvd_kvctl_rows kvd_durable_file kvd_grpc_logging kvd_steady_wait kvd_version CLI11::CLI11
   ${KVD_EDIT} kvd_options)
 # Imports and restores allocate on one thread and free on another.
-if(KVD_STATIC)
-  target_link_libraries(kvctl PRIVATE ${KVD_JEMALLOC})
-endif()
+target_link_libraries(kvctl PRIVATE ${KVD_JEMALLOC})
 set_target_properties(kvctl PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME kvctl)
 install(TARGETS kvctl RUNTIME)

@@ -6,12 +6,13 @@ set(DEBIAN ${CMAKE_CURRENT_SOURCE_DIR}/debian)
 install(FILES debian/kvd.service DESTINATION /lib/systemd/system COMPONENT service EXCLUDE_FROM_ALL)
 install(FILES debian/kvd.toml DESTINATION /etc/kvd COMPONENT service EXCLUDE_FROM_ALL)
 install(DIRECTORY prometheus DESTINATION share/kvd COMPONENT service EXCLUDE_FROM_ALL)
-install(FILES README.md reference.md runbook.md ${PROJECT_SOURCE_DIR}/LICENSE
+install(FILES README.md reference.md runbook.md ${PROJECT_SOURCE_DIR}/docs/changelog.md ${PROJECT_SOURCE_DIR}/LICENSE
   DESTINATION share/doc/kvd COMPONENT service EXCLUDE_FROM_ALL)
 
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_CONTACT "kvd maintainers")
 set(CPACK_PACKAGE_DIRECTORY ${PROJECT_BINARY_DIR}/packages)
+set(CPACK_PROJECT_CONFIG_FILE ${CMAKE_CURRENT_SOURCE_DIR}/cmake/package_version.cmake)
 set(CPACK_STRIP_FILES ON)
 set(CPACK_DEB_COMPONENT_INSTALL ON)
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)

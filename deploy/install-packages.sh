@@ -1,15 +1,17 @@
 #!/usr/bin/env bash
-# Installs the Debian packages that kvd needs, if any is missing.
+# Installs the packages that kvd needs on Debian 12 or 13, if any is missing. On another system it lists them, and succeeds.
 #
-#   deploy/install-packages.sh build|test|lint|bench|mrmpi|postgres|patroni|node|machines|sanitizers
+#   deploy/install-packages.sh [--list] build|release|test|lint|bench|mrmpi|postgres|patroni|node|machines|arm64|sanitizers
 #
 #   build                  what a release build and the quick start need
+#   release                that, and the tools that make the archive and the packages
 #   test                   that, and what the tests need
 #   lint                   what tests/lint.sh needs, alone
 #   bench                  as test, and the peers to compare with
 #   mrmpi, postgres, node  a peer of jobs each, or what it runs on, alone
 #   patroni                what tests/long.sh patroni needs, alone
-#   machines               what tests/long.sh manual needs, alone
+#   machines               what the steps of tests/long.sh with minimal Debian roots need, alone
+#   arm64                  as test, and a cross compiler and an emulator
 #   sanitizers             as test, and clang with its tools
 #
 # Servers among them (prometheus, etcd, redis, postgresql, patroni) are wanted as programs: none is started as a service.
@@ -18,22 +20,26 @@ build=(g++ cmake ninja-build pkg-config ccache libgrpc++-dev libgrpc-dev protobu
   protobuf-compiler libprotobuf-dev librocksdb-dev libabsl-dev prometheus-cpp-dev libcli11-dev
   libspdlog-dev libisal-dev libedit-dev libzstd-dev liblz4-dev libxxhash-dev
   libsimdjson-dev libsnappy-dev libbz2-dev zlib1g-dev libssl-dev libre2-dev libc-ares-dev libjemalloc-dev libgflags-dev libhttp-parser-dev
-  libcurl4-openssl-dev liblua5.4-dev liblzma-dev nlohmann-json3-dev libsystemd-dev dpkg-dev file wamerican procps curl)
+  libcurl4-openssl-dev liblua5.4-dev liblzma-dev nlohmann-json3-dev wamerican procps curl)
+release=(dpkg-dev file patchelf)
 tests=(libgtest-dev libgmock-dev libbenchmark-dev python3 python3-grpcio python3-protobuf git prometheus
   xz-utils zstd iproute2 nftables iptables strace e2fsprogs mount util-linux openssl jq
   etcd-server etcd-client golang-go golang-etcd-server-dev python3-etcd3)
 lint=(git clang-format clang-tidy shellcheck flake8 golang-go)
 bench=(redis-server redis-tools)
 mrmpi=(g++ libmrmpi-dev libopenmpi-dev openmpi-bin)
-postgres=(postgresql-15)
-patroni=(postgresql-15 patroni python3-etcd)
+postgres=(postgresql)
+patroni=(postgresql patroni python3-etcd)
 node=(nodejs npm)
-sanitizers=(clang-14 clang clang-format clang-tidy libclang-rt-14-dev llvm-14)
+sanitizers=(clang clang-format clang-tidy libclang-rt-dev llvm)
+list=0
+[ "${1:-}" != --list ] || { list=1; shift; }
 case "${1:-}" in
   build) wanted=("${build[@]}") ;;
-  test) wanted=("${build[@]}" "${tests[@]}") ;;
+  release) wanted=("${build[@]}" "${release[@]}") ;;
+  test) wanted=("${build[@]}" "${release[@]}" "${tests[@]}") ;;
   lint) wanted=("${lint[@]}") ;;
-  bench) wanted=("${build[@]}" "${tests[@]}" "${bench[@]}") ;;
+  bench) wanted=("${build[@]}" "${release[@]}" "${tests[@]}" "${bench[@]}") ;;
   mrmpi) wanted=("${mrmpi[@]}") ;;
   postgres) wanted=("${postgres[@]}") ;;
   patroni) wanted=("${patroni[@]}") ;;
@@ -43,9 +49,23 @@ case "${1:-}" in
     wanted=("${node[@]}")
     ;;
   machines) wanted=(debootstrap systemd-container python3-yaml) ;;
-  sanitizers) wanted=("${build[@]}" "${tests[@]}" "${sanitizers[@]}") ;;
-  *) echo "usage: $0 build|test|lint|bench|mrmpi|postgres|patroni|node|machines|sanitizers" >&2; exit 2 ;;
+  arm64) wanted=("${build[@]}" "${release[@]}" "${tests[@]}" g++-aarch64-linux-gnu mmdebstrap qemu-user) ;;
+  sanitizers) wanted=("${build[@]}" "${release[@]}" "${tests[@]}" "${sanitizers[@]}") ;;
+  *) echo "usage: $0 [--list] build|release|test|lint|bench|mrmpi|postgres|patroni|node|machines|arm64|sanitizers" >&2; exit 2 ;;
 esac
+[ $list = 0 ] || { printf '%s\n' "${wanted[@]}"; exit 0; }
+system=$(sed -nE 's/^(ID|VERSION_ID)="?([^"]*)"?$/\2/p' /etc/os-release 2>/dev/null | sort -r | xargs) || true
+if [ "$system" != "debian 12" ] && [ "$system" != "debian 13" ]; then
+  cat >&2 <<END
+$0: nothing is installed on this system (${system:-unknown}), only on Debian 12 and 13. kvd needs:
+  tools      g++ 12 or later, CMake 3.25 or later, Ninja, protoc with gRPC's C++ plugin
+  libraries  gRPC 1.51, Protobuf 3.21, Abseil 20220623, RocksDB 7.8, OpenSSL 3, prometheus-cpp 1.0, or later versions;
+             bzip2, CLI11, http-parser, ISA-L, libedit, Lua 5.4 (static), LZ4, nlohmann-json, RE2, simdjson, spdlog,
+             xxHash, xz, zlib, zstd, and static glibc and libstdc++; jemalloc is optional
+Debian's names for "$1": ${wanted[*]}
+END
+  exit 0
+fi
 missing=()
 for package in "${wanted[@]}"; do
   dpkg-query -W -f='${Status}' "$package" 2>/dev/null | grep -q 'install ok installed' || missing+=("$package")
@@ -75,9 +95,8 @@ rm -f "$log"
 # Nor at the next boot.
 for package in "${missing[@]}"; do
   case $package in
-    prometheus | redis-server | patroni) unit=$package ;;
+    prometheus | redis-server | patroni | postgresql) unit=$package ;;
     etcd-server) unit=etcd ;;
-    postgresql-15) unit=postgresql ;;
     *) continue ;;
   esac
   command -v systemctl >/dev/null || continue

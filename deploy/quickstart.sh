@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# From a bare Debian 12 to a running three-store cluster with real data in it: installs what is
+# From a bare Debian 12 or 13 to a running three-store cluster with real data: installs what is
 # missing, builds a release, starts a kvd on loopback, joins two more, loads data, splits it into
 # shards that spread, verifies every byte, kills a leader, shows that reads and writes go on, counts
 # the words of the loaded texts where they lie, and leaves the cluster running.

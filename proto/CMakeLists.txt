@@ -21,7 +21,7 @@ foreach(M ${MESSAGES})
   kvd_generator_mode(${M} MODE)
   add_custom_command(
     OUTPUT ${GEN}/${M}.pb.cc ${GEN}/${M}.pb.h ${GEN}/${M}.grpc.pb.cc ${GEN}/${M}.grpc.pb.h
-    COMMAND protobuf::protoc -I ${CMAKE_CURRENT_SOURCE_DIR} --cpp_out=${MODE}:${GEN} --grpc_out=${GEN}
+    COMMAND ${KVD_PROTOC} -I ${CMAKE_CURRENT_SOURCE_DIR} --cpp_out=${MODE}:${GEN} --grpc_out=${GEN}
             --plugin=protoc-gen-grpc=${KVD_GRPC_PLUGIN} ${CMAKE_CURRENT_SOURCE_DIR}/${M}.proto
     DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${M}.proto)
   list(APPEND PB_SRCS ${GEN}/${M}.pb.cc)
@@ -41,15 +41,13 @@ foreach(M etcd/mvcc etcd/kv etcd/watch etcd/lease etcd/cluster etcd/permission e
   kvd_generator_mode(${M} MODE)
   add_custom_command(
     OUTPUT ${GEN}/${M}.pb.cc ${GEN}/${M}.pb.h
-    COMMAND protobuf::protoc -I ${CMAKE_CURRENT_SOURCE_DIR} --cpp_out=${MODE}:${GEN} ${CMAKE_CURRENT_SOURCE_DIR}/${M}.proto
+    COMMAND ${KVD_PROTOC} -I ${CMAKE_CURRENT_SOURCE_DIR} --cpp_out=${MODE}:${GEN} ${CMAKE_CURRENT_SOURCE_DIR}/${M}.proto
     DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${M}.proto)
   list(APPEND ETCD_SRCS ${GEN}/${M}.pb.cc)
 endforeach()
 add_library(kvd_etcd_proto STATIC ${ETCD_SRCS})
 target_include_directories(kvd_etcd_proto SYSTEM PUBLIC ${GEN})
 target_link_libraries(kvd_etcd_proto PUBLIC protobuf::libprotobuf)
-target_compile_options(kvd_etcd_proto PRIVATE $<$<CONFIG:Release>:-O2> -fno-semantic-interposition)
-set_target_properties(kvd_etcd_proto PROPERTIES UNITY_BUILD ${KVD_UNITY} UNITY_BUILD_BATCH_SIZE 0)
 
 # Each generated file has two static arrays of the same names.
 set_target_properties(kvd_proto kvd_etcd_proto PROPERTIES UNITY_BUILD_UNIQUE_ID KVD_FILE UNITY_BUILD_CODE_BEFORE_INCLUDE [[
@@ -61,10 +59,19 @@ set_target_properties(kvd_proto kvd_etcd_proto PROPERTIES UNITY_BUILD_UNIQUE_ID 
 add_library(kvd_grpc STATIC ${GRPC_SRCS})
 target_link_libraries(kvd_grpc PUBLIC kvd_proto gRPC::grpc++)
 
+# The version and the commit. The commit is looked up in every build.
+set(VERSION_SOURCE ${CMAKE_CURRENT_BINARY_DIR}/version.cc)
+add_custom_target(kvd_commit BYPRODUCTS ${VERSION_SOURCE}
+  COMMAND ${CMAKE_COMMAND} -DSOURCE_DIR=${PROJECT_SOURCE_DIR} -DVERSION=${PROJECT_VERSION} -DOUTPUT=${VERSION_SOURCE}
+          -P ${PROJECT_SOURCE_DIR}/deploy/cmake/commit.cmake)
+add_library(kvd_version STATIC ${VERSION_SOURCE} version.h)
+target_include_directories(kvd_version PUBLIC ${PROJECT_SOURCE_DIR})
+add_dependencies(kvd_version kvd_commit)
+
 # The small vocabulary every module shares. No protobuf header is visible to its users.
 kvd_library(kvd_vocabulary
   SRCS check.cc bytes.cc crc32c.cc crc64.cc error.cc host_port.cc output_step.cc shard.cc table_descriptor.cc utf8.cc
-  HDRS budget.h bytes.h change_point.h check.h cluster_identity.h codec.h crc32c.h crc64.h csv.h disk_state.h error.h etcd_keyspace.h fault_point.h files.h host_port.h ids.h key_range.h lease_records.h recipe_keys.h limits.h output_step.h own_keys.h request_id.h seal.h settings.h shard.h
+  HDRS budget.h bytes.h change_point.h check.h cluster_identity.h codec.h crc32c.h crc64.h csv.h disk_state.h error.h etcd_keyspace.h fault_point.h files.h hex.h host_port.h ids.h key_range.h lease_records.h recipe_keys.h limits.h output_step.h own_keys.h request_id.h seal.h settings.h shard.h
        split_words.h table_descriptor.h timestamp.h user_names.h utf8.h permissions_unknown.h
   DEPS absl::status absl::statusor absl::strings absl::hash
   PRIVATE_DEPS kvd_proto ${KVD_ISAL})

@@ -54,8 +54,16 @@ kvd_library(kvd_tls
   DEPS kvd_runtime_grpc kvd_vocabulary OpenSSL::SSL)
 
 # For programs, not libraries: how all of a process waits.
-add_library(kvd_steady_wait OBJECT runtime/steady_wait.cc)
-target_link_libraries(kvd_steady_wait PRIVATE absl::synchronization kvd_options)
+try_compile(KVD_STEADY_WAIT SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/runtime/steady_wait.cc
+  COMPILE_DEFINITIONS -DKVD_STEADY_WAIT_CHECK LINK_LIBRARIES absl::synchronization)
+if(KVD_STEADY_WAIT)
+  add_library(kvd_steady_wait OBJECT runtime/steady_wait.cc)
+  target_link_libraries(kvd_steady_wait PRIVATE absl::synchronization kvd_options)
+else()
+  message(WARNING "raft/runtime/steady_wait.cc does not compile with this Abseil, and is left out: "
+    "setting the wall clock back will delay gRPC's timers")
+  add_library(kvd_steady_wait INTERFACE)
+endif()
 
 # Small files that outlive a power loss.
 kvd_library(kvd_durable_file
@@ -66,7 +74,7 @@ kvd_library(kvd_durable_file
 # What the store's two databases share: failed writes are told, background work takes spare time.
 kvd_library(kvd_rocks_common
   SRCS rocks/database_load.cc rocks/encrypted_files.cc rocks/fast_crc32c.cc rocks/log_records.cc rocks/spare_time.cc rocks/table_files.cc rocks/watched_files.cc
-  HDRS rocks/buffer_size.h rocks/database_load.h rocks/encrypted_files.h rocks/fast_crc32c.h rocks/log_records.h rocks/spare_time.h rocks/table_files.h rocks/watched_files.h
+  HDRS rocks/buffer_size.h rocks/database_load.h rocks/encrypted_files.h rocks/fast_crc32c.h rocks/log_records.h rocks/open_database.h rocks/spare_time.h rocks/table_files.h rocks/watched_files.h
   DEPS kvd_disk_reader kvd_file_cipher absl::strings
   PRIVATE_DEPS RocksDB::rocksdb-shared)
 

@@ -70,7 +70,7 @@ kvd_library(kvd_node
 kvd_library(kvd_rocks_engine
   SRCS storage/compaction_room.cc storage/garbage_notes.cc storage/newest_note.cc storage/rocks_engine.cc storage/rocks_iterator.cc storage/rocks_sizes.cc storage/rocks_staging.cc storage/row_tree.cc storage/row_tree_insert.cc storage/tree_memtable.cc
        storage/direct_iterator.cc storage/table_block.cc storage/table_cursor.cc storage/table_file.cc storage/unflushed_deletes.cc
-  HDRS storage/compaction_room.h storage/garbage_notes.h storage/newest_note.h storage/rocks_adapters.h storage/rocks_engine.h storage/rocks_iterator.h storage/rocks_staging.h storage/row_tree.h storage/row_tree_node.h storage/tree_memtable.h
+  HDRS storage/compaction_room.h storage/garbage_notes.h storage/newest_note.h storage/rocks_adapters.h storage/rocks_engine.h storage/rocks_internals.h storage/rocks_iterator.h storage/rocks_staging.h storage/row_tree.h storage/row_tree_node.h storage/tree_memtable.h
        storage/direct_iterator.h storage/table_block.h storage/table_cursor.h storage/table_file.h storage/unflushed_deletes.h
   DEPS kvd_runtime kvd_storage
   PRIVATE_DEPS kvd_rocks_common RocksDB::rocksdb-shared lz4)
@@ -123,10 +123,10 @@ kvd_library(kvd_server
        grpc/tls_credentials.h daemon/machine_limits.h daemon/store_security.h
   DEPS kvd_raft_core kvd_raft
   PRIVATE_DEPS kvd_data_directory kvd_etcd_gateway kvd_etcd_services kvd_local_jobs kvd_response_batch kvd_services kvd_raft_grpc kvd_rocks_common kvd_rocks_log kvd_rocks_engine kvd_thread_worker
-               RocksDB::rocksdb-shared spdlog::spdlog)
-find_library(KVD_SYSTEMD systemd REQUIRED)
-add_executable(kvd daemon/flags.cc daemon/flags.h daemon/logging.cc daemon/logging.h daemon/main.cc daemon/toml_file.h)
+               kvd_version RocksDB::rocksdb-shared spdlog::spdlog)
+add_executable(kvd daemon/flags.cc daemon/flags.h daemon/grpc_logging.cc daemon/logging.cc daemon/logging.h daemon/main.cc
+  daemon/service_manager.cc daemon/service_manager.h daemon/toml_file.h)
 target_compile_options(kvd PRIVATE ${KVD_BUILD_FAST})
-target_link_libraries(kvd PRIVATE kvd_server kvd_steady_wait CLI11::CLI11 spdlog::spdlog absl::synchronization ${KVD_SYSTEMD} kvd_options)
+target_link_libraries(kvd PRIVATE kvd_grpc_logging kvd_server kvd_steady_wait CLI11::CLI11 spdlog::spdlog absl::synchronization kvd_version kvd_options)
 set_target_properties(kvd PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 install(TARGETS kvd RUNTIME COMPONENT server)

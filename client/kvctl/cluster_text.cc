@@ -7,6 +7,7 @@
 #include "client/kvctl/controller_text.h"
 #include "client/kvctl/format.h"
 #include "proto/permissions_unknown.h"
+#include "proto/version.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -53,12 +54,13 @@ std::vector<std::string> Row(uint64_t store, const std::string& address,
           HumanBytes(answer.data_bytes()),
           HumanBytes(answer.log_bytes()),
           DiskText(answer),
-          absl::StrCat(answer.uptime_s(), " s")};
+          absl::StrCat(answer.uptime_s(), " s"),
+          Escape(VersionText(answer.version(), answer.commit()))};
 }
 
 // The cluster's version; while stores run an older program than others, which ones hold it back.
 // Empty if no store tells it.
-std::string VersionText(const StoreAnswers& answers) {
+std::string ClusterVersionText(const StoreAnswers& answers) {
   uint32_t version = 0, served = 0;
   for (const auto& [store, answer] : answers) {
     if (!answer.ok()) continue;
@@ -92,8 +94,9 @@ std::string StatusText(const v1::MembersResponse& members, const StoreAnswers& a
       commit = std::max(commit, group.commit_index());
     }
   }
-  std::vector<std::vector<std::string>> rows = {
-      {"STORE", "ADDRESS", "STATE", "GROUPS", "LEADS", "LAG", "DATA", "LOG", "DISK", "UPTIME"}};
+  std::vector<std::vector<std::string>> rows = {{"STORE", "ADDRESS", "STATE", "GROUPS", "LEADS",
+                                                 "LAG", "DATA", "LOG", "DISK", "UPTIME",
+                                                 "VERSION"}};
   std::string objects;
   for (const auto& store : members.stores()) {
     const auto& answer = answers.at(store.store_id());
@@ -108,7 +111,8 @@ std::string StatusText(const v1::MembersResponse& members, const StoreAnswers& a
     }
   }
   if (!json)
-    return absl::StrCat("cluster ", members.cluster_id(), VersionText(answers), "\n", Table(rows));
+    return absl::StrCat("cluster ", members.cluster_id(), ClusterVersionText(answers), "\n",
+                        Table(rows));
   return absl::StrCat("{\"cluster_id\": \"", members.cluster_id(), "\", \"stores\": [", objects,
                       "]}\n");
 }

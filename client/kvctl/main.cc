@@ -1,12 +1,16 @@
 // kvctl: the command line of kvd.
-#include <grpc/support/log.h>
-
 #include <cstdlib>
 #include <string_view>
 
 #include "client/kvctl/context.h"
 #include "client/kvctl/lock_guard.h"
 #include "client/kvctl/standard_output.h"
+
+#ifdef KVD_GRPC_LOGS_THROUGH_ABSEIL
+#include "absl/log/globals.h"
+#else
+#include <grpc/support/log.h>
+#endif
 
 // Read by jemalloc, if it is the allocator: a thread's cache holds the small objects of a whole
 // batch, which it would else exchange with the arena under a lock. There is one arena, since
@@ -23,7 +27,13 @@ int main(int argc, char** argv) {
   // an IPv4 address alone, and waits for it.
   setenv("GRPC_DNS_RESOLVER", "native", /*overwrite=*/0);
   // gRPC prints a line for each TLS handshake that fails; kvctl names the cause once.
-  if (std::getenv("GRPC_VERBOSITY") == nullptr) gpr_set_log_function([](gpr_log_func_args*) {});
+  if (std::getenv("GRPC_VERBOSITY") == nullptr) {
+#ifdef KVD_GRPC_LOGS_THROUGH_ABSEIL
+    absl::SetMinLogLevel(absl::LogSeverityAtLeast::kFatal);
+#else
+    gpr_set_log_function([](gpr_log_func_args*) {});
+#endif
+  }
   kvd::kvctl::GuardStandardOutput();
   kvd::kvctl::Context context;
   return kvd::kvctl::RunCommand(std::vector<std::string>(argv + 1, argv + argc), context, false);

@@ -9,6 +9,7 @@
 #include "client/kvctl/context.h"
 #include "client/kvctl/format.h"
 #include "client/kvctl/security/probe.h"
+#include "proto/version.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -68,7 +69,7 @@ int TellSuccess(const CLI::App& app, const CLI::Success& success) {
 }  // namespace
 
 void AddCommandLine(CLI::App& app, Context& context, int* exit_code, bool in_shell) {
-  app.set_version_flag("--version", "kvctl 0.1.0");
+  app.set_version_flag("--version", "kvctl " + VersionText());
   app.footer(kFooter);
   if (!in_shell) {
     app.add_option("--connect", context.addresses,

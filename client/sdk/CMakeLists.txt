@@ -16,7 +16,7 @@ foreach(M ${MESSAGES})
   endif()
   add_custom_command(
     OUTPUT ${OUT}
-    COMMAND protobuf::protoc -I ${PROTO} --cpp_out=lite:${GEN} ${GRPC_OUT} ${PROTO}/kvd/v1/${M}.proto
+    COMMAND ${KVD_PROTOC} -I ${PROTO} --cpp_out=lite:${GEN} ${GRPC_OUT} ${PROTO}/kvd/v1/${M}.proto
     COMMAND ${CMAKE_COMMAND} -P ${CMAKE_CURRENT_SOURCE_DIR}/own_namespace.cmake ${OUT}
     DEPENDS ${PROTO}/kvd/v1/${M}.proto own_namespace.cmake)
   list(APPEND GENERATED ${OUT})
@@ -40,6 +40,7 @@ target_include_directories(kvd_client_objects PRIVATE ${PROJECT_SOURCE_DIR} ${PR
 target_include_directories(kvd_client_objects SYSTEM PRIVATE ${GEN})
 set(NEEDS gRPC::grpc++ OpenSSL::SSL protobuf::libprotobuf Threads::Threads absl::any_invocable absl::hash absl::strings)
 target_link_libraries(kvd_client_objects PRIVATE absl::status absl::statusor ${NEEDS} kvd_options)
+target_compile_options(kvd_client_objects PRIVATE ${KVD_BUILD_WELL})
 
 add_library(kvd_client_shared SHARED $<TARGET_OBJECTS:kvd_client_objects>)
 add_library(kvd_client_static STATIC $<TARGET_OBJECTS:kvd_client_objects>)
@@ -82,5 +83,5 @@ install(FILES ${PROJECT_SOURCE_DIR}/client/include/kvd/client.h ${PROJECT_SOURCE
 install(EXPORT kvdTargets NAMESPACE kvd:: DESTINATION ${PACKAGE})
 install(EXPORT kvdStaticTargets NAMESPACE kvd:: DESTINATION ${PACKAGE})
 write_basic_package_version_file(${CMAKE_CURRENT_BINARY_DIR}/kvdConfigVersion.cmake
-  COMPATIBILITY SameMinorVersion)
+  COMPATIBILITY AnyNewerVersion)
 install(FILES kvdConfig.cmake ${CMAKE_CURRENT_BINARY_DIR}/kvdConfigVersion.cmake DESTINATION ${PACKAGE})

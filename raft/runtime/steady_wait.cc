@@ -1,19 +1,40 @@
-// Timed waits of Abseil that no wall clock prolongs, for a program that links this file.
+// Makes Abseil's timed waits independent of the wall clock, in a program that links this file.
 //
-// Abseil 20220623 waits until a time of the wall clock. All of gRPC's timers wait that way: once
-// the clock is set back by an hour, no deadline, no keepalive and no new attempt to connect comes
-// for an hour. Abseil lets a program bring its own way to wait on a thread's semaphore
-// (AbslInternalPerThreadSemWait is weak there); this one takes the time that is left when the wait
-// begins and waits by the monotonic clock.
+// gRPC's timers wait until a time of the wall clock. If the clock is set back by an hour, no
+// deadline, keepalive or reconnection occurs for an hour. Abseil lets a program replace its wait on
+// a thread's semaphore (AbslInternalPerThreadSemWait is weak); this one waits for the remaining
+// time by the monotonic clock.
+//
+// The file uses Abseil's internals. The build leaves it out if it does not compile and link.
 #include <time.h>
 
 #include <atomic>
 #include <cerrno>
+#include <chrono>
 #include <cstdint>
 
 #include "absl/synchronization/internal/futex.h"
 #include "absl/synchronization/internal/per_thread_sem.h"
 #include "absl/synchronization/internal/waiter.h"
+#include "absl/time/time.h"
+
+#ifdef KVD_STEADY_WAIT_CHECK
+int main() { return 0; }
+#endif
+
+#if ABSL_LTS_RELEASE_VERSION >= 20230802
+
+// Abseil waits by the monotonic clock if the timeout is a duration.
+extern "C" bool ABSL_INTERNAL_C_SYMBOL(AbslInternalPerThreadSemWait)(
+    absl::synchronization_internal::KernelTimeout timeout) {
+  namespace internal = absl::synchronization_internal;
+  if (timeout.has_timeout() && timeout.is_absolute_timeout())
+    timeout = internal::KernelTimeout(
+        absl::FromChrono(timeout.ToChronoTimePoint() - std::chrono::system_clock::now()));
+  return internal::Waiter::GetWaiter(internal::GetOrCreateCurrentThreadIdentity())->Wait(timeout);
+}
+
+#else
 
 // The semaphore is Abseil's: a count that its own Post raises and wakes by.
 static_assert(ABSL_WAITER_MODE == ABSL_WAITER_MODE_FUTEX);
@@ -59,3 +80,5 @@ extern "C" bool ABSL_INTERNAL_C_SYMBOL(AbslInternalPerThreadSemWait)(
     if (error == -ETIMEDOUT) return false;
   }
 }
+
+#endif

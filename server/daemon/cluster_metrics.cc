@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "proto/version.h"
 #include "server/health/trouble_table.h"
 #include "server/node/controller/controller_health.h"
 
@@ -94,6 +95,8 @@ void CollectCluster(node::Node* node, const service::ClusterService& cluster,
   metrics->Set("kvd_clock_ahead_seconds",
                "This store's wall clock less the median of its groups' voters",
                static_cast<double>(cluster.health().ClockAheadMillis()) / 1e3);
+  metrics->Set("kvd_build_info", "Always 1; the labels are the program's version and commit", 1,
+               {{"version", kProgramVersion}, {"commit", kProgramCommit}});
   metrics->Set("kvd_cluster_version", "The cluster's version that is in force",
                node->identity().version);
   metrics->Set("kvd_program_cluster_version",

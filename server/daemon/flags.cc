@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "proto/version.h"
 #include "server/daemon/machine_limits.h"
 #include "server/daemon/toml_file.h"
 
@@ -203,7 +204,7 @@ void FitMemory(const CLI::App& app, ServerOptions& o) {
 absl::StatusOr<Flags> ParseFlags(int argc, char** argv) {
   Flags flags;
   CLI::App app(kDescription, "kvd");
-  app.set_version_flag("--version", "kvd 0.1.0");
+  app.set_version_flag("--version", "kvd " + VersionText());
   app.footer(
       "Exit codes: 0 stopped by a signal; 1 could not start; 2 wrong flags or certificates;\n70 "
       "the disk failed, and a new start may help; 78 no part of its cluster any more.");

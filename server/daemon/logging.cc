@@ -1,14 +1,10 @@
 #include "server/daemon/logging.h"
 
-#include <grpc/support/log.h>
 #include <spdlog/pattern_formatter.h>
 #include <spdlog/sinks/dist_sink.h>
 #include <spdlog/sinks/rotating_file_sink.h>
 #include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
-
-#include <atomic>
-#include <cstring>
 
 namespace kvd::server {
 namespace {
@@ -66,20 +62,6 @@ absl::Status SetUpLogging(const LogOptions& options) {
   }
   spdlog::set_level(spdlog::level::from_str(options.level));
   return absl::OkStatus();
-}
-
-void LogGrpcMessages() {
-  // Never destroyed: gRPC's threads may log while the process exits.
-  static auto* logger = new std::shared_ptr<spdlog::logger>(spdlog::default_logger());
-  gpr_set_log_function([](gpr_log_func_args* line) {
-    static std::atomic<std::chrono::steady_clock::time_point> quiet_until;
-    if (std::strstr(line->file, "secur") != nullptr) {
-      auto now = std::chrono::steady_clock::now();
-      if (now < quiet_until.load()) return;
-      quiet_until = now + std::chrono::seconds(10);
-    }
-    (*logger)->warn("grpc: {}", line->message);
-  });
 }
 
 }  // namespace kvd::server

@@ -1,7 +1,6 @@
 // The kvd daemon: its start, signals, and what it tells a service manager.
 #include <spdlog/spdlog.h>
 #include <sys/stat.h>
-#include <systemd/sd-daemon.h>
 #include <unistd.h>
 
 #include <csignal>
@@ -13,6 +12,7 @@
 #include "server/daemon/flags.h"
 #include "server/daemon/found_cluster.h"
 #include "server/daemon/server.h"
+#include "server/daemon/service_manager.h"
 
 // Read by jemalloc, if it is the allocator: one loop does nearly all the work, so more arenas would
 // only hold more, and what a burst has freed goes back within a second.
@@ -40,9 +40,10 @@ void AwaitEnd(const sigset_t& signals, kvd::server::Server* server,
   bool warned = false;
   while (true) {
     // READY is repeated: systemd would wait for ever after one message that is lost.
-    int sent = server->IsStalled() ? 0 : sd_notify(0, "READY=1\nWATCHDOG=1");
-    if (sent < 0 && !std::exchange(warned, true))
-      spdlog::warn("can't notify the service manager: {}", std::strerror(-sent));
+    absl::Status sent;
+    if (!server->IsStalled()) sent = kvd::server::NotifyServiceManager("READY=1\nWATCHDOG=1");
+    if (!sent.ok() && !std::exchange(warned, true))
+      spdlog::warn("can't notify the service manager: {}", std::string(sent.message()));
     int signal = sigtimedwait(&signals, nullptr, &kSecond);
     if (signal == SIGTERM || signal == SIGINT || signal == SIGQUIT)
       return spdlog::info("stopping signal={}", signal);
@@ -119,7 +120,7 @@ int main(int argc, char** argv) {
     return server.status().code() == absl::StatusCode::kInvalidArgument ? 2 : 1;
   }
   AwaitEnd(signals, server->get(), [&] { ReopenLog(argc, argv, &flags->log); });
-  sd_notify(0, "STOPPING=1");
+  (void)kvd::server::NotifyServiceManager("STOPPING=1");
   (*server)->Stop();
   return 0;
 }

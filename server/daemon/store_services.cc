@@ -7,12 +7,11 @@
 
 #include "absl/strings/str_join.h"
 #include "proto/files.h"
+#include "proto/version.h"
 #include "server/grpc/unary.h"
 
 namespace kvd::server {
 namespace {
-
-constexpr const char* kVersion = "0.1.0";
 
 uint64_t DirectoryBytes(const std::string& path) {
   uint64_t bytes = 0;
@@ -36,7 +35,8 @@ void LogRecovered(const v1::RecoverGroupRequest& request, const v1::GroupStatus&
 
 service::ClusterService::Options ClusterOptionsOf(const StoreServices::Sources& sources) {
   service::ClusterService::Options options;
-  options.version = kVersion;
+  options.version = kProgramVersion;
+  options.commit = kProgramCommit;
   const DataDirectory* directory = sources.directory;
   options.data_bytes = [directory] { return DirectoryBytes(directory->data_path()); };
   options.log_bytes = [directory] { return DirectoryBytes(directory->raft_path()); };

@@ -116,6 +116,7 @@ void ClusterService::Status(v1::StatusRequest*, const Answer<v1::StatusResponse>
   response.set_store_id(self.store.value());
   response.set_address(self.address);
   response.set_version(options_.version);
+  response.set_commit(options_.commit);
   response.set_cluster_version(node_->identity().version);
   response.set_program_cluster_version(kProgramClusterVersion);
   response.set_uptime_s(static_cast<uint64_t>(

@@ -21,6 +21,7 @@ class ClusterService {
  public:
   struct Options {
     std::string version;
+    std::string commit;
     std::function<uint64_t()> data_bytes;
     std::function<uint64_t()> log_bytes;
     // Both outlive the service.

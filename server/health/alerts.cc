@@ -73,7 +73,8 @@ std::string Runbook() {
   std::string out =
       "# Runbook\n\nAn entry for each alert. `kvctl health` names the store or group, with the "
       "figures of the case.\n"
-      "Made from `server/health/trouble_table.cc` by `KVD_REWRITE=1 health_test`.\n";
+      "Made from `server/health/trouble_table.cc` by `KVD_REWRITE=1 tests/run.sh -R "
+      "^health_test`.\n";
   for (const TroubleInfo& info : TroubleTable()) {
     std::string meaning =
         absl::StrReplaceAll(std::string(info.meaning), {{"{{ $labels.instance }}", "a store"}});

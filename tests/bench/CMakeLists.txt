@@ -7,7 +7,7 @@ list(TRANSFORM PROTOS REPLACE "(.+)" "${GEN}/etcd/\\1.grpc.pb.h" OUTPUT_VARIABLE
 list(TRANSFORM PROTOS REPLACE "(.+)" "${PROJECT_SOURCE_DIR}/proto/etcd/\\1.proto")
 add_custom_command(
   OUTPUT ${STUBS} ${STUB_HEADERS}
-  COMMAND protobuf::protoc -I ${PROJECT_SOURCE_DIR}/proto --grpc_out=${GEN} --plugin=protoc-gen-grpc=${KVD_GRPC_PLUGIN} ${PROTOS}
+  COMMAND ${KVD_PROTOC} -I ${PROJECT_SOURCE_DIR}/proto --grpc_out=${GEN} --plugin=protoc-gen-grpc=${KVD_GRPC_PLUGIN} ${PROTOS}
   DEPENDS ${PROTOS})
 add_library(kvd_bench_etcd STATIC ${STUBS})
 target_include_directories(kvd_bench_etcd SYSTEM PUBLIC ${GEN})

@@ -1,3 +1,4 @@
+kvd_test_program(client_tests)
 kvd_test(client_test SRCS range_cache_test.cc session_routing_test.cc session_token_test.cc session_window_test.cc steady_reads_test.cc DEPS kvd_session)
 kvd_test(transaction_keys_test SRCS transaction_keys_test.cc DEPS kvd_client)
 kvd_test(recover_plan_test SRCS drain_progress_test.cc recover_plan_test.cc DEPS kvd_kvctl_format)

@@ -13,7 +13,7 @@
 namespace kvd {
 namespace {
 
-constexpr int kStartSeconds = 60;
+constexpr int kLoneStartSeconds = 60;
 
 }  // namespace
 
@@ -23,11 +23,11 @@ bool LoneStore::Start() {
                 "--write-buffer-mb", "1", "--log-keep-mb", "1", "--election-timeout-ms", "60",
                 "--heartbeat-ms", "20"},
                LogPath());
-  KVD_CHECK_MSG(Await([&] { return Ended() || Status().ok(); }, kStartSeconds), Log());
+  KVD_CHECK_MSG(Await([&] { return Ended() || Status().ok(); }, kLoneStartSeconds), Log());
   // It may yet meet the damage when it becomes the leader.
   KVD_CHECK_MSG(
       Await([&] { return Ended() || Connect(std::chrono::seconds(2))->Put("probe", "x").ok(); },
-            kStartSeconds),
+            kLoneStartSeconds),
       Log());
   return pid_ != 0;
 }

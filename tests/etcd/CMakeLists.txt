@@ -1,3 +1,4 @@
+kvd_test_program(etcd_tests)
 # etcd's API under its real clients, and beside real etcd: README.md.
 foreach(TEST auth backup differential etcdctl go_client own_api python_client robustness)
   add_test(NAME etcd_${TEST}_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.sh ${TEST})

@@ -14,7 +14,7 @@ import cluster
 import ports
 from stores import run, until
 
-POSTGRES = pathlib.Path("/usr/lib/postgresql/15/bin")
+POSTGRES = max(pathlib.Path("/usr/lib/postgresql").glob("*/bin"))
 # PostgreSQL refuses to run as root.
 ACCOUNT = {"user": "postgres", "group": "postgres", "extra_groups": []} if os.getuid() == 0 else {}
 SECONDS = 180

@@ -1,4 +1,3 @@
-add_compile_options(${KVD_BUILD_FAST})
 # Every target in one program: under libFuzzer with KVD_FUZZ (preset fuzz), and in any other build as
 # a replay of the kept inputs, a test for each target.
 set(FUZZ_SRCS target.cc codec_targets.cc raft_targets.cc storage_targets.cc shard_targets.cc controller_targets.cc

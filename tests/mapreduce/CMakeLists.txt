@@ -1,3 +1,4 @@
+kvd_test_program(mapreduce_tests)
 kvd_library(kvd_local_job
   SRCS local_job.cc
   HDRS local_job.h

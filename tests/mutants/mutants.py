@@ -34,10 +34,10 @@ SLOWDOWN_MAX = 20
 MAY_HANG = set()
 
 # The simulators, the quickest first, and what builds each.
-TARGETS = {"transfers": "raft_core_transfer_test", "groups": "shard_test", "outputs": "output_scenario_test",
-           "disks": "slow_disk_scenario_test", "leases": "lease_scenario_test",
-           "transactions": "transaction_scenario_test", "watches": "watch_scenario_test",
-           "cores": "core_chaos", "scenarios": "scenario_test", "jobs": "jobs_soak", "cluster": "soak",
+TARGETS = {"transfers": "raft_tests", "groups": "server_tests", "outputs": "sim_tests",
+           "disks": "sim_tests", "leases": "sim_tests",
+           "transactions": "sim_tests", "watches": "sim_tests",
+           "cores": "core_chaos", "scenarios": "sim_tests", "jobs": "jobs_soak", "cluster": "soak",
            "world": "world_soak"}
 
 # name, file, what is there, what the mutant has instead; more such pairs may follow
@@ -390,7 +390,7 @@ def copy_tree():
 def build(source, chosen):
     directory = SCRATCH / "build"
     if not (directory / "build.ninja").exists():
-        run(["cmake", "-S", source, "-B", directory, "-G", "Ninja", "-DCMAKE_BUILD_TYPE=Release"], check=True)
+        run(["cmake", "-S", source, "-B", directory, "-G", "Ninja", "-DCMAKE_BUILD_TYPE=Release", "-DKVD_UNITY=ON"], check=True)
     return run(["cmake", "--build", directory, "--target", *(TARGETS[by] for by in chosen)]), directory
 
 
@@ -401,15 +401,15 @@ def failing_seed(output):
 
 def simulators(directory, core_seeds, seeds, chosen):
     """Name, command and number of seeds of each that is chosen."""
-    found = [("transfers", [directory / "tests/raft/raft_core_transfer_test", "--gtest_brief=1"], 1),
-             ("groups", [directory / "tests/server/shard_test", "--gtest_brief=1"], 1),
-             ("outputs", [directory / "tests/sim/output_scenario_test", "--gtest_brief=1"], 1),
-             ("disks", [directory / "tests/sim/slow_disk_scenario_test", "--gtest_brief=1"], 1),
-             ("leases", [directory / "tests/sim/lease_scenario_test", "--gtest_brief=1"], 1),
-             ("transactions", [directory / "tests/sim/transaction_scenario_test", "--gtest_brief=1"], 1),
-             ("watches", [directory / "tests/sim/watch_scenario_test", "--gtest_brief=1"], 1),
+    found = [("transfers", [directory / "tests/raft/raft_tests", "transfer_test.cc", "--gtest_brief=1"], 1),
+             ("groups", [directory / "tests/server/server_tests", "server/shard/", "--gtest_brief=1"], 1),
+             ("outputs", [directory / "tests/sim/sim_tests", "output_scenario_test.cc", "--gtest_brief=1"], 1),
+             ("disks", [directory / "tests/sim/sim_tests", "slow_disk_scenario_test.cc", "--gtest_brief=1"], 1),
+             ("leases", [directory / "tests/sim/sim_tests", "lease_scenario_test.cc", "--gtest_brief=1"], 1),
+             ("transactions", [directory / "tests/sim/sim_tests", "transaction_scenario_test.cc", "--gtest_brief=1"], 1),
+             ("watches", [directory / "tests/sim/sim_tests", "watch_scenario_test.cc", "--gtest_brief=1"], 1),
              ("cores", [directory / "tests/raft/core_chaos", "--seeds", str(core_seeds)], core_seeds),
-             ("scenarios", [directory / "tests/sim/scenario_test", "--gtest_brief=1"], 1),
+             ("scenarios", [directory / "tests/sim/sim_tests", "scenario_test.cc", "--gtest_brief=1"], 1),
              ("jobs", [directory / "tests/mapreduce/coordinator/jobs_soak", "--stop", "--seeds", str(seeds)], seeds),
              ("cluster", [directory / "tests/sim/soak", "--stop", "--seeds", str(seeds)], seeds),
              ("world", [directory / "tests/sim/world_soak", "--stop", "--seeds", str(seeds)], seeds)]

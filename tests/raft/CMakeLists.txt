@@ -1,3 +1,4 @@
+kvd_test_program(raft_tests)
 kvd_library(kvd_core_harness
   SRCS core/fake_disk.cc core/harness.cc
   HDRS core/fake_disk.h core/harness.h
@@ -15,7 +16,7 @@ kvd_label_test(core_seeds core_chaos "")
 add_test(NAME core_seed_22792 COMMAND core_chaos --seeds 1 --first 22792)
 kvd_label_test(core_seed_22792 core_chaos "")
 kvd_test(raft_core_golden_test SRCS core/golden_test.cc DEPS kvd_core_harness)
-target_compile_definitions(raft_core_golden_test PRIVATE
+target_compile_definitions(raft_tests PRIVATE
   TESTDATA="${CMAKE_CURRENT_SOURCE_DIR}/core/testdata")
 kvd_test(raft_core_paper_test SRCS core/paper_test.cc DEPS kvd_core_harness)
 kvd_test(raft_core_flow_test SRCS core/flow_test.cc DEPS kvd_core_harness)
@@ -33,7 +34,7 @@ kvd_test(log_size_test SRCS log_size_test.cc DEPS kvd_raft)
 kvd_test(request_queue_test SRCS runtime/request_queue_test.cc DEPS kvd_request_queue)
 kvd_test(cq_loop_test SRCS runtime/cq_loop_test.cc DEPS kvd_runtime_grpc)
 kvd_test(channel_test SRCS channel_test.cc DEPS kvd_runtime_grpc)
-target_compile_definitions(channel_test PRIVATE KVD_SOURCE="${PROJECT_SOURCE_DIR}")
+target_compile_definitions(raft_tests PRIVATE KVD_SOURCE="${PROJECT_SOURCE_DIR}")
 kvd_test(message_outbox_test SRCS message_outbox_test.cc DEPS kvd_raft_grpc)
 kvd_test(grpc_transport_test SRCS grpc_transport_test.cc DEPS kvd_raft_grpc)
 kvd_test(host_set_test SRCS host_set_test.cc DEPS kvd_rocks_log kvd_runtime_grpc)

@@ -1,3 +1,4 @@
+kvd_test_program(released_tests)
 # What the released version promises: README.md.
 set(KVD_RELEASED "" CACHE PATH "Folder with released programs, as COMMIT/bin/*.xz; else ../shared/released beside the repository")
 set(RELEASED ${CMAKE_CURRENT_SOURCE_DIR}/d46fcbf)
@@ -14,7 +15,7 @@ kvd_test(released_upgrade_test
   SRCS released_programs.cc released_programs.h upgrade_test.cc upgraded_cluster.cc upgraded_cluster.h
   DEPS kvd_mini_cluster
   TIMEOUT 600)
-target_compile_definitions(released_upgrade_test PRIVATE
+target_compile_definitions(released_tests PRIVATE
   UNPACK_PROGRAMS="${CMAKE_CURRENT_SOURCE_DIR}/programs.sh")
 set(RELEASED_TESTS released_interface_test released_data_test released_examples_test released_programs_test
   released_upgrade_test)

@@ -1,3 +1,4 @@
+kvd_test_program(server_tests)
 kvd_test(database_load_test SRCS storage/database_load_test.cc DEPS kvd_rocks_engine RocksDB::rocksdb-shared)
 kvd_test(http_server_test SRCS http_server_test.cc metrics_test.cc DEPS kvd_services)
 kvd_test(response_batch_test SRCS response_batch_test.cc DEPS kvd_response_batch)
@@ -29,4 +30,4 @@ kvd_test(store_jobs_test SRCS jobs/pressure_test.cc node/job_cut_test.cc DEPS kv
 kvd_test(health_test
   SRCS health/cluster_troubles_test.cc health/store_troubles_test.cc health/trouble_table_test.cc
   DEPS kvd_health)
-target_compile_definitions(health_test PRIVATE KVD_DEPLOY="${PROJECT_SOURCE_DIR}/deploy")
+target_compile_definitions(server_tests PRIVATE KVD_DEPLOY="${PROJECT_SOURCE_DIR}/deploy")

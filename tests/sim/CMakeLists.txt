@@ -1,3 +1,4 @@
+kvd_test_program(sim_tests OPTIMISED)
 kvd_library(kvd_sim
   SRCS cluster.cc cluster_checks.cc cluster_faults.cc cluster_lost.cc ending_keys.cc fault_points.cc invariants.cc job_work.cc lease_holders.cc list_appends.cc node_store.cc output_work.cc
        scheduler.cc shard_oracle.cc sim_disk_reader.cc sim_jobs.cc sim_log_store.cc sim_network.cc sim_store.cc transfers.cc watches.cc workload.cc world.cc world_copies.cc world_stores.cc world_checks.cc
@@ -30,7 +31,6 @@ kvd_test(controller_scenario_test SRCS controller_scenario_test.cc DEPS kvd_scen
 kvd_test(controller_operator_scenario_test SRCS controller_operator_scenario_test.cc DEPS kvd_scenario_world)
 kvd_test(etcd_world_test SRCS etcd_calls.h etcd_history.cc etcd_history.h etcd_work.cc etcd_work.h etcd_world_test.cc
   DEPS kvd_scenario_world kvd_etcd_api TIMEOUT 900)
-set_target_properties(etcd_world_test PROPERTIES UNITY_BUILD ${KVD_UNITY})
 kvd_test(move_scenario_test SRCS move_scenario_test.cc DEPS kvd_scenario_world)
 kvd_test(slow_disk_scenario_test SRCS slow_disk_scenario_test.cc DEPS kvd_scenario_world)
 kvd_test(lease_scenario_test SRCS lease_scenario_test.cc DEPS kvd_scenario_world)

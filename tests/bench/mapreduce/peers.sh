@@ -60,7 +60,7 @@ mrmpi_group_by() { in_mrmpi group-by "$rows"; }
 mrmpi_sort() { in_mrmpi sort "$rows"; }
 
 # A cluster of its own, with Debian's settings but for the memory of a sort or hash table.
-postgres_pid= postgres_bin=/usr/lib/postgresql/15/bin as_postgres=()
+postgres_pid= postgres_bin=$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -n 1) as_postgres=()
 postgres_prepare() {
   { [ -x $postgres_bin/postgres ] || deploy/install-packages.sh postgres; } && mkdir "$work/pg" || return 1
   # It does not run as root.

@@ -1,0 +1,44 @@
+# How each library and program of the product is optimised. tests/bench/README.md, Builds, compares the variants.
+foreach(COLD kvd_server kvd_shardctrler kvd_health kvd_data_directory kvd_job_messages kvd_cluster_client kvd_store_calls
+        kvd_tls kvd_query_syntax kvd_tables kvd_jobs kvd_job_tables kvd_job_runner kvd_worker_host kvd_backup kvd_kvctl_format)
+  target_compile_options(${COLD} PRIVATE ${KVD_BUILD_FAST})
+endforeach()
+# Without the installed libraries: users link those with compilers of their own.
+set(OPTIMISED ${PRODUCT_LIBRARIES} kvd_client kvd_proto kvd_etcd_proto kvd_grpc kvd kvctl)
+foreach(TARGET ${OPTIMISED})
+  get_target_property(OPTIONS ${TARGET} COMPILE_OPTIONS)
+  if(NOT KVD_BUILD_FAST IN_LIST OPTIONS)
+    target_compile_options(${TARGET} PRIVATE ${KVD_BUILD_WELL})
+  elseif(KVD_LTO)
+    list(REMOVE_ITEM OPTIONS ${KVD_BUILD_FAST})
+    set_target_properties(${TARGET} PROPERTIES COMPILE_OPTIONS "${OPTIONS};${KVD_BUILD_WELL}")
+  endif()
+  if(KVD_LTO)
+    set_target_properties(${TARGET} PROPERTIES INTERPROCEDURAL_OPTIMIZATION ON)
+  endif()
+  # gcc writes a profile beside each object file, and reads it there.
+  if(KVD_PROFILE STREQUAL "generate")
+    target_compile_options(${TARGET} PRIVATE -fprofile-generate -fprofile-update=prefer-atomic)
+    target_link_options(${TARGET} PRIVATE -fprofile-generate)
+  elseif(KVD_PROFILE STREQUAL "use")
+    target_compile_options(${TARGET} PRIVATE -fprofile-use -fprofile-correction -Wno-missing-profile)
+  endif()
+endforeach()
+# The inner loops of jobs.
+target_compile_options(kvd_dataflow PRIVATE $<$<CONFIG:Release>:-O3>)
+
+# Most of the time to compile a file goes into headers that it shares with its neighbours, so each library is
+# compiled as one file. Names in unnamed namespaces must differ within a target.
+if(KVD_UNITY)
+  set(WHOLE ${OPTIMISED} kvd-worker)
+  # The files that later versions of protoc generate have further static names in common.
+  if(Protobuf_VERSION VERSION_GREATER_EQUAL 3.22)
+    list(REMOVE_ITEM WHOLE kvd_proto kvd_etcd_proto)
+  endif()
+  set_target_properties(${WHOLE} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
+  set_target_properties(kvd_client_objects PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 6)
+  if(KVD_PRECOMPILE)
+    include(${CMAKE_CURRENT_LIST_DIR}/precompiled_headers.cmake)
+    kvd_precompile(${PRODUCT_LIBRARIES} kvd kvctl kvd_client kvd_grpc)
+  endif()
+endif()

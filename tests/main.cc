@@ -1,0 +1,45 @@
+// The entry point of the GoogleTest programs. Arguments that are not flags select source files:
+//
+//   server_tests [--gtest_...] [FILE ...]
+//
+// FILE is a part of a path, such as mvcc_test.cc or tests/server/storage/.
+#include <iostream>
+#include <string>
+
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+
+namespace {
+
+// The filter that matches the cases which `file` defines; empty if it defines none.
+std::string CasesOf(const std::string& file) {
+  std::string filter;
+  const testing::UnitTest& all = *testing::UnitTest::GetInstance();
+  for (int s = 0; s < all.total_test_suite_count(); ++s) {
+    const testing::TestSuite& suite = *all.GetTestSuite(s);
+    for (int t = 0; t < suite.total_test_count(); ++t) {
+      const testing::TestInfo& test = *suite.GetTestInfo(t);
+      if (std::string("/").append(test.file()).find("/" + file) != std::string::npos)
+        filter.append(suite.name()).append(".").append(test.name()).append(":");
+    }
+  }
+  return filter;
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+  testing::InitGoogleMock(&argc, argv);
+  std::string filter;
+  for (int i = 1; i < argc; ++i) {
+    std::string cases = CasesOf(argv[i]);
+    if (cases.empty()) {
+      std::cerr << argv[0] << ": no test case is defined in " << argv[i] << "\n";
+      return 2;
+    }
+    filter += cases;
+  }
+  // A filter of the caller's takes precedence. The child process of a death test has one.
+  if (!filter.empty() && GTEST_FLAG_GET(filter) == "*") GTEST_FLAG_SET(filter, filter);
+  return RUN_ALL_TESTS();
+}

@@ -1,0 +1,75 @@
+# The GoogleTest programs: one for each folder of tests/, with a CTest test for each kvd_test().
+
+# All tests that need no running daemon, and those among them that use no gRPC.
+add_custom_target(unit_tests)
+add_custom_target(unit_tests_without_grpc)
+
+add_library(kvd_test_main STATIC ${CMAKE_CURRENT_LIST_DIR}/main.cc)
+target_link_libraries(kvd_test_main PUBLIC GTest::gmock GTest::gtest PRIVATE kvd_options)
+
+# kvd_label_test(NAME PROGRAM DEPS): labels a test cluster if it needs a running daemon, else unit; and grpc if it uses gRPC.
+function(kvd_label_test NAME PROGRAM DEPS)
+  if(DEPS MATCHES "kvd_mini_cluster|kvd_job_fixture|kvd_disk_full_fixture|kvd_nemesis")
+    set(LABELS cluster grpc)
+  else()
+    set(LABELS unit)
+    add_dependencies(unit_tests ${PROGRAM})
+    if(DEPS MATCHES "grpc|kvd_client|kvd_kvctl|kvd_bench|kvd_server|kvd_services")
+      list(APPEND LABELS grpc)
+    else()
+      add_dependencies(unit_tests_without_grpc ${PROGRAM})
+    endif()
+  endif()
+  set_property(TEST ${NAME} APPEND PROPERTY LABELS ${LABELS})
+endfunction()
+
+# kvd_test_program(NAME [OPTIMISED]): the program of the following kvd_test() calls, in this folder and below. Tests compile
+# much faster without optimisation, but their unoptimised copies of templates also replace those of the libraries under test.
+# Programs that compute a lot are OPTIMISED.
+macro(kvd_test_program NAME)
+  set(KVD_TEST_PROGRAM ${NAME})
+  add_executable(${NAME})
+  target_link_libraries(${NAME} PRIVATE kvd_test_main kvd_options)
+  target_include_directories(${NAME} PRIVATE ${PROJECT_SOURCE_DIR})
+  if(NOT "${ARGN}" STREQUAL "OPTIMISED")
+    target_compile_options(${NAME} PRIVATE $<$<CONFIG:Release>:-O0>)
+  endif()
+  cmake_language(DEFER CALL kvd_add_test_sources ${NAME})
+endmacro()
+
+# kvd_test(NAME SRCS ... DEPS ... [TIMEOUT SECONDS]): a CTest test that runs the cases of these source files.
+function(kvd_test NAME)
+  cmake_parse_arguments(ARG "" "TIMEOUT" "SRCS;DEPS" ${ARGN})
+  if(NOT ARG_TIMEOUT)
+    set(ARG_TIMEOUT 300)
+  endif()
+  list(TRANSFORM ARG_SRCS PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
+  set_property(TARGET ${KVD_TEST_PROGRAM} APPEND PROPERTY KVD_TEST_SOURCES ${ARG_SRCS})
+  target_link_libraries(${KVD_TEST_PROGRAM} PRIVATE ${ARG_DEPS})
+  list(FILTER ARG_SRCS INCLUDE REGEX "_test\\.cc$")
+  string(REPLACE "${PROJECT_SOURCE_DIR}/" "" FILES "${ARG_SRCS}")
+  add_test(NAME ${NAME} COMMAND ${KVD_TEST_PROGRAM} ${FILES})
+  set_tests_properties(${NAME} PROPERTIES TIMEOUT ${ARG_TIMEOUT})
+  kvd_label_test(${NAME} ${KVD_TEST_PROGRAM} "${ARG_DEPS}")
+endfunction()
+
+# With KVD_UNITY, test files are compiled eight at a time: most of the time goes into headers and templates that they share.
+function(kvd_add_test_sources PROGRAM)
+  get_target_property(SOURCES ${PROGRAM} KVD_TEST_SOURCES)
+  target_sources(${PROGRAM} PRIVATE ${SOURCES})
+  if(NOT KVD_UNITY)
+    return()
+  endif()
+  list(FILTER SOURCES INCLUDE REGEX "_test\\.cc$")
+  set_source_files_properties(${SOURCES} PROPERTIES HEADER_FILE_ONLY ON)
+  target_compile_options(${PROGRAM} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
+  list(LENGTH SOURCES COUNT)
+  math(EXPR LAST "${COUNT} - 1")
+  foreach(FIRST RANGE 0 ${LAST} 8)
+    list(SUBLIST SOURCES ${FIRST} 8 MEMBERS)
+    set(JOINED ${CMAKE_CURRENT_BINARY_DIR}/joined_${FIRST}.cc)
+    set(JOIN ${PROJECT_SOURCE_DIR}/tests/join.cmake)
+    add_custom_command(OUTPUT ${JOINED} COMMAND ${CMAKE_COMMAND} -P ${JOIN} ${JOINED} ${MEMBERS} DEPENDS ${JOIN} ${MEMBERS})
+    target_sources(${PROGRAM} PRIVATE ${JOINED})
+  endforeach()
+endfunction()
