@@ -124,9 +124,16 @@ kvd_library(kvd_server
   DEPS kvd_raft_core kvd_raft
   PRIVATE_DEPS kvd_data_directory kvd_etcd_gateway kvd_etcd_services kvd_local_jobs kvd_response_batch kvd_services kvd_raft_grpc kvd_rocks_common kvd_rocks_log kvd_rocks_engine kvd_thread_worker
                kvd_version RocksDB::rocksdb-shared spdlog::spdlog)
+
+# kvd demo. It starts kvd and kvctl as processes, and links neither.
+kvd_library(kvd_demo
+  SRCS demo/child_process.cc demo/demo.cc demo/demo_cluster.cc demo/light_load.cc demo/sample_data.cc
+  HDRS demo/child_process.h demo/demo.h demo/demo_cluster.h demo/light_load.h demo/sample_data.h demo/stop_signals.h
+  DEPS absl::statusor absl::str_format absl::strings)
+
 add_executable(kvd daemon/flags.cc daemon/flags.h daemon/grpc_logging.cc daemon/logging.cc daemon/logging.h daemon/main.cc
   daemon/service_manager.cc daemon/service_manager.h daemon/toml_file.h)
 target_compile_options(kvd PRIVATE ${KVD_BUILD_FAST})
-target_link_libraries(kvd PRIVATE kvd_grpc_logging kvd_server kvd_steady_wait CLI11::CLI11 spdlog::spdlog absl::synchronization kvd_version kvd_options)
+target_link_libraries(kvd PRIVATE kvd_demo kvd_grpc_logging kvd_server kvd_steady_wait CLI11::CLI11 spdlog::spdlog absl::synchronization kvd_version kvd_options)
 set_target_properties(kvd PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 install(TARGETS kvd RUNTIME COMPONENT server)

@@ -23,7 +23,7 @@ constexpr const char* kDescription =
     "  kvd --listen 127.0.0.1:7490 --data-dir kvd-data-2 --join $all\n"
     "  kvd --listen 127.0.0.1:7500 --data-dir kvd-data-3 --join $all\n"
     "\n"
-    "Talk to it with kvctl.";
+    "Talk to it with kvctl. `kvd demo` starts a temporary cluster with sample data.";
 
 void AddClusterFlags(CLI::App& app, ServerOptions& o) {
   app.add_option("--data-dir", o.data_dir, "Directory for this store's data")

@@ -13,6 +13,7 @@
 #include "server/daemon/found_cluster.h"
 #include "server/daemon/server.h"
 #include "server/daemon/service_manager.h"
+#include "server/demo/demo.h"
 
 // Read by jemalloc, if it is the allocator: one loop does nearly all the work, so more arenas would
 // only hold more, and what a burst has freed goes back within a second.
@@ -78,6 +79,8 @@ int Found(const kvd::server::ServerOptions& options) {
 }  // namespace
 
 int main(int argc, char** argv) {
+  if (argc > 1 && std::strcmp(argv[1], "demo") == 0)
+    return kvd::demo::RunDemo({argv + 2, argv + argc});
   auto flags = kvd::server::ParseFlags(argc, argv);
   if (!flags.ok()) {
     std::cerr << "kvd: " << flags.status().message() << "\nRun kvd --help for the flags.\n";

@@ -1,5 +1,5 @@
 # An operator's work on real stores: README.md. Debian's Python has gRPC; another one on the PATH may not.
-foreach(TEST background backup backup_faults backup_history callers diagnosis encryption environment file_reading import
+foreach(TEST background backup backup_faults backup_history callers demo diagnosis encryption environment file_reading import
         lease_owners lifetimes locks log pipe questions ranges reference restore service_manager standing tables tls users version
         watch_history)
   add_test(NAME ${TEST}_test COMMAND /usr/bin/python3 -B -m unittest -v ${TEST}_test
