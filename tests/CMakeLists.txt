@@ -33,6 +33,11 @@ add_test(NAME install_example_test
   COMMAND ${KVD_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/released/ports.py
     ${CMAKE_CURRENT_SOURCE_DIR}/install/example_test.sh ${CMAKE_BINARY_DIR} ${PROJECT_SOURCE_DIR})
 set_tests_properties(install_example_test PROPERTIES TIMEOUT 600)
+# The archive takes its licences from Debian's packages.
+if(RocksDB_DIR MATCHES "^/usr/lib/" AND EXISTS /etc/debian_version)
+  add_test(NAME install_archive_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/install/archive_test.sh ${CMAKE_BINARY_DIR})
+  set_tests_properties(install_archive_test PROPERTIES TIMEOUT 300)
+endif()
 add_test(NAME bench_test
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/bench/bench_test.sh ${CMAKE_BINARY_DIR} ${PROJECT_SOURCE_DIR})
 set_tests_properties(bench_test PROPERTIES TIMEOUT 300)

@@ -1,4 +1,4 @@
-# How each library and program of the product is optimised. tests/bench/README.md, Builds, compares the variants.
+# How each library and program of the product is optimised. tests/bench/builds.py compares variants.
 foreach(COLD kvd_demo kvd_server kvd_shardctrler kvd_health kvd_data_directory kvd_job_messages kvd_cluster_client kvd_store_calls
         kvd_tls kvd_query_syntax kvd_tables kvd_jobs kvd_job_tables kvd_job_runner kvd_worker_host kvd_backup kvd_kvctl_format)
   target_compile_options(${COLD} PRIVATE ${KVD_BUILD_FAST})

@@ -20,6 +20,7 @@ def set_up(machines):
     packages = machines.home / "packages"
     run("cpack", "-B", packages, cwd=BIN.parent)
     run("cpack", "-B", packages / "new", "-R", "99", cwd=BIN.parent)
+    run(SOURCE / "deploy/build-archive.sh", BIN.parent, packages)
     make_base(TOOLS + [run("dpkg-deb", "-f", file, "Depends").strip()
                        for file in packages.glob("*.deb")])
     for name, address in ADDRESSES.items():

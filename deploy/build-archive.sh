@@ -1,0 +1,47 @@
+#!/usr/bin/env bash
+# Makes kvd-VERSION-linux-ARCH.tar.gz from a finished build on Debian, and prints its path. The archive has the programs with
+# all their libraries but glibc, completions, documentation and licences.
+#
+#   deploy/build-archive.sh BUILD_DIRECTORY OUTPUT_DIRECTORY
+set -euo pipefail
+[ $# = 2 ] || { sed -n '2,5s/^# \{0,1\}//p' "$0" >&2; exit 2; }
+source=$(cd "$(dirname "$0")/.." && pwd) build=$1 output=$2
+umask 022
+version=$("$build/bin/kvd" --version | cut -d ' ' -f 2)
+name=kvd-$version-linux-$(uname -m)
+stage=$(mktemp -d)
+trap 'rm -rf "$stage"' EXIT
+root=$stage/$name
+
+for component in server kvctl; do
+  cmake --install "$build" --prefix "$root" --component $component --strip >/dev/null
+done
+# The documentation keeps its paths, by which its pages refer to each other.
+(cd "$source" && cp -r --parents --no-preserve=mode LICENSE README.md docs deploy/*.md deploy/prometheus client/README.md \
+  client/backup/README.md client/example mapreduce/README.md mapreduce/examples mapreduce/worker/README.md server/README.md \
+  server/{access,etcd}/README.md proto/kvd/v1 "$root")
+
+# Libraries that are linked statically or consist of headers.
+packages=(libabsl-dev libgrpc-dev libprotobuf-dev librocksdb-dev libcli11-dev liblua5.4-dev nlohmann-json3-dev
+  libxxhash-dev libc6-dev)
+mkdir "$root/lib"
+while read -r library; do
+  case ${library##*/} in libc.so.* | libm.so.* | libmvec.so.* | libdl.so.* | libpthread.so.* | librt.so.* | libresolv.so.*) continue ;; esac
+  install -m 644 "$library" "$root/lib"
+  packages+=("$(dpkg-query -S "*/$(basename "$(realpath "$library")")" | sed -n '1s/:.*//p')")
+done < <(ldd "$build/bin/kvd" "$build/bin/kvctl" | awk '$2 == "=>" { print $3 }' | sort -u)
+# Unlike RUNPATH, RPATH also applies to the libraries of libraries, and precedes LD_LIBRARY_PATH. kvd-worker is static.
+for program in kvd kvctl; do
+  patchelf --force-rpath --set-rpath "\$ORIGIN/../lib" "$root/bin/$program"
+done
+
+for package in "${packages[@]}"; do
+  install -D -m 644 "/usr/share/doc/$package/copyright" "$root/licences/$package"
+done
+cp -rL /usr/share/common-licenses "$root/licences"
+dpkg-query -W -f '${Package}: Debian source package ${source:Package} ${source:Version}\n' "${packages[@]}" |
+  sort -u >"$root/licences/SOURCES"
+
+mkdir -p "$output"
+tar -C "$stage" --sort=name --owner=0 --group=0 --numeric-owner -c "$name" | gzip -n >"$output/$name.tar.gz"
+echo "$output/$name.tar.gz"

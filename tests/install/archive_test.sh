@@ -1,0 +1,23 @@
+#!/usr/bin/env bash
+# Makes the archive of a build, and runs it from a read-only folder with a space and a colon in its name, as another user where possible.
+#
+#   archive_test.sh BUILD_DIRECTORY
+set -euo pipefail
+tests=$(cd "$(dirname "$0")" && pwd)
+work=$(mktemp -d)
+trap 'chmod -R u+w "$work"; rm -rf "$work"' EXIT
+root="$work/my programs:1"
+mkdir "$root"
+tar -xzf "$("$tests/../../deploy/build-archive.sh" "$1" "$work")" -C "$root" --strip-components 1
+cp "$tests/main_job.sh" "$work"
+chmod -R a+rX,a-w "$work"
+
+for file in LICENSE deploy/README.md mapreduce/README.md licences/librocksdb-dev share/bash-completion/completions/kvctl share/zsh/site-functions/_kvctl; do
+  [ -s "$root/$file" ] || { echo "not in the archive: $file"; exit 1; }
+done
+outside=$(ldd "$root/bin/kvd" "$root/bin/kvctl" | grep '=>' | grep -vF "=> $root/" | grep -vE 'lib(c|m|mvec|resolv)\.so' || true)
+[ -z "$outside" ] || { printf 'libraries outside of the archive:\n%s\n' "$outside"; exit 1; }
+
+as_user=()
+[ "$(id -u)" != 0 ] || as_user=(setpriv --reuid=54321 --regid=54321 --clear-groups)
+"${as_user[@]}" env -i PATH=/usr/bin:/bin "$work/main_job.sh" "$root/bin/kvd"

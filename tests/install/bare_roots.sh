@@ -1,0 +1,36 @@
+#!/usr/bin/env bash
+# Runs the archive in minimal roots of Debian 12 and 13, and the packages in that of this machine's release. Needs root.
+#
+#   bare_roots.sh DIRECTORY      with the archive and the packages, as deploy/build-release.sh leaves it
+set -euo pipefail
+artifacts=$(realpath "$1")
+cd "$(dirname "$0")/../.."
+deploy/install-packages.sh machines
+own_suite=$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)
+root=$PWD/.build/bare-root
+trap 'rm -rf --one-file-system "$root"' EXIT
+
+# The mounts end with the command.
+inside() {
+  unshare --mount --pid --fork --kill-child env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin DEBIAN_FRONTEND=noninteractive \
+    chroot "$root" bash -ec "mount -t proc proc /proc; $1"
+}
+
+for suite in bookworm trixie; do
+  base=.build/bare-$suite
+  if [ ! -e "$base/done" ]; then
+    rm -rf --one-file-system "$base"
+    debootstrap --variant=minbase "$suite" "$base" >/dev/null
+    touch "$base/done"
+  fi
+  rm -rf --one-file-system "$root"
+  cp -a "$base" "$root"
+  cp -L /etc/hosts /etc/resolv.conf "$root/etc"
+  cp "$artifacts"/kvd-*-linux-*.tar.gz "$artifacts"/*.deb tests/install/main_job.sh "$root/srv"
+  as_nobody='setpriv --reuid=nobody --regid=nogroup --clear-groups /srv/main_job.sh'
+  inside "tar -xzf /srv/kvd-*.tar.gz -C /opt; $as_nobody /opt/kvd-*/bin/kvd"
+  echo "passed: the archive on $suite"
+  [ "$suite" = "$own_suite" ] || continue
+  inside "apt-get update -qq; apt-get install -qqy /srv/kvd_*.deb /srv/kvctl_*.deb >/dev/null; $as_nobody /usr/bin/kvd"
+  echo "passed: the packages on $suite"
+done
