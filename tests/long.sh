@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # Runs what takes too long for every change, on what tests/run.sh has built. All steps, or those named; a
-# step that fails is named, and the others run on. About five hours on two cores.
+# step that fails is named, and the others run on. About seven hours on two cores.
 #
 #   tests/long.sh [seeds] [worlds] [jobs] [cores] [mutants] [nemesis] [kills] [places] [fuzz] [scale] [manual] [fetch]
-#                 [model] [differential] [robustness] [clients] [patroni] [kubernetes]
+#                 [model] [release] [debian13] [current] [mixed] [arm64]
+#                 [differential] [robustness] [clients] [patroni] [kubernetes]
 #
 #   seeds     20,000 seeds of the simulated cluster, with the coverage that they must have
 #   worlds    5,000 seeds of clusters that look after themselves
@@ -16,8 +17,16 @@
 #   fuzz      every fuzz target for five minutes
 #   scale     the controller of 4,000 stores, 32,000 groups and 4,000,000 shards
 #   manual    deploy/README.md, with the packages, on minimal Debian machines
-#   fetch     a program that takes the SDK from this repository with FetchContent
+#   fetch     a program that takes the SDK from this repository with FetchContent, and runs on a store
 #   model     an hour of random operations of all features, compared with a reference model
+#
+# of other builds:
+#
+#   release   the artifacts of deploy/build-release.sh run on minimal Debian 12 and 13
+#   debian13  the README's two commands on a minimal Debian 13
+#   current   all tests with conda-forge's current compiler and libraries; skipped without micromamba
+#   mixed     data directories move between this build and those of the two steps above, in one cluster
+#   arm64     a cross build, with the unit tests and a job under qemu-user
 #
 # and of etcd's API:
 #
@@ -25,10 +34,10 @@
 #   robustness    320 faults under clients and watches, whose history is checked
 #   clients       npm's etcd3, etcdctl check, and automatic compaction by revision
 #   patroni       a fail-over of PostgreSQL while a store is down
-#   kubernetes    Kubernetes' API server and controllers keep their state in three stores
+#   kubernetes    Kubernetes' API server and controllers keep their state in three stores; its scheduler spreads kvd's pods
 set -uo pipefail
 cd "$(dirname "$0")/.."
-case "${1:-}" in --help | -h) sed -n '2,28s/^# \{0,1\}//p' "$0"; exit 0 ;; esac
+case "${1:-}" in --help | -h) sed -n '2,/^set /s/^# \{0,1\}//p' "$0"; exit 0 ;; esac
 bin=.build/tests/tests
 
 step_seeds() { $bin/sim/soak --seeds 20000; }
@@ -49,8 +58,24 @@ step_manual() {
 }
 step_fetch() {
   cmake -G Ninja -S tests/install/fetched -B .build/fetched -DCMAKE_BUILD_TYPE=None -DKVD_URL="file://$PWD" &&
-    cmake --build .build/fetched
+    cmake --build .build/fetched &&
+    .build/tests/bin/kvd demo <<<".build/fetched/app \${KVCTL_CONNECT%%,*}" | grep -x 'visits: 1'
 }
+step_release() {
+  deploy/build-release.sh .build/artifacts && (cd .build/artifacts && sha256sum --quiet -c SHA256SUMS) &&
+    tests/install/bare_roots.sh .build/artifacts
+}
+step_debian13() { tests/builds/debian13.sh; }
+step_current() { tests/builds/current_libraries.sh; }
+step_mixed() {
+  local builds=() build
+  for build in .build/{tests,debian13,conda}/bin; do
+    if [ -x "$build/kvd" ]; then builds+=("$build"); else echo "$0: without $build, which is not built"; fi
+  done
+  KVD_BUILDS=$(IFS=:; echo "${builds[*]}") KVD_BIN=$PWD/.build/tests/bin PYTHONPATH=tests/operations:tests/released \
+    /usr/bin/python3 -B tests/builds/mixed_test.py
+}
+step_arm64() { tests/released/ports.py tests/builds/arm64.sh; }
 step_model() { tests/model/run.sh --first 100 --minutes 60; }
 step_fuzz() { FUZZ_SECONDS=300 tests/sanitizers.sh fuzz; }
 # Requests go one after the other, so the data is kept in memory, where a sync takes no time.
@@ -67,11 +92,11 @@ step_kubernetes() {
   local PATH=$PATH:$home/bin
   command -v kube-apiserver >/dev/null || micromamba create -qy -p "$home" -c conda-forge kubernetes-server=1.34 ||
     { echo "$0: put kube-apiserver and kube-controller-manager, or micromamba, on the PATH" >&2; return 1; }
-  tests/etcd/run.sh kubernetes
+  deploy/install-packages.sh machines && tests/etcd/run.sh kubernetes && tests/etcd/run.sh scheduler
 }
 
 [ $# -gt 0 ] || set -- seeds worlds jobs cores mutants nemesis kills places fuzz scale manual fetch model \
-  differential robustness clients patroni kubernetes
+  release debian13 current mixed arm64 differential robustness clients patroni kubernetes
 failed=()
 for step in "$@"; do
   declare -F "step_$step" >/dev/null || { echo "$0: no step $step; see --help" >&2; exit 2; }

@@ -1,0 +1,40 @@
+#!/usr/bin/env bash
+# Cross-compiles kvd for arm64 against Debian's libraries, in .build/arm64. Under qemu-user it then runs the unit tests, and a
+# put, a get and a built-in job. Needs root, and a free port in $PORT.
+#
+# Not run: tests that start worker processes or install a seccomp filter, which qemu-user does not support; tests with several
+# stores; and the long runs of the simulator.
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+deploy/install-packages.sh arm64
+sysroot=$PWD/.build/arm64-root
+if [ ! -e "$sysroot/done" ]; then
+  rm -rf "$sysroot"
+  libraries=$(deploy/install-packages.sh --list test | grep -e '-dev$' | grep -ve ^golang -e ^dpkg | paste -sd ,)
+  mmdebstrap --quiet --variant=extract --architectures=arm64 --include="$libraries,libc6-dev,libstdc++6" \
+    "$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)" "$sysroot"
+  # Absolute links would lead to this machine's libraries.
+  find "$sysroot"/usr/lib -type l -lname '/*' -printf '%l %p\n' |
+    while read -r target link; do ln -sfn "$sysroot$target" "$link"; done
+  find "$sysroot"/usr/{lib,share} -name '*.cmake' -exec sed -i -E "s|([\";])/usr\\b|\\1$sysroot/usr|g" {} +
+  # gRPC's package file requires these programs, which the build does not run.
+  mkdir -p "$sysroot/usr/bin"
+  ln -sf /usr/bin/grpc_*_plugin "$sysroot/usr/bin"
+  touch "$sysroot/done"
+fi
+
+build=.build/arm64
+cmake --preset tests -B $build --toolchain "$PWD/tests/builds/arm64.cmake" >/dev/null
+cmake --build $build --target kvd kvctl kvd-worker {check,client,etcd,mapreduce,proto,raft,server,shardctrler,sim}_tests
+ctest --test-dir $build -j "$(nproc)" --output-on-failure --no-tests=error -L unit \
+  -E '_seed|^fuzz_|^worker_|^job_runner_guests'
+
+qemu=(qemu-aarch64 -L "$sysroot")
+work=$(mktemp -d)
+"${qemu[@]}" $build/bin/kvd --data-dir "$work/data" --listen "127.0.0.1:$PORT" 2>"$work/log" &
+trap 'kill -9 $!; rm -rf "$work"' EXIT
+kvctl() { "${qemu[@]}" $build/bin/kvctl --connect "127.0.0.1:$PORT" --timeout-ms 120000 "$@"; }
+until kvctl put text/1 'to be or not to be'; do kill -0 $! && sleep 1; done
+[ "$(kvctl get text/1)" = 'to be or not to be' ]
+kvctl job run word-count --input prefix:text/ --output prefix:count/
+[ "$(kvctl get count/be)" = 2 ]
