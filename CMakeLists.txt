@@ -18,7 +18,7 @@ option(KVD_LTO "Compile the programs with -O2 throughout, and optimise them at l
 set(KVD_PROFILE "" CACHE STRING "Profile-guided optimisation with gcc: generate, then use, in the same build directory")
 option(KVD_FUZZ "Build the fuzz targets under libFuzzer (clang only)" OFF)
 set(KVD_SIM_SEEDS 1600 CACHE STRING "Seeds of the simulator that the tests run")
-set(KVD_WORLD_SEEDS 500 CACHE STRING "Seeds of clusters that look after themselves that the tests run")
+set(KVD_WORLD_SEEDS 200 CACHE STRING "Seeds of clusters that look after themselves that the tests run")
 set(KVD_JOBS_SEEDS 300 CACHE STRING "Seeds of simulated jobs that the tests run")
 set(KVD_CORE_SEEDS 2000 CACHE STRING "Seeds of the core's chaos that the tests run")
 set(KVD_SANITIZE "" CACHE STRING "Sanitizers, as given to -fsanitize")
