@@ -76,7 +76,8 @@ bool FileCheck::StepLogFiles(shard::StorageTotals* out) {
     rocksdb::BatchResult batch = batches_->GetBatch();
     bytes += batch.writeBatchPtr->GetDataSize();
     last_seen_ = batch.sequence + static_cast<uint64_t>(batch.writeBatchPtr->Count()) - 1;
-    batches_->Next();
+    // The records behind the last wanted one may still be being written.
+    if (last_seen_ < last_wanted_) batches_->Next();
   }
   out->bytes += bytes;
   if (last_seen_ >= last_wanted_) return false;
