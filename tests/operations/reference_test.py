@@ -1,69 +1,74 @@
-"""deploy/reference.md says what the programs do. KVD_REWRITE=1 writes it anew."""
+"""The pages in docs/reference agree with the programs. KVD_REWRITE=1 generates them again.
+
+The text above MARKER is written by hand, and is kept.
+"""
+import contextlib
 import os
+import pathlib
 import re
+import tempfile
 import unittest
 
+import api_limits
+import reference_pages
+from help_text import Help
 from stores import BIN, SOURCE, Cluster, run, until
 
-REFERENCE = SOURCE / "deploy/reference.md"
+MARKER = "<!-- Generated from here on: KVD_REWRITE=1 tests/run.sh -R ^reference_test -->\n"
 
 
-def table(title, head, rows):
-    lines = [head, ["---"] * len(head), *([f"`{row[0]}`", *row[1:]] for row in rows)]
-    return f"\n## {title}\n\n" + "".join(f"| {' | '.join(map(str, line))} |\n" for line in lines)
+def path_of(page):
+    return SOURCE / f"docs/reference/{page}.md"
 
 
-def settings(title, told):
-    return table(title, ["name", "default", "range", "meaning"], (
-        [one["name"], one.get("initial", 0), f"{one.get('min', 0)} to {one['max']}", one["meaning"]]
-        for one in told[0]["settings"]))
-
-
-def metrics(cluster):
-    own = cluster.store_tls
-    pages = run("curl", "-s", "--noproxy", "*", "--cacert", own / "ca.crt", "--cert",
-                own / "tls.crt", "--key", own / "tls.key",
-                *(f"https://127.0.0.1:{port + 1}/metrics" for port in cluster.ports.values()))
-    found = set(re.findall(r"^# HELP (\S+) (.*)\n# TYPE \S+ (\S+)", pages, re.MULTILINE))
-    return table("Metrics", ["name", "meaning", "type"], sorted(found))
-
-
-def errors():
-    """From the comments of ErrorDetail, whose codes vocabulary_test compares with the stores'."""
-    proto = (SOURCE / "proto/kvd/v1/common.proto").read_text()
-    detail = re.search(r"// Errors without a detail:.*?\n}", proto, re.DOTALL)[0]
-    unwrapped = re.sub(r"\n *// (?![A-Z_, ]+: )", " ", detail)
-    rows = re.findall(r"// ([A-Z_, ]+): (.*)(?:\n +(\w+) )?", unwrapped)
-    return table("Errors of gRPC calls", ["code", "detail", "meaning"],
-                 sorted((code, name or "none", text) for code, text, name in rows))
-
-
-def reference(cluster):
-    flags = re.findall(r"^  (--.*?)(?: {2,}|\n +| (?=[A-Z][a-z]))(\S.*)",
-                       run(BIN / "kvd", "--help"), re.MULTILINE)
-    text = ("# Reference\n\nMade from the programs by `KVD_REWRITE=1 tests/run.sh -R "
-            "^reference_test`.\n")
-    text += table("Flags of kvd", ["flag, type, default", "meaning"], flags)
-    for program in ("kvd", "kvctl"):
-        codes = " ".join(run(BIN / program, "--help").split("Exit codes:")[1].split())
-        text += table(f"Exit codes of {program}", ["code", "meaning"],
-                      (code.split(" ", 1) for code in codes.rstrip(".").split("; ")))
-    text += errors()
-    text += settings("Settings: kvctl setting set", cluster.json("setting", "list"))
-    text += settings("Settings: kvctl job setting set", cluster.json("job", "setting", "list"))
-    return text + metrics(cluster)
+def generated_part(page):
+    return path_of(page).read_text().split(MARKER)[1]
 
 
 class Reference(unittest.TestCase):
     maxDiff = None
 
-    def test_it_is_current(self):
+    def check(self, page, text):
+        if "KVD_REWRITE" in os.environ:
+            path_of(page).write_text(path_of(page).read_text().split(MARKER)[0] + MARKER + text)
+        self.assertEqual(text, generated_part(page), "run reference_test with KVD_REWRITE=1")
+
+    def test_kvd(self):
+        self.check("kvd", reference_pages.kvd())
+
+    def test_kvctl(self):
+        self.check("kvctl", reference_pages.kvctl())
+
+    def test_errors(self):
+        self.check("errors", reference_pages.errors())
+
+    def test_limits(self):
+        self.check("limits", reference_pages.limits())
+        self.assertEqual(api_limits.unlisted(), set(), "add these to api_limits.py")
+
+    def test_settings_and_metrics(self):
         cluster = self.enterContext(Cluster(3, "--audit-log", "{store}.audit", tls=True))
         cluster.ctl("put", "k", "v")
-        if "KVD_REWRITE" in os.environ:
-            REFERENCE.write_text(reference(cluster))
-        try:
-            # Some metrics are told only by leaders.
-            until(lambda: reference(cluster) == REFERENCE.read_text(), 20)
-        except AssertionError:
-            self.assertEqual(reference(cluster), REFERENCE.read_text())
+        self.check("settings", reference_pages.settings(cluster))
+        # Some metrics appear only after a leader has collected them.
+        with contextlib.suppress(AssertionError):
+            until(lambda: reference_pages.metrics(cluster) == generated_part("metrics"), 20)
+        self.check("metrics", reference_pages.metrics(cluster))
+
+    def test_help_parser_finds_every_command_and_option(self):
+        """The table for shell completion is a second source of their names."""
+        script = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "script"
+        script.write_text("@KVCTL_WORDS@")
+        lines = (line.split("|") for line in run(BIN / "kvctl", "completion", script).splitlines())
+        expected = {tuple(command.split()): set(re.findall(r"--[\w-]+", words)) - {"--help"}
+                    for command, words in lines if "--" not in command}
+        found = {words: {name for one in command.options for name in one.name.split(", ")
+                         if name.startswith("--")}
+                 for words, command in reference_pages.kvctl_commands().items()}
+        self.assertEqual(found, expected)
+
+    def test_constraints_are_not_taken_for_the_meaning(self):
+        flags = {one.name: one for one in Help(run(BIN / "kvd", "--help")).options}
+        flag = flags["--encryption-key-file"]
+        self.assertRegex(flag.meaning, "^Encrypt")
+        self.assertEqual(flag.notes, ["Cannot be combined with `--encryption-key-command`."])

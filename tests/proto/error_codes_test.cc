@@ -1,4 +1,4 @@
-// The codes in deploy/reference.md are those that the errors are made with.
+// The codes in docs/reference/errors.md are those that the errors are made with.
 #include <fstream>
 #include <map>
 #include <string>
@@ -13,7 +13,7 @@ namespace {
 
 // The code of each detail, from rows like "| `ABORTED` | Conflict | ... |".
 std::map<std::string, std::string> DocumentedCodes() {
-  std::ifstream reference(KVD_SOURCE "/deploy/reference.md");
+  std::ifstream reference(KVD_SOURCE "/docs/reference/errors.md");
   std::map<std::string, std::string> codes;
   bool in_section = false;
   for (std::string line; std::getline(reference, line);) {

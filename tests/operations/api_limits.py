@@ -1,0 +1,132 @@
+"""The limits that docs/reference/limits.md lists, with their values taken from the C++ sources.
+
+Files are named by base name, so that a file can move to another folder.
+"""
+import functools
+import re
+
+from stores import SOURCE
+
+MODULES = ["client", "mapreduce", "proto", "server", "shardctrler"]
+DEFINITION = re.compile(r"constexpr \w+ (k\w+) = ([^;]+);")
+
+BYTES = [(1 << 30, "GiB"), (1 << 20, "MiB"), (1 << 10, "KiB"), (1, "B")]
+SECONDS = [(365 * 86400, "years"), (86400, "days"), (3600, "h"), (1, "s")]
+MILLIS = [(1000 * factor, unit) for factor, unit in SECONDS] + [(1, "ms")]
+
+# In a value, {FILE:CONSTANT} stands for the constant. Its name selects the unit.
+LIMITS = {
+    "Keys and values": [
+        ("Key", "1 B to {limits.h:kKeyBytesMax}"),
+        ("Key that is attached to a lease", "{attach.cc:kAttachedBytesMax}"),
+        ("Value, also after an append", "{limits.h:kValueBytesMax}"),
+        ("TTL of a key", "{limits.h:kTtlMillisMax}")],
+    "Writes and transactions": [
+        ("Keys and values of one request, in total", "{limits.h:kRequestBytesMax}"),
+        ("Operations of a batch, or of one branch of a transaction",
+         "{limits.h:kBatchOperationsMax}"),
+        ("Conditions of one request", "{limits.h:kConditionsMax}"),
+        ("Keys deleted by one step of a range delete",
+         "{limits.h:kDeleteRangeKeysMax}; default {limits.h:kDeleteRangeKeysDefault}"),
+        ("Keys deleted by an atomic range delete", "{limits.h:kBatchOperationsMax}"),
+        ("Rows scanned by one transaction of the C++ client", "{transact.cc:kScannedRowsMax}")],
+    "Reads and watches": [
+        ("Keys of a multi-get, or gets of a transaction", "{limits.h:kMultiGetKeysMax}"),
+        ("Values returned by a multi-get, in total", "{limits.h:kRequestBytesMax}"),
+        ("Page of a scan", "{limits.h:kScanPageBytesMin} to {limits.h:kScanPageBytesMax}; "
+         "default {limits.h:kScanPageBytesDefault}"),
+        ("Staleness of a bounded-stale read",
+         "{limits.h:kStalenessMillisMax}; default {limits.h:kStalenessMillisDefault}"),
+        ("Regular expression of a watch", "{change_page.cc:kPatternBytesMax}"),
+        ("Progress interval of a watch",
+         "{change_page.cc:kProgressMillisMin} to {change_page.cc:kProgressMillisMax}")],
+    "Leases": [
+        ("TTL of a lease", "{limits.h:kLeaseMillisMin} to {limits.h:kLeaseMillisMax}"),
+        ("Leases in a cluster", "{limits.h:kLeasesMax}; beyond that, each user can still have "
+         "{lease_answers.cc:kLeasesReservedPerUser}"),
+        ("Leases named by one request", "{limits.h:kLeasesNamedMax}"),
+        ("Keys shown for one lease", "{limits.h:kLeaseKeysShownMax}"),
+        ("Parties of a barrier", "{barrier.cc:kPartiesMax}")],
+    "Connections": [
+        ("gRPC message size that a client should accept", "{limits.h:kMessageBytesMax}"),
+        ("gRPC metadata of one call", "{listener.h:kMetadataBytesMax}"),
+        ("Concurrent calls on one connection; further calls wait", "{listener.h:kStreamsMax}"),
+        ("Items in one message of a pipeline", "{limits.h:kPipelineItemsMax}"),
+        ("Items in flight on one pipeline", "{limits.h:kPipelineInFlightMax}"),
+        ("Shards returned by one `Locate` call", "{limits.h:kLocateShardsMax}"),
+        ("Stores returned by one `Locate` call", "{limits.h:kLocateStoresMax}")],
+    "Jobs": [
+        ("Name of a job", "{spec.h:kNameBytesMax}"),
+        ("Input ranges", "{spec.h:kInputsMax}"),
+        ("Scripts of one job, in total", "{spec.h:kScriptBytesMax}"),
+        ("Command line of an external mapper", "{spec.h:kCommandLineBytesMax}"),
+        ("Parameters", "{spec.h:kParametersMax}"),
+        ("Name of a parameter", "{spec.h:kParameterNameBytesMax}"),
+        ("Value of a parameter", "{spec.h:kParameterBytesMax}"),
+        ("Input splits", "{command.h:kSlicesMax}"),
+        ("Reducers", "{spec.h:kReducersMax}"),
+        ("Entries of the aggregator `topk`", "{spec.h:kTopMax}")],
+    "etcd API": [
+        ("Key", "{check_request.cc:kBytesMax}"),
+        ("Keys covered by one delete or transaction",
+         "{transaction.h:kVisitedKeysMax}, with {transaction.h:kVisitedBytesMax} of values"),
+        ("Data returned by one write or transaction", "{transaction.h:kReturnedBytesMax}"),
+        ("Leases", "{command_runner.h:kLeasesMax}")],
+    "Administration": [
+        ("Name of a user", "{user_names.h:kUserNameBytesMax}"),
+        ("Password", "{secrets.h:kPasswordBytesMin} to {secrets.h:kPasswordBytesMax}"),
+        ("All users and roles, in total", "{access_machine.h:kRecordBytesMax}"),
+        ("Lifetime of a join token", "{access_machine.h:kInviteSecondsMax}"),
+        ("Address of a store", "{limits.h:kAddressBytesMax}"),
+        ("Labels of a store", "{command.h:kLabelsMax}"),
+        ("Name or value of a label", "{command.h:kLabelBytesMax}"),
+        ("Pins of history", "{pins.cc:kPinsMax}"),
+        ("Lifetime of a pin", "{pins.cc:kPinSecondsMax}")],
+}
+# Shared limits that no client can observe directly.
+INTERNAL = {"kStoreReceiveBytesMax", "kDeleteRangeDeadKeysMax", "kTimestampAheadMillisMax"}
+# The files of constants that other files use in their expressions.
+IMPORTED = {"kKeyBytesMax": "limits.h", "kLeaseKeyBytes": "lease_records.h",
+            "kOwnMarkBytes": "own_keys.h"}
+
+
+@functools.cache
+def sources(file):
+    return [path.read_text() for module in MODULES for path in (SOURCE / module).rglob(file)]
+
+
+def constant(file, name):
+    """The value of the first definition of `name` in the one file `file` that defines it."""
+    found = [dict(reversed(DEFINITION.findall(text))).get(name) for text in sources(file)]
+    expressions = [expression for expression in found if expression]
+    assert len(expressions) == 1, f"{len(expressions)} files named {file} define {name}"
+    expression = re.sub(r"\w+\{(\d+)\}", r"\1", expressions[0].replace("'", ""))
+    etcd_prefix = re.search(r'kEtcdPrefix = "(.*)"', "".join(sources("etcd_keyspace.h")))[1]
+    expression = expression.replace("kEtcdPrefix.size()", str(len(etcd_prefix)))
+    expression = re.sub(r"k\w+", lambda other: str(
+        constant(IMPORTED.get(other[0], file), other[0])), expression)
+    assert re.fullmatch(r"[\d\s()*+<-]+", expression), f"{file}: {name} = {expression}"
+    return eval(expression)
+
+
+def with_unit(name, number):
+    """Uses the largest unit that divides the number, but avoids "1 days" and "1 years"."""
+    for word, units in (("Bytes", BYTES), ("Millis", MILLIS), ("Seconds", SECONDS)):
+        if word in name:
+            return next(f"{number // factor:,} {unit}" for factor, unit in units
+                        if number % factor == 0
+                        and (number > factor or unit not in ("days", "years")))
+    return f"{number:,}"
+
+
+def rows(section):
+    def value(match):
+        return with_unit(match[2], constant(match[1], match[2]))
+    return [(subject, re.sub(r"\{(\S+):(\w+)\}", value, text)) for subject, text in LIMITS[section]]
+
+
+def unlisted():
+    """The limits that all modules share and that are neither listed nor marked as internal."""
+    shared, = (text for text in sources("limits.h") if "kKeyBytesMax =" in text)
+    listed = set(re.findall(r"\{limits\.h:(\w+)\}", str(LIMITS)))
+    return set(dict(DEFINITION.findall(shared))) - listed - INTERNAL
