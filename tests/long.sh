@@ -16,7 +16,7 @@
 #   places    750 places of a stopped store's files damaged, of them 500 flipped bits
 #   fuzz      every fuzz target for five minutes
 #   scale     the controller of 4,000 stores, 32,000 groups and 4,000,000 shards
-#   manual    deploy/README.md, with the packages, on minimal Debian machines
+#   manual    docs/operations, with the packages, on minimal Debian machines
 #   fetch     a program that takes the SDK from this repository with FetchContent, and runs on a store
 #   model     an hour of random operations of all features, compared with a reference model
 #

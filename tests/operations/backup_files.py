@@ -1,4 +1,4 @@
-"""Reads a backup's files as client/backup/README.md describes them, with none of kvctl's code."""
+"""Reads a backup's files as docs/internals/backup-format.md describes them, without kvctl."""
 import contextlib
 import subprocess
 

@@ -1,8 +1,7 @@
-"""Runs deploy/README.md with the packages of the build that KVD_BIN is in. Needs root."""
+"""Runs docs/operations with the packages of the build that KVD_BIN is in. Needs root."""
 import re
 import shutil
 import subprocess
-import textwrap
 
 import yaml
 
@@ -14,6 +13,9 @@ ADDRESSES = {name: f"10.74.80.{n}" for n, name in enumerate([*STORES, "solo"], 1
 HOSTS = "".join(f"{address} {name} kvd-{n}.kvd.default.svc\n"
                 for n, (name, address) in enumerate(ADDRESSES.items()))
 TOOLS = ["g++", "cmake", "make", "kubernetes-client"]
+# In this order: each page continues with the cluster that the previous one has left.
+PAGES = ["cluster", "tls", "users", "backup", "recovery", "upgrade"]
+BLOCK = re.compile(r"^```shell\n# on (.*)\n((?:.*\n)+?)```", re.MULTILINE)
 
 
 def set_up(machines):
@@ -34,13 +36,20 @@ def await_three_replicas(machines):
                                  re.MULTILINE)) >= 6, 120)
 
 
+def manual_sections():
+    """The sections of PAGES, in order. No other page may have a block for a machine."""
+    texts = {page.stem: page.read_text() for page in (SOURCE / "docs/operations").glob("*.md")}
+    assert {name for name, text in texts.items() if BLOCK.search(text)} == set(PAGES)
+    return [section for name in PAGES for section in texts[name].split("\n## ")]
+
+
 def follow_manual(machines):
-    for section in (SOURCE / "deploy/README.md").read_text().split("\n## ")[1:]:
-        blocks = re.findall(r"^    # on (.*)\n((?:    .*\n)+)", section, re.MULTILINE)
+    for section in manual_sections():
+        blocks = BLOCK.findall(section)
         for names, script in blocks:
             for name in names.split():
                 print(f"{section.splitlines()[0]}: {name}", flush=True)
-                machines.shell(name, textwrap.dedent(script))
+                machines.shell(name, script)
         if blocks and name != "solo":
             await_three_replicas(machines)
     machines.shell("kvd2", "apt-get install -y --allow-downgrades ./kvd_*.deb")

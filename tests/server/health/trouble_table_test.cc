@@ -32,7 +32,7 @@ Trouble Of(TroubleKind kind, uint64_t store, uint64_t group = 0) {
 // The files are written by this test when it runs with KVD_REWRITE=1.
 TEST(TroubleTable, IsWhatAlertsAreMadeFrom) {
   for (const auto& [path, text] : {std::pair(KVD_DEPLOY "/prometheus/alerts.yml", AlertRules()),
-                                   {KVD_DEPLOY "/runbook.md", Runbook()}}) {
+                                   {KVD_DEPLOY "/../docs/operations/runbook.md", Runbook()}}) {
     if (std::getenv("KVD_REWRITE") != nullptr) std::ofstream(path) << text;
     std::ostringstream shipped;
     shipped << std::ifstream(path).rdbuf();
