@@ -6,8 +6,20 @@ set(DEBIAN ${CMAKE_CURRENT_SOURCE_DIR}/debian)
 install(FILES debian/kvd.service DESTINATION /lib/systemd/system COMPONENT service EXCLUDE_FROM_ALL)
 install(FILES debian/kvd.toml DESTINATION /etc/kvd COMPONENT service EXCLUDE_FROM_ALL)
 install(DIRECTORY prometheus DESTINATION share/kvd COMPONENT service EXCLUDE_FROM_ALL)
-install(FILES README.md reference.md runbook.md ${PROJECT_SOURCE_DIR}/docs/changelog.md ${PROJECT_SOURCE_DIR}/LICENSE
-  DESTINATION share/doc/kvd COMPONENT service EXCLUDE_FROM_ALL)
+
+# The documentation keeps its relative paths, so that its links work.
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS documentation.txt)
+file(STRINGS documentation.txt DOCUMENTATION REGEX "^[^#]")
+foreach(ENTRY IN LISTS DOCUMENTATION)
+  get_filename_component(PARENT share/doc/kvd/${ENTRY} DIRECTORY)
+  set(KIND FILES)
+  if(IS_DIRECTORY ${PROJECT_SOURCE_DIR}/${ENTRY})
+    set(KIND DIRECTORY)
+  endif()
+  install(${KIND} ${PROJECT_SOURCE_DIR}/${ENTRY} DESTINATION ${PARENT} COMPONENT service EXCLUDE_FROM_ALL)
+endforeach()
+# Operators' alerts may link to this path. The page has no links, so a copy works.
+install(FILES ${PROJECT_SOURCE_DIR}/docs/operations/runbook.md DESTINATION share/doc/kvd COMPONENT service EXCLUDE_FROM_ALL)
 
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_CONTACT "kvd maintainers")

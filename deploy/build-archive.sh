@@ -17,9 +17,8 @@ for component in server kvctl; do
   cmake --install "$build" --prefix "$root" --component $component --strip >/dev/null
 done
 # The documentation keeps its paths, by which its pages refer to each other.
-(cd "$source" && cp -r --parents --no-preserve=mode LICENSE README.md docs deploy/*.md deploy/prometheus client/README.md \
-  client/backup/README.md client/example mapreduce/README.md mapreduce/examples mapreduce/worker/README.md server/README.md \
-  server/{access,etcd}/README.md proto/kvd/v1 "$root")
+mapfile -t documentation < <(grep '^[^#]' "$source/deploy/documentation.txt")
+(cd "$source" && cp -r --parents --no-preserve=mode "${documentation[@]}" "$root")
 
 # Libraries that are linked statically or consist of headers.
 packages=(libabsl-dev libgrpc-dev libprotobuf-dev librocksdb-dev libcli11-dev liblua5.4-dev nlohmann-json3-dev

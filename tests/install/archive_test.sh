@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Makes the archive of a build, and runs it from a read-only folder with a space and a colon in its name, as another user where possible.
+# Checks the links of the documentation, in the archive and in the files of the Debian package.
 #
 #   archive_test.sh BUILD_DIRECTORY
 set -euo pipefail
@@ -9,12 +10,15 @@ trap 'chmod -R u+w "$work"; rm -rf "$work"' EXIT
 root="$work/my programs:1"
 mkdir "$root"
 tar -xzf "$("$tests/../../deploy/build-archive.sh" "$1" "$work")" -C "$root" --strip-components 1
+DESTDIR=$work/package cmake --install "$1" --prefix /usr --component service >/dev/null
 cp "$tests/main_job.sh" "$work"
 chmod -R a+rX,a-w "$work"
 
-for file in LICENSE deploy/README.md mapreduce/README.md licences/librocksdb-dev share/bash-completion/completions/kvctl share/zsh/site-functions/_kvctl; do
+for file in LICENSE docs/README.md docs/operations/runbook.md licences/librocksdb-dev share/bash-completion/completions/kvctl share/zsh/site-functions/_kvctl; do
   [ -s "$root/$file" ] || { echo "not in the archive: $file"; exit 1; }
 done
+[ -s "$work/package/usr/share/doc/kvd/runbook.md" ] || { echo "not in the package: runbook.md"; exit 1; }
+PYTHONPATH=$tests/../operations python3 -B "$tests/shipped_links.py" "$root" "$work/package/usr/share/doc/kvd"
 outside=$(ldd "$root/bin/kvd" "$root/bin/kvctl" | grep '=>' | grep -vF "=> $root/" | grep -vE 'lib(c|m|mvec|resolv)\.so' || true)
 [ -z "$outside" ] || { printf 'libraries outside of the archive:\n%s\n' "$outside"; exit 1; }
 
