@@ -51,7 +51,7 @@ target_compile_definitions(cluster_tests PRIVATE KVD_DEPLOY="${PROJECT_SOURCE_DI
 kvd_library(kvd_raw_http2 SRCS raw_http2.cc HDRS raw_http2.h)
 kvd_test(bad_client_test SRCS bad_client_test.cc DEPS kvd_mini_cluster kvd_raw_http2 kvd_grpc kvd_server)
 
-# Faults on real stores: README.md.
+# Faults on real stores: docs/internals/fault-injection.md.
 kvd_library(kvd_nemesis
   SRCS bad_clients.cc control_group.cc damage.cc disk_image.cc fault_cluster.cc fault_cluster_repair.cc nemesis_run.cc
        lone_store.cc network.cc replica_state.cc sandbox.cc slow_link.cc tracer.cc transaction_load.cc

@@ -1,4 +1,4 @@
-# An operator's work on real stores: README.md. Debian's Python has gRPC; another one on the PATH may not.
+# An operator's work on real stores: docs/internals/testing-processes.md. Debian's Python has gRPC; another one on the PATH may not.
 foreach(TEST background backup backup_faults backup_history callers demo diagnosis docs docs_checker encryption
         environment file_reading import lease_owners lifetimes locks log pipe questions ranges reference restore service_manager
         standing tables tls users version watch_history)
