@@ -1,4 +1,4 @@
-# Takes the SDK from the git repository KVD_URL, as client/README.md shows.
+# Takes the SDK from the git repository KVD_URL, as docs/guides/cpp.md shows.
 cmake_minimum_required(VERSION 3.25)
 project(fetched CXX)
 add_executable(app ../../../client/example/main.cc)
