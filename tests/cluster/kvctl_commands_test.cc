@@ -96,8 +96,20 @@ TEST(KvctlCommands, ExamplesRunAsPrinted) {
   };
   for (const std::string& command : AllCommands())
     collect(RunProgram({"/bin/sh", "-c", KvctlPath() + " " + command + " --help"}).output);
-  collect(ReadAll(KVD_SOURCE "/README.md"));
-  collect(ReadAll(KVD_SOURCE "/client/README.md"));
+  // docs_test runs sh and console blocks, but not shell blocks. These pages need no other files.
+  for (const char* page :
+       {"/README.md", "/docs/getting-started.md", "/docs/concepts.md", "/docs/guides/watches.md",
+        "/docs/guides/leases-and-locks.md", "/docs/guides/native-functions.md",
+        "/docs/operations/scaling.md", "/docs/operations/recovery.md",
+        "/docs/reference/settings.md", "/docs/reference/kvctl.md"}) {
+    const std::string text = ReadAll(std::string(KVD_SOURCE) + page);
+    EXPECT_FALSE(text.empty()) << page;
+    bool in_block = false;
+    for (absl::string_view line : absl::StrSplit(text, '\n')) {
+      if (absl::StartsWith(line, "```")) in_block = line == "```shell";
+      if (in_block && absl::StartsWith(line, "kvctl ")) examples.insert(std::string(line));
+    }
+  }
   EXPECT_GE(examples.size(), 30u);
   // Other examples need the authority that this one makes.
   ASSERT_EQ(examples.erase("kvctl cert ca certs"), 1u);
