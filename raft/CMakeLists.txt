@@ -73,8 +73,8 @@ kvd_library(kvd_durable_file
 
 # What the store's two databases share: failed writes are told, background work takes spare time.
 kvd_library(kvd_rocks_common
-  SRCS rocks/database_load.cc rocks/encrypted_files.cc rocks/fast_crc32c.cc rocks/log_records.cc rocks/spare_time.cc rocks/table_files.cc rocks/watched_files.cc
-  HDRS rocks/buffer_size.h rocks/database_load.h rocks/encrypted_files.h rocks/fast_crc32c.h rocks/log_records.h rocks/open_database.h rocks/spare_time.h rocks/table_files.h rocks/watched_files.h
+  SRCS rocks/database_load.cc rocks/encrypted_files.cc rocks/fast_crc32c.cc rocks/log_records.cc rocks/record_type_guard.cc rocks/spare_time.cc rocks/table_files.cc rocks/watched_files.cc
+  HDRS rocks/buffer_size.h rocks/database_load.h rocks/encrypted_files.h rocks/fast_crc32c.h rocks/log_records.h rocks/open_database.h rocks/record_type_guard.h rocks/spare_time.h rocks/table_files.h rocks/watched_files.h
   DEPS kvd_disk_reader kvd_file_cipher absl::strings
   PRIVATE_DEPS RocksDB::rocksdb-shared)
 

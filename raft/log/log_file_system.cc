@@ -4,6 +4,7 @@
 #include <rocksdb/file_system.h>
 
 #include "raft/rocks/encrypted_files.h"
+#include "raft/rocks/record_type_guard.h"
 #include "raft/rocks/table_files.h"
 #include "raft/rocks/watched_files.h"
 
@@ -28,7 +29,8 @@ class LogFileSystem : public rocksdb::FileSystemWrapper {
 std::unique_ptr<rocksdb::Env> NewLogEnv(std::function<void(const std::string&)> on_failed,
                                         std::shared_ptr<std::atomic<uint64_t>> loop_reads) {
   auto files = ReadInAttempts(std::make_shared<LogFileSystem>(), std::move(loop_reads));
-  return rocksdb::NewCompositeEnv(EncryptFiles(WatchWrites(files, std::move(on_failed))));
+  return rocksdb::NewCompositeEnv(
+      GuardRecordTypes(EncryptFiles(WatchWrites(files, std::move(on_failed)))));
 }
 
 }  // namespace kvd::raft

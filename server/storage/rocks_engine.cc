@@ -15,6 +15,7 @@
 #include "raft/rocks/buffer_size.h"
 #include "raft/rocks/encrypted_files.h"
 #include "raft/rocks/open_database.h"
+#include "raft/rocks/record_type_guard.h"
 #include "raft/rocks/spare_time.h"
 #include "raft/rocks/table_files.h"
 #include "raft/rocks/watched_files.h"
@@ -85,7 +86,7 @@ absl::StatusOr<std::unique_ptr<RocksEngine>> RocksEngine::Open(const std::string
   rocks.create_if_missing = true;
   auto files = raft::ReadInAttempts(rocksdb::FileSystem::Default(), engine->loop_reads_);
   if (options.on_failed_write) files = raft::WatchWrites(files, options.on_failed_write);
-  engine->env_ = rocksdb::NewCompositeEnv(raft::EncryptFiles(files));
+  engine->env_ = rocksdb::NewCompositeEnv(raft::GuardRecordTypes(raft::EncryptFiles(files)));
   rocks.env = engine->env_.get();
   rocks.max_bgerror_resume_count = 0;
   rocks.paranoid_checks = true;

@@ -77,6 +77,20 @@ class FileCheckTest : public testing::Test {
     FAIL() << "no such file";
   }
 
+  // Overwrites the type of the second record of the newest file whose name has this part.
+  void SetRecordType(const std::string& folder, const std::string& part, char type) {
+    std::filesystem::path newest;
+    for (const auto& file : std::filesystem::directory_iterator(directory_.path() + "/" + folder))
+      if (absl::StrContains(file.path().filename().string(), part))
+        newest = std::max(newest, file.path());
+    std::fstream io(newest, std::ios::binary | std::ios::in | std::ios::out);
+    io.seekg(4);
+    int length = io.get();
+    length += io.get() * 256;
+    io.seekp(7 + length + 6);
+    ASSERT_TRUE(io.put(type).flush()) << newest;
+  }
+
   ScratchDirectory directory_;
   std::unique_ptr<raft::RocksLogStore> log_;
   std::unique_ptr<storage::RocksEngine> engine_;
@@ -115,6 +129,21 @@ TEST_F(FileCheckTest, ALogFileOfTheLog) {
   // Allocated ahead: what is written is at its beginning.
   FlipBit("raft", ".log", 0.001);
   EXPECT_THAT(Check().damage, ElementsAre(HasSubstr("raft/*.log: the batch behind number")));
+}
+
+// Later versions of RocksDB loop on these types: see record_type_guard.h.
+TEST_F(FileCheckTest, ARecordOfTheLogWithTheTypeOfARecycledOne) {
+  Append({}, 501);
+  for (int type : {5, 6, 7, 8, 11, 131}) {
+    SetRecordType("raft", ".log", static_cast<char>(type));
+    EXPECT_THAT(Check().damage, ElementsAre(HasSubstr("raft/*.log"))) << type;
+  }
+}
+
+TEST_F(FileCheckTest, AManifestWithTheTypeOfARecycledLogIsRefused) {
+  engine_.reset();
+  SetRecordType("data", "MANIFEST-", 5);
+  EXPECT_FALSE(storage::RocksEngine::Open(directory_.path() + "/data", {}).ok());
 }
 
 }  // namespace
