@@ -1,7 +1,6 @@
 #include "tests/cluster/disk_image.h"
 
 #include <fcntl.h>
-#include <linux/fs.h>
 #include <sys/ioctl.h>
 #include <sys/mount.h>
 #include <unistd.h>

@@ -102,7 +102,7 @@ void EveryFieldCounts(google::protobuf::Message* part, const Of& of,
   for (int i = 0; i < type->field_count(); ++i) {
     const auto* field = type->field(i);
     bool whole = field->is_repeated() || field->message_type() != nullptr;
-    if (whole || field->name() == "checksum" || but.contains(field->name())) continue;
+    if (whole || field->name() == "checksum" || but.contains(std::string(field->name()))) continue;
     uint32_t before = of();
     Change(part, field);
     EXPECT_NE(of(), before) << field->full_name();

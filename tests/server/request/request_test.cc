@@ -172,7 +172,7 @@ TEST(Requests, EveryKeyOfAWriteIsLookedForAndComesIntoItsCommand) {
     ForEachKey(item, [&](const std::string& key) { seen.insert(key); });
     EXPECT_EQ(seen, named) << item.ShortDebugString();
 
-    std::string name = FieldOf(item)->name();
+    std::string name(FieldOf(item)->name());
     auto command = ToCommand(&item);
     ASSERT_TRUE(command.ok()) << name << ": " << command.status();
     std::set<std::string> commanded;
