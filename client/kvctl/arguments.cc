@@ -152,12 +152,28 @@ class CommandLine {
     if (literal_) out_.literal.insert(free);
   }
 
-  static void Give(CLI::Option* option, const std::string& name, const std::string& value) {
+  void Give(CLI::Option* option, const std::string& name, const std::string& value) {
     bool is_unsigned = absl::StartsWith(option->get_type_name(), "UINT");
     bool is_signed = absl::StartsWith(option->get_type_name(), "INT");
     // A list is looked at by CLI11.
     bool number = (is_unsigned || is_signed) && value.find(',') == std::string::npos;
-    option->add_result(number ? PlainNumber(name, value, is_signed) : value);
+    option->add_result(number ? PlainNumber(name, value, is_signed) : Verbatim(option, value));
+  }
+
+  // Depending on its version, CLI11 takes [a,b] for a list and [[aa]] for an escaped [a]. Such a
+  // value gets a prefix, which a transformer removes after CLI11 has looked at it.
+  std::string Verbatim(CLI::Option* option, const std::string& value) {
+    static constexpr std::string_view kPrefix("\0verbatim:", 10);
+    bool list =
+        option->get_allow_extra_args() && WantedBy(*option) == 1 && !option->get_positional();
+    if (list || !value.starts_with('[') || !value.ends_with(']')) return value;
+    if (verbatim_.insert(option).second) {
+      option->transform([](std::string text) {
+        if (text.starts_with(kPrefix)) text.erase(0, kPrefix.size());
+        return text;
+      });
+    }
+    return std::string(kPrefix) + value;
   }
 
   // The first positional argument that has no value yet, or takes any number of files.
@@ -188,6 +204,7 @@ class CommandLine {
   size_t next_ = 0;
   bool literal_ = false;  // behind --
   bool over_ = false;
+  std::set<const CLI::Option*> verbatim_;  // options that have the transformer
   Arguments out_;
 };
 

@@ -86,6 +86,14 @@ TEST_F(KvctlArguments, EmptyOptionsAreNotTheNextOnes) {
   EXPECT_THAT(Run({"incr", "e/n", "9223372036854775808"}).output, HasSubstr("is out of range"));
 }
 
+TEST_F(KvctlArguments, BracketsAreNotAList) {
+  for (std::string text : {"[]", "[[]]", "[[11]]", "[1,2]", "[[1,2],[3]]"}) {
+    EXPECT_EQ(Run({"put", text, text}).exit_code, 0) << text;
+    EXPECT_EQ(Run({"scan", text}).output, text + "\t" + text + "\n");
+    EXPECT_EQ(Run({"delete", "--range", text, text + "]"}).output, "OK deleted 1\n") << text;
+  }
+}
+
 TEST_F(KvctlArguments, DeletingAllNeedsTheWord) {
   for (const char* key : {"d/a", "d/b"}) Run({"put", key, "v"});
   for (const char* lines :
