@@ -9,6 +9,7 @@
 #include "client/kvctl/context.h"
 #include "client/kvctl/format.h"
 #include "client/kvctl/security/probe.h"
+#include "proto/help_layout.h"
 #include "proto/version.h"
 
 namespace kvd::kvctl {
@@ -118,6 +119,7 @@ void AddCommandLine(CLI::App& app, Context& context, int* exit_code, bool in_she
 
 int RunCommand(const std::vector<std::string>& words, Context& context, bool in_shell) {
   CLI::App app("kvctl: talk to a kvd cluster.", "kvctl");
+  HelpLayout::ApplyTo(app);
   int exit_code = 0;
   context.in_shell = in_shell;
   context.Forget();

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "proto/help_layout.h"
 #include "proto/version.h"
 #include "server/daemon/machine_limits.h"
 #include "server/daemon/toml_file.h"
@@ -204,6 +205,7 @@ void FitMemory(const CLI::App& app, ServerOptions& o) {
 absl::StatusOr<Flags> ParseFlags(int argc, char** argv) {
   Flags flags;
   CLI::App app(kDescription, "kvd");
+  HelpLayout::ApplyTo(app);
   app.set_version_flag("--version", "kvd " + VersionText());
   app.footer(
       "Exit codes: 0 stopped by a signal; 1 could not start; 2 wrong flags or certificates;\n70 "

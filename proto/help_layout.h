@@ -1,0 +1,58 @@
+// Gives --help the same layout with every version of CLI11. Later versions omit "Usage:", write
+// headings in capitals, and fill descriptions and footers as paragraphs, which breaks examples.
+#pragma once
+
+#include <CLI/CLI.hpp>
+#include <memory>
+#include <string>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+
+namespace kvd {
+
+class HelpLayout : public CLI::Formatter {
+ public:
+  // Subcommands that are added afterwards inherit the layout.
+  static void ApplyTo(CLI::App& app) {
+    if (CLI11_VERSION_MAJOR * 100 + CLI11_VERSION_MINOR >= 205)
+      app.formatter(std::make_shared<HelpLayout>());
+  }
+
+  std::string make_help(const CLI::App* app, std::string name,
+                        CLI::AppFormatMode mode) const override {
+    std::string usage = make_usage(app, std::move(name));
+    absl::StripAsciiWhitespace(&usage);
+    std::string sections = absl::StrReplaceAll(
+        absl::StrCat(make_positionals(app), make_groups(app, mode), make_subcommands(app, mode)),
+        {{"\nPOSITIONALS:\n", "\nPositionals:\n"},
+         {"\nOPTIONS:\n", "\nOptions:\n"},
+         {"\nSUBCOMMANDS:\n", "\nSubcommands:\n"}});
+    std::string footer = app->get_footer();
+    return absl::StrCat(app->get_description(), "\nUsage: ", usage, "\n", sections, "\n", footer,
+                        footer.empty() ? "" : "\n");
+  }
+  std::string make_option(const CLI::Option* option, bool positional) const override {
+    std::string name = positional ? option->get_name(true) : option->get_name(false, true);
+    return Row(name + make_option_opts(option), option->get_description());
+  }
+  std::string make_subcommand(const CLI::App* command) const override {
+    return Row(command->get_display_name(true), command->get_description());
+  }
+
+ private:
+  std::string Row(const std::string& name, const std::string& description) const {
+    std::string indent = "\n" + std::string(get_column_width(), ' ');
+    std::string row = "  " + name;
+    if (description.empty()) return row + "\n";
+    if (row.size() < get_column_width()) {
+      row.resize(get_column_width(), ' ');
+    } else {
+      row += indent;
+    }
+    return absl::StrCat(row, absl::StrReplaceAll(description, {{"\n", indent}}), "\n");
+  }
+};
+
+}  // namespace kvd
