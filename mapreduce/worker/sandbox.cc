@@ -103,16 +103,16 @@ size_t VdsoBytes(const char* image) {
   return (bytes + page - 1) / page * page;
 }
 
-// Takes the functions away that read the clock without a system call, and forbids the instruction
-// that they use. The data that they read stay: whoever looks for them there can find the time to a
-// few milliseconds.
+// Makes the vDSO, which reads the clock without a system call, non-executable, and forbids the
+// instruction that it uses. Its data page stays readable, with the time to a few milliseconds.
 bool HideClock() {
   if (!kHidesClock) return true;
   uintptr_t vdso = getauxval(AT_SYSINFO_EHDR);
   if (vdso != 0) {
     auto* image = reinterpret_cast<char*>(vdso);  // NOLINT(performance-no-int-to-ptr)
     size_t bytes = VdsoBytes(image);
-    if (munmap(image, bytes) != 0) return false;
+    // It stays readable: with glibc before 2.35, throwing an exception reads its ELF headers.
+    if (mprotect(image, bytes, PROT_READ) != 0) return false;
     vdso_begin = vdso;
     vdso_end = vdso + bytes;
   }
