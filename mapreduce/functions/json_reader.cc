@@ -220,11 +220,15 @@ class JsonReader final : public FieldReader {
         text = truth ? "true" : "false";
         break;
       }
-      default: {
+      case ondemand::json_type::object:
+      case ondemand::json_type::array: {
         std::string_view json;
         if ((error = simdjson::to_json_string(value).get(json)) != simdjson::SUCCESS) return error;
         text = json;
+        break;
       }
+      // simdjson 4 has a type for a value such as NaN, where earlier versions return this error.
+      default: return simdjson::TAPE_ERROR;
     }
     *field = text;
     return simdjson::SUCCESS;
