@@ -40,8 +40,8 @@ bool IsPermanent(const absl::Status& status, const JobSpec& spec) {
 
 }  // namespace
 
-Attempt::Attempt(const Workshop* shop, const Assignment* assignment,
-                 std::shared_ptr<Cancellation> cancellation)
+AttemptRunner::AttemptRunner(const Workshop* shop, const Assignment* assignment,
+                             std::shared_ptr<Cancellation> cancellation)
     : shop_(*shop),
       assignment_(*assignment),
       cancellation_(std::move(cancellation)),
@@ -55,7 +55,7 @@ Attempt::Attempt(const Workshop* shop, const Assignment* assignment,
              .answer = shop->answer}),
       pace_(shop->pace, cancellation_.get()) {}
 
-AttemptResult Attempt::Run() {
+AttemptResult AttemptRunner::Run() {
   AttemptResult result;
   result.id = assignment_.id;
   auto directory = shop_.files->Enter(assignment_.id.job);
@@ -75,12 +75,12 @@ AttemptResult Attempt::Run() {
   return result;
 }
 
-absl::Status Attempt::RunTask(AttemptResult* result) {
+absl::Status AttemptRunner::RunTask(AttemptResult* result) {
   if (assignment_.id.task.phase == Phase::kReduce) return RunReduceTask(result);
   return assignment_.sample_bytes != 0 ? RunSample(result) : RunMap(result);
 }
 
-void Attempt::Explain(const absl::Status& status, AttemptResult* result) const {
+void AttemptRunner::Explain(const absl::Status& status, AttemptResult* result) const {
   result->reason = std::string(status.message()).substr(0, kReasonBytesMax);
   if (!lost_.empty()) {
     result->outcome = Outcome::kFetchFailed;
@@ -94,7 +94,7 @@ void Attempt::Explain(const absl::Status& status, AttemptResult* result) const {
   }
 }
 
-absl::Status Attempt::AddProgress(uint64_t bytes) {
+absl::Status AttemptRunner::AddProgress(uint64_t bytes) {
   bytes_done_ += bytes;
   auto now = steady_clock::now();
   if (now - told_ >= kTellProgress) {
@@ -104,7 +104,8 @@ absl::Status Attempt::AddProgress(uint64_t bytes) {
   return pace_.Pause();
 }
 
-absl::Status Attempt::TakeRows(std::span<const Record> batch, const ClusterData::RowSink& sink) {
+absl::Status AttemptRunner::TakeRows(std::span<const Record> batch,
+                                     const ClusterData::RowSink& sink) {
   uint64_t bytes = 0;
   for (const Record& row : batch) bytes += row.key.size() + row.value.size();
   absl::Status status = AddProgress(bytes);
@@ -120,7 +121,7 @@ absl::Status Attempt::TakeRows(std::span<const Record> batch, const ClusterData:
   return rest.empty() ? status : sink(rest);
 }
 
-absl::Status Attempt::ReadSlice(const ClusterData::RowSink& sink) {
+absl::Status AttemptRunner::ReadSlice(const ClusterData::RowSink& sink) {
   KeyRange left = assignment_.slice.range;
   steady_clock::time_point give_up = steady_clock::now() + kReadPatience;
   while (true) {
@@ -148,7 +149,7 @@ absl::Status Attempt::ReadSlice(const ClusterData::RowSink& sink) {
   }
 }
 
-absl::Status Attempt::RunMap(AttemptResult* result) {
+absl::Status AttemptRunner::RunMap(AttemptResult* result) {
   TaskOutput output{directory_,
                     shop_.files->PathOf(assignment_.id),
                     assignment_.partitions,
@@ -180,7 +181,7 @@ absl::Status Attempt::RunMap(AttemptResult* result) {
   return status;
 }
 
-absl::Status Attempt::RunSample(AttemptResult* result) {
+absl::Status AttemptRunner::RunSample(AttemptResult* result) {
   // The map task of the slice tells which records are bad.
   auto map = PassingMap::Suits(code_) ? PassingMap::Make(&code_) : code_.Map();
   if (!map.ok()) return map.status();
@@ -200,7 +201,7 @@ absl::Status Attempt::RunSample(AttemptResult* result) {
   return status;
 }
 
-absl::Status Attempt::RunReduceTask(AttemptResult* result) {
+absl::Status AttemptRunner::RunReduceTask(AttemptResult* result) {
   auto sources = OpenSources();
   if (!sources.ok()) return sources.status();
   TaskOutput output{
@@ -216,9 +217,10 @@ absl::Status Attempt::RunReduceTask(AttemptResult* result) {
   return absl::OkStatus();
 }
 
-void Attempt::TellOutput(const mapreduce::BlockFileInfo& info, const mapreduce::Counters& of_code,
-                         std::initializer_list<std::pair<const char*, uint64_t>> own,
-                         AttemptResult* result) const {
+void AttemptRunner::TellOutput(const mapreduce::BlockFileInfo& info,
+                               const mapreduce::Counters& of_code,
+                               std::initializer_list<std::pair<const char*, uint64_t>> own,
+                               AttemptResult* result) const {
   Output& output = result->output;
   output.hash = {info.hash.high, info.hash.low};
   output.bytes = info.raw_bytes;

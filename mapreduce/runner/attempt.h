@@ -44,11 +44,11 @@ struct Workshop {
 };
 
 // Used by one thread, but for the cancellation.
-class Attempt {
+class AttemptRunner {
  public:
   // `shop` and `assignment` outlive it.
-  Attempt(const Workshop* shop, const Assignment* assignment,
-          std::shared_ptr<Cancellation> cancellation);
+  AttemptRunner(const Workshop* shop, const Assignment* assignment,
+                std::shared_ptr<Cancellation> cancellation);
 
   // Blocks. What it gives after it was cancelled means nothing. If it did not succeed, it has left
   // no file.

@@ -23,9 +23,9 @@ uint64_t BlockBytesMax(const mapreduce::PartitionBlocks& partition) {
 }  // namespace
 
 // Counts what is read, and notes whose file can't be.
-class Attempt::TrackedSource final : public mapreduce::BlockSource {
+class AttemptRunner::TrackedSource final : public mapreduce::BlockSource {
  public:
-  TrackedSource(Attempt* attempt, const Source& source,
+  TrackedSource(AttemptRunner* attempt, const Source& source,
                 std::unique_ptr<mapreduce::BlockSource> blocks)
       : attempt_(attempt), source_(source), blocks_(std::move(blocks)) {}
 
@@ -44,19 +44,20 @@ class Attempt::TrackedSource final : public mapreduce::BlockSource {
   std::string Where() const override { return blocks_->Where(); }
 
  private:
-  Attempt* const attempt_;
+  AttemptRunner* const attempt_;
   const Source source_;
   const std::unique_ptr<mapreduce::BlockSource> blocks_;
 };
 
-void Attempt::NoteLost(const Source& source, const absl::Status& status) {
+void AttemptRunner::NoteLost(const Source& source, const absl::Status& status) {
   if (absl::IsCancelled(status)) return;
   bool damaged = absl::IsNotFound(status) || absl::IsDataLoss(status) || absl::IsOutOfRange(status);
   lost_.push_back({source.map, source.attempt, damaged});
 }
 
 // Null: there is nothing in it.
-absl::StatusOr<std::unique_ptr<mapreduce::BlockSource>> Attempt::OpenLocal(const Source& source) {
+absl::StatusOr<std::unique_ptr<mapreduce::BlockSource>> AttemptRunner::OpenLocal(
+    const Source& source) {
   AttemptId of{assignment_.id.job, {Phase::kMap, source.map}, source.attempt};
   uint32_t partition = assignment_.id.task.number;
   auto file = shop_.files->Read(of);
@@ -72,7 +73,7 @@ absl::StatusOr<std::unique_ptr<mapreduce::BlockSource>> Attempt::OpenLocal(const
       [files = shop_.files, of](const std::string&) { return files->Read(of); });
 }
 
-absl::StatusOr<Attempt::Sources> Attempt::OpenSources() {
+absl::StatusOr<AttemptRunner::Sources> AttemptRunner::OpenSources() {
   const std::vector<Source>& all = assignment_.sources;
   uint64_t together = std::clamp<uint64_t>(all.size(), 1, mapreduce::kMergeSourcesMax);
   PartReading reading{

@@ -168,7 +168,7 @@ class ThreadRunner::Impl : public std::enable_shared_from_this<Impl> {
       WorkerMemory::Reservation memory(&worker_memory_, share.reserved_bytes, *next->cancellation);
       if (!memory.granted()) continue;
       mark.Begin(next->assignment.id);
-      AttemptResult result = Attempt(&shop_, &next->assignment, next->cancellation).Run();
+      AttemptResult result = AttemptRunner(&shop_, &next->assignment, next->cancellation).Run();
       mark.End();
       Finish(next, std::move(result));
     }
