@@ -39,6 +39,9 @@ std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, const Sec
   // Of a host that has vanished nothing else is heard.
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, 10'000);
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, 5'000);
+  // Later versions of gRPC wait this long for the response to a ping instead, by default a minute.
+  // It also applies to pings that queue behind data on a slow link, so it is longer.
+  arguments.SetInt("grpc.http2.ping_timeout_ms", 10'000);
   arguments.SetMaxSendMessageSize(-1);
   arguments.SetMaxReceiveMessageSize(static_cast<int>(kMessageBytesMax) * 2);
   auto credentials =

@@ -49,6 +49,10 @@ void ApplyLimits(grpc::ServerBuilder& builder, const ListenerPatience& patience)
   // What is sent is bounded where it is made: pages, items, entries.
   builder.SetMaxSendMessageSize(-1);
   builder.AddChannelArgument(GRPC_ARG_MAX_METADATA_SIZE, L::kMetadataBytesMax);
+#ifdef GRPC_ARG_ABSOLUTE_MAX_METADATA_SIZE
+  // Between the limit above and this one, gRPC refuses calls at random.
+  builder.AddChannelArgument(GRPC_ARG_ABSOLUTE_MAX_METADATA_SIZE, L::kMetadataBytesMax);
+#endif
   builder.AddChannelArgument(GRPC_ARG_MAX_CONCURRENT_STREAMS, L::kStreamsMax);
   builder.AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS, L::kHandshakeMillisMax);
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS,
@@ -56,6 +60,8 @@ void ApplyLimits(grpc::ServerBuilder& builder, const ListenerPatience& patience)
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MAX_PING_STRIKES, L::kPingStrikesMax);
   builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_TIME_MS, patience.keepalive_millis);
   builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, patience.keepalive_timeout_millis);
+  // Later versions of gRPC use this timeout instead.
+  builder.AddChannelArgument("grpc.http2.ping_timeout_ms", patience.keepalive_timeout_millis);
   builder.AddChannelArgument(GRPC_ARG_MAX_CONNECTION_IDLE_MS, patience.idle_millis_max);
   builder.AddChannelArgument(GRPC_ARG_ENABLE_CHANNELZ, 0);  // nothing reads its counters
   grpc::ResourceQuota quota("kvd");

@@ -9,6 +9,7 @@
 
 #include <deque>
 #include <fstream>
+#include <utility>
 
 #include "gmock/gmock.h"
 #include "grpc/health/v1/health.grpc.pb.h"
@@ -85,13 +86,8 @@ TEST_F(BadClientTest, TooMuchMetadataIsRefused) {
 class Watches {
  public:
   Watches(std::shared_ptr<grpc::Channel> channel, int count)
-      : stub_(grpc::health::v1::Health::NewStub(std::move(channel))),
-        calls_(static_cast<size_t>(count)) {
-    for (Call& call : calls_) {
-      call.reader = stub_->PrepareAsyncWatch(&call.context, {}, &queue_);
-      call.reader->StartCall(&call);
-      call.reader->Read(&call.response, &call);
-    }
+      : stub_(grpc::health::v1::Health::NewStub(std::move(channel))) {
+    for (int i = 0; i < count; ++i) Start();
   }
   ~Watches() {
     for (Call& call : calls_) call.context.TryCancel();
@@ -112,6 +108,8 @@ class Watches {
       auto& call = *static_cast<Call*>(tag);
       // The first event of a call is that it was sent, the second its answer.
       if (ok && ++call.events == 2) ++answered_;
+      // Later versions of gRPC refuse a stream while the server still ends cancelled calls.
+      if (!ok && !std::exchange(call.refused, true)) Start();
     }
     return true;
   }
@@ -131,7 +129,15 @@ class Watches {
     grpc::health::v1::HealthCheckResponse response;
     std::unique_ptr<grpc::ClientAsyncReader<grpc::health::v1::HealthCheckResponse>> reader;
     int events = 0;
+    bool refused = false;
   };
+
+  void Start() {
+    Call& call = calls_.emplace_back();
+    call.reader = stub_->PrepareAsyncWatch(&call.context, {}, &queue_);
+    call.reader->StartCall(&call);
+    call.reader->Read(&call.response, &call);
+  }
 
   grpc::CompletionQueue queue_;
   std::unique_ptr<grpc::health::v1::Health::Stub> stub_;
