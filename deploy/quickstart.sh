@@ -140,7 +140,8 @@ kvctl status
 say "Counting the words of the licences with a MapReduce job, in place"
 kvctl job run word-count -p lower=true --input prefix:licence/ --output prefix:count/
 kvctl export --format raw --prefix count/ "$home/counts.tsv" 2>/dev/null
-cat /usr/share/common-licenses/* | LC_ALL=C tr A-Z a-z | LC_ALL=C grep -oE "[a-z0-9]+('[a-z0-9]+)*" |
+apostrophe=$'\xe2\x80\x99' # the typographic one, in UTF-8
+cat /usr/share/common-licenses/* | LC_ALL=C tr A-Z a-z | LC_ALL=C grep -oE "[a-z0-9]+(('|$apostrophe)[a-z0-9]+)*" |
   LC_ALL=C sort | uniq -c | awk '{ print "count/" $2 "\t" $1 }' >"$home/counts.reference"
 cmp <(LC_ALL=C sort "$home/counts.tsv") <(LC_ALL=C sort "$home/counts.reference") ||
   fail "the words were counted wrong"
