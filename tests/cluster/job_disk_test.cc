@@ -41,10 +41,13 @@ class DiskFullOfJobs : public DiskFull {
 TEST_F(DiskFullOfJobs, AJobFailsBeforeWritesHaveToStop) {
   JobSpec copy = RecipeOver("copy", "fill/", {JobOutput::Kind::kCsv, ""});
   BallastForGood(1, 100);
+  // A compaction of the input can have taken the free space while the ballast was written.
+  ASSERT_TRUE(AwaitDiskState(1, 0));
+  size_t logged = cluster_->Log(1).size();
   JobStatus job = Run(copy);
   EXPECT_EQ(job.state, JobState::kFailed);
   EXPECT_THAT(job.reason, HasSubstr("the disk is nearly full, the task needs "));
-  EXPECT_THAT(cluster_->Log(1), Not(HasSubstr("disk state=")));
+  EXPECT_THAT(cluster_->Log(1).substr(logged), Not(HasSubstr("disk state=")));
   EXPECT_TRUE(client_->Put("more", "data").ok());
   RemoveBallast(1);
   EXPECT_TRUE(MiniCluster::Await([&] { return Run(copy).state == JobState::kDone; }));

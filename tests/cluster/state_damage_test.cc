@@ -214,10 +214,21 @@ TEST(StateDamageAlone, IsToldAndTheRestIsServed) {
   constexpr int kFew = 500;
   for (int i = 0; i < kFew; ++i) ASSERT_TRUE(client->Put(absl::StrCat("key", i), ValueOf(i)).ok());
   auto files = [&] { return FilesOf(scratch.path() + "/store/data", ".sst"); };
-  ASSERT_TRUE(MiniCluster::Await([&] { return !files().empty(); }));
+  // A file belongs to the state only when the manifest names it.
+  fs::path file;
+  ASSERT_TRUE(MiniCluster::Await([&] {
+    auto found = files();
+    if (found.empty()) return false;
+    file = *std::min_element(found.begin(), found.end());
+    for (const auto& entry : fs::directory_iterator(file.parent_path())) {
+      if (absl::StartsWith(entry.path().filename().string(), "MANIFEST-") &&
+          entry.last_write_time() >= fs::last_write_time(file))
+        return true;
+    }
+    return false;
+  }));
   store.Kill();
   // One block of one file.
-  fs::path file = files().front();
   std::fstream io(file, std::ios::binary | std::ios::in | std::ios::out);
   auto at = static_cast<std::streamoff>(fs::file_size(file) / 2);
   io.seekg(at);
