@@ -163,7 +163,7 @@ TEST_F(KvctlTest, ListsConfigs) {
   EXPECT_THAT(Run({"config", "show", std::to_string(newest - 1)}).output,
               Not(HasSubstr("config/m")));
   EXPECT_THAT(Run({"config", "list", "--limit", "1001"}).output,
-              HasSubstr("not in range 1 to 1000"));
+              testing::ContainsRegex("not in range .?1 (to|-) 1000"));
 }
 
 TEST_F(KvctlTest, WhatDoesNotExistIsALine) {

@@ -59,10 +59,12 @@ constexpr char kPython[] = "/usr/bin/python3";
 // How a Python program is run that has the protocol's modules; empty if that can't be.
 std::vector<std::string> PythonWithProtocol(const std::string& directory) {
   if (Shell(absl::StrCat(kPython, " -c 'import grpc, google.protobuf'")).exit_code != 0) return {};
-  Finished made = Shell(absl::StrCat(
-      "protoc -I ", kSource, "/proto --python_out=", directory, " --grpc_python_out=", directory,
-      " --plugin=protoc-gen-grpc_python=$(command -v grpc_python_plugin)",
-      " kvd/v1/common.proto kvd/v1/kv.proto"));
+  // The generated code must fit the system's Python packages.
+  Finished made =
+      Shell(absl::StrCat("PATH=/usr/bin:$PATH; protoc -I ", kSource,
+                         "/proto --python_out=", directory, " --grpc_python_out=", directory,
+                         " --plugin=protoc-gen-grpc_python=$(command -v grpc_python_plugin)",
+                         " kvd/v1/common.proto kvd/v1/kv.proto"));
   EXPECT_EQ(made.exit_code, 0) << made.output;
   return {"/usr/bin/env", "PYTHONPATH=" + directory, kPython};
 }

@@ -24,7 +24,8 @@ grep -qx 'example/b = 2' <<<"$second"
 # The others, while stores are killed.
 KVD_EXAMPLES=$work/built "$build/tests/cluster/example_programs" --gtest_brief=1
 # Programs that generate the protocol's messages themselves, with the shared library and with the archive.
-cmake -G Ninja -S "$source/tests/install/both" -B "$work/both" -DCMAKE_PREFIX_PATH="$work/prefix" >/dev/null
+# gRPC's headers use Abseil's mutex, and current versions of that link only with the NDEBUG of their own build.
+cmake -G Ninja -S "$source/tests/install/both" -B "$work/both" -DCMAKE_CXX_FLAGS=-DNDEBUG -DCMAKE_PREFIX_PATH="$work/prefix" >/dev/null
 cmake --build "$work/both" >"$work/log.both" || { cat "$work/log.both"; exit 1; }
 for program in both_shared both_static; do
   [ "$("$work/both/$program" "$address")" = 'kvd.v1.GetResponse: a value' ] || { echo "failed: $program"; exit 1; }

@@ -1,9 +1,10 @@
 """Every method of every service against every kind of caller."""
 import shutil
+import time
 import unittest
 
 from rpc import METHODS, Caller, as_user
-from stores import Cluster, run
+from stores import Cluster, run, until
 
 STORE = {"store"}
 ADMIN = STORE | {"admin"}
@@ -92,7 +93,9 @@ def make_callers(cluster, other):
     expired = shutil.copytree(ca / "user-admin", ca / "expired")
     request = run("openssl", "req", "-new", "-key", expired / "tls.key", "-subj", "/CN=admin")
     run("openssl", "x509", "-req", "-out", expired / "tls.crt", "-CA", ca / "ca.crt",
-        "-CAkey", ca / "ca.key", "-days", -1, text=request)
+        "-CAkey", ca / "ca.key", "-days", 0, text=request)
+    expiry = time.time() + 1  # the certificate is valid through the second of its issue
+    until(lambda: time.time() > expiry)
     token = Caller(address, ca).call("Access.Login", user="owner", password=b"open sesame").token
     return callers | {
         "store": Caller(address, ca, cluster.store_tls),

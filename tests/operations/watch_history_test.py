@@ -78,7 +78,7 @@ class NormalBudgets(unittest.TestCase):
 
     def test_the_python_example_prints_a_large_value(self):
         cluster = self.enterContext(Cluster(1))
-        run("sh", "-c", 'protoc -I "$0" --python_out=. --grpc_python_out=. '
+        run("sh", "-c", 'PATH=/usr/bin:$PATH; protoc -I "$0" --python_out=. --grpc_python_out=. '
             "--plugin=protoc-gen-grpc_python=$(command -v grpc_python_plugin) "
             "kvd/v1/common.proto kvd/v1/kv.proto", SOURCE / "proto", cwd=cluster.home)
         printed = cluster.home / "printed"
