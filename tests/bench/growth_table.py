@@ -17,7 +17,7 @@ FLAT = 1.2
 
 
 def bound_mib(result):
-    """Of one store at its defaults under this load: docs/internals/memory.md."""
+    """Of one store at its defaults under this load: docs/operations/sizing.md."""
     under_way = result["in_flight"] * result["value_bytes_max"] / 1048576
     return 256 + 32 + 3 * 16 + 3 * 8 + 8 + 16 + 60 + max(40, 5 * under_way)
 

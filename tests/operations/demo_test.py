@@ -84,7 +84,7 @@ class Demo(unittest.TestCase):
 
     def test_the_example_of_the_manual(self):
         manual = (SOURCE / "docs/install.md").read_text()
-        command = re.search(r"    (echo .* \| )kvd demo", manual)[1]
+        command = re.search(r"(echo .* \| )kvd demo", manual)[1]
         output = run("sh", "-c", command + '"$0" demo', BIN / "kvd", env=self.environment)
         self.assertEqual(output.split()[-1], "5000")
 
