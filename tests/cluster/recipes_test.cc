@@ -4,6 +4,7 @@
 #include <atomic>
 #include <future>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -106,6 +107,31 @@ TEST_F(Recipes, AWaiterWhoseKeyIsDeletedDoesNotGetTheLock) {
     absl::Status status = waiter->get();
     EXPECT_TRUE(absl::IsAborted(status)) << status;
   }
+}
+
+TEST_F(Recipes, AWorkerWhoseLeaseEndsDuringTheWaitStillGetsWork) {
+  auto ids = [&] {
+    std::set<uint64_t> all;
+    auto leases = client_->Leases();
+    EXPECT_TRUE(leases.ok()) << leases.status();
+    if (leases.ok())
+      for (const LeaseInfo& lease : *leases) all.insert(lease.id);
+    return all;
+  };
+  const std::set<uint64_t> others = ids();
+  auto taking = std::async(std::launch::async, [&] {
+    return TakeWork(client_.get(), "expiring", {.wait = milliseconds(60'000)});
+  });
+  EXPECT_TRUE(MiniCluster::Await([&] {
+    for (uint64_t id : ids())
+      if (!others.contains(id)) return client_->Revoke(id).ok();
+    return false;
+  }));
+  EXPECT_TRUE(PushWork(client_.get(), "expiring", "v").ok());
+  auto work = taking.get();
+  ASSERT_TRUE(work.ok()) << work.status();
+  EXPECT_TRUE((*work)->Holds());
+  EXPECT_TRUE((*work)->Done().ok());
 }
 
 TEST_F(Recipes, EachHolderOfWorkHasAHigherNumber) {

@@ -122,6 +122,12 @@ absl::StatusOr<std::unique_ptr<Work>> TakeWork(Client* client, std::string_view 
   while (true) {
     uint64_t timestamp = 0;
     auto work = TryToTake(client, queue, options, &*lease, &timestamp);
+    // The lease has expired during the wait. It held no claim, so a new one serves as well.
+    if (absl::IsNotFound(work.status())) {
+      lease = client->Grant(terms);
+      if (!lease.ok()) return lease.status();
+      work = TryToTake(client, queue, options, &*lease, &timestamp);
+    }
     if (!work.ok() || *work != nullptr) return work;
     if (recipes::Clock::now() >= until)
       return absl::DeadlineExceededError(
