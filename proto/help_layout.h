@@ -3,8 +3,10 @@
 #pragma once
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
@@ -25,7 +27,7 @@ class HelpLayout : public CLI::Formatter {
     std::string usage = make_usage(app, std::move(name));
     absl::StripAsciiWhitespace(&usage);
     std::string sections = absl::StrReplaceAll(
-        absl::StrCat(make_positionals(app), make_groups(app, mode), make_subcommands(app, mode)),
+        absl::StrCat(make_positionals(app), OwnOptions(app), make_subcommands(app, mode)),
         {{"\nPOSITIONALS:\n", "\nPositionals:\n"},
          {"\nOPTIONS:\n", "\nOptions:\n"},
          {"\nSUBCOMMANDS:\n", "\nSubcommands:\n"}});
@@ -42,6 +44,21 @@ class HelpLayout : public CLI::Formatter {
   }
 
  private:
+  // Without those of the parent commands, which later versions repeat.
+  std::string OwnOptions(const CLI::App* app) const {
+    std::vector<const CLI::Option*> inherited;
+    if (app->get_parent() != nullptr) inherited = app->get_parent()->get_options();
+    std::string text;
+    for (const std::string& group : app->get_groups()) {
+      auto options = app->get_options([&](const CLI::Option* option) {
+        return option->get_group() == group && option->nonpositional() &&
+               std::find(inherited.begin(), inherited.end(), option) == inherited.end();
+      });
+      if (!group.empty() && !options.empty()) text += make_group(group, false, options);
+    }
+    return text;
+  }
+
   std::string Row(const std::string& name, const std::string& description) const {
     std::string indent = "\n" + std::string(get_column_width(), ' ');
     std::string row = "  " + name;
