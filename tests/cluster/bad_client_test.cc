@@ -9,7 +9,6 @@
 
 #include <deque>
 #include <fstream>
-#include <utility>
 
 #include "gmock/gmock.h"
 #include "grpc/health/v1/health.grpc.pb.h"
@@ -86,8 +85,13 @@ TEST_F(BadClientTest, TooMuchMetadataIsRefused) {
 class Watches {
  public:
   Watches(std::shared_ptr<grpc::Channel> channel, int count)
-      : stub_(grpc::health::v1::Health::NewStub(std::move(channel))) {
-    for (int i = 0; i < count; ++i) Start();
+      : stub_(grpc::health::v1::Health::NewStub(std::move(channel))),
+        calls_(static_cast<size_t>(count)) {
+    for (Call& call : calls_) {
+      call.reader = stub_->PrepareAsyncWatch(&call.context, {}, &queue_);
+      call.reader->StartCall(&call);
+      call.reader->Read(&call.response, &call);
+    }
   }
   ~Watches() {
     for (Call& call : calls_) call.context.TryCancel();
@@ -108,8 +112,6 @@ class Watches {
       auto& call = *static_cast<Call*>(tag);
       // The first event of a call is that it was sent, the second its answer.
       if (ok && ++call.events == 2) ++answered_;
-      // Later versions of gRPC refuse a stream while the server still ends cancelled calls.
-      if (!ok && !std::exchange(call.refused, true)) Start();
     }
     return true;
   }
@@ -118,6 +120,8 @@ class Watches {
     for (Call& call : calls_) {
       if (count > 0 && call.events == 2) {
         call.context.TryCancel();
+        // Later versions of gRPC count a call against the limit until it is finished.
+        call.reader->Finish(&call.status, &call);
         --count;
       }
     }
@@ -128,16 +132,9 @@ class Watches {
     grpc::ClientContext context;
     grpc::health::v1::HealthCheckResponse response;
     std::unique_ptr<grpc::ClientAsyncReader<grpc::health::v1::HealthCheckResponse>> reader;
+    grpc::Status status;
     int events = 0;
-    bool refused = false;
   };
-
-  void Start() {
-    Call& call = calls_.emplace_back();
-    call.reader = stub_->PrepareAsyncWatch(&call.context, {}, &queue_);
-    call.reader->StartCall(&call);
-    call.reader->Read(&call.response, &call);
-  }
 
   grpc::CompletionQueue queue_;
   std::unique_ptr<grpc::health::v1::Health::Stub> stub_;
@@ -200,7 +197,7 @@ TEST_F(BadClientTest, ARapidResetHoldsNothingUp) {
 }
 
 // gRPC 1.51 measures header fields frame by frame and keeps them until they end: see the limits in
-// docs/internals/memory.md. Others are served meanwhile, and so many give no call.
+// server/README.md. Others are served meanwhile, and so many give no call.
 TEST_F(BadClientTest, HeadersOfManyFramesHoldNobodyUp) {
   auto client = cluster_->Connect();
   RawConnection raw(Port());

@@ -87,8 +87,10 @@ void DiskFull::BallastForGood(int n, uint64_t left_mb) {
   auto quiet_since = Clock::now();
   uint64_t least = free_mb();
   EXPECT_TRUE(MiniCluster::Await([&] {
-    // On a busy machine a compaction, which has idle priority, can stand still for long.
-    bool compacts = cluster_->Metric(n, "kvd_rocksdb_running_compactions") > 0;
+    // On a busy machine a compaction, which has idle priority, can stand still for long,
+    // also before it has begun.
+    bool compacts = cluster_->Metric(n, "kvd_rocksdb_running_compactions") > 0 ||
+                    cluster_->Metric(n, "kvd_rocksdb_pending_compaction_bytes") > 0;
     if (compacts || free_mb() + 4 < least) {
       least = free_mb();
       quiet_since = Clock::now();
