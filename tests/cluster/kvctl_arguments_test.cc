@@ -2,6 +2,7 @@
 // that apply together, versions that survive other programs.
 #include <nlohmann/json.hpp>
 
+#include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/cluster/kvctl_shell.h"
@@ -89,7 +90,7 @@ TEST_F(KvctlArguments, EmptyOptionsAreNotTheNextOnes) {
 TEST_F(KvctlArguments, BracketsAreNotAList) {
   for (std::string text : {"[]", "[[]]", "[[11]]", "[1,2]", "[[1,2],[3]]"}) {
     EXPECT_EQ(Run({"put", text, text}).exit_code, 0) << text;
-    EXPECT_EQ(Run({"scan", text}).output, text + "\t" + text + "\n");
+    EXPECT_EQ(Run({"scan", text}).output, absl::StrCat(text, "\t", text, "\n"));
     EXPECT_EQ(Run({"delete", "--range", text, text + "]"}).output, "OK deleted 1\n") << text;
   }
 }
