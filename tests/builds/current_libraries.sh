@@ -19,4 +19,6 @@ fi
 export PATH=$prefix/bin:$PATH CMAKE_PREFIX_PATH=$prefix
 cmake --preset tests -B .build/conda -DKVD_WERROR=OFF >/dev/null
 cmake --build .build/conda
-ctest --test-dir .build/conda -j "$(nproc)" --output-on-failure --no-tests=error "$@"
+# Two tests link with the released SDK's binaries, which need Debian 12's libraries.
+ctest --test-dir .build/conda -j "$(nproc)" --output-on-failure --no-tests=error \
+  -E '^released_(programs|7f2fab7_sdk)_test$' "$@"
