@@ -43,7 +43,7 @@ def workloads(table):
         "import": lambda build, turn: build.ctl("import", table, "--prefix", f"sales{turn}/"),
         "query": lambda build, _: build.ctl(
             "job", "run", "query", "--input", "prefix:sales0/", "--where", "amount > 3",
-            "--select", "item, avg(amount), max(day)"),
+            "--select", "item, avg(amount), max(text(day))"),
     }
 
 
