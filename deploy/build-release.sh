@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Installs what is missing, builds, and makes all artifacts of a release: the archive, the Debian packages, the Helm chart,
-# and SHA256SUMS.
+# Installs what is missing, builds the fastest programs, and makes all artifacts of a release: the archive, the Debian packages,
+# the Helm chart, and SHA256SUMS. Takes about 40 minutes of CPU time.
 #
 #   deploy/build-release.sh [OUTPUT_DIRECTORY]      by default .build/release/packages; earlier artifacts in it are replaced
 set -euo pipefail
@@ -10,9 +10,14 @@ output=$(realpath -m "${1:-$source/.build/release/packages}")
 cd "$source"
 umask 022
 deploy/install-packages.sh release
-build=.build/release
-cmake --preset release >/dev/null
-cmake --build --preset release
+build=.build/dist
+
+cmake --preset dist -DKVD_PROFILE=generate >/dev/null
+cmake --build --preset dist --target kvd kvctl kvd-worker
+find $build -name '*.gcda' -delete
+deploy/train.sh $build/bin/kvd
+cmake --preset dist -DKVD_PROFILE=use >/dev/null
+cmake --build --preset dist
 
 stage=$(mktemp -d)
 trap 'rm -rf "$stage"' EXIT

@@ -13,8 +13,13 @@ foreach(TARGET ${OPTIMISED})
     list(REMOVE_ITEM OPTIONS ${KVD_BUILD_FAST})
     set_target_properties(${TARGET} PROPERTIES COMPILE_OPTIONS "${OPTIONS};${KVD_BUILD_WELL}")
   endif()
-  if(KVD_LTO)
+  # A profile is recorded before the link-time passes, which would only make the instrumented build slow.
+  if(KVD_LTO AND NOT KVD_PROFILE STREQUAL "generate")
     set_target_properties(${TARGET} PROPERTIES INTERPROCEDURAL_OPTIMIZATION ON)
+  endif()
+  # A profile fits only the same source paths, and ccache would rewrite them in one of the two builds.
+  if(KVD_PROFILE)
+    set_target_properties(${TARGET} PROPERTIES CXX_COMPILER_LAUNCHER "")
   endif()
   # gcc writes a profile beside each object file, and reads it there.
   if(KVD_PROFILE STREQUAL "generate")
