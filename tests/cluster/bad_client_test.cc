@@ -120,8 +120,6 @@ class Watches {
     for (Call& call : calls_) {
       if (count > 0 && call.events == 2) {
         call.context.TryCancel();
-        // Later versions of gRPC count a call against the limit until it is finished.
-        call.reader->Finish(&call.status, &call);
         --count;
       }
     }
@@ -132,7 +130,6 @@ class Watches {
     grpc::ClientContext context;
     grpc::health::v1::HealthCheckResponse response;
     std::unique_ptr<grpc::ClientAsyncReader<grpc::health::v1::HealthCheckResponse>> reader;
-    grpc::Status status;
     int events = 0;
   };
 
