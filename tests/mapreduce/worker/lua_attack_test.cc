@@ -83,8 +83,9 @@ TEST_F(LuaAttackTest, TooMuchMemory) {
   ExpectOverLimit(Attack("local t = {} for i = 1, 1 << 40 do t[i] = {} end", limits), "bad",
                   reason);
   ExpectOverLimit(Attack("local s = value while true do s = s .. s end", limits), "bad", reason);
-  ExpectOverLimit(Attack("return ('%99d'):rep(100000):format(table.unpack({}, 1, 100000))", limits),
-                  "bad", "");
+  ExpectOverLimit(
+      Attack("return ('%99d'):rep(100000):format(('x'):rep(100000):byte(1, -1))", limits), "bad",
+      "");
 }
 
 TEST_F(LuaAttackTest, DeepRecursion) {
