@@ -75,7 +75,7 @@ step_mixed() {
   KVD_BUILDS=$(IFS=:; echo "${builds[*]}") KVD_BIN=$PWD/.build/tests/bin PYTHONPATH=tests/operations:tests/released \
     /usr/bin/python3 -B tests/builds/mixed_test.py
 }
-step_arm64() { tests/released/ports.py tests/builds/arm64.sh; }
+step_arm64() { python3 tests/released/ports.py tests/builds/arm64.sh; }
 step_model() { tests/model/run.sh --first 100 --minutes 60; }
 step_fuzz() { FUZZ_SECONDS=300 tests/sanitizers.sh fuzz; }
 # Requests go one after the other, so the data is kept in memory, where a sync takes no time.
