@@ -71,7 +71,7 @@ add_dependencies(kvd_version kvd_commit)
 # The small vocabulary every module shares. No protobuf header is visible to its users.
 kvd_library(kvd_vocabulary
   SRCS check.cc bytes.cc crc32c.cc crc64.cc error.cc host_port.cc output_step.cc shard.cc table_descriptor.cc utf8.cc
-  HDRS budget.h bytes.h change_point.h check.h cluster_identity.h codec.h crc32c.h crc64.h csv.h disk_state.h error.h etcd_keyspace.h fault_point.h files.h hex.h host_port.h ids.h key_range.h lease_records.h recipe_keys.h limits.h output_step.h own_keys.h request_id.h seal.h settings.h shard.h
+  HDRS budget.h bytes.h change_point.h check.h cluster_identity.h codec.h crc32c.h crc64.h csv.h disk_state.h error.h etcd_keyspace.h fault_point.h files.h hex.h host_port.h ids.h key_range.h lease_records.h recipe_keys.h record_machine.h limits.h output_step.h own_keys.h request_id.h seal.h settings.h shard.h
        split_words.h table_descriptor.h timestamp.h user_names.h utf8.h permissions_unknown.h
   DEPS absl::status absl::statusor absl::strings absl::hash
   PRIVATE_DEPS kvd_proto ${KVD_ISAL})

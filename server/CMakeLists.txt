@@ -3,7 +3,7 @@ kvd_library(kvd_storage
   SRCS storage/cached_get.cc storage/copied_range.cc storage/compaction_plan.cc storage/disk_guard.cc storage/empty_ranges.cc storage/gc_filter.cc storage/sweeper.cc storage/memory_engine.cc storage/mvcc_key.cc storage/machine_set.cc storage/middle.cc storage/mvcc_reader.cc storage/mvcc_reader_staged.cc storage/staged_overlay.cc
        storage/row_cache.cc storage/version.cc
   HDRS storage/cached_get.h storage/checked_iterator.h storage/copied_range.h storage/compaction_plan.h storage/disk_guard.h storage/empty_ranges.h storage/engine.h storage/machine_set.h storage/message_record.h storage/middle.h storage/gc_filter.h storage/sweeper.h storage/memory_engine.h storage/mvcc_key.h
-       storage/mvcc_reader.h storage/overwrite.h storage/record_machine.h storage/row_cache.h storage/staged_overlay.h storage/version.h
+       storage/mvcc_reader.h storage/overwrite.h storage/row_cache.h storage/staged_overlay.h storage/version.h
   DEPS kvd_vocabulary kvd_disk_reader absl::flat_hash_set absl::statusor)
 
 add_subdirectory(etcd)

@@ -9,14 +9,14 @@ namespace kvd::shardctrler {
 namespace {
 
 // Says of each key only the last that it was told.
-class LastOfEach : public storage::RecordSink {
+class LastOfEach : public RecordSink {
  public:
   void Put(std::string_view key, std::string_view value) override {
     records_[std::string(key)] = std::string(value);
   }
   void Delete(std::string_view key) override { records_[std::string(key)] = std::nullopt; }
 
-  void GiveTo(storage::RecordSink* sink, Timestamp at, ChangeLog* changes) const {
+  void GiveTo(RecordSink* sink, Timestamp at, ChangeLog* changes) const {
     for (const auto& [key, value] : records_) {
       changes->Note(at, key);
       if (value) {
@@ -33,13 +33,13 @@ class LastOfEach : public storage::RecordSink {
 
 }  // namespace
 
-absl::Status Machine::Load(const storage::MvccReader& reader, Timestamp at) {
+absl::Status Machine::Load(const RecordReader& reader, Timestamp at) {
   changes_.Restart(at);
   return state_.Load(reader, at);
 }
 
 absl::StatusOr<std::string> Machine::Apply(std::string_view command, const Position& position,
-                                           storage::RecordSink* records) {
+                                           RecordSink* records) {
   auto decoded = DecodeCommand(command);
   if (!decoded.ok()) return decoded.status();
   absl::Status valid = Validate(*decoded);

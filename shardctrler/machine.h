@@ -10,22 +10,22 @@
 
 namespace kvd::shardctrler {
 
-class Machine : public storage::RecordMachine {
+class Machine : public RecordMachine {
  public:
   const State& state() const { return state_; }
   // Of the records, by their keys.
   const ChangeLog& changes() const { return changes_; }
 
-  absl::Status Load(const storage::MvccReader& reader, Timestamp at) override;
+  absl::Status Load(const RecordReader& reader, Timestamp at) override;
   // The answer is an encoded Result.
   absl::StatusOr<std::string> Apply(std::string_view command, const Position& position,
-                                    storage::RecordSink* records) override;
+                                    RecordSink* records) override;
 
  private:
   // What a handler is given beside the command.
   struct Context {
     Position position;
-    storage::RecordSink* records;
+    RecordSink* records;
   };
 
   absl::Status Handle(const Command& command, const Context& context, Result* result);

@@ -46,49 +46,49 @@ bool State::HoldsReplica(StoreId store) const {
   return false;
 }
 
-void State::Put(const Ids& ids, storage::RecordSink* records) {
+void State::Put(const Ids& ids, RecordSink* records) {
   ++version_;
   ids_ = ids;
   records->Put(Prefix(Table::kIds), Encode(ids));
 }
 
-void State::Put(const ClusterIdentity& identity, storage::RecordSink* records) {
+void State::Put(const ClusterIdentity& identity, RecordSink* records) {
   ++version_;
   identity_ = identity;
   records->Put(Prefix(Table::kIdentity), Encode(identity));
 }
 
-void State::Put(StoreId id, const Store& store, storage::RecordSink* records) {
+void State::Put(StoreId id, const Store& store, RecordSink* records) {
   NotePlacement();
   stores_[id] = store;
   records->Put(RecordKey(Table::kStores, id.value()), Encode(store));
 }
 
-void State::Put(GroupId id, const Group& group, storage::RecordSink* records) {
+void State::Put(GroupId id, const Group& group, RecordSink* records) {
   NotePlacement();
   groups_.Put(id, group);
   records->Put(RecordKey(Table::kGroups, id.value()), Encode(group));
 }
 
-void State::EraseGroup(GroupId id, storage::RecordSink* records) {
+void State::EraseGroup(GroupId id, RecordSink* records) {
   NotePlacement();
   groups_.Erase(id);
   records->Delete(RecordKey(Table::kGroups, id.value()));
 }
 
-void State::PutShard(const std::string& start, const Shard& shard, storage::RecordSink* records) {
+void State::PutShard(const std::string& start, const Shard& shard, RecordSink* records) {
   ++version_;
   shards_.Put(start, shard);
   records->Put(RecordKey(Table::kShards, start), Encode(shard));
 }
 
-void State::EraseShard(const std::string& start, storage::RecordSink* records) {
+void State::EraseShard(const std::string& start, RecordSink* records) {
   ++version_;
   shards_.Erase(start);
   records->Delete(RecordKey(Table::kShards, start));
 }
 
-void State::Put(OperationId id, const Operation& operation, storage::RecordSink* records) {
+void State::Put(OperationId id, const Operation& operation, RecordSink* records) {
   ++version_;
   const Operation* before = FindOperation(id);
   KVD_CHECK(before == nullptr || IsOpen(before->phase));
@@ -100,7 +100,7 @@ void State::Put(OperationId id, const Operation& operation, storage::RecordSink*
   ForgetClosed(id, records);
 }
 
-void State::ForgetClosed(OperationId but, storage::RecordSink* records) {
+void State::ForgetClosed(OperationId but, RecordSink* records) {
   for (auto it = operations_.begin(); closed_ > kClosedOperationsMax;) {
     if (IsOpen(it->second.phase) || it->first == but) {
       ++it;
@@ -134,13 +134,13 @@ void State::Mark(const Operation& o, OperationId with) {
   }
 }
 
-void State::PutSetting(std::string_view name, uint64_t value, storage::RecordSink* records) {
+void State::PutSetting(std::string_view name, uint64_t value, RecordSink* records) {
   NotePlacement();
   settings_.Set(name, value);
   records->Put(RecordKey(Table::kSettings, name), EncodeNumber(value));
 }
 
-void State::PutConfig(Timestamp since, storage::RecordSink* records) {
+void State::PutConfig(Timestamp since, RecordSink* records) {
   Ids ids = ids_;
   ++ids.config;
   Put(ids, records);
@@ -186,22 +186,20 @@ bool State::Take(std::string_view key, std::string_view value) {
   return true;
 }
 
-absl::Status State::Load(const storage::MvccReader& reader, Timestamp at) {
+absl::Status State::Load(const RecordReader& reader, Timestamp at) {
   // What was known at an earlier version is about another state.
   uint64_t version = version_ + 1;
   *this = State();
   version_ = placement_version_ = version;
   for (char first : kRecordBytes) {
-    storage::ScanOptions options;
-    options.at = at;
-    options.range = {std::string(1, first), std::string(1, static_cast<char>(first + 1))};
+    KeyRange range{std::string(1, first), std::string(1, static_cast<char>(first + 1))};
     std::string bad;
-    auto take = [&](const std::string& key, Timestamp, const storage::Version& version) {
-      if (!Take(key, version.value)) bad = key;
+    auto take = [&](const std::string& key, std::string_view value) {
+      if (!Take(key, value)) bad = key;
       return bad.empty();
     };
-    auto scanned = reader.Scan(options, take);
-    if (!scanned.ok()) return scanned.status();
+    absl::Status scanned = reader.ScanRecords(range, at, take);
+    if (!scanned.ok()) return scanned;
     if (!bad.empty()) {
       return absl::DataLossError(
           absl::StrCat("the controller's record ", Printable(bad), " is malformed"));
@@ -254,21 +252,21 @@ void State::CheckState() const {
   KVD_CHECK(closed == closed_);
 }
 
-absl::StatusOr<Timestamp> ConfigSince(const storage::MvccReader& reader, ConfigNumber number,
+absl::StatusOr<Timestamp> ConfigSince(const RecordReader& reader, ConfigNumber number,
                                       Timestamp now) {
-  auto since = reader.Get(RecordKey(Table::kConfigs, number.value()), now);
+  auto since = reader.GetRecord(RecordKey(Table::kConfigs, number.value()), now);
   if (!since.ok()) return since.status();
   if (!since->has_value()) {
     return absl::NotFoundError(absl::StrCat("there is no config ", number.value()));
   }
-  auto value = DecodeNumber((*since)->version.value);
+  auto value = DecodeNumber(**since);
   if (!value)
     return absl::DataLossError(
         absl::StrCat("the record of config ", number.value(), " is malformed"));
   return Timestamp(*value);
 }
 
-absl::StatusOr<ConfigPage> ReadConfig(const storage::MvccReader& reader, ConfigNumber number,
+absl::StatusOr<ConfigPage> ReadConfig(const RecordReader& reader, ConfigNumber number,
                                       Timestamp now, Timestamp safe_point, std::string_view from,
                                       size_t most) {
   auto since = ConfigSince(reader, number, now);
@@ -283,22 +281,20 @@ absl::StatusOr<ConfigPage> ReadConfig(const storage::MvccReader& reader, ConfigN
           absl::StrCat("config ", number.value(), " is older than the history that is kept"));
   }
   ConfigPage page;
-  storage::ScanOptions options;
-  options.at = at;
-  options.range = {RecordKey(Table::kShards, from), PrefixEnd(Prefix(Table::kShards))};
+  KeyRange range{RecordKey(Table::kShards, from), PrefixEnd(Prefix(Table::kShards))};
   bool valid = true;
-  auto scanned =
-      reader.Scan(options, [&](const std::string& key, Timestamp, const storage::Version& version) {
+  absl::Status scanned =
+      reader.ScanRecords(range, at, [&](const std::string& key, std::string_view value) {
         if (page.shards.size() == most) {
           page.next_key = std::string(NameOf(key));
           return false;
         }
-        auto shard = DecodeShard(version.value);
+        auto shard = DecodeShard(value);
         valid = shard.has_value();
         if (valid) page.shards.emplace_back(NameOf(key), *shard);
         return valid;
       });
-  if (!scanned.ok()) return scanned.status();
+  if (!scanned.ok()) return scanned;
   if (!valid) return absl::DataLossError("the controller's record of a shard is malformed");
   return page;
 }

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/storage/record_machine.h"
+#include "proto/record_machine.h"
 #include "shardctrler/group_table.h"
 #include "shardctrler/records.h"
 #include "shardctrler/settings.h"
@@ -50,21 +50,21 @@ class State {
   // Whether a group has, or is getting, a replica on the store.
   bool HoldsReplica(StoreId store) const;
 
-  void Put(const Ids& ids, storage::RecordSink* records);
-  void Put(const ClusterIdentity& identity, storage::RecordSink* records);
-  void Put(StoreId id, const Store& store, storage::RecordSink* records);
-  void Put(GroupId id, const Group& group, storage::RecordSink* records);
-  void EraseGroup(GroupId id, storage::RecordSink* records);
-  void PutShard(const std::string& start, const Shard& shard, storage::RecordSink* records);
-  void EraseShard(const std::string& start, storage::RecordSink* records);
+  void Put(const Ids& ids, RecordSink* records);
+  void Put(const ClusterIdentity& identity, RecordSink* records);
+  void Put(StoreId id, const Store& store, RecordSink* records);
+  void Put(GroupId id, const Group& group, RecordSink* records);
+  void EraseGroup(GroupId id, RecordSink* records);
+  void PutShard(const std::string& start, const Shard& shard, RecordSink* records);
+  void EraseShard(const std::string& start, RecordSink* records);
   // Marks what it is open on, or no longer.
-  void Put(OperationId id, const Operation& operation, storage::RecordSink* records);
-  void PutSetting(std::string_view name, uint64_t value, storage::RecordSink* records);
+  void Put(OperationId id, const Operation& operation, RecordSink* records);
+  void PutSetting(std::string_view name, uint64_t value, RecordSink* records);
   // The shard map as it is now is the next config.
-  void PutConfig(Timestamp since, storage::RecordSink* records);
+  void PutConfig(Timestamp since, RecordSink* records);
 
   // Replaces everything by what the records say as of `at`. DATA_LOSS if they are malformed.
-  absl::Status Load(const storage::MvccReader& reader, Timestamp at);
+  absl::Status Load(const RecordReader& reader, Timestamp at);
 
   // Fails the process if what belongs together does not. Takes time by the number of shards.
   void CheckState() const;
@@ -73,7 +73,7 @@ class State {
   bool Take(std::string_view key, std::string_view value);
   void Mark(const Operation& operation, OperationId with);
   void NotePlacement() { placement_version_ = ++version_; }
-  void ForgetClosed(OperationId but, storage::RecordSink* records);
+  void ForgetClosed(OperationId but, RecordSink* records);
 
   Ids ids_;
   ClusterIdentity identity_;
@@ -88,7 +88,7 @@ class State {
 };
 
 // Since when config `number` holds. NOT_FOUND if there is none of the number yet.
-absl::StatusOr<Timestamp> ConfigSince(const storage::MvccReader& reader, ConfigNumber number,
+absl::StatusOr<Timestamp> ConfigSince(const RecordReader& reader, ConfigNumber number,
                                       Timestamp now);
 
 // A part of a config, in the order of the keys.
@@ -100,7 +100,7 @@ struct ConfigPage {
 // The map of config `number`, which may be an earlier one, from start key `from` on, at most `most`
 // shards: takes time by those alone. NOT_FOUND if there is none of the number yet; OUT_OF_RANGE if
 // another one held already at `safe_point`, where the history begins.
-absl::StatusOr<ConfigPage> ReadConfig(const storage::MvccReader& reader, ConfigNumber number,
+absl::StatusOr<ConfigPage> ReadConfig(const RecordReader& reader, ConfigNumber number,
                                       Timestamp now, Timestamp safe_point, std::string_view from,
                                       size_t most);
 

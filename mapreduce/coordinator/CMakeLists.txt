@@ -6,5 +6,5 @@ kvd_library(kvd_jobs
        spec.cc spec_codec.cc state.cc state_check.cc types.cc
   HDRS agent.h codec.h command.h coordinator.h coordinator_then.h input_check.h job_run.h machine.h port.h protocol.h protocol_codec.h records.h
        settings.h spec.h state.h status.h types.h
-  DEPS kvd_storage kvd_runtime
+  DEPS kvd_runtime absl::statusor
   PRIVATE_DEPS kvd_mapreduce_function)

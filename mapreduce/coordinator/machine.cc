@@ -44,12 +44,12 @@ void SumUp(const Entry& entry, Job* job) {
 
 }  // namespace
 
-absl::Status JobsMachine::Load(const storage::MvccReader& reader, Timestamp at) {
+absl::Status JobsMachine::Load(const RecordReader& reader, Timestamp at) {
   return state_.Load(reader, at);
 }
 
 absl::StatusOr<std::string> JobsMachine::Apply(std::string_view command, const Position& position,
-                                               storage::RecordSink* records) {
+                                               RecordSink* records) {
   auto decoded = DecodeCommand(command);
   if (!decoded.ok()) return decoded.status();
   absl::Status valid = Validate(*decoded);

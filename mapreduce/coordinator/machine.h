@@ -8,20 +8,20 @@
 
 namespace kvd::jobs {
 
-class JobsMachine : public storage::RecordMachine {
+class JobsMachine : public RecordMachine {
  public:
   const State& state() const { return state_; }
 
-  absl::Status Load(const storage::MvccReader& reader, Timestamp at) override;
+  absl::Status Load(const RecordReader& reader, Timestamp at) override;
   // Returns an encoded Result.
   absl::StatusOr<std::string> Apply(std::string_view command, const Position& position,
-                                    storage::RecordSink* records) override;
+                                    RecordSink* records) override;
 
  private:
   // Arguments of a handler beside the command.
   struct Context {
     Timestamp now;
-    storage::RecordSink* records;
+    RecordSink* records;
   };
 
   absl::Status Handle(const Command& command, const Context& context, Result* result);

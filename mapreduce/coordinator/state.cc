@@ -92,31 +92,31 @@ std::vector<JobId> State::Forgettable(Timestamp now) const {
   return out;
 }
 
-void State::Put(const Ids& ids, storage::RecordSink* records) {
+void State::Put(const Ids& ids, RecordSink* records) {
   ++version_;
   ids_ = ids;
   records->Put(RecordKey(Table::kIds), Encode(ids));
 }
 
-void State::Insert(JobId id, const JobSpec& spec, const Job& job, storage::RecordSink* records) {
+void State::Insert(JobId id, const JobSpec& spec, const Job& job, RecordSink* records) {
   KVD_CHECK(jobs_.count(id) == 0);
   PutSpec(id, spec, records);
   Put(id, job, records);
 }
 
-void State::PutSpec(JobId id, const JobSpec& spec, storage::RecordSink* records) {
+void State::PutSpec(JobId id, const JobSpec& spec, RecordSink* records) {
   ++version_;
   jobs_[id].spec = std::make_shared<const JobSpec>(spec);
   records->Put(RecordKey(Table::kSpecs, id), EncodeSpecRecord(spec));
 }
 
-void State::Put(JobId id, const Job& job, storage::RecordSink* records) {
+void State::Put(JobId id, const Job& job, RecordSink* records) {
   ++version_;
   jobs_.at(id).job = job;
   records->Put(RecordKey(Table::kJobs, id), Encode(job));
 }
 
-void State::Put(JobId id, const TaskId& task, const Task& value, storage::RecordSink* records) {
+void State::Put(JobId id, const TaskId& task, const Task& value, RecordSink* records) {
   ++version_;
   Entry& entry = jobs_.at(id);
   bool reduce = task.phase == Phase::kReduce;
@@ -136,7 +136,7 @@ void State::Put(JobId id, const TaskId& task, const Task& value, storage::Record
   records->Put(RecordKey(id, task), Encode(value));
 }
 
-void State::EraseTasks(JobId id, Phase phase, size_t from, storage::RecordSink* records) {
+void State::EraseTasks(JobId id, Phase phase, size_t from, RecordSink* records) {
   ++version_;
   Entry& entry = jobs_.at(id);
   bool reduce = phase == Phase::kReduce;
@@ -151,12 +151,12 @@ void State::EraseTasks(JobId id, Phase phase, size_t from, storage::RecordSink* 
   }
 }
 
-void State::PutResult(JobId id, const std::string& result, storage::RecordSink* records) {
+void State::PutResult(JobId id, const std::string& result, RecordSink* records) {
   ++version_;
   records->Put(RecordKey(Table::kResults, id), result);
 }
 
-void State::Erase(JobId id, storage::RecordSink* records) {
+void State::Erase(JobId id, RecordSink* records) {
   ++version_;
   const Entry& entry = jobs_.at(id);
   KVD_CHECK(entry.maps.empty() && entry.reduces.empty());
@@ -166,7 +166,7 @@ void State::Erase(JobId id, storage::RecordSink* records) {
   jobs_.erase(id);
 }
 
-void State::PutSetting(std::string_view name, uint64_t value, storage::RecordSink* records) {
+void State::PutSetting(std::string_view name, uint64_t value, RecordSink* records) {
   ++version_;
   settings_.Set(name, value);
   records->Put(RecordKey(name), EncodeNumber(value));
@@ -214,22 +214,19 @@ bool State::Take(std::string_view key, std::string_view value) {
   return true;
 }
 
-absl::Status State::Load(const storage::MvccReader& reader, Timestamp at) {
+absl::Status State::Load(const RecordReader& reader, Timestamp at) {
   // A caller that remembers version() must see that the state is another one.
   uint64_t version = version_ + 1;
   *this = State();
   version_ = version;
-  storage::ScanOptions options;
-  options.at = at;
   std::string prefix(1, kRecordPrefix);
-  options.range = {prefix, PrefixEnd(prefix)};
   std::string bad;
-  auto scanned =
-      reader.Scan(options, [&](const std::string& key, Timestamp, const storage::Version& version) {
-        if (!Take(key, version.value)) bad = key;
-        return bad.empty();
-      });
-  if (!scanned.ok()) return scanned.status();
+  auto take = [&](const std::string& key, std::string_view value) {
+    if (!Take(key, value)) bad = key;
+    return bad.empty();
+  };
+  absl::Status scanned = reader.ScanRecords({prefix, PrefixEnd(prefix)}, at, take);
+  if (!scanned.ok()) return scanned;
   for (const auto& [id, entry] : jobs_) {
     if (entry.spec == nullptr) bad = RecordKey(Table::kJobs, id);
   }
@@ -237,14 +234,13 @@ absl::Status State::Load(const storage::MvccReader& reader, Timestamp at) {
   return absl::DataLossError(absl::StrCat("the jobs' record ", Printable(bad), " is malformed"));
 }
 
-absl::StatusOr<std::string> ReadResult(const storage::MvccReader& reader, JobId job,
-                                       Timestamp now) {
-  auto found = reader.Get(RecordKey(Table::kResults, job), now);
+absl::StatusOr<std::string> ReadResult(const RecordReader& reader, JobId job, Timestamp now) {
+  auto found = reader.GetRecord(RecordKey(Table::kResults, job), now);
   if (!found.ok()) return found.status();
   if (!found->has_value()) {
     return absl::NotFoundError(absl::StrCat("job ", job.value(), " has no result kept with it"));
   }
-  return std::string((*found)->version.value);
+  return **std::move(found);
 }
 
 bool Covers(const std::vector<Task>& maps, const JobSpec& spec) {

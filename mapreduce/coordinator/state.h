@@ -10,7 +10,7 @@
 
 #include "mapreduce/coordinator/records.h"
 #include "mapreduce/coordinator/settings.h"
-#include "server/storage/record_machine.h"
+#include "proto/record_machine.h"
 
 namespace kvd::jobs {
 
@@ -66,21 +66,21 @@ class State {
   // Jobs that are over, swept, and older than the settings keep them. The oldest first.
   std::vector<JobId> Forgettable(Timestamp now) const;
 
-  void Put(const Ids& ids, storage::RecordSink* records);
-  void Insert(JobId id, const JobSpec& spec, const Job& job, storage::RecordSink* records);
-  void Put(JobId id, const Job& job, storage::RecordSink* records);
-  void PutSpec(JobId id, const JobSpec& spec, storage::RecordSink* records);
+  void Put(const Ids& ids, RecordSink* records);
+  void Insert(JobId id, const JobSpec& spec, const Job& job, RecordSink* records);
+  void Put(JobId id, const Job& job, RecordSink* records);
+  void PutSpec(JobId id, const JobSpec& spec, RecordSink* records);
   // Adds the task if its number is the next one.
-  void Put(JobId id, const TaskId& task, const Task& value, storage::RecordSink* records);
+  void Put(JobId id, const TaskId& task, const Task& value, RecordSink* records);
   // Erases the tasks of the phase from number `from` on.
-  void EraseTasks(JobId id, Phase phase, size_t from, storage::RecordSink* records);
-  void PutResult(JobId id, const std::string& result, storage::RecordSink* records);
+  void EraseTasks(JobId id, Phase phase, size_t from, RecordSink* records);
+  void PutResult(JobId id, const std::string& result, RecordSink* records);
   // Requires: the job has no tasks.
-  void Erase(JobId id, storage::RecordSink* records);
-  void PutSetting(std::string_view name, uint64_t value, storage::RecordSink* records);
+  void Erase(JobId id, RecordSink* records);
+  void PutSetting(std::string_view name, uint64_t value, RecordSink* records);
 
   // Replaces the state by that of the records as of `at`. DATA_LOSS if they are malformed.
-  absl::Status Load(const storage::MvccReader& reader, Timestamp at);
+  absl::Status Load(const RecordReader& reader, Timestamp at);
 
   // Fails the process if an invariant does not hold. Takes time in proportion to the tasks.
   void CheckState() const;
@@ -95,7 +95,7 @@ class State {
 };
 
 // The rows of an INLINE output, as its publisher encoded them. NOT_FOUND if there are none.
-absl::StatusOr<std::string> ReadResult(const storage::MvccReader& reader, JobId job, Timestamp now);
+absl::StatusOr<std::string> ReadResult(const RecordReader& reader, JobId job, Timestamp now);
 
 // Whether the slices, one after the other, are exactly the inputs.
 bool Covers(const std::vector<Task>& maps, const JobSpec& spec);

@@ -51,12 +51,12 @@ absl::Status Execute(const AccessCommand& command, Timestamp now, AccessRecord* 
 
 }  // namespace
 
-absl::Status AccessMachine::Load(const storage::MvccReader& reader, Timestamp at) {
+absl::Status AccessMachine::Load(const RecordReader& reader, Timestamp at) {
   return storage::LoadMessage(reader, kByte, at, &record_);
 }
 
 absl::StatusOr<std::string> AccessMachine::Apply(std::string_view command, const Position& position,
-                                                 storage::RecordSink* records) {
+                                                 RecordSink* records) {
   AccessCommand parsed;
   if (!parsed.ParseFromString(std::string(command.substr(1))))
     return absl::InvalidArgumentError("access: malformed command");

@@ -7,20 +7,20 @@
 #include <string>
 
 #include "kvd/internal/v1/rules.pb.h"
-#include "server/storage/record_machine.h"
+#include "proto/record_machine.h"
 
 namespace kvd::acl {
 
-class AccessMachine : public storage::RecordMachine {
+class AccessMachine : public RecordMachine {
  public:
   static constexpr char kByte = 'a';
   // Every change writes, and every store fetches, the whole record.
   static constexpr size_t kRecordBytesMax = 1 << 20;
   static constexpr uint64_t kInviteSecondsMax = uint64_t{7} * 24 * 3600;
 
-  absl::Status Load(const storage::MvccReader& reader, Timestamp at) override;
+  absl::Status Load(const RecordReader& reader, Timestamp at) override;
   absl::StatusOr<std::string> Apply(std::string_view command, const Position& position,
-                                    storage::RecordSink* records) override;
+                                    RecordSink* records) override;
 
   const internal::v1::AccessRecord& record() const { return record_; }
 

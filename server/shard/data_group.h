@@ -9,6 +9,7 @@
 
 #include "proto/budget.h"
 #include "proto/cluster_identity.h"
+#include "proto/record_machine.h"
 #include "raft/host/host.h"
 #include "raft/host/state_machine.h"
 #include "raft/runtime/disk_reader.h"
@@ -29,7 +30,6 @@
 #include "server/shard/verifier.h"
 #include "server/shard/writer_table.h"
 #include "server/storage/disk_guard.h"
-#include "server/storage/record_machine.h"
 #include "server/storage/row_cache.h"
 #include "server/storage/sweeper.h"
 
@@ -61,7 +61,7 @@ struct DataGroupOptions {
   size_t waiting_bytes_max = 64 << 20;
   raft::ReadMode read_mode = raft::ReadMode::kLease;
   // What commands of kind kMachine are for; null: such a command is refused. Outlives the group.
-  storage::RecordMachine* machine = nullptr;
+  RecordMachine* machine = nullptr;
   // Take a state in that another replica sends: one writes its files, the other puts them in the
   // place of what is there, which may take much longer. Null: the caller does it, and waits.
   // Outlive the group.

@@ -6,7 +6,7 @@ namespace kvd::shard {
 namespace {
 
 // Gathers records as versions.
-class VersionSink : public storage::RecordSink {
+class VersionSink : public RecordSink {
  public:
   VersionSink(GroupId group, Timestamp timestamp, storage::WriteBatch* batch,
               storage::RowCache* rows)

@@ -41,7 +41,7 @@ void MachineSet::Add(char command_byte, std::string_view record_bytes, RecordMac
   members_.push_back({command_byte, std::string(record_bytes), machine});
 }
 
-absl::Status MachineSet::Load(const MvccReader& reader, Timestamp at) {
+absl::Status MachineSet::Load(const RecordReader& reader, Timestamp at) {
   for (const Member& m : members_) {
     absl::Status loaded = m.machine->Load(reader, at);
     if (!loaded.ok()) return loaded;

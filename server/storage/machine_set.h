@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/storage/record_machine.h"
+#include "proto/record_machine.h"
 
 namespace kvd::storage {
 
@@ -17,7 +17,7 @@ class MachineSet : public RecordMachine {
   void Add(char command_byte, std::string_view record_bytes, RecordMachine* machine);
 
   // Each reads its own records and leaves others' alone. The first error ends it.
-  absl::Status Load(const MvccReader& reader, Timestamp at) override;
+  absl::Status Load(const RecordReader& reader, Timestamp at) override;
   // INVALID_ARGUMENT if it is nobody's command. A machine that writes others' records is broken.
   absl::StatusOr<std::string> Apply(std::string_view command, const Position& position,
                                     RecordSink* records) override;

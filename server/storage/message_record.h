@@ -3,17 +3,17 @@
 
 #include <string>
 
-#include "server/storage/record_machine.h"
+#include "proto/record_machine.h"
 
 namespace kvd::storage {
 
 // An empty message if there is no record with this one-byte key.
 template <class Message>
-absl::Status LoadMessage(const MvccReader& reader, char key, Timestamp at, Message* message) {
+absl::Status LoadMessage(const RecordReader& reader, char key, Timestamp at, Message* message) {
   message->Clear();
-  auto found = reader.Get(std::string(1, key), at);
+  auto found = reader.GetRecord(std::string(1, key), at);
   if (!found.ok() || !found->has_value()) return found.status();
-  if (message->ParseFromString(std::string((*found)->version.value))) return absl::OkStatus();
+  if (message->ParseFromString(**found)) return absl::OkStatus();
   return absl::DataLossError("the record " + std::string(message->GetTypeName()) + " is malformed");
 }
 

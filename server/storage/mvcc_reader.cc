@@ -272,4 +272,20 @@ absl::Status MvccReader::KeyHistory(const std::string& user_key, Timestamp after
   return it->status();
 }
 
+absl::StatusOr<std::optional<std::string>> MvccReader::GetRecord(std::string_view key,
+                                                                 Timestamp at) const {
+  auto found = Get(key, at);
+  if (!found.ok()) return found.status();
+  if (!found->has_value()) return std::nullopt;
+  return std::string((*found)->version.value);
+}
+
+absl::Status MvccReader::ScanRecords(const KeyRange& range, Timestamp at,
+                                     const Visitor& visit) const {
+  auto row = [&](const std::string& key, Timestamp, const Version& version) {
+    return visit(key, version.value);
+  };
+  return Scan({.range = range, .at = at}, row).status();
+}
+
 }  // namespace kvd::storage

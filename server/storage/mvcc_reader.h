@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
+#include "proto/record_machine.h"
 #include "server/storage/engine.h"
 #include "server/storage/mvcc_key.h"
 #include "server/storage/staged_overlay.h"
@@ -52,7 +53,7 @@ struct ScanOptions {
 // else DATA_LOSS.
 absl::Status CheckVersion(std::string_view engine_key, std::string_view value);
 
-class MvccReader {
+class MvccReader final : public RecordReader {
  public:
   // Without an overlay it sees versions alone.
   MvccReader(const View* view, GroupId group, StagedOverlay overlay = {})
@@ -102,6 +103,11 @@ class MvccReader {
   // The same of one key, oldest first; looks at no others.
   absl::Status KeyHistory(const std::string& user_key, Timestamp after, Timestamp upto,
                           const Row& row) const;
+
+  absl::StatusOr<std::optional<std::string>> GetRecord(std::string_view key,
+                                                       Timestamp at) const override;
+  absl::Status ScanRecords(const KeyRange& range, Timestamp at,
+                           const Visitor& visit) const override;
 
  private:
   using Scanned = absl::StatusOr<std::optional<std::string>>;

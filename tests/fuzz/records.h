@@ -5,11 +5,11 @@
 #include <string>
 #include <string_view>
 
-#include "server/storage/record_machine.h"
+#include "proto/record_machine.h"
 
 namespace kvd::fuzz {
 
-class Records : public storage::RecordSink {
+class Records : public RecordSink {
  public:
   void Put(std::string_view key, std::string_view value) override {
     records[std::string(key)] = value;

@@ -9,6 +9,7 @@
 #include "proto/check.h"
 #include "proto/crc32c.h"
 #include "server/storage/memory_engine.h"
+#include "server/storage/mvcc_reader.h"
 #include "tests/shardctrler/commands.h"
 
 namespace kvd::shardctrler {
@@ -19,14 +20,14 @@ constexpr uint32_t kCores = 32;
 constexpr uint64_t kVoters = 3;
 
 // Records that nobody reads again.
-class Nowhere : public storage::RecordSink {
+class Nowhere : public RecordSink {
  public:
   void Put(std::string_view, std::string_view) override {}
   void Delete(std::string_view) override {}
 };
 
 // Records as a controller's group has them on its engine.
-class OnEngine : public storage::RecordSink {
+class OnEngine : public RecordSink {
  public:
   explicit OnEngine(storage::Engine* engine) : engine_(engine), batch_(engine->NewBatch()) {}
   void Put(std::string_view key, std::string_view value) override {

@@ -9,11 +9,12 @@
 #include "gtest/gtest.h"
 #include "proto/crc32c.h"
 #include "server/storage/memory_engine.h"
+#include "server/storage/mvcc_reader.h"
 #include "shardctrler/machine.h"
 
 namespace kvd::shardctrler {
 
-class LoneController : public storage::RecordSink {
+class LoneController : public RecordSink {
  public:
   const State& state() const { return machine_.state(); }
   const Machine& machine() const { return machine_; }

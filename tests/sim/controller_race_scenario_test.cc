@@ -188,7 +188,7 @@ class History {
   }
   // Tells it all to a machine that knows nothing.
   void Tell(shardctrler::Machine* machine) const {
-    class Nowhere : public storage::RecordSink {
+    class Nowhere : public RecordSink {
       void Put(std::string_view, std::string_view) override {}
       void Delete(std::string_view) override {}
     } nowhere;

@@ -31,13 +31,13 @@ void UpdateDirectory(const v1::BackupReport& report, Timestamp now,
 
 }  // namespace
 
-absl::Status BackgroundMachine::Load(const storage::MvccReader& reader, Timestamp at) {
+absl::Status BackgroundMachine::Load(const RecordReader& reader, Timestamp at) {
   return storage::LoadMessage(reader, kByte, at, &record_);
 }
 
 absl::StatusOr<std::string> BackgroundMachine::Apply(std::string_view command,
                                                      const Position& position,
-                                                     storage::RecordSink* records) {
+                                                     RecordSink* records) {
   internal::v1::BackgroundCommand parsed;
   if (!parsed.ParseFromString(std::string(command.substr(1))))
     return absl::InvalidArgumentError("background: malformed command");

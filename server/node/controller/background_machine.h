@@ -14,16 +14,16 @@
 namespace kvd::node {
 
 // Deterministic.
-class BackgroundMachine : public storage::RecordMachine {
+class BackgroundMachine : public RecordMachine {
  public:
   static constexpr char kByte = 'b';
 
   // `jobs` belongs to the same group, and outlives this.
   explicit BackgroundMachine(const jobs::JobsMachine* jobs) : jobs_(jobs) {}
 
-  absl::Status Load(const storage::MvccReader& reader, Timestamp at) override;
+  absl::Status Load(const RecordReader& reader, Timestamp at) override;
   absl::StatusOr<std::string> Apply(std::string_view command, const Position& position,
-                                    storage::RecordSink* records) override;
+                                    RecordSink* records) override;
 
   const internal::v1::BackgroundRecord& record() const { return record_; }
   // Null if the job is not in the record.

@@ -33,16 +33,15 @@ bool BackupMarks::IsCommand(std::string_view command) {
   return command.starts_with(kMarkCommandPrefix);
 }
 
-absl::Status BackupMarks::Load(const storage::MvccReader& reader, Timestamp at) {
+absl::Status BackupMarks::Load(const RecordReader& reader, Timestamp at) {
   record_.Clear();
-  auto found = reader.Get(kMarksRecordKey, at);
+  auto found = reader.GetRecord(kMarksRecordKey, at);
   if (!found.ok() || !found->has_value()) return found.status();
-  if (record_.ParseFromString(std::string((*found)->version.value))) return absl::OkStatus();
+  if (record_.ParseFromString(**found)) return absl::OkStatus();
   return absl::DataLossError("the record of backup marks is malformed");
 }
 
-absl::StatusOr<std::string> BackupMarks::Apply(std::string_view command,
-                                               storage::RecordSink* records) {
+absl::StatusOr<std::string> BackupMarks::Apply(std::string_view command, RecordSink* records) {
   v1::PinRequest::History request;
   if (!request.ParseFromString(std::string(command.substr(kMarkCommandPrefix.size()))))
     return absl::InvalidArgumentError("backup mark: malformed command");

@@ -12,7 +12,7 @@
 
 #include "kvd/internal/v1/backup.pb.h"
 #include "kvd/v1/controller.pb.h"
-#include "server/storage/record_machine.h"
+#include "proto/record_machine.h"
 #include "shardctrler/state.h"
 
 namespace kvd::node {
@@ -22,9 +22,9 @@ class BackupMarks {
   static std::string CommandFor(const v1::PinRequest::History& request);
   static bool IsCommand(std::string_view command);
 
-  // As in storage::RecordMachine.
-  absl::Status Load(const storage::MvccReader& reader, Timestamp at);
-  absl::StatusOr<std::string> Apply(std::string_view command, storage::RecordSink* records);
+  // As in RecordMachine.
+  absl::Status Load(const RecordReader& reader, Timestamp at);
+  absl::StatusOr<std::string> Apply(std::string_view command, RecordSink* records);
 
   // The history of `cluster`, with the marks of this name.
   v1::PinResponse::History Describe(const std::string& name,

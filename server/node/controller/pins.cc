@@ -16,7 +16,7 @@ constexpr uint64_t kPinSecondsMax = uint64_t{31} * 24 * 3600;
 
 }  // namespace
 
-absl::Status PinMachine::Load(const storage::MvccReader& reader, Timestamp at) {
+absl::Status PinMachine::Load(const RecordReader& reader, Timestamp at) {
   absl::Status loaded = marks_.Load(reader, at);
   if (!loaded.ok()) return loaded;
   return storage::LoadMessage(reader, kByte, at, &pins_);
@@ -31,7 +31,7 @@ v1::PinResponse PinMachine::PinsAt(Timestamp now) const {
 }
 
 absl::StatusOr<std::string> PinMachine::Apply(std::string_view command, const Position& position,
-                                              storage::RecordSink* records) {
+                                              RecordSink* records) {
   if (BackupMarks::IsCommand(command)) return marks_.Apply(command, records);
   v1::PinRequest request;
   if (!request.ParseFromString(std::string(command.substr(1))))

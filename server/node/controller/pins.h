@@ -17,16 +17,16 @@
 namespace kvd::node {
 
 // Deterministic.
-class PinMachine : public storage::RecordMachine {
+class PinMachine : public RecordMachine {
  public:
   static constexpr char kByte = 'p';
 
   // `jobs`, of the same group, records the safe point that was granted. It outlives this.
   explicit PinMachine(const jobs::JobsMachine* jobs) : jobs_(jobs) {}
 
-  absl::Status Load(const storage::MvccReader& reader, Timestamp at) override;
+  absl::Status Load(const RecordReader& reader, Timestamp at) override;
   absl::StatusOr<std::string> Apply(std::string_view command, const Position& position,
-                                    storage::RecordSink* records) override;
+                                    RecordSink* records) override;
 
   // Pins that have not ended.
   v1::PinResponse PinsAt(Timestamp now) const;

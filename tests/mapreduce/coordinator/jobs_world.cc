@@ -8,6 +8,7 @@
 #include "proto/check.h"
 #include "proto/crc32c.h"
 #include "server/storage/mvcc_key.h"
+#include "server/storage/mvcc_reader.h"
 #include "server/storage/version.h"
 #include "tests/mapreduce/coordinator/world_port.h"
 

@@ -49,7 +49,7 @@ class JobsWorld {
   friend class WorldPort;
   friend class WorldRunner;
 
-  class Records : public storage::RecordSink {
+  class Records : public RecordSink {
    public:
     void Begin(Timestamp at) {
       at_ = at;

@@ -10,10 +10,11 @@
 #include "proto/crc32c.h"
 #include "server/storage/machine_set.h"
 #include "server/storage/memory_engine.h"
+#include "server/storage/mvcc_reader.h"
 
 namespace kvd::jobs {
 
-class LoneJobs : public storage::RecordSink {
+class LoneJobs : public RecordSink {
  public:
   LoneJobs() { set_.Add(kCommandFormat, std::string(1, kRecordPrefix), &machine_); }
 

@@ -433,18 +433,18 @@ TEST_F(MachineTest, CommandsAndRecordsSurviveTheirEncoding) {
   }
 }
 
-class Numbers : public storage::RecordMachine {
+class Numbers : public RecordMachine {
  public:
-  absl::Status Load(const storage::MvccReader&, Timestamp) override { return absl::OkStatus(); }
+  absl::Status Load(const RecordReader&, Timestamp) override { return absl::OkStatus(); }
   absl::StatusOr<std::string> Apply(std::string_view command, const Position&,
-                                    storage::RecordSink* records) override {
+                                    RecordSink* records) override {
     records->Put(command.substr(1), "1");
     return std::string("numbers");
   }
 };
 
 TEST(MachineSetTest, EachHasItsOwnCommandsAndRecords) {
-  class Sink : public storage::RecordSink {
+  class Sink : public RecordSink {
    public:
     void Put(std::string_view key, std::string_view) override { keys += key; }
     void Delete(std::string_view) override {}

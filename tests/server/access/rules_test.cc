@@ -12,7 +12,7 @@
 namespace kvd::acl {
 namespace {
 
-class AccessTest : public testing::Test, storage::RecordSink {
+class AccessTest : public testing::Test, RecordSink {
  protected:
   // An AccessCommand in Protobuf's text format.
   absl::StatusCode Apply(const std::string& text, uint64_t at_ms = 1) {

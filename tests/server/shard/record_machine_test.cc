@@ -16,9 +16,9 @@ using testing::Pair;
 constexpr GroupId kGroup{1};
 
 // Keeps "key=value", forgets "key", refuses "".
-class Notes : public storage::RecordMachine {
+class Notes : public RecordMachine {
  public:
-  absl::Status Load(const storage::MvccReader& reader, Timestamp at) override {
+  absl::Status Load(const RecordReader& reader, Timestamp at) override {
     notes.clear();
     storage::ScanOptions options;
     options.at = at;
@@ -29,7 +29,7 @@ class Notes : public storage::RecordMachine {
     return reader.Scan(options, row).status();
   }
   absl::StatusOr<std::string> Apply(std::string_view command, const Position& position,
-                                    storage::RecordSink* records) override {
+                                    RecordSink* records) override {
     last = position;
     if (command.empty()) return absl::FailedPreconditionError("nothing to note");
     size_t split = command.find('=');

@@ -4,14 +4,33 @@
 // The machine keeps its own view of them in memory. Lives on the group's loop; deterministic.
 #pragma once
 
+#include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "absl/status/statusor.h"
 #include "proto/ids.h"
-#include "server/storage/mvcc_reader.h"
+#include "proto/key_range.h"
+#include "proto/timestamp.h"
 
-namespace kvd::storage {
+namespace kvd {
+
+// Reads records as of a timestamp. A corrupt record is DATA_LOSS.
+class RecordReader {
+ public:
+  // The arguments are valid during the call. Returns whether the scan continues.
+  using Visitor = std::function<bool(const std::string& key, std::string_view value)>;
+
+  virtual absl::StatusOr<std::optional<std::string>> GetRecord(std::string_view key,
+                                                               Timestamp at) const = 0;
+  // Visits the records in key order.
+  virtual absl::Status ScanRecords(const KeyRange& range, Timestamp at,
+                                   const Visitor& visit) const = 0;
+
+ protected:
+  ~RecordReader() = default;
+};
 
 // Takes the records that a command changes. Of what is said of one key the last counts.
 class RecordSink {
@@ -31,10 +50,10 @@ class RecordMachine {
   };
 
   // Becomes what the records say as of `at`. DATA_LOSS if they are damaged.
-  virtual absl::Status Load(const MvccReader& reader, Timestamp at) = 0;
+  virtual absl::Status Load(const RecordReader& reader, Timestamp at) = 0;
   // Carries a command out: its answer, or why it is refused, and then nothing was changed.
   virtual absl::StatusOr<std::string> Apply(std::string_view command, const Position& position,
                                             RecordSink* records) = 0;
 };
 
-}  // namespace kvd::storage
+}  // namespace kvd
