@@ -10,6 +10,7 @@ deploy/install-packages.sh arm64
 sysroot=$PWD/.build/arm64-root
 if [ ! -e "$sysroot/done" ]; then
   rm -rf "$sysroot"
+  mkdir -p "$sysroot"
   libraries=$(deploy/install-packages.sh --list test | grep -e '-dev$' | grep -ve ^golang -e ^dpkg | paste -sd ,)
   mmdebstrap --quiet --variant=extract --architectures=arm64 --include="$libraries,libc6-dev,libstdc++6" \
     "$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)" "$sysroot"
