@@ -2,8 +2,8 @@
 
 #include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
-#include "proto/bytes.h"
-#include "proto/codec.h"
+#include "proto/util/bytes.h"
+#include "proto/util/codec.h"
 
 namespace kvd::mapreduce {
 namespace {

@@ -64,20 +64,20 @@ set(VERSION_SOURCE ${CMAKE_CURRENT_BINARY_DIR}/version.cc)
 add_custom_target(kvd_commit BYPRODUCTS ${VERSION_SOURCE}
   COMMAND ${CMAKE_COMMAND} -DSOURCE_DIR=${PROJECT_SOURCE_DIR} -DVERSION=${PROJECT_VERSION} -DOUTPUT=${VERSION_SOURCE}
           -P ${PROJECT_SOURCE_DIR}/deploy/cmake/commit.cmake)
-add_library(kvd_version STATIC ${VERSION_SOURCE} version.h)
+add_library(kvd_version STATIC ${VERSION_SOURCE} util/version.h)
 target_include_directories(kvd_version PUBLIC ${PROJECT_SOURCE_DIR})
 add_dependencies(kvd_version kvd_commit)
 
 # The small vocabulary every module shares. No protobuf header is visible to its users.
 kvd_library(kvd_vocabulary
-  SRCS check.cc bytes.cc crc32c.cc crc64.cc error.cc host_port.cc output_step.cc shard.cc table_descriptor.cc utf8.cc
-  HDRS budget.h bytes.h change_point.h check.h cluster_identity.h codec.h crc32c.h crc64.h csv.h disk_state.h error.h etcd_keyspace.h fault_point.h files.h hex.h host_port.h ids.h key_range.h lease_records.h recipe_keys.h record_machine.h limits.h output_step.h own_keys.h request_id.h seal.h settings.h shard.h
-       split_words.h table_descriptor.h timestamp.h user_names.h utf8.h permissions_unknown.h
+  SRCS util/check.cc util/bytes.cc util/crc32c.cc util/crc64.cc types/error.cc util/host_port.cc types/output_step.cc types/shard.cc types/table_descriptor.cc util/utf8.cc
+  HDRS util/budget.h util/bytes.h types/change_point.h util/check.h types/cluster_identity.h util/codec.h util/crc32c.h util/crc64.h util/csv.h types/disk_state.h types/error.h types/etcd_keyspace.h util/fault_point.h util/files.h util/hex.h util/host_port.h util/ids.h types/key_range.h types/lease_records.h types/recipe_keys.h types/record_machine.h util/limits.h types/output_step.h types/own_keys.h types/request_id.h types/seal.h types/settings.h types/shard.h
+       util/split_words.h types/table_descriptor.h types/timestamp.h types/user_names.h util/utf8.h types/permissions_unknown.h
   DEPS absl::status absl::statusor absl::strings absl::hash
   PRIVATE_DEPS kvd_proto ${KVD_ISAL})
 
 # The operations of the Kv service, and what their requests and responses have in common.
 kvd_library(kvd_items
-  SRCS items.cc
-  HDRS items.h kv_operations.h
+  SRCS items/items.cc
+  HDRS items/items.h items/kv_operations.h
   DEPS kvd_proto)

@@ -7,7 +7,7 @@
 #include <set>
 #include <string>
 
-#include "proto/timestamp.h"
+#include "proto/types/timestamp.h"
 
 namespace kvd::shardctrler {
 

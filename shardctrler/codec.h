@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "proto/codec.h"
+#include "proto/util/codec.h"
 #include "shardctrler/types.h"
 
 namespace kvd::shardctrler {

@@ -1,9 +1,9 @@
 #include "shardctrler/command.h"
 
 #include "absl/strings/str_cat.h"
-#include "proto/bytes.h"
-#include "proto/error.h"
-#include "proto/limits.h"
+#include "proto/types/error.h"
+#include "proto/util/bytes.h"
+#include "proto/util/limits.h"
 #include "shardctrler/codec.h"
 #include "shardctrler/settings.h"
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "proto/cluster_identity.h"
+#include "proto/types/cluster_identity.h"
 #include "shardctrler/types.h"
 
 namespace kvd::shardctrler {

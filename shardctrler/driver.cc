@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "proto/bytes.h"
-#include "proto/fault_point.h"
+#include "proto/util/bytes.h"
+#include "proto/util/fault_point.h"
 
 namespace kvd::shardctrler {
 

@@ -1,6 +1,6 @@
 // Carries out the restart of a group whose replicas are all lost.
 #include "absl/strings/str_cat.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 #include "shardctrler/driver.h"
 
 namespace kvd::shardctrler {

@@ -1,6 +1,6 @@
 #include "shardctrler/group_table.h"
 
-#include "proto/check.h"
+#include "proto/util/check.h"
 
 namespace kvd::shardctrler {
 namespace {

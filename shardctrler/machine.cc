@@ -3,7 +3,7 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
-#include "proto/cluster_identity.h"
+#include "proto/types/cluster_identity.h"
 
 namespace kvd::shardctrler {
 namespace {

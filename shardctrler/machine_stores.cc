@@ -2,8 +2,8 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
-#include "proto/bytes.h"
-#include "proto/error.h"
+#include "proto/types/error.h"
+#include "proto/util/bytes.h"
 #include "shardctrler/machine.h"
 
 namespace kvd::shardctrler {

@@ -1,4 +1,4 @@
-// The cluster's version and who it is: proto/cluster_identity.h.
+// The cluster's version and who it is: proto/types/cluster_identity.h.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"

@@ -6,7 +6,7 @@
 #include <functional>
 
 #include "absl/status/statusor.h"
-#include "proto/shard.h"
+#include "proto/types/shard.h"
 #include "shardctrler/types.h"
 
 namespace kvd::shardctrler {

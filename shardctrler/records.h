@@ -19,7 +19,7 @@
 #include <utility>
 #include <vector>
 
-#include "proto/cluster_identity.h"
+#include "proto/types/cluster_identity.h"
 #include "shardctrler/types.h"
 
 namespace kvd::shardctrler {

@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <string_view>
 
-#include "proto/etcd_keyspace.h"
-#include "proto/settings.h"
+#include "proto/types/etcd_keyspace.h"
+#include "proto/types/settings.h"
 
 namespace kvd::shardctrler {
 

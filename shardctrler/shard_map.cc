@@ -1,6 +1,6 @@
 #include "shardctrler/shard_map.h"
 
-#include "proto/check.h"
+#include "proto/util/check.h"
 
 namespace kvd::shardctrler {
 

@@ -9,7 +9,7 @@
 
 #include "absl/container/btree_set.h"
 #include "absl/container/flat_hash_map.h"
-#include "proto/key_range.h"
+#include "proto/types/key_range.h"
 #include "shardctrler/types.h"
 
 namespace kvd::shardctrler {

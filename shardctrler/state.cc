@@ -4,8 +4,8 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
-#include "proto/bytes.h"
-#include "proto/check.h"
+#include "proto/util/bytes.h"
+#include "proto/util/check.h"
 
 namespace kvd::shardctrler {
 namespace {

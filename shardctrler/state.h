@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "proto/record_machine.h"
+#include "proto/types/record_machine.h"
 #include "shardctrler/group_table.h"
 #include "shardctrler/records.h"
 #include "shardctrler/settings.h"

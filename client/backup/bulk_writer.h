@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "kvd/client.h"
-#include "proto/budget.h"
+#include "proto/util/budget.h"
 
 namespace kvd::backup {
 

@@ -8,10 +8,10 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "proto/codec.h"
-#include "proto/crc32c.h"
-#include "proto/files.h"
-#include "proto/timestamp.h"
+#include "proto/types/timestamp.h"
+#include "proto/util/codec.h"
+#include "proto/util/crc32c.h"
+#include "proto/util/files.h"
 #include "raft/log/durable_file.h"
 
 namespace kvd::backup {

@@ -7,8 +7,8 @@
 #include "kvd/v1/access.grpc.pb.h"
 #include "kvd/v1/controller.grpc.pb.h"
 #include "kvd/v1/jobs.grpc.pb.h"
-#include "proto/bytes.h"
-#include "proto/etcd_keyspace.h"
+#include "proto/types/etcd_keyspace.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::backup {
 namespace {

@@ -5,7 +5,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/hash/hash.h"
 #include "client/backup/data_file.h"
-#include "proto/own_keys.h"
+#include "proto/types/own_keys.h"
 
 namespace kvd::backup {
 namespace {

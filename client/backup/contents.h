@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "client/backup/catalog.h"
-#include "proto/key_range.h"
+#include "proto/types/key_range.h"
 
 namespace kvd::backup {
 

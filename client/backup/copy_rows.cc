@@ -4,7 +4,7 @@
 
 #include "client/backup/source.h"
 #include "kvd/v1/kv.grpc.pb.h"
-#include "proto/budget.h"
+#include "proto/util/budget.h"
 
 namespace kvd::backup {
 namespace {

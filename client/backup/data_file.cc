@@ -12,10 +12,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "proto/bytes.h"
-#include "proto/codec.h"
-#include "proto/crc32c.h"
-#include "proto/own_keys.h"
+#include "proto/types/own_keys.h"
+#include "proto/util/bytes.h"
+#include "proto/util/codec.h"
+#include "proto/util/crc32c.h"
 #include "raft/log/durable_file.h"
 
 namespace kvd::backup {

@@ -7,8 +7,8 @@
 #include "client/etcd/generic_call.h"
 #include "etcd/kv.pb.h"
 #include "etcd/lease.pb.h"
-#include "proto/bytes.h"
-#include "proto/etcd_keyspace.h"
+#include "proto/types/etcd_keyspace.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::backup {
 

@@ -9,13 +9,13 @@
 #include "client/backup/data_file.h"
 #include "client/backup/restore_tables.h"
 #include "kvd/v1/kv.grpc.pb.h"
-#include "proto/budget.h"
-#include "proto/bytes.h"
-#include "proto/etcd_keyspace.h"
-#include "proto/lease_records.h"
-#include "proto/limits.h"
-#include "proto/recipe_keys.h"
-#include "proto/timestamp.h"
+#include "proto/types/etcd_keyspace.h"
+#include "proto/types/lease_records.h"
+#include "proto/types/recipe_keys.h"
+#include "proto/types/timestamp.h"
+#include "proto/util/budget.h"
+#include "proto/util/bytes.h"
+#include "proto/util/limits.h"
 
 namespace kvd::backup {
 namespace {

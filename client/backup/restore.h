@@ -8,7 +8,7 @@
 #include "client/backup/etcd_leases.h"
 #include "client/src/any_store.h"
 #include "kvd/client.h"
-#include "proto/key_range.h"
+#include "proto/types/key_range.h"
 
 namespace kvd::backup {
 

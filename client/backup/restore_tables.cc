@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/backup/data_file.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::backup {
 namespace {

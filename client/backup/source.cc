@@ -9,10 +9,10 @@
 #include "client/src/message_stream.h"
 #include "kvd/v1/cluster.grpc.pb.h"
 #include "kvd/v1/controller.grpc.pb.h"
-#include "proto/budget.h"
-#include "proto/bytes.h"
-#include "proto/limits.h"
-#include "proto/timestamp.h"
+#include "proto/types/timestamp.h"
+#include "proto/util/budget.h"
+#include "proto/util/bytes.h"
+#include "proto/util/limits.h"
 
 namespace kvd::backup {
 namespace {

@@ -2,7 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/etcd/snapshots.h"
-#include "proto/limits.h"
+#include "proto/util/limits.h"
 
 namespace kvd::etcd_import {
 namespace {

@@ -9,7 +9,7 @@
 #include "client/etcd/target.h"
 #include "etcd/auth.pb.h"
 #include "etcd/lease.pb.h"
-#include "proto/host_port.h"
+#include "proto/util/host_port.h"
 #include "raft/tls/pem.h"
 
 namespace kvd::etcd_import {

@@ -4,9 +4,9 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "proto/budget.h"
-#include "proto/etcd_keyspace.h"
-#include "proto/limits.h"
+#include "proto/types/etcd_keyspace.h"
+#include "proto/util/budget.h"
+#include "proto/util/limits.h"
 
 namespace kvd::etcd_import {
 namespace {

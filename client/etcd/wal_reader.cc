@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/etcd/input_file.h"
 #include "client/etcd/message_fields.h"
-#include "proto/crc32c.h"
+#include "proto/util/crc32c.h"
 
 namespace kvd::etcd_import {
 namespace {

@@ -6,9 +6,9 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/strip.h"
 #include "client/files/json.h"
-#include "proto/bytes.h"
-#include "proto/key_range.h"
-#include "proto/limits.h"
+#include "proto/types/key_range.h"
+#include "proto/util/bytes.h"
+#include "proto/util/limits.h"
 
 namespace kvd::files {
 namespace {

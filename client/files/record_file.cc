@@ -6,9 +6,9 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "client/files/json.h"
-#include "proto/bytes.h"
-#include "proto/limits.h"
-#include "proto/utf8.h"
+#include "proto/util/bytes.h"
+#include "proto/util/limits.h"
+#include "proto/util/utf8.h"
 
 namespace kvd::files {
 namespace {

@@ -5,8 +5,8 @@
 #include "absl/strings/str_join.h"
 #include "client/files/json.h"
 #include "client/files/record_file.h"
-#include "proto/bytes.h"
-#include "proto/limits.h"
+#include "proto/util/bytes.h"
+#include "proto/util/limits.h"
 
 namespace kvd::files {
 

@@ -9,7 +9,7 @@
 #include "absl/strings/str_split.h"
 #include "client/files/bytes.h"
 #include "client/files/json.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::files {
 namespace {

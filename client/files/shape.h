@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "proto/csv.h"
+#include "proto/util/csv.h"
 
 namespace kvd::files {
 

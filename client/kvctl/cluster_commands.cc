@@ -10,7 +10,7 @@
 #include "client/kvctl/health_text.h"
 #include "client/kvctl/security/probe.h"
 #include "client/src/any_store.h"
-#include "proto/utf8.h"
+#include "proto/util/utf8.h"
 
 namespace kvd::kvctl {
 namespace {

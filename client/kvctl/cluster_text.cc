@@ -6,8 +6,8 @@
 #include "absl/strings/str_cat.h"
 #include "client/kvctl/controller_text.h"
 #include "client/kvctl/format.h"
-#include "proto/permissions_unknown.h"
-#include "proto/version.h"
+#include "proto/types/permissions_unknown.h"
+#include "proto/util/version.h"
 
 namespace kvd::kvctl {
 namespace {

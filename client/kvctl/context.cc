@@ -10,7 +10,7 @@
 #include "client/kvctl/security/password.h"
 #include "client/kvctl/words.h"
 #include "client/src/security.h"
-#include "proto/hex.h"
+#include "proto/util/hex.h"
 
 namespace kvd::kvctl {
 

@@ -11,7 +11,7 @@
 #include "absl/time/time.h"
 #include "client/kvctl/format.h"
 #include "client/kvctl/health_text.h"
-#include "proto/timestamp.h"
+#include "proto/types/timestamp.h"
 
 namespace kvd::kvctl {
 namespace {

@@ -5,7 +5,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::kvctl {
 

@@ -6,8 +6,8 @@
 #include "client/kvctl/transfer_progress.h"
 #include "client/src/leased_rows.h"
 #include "client/tables/descriptors.h"
-#include "proto/key_range.h"
-#include "proto/timestamp.h"
+#include "proto/types/key_range.h"
+#include "proto/types/timestamp.h"
 
 namespace kvd::kvctl {
 namespace {

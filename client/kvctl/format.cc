@@ -9,8 +9,8 @@
 #include "absl/strings/str_cat.h"
 #include "client/kvctl/transfer_record.h"
 #include "kvd/client.h"
-#include "proto/bytes.h"
-#include "proto/utf8.h"
+#include "proto/util/bytes.h"
+#include "proto/util/utf8.h"
 
 namespace kvd::kvctl {
 

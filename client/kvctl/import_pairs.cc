@@ -11,7 +11,7 @@
 #include "client/kvctl/transfer_commands.h"
 #include "client/kvctl/transfer_progress.h"
 #include "client/tables/table_transfer.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::kvctl {
 namespace {

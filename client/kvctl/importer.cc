@@ -2,7 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/kvctl/format.h"
-#include "proto/timestamp.h"
+#include "proto/types/timestamp.h"
 
 namespace kvd::kvctl {
 

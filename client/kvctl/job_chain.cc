@@ -9,7 +9,7 @@
 #include "client/kvctl/job_options.h"
 #include "client/kvctl/job_spec.h"
 #include "client/kvctl/tables/job_tables.h"
-#include "proto/files.h"
+#include "proto/util/files.h"
 
 namespace kvd::kvctl {
 namespace {

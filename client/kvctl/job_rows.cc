@@ -14,8 +14,8 @@
 #include "absl/strings/str_format.h"
 #include "client/kvctl/format.h"
 #include "client/kvctl/tables/table_text.h"
-#include "proto/csv.h"
-#include "proto/files.h"
+#include "proto/util/csv.h"
+#include "proto/util/files.h"
 #include "raft/log/durable_file.h"
 
 namespace kvd::kvctl {

@@ -10,8 +10,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "client/kvctl/message_json.h"
-#include "proto/bytes.h"
-#include "proto/utf8.h"
+#include "proto/util/bytes.h"
+#include "proto/util/utf8.h"
 
 namespace kvd::kvctl {
 namespace {

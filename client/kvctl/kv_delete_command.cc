@@ -1,7 +1,7 @@
 // delete.
 #include "absl/strings/str_cat.h"
 #include "client/kvctl/kv_commands.h"
-#include "proto/key_range.h"
+#include "proto/types/key_range.h"
 
 namespace kvd::kvctl {
 namespace {

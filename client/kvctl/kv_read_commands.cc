@@ -7,7 +7,7 @@
 #include "client/kvctl/format.h"
 #include "client/kvctl/kv_commands.h"
 #include "client/kvctl/transfer_commands.h"
-#include "proto/key_range.h"
+#include "proto/types/key_range.h"
 
 namespace kvd::kvctl {
 namespace {

@@ -20,7 +20,7 @@
 #include "client/kvctl/lock_guard.h"
 #include "client/kvctl/lock_options.h"
 #include "client/src/recipes/place.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::kvctl {
 namespace {

@@ -6,7 +6,7 @@
 #include "client/kvctl/controller_text.h"
 #include "client/kvctl/format.h"
 #include "client/kvctl/recover_plan.h"
-#include "proto/timestamp.h"
+#include "proto/types/timestamp.h"
 
 namespace kvd::kvctl {
 namespace {

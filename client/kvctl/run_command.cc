@@ -9,8 +9,8 @@
 #include "client/kvctl/context.h"
 #include "client/kvctl/format.h"
 #include "client/kvctl/security/probe.h"
-#include "proto/help_layout.h"
-#include "proto/version.h"
+#include "proto/util/help_layout.h"
+#include "proto/util/version.h"
 
 namespace kvd::kvctl {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/kvctl/controller_calls.h"
-#include "proto/error.h"
+#include "proto/types/error.h"
 
 namespace kvd::kvctl {
 namespace {

@@ -10,7 +10,7 @@
 #include "client/kvctl/controller_text.h"
 #include "client/kvctl/format.h"
 #include "client/kvctl/health_text.h"
-#include "proto/timestamp.h"
+#include "proto/types/timestamp.h"
 
 namespace kvd::kvctl {
 namespace {

@@ -11,7 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "client/kvctl/format.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::kvctl {
 namespace {

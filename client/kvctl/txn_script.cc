@@ -10,7 +10,7 @@
 #include "client/kvctl/decimal_text.h"
 #include "client/kvctl/typed_line.h"
 #include "client/kvctl/words.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::kvctl {
 namespace {

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "proto/split_words.h"
+#include "proto/util/split_words.h"
 
 namespace kvd::kvctl {
 

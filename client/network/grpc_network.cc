@@ -3,11 +3,11 @@
 #include <cstdlib>
 #include <iostream>
 
-#include "proto/error.h"
-#include "proto/items.h"
-#include "proto/limits.h"
-#include "proto/request_id.h"
-#include "proto/seal.h"
+#include "proto/items/items.h"
+#include "proto/types/error.h"
+#include "proto/types/request_id.h"
+#include "proto/types/seal.h"
+#include "proto/util/limits.h"
 
 namespace kvd::client {
 namespace {

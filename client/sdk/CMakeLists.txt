@@ -24,7 +24,7 @@ endforeach()
 set_source_files_properties(${GENERATED} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 set(SRCS
-  proto/bytes.cc proto/check.cc proto/crc32c.cc proto/error.cc proto/host_port.cc proto/items.cc proto/utf8.cc
+  proto/util/bytes.cc proto/util/check.cc proto/util/crc32c.cc proto/types/error.cc proto/util/host_port.cc proto/items/items.cc proto/util/utf8.cc
   raft/runtime/channel.cc raft/runtime/cq_loop.cc raft/runtime/request_queue.cc raft/runtime/running_loop.cc
   client/src/address.cc client/src/any_store.cc client/src/check_options.cc client/src/client.cc client/src/convert.cc
   client/network/grpc_network.cc client/src/job_convert.cc client/src/jobs.cc

@@ -1,7 +1,7 @@
 #include "client/src/address.h"
 
 #include "absl/strings/str_cat.h"
-#include "proto/host_port.h"
+#include "proto/util/host_port.h"
 
 namespace kvd::client {
 

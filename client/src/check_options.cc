@@ -2,9 +2,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/src/time_max.h"
-#include "proto/bytes.h"
-#include "proto/error.h"
-#include "proto/limits.h"
+#include "proto/types/error.h"
+#include "proto/util/bytes.h"
+#include "proto/util/limits.h"
 
 namespace kvd::client {
 

@@ -12,7 +12,7 @@
 #include "client/src/security.h"
 #include "client/src/split_batch.h"
 #include "client/src/waiter.h"
-#include "proto/error.h"
+#include "proto/types/error.h"
 
 namespace kvd {
 

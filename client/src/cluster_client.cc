@@ -5,8 +5,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/network/grpc_network.h"
-#include "proto/error.h"
-#include "proto/permissions_unknown.h"
+#include "proto/types/error.h"
+#include "proto/types/permissions_unknown.h"
 #include "raft/runtime/channel.h"
 
 namespace kvd::client {

@@ -1,9 +1,9 @@
 #include "client/src/job_convert.h"
 
 #include "absl/strings/str_cat.h"
-#include "proto/bytes.h"
-#include "proto/key_range.h"
-#include "proto/utf8.h"
+#include "proto/types/key_range.h"
+#include "proto/util/bytes.h"
+#include "proto/util/utf8.h"
 
 namespace kvd::client {
 namespace {

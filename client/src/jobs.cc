@@ -5,7 +5,7 @@
 #include "client/src/jobs_client.h"
 #include "client/src/security.h"
 #include "client/src/time_max.h"
-#include "proto/key_range.h"
+#include "proto/types/key_range.h"
 
 namespace kvd {
 namespace client {

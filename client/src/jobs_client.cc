@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/network/grpc_network.h"
-#include "proto/error.h"
+#include "proto/types/error.h"
 
 namespace kvd::client {
 namespace {

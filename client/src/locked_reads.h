@@ -12,9 +12,9 @@
 #include <vector>
 
 #include "kvd/client.h"
-#include "proto/key_range.h"
-#include "proto/limits.h"
-#include "proto/timestamp.h"
+#include "proto/types/key_range.h"
+#include "proto/types/timestamp.h"
+#include "proto/util/limits.h"
 
 namespace kvd::client {
 

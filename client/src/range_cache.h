@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "kvd/v1/kv.pb.h"
-#include "proto/ids.h"
+#include "proto/util/ids.h"
 
 namespace kvd::client {
 

@@ -1,6 +1,6 @@
 #include "client/src/range_deletion.h"
 
-#include "proto/limits.h"
+#include "proto/util/limits.h"
 
 namespace kvd::client {
 namespace {

@@ -8,8 +8,8 @@
 #include "client/src/leased_rows.h"
 #include "client/src/message_stream.h"
 #include "kvd/v1/kv.grpc.pb.h"
-#include "proto/crc32c.h"
-#include "proto/error.h"
+#include "proto/types/error.h"
+#include "proto/util/crc32c.h"
 
 namespace kvd::client {
 namespace {

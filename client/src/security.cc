@@ -5,7 +5,7 @@
 #include <cstdlib>
 
 #include "kvd/v1/access.grpc.pb.h"
-#include "proto/user_names.h"
+#include "proto/types/user_names.h"
 #include "raft/tls/pem.h"
 #include "raft/tls/tls_files.h"
 

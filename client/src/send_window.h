@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <deque>
 
-#include "proto/limits.h"
+#include "proto/util/limits.h"
 #include "raft/runtime/time.h"
 
 namespace kvd::client {

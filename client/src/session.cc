@@ -4,10 +4,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/src/session_call.h"
-#include "proto/check.h"
-#include "proto/error.h"
-#include "proto/limits.h"
-#include "proto/permissions_unknown.h"
+#include "proto/types/error.h"
+#include "proto/types/permissions_unknown.h"
+#include "proto/util/check.h"
+#include "proto/util/limits.h"
 
 namespace kvd::client {
 

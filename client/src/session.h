@@ -14,9 +14,9 @@
 #include "client/network/network.h"
 #include "client/src/range_cache.h"
 #include "client/src/send_window.h"
-#include "proto/ids.h"
-#include "proto/items.h"
-#include "proto/timestamp.h"
+#include "proto/items/items.h"
+#include "proto/types/timestamp.h"
+#include "proto/util/ids.h"
 #include "raft/runtime/loop.h"
 
 namespace kvd::client {

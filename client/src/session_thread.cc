@@ -2,7 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/src/waiter.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::client {
 

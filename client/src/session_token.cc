@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/src/session_call.h"
-#include "proto/limits.h"
+#include "proto/util/limits.h"
 
 namespace kvd::client {
 namespace {

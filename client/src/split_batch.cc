@@ -4,8 +4,8 @@
 #include <map>
 
 #include "client/src/convert.h"
-#include "proto/error.h"
-#include "proto/limits.h"
+#include "proto/types/error.h"
+#include "proto/util/limits.h"
 
 namespace kvd::client {
 

@@ -1,7 +1,7 @@
 #include "client/src/store_finder.h"
 
 #include "kvd/v1/cluster.grpc.pb.h"
-#include "proto/error.h"
+#include "proto/types/error.h"
 
 namespace kvd::client {
 

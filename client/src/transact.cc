@@ -8,8 +8,8 @@
 #include "client/src/convert.h"
 #include "client/src/steady_reads.h"
 #include "client/src/transaction_keys.h"
-#include "proto/error.h"
-#include "proto/limits.h"
+#include "proto/types/error.h"
+#include "proto/util/limits.h"
 
 namespace kvd::client {
 namespace {

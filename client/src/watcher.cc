@@ -4,9 +4,9 @@
 
 #include "client/network/grpc_network.h"
 #include "client/src/client_impl.h"
-#include "proto/change_point.h"
-#include "proto/crc32c.h"
-#include "proto/error.h"
+#include "proto/types/change_point.h"
+#include "proto/types/error.h"
+#include "proto/util/crc32c.h"
 
 namespace kvd::client {
 namespace {

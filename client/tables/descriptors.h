@@ -1,4 +1,4 @@
-// Reads and changes table descriptors (proto/table_descriptor.h) through a client.
+// Reads and changes table descriptors (proto/types/table_descriptor.h) through a client.
 #pragma once
 
 #include <cstdint>
@@ -10,7 +10,7 @@
 
 #include "absl/status/statusor.h"
 #include "kvd/client.h"
-#include "proto/table_descriptor.h"
+#include "proto/types/table_descriptor.h"
 
 namespace kvd::tables {
 

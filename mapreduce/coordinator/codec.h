@@ -6,7 +6,7 @@
 
 #include "mapreduce/coordinator/spec.h"
 #include "mapreduce/coordinator/types.h"
-#include "proto/codec.h"
+#include "proto/util/codec.h"
 
 namespace kvd::jobs {
 

@@ -1,8 +1,8 @@
 #include "mapreduce/coordinator/command.h"
 
 #include "mapreduce/coordinator/codec.h"
-#include "proto/error.h"
-#include "proto/limits.h"
+#include "proto/types/error.h"
+#include "proto/util/limits.h"
 
 namespace kvd::jobs {
 namespace {

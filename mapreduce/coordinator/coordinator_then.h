@@ -4,8 +4,8 @@
 #include <algorithm>
 
 #include "mapreduce/coordinator/coordinator.h"
-#include "proto/bytes.h"
-#include "proto/error.h"
+#include "proto/types/error.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::jobs {
 

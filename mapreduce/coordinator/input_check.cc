@@ -4,8 +4,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/field_counters.h"
-#include "proto/bytes.h"
-#include "proto/utf8.h"
+#include "proto/util/bytes.h"
+#include "proto/util/utf8.h"
 
 namespace kvd::jobs {
 namespace {

@@ -5,7 +5,7 @@
 #include <array>
 #include <cstdint>
 
-#include "proto/settings.h"
+#include "proto/types/settings.h"
 
 namespace kvd::jobs {
 

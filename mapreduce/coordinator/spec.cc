@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "proto/bytes.h"
-#include "proto/error.h"
-#include "proto/limits.h"
+#include "proto/types/error.h"
+#include "proto/util/bytes.h"
+#include "proto/util/limits.h"
 
 namespace kvd::jobs {
 namespace {

@@ -10,9 +10,9 @@
 
 #include "absl/status/status.h"
 #include "mapreduce/coordinator/settings.h"
-#include "proto/codec.h"
-#include "proto/key_range.h"
-#include "proto/timestamp.h"
+#include "proto/types/key_range.h"
+#include "proto/types/timestamp.h"
+#include "proto/util/codec.h"
 
 namespace kvd::jobs {
 
@@ -77,7 +77,7 @@ struct JobLimits {
 struct InputTable {
   std::string start;
   std::string prefix;      // of the descriptor
-  std::string descriptor;  // see proto/table_descriptor.h; empty: the rows have none
+  std::string descriptor;  // see proto/types/table_descriptor.h; empty: the rows have none
 
   bool operator==(const InputTable&) const = default;
 };

@@ -10,7 +10,7 @@
 
 #include "mapreduce/coordinator/records.h"
 #include "mapreduce/coordinator/settings.h"
-#include "proto/record_machine.h"
+#include "proto/types/record_machine.h"
 
 namespace kvd::jobs {
 

@@ -3,7 +3,7 @@
 #include <set>
 
 #include "mapreduce/coordinator/state.h"
-#include "proto/check.h"
+#include "proto/util/check.h"
 
 namespace kvd::jobs {
 namespace {

@@ -9,9 +9,9 @@
 #include "mapreduce/dataflow/hyperloglog.h"
 #include "mapreduce/dataflow/limits.h"
 #include "mapreduce/dataflow/top_values.h"
-#include "proto/bytes.h"
-#include "proto/codec.h"
-#include "proto/error.h"
+#include "proto/types/error.h"
+#include "proto/util/bytes.h"
+#include "proto/util/codec.h"
 
 namespace kvd::mapreduce {
 namespace {

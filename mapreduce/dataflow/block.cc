@@ -6,9 +6,9 @@
 #include <cstring>
 
 #include "mapreduce/dataflow/short_bytes.h"
-#include "proto/check.h"
-#include "proto/codec.h"
-#include "proto/crc32c.h"
+#include "proto/util/check.h"
+#include "proto/util/codec.h"
+#include "proto/util/crc32c.h"
 
 namespace kvd::mapreduce {
 namespace {

@@ -4,10 +4,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "proto/bytes.h"
-#include "proto/check.h"
-#include "proto/codec.h"
-#include "proto/error.h"
+#include "proto/types/error.h"
+#include "proto/util/bytes.h"
+#include "proto/util/check.h"
+#include "proto/util/codec.h"
 
 namespace kvd::mapreduce {
 namespace {

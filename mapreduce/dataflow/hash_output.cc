@@ -6,7 +6,7 @@
 #include "mapreduce/dataflow/fold.h"
 #include "mapreduce/dataflow/hash.h"
 #include "mapreduce/dataflow/short_bytes.h"
-#include "proto/check.h"
+#include "proto/util/check.h"
 
 namespace kvd::mapreduce {
 namespace {

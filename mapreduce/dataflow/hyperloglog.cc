@@ -5,7 +5,7 @@
 #include <cmath>
 
 #include "mapreduce/dataflow/hash.h"
-#include "proto/codec.h"
+#include "proto/util/codec.h"
 
 namespace kvd::mapreduce {
 namespace {

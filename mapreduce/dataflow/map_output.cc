@@ -8,8 +8,8 @@
 #include "mapreduce/dataflow/memory.h"
 #include "mapreduce/dataflow/shuffle_file.h"
 #include "mapreduce/dataflow/sort_output.h"
-#include "proto/bytes.h"
-#include "proto/error.h"
+#include "proto/types/error.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::mapreduce {
 

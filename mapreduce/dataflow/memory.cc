@@ -8,7 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/dataflow/file.h"
-#include "proto/check.h"
+#include "proto/util/check.h"
 
 namespace kvd::mapreduce {
 

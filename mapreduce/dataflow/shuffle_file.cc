@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "proto/bytes.h"
-#include "proto/check.h"
+#include "proto/util/bytes.h"
+#include "proto/util/check.h"
 
 namespace kvd::mapreduce {
 namespace {

@@ -2,8 +2,8 @@
 #include <algorithm>
 
 #include "mapreduce/dataflow/shuffle_file.h"
-#include "proto/codec.h"
-#include "proto/crc32c.h"
+#include "proto/util/codec.h"
+#include "proto/util/crc32c.h"
 
 namespace kvd::mapreduce {
 namespace {

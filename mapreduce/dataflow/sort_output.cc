@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "mapreduce/dataflow/fold.h"
 #include "mapreduce/dataflow/short_bytes.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::mapreduce {
 namespace {

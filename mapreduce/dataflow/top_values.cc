@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/dataflow/limits.h"
-#include "proto/codec.h"
+#include "proto/util/codec.h"
 
 namespace kvd::mapreduce {
 

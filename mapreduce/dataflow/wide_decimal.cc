@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "proto/codec.h"
+#include "proto/util/codec.h"
 
 namespace kvd::mapreduce {
 namespace {

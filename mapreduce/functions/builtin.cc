@@ -2,7 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/bad_record.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::mapreduce {
 

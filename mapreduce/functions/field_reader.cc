@@ -8,8 +8,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "mapreduce/functions/column_position.h"
-#include "proto/bytes.h"
-#include "proto/csv.h"
+#include "proto/util/bytes.h"
+#include "proto/util/csv.h"
 
 namespace kvd::mapreduce {
 namespace {

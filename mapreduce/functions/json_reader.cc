@@ -15,7 +15,7 @@
 #include "absl/strings/str_split.h"
 #include "mapreduce/field_counters.h"
 #include "mapreduce/functions/field_reader.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::mapreduce {
 namespace {

@@ -2,7 +2,7 @@
 #include "absl/strings/str_cat.h"
 #include "mapreduce/messages/messages.h"
 #include "mapreduce/messages/recipe.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::jobs {
 namespace {

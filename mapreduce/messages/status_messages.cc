@@ -1,7 +1,7 @@
 // What is told of a job, and what an operator may set, to messages.
 #include "mapreduce/messages/messages.h"
 #include "mapreduce/tables/input_tables.h"
-#include "proto/utf8.h"
+#include "proto/util/utf8.h"
 
 namespace kvd::jobs {
 namespace {

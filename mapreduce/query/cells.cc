@@ -8,8 +8,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "mapreduce/dataflow/wide_decimal.h"
-#include "proto/bytes.h"
-#include "proto/utf8.h"
+#include "proto/util/bytes.h"
+#include "proto/util/utf8.h"
 
 namespace kvd::mapreduce {
 namespace {

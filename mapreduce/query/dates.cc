@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "mapreduce/query/date_pattern.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::mapreduce {
 namespace {

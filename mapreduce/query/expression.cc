@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "mapreduce/dataflow/wide_decimal.h"
 #include "mapreduce/functions/column_position.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::mapreduce {
 namespace {

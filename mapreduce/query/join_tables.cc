@@ -2,7 +2,7 @@
 #include "absl/strings/str_cat.h"
 #include "mapreduce/functions/builtin.h"
 #include "mapreduce/query/selection.h"
-#include "proto/csv.h"
+#include "proto/util/csv.h"
 
 namespace kvd::mapreduce {
 namespace {

@@ -3,7 +3,7 @@
 #include "mapreduce/functions/builtin.h"
 #include "mapreduce/query/selection.h"
 #include "mapreduce/query/totals.h"
-#include "proto/csv.h"
+#include "proto/util/csv.h"
 
 namespace kvd::mapreduce {
 namespace {

@@ -6,9 +6,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "mapreduce/functions/column_position.h"
-#include "proto/bytes.h"
-#include "proto/csv.h"
-#include "proto/utf8.h"
+#include "proto/util/bytes.h"
+#include "proto/util/csv.h"
+#include "proto/util/utf8.h"
 
 namespace kvd::mapreduce {
 namespace {

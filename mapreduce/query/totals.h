@@ -6,7 +6,7 @@
 #include "absl/container/flat_hash_set.h"
 #include "mapreduce/dataflow/wide_decimal.h"
 #include "mapreduce/query/expression.h"
-#include "proto/codec.h"
+#include "proto/util/codec.h"
 
 namespace kvd::mapreduce {
 

@@ -8,7 +8,7 @@
 #include "mapreduce/dataflow/file.h"
 #include "mapreduce/dataflow/sampler.h"
 #include "mapreduce/exception.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::jobs {
 namespace {

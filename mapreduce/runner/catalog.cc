@@ -6,7 +6,7 @@
 #include "absl/strings/strip.h"
 #include "mapreduce/functions/registry.h"
 #include "mapreduce/worker/pipe_command.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::jobs {
 namespace {

@@ -12,9 +12,9 @@
 #include "absl/status/statusor.h"
 #include "mapreduce/coordinator/types.h"
 #include "mapreduce/function.h"
-#include "proto/ids.h"
-#include "proto/key_range.h"
-#include "proto/timestamp.h"
+#include "proto/types/key_range.h"
+#include "proto/types/timestamp.h"
+#include "proto/util/ids.h"
 
 namespace kvd::jobs {
 

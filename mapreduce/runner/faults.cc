@@ -7,7 +7,7 @@
 #include "mapreduce/bad_record.h"
 #include "mapreduce/dataflow/emitters.h"
 #include "mapreduce/dataflow/file.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::jobs {
 namespace {

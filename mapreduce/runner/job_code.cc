@@ -12,7 +12,7 @@
 #include "mapreduce/tables/table_map.h"
 #include "mapreduce/worker/guest_functions.h"
 #include "mapreduce/worker/pipe_map.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::jobs {
 namespace {

@@ -10,7 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/dataflow/file.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::jobs {
 namespace {

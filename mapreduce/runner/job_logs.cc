@@ -11,7 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/runner/job_files.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::jobs {
 namespace {

@@ -9,7 +9,7 @@
 #include "mapreduce/dataflow/file.h"
 #include "mapreduce/exception.h"
 #include "mapreduce/runner/faults.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::jobs {
 namespace {

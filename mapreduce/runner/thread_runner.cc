@@ -18,8 +18,8 @@
 #include "mapreduce/runner/crash_marks.h"
 #include "mapreduce/runner/part.h"
 #include "mapreduce/runner/worker_memory.h"
-#include "proto/bytes.h"
-#include "proto/error.h"
+#include "proto/types/error.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::jobs {
 namespace {

@@ -8,9 +8,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "mapreduce/query/syntax.h"
-#include "proto/bytes.h"
-#include "proto/csv.h"
-#include "proto/error.h"
+#include "proto/types/error.h"
+#include "proto/util/bytes.h"
+#include "proto/util/csv.h"
 
 namespace kvd::jobs {
 namespace {

@@ -5,8 +5,8 @@
 #include "absl/strings/str_cat.h"
 #include "mapreduce/query/syntax.h"
 #include "mapreduce/tables/input_tables.h"
-#include "proto/bytes.h"
-#include "proto/limits.h"
+#include "proto/util/bytes.h"
+#include "proto/util/limits.h"
 
 namespace kvd::jobs {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "mapreduce/coordinator/spec.h"
-#include "proto/table_descriptor.h"
+#include "proto/types/table_descriptor.h"
 
 namespace kvd::jobs {
 

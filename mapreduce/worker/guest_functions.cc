@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "proto/codec.h"
+#include "proto/util/codec.h"
 
 namespace kvd::mapreduce {
 namespace {

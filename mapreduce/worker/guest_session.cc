@@ -6,7 +6,7 @@
 #include <cstring>
 
 #include "absl/strings/str_cat.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::mapreduce {
 namespace {

@@ -8,7 +8,7 @@
 #include "mapreduce/worker/guest_port.h"
 #include "mapreduce/worker/guest_session.h"
 #include "mapreduce/worker/system_calls.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::mapreduce {
 namespace {

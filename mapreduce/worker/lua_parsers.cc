@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "proto/csv.h"
+#include "proto/util/csv.h"
 
 namespace kvd::mapreduce {
 namespace {

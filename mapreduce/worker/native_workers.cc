@@ -9,7 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/worker/protocol.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::mapreduce {
 namespace {

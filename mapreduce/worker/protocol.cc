@@ -1,6 +1,6 @@
 #include "mapreduce/worker/protocol.h"
 
-#include "proto/codec.h"
+#include "proto/util/codec.h"
 
 namespace kvd::mapreduce::wire {
 

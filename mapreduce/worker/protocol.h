@@ -1,6 +1,6 @@
 // What a store and a worker process say to each other over a socketpair, and what they share in
 // memory. Frames: payload's length (4 B, big-endian) | type (1 B) | payload; the numbers and
-// strings in it are those of proto/codec.h. The store asks, one request at a time; the worker
+// strings in it are those of proto/util/codec.h. The store asks, one request at a time; the worker
 // answers with any number of kEmits, kCounts and kLog and then one frame that ends the answer. The
 // grammar is in README.md. Used by both sides, so nothing here needs more than the C++ library.
 #pragma once
@@ -13,8 +13,8 @@
 #include <utility>
 #include <vector>
 
-#include "proto/codec.h"
-#include "proto/limits.h"
+#include "proto/util/codec.h"
+#include "proto/util/limits.h"
 
 namespace kvd::mapreduce::wire {
 

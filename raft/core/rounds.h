@@ -14,7 +14,7 @@
 
 #include <cstddef>
 
-#include "proto/ids.h"
+#include "proto/util/ids.h"
 #include "raft/runtime/time.h"
 
 namespace kvd::raft {

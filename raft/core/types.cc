@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "proto/codec.h"
+#include "proto/util/codec.h"
 
 namespace kvd::raft {
 namespace {

@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include "proto/disk_state.h"
-#include "proto/ids.h"
+#include "proto/types/disk_state.h"
+#include "proto/util/ids.h"
 #include "raft/runtime/time.h"
 
 namespace kvd::raft {

@@ -7,8 +7,8 @@
 #include <climits>
 #include <memory>
 
-#include "proto/check.h"
-#include "proto/codec.h"
+#include "proto/util/check.h"
+#include "proto/util/codec.h"
 
 namespace kvd {
 namespace {

@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "proto/check.h"
-#include "proto/error.h"
-#include "proto/fault_point.h"
+#include "proto/types/error.h"
+#include "proto/util/check.h"
+#include "proto/util/fault_point.h"
 #include "raft/host/host_group.h"
 #include "raft/runtime/running_loop.h"
 

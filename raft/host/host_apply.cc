@@ -1,8 +1,8 @@
 // The host's dealings with state machines: apply, answer, truncate.
 #include "absl/strings/str_cat.h"
-#include "proto/check.h"
-#include "proto/error.h"
-#include "proto/fault_point.h"
+#include "proto/types/error.h"
+#include "proto/util/check.h"
+#include "proto/util/fault_point.h"
 #include "raft/host/host_group.h"
 
 namespace kvd::raft {

@@ -1,5 +1,5 @@
 // The host's end of a group's replica: removed for good, with a tombstone in the log store.
-#include "proto/error.h"
+#include "proto/types/error.h"
 #include "raft/host/host_group.h"
 
 namespace kvd::raft {

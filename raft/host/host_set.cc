@@ -1,6 +1,6 @@
 #include "raft/host/host_set.h"
 
-#include "proto/check.h"
+#include "proto/util/check.h"
 
 namespace kvd::raft {
 

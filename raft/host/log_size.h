@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <deque>
 
-#include "proto/ids.h"
+#include "proto/util/ids.h"
 
 namespace kvd::raft {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "proto/crc32c.h"
+#include "proto/util/crc32c.h"
 
 namespace kvd::raft {
 

@@ -8,8 +8,8 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "proto/check.h"
-#include "proto/files.h"
+#include "proto/util/check.h"
+#include "proto/util/files.h"
 #include "raft/log/durable_file.h"
 #include "raft/log/log_file_system.h"
 #include "raft/log/log_recovery.h"

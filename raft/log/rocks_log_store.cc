@@ -9,8 +9,8 @@
 #include <chrono>
 
 #include "absl/strings/str_cat.h"
-#include "proto/check.h"
-#include "proto/codec.h"
+#include "proto/util/check.h"
+#include "proto/util/codec.h"
 #include "raft/log/side_file.h"
 #include "raft/rocks/spare_time.h"
 #include "raft/runtime/thread_name.h"

@@ -10,9 +10,9 @@
 #include <cstring>
 
 #include "absl/strings/str_cat.h"
-#include "proto/check.h"
-#include "proto/codec.h"
-#include "proto/crc32c.h"
+#include "proto/util/check.h"
+#include "proto/util/codec.h"
+#include "proto/util/crc32c.h"
 
 namespace kvd::raft {
 namespace {

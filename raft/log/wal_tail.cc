@@ -13,7 +13,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "proto/files.h"
+#include "proto/util/files.h"
 #include "raft/encryption/file_cipher.h"
 #include "raft/rocks/log_records.h"
 

@@ -5,7 +5,7 @@
 #include <sstream>
 #include <string>
 
-#include "proto/check.h"
+#include "proto/util/check.h"
 
 namespace kvd::raft {
 

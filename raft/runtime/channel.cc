@@ -5,8 +5,8 @@
 #include <grpcpp/support/channel_arguments.h>
 
 #include "absl/strings/str_replace.h"
-#include "proto/host_port.h"
-#include "proto/limits.h"
+#include "proto/util/host_port.h"
+#include "proto/util/limits.h"
 
 namespace kvd {
 namespace {

@@ -7,7 +7,7 @@
 #include <chrono>
 #include <random>
 
-#include "proto/check.h"
+#include "proto/util/check.h"
 #include "raft/runtime/running_loop.h"
 
 namespace kvd {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "proto/check.h"
+#include "proto/util/check.h"
 
 namespace kvd {
 namespace {

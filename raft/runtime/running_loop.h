@@ -6,7 +6,7 @@
 #include <tuple>
 #include <utility>
 
-#include "proto/check.h"
+#include "proto/util/check.h"
 #include "raft/runtime/loop.h"
 
 namespace kvd {

@@ -7,7 +7,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "proto/user_names.h"
+#include "proto/types/user_names.h"
 #include "raft/tls/pem.h"
 
 namespace kvd::tls {

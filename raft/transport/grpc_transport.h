@@ -11,7 +11,7 @@
 #include <string>
 
 #include "kvd/internal/v1/raft.grpc.pb.h"
-#include "proto/cluster_identity.h"
+#include "proto/types/cluster_identity.h"
 #include "raft/runtime/channel.h"
 #include "raft/runtime/cq_loop.h"
 #include "raft/transport/chunk_stream.h"

@@ -2,7 +2,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "proto/limits.h"
+#include "proto/util/limits.h"
 #include "raft/transport/grpc_transport.h"
 #include "raft/transport/who.h"
 #include "raft/transport/wire.h"

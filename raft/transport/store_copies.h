@@ -12,7 +12,7 @@
 #include <map>
 #include <utility>
 
-#include "proto/ids.h"
+#include "proto/util/ids.h"
 #include "raft/runtime/time.h"
 
 namespace kvd::raft {

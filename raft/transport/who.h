@@ -2,7 +2,7 @@
 #pragma once
 
 #include "kvd/internal/v1/raft.pb.h"
-#include "proto/cluster_identity.h"
+#include "proto/types/cluster_identity.h"
 
 namespace kvd {
 

@@ -1,8 +1,8 @@
 #include "raft/transport/wire.h"
 
-#include "proto/codec.h"
-#include "proto/crc32c.h"
-#include "proto/timestamp.h"
+#include "proto/types/timestamp.h"
+#include "proto/util/codec.h"
+#include "proto/util/crc32c.h"
 
 namespace kvd::raft {
 namespace {

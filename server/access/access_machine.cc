@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "proto/error.h"
+#include "proto/types/error.h"
 #include "server/access/change.h"
 #include "server/storage/message_record.h"
 

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "kvd/internal/v1/rules.pb.h"
-#include "proto/record_machine.h"
+#include "proto/types/record_machine.h"
 
 namespace kvd::acl {
 

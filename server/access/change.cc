@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "proto/error.h"
-#include "proto/limits.h"
-#include "proto/user_names.h"
+#include "proto/types/error.h"
+#include "proto/types/user_names.h"
+#include "proto/util/limits.h"
 #include "server/access/secrets.h"
 
 namespace kvd::acl {

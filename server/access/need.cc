@@ -8,7 +8,7 @@
 #include "kvd/v1/controller.pb.h"
 #include "kvd/v1/jobs.pb.h"
 #include "kvd/v1/kv.pb.h"
-#include "proto/limits.h"
+#include "proto/util/limits.h"
 
 namespace kvd::acl {
 namespace {

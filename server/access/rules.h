@@ -12,7 +12,7 @@
 
 #include "absl/status/status.h"
 #include "kvd/internal/v1/rules.pb.h"
-#include "proto/key_range.h"
+#include "proto/types/key_range.h"
 #include "server/access/need.h"
 #include "server/access/rate_limit.h"
 

@@ -5,7 +5,7 @@
 #include <openssl/hmac.h>
 #include <openssl/rand.h>
 
-#include "proto/check.h"
+#include "proto/util/check.h"
 
 namespace kvd::acl {
 namespace {

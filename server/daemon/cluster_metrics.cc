@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "proto/version.h"
+#include "proto/util/version.h"
 #include "server/health/trouble_table.h"
 #include "server/node/controller/controller_health.h"
 

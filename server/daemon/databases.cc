@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "proto/check.h"
+#include "proto/util/check.h"
 #include "server/daemon/ending.h"
 #include "server/shard/group_meta.h"
 #include "shardctrler/types.h"

@@ -4,7 +4,7 @@
 #include <memory>
 #include <utility>
 
-#include "proto/etcd_keyspace.h"
+#include "proto/types/etcd_keyspace.h"
 #include "server/daemon/store_services.h"
 #include "server/etcd/admin/store_port.h"
 #include "server/node/access/rules_copy.h"

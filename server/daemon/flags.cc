@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "proto/help_layout.h"
-#include "proto/version.h"
+#include "proto/util/help_layout.h"
+#include "proto/util/version.h"
 #include "server/daemon/machine_limits.h"
 #include "server/daemon/toml_file.h"
 

@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "proto/budget.h"
-#include "proto/check.h"
-#include "proto/request_id.h"
+#include "proto/types/request_id.h"
+#include "proto/util/budget.h"
+#include "proto/util/check.h"
 #include "server/daemon/ending.h"
 #include "server/directory/number_file.h"
 #include "server/directory/state_files.h"

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "proto/check.h"
+#include "proto/util/check.h"
 #include "raft/runtime/channel.h"  // deadlines by the steady clock
 
 namespace kvd::server {

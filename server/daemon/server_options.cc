@@ -6,8 +6,8 @@
 #include <chrono>
 
 #include "absl/strings/str_cat.h"
-#include "proto/etcd_keyspace.h"
-#include "proto/host_port.h"
+#include "proto/types/etcd_keyspace.h"
+#include "proto/util/host_port.h"
 #include "raft/log/rocks_log_store.h"
 #include "server/daemon/etcd_options.h"
 #include "server/daemon/machine_limits.h"

@@ -3,7 +3,7 @@
 #include <spdlog/spdlog.h>
 
 #include "absl/strings/str_cat.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::server {
 

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "proto/disk_state.h"
+#include "proto/types/disk_state.h"
 #include "server/daemon/host_view.h"
 #include "server/node/routing.h"
 #include "server/storage/disk_guard.h"

@@ -2,7 +2,7 @@
 
 #include <atomic>
 
-#include "proto/etcd_keyspace.h"
+#include "proto/types/etcd_keyspace.h"
 #include "server/daemon/etcd_options.h"
 #include "server/daemon/etcd_ports.h"
 #include "server/etcd/admin/keyspace_duty.h"

@@ -6,8 +6,8 @@
 #include <string>
 
 #include "absl/strings/str_join.h"
-#include "proto/files.h"
-#include "proto/version.h"
+#include "proto/util/files.h"
+#include "proto/util/version.h"
 #include "server/grpc/unary.h"
 
 namespace kvd::server {

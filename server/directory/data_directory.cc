@@ -14,9 +14,9 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "proto/bytes.h"
-#include "proto/crc32c.h"
-#include "proto/files.h"
+#include "proto/util/bytes.h"
+#include "proto/util/crc32c.h"
+#include "proto/util/files.h"
 #include "raft/log/durable_file.h"
 
 namespace kvd::server {

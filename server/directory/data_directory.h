@@ -4,8 +4,8 @@
 //            line), and the checksum (crc32c, decimal) of the lines before it; without one it is
 //            taken as it is. The format is the cluster version that the directory is marked with,
 //            and 2: so programs that do not serve the version refuse it. From format 4 on also
-//            version (in force), birth, reign and mark: proto/cluster_identity.h. From format 8
-//            on also strict and users, where they are set
+//            version (in force), birth, reign and mark: proto/types/cluster_identity.h. From format
+//            8 on also strict and users, where they are set
 //   PEERS    who else is in the cluster: peers.h
 //   LOCK     held with flock
 //   raft/    the log store
@@ -18,8 +18,8 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "proto/cluster_identity.h"
-#include "proto/ids.h"
+#include "proto/types/cluster_identity.h"
+#include "proto/util/ids.h"
 #include "server/directory/peers.h"
 
 namespace kvd::server {

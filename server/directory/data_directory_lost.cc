@@ -11,7 +11,7 @@
 #include <iterator>
 
 #include "absl/strings/str_cat.h"
-#include "proto/files.h"
+#include "proto/util/files.h"
 #include "raft/log/durable_file.h"
 #include "server/directory/data_directory.h"
 

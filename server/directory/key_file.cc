@@ -10,9 +10,9 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "proto/check.h"
-#include "proto/files.h"
-#include "proto/hex.h"
+#include "proto/util/check.h"
+#include "proto/util/files.h"
+#include "proto/util/hex.h"
 #include "raft/log/durable_file.h"
 
 namespace kvd::server {

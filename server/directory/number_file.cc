@@ -7,8 +7,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "proto/crc32c.h"
-#include "proto/files.h"
+#include "proto/util/crc32c.h"
+#include "proto/util/files.h"
 #include "raft/log/durable_file.h"
 
 namespace kvd::server {

@@ -6,8 +6,8 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "proto/crc32c.h"
-#include "proto/limits.h"
+#include "proto/util/crc32c.h"
+#include "proto/util/limits.h"
 
 namespace kvd::server {
 namespace {

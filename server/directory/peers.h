@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "proto/ids.h"
+#include "proto/util/ids.h"
 
 namespace kvd::server {
 

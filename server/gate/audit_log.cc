@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 #include "raft/runtime/thread_name.h"
 
 namespace kvd::service {

@@ -9,8 +9,8 @@
 #include "absl/strings/str_replace.h"
 #include "kvd/v1/cluster.pb.h"
 #include "kvd/v1/kv.pb.h"
-#include "proto/permissions_unknown.h"
-#include "proto/user_names.h"
+#include "proto/types/permissions_unknown.h"
+#include "proto/types/user_names.h"
 #include "server/gate/audit_log.h"
 #include "server/node/access/rules_copy.h"
 

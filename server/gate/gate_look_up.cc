@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "proto/error.h"
+#include "proto/types/error.h"
 #include "server/access/rules.h"
 #include "server/gate/gate.h"
 #include "server/gate/lease_access.h"

@@ -1,8 +1,8 @@
 #include "server/grpc/access_service.h"
 
 #include "absl/strings/escaping.h"
-#include "proto/error.h"
-#include "proto/user_names.h"
+#include "proto/types/error.h"
+#include "proto/types/user_names.h"
 #include "server/access/secrets.h"
 #include "server/gate/audit_log.h"
 #include "server/grpc/unary.h"

@@ -1,8 +1,8 @@
 #include "server/grpc/answer_budget.h"
 
 #include "absl/strings/str_cat.h"
-#include "proto/check.h"
-#include "proto/error.h"
+#include "proto/types/error.h"
+#include "proto/util/check.h"
 
 namespace kvd::service {
 namespace {

@@ -2,7 +2,7 @@
 // Private to the service.
 #pragma once
 
-#include "proto/error.h"
+#include "proto/types/error.h"
 #include "server/grpc/cluster_service.h"
 
 namespace kvd::service {

@@ -1,7 +1,7 @@
 // What is wrong in the cluster. Each store tells what it sees by itself; the one that leads the
 // controller also tells what that sees.
 #include "absl/strings/str_cat.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 #include "server/grpc/cluster_forward.h"
 #include "server/node/controller/background_role.h"
 #include "server/node/controller/controller_health.h"

@@ -1,7 +1,7 @@
 #include "server/grpc/cluster_service.h"
 
 #include "absl/strings/str_cat.h"
-#include "proto/error.h"
+#include "proto/types/error.h"
 #include "server/grpc/cluster_forward.h"
 #include "server/grpc/unary.h"
 

@@ -2,9 +2,9 @@
 
 #include <spdlog/spdlog.h>
 
-#include "proto/error.h"
-#include "proto/items.h"
-#include "proto/request_id.h"
+#include "proto/items/items.h"
+#include "proto/types/error.h"
+#include "proto/types/request_id.h"
 #include "server/grpc/unary.h"
 #include "server/request/txn.h"
 

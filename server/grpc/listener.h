@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "proto/limits.h"
+#include "proto/util/limits.h"
 #include "server/http/port_security.h"
 
 namespace kvd::server {

@@ -2,9 +2,9 @@
 #include <algorithm>
 #include <vector>
 
-#include "proto/error.h"
-#include "proto/limits.h"
-#include "proto/seal.h"
+#include "proto/types/error.h"
+#include "proto/types/seal.h"
+#include "proto/util/limits.h"
 #include "server/grpc/kv_service.h"
 #include "server/grpc/unary.h"
 

@@ -1,5 +1,5 @@
 // The Scan method of the Kv service.
-#include "proto/error.h"
+#include "proto/types/error.h"
 #include "server/gate/stream_pass.h"
 #include "server/grpc/kv_service.h"
 #include "server/grpc/unary.h"

@@ -1,8 +1,8 @@
 #include "server/grpc/unary.h"
 
 #include "absl/strings/str_cat.h"
-#include "proto/error.h"
-#include "proto/limits.h"
+#include "proto/types/error.h"
+#include "proto/util/limits.h"
 
 namespace kvd::service {
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "kvd/v1/controller.pb.h"
-#include "proto/timestamp.h"
+#include "proto/types/timestamp.h"
 #include "server/health/cluster_troubles.h"
 
 namespace kvd::health {

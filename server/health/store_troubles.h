@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "proto/disk_state.h"
+#include "proto/types/disk_state.h"
 #include "raft/runtime/time.h"
 #include "server/health/trouble_table.h"
 

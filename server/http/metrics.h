@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "proto/kv_operations.h"
+#include "proto/items/kv_operations.h"
 
 namespace prometheus {
 class Counter;

@@ -1,7 +1,7 @@
 #include "server/jobs/cluster_reader.h"
 
 #include "absl/strings/str_cat.h"
-#include "proto/own_keys.h"
+#include "proto/types/own_keys.h"
 #include "server/jobs/ask.h"
 #include "server/request/scan_reader.h"
 #include "server/shard/version_lifetime.h"

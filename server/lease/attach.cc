@@ -4,11 +4,11 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "proto/bytes.h"
-#include "proto/check.h"
-#include "proto/error.h"
-#include "proto/lease_records.h"
-#include "proto/limits.h"
+#include "proto/types/error.h"
+#include "proto/types/lease_records.h"
+#include "proto/util/bytes.h"
+#include "proto/util/check.h"
+#include "proto/util/limits.h"
 #include "server/lease/lease_check.h"
 
 namespace kvd::lease {

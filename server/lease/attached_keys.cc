@@ -3,7 +3,7 @@
 #include <memory>
 #include <utility>
 
-#include "proto/lease_records.h"
+#include "proto/types/lease_records.h"
 #include "server/request/translate.h"
 
 namespace kvd::lease {

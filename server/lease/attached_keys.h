@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "proto/items.h"
-#include "proto/key_range.h"
+#include "proto/items/items.h"
+#include "proto/types/key_range.h"
 
 namespace kvd::lease {
 

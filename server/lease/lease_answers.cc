@@ -2,9 +2,9 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "proto/error.h"
-#include "proto/lease_records.h"
-#include "proto/limits.h"
+#include "proto/types/error.h"
+#include "proto/types/lease_records.h"
+#include "proto/util/limits.h"
 #include "server/lease/lease_check.h"
 #include "server/lease/lease_keeper.h"
 #include "server/request/translate.h"

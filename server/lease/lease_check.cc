@@ -1,9 +1,9 @@
 #include "server/lease/lease_check.h"
 
 #include "absl/strings/str_cat.h"
-#include "proto/error.h"
-#include "proto/limits.h"
-#include "proto/user_names.h"
+#include "proto/types/error.h"
+#include "proto/types/user_names.h"
+#include "proto/util/limits.h"
 
 namespace kvd::lease {
 namespace {

@@ -1,7 +1,7 @@
 #include "server/lease/lease_ending.h"
 
-#include "proto/fault_point.h"
-#include "proto/lease_records.h"
+#include "proto/types/lease_records.h"
+#include "proto/util/fault_point.h"
 #include "server/request/translate.h"
 
 namespace kvd::lease {

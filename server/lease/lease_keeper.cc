@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "proto/error.h"
-#include "proto/fault_point.h"
-#include "proto/lease_records.h"
+#include "proto/types/error.h"
+#include "proto/types/lease_records.h"
+#include "proto/util/fault_point.h"
 #include "server/lease/lease_ending.h"
 #include "server/request/translate.h"
 

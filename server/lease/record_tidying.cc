@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "proto/lease_records.h"
+#include "proto/types/lease_records.h"
 
 namespace kvd::lease {
 namespace {

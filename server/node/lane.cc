@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "proto/error.h"
+#include "proto/types/error.h"
 #include "raft/runtime/running_loop.h"
 
 namespace kvd::node {

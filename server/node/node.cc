@@ -1,7 +1,7 @@
 #include "server/node/node.h"
 
-#include "proto/error.h"
-#include "proto/fault_point.h"
+#include "proto/types/error.h"
+#include "proto/util/fault_point.h"
 #include "raft/runtime/running_loop.h"
 #include "raft/transport/who.h"
 #include "server/node/access/access_role.h"

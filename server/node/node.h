@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "kvd/v1/cluster.pb.h"
-#include "proto/cluster_identity.h"
+#include "proto/types/cluster_identity.h"
 #include "raft/transport/store_copies.h"
 #include "server/node/calls/group_caller.h"
 #include "server/node/controller/controller_desk.h"

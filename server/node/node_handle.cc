@@ -2,9 +2,9 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "proto/crc32c.h"
-#include "proto/error.h"
-#include "proto/fault_point.h"
+#include "proto/types/error.h"
+#include "proto/util/crc32c.h"
+#include "proto/util/fault_point.h"
 #include "raft/runtime/running_loop.h"
 #include "server/node/access/access_role.h"
 #include "server/node/controller/background_role.h"

@@ -1,7 +1,7 @@
 // What tells a store of this cluster from a stranger's, and how a store follows the cluster's
-// version: proto/cluster_identity.h.
+// version: proto/types/cluster_identity.h.
 #include "absl/strings/str_cat.h"
-#include "proto/error.h"
+#include "proto/types/error.h"
 #include "raft/transport/who.h"
 #include "server/node/node.h"
 

@@ -1,7 +1,7 @@
 // How the controller's leader lets a store join.
 #include <algorithm>
 
-#include "proto/fault_point.h"
+#include "proto/util/fault_point.h"
 #include "raft/transport/who.h"
 #include "server/node/access/access_role.h"
 #include "server/node/controller/routing_answer.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "proto/error.h"
+#include "proto/types/error.h"
 #include "server/node/node.h"
 #include "shardctrler/command.h"
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "proto/etcd_keyspace.h"
+#include "proto/types/etcd_keyspace.h"
 
 namespace kvd::client {
 

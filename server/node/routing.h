@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "kvd/v1/routing.pb.h"
-#include "proto/ids.h"
-#include "proto/key_range.h"
-#include "proto/timestamp.h"
+#include "proto/types/key_range.h"
+#include "proto/types/timestamp.h"
+#include "proto/util/ids.h"
 
 namespace kvd::client {
 

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "proto/limits.h"
+#include "proto/util/limits.h"
 #include "server/request/scan_reader.h"
 
 namespace kvd::service {

@@ -1,8 +1,8 @@
-// Keeps clients out of the keys that stores keep for themselves (proto/own_keys.h). Pure.
+// Keeps clients out of the keys that stores keep for themselves (proto/types/own_keys.h). Pure.
 #pragma once
 
 #include "absl/status/status.h"
-#include "proto/items.h"
+#include "proto/items/items.h"
 
 namespace kvd::service {
 

@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "proto/bytes.h"
-#include "proto/fault_point.h"
-#include "proto/limits.h"
+#include "proto/util/bytes.h"
+#include "proto/util/fault_point.h"
+#include "proto/util/limits.h"
 #include "raft/runtime/running_loop.h"
 #include "server/lease/attach.h"
 #include "server/request/atomic_deletion.h"

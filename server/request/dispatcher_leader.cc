@@ -1,5 +1,5 @@
 // What a group's leader answers from its memory: how keys change, and how long leases last.
-#include "proto/own_keys.h"
+#include "proto/types/own_keys.h"
 #include "server/request/dispatcher.h"
 
 namespace kvd::service {

@@ -1,8 +1,8 @@
 // The dispatcher's reads.
 #include "absl/strings/str_cat.h"
-#include "proto/bytes.h"
-#include "proto/fault_point.h"
-#include "proto/limits.h"
+#include "proto/util/bytes.h"
+#include "proto/util/fault_point.h"
+#include "proto/util/limits.h"
 #include "server/etcd/query/answer_query.h"
 #include "server/request/dispatcher.h"
 #include "server/request/request_keys.h"

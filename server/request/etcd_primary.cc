@@ -4,9 +4,9 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "proto/bytes.h"
-#include "proto/etcd_keyspace.h"
-#include "proto/timestamp.h"
+#include "proto/types/etcd_keyspace.h"
+#include "proto/types/timestamp.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::service {
 namespace {

@@ -5,7 +5,7 @@
 #include <functional>
 
 #include "absl/status/status.h"
-#include "proto/items.h"
+#include "proto/items/items.h"
 
 namespace kvd::service {
 

@@ -6,8 +6,8 @@
 #include <map>
 #include <memory>
 
-#include "proto/fault_point.h"
-#include "proto/limits.h"
+#include "proto/util/fault_point.h"
+#include "proto/util/limits.h"
 #include "server/request/dispatcher.h"
 #include "server/request/request_keys.h"
 

@@ -6,9 +6,9 @@
 #include <map>
 #include <vector>
 
-#include "proto/ids.h"
-#include "proto/kv_operations.h"
-#include "proto/limits.h"
+#include "proto/items/kv_operations.h"
+#include "proto/util/ids.h"
+#include "proto/util/limits.h"
 #include "raft/runtime/request_queue.h"
 
 namespace kvd::service {

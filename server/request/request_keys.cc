@@ -1,9 +1,9 @@
 #include "server/request/request_keys.h"
 
 #include "absl/strings/str_cat.h"
-#include "proto/bytes.h"
-#include "proto/error.h"
-#include "proto/limits.h"
+#include "proto/types/error.h"
+#include "proto/util/bytes.h"
+#include "proto/util/limits.h"
 #include "server/lease/lease_check.h"
 #include "server/watch/change_page.h"
 

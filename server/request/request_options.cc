@@ -1,8 +1,8 @@
 #include "server/request/request_options.h"
 
 #include "absl/strings/str_cat.h"
-#include "proto/bytes.h"
-#include "proto/error.h"
+#include "proto/types/error.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::service {
 namespace {

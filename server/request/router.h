@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "proto/error.h"
+#include "proto/types/error.h"
 #include "server/shard/data_group.h"
 
 namespace kvd::service {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "proto/budget.h"
-#include "proto/limits.h"
+#include "proto/util/budget.h"
+#include "proto/util/limits.h"
 #include "raft/runtime/attempt.h"
 #include "server/request/etcd_lease_note.h"
 

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "proto/error.h"
-#include "proto/fault_point.h"
-#include "proto/limits.h"
+#include "proto/types/error.h"
+#include "proto/util/fault_point.h"
+#include "proto/util/limits.h"
 
 namespace kvd::service {
 namespace {

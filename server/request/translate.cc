@@ -1,10 +1,10 @@
 #include "server/request/translate.h"
 
 #include "absl/strings/str_cat.h"
-#include "proto/bytes.h"
-#include "proto/check.h"
-#include "proto/error.h"
-#include "proto/limits.h"
+#include "proto/types/error.h"
+#include "proto/util/bytes.h"
+#include "proto/util/check.h"
+#include "proto/util/limits.h"
 #include "server/shard/version_lifetime.h"
 
 namespace kvd::service {

@@ -4,7 +4,7 @@
 #include "absl/status/statusor.h"
 #include "kvd/v1/cluster.pb.h"
 #include "kvd/v1/kv.pb.h"
-#include "proto/items.h"
+#include "proto/items/items.h"
 #include "raft/core/core.h"
 #include "server/shard/data_group.h"
 

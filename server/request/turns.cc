@@ -1,6 +1,6 @@
 #include "server/request/turns.h"
 
-#include "proto/fault_point.h"
+#include "proto/util/fault_point.h"
 
 namespace kvd::service {
 namespace {

@@ -3,7 +3,7 @@
 #include <memory>
 #include <utility>
 
-#include "proto/limits.h"
+#include "proto/util/limits.h"
 
 namespace kvd::service {
 namespace {

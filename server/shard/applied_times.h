@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <deque>
 
-#include "proto/timestamp.h"
+#include "proto/types/timestamp.h"
 #include "raft/runtime/time.h"
 
 namespace kvd::shard {

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "proto/timestamp.h"
+#include "proto/types/timestamp.h"
 
 namespace kvd::shard {
 

@@ -6,7 +6,7 @@
 #include <functional>
 
 #include "absl/status/status.h"
-#include "proto/timestamp.h"
+#include "proto/types/timestamp.h"
 
 namespace kvd::shard {
 

@@ -4,12 +4,12 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
-#include "proto/bytes.h"
-#include "proto/check.h"
-#include "proto/codec.h"
-#include "proto/crc32c.h"
-#include "proto/error.h"
-#include "proto/limits.h"
+#include "proto/types/error.h"
+#include "proto/util/bytes.h"
+#include "proto/util/check.h"
+#include "proto/util/codec.h"
+#include "proto/util/crc32c.h"
+#include "proto/util/limits.h"
 #include "server/shard/output_codec.h"
 #include "server/shard/shard_codec.h"
 #include "server/shard/transaction_codec.h"

@@ -28,9 +28,9 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "proto/ids.h"
-#include "proto/key_range.h"
-#include "proto/timestamp.h"
+#include "proto/types/key_range.h"
+#include "proto/types/timestamp.h"
+#include "proto/util/ids.h"
 #include "server/etcd/state/command_keys.h"
 #include "server/shard/boxed.h"
 #include "server/shard/expiring_clock.h"
@@ -156,7 +156,7 @@ absl::StatusOr<Command> DecodeCommand(std::string_view bytes);
 // The timestamp alone; 0 if malformed.
 Timestamp TimestampOfCommand(std::string_view bytes);
 
-// Whether the limits of proto/limits.h hold; the error names field, limit and value seen.
+// Whether the limits of proto/util/limits.h hold; the error names field, limit and value seen.
 absl::Status Validate(const Command& command);
 
 struct CommandResult {

@@ -4,10 +4,10 @@
 #include <atomic>
 
 #include "absl/strings/str_cat.h"
-#include "proto/check.h"
-#include "proto/error.h"
-#include "proto/fault_point.h"
-#include "proto/limits.h"
+#include "proto/types/error.h"
+#include "proto/util/check.h"
+#include "proto/util/fault_point.h"
+#include "proto/util/limits.h"
 #include "raft/runtime/running_loop.h"
 #include "server/shard/command_proposal.h"
 

@@ -7,9 +7,9 @@
 #include <memory>
 #include <vector>
 
-#include "proto/budget.h"
-#include "proto/cluster_identity.h"
-#include "proto/record_machine.h"
+#include "proto/types/cluster_identity.h"
+#include "proto/types/record_machine.h"
+#include "proto/util/budget.h"
 #include "raft/host/host.h"
 #include "raft/host/state_machine.h"
 #include "raft/runtime/disk_reader.h"
@@ -195,8 +195,8 @@ class DataGroup : public raft::StateMachine {
   // The safe point rises no further: who grants it knows of readers below. Until it is said, it may
   // rise as it likes.
   void SetGranted(Timestamp at) { granted_ = at; }
-  // What all stores' programs know (proto/cluster_identity.h): a command of a later version is not
-  // written to the log.
+  // What all stores' programs know (proto/types/cluster_identity.h): a command of a later version
+  // is not written to the log.
   void SetClusterVersion(uint32_t version) { cluster_version_ = version; }
   // Whether all stores know writes whose keys several groups own.
   bool CanTransact() const { return cluster_version_ >= 3; }

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <optional>
 
-#include "proto/check.h"
-#include "proto/fault_point.h"
+#include "proto/util/check.h"
+#include "proto/util/fault_point.h"
 #include "raft/runtime/running_loop.h"
 #include "server/shard/command_proposal.h"
 #include "server/shard/data_group.h"

@@ -2,9 +2,9 @@
 // be.
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "proto/bytes.h"
-#include "proto/error.h"
-#include "proto/limits.h"
+#include "proto/types/error.h"
+#include "proto/util/bytes.h"
+#include "proto/util/limits.h"
 #include "server/shard/data_group.h"
 
 namespace kvd::shard {

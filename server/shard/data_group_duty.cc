@@ -1,5 +1,5 @@
 // What a data group does by itself, ten times a second.
-#include "proto/fault_point.h"
+#include "proto/util/fault_point.h"
 #include "server/shard/data_group.h"
 
 namespace kvd::shard {

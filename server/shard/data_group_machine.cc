@@ -1,5 +1,5 @@
 // What a record machine keeps in the group.
-#include "proto/crc32c.h"
+#include "proto/util/crc32c.h"
 #include "server/shard/data_group.h"
 
 namespace kvd::shard {

@@ -3,10 +3,10 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "proto/bytes.h"
-#include "proto/error.h"
-#include "proto/fault_point.h"
-#include "proto/limits.h"
+#include "proto/types/error.h"
+#include "proto/util/bytes.h"
+#include "proto/util/fault_point.h"
+#include "proto/util/limits.h"
 #include "server/shard/data_group.h"
 #include "server/shard/output_codec.h"
 

@@ -12,11 +12,11 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "proto/budget.h"
-#include "proto/bytes.h"
-#include "proto/error.h"
-#include "proto/etcd_keyspace.h"
-#include "proto/limits.h"
+#include "proto/types/error.h"
+#include "proto/types/etcd_keyspace.h"
+#include "proto/util/budget.h"
+#include "proto/util/bytes.h"
+#include "proto/util/limits.h"
 #include "server/etcd/state/range_listing.h"
 #include "server/shard/data_group.h"
 #include "server/shard/range_changes.h"

@@ -1,8 +1,8 @@
 // Where a read may look, and reading a key there.
 #include "absl/strings/str_cat.h"
-#include "proto/check.h"
-#include "proto/error.h"
-#include "proto/limits.h"
+#include "proto/types/error.h"
+#include "proto/util/check.h"
+#include "proto/util/limits.h"
 #include "raft/runtime/running_loop.h"
 #include "server/shard/data_group.h"
 #include "server/storage/cached_get.h"

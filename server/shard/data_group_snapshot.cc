@@ -2,8 +2,8 @@
 // chunks. The pairs carry the applied position, so that they are put in place in one step.
 #include <utility>
 
-#include "proto/check.h"
-#include "proto/codec.h"
+#include "proto/util/check.h"
+#include "proto/util/codec.h"
 #include "server/shard/data_group.h"
 
 namespace kvd::shard {

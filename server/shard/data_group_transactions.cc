@@ -1,8 +1,8 @@
 // Steps of writes whose keys several groups own: what they do beside changing versions.
 #include "absl/strings/str_cat.h"
-#include "proto/bytes.h"
-#include "proto/error.h"
-#include "proto/fault_point.h"
+#include "proto/types/error.h"
+#include "proto/util/bytes.h"
+#include "proto/util/fault_point.h"
 #include "server/shard/data_group.h"
 #include "server/shard/transaction_codec.h"
 

@@ -5,8 +5,8 @@
 #include <utility>
 #include <vector>
 
-#include "proto/error.h"
-#include "proto/limits.h"
+#include "proto/types/error.h"
+#include "proto/util/limits.h"
 #include "raft/runtime/attempt.h"
 #include "server/shard/executor.h"
 

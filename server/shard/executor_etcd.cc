@@ -1,5 +1,5 @@
 // Commands of etcd's keyspace, and the revisions that kvd's own writes get there.
-#include "proto/etcd_keyspace.h"
+#include "proto/types/etcd_keyspace.h"
 #include "raft/runtime/attempt.h"
 #include "server/etcd/state/command_runner.h"
 #include "server/etcd/state/errors.h"

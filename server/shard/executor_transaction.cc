@@ -1,9 +1,9 @@
 // Steps of a write whose keys several groups own.
 #include <algorithm>
 
-#include "proto/check.h"
-#include "proto/error.h"
-#include "proto/fault_point.h"
+#include "proto/types/error.h"
+#include "proto/util/check.h"
+#include "proto/util/fault_point.h"
 #include "raft/runtime/attempt.h"
 #include "server/shard/executor.h"
 #include "server/shard/transaction_codec.h"

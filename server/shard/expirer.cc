@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "proto/key_range.h"
+#include "proto/types/key_range.h"
 #include "raft/runtime/attempt.h"
 #include "server/etcd/state/stamp.h"
 #include "server/storage/mvcc_key.h"

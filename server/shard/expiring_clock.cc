@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstdlib>
 
-#include "proto/check.h"
+#include "proto/util/check.h"
 
 namespace kvd::shard {
 namespace {

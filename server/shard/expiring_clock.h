@@ -16,9 +16,9 @@
 #include <string>
 #include <vector>
 
-#include "proto/codec.h"
-#include "proto/ids.h"
-#include "proto/timestamp.h"
+#include "proto/types/timestamp.h"
+#include "proto/util/codec.h"
+#include "proto/util/ids.h"
 #include "raft/runtime/time.h"
 
 namespace kvd::shard {

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <cstdint>
 
-#include "proto/timestamp.h"
+#include "proto/types/timestamp.h"
 #include "raft/runtime/time.h"
 
 namespace kvd::shard {

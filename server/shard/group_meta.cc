@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "proto/codec.h"
+#include "proto/util/codec.h"
 #include "server/shard/output_codec.h"
 #include "server/shard/shard_codec.h"
 #include "server/shard/transaction_codec.h"

@@ -30,8 +30,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "proto/key_range.h"
-#include "proto/timestamp.h"
+#include "proto/types/key_range.h"
+#include "proto/types/timestamp.h"
 #include "raft/core/types.h"
 #include "server/etcd/state/keyspace.h"
 #include "server/shard/expiring_clock.h"

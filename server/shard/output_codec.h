@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "proto/codec.h"
+#include "proto/util/codec.h"
 #include "server/shard/output_table.h"
 #include "server/storage/version.h"
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "proto/check.h"
+#include "proto/util/check.h"
 
 namespace kvd::shard {
 namespace {

@@ -1,6 +1,6 @@
 // Outputs of jobs on their way into a group's data, and the steps that bring them on: see
-// proto/output_step.h. What is only staged goes when other keys of its range come, or go; once it
-// is prepared its ranges are locked, and no shard leaves with a part of them.
+// proto/types/output_step.h. What is only staged goes when other keys of its range come, or go;
+// once it is prepared its ranges are locked, and no shard leaves with a part of them.
 //
 // Pure; the same steps give the same table on every replica.
 #pragma once
@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "proto/output_step.h"
+#include "proto/types/output_step.h"
 #include "server/shard/shard_table.h"
 #include "server/storage/staged_overlay.h"
 

@@ -2,7 +2,7 @@
 
 #include <tuple>
 
-#include "proto/error.h"
+#include "proto/types/error.h"
 #include "server/storage/mvcc_key.h"
 #include "server/storage/version.h"
 

@@ -1,6 +1,6 @@
 #include "server/shard/rebuilder.h"
 
-#include "proto/fault_point.h"
+#include "proto/util/fault_point.h"
 #include "raft/runtime/running_loop.h"
 
 namespace kvd::shard {

@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "proto/shard.h"
+#include "proto/types/shard.h"
 #include "server/shard/change_log.h"
 
 namespace kvd::shard {

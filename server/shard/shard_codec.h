@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-#include "proto/codec.h"
+#include "proto/util/codec.h"
 #include "server/shard/shard_table.h"
 
 namespace kvd::shard {

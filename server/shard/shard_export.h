@@ -5,7 +5,7 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "proto/key_range.h"
+#include "proto/types/key_range.h"
 #include "server/shard/recent_writes.h"
 #include "server/storage/mvcc_reader.h"
 

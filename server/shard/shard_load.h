@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
-#include "proto/ids.h"
+#include "proto/util/ids.h"
 #include "raft/runtime/random.h"
 #include "raft/runtime/time.h"
 

@@ -3,7 +3,7 @@
 #include <tuple>
 
 #include "absl/strings/str_cat.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 #include "server/shard/shard_table.h"
 
 namespace kvd::shard {

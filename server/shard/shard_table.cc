@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "proto/bytes.h"
-#include "proto/check.h"
+#include "proto/util/bytes.h"
+#include "proto/util/check.h"
 
 namespace kvd::shard {
 

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "proto/shard.h"
+#include "proto/types/shard.h"
 
 namespace kvd::shard {
 

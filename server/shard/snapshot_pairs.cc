@@ -1,6 +1,6 @@
 #include "server/shard/snapshot_pairs.h"
 
-#include "proto/codec.h"
+#include "proto/util/codec.h"
 #include "server/storage/mvcc_reader.h"
 
 namespace kvd::shard {

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "proto/codec.h"
+#include "proto/util/codec.h"
 #include "server/shard/transaction_step.h"
 #include "server/shard/transaction_table.h"
 

@@ -20,8 +20,8 @@
 #include <string>
 #include <vector>
 
-#include "proto/ids.h"
-#include "proto/timestamp.h"
+#include "proto/types/timestamp.h"
+#include "proto/util/ids.h"
 #include "server/shard/write_outcome.h"
 
 namespace kvd::shard {

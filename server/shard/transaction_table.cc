@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "proto/bytes.h"
-#include "proto/check.h"
-#include "proto/error.h"
+#include "proto/types/error.h"
+#include "proto/util/bytes.h"
+#include "proto/util/check.h"
 
 namespace kvd::shard {
 

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "proto/ids.h"
+#include "proto/util/ids.h"
 #include "raft/runtime/loop.h"
 #include "raft/runtime/worker.h"
 #include "server/shard/state_hash.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "proto/check.h"
+#include "proto/util/check.h"
 #include "server/storage/overwrite.h"
 #include "server/storage/rocks_adapters.h"
 

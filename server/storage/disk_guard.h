@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <string>
 
-#include "proto/disk_state.h"
+#include "proto/types/disk_state.h"
 
 namespace kvd::storage {
 

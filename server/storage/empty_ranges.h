@@ -11,8 +11,8 @@
 #include <string>
 #include <string_view>
 
-#include "proto/key_range.h"
-#include "proto/timestamp.h"
+#include "proto/types/key_range.h"
+#include "proto/types/timestamp.h"
 
 namespace kvd::storage {
 

@@ -11,7 +11,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
-#include "proto/timestamp.h"
+#include "proto/types/timestamp.h"
 
 namespace kvd::storage {
 

@@ -7,8 +7,8 @@
 #include <functional>
 #include <memory>
 
-#include "proto/ids.h"
-#include "proto/timestamp.h"
+#include "proto/types/timestamp.h"
+#include "proto/util/ids.h"
 
 namespace kvd::storage {
 

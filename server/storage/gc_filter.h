@@ -9,8 +9,8 @@
 #include <string>
 #include <string_view>
 
-#include "proto/ids.h"
-#include "proto/timestamp.h"
+#include "proto/types/timestamp.h"
+#include "proto/util/ids.h"
 #include "server/storage/version.h"
 
 namespace kvd::storage {

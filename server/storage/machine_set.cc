@@ -1,7 +1,7 @@
 #include "server/storage/machine_set.h"
 
-#include "proto/bytes.h"
-#include "proto/check.h"
+#include "proto/util/bytes.h"
+#include "proto/util/check.h"
 
 namespace kvd::storage {
 namespace {

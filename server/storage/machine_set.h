@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "proto/record_machine.h"
+#include "proto/types/record_machine.h"
 
 namespace kvd::storage {
 

@@ -2,10 +2,10 @@
 
 #include <vector>
 
-#include "proto/bytes.h"
-#include "proto/check.h"
-#include "proto/crc32c.h"
-#include "proto/fault_point.h"
+#include "proto/util/bytes.h"
+#include "proto/util/check.h"
+#include "proto/util/crc32c.h"
+#include "proto/util/fault_point.h"
 #include "raft/runtime/attempt.h"
 #include "server/storage/checked_iterator.h"
 #include "server/storage/mvcc_key.h"

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "proto/record_machine.h"
+#include "proto/types/record_machine.h"
 
 namespace kvd::storage {
 

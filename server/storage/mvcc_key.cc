@@ -2,8 +2,8 @@
 
 #include <endian.h>
 
-#include "proto/check.h"
-#include "proto/codec.h"
+#include "proto/util/check.h"
+#include "proto/util/codec.h"
 #include "server/storage/overwrite.h"
 
 namespace kvd::storage {

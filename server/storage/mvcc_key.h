@@ -12,9 +12,9 @@
 #include <string>
 #include <string_view>
 
-#include "proto/ids.h"
-#include "proto/key_range.h"
-#include "proto/timestamp.h"
+#include "proto/types/key_range.h"
+#include "proto/types/timestamp.h"
+#include "proto/util/ids.h"
 
 namespace kvd::storage {
 

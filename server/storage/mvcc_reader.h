@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
-#include "proto/record_machine.h"
+#include "proto/types/record_machine.h"
 #include "server/storage/engine.h"
 #include "server/storage/mvcc_key.h"
 #include "server/storage/staged_overlay.h"

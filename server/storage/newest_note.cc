@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <string_view>
 
-#include "proto/codec.h"
+#include "proto/util/codec.h"
 #include "server/storage/mvcc_key.h"
 
 namespace kvd::storage {

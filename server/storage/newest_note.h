@@ -6,7 +6,7 @@
 
 #include <memory>
 
-#include "proto/timestamp.h"
+#include "proto/types/timestamp.h"
 
 namespace kvd::storage {
 

@@ -19,7 +19,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "proto/check.h"
+#include "proto/util/check.h"
 #include "server/storage/engine.h"
 #include "server/storage/gc_filter.h"
 #include "server/storage/mvcc_key.h"

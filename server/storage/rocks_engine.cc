@@ -10,8 +10,8 @@
 #include <atomic>
 #include <filesystem>
 
-#include "proto/check.h"
-#include "proto/files.h"
+#include "proto/util/check.h"
+#include "proto/util/files.h"
 #include "raft/rocks/buffer_size.h"
 #include "raft/rocks/encrypted_files.h"
 #include "raft/rocks/open_database.h"

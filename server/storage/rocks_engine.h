@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "proto/timestamp.h"
+#include "proto/types/timestamp.h"
 #include "raft/rocks/database_load.h"
 #include "raft/runtime/loop.h"
 #include "server/storage/compaction_room.h"

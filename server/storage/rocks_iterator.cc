@@ -5,7 +5,7 @@
 
 #include <cstdlib>
 
-#include "proto/check.h"
+#include "proto/util/check.h"
 #include "raft/runtime/attempt.h"
 #include "server/storage/direct_iterator.h"
 #include "server/storage/mvcc_key.h"

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "proto/check.h"
+#include "proto/util/check.h"
 #include "server/storage/rocks_adapters.h"
 
 namespace kvd::storage {

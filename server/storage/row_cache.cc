@@ -4,7 +4,7 @@
 #include <iterator>
 
 #include "absl/hash/hash.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::storage {
 namespace {

@@ -13,7 +13,7 @@
 #include <string_view>
 
 #include "absl/container/flat_hash_set.h"
-#include "proto/timestamp.h"
+#include "proto/types/timestamp.h"
 #include "server/storage/empty_ranges.h"
 
 namespace kvd::storage {

@@ -3,7 +3,7 @@
 #include <new>
 #include <type_traits>
 
-#include "proto/check.h"
+#include "proto/util/check.h"
 #include "server/storage/row_tree.h"
 #include "server/storage/row_tree_node.h"
 

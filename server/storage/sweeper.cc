@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "proto/bytes.h"
-#include "proto/error.h"
+#include "proto/types/error.h"
+#include "proto/util/bytes.h"
 #include "raft/runtime/attempt.h"
 #include "server/storage/gc_filter.h"
 #include "server/storage/version.h"

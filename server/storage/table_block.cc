@@ -4,7 +4,7 @@
 #include <cstring>
 #include <utility>
 
-#include "proto/codec.h"
+#include "proto/util/codec.h"
 
 namespace kvd::storage {
 namespace {

@@ -9,7 +9,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#include "proto/codec.h"
+#include "proto/util/codec.h"
 
 namespace kvd::storage {
 namespace {

@@ -8,7 +8,7 @@
 #include <thread>
 #include <vector>
 
-#include "proto/check.h"
+#include "proto/util/check.h"
 #include "raft/runtime/mutex.h"
 #include "server/storage/rocks_internals.h"
 #include "server/storage/row_tree.h"

@@ -1,6 +1,6 @@
 #include "server/storage/version.h"
 
-#include "proto/codec.h"
+#include "proto/util/codec.h"
 
 namespace kvd::storage {
 namespace {

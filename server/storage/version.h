@@ -18,8 +18,8 @@
 #include <string>
 #include <string_view>
 
-#include "proto/ids.h"
-#include "proto/timestamp.h"
+#include "proto/types/timestamp.h"
+#include "proto/util/ids.h"
 
 namespace kvd::storage {
 
@@ -44,7 +44,7 @@ struct Version {
   std::string_view value;
   // Of a modified value: the timestamp of the put whose TTL and lease it keeps. 0: this is the put.
   Timestamp put_at;
-  bool leased = false;  // the put attached one of kvd's leases (proto/lease_records.h)
+  bool leased = false;  // the put attached one of kvd's leases (proto/types/lease_records.h)
 
   bool IsExpiredAt(Timestamp at) const { return expiry && at > expiry; }
   // Whether it gives a value to a reader at `at`, if it is the newest there.

@@ -7,7 +7,7 @@
 
 #include "absl/status/status.h"
 #include "kvd/v1/kv.pb.h"
-#include "proto/change_point.h"
+#include "proto/types/change_point.h"
 #include "server/storage/version.h"
 
 namespace re2 {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "proto/error.h"
+#include "proto/types/error.h"
 #include "raft/runtime/attempt.h"
 #include "server/request/etcd_lease_note.h"
 #include "server/request/translate.h"

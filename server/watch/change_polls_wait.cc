@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "proto/error.h"
-#include "proto/fault_point.h"
+#include "proto/types/error.h"
+#include "proto/util/fault_point.h"
 #include "server/watch/change_poll.h"
 #include "server/watch/change_polls.h"
 

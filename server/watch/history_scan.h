@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "proto/key_range.h"
+#include "proto/types/key_range.h"
 #include "server/shard/data_group.h"
 #include "server/watch/change_page.h"
 #include "server/watch/watch_budgets.h"

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <unordered_map>
 
-#include "proto/key_range.h"
+#include "proto/types/key_range.h"
 
 namespace kvd::watch {
 

@@ -3,8 +3,8 @@
 
 #include <cstddef>
 
-#include "proto/budget.h"
-#include "proto/limits.h"
+#include "proto/util/budget.h"
+#include "proto/util/limits.h"
 
 namespace kvd::watch {
 

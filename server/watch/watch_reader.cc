@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "proto/error.h"
-#include "proto/fault_point.h"
-#include "proto/limits.h"
-#include "proto/own_keys.h"
+#include "proto/types/error.h"
+#include "proto/types/own_keys.h"
+#include "proto/util/fault_point.h"
+#include "proto/util/limits.h"
 
 namespace kvd::watch {
 namespace {

@@ -1,7 +1,7 @@
 // What an operator asks for: the shards of a range evenly over the groups. Pure.
 #pragma once
 
-#include "proto/key_range.h"
+#include "proto/types/key_range.h"
 #include "shardctrler/scheduler/scheduler.h"
 
 namespace kvd::shardctrler {

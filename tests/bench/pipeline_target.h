@@ -8,7 +8,7 @@
 #include "client/network/grpc_network.h"
 #include "client/src/convert.h"
 #include "client/src/security.h"
-#include "proto/check.h"
+#include "proto/util/check.h"
 #include "tests/bench/unary_target.h"
 
 namespace kvd::bench {

@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::bench {
 

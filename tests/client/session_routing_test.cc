@@ -5,7 +5,7 @@
 #include "client/src/session.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "proto/error.h"
+#include "proto/types/error.h"
 #include "tests/retry_loop.h"
 
 namespace kvd::client {

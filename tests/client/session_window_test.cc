@@ -6,7 +6,7 @@
 #include "client/src/session.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "proto/error.h"
+#include "proto/types/error.h"
 
 namespace kvd::client {
 namespace {

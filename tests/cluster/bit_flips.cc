@@ -13,7 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "kvd/client.h"
-#include "proto/check.h"
+#include "proto/util/check.h"
 #include "raft/runtime/random.h"
 #include "tests/cluster/damage.h"
 #include "tests/cluster/lone_store.h"

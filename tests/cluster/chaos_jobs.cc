@@ -6,8 +6,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "client/src/cluster_client.h"
-#include "proto/check.h"
-#include "proto/key_range.h"
+#include "proto/types/key_range.h"
+#include "proto/util/check.h"
 #include "tests/cluster/job_fixture.h"
 
 namespace kvd {

@@ -12,7 +12,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "kvd/v1/kv.grpc.pb.h"
-#include "proto/timestamp.h"
+#include "proto/types/timestamp.h"
 #include "tests/cluster/mini_cluster.h"
 
 namespace kvd {

@@ -8,7 +8,7 @@
 #include <fstream>
 
 #include "absl/strings/str_cat.h"
-#include "proto/check.h"
+#include "proto/util/check.h"
 #include "raft/rocks/spare_time.h"
 
 namespace kvd {

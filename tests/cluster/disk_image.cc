@@ -10,7 +10,7 @@
 #include <filesystem>
 
 #include "absl/strings/str_cat.h"
-#include "proto/check.h"
+#include "proto/util/check.h"
 #include "tests/cluster/fault_cluster.h"
 #include "tests/cluster/process.h"
 

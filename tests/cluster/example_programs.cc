@@ -10,7 +10,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "kvd/client.h"
-#include "proto/key_range.h"
+#include "proto/types/key_range.h"
 #include "tests/cluster/spread_keys.h"
 
 namespace kvd {

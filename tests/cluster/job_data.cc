@@ -6,8 +6,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "proto/check.h"
-#include "proto/key_range.h"
+#include "proto/types/key_range.h"
+#include "proto/util/check.h"
 #include "tests/cluster/process.h"
 #include "tests/mapreduce/bench_data.h"
 

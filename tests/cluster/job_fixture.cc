@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/src/cluster_client.h"
-#include "proto/check.h"
+#include "proto/util/check.h"
 
 namespace kvd {
 namespace {

@@ -13,7 +13,7 @@
 #include <filesystem>
 
 #include "absl/strings/str_cat.h"
-#include "proto/check.h"
+#include "proto/util/check.h"
 #include "raft/runtime/random.h"
 #include "tests/cluster/process.h"
 #include "tests/cluster/sequence_writer.h"

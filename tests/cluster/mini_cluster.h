@@ -11,7 +11,7 @@
 
 #include "kvd/client.h"
 #include "kvd/v1/cluster.pb.h"
-#include "proto/check.h"
+#include "proto/util/check.h"
 #include "tests/cluster/process.h"
 #include "tests/scratch_directory.h"
 

@@ -2,7 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "proto/check.h"
+#include "proto/util/check.h"
 #include "tests/cluster/process.h"
 
 namespace kvd {

@@ -6,7 +6,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "kvd/v1/kv.grpc.pb.h"
-#include "proto/error.h"
+#include "proto/types/error.h"
 #include "tests/cluster/mini_cluster.h"
 
 namespace kvd {

@@ -12,7 +12,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "kvd/client.h"
-#include "proto/check.h"
+#include "proto/util/check.h"
 #include "tests/closed_port.h"
 #include "tests/cluster/fault_cluster.h"
 #include "tests/cluster/mini_cluster.h"

@@ -12,8 +12,8 @@
 #include "grpc/reflection/v1alpha/reflection.grpc.pb.h"
 #include "gtest/gtest.h"
 #include "kvd/v1/kv.grpc.pb.h"
-#include "proto/error.h"
-#include "proto/seal.h"
+#include "proto/types/error.h"
+#include "proto/types/seal.h"
 #include "tests/cluster/mini_cluster.h"
 
 namespace kvd {

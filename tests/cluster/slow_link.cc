@@ -13,7 +13,7 @@
 #include <algorithm>
 #include <cstring>
 
-#include "proto/check.h"
+#include "proto/util/check.h"
 
 namespace kvd {
 namespace {

@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "proto/error.h"
+#include "proto/types/error.h"
 #include "tests/cluster/process.h"
 
 namespace kvd {

@@ -10,7 +10,7 @@
 #include "client/src/cluster_client.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "proto/crc32c.h"
+#include "proto/util/crc32c.h"
 #include "server/storage/mvcc_key.h"
 #include "server/storage/rocks_engine.h"
 #include "server/storage/version.h"

@@ -8,8 +8,8 @@
 
 #include "client/src/cluster_client.h"
 #include "kvd/client.h"
-#include "proto/check.h"
-#include "proto/codec.h"
+#include "proto/util/check.h"
+#include "proto/util/codec.h"
 #include "raft/runtime/mutex.h"
 #include "tests/fuzz/target.h"
 

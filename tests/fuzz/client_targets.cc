@@ -13,9 +13,9 @@
 #include "client/kvctl/words.h"
 #include "client/src/convert.h"
 #include "client/src/session.h"
-#include "proto/bytes.h"
-#include "proto/check.h"
-#include "proto/codec.h"
+#include "proto/util/bytes.h"
+#include "proto/util/check.h"
+#include "proto/util/codec.h"
 #include "tests/fuzz/fuzz_store.h"
 #include "tests/fuzz/target.h"
 

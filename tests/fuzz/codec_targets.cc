@@ -1,7 +1,7 @@
 // The vocabulary: the binary codec, typed errors.
-#include "proto/check.h"
-#include "proto/codec.h"
-#include "proto/error.h"
+#include "proto/types/error.h"
+#include "proto/util/check.h"
+#include "proto/util/codec.h"
 #include "tests/fuzz/target.h"
 
 namespace kvd {

@@ -2,8 +2,8 @@
 #include <map>
 #include <optional>
 
-#include "proto/check.h"
-#include "proto/codec.h"
+#include "proto/util/check.h"
+#include "proto/util/codec.h"
 #include "shardctrler/machine.h"
 #include "tests/fuzz/records.h"
 #include "tests/fuzz/target.h"

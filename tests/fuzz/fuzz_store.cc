@@ -1,8 +1,8 @@
 #include "tests/fuzz/fuzz_store.h"
 
-#include "proto/check.h"
-#include "proto/crc32c.h"
-#include "proto/limits.h"
+#include "proto/util/check.h"
+#include "proto/util/crc32c.h"
+#include "proto/util/limits.h"
 #include "tests/first_shard.h"
 
 namespace kvd::fuzz {

@@ -2,7 +2,7 @@
 // shaped like real ones, with values at and beyond every limit.
 #pragma once
 
-#include "proto/codec.h"
+#include "proto/util/codec.h"
 #include "tests/sim/sim_store.h"
 
 namespace kvd::fuzz {

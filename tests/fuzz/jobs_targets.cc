@@ -4,8 +4,8 @@
 #include "mapreduce/coordinator/machine.h"
 #include "mapreduce/coordinator/protocol_codec.h"
 #include "mapreduce/messages/messages.h"
-#include "proto/check.h"
-#include "proto/codec.h"
+#include "proto/util/check.h"
+#include "proto/util/codec.h"
 #include "tests/fuzz/records.h"
 #include "tests/fuzz/target.h"
 

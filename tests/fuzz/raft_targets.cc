@@ -2,8 +2,8 @@
 #include <fstream>
 
 #include "kvd/internal/v1/raft.pb.h"
-#include "proto/check.h"
-#include "proto/codec.h"
+#include "proto/util/check.h"
+#include "proto/util/codec.h"
 #include "raft/core/core.h"
 #include "raft/log/log_codec.h"
 #include "raft/log/side_file.h"

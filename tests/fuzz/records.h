@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "proto/record_machine.h"
+#include "proto/types/record_machine.h"
 
 namespace kvd::fuzz {
 

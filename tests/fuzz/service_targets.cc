@@ -2,8 +2,8 @@
 #include <grpcpp/server_builder.h>
 
 #include "client/network/grpc_network.h"
-#include "proto/check.h"
-#include "proto/limits.h"
+#include "proto/util/check.h"
+#include "proto/util/limits.h"
 #include "raft/transport/grpc_transport.h"
 #include "raft/transport/wire.h"
 #include "server/grpc/cluster_service.h"

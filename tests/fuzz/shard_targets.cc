@@ -1,6 +1,6 @@
 // What the state machine reads: commands from the log, its own records, snapshots.
-#include "proto/check.h"
-#include "proto/codec.h"
+#include "proto/util/check.h"
+#include "proto/util/codec.h"
 #include "server/shard/command.h"
 #include "server/shard/data_group.h"
 #include "server/shard/group_meta.h"

@@ -1,9 +1,9 @@
 // What the engine holds: keys and versions, and the store's own file.
 #include <fstream>
 
-#include "proto/check.h"
-#include "proto/codec.h"
-#include "proto/crc32c.h"
+#include "proto/util/check.h"
+#include "proto/util/codec.h"
+#include "proto/util/crc32c.h"
 #include "raft/log/durable_file.h"
 #include "raft/log/rocks_log_options.h"
 #include "server/directory/data_directory.h"

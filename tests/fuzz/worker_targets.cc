@@ -4,7 +4,7 @@
 
 #include "mapreduce/worker/answer.h"
 #include "mapreduce/worker/host_channel.h"
-#include "proto/check.h"
+#include "proto/util/check.h"
 #include "tests/fuzz/target.h"
 
 namespace kvd {

@@ -4,7 +4,7 @@
 #include <cstring>
 
 #include "absl/strings/str_format.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::mapreduce {
 namespace {

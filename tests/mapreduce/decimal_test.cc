@@ -5,7 +5,7 @@
 
 #include <random>
 
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::mapreduce {
 namespace {

@@ -7,8 +7,8 @@
 #include "mapreduce/bad_record.h"
 #include "mapreduce/dataflow/aggregator.h"
 #include "mapreduce/dataflow/emitters.h"
-#include "proto/bytes.h"
-#include "proto/check.h"
+#include "proto/util/bytes.h"
+#include "proto/util/check.h"
 
 namespace kvd::mapreduce {
 namespace {

@@ -5,7 +5,7 @@
 #include "mapreduce/bad_record.h"
 #include "mapreduce/dataflow/number_key.h"
 #include "mapreduce/functions/registry.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 #include "tests/mapreduce/functions_testing.h"
 
 namespace kvd::mapreduce {

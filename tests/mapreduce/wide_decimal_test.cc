@@ -9,7 +9,7 @@
 
 #include "absl/strings/str_format.h"
 #include "mapreduce/dataflow/aggregator.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::mapreduce {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_split.h"
 #include "gtest/gtest.h"
-#include "proto/error.h"
+#include "proto/types/error.h"
 
 namespace kvd {
 namespace {

@@ -2,7 +2,7 @@
 // order: both versions lead, follow, send snapshots, split and move shards and run jobs together,
 // and a store goes back to the released program before the cluster's version rises.
 #include "gtest/gtest.h"
-#include "proto/cluster_identity.h"
+#include "proto/types/cluster_identity.h"
 #include "tests/released/upgraded_cluster.h"
 
 namespace kvd {

@@ -3,7 +3,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "proto/limits.h"
+#include "proto/util/limits.h"
 #include "shardctrler/records.h"
 #include "tests/shardctrler/commands.h"
 

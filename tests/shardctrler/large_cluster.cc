@@ -6,8 +6,8 @@
 #include <ctime>
 
 #include "absl/strings/str_format.h"
-#include "proto/check.h"
-#include "proto/crc32c.h"
+#include "proto/util/check.h"
+#include "proto/util/crc32c.h"
 #include "server/storage/memory_engine.h"
 #include "server/storage/mvcc_reader.h"
 #include "tests/shardctrler/commands.h"

@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
-#include "proto/crc32c.h"
+#include "proto/util/crc32c.h"
 #include "server/storage/memory_engine.h"
 #include "server/storage/mvcc_reader.h"
 #include "shardctrler/machine.h"

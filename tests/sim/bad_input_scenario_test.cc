@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "proto/error.h"
+#include "proto/types/error.h"
 #include "tests/sim/scenario_world.h"
 
 namespace kvd::sim {

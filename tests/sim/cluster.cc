@@ -1,9 +1,9 @@
 #include "tests/sim/cluster.h"
 
 #include "absl/strings/str_cat.h"
-#include "proto/check.h"
-#include "proto/codec.h"
-#include "proto/crc32c.h"
+#include "proto/util/check.h"
+#include "proto/util/codec.h"
+#include "proto/util/crc32c.h"
 #include "tests/first_shard.h"
 
 namespace kvd::sim {

@@ -6,7 +6,7 @@
 #include <memory>
 #include <string>
 
-#include "proto/etcd_keyspace.h"
+#include "proto/types/etcd_keyspace.h"
 #include "server/etcd/api/api.h"
 #include "server/etcd/api/methods.h"
 #include "tests/sim/node_store.h"

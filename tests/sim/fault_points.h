@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "proto/fault_point.h"
+#include "proto/util/fault_point.h"
 #include "raft/runtime/random.h"
 #include "raft/runtime/time.h"
 #include "tests/sim/scheduler.h"

@@ -1,8 +1,8 @@
 #include "tests/sim/lease_holders.h"
 
 #include "absl/strings/str_cat.h"
-#include "proto/check.h"
-#include "proto/error.h"
+#include "proto/types/error.h"
+#include "proto/util/check.h"
 #include "tests/sim/sim_session.h"
 
 namespace kvd::sim {

@@ -1,8 +1,8 @@
 // Leases on a whole simulated cluster, step by step.
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
-#include "proto/lease_records.h"
-#include "proto/own_keys.h"
+#include "proto/types/lease_records.h"
+#include "proto/types/own_keys.h"
 #include "server/storage/mvcc_reader.h"
 #include "tests/sim/scenario_world.h"
 

@@ -2,7 +2,7 @@
 #include <utility>
 
 #include "gtest/gtest.h"
-#include "proto/crc32c.h"
+#include "proto/util/crc32c.h"
 #include "server/shard/output_codec.h"
 #include "tests/sim/scenario_world.h"
 

@@ -3,10 +3,10 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "proto/bytes.h"
-#include "proto/check.h"
-#include "proto/crc32c.h"
-#include "proto/error.h"
+#include "proto/types/error.h"
+#include "proto/util/bytes.h"
+#include "proto/util/check.h"
+#include "proto/util/crc32c.h"
 #include "server/shard/output_codec.h"
 #include "tests/sim/world.h"
 

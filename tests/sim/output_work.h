@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "proto/output_step.h"
+#include "proto/types/output_step.h"
 #include "tests/sim/node_store.h"
 #include "tests/sim/workload.h"
 #include "tests/sim/world_report.h"

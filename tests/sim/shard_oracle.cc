@@ -1,9 +1,9 @@
 #include "tests/sim/shard_oracle.h"
 
 #include "absl/strings/str_cat.h"
-#include "proto/bytes.h"
-#include "proto/check.h"
-#include "proto/crc32c.h"
+#include "proto/util/bytes.h"
+#include "proto/util/check.h"
+#include "proto/util/crc32c.h"
 
 namespace kvd::sim {
 

@@ -4,9 +4,9 @@
 #include <optional>
 
 #include "mapreduce/coordinator/agent.h"
-#include "proto/check.h"
-#include "proto/codec.h"
-#include "proto/crc32c.h"
+#include "proto/util/check.h"
+#include "proto/util/codec.h"
+#include "proto/util/crc32c.h"
 #include "server/node/jobs/output_page.h"
 
 namespace kvd::sim {

@@ -3,7 +3,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
-#include "proto/error.h"
+#include "proto/types/error.h"
 
 namespace kvd::sim {
 

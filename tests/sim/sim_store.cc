@@ -1,6 +1,6 @@
 #include "tests/sim/sim_store.h"
 
-#include "proto/check.h"
+#include "proto/util/check.h"
 
 namespace kvd::sim {
 

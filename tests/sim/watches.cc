@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "proto/bytes.h"
-#include "proto/check.h"
-#include "proto/own_keys.h"
+#include "proto/types/own_keys.h"
+#include "proto/util/bytes.h"
+#include "proto/util/check.h"
 #include "tests/sim/world.h"
 
 namespace kvd::sim {

@@ -1,7 +1,7 @@
 #include "tests/sim/world.h"
 
 #include "absl/strings/str_cat.h"
-#include "proto/check.h"
+#include "proto/util/check.h"
 
 namespace kvd::sim {
 

@@ -3,9 +3,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "proto/bytes.h"
-#include "proto/check.h"
-#include "proto/own_keys.h"
+#include "proto/types/own_keys.h"
+#include "proto/util/bytes.h"
+#include "proto/util/check.h"
 #include "server/shard/state_hash.h"
 #include "shardctrler/scheduler/scheduler.h"
 #include "tests/sim/world.h"

@@ -1,5 +1,5 @@
 // What everyone does to a simulated cluster who writes outputs of jobs into it.
-#include "proto/check.h"
+#include "proto/util/check.h"
 #include "server/shard/output_codec.h"
 #include "tests/sim/world.h"
 

@@ -1,7 +1,7 @@
 // The stores of a world: how they come, and how many there are.
 #include <algorithm>
 
-#include "proto/check.h"
+#include "proto/util/check.h"
 #include "tests/sim/world.h"
 
 namespace kvd::sim {

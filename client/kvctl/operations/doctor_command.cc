@@ -14,7 +14,7 @@
 #include "client/kvctl/context.h"
 #include "client/kvctl/format.h"
 #include "client/kvctl/security/probe.h"
-#include "proto/host_port.h"
+#include "proto/util/host_port.h"
 #include "raft/tls/pem.h"
 #include "raft/tls/tls_files.h"
 

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "client/kvctl/context.h"
-#include "proto/key_range.h"
+#include "proto/types/key_range.h"
 
 namespace kvd::kvctl {
 

@@ -16,8 +16,8 @@
 #include "client/kvctl/format.h"
 #include "client/kvctl/operations/restore_checks.h"
 #include "client/kvctl/transfer_progress.h"
-#include "proto/etcd_keyspace.h"
-#include "proto/timestamp.h"
+#include "proto/types/etcd_keyspace.h"
+#include "proto/types/timestamp.h"
 
 namespace kvd::kvctl {
 namespace {

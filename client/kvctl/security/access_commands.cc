@@ -7,7 +7,7 @@
 #include "client/kvctl/message_json.h"
 #include "client/kvctl/security/password.h"
 #include "kvd/v1/access.grpc.pb.h"
-#include "proto/user_names.h"
+#include "proto/types/user_names.h"
 
 namespace kvd::kvctl {
 namespace {

@@ -9,7 +9,7 @@
 #include "absl/strings/str_replace.h"
 #include "client/kvctl/context.h"
 #include "client/kvctl/security/certificates.h"
-#include "proto/user_names.h"
+#include "proto/types/user_names.h"
 #include "raft/log/durable_file.h"
 #include "raft/tls/pem.h"
 

@@ -9,7 +9,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 #include "raft/tls/pem.h"
 
 namespace kvd::kvctl {

@@ -7,7 +7,7 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
-#include "proto/host_port.h"
+#include "proto/util/host_port.h"
 #include "raft/tls/pem.h"
 #include "raft/tls/tls_files.h"
 

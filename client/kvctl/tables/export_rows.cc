@@ -11,7 +11,7 @@
 #include "client/kvctl/transfer_progress.h"
 #include "client/src/leased_rows.h"
 #include "client/tables/descriptors.h"
-#include "proto/csv.h"
+#include "proto/util/csv.h"
 
 namespace kvd::kvctl {
 namespace {

@@ -5,7 +5,7 @@
 #include <set>
 #include <string>
 
-#include "proto/table_descriptor.h"
+#include "proto/types/table_descriptor.h"
 
 namespace kvd::kvctl {
 

@@ -11,7 +11,7 @@
 #include "client/kvctl/tables/table_text.h"
 #include "client/tables/descriptors.h"
 #include "mapreduce/query/syntax.h"
-#include "proto/csv.h"
+#include "proto/util/csv.h"
 
 namespace kvd::kvctl {
 namespace {

@@ -7,8 +7,8 @@
 #include "absl/strings/str_join.h"
 #include "client/kvctl/format.h"
 #include "mapreduce/query/syntax.h"
-#include "proto/bytes.h"
-#include "proto/csv.h"
+#include "proto/util/bytes.h"
+#include "proto/util/csv.h"
 
 namespace kvd::kvctl {
 namespace {

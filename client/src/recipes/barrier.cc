@@ -6,8 +6,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/src/recipes/place.h"
-#include "proto/bytes.h"
-#include "proto/error.h"
+#include "proto/types/error.h"
+#include "proto/util/bytes.h"
 
 namespace kvd {
 namespace {

@@ -1,5 +1,5 @@
 // Reads and watches the numbered keys of one recipe, without those of other names that lie among
-// them (proto/recipe_keys.h).
+// them (proto/types/recipe_keys.h).
 #pragma once
 
 #include <chrono>
@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "kvd/client.h"
-#include "proto/key_range.h"
-#include "proto/recipe_keys.h"
+#include "proto/types/key_range.h"
+#include "proto/types/recipe_keys.h"
 
 namespace kvd::recipes {
 

@@ -3,7 +3,7 @@
 #include <vector>
 
 #include "client/src/recipes/place.h"
-#include "proto/error.h"
+#include "proto/types/error.h"
 
 namespace kvd {
 

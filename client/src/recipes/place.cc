@@ -6,8 +6,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/src/kept_lease.h"
-#include "proto/bytes.h"
-#include "proto/timestamp.h"
+#include "proto/types/timestamp.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::recipes {
 namespace {

@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/src/kept_lease.h"
 #include "client/src/recipes/place.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 
 namespace kvd {
 namespace {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <set>
 
-#include "proto/etcd_keyspace.h"
-#include "proto/user_names.h"
+#include "proto/types/etcd_keyspace.h"
+#include "proto/types/user_names.h"
 #include "server/etcd/state/errors.h"
 
 namespace kvd::etcd {

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "proto/etcd_keyspace.h"
+#include "proto/types/etcd_keyspace.h"
 
 namespace kvd::etcd {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <vector>
 
-#include "proto/budget.h"
-#include "proto/check.h"
+#include "proto/util/budget.h"
+#include "proto/util/check.h"
 #include "server/etcd/api/methods.h"
 #include "server/etcd/api/services.h"
 #include "server/etcd/state/errors.h"

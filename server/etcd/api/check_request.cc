@@ -5,9 +5,9 @@
 #include <string_view>
 #include <vector>
 
-#include "proto/bytes.h"
-#include "proto/etcd_keyspace.h"
-#include "proto/limits.h"
+#include "proto/types/etcd_keyspace.h"
+#include "proto/util/bytes.h"
+#include "proto/util/limits.h"
 #include "server/etcd/state/errors.h"
 
 namespace kvd::etcd {

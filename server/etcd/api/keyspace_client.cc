@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "proto/error.h"
-#include "proto/limits.h"
+#include "proto/types/error.h"
+#include "proto/util/limits.h"
 #include "server/etcd/state/errors.h"
 
 namespace kvd::etcd {

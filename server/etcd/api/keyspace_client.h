@@ -10,8 +10,8 @@
 
 #include "absl/status/statusor.h"
 #include "kvd/internal/v1/etcd.pb.h"
-#include "proto/ids.h"
-#include "proto/kv_operations.h"
+#include "proto/items/kv_operations.h"
+#include "proto/util/ids.h"
 #include "raft/runtime/loop.h"
 
 namespace kvd::etcd {

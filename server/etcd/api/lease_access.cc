@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "proto/budget.h"
+#include "proto/util/budget.h"
 
 namespace kvd::etcd {
 namespace {

@@ -1,7 +1,7 @@
 #include "server/etcd/api/line.h"
 
 #include "absl/strings/str_format.h"
-#include "proto/key_range.h"
+#include "proto/types/key_range.h"
 #include "server/etcd/api/services.h"
 #include "server/etcd/state/errors.h"
 

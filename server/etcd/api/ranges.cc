@@ -2,7 +2,7 @@
 
 #include <optional>
 
-#include "proto/budget.h"
+#include "proto/util/budget.h"
 #include "server/etcd/state/errors.h"
 #include "server/etcd/state/range_builder.h"
 

@@ -8,7 +8,7 @@
 #include "etcd/lease.pb.h"
 #include "etcd/lock.pb.h"
 #include "etcd/watch.pb.h"
-#include "proto/etcd_keyspace.h"
+#include "proto/types/etcd_keyspace.h"
 #include "server/access/rules.h"
 #include "server/etcd/state/errors.h"
 #include "server/etcd/state/keyspace_reader.h"

@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "absl/status/status.h"
-#include "proto/key_range.h"
+#include "proto/types/key_range.h"
 #include "server/access/peer.h"
 #include "server/etcd/api/call.h"
 

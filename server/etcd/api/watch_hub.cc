@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "proto/budget.h"
+#include "proto/util/budget.h"
 
 namespace kvd::etcd {
 namespace {

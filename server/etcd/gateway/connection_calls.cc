@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "etcd/kv.pb.h"
-#include "proto/user_names.h"
+#include "proto/types/user_names.h"
 #include "server/etcd/api/methods.h"
 #include "server/etcd/gateway/connection.h"
 #include "server/etcd/gateway/json.h"

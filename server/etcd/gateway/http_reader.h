@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
-#include "proto/limits.h"
+#include "proto/util/limits.h"
 #include "server/etcd/gateway/responses.h"
 
 namespace kvd::etcd {

@@ -6,7 +6,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "proto/utf8.h"
+#include "proto/util/utf8.h"
 #include "server/etcd/api/methods.h"
 
 namespace kvd::etcd {

@@ -1,7 +1,7 @@
 #include "server/etcd/query/answer_query.h"
 
-#include "proto/budget.h"
-#include "proto/etcd_keyspace.h"
+#include "proto/types/etcd_keyspace.h"
+#include "proto/util/budget.h"
 #include "server/etcd/query/read_events.h"
 #include "server/etcd/state/errors.h"
 #include "server/etcd/state/range_listing.h"

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "proto/budget.h"
-#include "proto/check.h"
+#include "proto/util/budget.h"
+#include "proto/util/check.h"
 
 namespace kvd::etcd {
 namespace {

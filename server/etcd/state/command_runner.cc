@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <set>
 
-#include "proto/crc32c.h"
+#include "proto/util/crc32c.h"
 #include "server/etcd/state/errors.h"
 
 namespace kvd::etcd {

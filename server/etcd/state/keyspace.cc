@@ -1,7 +1,7 @@
 #include "server/etcd/state/keyspace.h"
 
-#include "proto/codec.h"
-#include "proto/etcd_keyspace.h"
+#include "proto/types/etcd_keyspace.h"
+#include "proto/util/codec.h"
 #include "server/storage/mvcc_key.h"
 
 namespace kvd::etcd {

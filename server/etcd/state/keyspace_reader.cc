@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "proto/etcd_keyspace.h"
+#include "proto/types/etcd_keyspace.h"
 #include "server/etcd/state/errors.h"
 #include "server/storage/cached_get.h"
 

@@ -8,7 +8,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "etcd/mvcc.pb.h"
-#include "proto/key_range.h"
+#include "proto/types/key_range.h"
 #include "server/etcd/state/keyspace.h"
 #include "server/etcd/state/stamp.h"
 #include "server/storage/mvcc_reader.h"

@@ -9,7 +9,7 @@
 #include <set>
 #include <utility>
 
-#include "proto/ids.h"
+#include "proto/util/ids.h"
 #include "raft/runtime/time.h"
 #include "server/etcd/state/keyspace.h"
 

@@ -4,7 +4,7 @@
 #include <set>
 #include <utility>
 
-#include "proto/budget.h"
+#include "proto/util/budget.h"
 #include "raft/runtime/attempt.h"
 #include "server/etcd/state/errors.h"
 #include "server/etcd/state/transaction.h"

@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "proto/codec.h"
+#include "proto/util/codec.h"
 
 namespace kvd::etcd {
 

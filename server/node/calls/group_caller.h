@@ -6,7 +6,7 @@
 #include <memory>
 #include <set>
 
-#include "proto/error.h"
+#include "proto/types/error.h"
 #include "raft/runtime/loop.h"
 #include "server/node/calls/store_caller.h"
 #include "server/node/routing.h"

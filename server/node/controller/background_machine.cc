@@ -4,7 +4,7 @@
 #include <map>
 
 #include "absl/strings/str_cat.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 #include "server/storage/message_record.h"
 
 namespace kvd::node {

@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "proto/cluster_identity.h"
-#include "proto/error.h"
-#include "proto/utf8.h"
+#include "proto/types/cluster_identity.h"
+#include "proto/types/error.h"
+#include "proto/util/utf8.h"
 #include "server/node/access/access_role.h"
 
 namespace kvd::node {

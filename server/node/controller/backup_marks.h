@@ -12,7 +12,7 @@
 
 #include "kvd/internal/v1/backup.pb.h"
 #include "kvd/v1/controller.pb.h"
-#include "proto/record_machine.h"
+#include "proto/types/record_machine.h"
 #include "shardctrler/state.h"
 
 namespace kvd::node {

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "proto/error.h"
+#include "proto/types/error.h"
 #include "server/node/controller/controller_health.h"
 #include "server/node/controller/operator_gate.h"
 #include "server/node/controller/routing_answer.h"

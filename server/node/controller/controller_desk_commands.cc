@@ -1,7 +1,7 @@
 // What people ask the controller to do, as commands.
 #include "absl/strings/str_cat.h"
-#include "proto/bytes.h"
-#include "proto/error.h"
+#include "proto/types/error.h"
+#include "proto/util/bytes.h"
 #include "server/node/controller/controller_desk.h"
 #include "shardctrler/scheduler/scatter.h"
 

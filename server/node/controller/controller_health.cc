@@ -1,6 +1,6 @@
 #include "server/node/controller/controller_health.h"
 
-#include "proto/cluster_identity.h"
+#include "proto/types/cluster_identity.h"
 
 namespace kvd::node {
 namespace {

@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "proto/fault_point.h"
+#include "proto/util/fault_point.h"
 #include "server/node/controller/controller_role.h"
 #include "server/node/controller/routing_answer.h"
 #include "server/node/membership/load_report.h"

@@ -3,10 +3,10 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "proto/bytes.h"
-#include "proto/error.h"
-#include "proto/fault_point.h"
-#include "proto/limits.h"
+#include "proto/types/error.h"
+#include "proto/util/bytes.h"
+#include "proto/util/fault_point.h"
+#include "proto/util/limits.h"
 #include "server/node/controller/operator_gate.h"
 #include "shardctrler/scheduler/sizing.h"
 

@@ -1,6 +1,6 @@
-// How the controller's leader raises the cluster's version: proto/cluster_identity.h. First it
-// announces the version that all stores serve; each store marks its data directory with it, so that
-// older programs refuse the directory; once all have, the version is in force.
+// How the controller's leader raises the cluster's version: proto/types/cluster_identity.h. First
+// it announces the version that all stores serve; each store marks its data directory with it, so
+// that older programs refuse the directory; once all have, the version is in force.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"

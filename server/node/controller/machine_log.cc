@@ -1,7 +1,7 @@
 #include "server/node/controller/machine_log.h"
 
 #include "absl/strings/str_cat.h"
-#include "proto/cluster_identity.h"
+#include "proto/types/cluster_identity.h"
 
 namespace kvd::node {
 

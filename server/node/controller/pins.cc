@@ -4,7 +4,7 @@
 #include <map>
 
 #include "absl/strings/str_cat.h"
-#include "proto/error.h"
+#include "proto/types/error.h"
 #include "server/storage/message_record.h"
 
 namespace kvd::node {

@@ -7,7 +7,7 @@
 #include <memory>
 #include <vector>
 
-#include "proto/output_step.h"
+#include "proto/types/output_step.h"
 #include "server/node/calls/group_caller.h"
 #include "server/node/jobs/job_store.h"
 

@@ -11,7 +11,7 @@
 
 #include "mapreduce/coordinator/port.h"
 #include "mapreduce/coordinator/state.h"
-#include "proto/output_step.h"
+#include "proto/types/output_step.h"
 #include "server/node/calls/group_caller.h"
 #include "server/node/jobs/table_reader.h"
 #include "shardctrler/state.h"

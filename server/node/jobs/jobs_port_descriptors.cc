@@ -5,7 +5,7 @@
 // the job finds their mark.
 #include <algorithm>
 
-#include "proto/crc32c.h"
+#include "proto/util/crc32c.h"
 #include "server/node/jobs/jobs_port_staging.h"
 #include "server/shard/output_codec.h"
 

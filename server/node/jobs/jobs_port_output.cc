@@ -1,8 +1,8 @@
-// How a job's output becomes part of the data: the controller's side of proto/output_step.h.
+// How a job's output becomes part of the data: the controller's side of proto/types/output_step.h.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 #include "server/node/jobs/job_store.h"
 #include "server/node/jobs/jobs_port.h"
 #include "server/node/jobs/jobs_port_rows.h"

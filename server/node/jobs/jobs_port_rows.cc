@@ -2,7 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/coordinator/command.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 #include "server/node/jobs/job_store.h"
 #include "server/node/jobs/jobs_port.h"
 

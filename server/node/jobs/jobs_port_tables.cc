@@ -3,7 +3,7 @@
 
 #include "mapreduce/tables/input_tables.h"
 #include "mapreduce/tables/output_tables.h"
-#include "proto/cluster_identity.h"
+#include "proto/types/cluster_identity.h"
 #include "server/node/jobs/jobs_port.h"
 
 namespace kvd::node {

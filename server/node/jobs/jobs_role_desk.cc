@@ -4,8 +4,8 @@
 #include "absl/strings/str_cat.h"
 #include "mapreduce/coordinator/protocol_codec.h"
 #include "mapreduce/messages/messages.h"
-#include "proto/bytes.h"
-#include "proto/error.h"
+#include "proto/types/error.h"
+#include "proto/util/bytes.h"
 #include "server/node/jobs/job_store.h"
 #include "server/node/jobs/jobs_role.h"
 

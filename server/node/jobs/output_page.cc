@@ -1,10 +1,10 @@
 #include "server/node/jobs/output_page.h"
 
 #include "absl/strings/str_cat.h"
-#include "proto/bytes.h"
-#include "proto/crc32c.h"
-#include "proto/error.h"
-#include "proto/limits.h"
+#include "proto/types/error.h"
+#include "proto/util/bytes.h"
+#include "proto/util/crc32c.h"
+#include "proto/util/limits.h"
 #include "server/shard/output_codec.h"
 
 namespace kvd::node {

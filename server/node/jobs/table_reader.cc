@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "proto/limits.h"
-#include "proto/own_keys.h"
+#include "proto/types/own_keys.h"
+#include "proto/util/limits.h"
 #include "server/request/translate.h"
 
 namespace kvd::node {

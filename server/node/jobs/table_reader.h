@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "proto/items.h"
-#include "proto/table_descriptor.h"
-#include "proto/timestamp.h"
+#include "proto/items/items.h"
+#include "proto/types/table_descriptor.h"
+#include "proto/types/timestamp.h"
 #include "raft/runtime/loop.h"
 
 namespace kvd::node {

@@ -1,8 +1,8 @@
 #include "server/node/membership/groups.h"
 
 #include "absl/strings/str_cat.h"
-#include "proto/check.h"
-#include "proto/fault_point.h"
+#include "proto/util/check.h"
+#include "proto/util/fault_point.h"
 #include "raft/runtime/loop_worker.h"
 #include "raft/runtime/running_loop.h"
 #include "server/access/access_machine.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cmath>
 
-#include "proto/own_keys.h"
+#include "proto/types/own_keys.h"
 
 namespace kvd::node {
 namespace {

@@ -3,8 +3,8 @@
 #include <benchmark/benchmark.h>
 #include <rocksdb/db.h>
 
-#include "proto/check.h"
-#include "proto/crc32c.h"
+#include "proto/util/check.h"
+#include "proto/util/crc32c.h"
 #include "raft/core/core.h"
 #include "server/shard/command.h"
 #include "server/storage/mvcc_reader.h"

@@ -7,7 +7,7 @@
 #include <filesystem>
 
 #include "absl/strings/str_cat.h"
-#include "proto/check.h"
+#include "proto/util/check.h"
 #include "tests/cluster/damage.h"
 #include "tests/cluster/disk_image.h"
 #include "tests/cluster/faults/fault.h"

@@ -4,7 +4,7 @@
 #include <filesystem>
 
 #include "absl/strings/str_cat.h"
-#include "proto/check.h"
+#include "proto/util/check.h"
 #include "tests/cluster/control_group.h"
 #include "tests/cluster/faults/fault.h"
 

@@ -4,7 +4,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "mapreduce/coordinator/agent.h"
-#include "proto/error.h"
+#include "proto/types/error.h"
 #include "tests/mapreduce/coordinator/lone_jobs.h"
 
 namespace kvd::jobs {

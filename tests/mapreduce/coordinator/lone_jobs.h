@@ -7,7 +7,7 @@
 
 #include "gtest/gtest.h"
 #include "mapreduce/coordinator/machine.h"
-#include "proto/crc32c.h"
+#include "proto/util/crc32c.h"
 #include "server/storage/machine_set.h"
 #include "server/storage/memory_engine.h"
 #include "server/storage/mvcc_reader.h"

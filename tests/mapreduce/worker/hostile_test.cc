@@ -8,7 +8,7 @@
 
 #include "gmock/gmock.h"
 #include "mapreduce/bad_record.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 #include "tests/mapreduce/worker/worker_fixture.h"
 
 namespace kvd::mapreduce {

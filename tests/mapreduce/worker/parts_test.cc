@@ -10,7 +10,7 @@
 #include "mapreduce/bad_record.h"
 #include "mapreduce/worker/native_workers.h"
 #include "mapreduce/worker/protocol.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 #include "tests/scratch_directory.h"
 
 namespace kvd::mapreduce {

@@ -15,7 +15,7 @@
 
 #include "absl/strings/match.h"
 #include "mapreduce/worker/guest_functions.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 #include "tests/scratch_directory.h"
 
 namespace kvd::mapreduce {

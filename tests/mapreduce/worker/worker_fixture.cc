@@ -6,7 +6,7 @@
 
 #include "gmock/gmock.h"
 #include "mapreduce/bad_record.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::mapreduce {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "gtest/gtest.h"
-#include "proto/check.h"
+#include "proto/util/check.h"
 #include "raft/runtime/random.h"
 #include "tests/raft/core/harness.h"
 

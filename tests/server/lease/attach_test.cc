@@ -3,8 +3,8 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "proto/error.h"
-#include "proto/lease_records.h"
+#include "proto/types/error.h"
+#include "proto/types/lease_records.h"
 #include "server/lease/lease_check.h"
 #include "server/request/client_keys.h"
 #include "server/request/translate.h"

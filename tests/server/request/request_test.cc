@@ -7,9 +7,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
-#include "proto/crc32c.h"
-#include "proto/error.h"
-#include "proto/own_keys.h"
+#include "proto/types/error.h"
+#include "proto/types/own_keys.h"
+#include "proto/util/crc32c.h"
 #include "server/request/request_cost.h"
 #include "server/request/request_keys.h"
 #include "server/request/request_options.h"
@@ -88,7 +88,7 @@ TEST(Operations, EachRequestOfTheProtocolHasARow) {
   for (RequestItem& item : requests) {
     const FieldDescriptor* field = FieldOf(item);
     const KvOperation& row = kKvOperations.at(item.request_case());
-    ASSERT_NE(row.name, nullptr) << field->name() << " has no row in proto/kv_operations.h";
+    ASSERT_NE(row.name, nullptr) << field->name() << " has no row in proto/items/kv_operations.h";
     EXPECT_EQ(row.name, field->name());
     const Descriptor* request = field->message_type();
     bool has_options = request->FindFieldByName("read") != nullptr;

@@ -3,9 +3,9 @@
 
 #include "absl/strings/str_format.h"
 #include "gtest/gtest.h"
-#include "proto/crc32c.h"
-#include "proto/error.h"
-#include "proto/limits.h"
+#include "proto/types/error.h"
+#include "proto/util/crc32c.h"
+#include "proto/util/limits.h"
 #include "raft/runtime/random.h"
 #include "server/storage/memory_engine.h"
 #include "server/storage/rocks_engine.h"

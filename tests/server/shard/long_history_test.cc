@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
-#include "proto/crc32c.h"
+#include "proto/util/crc32c.h"
 #include "server/etcd/state/range_listing.h"
 #include "server/shard/range_changes.h"
 #include "server/storage/memory_engine.h"

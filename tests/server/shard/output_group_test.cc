@@ -1,5 +1,5 @@
 // What a group does while the output of a job is published in it, case by case.
-#include "proto/error.h"
+#include "proto/types/error.h"
 #include "tests/install_snapshot.h"
 #include "tests/server/shard/output_replica.h"
 

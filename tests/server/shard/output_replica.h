@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "proto/crc32c.h"
+#include "proto/util/crc32c.h"
 #include "server/shard/data_group.h"
 #include "server/shard/output_codec.h"
 #include "server/shard/shard_codec.h"

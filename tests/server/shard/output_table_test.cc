@@ -4,8 +4,8 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "proto/crc32c.h"
-#include "proto/error.h"
+#include "proto/types/error.h"
+#include "proto/util/crc32c.h"
 #include "server/shard/command.h"
 #include "server/shard/output_codec.h"
 

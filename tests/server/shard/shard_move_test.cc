@@ -2,8 +2,8 @@
 // is what the old one had, with its history, its writers, its deaths to come.
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
-#include "proto/crc32c.h"
-#include "proto/error.h"
+#include "proto/types/error.h"
+#include "proto/util/crc32c.h"
 #include "raft/runtime/random.h"
 #include "server/shard/data_group.h"
 #include "server/shard/shard_codec.h"

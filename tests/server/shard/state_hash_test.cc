@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
-#include "proto/crc32c.h"
+#include "proto/util/crc32c.h"
 #include "raft/runtime/random.h"
 #include "server/shard/data_group.h"
 #include "server/storage/memory_engine.h"

@@ -1,5 +1,5 @@
 // What a group does with its part of a write whose keys several groups own, step by step.
-#include "proto/error.h"
+#include "proto/types/error.h"
 #include "server/shard/transaction_codec.h"
 #include "tests/server/shard/output_replica.h"
 

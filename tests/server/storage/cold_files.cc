@@ -6,7 +6,7 @@
 #include <cerrno>
 
 #include "absl/strings/str_cat.h"
-#include "proto/crc32c.h"
+#include "proto/util/crc32c.h"
 #include "server/storage/mvcc_key.h"
 
 namespace kvd::storage {

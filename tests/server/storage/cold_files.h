@@ -7,7 +7,7 @@
 #include <string>
 
 #include "gtest/gtest.h"
-#include "proto/check.h"
+#include "proto/util/check.h"
 #include "raft/runtime/attempt.h"
 #include "raft/runtime/disk_reader.h"
 #include "raft/runtime/random.h"

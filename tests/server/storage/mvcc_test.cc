@@ -2,7 +2,7 @@
 #include <map>
 
 #include "gtest/gtest.h"
-#include "proto/crc32c.h"
+#include "proto/util/crc32c.h"
 #include "raft/runtime/random.h"
 #include "server/storage/gc_filter.h"
 #include "server/storage/memory_engine.h"

@@ -3,7 +3,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "proto/crc32c.h"
+#include "proto/util/crc32c.h"
 #include "raft/runtime/random.h"
 #include "server/storage/memory_engine.h"
 #include "server/storage/mvcc_reader.h"

@@ -1,4 +1,4 @@
-#include "proto/host_port.h"
+#include "proto/util/host_port.h"
 
 #include <arpa/inet.h>
 
@@ -7,7 +7,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "proto/limits.h"
+#include "proto/util/limits.h"
 
 namespace kvd {
 namespace {

@@ -1,4 +1,4 @@
-#include "proto/crc64.h"
+#include "proto/util/crc64.h"
 
 #include <isa-l/crc64.h>
 

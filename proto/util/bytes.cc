@@ -1,4 +1,4 @@
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 
 namespace kvd {
 

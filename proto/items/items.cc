@@ -1,7 +1,7 @@
-#include "proto/items.h"
+#include "proto/items/items.h"
 
-#include "proto/etcd_keyspace.h"
-#include "proto/own_keys.h"
+#include "proto/types/etcd_keyspace.h"
+#include "proto/types/own_keys.h"
 
 namespace kvd {
 namespace {

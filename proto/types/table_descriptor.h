@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "proto/key_range.h"
+#include "proto/types/key_range.h"
 
 namespace kvd {
 

@@ -1,4 +1,4 @@
-#include "proto/crc32c.h"
+#include "proto/util/crc32c.h"
 
 #include <isa-l/crc.h>
 

@@ -24,8 +24,8 @@
 #include <string_view>
 #include <vector>
 
-#include "proto/key_range.h"
-#include "proto/timestamp.h"
+#include "proto/types/key_range.h"
+#include "proto/types/timestamp.h"
 
 namespace kvd {
 

@@ -1,9 +1,9 @@
-#include "proto/error.h"
+#include "proto/types/error.h"
 
 #include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
 #include "kvd/v1/common.pb.h"
-#include "proto/bytes.h"
+#include "proto/util/bytes.h"
 
 namespace kvd {
 namespace {

@@ -1,4 +1,4 @@
-#include "proto/shard.h"
+#include "proto/types/shard.h"
 
 namespace kvd {
 

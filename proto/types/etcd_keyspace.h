@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "proto/key_range.h"
+#include "proto/types/key_range.h"
 
 namespace kvd {
 

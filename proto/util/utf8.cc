@@ -1,4 +1,4 @@
-#include "proto/utf8.h"
+#include "proto/util/utf8.h"
 
 #include <cstdint>
 

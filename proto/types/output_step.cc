@@ -1,4 +1,4 @@
-#include "proto/output_step.h"
+#include "proto/types/output_step.h"
 
 namespace kvd {
 

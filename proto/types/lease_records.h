@@ -1,4 +1,4 @@
-// Records of leases, among the stores' own keys (proto/own_keys.h). Pure.
+// Records of leases, among the stores' own keys (proto/types/own_keys.h). Pure.
 //
 //   a lease = mark 'l' id (8 B)               -> milliseconds that it is granted for (8 B)
 //   a key that was put with it = ... the key  -> nothing
@@ -16,9 +16,9 @@
 #include <string>
 #include <string_view>
 
-#include "proto/codec.h"
-#include "proto/key_range.h"
-#include "proto/own_keys.h"
+#include "proto/types/key_range.h"
+#include "proto/types/own_keys.h"
+#include "proto/util/codec.h"
 
 namespace kvd::lease {
 

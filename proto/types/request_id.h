@@ -5,7 +5,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "proto/ids.h"
+#include "proto/util/ids.h"
 
 namespace kvd {
 

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "proto/kv_operations.h"
+#include "proto/items/kv_operations.h"
 
 namespace kvd {
 

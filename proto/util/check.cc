@@ -1,4 +1,4 @@
-#include "proto/check.h"
+#include "proto/util/check.h"
 
 #include <cstdio>
 #include <cstdlib>

@@ -1,12 +1,12 @@
-#include "proto/table_descriptor.h"
+#include "proto/types/table_descriptor.h"
 
 #include <algorithm>
 #include <iterator>
 
 #include "absl/strings/str_cat.h"
-#include "proto/bytes.h"
-#include "proto/csv.h"
-#include "proto/limits.h"
+#include "proto/util/bytes.h"
+#include "proto/util/csv.h"
+#include "proto/util/limits.h"
 
 namespace kvd {
 namespace {

@@ -5,7 +5,7 @@
 
 #include <cstdint>
 
-#include "proto/ids.h"
+#include "proto/util/ids.h"
 
 namespace kvd {
 

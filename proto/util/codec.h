@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "proto/ids.h"
+#include "proto/util/ids.h"
 
 namespace kvd {
 
