@@ -43,8 +43,8 @@ kvd_library(kvd_thread_worker
 
 # The loop over gRPC's completion queue, and all channels.
 kvd_library(kvd_runtime_grpc
-  SRCS runtime/channel.cc runtime/cq_loop.cc
-  HDRS runtime/channel.h runtime/cq_loop.h
+  SRCS runtime/grpc/channel.cc runtime/grpc/cq_loop.cc
+  HDRS runtime/grpc/channel.h runtime/grpc/cq_loop.h
   DEPS kvd_request_queue kvd_running_loop gRPC::grpc++ Threads::Threads)
 
 # Certificates and keys, for stores and clients.
@@ -54,21 +54,21 @@ kvd_library(kvd_tls
   DEPS kvd_runtime_grpc kvd_vocabulary OpenSSL::SSL)
 
 # For programs, not libraries: how all of a process waits.
-try_compile(KVD_STEADY_WAIT SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/runtime/steady_wait.cc
+try_compile(KVD_STEADY_WAIT SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/runtime/steady_wait/steady_wait.cc
   COMPILE_DEFINITIONS -DKVD_STEADY_WAIT_CHECK LINK_LIBRARIES absl::synchronization)
 if(KVD_STEADY_WAIT)
-  add_library(kvd_steady_wait OBJECT runtime/steady_wait.cc)
+  add_library(kvd_steady_wait OBJECT runtime/steady_wait/steady_wait.cc)
   target_link_libraries(kvd_steady_wait PRIVATE absl::synchronization kvd_options)
 else()
-  message(WARNING "raft/runtime/steady_wait.cc does not compile with this Abseil, and is left out: "
+  message(WARNING "raft/runtime/steady_wait/steady_wait.cc does not compile with this Abseil, and is left out: "
     "setting the wall clock back will delay gRPC's timers")
   add_library(kvd_steady_wait INTERFACE)
 endif()
 
 # Small files that outlive a power loss.
 kvd_library(kvd_durable_file
-  SRCS log/durable_file.cc
-  HDRS log/durable_file.h
+  SRCS runtime/durable_file.cc
+  HDRS runtime/durable_file.h
   DEPS absl::status absl::strings)
 
 # What the store's two databases share: failed writes are told, background work takes spare time.
@@ -80,21 +80,21 @@ kvd_library(kvd_rocks_common
 
 # Logs on RocksDB.
 kvd_library(kvd_rocks_log
-  SRCS log/log_file_system.cc log/rocks_log_open.cc log/rocks_log_options.cc log/rocks_log_store.cc log/side_file.cc log/wal_tail.cc
-  HDRS log/log_file_system.h log/rocks_log_options.h log/rocks_log_store.h log/side_file.h log/wal_tail.h
+  SRCS log/rocks/log_file_system.cc log/rocks/rocks_log_open.cc log/rocks/rocks_log_options.cc log/rocks/rocks_log_store.cc log/rocks/side_file.cc log/rocks/wal_tail.cc
+  HDRS log/rocks/log_file_system.h log/rocks/rocks_log_options.h log/rocks/rocks_log_store.h log/rocks/side_file.h log/rocks/wal_tail.h
   DEPS kvd_raft Threads::Threads
   PRIVATE_DEPS kvd_durable_file kvd_rocks_common RocksDB::rocksdb-shared)
 
 # Messages between stores in their form on the wire; no gRPC.
 kvd_library(kvd_raft_wire
-  SRCS transport/wire.cc
-  HDRS transport/who.h transport/wire.h
+  SRCS transport/grpc/wire.cc
+  HDRS transport/who.h transport/grpc/wire.h
   DEPS kvd_raft kvd_proto)
 
 # Messages between stores over gRPC.
 kvd_library(kvd_raft_grpc
-  SRCS transport/chunk_stream.cc transport/grpc_transport.cc transport/grpc_transport_service.cc transport/message_link.cc transport/message_outbox.cc
-  HDRS transport/chunk_stream.h transport/grpc_transport.h transport/message_link.h transport/message_outbox.h transport/outgoing_link.h
+  SRCS transport/grpc/chunk_stream.cc transport/grpc/grpc_transport.cc transport/grpc/grpc_transport_service.cc transport/grpc/message_link.cc transport/grpc/message_outbox.cc
+  HDRS transport/grpc/chunk_stream.h transport/grpc/grpc_transport.h transport/grpc/message_link.h transport/grpc/message_outbox.h transport/grpc/outgoing_link.h
   DEPS kvd_raft_wire kvd_runtime_grpc kvd_grpc)
 
 # Encryption at rest, for the databases and the files of jobs.

@@ -12,7 +12,7 @@
 #include "proto/util/codec.h"
 #include "proto/util/crc32c.h"
 #include "proto/util/files.h"
-#include "raft/log/durable_file.h"
+#include "raft/runtime/durable_file.h"
 
 namespace kvd::backup {
 namespace {

@@ -16,7 +16,7 @@
 #include "proto/util/bytes.h"
 #include "proto/util/codec.h"
 #include "proto/util/crc32c.h"
-#include "raft/log/durable_file.h"
+#include "raft/runtime/durable_file.h"
 
 namespace kvd::backup {
 namespace {

@@ -6,7 +6,7 @@
 
 #include <cerrno>
 
-#include "raft/log/durable_file.h"
+#include "raft/runtime/durable_file.h"
 
 namespace kvd::backup {
 

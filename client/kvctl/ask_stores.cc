@@ -10,7 +10,7 @@
 
 #include "client/network/grpc_network.h"
 #include "kvd/v1/cluster.grpc.pb.h"
-#include "raft/runtime/channel.h"
+#include "raft/runtime/grpc/channel.h"
 
 namespace kvd::kvctl {
 namespace {

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "client/kvctl/cluster_text.h"
-#include "raft/runtime/channel.h"
+#include "raft/runtime/grpc/channel.h"
 
 namespace kvd::kvctl {
 

@@ -16,7 +16,7 @@
 #include "client/kvctl/tables/table_text.h"
 #include "proto/util/csv.h"
 #include "proto/util/files.h"
-#include "raft/log/durable_file.h"
+#include "raft/runtime/durable_file.h"
 
 namespace kvd::kvctl {
 namespace {

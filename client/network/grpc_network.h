@@ -11,8 +11,8 @@
 
 #include "client/network/network.h"
 #include "kvd/v1/kv.grpc.pb.h"
-#include "raft/runtime/channel.h"
-#include "raft/runtime/cq_loop.h"
+#include "raft/runtime/grpc/channel.h"
+#include "raft/runtime/grpc/cq_loop.h"
 
 namespace kvd::client {
 

@@ -25,7 +25,7 @@ set_source_files_properties(${GENERATED} PROPERTIES SKIP_UNITY_BUILD_INCLUSION O
 
 set(SRCS
   proto/util/bytes.cc proto/util/check.cc proto/util/crc32c.cc proto/types/error.cc proto/util/host_port.cc proto/items/items.cc proto/util/utf8.cc
-  raft/runtime/channel.cc raft/runtime/cq_loop.cc raft/runtime/request_queue.cc raft/runtime/running_loop.cc
+  raft/runtime/grpc/channel.cc raft/runtime/grpc/cq_loop.cc raft/runtime/request_queue.cc raft/runtime/running_loop.cc
   client/src/address.cc client/src/any_store.cc client/src/check_options.cc client/src/client.cc client/src/convert.cc
   client/network/grpc_network.cc client/src/job_convert.cc client/src/jobs.cc
   client/src/jobs_client.cc client/src/lease_keeping.cc client/src/leases.cc client/src/process_mark.cc

@@ -6,7 +6,7 @@
 #include "client/network/grpc_network.h"
 #include "proto/types/error.h"
 #include "proto/types/permissions_unknown.h"
-#include "raft/runtime/channel.h"
+#include "raft/runtime/grpc/channel.h"
 
 namespace kvd::client {
 namespace {

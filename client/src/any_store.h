@@ -14,7 +14,7 @@
 #include "absl/status/statusor.h"
 #include "client/src/process_mark.h"
 #include "client/src/time_max.h"
-#include "raft/runtime/channel.h"
+#include "raft/runtime/grpc/channel.h"
 #include "raft/runtime/mutex.h"
 
 namespace kvd::client {

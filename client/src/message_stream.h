@@ -11,7 +11,7 @@
 #include <memory>
 
 #include "client/src/process_mark.h"
-#include "raft/runtime/channel.h"  // deadlines by the steady clock
+#include "raft/runtime/grpc/channel.h"  // deadlines by the steady clock
 
 namespace kvd::client {
 

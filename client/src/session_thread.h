@@ -11,7 +11,7 @@
 #include "client/network/grpc_network.h"
 #include "client/src/process_mark.h"
 #include "client/src/session.h"
-#include "raft/runtime/cq_loop.h"
+#include "raft/runtime/grpc/cq_loop.h"
 #include "raft/runtime/mutex.h"
 
 namespace kvd::client {

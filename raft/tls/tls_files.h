@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "raft/runtime/channel.h"
+#include "raft/runtime/grpc/channel.h"
 #include "raft/runtime/mutex.h"
 
 namespace kvd::tls {

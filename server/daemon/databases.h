@@ -7,7 +7,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "raft/log/rocks_log_store.h"
+#include "raft/log/rocks/rocks_log_store.h"
 #include "raft/runtime/disk_reader_threads.h"
 #include "server/daemon/data_disk.h"
 #include "server/daemon/server_options.h"

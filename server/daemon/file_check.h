@@ -6,7 +6,7 @@
 #include <memory>
 #include <string>
 
-#include "raft/log/rocks_log_store.h"
+#include "raft/log/rocks/rocks_log_store.h"
 #include "server/shard/verifier.h"
 #include "server/storage/rocks_engine.h"
 

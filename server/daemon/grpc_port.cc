@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/util/check.h"
-#include "raft/runtime/channel.h"  // deadlines by the steady clock
+#include "raft/runtime/grpc/channel.h"  // deadlines by the steady clock
 
 namespace kvd::server {
 

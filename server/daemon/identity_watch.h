@@ -8,9 +8,9 @@
 #include <map>
 #include <string>
 
-#include "raft/log/rocks_log_store.h"
+#include "raft/log/rocks/rocks_log_store.h"
 #include "raft/runtime/loop.h"
-#include "raft/transport/grpc_transport.h"
+#include "raft/transport/grpc/grpc_transport.h"
 #include "server/daemon/store_files.h"
 #include "server/node/node.h"
 

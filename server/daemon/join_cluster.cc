@@ -10,7 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "kvd/v1/cluster.grpc.pb.h"
-#include "raft/runtime/channel.h"
+#include "raft/runtime/grpc/channel.h"
 
 namespace kvd::server {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "kvd/v1/cluster.pb.h"
-#include "raft/runtime/channel.h"
+#include "raft/runtime/grpc/channel.h"
 #include "raft/runtime/time.h"
 
 namespace kvd::server {

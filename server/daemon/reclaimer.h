@@ -8,7 +8,7 @@
 #include <functional>
 #include <memory>
 
-#include "raft/log/rocks_log_store.h"
+#include "raft/log/rocks/rocks_log_store.h"
 #include "raft/runtime/loop.h"
 #include "raft/runtime/worker.h"
 #include "server/storage/disk_guard.h"

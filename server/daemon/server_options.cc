@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/types/etcd_keyspace.h"
 #include "proto/util/host_port.h"
-#include "raft/log/rocks_log_store.h"
+#include "raft/log/rocks/rocks_log_store.h"
 #include "server/daemon/etcd_options.h"
 #include "server/daemon/machine_limits.h"
 #include "server/storage/disk_guard.h"

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "raft/host/host_set.h"
-#include "raft/runtime/cq_loop.h"
+#include "raft/runtime/grpc/cq_loop.h"
 #include "raft/runtime/thread_worker.h"
 #include "server/daemon/disk_room.h"
 #include "server/daemon/group_states.h"

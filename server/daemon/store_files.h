@@ -13,7 +13,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "raft/runtime/channel.h"
+#include "raft/runtime/grpc/channel.h"
 #include "server/daemon/server_options.h"
 #include "server/directory/data_directory.h"
 

@@ -9,7 +9,7 @@
 
 #include "raft/runtime/loop.h"
 #include "raft/runtime/worker.h"
-#include "raft/transport/grpc_transport.h"
+#include "raft/transport/grpc/grpc_transport.h"
 #include "server/daemon/host_view.h"
 #include "server/daemon/store_files.h"
 #include "server/node/node.h"

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "client/network/grpc_network.h"
-#include "raft/log/rocks_log_store.h"
-#include "raft/transport/grpc_transport.h"
+#include "raft/log/rocks/rocks_log_store.h"
+#include "raft/transport/grpc/grpc_transport.h"
 #include "server/directory/data_directory.h"
 #include "server/grpc/kv_service.h"
 #include "server/grpc/store_service.h"

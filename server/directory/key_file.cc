@@ -13,7 +13,7 @@
 #include "proto/util/check.h"
 #include "proto/util/files.h"
 #include "proto/util/hex.h"
-#include "raft/log/durable_file.h"
+#include "raft/runtime/durable_file.h"
 
 namespace kvd::server {
 namespace {

@@ -12,7 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/util/crc32c.h"
 #include "proto/util/files.h"
-#include "raft/log/durable_file.h"
+#include "raft/runtime/durable_file.h"
 
 namespace kvd::server {
 namespace {

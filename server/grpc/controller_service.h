@@ -2,7 +2,7 @@
 #pragma once
 
 #include "kvd/v1/controller.grpc.pb.h"
-#include "raft/runtime/cq_loop.h"
+#include "raft/runtime/grpc/cq_loop.h"
 #include "server/gate/gate.h"
 #include "server/node/node.h"
 

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "kvd/v1/jobs.grpc.pb.h"
-#include "raft/runtime/cq_loop.h"
+#include "raft/runtime/grpc/cq_loop.h"
 #include "server/gate/gate.h"
 #include "server/node/jobs/job_store.h"
 #include "server/node/node.h"

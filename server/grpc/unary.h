@@ -9,7 +9,7 @@
 #include <memory>
 
 #include "absl/status/status.h"
-#include "raft/runtime/cq_loop.h"
+#include "raft/runtime/grpc/cq_loop.h"
 #include "server/gate/gate.h"
 #include "server/grpc/answer_budget.h"
 #include "server/request/request_cost.h"

@@ -11,7 +11,7 @@
 #include "mapreduce/tables/table_map.h"
 #include "proto/types/error.h"
 #include "proto/util/utf8.h"
-#include "raft/log/durable_file.h"
+#include "raft/runtime/durable_file.h"
 #include "server/jobs/ask.h"
 #include "server/jobs/cursors.h"
 #include "server/node/jobs/output_page.h"

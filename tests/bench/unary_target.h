@@ -6,7 +6,7 @@
 #include <memory>
 #include <thread>
 
-#include "raft/runtime/cq_loop.h"
+#include "raft/runtime/grpc/cq_loop.h"
 #include "tests/bench/target.h"
 
 namespace kvd::bench {

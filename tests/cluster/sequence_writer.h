@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "raft/log/rocks_log_store.h"
+#include "raft/log/rocks/rocks_log_store.h"
 #include "server/storage/rocks_engine.h"
 
 namespace kvd {

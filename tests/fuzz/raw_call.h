@@ -9,7 +9,7 @@
 #include <memory>
 #include <string>
 
-#include "raft/runtime/cq_loop.h"
+#include "raft/runtime/grpc/cq_loop.h"
 
 namespace kvd::fuzz {
 

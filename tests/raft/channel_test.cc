@@ -1,5 +1,5 @@
 // The one place where channels are made, and the deadlines of their calls.
-#include "raft/runtime/channel.h"
+#include "raft/runtime/grpc/channel.h"
 
 #include <grpc/support/time.h>
 
@@ -43,7 +43,7 @@ std::vector<std::string> LinesWith(const std::string& pattern, const std::string
 // connect to another continent, or for 30 s to a name that has moved.
 TEST(Channel, NoneIsMadeElsewhere) {
   EXPECT_THAT(LinesWith("Create(Custom|Insecure)?Channel|InsecureChannelCredentials",
-                        "raft/runtime/channel.cc"),
+                        "raft/runtime/grpc/channel.cc"),
               testing::IsEmpty());
 }
 

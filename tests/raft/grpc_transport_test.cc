@@ -1,6 +1,6 @@
 // Messages between stores over gRPC on loopback: both directions share a stream, whoever opened it;
 // what arrives is whole and in order; what is not a peer's is refused; what breaks is opened again.
-#include "raft/transport/grpc_transport.h"
+#include "raft/transport/grpc/grpc_transport.h"
 
 #include <grpcpp/create_channel.h>
 #include <grpcpp/server_builder.h>
@@ -15,7 +15,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
-#include "raft/transport/wire.h"
+#include "raft/transport/grpc/wire.h"
 
 namespace kvd::raft {
 namespace {

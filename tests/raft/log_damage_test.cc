@@ -2,7 +2,7 @@
 // read is marked as damaged, and hard state and the log's end are known all the same.
 #include <rocksdb/db.h>
 
-#include "raft/log/side_file.h"
+#include "raft/log/rocks/side_file.h"
 #include "tests/raft/log_store_fixture.h"
 
 namespace kvd::raft {

@@ -1,5 +1,5 @@
 // What waits for a store: in batches, bounded, and heartbeats first.
-#include "raft/transport/message_outbox.h"
+#include "raft/transport/grpc/message_outbox.h"
 
 #include <google/protobuf/message.h>
 
@@ -7,7 +7,7 @@
 #include <string>
 
 #include "gtest/gtest.h"
-#include "raft/transport/wire.h"
+#include "raft/transport/grpc/wire.h"
 
 namespace kvd::raft {
 namespace {

@@ -10,7 +10,7 @@
 #include "client/kvctl/context.h"
 #include "client/kvctl/security/certificates.h"
 #include "proto/types/user_names.h"
-#include "raft/log/durable_file.h"
+#include "raft/runtime/durable_file.h"
 #include "raft/tls/pem.h"
 
 namespace kvd::kvctl {

@@ -1,6 +1,6 @@
 // The loop on a completion queue: what is posted and what is due runs, whether it sleeps or stays
 // awake.
-#include "raft/runtime/cq_loop.h"
+#include "raft/runtime/grpc/cq_loop.h"
 
 #include <algorithm>
 #include <atomic>

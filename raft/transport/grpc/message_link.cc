@@ -1,11 +1,11 @@
-#include "raft/transport/message_link.h"
+#include "raft/transport/grpc/message_link.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "raft/core/types.h"
 #include "raft/runtime/running_loop.h"
-#include "raft/transport/wire.h"
+#include "raft/transport/grpc/wire.h"
 
 namespace kvd::raft {
 

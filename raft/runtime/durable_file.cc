@@ -1,4 +1,4 @@
-#include "raft/log/durable_file.h"
+#include "raft/runtime/durable_file.h"
 
 #include <fcntl.h>
 #include <unistd.h>

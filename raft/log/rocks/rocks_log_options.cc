@@ -1,4 +1,4 @@
-#include "raft/log/rocks_log_options.h"
+#include "raft/log/rocks/rocks_log_options.h"
 
 #include <rocksdb/listener.h>
 #include <rocksdb/sst_file_manager.h>
@@ -6,9 +6,9 @@
 #include <rocksdb/table.h>
 
 #include "absl/strings/str_cat.h"
-#include "raft/log/durable_file.h"
 #include "raft/rocks/buffer_size.h"
 #include "raft/rocks/spare_time.h"
+#include "raft/runtime/durable_file.h"
 
 namespace kvd::raft {
 namespace {

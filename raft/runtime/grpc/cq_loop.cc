@@ -1,4 +1,4 @@
-#include "raft/runtime/cq_loop.h"
+#include "raft/runtime/grpc/cq_loop.h"
 
 #include <sched.h>
 #include <time.h>

@@ -10,14 +10,14 @@
 #include "absl/strings/str_cat.h"
 #include "proto/util/check.h"
 #include "proto/util/files.h"
-#include "raft/log/durable_file.h"
-#include "raft/log/log_file_system.h"
 #include "raft/log/log_recovery.h"
-#include "raft/log/rocks_log_options.h"
-#include "raft/log/rocks_log_store.h"
-#include "raft/log/side_file.h"
-#include "raft/log/wal_tail.h"
+#include "raft/log/rocks/log_file_system.h"
+#include "raft/log/rocks/rocks_log_options.h"
+#include "raft/log/rocks/rocks_log_store.h"
+#include "raft/log/rocks/side_file.h"
+#include "raft/log/rocks/wal_tail.h"
 #include "raft/rocks/open_database.h"
+#include "raft/runtime/durable_file.h"
 
 namespace kvd::raft {
 namespace {

@@ -1,4 +1,4 @@
-#include "raft/log/side_file.h"
+#include "raft/log/rocks/side_file.h"
 
 #include <fcntl.h>
 #include <sys/mman.h>

@@ -19,9 +19,9 @@
 #include <string>
 
 #include "kvd/internal/v1/raft.pb.h"
-#include "raft/runtime/cq_loop.h"
-#include "raft/transport/message_outbox.h"
-#include "raft/transport/stream_patience.h"
+#include "raft/runtime/grpc/cq_loop.h"
+#include "raft/transport/grpc/message_outbox.h"
+#include "raft/transport/grpc/stream_patience.h"
 
 namespace kvd::raft {
 

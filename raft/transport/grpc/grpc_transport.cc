@@ -1,12 +1,12 @@
-#include "raft/transport/grpc_transport.h"
+#include "raft/transport/grpc/grpc_transport.h"
 
 #include <optional>
 #include <utility>
 
-#include "raft/runtime/channel.h"
+#include "raft/runtime/grpc/channel.h"
 #include "raft/runtime/running_loop.h"
+#include "raft/transport/grpc/wire.h"
 #include "raft/transport/who.h"
-#include "raft/transport/wire.h"
 
 namespace kvd::raft {
 

@@ -3,9 +3,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/util/limits.h"
-#include "raft/transport/grpc_transport.h"
+#include "raft/transport/grpc/grpc_transport.h"
+#include "raft/transport/grpc/wire.h"
 #include "raft/transport/who.h"
-#include "raft/transport/wire.h"
 
 namespace kvd::raft {
 

@@ -7,8 +7,8 @@
 #include <memory>
 
 #include "kvd/internal/v1/raft.grpc.pb.h"
-#include "raft/runtime/cq_loop.h"
-#include "raft/transport/stream_patience.h"
+#include "raft/runtime/grpc/cq_loop.h"
+#include "raft/transport/grpc/stream_patience.h"
 #include "raft/transport/transport.h"
 
 namespace kvd::raft {

@@ -1,4 +1,4 @@
-#include "raft/log/rocks_log_store.h"
+#include "raft/log/rocks/rocks_log_store.h"
 
 #include <rocksdb/convenience.h>
 #include <rocksdb/db.h>
@@ -11,7 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/util/check.h"
 #include "proto/util/codec.h"
-#include "raft/log/side_file.h"
+#include "raft/log/rocks/side_file.h"
 #include "raft/rocks/spare_time.h"
 #include "raft/runtime/thread_name.h"
 

@@ -1,8 +1,8 @@
-#include "raft/transport/chunk_stream.h"
+#include "raft/transport/grpc/chunk_stream.h"
 
 #include <utility>
 
-#include "raft/transport/wire.h"
+#include "raft/transport/grpc/wire.h"
 
 namespace kvd::raft {
 

@@ -12,10 +12,10 @@
 
 #include "kvd/internal/v1/raft.grpc.pb.h"
 #include "proto/types/cluster_identity.h"
-#include "raft/runtime/channel.h"
-#include "raft/runtime/cq_loop.h"
-#include "raft/transport/chunk_stream.h"
-#include "raft/transport/outgoing_link.h"
+#include "raft/runtime/grpc/channel.h"
+#include "raft/runtime/grpc/cq_loop.h"
+#include "raft/transport/grpc/chunk_stream.h"
+#include "raft/transport/grpc/outgoing_link.h"
 #include "raft/transport/store_copies.h"
 #include "raft/transport/transport.h"
 

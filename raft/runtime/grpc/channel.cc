@@ -1,4 +1,4 @@
-#include "raft/runtime/channel.h"
+#include "raft/runtime/grpc/channel.h"
 
 #include <grpc/support/time.h>
 #include <grpcpp/create_channel.h>

@@ -1,4 +1,4 @@
-#include "raft/log/wal_tail.h"
+#include "raft/log/rocks/wal_tail.h"
 
 #include <fcntl.h>
 #include <unistd.h>

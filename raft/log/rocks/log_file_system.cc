@@ -1,4 +1,4 @@
-#include "raft/log/log_file_system.h"
+#include "raft/log/rocks/log_file_system.h"
 
 #include <rocksdb/env.h>
 #include <rocksdb/file_system.h>

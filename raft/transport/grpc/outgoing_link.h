@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "kvd/internal/v1/raft.grpc.pb.h"
-#include "raft/transport/message_link.h"
+#include "raft/transport/grpc/message_link.h"
 
 namespace kvd::raft {
 

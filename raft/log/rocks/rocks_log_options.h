@@ -8,7 +8,7 @@
 #include <optional>
 #include <string>
 
-#include "raft/log/rocks_log_store.h"
+#include "raft/log/rocks/rocks_log_store.h"
 
 namespace kvd::raft {
 

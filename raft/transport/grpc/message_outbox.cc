@@ -1,6 +1,6 @@
-#include "raft/transport/message_outbox.h"
+#include "raft/transport/grpc/message_outbox.h"
 
-#include "raft/transport/wire.h"
+#include "raft/transport/grpc/wire.h"
 
 namespace kvd::raft {
 
