@@ -10,7 +10,7 @@
 #include "proto/util/check.h"
 #include "server/daemon/ending.h"
 #include "server/shard/group_meta.h"
-#include "shardctrler/types.h"
+#include "shardctrler/state/types.h"
 
 namespace kvd::server {
 namespace {

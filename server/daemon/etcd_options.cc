@@ -5,7 +5,7 @@
 #include "absl/strings/strip.h"
 #include "absl/time/time.h"
 #include "proto/util/host_port.h"
-#include "shardctrler/command.h"
+#include "shardctrler/state/command.h"
 
 namespace kvd::server {
 namespace {

@@ -12,7 +12,7 @@
 #include "server/daemon/etcd_options.h"
 #include "server/daemon/machine_limits.h"
 #include "server/storage/disk_guard.h"
-#include "shardctrler/command.h"
+#include "shardctrler/state/command.h"
 
 namespace kvd::server {
 namespace {

@@ -12,7 +12,7 @@
 #include "server/daemon/host_view.h"
 #include "server/node/routing.h"
 #include "server/storage/disk_guard.h"
-#include "shardctrler/state.h"
+#include "shardctrler/state/state.h"
 
 namespace kvd::server {
 

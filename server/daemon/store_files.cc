@@ -12,7 +12,7 @@
 #include "server/daemon/join_cluster.h"
 #include "server/daemon/random_id.h"
 #include "server/directory/key_file.h"
-#include "shardctrler/types.h"
+#include "shardctrler/state/types.h"
 
 namespace kvd::server {
 namespace {

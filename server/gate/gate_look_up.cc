@@ -10,7 +10,7 @@
 #include "server/gate/lease_access.h"
 #include "server/node/calls/group_caller.h"
 #include "server/request/dispatcher.h"
-#include "shardctrler/types.h"
+#include "shardctrler/state/types.h"
 
 namespace kvd::service {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "raft/runtime/running_loop.h"
-#include "shardctrler/settings.h"
+#include "shardctrler/state/settings.h"
 
 namespace kvd::node {
 namespace {

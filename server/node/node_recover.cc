@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
 #include "server/node/node.h"
-#include "shardctrler/command.h"
+#include "shardctrler/state/command.h"
 
 namespace kvd::node {
 namespace {

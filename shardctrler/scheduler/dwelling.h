@@ -8,7 +8,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "raft/runtime/time.h"
-#include "shardctrler/state.h"
+#include "shardctrler/state/state.h"
 
 namespace kvd::shardctrler {
 

@@ -11,7 +11,7 @@
 #include "raft/runtime/time.h"
 #include "shardctrler/scheduler/dwelling.h"
 #include "shardctrler/scheduler/load.h"
-#include "shardctrler/state.h"
+#include "shardctrler/state/state.h"
 
 namespace kvd::shardctrler {
 

@@ -4,7 +4,7 @@
 
 #include "proto/util/check.h"
 #include "proto/util/codec.h"
-#include "shardctrler/machine.h"
+#include "shardctrler/state/machine.h"
 #include "tests/fuzz/records.h"
 #include "tests/fuzz/target.h"
 

@@ -22,7 +22,7 @@
 #include "server/shard/output_codec.h"
 #include "server/shard/shard_codec.h"
 #include "server/storage/mvcc_key.h"
-#include "shardctrler/command.h"
+#include "shardctrler/state/command.h"
 #include "tests/fuzz/fuzz_store.h"
 #include "tests/scratch_directory.h"
 

@@ -248,7 +248,7 @@ MUTANTS = [
      "if (timestamp > request_.after && timestamp < out_->upto)"),
     ("a replica gives what it does not have yet", "server/shard/data_group_shards.cc",
      "!moves || request.upto > meta_.clock) {", "!moves) {"),
-    ("the source drops a shard before the target has it", "shardctrler/driver.cc",
+    ("the source drops a shard before the target has it", "shardctrler/driver/driver.cc",
      "Timestamp safe_point = frozen.safe_point;",
      "Timestamp safe_point = frozen.safe_point;\n    ShardStep drop = StepOf(id, o, StepKind::kDrop);\n"
      "    drop.epoch = o.epoch + 1;\n    port_->Step(o.group, drop, [](const auto&) {});"),
@@ -257,7 +257,7 @@ MUTANTS = [
      "left.epoch = std::max(left.epoch, right->epoch);"),
     ("a change of replicas that was given up goes on", "server/node/membership/replica_change.cc",
      "if (group_->meta().fence >= change_.operation) {", "if (!change_.operation) {"),
-    ("a move is published before the target serves", "shardctrler/driver.cc",
+    ("a move is published before the target serves", "shardctrler/driver/driver.cc",
      "Step(id, o.to, complete, [this, id](const StepAnswer&) {\n                    KVD_FAULT_POINT(kCompleted);\n"
      "                    Advance(id, Phase::kPublished);\n                  });",
      "port_->Step(o.to, complete, [](const auto&) {});\n                  Advance(id, Phase::kPublished);"),

@@ -1,10 +1,10 @@
 // Commands and records: what is written is read again, and what is no command is refused.
-#include "shardctrler/command.h"
+#include "shardctrler/state/command.h"
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "proto/util/limits.h"
-#include "shardctrler/records.h"
+#include "shardctrler/state/records.h"
 #include "tests/shardctrler/commands.h"
 
 namespace kvd::shardctrler {

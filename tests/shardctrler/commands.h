@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "shardctrler/command.h"
+#include "shardctrler/state/command.h"
 
 namespace kvd::shardctrler {
 

@@ -1,7 +1,7 @@
 // Operations carried out in a world where calls are lost, doubled and late and controllers race:
 // the course's scenarios "a half-done change is finished by the next controller", "a deposed
 // controller is fenced", "four controllers race under an unreliable network".
-#include "shardctrler/driver.h"
+#include "shardctrler/driver/driver.h"
 
 #include "gtest/gtest.h"
 #include "tests/retry_loop.h"

@@ -7,8 +7,8 @@
 #include <set>
 #include <string>
 
-#include "shardctrler/machine.h"
 #include "shardctrler/scheduler/planner.h"
+#include "shardctrler/state/machine.h"
 
 namespace kvd::shardctrler {
 

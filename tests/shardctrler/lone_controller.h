@@ -10,7 +10,7 @@
 #include "proto/util/crc32c.h"
 #include "server/storage/memory_engine.h"
 #include "server/storage/mvcc_reader.h"
-#include "shardctrler/machine.h"
+#include "shardctrler/state/machine.h"
 
 namespace kvd::shardctrler {
 

@@ -1,5 +1,5 @@
 // The controller's state machine: what each command changes, and what it refuses and why.
-#include "shardctrler/machine.h"
+#include "shardctrler/state/machine.h"
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "server/shard/shard_table.h"
-#include "shardctrler/driver.h"
+#include "shardctrler/driver/driver.h"
 #include "tests/shardctrler/lone_controller.h"
 #include "tests/sim/scheduler.h"
 

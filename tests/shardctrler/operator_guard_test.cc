@@ -1,5 +1,5 @@
 // What an operator's slip would cost is refused, with the command that does it all the same.
-#include "shardctrler/operator_guard.h"
+#include "shardctrler/driver/operator_guard.h"
 
 #include "gmock/gmock.h"
 #include "tests/shardctrler/obedient_cluster.h"

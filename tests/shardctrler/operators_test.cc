@@ -3,7 +3,7 @@
 // command, nor a live voter below what the settings ask for.
 #include <random>
 
-#include "shardctrler/operator_guard.h"
+#include "shardctrler/driver/operator_guard.h"
 #include "tests/shardctrler/obedient_cluster.h"
 
 namespace kvd::shardctrler {

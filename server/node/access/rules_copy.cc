@@ -1,6 +1,6 @@
 #include "server/node/access/rules_copy.h"
 
-#include "shardctrler/types.h"
+#include "shardctrler/state/types.h"
 
 namespace kvd::node {
 

@@ -13,7 +13,7 @@
 #include "kvd/internal/v1/backup.pb.h"
 #include "kvd/v1/controller.pb.h"
 #include "proto/types/record_machine.h"
-#include "shardctrler/state.h"
+#include "shardctrler/state/state.h"
 
 namespace kvd::node {
 

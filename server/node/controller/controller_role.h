@@ -10,11 +10,11 @@
 
 #include "kvd/internal/v1/store.pb.h"
 #include "server/shard/data_group.h"
-#include "shardctrler/driver.h"
-#include "shardctrler/machine.h"
+#include "shardctrler/driver/driver.h"
 #include "shardctrler/scheduler/leaders.h"
 #include "shardctrler/scheduler/planner.h"
 #include "shardctrler/scheduler/sizing.h"
+#include "shardctrler/state/machine.h"
 
 namespace kvd::node {
 

@@ -10,7 +10,7 @@
 #include <string>
 
 #include "server/shard/data_group.h"
-#include "shardctrler/state.h"
+#include "shardctrler/state/state.h"
 
 namespace kvd::node {
 

@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "server/node/controller/controller_role.h"
-#include "shardctrler/operator_guard.h"
+#include "shardctrler/driver/operator_guard.h"
 
 namespace kvd::node {
 

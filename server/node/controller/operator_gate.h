@@ -11,8 +11,8 @@
 
 #include "absl/status/statusor.h"
 #include "raft/runtime/loop.h"
-#include "shardctrler/command.h"
 #include "shardctrler/scheduler/scheduler.h"
+#include "shardctrler/state/command.h"
 
 namespace kvd::node {
 

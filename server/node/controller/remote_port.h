@@ -3,7 +3,7 @@
 #pragma once
 
 #include "server/node/calls/group_caller.h"
-#include "shardctrler/port.h"
+#include "shardctrler/driver/port.h"
 
 namespace kvd::node {
 

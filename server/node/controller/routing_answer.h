@@ -2,7 +2,7 @@
 #pragma once
 
 #include "kvd/v1/routing.pb.h"
-#include "shardctrler/machine.h"
+#include "shardctrler/state/machine.h"
 
 namespace kvd::node {
 

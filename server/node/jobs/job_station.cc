@@ -1,7 +1,7 @@
 #include "server/node/jobs/job_station.h"
 
 #include "mapreduce/coordinator/protocol_codec.h"
-#include "shardctrler/types.h"
+#include "shardctrler/state/types.h"
 
 namespace kvd::node {
 namespace {

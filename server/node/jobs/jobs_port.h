@@ -14,7 +14,7 @@
 #include "proto/types/output_step.h"
 #include "server/node/calls/group_caller.h"
 #include "server/node/jobs/table_reader.h"
-#include "shardctrler/state.h"
+#include "shardctrler/state/state.h"
 
 namespace kvd::node {
 

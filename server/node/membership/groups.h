@@ -12,7 +12,7 @@
 #include "server/node/membership/replica_change.h"
 #include "server/shard/data_group.h"
 #include "server/storage/machine_set.h"
-#include "shardctrler/machine.h"
+#include "shardctrler/state/machine.h"
 
 namespace kvd::acl {
 class AccessMachine;

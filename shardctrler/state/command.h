@@ -9,7 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "proto/types/cluster_identity.h"
-#include "shardctrler/types.h"
+#include "shardctrler/state/types.h"
 
 namespace kvd::shardctrler {
 

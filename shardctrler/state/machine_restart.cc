@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
 #include "proto/util/bytes.h"
-#include "shardctrler/machine.h"
+#include "shardctrler/state/machine.h"
 
 namespace kvd::shardctrler {
 namespace {

@@ -1,7 +1,7 @@
 // Carries out the restart of a group whose replicas are all lost.
 #include "absl/strings/str_cat.h"
 #include "proto/util/bytes.h"
-#include "shardctrler/driver.h"
+#include "shardctrler/driver/driver.h"
 
 namespace kvd::shardctrler {
 

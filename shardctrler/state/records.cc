@@ -1,8 +1,8 @@
-#include "shardctrler/records.h"
+#include "shardctrler/state/records.h"
 
 #include <algorithm>
 
-#include "shardctrler/codec.h"
+#include "shardctrler/state/codec.h"
 
 namespace kvd::shardctrler {
 namespace {

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "proto/util/codec.h"
-#include "shardctrler/types.h"
+#include "shardctrler/state/types.h"
 
 namespace kvd::shardctrler {
 

@@ -4,9 +4,9 @@
 // the leader to say, in the next command.
 #pragma once
 
-#include "shardctrler/change_log.h"
-#include "shardctrler/command.h"
-#include "shardctrler/state.h"
+#include "shardctrler/state/change_log.h"
+#include "shardctrler/state/command.h"
+#include "shardctrler/state/state.h"
 
 namespace kvd::shardctrler {
 

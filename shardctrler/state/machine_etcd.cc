@@ -1,7 +1,7 @@
 // The group of etcd's keyspace. Its revisions count the entries of one log, so its one shard never
 // splits, merges or moves.
 #include "absl/strings/str_cat.h"
-#include "shardctrler/machine.h"
+#include "shardctrler/state/machine.h"
 
 namespace kvd::shardctrler {
 

@@ -7,7 +7,7 @@
 
 #include "absl/status/statusor.h"
 #include "proto/types/shard.h"
-#include "shardctrler/types.h"
+#include "shardctrler/state/types.h"
 
 namespace kvd::shardctrler {
 

@@ -1,4 +1,4 @@
-#include "shardctrler/group_table.h"
+#include "shardctrler/state/group_table.h"
 
 #include "proto/util/check.h"
 

@@ -5,7 +5,7 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
-#include "shardctrler/machine.h"
+#include "shardctrler/state/machine.h"
 
 namespace kvd::shardctrler {
 namespace {

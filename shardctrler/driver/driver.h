@@ -9,9 +9,9 @@
 #include <string>
 
 #include "raft/runtime/loop.h"
-#include "shardctrler/command.h"
-#include "shardctrler/port.h"
-#include "shardctrler/state.h"
+#include "shardctrler/driver/port.h"
+#include "shardctrler/state/command.h"
+#include "shardctrler/state/state.h"
 
 namespace kvd::shardctrler {
 

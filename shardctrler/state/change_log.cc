@@ -1,4 +1,4 @@
-#include "shardctrler/change_log.h"
+#include "shardctrler/state/change_log.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "shardctrler/state.h"
+#include "shardctrler/state/state.h"
 
 #include <algorithm>
 #include <set>

@@ -1,4 +1,4 @@
-#include "shardctrler/driver.h"
+#include "shardctrler/driver/driver.h"
 
 #include <algorithm>
 

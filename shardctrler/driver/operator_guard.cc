@@ -1,4 +1,4 @@
-#include "shardctrler/operator_guard.h"
+#include "shardctrler/driver/operator_guard.h"
 
 #include <algorithm>
 #include <set>

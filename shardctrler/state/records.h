@@ -20,7 +20,7 @@
 #include <vector>
 
 #include "proto/types/cluster_identity.h"
-#include "shardctrler/types.h"
+#include "shardctrler/state/types.h"
 
 namespace kvd::shardctrler {
 

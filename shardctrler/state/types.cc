@@ -1,4 +1,4 @@
-#include "shardctrler/types.h"
+#include "shardctrler/state/types.h"
 
 namespace kvd::shardctrler {
 

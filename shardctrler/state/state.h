@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "proto/types/record_machine.h"
-#include "shardctrler/group_table.h"
-#include "shardctrler/records.h"
-#include "shardctrler/settings.h"
-#include "shardctrler/shard_map.h"
+#include "shardctrler/state/group_table.h"
+#include "shardctrler/state/records.h"
+#include "shardctrler/state/settings.h"
+#include "shardctrler/state/shard_map.h"
 
 namespace kvd::shardctrler {
 

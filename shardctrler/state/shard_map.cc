@@ -1,4 +1,4 @@
-#include "shardctrler/shard_map.h"
+#include "shardctrler/state/shard_map.h"
 
 #include "proto/util/check.h"
 

@@ -1,4 +1,4 @@
-#include "shardctrler/machine.h"
+#include "shardctrler/state/machine.h"
 
 #include <optional>
 

@@ -1,11 +1,11 @@
-#include "shardctrler/command.h"
+#include "shardctrler/state/command.h"
 
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
 #include "proto/util/bytes.h"
 #include "proto/util/limits.h"
-#include "shardctrler/codec.h"
-#include "shardctrler/settings.h"
+#include "shardctrler/state/codec.h"
+#include "shardctrler/state/settings.h"
 
 namespace kvd::shardctrler {
 namespace {
