@@ -12,11 +12,11 @@
 #include <string>
 #include <vector>
 
-#include "mapreduce/coordinator/command.h"
 #include "mapreduce/coordinator/job_run.h"
 #include "mapreduce/coordinator/port.h"
 #include "mapreduce/coordinator/protocol.h"
-#include "mapreduce/coordinator/state.h"
+#include "mapreduce/coordinator/state/command.h"
+#include "mapreduce/coordinator/state/state.h"
 #include "mapreduce/coordinator/status.h"
 
 namespace kvd::jobs {

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "mapreduce/field_counters.h"
+#include "mapreduce/interface/field_counters.h"
 #include "proto/util/bytes.h"
 #include "proto/util/utf8.h"
 

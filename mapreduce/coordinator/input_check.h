@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "mapreduce/coordinator/state.h"
+#include "mapreduce/coordinator/state/state.h"
 
 namespace kvd::jobs {
 

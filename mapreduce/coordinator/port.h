@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "mapreduce/coordinator/spec.h"
-#include "mapreduce/coordinator/types.h"
+#include "mapreduce/coordinator/state/spec.h"
+#include "mapreduce/coordinator/state/types.h"
 
 namespace kvd::jobs {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
-#include "mapreduce/coordinator/codec.h"
+#include "mapreduce/coordinator/state/codec.h"
 
 namespace kvd::jobs {
 namespace {

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "mapreduce/coordinator/spec.h"
-#include "mapreduce/coordinator/types.h"
+#include "mapreduce/coordinator/state/spec.h"
+#include "mapreduce/coordinator/state/types.h"
 
 namespace kvd::jobs {
 

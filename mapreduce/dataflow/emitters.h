@@ -8,8 +8,8 @@
 #include <string_view>
 
 #include "absl/status/status.h"
-#include "mapreduce/dataflow/limits.h"
-#include "mapreduce/function.h"
+#include "mapreduce/dataflow/files/limits.h"
+#include "mapreduce/interface/function.h"
 
 namespace kvd::mapreduce {
 

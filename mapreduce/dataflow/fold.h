@@ -5,9 +5,9 @@
 #include <string>
 #include <string_view>
 
-#include "mapreduce/dataflow/aggregator.h"
+#include "mapreduce/dataflow/aggregate/aggregator.h"
 #include "mapreduce/dataflow/pairs.h"
-#include "mapreduce/function.h"
+#include "mapreduce/interface/function.h"
 
 namespace kvd::mapreduce {
 

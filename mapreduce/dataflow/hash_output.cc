@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "mapreduce/dataflow/files/hash.h"
+#include "mapreduce/dataflow/files/short_bytes.h"
 #include "mapreduce/dataflow/fold.h"
-#include "mapreduce/dataflow/hash.h"
-#include "mapreduce/dataflow/short_bytes.h"
 #include "proto/util/check.h"
 
 namespace kvd::mapreduce {

@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
+#include "mapreduce/dataflow/files/memory.h"
 #include "mapreduce/dataflow/map_output.h"
-#include "mapreduce/dataflow/memory.h"
 #include "mapreduce/dataflow/sort.h"
 
 namespace kvd::mapreduce {

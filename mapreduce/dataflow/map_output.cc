@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "mapreduce/dataflow/files/memory.h"
+#include "mapreduce/dataflow/files/shuffle_file.h"
 #include "mapreduce/dataflow/hash_output.h"
-#include "mapreduce/dataflow/memory.h"
-#include "mapreduce/dataflow/shuffle_file.h"
 #include "mapreduce/dataflow/sort_output.h"
 #include "proto/types/error.h"
 #include "proto/util/bytes.h"

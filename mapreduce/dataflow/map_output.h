@@ -13,12 +13,12 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "mapreduce/dataflow/aggregator.h"
-#include "mapreduce/dataflow/block_file.h"
+#include "mapreduce/dataflow/aggregate/aggregator.h"
 #include "mapreduce/dataflow/emitters.h"
+#include "mapreduce/dataflow/files/block_file.h"
 #include "mapreduce/dataflow/runs.h"
 #include "mapreduce/dataflow/sort.h"
-#include "mapreduce/function.h"
+#include "mapreduce/interface/function.h"
 
 namespace kvd::mapreduce {
 

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "mapreduce/dataflow/block.h"
-#include "mapreduce/dataflow/block_source.h"
+#include "mapreduce/dataflow/files/block.h"
+#include "mapreduce/dataflow/files/block_source.h"
 #include "mapreduce/dataflow/pairs.h"
 
 namespace kvd::mapreduce {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "mapreduce/dataflow/hash.h"
+#include "mapreduce/dataflow/files/hash.h"
 #include "mapreduce/dataflow/merge.h"
 #include "proto/util/bytes.h"
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "mapreduce/function.h"
+#include "mapreduce/interface/function.h"
 
 namespace kvd::mapreduce {
 

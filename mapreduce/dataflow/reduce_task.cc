@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "mapreduce/dataflow/files/shuffle_file.h"
 #include "mapreduce/dataflow/fold.h"
 #include "mapreduce/dataflow/map_output.h"
 #include "mapreduce/dataflow/runs.h"
-#include "mapreduce/dataflow/shuffle_file.h"
 
 namespace kvd::mapreduce {
 namespace {

@@ -10,11 +10,11 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "mapreduce/dataflow/aggregator.h"
-#include "mapreduce/dataflow/block_file.h"
-#include "mapreduce/dataflow/block_source.h"
+#include "mapreduce/dataflow/aggregate/aggregator.h"
 #include "mapreduce/dataflow/emitters.h"
-#include "mapreduce/function.h"
+#include "mapreduce/dataflow/files/block_file.h"
+#include "mapreduce/dataflow/files/block_source.h"
+#include "mapreduce/interface/function.h"
 
 namespace kvd::mapreduce {
 

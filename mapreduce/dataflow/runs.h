@@ -9,8 +9,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "mapreduce/dataflow/block_file.h"
-#include "mapreduce/dataflow/block_source.h"
+#include "mapreduce/dataflow/files/block_file.h"
+#include "mapreduce/dataflow/files/block_source.h"
 #include "mapreduce/dataflow/pairs.h"
 
 namespace kvd::mapreduce {

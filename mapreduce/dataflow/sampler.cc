@@ -4,7 +4,7 @@
 #include <tuple>
 #include <utility>
 
-#include "mapreduce/dataflow/hash.h"
+#include "mapreduce/dataflow/files/hash.h"
 
 namespace kvd::mapreduce {
 namespace {

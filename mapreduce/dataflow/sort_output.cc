@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "mapreduce/dataflow/files/short_bytes.h"
 #include "mapreduce/dataflow/fold.h"
-#include "mapreduce/dataflow/short_bytes.h"
 #include "proto/util/bytes.h"
 
 namespace kvd::mapreduce {

@@ -1,8 +1,8 @@
 // Map output without an aggregator: every pair is kept and sorted.
 #pragma once
 
+#include "mapreduce/dataflow/files/memory.h"
 #include "mapreduce/dataflow/map_output.h"
-#include "mapreduce/dataflow/memory.h"
 #include "mapreduce/dataflow/sort.h"
 
 namespace kvd::mapreduce {

@@ -5,9 +5,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "mapreduce/dataflow/decimal.h"
-#include "mapreduce/dataflow/hash.h"
-#include "mapreduce/dataflow/number_key.h"
+#include "mapreduce/dataflow/aggregate/decimal.h"
+#include "mapreduce/dataflow/aggregate/number_key.h"
+#include "mapreduce/dataflow/files/hash.h"
 #include "mapreduce/functions/builtin.h"
 
 namespace kvd::mapreduce {

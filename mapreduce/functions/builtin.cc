@@ -1,7 +1,7 @@
 #include "mapreduce/functions/builtin.h"
 
 #include "absl/strings/str_cat.h"
-#include "mapreduce/bad_record.h"
+#include "mapreduce/interface/bad_record.h"
 #include "proto/util/bytes.h"
 
 namespace kvd::mapreduce {

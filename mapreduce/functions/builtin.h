@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "mapreduce/function.h"
-#include "mapreduce/functions/parameters.h"
+#include "mapreduce/functions/parsing/parameters.h"
+#include "mapreduce/interface/function.h"
 
 namespace kvd::mapreduce {
 

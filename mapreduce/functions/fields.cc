@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "mapreduce/functions/builtin.h"
-#include "mapreduce/functions/field_reader.h"
-#include "mapreduce/query/selection.h"
+#include "mapreduce/functions/parsing/field_reader.h"
+#include "mapreduce/functions/query/selection.h"
 
 namespace kvd::mapreduce {
 namespace {

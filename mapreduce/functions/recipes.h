@@ -4,7 +4,7 @@
 #include <optional>
 #include <vector>
 
-#include "mapreduce/dataflow/aggregator.h"
+#include "mapreduce/dataflow/aggregate/aggregator.h"
 
 namespace kvd::mapreduce {
 

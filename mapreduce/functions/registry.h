@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "mapreduce/function.h"
-#include "mapreduce/functions/parameters.h"
+#include "mapreduce/functions/parsing/parameters.h"
+#include "mapreduce/interface/function.h"
 
 namespace kvd::mapreduce {
 

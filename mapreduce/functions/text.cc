@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "mapreduce/functions/builtin.h"
-#include "mapreduce/functions/words.h"
+#include "mapreduce/functions/parsing/words.h"
 #include "proto/util/utf8.h"
 
 namespace kvd::mapreduce {

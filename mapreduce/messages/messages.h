@@ -3,7 +3,7 @@
 
 #include "absl/status/statusor.h"
 #include "kvd/v1/jobs.pb.h"
-#include "mapreduce/coordinator/spec.h"
+#include "mapreduce/coordinator/state/spec.h"
 #include "mapreduce/coordinator/status.h"
 
 namespace kvd::jobs {

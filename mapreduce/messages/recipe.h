@@ -9,8 +9,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "mapreduce/coordinator/spec.h"
-#include "mapreduce/functions/parameters.h"
+#include "mapreduce/coordinator/state/spec.h"
+#include "mapreduce/functions/parsing/parameters.h"
 #include "mapreduce/functions/recipes.h"
 
 namespace kvd::jobs {

@@ -4,10 +4,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "mapreduce/bad_record.h"
-#include "mapreduce/dataflow/file.h"
+#include "mapreduce/dataflow/files/file.h"
 #include "mapreduce/dataflow/sampler.h"
-#include "mapreduce/exception.h"
+#include "mapreduce/interface/bad_record.h"
+#include "mapreduce/interface/exception.h"
 #include "proto/util/bytes.h"
 
 namespace kvd::jobs {

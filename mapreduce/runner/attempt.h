@@ -14,15 +14,15 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "mapreduce/coordinator/protocol.h"
-#include "mapreduce/runner/cancellation.h"
 #include "mapreduce/runner/cluster_data.h"
-#include "mapreduce/runner/floor.h"
-#include "mapreduce/runner/helpers.h"
-#include "mapreduce/runner/job_files.h"
-#include "mapreduce/runner/job_logs.h"
-#include "mapreduce/runner/pace.h"
+#include "mapreduce/runner/resources/cancellation.h"
+#include "mapreduce/runner/resources/floor.h"
+#include "mapreduce/runner/resources/helpers.h"
+#include "mapreduce/runner/resources/job_files.h"
+#include "mapreduce/runner/resources/job_logs.h"
+#include "mapreduce/runner/resources/pace.h"
 #include "mapreduce/runner/tasks.h"
-#include "mapreduce/worker/guest_session.h"
+#include "mapreduce/worker/host/guest_session.h"
 
 namespace kvd::jobs {
 

@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "mapreduce/functions/registry.h"
-#include "mapreduce/worker/pipe_command.h"
+#include "mapreduce/worker/host/pipe_command.h"
 #include "proto/util/bytes.h"
 
 namespace kvd::jobs {

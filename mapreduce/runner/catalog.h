@@ -4,8 +4,8 @@
 
 #include <utility>
 
-#include "mapreduce/coordinator/spec.h"
-#include "mapreduce/worker/guest_session.h"
+#include "mapreduce/coordinator/state/spec.h"
+#include "mapreduce/worker/host/guest_session.h"
 
 namespace kvd::jobs {
 

@@ -10,8 +10,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "mapreduce/coordinator/types.h"
-#include "mapreduce/function.h"
+#include "mapreduce/coordinator/state/types.h"
+#include "mapreduce/interface/function.h"
 #include "proto/types/key_range.h"
 #include "proto/types/timestamp.h"
 #include "proto/util/ids.h"

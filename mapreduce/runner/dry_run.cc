@@ -7,10 +7,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "mapreduce/dataflow/aggregate/number_key.h"
+#include "mapreduce/dataflow/files/shuffle_file.h"
 #include "mapreduce/dataflow/merge.h"
-#include "mapreduce/dataflow/number_key.h"
-#include "mapreduce/dataflow/shuffle_file.h"
-#include "mapreduce/exception.h"
+#include "mapreduce/interface/exception.h"
 #include "mapreduce/runner/tasks.h"
 
 namespace kvd::jobs {

@@ -7,10 +7,10 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "mapreduce/coordinator/spec.h"
-#include "mapreduce/coordinator/types.h"
-#include "mapreduce/runner/cancellation.h"
-#include "mapreduce/worker/guest_session.h"
+#include "mapreduce/coordinator/state/spec.h"
+#include "mapreduce/coordinator/state/types.h"
+#include "mapreduce/runner/resources/cancellation.h"
+#include "mapreduce/worker/host/guest_session.h"
 
 namespace kvd::jobs {
 

@@ -4,9 +4,9 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "mapreduce/bad_record.h"
 #include "mapreduce/dataflow/emitters.h"
-#include "mapreduce/dataflow/file.h"
+#include "mapreduce/dataflow/files/file.h"
+#include "mapreduce/interface/bad_record.h"
 #include "proto/util/bytes.h"
 
 namespace kvd::jobs {

@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "absl/status/status.h"
-#include "mapreduce/function.h"
+#include "mapreduce/interface/function.h"
 #include "mapreduce/runner/job_code.h"
 
 namespace kvd::jobs {

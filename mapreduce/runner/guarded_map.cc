@@ -1,8 +1,8 @@
 #include "mapreduce/runner/guarded_map.h"
 
 #include "absl/strings/str_cat.h"
-#include "mapreduce/bad_record.h"
-#include "mapreduce/exception.h"
+#include "mapreduce/interface/bad_record.h"
+#include "mapreduce/interface/exception.h"
 
 namespace kvd::jobs {
 namespace {

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
-#include "mapreduce/function.h"
+#include "mapreduce/interface/function.h"
 
 namespace kvd::jobs {
 

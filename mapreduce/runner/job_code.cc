@@ -3,15 +3,15 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "mapreduce/dataflow/file.h"
+#include "mapreduce/dataflow/files/file.h"
 #include "mapreduce/dataflow/partitioners.h"
 #include "mapreduce/functions/registry.h"
 #include "mapreduce/runner/guarded_map.h"
-#include "mapreduce/runner/worker_memory.h"
+#include "mapreduce/runner/resources/worker_memory.h"
 #include "mapreduce/tables/input_tables.h"
 #include "mapreduce/tables/table_map.h"
-#include "mapreduce/worker/guest_functions.h"
-#include "mapreduce/worker/pipe_map.h"
+#include "mapreduce/worker/host/guest_functions.h"
+#include "mapreduce/worker/host/pipe_map.h"
 #include "proto/util/bytes.h"
 
 namespace kvd::jobs {

@@ -11,10 +11,10 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "mapreduce/coordinator/spec.h"
-#include "mapreduce/dataflow/aggregator.h"
-#include "mapreduce/function.h"
-#include "mapreduce/worker/guest_session.h"
+#include "mapreduce/coordinator/state/spec.h"
+#include "mapreduce/dataflow/aggregate/aggregator.h"
+#include "mapreduce/interface/function.h"
+#include "mapreduce/worker/host/guest_session.h"
 
 namespace kvd::jobs {
 

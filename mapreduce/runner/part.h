@@ -2,7 +2,7 @@
 // can be asked for in pieces:
 //
 //   part := data_bytes (8 B) records (8 B) block_bytes_max (4 B) crc32c (4 B, over all before it)
-//           block...                                                (mapreduce/dataflow/block.h)
+//           block... (mapreduce/dataflow/files/block.h)
 //
 // Numbers are big-endian. Blocks are sent as they are stored: who reads them checks each.
 #pragma once
@@ -11,7 +11,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "mapreduce/dataflow/shuffle_file.h"
+#include "mapreduce/dataflow/files/shuffle_file.h"
 
 namespace kvd::jobs {
 

@@ -10,10 +10,10 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "mapreduce/bad_record.h"
-#include "mapreduce/coordinator/types.h"
-#include "mapreduce/dataflow/aggregator.h"
-#include "mapreduce/function.h"
+#include "mapreduce/coordinator/state/types.h"
+#include "mapreduce/dataflow/aggregate/aggregator.h"
+#include "mapreduce/interface/bad_record.h"
+#include "mapreduce/interface/function.h"
 #include "mapreduce/runner/job_code.h"
 
 namespace kvd::jobs {

@@ -9,12 +9,12 @@
 #include <string>
 #include <vector>
 
-#include "mapreduce/dataflow/block.h"
-#include "mapreduce/dataflow/block_source.h"
-#include "mapreduce/runner/cancellation.h"
+#include "mapreduce/dataflow/files/block.h"
+#include "mapreduce/dataflow/files/block_source.h"
 #include "mapreduce/runner/cluster_data.h"
-#include "mapreduce/runner/helpers.h"
 #include "mapreduce/runner/part.h"
+#include "mapreduce/runner/resources/cancellation.h"
+#include "mapreduce/runner/resources/helpers.h"
 
 namespace kvd::jobs {
 

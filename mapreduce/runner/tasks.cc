@@ -6,8 +6,8 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/strings/str_cat.h"
-#include "mapreduce/dataflow/file.h"
-#include "mapreduce/exception.h"
+#include "mapreduce/dataflow/files/file.h"
+#include "mapreduce/interface/exception.h"
 #include "mapreduce/runner/faults.h"
 #include "proto/util/bytes.h"
 

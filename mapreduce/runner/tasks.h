@@ -13,7 +13,7 @@
 #include "absl/status/statusor.h"
 #include "mapreduce/dataflow/map_output.h"
 #include "mapreduce/dataflow/reduce_task.h"
-#include "mapreduce/function.h"
+#include "mapreduce/interface/function.h"
 #include "mapreduce/runner/job_code.h"
 #include "mapreduce/runner/passing_map.h"
 

@@ -15,9 +15,9 @@
 #include "mapreduce/dataflow/merge.h"
 #include "mapreduce/runner/attempt.h"
 #include "mapreduce/runner/catalog.h"
-#include "mapreduce/runner/crash_marks.h"
 #include "mapreduce/runner/part.h"
-#include "mapreduce/runner/worker_memory.h"
+#include "mapreduce/runner/resources/crash_marks.h"
+#include "mapreduce/runner/resources/worker_memory.h"
 #include "proto/types/error.h"
 #include "proto/util/bytes.h"
 

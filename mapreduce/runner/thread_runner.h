@@ -15,8 +15,8 @@
 #include "mapreduce/dataflow/pairs.h"
 #include "mapreduce/runner/cluster_data.h"
 #include "mapreduce/runner/dry_run.h"
-#include "mapreduce/runner/job_logs.h"
-#include "mapreduce/worker/guest_session.h"
+#include "mapreduce/runner/resources/job_logs.h"
+#include "mapreduce/worker/host/guest_session.h"
 #include "raft/runtime/loop.h"
 
 namespace kvd::jobs {

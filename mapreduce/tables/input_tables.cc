@@ -7,7 +7,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "mapreduce/query/syntax.h"
+#include "mapreduce/functions/query/syntax/syntax.h"
 #include "proto/types/error.h"
 #include "proto/util/bytes.h"
 #include "proto/util/csv.h"

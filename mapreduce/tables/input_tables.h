@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "mapreduce/coordinator/spec.h"
+#include "mapreduce/coordinator/state/spec.h"
 #include "proto/types/table_descriptor.h"
 
 namespace kvd::jobs {

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "mapreduce/query/syntax.h"
+#include "mapreduce/functions/query/syntax/syntax.h"
 #include "mapreduce/tables/input_tables.h"
 #include "proto/util/bytes.h"
 #include "proto/util/limits.h"

@@ -4,8 +4,8 @@
 #include <memory>
 
 #include "absl/status/statusor.h"
-#include "mapreduce/coordinator/spec.h"
-#include "mapreduce/function.h"
+#include "mapreduce/coordinator/state/spec.h"
+#include "mapreduce/interface/function.h"
 
 namespace kvd::jobs {
 

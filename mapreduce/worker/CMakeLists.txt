@@ -2,15 +2,15 @@ find_path(KVD_LUA_INCLUDE lua.hpp PATH_SUFFIXES lua5.4 REQUIRED)
 find_library(KVD_LUA liblua5.4.a REQUIRED)
 
 # What both sides speak. These need the C++ library only: they are in the SDK's archive too.
-set(PROTOCOL_SRCS protocol.cc system_calls.cc)
-set(PROTOCOL_HDRS protocol.h system_calls.h)
+set(PROTOCOL_SRCS protocol/protocol.cc protocol/system_calls.cc)
+set(PROTOCOL_HDRS protocol/protocol.h protocol/system_calls.h)
 
 # The store's side: processes, and user code in them as functions of a job.
 kvd_library(kvd_worker_host
-  SRCS ${PROTOCOL_SRCS} answer.cc guest_functions.cc guest_session.cc guest_session_errors.cc host_channel.cc launch.cc
-       file_rules.cc native_workers.cc pipe_command.cc pipe_map.cc worker_process.cc
-  HDRS ${PROTOCOL_HDRS} answer.h guest_functions.h guest_session.h host_channel.h launch.h native_workers.h worker_process.h
-       file_rules.h pipe_command.h pipe_map.h
+  SRCS ${PROTOCOL_SRCS} host/answer.cc host/guest_functions.cc host/guest_session.cc host/guest_session_errors.cc host/host_channel.cc host/launch.cc
+       host/file_rules.cc host/native_workers.cc host/pipe_command.cc host/pipe_map.cc host/worker_process.cc
+  HDRS ${PROTOCOL_HDRS} host/answer.h host/guest_functions.h host/guest_session.h host/host_channel.h host/launch.h host/native_workers.h host/worker_process.h
+       host/file_rules.h host/pipe_command.h host/pipe_map.h
   DEPS kvd_mapreduce_function kvd_runtime absl::status absl::statusor
   PRIVATE_DEPS kvd_vocabulary absl::strings)
 
@@ -26,8 +26,8 @@ endif()
 
 # The worker's side, and the SDK: one archive that needs nothing but the C++ library, so that a worker
 # program of one's own is a file and no more.
-add_library(kvd_mapreduce_sdk STATIC ${PROTOCOL_SRCS} ${PROTOCOL_HDRS} guest.cc guest.h guest_port.cc guest_port.h
-  native_guest.cc sandbox.cc sandbox.h ${PROJECT_SOURCE_DIR}/mapreduce/include/kvd/mapreduce.h)
+add_library(kvd_mapreduce_sdk STATIC ${PROTOCOL_SRCS} ${PROTOCOL_HDRS} guest/guest.cc guest/guest.h guest/guest_port.cc guest/guest_port.h
+  guest/native_guest.cc guest/sandbox.cc guest/sandbox.h ${PROJECT_SOURCE_DIR}/mapreduce/include/kvd/mapreduce.h)
 target_include_directories(kvd_mapreduce_sdk
   PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/mapreduce/include> $<INSTALL_INTERFACE:include>
   PRIVATE ${PROJECT_SOURCE_DIR})
@@ -39,12 +39,12 @@ install(TARGETS kvd_mapreduce_sdk EXPORT kvdTargets)
 install(FILES ${PROJECT_SOURCE_DIR}/mapreduce/include/kvd/mapreduce.h
   DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/kvd)
 
-add_executable(kvd-worker worker_main.cc lua_guest.cc lua_guest.h lua_memory.cc lua_memory.h lua_numbers.cc
-  lua_parsers.cc lua_parsers.h lua_state.cc lua_state.h)
+add_executable(kvd-worker lua/worker_main.cc lua/lua_guest.cc lua/lua_guest.h lua/lua_memory.cc lua/lua_memory.h lua/lua_numbers.cc
+  lua/lua_parsers.cc lua/lua_parsers.h lua/lua_state.cc lua/lua_state.h)
 target_include_directories(kvd-worker PRIVATE ${PROJECT_SOURCE_DIR})
 target_include_directories(kvd-worker SYSTEM PRIVATE ${KVD_LUA_INCLUDE})
 target_link_libraries(kvd-worker PRIVATE kvd_mapreduce_sdk ${KVD_LUA} m kvd_options kvd_guest_options)
-# What Lua asks the C library for: see lua_numbers.cc.
+# What Lua asks the C library for: see lua/lua_numbers.cc.
 target_link_options(kvd-worker PRIVATE
   -Wl,--wrap=time -Wl,--wrap=clock -Wl,--wrap=snprintf -Wl,--wrap=__snprintf_chk)
 if(NOT KVD_SANITIZE)

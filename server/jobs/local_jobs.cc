@@ -6,8 +6,8 @@
 #include <fstream>
 
 #include "absl/strings/str_cat.h"
-#include "mapreduce/dataflow/number_key.h"
-#include "mapreduce/exception.h"
+#include "mapreduce/dataflow/aggregate/number_key.h"
+#include "mapreduce/interface/exception.h"
 #include "mapreduce/tables/table_map.h"
 #include "proto/types/error.h"
 #include "proto/util/utf8.h"

@@ -1,8 +1,8 @@
 // What the jobs' machine reads: commands from its log, its own records; and what users send.
 #include <map>
 
-#include "mapreduce/coordinator/machine.h"
 #include "mapreduce/coordinator/protocol_codec.h"
+#include "mapreduce/coordinator/state/machine.h"
 #include "mapreduce/messages/messages.h"
 #include "proto/util/check.h"
 #include "proto/util/codec.h"

@@ -9,7 +9,7 @@
 #include "kvd/internal/v1/raft.pb.h"
 #include "kvd/v1/cluster.pb.h"
 #include "mapreduce/coordinator/protocol_codec.h"
-#include "mapreduce/worker/protocol.h"
+#include "mapreduce/worker/protocol/protocol.h"
 #include "proto/types/error.h"
 #include "proto/util/codec.h"
 #include "proto/util/crc32c.h"

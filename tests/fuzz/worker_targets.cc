@@ -2,8 +2,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "mapreduce/worker/answer.h"
-#include "mapreduce/worker/host_channel.h"
+#include "mapreduce/worker/host/answer.h"
+#include "mapreduce/worker/host/host_channel.h"
 #include "proto/util/check.h"
 #include "tests/fuzz/target.h"
 

@@ -1,4 +1,4 @@
-#include "mapreduce/dataflow/aggregator.h"
+#include "mapreduce/dataflow/aggregate/aggregator.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "mapreduce/functions/parameters.h"
+#include "mapreduce/functions/parsing/parameters.h"
 #include "raft/runtime/random.h"
 
 namespace kvd::mapreduce {

@@ -6,7 +6,7 @@
 
 #include <algorithm>
 
-#include "mapreduce/bad_record.h"
+#include "mapreduce/interface/bad_record.h"
 #include "tests/mapreduce/function_checks.h"
 #include "tests/mapreduce/functions_testing.h"
 

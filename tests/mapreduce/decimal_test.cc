@@ -1,4 +1,4 @@
-#include "mapreduce/dataflow/decimal.h"
+#include "mapreduce/dataflow/aggregate/decimal.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -4,9 +4,9 @@
 #include <map>
 
 #include "absl/strings/str_cat.h"
-#include "mapreduce/bad_record.h"
-#include "mapreduce/dataflow/aggregator.h"
+#include "mapreduce/dataflow/aggregate/aggregator.h"
 #include "mapreduce/dataflow/emitters.h"
+#include "mapreduce/interface/bad_record.h"
 #include "proto/util/bytes.h"
 #include "proto/util/check.h"
 

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "mapreduce/functions/parameters.h"
+#include "mapreduce/functions/parsing/parameters.h"
 #include "mapreduce/functions/recipes.h"
 #include "tests/mapreduce/local_job.h"
 

@@ -5,11 +5,11 @@
 #include <thread>
 
 #include "absl/strings/str_cat.h"
+#include "mapreduce/dataflow/files/shuffle_file.h"
 #include "mapreduce/dataflow/map_output.h"
 #include "mapreduce/dataflow/merge.h"
 #include "mapreduce/dataflow/partitioners.h"
 #include "mapreduce/dataflow/sampler.h"
-#include "mapreduce/dataflow/shuffle_file.h"
 
 namespace kvd::mapreduce {
 namespace {

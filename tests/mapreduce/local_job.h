@@ -12,10 +12,10 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "mapreduce/dataflow/aggregator.h"
+#include "mapreduce/dataflow/aggregate/aggregator.h"
 #include "mapreduce/dataflow/emitters.h"
 #include "mapreduce/dataflow/reduce_task.h"
-#include "mapreduce/function.h"
+#include "mapreduce/interface/function.h"
 
 namespace kvd::mapreduce {
 

@@ -2,9 +2,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "mapreduce/bad_record.h"
-#include "mapreduce/dataflow/number_key.h"
+#include "mapreduce/dataflow/aggregate/number_key.h"
 #include "mapreduce/functions/registry.h"
+#include "mapreduce/interface/bad_record.h"
 #include "proto/util/bytes.h"
 #include "tests/mapreduce/functions_testing.h"
 

@@ -10,8 +10,8 @@
 #include <random>
 
 #include "absl/strings/str_cat.h"
+#include "mapreduce/dataflow/files/shuffle_file.h"
 #include "mapreduce/dataflow/map_output.h"
-#include "mapreduce/dataflow/shuffle_file.h"
 #include "tests/mapreduce/local_job.h"
 #include "tests/scratch_directory.h"
 

@@ -7,9 +7,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "mapreduce/bad_record.h"
-#include "mapreduce/dataflow/decimal.h"
+#include "mapreduce/dataflow/aggregate/decimal.h"
 #include "mapreduce/functions/registry.h"
+#include "mapreduce/interface/bad_record.h"
 #include "proto/util/bytes.h"
 #include "tests/mapreduce/functions_testing.h"
 

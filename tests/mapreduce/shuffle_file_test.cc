@@ -1,4 +1,4 @@
-#include "mapreduce/dataflow/shuffle_file.h"
+#include "mapreduce/dataflow/files/shuffle_file.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

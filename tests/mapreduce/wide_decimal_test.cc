@@ -1,4 +1,4 @@
-#include "mapreduce/dataflow/wide_decimal.h"
+#include "mapreduce/dataflow/aggregate/wide_decimal.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -8,7 +8,7 @@
 #include <random>
 
 #include "absl/strings/str_format.h"
-#include "mapreduce/dataflow/aggregator.h"
+#include "mapreduce/dataflow/aggregate/aggregator.h"
 #include "proto/util/bytes.h"
 
 namespace kvd::mapreduce {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "kvd/v1/jobs.pb.h"
-#include "mapreduce/coordinator/state.h"
+#include "mapreduce/coordinator/state/state.h"
 #include "tests/sim/output_work.h"
 #include "tests/sim/world_report.h"
 

@@ -10,7 +10,7 @@
 #include "client/kvctl/job_view.h"
 #include "client/kvctl/tables/table_text.h"
 #include "client/tables/descriptors.h"
-#include "mapreduce/query/syntax.h"
+#include "mapreduce/functions/query/syntax/syntax.h"
 #include "proto/util/csv.h"
 
 namespace kvd::kvctl {

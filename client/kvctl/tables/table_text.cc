@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/kvctl/format.h"
-#include "mapreduce/query/syntax.h"
+#include "mapreduce/functions/query/syntax/syntax.h"
 #include "proto/util/bytes.h"
 #include "proto/util/csv.h"
 

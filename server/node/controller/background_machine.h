@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "kvd/internal/v1/store.pb.h"
-#include "mapreduce/coordinator/machine.h"
+#include "mapreduce/coordinator/state/machine.h"
 
 namespace kvd::node {
 

@@ -9,7 +9,7 @@
 
 #include <string>
 
-#include "mapreduce/coordinator/machine.h"
+#include "mapreduce/coordinator/state/machine.h"
 #include "server/node/calls/store_caller.h"
 #include "server/node/controller/backup_marks.h"
 #include "server/node/controller/machine_log.h"

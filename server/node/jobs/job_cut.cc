@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "mapreduce/coordinator/command.h"
+#include "mapreduce/coordinator/state/command.h"
 #include "server/shard/output_codec.h"
 #include "server/storage/middle.h"
 #include "server/storage/mvcc_reader.h"

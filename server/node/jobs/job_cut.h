@@ -4,8 +4,8 @@
 #include <vector>
 
 #include "kvd/internal/v1/store.pb.h"
-#include "mapreduce/coordinator/spec.h"
-#include "mapreduce/coordinator/types.h"
+#include "mapreduce/coordinator/state/spec.h"
+#include "mapreduce/coordinator/state/types.h"
 #include "server/shard/data_group.h"
 
 namespace kvd::node {

@@ -4,7 +4,7 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
-#include "mapreduce/coordinator/command.h"
+#include "mapreduce/coordinator/state/command.h"
 #include "server/node/jobs/job_cut.h"
 
 namespace kvd::node {

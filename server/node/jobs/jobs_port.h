@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "mapreduce/coordinator/port.h"
-#include "mapreduce/coordinator/state.h"
+#include "mapreduce/coordinator/state/state.h"
 #include "proto/types/output_step.h"
 #include "server/node/calls/group_caller.h"
 #include "server/node/jobs/table_reader.h"

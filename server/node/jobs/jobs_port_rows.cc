@@ -1,7 +1,7 @@
 #include "server/node/jobs/jobs_port_rows.h"
 
 #include "absl/strings/str_cat.h"
-#include "mapreduce/coordinator/command.h"
+#include "mapreduce/coordinator/state/command.h"
 #include "proto/util/bytes.h"
 #include "server/node/jobs/job_store.h"
 #include "server/node/jobs/jobs_port.h"

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "mapreduce/coordinator/coordinator.h"
-#include "mapreduce/coordinator/machine.h"
+#include "mapreduce/coordinator/state/machine.h"
 #include "server/node/jobs/jobs_port.h"
 #include "server/shard/data_group.h"
 

@@ -8,7 +8,7 @@
 #include <memory>
 #include <vector>
 
-#include "mapreduce/coordinator/machine.h"
+#include "mapreduce/coordinator/state/machine.h"
 #include "server/node/membership/replica_change.h"
 #include "server/shard/data_group.h"
 #include "server/storage/machine_set.h"

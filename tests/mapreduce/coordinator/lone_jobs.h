@@ -6,7 +6,7 @@
 #include <string>
 
 #include "gtest/gtest.h"
-#include "mapreduce/coordinator/machine.h"
+#include "mapreduce/coordinator/state/machine.h"
 #include "proto/util/crc32c.h"
 #include "server/storage/machine_set.h"
 #include "server/storage/memory_engine.h"

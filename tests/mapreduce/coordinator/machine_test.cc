@@ -1,5 +1,5 @@
 // The jobs' state machine: what each command changes, and what it refuses and why.
-#include "mapreduce/coordinator/machine.h"
+#include "mapreduce/coordinator/state/machine.h"
 
 #include "absl/strings/match.h"
 #include "gtest/gtest.h"

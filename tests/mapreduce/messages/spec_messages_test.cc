@@ -4,7 +4,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
-#include "mapreduce/functions/parameters.h"
+#include "mapreduce/functions/parsing/parameters.h"
 #include "mapreduce/functions/recipes.h"
 #include "mapreduce/messages/messages.h"
 

@@ -1,6 +1,6 @@
 // What a store knows of attempts that ran when its process ended. Processes really end here: each
 // is a child of the test.
-#include "mapreduce/runner/crash_marks.h"
+#include "mapreduce/runner/resources/crash_marks.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

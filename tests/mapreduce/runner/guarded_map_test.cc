@@ -5,7 +5,7 @@
 
 #include <stdexcept>
 
-#include "mapreduce/bad_record.h"
+#include "mapreduce/interface/bad_record.h"
 
 namespace kvd::jobs {
 namespace {

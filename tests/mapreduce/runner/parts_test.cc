@@ -6,9 +6,9 @@
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "mapreduce/runner/floor.h"
-#include "mapreduce/runner/job_files.h"
-#include "mapreduce/runner/job_logs.h"
+#include "mapreduce/runner/resources/floor.h"
+#include "mapreduce/runner/resources/job_files.h"
+#include "mapreduce/runner/resources/job_logs.h"
 #include "mapreduce/runner/thread_runner.h"
 #include "tests/scratch_directory.h"
 

@@ -1,5 +1,5 @@
 // The worker processes of a store stay within their common memory budget.
-#include "mapreduce/runner/worker_memory.h"
+#include "mapreduce/runner/resources/worker_memory.h"
 
 #include <atomic>
 #include <thread>

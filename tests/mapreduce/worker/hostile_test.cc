@@ -7,7 +7,7 @@
 #include <iterator>
 
 #include "gmock/gmock.h"
-#include "mapreduce/bad_record.h"
+#include "mapreduce/interface/bad_record.h"
 #include "proto/util/bytes.h"
 #include "tests/mapreduce/worker/worker_fixture.h"
 

@@ -14,7 +14,7 @@
 #include <string>
 #include <string_view>
 
-#include "mapreduce/worker/protocol.h"
+#include "mapreduce/worker/protocol/protocol.h"
 
 // As in the SDK: what a sanitizer's runtime may not do in a worker.
 extern "C" const char* __asan_default_options() {  // NOLINT

@@ -2,7 +2,7 @@
 #include <cstdio>
 
 #include "gmock/gmock.h"
-#include "mapreduce/bad_record.h"
+#include "mapreduce/interface/bad_record.h"
 #include "proto/util/bytes.h"
 #include "tests/mapreduce/worker/worker_fixture.h"
 

@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "gmock/gmock.h"
-#include "mapreduce/bad_record.h"
+#include "mapreduce/interface/bad_record.h"
 #include "tests/mapreduce/worker/worker_fixture.h"
 
 namespace kvd::mapreduce {

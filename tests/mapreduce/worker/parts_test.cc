@@ -7,9 +7,9 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "mapreduce/bad_record.h"
-#include "mapreduce/worker/native_workers.h"
-#include "mapreduce/worker/protocol.h"
+#include "mapreduce/interface/bad_record.h"
+#include "mapreduce/worker/host/native_workers.h"
+#include "mapreduce/worker/protocol/protocol.h"
 #include "proto/util/bytes.h"
 #include "tests/scratch_directory.h"
 

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "absl/strings/match.h"
-#include "mapreduce/worker/guest_functions.h"
+#include "mapreduce/worker/host/guest_functions.h"
 #include "proto/util/bytes.h"
 #include "tests/scratch_directory.h"
 

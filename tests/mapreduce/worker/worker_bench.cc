@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "mapreduce/worker/guest_functions.h"
+#include "mapreduce/worker/host/guest_functions.h"
 #include "tests/scratch_directory.h"
 
 namespace kvd::mapreduce {

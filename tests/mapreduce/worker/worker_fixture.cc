@@ -5,7 +5,7 @@
 #include <filesystem>
 
 #include "gmock/gmock.h"
-#include "mapreduce/bad_record.h"
+#include "mapreduce/interface/bad_record.h"
 #include "proto/util/bytes.h"
 
 namespace kvd::mapreduce {

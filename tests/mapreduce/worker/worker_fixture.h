@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "mapreduce/worker/guest_functions.h"
+#include "mapreduce/worker/host/guest_functions.h"
 #include "tests/scratch_directory.h"
 
 namespace kvd::mapreduce {

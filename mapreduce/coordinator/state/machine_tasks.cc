@@ -1,0 +1,251 @@
+// Commands that change plans and tasks.
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "mapreduce/coordinator/state/machine.h"
+#include "proto/util/bytes.h"
+
+namespace kvd::jobs {
+namespace {
+
+absl::Status Refuse(JobId id, std::string_view why) {
+  return absl::FailedPreconditionError(absl::StrCat("job ", id.value(), ": ", ToAbsl(why)));
+}
+
+// What a task reads, for people.
+std::string InputOf(const TaskId& id, const Task& task) {
+  if (id.phase == Phase::kReduce) return absl::StrCat("partition ", id.number);
+  const KeyRange& range = task.slice.range;
+  return absl::StrCat("keys ", Printable(range.start), " to ",
+                      range.end.empty() ? "the last" : Printable(range.end));
+}
+
+std::string ExplainCrashes(JobId job, const TaskId& id, const Task& task) {
+  std::string stores;
+  for (const Crash& crash : task.crashes) {
+    absl::StrAppend(&stores, stores.empty() ? "" : " and ", "store ", crash.store.value(), " (",
+                    crash.reason, ")");
+  }
+  return absl::StrCat(ToString(id), " (", InputOf(id, task), ") crashed the process of ", stores,
+                      ": it is not run again; kvctl job logs ", job.value(), " may tell more");
+}
+
+}  // namespace
+
+absl::Status JobsMachine::SetTables(const Command& command, const Context& context) {
+  const Job& job = state_.Find(command.job)->job;
+  if (job.state != JobState::kRunning || job.planned)
+    return Refuse(command.job, "its tables are set only before it is planned");
+  PutTables(command, context);
+  return absl::OkStatus();
+}
+
+void JobsMachine::PutTables(const Command& command, const Context& context) {
+  if (!command.tables) return;
+  JobSpec spec = *state_.Find(command.job)->spec;
+  spec.tables = *command.tables;
+  state_.PutSpec(command.job, spec, context.records);
+}
+
+// The first part of a new leader's plan replaces an earlier leader's unfinished plan.
+absl::Status JobsMachine::Plan(const Command& command, const Context& context) {
+  const Entry& entry = *state_.Find(command.job);
+  if (entry.job.planned) return absl::OkStatus();
+  if (entry.job.state != JobState::kRunning) return Refuse(command.job, "it does not run");
+  if (command.first > entry.maps.size()) {
+    return Refuse(command.job,
+                  absl::StrCat("slices from ", command.first, " on, after ", entry.maps.size()));
+  }
+  state_.EraseTasks(command.job, Phase::kMap, command.first, context.records);
+  uint32_t number = command.first;
+  for (const Slice& slice : command.slices) {
+    Task task;
+    task.slice = slice;
+    task.over_upto = entry.job.standing.fence;
+    state_.Put(command.job, {Phase::kMap, number++}, task, context.records);
+  }
+  return command.final ? FinishPlan(command, context) : absl::OkStatus();
+}
+
+absl::Status JobsMachine::FinishPlan(const Command& command, const Context& context) {
+  const Entry& entry = *state_.Find(command.job);
+  bool direct = entry.direct();
+  if (!Covers(entry.maps, *entry.spec) || direct != (command.reducers == 0)) {
+    Finish(command.job, JobState::kFailed,
+           absl::StrCat("the plan of ", entry.maps.size(), " slices and ", command.reducers,
+                        " reducers is not one of the job's inputs"),
+           context);
+    return absl::OkStatus();
+  }
+  Job job = entry.job;
+  job.planned = true;
+  job.maps = static_cast<uint32_t>(entry.maps.size());
+  job.reducers = command.reducers;
+  for (uint32_t i = 0; i < job.reducers; ++i) {
+    state_.Put(command.job, {Phase::kReduce, i}, Task{.over_upto = job.standing.fence},
+               context.records);
+  }
+  state_.Put(command.job, job, context.records);
+  return absl::OkStatus();
+}
+
+// Later splitters are ignored: map tasks may already run with the first ones.
+absl::Status JobsMachine::Splitters(const Command& command, const Context& context) {
+  const Entry& entry = *state_.Find(command.job);
+  if (entry.job.split) return absl::OkStatus();
+  if (entry.job.state != JobState::kRunning || entry.phase() != Phase::kSample) {
+    return Refuse(command.job, "it is given splitters and does not wait for them");
+  }
+  const auto& s = command.strings;
+  if (s.size() >= entry.job.reducers ||
+      std::adjacent_find(s.begin(), s.end(), std::greater_equal<>()) != s.end()) {
+    return Refuse(command.job,
+                  absl::StrCat(s.size(), " splitters that don't rise, or too many, of ",
+                               entry.job.reducers, " partitions"));
+  }
+  Job job = entry.job;
+  job.split = true;
+  job.splitters = s;
+  state_.Put(command.job, job, context.records);
+  return absl::OkStatus();
+}
+
+absl::StatusOr<const Entry*> JobsMachine::Running(JobId id, const TaskId& task) const {
+  const Entry* entry = state_.Find(id);
+  if (entry->job.state != JobState::kRunning) return Refuse(id, "it does not run");
+  if (!entry->job.planned || entry->Find(task) == nullptr) {
+    return Refuse(id, absl::StrCat("it has no ", ToString(task)));
+  }
+  return entry;
+}
+
+absl::Status JobsMachine::CheckComplete(const Entry& entry, const Command& command) const {
+  const Task& task = *entry.Find(command.task);
+  const Output& output = command.output;
+  if (entry.NeedsSplitters() && !entry.job.split) {
+    return Refuse(command.job, "its partitions are not chosen yet");
+  }
+  if (!output.store || output.attempt == 0) return Refuse(command.job, "an output of nobody's");
+  if (task.available) {
+    return absl::AlreadyExistsError(
+        absl::StrCat(ToString(command.task), " of job ", command.job.value(), " is done"));
+  }
+  if (output.attempt <= task.over_upto) {
+    return Refuse(command.job, absl::StrCat("an attempt of ", ToString(command.task),
+                                            " that is over: its output was lost"));
+  }
+  if (output.skipped != task.skipped.size()) {
+    return Refuse(command.job, absl::StrCat(ToString(command.task), " skips ", task.skipped.size(),
+                                            " records, the attempt skipped ", output.skipped));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status JobsMachine::Complete(const Command& command, const Context& context) {
+  auto entry = Running(command.job, command.task);
+  if (!entry.ok()) return entry.status();
+  const Task& known = *(*entry)->Find(command.task);
+  // The leader missed the answer and proposes the command again.
+  if (known.available && known.output->attempt == command.output.attempt) return absl::OkStatus();
+  absl::Status valid = CheckComplete(**entry, command);
+  if (!valid.ok()) return valid;
+  // Reduce tasks may have read the earlier output.
+  if (known.output && known.output->hash != command.output.hash) {
+    Finish(command.job, JobState::kFailed,
+           absl::StrCat(ToString(command.task),
+                        " left other bytes when it was run again: the job's code is not pure"),
+           context);
+    return absl::OkStatus();
+  }
+  Task task = known;
+  if (!AddSkipped(command.job, command.task, command.skipped, context, &task)) {
+    return absl::OkStatus();
+  }
+  task.output = command.output;
+  task.output->skipped = static_cast<uint32_t>(task.skipped.size());
+  task.available = true;
+  state_.Put(command.job, command.task, task, context.records);
+  return absl::OkStatus();
+}
+
+// A loss counts only if the job still needs the output.
+absl::Status JobsMachine::Lost(const Command& command, const Context& context) {
+  for (const AttemptId& attempt : command.attempts) {
+    auto entry = Running(command.job, attempt.task);
+    if (!entry.ok()) return absl::OkStatus();
+    const Task& known = *(*entry)->Find(attempt.task);
+    if (!(*entry)->Needs(attempt.task)) continue;
+    if (!known.available || known.output->attempt != attempt.number) continue;
+    Task task = known;
+    task.available = false;
+    task.over_upto = attempt.number;
+    ++task.losses;
+    state_.Put(command.job, attempt.task, task, context.records);
+    if (task.losses <= kLossesMax) continue;
+    Finish(
+        command.job, JobState::kFailed,
+        absl::StrCat("the output of ", ToString(attempt.task), " was lost ", task.losses, " times"),
+        context);
+    return absl::OkStatus();
+  }
+  return absl::OkStatus();
+}
+
+bool JobsMachine::AddSkipped(JobId id, const TaskId& name, const std::vector<BadRecord>& records,
+                             const Context& context, Task* task) {
+  if (records.empty()) return true;
+  const Entry& entry = *state_.Find(id);
+  Job job = entry.job;
+  uint64_t most = entry.spec->limits.bad_records;
+  for (const BadRecord& bad : records) {
+    if (job.bad_count >= most) {
+      std::string seen = most == 0 ? "a bad record"
+                                   : absl::StrCat(job.bad_count + 1, " bad records, the limit is ",
+                                                  most, "; the last of them");
+      Finish(
+          id, JobState::kFailed,
+          absl::StrCat(seen, ", in ", ToString(name), ": ", Printable(bad.key), ": ", bad.reason),
+          context);
+      return false;
+    }
+    ++job.bad_count;
+    task->skipped.push_back(bad);
+    if (job.bad_count > kBadRecordsListed) task->skipped.back().reason.clear();
+  }
+  state_.Put(id, job, context.records);
+  return true;
+}
+
+absl::Status JobsMachine::Skip(const Command& command, const Context& context) {
+  auto entry = Running(command.job, command.task);
+  if (!entry.ok()) return entry.status();
+  Task task = *(*entry)->Find(command.task);
+  bool known = std::any_of(task.skipped.begin(), task.skipped.end(),
+                           [&](const BadRecord& bad) { return bad.key == command.bad.key; });
+  if (known || task.available) return absl::OkStatus();
+  if (!AddSkipped(command.job, command.task, {command.bad}, context, &task)) {
+    return absl::OkStatus();
+  }
+  state_.Put(command.job, command.task, task, context.records);
+  return absl::OkStatus();
+}
+
+// A store reports a crash until it is logged, so the same crash may come again. Another attempt may
+// have caused the first crash. After it the task runs alone, so it causes the next one itself.
+absl::Status JobsMachine::Crashed(const Command& command, const Context& context) {
+  auto entry = Running(command.job, command.task);
+  if (!entry.ok()) return entry.status();
+  Task task = *(*entry)->Find(command.task);
+  bool known = std::any_of(task.crashes.begin(), task.crashes.end(), [&](const Crash& crash) {
+    return crash.attempt == command.crash.attempt;
+  });
+  if (known || task.available) return absl::OkStatus();
+  if (task.crashes.size() == kCrashesKept) task.crashes.erase(task.crashes.begin());
+  task.crashes.push_back(command.crash);
+  state_.Put(command.job, command.task, task, context.records);
+  if (task.crashes.size() < kCrashesMax || !command.crash.blamed) return absl::OkStatus();
+  Finish(command.job, JobState::kFailed, ExplainCrashes(command.job, command.task, task), context);
+  return absl::OkStatus();
+}
+
+}  // namespace kvd::jobs

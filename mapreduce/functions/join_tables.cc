@@ -1,0 +1,132 @@
+// table-sides and table-pairs: a join whose result is a table. Also numbered.
+#include "absl/strings/str_cat.h"
+#include "mapreduce/functions/builtin.h"
+#include "mapreduce/functions/query/selection.h"
+#include "proto/util/csv.h"
+
+namespace kvd::mapreduce {
+namespace {
+
+// Emits what a row is joined on, with L or R and its selected cells as CSV.
+class TableSides final : public MapFunction {
+ public:
+  explicit TableSides(ParameterReader* p) : keys_(ListIn(p, "left-on").size()) {
+    if (keys_ == 0 || ListIn(p, "right-on").size() != keys_)
+      p->Wrong("right-on", "it must name as many columns as left-on, and at least one");
+    if (p->Text("left") == p->Text("right"))
+      p->Wrong("right", "it must not be that of the left side");
+    for (std::string side : {"left", "right"}) {
+      auto compile = [&](Compiler* compiler) {
+        std::vector<Expression> all;
+        for (const char* list : {"-on", "-select"}) {
+          for (const Syntax& syntax : ListIn(p, side + list)) all.push_back(compiler->Any(syntax));
+        }
+        if (all.size() == keys_) compiler->Wrong("it must name a column");
+        return all;
+      };
+      sides_.push_back({side == "left" ? 'L' : 'R', p->Text(side),
+                        Selection(p, side + "-select", compile, side + "-")});
+    }
+    // One prefix may begin with the other.
+    if (sides_[0].prefix.size() < sides_[1].prefix.size()) std::swap(sides_[0], sides_[1]);
+  }
+
+  absl::Status Map(std::span<const Record> batch, Emitter* out) override {
+    for (const Record& record : batch) {
+      Side& side = sides_[record.key.starts_with(sides_[0].prefix) ? 0 : 1];
+      if (!record.key.starts_with(side.prefix)) {
+        out->Count("rows_of_neither_side", 1);
+        continue;
+      }
+      absl::Status status = side.rows.ForRows(record, [&](std::span<const std::string> values) {
+        auto on = values.first(keys_);
+        // Null equals nothing.
+        if (side.tag == 'R' && std::count(on.begin(), on.end(), "") > 0) return absl::OkStatus();
+        return out->Emit(JoinCsv(on), side.tag + JoinCsv(values.subspan(keys_)));
+      });
+      if (!status.ok()) return Blame(status, "table-sides", record);
+    }
+    for (Side& side : sides_) side.rows.CountNulls(out);
+    return absl::OkStatus();
+  }
+  absl::Status Finish(Emitter* out) override {
+    for (Side& side : sides_) side.rows.CountFields(out);
+    return absl::OkStatus();
+  }
+
+ private:
+  struct Side {
+    char tag;
+    std::string prefix;
+    Selection rows;
+  };
+  const size_t keys_;
+  std::vector<Side> sides_;
+};
+
+// Gives each pair that `inner` emits, or each value without it, a key of its own: KEY/NUMBER.
+class Numbered final : public ReduceFunction, private Emitter {
+ public:
+  explicit Numbered(std::unique_ptr<ReduceFunction> inner) : inner_(std::move(inner)) {}
+
+  absl::Status Reduce(std::string_view key, Values* values, Emitter* out) override {
+    out_ = out;
+    number_ = 0;
+    if (inner_ != nullptr) return inner_->Reduce(key, values, this);
+    absl::Status status;
+    for (std::string_view value; status.ok() && values->Next(&value);) status = Emit(key, value);
+    return status;
+  }
+
+ private:
+  absl::Status Emit(std::string_view key, std::string_view value) override {
+    return out_->Emit(absl::StrCat(std::string(key), "/", absl::Dec(++number_, absl::kZeroPad10)),
+                      value);
+  }
+  void Count(std::string_view counter, int64_t delta) override { out_->Count(counter, delta); }
+
+  const std::unique_ptr<ReduceFunction> inner_;
+  Emitter* out_ = nullptr;
+  uint64_t number_ = 0;
+};
+
+std::unique_ptr<ReduceFunction> MakeTablePairs(ParameterReader* p) {
+  std::string nulls = JoinCsv(std::vector<std::string>(ListIn(p, "right-select").size()));
+  return std::make_unique<Numbered>(
+      MakeJoinPairs(p->Choice("kind", {"inner", "left"}) == 1, ",", nulls));
+}
+
+}  // namespace
+
+std::vector<Builtin> TableJoinBuiltins() {
+  ParameterInfo right = {"right-select", nullptr, "the same for the right side"};
+  std::vector<ParameterInfo> sides = {
+      {"left", nullptr, "what keys of the left side begin with"},
+      {"right", nullptr, "what keys of the right side begin with"},
+      {"left-on", nullptr, "the left side's columns to join on"},
+      {"right-on", nullptr, "the right side's columns to join on"},
+      {"left-select", nullptr, "the left side's columns in the result; kvctl names all of a CSV"},
+      right,
+      {"left-where", "", "only left rows that meet it"},
+      {"right-where", "", "only right rows that meet it"}};
+  for (const auto& more : {SelectionParameters(), FieldParameters(), SideParameters()})
+    sides.insert(sides.end(), more.begin(), more.end());
+  std::erase_if(sides,
+                [](const ParameterInfo& one) { return std::string_view(one.name) == "where"; });
+  return {{"table-sides", "what rows of two tables are joined on, with side and cells", sides,
+           [](ParameterReader* p) { return std::make_unique<TableSides>(p); }},
+          {"table-pairs",
+           "each left row with each right row of the key, as CSV",
+           {{"kind", "inner", "inner, or left: left rows also without a right one"}, right},
+           nullptr,
+           MakeTablePairs,
+           /*keeps_order=*/false},
+          {"numbered",
+           "each value under KEY/NUMBER, so that keys that repeat can be stored",
+           {},
+           nullptr,
+           [](ParameterReader*) { return std::make_unique<Numbered>(nullptr); },
+           /*keeps_order=*/false}};
+}
+
+}  // namespace kvd::mapreduce

@@ -1,0 +1,142 @@
+#include "mapreduce/functions/parsing/field_reader.h"
+
+#include <algorithm>
+#include <charconv>
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "mapreduce/functions/parsing/column_position.h"
+#include "proto/util/bytes.h"
+#include "proto/util/csv.h"
+
+namespace kvd::mapreduce {
+namespace {
+
+constexpr size_t kColumnsMax = 10'000;
+
+std::vector<std::string> SplitColumns(const std::string& text) {
+  if (auto quoted = SplitCsv(text); quoted && !text.empty()) return *quoted;
+  std::vector<std::string> names;
+  for (size_t begin = 0; !text.empty();) {
+    size_t end = text.find(',', begin);
+    names.push_back(text.substr(begin, end == text.npos ? end : end - begin));
+    if (end == text.npos) break;
+    begin = end + 1;
+  }
+  return names;
+}
+
+// Of a JSON object: a name becomes a pointer.
+std::string PointerTo(const std::string& name) {
+  if (!name.empty() && name[0] == '/') return name;
+  std::string pointer = "/";
+  for (char c : name) {
+    if (c == '~') {
+      pointer += "~0";
+    } else if (c == '/') {
+      pointer += "~1";
+    } else {
+      pointer.push_back(c);
+    }
+  }
+  return pointer;
+}
+
+// How fields of the rows are named.
+struct Naming {
+  bool json = false;
+  bool header = false;
+  std::vector<std::string> columns;
+  std::string side;
+};
+
+FieldPlace PlaceOf(ParameterReader* p, const WantedField& field, const Naming& naming) {
+  std::string name = WithoutPositionMark(field.name);
+  if (name == "@key") return {FieldPlace::kKey, 0, ""};
+  if (name == "@value") return {FieldPlace::kValue, 0, ""};
+  if (naming.json) {
+    FieldPlace place{FieldPlace::kNamed, 0, PointerTo(name)};
+    if (!name.starts_with('/') && absl::StrContains(name, '.'))
+      place.nested = absl::StrReplaceAll(place.name, {{".", "/"}});
+    std::vector<std::string> optional = SplitColumns(p->Text("optional"));
+    if (field.required && std::ranges::count(optional, name) == 0)
+      place.counted_as = naming.side + name;
+    return place;
+  }
+  size_t column = 0;
+  auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), column);
+  bool whole = error == std::errc() && end == name.data() + name.size();
+  // $2030 in a table with fewer columns can only be a name.
+  if (name != field.name && whole && column >= 1 && column <= naming.columns.size())
+    return {FieldPlace::kColumn, column - 1, ""};
+  auto at = std::find(naming.columns.begin(), naming.columns.end(), name);
+  if (at != naming.columns.end()) {
+    return {FieldPlace::kColumn, static_cast<size_t>(at - naming.columns.begin()), ""};
+  }
+  if (whole && column >= 1 && column <= kColumnsMax) return {FieldPlace::kColumn, column - 1, ""};
+  if (naming.header && !name.empty()) return {FieldPlace::kNamed, 0, name};
+  auto alike = [&name](const std::string& of) { return absl::EqualsIgnoreCase(of, name); };
+  if (std::ranges::count_if(naming.columns, alike) == 1) {
+    at = std::ranges::find_if(naming.columns, alike);
+    return {FieldPlace::kColumn, static_cast<size_t>(at - naming.columns.begin()), ""};
+  }
+  const char* columns = naming.columns.empty()
+                            ? ", but none has a name: the input is empty, or no file with a header "
+                              "was imported there; -p columns=A,B names them"
+                            : ": ";
+  p->Wrong(field.parameter,
+           absl::StrCat(name == p->Text(field.parameter) ? "it" : Printable(name),
+                        " must be @key, @value, a number from 1 to ", kColumnsMax,
+                        " or one of the columns", columns, JoinCsv(naming.columns)));
+  return {};
+}
+
+}  // namespace
+
+bool ReadsRows(const std::vector<FieldPlace>& places) {
+  return std::any_of(places.begin(), places.end(), [](const FieldPlace& place) {
+    return place.kind == FieldPlace::kColumn || place.kind == FieldPlace::kNamed;
+  });
+}
+
+std::vector<ParameterInfo> FieldParameters() {
+  return {{"format", "delimited", "what the rows of a value are: delimited, csv or json"},
+          {"delimiter", "", "one byte between fields; else a tab, of CSV a comma"},
+          {"columns", "", "names of the fields in their order, with commas between"},
+          {"header", "false", "true: the first row of each value has the names of the fields"},
+          {"optional", "", "JSON fields that may be absent from all rows, with commas between"}};
+}
+
+std::vector<ParameterInfo> SideParameters() {
+  std::vector<ParameterInfo> all;
+  for (const char* name : {"left-format", "left-delimiter", "left-columns", "left-header",
+                           "right-format", "right-delimiter", "right-columns", "right-header"})
+    all.push_back({name, "", "for this side alone"});
+  return all;
+}
+
+std::unique_ptr<FieldReader> MakeFieldReader(ParameterReader* p,
+                                             const std::vector<WantedField>& fields,
+                                             const std::string& side) {
+  auto own = [&](const std::string& name) {
+    return p->Text(side + name).empty() ? name : side + name;
+  };
+  enum Format : size_t { kDelimited, kCsv, kJson };
+  size_t format = p->Choice(own("format"), {"delimited", "csv", "json"});
+  std::string delimiter = p->Text(own("delimiter"));
+  if (delimiter.size() > 1 || delimiter == "\"")
+    p->Wrong(own("delimiter"), "it must be one byte, no \"");
+  char byte = !delimiter.empty() ? delimiter[0] : format == kCsv ? ',' : '\t';
+  Naming naming{format == kJson, p->Flag(own("header")), SplitColumns(p->Text(own("columns"))),
+                side.empty() ? "" : side.substr(0, side.size() - 1) + ":"};
+  if (naming.header && format == kJson) p->Wrong(own("header"), "JSON objects name their fields");
+  std::vector<FieldPlace> places;
+  places.reserve(fields.size());
+  for (const WantedField& field : fields) places.push_back(PlaceOf(p, field, naming));
+  if (format == kJson) return MakeJsonReader(std::move(places));
+  return MakeColumnReader(std::move(places), byte, format == kCsv, naming.header);
+}
+
+}  // namespace kvd::mapreduce

@@ -1,0 +1,62 @@
+#include "mapreduce/functions/query/cells.h"
+
+#include <re2/re2.h>
+
+#include <algorithm>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "mapreduce/dataflow/aggregate/wide_decimal.h"
+#include "proto/util/bytes.h"
+#include "proto/util/utf8.h"
+
+namespace kvd::mapreduce {
+namespace {
+
+// Empty if it is no number of the style. Thousands must be grouped in threes, or as in India, so
+// that 1,5 is never read as 15.
+std::string WithoutStyle(std::string_view cell, NumberStyle style) {
+  static const auto* currency = new RE2(R"(\p{Z}*(?:[A-Z]{0,2}\p{Sc}|\b[A-Z]{3}\b)\p{Z}*)");
+  static const auto* number = new RE2(
+      R"((?:\d+|[1-9]\d{0,2}(?:(?:[,'’\p{Z}]\d{3})+|(?:,\d\d)+,\d{3}))(?:\.\d+)?(?:[eE][-+]?\d+)?)");
+  std::string text = absl::StrReplaceAll(absl::StripAsciiWhitespace(ToAbsl(cell)), {{"−", "-"}});
+  RE2::Replace(&text, *currency, " ");
+  absl::StripAsciiWhitespace(&text);
+  if (style == NumberStyle::kComma) absl::StrReplaceAll({{",", "."}, {".", ","}}, &text);
+  if (text.ends_with('-')) text = "-" + text.substr(0, text.size() - 1);
+  if (text.starts_with('(') && text.ends_with(')')) text = "-" + text.substr(1, text.size() - 2);
+  bool negative = text.starts_with('-');
+  if (negative || text.starts_with('+')) text.erase(0, 1);
+  absl::StripAsciiWhitespace(&text);
+  if (text.starts_with('.')) text.insert(0, "0");
+  if (!RE2::FullMatch(text, *number)) return "";
+  std::erase_if(text, [](char c) { return !absl::ascii_isgraph(c) || c == ',' || c == '\''; });
+  return negative ? "-" + text : text;
+}
+
+}  // namespace
+
+absl::StatusOr<std::string> ReadNumber(std::string_view cell, NumberStyle style) {
+  std::string text = style == NumberStyle::kPlain
+                         ? std::string(absl::StripAsciiWhitespace(ToAbsl(cell)))
+                         : WithoutStyle(cell, style);
+  if (ParseNumber(text).ok()) return text;
+  return absl::InvalidArgumentError(
+      absl::StrCat(QuotedCell(cell),
+                   " is no number; -p numbers=point reads $1,234.5, -p numbers=comma 1.234,5, -p "
+                   "null=n/a leaves n/a out; "
+                   "text(X) and time(X) compare texts and dates"));
+}
+
+std::string QuotedCell(std::string_view cell) {
+  constexpr size_t kShownBytesMax = 64;
+  auto needs_escape = [](unsigned char c) {
+    return absl::ascii_iscntrl(c) || c == '"' || c == '\\';
+  };
+  if (cell.size() > kShownBytesMax || !IsUtf8(cell) || std::ranges::any_of(cell, needs_escape))
+    return Printable(cell, kShownBytesMax);
+  return absl::StrCat("\"", ToAbsl(cell), "\"");
+}
+
+}  // namespace kvd::mapreduce

@@ -1,0 +1,48 @@
+#include "mapreduce/worker/host/pipe_command.h"
+
+#include <filesystem>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "proto/util/bytes.h"
+#include "proto/util/split_words.h"
+
+namespace kvd::mapreduce {
+
+absl::StatusOr<PipeCommand> FindPipeCommand(const GuestHost& host, const std::string& line,
+                                            const wire::Parameters& parameters) {
+  PipeCommand command;
+  if (!SplitWords(line, &command.words, /*strict=*/true) || command.words.empty() ||
+      line.find('\0') != line.npos)
+    return absl::InvalidArgumentError("the command " + Printable(line) +
+                                      " must be one program with arguments, closed quotes and no "
+                                      "zero byte: no shell reads | & ; < >");
+  for (const auto& [name, value] : parameters) {
+    if (name == "keys" && !absl::SimpleAtob(value, &command.keys))
+      return absl::InvalidArgumentError("parameter keys is " + Printable(value) +
+                                        ", not true or false");
+    if (name == "exit-code-max" && !absl::SimpleAtoi(value, &command.exit_code_max))
+      return absl::InvalidArgumentError("parameter exit-code-max is " + Printable(value) +
+                                        ", not a number");
+  }
+  command.name = command.words[0];
+  auto listed = host.programs.paths().find(command.name);
+  if (listed == host.programs.paths().end()) {
+    std::string names = absl::StrJoin(host.programs.names(), ", ");
+    return absl::NotFoundError(
+        absl::StrCat("program ", Printable(command.name),
+                     " is not in this store's list (kvd --pipe-program NAME=PATH); there are: ",
+                     names.empty() ? "none" : names));
+  }
+  // On Debian, awk and python3 are symbolic links.
+  std::error_code error;
+  command.words[0] = std::filesystem::canonical(listed->second, error);
+  if (error) return absl::NotFoundError(listed->second + ": " + error.message());
+  auto program = OpenProgram(command.words[0]);
+  if (!program.ok()) return absl::NotFoundError(program.status().message());
+  command.program = *std::move(program);
+  return command;
+}
+
+}  // namespace kvd::mapreduce
