@@ -1,38 +1,38 @@
 # Storage: the engine interface, MVCC over it, and an engine in memory.
 kvd_library(kvd_storage
-  SRCS storage/cached_get.cc storage/copied_range.cc storage/compaction_plan.cc storage/disk_guard.cc storage/empty_ranges.cc storage/gc_filter.cc storage/sweeper.cc storage/memory_engine.cc storage/mvcc_key.cc storage/machine_set.cc storage/middle.cc storage/mvcc_reader.cc storage/mvcc_reader_staged.cc storage/staged_overlay.cc
-       storage/row_cache.cc storage/version.cc
-  HDRS storage/cached_get.h storage/checked_iterator.h storage/copied_range.h storage/compaction_plan.h storage/disk_guard.h storage/empty_ranges.h storage/engine.h storage/machine_set.h storage/message_record.h storage/middle.h storage/gc_filter.h storage/sweeper.h storage/memory_engine.h storage/mvcc_key.h
-       storage/mvcc_reader.h storage/overwrite.h storage/row_cache.h storage/staged_overlay.h storage/version.h
+  SRCS storage/mvcc/cached_get.cc storage/engine/copied_range.cc storage/engine/compaction_plan.cc storage/engine/disk_guard.cc storage/mvcc/empty_ranges.cc storage/mvcc/gc_filter.cc storage/mvcc/sweeper.cc storage/memory/memory_engine.cc storage/mvcc/mvcc_key.cc storage/records/machine_set.cc storage/engine/middle.cc storage/mvcc/mvcc_reader.cc storage/mvcc/mvcc_reader_staged.cc storage/mvcc/staged_overlay.cc
+       storage/mvcc/row_cache.cc storage/mvcc/version.cc
+  HDRS storage/mvcc/cached_get.h storage/engine/checked_iterator.h storage/engine/copied_range.h storage/engine/compaction_plan.h storage/engine/disk_guard.h storage/mvcc/empty_ranges.h storage/engine/engine.h storage/records/machine_set.h storage/records/message_record.h storage/engine/middle.h storage/mvcc/gc_filter.h storage/mvcc/sweeper.h storage/memory/memory_engine.h storage/mvcc/mvcc_key.h
+       storage/mvcc/mvcc_reader.h storage/engine/overwrite.h storage/mvcc/row_cache.h storage/mvcc/staged_overlay.h storage/mvcc/version.h
   DEPS kvd_vocabulary kvd_disk_reader absl::flat_hash_set absl::statusor)
 
 add_subdirectory(etcd)
 
 # The replicated state machine of a data group.
 kvd_library(kvd_shard
-  SRCS shard/change_log.cc shard/command.cc shard/data_group.cc shard/data_group_apply.cc shard/data_group_clock.cc shard/data_group_duty.cc shard/data_group_etcd.cc shard/data_group_expiring.cc shard/data_group_machine.cc shard/data_group_outputs.cc
-       shard/data_group_read.cc shard/data_group_shards.cc shard/data_group_snapshot.cc shard/data_group_transactions.cc shard/executor.cc shard/executor_etcd.cc shard/executor_transaction.cc shard/expirer.cc shard/expiring_clock.cc shard/shard_export.cc shard/shard_load.cc shard/group_meta.cc
-       shard/disk_watch.cc shard/output_codec.cc shard/output_steps.cc shard/output_table.cc shard/rebuilder.cc shard/shard_codec.cc shard/shard_steps.cc shard/shard_table.cc shard/snapshot_installation.cc shard/snapshot_pairs.cc shard/state_hash.cc shard/transaction_codec.cc shard/transaction_table.cc shard/verifier.cc
-       shard/data_group_ranges.cc shard/executor_delete_range.cc shard/range_changes.cc
-  HDRS shard/applied_times.h shard/boxed.h shard/change_log.h shard/cluster_clock.h shard/command.h shard/command_proposal.h shard/data_group.h shard/disk_watch.h shard/executor.h shard/expirer.h shard/expiring_clock.h shard/group_clock.h
-       shard/group_meta.h shard/output_codec.h shard/output_table.h shard/rebuilder.h shard/recent_writes.h shard/shard_export.h shard/shard_load.h shard/shard_codec.h shard/shard_table.h shard/snapshot_installation.h shard/snapshot_pairs.h shard/state_hash.h shard/touched_keys.h shard/transaction_codec.h shard/transaction_step.h shard/transaction_table.h shard/verifier.h shard/write_outcome.h shard/writer_table.h
-       shard/range_changes.h shard/version_lifetime.h
+  SRCS group/apply/change_log.cc group/state/command.cc group/data_group.cc group/data_group_apply.cc group/data_group_clock.cc group/data_group_duty.cc group/data_group_etcd.cc group/data_group_expiring.cc group/data_group_machine.cc group/data_group_outputs.cc
+       group/data_group_read.cc group/data_group_shards.cc group/data_group_snapshot.cc group/data_group_transactions.cc group/apply/executor.cc group/apply/executor_etcd.cc group/apply/executor_transaction.cc group/apply/expirer.cc group/state/expiring_clock.cc group/maintenance/shard_export.cc group/apply/shard_load.cc group/state/group_meta.cc
+       group/maintenance/disk_watch.cc group/state/output_codec.cc group/state/output_steps.cc group/state/output_table.cc group/maintenance/rebuilder.cc group/state/shard_codec.cc group/state/shard_steps.cc group/state/shard_table.cc group/maintenance/snapshot_installation.cc group/maintenance/snapshot_pairs.cc group/maintenance/state_hash.cc group/state/transaction_codec.cc group/state/transaction_table.cc group/maintenance/verifier.cc
+       group/data_group_ranges.cc group/apply/executor_delete_range.cc group/apply/range_changes.cc
+  HDRS group/applied_times.h group/state/boxed.h group/apply/change_log.h group/cluster_clock.h group/state/command.h group/command_proposal.h group/data_group.h group/maintenance/disk_watch.h group/apply/executor.h group/apply/expirer.h group/state/expiring_clock.h group/group_clock.h
+       group/state/group_meta.h group/state/output_codec.h group/state/output_table.h group/maintenance/rebuilder.h group/apply/recent_writes.h group/maintenance/shard_export.h group/apply/shard_load.h group/state/shard_codec.h group/state/shard_table.h group/maintenance/snapshot_installation.h group/maintenance/snapshot_pairs.h group/maintenance/state_hash.h group/touched_keys.h group/state/transaction_codec.h group/state/transaction_step.h group/state/transaction_table.h group/maintenance/verifier.h group/state/write_outcome.h group/apply/writer_table.h
+       group/apply/range_changes.h group/apply/version_lifetime.h
   DEPS kvd_raft kvd_storage kvd_etcd_state absl::flat_hash_map absl::time)
 
 find_library(KVD_RE2 re2 REQUIRED)
 
 # What every way in shares: translation and dispatch. Messages only, no gRPC.
 kvd_library(kvd_dispatch
-  SRCS etcd/query/answer_query.cc etcd/query/read_events.cc request/dispatcher_etcd.cc request/etcd_primary.cc
-       lease/attach.cc lease/attached_keys.cc lease/lease_answers.cc lease/lease_check.cc lease/lease_ending.cc lease/lease_keeper.cc lease/record_tidying.cc
-       request/atomic_deletion.cc request/client_keys.cc request/dispatcher.cc request/dispatcher_leader.cc request/dispatcher_read.cc request/multi_get_gathering.cc
-       request/request_keys.cc request/request_options.cc request/scan_page.cc request/scan_reader.cc request/to_command.cc request/transactions.cc request/translate.cc request/turns.cc request/txn.cc
-       watch/change_page.cc watch/change_poll.cc watch/change_polls.cc watch/change_polls_wait.cc watch/history_scan.cc watch/history_searches.cc watch/watch_reader.cc
-  HDRS etcd/query/answer_query.h etcd/query/read_events.h request/etcd_primary.h
-       lease/attach.h lease/attached_keys.h lease/lease_check.h lease/lease_ending.h lease/lease_keeper.h lease/lease_terms.h lease/record_tidying.h
-       request/atomic_deletion.h request/client_keys.h request/transactions.h request/dispatcher.h request/etcd_lease_note.h request/request_cost.h request/request_keys.h request/request_options.h request/router.h request/scan_page.h
-       request/scan_reader.h request/translate.h request/turns.h request/txn.h
-       watch/change_page.h watch/change_poll.h watch/change_polls.h watch/history_scan.h watch/history_searches.h watch/range_index.h watch/watch_budgets.h watch/watch_reader.h
+  SRCS request/etcd/answer_query.cc request/etcd/read_events.cc request/dispatcher_etcd.cc request/etcd/etcd_primary.cc
+       request/lease/attach.cc request/lease/attached_keys.cc request/lease/lease_answers.cc request/protocol/lease_check.cc request/lease/lease_ending.cc request/lease/lease_keeper.cc request/lease/record_tidying.cc
+       request/atomic_deletion.cc request/protocol/client_keys.cc request/dispatcher.cc request/dispatcher_leader.cc request/dispatcher_read.cc request/multi_get_gathering.cc
+       request/protocol/request_keys.cc request/protocol/request_options.cc request/scan_page.cc request/scan_reader.cc request/protocol/to_command.cc request/txn/transactions.cc request/protocol/translate.cc request/txn/turns.cc request/txn.cc
+       request/protocol/change_page.cc request/watch/change_poll.cc request/watch/change_polls.cc request/watch/change_polls_wait.cc request/watch/history_scan.cc request/watch/history_searches.cc request/watch_reader.cc
+  HDRS request/etcd/answer_query.h request/etcd/read_events.h request/etcd/etcd_primary.h
+       request/lease/attach.h request/lease/attached_keys.h request/protocol/lease_check.h request/lease/lease_ending.h request/lease/lease_keeper.h request/lease/lease_terms.h request/lease/record_tidying.h
+       request/atomic_deletion.h request/protocol/client_keys.h request/txn/transactions.h request/dispatcher.h request/etcd/etcd_lease_note.h request/protocol/request_cost.h request/protocol/request_keys.h request/protocol/request_options.h request/protocol/router.h request/scan_page.h
+       request/scan_reader.h request/protocol/translate.h request/txn/turns.h request/txn.h
+       request/protocol/change_page.h request/watch/change_poll.h request/watch/change_polls.h request/watch/history_scan.h request/watch/history_searches.h request/watch/range_index.h request/watch/watch_budgets.h request/watch_reader.h
   DEPS kvd_shard kvd_proto kvd_items
   PRIVATE_DEPS ${KVD_RE2})
 
@@ -45,82 +45,82 @@ kvd_library(kvd_health
 
 # Users, roles, and the rights that requests need.
 kvd_library(kvd_access
-  SRCS access/access_machine.cc access/change.cc access/need.cc access/rules.cc access/secrets.cc
-  HDRS access/access_machine.h access/change.h access/need.h access/peer.h access/rate_limit.h access/rules.h access/secrets.h
+  SRCS auth/access_machine.cc auth/change.cc auth/need.cc auth/rules.cc auth/secrets.cc
+  HDRS auth/access_machine.h auth/change.h auth/need.h auth/peer.h auth/rate_limit.h auth/rules.h auth/secrets.h
   DEPS kvd_storage kvd_proto kvd_runtime absl::inlined_vector
   PRIVATE_DEPS absl::flat_hash_map OpenSSL::Crypto)
 
 # A store as one of a cluster: its groups, its part of the controller, and what it knows of the others.
 kvd_library(kvd_node
-  SRCS node/controller/controller_desk.cc node/controller/controller_desk_commands.cc node/controller/controller_role.cc node/calls/group_caller.cc node/controller/controller_explain.cc node/controller/controller_lookup.cc node/controller/controller_reports.cc node/controller/controller_version.cc node/membership/groups.cc node/membership/importer.cc node/issued_timestamps.cc node/membership/load_report.cc node/lane.cc node/node.cc node/node_lanes.cc node/node_copies.cc node/node_handle.cc node/node_identity.cc node/node_recover.cc
-       node/controller/background_machine.cc node/controller/background_role.cc node/controller/controller_health.cc node/controller/controller_lists.cc
-       node/jobs/job_changes.cc node/jobs/jobs_port_changes.cc node/jobs/jobs_port_descriptors.cc node/jobs/jobs_port_tables.cc node/jobs/table_reader.cc
-       node/jobs/job_cut.cc node/jobs/job_stager.cc node/jobs/job_station.cc node/jobs/jobs_port.cc node/jobs/jobs_port_output.cc
-       node/jobs/jobs_port_rows.cc node/jobs/jobs_role.cc node/jobs/jobs_role_desk.cc
-       node/node_router.cc node/routing.cc node/controller/operator_gate.cc node/jobs/output_page.cc node/controller/remote_port.cc node/membership/replica_change.cc node/controller/routing_answer.cc
-       node/access/access_role.cc node/access/rules_copy.cc node/controller/backup_marks.cc node/controller/machine_log.cc node/controller/pins.cc node/node_job_input.cc node/node_join.cc
-  HDRS node/controller/controller_desk.h node/controller/controller_role.h node/calls/group_caller.h node/membership/groups.h node/membership/importer.h node/issued_timestamps.h node/jobs/job_changes.h node/jobs/job_cut.h node/jobs/job_stager.h node/jobs/job_station.h node/jobs/job_store.h
-       node/jobs/jobs_port.h node/jobs/jobs_port_rows.h node/jobs/jobs_port_staging.h node/jobs/table_reader.h node/jobs/jobs_role.h node/membership/load_report.h node/lane.h node/loop_mail.h node/node.h
-       node/node_router.h node/routing.h node/controller/operator_gate.h node/jobs/output_page.h node/controller/remote_port.h node/membership/replica_change.h node/controller/routing_answer.h node/calls/store_caller.h
-       node/access/access_role.h node/access/rules_copy.h node/controller/background_machine.h node/controller/background_role.h node/controller/backup_marks.h node/controller/machine_log.h node/controller/pins.h
+  SRCS cluster/controller/controller_desk.cc cluster/controller/controller_desk_commands.cc cluster/controller/controller_role.cc cluster/routing/group_caller.cc cluster/controller/controller_explain.cc cluster/controller/controller_lookup.cc cluster/controller/controller_reports.cc cluster/controller/controller_version.cc cluster/replicas/groups.cc cluster/replicas/importer.cc node/issued_timestamps.cc cluster/replicas/load_report.cc node/lane.cc node/node.cc node/node_lanes.cc node/node_copies.cc node/node_handle.cc node/node_identity.cc node/node_recover.cc
+       cluster/records/background_machine.cc cluster/records/background_role.cc cluster/controller/controller_health.cc cluster/controller/controller_lists.cc
+       jobs/job_changes.cc jobs/jobs_port_changes.cc jobs/jobs_port_descriptors.cc jobs/jobs_port_tables.cc jobs/table_reader.cc
+       jobs/job_cut.cc jobs/job_stager.cc jobs/job_station.cc jobs/jobs_port.cc jobs/jobs_port_output.cc
+       jobs/jobs_port_rows.cc jobs/jobs_role.cc jobs/jobs_role_desk.cc
+       node/node_router.cc cluster/routing/routing.cc cluster/controller/operator_gate.cc jobs/output_page.cc cluster/controller/remote_port.cc cluster/replicas/replica_change.cc cluster/controller/routing_answer.cc
+       cluster/records/access_role.cc cluster/records/rules_copy.cc cluster/records/backup_marks.cc cluster/records/machine_log.cc cluster/records/pins.cc node/node_job_input.cc node/node_join.cc
+  HDRS cluster/controller/controller_desk.h cluster/controller/controller_role.h cluster/routing/group_caller.h cluster/replicas/groups.h cluster/replicas/importer.h node/issued_timestamps.h jobs/job_changes.h jobs/job_cut.h jobs/job_stager.h jobs/job_station.h jobs/job_store.h
+       jobs/jobs_port.h jobs/jobs_port_rows.h jobs/jobs_port_staging.h jobs/table_reader.h jobs/jobs_role.h cluster/replicas/load_report.h node/lane.h cluster/routing/loop_mail.h node/node.h
+       node/node_router.h cluster/routing/routing.h cluster/controller/operator_gate.h jobs/output_page.h cluster/controller/remote_port.h cluster/replicas/replica_change.h cluster/controller/routing_answer.h cluster/routing/store_caller.h
+       cluster/records/access_role.h cluster/records/rules_copy.h cluster/records/background_machine.h cluster/records/background_role.h cluster/records/backup_marks.h cluster/records/machine_log.h cluster/records/pins.h
   DEPS kvd_access kvd_dispatch kvd_shardctrler kvd_jobs kvd_job_messages kvd_job_tables kvd_health
   PRIVATE_DEPS kvd_dataflow)
 
 # The engine on RocksDB.
 kvd_library(kvd_rocks_engine
-  SRCS storage/compaction_room.cc storage/garbage_notes.cc storage/newest_note.cc storage/rocks_engine.cc storage/rocks_iterator.cc storage/rocks_sizes.cc storage/rocks_staging.cc storage/row_tree.cc storage/row_tree_insert.cc storage/tree_memtable.cc
-       storage/direct_iterator.cc storage/table_block.cc storage/table_cursor.cc storage/table_file.cc storage/unflushed_deletes.cc
-  HDRS storage/compaction_room.h storage/garbage_notes.h storage/newest_note.h storage/rocks_adapters.h storage/rocks_engine.h storage/rocks_internals.h storage/rocks_iterator.h storage/rocks_staging.h storage/row_tree.h storage/row_tree_node.h storage/tree_memtable.h
-       storage/direct_iterator.h storage/table_block.h storage/table_cursor.h storage/table_file.h storage/unflushed_deletes.h
+  SRCS storage/rocks/compaction_room.cc storage/rocks/garbage_notes.cc storage/rocks/newest_note.cc storage/rocks/rocks_engine.cc storage/rocks/rocks_iterator.cc storage/rocks/rocks_sizes.cc storage/rocks/rocks_staging.cc storage/rocks/memtable/row_tree.cc storage/rocks/memtable/row_tree_insert.cc storage/rocks/memtable/tree_memtable.cc
+       storage/rocks/direct_iterator.cc storage/rocks/sst/table_block.cc storage/rocks/sst/table_cursor.cc storage/rocks/sst/table_file.cc storage/rocks/sst/unflushed_deletes.cc
+  HDRS storage/rocks/compaction_room.h storage/rocks/garbage_notes.h storage/rocks/newest_note.h storage/rocks/rocks_adapters.h storage/rocks/rocks_engine.h ../raft/rocks/rocks_internals.h storage/rocks/rocks_iterator.h storage/rocks/rocks_staging.h storage/rocks/memtable/row_tree.h storage/rocks/memtable/row_tree_node.h storage/rocks/memtable/tree_memtable.h
+       storage/rocks/direct_iterator.h storage/rocks/sst/table_block.h storage/rocks/sst/table_cursor.h storage/rocks/sst/table_file.h storage/rocks/sst/unflushed_deletes.h
   DEPS kvd_runtime kvd_storage
   PRIVATE_DEPS kvd_rocks_common RocksDB::rocksdb-shared lz4)
 
 kvd_library(kvd_response_batch
-  SRCS grpc/response_batch.cc
-  HDRS grpc/response_batch.h
+  SRCS grpc/transport/response_batch.cc
+  HDRS grpc/transport/response_batch.h
   DEPS kvd_runtime)
 
 # gRPC services and the HTTP endpoint.
 kvd_library(kvd_services
-  SRCS grpc/answer_budget.cc grpc/cluster_members.cc grpc/cluster_recovery.cc grpc/cluster_service.cc grpc/cluster_verification.cc grpc/controller_service.cc grpc/health_service.cc http/http_message.cc http/http_server.cc grpc/job_streams.cc grpc/jobs_service.cc grpc/kv_service.cc http/listening_sockets.cc http/metrics.cc grpc/pipeline_stream.cc grpc/scan_stream.cc grpc/watch_stream.cc
-       grpc/reflection_service.cc grpc/store_service.cc grpc/unary.cc
-       grpc/cluster_health.cc grpc/access_service.cc gate/audit_log.cc gate/gate.cc gate/gate_look_up.cc gate/lease_access.cc http/http_socket.cc
-  HDRS grpc/answer_budget.h grpc/cluster_forward.h grpc/cluster_service.h grpc/controller_service.h grpc/health_service.h http/http_message.h http/http_server.h grpc/jobs_service.h
+  SRCS grpc/transport/answer_budget.cc grpc/cluster_members.cc grpc/cluster_recovery.cc grpc/cluster_service.cc grpc/cluster_verification.cc grpc/controller_service.cc grpc/health_service.cc http/http_message.cc http/http_server.cc grpc/job_streams.cc grpc/jobs_service.cc grpc/kv_service.cc http/listening_sockets.cc http/metrics.cc grpc/pipeline_stream.cc grpc/scan_stream.cc grpc/watch_stream.cc
+       grpc/reflection_service.cc grpc/store_service.cc grpc/transport/unary.cc
+       grpc/cluster_health.cc grpc/access_service.cc grpc/auth/audit_log.cc grpc/auth/gate.cc grpc/auth/gate_look_up.cc grpc/auth/lease_access.cc http/http_socket.cc
+  HDRS grpc/transport/answer_budget.h grpc/cluster_forward.h grpc/cluster_service.h grpc/controller_service.h grpc/health_service.h http/http_message.h http/http_server.h grpc/jobs_service.h
        grpc/kv_service.h http/listening_sockets.h http/metrics.h grpc/reflection_service.h
-       grpc/store_service.h grpc/unary.h
-       grpc/access_service.h gate/audit_log.h gate/gate.h gate/lease_access.h gate/stream_pass.h http/http_socket.h http/port_security.h
+       grpc/store_service.h grpc/transport/unary.h
+       grpc/access_service.h grpc/auth/audit_log.h grpc/auth/gate.h grpc/auth/lease_access.h grpc/auth/stream_pass.h http/http_socket.h http/port_security.h
   DEPS kvd_node kvd_tls kvd_thread_worker spdlog::spdlog kvd_client_grpc prometheus-cpp::core)
 
 # A store's part in jobs away from its loop.
 kvd_library(kvd_local_jobs
-  SRCS jobs/cluster_reader.cc jobs/cursors.cc jobs/local_jobs.cc
-  HDRS jobs/ask.h jobs/cluster_reader.h jobs/cursors.h jobs/local_jobs.h
+  SRCS daemon/job_host/cluster_reader.cc daemon/job_host/cursors.cc daemon/job_host/local_jobs.cc
+  HDRS daemon/job_host/ask.h daemon/job_host/cluster_reader.h daemon/job_host/cursors.h daemon/job_host/local_jobs.h
   DEPS kvd_node kvd_job_runner kvd_thread_worker
   PRIVATE_DEPS kvd_durable_file)
 
 # Whose data it is.
 kvd_library(kvd_data_directory
-  SRCS directory/data_directory.cc directory/data_directory_lost.cc directory/key_file.cc directory/number_file.cc directory/peers.cc directory/state_files.cc
-  HDRS directory/data_directory.h directory/key_file.h directory/number_file.h directory/peers.h directory/state_files.h
+  SRCS datadir/data_directory.cc datadir/data_directory_lost.cc datadir/key_file.cc datadir/number_file.cc datadir/peers.cc datadir/state_files.cc
+  HDRS datadir/data_directory.h datadir/key_file.h datadir/number_file.h datadir/peers.h datadir/state_files.h
   DEPS kvd_file_cipher kvd_vocabulary absl::statusor
   PRIVATE_DEPS kvd_durable_file)
 
 # The daemon, put together.
 kvd_library(kvd_server
-  SRCS daemon/cluster_metrics.cc daemon/data_disk.cc daemon/database_metrics.cc daemon/databases.cc
-       daemon/disk_room.cc daemon/ending.cc daemon/etcd_options.cc daemon/file_check.cc daemon/found_cluster.cc daemon/group_states.cc
-       daemon/group_loops.cc daemon/grpc_port.cc daemon/host_metrics.cc daemon/host_view.cc daemon/identity_watch.cc daemon/join_cluster.cc
-       daemon/log_counts.cc daemon/loop_thread.cc daemon/random_id.cc daemon/reclaimer.cc daemon/server.cc
-       daemon/server_options.cc daemon/state_rebuild.cc daemon/status_log.cc daemon/store.cc daemon/store_etcd.cc daemon/store_files.cc
-       daemon/store_jobs.cc daemon/store_membership.cc daemon/store_network.cc daemon/store_pages.cc
-       daemon/store_services.cc grpc/first_bytes.cc grpc/listener.cc grpc/tls_credentials.cc daemon/machine_limits.cc daemon/store_security.cc
-  HDRS daemon/cluster_metrics.h daemon/data_disk.h daemon/database_metrics.h daemon/databases.h daemon/disk_room.h
-       daemon/ending.h daemon/etcd_options.h daemon/etcd_ports.h daemon/file_check.h daemon/found_cluster.h daemon/group_states.h daemon/group_loops.h daemon/grpc_port.h
-       daemon/host_metrics.h daemon/host_view.h daemon/identity_watch.h daemon/join_cluster.h daemon/log_counts.h
-       daemon/loop_thread.h daemon/random_id.h daemon/reclaimer.h daemon/server.h daemon/server_options.h
-       daemon/state_rebuild.h daemon/status_log.h daemon/store.h daemon/store_etcd.h daemon/store_files.h daemon/store_jobs.h
-       daemon/store_membership.h daemon/store_network.h daemon/store_pages.h daemon/store_services.h grpc/first_bytes.h grpc/listener.h
-       grpc/tls_credentials.h daemon/machine_limits.h daemon/store_security.h
+  SRCS daemon/monitoring/cluster_metrics.cc daemon/disk/data_disk.cc daemon/disk/database_metrics.cc daemon/disk/databases.cc
+       daemon/disk/disk_room.cc daemon/identity/ending.cc daemon/config/etcd_options.cc daemon/disk/file_check.cc daemon/identity/found_cluster.cc daemon/disk/group_states.cc
+       daemon/group_loops.cc daemon/grpc_port.cc daemon/monitoring/host_metrics.cc daemon/monitoring/host_view.cc daemon/identity/identity_watch.cc daemon/identity/join_cluster.cc
+       daemon/identity/log_counts.cc daemon/loop_thread.cc daemon/identity/random_id.cc daemon/disk/reclaimer.cc daemon/server.cc
+       daemon/config/server_options.cc daemon/disk/state_rebuild.cc daemon/monitoring/status_log.cc daemon/store.cc daemon/store_etcd.cc daemon/identity/store_files.cc
+       daemon/store_jobs.cc daemon/identity/store_membership.cc daemon/store_network.cc daemon/store_pages.cc
+       daemon/store_services.cc grpc/transport/first_bytes.cc grpc/transport/listener.cc grpc/transport/tls_credentials.cc daemon/config/machine_limits.cc daemon/store_security.cc
+  HDRS daemon/monitoring/cluster_metrics.h daemon/disk/data_disk.h daemon/disk/database_metrics.h daemon/disk/databases.h daemon/disk/disk_room.h
+       daemon/identity/ending.h daemon/config/etcd_options.h daemon/etcd_ports.h daemon/disk/file_check.h daemon/identity/found_cluster.h daemon/disk/group_states.h daemon/group_loops.h daemon/grpc_port.h
+       daemon/monitoring/host_metrics.h daemon/monitoring/host_view.h daemon/identity/identity_watch.h daemon/identity/join_cluster.h daemon/identity/log_counts.h
+       daemon/loop_thread.h daemon/identity/random_id.h daemon/disk/reclaimer.h daemon/server.h daemon/config/server_options.h
+       daemon/disk/state_rebuild.h daemon/monitoring/status_log.h daemon/store.h daemon/store_etcd.h daemon/identity/store_files.h daemon/store_jobs.h
+       daemon/identity/store_membership.h daemon/store_network.h daemon/store_pages.h daemon/store_services.h grpc/transport/first_bytes.h grpc/transport/listener.h
+       grpc/transport/tls_credentials.h daemon/config/machine_limits.h daemon/store_security.h
   DEPS kvd_raft_core kvd_raft
   PRIVATE_DEPS kvd_data_directory kvd_etcd_gateway kvd_etcd_services kvd_local_jobs kvd_response_batch kvd_services kvd_raft_grpc kvd_rocks_common kvd_rocks_log kvd_rocks_engine kvd_thread_worker
                kvd_version RocksDB::rocksdb-shared spdlog::spdlog)
@@ -131,8 +131,8 @@ kvd_library(kvd_demo
   HDRS demo/child_process.h demo/demo.h demo/demo_cluster.h demo/light_load.h demo/sample_data.h demo/stop_signals.h
   DEPS absl::statusor absl::str_format absl::strings)
 
-add_executable(kvd daemon/flags.cc daemon/flags.h daemon/grpc_logging.cc daemon/logging.cc daemon/logging.h daemon/main.cc
-  daemon/service_manager.cc daemon/service_manager.h daemon/toml_file.h)
+add_executable(kvd daemon/config/flags.cc daemon/config/flags.h daemon/monitoring/grpc_logging.cc daemon/monitoring/logging.cc daemon/monitoring/logging.h daemon/main.cc
+  daemon/service_manager.cc daemon/service_manager.h daemon/config/toml_file.h)
 target_compile_options(kvd PRIVATE ${KVD_BUILD_FAST})
 target_link_libraries(kvd PRIVATE kvd_demo kvd_grpc_logging kvd_server kvd_steady_wait CLI11::CLI11 spdlog::spdlog absl::synchronization kvd_version kvd_options)
 set_target_properties(kvd PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)

@@ -1,7 +1,7 @@
 // The command that gives a group the first shard, which has all keys, as the controller does.
 #pragma once
 
-#include "server/shard/command.h"
+#include "server/group/state/command.h"
 
 namespace kvd {
 

@@ -15,7 +15,7 @@ Session::Session(Loop* loop, Network* network, const SessionOptions& options)
     : loop_(loop),
       network_(network),
       options_(options),
-      // No timestamp for centuries: jobs write under theirs (server/shard/output_codec.h).
+      // No timestamp for centuries: jobs write under theirs (server/group/state/output_codec.h).
       client_id_(loop->random().Next() | uint64_t{1} << 63),
       cluster_(options.cluster),
       addresses_(options.addresses) {

@@ -60,8 +60,9 @@ struct OutputStep {
   KeyRange range;  // kResolve: its end is how far to look, empty: as far as there is something
   bool merge = false;
 
-  Timestamp token;       // kStage, kPrepare: that kOpen has answered
-  std::string rows;      // kStage: rows; kResolve: live keys, or empty. server/shard/output_codec.h
+  Timestamp token;  // kStage, kPrepare: that kOpen has answered
+  std::string
+      rows;  // kStage: rows; kResolve: live keys, or empty. server/group/state/output_codec.h
   bool distinct = true;  // kStage: other partitions may have a row for a key: then it is refused
 
   // kCommit: the highest of all that kPrepare has answered. kOpen: the first token that any group

@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "proto/types/etcd_keyspace.h"
+#include "server/cluster/records/rules_copy.h"
 #include "server/daemon/store_services.h"
 #include "server/etcd/admin/store_port.h"
-#include "server/node/access/rules_copy.h"
 
 namespace kvd::server {
 

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "server/grpc/listener.h"
+#include "server/grpc/transport/listener.h"
 
 namespace kvd::server {
 

@@ -9,8 +9,8 @@
 #include <utility>
 
 #include "absl/synchronization/mutex.h"
-#include "server/daemon/flags.h"
-#include "server/daemon/found_cluster.h"
+#include "server/daemon/config/flags.h"
+#include "server/daemon/identity/found_cluster.h"
 #include "server/daemon/server.h"
 #include "server/daemon/service_manager.h"
 #include "server/demo/demo.h"

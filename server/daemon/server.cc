@@ -7,12 +7,12 @@
 #include <utility>
 
 #include "raft/runtime/attempt.h"
-#include "server/daemon/cluster_metrics.h"
-#include "server/daemon/database_metrics.h"
+#include "server/daemon/disk/database_metrics.h"
 #include "server/daemon/group_loops.h"
 #include "server/daemon/grpc_port.h"
-#include "server/daemon/host_metrics.h"
 #include "server/daemon/loop_thread.h"
+#include "server/daemon/monitoring/cluster_metrics.h"
+#include "server/daemon/monitoring/host_metrics.h"
 #include "server/daemon/store.h"
 #include "server/daemon/store_etcd.h"
 #include "server/daemon/store_jobs.h"

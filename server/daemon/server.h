@@ -5,7 +5,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "server/daemon/server_options.h"
+#include "server/daemon/config/server_options.h"
 
 namespace kvd::server {
 

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/daemon/file_check.h"
+#include "server/daemon/disk/file_check.h"
 
 namespace kvd::server {
 namespace {

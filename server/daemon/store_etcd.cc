@@ -3,7 +3,7 @@
 #include <atomic>
 
 #include "proto/types/etcd_keyspace.h"
-#include "server/daemon/etcd_options.h"
+#include "server/daemon/config/etcd_options.h"
 #include "server/daemon/etcd_ports.h"
 #include "server/etcd/admin/keyspace_duty.h"
 #include "server/etcd/gateway/gateway.h"

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "server/daemon/config/server_options.h"
 #include "server/daemon/grpc_port.h"
-#include "server/daemon/server_options.h"
 #include "server/daemon/store_services.h"
 
 namespace kvd::server {

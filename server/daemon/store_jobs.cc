@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "server/daemon/machine_limits.h"
+#include "server/daemon/config/machine_limits.h"
 
 namespace kvd::server {
 namespace {

@@ -4,11 +4,11 @@
 #include <memory>
 
 #include "absl/status/statusor.h"
-#include "server/daemon/disk_room.h"
-#include "server/daemon/server_options.h"
+#include "server/daemon/config/server_options.h"
+#include "server/daemon/disk/disk_room.h"
+#include "server/daemon/job_host/local_jobs.h"
+#include "server/daemon/job_host/pressure.h"
 #include "server/http/metrics.h"
-#include "server/jobs/local_jobs.h"
-#include "server/jobs/pressure.h"
 #include "server/node/node.h"
 
 namespace kvd::server {

@@ -2,7 +2,7 @@
 
 #include <spdlog/spdlog.h>
 
-#include "server/daemon/random_id.h"
+#include "server/daemon/identity/random_id.h"
 
 namespace kvd::server {
 namespace {

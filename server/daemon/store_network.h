@@ -11,7 +11,7 @@
 #include "client/network/grpc_network.h"
 #include "raft/log/rocks/rocks_log_store.h"
 #include "raft/transport/grpc/grpc_transport.h"
-#include "server/directory/data_directory.h"
+#include "server/datadir/data_directory.h"
 #include "server/grpc/kv_service.h"
 #include "server/grpc/store_service.h"
 #include "server/node/node.h"

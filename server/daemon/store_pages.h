@@ -9,8 +9,8 @@
 
 #include "absl/status/statusor.h"
 #include "raft/runtime/grpc/cq_loop.h"
+#include "server/daemon/config/server_options.h"
 #include "server/daemon/group_loops.h"
-#include "server/daemon/server_options.h"
 #include "server/grpc/cluster_service.h"
 #include "server/http/http_server.h"
 #include "server/http/metrics.h"

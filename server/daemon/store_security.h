@@ -4,14 +4,14 @@
 #include <memory>
 
 #include "raft/tls/tls_files.h"
-#include "server/daemon/server_options.h"
-#include "server/daemon/store_files.h"
-#include "server/gate/audit_log.h"
-#include "server/gate/gate.h"
+#include "server/cluster/records/rules_copy.h"
+#include "server/daemon/config/server_options.h"
+#include "server/daemon/identity/store_files.h"
+#include "server/grpc/auth/audit_log.h"
+#include "server/grpc/auth/gate.h"
 #include "server/health/store_troubles.h"
 #include "server/http/metrics.h"
 #include "server/http/port_security.h"
-#include "server/node/access/rules_copy.h"
 
 namespace kvd::server {
 

@@ -8,7 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "proto/util/files.h"
 #include "proto/util/version.h"
-#include "server/grpc/unary.h"
+#include "server/grpc/transport/unary.h"
 
 namespace kvd::server {
 namespace {

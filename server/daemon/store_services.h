@@ -9,11 +9,13 @@
 #include <vector>
 
 #include "raft/host/host_set.h"
-#include "server/daemon/disk_room.h"
+#include "server/daemon/disk/disk_room.h"
 #include "server/daemon/group_loops.h"
 #include "server/daemon/store_network.h"
 #include "server/daemon/store_security.h"
-#include "server/directory/data_directory.h"
+#include "server/datadir/data_directory.h"
+#include "server/group/maintenance/rebuilder.h"
+#include "server/group/maintenance/verifier.h"
 #include "server/grpc/access_service.h"
 #include "server/grpc/cluster_service.h"
 #include "server/grpc/controller_service.h"
@@ -23,8 +25,6 @@
 #include "server/grpc/reflection_service.h"
 #include "server/grpc/store_service.h"
 #include "server/http/metrics.h"
-#include "server/shard/rebuilder.h"
-#include "server/shard/verifier.h"
 
 namespace kvd::server {
 

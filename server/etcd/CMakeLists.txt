@@ -1,7 +1,7 @@
 # The keyspace's replicated state, which a data group applies commands to.
 kvd_library(kvd_etcd_state
-  SRCS state/command_keys.cc state/command_runner.cc state/keyspace.cc state/keyspace_reader.cc state/range_builder.cc state/range_listing.cc state/transaction.cc state/transaction_choice.cc
-  HDRS state/command_keys.h state/command_runner.h state/errors.h state/keyspace.h state/keyspace_reader.h state/lease_clock.h state/range_builder.h state/range_listing.h state/stamp.h state/transaction.h
+  SRCS ../group/etcd/command_keys.cc ../group/etcd/command_runner.cc ../group/etcd/keyspace.cc ../group/etcd/keyspace_reader.cc ../group/etcd/range_builder.cc ../group/etcd/range_listing.cc ../group/etcd/transaction.cc ../group/etcd/transaction_choice.cc
+  HDRS ../group/etcd/command_keys.h ../group/etcd/command_runner.h ../group/etcd/errors.h ../group/etcd/keyspace.h ../group/etcd/keyspace_reader.h ../group/etcd/lease_clock.h ../group/etcd/range_builder.h ../group/etcd/range_listing.h ../group/etcd/stamp.h ../group/etcd/transaction.h
   DEPS kvd_storage kvd_etcd_proto)
 
 # The services, apart from any transport. query/ is a part of kvd_dispatch.

@@ -3,10 +3,10 @@
 #include "absl/strings/escaping.h"
 #include "proto/types/error.h"
 #include "proto/types/user_names.h"
-#include "server/access/secrets.h"
-#include "server/gate/audit_log.h"
-#include "server/grpc/unary.h"
-#include "server/node/access/rules_copy.h"
+#include "server/auth/secrets.h"
+#include "server/cluster/records/rules_copy.h"
+#include "server/grpc/auth/audit_log.h"
+#include "server/grpc/transport/unary.h"
 
 namespace kvd::service {
 namespace {

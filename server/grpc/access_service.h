@@ -8,7 +8,7 @@
 #include "kvd/internal/v1/rules.pb.h"
 #include "kvd/v1/access.grpc.pb.h"
 #include "raft/runtime/thread_worker.h"
-#include "server/gate/gate.h"
+#include "server/grpc/auth/gate.h"
 
 namespace kvd::service {
 

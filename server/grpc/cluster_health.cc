@@ -2,9 +2,9 @@
 // controller also tells what that sees.
 #include "absl/strings/str_cat.h"
 #include "proto/util/bytes.h"
+#include "server/cluster/controller/controller_health.h"
+#include "server/cluster/records/background_role.h"
 #include "server/grpc/cluster_forward.h"
-#include "server/node/controller/background_role.h"
-#include "server/node/controller/controller_health.h"
 
 namespace kvd::service {
 namespace {

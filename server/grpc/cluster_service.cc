@@ -3,7 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
 #include "server/grpc/cluster_forward.h"
-#include "server/grpc/unary.h"
+#include "server/grpc/transport/unary.h"
 
 namespace kvd::service {
 

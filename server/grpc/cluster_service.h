@@ -11,7 +11,7 @@
 
 #include "client/network/grpc_network.h"
 #include "kvd/v1/cluster.grpc.pb.h"
-#include "server/gate/gate.h"
+#include "server/grpc/auth/gate.h"
 #include "server/health/health_watch.h"
 #include "server/node/node.h"
 

@@ -2,7 +2,7 @@
 
 #include <type_traits>
 
-#include "server/grpc/unary.h"
+#include "server/grpc/transport/unary.h"
 
 namespace kvd::service {
 

@@ -3,7 +3,7 @@
 
 #include "kvd/v1/controller.grpc.pb.h"
 #include "raft/runtime/grpc/cq_loop.h"
-#include "server/gate/gate.h"
+#include "server/grpc/auth/gate.h"
 #include "server/node/node.h"
 
 namespace kvd::service {

@@ -1,6 +1,6 @@
 #include "server/grpc/health_service.h"
 
-#include "server/grpc/unary.h"
+#include "server/grpc/transport/unary.h"
 
 namespace kvd::service {
 

@@ -1,7 +1,7 @@
 // The methods of the Jobs service that stream.
 #include "absl/strings/str_cat.h"
 #include "server/grpc/jobs_service.h"
-#include "server/grpc/unary.h"
+#include "server/grpc/transport/unary.h"
 
 namespace kvd::service {
 namespace {

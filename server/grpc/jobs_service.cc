@@ -4,9 +4,9 @@
 
 #include "mapreduce/messages/messages.h"
 #include "mapreduce/tables/input_tables.h"
-#include "server/grpc/unary.h"
-#include "server/node/jobs/table_reader.h"
-#include "server/request/translate.h"
+#include "server/grpc/transport/unary.h"
+#include "server/jobs/table_reader.h"
+#include "server/request/protocol/translate.h"
 
 namespace kvd::service {
 namespace {

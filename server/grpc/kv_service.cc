@@ -5,7 +5,7 @@
 #include "proto/items/items.h"
 #include "proto/types/error.h"
 #include "proto/types/request_id.h"
-#include "server/grpc/unary.h"
+#include "server/grpc/transport/unary.h"
 #include "server/request/txn.h"
 
 namespace kvd::service {

@@ -8,8 +8,8 @@
 
 #include "client/network/grpc_network.h"
 #include "kvd/v1/kv.grpc.pb.h"
-#include "server/gate/gate.h"
-#include "server/grpc/answer_budget.h"
+#include "server/grpc/auth/gate.h"
+#include "server/grpc/transport/answer_budget.h"
 #include "server/http/metrics.h"
 #include "server/request/dispatcher.h"
 

@@ -6,7 +6,7 @@
 #include "proto/types/seal.h"
 #include "proto/util/limits.h"
 #include "server/grpc/kv_service.h"
-#include "server/grpc/unary.h"
+#include "server/grpc/transport/unary.h"
 
 namespace kvd::service {
 

@@ -1,9 +1,9 @@
 // The Scan method of the Kv service.
 #include "proto/types/error.h"
-#include "server/gate/stream_pass.h"
+#include "server/grpc/auth/stream_pass.h"
 #include "server/grpc/kv_service.h"
-#include "server/grpc/unary.h"
-#include "server/request/request_options.h"
+#include "server/grpc/transport/unary.h"
+#include "server/request/protocol/request_options.h"
 #include "server/request/scan_reader.h"
 
 namespace kvd::service {

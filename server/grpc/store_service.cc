@@ -1,6 +1,6 @@
 #include "server/grpc/store_service.h"
 
-#include "server/grpc/unary.h"
+#include "server/grpc/transport/unary.h"
 
 namespace kvd::service {
 

@@ -7,7 +7,7 @@
 
 #include "client/network/grpc_network.h"
 #include "kvd/internal/v1/store.grpc.pb.h"
-#include "server/gate/gate.h"
+#include "server/grpc/auth/gate.h"
 #include "server/node/node.h"
 
 namespace kvd::service {

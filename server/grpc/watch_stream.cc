@@ -1,9 +1,9 @@
 // The Watch method of the Kv service.
 #include "proto/types/error.h"
-#include "server/gate/stream_pass.h"
+#include "server/grpc/auth/stream_pass.h"
 #include "server/grpc/kv_service.h"
-#include "server/grpc/unary.h"
-#include "server/watch/watch_reader.h"
+#include "server/grpc/transport/unary.h"
+#include "server/request/watch_reader.h"
 
 namespace kvd::service {
 

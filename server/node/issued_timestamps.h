@@ -9,10 +9,10 @@
 #include <set>
 #include <vector>
 
-#include "server/node/calls/group_caller.h"
-#include "server/node/membership/groups.h"
-#include "server/node/routing.h"
-#include "server/shard/cluster_clock.h"
+#include "server/cluster/replicas/groups.h"
+#include "server/cluster/routing/group_caller.h"
+#include "server/cluster/routing/routing.h"
+#include "server/group/cluster_clock.h"
 
 namespace kvd::node {
 

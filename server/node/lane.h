@@ -9,9 +9,9 @@
 #include <memory>
 #include <vector>
 
-#include "server/node/loop_mail.h"
+#include "server/cluster/routing/loop_mail.h"
+#include "server/cluster/routing/routing.h"
 #include "server/node/node_router.h"
-#include "server/node/routing.h"
 #include "server/request/dispatcher.h"
 
 namespace kvd::node {

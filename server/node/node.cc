@@ -4,9 +4,9 @@
 #include "proto/util/fault_point.h"
 #include "raft/runtime/running_loop.h"
 #include "raft/transport/who.h"
-#include "server/node/access/access_role.h"
-#include "server/node/controller/background_role.h"
-#include "server/node/controller/pins.h"
+#include "server/cluster/records/access_role.h"
+#include "server/cluster/records/background_role.h"
+#include "server/cluster/records/pins.h"
 
 namespace kvd::node {
 namespace {

@@ -6,12 +6,12 @@
 #include "proto/util/crc32c.h"
 #include "proto/util/fault_point.h"
 #include "raft/runtime/running_loop.h"
-#include "server/node/access/access_role.h"
-#include "server/node/controller/background_role.h"
-#include "server/node/controller/pins.h"
+#include "server/cluster/records/access_role.h"
+#include "server/cluster/records/background_role.h"
+#include "server/cluster/records/pins.h"
+#include "server/group/state/output_codec.h"
+#include "server/group/state/shard_codec.h"
 #include "server/node/node.h"
-#include "server/shard/output_codec.h"
-#include "server/shard/shard_codec.h"
 
 namespace kvd::node {
 namespace {

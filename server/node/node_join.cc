@@ -3,8 +3,8 @@
 
 #include "proto/util/fault_point.h"
 #include "raft/transport/who.h"
-#include "server/node/access/access_role.h"
-#include "server/node/controller/routing_answer.h"
+#include "server/cluster/controller/routing_answer.h"
+#include "server/cluster/records/access_role.h"
 #include "server/node/node.h"
 
 namespace kvd::node {

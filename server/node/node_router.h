@@ -5,9 +5,9 @@
 
 #include <functional>
 
-#include "server/node/membership/groups.h"
-#include "server/node/routing.h"
-#include "server/request/router.h"
+#include "server/cluster/replicas/groups.h"
+#include "server/cluster/routing/routing.h"
+#include "server/request/protocol/router.h"
 
 namespace kvd::node {
 

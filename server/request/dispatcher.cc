@@ -7,13 +7,13 @@
 #include "proto/util/fault_point.h"
 #include "proto/util/limits.h"
 #include "raft/runtime/running_loop.h"
-#include "server/lease/attach.h"
+#include "server/group/state/transaction_codec.h"
 #include "server/request/atomic_deletion.h"
-#include "server/request/client_keys.h"
-#include "server/request/etcd_primary.h"
-#include "server/request/request_keys.h"
-#include "server/request/request_options.h"
-#include "server/shard/transaction_codec.h"
+#include "server/request/etcd/etcd_primary.h"
+#include "server/request/lease/attach.h"
+#include "server/request/protocol/client_keys.h"
+#include "server/request/protocol/request_keys.h"
+#include "server/request/protocol/request_options.h"
 
 namespace kvd::service {
 namespace {

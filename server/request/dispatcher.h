@@ -11,12 +11,12 @@
 #include <string>
 
 #include "raft/host/host.h"
-#include "server/lease/lease_keeper.h"
-#include "server/request/router.h"
-#include "server/request/transactions.h"
-#include "server/request/translate.h"
-#include "server/request/turns.h"
-#include "server/watch/change_polls.h"
+#include "server/request/lease/lease_keeper.h"
+#include "server/request/protocol/router.h"
+#include "server/request/protocol/translate.h"
+#include "server/request/txn/transactions.h"
+#include "server/request/txn/turns.h"
+#include "server/request/watch/change_polls.h"
 
 namespace kvd::service {
 

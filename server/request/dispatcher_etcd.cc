@@ -1,8 +1,8 @@
 // The dispatcher's requests to etcd's keyspace. Its writes go the way of all others.
 #include "raft/runtime/running_loop.h"
-#include "server/etcd/query/answer_query.h"
-#include "server/etcd/state/errors.h"
+#include "server/group/etcd/errors.h"
 #include "server/request/dispatcher.h"
+#include "server/request/etcd/answer_query.h"
 
 namespace kvd::service {
 

@@ -3,9 +3,9 @@
 #include "proto/util/bytes.h"
 #include "proto/util/fault_point.h"
 #include "proto/util/limits.h"
-#include "server/etcd/query/answer_query.h"
 #include "server/request/dispatcher.h"
-#include "server/request/request_keys.h"
+#include "server/request/etcd/answer_query.h"
+#include "server/request/protocol/request_keys.h"
 #include "server/request/scan_page.h"
 
 namespace kvd::service {

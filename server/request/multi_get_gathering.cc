@@ -9,7 +9,7 @@
 #include "proto/util/fault_point.h"
 #include "proto/util/limits.h"
 #include "server/request/dispatcher.h"
-#include "server/request/request_keys.h"
+#include "server/request/protocol/request_keys.h"
 
 namespace kvd::service {
 

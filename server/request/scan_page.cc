@@ -6,7 +6,7 @@
 #include "proto/util/budget.h"
 #include "proto/util/limits.h"
 #include "raft/runtime/attempt.h"
-#include "server/request/etcd_lease_note.h"
+#include "server/request/etcd/etcd_lease_note.h"
 
 namespace kvd::service {
 namespace {

@@ -1,9 +1,9 @@
 // One page of a scan, from the versions of one group. Pure but for the reader.
 #pragma once
 
-#include "server/etcd/state/keyspace.h"
-#include "server/request/translate.h"
-#include "server/storage/empty_ranges.h"
+#include "server/group/etcd/keyspace.h"
+#include "server/request/protocol/translate.h"
+#include "server/storage/mvcc/empty_ranges.h"
 
 namespace kvd::service {
 

@@ -1,4 +1,5 @@
-// What a bad client gets at the gRPC port (server/grpc/listener.h), and that the store serves on.
+// What a bad client gets at the gRPC port (server/grpc/transport/listener.h), and that the store
+// serves on.
 #include <grpcpp/create_channel.h>
 #include <grpcpp/server_builder.h>
 #include <grpcpp/support/channel_arguments.h>
@@ -14,8 +15,8 @@
 #include "grpc/health/v1/health.grpc.pb.h"
 #include "gtest/gtest.h"
 #include "kvd/v1/kv.grpc.pb.h"
-#include "server/grpc/answer_budget.h"
-#include "server/grpc/listener.h"
+#include "server/grpc/transport/answer_budget.h"
+#include "server/grpc/transport/listener.h"
 #include "tests/cluster/mini_cluster.h"
 #include "tests/cluster/raw_http2.h"
 

@@ -10,7 +10,7 @@
 #include "client/src/cluster_client.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "server/directory/data_directory.h"
+#include "server/datadir/data_directory.h"
 #include "tests/cluster/load.h"
 #include "tests/cluster/mini_cluster.h"
 

@@ -19,7 +19,7 @@
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "server/storage/rocks_engine.h"
+#include "server/storage/rocks/rocks_engine.h"
 #include "tests/cluster/control_group.h"
 #include "tests/cluster/damage.h"
 #include "tests/cluster/disk_image.h"

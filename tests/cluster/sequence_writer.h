@@ -16,7 +16,7 @@
 
 #include "absl/status/statusor.h"
 #include "raft/log/rocks/rocks_log_store.h"
-#include "server/storage/rocks_engine.h"
+#include "server/storage/rocks/rocks_engine.h"
 
 namespace kvd {
 

@@ -13,8 +13,8 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "raft/runtime/random.h"
-#include "server/storage/mvcc_key.h"
-#include "server/storage/rocks_engine.h"
+#include "server/storage/mvcc/mvcc_key.h"
+#include "server/storage/rocks/rocks_engine.h"
 #include "tests/cluster/mini_cluster.h"
 
 namespace kvd {

@@ -11,9 +11,9 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "proto/util/crc32c.h"
-#include "server/storage/mvcc_key.h"
-#include "server/storage/rocks_engine.h"
-#include "server/storage/version.h"
+#include "server/storage/mvcc/mvcc_key.h"
+#include "server/storage/mvcc/version.h"
+#include "server/storage/rocks/rocks_engine.h"
 #include "tests/cluster/mini_cluster.h"
 
 namespace kvd {

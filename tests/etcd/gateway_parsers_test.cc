@@ -8,7 +8,7 @@
 #include "server/etcd/gateway/http_reader.h"
 #include "server/etcd/gateway/json.h"
 #include "server/etcd/gateway/routes.h"
-#include "server/grpc/first_bytes.h"
+#include "server/grpc/transport/first_bytes.h"
 
 namespace kvd::etcd {
 namespace {

@@ -1,11 +1,11 @@
 // What the state machine reads: commands from the log, its own records, snapshots.
 #include "proto/util/check.h"
 #include "proto/util/codec.h"
-#include "server/shard/command.h"
-#include "server/shard/data_group.h"
-#include "server/shard/group_meta.h"
-#include "server/shard/output_codec.h"
-#include "server/storage/memory_engine.h"
+#include "server/group/data_group.h"
+#include "server/group/state/command.h"
+#include "server/group/state/group_meta.h"
+#include "server/group/state/output_codec.h"
+#include "server/storage/memory/memory_engine.h"
 #include "tests/fuzz/target.h"
 #include "tests/install_snapshot.h"
 

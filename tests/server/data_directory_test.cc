@@ -1,5 +1,5 @@
 // Whose data it is: told again after a restart, or refused.
-#include "server/directory/data_directory.h"
+#include "server/datadir/data_directory.h"
 
 #include <filesystem>
 #include <fstream>

@@ -1,6 +1,6 @@
 // What the check of a store's files finds: a flipped bit in a sorted file of either database, and
 // in the log's own file.
-#include "server/daemon/file_check.h"
+#include "server/daemon/disk/file_check.h"
 
 #include <rocksdb/db.h>
 

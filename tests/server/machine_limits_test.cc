@@ -1,5 +1,5 @@
 // Limits of cgroups, from files as the kernel writes them.
-#include "server/daemon/machine_limits.h"
+#include "server/daemon/config/machine_limits.h"
 
 #include <filesystem>
 #include <fstream>

@@ -1,4 +1,4 @@
-#include "server/grpc/response_batch.h"
+#include "server/grpc/transport/response_batch.h"
 
 #include <arpa/inet.h>
 #include <netinet/tcp.h>

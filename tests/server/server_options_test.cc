@@ -1,4 +1,4 @@
-#include "server/daemon/server_options.h"
+#include "server/daemon/config/server_options.h"
 
 #include <gtest/gtest.h>
 

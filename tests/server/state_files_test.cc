@@ -1,5 +1,5 @@
 // Giving up a state: each step can be cut off by a crash, and what follows does the rest.
-#include "server/directory/state_files.h"
+#include "server/datadir/state_files.h"
 
 #include <filesystem>
 #include <fstream>

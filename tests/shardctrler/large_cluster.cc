@@ -8,8 +8,8 @@
 #include "absl/strings/str_format.h"
 #include "proto/util/check.h"
 #include "proto/util/crc32c.h"
-#include "server/storage/memory_engine.h"
-#include "server/storage/mvcc_reader.h"
+#include "server/storage/memory/memory_engine.h"
+#include "server/storage/mvcc/mvcc_reader.h"
 #include "tests/shardctrler/commands.h"
 
 namespace kvd::shardctrler {

@@ -8,8 +8,8 @@
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
 #include "proto/util/crc32c.h"
-#include "server/storage/memory_engine.h"
-#include "server/storage/mvcc_reader.h"
+#include "server/storage/memory/memory_engine.h"
+#include "server/storage/mvcc/mvcc_reader.h"
 #include "shardctrler/state/machine.h"
 
 namespace kvd::shardctrler {

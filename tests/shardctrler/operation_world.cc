@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/util/check.h"
-#include "server/shard/shard_codec.h"
+#include "server/group/state/shard_codec.h"
 #include "tests/shardctrler/commands.h"
 
 namespace kvd::shardctrler {

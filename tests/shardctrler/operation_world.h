@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "server/shard/shard_table.h"
+#include "server/group/state/shard_table.h"
 #include "shardctrler/driver/driver.h"
 #include "tests/shardctrler/lone_controller.h"
 #include "tests/sim/scheduler.h"

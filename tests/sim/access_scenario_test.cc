@@ -1,6 +1,6 @@
 // How users and roles reach the stores, and for how long a store trusts them.
 #include "gtest/gtest.h"
-#include "server/node/access/rules_copy.h"
+#include "server/cluster/records/rules_copy.h"
 #include "tests/sim/scenario_world.h"
 
 namespace kvd::sim {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "server/request/request_cost.h"
+#include "server/request/protocol/request_cost.h"
 
 namespace kvd::sim {
 

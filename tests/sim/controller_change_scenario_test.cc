@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "server/shard/shard_codec.h"
+#include "server/group/state/shard_codec.h"
 #include "tests/sim/scenario_world.h"
 
 namespace kvd::sim {

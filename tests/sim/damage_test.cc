@@ -3,7 +3,7 @@
 // could help, it stays.
 #include "gtest/gtest.h"
 #include "proto/util/crc32c.h"
-#include "server/storage/mvcc_key.h"
+#include "server/storage/mvcc/mvcc_key.h"
 #include "tests/sim/cluster.h"
 
 namespace kvd::sim {

@@ -3,7 +3,7 @@
 #include "gtest/gtest.h"
 #include "proto/types/lease_records.h"
 #include "proto/types/own_keys.h"
-#include "server/storage/mvcc_reader.h"
+#include "server/storage/mvcc/mvcc_reader.h"
 #include "tests/sim/scenario_world.h"
 
 namespace kvd::sim {

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "raft/host/host_set.h"
-#include "server/request/router.h"
+#include "server/request/protocol/router.h"
 #include "tests/sim/sim_network.h"
 
 namespace kvd::sim {

@@ -6,11 +6,11 @@
 #include <memory>
 #include <vector>
 
+#include "server/group/maintenance/disk_watch.h"
 #include "server/node/node.h"
 #include "server/request/scan_reader.h"
-#include "server/shard/disk_watch.h"
-#include "server/storage/memory_engine.h"
-#include "server/watch/watch_reader.h"
+#include "server/request/watch_reader.h"
+#include "server/storage/memory/memory_engine.h"
 #include "tests/sim/sim_jobs.h"
 #include "tests/sim/sim_store.h"
 

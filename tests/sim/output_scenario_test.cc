@@ -3,7 +3,7 @@
 
 #include "gtest/gtest.h"
 #include "proto/util/crc32c.h"
-#include "server/shard/output_codec.h"
+#include "server/group/state/output_codec.h"
 #include "tests/sim/scenario_world.h"
 
 namespace kvd::sim {

@@ -7,7 +7,7 @@
 #include "proto/util/bytes.h"
 #include "proto/util/check.h"
 #include "proto/util/crc32c.h"
-#include "server/shard/output_codec.h"
+#include "server/group/state/output_codec.h"
 #include "tests/sim/world.h"
 
 namespace kvd::sim {

@@ -7,8 +7,8 @@
 #include <string>
 
 #include "raft/core/types.h"
-#include "server/shard/command.h"
-#include "server/shard/shard_table.h"
+#include "server/group/state/command.h"
+#include "server/group/state/shard_table.h"
 
 namespace kvd::sim {
 

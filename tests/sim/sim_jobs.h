@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/node/jobs/job_store.h"
+#include "server/jobs/job_store.h"
 #include "server/node/node.h"
 #include "server/request/scan_reader.h"
 

@@ -10,7 +10,7 @@
 
 #include "client/src/session.h"
 #include "raft/transport/transport.h"
-#include "server/node/calls/store_caller.h"
+#include "server/cluster/routing/store_caller.h"
 #include "server/request/dispatcher.h"
 #include "tests/sim/scheduler.h"
 

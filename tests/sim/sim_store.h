@@ -7,11 +7,11 @@
 #include <utility>
 
 #include "raft/host/host.h"
-#include "server/node/membership/replica_change.h"
+#include "server/cluster/replicas/replica_change.h"
+#include "server/group/data_group.h"
+#include "server/group/maintenance/disk_watch.h"
 #include "server/request/dispatcher.h"
-#include "server/shard/data_group.h"
-#include "server/shard/disk_watch.h"
-#include "server/storage/memory_engine.h"
+#include "server/storage/memory/memory_engine.h"
 #include "tests/sim/lone_router.h"
 #include "tests/sim/sim_disk_reader.h"
 #include "tests/sim/sim_log_store.h"

@@ -1,4 +1,4 @@
-#include "server/request/turns.h"
+#include "server/request/txn/turns.h"
 
 #include <string>
 

@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "server/watch/watch_reader.h"
+#include "server/request/watch_reader.h"
 #include "tests/sim/node_store.h"
 #include "tests/sim/world_report.h"
 

@@ -6,7 +6,7 @@
 #include "proto/types/own_keys.h"
 #include "proto/util/bytes.h"
 #include "proto/util/check.h"
-#include "server/shard/state_hash.h"
+#include "server/group/maintenance/state_hash.h"
 #include "shardctrler/scheduler/scheduler.h"
 #include "tests/sim/world.h"
 

@@ -1,6 +1,6 @@
 // What everyone does to a simulated cluster who writes outputs of jobs into it.
 #include "proto/util/check.h"
-#include "server/shard/output_codec.h"
+#include "server/group/state/output_codec.h"
 #include "tests/sim/world.h"
 
 namespace kvd::sim {

@@ -5,7 +5,7 @@
 
 #include "proto/types/etcd_keyspace.h"
 #include "proto/types/user_names.h"
-#include "server/etcd/state/errors.h"
+#include "server/group/etcd/errors.h"
 
 namespace kvd::etcd {
 namespace {

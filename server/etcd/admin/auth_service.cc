@@ -1,10 +1,10 @@
 // The service Auth, on kvd's own users and roles.
 #include <algorithm>
 
-#include "server/access/rules.h"
+#include "server/auth/rules.h"
 #include "server/etcd/admin/auth_changes.h"
 #include "server/etcd/admin/store_port.h"
-#include "server/etcd/state/errors.h"
+#include "server/group/etcd/errors.h"
 
 namespace kvd::etcd {
 namespace {

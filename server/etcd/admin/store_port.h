@@ -8,8 +8,8 @@
 #include "absl/status/statusor.h"
 #include "kvd/internal/v1/store.pb.h"
 #include "kvd/v1/access.pb.h"
+#include "server/cluster/routing/routing.h"
 #include "server/etcd/api/api.h"
-#include "server/node/routing.h"
 
 namespace kvd::etcd {
 

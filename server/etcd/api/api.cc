@@ -6,7 +6,7 @@
 #include "proto/util/check.h"
 #include "server/etcd/api/methods.h"
 #include "server/etcd/api/services.h"
-#include "server/etcd/state/errors.h"
+#include "server/group/etcd/errors.h"
 
 namespace kvd::etcd {
 

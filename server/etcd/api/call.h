@@ -8,7 +8,7 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "server/access/peer.h"
+#include "server/auth/peer.h"
 
 namespace kvd::etcd {
 

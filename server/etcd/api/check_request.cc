@@ -8,7 +8,7 @@
 #include "proto/types/etcd_keyspace.h"
 #include "proto/util/bytes.h"
 #include "proto/util/limits.h"
-#include "server/etcd/state/errors.h"
+#include "server/group/etcd/errors.h"
 
 namespace kvd::etcd {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "proto/types/error.h"
 #include "proto/util/limits.h"
-#include "server/etcd/state/errors.h"
+#include "server/group/etcd/errors.h"
 
 namespace kvd::etcd {
 namespace {

@@ -8,7 +8,7 @@
 #include "server/etcd/api/check_request.h"
 #include "server/etcd/api/lease_access.h"
 #include "server/etcd/api/services.h"
-#include "server/etcd/state/errors.h"
+#include "server/group/etcd/errors.h"
 
 namespace kvd::etcd {
 namespace {

@@ -3,7 +3,7 @@
 #include "absl/strings/str_format.h"
 #include "proto/types/key_range.h"
 #include "server/etcd/api/services.h"
-#include "server/etcd/state/errors.h"
+#include "server/group/etcd/errors.h"
 
 namespace kvd::etcd {
 

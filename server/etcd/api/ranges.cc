@@ -3,8 +3,8 @@
 #include <optional>
 
 #include "proto/util/budget.h"
-#include "server/etcd/state/errors.h"
-#include "server/etcd/state/range_builder.h"
+#include "server/group/etcd/errors.h"
+#include "server/group/etcd/range_builder.h"
 
 namespace kvd::etcd {
 

@@ -2,7 +2,7 @@
 #include "etcd/lock.pb.h"
 #include "server/etcd/api/line.h"
 #include "server/etcd/api/services.h"
-#include "server/etcd/state/errors.h"
+#include "server/group/etcd/errors.h"
 
 namespace kvd::etcd {
 namespace {

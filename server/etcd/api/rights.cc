@@ -9,9 +9,9 @@
 #include "etcd/lock.pb.h"
 #include "etcd/watch.pb.h"
 #include "proto/types/etcd_keyspace.h"
-#include "server/access/rules.h"
-#include "server/etcd/state/errors.h"
-#include "server/etcd/state/keyspace_reader.h"
+#include "server/auth/rules.h"
+#include "server/group/etcd/errors.h"
+#include "server/group/etcd/keyspace_reader.h"
 
 namespace kvd::etcd {
 namespace {

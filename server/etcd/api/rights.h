@@ -6,7 +6,7 @@
 
 #include "absl/status/status.h"
 #include "proto/types/key_range.h"
-#include "server/access/peer.h"
+#include "server/auth/peer.h"
 #include "server/etcd/api/call.h"
 
 namespace kvd::etcd {
@@ -31,7 +31,7 @@ class Needed {
   std::forward_list<KeyRange> ranges_;
 };
 
-// The store's gate (server/gate/gate.h), which has the same functions. Its errors are kvd's.
+// The store's gate (server/grpc/auth/gate.h), which has the same functions. Its errors are kvd's.
 class Guard {
  public:
   virtual ~Guard() = default;

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "server/etcd/api/keyspace_client.h"
-#include "server/watch/range_index.h"
+#include "server/request/watch/range_index.h"
 
 namespace kvd::etcd {
 

@@ -4,7 +4,7 @@
 
 #include "etcd/watch.pb.h"
 #include "server/etcd/api/services.h"
-#include "server/etcd/state/errors.h"
+#include "server/group/etcd/errors.h"
 
 namespace kvd::etcd {
 namespace {

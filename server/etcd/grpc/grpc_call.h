@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "server/etcd/grpc/grpc_services.h"
-#include "server/grpc/response_batch.h"
+#include "server/grpc/transport/response_batch.h"
 
 namespace kvd::etcd {
 

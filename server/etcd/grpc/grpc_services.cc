@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "server/etcd/api/methods.h"
 #include "server/etcd/grpc/grpc_call.h"
-#include "server/gate/gate.h"
+#include "server/grpc/auth/gate.h"
 
 namespace kvd::etcd {
 

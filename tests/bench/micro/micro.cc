@@ -6,9 +6,9 @@
 #include "proto/util/check.h"
 #include "proto/util/crc32c.h"
 #include "raft/core/core.h"
-#include "server/shard/command.h"
-#include "server/storage/mvcc_reader.h"
-#include "server/storage/rocks_engine.h"
+#include "server/group/state/command.h"
+#include "server/storage/mvcc/mvcc_reader.h"
+#include "server/storage/rocks/rocks_engine.h"
 #include "tests/scratch_directory.h"
 
 namespace kvd {

@@ -7,9 +7,9 @@
 #include "mapreduce/coordinator/protocol_codec.h"
 #include "proto/util/check.h"
 #include "proto/util/crc32c.h"
-#include "server/storage/mvcc_key.h"
-#include "server/storage/mvcc_reader.h"
-#include "server/storage/version.h"
+#include "server/storage/mvcc/mvcc_key.h"
+#include "server/storage/mvcc/mvcc_reader.h"
+#include "server/storage/mvcc/version.h"
 #include "tests/mapreduce/coordinator/world_port.h"
 
 namespace kvd::jobs {

@@ -15,7 +15,7 @@
 #include "mapreduce/coordinator/agent.h"
 #include "mapreduce/coordinator/coordinator.h"
 #include "mapreduce/coordinator/state/machine.h"
-#include "server/storage/memory_engine.h"
+#include "server/storage/memory/memory_engine.h"
 #include "tests/mapreduce/coordinator/model.h"
 #include "tests/sim/scheduler.h"
 

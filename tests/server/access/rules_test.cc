@@ -1,13 +1,13 @@
 // Users, roles, invitations, tokens and limits, without a store.
-#include "server/access/rules.h"
+#include "server/auth/rules.h"
 
 #include <random>
 
 #include "gmock/gmock.h"
 #include "google/protobuf/text_format.h"
 #include "gtest/gtest.h"
-#include "server/access/access_machine.h"
-#include "server/access/secrets.h"
+#include "server/auth/access_machine.h"
+#include "server/auth/secrets.h"
 
 namespace kvd::acl {
 namespace {

@@ -1,4 +1,4 @@
-#include "server/jobs/pressure.h"
+#include "server/daemon/job_host/pressure.h"
 
 #include "gtest/gtest.h"
 

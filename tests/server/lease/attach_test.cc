@@ -1,13 +1,13 @@
 // Writes with leases as they are carried out, and what clients may not touch.
-#include "server/lease/attach.h"
+#include "server/request/lease/attach.h"
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "proto/types/error.h"
 #include "proto/types/lease_records.h"
-#include "server/lease/lease_check.h"
-#include "server/request/client_keys.h"
-#include "server/request/translate.h"
+#include "server/request/protocol/client_keys.h"
+#include "server/request/protocol/lease_check.h"
+#include "server/request/protocol/translate.h"
 
 namespace kvd::lease {
 namespace {

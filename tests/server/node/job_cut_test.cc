@@ -1,10 +1,10 @@
 // How a job's input is cut: whatever groups say, the slices are exactly the inputs.
-#include "server/node/jobs/job_cut.h"
+#include "server/jobs/job_cut.h"
 
 #include "gtest/gtest.h"
 #include "raft/runtime/random.h"
-#include "server/storage/memory_engine.h"
-#include "server/storage/mvcc_key.h"
+#include "server/storage/memory/memory_engine.h"
+#include "server/storage/mvcc/mvcc_key.h"
 
 namespace kvd::node {
 namespace {

@@ -10,9 +10,9 @@
 #include "proto/types/error.h"
 #include "proto/types/own_keys.h"
 #include "proto/util/crc32c.h"
-#include "server/request/request_cost.h"
-#include "server/request/request_keys.h"
-#include "server/request/request_options.h"
+#include "server/request/protocol/request_cost.h"
+#include "server/request/protocol/request_keys.h"
+#include "server/request/protocol/request_options.h"
 
 namespace kvd::service {
 namespace {

@@ -1,6 +1,6 @@
 // What commands go by is read from disk: they give the same as from memory.
 #include "proto/util/crc32c.h"
-#include "server/shard/executor.h"
+#include "server/group/apply/executor.h"
 #include "tests/server/storage/cold_files.h"
 
 namespace kvd::shard {

@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "server/storage/engine.h"
+#include "server/storage/engine/engine.h"
 
 namespace kvd::storage {
 

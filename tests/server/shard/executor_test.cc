@@ -1,5 +1,5 @@
 // Commands on a group's versions: conditions, operations, and the exactly-once rule.
-#include "server/shard/executor.h"
+#include "server/group/apply/executor.h"
 
 #include "absl/strings/str_format.h"
 #include "gtest/gtest.h"
@@ -7,8 +7,8 @@
 #include "proto/util/crc32c.h"
 #include "proto/util/limits.h"
 #include "raft/runtime/random.h"
-#include "server/storage/memory_engine.h"
-#include "server/storage/rocks_engine.h"
+#include "server/storage/memory/memory_engine.h"
+#include "server/storage/rocks/rocks_engine.h"
 #include "tests/scratch_directory.h"
 
 namespace kvd::shard {

@@ -1,11 +1,11 @@
 // Keys with a time to live, on one replica that applies entries: they end by the clock that the
 // entries carry, by deletes that every replica carries out alike.
-#include "server/shard/expirer.h"
+#include "server/group/apply/expirer.h"
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "raft/runtime/random.h"
-#include "server/shard/state_hash.h"
+#include "server/group/maintenance/state_hash.h"
 #include "tests/server/shard/output_replica.h"
 
 namespace kvd::shard {

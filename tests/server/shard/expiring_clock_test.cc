@@ -1,4 +1,4 @@
-#include "server/shard/expiring_clock.h"
+#include "server/group/state/expiring_clock.h"
 
 #include "gtest/gtest.h"
 

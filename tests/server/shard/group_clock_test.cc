@@ -1,4 +1,4 @@
-#include "server/shard/group_clock.h"
+#include "server/group/group_clock.h"
 
 #include "gtest/gtest.h"
 

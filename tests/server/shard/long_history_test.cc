@@ -6,9 +6,9 @@
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
 #include "proto/util/crc32c.h"
-#include "server/etcd/state/range_listing.h"
-#include "server/shard/range_changes.h"
-#include "server/storage/memory_engine.h"
+#include "server/group/apply/range_changes.h"
+#include "server/group/etcd/range_listing.h"
+#include "server/storage/memory/memory_engine.h"
 #include "tests/server/shard/counting_view.h"
 
 namespace kvd::shard {

@@ -10,10 +10,10 @@
 
 #include "gtest/gtest.h"
 #include "proto/util/crc32c.h"
-#include "server/shard/data_group.h"
-#include "server/shard/output_codec.h"
-#include "server/shard/shard_codec.h"
-#include "server/storage/memory_engine.h"
+#include "server/group/data_group.h"
+#include "server/group/state/output_codec.h"
+#include "server/group/state/shard_codec.h"
+#include "server/storage/memory/memory_engine.h"
 
 namespace kvd::shard {
 

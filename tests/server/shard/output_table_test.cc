@@ -1,13 +1,13 @@
 // Outputs of jobs in a group: which steps fit, which jobs give way, and that whatever comes twice
 // or late changes nothing.
-#include "server/shard/output_table.h"
+#include "server/group/state/output_table.h"
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "proto/types/error.h"
 #include "proto/util/crc32c.h"
-#include "server/shard/command.h"
-#include "server/shard/output_codec.h"
+#include "server/group/state/command.h"
+#include "server/group/state/output_codec.h"
 
 namespace kvd::shard {
 namespace {

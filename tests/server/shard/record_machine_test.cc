@@ -3,8 +3,8 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "server/shard/data_group.h"
-#include "server/storage/memory_engine.h"
+#include "server/group/data_group.h"
+#include "server/storage/memory/memory_engine.h"
 #include "tests/install_snapshot.h"
 
 namespace kvd::shard {

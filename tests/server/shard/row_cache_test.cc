@@ -4,8 +4,8 @@
 #include "gtest/gtest.h"
 #include "proto/util/crc32c.h"
 #include "raft/runtime/random.h"
-#include "server/shard/data_group.h"
-#include "server/storage/memory_engine.h"
+#include "server/group/data_group.h"
+#include "server/storage/memory/memory_engine.h"
 #include "tests/first_shard.h"
 #include "tests/install_snapshot.h"
 

@@ -1,5 +1,5 @@
 // What a group knows of its shards' load, and where it would part them.
-#include "server/shard/shard_load.h"
+#include "server/group/apply/shard_load.h"
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"

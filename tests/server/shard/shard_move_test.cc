@@ -5,9 +5,9 @@
 #include "proto/types/error.h"
 #include "proto/util/crc32c.h"
 #include "raft/runtime/random.h"
-#include "server/shard/data_group.h"
-#include "server/shard/shard_codec.h"
-#include "server/storage/memory_engine.h"
+#include "server/group/data_group.h"
+#include "server/group/state/shard_codec.h"
+#include "server/storage/memory/memory_engine.h"
 
 namespace kvd::shard {
 namespace {

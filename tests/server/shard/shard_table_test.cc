@@ -1,12 +1,12 @@
 // The shards of a group: what each step does, what is refused, and that whatever comes twice or
 // late changes nothing (design, 7).
-#include "server/shard/shard_table.h"
+#include "server/group/state/shard_table.h"
 
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "raft/runtime/random.h"
-#include "server/shard/shard_codec.h"
+#include "server/group/state/shard_codec.h"
 
 namespace kvd::shard {
 namespace {

@@ -4,8 +4,8 @@
 #include <optional>
 
 #include "gtest/gtest.h"
-#include "server/shard/data_group.h"
-#include "server/storage/memory_engine.h"
+#include "server/group/data_group.h"
+#include "server/storage/memory/memory_engine.h"
 #include "tests/inline_loop.h"
 #include "tests/install_snapshot.h"
 

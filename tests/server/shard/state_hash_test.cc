@@ -1,14 +1,14 @@
 // The hash by which replicas are compared: the same whatever a store has thrown away of what nobody
 // may ask for, another one after any change that somebody could see.
-#include "server/shard/state_hash.h"
+#include "server/group/maintenance/state_hash.h"
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
 #include "proto/util/crc32c.h"
 #include "raft/runtime/random.h"
-#include "server/shard/data_group.h"
-#include "server/storage/memory_engine.h"
-#include "server/storage/rocks_engine.h"
+#include "server/group/data_group.h"
+#include "server/storage/memory/memory_engine.h"
+#include "server/storage/rocks/rocks_engine.h"
 #include "tests/install_snapshot.h"
 #include "tests/scratch_directory.h"
 

@@ -1,6 +1,6 @@
 // What a group does with its part of a write whose keys several groups own, step by step.
 #include "proto/types/error.h"
-#include "server/shard/transaction_codec.h"
+#include "server/group/state/transaction_codec.h"
 #include "tests/server/shard/output_replica.h"
 
 namespace kvd::shard {

@@ -1,13 +1,13 @@
 // Verifications as the loop sees them: in slices, of the state as it was, the newest few kept.
-#include "server/shard/verifier.h"
+#include "server/group/maintenance/verifier.h"
 
 #include <deque>
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
 #include "proto/util/crc32c.h"
-#include "server/storage/memory_engine.h"
-#include "server/storage/mvcc_key.h"
+#include "server/storage/memory/memory_engine.h"
+#include "server/storage/mvcc/mvcc_key.h"
 #include "tests/inline_loop.h"
 
 namespace kvd::shard {

@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/util/crc32c.h"
-#include "server/storage/mvcc_key.h"
+#include "server/storage/mvcc/mvcc_key.h"
 
 namespace kvd::storage {
 

@@ -12,9 +12,9 @@
 #include "raft/runtime/disk_reader.h"
 #include "raft/runtime/random.h"
 #include "raft/runtime/running_loop.h"
-#include "server/storage/memory_engine.h"
-#include "server/storage/mvcc_reader.h"
-#include "server/storage/rocks_engine.h"
+#include "server/storage/memory/memory_engine.h"
+#include "server/storage/mvcc/mvcc_reader.h"
+#include "server/storage/rocks/rocks_engine.h"
 #include "tests/inline_loop.h"
 #include "tests/scratch_directory.h"
 

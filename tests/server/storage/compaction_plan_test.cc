@@ -1,5 +1,5 @@
 // How much room the steps need in which a nearly full disk's database is compacted.
-#include "server/storage/compaction_plan.h"
+#include "server/storage/engine/compaction_plan.h"
 
 #include "gtest/gtest.h"
 

@@ -1,9 +1,9 @@
 // Iterators over copied pairs against those of an engine that has the same.
-#include "server/storage/copied_range.h"
+#include "server/storage/engine/copied_range.h"
 
 #include "gtest/gtest.h"
 #include "raft/runtime/random.h"
-#include "server/storage/memory_engine.h"
+#include "server/storage/memory/memory_engine.h"
 
 namespace kvd::storage {
 namespace {

@@ -8,7 +8,7 @@
 #include <thread>
 
 #include "gtest/gtest.h"
-#include "server/storage/rocks_engine.h"
+#include "server/storage/rocks/rocks_engine.h"
 #include "tests/scratch_directory.h"
 
 namespace kvd::storage {

@@ -1,5 +1,5 @@
 // DirectIterator gives the rows that RocksDB's iterator gives, or hands over to it.
-#include "server/storage/direct_iterator.h"
+#include "server/storage/rocks/direct_iterator.h"
 
 #include <filesystem>
 #include <fstream>
@@ -8,8 +8,8 @@
 #include "gtest/gtest.h"
 #include "raft/encryption/file_cipher.h"
 #include "raft/runtime/random.h"
-#include "server/storage/mvcc_key.h"
-#include "server/storage/rocks_engine.h"
+#include "server/storage/mvcc/mvcc_key.h"
+#include "server/storage/rocks/rocks_engine.h"
 #include "tests/scratch_directory.h"
 
 namespace kvd::storage {

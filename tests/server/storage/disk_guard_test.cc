@@ -1,5 +1,5 @@
 // When a store stops taking data in, when anything, and when it goes on.
-#include "server/storage/disk_guard.h"
+#include "server/storage/engine/disk_guard.h"
 
 #include "gtest/gtest.h"
 #include "raft/runtime/random.h"

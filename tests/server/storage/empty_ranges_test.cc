@@ -1,5 +1,5 @@
 // Ranges without live keys: how a scan goes around them, and what writes leave of them.
-#include "server/storage/empty_ranges.h"
+#include "server/storage/mvcc/empty_ranges.h"
 
 #include <set>
 #include <vector>

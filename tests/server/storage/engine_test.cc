@@ -16,11 +16,11 @@
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "server/storage/memory_engine.h"
-#include "server/storage/middle.h"
-#include "server/storage/mvcc_key.h"
-#include "server/storage/rocks_engine.h"
-#include "server/storage/version.h"
+#include "server/storage/engine/middle.h"
+#include "server/storage/memory/memory_engine.h"
+#include "server/storage/mvcc/mvcc_key.h"
+#include "server/storage/mvcc/version.h"
+#include "server/storage/rocks/rocks_engine.h"
 #include "tests/scratch_directory.h"
 
 namespace kvd::storage {

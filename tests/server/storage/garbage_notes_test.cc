@@ -1,8 +1,8 @@
 // Which sorted files a compaction would make smaller.
 #include "gtest/gtest.h"
-#include "server/storage/mvcc_key.h"
-#include "server/storage/rocks_engine.h"
-#include "server/storage/version.h"
+#include "server/storage/mvcc/mvcc_key.h"
+#include "server/storage/mvcc/version.h"
+#include "server/storage/rocks/rocks_engine.h"
 #include "tests/scratch_directory.h"
 
 namespace kvd::storage {

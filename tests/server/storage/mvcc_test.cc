@@ -4,9 +4,9 @@
 #include "gtest/gtest.h"
 #include "proto/util/crc32c.h"
 #include "raft/runtime/random.h"
-#include "server/storage/gc_filter.h"
-#include "server/storage/memory_engine.h"
-#include "server/storage/mvcc_reader.h"
+#include "server/storage/memory/memory_engine.h"
+#include "server/storage/mvcc/gc_filter.h"
+#include "server/storage/mvcc/mvcc_reader.h"
 
 namespace kvd::storage {
 namespace {

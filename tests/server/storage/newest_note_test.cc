@@ -3,9 +3,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
-#include "server/storage/mvcc_key.h"
-#include "server/storage/rocks_engine.h"
-#include "server/storage/version.h"
+#include "server/storage/mvcc/mvcc_key.h"
+#include "server/storage/mvcc/version.h"
+#include "server/storage/rocks/rocks_engine.h"
 #include "tests/scratch_directory.h"
 
 namespace kvd::storage {

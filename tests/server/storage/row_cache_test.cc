@@ -1,5 +1,5 @@
 // The row cache by itself: what it gives, its order, and its bound.
-#include "server/storage/row_cache.h"
+#include "server/storage/mvcc/row_cache.h"
 
 #include <map>
 

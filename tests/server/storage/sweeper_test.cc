@@ -1,13 +1,13 @@
 // The sweep of dead keys, on both engines.
-#include "server/storage/sweeper.h"
+#include "server/storage/mvcc/sweeper.h"
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "proto/util/crc32c.h"
 #include "raft/runtime/random.h"
-#include "server/storage/memory_engine.h"
-#include "server/storage/mvcc_reader.h"
-#include "server/storage/rocks_engine.h"
+#include "server/storage/memory/memory_engine.h"
+#include "server/storage/mvcc/mvcc_reader.h"
+#include "server/storage/rocks/rocks_engine.h"
 #include "tests/scratch_directory.h"
 
 namespace kvd::storage {

@@ -1,6 +1,6 @@
 // A database with the tree as its memtable beside one with RocksDB's own: they hold and give the
 // same.
-#include "server/storage/tree_memtable.h"
+#include "server/storage/rocks/memtable/tree_memtable.h"
 
 #include <rocksdb/db.h>
 #include <rocksdb/memtablerep.h>
@@ -16,7 +16,7 @@
 #include "gtest/gtest.h"
 #include "raft/rocks/open_database.h"
 #include "raft/runtime/random.h"
-#include "server/storage/row_tree.h"
+#include "server/storage/rocks/memtable/row_tree.h"
 #include "tests/scratch_directory.h"
 
 #if ROCKSDB_MAJOR >= 10

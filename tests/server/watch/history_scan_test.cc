@@ -1,5 +1,5 @@
 // Changes that are read from the engine, a few at a time, and the places between them.
-#include "server/watch/history_scan.h"
+#include "server/request/watch/history_scan.h"
 
 #include "raft/runtime/random.h"
 #include "tests/server/shard/output_replica.h"

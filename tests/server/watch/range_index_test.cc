@@ -1,5 +1,5 @@
 // Every range that contains a key is found, whatever other ranges there are.
-#include "server/watch/range_index.h"
+#include "server/request/watch/range_index.h"
 
 #include "gtest/gtest.h"
 #include "raft/runtime/random.h"

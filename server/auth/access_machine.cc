@@ -1,0 +1,74 @@
+#include "server/auth/access_machine.h"
+
+#include <algorithm>
+
+#include "proto/types/error.h"
+#include "server/auth/change.h"
+#include "server/storage/records/message_record.h"
+
+namespace kvd::acl {
+namespace {
+
+using internal::v1::AccessCommand;
+using internal::v1::AccessRecord;
+using internal::v1::Invitation;
+
+absl::Status Invite(const AccessCommand& command, Timestamp now, AccessRecord* record) {
+  uint64_t seconds = command.change().invite_seconds();
+  if (seconds == 0 || seconds > AccessMachine::kInviteSecondsMax)
+    return LimitError("invite_seconds", seconds == 0 ? 1 : AccessMachine::kInviteSecondsMax,
+                      seconds, "seconds");
+  Invitation* added = record->add_invitations();
+  added->set_hash(command.invitation().hash());
+  added->set_ends(TimestampFromMillis(MillisOf(now) + seconds * 1000).value());
+  return absl::OkStatus();
+}
+
+// The store that has used an invitation may show it again: the answer may have been lost.
+absl::Status Redeem(const Invitation& shown, AccessRecord* record) {
+  for (Invitation& invitation : *record->mutable_invitations()) {
+    if (invitation.hash() != shown.hash()) continue;
+    if (invitation.join_nonce() != 0 && invitation.join_nonce() != shown.join_nonce())
+      return absl::PermissionDeniedError(
+          "another store has used this invitation: kvctl store invite makes a new one");
+    invitation.set_join_nonce(shown.join_nonce());
+    return absl::OkStatus();
+  }
+  return absl::PermissionDeniedError(
+      "the invitation has expired, or is not of this cluster: kvctl store invite makes a new one");
+}
+
+absl::Status Execute(const AccessCommand& command, Timestamp now, AccessRecord* record) {
+  auto* all = record->mutable_invitations();
+  auto expired = [now](const Invitation& one) { return Timestamp(one.ends()) <= now; };
+  all->erase(std::remove_if(all->begin(), all->end(), expired), all->end());
+  if (record->token_key().empty()) record->set_token_key(command.token_key());
+  record->set_revision(now.value());
+  if (!command.has_change()) return Redeem(command.invitation(), record);
+  if (command.change().has_invite_seconds()) return Invite(command, now, record);
+  return ApplyChange(command.change(), record->mutable_rules());
+}
+
+}  // namespace
+
+absl::Status AccessMachine::Load(const RecordReader& reader, Timestamp at) {
+  return storage::LoadMessage(reader, kByte, at, &record_);
+}
+
+absl::StatusOr<std::string> AccessMachine::Apply(std::string_view command, const Position& position,
+                                                 RecordSink* records) {
+  AccessCommand parsed;
+  if (!parsed.ParseFromString(std::string(command.substr(1))))
+    return absl::InvalidArgumentError("access: malformed command");
+  AccessRecord next = record_;
+  absl::Status status = Execute(parsed, position.timestamp, &next);
+  if (!status.ok()) return status;
+  std::string bytes = next.SerializeAsString();
+  if (bytes.size() > kRecordBytesMax)
+    return LimitError("the size of all users and roles", kRecordBytesMax, bytes.size(), "bytes");
+  records->Put(std::string(1, kByte), bytes);
+  record_ = std::move(next);
+  return std::string();
+}
+
+}  // namespace kvd::acl

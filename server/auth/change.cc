@@ -1,0 +1,157 @@
+#include "server/auth/change.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "proto/types/error.h"
+#include "proto/types/user_names.h"
+#include "proto/util/limits.h"
+#include "server/auth/secrets.h"
+
+namespace kvd::acl {
+namespace {
+
+using Change = v1::ChangeAccessRequest;
+using All = v1::ShowAccessResponse;
+
+// Every list is sorted by this key.
+const std::string& KeyOf(const std::string& role) { return role; }
+const std::string& KeyOf(const v1::User& user) { return user.name(); }
+const std::string& KeyOf(const v1::Role& role) { return role.name(); }
+const std::string& KeyOf(const v1::Grant& grant) { return grant.prefix(); }
+
+template <class List>
+int PlaceOf(const List& list, const std::string& key) {
+  auto before = [&key](const auto& item) { return KeyOf(item) < key; };
+  return static_cast<int>(std::partition_point(list.begin(), list.end(), before) - list.begin());
+}
+
+template <class List>
+bool Has(const List& list, const std::string& key) {
+  int place = PlaceOf(list, key);
+  return place < list.size() && KeyOf(list[place]) == key;
+}
+
+// The item with this key, or a new one in its place, whose key the caller sets.
+template <class List>
+auto* Slot(List* list, const std::string& key) {
+  int place = PlaceOf(*list, key);
+  if (!Has(*list, key)) {
+    list->Add();
+    std::rotate(list->pointer_begin() + place, list->pointer_end() - 1, list->pointer_end());
+  }
+  return list->Mutable(place);
+}
+
+template <class List>
+bool Erase(List* list, const std::string& key) {
+  if (!Has(*list, key)) return false;
+  list->DeleteSubrange(PlaceOf(*list, key), 1);
+  return true;
+}
+
+absl::Status Missing(const char* kind, const std::string& name) {
+  return absl::NotFoundError(absl::StrCat("there is no ", kind, " ", Printable(name)));
+}
+
+bool HasAdmin(const All& all) {
+  return std::any_of(all.users().begin(), all.users().end(),
+                     [](const v1::User& user) { return Has(user.roles(), kAdminRole); });
+}
+
+absl::Status SetUser(const Change::SetUser& set, All* all) {
+  absl::Status named = CheckUserName("user", set.name());
+  if (!named.ok()) return named;
+  if (Has(all->users(), set.name()) == set.create()) {
+    return set.create() ? absl::AlreadyExistsError("there is a user " + set.name() + " already")
+                        : Missing("user", set.name());
+  }
+  v1::User* user = Slot(all->mutable_users(), set.name());
+  user->set_name(set.name());
+  for (const std::string& role : set.remove_roles()) {
+    if (!Erase(user->mutable_roles(), role))
+      return absl::NotFoundError(
+          absl::StrCat("user ", set.name(), " has no role ", Printable(role)));
+  }
+  for (const std::string& role : set.add_roles()) {
+    if (role != kAdminRole && !Has(all->roles(), role)) return Missing("role", role);
+    *Slot(user->mutable_roles(), role) = role;
+  }
+  if (set.has_password_hash()) {
+    user->set_password_hash(set.password_hash());
+    user->set_has_password(!set.password_hash().empty());
+    if (user->has_password() && !IsPasswordHash(set.password_hash()))
+      return absl::InvalidArgumentError("password_hash is not one that a store has made");
+  }
+  if (set.has_requests_per_second()) user->set_requests_per_second(set.requests_per_second());
+  if (set.has_bytes_per_second()) user->set_bytes_per_second(set.bytes_per_second());
+  return absl::OkStatus();
+}
+
+// Gives the rights that `named` has, or takes them.
+absl::Status SetRights(const v1::Role& named, bool give, All* all) {
+  absl::Status valid = CheckUserName("role", named.name());
+  if (!valid.ok()) return valid;
+  if (named.name() == kAdminRole)
+    return absl::InvalidArgumentError("role admin is built in, and has all rights");
+  if (!give && !Has(all->roles(), named.name())) return Missing("role", named.name());
+  v1::Role* role = Slot(all->mutable_roles(), named.name());
+  role->set_name(named.name());
+  for (const v1::Grant& rights : named.grants()) {
+    const std::string& prefix = rights.prefix();
+    if (prefix.size() > kKeyBytesMax)
+      return LimitError("prefix", kKeyBytesMax, prefix.size(), "bytes");
+    if (!give && !Has(role->grants(), prefix)) {
+      return absl::NotFoundError(absl::StrCat(
+          "role ", named.name(), " has no grant of exactly the prefix ", Printable(prefix)));
+    }
+    v1::Grant* grant = Slot(role->mutable_grants(), prefix);
+    grant->set_prefix(prefix);
+    if (rights.read()) grant->set_read(give);
+    if (rights.write()) grant->set_write(give);
+    if (rights.job()) grant->set_job(give);
+    if (!grant->read() && !grant->write() && !grant->job()) Erase(role->mutable_grants(), prefix);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Enable(bool on, All* all) {
+  all->set_enabled(on);
+  if (!on || HasAdmin(*all) || Has(all->users(), kAdminRole)) return absl::OkStatus();
+  Change::SetUser admin;
+  admin.set_name(kAdminRole);
+  admin.set_create(true);
+  admin.add_add_roles(kAdminRole);
+  return SetUser(admin, all);
+}
+
+absl::Status Carry(const Change& change, All* all) {
+  switch (change.change_case()) {
+    case Change::kEnable: return Enable(change.enable(), all);
+    case Change::kSetUser: return SetUser(change.set_user(), all);
+    case Change::kGrant: return SetRights(change.grant(), /*give=*/true, all);
+    case Change::kRevoke: return SetRights(change.revoke(), /*give=*/false, all);
+    case Change::kRemoveUser:
+      if (!Erase(all->mutable_users(), change.remove_user()))
+        return Missing("user", change.remove_user());
+      return absl::OkStatus();
+    case Change::kRemoveRole:
+      if (!Erase(all->mutable_roles(), change.remove_role()))
+        return Missing("role", change.remove_role());
+      for (v1::User& user : *all->mutable_users())
+        Erase(user.mutable_roles(), change.remove_role());
+      return absl::OkStatus();
+    default: return absl::InvalidArgumentError("change: holds none");
+  }
+}
+
+}  // namespace
+
+absl::Status ApplyChange(const Change& change, All* rules) {
+  absl::Status status = Carry(change, rules);
+  if (!status.ok() || !rules->enabled() || HasAdmin(*rules)) return status;
+  return absl::FailedPreconditionError(
+      "no user would have the role admin: give it to another user first");
+}
+
+}  // namespace kvd::acl

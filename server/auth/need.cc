@@ -1,0 +1,200 @@
+#include "server/auth/need.h"
+
+#include <algorithm>
+
+#include "absl/container/flat_hash_map.h"
+#include "kvd/v1/access.pb.h"
+#include "kvd/v1/cluster.pb.h"
+#include "kvd/v1/controller.pb.h"
+#include "kvd/v1/jobs.pb.h"
+#include "kvd/v1/kv.pb.h"
+#include "proto/util/limits.h"
+
+namespace kvd::acl {
+namespace {
+
+using google::protobuf::Message;
+using google::protobuf::RepeatedPtrField;
+
+void AddKey(Right right, const std::string& key, Need* need) {
+  need->uses.push_back({right, Use::Shape::kKey, key});
+}
+
+void AddRange(Right right, const v1::KeyRange& range, Need* need) {
+  need->uses.push_back({right, Use::Shape::kRange, range.start(), range.end()});
+}
+
+void Add(const RepeatedPtrField<v1::Condition>& conditions, Need* need) {
+  for (const v1::Condition& c : conditions) {
+    Use::Shape shape = c.has_unchanged() ? Use::Shape::kRange : Use::Shape::kKey;
+    need->uses.push_back({Right::kRead, shape, c.key(), c.unchanged().end()});
+  }
+}
+
+void AddAttached(uint64_t lease, Need* need) {
+  if (lease != 0 &&
+      std::find(need->leases.begin(), need->leases.end(), lease) == need->leases.end())
+    need->leases.push_back(lease);
+}
+
+void Add(const v1::PutRequest& request, Need* need) { AddAttached(request.lease_id(), need); }
+
+// The answer to an increment tells the value.
+void Add(const RepeatedPtrField<v1::BatchOperation>& operations, Need* need) {
+  for (const v1::BatchOperation& operation : operations) {
+    AddKey(Right::kWrite, operation.key(), need);
+    if (operation.has_increment()) AddKey(Right::kRead, operation.key(), need);
+    // A longer list is refused later; the bound keeps the search for duplicates cheap.
+    if (need->leases.size() <= kBatchOperationsMax) AddAttached(operation.put().lease_id(), need);
+  }
+}
+
+void Add(const v1::GetRequest& request, Need* need) {
+  if (!request.token_only()) AddKey(Right::kRead, request.key(), need);
+}
+
+void Add(const v1::MultiGetRequest& request, Need* need) {
+  for (const std::string& key : request.keys()) AddKey(Right::kRead, key, need);
+  if (!request.turn_key().empty()) AddKey(Right::kRead, request.turn_key(), need);
+}
+
+void Add(const v1::IncrementRequest& request, Need* need) {
+  AddKey(Right::kRead, request.key(), need);
+}
+
+void Add(const v1::BatchRequest& request, Need* need) {
+  Add(request.operations(), need);
+  Add(request.otherwise(), need);
+}
+
+void Add(const v1::TxnRequest& request, Need* need) {
+  Add(request.success(), need);
+  Add(request.failure(), need);
+  Add(request.compare(), need);
+  for (const std::string& key : request.gets()) AddKey(Right::kRead, key, need);
+}
+
+LeaseUse LeaseUseOf(const v1::LeaseRequest& request) {
+  switch (request.action()) {
+    case v1::LeaseRequest::GRANT: return LeaseUse::kGrant;
+    case v1::LeaseRequest::KEEP_ALIVE: return LeaseUse::kKeepAlive;
+    case v1::LeaseRequest::REVOKE: return LeaseUse::kRevoke;
+    default: return request.keys() ? LeaseUse::kShowKeys : LeaseUse::kShow;
+  }
+}
+
+void Add(const v1::LeaseRequest& request, Need* need) {
+  bool revokes = request.action() == v1::LeaseRequest::REVOKE;
+  bool grants = request.action() == v1::LeaseRequest::GRANT;
+  need->changes = revokes || grants;
+  if (need->changes) need->action = revokes ? "RevokeLease" : "GrantLease";
+  if (request.action() == v1::LeaseRequest::SHOW && request.lease_ids().empty())
+    need->level = Level::kAdmin;
+  if (request.has_restore()) need->level = Level::kAdmin;
+  if ((revokes || request.keys()) && request.lease_ids_size() != 1) need->level = Level::kAdmin;
+  need->leases.assign(request.lease_ids().begin(), request.lease_ids().end());
+  need->lease_use = LeaseUseOf(request);
+}
+
+void Add(const v1::PinRequest& request, Need* need) {
+  need->changes = !request.name().empty() || request.history().mark() != 0 ||
+                  request.backup().state() == v1::BackupReport::DISMISSED;
+}
+
+void Add(const v1::JobSpec& spec, Need* need) {
+  for (Right right : {Right::kJob, Right::kRead}) {
+    if (spec.inputs().empty()) need->uses.push_back({right, Use::Shape::kPrefix, ""});
+    for (const v1::JobInput& input : spec.inputs()) {
+      if (input.has_range()) {
+        AddRange(right, input.range(), need);
+      } else {
+        need->uses.push_back({right, Use::Shape::kPrefix, input.prefix()});
+      }
+    }
+  }
+  const v1::JobOutput& output = spec.output();
+  bool keys = output.kind() == v1::JobOutput::REPLACE || output.kind() == v1::JobOutput::MERGE;
+  if (!keys && output.prefix().empty()) return;
+  for (Right right : {Right::kJob, Right::kWrite})
+    need->uses.push_back({right, Use::Shape::kPrefix, output.prefix()});
+}
+
+// Fields that mean the same in all requests, and then those of this one.
+template <class Request>
+void AddFields(const Message& message, Need* need) {
+  const auto& request = static_cast<const Request&>(message);
+  if constexpr (requires { request.conditions(); }) {
+    if constexpr (requires { request.key(); }) AddKey(Right::kWrite, request.key(), need);
+    Add(request.conditions(), need);
+  }
+  if constexpr (requires { request.range(); })
+    AddRange(need->changes ? Right::kWrite : Right::kRead, request.range(), need);
+  if constexpr (requires { request.spec(); }) Add(request.spec(), need);
+  if constexpr (requires { request.job_id(); }) {
+    need->job = request.job_id();
+    if (need->job == 0) need->level = Level::kAdmin;
+  }
+  if constexpr (requires { Add(request, need); }) Add(request, need);
+  if constexpr (requires { request.own_keys(); }) {
+    if (request.own_keys()) need->level = Level::kAdmin;
+  }
+  if constexpr (requires { request.header(); }) need->forwarded = request.header().forwarded();
+  if constexpr (requires { request.forwarded(); }) need->forwarded = request.forwarded();
+  // A forwarded request may reach the stores' own keys.
+  if (need->forwarded) need->level = Level::kStore;
+}
+
+struct Row {
+  Level level;
+  bool changes;
+  void (*add)(const Message&, Need*);
+};
+using Table = absl::flat_hash_map<const google::protobuf::Descriptor*, Row>;
+
+template <class... Requests>
+void AddRows(Level level, bool changes, Table* table) {
+  (table->emplace(Requests::descriptor(), Row{level, changes, AddFields<Requests>}), ...);
+}
+
+Table* MakeTable() {
+  using namespace v1;
+  constexpr bool kReads = false, kChanges = true;
+  auto* table = new Table;
+  AddRows<LoginRequest>(Level::kAnybody, kReads, table);
+  AddRows<GetRequest, MultiGetRequest, ScanRequest, WatchRequest, LeaseRequest, LocateRequest,
+          MembersRequest, HealthRequest, GetJobRequest, ListJobsRequest, FetchResultRequest,
+          FetchLogRequest, DryRunRequest, ListFunctionsRequest, ListJobSettingsRequest, JobSpec>(
+      Level::kUser, kReads, table);
+  AddRows<PutRequest, AppendRequest, DeleteRequest, IncrementRequest, DeleteRangeRequest,
+          BatchRequest, TxnRequest, SubmitJobRequest, CancelJobRequest>(Level::kUser, kChanges,
+                                                                        table);
+  AddRows<StatusRequest, StartVerificationRequest, GetVerificationRequest, ListTroublesRequest,
+          ListStoresRequest, ListGroupsRequest, QueryRequest, DescribeShardRequest,
+          ListConfigsRequest, ListOperationsRequest, ListSettingsRequest, ExplainRequest,
+          PinRequest, ShowAccessRequest>(Level::kAdmin, kReads, table);
+  AddRows<TransferLeadershipRequest, ChangeMembershipRequest, RecoverGroupRequest, BeginRequest,
+          CancelRequest, SetStoreStateRequest, SetSettingRequest, ScatterRequest,
+          SetStoreLabelRequest, SetJobSettingRequest, ChangeAccessRequest>(Level::kAdmin, kChanges,
+                                                                           table);
+  AddRows<JoinRequest>(Level::kStore, kChanges, table);
+  return table;
+}
+
+}  // namespace
+
+Need NeedOf(const Message& request) {
+  static const Table* table = MakeTable();
+  constexpr std::string_view kSuffix = "Request";
+  const auto* type = request.GetDescriptor();
+  Need need;
+  need.action = type->name();
+  if (need.action.ends_with(kSuffix)) need.action.remove_suffix(kSuffix.size());
+  auto row = table->find(type);
+  if (row == table->end()) return need;
+  need.level = row->second.level;
+  need.changes = row->second.changes;
+  row->second.add(request, &need);
+  return need;
+}
+
+}  // namespace kvd::acl

@@ -1,0 +1,34 @@
+// A caller's identity, and the rights that follow from it. A value.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "absl/status/status.h"
+#include "raft/runtime/time.h"
+#include "server/auth/need.h"
+
+namespace kvd::acl {
+class Rights;
+}
+
+namespace kvd::service {
+
+// The other end of one call, which may be a stream of many requests.
+struct Peer {
+  std::string address;
+  bool tls = false;
+  std::string certified;  // common name of its verified certificate; empty: it showed none
+  std::string token;      // decides in place of the certificate
+  MonotonicTime began;    // the token must have been valid then
+
+  // What the rules of one generation make of the above.
+  uint64_t generation = 0;
+  std::string name;                           // empty: anonymous
+  acl::Level level = acl::Level::kAnybody;    // calls up to this level need no further check
+  std::shared_ptr<const acl::Rights> rights;  // null unless it is a user, and users are on
+  absl::Status refusal;                       // of other calls, without `rights`
+  std::string audit_fields;
+};
+
+}  // namespace kvd::service

@@ -1,0 +1,275 @@
+#include "server/cluster/replicas/groups.h"
+
+#include "absl/strings/str_cat.h"
+#include "proto/util/check.h"
+#include "proto/util/fault_point.h"
+#include "raft/runtime/loop_worker.h"
+#include "raft/runtime/running_loop.h"
+#include "server/auth/access_machine.h"
+#include "server/cluster/records/background_machine.h"
+#include "server/cluster/records/pins.h"
+#include "server/storage/mvcc/mvcc_key.h"
+
+namespace kvd::node {
+namespace {
+
+absl::StatusOr<LocalGroup> OpenOne(storage::Engine* engine, shard::DataGroupOptions options,
+                                   GroupId id) {
+  LocalGroup local;
+  if (id == shardctrler::kControllerGroup) {
+    local.machine = std::make_unique<shardctrler::Machine>();
+    local.jobs = std::make_unique<jobs::JobsMachine>();
+    local.machines = std::make_unique<storage::MachineSet>();
+    local.machines->Add(shardctrler::kCommandByte, shardctrler::kRecordBytes, local.machine.get());
+    local.machines->Add(jobs::kCommandFormat, std::string(1, jobs::kRecordPrefix),
+                        local.jobs.get());
+    local.access = std::make_shared<acl::AccessMachine>();
+    local.machines->Add(acl::AccessMachine::kByte, {&acl::AccessMachine::kByte, 1},
+                        local.access.get());
+    local.pins = std::make_shared<PinMachine>(local.jobs.get());
+    local.machines->Add(PinMachine::kByte, {&PinMachine::kByte, 1}, local.pins.get());
+    local.background = std::make_shared<BackgroundMachine>(local.jobs.get());
+    local.machines->Add(BackgroundMachine::kByte, {&BackgroundMachine::kByte, 1},
+                        local.background.get());
+    options.machine = local.machines.get();
+  }
+  auto opened = shard::DataGroup::Open(engine, id, options);
+  if (!opened.ok()) return opened.status();
+  local.group = *std::move(opened);
+  return local;
+}
+
+}  // namespace
+
+Groups::~Groups() = default;
+
+absl::Status Groups::Open(const std::vector<GroupId>& ids) {
+  groups_.clear();
+  for (GroupId id : ids) {
+    if (aside_.contains(id)) continue;
+    auto local = OpenOne(engine_, options_, id);
+    if (!local.ok()) return local.status();
+    groups_[id] = *std::move(local);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Groups::Start(const GroupEnvironment& environment, std::vector<raft::GroupLog> logs) {
+  environment_ = environment;
+  for (raft::GroupLog& log : logs) {
+    GroupId id = log.group;
+    if (aside_.contains(id) && !log.removed) continue;
+    if (log.removed) {
+      // The process may have ended before its state was erased.
+      removed_[id] = log.replica;
+      Erase(id);
+      continue;
+    }
+    auto opened = groups_.extract(id);
+    KVD_CHECK(!opened.empty());
+    absl::Status started = StartOne(std::move(log), std::move(opened.mapped()));
+    if (!started.ok()) return started;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Groups::StartOne(raft::GroupLog log, LocalGroup local) {
+  GroupId id = log.group;
+  const GroupEnvironment& e = environment_;
+  if (set_up_) set_up_(local.group.get());
+  local.group->Attach(e.host->LoopOf(id), e.host->HostOf(id), e.verifier, e.rebuilder, e.disk,
+                      e.reader);
+  local.change = std::make_unique<ReplicaChange>(e.loop, e.host, local.group.get());
+  absl::Status started = e.host->HostOf(id)->StartGroup(std::move(log), local.group.get());
+  if (!started.ok()) return started;
+  groups_[id] = std::move(local);
+  ShareRowCache();
+  if (on_created) on_created(id);
+  return absl::OkStatus();
+}
+
+void Groups::Detach() {
+  for (auto& [id, local] : groups_) {
+    local.group->Detach();
+    local.change.reset();
+  }
+}
+
+LocalGroup* Groups::Find(GroupId id) {
+  auto it = groups_.find(id);
+  return it == groups_.end() ? nullptr : &it->second;
+}
+
+ReplicaId Groups::ReplicaOf(GroupId id) const {
+  auto it = groups_.find(id);
+  return it == groups_.end() ? ReplicaId() : environment_.host->core(id).id();
+}
+
+void Groups::Create(GroupId id, ReplicaId replica, const raft::Configuration& voters, Done done) {
+  KVD_CHECK_LOOP(environment_.loop);
+  if (ReplicaOf(id) == replica) return done(absl::OkStatus());
+  // The group sends its state anew: what was set aside of it is not needed.
+  if (auto old = aside_.find(id); old != aside_.end()) {
+    ReplicaId replaced = old->second.replica;
+    if (absl::Status kept = NoLongerAside(id); !kept.ok()) return done(kept);
+    return Remove(id, replaced,
+                  [this, id, replica, voters, done = std::move(done)](const absl::Status& status) {
+                    if (!status.ok()) return done(status);
+                    Create(id, replica, voters, done);
+                  });
+  }
+  auto removed = removed_.find(id);
+  if (removed != removed_.end() && replica <= removed->second) {
+    return done(absl::FailedPreconditionError(absl::StrCat(
+        "replica ", replica.value(), " of group ", id.value(), " was removed from this store")));
+  }
+  if (groups_.contains(id) || creating_.contains(id)) {
+    return done(absl::FailedPreconditionError(
+        absl::StrCat("another replica of group ", id.value(), " is on this store")));
+  }
+  creating_[id] = replica;
+  raft::GroupLog log;
+  log.group = id;
+  log.replica = replica;
+  log.start.configuration = voters;
+  environment_.host->CreateGroup(
+      id, replica, voters,
+      [this, alive = std::weak_ptr<bool>(alive_), log, done = std::move(done)]() mutable {
+        if (alive.expired()) return;
+        KVD_FAULT_POINT(kReplicaCreated);
+        Begin(std::move(log), std::move(done));
+      });
+}
+
+void Groups::Begin(raft::GroupLog log, Done done) {
+  auto opened = std::make_shared<absl::StatusOr<LocalGroup>>(absl::AbortedError("not opened"));
+  auto open = [opened, engine = engine_, options = options_, id = log.group,
+               replica = log.replica] {
+    *opened = OpenOne(engine, options, id);
+    if (!opened->ok()) return false;
+    // What another replica left goes for good, which takes as long as a flush.
+    absl::Status wiped = (*opened)->group->Wipe(replica);
+    if (!wiped.ok()) *opened = wiped;
+    return false;
+  };
+  LoopWorker(environment_.loop, options_.snapshot_installer)
+      .Run(std::move(open), [this, alive = std::weak_ptr<bool>(alive_), opened,
+                             log = std::move(log), done = std::move(done)]() mutable {
+        if (alive.expired()) return;
+        // Unless it was removed meanwhile, and perhaps another one is on its way.
+        auto creating = creating_.find(log.group);
+        if (creating == creating_.end() || creating->second != log.replica)
+          return done(absl::AbortedError("the replica was removed while it was created"));
+        creating_.erase(creating);
+        absl::Status started =
+            opened->ok() ? StartOne(std::move(log), *std::move(*opened)) : opened->status();
+        // Nobody else may ever read there: with no word of it, no replica could come here again.
+        if (absl::IsDataLoss(started)) environment_.rebuilder->Report(started);
+        done(started);
+      });
+}
+
+void Groups::Erase(GroupId id) {
+  KVD_CHECK_LOOP(environment_.loop);
+  auto [begin, end] = storage::GroupBounds(id);
+  auto batch = engine_->NewBatch();
+  batch->DeleteRange(begin, end);
+  // The engine's own failures are seen to where it is opened.
+  (void)engine_->Write(*batch);
+}
+
+void Groups::Retire(GroupId id) {
+  KVD_CHECK_LOOP(environment_.loop);
+  if (Find(id) == nullptr) return;
+  if (on_removing) on_removing(id);
+  LocalGroup* local = Find(id);
+  local->group->Detach();
+  local->change.reset();
+}
+
+// On disk first: a replica that comes in its place would not be started next time.
+absl::Status Groups::NoLongerAside(GroupId id) {
+  SetAsideReplicas next = aside_;
+  next.erase(id);
+  absl::Status kept = keep_aside ? keep_aside(next) : absl::OkStatus();
+  if (kept.ok()) aside_ = std::move(next);
+  return kept;
+}
+
+void Groups::Disown(GroupId id, ReplicaId replica, Done done) {
+  if (ReplicaOf(id) != replica || !keep_aside) return Remove(id, replica, std::move(done));
+  const raft::Core& core = environment_.host->core(id);
+  bool left = core.removed() || !core.configuration().Contains(replica);
+  bool empty =
+      id != shardctrler::kControllerGroup && Find(id)->group->meta().shards.shards().empty();
+  if (left || empty) return Remove(id, replica, std::move(done));
+  SetAsideReplicas next = aside_;
+  next[id] = {replica, environment_.loop->WallMillis() + kAsideMillis};
+  absl::Status kept = keep_aside(next);
+  if (!kept.ok()) return done(kept);
+  aside_ = std::move(next);
+  Retire(id);
+  environment_.host->StopGroup(id);
+  // What waits for it to lead is told.
+  Find(id)->group->OnRoleChange(false, Term());
+  groups_.erase(id);
+  ShareRowCache();
+  done(absl::OkStatus());
+}
+
+// The tombstone first: a crash in between erases the rest at the next start.
+void Groups::Remove(GroupId id, ReplicaId replica, Done done) {
+  KVD_CHECK_LOOP(environment_.loop);
+  // Goes when its time has come.
+  if (aside_.contains(id)) return done(absl::OkStatus());
+  ReplicaId here = ReplicaOf(id);
+  // An older one is gone, or will never be: what is here now stays.
+  if (replica < here || removed_[id] >= replica) return done(absl::OkStatus());
+  if (here && here != replica) {
+    return done(absl::FailedPreconditionError(
+        absl::StrCat("replica ", here.value(), " of group ", id.value(), " is still here")));
+  }
+  removed_[id] = replica;
+  creating_.erase(id);
+  Retire(id);
+  environment_.host->RemoveGroup(
+      id, replica, [this, id, alive = std::weak_ptr<bool>(alive_), done = std::move(done)] {
+        if (alive.expired()) return;
+        KVD_FAULT_POINT(kBeforeErase);
+        Erase(id);
+        done(absl::OkStatus());
+      });
+  if (LocalGroup* local = Find(id)) {
+    // What waits for it to lead is told.
+    local->group->OnRoleChange(false, Term());
+    groups_.erase(id);
+    ShareRowCache();
+  }
+}
+
+void Groups::ShareRowCache() {
+  constexpr size_t kControllerPart = 32;
+  size_t all = options_.row_cache_bytes;
+  size_t controllers = groups_.contains(shardctrler::kControllerGroup) ? 1 : 0;
+  size_t rest = all - controllers * (all / kControllerPart);
+  for (auto& [id, local] : groups_) {
+    bool controller = id == shardctrler::kControllerGroup;
+    local.group->ResizeRowCache(controller ? all / kControllerPart
+                                           : rest / (groups_.size() - controllers));
+  }
+}
+
+void Groups::RemoveWhoLeft() {
+  std::vector<GroupId> left;
+  for (const auto& [id, local] : groups_) {
+    if (environment_.host->core(id).removed()) left.push_back(id);
+  }
+  for (GroupId id : left) Remove(id, ReplicaOf(id), [](const absl::Status&) {});
+  uint64_t now = environment_.loop->WallMillis();
+  for (const auto& [id, old] : SetAsideReplicas(aside_)) {
+    if (old.until_ms > now || !NoLongerAside(id).ok()) continue;
+    Remove(id, old.replica, [](const absl::Status&) {});
+  }
+}
+
+}  // namespace kvd::node

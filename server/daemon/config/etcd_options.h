@@ -1,0 +1,19 @@
+// What follows from the flags of etcd's API.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "server/daemon/config/server_options.h"
+#include "server/etcd/admin/auto_compaction.h"
+
+namespace kvd::server {
+
+// Empty, or what is wrong: names flag, value and range. Requires: the other flags are valid.
+std::string CheckEtcd(const ServerOptions& options);
+// The URL that the member list tells. Requires: there is a valid --etcd-listen.
+std::string EtcdUrlOf(const ServerOptions& options);
+// Nothing if the flags are malformed.
+std::optional<etcd::AutoCompaction> AutoCompactionOf(const EtcdOptions& options);
+
+}  // namespace kvd::server

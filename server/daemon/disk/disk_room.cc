@@ -1,0 +1,59 @@
+#include "server/daemon/disk/disk_room.h"
+
+#include <algorithm>
+
+namespace kvd::server {
+
+DiskRoom::DiskRoom(Loop* loop, Databases* databases) : loop_(loop), databases_(databases) {}
+
+void DiskRoom::Start(raft::HostSet* host) {
+  reclaimer_ = std::make_unique<Reclaimer>(loop_, &worker_, databases_->log(), databases_->engine(),
+                                           databases_->disk(), databases_->marks().floor_bytes);
+  watch_ = std::make_unique<shard::DiskWatch>(
+      loop_, host, databases_->disk(), databases_->marks(),
+      [this](bool low) { low ? reclaimer_->Want() : reclaimer_->Rest(); });
+}
+
+void DiskRoom::Stop() {
+  watch_.reset();
+  reclaimer_.reset();
+}
+
+void DiskRoom::StopWorker() {
+  CancelCompactions(databases_->log(), databases_->engine());
+  worker_.Stop();
+}
+
+int64_t DiskRoom::BytesToSpare() const {
+  auto free = static_cast<int64_t>(std::min<uint64_t>(databases_->disk()->FreeBytes(), INT64_MAX));
+  return free - static_cast<int64_t>(guard().needed_bytes());
+}
+
+node::DiskSpace DiskRoom::Space() const {
+  bool low = watch_ != nullptr && guard().state() != DiskState::kOk;
+  return {databases_->disk()->FreeBytes(), databases_->disk()->SizeBytes(), low};
+}
+
+void DiskRoom::Fill(v1::StatusResponse* out) const {
+  out->set_disk_free_bytes(guard().free_bytes());
+  out->set_disk_needed_bytes(guard().needed_bytes());
+  out->set_disk_state(guard().state() == DiskState::kOk    ? v1::StatusResponse::DISK_OK
+                      : guard().state() == DiskState::kLow ? v1::StatusResponse::DISK_LOW
+                                                           : v1::StatusResponse::DISK_CRITICAL);
+}
+
+void DiskRoom::Collect(service::Metrics* metrics) const {
+  auto set = [metrics](const char* name, const char* help, auto value) {
+    metrics->Set(name, help, static_cast<double>(value));
+  };
+  set("kvd_disk_free_bytes", "Bytes free on the data directory's disk", guard().free_bytes());
+  set("kvd_disk_state", "0 enough room, 1 low: no data is added, 2 critical: nothing is taken in",
+      static_cast<int>(guard().state()));
+  set("kvd_disk_promised_bytes",
+      "Bytes that commands under way and compactions have yet to write, at most",
+      guard().promised_bytes());
+  set("kvd_disk_reserve_bytes", "Bytes held by the file RESERVE",
+      databases_->disk()->ReserveBytes());
+}
+
+}  // namespace kvd::server

@@ -1,0 +1,49 @@
+// The room on the store's disk: watched, made when it is short, and told of. server/README.md,
+// "Full disk". Lives on the loop of the host that it is started with.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+
+#include "kvd/v1/cluster.pb.h"
+#include "raft/runtime/thread_worker.h"
+#include "server/cluster/replicas/load_report.h"
+#include "server/daemon/disk/databases.h"
+#include "server/daemon/disk/reclaimer.h"
+#include "server/group/maintenance/disk_watch.h"
+#include "server/http/metrics.h"
+
+namespace kvd::server {
+
+class DiskRoom {
+ public:
+  // `loop` and `databases`, which are open, outlive it.
+  DiskRoom(Loop* loop, Databases* databases);
+
+  void Start(raft::HostSet* host);
+  // Before the host ends.
+  void Stop();
+  // Ends compactions that were asked for, which may have minutes before them, and waits for the
+  // worker. Off the loop, which has ended.
+  void StopWorker();
+
+  // From Start to Stop.
+  const storage::DiskGuard& guard() const { return watch_->guard(); }
+  // Free bytes, read now, beyond those at which data would be refused; negative if there are fewer.
+  // From Start to Stop.
+  int64_t BytesToSpare() const;
+  // For the controller.
+  node::DiskSpace Space() const;
+  // From Start to Stop.
+  void Fill(v1::StatusResponse* out) const;
+  void Collect(service::Metrics* metrics) const;
+
+ private:
+  Loop* const loop_;
+  Databases* const databases_;
+  ThreadWorker worker_;
+  std::unique_ptr<Reclaimer> reclaimer_;
+  std::unique_ptr<shard::DiskWatch> watch_;
+};
+
+}  // namespace kvd::server

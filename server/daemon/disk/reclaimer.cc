@@ -1,0 +1,217 @@
+#include "server/daemon/disk/reclaimer.h"
+
+#include <rocksdb/db.h>
+#include <rocksdb/metadata.h>
+
+#include <algorithm>
+#include <atomic>
+#include <deque>
+#include <functional>
+#include <utility>
+#include <vector>
+
+#include "raft/rocks/spare_time.h"
+#include "server/storage/engine/compaction_plan.h"
+
+namespace kvd::server {
+namespace {
+
+constexpr Duration kPauseMin = std::chrono::seconds(1);
+// A pass takes at most this part of the time, one in so many, unless it is long.
+constexpr int kPauseFactor = 5;
+constexpr Duration kPauseMax = std::chrono::seconds(10);
+// With enough room for so long.
+constexpr Duration kRestAfter = std::chrono::milliseconds(500);
+// Where what was flushed can't be compacted, it waits in memory rather than in ever more files.
+constexpr uint64_t kFlushedFilesMax = 100;
+constexpr uint64_t kFlushLeavesBytes = 4 << 20;
+
+uint64_t Property(rocksdb::DB* db, const char* name) {
+  uint64_t value = 0;
+  db->GetIntProperty(name, &value);
+  return value;
+}
+
+// Automatic compactions are tried again and again where they have no room, and take the thread
+// meanwhile.
+void SetAutomatic(rocksdb::DB* db, bool on) {
+  (void)db->SetOptions({{"disable_auto_compactions", on ? "false" : "true"}});
+}
+
+class ResumeJob : public Job {
+ public:
+  ResumeJob(raft::RocksLogStore* log, storage::RocksEngine* engine, std::function<void()> done)
+      : log_(log), engine_(engine), done_(std::move(done)) {}
+  bool Step() override {
+    SetAutomatic(engine_->db(), true);
+    SetAutomatic(log_->db(), true);
+    done_();
+    return false;
+  }
+
+ private:
+  raft::RocksLogStore* const log_;
+  storage::RocksEngine* const engine_;
+  const std::function<void()> done_;
+};
+
+class DropJob : public Job {
+ public:
+  DropJob(raft::RocksLogStore* log, std::function<void()> done)
+      : log_(log), done_(std::move(done)) {}
+  bool Step() override {
+    log_->DropCutFiles();
+    done_();
+    return false;
+  }
+
+ private:
+  raft::RocksLogStore* const log_;
+  const std::function<void()> done_;
+};
+
+class ReclaimJob : public Job {
+ public:
+  ReclaimJob(raft::RocksLogStore* log, storage::RocksEngine* engine, storage::Disk* disk,
+             uint64_t floor_bytes, bool pause, std::shared_ptr<const std::atomic<bool>> wanted,
+             std::function<void()> done)
+      : log_(log),
+        engine_(engine),
+        disk_(disk),
+        floor_bytes_(floor_bytes),
+        pause_(pause),
+        wanted_(std::move(wanted)),
+        done_(std::move(done)) {}
+
+  bool Step() override {
+    if (!flushed_) {
+      if (pause_) {
+        SetAutomatic(engine_->db(), false);
+        SetAutomatic(log_->db(), false);
+      }
+      Flush(engine_->db(), engine_->load());
+      Flush(log_->db(), log_->load());
+      log_->DropCutFiles();
+      // Most of the log was cut off: its compactions read much and write little.
+      Plan(log_->db());
+      Plan(engine_->db());
+      flushed_ = true;
+      return true;
+    }
+    if (steps_.empty() || !*wanted_) {
+      done_();
+      return false;
+    }
+    log_->DropCutFiles();  // the log is cut further as the state reaches the disk
+    Compact(steps_.front().first, steps_.front().second);
+    steps_.pop_front();
+    return true;
+  }
+
+ private:
+  const raft::Hurry hurry_;  // deletes wait for the room that this makes
+  // Failures are the database's to report: its errors end the process.
+  void Flush(rocksdb::DB* db, const raft::DatabaseLoad& load) {
+    if (load.flushed_files() > kFlushedFilesMax) return;
+    uint64_t bytes = Property(db, "rocksdb.cur-size-all-mem-tables");
+    if (disk_->FreeBytes() <= bytes + kFlushLeavesBytes) return;
+    rocksdb::FlushOptions options;
+    options.allow_write_stall = true;  // or it would wait for compactions, which may not come
+    (void)db->Flush(options);
+  }
+
+  void Plan(rocksdb::DB* db) {
+    std::vector<rocksdb::LiveFileMetaData> found;
+    db->GetLiveFilesMetaData(&found);
+    auto base_level = static_cast<int>(Property(db, "rocksdb.base-level"));
+    std::vector<storage::SortedFile> files;
+    for (auto& file : found)
+      files.push_back(
+          {file.level, std::move(file.smallestkey), std::move(file.largestkey), file.size});
+    for (storage::CompactionStep& step : storage::PlanCompactions(files, base_level))
+      steps_.emplace_back(db, std::move(step));
+  }
+
+  // Of the log, DropCutFiles takes away what a file holds alone.
+  bool HoldsGarbage(rocksdb::DB* db, const storage::CompactionStep& step) {
+    return db == engine_->db() && engine_->HoldsGarbage(step.first_key, step.last_key);
+  }
+
+  void Compact(rocksdb::DB* db, const storage::CompactionStep& step) {
+    if (!step.merges && !HoldsGarbage(db, step)) return;
+    uint64_t free = disk_->FreeBytes();
+    bool gone = free + disk_->ReserveBytes() < floor_bytes_;
+    uint64_t left = gone ? floor_bytes_ / 2 : floor_bytes_ + floor_bytes_ / 4;
+    uint64_t needed = step.bytes + left;
+    if (free < needed && free + disk_->ReserveBytes() >= needed) {
+      disk_->ReleaseReserve();
+      free = disk_->FreeBytes();
+    }
+    if (free < needed) return;
+    disk_->LimitCompactions(free - left);
+    rocksdb::CompactRangeOptions options;
+    options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
+    options.exclusive_manual_compaction = false;
+    options.allow_write_stall = true;
+    rocksdb::Slice first(step.first_key), last(step.last_key);
+    (void)db->CompactRange(options, &first, &last);
+  }
+
+  raft::RocksLogStore* const log_;
+  storage::RocksEngine* const engine_;
+  storage::Disk* const disk_;
+  const uint64_t floor_bytes_;
+  const bool pause_;
+  const std::shared_ptr<const std::atomic<bool>> wanted_;  // until there is room again
+  const std::function<void()> done_;
+  bool flushed_ = false;
+  std::deque<std::pair<rocksdb::DB*, storage::CompactionStep>> steps_;
+};
+
+}  // namespace
+
+void CancelCompactions(raft::RocksLogStore* log, storage::RocksEngine* engine) {
+  engine->db()->DisableManualCompaction();
+  log->db()->DisableManualCompaction();
+}
+
+void Reclaimer::Want() {
+  engine_->ReleaseFiles();
+  wanted_ = loop_->Now();
+  *room_is_short_ = true;
+  if (running_ || wanted_ < next_) return;
+  bool pause = !std::exchange(paused_, true);
+  Run(std::make_unique<ReclaimJob>(log_, engine_, disk_, floor_bytes_, pause, room_is_short_,
+                                   WhenDone()));
+}
+
+void Reclaimer::Rest() {
+  *room_is_short_ = false;
+  if (running_) return;
+  if (!paused_) {
+    if (loop_->Now() >= next_) Run(std::make_unique<DropJob>(log_, WhenDone()));
+  } else if (loop_->Now() >= wanted_ + kRestAfter) {
+    paused_ = false;
+    Run(std::make_unique<ResumeJob>(log_, engine_, WhenDone()));
+  }
+}
+
+void Reclaimer::Run(std::unique_ptr<Job> job) {
+  running_ = true;
+  began_ = loop_->Now();
+  worker_->Run(std::move(job));
+}
+
+std::function<void()> Reclaimer::WhenDone() {
+  return [this, loop = loop_, alive = std::weak_ptr<bool>(alive_)] {
+    loop->Post([this, alive] {
+      if (alive.expired()) return;
+      running_ = false;
+      Duration pause =
+          std::clamp<Duration>(kPauseFactor * (loop_->Now() - began_), kPauseMin, kPauseMax);
+      next_ = loop_->Now() + pause;
+    });
+  };
+}
+
+}  // namespace kvd::server

@@ -1,0 +1,32 @@
+#include "server/daemon/identity/ending.h"
+
+#include <spdlog/spdlog.h>
+#include <unistd.h>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+
+namespace kvd::server {
+
+void EndProcess(int exit_code, const std::string& why) {
+  spdlog::critical("{}", why);
+  spdlog::shutdown();
+  _exit(exit_code);
+}
+
+void Die(const std::string& why) {
+  if (absl::StrContains(why, "No space left on device")) {
+    EndProcess(kExitBroken, absl::StrCat("the disk is full: ", why,
+                                         "; ending; started again, the store frees its reserve and "
+                                         "serves reads and deletes until there is room"));
+  }
+  EndProcess(kExitBroken,
+             absl::StrCat(why, "; ending, since what is on the disk can no longer be known"));
+}
+
+void ReplaceProcess(const std::function<void()>& start_anew) {
+  spdlog::default_logger()->flush();
+  if (start_anew) start_anew();
+}
+
+}  // namespace kvd::server

@@ -1,0 +1,132 @@
+#include "server/daemon/monitoring/cluster_metrics.h"
+
+#include <chrono>
+#include <limits>
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "proto/util/version.h"
+#include "server/cluster/controller/controller_health.h"
+#include "server/health/trouble_table.h"
+
+namespace kvd::server {
+namespace {
+
+using shardctrler::OperationKind;
+using shardctrler::Phase;
+using shardctrler::StoreState;
+
+std::string Text(std::string_view name) { return std::string(name); }
+
+// So that a kind that never happens is a zero, not a gap.
+constexpr OperationKind kKinds[] = {OperationKind::kMove,           OperationKind::kSplit,
+                                    OperationKind::kMerge,          OperationKind::kCreateGroup,
+                                    OperationKind::kChangeReplicas, OperationKind::kRetireGroup,
+                                    OperationKind::kRestartGroup};
+
+void CollectOperations(const node::ControllerRole& role, service::Metrics* metrics) {
+  std::map<OperationKind, double> open;
+  for (const auto& [id, o] : role.state().operations()) {
+    if (shardctrler::IsOpen(o.phase)) ++open[o.kind];
+  }
+  for (OperationKind kind : kKinds) {
+    metrics->Set("kvd_controller_operations_open", "Operations under way, by kind", open[kind],
+                 {{"kind", Text(ToString(kind))}});
+    for (Phase phase : {Phase::kDone, Phase::kCancelled}) {
+      auto ended = role.ended().find({kind, phase});
+      metrics->SetTotal("kvd_controller_operations_total",
+                        "Operations that ended while this store led the controller",
+                        ended == role.ended().end() ? 0 : static_cast<double>(ended->second),
+                        {{"kind", Text(ToString(kind))}, {"result", Text(ToString(phase))}});
+    }
+  }
+}
+
+void CollectStores(const node::ControllerRole& role, service::Metrics* metrics) {
+  const health::ClusterView view = node::HealthOf(role);
+  std::map<StoreState, double> stores;
+  double silent = 0;
+  for (const auto& [id, store] : role.state().stores()) {
+    // A store that is down does not serve, whatever its state says.
+    ++(view.silent.contains(id) ? silent : stores[store.state]);
+    if (store.state == StoreState::kGone) continue;
+    std::map<std::string, std::string> labels = {{"store", std::to_string(id.value())}};
+    double silence = std::chrono::duration<double>(role.SilenceOf(id)).count();
+    metrics->Set("kvd_controller_store_silent_seconds", "Since a store was last heard of", silence,
+                 labels);
+    metrics->Set("kvd_controller_store_slow", "1 if the store is slow beside the others",
+                 role.load().IsSlow(id) ? 1 : 0, labels);
+  }
+  for (StoreState state : {StoreState::kServing, StoreState::kDraining, StoreState::kGone}) {
+    metrics->Set("kvd_controller_stores", "Stores, by state", stores[state],
+                 {{"state", Text(ToString(state))}});
+  }
+  metrics->Set("kvd_controller_stores", "Stores, by state", silent, {{"state", "silent"}});
+}
+
+// A series for each trouble, and for each kind one that is always there: an alert on a kind without
+// series could not be told from one that is misspelt.
+void CollectTroubles(const v1::ListTroublesResponse& own, service::Metrics* metrics) {
+  auto set = [metrics](double value, const std::map<std::string, std::string>& labels) {
+    metrics->Set("kvd_trouble", "1 while the trouble lasts; kvctl health explains it", value,
+                 labels);
+  };
+  for (const health::TroubleInfo& info : health::TroubleTable()) {
+    if (info.expression.empty()) set(0, {{"trouble", Text(info.name)}});
+  }
+  for (const health::Trouble& trouble : own.troubles()) {
+    std::map<std::string, std::string> labels = {{"trouble", trouble.name()}};
+    if (trouble.group_id() != 0) labels["group"] = std::to_string(trouble.group_id());
+    if (trouble.store_id() != 0) labels["store"] = std::to_string(trouble.store_id());
+    set(1, labels);
+  }
+}
+
+}  // namespace
+
+void CollectCluster(node::Node* node, const service::ClusterService& cluster,
+                    service::Metrics* metrics) {
+  metrics->SetTotal("kvd_requests_forwarded_total", "Requests passed on to another store",
+                    static_cast<double>(node->dispatcher().forwarded()));
+  metrics->SetTotal("kvd_migration_bytes_total",
+                    "Bytes of rows that shards brought that moved here",
+                    static_cast<double>(node->importer().bytes()));
+  metrics->Set("kvd_clock_ahead_seconds",
+               "This store's wall clock less the median of its groups' voters",
+               static_cast<double>(cluster.health().ClockAheadMillis()) / 1e3);
+  metrics->Set("kvd_build_info", "Always 1; the labels are the program's version and commit", 1,
+               {{"version", kProgramVersion}, {"commit", kProgramCommit}});
+  metrics->Set("kvd_cluster_version", "The cluster's version that is in force",
+               node->identity().version);
+  metrics->Set("kvd_program_cluster_version",
+               "The highest version that this store's program serves", kProgramClusterVersion);
+  const node::ControllerRole* role = node->controller();
+  bool leads = role != nullptr && role->ready();
+  metrics->Set("kvd_controller_leads", "1 if this store leads the controller", leads ? 1 : 0);
+  v1::ListTroublesResponse own = cluster.OwnTroubles();
+  CollectTroubles(own, metrics);
+  if (!leads) return;
+  const shardctrler::State& state = role->state();
+  std::map<std::string, std::string> labels = {{"by", "leader"}};
+  auto set = [&](const char* name, const char* help, auto value) {
+    metrics->Set(name, help, static_cast<double>(value), labels);
+  };
+  set("kvd_controller_groups", "Data groups", state.groups().size() - 1);
+  set("kvd_controller_shards", "Shards", state.shards().size());
+  set("kvd_controller_config", "Number of the newest config", state.ids().config.value());
+  set("kvd_controller_bytes", "What all shards take on disk, about", role->load().total().bytes);
+  set("kvd_controller_schedule_seconds", "Time of the last look at what to begin",
+      std::chrono::duration<double>(role->schedule_time()).count());
+  if (own.whole()) {
+    set("kvd_backup_age_seconds", "Age of the last good backup; +Inf if there is none",
+        own.has_last_backup() ? static_cast<double>(own.last_backup().seconds())
+                              : std::numeric_limits<double>::infinity());
+    set("kvd_pin_age_seconds", "Age of the oldest history that a backup or a job pins; 0 if none",
+        own.oldest_pin().seconds());
+  }
+  CollectOperations(*role, metrics);
+  CollectStores(*role, metrics);
+}
+
+}  // namespace kvd::server

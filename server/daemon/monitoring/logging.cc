@@ -1,0 +1,67 @@
+#include "server/daemon/monitoring/logging.h"
+
+#include <spdlog/pattern_formatter.h>
+#include <spdlog/sinks/dist_sink.h>
+#include <spdlog/sinks/rotating_file_sink.h>
+#include <spdlog/sinks/stdout_sinks.h>
+#include <spdlog/spdlog.h>
+
+namespace kvd::server {
+namespace {
+
+// A message as the inside of a JSON string.
+class JsonMessage : public spdlog::custom_flag_formatter {
+ public:
+  void format(const spdlog::details::log_msg& message, const std::tm&,
+              spdlog::memory_buf_t& out) override {
+    static constexpr char kHex[] = "0123456789abcdef";
+    for (char c : message.payload) {
+      auto u = static_cast<unsigned char>(c);
+      if (c == '"' || c == '\\') {
+        out.push_back('\\');
+        out.push_back(c);
+      } else if (u < 0x20) {
+        for (char e : {'\\', 'u', '0', '0', kHex[u >> 4], kHex[u & 15]}) out.push_back(e);
+      } else {
+        out.push_back(c);
+      }
+    }
+  }
+  std::unique_ptr<custom_flag_formatter> clone() const override {
+    return std::make_unique<JsonMessage>();
+  }
+};
+
+spdlog::sink_ptr MakeSink(const LogOptions& options) {
+  constexpr size_t kOldFiles = 4;
+  spdlog::sink_ptr sink = std::make_shared<spdlog::sinks::stderr_sink_mt>();
+  if (!options.file.empty())
+    sink = std::make_shared<spdlog::sinks::rotating_file_sink_mt>(options.file,
+                                                                  options.file_mb << 20, kOldFiles);
+  auto formatter = std::make_unique<spdlog::pattern_formatter>("%Y-%m-%dT%H:%M:%S.%e %L %v");
+  if (options.format == "json")
+    formatter->add_flag<JsonMessage>('*').set_pattern(
+        R"({"time":"%Y-%m-%dT%H:%M:%S.%e%z","level":"%l","message":"%*"})");
+  sink->set_formatter(std::move(formatter));
+  return sink;
+}
+
+}  // namespace
+
+absl::Status SetUpLogging(const LogOptions& options) {
+  static auto sinks = [] {
+    auto made = std::make_shared<spdlog::sinks::dist_sink_mt>();
+    spdlog::set_default_logger(std::make_shared<spdlog::logger>("kvd", made));
+    spdlog::flush_on(spdlog::level::trace);
+    return made;
+  }();
+  try {
+    sinks->set_sinks({MakeSink(options)});
+  } catch (const spdlog::spdlog_ex& error) {
+    return absl::UnavailableError(std::string("--log-file: ") + error.what());
+  }
+  spdlog::set_level(spdlog::level::from_str(options.level));
+  return absl::OkStatus();
+}
+
+}  // namespace kvd::server

@@ -1,0 +1,173 @@
+#include "server/group/apply/expirer.h"
+
+#include <algorithm>
+
+#include "proto/types/key_range.h"
+#include "raft/runtime/attempt.h"
+#include "server/group/etcd/stamp.h"
+#include "server/storage/mvcc/mvcc_key.h"
+
+namespace kvd::shard {
+namespace {
+
+// Of one entry, whatever it says: no more than other entries take of the loop.
+constexpr uint32_t kKeysMax = 1'000;
+constexpr size_t kValueBytesReadMax = 4 << 20;
+
+bool IsBlocked(const GroupMeta& meta, const ShardDescriptor& shard) {
+  return shard.state != ShardState::kServing || meta.outputs.LockOn(shard.range) != nullptr;
+}
+
+std::string_view NameOf(std::string_view engine_key) {
+  return engine_key.substr(storage::kSpacePrefixBytes);
+}
+
+storage::IterateOptions Bounds(GroupId group, std::string_view first, std::string_view end) {
+  storage::IterateOptions options;
+  options.lower = storage::MetaKey(group, first);
+  options.upper = storage::MetaKey(group, end);
+  options.fill_cache = false;
+  return options;
+}
+
+storage::IterateOptions ParkedBounds(GroupId group) {
+  std::string first = ParkedName(ShardId(), "");
+  return Bounds(group, first, PrefixEnd(first.substr(0, 1)));
+}
+
+// Where parked keys of another shard than this one begin.
+std::string BehindParked(GroupId group, ShardId shard) {
+  return storage::MetaKey(group, ParkedName(shard + 1, ""));
+}
+
+// Where records begin that are not deleted yet.
+std::string DueFrom(const GroupMeta& meta) {
+  return meta.due_from.empty() ? DueName(0, "") : meta.due_from;
+}
+
+}  // namespace
+
+bool Expirer::full() const { return looked_ >= limit_ || bytes_ >= kValueBytesReadMax; }
+
+absl::StatusOr<CommandResult> Expirer::Run(const Command& command, Timestamp timestamp) {
+  timestamp_ = timestamp;
+  limit_ = std::min(command.limit, kKeysMax);
+  meta_->expiring.millis = std::max(meta_->expiring.millis, command.expiring_ms);
+  meta_->expiring.wall_ms = command.wall_ms;
+  meta_->expiring.marks = command.marks;
+  absl::Status taken = TakeParked();
+  if (taken.ok()) taken = TakeDue();
+  if (!taken.ok()) return taken;
+  // What was read does not count, and the command is executed again.
+  if (Attempt::HasMissed()) return std::move(result_);
+  etcd::NextRevision revision(group_, &meta_->etcd, timestamp, batch_);
+  std::string stamp = meta_->etcd.open() ? etcd::Stamp{revision.number()}.Encode() : "";
+  for (const std::string& key : due_) {
+    Delete(key, stamp);
+    if (meta_->etcd.open()) revision.Add(key);
+  }
+  result_.deleted = due_.size();
+  meta_->StoreExpiring(*batch_, group_);
+  return std::move(result_);
+}
+
+void Expirer::Delete(const std::string& key, std::string_view stamp) {
+  storage::Version tombstone;
+  tombstone.kind = storage::VersionKind::kTombstone;
+  tombstone.stamp = stamp;
+  std::string encoded = storage::Encode(tombstone);
+  batch_->Put(storage::VersionKey(group_, key, timestamp_), encoded);
+  if (!recent_->empty()) recent_->Note(key, timestamp_);
+  rows_->Replace(key, timestamp_, encoded);
+  recent_->changes().Note(key, timestamp_, std::move(encoded));
+}
+
+absl::Status Expirer::TakeParked() {
+  if (!meta_->parked) return absl::OkStatus();
+  auto it = view_->NewIterator(ParkedBounds(group_));
+  bool left = false;
+  meta_->parked = false;  // Take may find that some can't be written to yet
+  for (it->Seek(storage::MetaKey(group_, ParkedName(ShardId(), ""))); it->Valid() && !full();) {
+    ShardId id = ParkedShardOf(NameOf(it->key()));
+    const ShardDescriptor* shard = meta_->shards.Find(id);
+    if (shard != nullptr && IsBlocked(*meta_, *shard)) {
+      left = true;
+      it->Seek(BehindParked(group_, id));
+      continue;
+    }
+    batch_->Delete(it->key());
+    absl::Status taken = Take(ParkedKeyOf(NameOf(it->key())));
+    if (!taken.ok()) return taken;
+    it->Next();
+  }
+  if (!it->status().ok()) return it->status();
+  result_.more = it->Valid();
+  meta_->parked = meta_->parked || left || it->Valid();
+  return absl::OkStatus();
+}
+
+absl::Status Expirer::TakeDue() {
+  std::string end = DueName(meta_->expiring.millis + 1, "");
+  std::string from = DueFrom(*meta_);
+  if (from >= end) return absl::OkStatus();
+  storage::IterateOptions options = Bounds(group_, from, end);
+  auto it = view_->NewIterator(options);
+  for (it->Seek(options.lower); it->Valid() && !full(); it->Next()) {
+    batch_->Delete(it->key());
+    absl::Status taken = Take(DueKeyOf(NameOf(it->key())));
+    if (!taken.ok()) return taken;
+  }
+  if (!it->status().ok()) return it->status();
+  result_.more = result_.more || it->Valid();
+  meta_->due_from = it->Valid() ? std::string(NameOf(it->key())) : end;
+  return absl::OkStatus();
+}
+
+// A record is a hint: the key may have been written anew, deleted, or moved away since.
+absl::Status Expirer::Take(std::string_view key) {
+  ++looked_;
+  const ShardDescriptor* shard = meta_->shards.At(key);
+  if (shard == nullptr) return absl::OkStatus();
+  bool locked = meta_->outputs.LockOn(key) != nullptr || meta_->transactions.IsLocked(key);
+  if (shard->state != ShardState::kServing || locked) {
+    batch_->Put(storage::MetaKey(group_, ParkedName(shard->id, key)), "");
+    meta_->parked = true;
+    return absl::OkStatus();
+  }
+  auto newest = reader_.Newest(key, timestamp_);
+  if (!newest.ok()) return newest.status();
+  if (!newest->has_value()) return absl::OkStatus();
+  const storage::Version& version = (*newest)->version;
+  bytes_ += version.value.size();
+  uint64_t end_ms = EndOf(version.expiry);
+  bool due = version.kind == storage::VersionKind::kValue && end_ms != 0 &&
+             end_ms <= meta_->expiring.millis;
+  // Two records may name the same key, and etcd's watchers must get one event.
+  if (due && meta_->etcd.open()) due = std::find(due_.begin(), due_.end(), key) == due_.end();
+  if (due) due_.emplace_back(key);
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::optional<uint64_t>> Expirer::NextDue(const storage::View& view, GroupId group,
+                                                         const GroupMeta& meta) {
+  if (meta.parked) {
+    storage::IterateOptions options = ParkedBounds(group);
+    auto it = view.NewIterator(options);
+    for (it->Seek(options.lower); it->Valid();) {
+      ShardId id = ParkedShardOf(NameOf(it->key()));
+      const ShardDescriptor* shard = meta.shards.Find(id);
+      if (shard == nullptr || !IsBlocked(meta, *shard)) return std::optional<uint64_t>(0);
+      it->Seek(BehindParked(group, id));
+    }
+    if (!it->status().ok()) return it->status();
+  }
+  std::string from = DueFrom(meta);
+  storage::IterateOptions options = Bounds(group, from, PrefixEnd(from.substr(0, 1)));
+  auto it = view.NewIterator(options);
+  it->Seek(options.lower);
+  if (it->Valid()) return std::optional<uint64_t>(DueEndOf(NameOf(it->key())));
+  if (!it->status().ok()) return it->status();
+  return std::optional<uint64_t>();
+}
+
+}  // namespace kvd::shard

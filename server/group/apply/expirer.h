@@ -1,0 +1,68 @@
+// Deletes keys whose time to live is over: an entry of kind kExpire. Each entry takes what is due
+// by the expiring clock that it carries, oldest first, up to its limit; the leader writes more of
+// them until nothing is left. So reads, scans, moves and compactions see deletes like any others.
+//
+// A due key that can't be written to now, since its shard arrives or leaves or an output is being
+// published there, is parked, and comes up again once nothing stands in the way.
+//
+// Deterministic: the same state and command give the same writes on every replica.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "server/group/apply/recent_writes.h"
+#include "server/group/state/command.h"
+#include "server/group/state/group_meta.h"
+#include "server/storage/mvcc/mvcc_reader.h"
+#include "server/storage/mvcc/row_cache.h"
+
+namespace kvd::shard {
+
+class Expirer {
+ public:
+  // Writes go to `batch`, and `rows` and `recent` are told of them; reads go to `view`, which does
+  // not see the batch. All outlive it.
+  Expirer(GroupId group, const storage::View* view, GroupMeta* meta, storage::WriteBatch* batch,
+          storage::RowCache* rows, RecentWrites* recent)
+      : group_(group),
+        view_(view),
+        reader_(view, group),
+        meta_(meta),
+        batch_(batch),
+        rows_(rows),
+        recent_(recent) {}
+
+  // Applies the command at `timestamp`. INTERNAL or DATA_LOSS: the state could not be read, and the
+  // replica must not go on.
+  absl::StatusOr<CommandResult> Run(const Command& command, Timestamp timestamp);
+
+  // When something may be due, on the group's expiring clock; 0: a parked key can be written to.
+  // Nothing: no key has a time to live.
+  static absl::StatusOr<std::optional<uint64_t>> NextDue(const storage::View& view, GroupId group,
+                                                         const GroupMeta& meta);
+
+ private:
+  absl::Status TakeParked();
+  absl::Status TakeDue();
+  absl::Status Take(std::string_view key);
+  void Delete(const std::string& key, std::string_view stamp);
+  bool full() const;
+
+  const GroupId group_;
+  const storage::View* const view_;
+  const storage::MvccReader reader_;
+  GroupMeta* const meta_;
+  storage::WriteBatch* const batch_;
+  storage::RowCache* const rows_;
+  RecentWrites* const recent_;
+  Timestamp timestamp_;
+  uint32_t limit_ = 0;
+  uint32_t looked_ = 0;
+  size_t bytes_ = 0;              // of values that were read
+  std::vector<std::string> due_;  // keys to delete
+  CommandResult result_;
+};
+
+}  // namespace kvd::shard

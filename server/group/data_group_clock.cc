@@ -1,0 +1,111 @@
+// The group's timestamps: what its leader takes for the time, and how far ahead of that clients may
+// be.
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "proto/types/error.h"
+#include "proto/util/bytes.h"
+#include "proto/util/limits.h"
+#include "server/group/data_group.h"
+
+namespace kvd::shard {
+namespace {
+
+std::string TimeText(uint64_t millis) {
+  return absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ",
+                          absl::FromUnixMillis(static_cast<int64_t>(millis)), absl::UTCTimeZone());
+}
+
+std::string AheadText(std::string_view field, Timestamp given, uint64_t physical_millis) {
+  auto ahead = static_cast<int64_t>(MillisOf(given) - physical_millis);
+  return absl::StrCat(ToAbsl(field), " ", given.value(), " is ", TimeText(MillisOf(given)), ", ",
+                      absl::FormatDuration(absl::Milliseconds(ahead)),
+                      " ahead of the cluster's clock");
+}
+
+// Carries the same details as any other value beyond its limit.
+absl::Status AheadError(std::string_view field, Timestamp given, Timestamp limit,
+                        uint64_t physical_millis, uint64_t ahead_millis_max) {
+  absl::Status refused(
+      absl::StatusCode::kInvalidArgument,
+      absl::StrCat(
+          AheadText(field, given, physical_millis), "; the limit is ", TimeText(MillisOf(limit)),
+          ": ", ahead_millis_max,
+          " ms ahead (kvctl setting set client-ahead-max-ms), or the newest timestamp that "
+          "the cluster has issued. Check the clock of the host that it comes from"));
+  LimitError(field, limit.value(), given.value(), "")
+      .ForEachPayload([&refused](absl::string_view type, const absl::Cord& payload) {
+        refused.SetPayload(type, payload);
+      });
+  return refused;
+}
+
+}  // namespace
+
+uint64_t DataGroup::PhysicalMillis() {
+  return clock_.Millis(host_->MedianWallMillis(group_), loop_->Now());
+}
+
+Timestamp DataGroup::AheadMax(uint64_t physical_millis) const {
+  if (!HasExpiringClock()) {
+    // Not an hour above the group's clock: then each use could drive it another hour ahead.
+    return std::max(meta_.clock, TimestampFromMillis(physical_millis + kTimestampAheadMillisMax));
+  }
+  Timestamp issued = meta_.clock;
+  uint64_t ahead_millis_max = kClientAheadMillisDefault;
+  if (cluster_clock_ != nullptr) {
+    issued = std::max(issued, cluster_clock_->Issued());
+    ahead_millis_max = cluster_clock_->AheadMillisMax();
+  }
+  return std::max(issued, TimestampFromMillis(physical_millis + ahead_millis_max));
+}
+
+bool DataGroup::IsAhead(Timestamp given, uint64_t physical_millis) const {
+  // Nearly all are known to be right without a look at the other groups.
+  if (given <= meta_.clock || MillisOf(given) <= physical_millis) return false;
+  return given > AheadMax(physical_millis);
+}
+
+Timestamp DataGroup::IssuedHere() {
+  if (host_ == nullptr || !host_->Has(group_)) return meta_.clock;
+  Timestamp issued = ready() ? Time() : meta_.clock;
+  // Entries that are not applied may have been acknowledged by the leader. Timestamps rise with the
+  // log: the last one tells.
+  const raft::Log& log = host_->core(group_).log();
+  // A replica that lost its state waits for a snapshot: its log may begin far behind what is
+  // applied.
+  Index known = std::max(meta_.applied.index, log.start());
+  for (Index index = log.last_index(); index > known; index = index - 1) {
+    auto entries = log.Slice(index, index + 1, 1);
+    if (entries.empty()) break;
+    if (entries.front()->type != raft::EntryType::kCommand) continue;
+    return std::max(issued, TimestampOfCommand(entries.front()->data));
+  }
+  return issued;
+}
+
+void DataGroup::CheckAhead(std::string_view field, Timestamp given,
+                           std::function<void(absl::Status)> done) {
+  if (!HasExpiringClock()) {
+    return done(LimitError(field, AheadMax(PhysicalMillis()).value(), given.value(),
+                           "(a timestamp, over an hour ahead of the cluster's clock)"));
+  }
+  auto decide = [this, alive = std::weak_ptr<bool>(alive_), name = std::string(field), given,
+                 done = std::move(done)](const absl::Status& told) {
+    if (alive.expired()) return done(absl::UnavailableError("the replica is being removed"));
+    uint64_t physical_millis = PhysicalMillis();
+    Timestamp limit = AheadMax(physical_millis);
+    if (given <= limit) return done(absl::OkStatus());
+    if (!told.ok()) {
+      return done(absl::UnavailableError(
+          absl::StrCat(AheadText(name, given, physical_millis),
+                       ", and it can't be told whether the cluster has issued it: ",
+                       std::string(told.message()))));
+    }
+    uint64_t ahead_millis_max =
+        cluster_clock_ != nullptr ? cluster_clock_->AheadMillisMax() : kClientAheadMillisDefault;
+    done(AheadError(name, given, limit, physical_millis, ahead_millis_max));
+  };
+  cluster_clock_ != nullptr ? cluster_clock_->Ask(decide) : decide(absl::OkStatus());
+}
+
+}  // namespace kvd::shard

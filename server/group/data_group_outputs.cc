@@ -1,0 +1,273 @@
+// Steps of outputs of jobs: what they do beside changing the table.
+#include <optional>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "proto/types/error.h"
+#include "proto/util/bytes.h"
+#include "proto/util/fault_point.h"
+#include "proto/util/limits.h"
+#include "server/group/data_group.h"
+#include "server/group/state/output_codec.h"
+
+namespace kvd::shard {
+namespace {
+
+// Of one entry that turns rows into versions: no more than others take.
+constexpr uint32_t kResolvedRowsMax = 1000;
+constexpr size_t kResolvedBytesMax = 1 << 20;
+// Each may have dead keys to step over.
+constexpr size_t kResolvedRangesMax = 16;
+
+// A row carries the job and its partition, for as long as the version lives.
+storage::WriterId WriterOf(const OutputOwner& owner, uint32_t partition) {
+  return {ClientId(owner.submitted.value()), Sequence(uint64_t{partition} + 1)};
+}
+
+// Sets the step's live keys, and ends its range where the step would be full of them. An unreadable
+// version leaves the step without a list: applying it then reports the error.
+void ListLiveKeys(const storage::MvccReader& reader, KeyRange range, Timestamp at,
+                  OutputStep* step) {
+  if (!step->range.end.empty()) range.end = step->range.end;
+  std::vector<std::string> keys;
+  auto list = [&](const std::string& key, Timestamp, const storage::Version&) {
+    bool full = keys.size() == std::min(step->limit, kResolvedRowsMax);
+    if (full) step->range.end = key;
+    if (!full) keys.push_back(key);
+    return !full;
+  };
+  if (reader.Scan({.range = range, .at = at, .fill_cache = false}, list).ok())
+    step->rows = EncodeLiveKeys(keys);
+}
+
+// Calls `row` as MvccReader::ScanOutput does with versions, but takes the keys that have no staged
+// row from `live`. These are reported with timestamp 0 and an empty version.
+absl::StatusOr<std::optional<std::string>> ScanListedOutput(const storage::MvccReader& reader,
+                                                            const storage::StagedOutput& output,
+                                                            const std::vector<std::string>& live,
+                                                            const storage::ScanOptions& scan,
+                                                            const storage::MvccReader::Row& row) {
+  auto listed = std::lower_bound(live.begin(), live.end(), scan.range.start);
+  bool more = true;
+  auto report_before = [&](const std::string& end) {
+    for (; more && listed != live.end() && (end.empty() || *listed < end); ++listed)
+      more = row(*listed, Timestamp(), {});
+  };
+  auto staged = [&](const std::string& key, Timestamp at, const storage::Version& version) {
+    report_before(key);
+    if (listed != live.end() && *listed == key) ++listed;
+    return more = more && row(key, at, version);
+  };
+  auto scanned = reader.ScanOutput(output, /*versions=*/false, scan, staged);
+  if (scanned.ok()) report_before(scan.range.end);
+  return scanned;
+}
+
+}  // namespace
+
+// Whether no other partition has a row for one of the keys.
+absl::StatusOr<bool> DataGroup::AreDistinct(const OutputStep& step, absl::Status* refusal) const {
+  absl::Status unread;
+  ForEachOutputRow(step.rows, [&](const OutputRow& row) {
+    std::string key = storage::StagedKey(group_, row.key, step.token);
+    auto bytes = engine_->Get(key);
+    if (bytes.ok() && bytes->has_value() && !storage::DecodeVersion(**bytes))
+      bytes = storage::CheckVersion(key, **bytes);
+    if (!bytes.ok()) unread = bytes.status();
+    if (!bytes.ok() || !bytes->has_value()) return bytes.ok();
+    storage::WriterId writer = storage::DecodeVersion(**bytes)->writer;
+    if (writer == WriterOf(step.owner, row.partition)) return true;
+    *refusal = absl::AlreadyExistsError(
+        absl::StrCat("output of job ", step.owner.job, ": partitions ", writer.sequence.value() - 1,
+                     " and ", row.partition, " have a row for key ", Printable(row.key)));
+    return false;
+  });
+  if (!unread.ok()) return unread;
+  return refusal->ok();
+}
+
+absl::Status DataGroup::StageRows(const OutputStep& step, absl::Status* refusal,
+                                  storage::WriteBatch& batch) const {
+  if (step.distinct) {
+    auto distinct = AreDistinct(step, refusal);
+    if (!distinct.ok() || !*distinct) return distinct.status();
+  }
+  ForEachOutputRow(step.rows, [&](const OutputRow& row) {
+    storage::Version version;
+    version.writer = WriterOf(step.owner, row.partition);
+    version.crc32c = row.crc32c;
+    version.value = row.value;
+    batch.Put(storage::StagedKey(group_, row.key, step.token), storage::Encode(version));
+    return true;
+  });
+  return absl::OkStatus();
+}
+
+void DataGroup::BoundResolve(OutputStep* step) const {
+  if (step->limit == 0) step->limit = options_.resolved_rows_max;
+  step->rows.clear();
+  const OutputRecord* record = meta_.outputs.Find(step->owner);
+  // What is merged replaces nothing: of the versions that are there none is looked at.
+  if (record == nullptr || !record->at || record->merge) return;
+  std::string start = std::max(record->range.start, record->resolved);
+  storage::IterateOptions options;
+  std::tie(options.lower, options.upper) =
+      storage::VersionBounds(group_, {start, record->range.end});
+  options.fill_cache = false;
+  auto it = engine_->NewIterator(options);
+  it->Seek(options.lower);
+  // Values are read with their keys.
+  size_t bytes = 0;
+  for (uint32_t looked = 0; looked < options_.resolved_keys_max && it->Valid(); ++looked) {
+    bytes += it->key().size() + it->value().size();
+    it->Next();
+    if (bytes >= 4 * kResolvedBytesMax) break;
+  }
+  if (it->Valid()) {
+    std::string key = *storage::UserKeyOf(it->key());
+    // A step covers at least one key, however long its history.
+    step->range.end = key > start ? key : start + '\0';
+  }
+  // While entries are being applied, the engine may lack the last writes before the lock.
+  if (unwritten_ || !it->status().ok()) return;
+  ListLiveKeys({engine_, group_}, {start, record->range.end}, record->at, step);
+}
+
+// The next rows become versions, and what they replace gets tombstones: the same on every replica,
+// since nothing is written to a range that is locked, and what is dead below the safe point, which
+// stays below the lock, does not count.
+absl::Status DataGroup::ResolveRows(const OutputStep& step, OutputEffect* effect,
+                                    storage::WriteBatch& batch) {
+  const OutputRecord& record = *meta_.outputs.Find(step.owner);
+  storage::StagedOutput output{record.range, record.token, record.at, record.merge};
+  uint32_t limit = step.limit == 0 ? kResolvedRowsMax : std::min(step.limit, kResolvedRowsMax);
+  uint32_t rows = 0;
+  size_t bytes = 0;
+  std::string next;
+  struct Resolved {
+    std::string key;
+    std::string version;
+    bool replaced;  // a tombstone
+  };
+  std::vector<Resolved> resolved;
+  auto take = [&](const std::string& key, Timestamp timestamp, const storage::Version& version) {
+    if (rows == limit || bytes >= kResolvedBytesMax) {
+      next = key;
+      return false;
+    }
+    ++rows;
+    storage::Version tombstone;
+    tombstone.kind = storage::VersionKind::kTombstone;
+    bool replaced = timestamp != record.at;
+    std::string encoded = storage::Encode(replaced ? tombstone : version);
+    bytes += key.size() + encoded.size();
+    resolved.push_back({key, std::move(encoded), replaced});
+    return true;
+  };
+  size_t ranges = 0;
+  storage::MvccReader reader(engine_, group_);
+  auto live = DecodeLiveKeys(step.rows);
+  const std::string& upto = step.range.end;
+  for (const KeyRange& range : record.ranges) {
+    if (!next.empty()) break;
+    if (!range.end.empty() && range.end <= record.resolved) continue;
+    storage::ScanOptions scan;
+    scan.range = {std::max(range.start, record.resolved), range.end};
+    bool cut = !upto.empty() && (range.end.empty() || upto < range.end);
+    if (++ranges > kResolvedRangesMax || (cut && upto <= scan.range.start)) next = scan.range.start;
+    if (!next.empty()) break;
+    if (cut) scan.range.end = upto;
+    scan.at = record.at;
+    scan.dead_max = kDeleteRangeDeadKeysMax;
+    scan.safe_point = meta_.safe_point;
+    auto scanned = live ? ScanListedOutput(reader, output, *live, scan, take)
+                        : reader.ScanOutput(output, !record.merge, scan, take);
+    if (!scanned.ok()) return scanned.status();
+    if (scanned->has_value()) next = **scanned;
+    if (next.empty() && cut) next = upto;
+  }
+  // What was read does not count, and the step is executed again.
+  if (Attempt::HasMissed()) return absl::OkStatus();
+  for (const Resolved& row : resolved) {
+    batch.Put(storage::VersionKey(group_, row.key, record.at), row.version);
+    row_cache_.Replace(row.key, record.at, row.version);
+    if (!recent_.empty()) recent_.Note(row.key, record.at);
+    if (row.replaced) sweeper_.NoteDeath(record.at);
+  }
+  // There may be more of them than are worth keeping.
+  if (!resolved.empty()) recent_.changes().Skip(record.at);
+  KVD_FAULT_POINT(kOutputResolves);
+  meta_.outputs.Resolve(step.owner, next, effect);
+  return absl::OkStatus();
+}
+
+void DataGroup::NoteOutputs(const OutputEffect& effect, storage::WriteBatch& batch) {
+  meta_.StoreOutputs(effect, batch, group_);
+  for (const KeyRange& range : effect.erased) {
+    auto [begin, end] = storage::StagedBounds(group_, range);
+    batch.DeleteRange(begin, end);
+  }
+  if (effect.unlocked && on_shards_changed) on_shards_changed();
+}
+
+absl::Status DataGroup::ExecuteOutput(const OutputStep& step, Timestamp timestamp,
+                                      CommandResult* result, storage::WriteBatch& batch) {
+  bool reads = step.kind == OutputStepKind::kResolve ||
+               (step.kind == OutputStepKind::kStage && step.distinct);
+  std::optional<OutputTable> before;
+  if (reads) before = meta_.outputs;
+  if (step.kind == OutputStepKind::kPrepare) {
+    // What they write may get an earlier timestamp than the output's lock.
+    const OutputRecord* record = meta_.outputs.Find(step.owner);
+    bool staged = record != nullptr && record->phase == OutputPhase::kStaging;
+    if (staged && meta_.transactions.HasLocksIn(record->range)) {
+      KeepClear(record->range);
+      result->status = BusyError("a write over several groups is under way in the range", 20);
+      return absl::OkStatus();
+    }
+  }
+  OutputEffect effect = meta_.outputs.Apply(step, timestamp, meta_.shards);
+  absl::Status read;
+  if (effect.takes_rows) read = StageRows(step, &effect.status, batch);
+  if (effect.resolves) read = ResolveRows(step, &effect, batch);
+  if (Attempt::HasMissed()) {
+    meta_.outputs = *std::move(before);
+    return absl::OkStatus();
+  }
+  if (!read.ok()) return read;
+  // From now on the newest versions are others than those that were read.
+  if (step.kind == OutputStepKind::kCommit && effect.unlocked) {
+    KVD_FAULT_POINT(kOutputCounts);
+    row_cache_.Clear();
+  }
+  NoteOutputs(effect, batch);
+  result->status = effect.status;
+  result->answer = Encode(effect.answer);
+  return absl::OkStatus();
+}
+
+// A shard leaves only once what is being published in it is there, and writes over several groups
+// are over. What is staged would be lost with it, and the job have to stage all anew: it waits for
+// that too, for a while.
+absl::Status DataGroup::CheckLeaves(const ShardStep& step, Timestamp now) {
+  const ShardDescriptor* shard = meta_.shards.Find(step.shard);
+  if (shard == nullptr) return absl::OkStatus();
+  bool freezes = step.kind == StepKind::kFreeze && shard->state == ShardState::kServing;
+  if (freezes && meta_.transactions.Holds(shard->range)) {
+    KeepClear(shard->range);
+    return BusyError(
+        absl::StrCat("a write over several groups is under way in shard ", shard->id.value()), 20);
+  }
+  if (meta_.outputs.records().empty()) return absl::OkStatus();
+  bool leaves = (step.kind == StepKind::kBeginExport && !shard->operation) ||
+                (step.kind == StepKind::kFreeze && shard->state == ShardState::kServing);
+  if (!leaves) return absl::OkStatus();
+  const OutputRecord* lock = meta_.outputs.LockOn(shard->range);
+  if (lock == nullptr) lock = meta_.outputs.StagedOn(shard->range, now);
+  if (lock == nullptr) return absl::OkStatus();
+  return BusyError(absl::StrCat("the output of job ", lock->owner.job,
+                                " is being published in shard ", shard->id.value()),
+                   50);
+}
+
+}  // namespace kvd::shard

@@ -1,0 +1,256 @@
+// Commands that depend on history: range deletes, range conditions, ranges of etcd's API, and
+// writes with an old token, whose earlier attempt may be among the versions of their first key.
+//
+// History can have any size, and no read is served while an entry waits for the disk.
+// So the leader reads the history before it proposes the command, a bounded page at a time, and
+// records the result in the command. Applying the entry needs only the changes since that read,
+// which every replica has in its change log.
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "proto/types/error.h"
+#include "proto/types/etcd_keyspace.h"
+#include "proto/util/budget.h"
+#include "proto/util/bytes.h"
+#include "proto/util/limits.h"
+#include "server/group/apply/range_changes.h"
+#include "server/group/data_group.h"
+#include "server/group/etcd/range_listing.h"
+
+namespace kvd::shard {
+namespace {
+
+// A page is read again after each fetch from the disk, so its cost grows faster than its size.
+uint64_t RangePageBytes() { return Budget(uint64_t{4} << 20, uint64_t{16} << 10); }
+constexpr uint64_t kRangePageUnitBytes = 256;
+constexpr size_t kRangeFetchBytes = size_t{32} << 10;
+// The change log can overflow during a search. Each further pass reads only the newest files.
+constexpr int kSearchPassesMax = 3;
+// The versions since a younger token were written a moment ago, and are searched while applying.
+uint64_t OldTokenMillis() { return Budget<uint64_t>(1'000, 20); }
+
+}  // namespace
+
+struct DataGroup::RangeRead {
+  Command command;
+  CommandCallback callback;
+  Term term;
+  std::shared_ptr<Pieces> pieces;  // of the current page
+
+  bool searches_attempt = false;
+  Timestamp attempt_upto;     // where the search continues downwards; 0: it has not begun
+  Timestamp attempt_settled;  // when it began
+
+  std::optional<etcd::RangeLister> lister;
+
+  size_t condition = 0;  // being searched
+  int passes = 0;        // completed over its range
+  std::string resume;    // where the current pass continues; empty: it has not begun
+  Timestamp settled;     // when the current pass began
+
+  void NextCondition() {
+    ++condition;
+    passes = 0;
+    resume.clear();
+  }
+};
+
+// The highest timestamp up to which the range has all versions that it will ever have.
+Timestamp DataGroup::SettledIn(const KeyRange& range) const {
+  return std::min(
+      {meta_.clock, meta_.outputs.SettledUpto(range), meta_.transactions.SettledUpto(range)});
+}
+
+// Whether applying the condition would read its range from the engine.
+bool DataGroup::NeedsSearch(const Condition& condition) const {
+  return condition.test == Condition::Test::kUnchanged && condition.version >= meta_.floor &&
+         condition.version < changes().since() && meta_.shards.ServesRange(condition.range());
+}
+
+// Whether applying the command may search long history for an earlier attempt.
+bool DataGroup::HasOldToken(const Command& command) const {
+  if (!command.writer || MillisOf(command.token) + OldTokenMillis() >= MillisOf(meta_.clock))
+    return false;
+  bool searches = command.kind == CommandKind::kWrite ||
+                  command.kind == CommandKind::kDeleteRange ||
+                  (command.kind == CommandKind::kTransaction &&
+                   command.transaction->kind == TransactionStepKind::kDecide);
+  return searches && command.token >= meta_.floor &&
+         meta_.shards.Serving(command.PrimaryKey()) != nullptr;
+}
+
+// Raises the token over history in which the leader knows that there is no earlier attempt. A
+// replica that has restarted does not know that, and would search it.
+void DataGroup::AdvanceToken(Command* command) const {
+  if (!HasOldToken(*command) || !writers_.IsNew(command->writer, command->token)) return;
+  const std::string& key = command->PrimaryKey();
+  command->token = std::max(command->token, SettledIn({key, key + '\0'}));
+}
+
+bool DataGroup::NeedsRangeRead(const Command& command) const {
+  if (command.ranges_read) return false;
+  if (HasOldToken(command)) return true;
+  if (command.kind == CommandKind::kEtcd)
+    return meta_.etcd.open() && etcd::ReadsRanges(*command.etcd);
+  if (command.kind == CommandKind::kDeleteRange) return cluster_version_ >= kClusterVersion8;
+  return std::any_of(command.conditions.begin(), command.conditions.end(),
+                     [this](const Condition& condition) { return NeedsSearch(condition); });
+}
+
+void DataGroup::ReadRanges(Command&& command, CommandCallback callback) {
+  auto read = std::make_shared<RangeRead>();
+  read->searches_attempt = HasOldToken(command);
+  read->command = std::move(command);
+  read->callback = std::move(callback);
+  read->term = term_;
+  ContinueRangeRead(read);
+}
+
+void DataGroup::ContinueRangeRead(const std::shared_ptr<RangeRead>& read) {
+  if (!ready() || term_ != read->term)
+    return read->callback(NotLeaderError(group_, host_->LeaderStore(group_), ""));
+  Task again = [this, read, alive = std::weak_ptr<bool>(alive_)] {
+    // Once the group is detached its host may have ended.
+    if (alive.expired() || duty_timer_ == nullptr)
+      return read->callback(absl::UnavailableError("the replica is stopping"));
+    ContinueRangeRead(read);
+  };
+  // The engine lacks the entries that are being applied.
+  if (unwritten_) return loop_->Post(std::move(again));
+  absl::StatusOr<bool> done = false;
+  bool whole = true;
+  {
+    std::optional<MayWaitForDisk> may_wait;
+    if (loop_disk_.waits()) may_wait.emplace();
+    Attempt attempt(&read->pieces, kRangeFetchBytes);
+    done = ReadRangePage(read.get());
+    whole = attempt.whole();
+  }
+  if (!whole) return loop_disk_.Fetch(read->pieces, std::move(again));
+  read->pieces = nullptr;
+  if (!done.ok()) return read->callback(Unreadable(done.status()));
+  if (!*done) return loop_->Post(std::move(again));
+  read->command.ranges_read = true;
+  ProposeNow(std::move(read->command), std::move(read->callback));
+}
+
+// Returns whether the command is ready to be proposed.
+absl::StatusOr<bool> DataGroup::ReadRangePage(RangeRead* read) const {
+  if (read->searches_attempt) {
+    absl::Status searched = SearchAttempt(read);
+    if (!searched.ok()) return searched;
+    if (read->searches_attempt) return false;
+  }
+  if (read->command.kind == CommandKind::kEtcd) return ListEtcdRanges(read);
+  if (read->command.kind != CommandKind::kDeleteRange) return SearchPage(read);
+  if (cluster_version_ < kClusterVersion8) return true;
+  return ListKeys(&read->command);
+}
+
+// Searches one page of the first key's versions for an earlier attempt. At the end the token is
+// raised to just below that attempt, or else over all versions searched.
+absl::Status DataGroup::SearchAttempt(RangeRead* read) const {
+  Command& command = read->command;
+  // Versions may have been removed meanwhile, by compactions or with their shard.
+  if (!HasOldToken(command)) {
+    read->searches_attempt = false;
+    return absl::OkStatus();
+  }
+  const std::string& key = command.PrimaryKey();
+  if (!read->attempt_upto)
+    read->attempt_upto = read->attempt_settled = SettledIn({key, key + '\0'});
+  auto page =
+      storage::MvccReader(engine_, group_)
+          .SearchWriter(key, command.token, read->attempt_upto, command.writer, RangePageBytes());
+  if (Attempt::HasMissed()) return absl::OkStatus();
+  if (!page.ok()) return page.status();
+  read->attempt_upto = page->resume;
+  if (page->resume) return absl::OkStatus();
+  read->searches_attempt = false;
+  Timestamp searched = page->found ? Timestamp(page->found.value() - 1) : read->attempt_settled;
+  command.token = std::max(command.token, searched);
+  return absl::OkStatus();
+}
+
+// Lists one page of the ranges of an etcd command. Returns whether all ranges are done.
+absl::StatusOr<bool> DataGroup::ListEtcdRanges(RangeRead* read) const {
+  Command& command = read->command;
+  if (!read->lister) {
+    read->lister.emplace(command.etcd->operation(),
+                         (kRequestBytesMax - command.payload.size()) / 2);
+  }
+  if (!read->lister->done()) {
+    etcd::KeyspaceReader reader(engine_, group_, &meta_.etcd, nullptr, SettledIn(EtcdRange()));
+    absl::Status listed = read->lister->ReadPage(reader);
+    if (!listed.ok()) return listed;
+  }
+  if (!read->lister->done()) return false;
+  // Protobuf merges concatenated messages.
+  command.payload += read->lister->Serialize();
+  return true;
+}
+
+// Sets the listing of a range delete from one page. Always returns true, or an error.
+absl::StatusOr<bool> DataGroup::ListKeys(Command* command) const {
+  storage::ScanOptions scan;
+  scan.range = meta_.shards.ServedStart(command->range);
+  if (scan.range.Empty()) {
+    return ShardMovedError(absl::StrCat("group ", group_.value(), " does not serve key ",
+                                        Printable(command->range.start)));
+  }
+  scan.at = SettledIn(scan.range);
+  scan.examined_unit_bytes = kRangePageUnitBytes;
+  scan.examined_max = RangePageBytes() / kRangePageUnitBytes;
+  size_t limit = command->limit != 0 ? command->limit : Budget(kDeleteRangeKeysDefault, 16);
+  KeyListing listing{scan.at, scan.range.end, {}};
+  auto list = [&](const std::string& key, Timestamp, const storage::Version&) {
+    if (listing.keys.size() == limit) {
+      listing.end = key;
+      return false;
+    }
+    listing.keys.push_back(key);
+    return true;
+  };
+  auto resume = storage::MvccReader(engine_, group_).Scan(scan, list);
+  if (!resume.ok()) return resume.status();
+  if (resume->has_value()) listing.end = **resume;
+  *command->listing = std::move(listing);
+  return true;
+}
+
+// Searches one page for changes that violate a range condition. If a whole pass finds none, the
+// condition's timestamp is raised to that of the pass. Returns whether all conditions are done.
+absl::StatusOr<bool> DataGroup::SearchPage(RangeRead* read) const {
+  std::vector<Condition>& conditions = read->command.conditions;
+  while (read->condition < conditions.size() && !NeedsSearch(conditions[read->condition]))
+    read->NextCondition();
+  if (read->condition == conditions.size()) return true;
+  Condition& condition = conditions[read->condition];
+  if (read->resume.empty()) {
+    read->resume = condition.key;
+    read->settled = std::max(condition.version, SettledIn(condition.range()));
+  }
+  bool found = false;
+  auto resume = ScanChanges(*engine_, group_, {read->resume, condition.end}, condition.version,
+                            RangePageBytes(), [&found](const std::string&) {
+                              found = true;
+                              return false;
+                            });
+  if (!resume.ok()) return resume.status();
+  if (Attempt::HasMissed()) return false;
+  read->resume = resume->value_or("");
+  if (found) {
+    if (cluster_version_ >= kClusterVersion8) condition.test = Condition::Test::kChanged;
+    read->NextCondition();
+  } else if (!resume->has_value()) {
+    condition.version = read->settled;
+    if (++read->passes == kSearchPassesMax) read->NextCondition();
+  }
+  return false;
+}
+
+}  // namespace kvd::shard

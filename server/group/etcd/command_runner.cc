@@ -1,0 +1,160 @@
+#include "server/group/etcd/command_runner.h"
+
+#include <algorithm>
+#include <set>
+
+#include "proto/util/crc32c.h"
+#include "server/group/etcd/errors.h"
+
+namespace kvd::etcd {
+namespace {
+
+using Command = wire::EtcdCommand;
+
+absl::Status CheckRoom(const Keyspace& keyspace, size_t more) {
+  if (keyspace.leases.size() + more <= kLeasesMax) return absl::OkStatus();
+  return Exhausted(absl::StrCat("there may be ", kLeasesMax, " leases at most"));
+}
+
+}  // namespace
+
+absl::Status CommandRunner::Plan() {
+  if (command_.has_open()) return absl::OkStatus();
+  if (!reader_.keyspace().open()) return NotOpen();
+  switch (command_.command_case()) {
+    case Command::kOperation:
+      return transaction_.Run(command_.operation(), answer_.mutable_operation());
+    case Command::kCompact: return PlanCompact(command_.compact().revision());
+    case Command::kGrant: return PlanGrant(command_.grant());
+    case Command::kRevoke: return PlanRevoke(command_.revoke());
+    case Command::kLoad: return PlanLoad(command_.load());
+    default: return Invalid("the command holds no request");
+  }
+}
+
+absl::Status CommandRunner::PlanCompact(int64_t revision) {
+  if (revision <= reader_.keyspace().compacted) return Compacted();
+  auto at = reader_.TimestampOf(std::max(revision, kFirstRevision));
+  if (at.ok()) compacted_at_ = *at;
+  return at.status();
+}
+
+absl::Status CommandRunner::PlanGrant(const etcdserverpb::LeaseGrantRequest& grant) {
+  if (reader_.keyspace().leases.contains(grant.id())) return Unfit("lease already exists");
+  answer_.mutable_lease()->set_id(grant.id());
+  answer_.mutable_lease()->set_ttl(grant.ttl());
+  return CheckRoom(reader_.keyspace(), 1);
+}
+
+absl::Status CommandRunner::PlanRevoke(const Command::Revoke& revoke) {
+  const Keyspace& keyspace = reader_.keyspace();
+  auto lease = keyspace.leases.find(revoke.id());
+  if (lease == keyspace.leases.end()) return LeaseNotFound();
+  if (revoke.granted() != 0 && revoke.granted() != lease->second.granted.value())
+    return LeaseNotFound();
+  return reader_.ScanLease(revoke.id(), [&](std::string_view key) {
+    transaction_.Add({StoredKey(key), {keyspace.revision + 1}, "", revoke.id()});
+    return true;
+  });
+}
+
+absl::Status CommandRunner::PlanLoad(const v1::LoadRequest& load) {
+  // Each load moves the timestamp of the oldest revision on.
+  Timestamp token = reader_.keyspace().oldest_at;
+  bool applies = load.token() == 0 || load.token() == token.value();
+  answer_.mutable_load()->set_applied(applies);
+  answer_.mutable_load()->set_token((applies ? reader_.now() : token).value());
+  if (!applies) return absl::OkStatus();
+  std::set<int64_t> granted = {0};
+  for (const auto& lease : load.leases()) granted.insert(lease.id());
+  for (const mvccpb::Event& event : load.events()) {
+    const mvccpb::KeyValue& kv = event.kv();
+    std::string key = StoredKey(kv.key());
+    auto before = transaction_.StampOf(key);
+    if (!before.ok()) return before.status();
+    if (event.type() == mvccpb::Event::DELETE) {
+      if (before->exists()) transaction_.Add({key, {load.revision()}, "", before->lease});
+      continue;
+    }
+    if (!granted.contains(kv.lease()) && !reader_.keyspace().leases.contains(kv.lease()))
+      return LeaseNotFound();
+    Stamp stamp{kv.mod_revision(), kv.create_revision(), kv.version(), kv.lease()};
+    transaction_.Add({key, stamp, kv.value(), before->lease});
+  }
+  return CheckRoom(reader_.keyspace(), granted.size() - 1);
+}
+
+void CommandRunner::Grant(const etcdserverpb::LeaseGrantRequest& grant, Keyspace* keyspace,
+                          storage::WriteBatch* batch) const {
+  keyspace->leases.try_emplace(grant.id(), LeaseRecord{grant.ttl(), reader_.now()});
+  keyspace->StoreLease(grant.id(), *batch, reader_.group());
+}
+
+void CommandRunner::DropEvents(int64_t revision, Keyspace* keyspace,
+                               storage::WriteBatch* batch) const {
+  if (revision <= keyspace->events_from) return;
+  // A deleted range slows iterators until the next flush, also if it held nothing.
+  if (keyspace->events_from <= keyspace->revision) {
+    batch->DeleteRange(EventKey(reader_.group(), keyspace->events_from, 0),
+                       EventKey(reader_.group(), revision, 0));
+  }
+  keyspace->events_from = revision;
+}
+
+void CommandRunner::CommitRecords(Keyspace* keyspace, storage::WriteBatch* batch) const {
+  switch (command_.command_case()) {
+    case Command::kOpen:
+      if (keyspace->open()) return;
+      keyspace->revision = kFirstRevision;
+      keyspace->events_from = kFirstRevision + 1;
+      keyspace->oldest_at = reader_.now();
+      return;
+    case Command::kCompact:
+      keyspace->compacted = command_.compact().revision();
+      keyspace->oldest_at = compacted_at_;
+      return DropEvents(keyspace->compacted, keyspace, batch);
+    case Command::kGrant: return Grant(command_.grant(), keyspace, batch);
+    case Command::kRevoke:
+      keyspace->leases.erase(command_.revoke().id());
+      return keyspace->StoreLease(command_.revoke().id(), *batch, reader_.group());
+    case Command::kLoad: {
+      if (!answer_.load().applied()) return;
+      for (const auto& lease : command_.load().leases()) Grant(lease, keyspace, batch);
+      int64_t revision = std::max(keyspace->revision, command_.load().revision());
+      DropEvents(revision + 1, keyspace, batch);
+      keyspace->revision = keyspace->compacted = revision;
+      keyspace->oldest_at = reader_.now();
+      return;
+    }
+    default: return;
+  }
+}
+
+bool CommandRunner::Commit(
+    Keyspace* keyspace, storage::WriteBatch* batch,
+    absl::FunctionRef<void(const std::string&, const storage::Version&)> put) {
+  NextRevision revision(reader_.group(), keyspace, reader_.now(), batch);
+  bool all_events = !answer_.load().applied();
+  for (const Change& change : changes()) {
+    std::string stamp = change.stamp.Encode();
+    storage::Version version{.kind = storage::VersionKind::kTombstone, .stamp = stamp};
+    if (change.stamp.exists()) {
+      version.kind = storage::VersionKind::kValue;
+      version.crc32c = ValueChecksum(change.key, change.value);
+      version.value = change.value;
+    }
+    Relink(reader_.group(), change.key, change.lease_before, change.stamp.lease, *batch);
+    if (!command_.has_load())
+      revision.Add(change.key, change.replaced ? storage::Encode(version) : "");
+    if (change.replaced) {
+      all_events = false;
+    } else {
+      put(change.key, version);
+    }
+  }
+  CommitRecords(keyspace, batch);
+  answer_.set_revision(keyspace->revision);
+  return all_events;
+}
+
+}  // namespace kvd::etcd

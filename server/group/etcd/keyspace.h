@@ -1,0 +1,93 @@
+// The replicated state of etcd's keyspace beside its versions, in the meta space of its group.
+// Numbers in names are big-endian; keys are without kvd's prefix. Pure.
+//
+//   meta "E"                         the fields of Keyspace, but for the leases
+//   meta "L" lease (8 B)             its time to live in seconds, the timestamp of its grant
+//   meta "K" lease (8 B) key         the key has this lease
+//   meta "R" revision (8 B) n (4 B)  the revision's n-th change: timestamp (8 B), key (length and
+//                                    bytes), and the version if a later change of the same revision
+//                                    has replaced it
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "proto/types/timestamp.h"
+#include "proto/util/ids.h"
+#include "server/storage/engine/engine.h"
+
+namespace kvd::etcd {
+
+struct LeaseRecord {
+  int64_t ttl_s = 0;
+  Timestamp granted;
+};
+
+struct Keyspace {
+  static constexpr char kHeadRecord = 'E';
+  static constexpr char kLeaseRecord = 'L';
+
+  int64_t revision = 0;    // 0: the group is an ordinary one
+  int64_t compacted = -1;  // earlier revisions can't be read
+  Timestamp oldest_at;     // of the oldest revision that can
+  // The first revision that has "R" records, or will have.
+  int64_t events_from = 0;
+  std::map<int64_t, LeaseRecord> leases;
+
+  bool open() const { return revision != 0; }
+  // The history above must be kept: it has the changes of the oldest revision, too.
+  Timestamp pin() const { return open() ? Timestamp(oldest_at.value() - 1) : kTimestampMax; }
+
+  // Takes over an "E" or "L" record. False if it is malformed.
+  bool Take(std::string_view name, std::string_view bytes);
+  void StoreHead(storage::WriteBatch& batch, GroupId group) const;
+  // Deletes the record if there is no such lease.
+  void StoreLease(int64_t id, storage::WriteBatch& batch, GroupId group) const;
+};
+
+// Engine keys. An empty `key` gives the prefix of all "K" records of the lease.
+std::string LeaseLinkKey(GroupId group, int64_t lease, std::string_view key);
+std::string EventKey(GroupId group, int64_t revision, uint32_t index);
+
+// An "R" record. The views point into the pair that it was decoded from.
+struct EventRecord {
+  int64_t revision = 0;
+  uint32_t index = 0;
+  Timestamp at;
+  std::string_view key;
+  std::string_view replaced;  // an encoded version; empty: the engine has it at `at`
+};
+std::optional<EventRecord> DecodeEvent(std::string_view engine_key, std::string_view value);
+
+// Moves a key, which has kvd's prefix, from one lease to another; 0: none.
+void Relink(GroupId group, std::string_view key, int64_t from, int64_t to,
+            storage::WriteBatch& batch);
+
+// Writes the "R" records of the next revision. The first change raises the keyspace's revision.
+class NextRevision {
+ public:
+  // Both outlive it.
+  NextRevision(GroupId group, Keyspace* keyspace, Timestamp at, storage::WriteBatch* batch)
+      : group_(group),
+        keyspace_(keyspace),
+        at_(at),
+        batch_(batch),
+        number_(keyspace->revision + 1) {}
+
+  int64_t number() const { return number_; }
+  // `key` has kvd's prefix.
+  void Add(std::string_view key, std::string_view replaced = {});
+
+ private:
+  const GroupId group_;
+  Keyspace* const keyspace_;
+  const Timestamp at_;
+  storage::WriteBatch* const batch_;
+  const int64_t number_;
+  uint32_t changes_ = 0;
+};
+
+}  // namespace kvd::etcd

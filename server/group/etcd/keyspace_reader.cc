@@ -1,0 +1,91 @@
+#include "server/group/etcd/keyspace_reader.h"
+
+#include <algorithm>
+
+#include "proto/types/etcd_keyspace.h"
+#include "server/group/etcd/errors.h"
+#include "server/storage/mvcc/cached_get.h"
+
+namespace kvd::etcd {
+namespace {
+
+bool IsOneKey(const KeyRange& range) {
+  return range.end.size() == range.start.size() + 1 && range.end.back() == '\0' &&
+         range.end.starts_with(range.start);
+}
+
+}  // namespace
+
+std::string StoredKey(std::string_view key) {
+  std::string stored;
+  stored.reserve(kEtcdPrefix.size() + key.size());
+  return stored.append(kEtcdPrefix).append(key);
+}
+
+KeyRange StoredRange(std::string_view key, std::string_view range_end) {
+  KeyRange range{StoredKey(key), ""};
+  if (range_end.empty()) {
+    range.end = range.start + '\0';
+  } else {
+    range.end = range_end == std::string_view("\0", 1) ? EtcdRange().end : StoredKey(range_end);
+  }
+  return range;
+}
+
+void Row::Fill(mvccpb::KeyValue* out, bool keys_only) const {
+  out->set_key(key.data() + kEtcdPrefix.size(), key.size() - kEtcdPrefix.size());
+  out->set_create_revision(stamp.create);
+  out->set_mod_revision(stamp.mod);
+  out->set_version(stamp.version);
+  out->set_lease(stamp.lease);
+  if (!keys_only && !value.empty()) out->set_value(value.data(), value.size());
+}
+
+absl::StatusOr<Timestamp> KeyspaceReader::TimestampOf(int64_t revision) const {
+  if (revision <= 0) return now_;
+  if (revision > keyspace_->revision) return FutureRevision();
+  if (revision < keyspace_->compacted) return Compacted();
+  if (revision <= std::max(keyspace_->compacted, kFirstRevision)) return keyspace_->oldest_at;
+  std::string key = EventKey(group_, revision, 0);
+  auto bytes = view_->Get(key);
+  if (!bytes.ok()) return bytes.status();
+  auto record = bytes->has_value() ? DecodeEvent(key, **bytes) : std::nullopt;
+  if (record) return record->at;
+  return absl::DataLossError(absl::StrCat("the record of etcd's revision ", revision, " is lost"));
+}
+
+absl::StatusOr<std::optional<std::string>> KeyspaceReader::Scan(
+    const KeyRange& range, Timestamp at, RowVisitor visit, uint64_t examined_max,
+    uint64_t examined_unit_bytes) const {
+  storage::MvccReader reader(view_, group_);
+  auto row = [visit](const std::string& key, Timestamp, const storage::Version& version) {
+    return visit({key, Stamp::Decode(version.stamp), version.value, version.expiry});
+  };
+  if (!IsOneKey(range)) {
+    return reader.Scan({.range = range,
+                        .at = at,
+                        .examined_max = examined_max,
+                        .examined_unit_bytes = examined_unit_bytes},
+                       row);
+  }
+  auto found = rows_ == nullptr ? reader.Get(range.start, at)
+                                : storage::GetThrough(rows_, reader, range.start, at, at >= now_,
+                                                      /*counts=*/false);
+  if (!found.ok()) return found.status();
+  if (found->has_value()) row(range.start, at, (*found)->version);
+  return std::nullopt;
+}
+
+absl::Status KeyspaceReader::ScanLease(int64_t lease,
+                                       absl::FunctionRef<bool(std::string_view)> visit) const {
+  storage::IterateOptions options;
+  options.lower = LeaseLinkKey(group_, lease, "");
+  options.upper = PrefixEnd(options.lower);
+  auto it = view_->NewIterator(options);
+  for (it->Seek(options.lower); it->Valid(); it->Next()) {
+    if (!visit(it->key().substr(options.lower.size()))) break;
+  }
+  return it->status();
+}
+
+}  // namespace kvd::etcd

@@ -1,0 +1,403 @@
+#include "server/group/state/command.h"
+
+#include <algorithm>
+#include <set>
+
+#include "absl/strings/str_cat.h"
+#include "proto/types/error.h"
+#include "proto/util/bytes.h"
+#include "proto/util/check.h"
+#include "proto/util/codec.h"
+#include "proto/util/crc32c.h"
+#include "proto/util/limits.h"
+#include "server/group/state/output_codec.h"
+#include "server/group/state/shard_codec.h"
+#include "server/group/state/transaction_codec.h"
+
+namespace kvd::shard {
+namespace {
+
+constexpr uint8_t kFormat = 1;
+constexpr uint8_t kFormatWithExpiring = 2;
+// Flags beside an operation's type.
+constexpr uint8_t kKeepsLifetime = 0x40;
+constexpr uint8_t kLeased = 0x80;
+
+bool HasVersion(const Condition& c) {
+  return c.test == Condition::Test::kVersionEquals ||
+         c.test == Condition::Test::kPutVersionEquals || c.on_range();
+}
+
+void EncodeOperations(Writer& w, const std::vector<Operation>& operations) {
+  w.Varint(operations.size());
+  for (const Operation& op : operations) {
+    w.Byte(static_cast<uint8_t>(static_cast<uint8_t>(op.type) |
+                                (op.keeps_lifetime ? kKeepsLifetime : 0) |
+                                (op.leased ? kLeased : 0)));
+    w.Bytes(op.key);
+    switch (op.type) {
+      case Operation::Type::kPut:
+        w.Bytes(op.value);
+        w.Fixed32(op.crc32c);
+        w.Varint(op.ttl_ms);
+        break;
+      case Operation::Type::kAppend: w.Bytes(op.value); break;
+      case Operation::Type::kDelete: break;
+      case Operation::Type::kIncrement: w.SignedVarint(op.delta); break;
+    }
+  }
+}
+
+bool DecodeOperations(Reader& r, std::vector<Operation>* out) {
+  uint64_t count = r.Count();
+  // Before room is made for them: Validate let no more into the log.
+  if (count > kBatchOperationsMax) return false;
+  out->resize(count);
+  for (Operation& op : *out) {
+    uint8_t type = r.Byte();
+    op.keeps_lifetime = (type & kKeepsLifetime) != 0;
+    op.leased = (type & kLeased) != 0;
+    op.type = static_cast<Operation::Type>(type & ~(kKeepsLifetime | kLeased));
+    op.key = r.Bytes();
+    switch (op.type) {
+      case Operation::Type::kPut:
+        op.value = r.Bytes();
+        op.crc32c = r.Fixed32();
+        op.ttl_ms = r.Varint();
+        break;
+      case Operation::Type::kAppend: op.value = r.Bytes(); break;
+      case Operation::Type::kDelete: break;
+      case Operation::Type::kIncrement: op.delta = r.SignedVarint(); break;
+      default: return false;
+    }
+  }
+  return r.ok();
+}
+
+void EncodeConditions(Writer& w, const std::vector<Condition>& conditions) {
+  w.Varint(conditions.size());
+  for (const Condition& c : conditions) {
+    w.Byte(static_cast<uint8_t>(c.test));
+    w.Bytes(c.key);
+    if (c.test == Condition::Test::kValueEquals) w.Bytes(c.value);
+    if (HasVersion(c)) w.Fixed64(c.version.value());
+    if (c.on_range()) w.Bytes(c.end);
+  }
+}
+
+bool DecodeConditions(Reader& r, std::vector<Condition>* out) {
+  uint64_t count = r.Count();
+  if (count > kConditionsMax) return false;
+  out->resize(count);
+  for (Condition& c : *out) {
+    c.test = static_cast<Condition::Test>(r.Byte());
+    if (c.test < Condition::Test::kValueEquals || c.test > Condition::Test::kChanged) return false;
+    c.key = r.Bytes();
+    if (c.test == Condition::Test::kValueEquals) c.value = r.Bytes();
+    if (HasVersion(c)) c.version = Timestamp(r.Fixed64());
+    if (c.on_range()) c.end = r.Bytes();
+  }
+  return r.ok();
+}
+
+void EncodeWriter(Writer& w, const Command& c) {
+  w.Fixed64(c.writer.client.value());
+  w.Varint(c.writer.sequence);
+  w.Varint(c.attempt);
+  w.Fixed64(c.token.value());
+}
+
+void DecodeWriter(Reader& r, Command* c) {
+  c->writer.client = ClientId(r.Fixed64());
+  c->writer.sequence = r.Id<Sequence>();
+  c->attempt = static_cast<uint32_t>(r.Varint());
+  c->token = Timestamp(r.Fixed64());
+}
+
+void EncodeListing(Writer& w, const KeyListing& listing) {
+  w.Fixed64(listing.at.value());
+  w.Bytes(listing.end);
+  w.Varint(listing.keys.size());
+  for (const std::string& key : listing.keys) w.Bytes(key);
+}
+
+bool DecodeListing(Reader& r, KeyListing* listing) {
+  listing->at = Timestamp(r.Fixed64());
+  listing->end = r.Bytes();
+  uint64_t count = r.Count();
+  if (count > kDeleteRangeKeysMax) return false;
+  listing->keys.resize(count);
+  for (std::string& key : listing->keys) key = r.Bytes();
+  return r.ok() && listing->at;
+}
+
+bool DecodeFields(Reader& r, Command* c) {
+  switch (c->kind) {
+    case CommandKind::kWrite:
+      DecodeWriter(r, c);
+      return DecodeConditions(r, &c->conditions) && DecodeOperations(r, &c->operations) &&
+             DecodeOperations(r, &c->otherwise) &&
+             !(c->conditions.empty() && c->operations.empty() && c->otherwise.empty());
+    case CommandKind::kTransaction:
+      DecodeWriter(r, c);
+      return DecodeConditions(r, &c->conditions) && DecodeOperations(r, &c->operations) &&
+             DecodeOperations(r, &c->otherwise) && DecodeTransactionStep(r, &*c->transaction);
+    case CommandKind::kDeleteRange:
+      DecodeWriter(r, c);
+      c->range.start = r.Bytes();
+      c->range.end = r.Bytes();
+      c->limit = static_cast<uint32_t>(r.Varint());
+      if (r.Done()) return true;
+      c->limit_bytes = static_cast<uint32_t>(r.Varint());
+      return c->limit_bytes != 0 && (r.Done() || DecodeListing(r, &*c->listing));
+    case CommandKind::kClockAdvance: return true;
+    case CommandKind::kSafePoint: c->safe_point = Timestamp(r.Fixed64()); return true;
+    case CommandKind::kVerify: c->verification = r.Fixed64(); return true;
+    case CommandKind::kMachine: c->payload = r.Raw(r.rest().size()); return true;
+    case CommandKind::kEtcd:
+      c->etcd = etcd::ParseCommand(r.rest());
+      c->payload = r.Raw(r.rest().size());
+      return c->etcd != nullptr;
+    case CommandKind::kShard: return DecodeStep(r, &*c->step);
+    case CommandKind::kFence: c->operation = r.Id<OperationId>(); return true;
+    case CommandKind::kOutput: return DecodeOutputStep(r, &*c->output);
+    case CommandKind::kExpire:
+      c->limit = static_cast<uint32_t>(r.Varint());
+      c->wall_ms = r.Fixed64();
+      return c->expiring_ms != 0 && DecodeMarks(r, &c->marks);
+  }
+  return false;
+}
+
+absl::Status CheckKey(std::string_view field, std::string_view key) {
+  if (key.empty()) return LimitError(absl::StrCat(ToAbsl(field), ".key"), 1, 0, "bytes");
+  if (key.size() > kKeyBytesMax) {
+    return LimitError(absl::StrCat(ToAbsl(field), ".key"), kKeyBytesMax, key.size(), "bytes");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CheckOperations(std::string_view field, const std::vector<Operation>& operations) {
+  if (operations.size() > kBatchOperationsMax) {
+    return LimitError(field, kBatchOperationsMax, operations.size(), "operations");
+  }
+  // Keys that rise, as those of an import do, need no set to show that they differ.
+  bool rising = std::ranges::adjacent_find(operations, std::greater_equal<>(), &Operation::key) ==
+                operations.end();
+  std::set<std::string_view> keys;
+  for (const Operation& op : operations) {
+    absl::Status key = CheckKey(field, op.key);
+    if (!key.ok()) return key;
+    if (op.value.size() > kValueBytesMax) {
+      return LimitError(absl::StrCat(ToAbsl(field), ".value"), kValueBytesMax, op.value.size(),
+                        "bytes");
+    }
+    if (op.ttl_ms > kTtlMillisMax) {
+      return LimitError(absl::StrCat(ToAbsl(field), ".ttl_ms"), kTtlMillisMax, op.ttl_ms, "ms");
+    }
+    if (!rising && !keys.insert(op.key).second) {
+      return absl::InvalidArgumentError(
+          absl::StrCat(ToAbsl(field), " names key ", Printable(op.key), " twice"));
+    }
+  }
+  return absl::OkStatus();
+}
+
+// Of rows on their way into the log: the last time that their checksums are looked at before they
+// are read.
+absl::Status CheckOutputRows(std::string_view rows) {
+  if (rows.size() > kRequestBytesMax)
+    return LimitError("output.rows", kRequestBytesMax, rows.size(), "bytes");
+  std::string_view before;
+  absl::Status status;
+  bool all = ForEachOutputRow(rows, [&](const OutputRow& row) {
+    status = CheckKey("output.rows", row.key);
+    if (status.ok() && row.value.size() > kValueBytesMax)
+      status = LimitError("output.rows.value", kValueBytesMax, row.value.size(), "bytes");
+    if (status.ok() && row.key <= before) {
+      status = absl::InvalidArgumentError(absl::StrCat("output.rows: key ", Printable(row.key),
+                                                       " does not come after the one before"));
+    }
+    if (status.ok() && ValueChecksum(row.key, row.value) != row.crc32c)
+      status = CorruptionError("a row of an output does not match its checksum", row.key);
+    before = row.key;
+    return status.ok();
+  });
+  if (!status.ok() || all) return status;
+  return absl::InvalidArgumentError("output.rows: malformed");
+}
+
+absl::Status CheckOutput(const OutputStep& step) {
+  if (!step.owner.submitted) return absl::InvalidArgumentError("output.owner.submitted: is 0");
+  if (step.kind == OutputStepKind::kStage) return CheckOutputRows(step.rows);
+  if (step.kind != OutputStepKind::kOpen) return absl::OkStatus();
+  if (step.range.Empty()) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("output.range: start ", Printable(step.range.start), " is not below end ",
+                     Printable(step.range.end)));
+  }
+  size_t longest = std::max(step.range.start.size(), step.range.end.size());
+  if (longest <= kKeyBytesMax + 1) return absl::OkStatus();
+  return LimitError("output.range", kKeyBytesMax + 1, longest, "bytes");
+}
+
+// Nearly always as much as Encode gives or a little more. A string that grows doubles: that would
+// be twice the memory for as long as the entry lives.
+size_t EncodedBytes(const Command& c) {
+  constexpr size_t kHead = 64;
+  constexpr size_t kEach = 24;  // lengths, numbers, the type
+  size_t bytes = kHead + c.range.start.size() + c.range.end.size() + c.payload.size() +
+                 c.step->rows.size() + c.output->rows.size();
+  for (const std::string& key : c.listing->keys) bytes += kEach + key.size();
+  for (const Condition& condition : c.conditions) {
+    bytes += kEach + condition.key.size() + condition.value.size() + condition.end.size();
+  }
+  for (const auto* operations : {&c.operations, &c.otherwise}) {
+    for (const Operation& op : *operations) bytes += kEach + op.key.size() + op.value.size();
+  }
+  return bytes;
+}
+
+}  // namespace
+
+const std::string& Command::PrimaryKey() const {
+  if (kind == CommandKind::kDeleteRange) return range.start;
+  if (!conditions.empty()) return conditions.front().key;
+  if (!operations.empty()) return operations.front().key;
+  KVD_CHECK(!otherwise.empty());
+  return otherwise.front().key;
+}
+
+std::string Encode(const Command& c) {
+  std::string out;
+  out.reserve(EncodedBytes(c));
+  Writer w(&out);
+  w.Byte(c.expiring_ms == 0 ? kFormat : kFormatWithExpiring);
+  w.Byte(static_cast<uint8_t>(c.kind));
+  w.Fixed64(c.timestamp.value());
+  if (c.expiring_ms != 0) w.Fixed64(c.expiring_ms);
+  switch (c.kind) {
+    case CommandKind::kWrite:
+    case CommandKind::kTransaction:
+      EncodeWriter(w, c);
+      EncodeConditions(w, c.conditions);
+      EncodeOperations(w, c.operations);
+      EncodeOperations(w, c.otherwise);
+      if (c.kind == CommandKind::kTransaction) EncodeTransactionStep(w, *c.transaction);
+      break;
+    case CommandKind::kDeleteRange:
+      EncodeWriter(w, c);
+      w.Bytes(c.range.start);
+      w.Bytes(c.range.end);
+      w.Varint(c.limit);
+      KVD_CHECK(c.limit_bytes != 0 || !c.listing->at);
+      if (c.limit_bytes != 0) w.Varint(c.limit_bytes);
+      if (c.listing->at) EncodeListing(w, *c.listing);
+      break;
+    case CommandKind::kClockAdvance: break;
+    case CommandKind::kSafePoint: w.Fixed64(c.safe_point.value()); break;
+    case CommandKind::kVerify: w.Fixed64(c.verification); break;
+    case CommandKind::kEtcd:
+    case CommandKind::kMachine: w.Raw(c.payload); break;
+    case CommandKind::kShard: EncodeStep(w, *c.step); break;
+    case CommandKind::kFence: w.Varint(c.operation); break;
+    case CommandKind::kOutput: EncodeOutputStep(w, *c.output); break;
+    case CommandKind::kExpire:
+      w.Varint(c.limit);
+      w.Fixed64(c.wall_ms);
+      EncodeMarks(w, c.marks);
+      break;
+  }
+  return out;
+}
+
+absl::StatusOr<Command> DecodeCommand(std::string_view bytes) {
+  Reader r(bytes);
+  Command c;
+  uint8_t format = r.Byte();
+  c.kind = static_cast<CommandKind>(r.Byte());
+  c.timestamp = Timestamp(r.Fixed64());
+  bool known = format == kFormat || format == kFormatWithExpiring;
+  if (format == kFormatWithExpiring) {
+    c.expiring_ms = r.Fixed64();
+    known = c.expiring_ms != 0;
+  }
+  if (!known || !DecodeFields(r, &c) || !r.Done()) {
+    return absl::InvalidArgumentError("a logged command is malformed");
+  }
+  return c;
+}
+
+Timestamp TimestampOfCommand(std::string_view bytes) {
+  constexpr size_t kBefore = 2;  // format and kind
+  return bytes.size() > kBefore ? Timestamp(Reader(bytes.substr(kBefore)).Fixed64()) : Timestamp();
+}
+
+bool AddsData(const Command& c) {
+  if (c.kind == CommandKind::kEtcd) return etcd::AddsData(*c.etcd);
+  if (c.kind == CommandKind::kShard) return c.step->kind == StepKind::kImport;
+  if (c.kind == CommandKind::kOutput) return c.output->kind == OutputStepKind::kStage;
+  for (const auto* operations : {&c.operations, &c.otherwise}) {
+    for (const Operation& op : *operations) {
+      if (op.type != Operation::Type::kDelete) return true;
+    }
+  }
+  return false;
+}
+
+absl::Status Validate(const Command& c) {
+  if (c.kind == CommandKind::kDeleteRange) {
+    if (c.range.Empty()) {
+      return absl::InvalidArgumentError(absl::StrCat("range: start ", Printable(c.range.start),
+                                                     " is not below end ", Printable(c.range.end)));
+    }
+    if (std::max(c.range.start.size(), c.range.end.size()) > kKeyBytesMax + 1) {
+      return LimitError("range", kKeyBytesMax + 1,
+                        std::max(c.range.start.size(), c.range.end.size()), "bytes");
+    }
+    if (c.limit > kDeleteRangeKeysMax)
+      return LimitError("limit", kDeleteRangeKeysMax, c.limit, "keys");
+    return absl::OkStatus();
+  }
+  if (c.payload.size() > kRequestBytesMax) {
+    return LimitError("payload", kRequestBytesMax, c.payload.size(), "bytes");
+  }
+  if (c.kind == CommandKind::kOutput) return CheckOutput(*c.output);
+  if (c.kind != CommandKind::kWrite && c.kind != CommandKind::kTransaction) return absl::OkStatus();
+  bool empty = c.operations.empty() && c.otherwise.empty() && c.conditions.empty();
+  bool needs_key =
+      c.kind == CommandKind::kWrite || c.transaction->kind == TransactionStepKind::kPrepare;
+  if (empty && needs_key) {
+    return absl::InvalidArgumentError("operations: none given");
+  }
+  if (c.conditions.size() > kConditionsMax) {
+    return LimitError("conditions", kConditionsMax, c.conditions.size(), "conditions");
+  }
+  size_t bytes = 0;
+  for (const Condition& condition : c.conditions) {
+    absl::Status key = CheckKey("conditions", condition.key);
+    if (!key.ok()) return key;
+    if (condition.value.size() > kValueBytesMax) {
+      return LimitError("conditions.value_equals", kValueBytesMax, condition.value.size(), "bytes");
+    }
+    if (condition.on_range() && condition.range().Empty()) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("conditions.unchanged.end: ", Printable(condition.end),
+                       " is not behind key ", Printable(condition.key)));
+    }
+    if (condition.end.size() > kKeyBytesMax + 1) {
+      return LimitError("conditions.unchanged.end", kKeyBytesMax + 1, condition.end.size(),
+                        "bytes");
+    }
+    bytes += condition.key.size() + condition.value.size() + condition.end.size();
+  }
+  absl::Status status = CheckOperations("operations", c.operations);
+  if (status.ok()) status = CheckOperations("otherwise", c.otherwise);
+  if (!status.ok()) return status;
+  for (const Operation& op : c.operations) bytes += op.key.size() + op.value.size();
+  for (const Operation& op : c.otherwise) bytes += op.key.size() + op.value.size();
+  if (bytes > kRequestBytesMax) return LimitError("request", kRequestBytesMax, bytes, "bytes");
+  return absl::OkStatus();
+}
+
+}  // namespace kvd::shard

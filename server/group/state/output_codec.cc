@@ -1,0 +1,171 @@
+#include "server/group/state/output_codec.h"
+
+#include "server/group/state/shard_codec.h"
+
+namespace kvd::shard {
+namespace {
+
+void EncodeRanges(Writer& w, const std::vector<KeyRange>& ranges) {
+  w.Varint(ranges.size());
+  for (const KeyRange& range : ranges) EncodeRange(w, range);
+}
+
+std::vector<KeyRange> DecodeRanges(Reader& r) {
+  std::vector<KeyRange> ranges;
+  for (uint64_t left = r.Count(); left > 0 && r.ok(); --left) ranges.push_back(DecodeRange(r));
+  return ranges;
+}
+
+constexpr uint8_t kMerge = 1;
+constexpr uint8_t kDistinct = 2;
+
+}  // namespace
+
+void EncodeOutputStep(Writer& w, const OutputStep& s) {
+  w.Byte(static_cast<uint8_t>(s.kind));
+  w.Fixed64(s.owner.submitted.value());
+  w.Varint(s.owner.job);
+  w.Fixed64(s.closed_below.value());
+  w.Varint(s.round);
+  EncodeRange(w, s.range);
+  w.Byte(static_cast<uint8_t>((s.merge ? kMerge : 0) | (s.distinct ? kDistinct : 0)));
+  w.Fixed64(s.token.value());
+  w.Bytes(s.rows);
+  w.Fixed64(s.at.value());
+  w.Varint(s.limit);
+}
+
+bool DecodeOutputStep(Reader& r, OutputStep* s) {
+  s->kind = static_cast<OutputStepKind>(r.Byte());
+  s->owner.submitted = Timestamp(r.Fixed64());
+  s->owner.job = r.Varint();
+  s->closed_below = Timestamp(r.Fixed64());
+  s->round = r.Varint();
+  s->range = DecodeRange(r);
+  uint8_t flags = r.Byte();
+  s->merge = (flags & kMerge) != 0;
+  s->distinct = (flags & kDistinct) != 0;
+  s->token = Timestamp(r.Fixed64());
+  s->rows = r.Bytes();
+  s->at = Timestamp(r.Fixed64());
+  s->limit = static_cast<uint32_t>(r.Varint());
+  return r.ok() && (flags & ~(kMerge | kDistinct)) == 0 && s->kind >= OutputStepKind::kOpen &&
+         s->kind <= OutputStepKind::kDiscard;
+}
+
+std::string Encode(const OutputStep& step) {
+  constexpr size_t kHead = 128;  // beside ranges and rows
+  std::string out;
+  out.reserve(kHead + step.range.start.size() + step.range.end.size() + step.rows.size());
+  Writer w(&out);
+  EncodeOutputStep(w, step);
+  return out;
+}
+
+std::string EncodeLiveKeys(const std::vector<std::string>& keys) {
+  std::string out;
+  Writer w(&out);
+  w.Varint(keys.size());
+  for (const std::string& key : keys) w.Bytes(key);
+  return out;
+}
+
+std::optional<std::vector<std::string>> DecodeLiveKeys(std::string_view bytes) {
+  Reader r(bytes);
+  std::vector<std::string> keys;
+  for (uint64_t left = r.Count(); left > 0 && r.ok(); --left) keys.emplace_back(r.Bytes());
+  if (bytes.empty() || !r.Done()) return std::nullopt;
+  return keys;
+}
+
+std::string Encode(const OutputAnswer& answer) {
+  std::string out;
+  Writer w(&out);
+  w.Fixed64(answer.token.value());
+  w.Fixed64(answer.prepared.value());
+  w.Byte(answer.done ? 1 : 0);
+  EncodeRanges(w, answer.ranges);
+  return out;
+}
+
+std::optional<OutputAnswer> DecodeOutputAnswer(std::string_view bytes) {
+  Reader r(bytes);
+  OutputAnswer answer;
+  answer.token = Timestamp(r.Fixed64());
+  answer.prepared = Timestamp(r.Fixed64());
+  answer.done = r.Byte() != 0;
+  answer.ranges = DecodeRanges(r);
+  if (!r.Done()) return std::nullopt;
+  return answer;
+}
+
+std::string Encode(const OutputRecord& record) {
+  std::string out;
+  Writer w(&out);
+  w.Fixed64(record.owner.submitted.value());
+  w.Varint(record.owner.job);
+  w.Byte(static_cast<uint8_t>(record.phase));
+  w.Varint(record.round);
+  EncodeRange(w, record.range);
+  w.Byte(record.merge ? kMerge : 0);
+  w.Fixed64(record.token.value());
+  w.Fixed64(record.prepared.value());
+  w.Fixed64(record.at.value());
+  w.Bytes(record.resolved);
+  EncodeRanges(w, record.ranges);
+  w.Fixed64(record.since.value());
+  return out;
+}
+
+std::optional<OutputRecord> DecodeOutputRecord(std::string_view bytes) {
+  Reader r(bytes);
+  OutputRecord record;
+  record.owner.submitted = Timestamp(r.Fixed64());
+  record.owner.job = r.Varint();
+  record.phase = static_cast<OutputPhase>(r.Byte());
+  record.round = r.Varint();
+  record.range = DecodeRange(r);
+  record.merge = r.Byte() != 0;
+  record.token = Timestamp(r.Fixed64());
+  record.prepared = Timestamp(r.Fixed64());
+  record.at = Timestamp(r.Fixed64());
+  record.resolved = r.Bytes();
+  record.ranges = DecodeRanges(r);
+  // Not there in what was written before shards waited.
+  record.since = r.Done() ? record.token : Timestamp(r.Fixed64());
+  bool known = record.phase >= OutputPhase::kStaging && record.phase <= OutputPhase::kCommitted;
+  if (!known || !r.Done()) return std::nullopt;
+  return record;
+}
+
+void AppendOutputRow(std::string* rows, const OutputRow& row) {
+  Writer w(rows);
+  w.Bytes(row.key);
+  w.Varint(row.partition);
+  w.Fixed32(row.crc32c);
+  w.Bytes(row.value);
+}
+
+bool ForEachOutputRow(std::string_view rows, const std::function<bool(const OutputRow&)>& row) {
+  Reader r(rows);
+  while (!r.Done()) {
+    OutputRow next;
+    next.key = r.Bytes();
+    next.partition = static_cast<uint32_t>(r.Varint());
+    next.crc32c = r.Fixed32();
+    next.value = r.Bytes();
+    if (!r.ok() || !row(next)) return false;
+  }
+  return true;
+}
+
+bool IsOutputRow(const storage::Version& version, Timestamp written) {
+  constexpr uint64_t kJobMillisMax = uint64_t{31} * 86'400'000;
+  constexpr uint64_t kPartitionsMax = 50'000;
+  Timestamp submitted(version.writer.client.value());
+  return version.writer && submitted < written &&
+         MillisOf(written) - MillisOf(submitted) <= kJobMillisMax &&
+         version.writer.sequence.value() <= kPartitionsMax;
+}
+
+}  // namespace kvd::shard

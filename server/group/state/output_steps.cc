@@ -1,0 +1,274 @@
+// What each step of an output does to the table.
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "proto/types/error.h"
+#include "proto/util/bytes.h"
+#include "server/group/state/output_codec.h"
+#include "server/group/state/output_table.h"
+
+namespace kvd::shard {
+namespace {
+
+// Asked again so much later, for as long as another output is being published.
+constexpr uint64_t kAgainMillis = 50;
+
+std::string Name(const OutputOwner& owner) { return absl::StrCat("job ", owner.job); }
+
+absl::Status Refused(const OutputStep& step, std::string_view why) {
+  return absl::FailedPreconditionError(absl::StrCat(
+      "output of ", Name(step.owner), ", ", ToAbsl(ToString(step.kind)), ": ", ToAbsl(why)));
+}
+
+absl::Status Gone(const OutputStep& step) {
+  return absl::NotFoundError(absl::StrCat("output of ", Name(step.owner), ", ",
+                                          ToAbsl(ToString(step.kind)),
+                                          ": what was staged here is gone: open it anew"));
+}
+
+// What is served of the range, neighbours as one.
+std::vector<KeyRange> Served(const ShardTable& shards, const KeyRange& range) {
+  std::vector<KeyRange> served;
+  auto it = shards.shards().upper_bound(range.start);
+  if (it != shards.shards().begin()) --it;
+  for (; it != shards.shards().end(); ++it) {
+    const ShardDescriptor& shard = it->second;
+    if (!range.end.empty() && shard.range.start >= range.end) break;
+    if (shard.state != ShardState::kServing || !shard.range.Overlaps(range)) continue;
+    bool ends = shard.range.end.empty() || (!range.end.empty() && range.end < shard.range.end);
+    KeyRange part{std::max(shard.range.start, range.start), ends ? range.end : shard.range.end};
+    if (!served.empty() && served.back().end == part.start) {
+      served.back().end = part.end;
+    } else {
+      served.push_back(std::move(part));
+    }
+  }
+  return served;
+}
+
+}  // namespace
+
+bool OutputTable::IsOver(const OutputOwner& owner) const {
+  return owner.submitted < closed_below_ || over_.contains(owner);
+}
+
+void OutputTable::Remove(OutputOwner owner, OutputEffect* effect) {
+  auto it = records_.find(owner);
+  effect->erased.push_back(it->second.range);
+  effect->changed.push_back(owner);
+  effect->unlocked = effect->unlocked || it->second.phase != OutputPhase::kStaging;
+  records_.erase(it);
+  Note();
+}
+
+void OutputTable::End(const OutputOwner& owner, Timestamp at, OutputEffect* effect) {
+  if (records_.contains(owner)) Remove(owner, effect);
+  effect->answer.done = true;
+  if (IsOver(owner)) return;
+  over_[owner] = at;
+  effect->told.push_back(owner);
+}
+
+// What is committed is there until it is resolved, whatever is said.
+void OutputTable::Close(Timestamp below, OutputEffect* effect) {
+  if (below <= closed_below_) return;
+  closed_below_ = below;
+  effect->closed = true;
+  while (!over_.empty() && over_.begin()->first.submitted < below) {
+    effect->told.push_back(over_.begin()->first);
+    over_.erase(over_.begin());
+  }
+  std::vector<OutputOwner> left;
+  for (const auto& [owner, record] : records_) {
+    bool over = owner.submitted < below && record.phase != OutputPhase::kCommitted;
+    if (over) left.push_back(owner);
+  }
+  for (const OutputOwner& owner : left) Remove(owner, effect);
+}
+
+OutputEffect OutputTable::Apply(const OutputStep& step, Timestamp now, const ShardTable& shards) {
+  OutputEffect effect;
+  Close(std::min(step.closed_below, step.owner.submitted), &effect);
+  switch (step.kind) {
+    case OutputStepKind::kOpen: effect.status = Open(step, now, shards, &effect); break;
+    case OutputStepKind::kStage: effect.status = Stage(step, &effect); break;
+    case OutputStepKind::kPrepare: effect.status = Prepare(step, now, &effect); break;
+    case OutputStepKind::kCommit: effect.status = Commit(step, now, &effect); break;
+    case OutputStepKind::kResolve: effect.status = Resolve(step, &effect); break;
+    case OutputStepKind::kDiscard: effect.status = Discard(step, &effect); break;
+  }
+  return effect;
+}
+
+// Of outputs on overlapping ranges the newest job's goes on, unless an older one is being
+// published: that one comes to its end first.
+absl::Status OutputTable::CheckFree(const OutputStep& step) const {
+  for (const auto& [owner, record] : records_) {
+    if (owner == step.owner || !record.range.Overlaps(step.range)) continue;
+    if (owner > step.owner) {
+      return ConflictError(record.range.start,
+                           absl::StrCat(Name(owner), " came after ", Name(step.owner),
+                                        " and has begun an output there"));
+    }
+    if (record.phase != OutputPhase::kStaging)
+      return BusyError(absl::StrCat("the output of ", Name(owner), " is being published there"),
+                       kAgainMillis);
+  }
+  if (records_.size() >= kOutputsMax && !records_.contains(step.owner))
+    return BusyError("too many outputs at once", kAgainMillis);
+  return absl::OkStatus();
+}
+
+// One that comes late, of an earlier round, must not undo what is there.
+absl::Status OutputTable::CheckReopen(const OutputRecord& record, const OutputStep& step) const {
+  if (record.at) return Refused(step, "it is committed");
+  if (step.round < record.round)
+    return Refused(step, absl::StrCat("round ", record.round, " came after it"));
+  bool same = step.range == record.range && step.merge == record.merge;
+  if (step.round == record.round && !same)
+    return Refused(step, "the round was begun with another range");
+  return absl::OkStatus();
+}
+
+// 0: it is not, as far as is known here.
+Timestamp OutputTable::DecidedAt(const OutputOwner& owner) const {
+  const OutputRecord* record = Find(owner);
+  if (record != nullptr) return record->at;
+  auto over = over_.find(owner);
+  return over != over_.end() ? over->second : Timestamp();
+}
+
+absl::Status OutputTable::Open(const OutputStep& step, Timestamp now, const ShardTable& shards,
+                               OutputEffect* effect) {
+  if (IsOver(step.owner)) return Refused(step, "it is over here");
+  const OutputRecord* known = Find(step.owner);
+  absl::Status status = known != nullptr ? CheckReopen(*known, step) : absl::OkStatus();
+  if (status.ok() && known != nullptr && step.round == known->round) {
+    effect->answer.token = known->token;
+    effect->answer.ranges = known->ranges;
+    return status;
+  }
+  if (status.ok()) status = CheckFree(step);
+  if (!status.ok()) return status;
+  std::vector<OutputOwner> older;
+  for (const auto& [owner, record] : records_) {
+    if (owner == step.owner || record.range.Overlaps(step.range)) older.push_back(owner);
+  }
+  for (const OutputOwner& owner : older) Remove(owner, effect);
+  OutputRecord record;
+  record.owner = step.owner;
+  record.round = step.round;
+  record.range = step.range;
+  record.merge = step.merge;
+  record.ranges = Served(shards, step.range);
+  if (record.ranges.empty()) return absl::OkStatus();
+  record.token = now;
+  record.since = step.at ? std::min(step.at, now) : now;
+  effect->answer.token = now;
+  effect->answer.ranges = record.ranges;
+  effect->changed.push_back(step.owner);
+  records_[step.owner] = std::move(record);
+  return absl::OkStatus();
+}
+
+// All rows were in before it was prepared: those that come later came before.
+absl::Status OutputTable::Stage(const OutputStep& step, OutputEffect* effect) const {
+  const OutputRecord* record = Find(step.owner);
+  if (record == nullptr || record->token != step.token) return Gone(step);
+  effect->answer.token = record->token;
+  if (record->phase != OutputPhase::kStaging) return absl::OkStatus();
+  auto range = record->ranges.begin();
+  std::string outside;
+  bool inside = ForEachOutputRow(step.rows, [&](const OutputRow& row) {
+    while (range != record->ranges.end() && !range->end.empty() && range->end <= row.key) ++range;
+    if (range != record->ranges.end() && range->Contains(row.key)) return true;
+    outside = row.key;
+    return false;
+  });
+  if (!inside)
+    return absl::InvalidArgumentError(absl::StrCat("rows: key ", Printable(outside),
+                                                   " is not in what was opened here, or behind"));
+  effect->takes_rows = true;
+  return absl::OkStatus();
+}
+
+absl::Status OutputTable::Prepare(const OutputStep& step, Timestamp now, OutputEffect* effect) {
+  auto it = records_.find(step.owner);
+  if (it == records_.end() || it->second.token != step.token) return Gone(step);
+  OutputRecord& record = it->second;
+  if (record.phase == OutputPhase::kStaging) {
+    record.phase = OutputPhase::kPrepared;
+    record.prepared = now;
+    effect->changed.push_back(step.owner);
+    Note();
+  }
+  effect->answer.token = record.token;
+  effect->answer.prepared = record.prepared;
+  return absl::OkStatus();
+}
+
+// Whoever asks cannot know which groups prepared something: after a change of the controller's
+// leader it asks all that the range's shards are in, or on their way to. A shard stays where its
+// output is prepared, so a group that has no record of it had no part in it, or has done it.
+absl::Status OutputTable::Commit(const OutputStep& step, Timestamp now, OutputEffect* effect) {
+  auto it = records_.find(step.owner);
+  if (it == records_.end()) {
+    auto over = over_.find(step.owner);
+    if (over != over_.end() && !over->second) return Refused(step, "it was discarded here");
+    effect->answer.done = true;
+    return absl::OkStatus();
+  }
+  OutputRecord& record = it->second;
+  if (record.at == step.at && step.at) return absl::OkStatus();
+  // A later read must not miss what was read here before: the group's clock is above.
+  bool fits = record.phase == OutputPhase::kPrepared && step.at >= record.prepared && now > step.at;
+  if (!fits) {
+    return Refused(step, absl::StrCat("it is prepared at ", record.prepared.value(),
+                                      ", committed at ", record.at.value(), ": not at ",
+                                      step.at.value(), " at the time ", now.value()));
+  }
+  record.phase = OutputPhase::kCommitted;
+  record.at = step.at;
+  effect->changed.push_back(step.owner);
+  effect->unlocked = true;
+  Note();
+  return absl::OkStatus();
+}
+
+absl::Status OutputTable::Resolve(const OutputStep& step, OutputEffect* effect) const {
+  const OutputRecord* record = Find(step.owner);
+  effect->answer.prepared = DecidedAt(step.owner);
+  if (record == nullptr) {
+    effect->answer.done = true;
+    return absl::OkStatus();
+  }
+  if (!record->at) return Refused(step, "it is not committed");
+  effect->resolves = true;
+  return absl::OkStatus();
+}
+
+void OutputTable::Resolve(const OutputOwner& owner, const std::string& next, OutputEffect* effect) {
+  if (next.empty()) return End(owner, records_.at(owner).at, effect);
+  records_.at(owner).resolved = next;
+  effect->changed.push_back(owner);
+  Note();
+}
+
+absl::Status OutputTable::Discard(const OutputStep& step, OutputEffect* effect) {
+  if (DecidedAt(step.owner)) return Refused(step, "it is committed");
+  End(step.owner, Timestamp(), effect);
+  return absl::OkStatus();
+}
+
+OutputEffect OutputTable::Moved(const KeyRange& range) {
+  OutputEffect effect;
+  std::vector<OutputOwner> staging;
+  for (const auto& [owner, record] : records_) {
+    if (record.phase == OutputPhase::kStaging && record.range.Overlaps(range))
+      staging.push_back(owner);
+  }
+  for (const OutputOwner& owner : staging) Remove(owner, &effect);
+  return effect;
+}
+
+}  // namespace kvd::shard

@@ -1,0 +1,59 @@
+// The keys that the entries of an unwritten batch name. A command that reads other keys can be
+// executed before the batch is written. May report a key that no entry names, but misses none.
+#pragma once
+
+#include <algorithm>
+#include <bitset>
+#include <string_view>
+
+#include "server/group/state/command.h"
+
+namespace kvd::shard {
+
+class TouchedKeys {
+ public:
+  void Add(std::string_view key) { places_.set(PlaceOf(key)); }
+  // A step that ends locks writes keys that it does not name: add those too.
+  void Add(const Command& command) {
+    if (command.kind == CommandKind::kClockAdvance) return;
+    if (!ForEachKey(command, [this](std::string_view key) { Add(key); })) any_ = true;
+  }
+  bool MayHaveKeyOf(const Command& command) const {
+    if (any_) return true;
+    bool has = false;
+    for (const Condition& condition : command.conditions) has = has || condition.on_range();
+    auto test = [&](std::string_view key) { has = has || places_.test(PlaceOf(key)); };
+    return !ForEachKey(command, test) || has;
+  }
+  void Clear() {
+    any_ = false;
+    places_.reset();
+  }
+
+ private:
+  static constexpr size_t kPlaces = 4096;
+
+  // The same in every process: a batch's end is where a simulated store may crash. Keys that are
+  // written together differ mostly in their last bytes.
+  static size_t PlaceOf(std::string_view key) {
+    uint64_t last = key.size();
+    for (char c : key.substr(key.size() - std::min<size_t>(key.size(), 8)))
+      last = last << 8 ^ static_cast<uint8_t>(c);
+    return last * 0x9E3779B97F4A7C15 >> 32 & (kPlaces - 1);
+  }
+  // False if the command does not name all of its keys.
+  template <class F>
+  static bool ForEachKey(const Command& command, F f) {
+    if (command.kind == CommandKind::kEtcd) return etcd::ForEachKey(*command.etcd, f);
+    for (const Condition& condition : command.conditions) f(condition.key);
+    for (const auto* operations : {&command.operations, &command.otherwise}) {
+      for (const Operation& op : *operations) f(op.key);
+    }
+    return command.kind == CommandKind::kWrite || command.kind == CommandKind::kTransaction;
+  }
+
+  bool any_ = false;
+  std::bitset<kPlaces> places_;
+};
+
+}  // namespace kvd::shard

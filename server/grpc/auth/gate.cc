@@ -1,0 +1,231 @@
+#include "server/grpc/auth/gate.h"
+
+#include <google/protobuf/text_format.h>
+#include <grpc/grpc_security_constants.h>
+#include <spdlog/spdlog.h>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "kvd/v1/cluster.pb.h"
+#include "kvd/v1/kv.pb.h"
+#include "proto/types/permissions_unknown.h"
+#include "proto/types/user_names.h"
+#include "server/cluster/records/rules_copy.h"
+#include "server/grpc/auth/audit_log.h"
+
+namespace kvd::service {
+namespace {
+
+using acl::Level;
+
+// Empty unless the connection has exactly one such property.
+std::string PropertyOf(const grpc::AuthContext* auth, const char* name) {
+  if (auth == nullptr) return "";
+  auto values = auth->FindPropertyValues(name);
+  return values.size() == 1 ? std::string(values[0].data(), values[0].size()) : "";
+}
+
+absl::Status Unidentified(const Peer& peer) {
+  if (!peer.tls) return absl::UnauthenticatedError("this store requires TLS");
+  if (!peer.token.empty())
+    return absl::UnauthenticatedError("wrong user or password, or the token has expired");
+  if (peer.certified.empty())
+    return absl::UnauthenticatedError(
+        "this store requires a client certificate, or a user and a password");
+  return absl::UnauthenticatedError(absl::StrCat(
+      "the certificate's name ", Printable(peer.certified), " is no user: kvctl user add"));
+}
+
+// A change of the cluster as one line of text, without its secrets.
+std::string DetailOf(const Gate::Message& request) {
+  constexpr size_t kDetailBytesMax = 1024;
+  // An import of etcd's keys holds values, and may be large.
+  if (request.GetDescriptor()->FindFieldByName("events") != nullptr) return "";
+  std::unique_ptr<Gate::Message> copy(request.New());
+  copy->CopyFrom(request);
+  copy->DiscardUnknownFields();
+  if (const auto* password = copy->GetDescriptor()->FindFieldByName("password"))
+    copy->GetReflection()->SetString(copy.get(), password, "hidden");
+  if (auto* join = dynamic_cast<v1::JoinRequest*>(copy.get())) join->clear_invitation();
+  auto* change = dynamic_cast<v1::ChangeAccessRequest*>(copy.get());
+  if (change != nullptr && change->has_set_user()) {
+    auto* user = change->mutable_set_user();
+    if (!user->password().empty()) user->set_password("hidden");
+    if (!user->password_hash().empty()) user->set_password_hash("hidden");
+  }
+  google::protobuf::TextFormat::Printer printer;
+  printer.SetSingleLineMode(true);
+  printer.SetExpandAny(true);
+  std::string text;
+  if (printer.PrintToString(*copy, &text) && text.ends_with(' ')) text.pop_back();
+  return text.substr(0, kDetailBytesMax);
+}
+
+void NameSubmitter(const acl::Rights* user, const acl::Need& need, Gate::Message* request) {
+  if (need.action == "SubmitJob") {
+    static_cast<v1::SubmitJobRequest*>(request)->mutable_spec()->set_submitter(
+        user != nullptr ? user->name() : "");
+  } else if (need.action == "ListJobs" && user != nullptr && !user->admin()) {
+    static_cast<v1::ListJobsRequest*>(request)->set_submitter(user->name());
+  }
+}
+
+void NameLeaseUser(const Peer& peer, const acl::Need& need, Gate::Message* request) {
+  if (need.forwarded || request->GetDescriptor() != v1::LeaseRequest::descriptor()) return;
+  auto* lease = static_cast<v1::LeaseRequest*>(request);
+  // With authentication off, a certificate may have any name.
+  lease->set_user(CheckUserName("user", peer.name).ok() ? peer.name : "");
+  lease->set_restricted(peer.rights != nullptr && !peer.rights->admin());
+}
+
+}  // namespace
+
+Peer Gate::Identify(const grpc::ServerContext& context) const {
+  constexpr absl::string_view kScheme = "Bearer ";
+  Peer peer;
+  peer.address = absl::StrReplaceAll(context.peer(),
+                                     {{"ipv4:", ""}, {"ipv6:", ""}, {"%5B", "["}, {"%5D", "]"}});
+  peer.began = loop_->Now();
+  if (policy_.rules == nullptr) return peer;
+  auto auth = context.auth_context();
+  peer.tls = PropertyOf(auth.get(), GRPC_TRANSPORT_SECURITY_TYPE_PROPERTY_NAME) ==
+             GRPC_SSL_TRANSPORT_SECURITY_TYPE;
+  peer.certified = PropertyOf(auth.get(), GRPC_X509_CN_PROPERTY_NAME);
+  auto field = context.client_metadata().find("authorization");
+  if (!peer.tls || field == context.client_metadata().end()) return peer;
+  peer.token.assign(field->second.data(), field->second.size());
+  if (absl::StartsWithIgnoreCase(peer.token, kScheme)) peer.token.erase(0, kScheme.size());
+  return peer;
+}
+
+void Gate::Resolve(Peer* peer) const {
+  uint64_t generation = policy_.rules != nullptr ? policy_.rules->generation() : 1;
+  if (std::exchange(peer->generation, generation) == generation) return;
+  auto rules = policy_.rules != nullptr ? policy_.rules->rules() : nullptr;
+  const acl::Rights* user = nullptr;
+  if (policy_.rules != nullptr)
+    user = peer->token.empty()
+               ? rules->Find(peer->certified)
+               : rules->FindByToken(peer->token, policy_.rules->MillisAt(peer->began));
+  peer->name = user != nullptr ? user->name() : peer->token.empty() ? peer->certified : "";
+  peer->level = Level::kAnybody;
+  peer->rights = nullptr;
+  bool off = rules == nullptr || !rules->enabled();
+  if (peer->name == kStoreUser || (off && !peer->tls && policy_.plain)) {
+    peer->level = Level::kStore;
+  } else if (off && peer->tls && (!peer->name.empty() || policy_.anonymous)) {
+    peer->level = Level::kAdmin;
+    peer->refusal = absl::PermissionDeniedError("this call needs a store's certificate");
+  } else if (user != nullptr) {
+    peer->rights = {rules, user};
+  } else {
+    peer->refusal = Unidentified(*peer);
+  }
+  if (policy_.audit != nullptr)
+    peer->audit_fields = AuditLog::CallerFields(peer->name, peer->address);
+}
+
+absl::Status Gate::Decide(Peer* peer, const acl::Need& need) const {
+  // Read before the rules: a store that starts has empty ones until they are trusted.
+  bool trusted = policy_.rules == nullptr || policy_.rules->Trusted(loop_->Now());
+  Resolve(peer);
+  if (!trusted && peer->name != kStoreUser)
+    return absl::UnavailableError(absl::StrCat(
+        kPermissionsUnknown,
+        ": the controller does not answer. Until it does, passwords and user certificates are "
+        "refused, also those of administrators. A store's certificate still works: give kvctl "
+        "the --tls-dir of any store, without --user"));
+  if (need.level <= peer->level) return absl::OkStatus();
+  return peer->rights != nullptr ? peer->rights->Check(need) : peer->refusal;
+}
+
+void Gate::Record(const Peer& peer, const acl::Need& need, const Message* request,
+                  const absl::Status& verdict) const {
+  bool of_stores = need.level == Level::kStore && (need.forwarded || !need.changes);
+  if (verdict.ok() && (of_stores || !(need.changes || policy_.audit_reads))) return;
+  std::string detail;
+  if (verdict.ok() && request != nullptr && need.changes && need.level >= Level::kAdmin) {
+    detail = DetailOf(*request);
+    spdlog::info("asked action={} user={} from={} {}", need.action, Printable(peer.name),
+                 peer.address, detail);
+  }
+  if (policy_.audit != nullptr) policy_.audit->Add(peer.audit_fields, need, detail, verdict);
+}
+
+// A refusal is not audited: the client sends the request again.
+absl::Status Gate::Count(const Peer& peer, const Message& request) const {
+  absl::Status within = peer.rights->CountRequest(loop_->Now());
+  if (within.ok()) {
+    CountBytes(peer, request);
+    return within;
+  }
+  const auto* lease = dynamic_cast<const v1::LeaseRequest*>(&request);
+  bool keep_alive = lease != nullptr && lease->action() == v1::LeaseRequest::KEEP_ALIVE;
+  return keep_alive && peer.rights->CountKeepAlive(loop_->Now()) ? absl::OkStatus() : within;
+}
+
+absl::Status Gate::CheckNeed(Peer* peer, const acl::Need& need, const Message& request) {
+  absl::Status verdict = Decide(peer, need);
+  if (verdict.ok() && peer->rights != nullptr) {
+    absl::Status within = Count(*peer, request);
+    if (!within.ok()) return within;
+  }
+  Record(*peer, need, &request, verdict);
+  return verdict;
+}
+
+absl::Status Gate::Recheck(Peer* peer, const acl::Need& need) {
+  absl::Status verdict = Decide(peer, need);
+  if (!verdict.ok()) Record(*peer, need, nullptr, verdict);
+  return verdict;
+}
+
+std::optional<absl::Status> Gate::Check(Peer* peer, Message* request) {
+  acl::Need need = acl::NeedOf(*request);
+  absl::Status verdict = Decide(peer, need);
+  NameLeaseUser(*peer, need, request);
+  const acl::Rights* user = peer->rights.get();
+  if (verdict.ok() && user != nullptr) {
+    absl::Status within = Count(*peer, *request);
+    if (!within.ok()) return within;
+    if (!user->admin() && (need.job != 0 || !need.leases.empty())) return std::nullopt;
+  }
+  Record(*peer, need, request, verdict);
+  NameSubmitter(user, need, request);
+  return verdict;
+}
+
+void Gate::Admit(Peer* peer, Message* request, const Done& done) {
+  std::optional<absl::Status> verdict = Check(peer, request);
+  verdict ? done(*verdict) : LookUp(peer, *request, done);
+}
+
+absl::Status Gate::CheckStore(const grpc::ServerContext& context, std::string_view action) {
+  Peer peer = Identify(context);
+  acl::Need need{.action = action};
+  absl::Status verdict = Decide(&peer, need);
+  Record(peer, need, nullptr, verdict);
+  return verdict;
+}
+
+bool Gate::Outdated(const Peer& peer) const {
+  if (policy_.rules == nullptr) return peer.generation == 0;
+  return peer.generation != policy_.rules->generation() || !policy_.rules->Trusted(loop_->Now());
+}
+
+absl::Status Gate::CheckNext(Peer* peer, const Message& request, const Message& answer,
+                             bool first) {
+  absl::Status verdict = Outdated(*peer) ? Recheck(peer, acl::NeedOf(request)) : absl::OkStatus();
+  if (verdict.ok() && !first && peer->rights != nullptr)
+    verdict = peer->rights->CountRequest(loop_->Now());
+  if (verdict.ok()) CountBytes(*peer, answer);
+  return verdict;
+}
+
+void Gate::CountBytes(const Peer& peer, const Message& message) const {
+  if (peer.rights != nullptr && peer.rights->limits_bytes())
+    peer.rights->CountBytes(message.ByteSizeLong(), loop_->Now());
+}
+
+}  // namespace kvd::service

@@ -1,0 +1,26 @@
+#include "server/grpc/transport/answer_budget.h"
+
+#include "absl/strings/str_cat.h"
+#include "proto/types/error.h"
+#include "proto/util/check.h"
+
+namespace kvd::service {
+namespace {
+
+constexpr int kRetryMillis = 100;
+
+}  // namespace
+
+absl::Status AnswerBudget::Check(size_t bytes) const {
+  if (HasRoom(bytes)) return absl::OkStatus();
+  return BusyError(absl::StrCat("an answer of ", bytes, " bytes has no room: ", bytes_,
+                                " bytes wait for clients to read them, the limit is ", bytes_max_),
+                   kRetryMillis);
+}
+
+void AnswerBudget::Return(size_t bytes) {
+  KVD_CHECK(bytes_ >= bytes);
+  bytes_ -= bytes;
+}
+
+}  // namespace kvd::service

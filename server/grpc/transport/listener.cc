@@ -1,0 +1,204 @@
+#include "server/grpc/transport/listener.h"
+
+#include <grpcpp/resource_quota.h>
+#include <grpcpp/security/server_credentials.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <spdlog/spdlog.h>
+#include <sys/eventfd.h>
+#include <sys/resource.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <utility>
+
+#include "server/grpc/transport/first_bytes.h"
+#include "server/grpc/transport/response_batch.h"
+#include "server/grpc/transport/tls_credentials.h"
+#include "server/http/listening_sockets.h"
+
+namespace kvd::server {
+namespace {
+
+// Without descriptors there is nothing to accept with: tried again after this long.
+constexpr int kRetryMillis = 50;
+
+// Up to the hard limit; the soft one is often too low for many connections. Gives what holds now.
+int RaiseDescriptorLimit() {
+  constexpr rlim_t kEnough = 1 << 20;
+  rlimit limit = {};
+  if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return 1024;
+  rlimit raised = limit;
+  raised.rlim_cur = std::max(limit.rlim_cur, std::min(limit.rlim_max, kEnough));
+  if (setrlimit(RLIMIT_NOFILE, &raised) == 0) limit = raised;
+  return static_cast<int>(std::min(limit.rlim_cur, kEnough));
+}
+
+// poll reports the connection as readable once it has this many bytes.
+void WakeAt(int fd, int bytes) { setsockopt(fd, SOL_SOCKET, SO_RCVLOWAT, &bytes, sizeof bytes); }
+
+}  // namespace
+
+void ApplyLimits(grpc::ServerBuilder& builder, const ListenerPatience& patience) {
+  using L = ListenerLimits;
+  builder.SetMaxReceiveMessageSize(static_cast<int>(L::kReceiveBytesMax));
+  // What is sent is bounded where it is made: pages, items, entries.
+  builder.SetMaxSendMessageSize(-1);
+  builder.AddChannelArgument(GRPC_ARG_MAX_METADATA_SIZE, L::kMetadataBytesMax);
+#ifdef GRPC_ARG_ABSOLUTE_MAX_METADATA_SIZE
+  // Between the limit above and this one, gRPC refuses calls at random.
+  builder.AddChannelArgument(GRPC_ARG_ABSOLUTE_MAX_METADATA_SIZE, L::kMetadataBytesMax);
+#endif
+  builder.AddChannelArgument(GRPC_ARG_MAX_CONCURRENT_STREAMS, L::kStreamsMax);
+  builder.AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS, L::kHandshakeMillisMax);
+  builder.AddChannelArgument(GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS,
+                             L::kPingMillisMin);
+  builder.AddChannelArgument(GRPC_ARG_HTTP2_MAX_PING_STRIKES, L::kPingStrikesMax);
+  builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_TIME_MS, patience.keepalive_millis);
+  builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, patience.keepalive_timeout_millis);
+  // Later versions of gRPC use this timeout instead.
+  builder.AddChannelArgument("grpc.http2.ping_timeout_ms", patience.keepalive_timeout_millis);
+  builder.AddChannelArgument(GRPC_ARG_MAX_CONNECTION_IDLE_MS, patience.idle_millis_max);
+  builder.AddChannelArgument(GRPC_ARG_ENABLE_CHANNELZ, 0);  // nothing reads its counters
+  grpc::ResourceQuota quota("kvd");
+  quota.Resize(patience.memory_bytes);
+  builder.SetResourceQuota(quota);
+}
+
+absl::StatusOr<std::unique_ptr<Listener>> Listener::Bind(const std::string& address) {
+  int limit = RaiseDescriptorLimit();
+  auto sockets = service::ListenOn(address);
+  if (!sockets.ok()) return sockets.status();
+  int stop_event = eventfd(0, EFD_CLOEXEC);
+  if (stop_event < 0) {
+    for (int fd : *sockets) close(fd);
+    return absl::UnavailableError(std::strerror(errno));
+  }
+  int connection_descriptor_max = limit - std::min(limit / 2, ListenerLimits::kDescriptorsForFiles);
+  return std::unique_ptr<Listener>(
+      new Listener(*std::move(sockets), stop_event, connection_descriptor_max));
+}
+
+Listener::Listener(std::vector<int> sockets, int stop_event, int connection_descriptor_max)
+    : sockets_(std::move(sockets)),
+      stop_event_(stop_event),
+      connection_descriptor_max_(connection_descriptor_max),
+      thread_([this] { AcceptLoop(); }) {}
+
+Listener::~Listener() {
+  Stop();
+  for (int fd : sockets_) close(fd);
+  for (const Accepted& accepted : silent_) close(accepted.fd);
+  close(stop_event_);
+}
+
+void Listener::AddTo(grpc::ServerBuilder& builder, const service::PortSecurity& security) {
+  auto add = [&builder](std::shared_ptr<grpc::ServerCredentials> credentials) {
+    return builder.experimental().AddExternalConnectionAcceptor(
+        grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD,
+        std::move(credentials));
+  };
+  if (security.plain) plain_ = add(grpc::InsecureServerCredentials());
+  if (security.tls != nullptr) tls_ = add(ReloadingCredentials(security.tls));
+}
+
+void Listener::Stop() {
+  if (!thread_.joinable()) return;
+  uint64_t one = 1;
+  (void)!write(stop_event_, &one, sizeof one);
+  thread_.join();
+}
+
+void Listener::AcceptLoop() {
+  std::vector<pollfd> waiting = {{stop_event_, POLLIN, 0}};
+  for (int fd : sockets_) waiting.push_back({fd, POLLIN, 0});
+  bool able = true;
+  while (true) {
+    waiting.resize(1 + sockets_.size());
+    for (const Accepted& accepted : silent_) waiting.push_back({accepted.fd, POLLIN, 0});
+    int timeout_ms = !able ? kRetryMillis : silent_.empty() ? -1 : 1000;
+    // What waits on the sockets can't be taken for now: only the order to stop is waited for.
+    if (poll(waiting.data(), able ? waiting.size() : 1, timeout_ms) < 0) continue;
+    if (waiting[0].revents != 0) return;
+    auto now = std::chrono::steady_clock::now();
+    std::vector<Accepted> before = std::exchange(silent_, {});
+    for (size_t i = 0; i < before.size(); ++i) {
+      bool due = !able || waiting[1 + sockets_.size() + i].revents != 0 || now >= before[i].end;
+      if (!due || !HandOver(&before[i], /*readable=*/able)) silent_.push_back(before[i]);
+    }
+    able = true;
+    for (int fd : sockets_) able = AcceptFrom(fd) && able;
+  }
+}
+
+bool Listener::AcceptFrom(int socket) {
+  while (true) {
+    int fd = accept4(socket, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
+    if (fd < 0) {
+      if (errno == EINTR || errno == ECONNABORTED) continue;
+      return errno == EAGAIN || errno == EWOULDBLOCK;
+    }
+    if (!serves_) {
+      service::TurnAway(fd);
+      continue;
+    }
+    bool full = fd >= connection_descriptor_max_;
+    if (full && !full_) {
+      spdlog::warn(
+          "connections hold all descriptors that they may, {} in all; new ones are refused",
+          connection_descriptor_max_);
+    }
+    full_ = full;
+    if (full) {
+      close(fd);
+      continue;
+    }
+    int no_delay = 1;
+    setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &no_delay, sizeof no_delay);
+    auto patience = std::chrono::milliseconds(ListenerLimits::kHandshakeMillisMax);
+    Accepted accepted{socket, fd, std::chrono::steady_clock::now() + patience};
+    if (!HandOver(&accepted, /*readable=*/false)) silent_.push_back(accepted);
+  }
+}
+
+bool Listener::HandOver(Accepted* accepted, bool readable) {
+  char first[kFirstBytesMax];
+  first[0] = '\0';
+  Protocol protocol = Protocol::kGrpc;
+  if (http_ != nullptr || (plain_ != nullptr && tls_ != nullptr)) {
+    ssize_t got = recv(accepted->fd, first, http_ != nullptr ? sizeof first : 1, MSG_PEEK);
+    bool ended = got == 0 || (got < 0 && errno != EAGAIN);
+    size_t size = std::max<ssize_t>(got, 0);
+    if (size == 0 || http_ != nullptr) protocol = ProtocolOf({first, size});
+    if (protocol == Protocol::kUnknown) {
+      // Readable without a new byte: the client has closed its end behind the bytes seen before.
+      ended = ended || (readable && size == accepted->seen_bytes);
+      if (ended || std::chrono::steady_clock::now() >= accepted->end) {
+        close(accepted->fd);
+        return true;
+      }
+      // The bytes stay in the socket: without this, poll would return at once.
+      if (size > 0) WakeAt(accepted->fd, static_cast<int>(size + 1));
+      accepted->seen_bytes = size;
+      return false;
+    }
+  }
+  if (accepted->seen_bytes > 0) WakeAt(accepted->fd, 1);
+  if (protocol == Protocol::kHttp1) {
+    http_(accepted->fd);
+    return true;
+  }
+  service::NoteSocket(accepted->fd);
+  grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters connection;
+  connection.listener_fd = accepted->socket;
+  connection.fd = accepted->fd;
+  bool tls = plain_ == nullptr || (tls_ != nullptr && first[0] == service::kTlsHandshakeByte);
+  (tls ? tls_ : plain_)->HandleNewConnection(&connection);
+  return true;
+}
+
+}  // namespace kvd::server

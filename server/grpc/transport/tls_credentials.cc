@@ -1,0 +1,63 @@
+#include "server/grpc/transport/tls_credentials.h"
+
+#include <grpc/grpc.h>
+#include <grpc/grpc_security.h>
+
+#if __has_include(<grpc/credentials.h>)
+#include <grpc/credentials.h>
+#endif
+
+namespace kvd::server {
+namespace {
+
+// Uses gRPC's C interface: only that one takes certificates from a callback, so that they can be
+// checked before they replace those in use.
+class FetchedCredentials : public grpc::ServerCredentials {
+ public:
+#if __has_include(<grpc/credentials.h>)
+  // The base class owns the C object, and the server builder inspects it.
+  explicit FetchedCredentials(std::shared_ptr<tls::TlsFiles> files)
+      : ServerCredentials(Create(this)), files_(std::move(files)) {}
+#else
+  explicit FetchedCredentials(std::shared_ptr<tls::TlsFiles> files) : files_(std::move(files)) {}
+  void SetAuthMetadataProcessor(const std::shared_ptr<grpc::AuthMetadataProcessor>&) override {}
+  int AddPortToServer(const std::string& address, grpc_server* server) override {
+    grpc_server_credentials* credentials = Create(this);
+    int port = grpc_server_add_http2_port(server, address.c_str(), credentials);
+    grpc_server_credentials_release(credentials);
+    return port;
+  }
+#endif
+
+ private:
+  static grpc_server_credentials* Create(void* self) {
+    return grpc_ssl_server_credentials_create_with_options(
+        grpc_ssl_server_credentials_create_options_using_config_fetcher(
+            GRPC_SSL_REQUEST_CLIENT_CERTIFICATE_AND_VERIFY, Fetch, self));
+  }
+
+  static grpc_ssl_certificate_config_reload_status Fetch(
+      void* object, grpc_ssl_server_certificate_config** config) {
+    auto* self = static_cast<FetchedCredentials*>(object);
+    auto now = self->files_->current();
+    MutexLock lock(&self->mutex_);
+    if (now == self->given_) return GRPC_SSL_CERTIFICATE_CONFIG_RELOAD_UNCHANGED;
+    self->given_ = now;
+    grpc_ssl_pem_key_cert_pair pair = {now->key.c_str(), now->certificate.c_str()};
+    *config = grpc_ssl_server_certificate_config_create(now->ca.c_str(), &pair, 1);
+    return GRPC_SSL_CERTIFICATE_CONFIG_RELOAD_NEW;
+  }
+
+  const std::shared_ptr<tls::TlsFiles> files_;
+  Mutex mutex_;
+  std::shared_ptr<const tls::Material> given_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace
+
+std::shared_ptr<grpc::ServerCredentials> ReloadingCredentials(
+    std::shared_ptr<tls::TlsFiles> files) {
+  return std::make_shared<FetchedCredentials>(std::move(files));
+}
+
+}  // namespace kvd::server

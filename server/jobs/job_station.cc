@@ -1,0 +1,111 @@
+#include "server/jobs/job_station.h"
+
+#include "mapreduce/coordinator/protocol_codec.h"
+#include "shardctrler/state/types.h"
+
+namespace kvd::node {
+namespace {
+
+using Case = wire::StoreRequest;
+
+constexpr Duration kPollTimeout = milliseconds(2'000);
+// The coordinator wakes stores each second while there are jobs.
+constexpr Duration kAwake = std::chrono::seconds(5);
+constexpr Duration kLookInterval = std::chrono::seconds(60);
+
+jobs::AgentOptions OptionsOf(const JobStore& store) {
+  jobs::AgentOptions options;
+  options.slots = store.slots();
+  return options;
+}
+
+}  // namespace
+
+JobStation::JobStation(Loop* loop, GroupCaller* caller, JobStore* store, StoreId self)
+    : loop_(loop),
+      caller_(caller),
+      store_(store),
+      agent_(
+          self, store->incarnation(), store->runner(),
+          [this](const jobs::Poll& poll) { Send(poll); }, OptionsOf(*store)),
+      stager_(loop, caller, store) {
+  store_->SetAgent(&agent_);
+}
+
+JobStation::~JobStation() { store_->SetAgent(nullptr); }
+
+void JobStation::Tick() {
+  // Files of jobs that are over are dropped only if this store asks for it.
+  if (loop_->Now() >= next_look_) {
+    next_look_ = loop_->Now() + kLookInterval;
+    store_->Tidy();
+    if (!store_->runner()->Files().empty()) Wake();
+  }
+  bool busy = !agent_.running().empty() || !agent_.finished().empty();
+  if (busy || loop_->Now() < awake_until_) agent_.Tick(loop_->Now());
+}
+
+void JobStation::Wake() {
+  awake_until_ = loop_->Now() + kAwake;
+  agent_.Wake(loop_->Now());
+}
+
+void JobStation::Send(const jobs::Poll& poll) {
+  wire::StoreRequest request;
+  request.mutable_job_poll()->set_poll(Encode(poll));
+  caller_->ToLeader(shardctrler::kControllerGroup, std::move(request), kPollTimeout,
+                    [this, alive = std::weak_ptr<bool>(alive_)](const auto& answer) {
+                      if (alive.expired() || !answer.ok()) return;
+                      auto decoded = jobs::DecodePollAnswer(answer->job_poll().answer());
+                      if (decoded.ok()) agent_.OnAnswer(*decoded, loop_->Now());
+                    });
+}
+
+bool JobStation::Takes(const wire::StoreRequest& request) {
+  switch (request.request_case()) {
+    case Case::kJobPoll: return request.job_poll().poll().empty();
+    case Case::kJobStage:
+    case Case::kJobPart:
+    case Case::kJobRows:
+    case Case::kJobLog: return true;
+    default: return false;
+  }
+}
+
+void JobStation::Handle(const wire::StoreRequest& request, const StoreDone& done) {
+  switch (request.request_case()) {
+    case Case::kJobStage: return stager_.Stage(request.job_stage(), done);
+    case Case::kJobPart:
+      return store_->ReadPart(request.job_part(), [done](absl::StatusOr<std::string> bytes) {
+        if (!bytes.ok()) return done(bytes.status());
+        wire::StoreResponse response;
+        response.mutable_job_part()->set_bytes(*std::move(bytes));
+        done(std::move(response));
+      });
+    case Case::kJobRows:
+      return store_->ReadRows(request.job_rows(),
+                              [done](absl::StatusOr<wire::JobRowsResponse> rows) {
+                                if (!rows.ok()) return done(rows.status());
+                                wire::StoreResponse response;
+                                response.mutable_job_rows()->Swap(&*rows);
+                                done(std::move(response));
+                              });
+    case Case::kJobLog:
+      return store_->ReadLog(jobs::JobId(request.job_log().job_id()),
+                             [done](absl::StatusOr<v1::FetchLogResponse> log) {
+                               if (!log.ok()) return done(log.status());
+                               wire::StoreResponse response;
+                               response.mutable_job_log()->Swap(&*log);
+                               done(std::move(response));
+                             });
+    default: {
+      agent_.SetClusterVersion(request.who().version());
+      Wake();
+      wire::StoreResponse response;
+      response.mutable_job_poll();
+      return done(std::move(response));
+    }
+  }
+}
+
+}  // namespace kvd::node

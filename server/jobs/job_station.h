@@ -1,0 +1,46 @@
+// A store's part in jobs: runs what the coordinator gives it, and hands out what attempts have left
+// here. Asks by itself only while it has something to do, or was told that there is. Lives on the
+// store's loop.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "mapreduce/coordinator/agent.h"
+#include "server/cluster/routing/group_caller.h"
+#include "server/jobs/job_stager.h"
+#include "server/jobs/job_store.h"
+
+namespace kvd::node {
+
+class JobStation {
+ public:
+  // All given outlive it.
+  JobStation(Loop* loop, GroupCaller* caller, JobStore* store, StoreId self);
+  ~JobStation();
+
+  // What it was made with.
+  JobStore* store() const { return store_; }
+  void Tick();  // several times a second
+  // Whether the request is for a store, whichever group it leads.
+  static bool Takes(const wire::StoreRequest& request);
+  // Requires: Takes(request).
+  void Handle(const wire::StoreRequest& request, const StoreDone& done);
+
+  const jobs::Agent& agent() const { return agent_; }
+
+ private:
+  void Send(const jobs::Poll& poll);
+  void Wake();
+
+  Loop* const loop_;
+  GroupCaller* const caller_;
+  JobStore* const store_;
+  jobs::Agent agent_;
+  JobStager stager_;
+  MonotonicTime awake_until_ = kLongAgo;
+  MonotonicTime next_look_ = kLongAgo;
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace kvd::node

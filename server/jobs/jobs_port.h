@@ -1,0 +1,139 @@
+// The jobs' coordinator's way to groups and stores: clocks, slices, outputs on their way into the
+// data. Every call goes to all groups that could matter, in parallel; what a shard that moves has
+// spoilt is begun anew. Lives on the store's loop.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "mapreduce/coordinator/port.h"
+#include "mapreduce/coordinator/state/state.h"
+#include "proto/types/output_step.h"
+#include "server/cluster/routing/group_caller.h"
+#include "server/jobs/table_reader.h"
+#include "shardctrler/state/state.h"
+
+namespace kvd::node {
+
+class JobsPort : public jobs::Port {
+ public:
+  // All given outlive it. `term`: in which this replica leads the controller's group.
+  JobsPort(Loop* loop, GroupCaller* caller, const client::Routing* routing,
+           const shardctrler::State* cluster, const jobs::State* jobs, std::function<Term()> term,
+           ExecuteRequest execute)
+      : loop_(loop),
+        caller_(caller),
+        routing_(routing),
+        cluster_(cluster),
+        jobs_(jobs),
+        term_(std::move(term)),
+        execute_(std::move(execute)) {}
+
+  void Now(const jobs::JobSpec& spec, Done<Timestamp> done) override;
+  void Cut(const jobs::JobKey& job, const jobs::JobSpec& spec, Timestamp at,
+           Done<std::vector<jobs::Slice>> done) override;
+  void Changed(const jobs::JobSpec& spec, std::vector<KeyRange> slices, Timestamp since,
+               Timestamp at, Done<std::vector<uint32_t>> done) override;
+  void ResolveTables(const jobs::JobSpec& spec, Timestamp at,
+                     Done<std::vector<jobs::InputTable>> done) override;
+  void OutputChanged(const jobs::JobSpec& spec, Timestamp since, Timestamp at,
+                     Done<bool> done) override;
+  std::vector<StoreId> Holders(const jobs::Slice& slice) override;
+  void Stage(const jobs::JobKey& job, const jobs::JobSpec& spec, const std::vector<Winner>& winners,
+             Done<jobs::Staged> done) override;
+  void Publish(const jobs::JobKey& job, const jobs::JobSpec& spec, Timestamp at,
+               Done<jobs::Nothing> done) override;
+  void Sweep(const jobs::JobKey& job, const jobs::JobSpec& spec, bool published,
+             Done<jobs::Nothing> done) override;
+
+ private:
+  struct Cutting;
+  struct Comparing;  // jobs_port_changes.cc
+  struct Looking;    // jobs_port_rows.cc
+  struct Staging;    // jobs_port_staging.h
+  class Rows;        // jobs_port_rows.cc
+
+  // Groups that have keys of the ranges, or are about to.
+  std::vector<GroupId> GroupsOf(const std::vector<KeyRange>& ranges) const;
+  using Answers = std::map<GroupId, wire::StoreResponse>;
+  // Asks each group's leader: all answers, or the first failure once all have ended.
+  void AskAll(std::map<GroupId, wire::StoreRequest> requests, Duration timeout, Done<Answers> done);
+  void Clocks(const std::vector<KeyRange>& ranges, Timestamp at, Done<Timestamp> done);
+  uint64_t SlicesWanted() const;
+  void CutInputs(const jobs::JobSpec& spec, Timestamp at, Done<std::vector<jobs::Slice>> done);
+  void CutFrom(const std::shared_ptr<Cutting>& cutting, GroupId group, size_t input,
+               const std::string& from);
+
+  // jobs_port_changes.cc
+  // As Changed; the slices cover `ranges`.
+  void Compare(const std::vector<KeyRange>& ranges, std::vector<KeyRange> slices, Timestamp since,
+               Timestamp at, Done<std::vector<uint32_t>> done);
+  void CompareFrom(const std::shared_ptr<Comparing>& comparing, GroupId group,
+                   const std::string& from);
+
+  // jobs_port_rows.cc: INVALID_ARGUMENT if the output would replace keys that no job has
+  // written, and may not.
+  void CheckReplaced(const jobs::JobKey& job, const jobs::JobSpec& spec, Done<jobs::Nothing> done);
+  void LookFrom(const std::shared_ptr<Looking>& looking, GroupId group, const std::string& from);
+
+  // jobs_port_output.cc
+  OutputStep StepOf(OutputStepKind kind, const jobs::JobKey& job) const;
+  using StepAnswers = std::map<GroupId, OutputAnswer>;
+  void StepAll(std::map<GroupId, OutputStep> steps, Done<StepAnswers> done);
+  void FindDecision(const std::shared_ptr<Staging>& staging);
+  void Open(const std::shared_ptr<Staging>& staging);
+  // The groups that serve a part of the range. UNAVAILABLE unless they serve all of it.
+  static absl::StatusOr<StepAnswers> TargetsOf(const StepAnswers& opened, const KeyRange& all);
+  absl::Status OnOpen(const std::shared_ptr<Staging>& staging, const StepAnswers& answers);
+  void StageNext(const std::shared_ptr<Staging>& staging);
+  void StageOne(const std::shared_ptr<Staging>& staging, size_t winner);
+  void OnStaged(const std::shared_ptr<Staging>& staging, size_t winner,
+                const absl::StatusOr<wire::StoreResponse>& answer);
+  void CheckAndPrepare(const std::shared_ptr<Staging>& staging);
+  void Prepare(const std::shared_ptr<Staging>& staging);
+  void Fail(const std::shared_ptr<Staging>& staging, const absl::Status& status);
+  std::map<GroupId, OutputStep> OpenSteps(const Staging& staging);
+  void Unlock(const std::shared_ptr<Staging>& staging, const absl::Status& status);
+  void PublishRange(const jobs::JobKey& owner, const KeyRange& range, Timestamp at,
+                    const Done<jobs::Nothing>& done);
+  void Resolve(GroupId group, const OutputStep& step,
+               std::function<void(const absl::Status&)> done);
+
+  // jobs_port_tables.cc
+  bool HandlesTables() const;
+  // The keys that are published with the output's rows, if there are any.
+  std::optional<KeyRange> DescriptorKeysOf(const jobs::JobSpec& spec) const;
+  // Whether it is a standing job after its first run. Such a job owns its output prefix.
+  bool HasPublished(const jobs::JobKey& job) const;
+  void ReadParts(TableRead read, Done<std::vector<TablePart>> done);
+  // The output's descriptors, given the state of its prefix at `at` (0: now).
+  void PlanDescriptors(const jobs::JobKey& job, const jobs::JobSpec& spec, Timestamp at,
+                       Done<TableCatalog> done);
+
+  // jobs_port_descriptors.cc
+  // Calls `next` with a result of the present round. An error unlocks the output.
+  template <class T>
+  Done<T> InRound(const std::shared_ptr<Staging>& staging, std::function<void(const T&)> next);
+  // Of the round that OpenSteps has just begun.
+  std::map<GroupId, OutputStep> OpenDescriptorSteps(const Staging& staging) const;
+  std::map<GroupId, OutputStep> DescriptorSteps(OutputStepKind kind, const Staging& staging) const;
+  void OpenDescriptors(const std::shared_ptr<Staging>& staging,
+                       std::map<GroupId, OutputStep> steps);
+  void PrepareDescriptors(const std::shared_ptr<Staging>& staging);
+
+  Loop* const loop_;
+  GroupCaller* const caller_;
+  const client::Routing* const routing_;
+  const shardctrler::State* const cluster_;
+  const jobs::State* const jobs_;
+  const std::function<Term()> term_;
+  const ExecuteRequest execute_;
+  uint64_t round_ = 0;  // of the last output that was opened: the term, and how many in it
+  std::map<uint64_t, Timestamp> opened_;  // when a job's first round was, until it is published
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace kvd::node

@@ -1,0 +1,72 @@
+// What a store does for jobs beside its replica of the controller's group: while that leads, the
+// coordinator, which stores poll and people ask; and how far groups may forget their history. Lives
+// on the store's loop.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+
+#include "mapreduce/coordinator/coordinator.h"
+#include "mapreduce/coordinator/state/machine.h"
+#include "server/group/data_group.h"
+#include "server/jobs/jobs_port.h"
+
+namespace kvd::node {
+
+class JobsRole {
+ public:
+  // All given outlive it.
+  JobsRole(Loop* loop, shard::DataGroup* group, const jobs::JobsMachine* jobs,
+           const shardctrler::State* cluster, GroupCaller* caller, const client::Routing* routing,
+           ExecuteRequest execute);
+
+  // Several times a second.
+  void Tick();
+  // This replica leads and knows all that was committed before.
+  bool ready() const { return group_->ready(); }
+  const jobs::State& state() const { return jobs_->state(); }
+
+  // Groups would forget what is below. Up to where they may is told by granted().
+  void Want(Timestamp safe_point);
+  Timestamp granted() const { return state().ids().granted; }
+
+  // Whether the request is for the coordinator.
+  static bool Takes(const wire::StoreRequest& request);
+  // Requires: Takes(request), ready().
+  void Handle(const wire::StoreRequest& request, const StoreDone& done);
+
+ private:
+  void Propose(const jobs::Command& command,
+               std::function<void(absl::StatusOr<jobs::Result>)> done);
+  // As soon as what is under way has returned.
+  void TickSoon();
+  void WakeStores();
+
+  // jobs_role_desk.cc
+  void Poll(const wire::JobPollRequest& request, const StoreDone& done);
+  void Submit(const v1::SubmitJobRequest& request, const StoreDone& done);
+  void Get(const v1::GetJobRequest& request, const StoreDone& done);
+  void List(const v1::ListJobsRequest& request, const StoreDone& done);
+  void Cancel(const v1::CancelJobRequest& request, const StoreDone& done);
+  void Output(const wire::JobOutputRequest& request, const StoreDone& done);
+  void Set(const v1::SetJobSettingRequest& request, const StoreDone& done);
+
+  Loop* const loop_;
+  shard::DataGroup* const group_;
+  const jobs::JobsMachine* const jobs_;
+  const shardctrler::State* const cluster_;
+  const client::Routing* const routing_;
+  GroupCaller* const caller_;
+  JobsPort port_;
+  Term term_;
+  std::unique_ptr<jobs::Coordinator> coordinator_;  // while it leads
+  bool granting_ = false;
+  bool ticks_ = false;
+  // Phases that stores were told of, and when all were told last that there is something to do.
+  std::map<jobs::JobId, jobs::Phase> told_;
+  MonotonicTime next_wake_ = kLongAgo;
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace kvd::node

@@ -1,0 +1,185 @@
+// What stores and people ask the jobs' coordinator.
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "mapreduce/coordinator/protocol_codec.h"
+#include "mapreduce/messages/messages.h"
+#include "proto/types/error.h"
+#include "proto/util/bytes.h"
+#include "server/jobs/job_store.h"
+#include "server/jobs/jobs_role.h"
+
+namespace kvd::node {
+namespace {
+
+using Case = wire::StoreRequest;
+
+constexpr uint32_t kListedUsually = 100;
+constexpr uint32_t kListedMax = 1'000;
+
+}  // namespace
+
+bool JobsRole::Takes(const wire::StoreRequest& request) {
+  switch (request.request_case()) {
+    // Without a poll it is for the store that gets it.
+    case Case::kJobPoll: return !request.job_poll().poll().empty();
+    case Case::kJobOutput:
+    case Case::kSubmitJob:
+    case Case::kGetJob:
+    case Case::kListJobs:
+    case Case::kCancelJob:
+    case Case::kListJobSettings:
+    case Case::kSetJobSetting: return true;
+    default: return false;
+  }
+}
+
+void JobsRole::Handle(const wire::StoreRequest& request, const StoreDone& done) {
+  if (coordinator_ == nullptr) Tick();
+  if (coordinator_ == nullptr)
+    return done(absl::UnavailableError("the controller's new leader is not ready yet"));
+  switch (request.request_case()) {
+    case Case::kJobPoll: return Poll(request.job_poll(), done);
+    case Case::kJobOutput: return Output(request.job_output(), done);
+    case Case::kSubmitJob: return Submit(request.submit_job(), done);
+    case Case::kGetJob: return Get(request.get_job(), done);
+    case Case::kListJobs: return List(request.list_jobs(), done);
+    case Case::kCancelJob: return Cancel(request.cancel_job(), done);
+    case Case::kSetJobSetting: return Set(request.set_job_setting(), done);
+    default: {
+      wire::StoreResponse response;
+      *response.mutable_list_job_settings() = jobs::ToMessage(state().settings());
+      return done(std::move(response));
+    }
+  }
+}
+
+void JobsRole::Poll(const wire::JobPollRequest& request, const StoreDone& done) {
+  auto poll = jobs::DecodePoll(request.poll());
+  if (!poll.ok()) return done(poll.status());
+  auto answer = coordinator_->OnPoll(*poll, loop_->Now());
+  if (!answer) return done(absl::AbortedError("a later poll was answered"));
+  wire::StoreResponse response;
+  response.mutable_job_poll()->set_answer(Encode(*answer));
+  done(std::move(response));
+  TickSoon();
+}
+
+void JobsRole::Submit(const v1::SubmitJobRequest& request, const StoreDone& done) {
+  auto spec = jobs::FromMessage(request.spec());
+  if (!spec.ok()) return done(spec.status());
+  constexpr uint32_t kChecksVersion = 2;
+  spec->version_2 = cluster_->identity().version >= kChecksVersion;
+  if (cluster_->identity().version < kAccessClusterVersion) {
+    spec->submitter.clear();
+    if (spec->standing || spec->map.kind == jobs::CodeKind::kPipe)
+      return done(absl::FailedPreconditionError(
+          absl::StrCat("standing jobs and pipes need cluster version ", kAccessClusterVersion,
+                       ", it is ", cluster_->identity().version, ": upgrade all stores")));
+  }
+  const std::string& prefix = spec->output.prefix;
+  if (cluster_->settings()[shardctrler::Setting::kEtcdKeyspace] != 0 && spec->output.IsKeys() &&
+      EtcdRange().Overlaps({prefix, PrefixEnd(prefix)})) {
+    return done(absl::FailedPreconditionError(
+        absl::StrCat("output.prefix ", Printable(prefix), " has keys of etcd's keyspace ",
+                     Printable(kEtcdPrefix), ": jobs read there, but publish elsewhere")));
+  }
+  coordinator_->Submit(*spec, request.nonce(), [done](const absl::StatusOr<jobs::JobId>& id) {
+    if (!id.ok()) return done(id.status());
+    wire::StoreResponse response;
+    response.mutable_submit_job()->set_job_id(id->value());
+    done(std::move(response));
+  });
+}
+
+void JobsRole::Get(const v1::GetJobRequest& request, const StoreDone& done) {
+  auto status = coordinator_->Status(jobs::JobId(request.job_id()), loop_->Now());
+  if (!status.ok()) return done(status.status());
+  wire::StoreResponse response;
+  *response.mutable_get_job()->mutable_job() = ToMessage(*status, /*brief=*/false);
+  done(std::move(response));
+}
+
+void JobsRole::List(const v1::ListJobsRequest& request, const StoreDone& done) {
+  uint32_t most = request.limit() == 0 ? kListedUsually : request.limit();
+  if (most > kListedMax) return done(LimitError("limit", kListedMax, most, "jobs"));
+  wire::StoreResponse response;
+  auto* out = response.mutable_list_jobs();
+  const auto& all = state().jobs();
+  auto it = request.before() == 0 ? all.end() : all.lower_bound(jobs::JobId(request.before()));
+  while (it != all.begin() && static_cast<uint32_t>(out->jobs_size()) < most) {
+    --it;
+    if (request.open() && IsOver(it->second.job.state)) continue;
+    const auto& spec = it->second.spec;
+    if (!request.submitter().empty() && (spec == nullptr || spec->submitter != request.submitter()))
+      continue;
+    auto status = coordinator_->Status(it->first, loop_->Now());
+    if (status.ok()) *out->add_jobs() = ToMessage(*status, /*brief=*/true);
+  }
+  done(std::move(response));
+}
+
+void JobsRole::Cancel(const v1::CancelJobRequest& request, const StoreDone& done) {
+  if (request.reason().size() > jobs::kReasonBytesMax)
+    return done(LimitError("reason", jobs::kReasonBytesMax, request.reason().size(), "bytes"));
+  coordinator_->Cancel(jobs::JobId(request.job_id()),
+                       request.reason().empty() ? "cancelled" : request.reason(),
+                       [done](const absl::Status& status) {
+                         if (!status.ok()) return done(status);
+                         wire::StoreResponse response;
+                         response.mutable_cancel_job();
+                         done(std::move(response));
+                       });
+}
+
+void JobsRole::Output(const wire::JobOutputRequest& request, const StoreDone& done) {
+  jobs::JobId id(request.job_id());
+  const jobs::Entry* entry = state().Find(id);
+  if (entry == nullptr)
+    return done(absl::NotFoundError(absl::StrCat("there is no job ", id.value())));
+  if (entry->job.state != jobs::JobState::kDone) {
+    return done(absl::FailedPreconditionError(absl::StrCat("job ", id.value(), " is ",
+                                                           std::string(ToString(entry->job.state)),
+                                                           ": there is a result when it is done")));
+  }
+  wire::StoreResponse response;
+  auto* out = response.mutable_job_output();
+  if (entry->spec->output.IsKeys()) {
+    return done(absl::FailedPreconditionError(
+        absl::StrCat("the result of job ", id.value(), " is in keys: read those that begin with ",
+                     Printable(entry->spec->output.prefix))));
+  }
+  if (entry->spec->output.kind == jobs::OutputKind::kInline) {
+    auto rows = jobs::ReadResult(group_->reader(), id, group_->meta().clock);
+    if (!rows.ok()) return done(group_->Unreadable(rows.status()));
+    out->set_result(*std::move(rows));
+    return done(std::move(response));
+  }
+  jobs::Phase phase = entry->direct() ? jobs::Phase::kMap : jobs::Phase::kReduce;
+  // It is being forgotten, some tasks at a time.
+  if (entry->outputs().size() != (entry->direct() ? entry->job.maps : entry->job.reducers))
+    return done(absl::NotFoundError(absl::StrCat("there is no job ", id.value())));
+  for (const jobs::Task& task : entry->outputs()) {
+    auto* file = out->add_files();
+    auto number = static_cast<uint32_t>(out->files_size() - 1);
+    file->set_store_id(task.output->store.value());
+    *file->mutable_attempt() =
+        ToMessage(jobs::AttemptId{id, {phase, number}, task.output->attempt});
+  }
+  done(std::move(response));
+}
+
+void JobsRole::Set(const v1::SetJobSettingRequest& request, const StoreDone& done) {
+  jobs::Command command;
+  command.kind = jobs::CommandKind::kSet;
+  command.text = request.name();
+  command.value = request.value();
+  Propose(command, [done](const absl::StatusOr<jobs::Result>& result) {
+    if (!result.ok()) return done(result.status());
+    wire::StoreResponse response;
+    response.mutable_set_job_setting();
+    done(std::move(response));
+  });
+}
+
+}  // namespace kvd::node

@@ -1,0 +1,135 @@
+#include "server/jobs/table_reader.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "proto/types/own_keys.h"
+#include "proto/util/limits.h"
+#include "server/request/protocol/translate.h"
+
+namespace kvd::node {
+namespace {
+
+// One request at a time: for each range its own descriptors, then the one that it inherits.
+class TablePartsReader : public std::enable_shared_from_this<TablePartsReader> {
+ public:
+  using Done = std::function<void(absl::StatusOr<std::vector<TablePart>>)>;
+
+  TablePartsReader(Loop* loop, ExecuteRequest execute, TableRead read, Done done)
+      : loop_(loop), execute_(std::move(execute)), read_(std::move(read)), done_(std::move(done)) {}
+
+  void ReadRange() {
+    if (next_range_ == read_.ranges.size()) return Split();
+    const KeyRange& range = read_.ranges[next_range_++];
+    Scan(DescriptorKeys(range), /*last_only=*/false,
+         [this, key = DescriptorKey(range.start).substr(0, kKeyBytesMax)] { ReadInherited(key); });
+  }
+
+ private:
+  // The last descriptor up to `key` either is the inherited one, or shares it with `key`.
+  void ReadInherited(const std::string& key) {
+    if (catalog_.contains(key.substr(kDescriptorPrefix.size()))) return ReadRange();
+    Scan({DescriptorKey(""), key + '\0'}, /*last_only=*/true, [this, key] {
+      if (last_key_.empty() || key.starts_with(last_key_)) return ReadRange();
+      auto common = std::mismatch(key.begin(), key.end(), last_key_.begin(), last_key_.end());
+      ReadInherited({key.begin(), common.first});
+    });
+  }
+
+  void Split() {
+    for (const KeyRange& range : read_.ranges) {
+      for (TablePart& part : SplitByTable(catalog_, range)) parts_.push_back(std::move(part));
+    }
+    bool probes = read_.probe == TableRead::Probe::kAlways ||
+                  (read_.probe == TableRead::Probe::kIfSeveralLayouts && HasSeveralLayouts(parts_));
+    Probe(probes ? 0 : parts_.size());
+  }
+
+  void Probe(size_t part) {
+    if (part == parts_.size())
+      return loop_->Post([self = shared_from_this()] { self->done_(std::move(self->parts_)); });
+    const KeyRange& range = parts_[part].range;
+    v1::ScanRequest request = RequestFor({range.start, ClientsEnd(range.end)});
+    request.set_limit(1);
+    request.set_keys_only(true);
+    Send(request, [this, part] {
+      parts_[part].has_rows = !last_key_.empty();
+      Probe(part + 1);
+    });
+  }
+
+  void Scan(const KeyRange& keys, bool last_only, const std::function<void()>& next) {
+    v1::ScanRequest request = RequestFor(keys);
+    request.set_reverse(last_only);
+    request.set_limit(last_only ? 1 : 0);
+    Send(request, next);
+  }
+
+  v1::ScanRequest RequestFor(const KeyRange& range) const {
+    v1::ScanRequest request;
+    request.mutable_range()->set_start(range.start);
+    request.mutable_range()->set_end(range.end);
+    if (!read_.at) return request;
+    request.mutable_read()->set_consistency(v1::ReadOptions::SNAPSHOT);
+    request.mutable_read()->set_timestamp(read_.at.value());
+    return request;
+  }
+
+  void Send(const v1::ScanRequest& request, const std::function<void()>& next) {
+    last_key_.clear();
+    if (KeyRange{request.range().start(), request.range().end()}.Empty()) return next();
+    RequestItem item;
+    *item.mutable_scan() = request;
+    execute_(std::move(item), [self = shared_from_this(), request, next](ResponseItem response) {
+      // Posted, because a response may come at once and there may be thousands of requests.
+      self->loop_->Post([self, request, next, response = std::move(response)] {
+        self->OnPage(request, response, next);
+      });
+    });
+  }
+
+  void OnPage(v1::ScanRequest request, const ResponseItem& response,
+              const std::function<void()>& next) {
+    absl::Status status = service::ErrorOf(response);
+    if (absl::IsOutOfRange(status)) return done_(status);
+    if (!status.ok()) {
+      return done_(absl::UnavailableError(
+          absl::StrCat("the table descriptors can't be read: ", status.message())));
+    }
+    const v1::ScanResponse& page = response.scan();
+    for (const auto& row : page.rows()) {
+      last_key_ = row.key();
+      if (request.keys_only()) continue;
+      catalog_[row.key().substr(kDescriptorPrefix.size())] =
+          DecodeDescriptor(row.version().value());
+    }
+    if (page.done() || (request.limit() != 0 && !page.rows().empty())) return next();
+    if (request.reverse()) {
+      request.mutable_range()->set_end(page.resume_key());
+    } else {
+      request.mutable_range()->set_start(page.resume_key());
+    }
+    Send(request, next);
+  }
+
+  Loop* const loop_;
+  const ExecuteRequest execute_;
+  const TableRead read_;
+  const Done done_;
+  size_t next_range_ = 0;
+  std::string last_key_;  // of the last page; empty: it had no rows
+  TableCatalog catalog_;
+  std::vector<TablePart> parts_;
+};
+
+}  // namespace
+
+void ReadTableParts(Loop* loop, ExecuteRequest execute, TableRead read,
+                    std::function<void(absl::StatusOr<std::vector<TablePart>>)> done) {
+  std::make_shared<TablePartsReader>(loop, std::move(execute), std::move(read), std::move(done))
+      ->ReadRange();
+}
+
+}  // namespace kvd::node

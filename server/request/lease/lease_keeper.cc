@@ -1,0 +1,193 @@
+#include "server/request/lease/lease_keeper.h"
+
+#include <algorithm>
+
+#include "proto/types/error.h"
+#include "proto/types/lease_records.h"
+#include "proto/util/fault_point.h"
+#include "server/request/lease/lease_ending.h"
+#include "server/request/protocol/translate.h"
+
+namespace kvd::lease {
+namespace {
+
+constexpr Duration kAgainAfter = milliseconds(50);
+constexpr size_t kEndingMax = 64;  // at a time
+
+}  // namespace
+
+absl::Status LeaseKeeper::Stopping() { return absl::UnavailableError("the store is stopping"); }
+
+LeaseKeeper::~LeaseKeeper() {
+  alive_.reset();
+  for (auto& [id, told] : ending_) {
+    for (Done& done : told) done(Stopping());
+  }
+  for (Waiting& w : waiting_) w.done(Stopping());
+}
+
+bool LeaseKeeper::HasLeases(std::optional<Office>* office) const {
+  for (GroupId id : groups_) {
+    shard::DataGroup* here = router_->To(id).here;
+    if (here == nullptr || !here->leads()) continue;
+    const shard::ShardDescriptor* shard = here->meta().shards.Serving(OwnKeysStart());
+    if (shard == nullptr) continue;
+    if (here->ready()) *office = Office{id, here->term(), shard->epoch};
+    return true;
+  }
+  return false;
+}
+
+void LeaseKeeper::Look(GroupId group) {
+  groups_.insert(group);
+  LookAgain();
+}
+
+// Not within the turn that changes the group.
+void LeaseKeeper::LookAgain() {
+  if (groups_.empty() || std::exchange(looks_, true)) return;
+  loop_->Post([this, alive = std::weak_ptr<bool>(alive_)] {
+    if (alive.expired()) return;
+    looks_ = false;
+    Refresh();
+  });
+}
+
+void LeaseKeeper::Refresh() {
+  std::optional<Office> now;
+  bool here = HasLeases(&now);
+  if (here && !now) WakeAt(loop_->Now() + kAgainAfter);
+  if (now && office_ && now->HasLeaderOf(*office_)) {
+    office_->epoch = now->epoch;
+    return;
+  }
+  if (!now && !office_ && (here || waiting_.empty())) return;
+  Leave();
+  ++round_;
+  office_ = now;
+  if (office_) return Load(LeasesPrefix());
+  if (here) return;
+  for (Waiting& w : std::exchange(waiting_, {})) w.done(NotLeaderError(GroupId(), StoreId(), ""));
+}
+
+void LeaseKeeper::BeginAnew() {
+  office_.reset();
+  loaded_ = false;
+  tidying_.reset();
+  LookAgain();
+}
+
+void LeaseKeeper::Leave() {
+  loaded_ = false;
+  tidying_.reset();
+  terms_.Clear();
+  left_.clear();
+  again_.clear();
+  auto ending = std::exchange(ending_, {});
+  for (auto& [id, told] : ending) {
+    for (Done& done : told) done(NotLeaderError(GroupId(), StoreId(), ""));
+  }
+}
+
+Execute LeaseKeeper::InOffice() const {
+  return [this, alive = std::weak_ptr<bool>(alive_), office = *office_](
+             RequestItem item, std::function<void(ResponseItem)> done) {
+    if (!alive.expired()) return execute_(office, std::move(item), std::move(done));
+    ResponseItem out;
+    service::SetError(Stopping(), &out);
+    done(std::move(out));
+  };
+}
+
+void LeaseKeeper::Load(const std::string& from) {
+  RequestItem item;
+  item.mutable_scan()->mutable_range()->set_start(from);
+  item.mutable_scan()->mutable_range()->set_end(PrefixEnd(OwnersPrefix()));
+  InOffice()(std::move(item),
+             [this, alive = std::weak_ptr<bool>(alive_), round = round_](const ResponseItem& out) {
+               if (alive.expired() || round != round_) return;
+               if (!service::ErrorOf(out).ok()) {
+                 // It begins anew then.
+                 office_.reset();
+                 return WakeAt(loop_->Now() + kAgainAfter);
+               }
+               for (const auto& row : out.scan().rows()) {
+                 // Owners sort after all leases.
+                 if (auto owned = ParseOwnerKey(row.key()))
+                   terms_.SetOwner(*owned, row.version().value());
+                 auto record = ParseRecordKey(row.key());
+                 if (!record) continue;
+                 if (record->key.empty()) {
+                   terms_.Begin(record->lease, DecodeTtl(row.version().value()), loop_->Now());
+                 } else if (terms_.Find(record->lease) == nullptr) {
+                   left_.insert(record->lease);
+                 }
+               }
+               if (!out.scan().done()) return Load(out.scan().resume_key());
+               OnLoaded();
+             });
+}
+
+void LeaseKeeper::OnLoaded() {
+  KVD_FAULT_POINT(kLeasesTakenOver);
+  loaded_ = true;
+  tidying_ = std::make_unique<RecordTidying>(loop_, [this] { return InOffice(); });
+  // They last their whole time from now on: no client was told a longer one.
+  std::vector<std::pair<uint64_t, uint64_t>> known;
+  for (const auto& [id, lease] : terms_.all()) known.emplace_back(id, lease.ttl_ms);
+  for (auto [id, ttl_ms] : known) terms_.Begin(id, ttl_ms, loop_->Now());
+  // An earlier leader had begun to delete their keys.
+  for (uint64_t id : std::exchange(left_, {})) End(id, nullptr);
+  Wake();
+  for (Waiting& w : std::exchange(waiting_, {})) Answer(w.request, w.done);
+}
+
+void LeaseKeeper::WakeAt(MonotonicTime at) {
+  if (timer_ != nullptr && wakes_at_ <= at) return;
+  // This may be its call.
+  loop_->Post([ended = std::shared_ptr<Timer>(std::move(timer_))] {});
+  wakes_at_ = at;
+  timer_ = loop_->After(std::max<Duration>(at - loop_->Now(), Duration::zero()), [this] {
+    loop_->Post([ended = std::shared_ptr<Timer>(std::move(timer_))] {});
+    Refresh();
+    Wake();
+  });
+}
+
+void LeaseKeeper::Wake() {
+  if (!loaded_) return;
+  for (uint64_t id : std::exchange(again_, {})) TryToEnd(id);
+  size_t room = kEndingMax - std::min(kEndingMax, ending_.size());
+  for (uint64_t id : terms_.Due(loop_->Now(), room)) End(id, nullptr);
+  if (auto next = terms_.Next()) WakeAt(std::max(*next, loop_->Now() + milliseconds(10)));
+}
+
+void LeaseKeeper::End(uint64_t id, Done done) {
+  auto [ending, first] = ending_.try_emplace(id);
+  if (done != nullptr) ending->second.push_back(std::move(done));
+  if (!first) return;
+  terms_.End(id);
+  TryToEnd(id);
+}
+
+void LeaseKeeper::TryToEnd(uint64_t id) {
+  auto over = [this, alive = std::weak_ptr<bool>(alive_), office = *office_, round = round_,
+               id](const absl::Status& status) {
+    if (alive.expired() || !IsStillLeader(office)) return;
+    // Its record may have been read before it was deleted.
+    if (round != round_) return BeginAnew();
+    if (!status.ok()) {
+      again_.push_back(id);
+      return WakeAt(loop_->Now() + kAgainAfter);
+    }
+    terms_.Forget(id);
+    v1::LeaseResponse response;
+    response.add_leases()->set_lease_id(id);
+    std::vector<Done> told = std::move(ending_.extract(id).mapped());
+    for (Done& done : told) done(response);
+    Wake();
+  };
+  std::make_shared<LeaseEnding>(id, InOffice(), std::move(over))->Start();
+}
+
+}  // namespace kvd::lease

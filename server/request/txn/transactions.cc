@@ -1,0 +1,389 @@
+#include "server/request/txn/transactions.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "proto/types/error.h"
+#include "proto/util/limits.h"
+#include "server/group/state/transaction_codec.h"
+
+namespace kvd::service {
+
+using shard::Command;
+using shard::CommandKind;
+using shard::CommandResult;
+using shard::TransactionStepKind;
+
+namespace {
+
+// How long a write over several groups may meet others' locks before the client is told.
+constexpr Duration kPatience = milliseconds(2000);
+// All groups have to vote within this time.
+constexpr Duration kVotesMax = milliseconds(1000);
+// So long the coordinator is left to resolve parts, and to tell decisions, before others do.
+constexpr Duration kLeftAlone = milliseconds(300);
+constexpr Duration kPauseMin = milliseconds(1);
+constexpr Duration kPauseMax = milliseconds(50);
+
+Command StepOf(TransactionStepKind kind, uint64_t run, const std::string& key) {
+  Command command;
+  command.kind = CommandKind::kTransaction;
+  command.transaction->kind = kind;
+  command.transaction->run = run;
+  command.transaction->key = key;
+  return command;
+}
+
+Command ResolveStep(uint64_t run, const std::string& key, Timestamp at, bool otherwise) {
+  Command command = StepOf(TransactionStepKind::kResolve, run, key);
+  command.transaction->at = at;
+  command.transaction->otherwise = otherwise;
+  if (at) command.timestamp = at + 1;
+  return command;
+}
+
+const std::string& KeyOf(const shard::PreparedPart& part) {
+  if (!part.reads.empty()) return part.reads.front();
+  if (!part.ranges.empty()) return part.ranges.front().start;
+  return part.operations.empty() ? part.otherwise.front().key : part.operations.front().key;
+}
+
+// Whether the same write may succeed a moment later.
+bool MaySucceedLater(const absl::Status& status) {
+  ErrorKind kind = InfoOf(status).kind;
+  return kind == ErrorKind::kBusy || kind == ErrorKind::kShardMoved ||
+         kind == ErrorKind::kNotLeader || kind == ErrorKind::kOutcomeUnknown ||
+         absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
+}
+
+}  // namespace
+
+// What one group has of a write, by places in its lists.
+struct Transactions::Part {
+  std::string key;
+  std::vector<uint32_t> conditions;
+  std::vector<KeyRange> ranges;  // of each of those: what of it this group has
+  std::vector<uint32_t> operations;
+  std::vector<uint32_t> otherwise;
+
+  // The part alone, as a step of the run.
+  Command Of(const Command& write, TransactionStepKind kind, uint64_t run) const {
+    Command part = StepOf(kind, run, write.PrimaryKey());
+    part.writer = write.writer;
+    part.attempt = write.attempt;
+    part.token = write.token;
+    for (size_t i = 0; i < conditions.size(); ++i) {
+      shard::Condition& condition = part.conditions.emplace_back(write.conditions[conditions[i]]);
+      if (!condition.on_range()) continue;
+      condition.key = ranges[i].start;
+      condition.end = ranges[i].end;
+    }
+    for (uint32_t place : operations) part.operations.push_back(write.operations[place]);
+    for (uint32_t place : otherwise) part.otherwise.push_back(write.otherwise[place]);
+    return part;
+  }
+};
+
+struct Transactions::Run {
+  GroupId group;  // that coordinates
+  Command write;
+  shard::CommandCallback done;
+  std::function<bool(const shard::DataGroup&)> may_begin;  // null: always
+  MonotonicTime until;
+  int attempts = 0;
+
+  // Of the attempt that is under way.
+  uint64_t id = 0;
+  Term term;
+  Epoch epoch;
+  Part own;
+  std::vector<Part> others;
+  shard::TransactionVote vote;
+  size_t missing = 0;  // votes
+  bool deciding = false;
+  std::unique_ptr<Timer> timer;
+};
+
+Transactions::~Transactions() {
+  alive_.reset();
+  std::set<RunPtr> runs;
+  runs.swap(runs_);
+  for (const RunPtr& run : runs) {
+    run->timer.reset();
+    run->done(run->deciding ? OutcomeUnknownError("the store is stopping")
+                            : absl::UnavailableError("the store is stopping"));
+  }
+}
+
+void Transactions::Begin(GroupId group, Command write, shard::CommandCallback done,
+                         std::function<bool(const shard::DataGroup&)> may_begin) {
+  auto run = std::make_shared<Run>();
+  run->group = group;
+  run->may_begin = std::move(may_begin);
+  run->write = std::move(write);
+  run->done = std::move(done);
+  run->until = loop_->Now() + kPatience;
+  runs_.insert(run);
+  Start(run);
+}
+
+// Which groups have the keys that the condition is on; group 0 has what is not known.
+std::vector<std::pair<GroupId, KeyRange>> Transactions::PiecesOf(
+    Router* router, const shard::Condition& condition) {
+  if (!condition.on_range()) return {{router->Find(condition.key).group, condition.range()}};
+  std::vector<std::pair<GroupId, KeyRange>> pieces;
+  std::string next = condition.key;
+  for (const LocatedShard& shard : router->Locate(condition.key, condition.end, kLocateShardsMax)) {
+    std::string end = shard.range.end;
+    bool last = end.empty() || (!condition.end.empty() && condition.end <= end);
+    if (last) end = condition.end;
+    if (!pieces.empty() && pieces.back().first == shard.route.group) {
+      pieces.back().second.end = end;
+    } else {
+      pieces.push_back({shard.route.group, {next, end}});
+    }
+    if (last) return pieces;
+    next = end;
+  }
+  return {{GroupId(), condition.range()}};
+}
+
+// Whether it is known which groups have the keys.
+bool Transactions::Divide(Router* router, Run* run) {
+  std::map<GroupId, Part> parts;
+  auto part_of = [&](GroupId group, const std::string& key) {
+    Part* part = &parts[group];
+    if (part->key.empty()) part->key = key;
+    return part;
+  };
+  auto add = [&](const auto& named, std::vector<uint32_t> Part::*places) {
+    for (uint32_t i = 0; i < named.size(); ++i)
+      (part_of(router->Find(named[i].key).group, named[i].key)->*places).push_back(i);
+  };
+  for (uint32_t i = 0; i < run->write.conditions.size(); ++i) {
+    for (auto& [group, range] : PiecesOf(router, run->write.conditions[i])) {
+      Part* part = part_of(group, range.start);
+      part->conditions.push_back(i);
+      part->ranges.push_back(std::move(range));
+    }
+  }
+  add(run->write.operations, &Part::operations);
+  add(run->write.otherwise, &Part::otherwise);
+  if (parts.contains(GroupId()) || !parts.contains(run->group)) return false;
+  run->own = std::move(parts.extract(run->group).mapped());
+  run->others.clear();
+  for (auto& [group, part] : parts) run->others.push_back(std::move(part));
+  return true;
+}
+
+void Transactions::Start(const RunPtr& run) {
+  shard::DataGroup* group = router_->To(run->group).here;
+  bool may =
+      group != nullptr && group->leads() && (run->may_begin == nullptr || run->may_begin(*group));
+  if (!may) return Finish(run, NotLeaderError(run->group, StoreId(), ""));
+  const shard::ShardDescriptor* shard = group->meta().shards.Serving(run->write.PrimaryKey());
+  ++run->attempts;
+  run->id = loop_->random().Next() | 1;
+  run->term = group->term();
+  run->vote = shard::TransactionVote();
+  run->vote.operations.items.resize(run->write.operations.size());
+  run->vote.otherwise.items.resize(run->write.otherwise.size());
+  if (shard == nullptr || !Divide(router_, run.get()))
+    return GiveUp(run, BusyError("who owns the write's keys is not known here yet", 50));
+  run->epoch = shard->epoch;
+  // Others would be locked in vain.
+  for (const auto* operations : {&run->write.operations, &run->write.otherwise}) {
+    for (const shard::Operation& op : *operations) {
+      if (group->meta().transactions.IsLocked(op.key))
+        return GiveUp(run, shard::LockedError(op.key));
+      if (group->IsKeptClear(op.key))
+        return GiveUp(run, BusyError("the shard is about to leave the group", 50));
+    }
+  }
+  if (run->others.empty()) {
+    // The map has been corrected meanwhile.
+    runs_.erase(run);
+    return group->Submit(std::move(run->write), std::move(run->done));
+  }
+  open_.insert(run->id);
+  run->missing = run->others.size();
+  uint64_t id = run->id;
+  run->timer = loop_->After(kVotesMax, [this, weak = std::weak_ptr<Run>(run), id] {
+    RunPtr late = weak.lock();
+    if (late == nullptr || late->id != id || late->missing == 0) return;
+    GiveUp(late, BusyError("a group of the write's keys did not answer", 50));
+  });
+  for (const Part& part : run->others) {
+    send_(part.key, part.Of(run->write, TransactionStepKind::kPrepare, id),
+          [this, alive = std::weak_ptr<bool>(alive_), run, id, part](const auto& answer) {
+            if (!alive.expired() && run->id == id && run->missing > 0) OnVote(run, part, answer);
+          });
+    // An answer that came at once may have ended this attempt.
+    if (run->id != id) return;
+  }
+}
+
+void Transactions::OnVote(const RunPtr& run, const Part& part,
+                          const absl::StatusOr<std::string>& answer) {
+  if (!answer.ok()) return GiveUp(run, answer.status());
+  auto vote = shard::DecodeTransactionVote(*answer);
+  if (!vote) return GiveUp(run, absl::InternalError("a group's vote is malformed"));
+  shard::TransactionVote& all = run->vote;
+  all.prepared = std::max(all.prepared, vote->prepared);
+  if (!vote->conditions_held && vote->failed_condition < part.conditions.size()) {
+    uint32_t place = part.conditions[vote->failed_condition];
+    if (all.conditions_held || place < all.failed_condition) {
+      all.failed_condition = place;
+      all.current_version = vote->current_version;
+    }
+    all.conditions_held = false;
+  }
+  all.operations.Merge(vote->operations, part.operations);
+  all.otherwise.Merge(vote->otherwise, part.otherwise);
+  if (--run->missing == 0) Decide(run);
+}
+
+void Transactions::Decide(const RunPtr& run) {
+  shard::DataGroup* group = router_->To(run->group).here;
+  if (group == nullptr) return GiveUp(run, NotLeaderError(run->group, StoreId(), ""));
+  Command command = run->own.Of(run->write, TransactionStepKind::kDecide, run->id);
+  command.timestamp = run->vote.prepared + 1;
+  shard::TransactionStep& step = *command.transaction;
+  step.term = run->term;
+  step.epoch = run->epoch;
+  step.others = run->vote;
+  step.condition_places = run->own.conditions;
+  step.operation_places = run->own.operations;
+  step.otherwise_places = run->own.otherwise;
+  for (const Part& part : run->others) step.parts.push_back(part.key);
+  run->deciding = true;
+  group->Submit(std::move(command), [this, alive = std::weak_ptr<bool>(alive_), run](auto result) {
+    if (!alive.expired()) OnDecided(run, std::move(result));
+  });
+}
+
+void Transactions::OnDecided(const RunPtr& run, absl::StatusOr<CommandResult> result) {
+  run->deciding = false;
+  bool unknown = !result.ok() && InfoOf(result.status()).kind == ErrorKind::kOutcomeUnknown;
+  if (!result.ok() && !unknown) return GiveUp(run, result.status());
+  open_.erase(run->id);
+  // It may be committed yet: the groups will ask the next leader.
+  if (unknown) return Finish(run, std::move(result));
+  shard::TransactionDecision decision;
+  decision.run = run->id;
+  decision.otherwise = !result->conditions_held;
+  for (const Part& part : run->others) decision.parts.push_back(part.key);
+  bool now = !result->duplicate;
+  if (now) decision.at = result->applied_at;
+  // An earlier attempt was one group's: what others' operations gave, beside puts, is not known.
+  const auto& operations = decision.otherwise ? run->write.otherwise : run->write.operations;
+  bool told = now || result->several_groups ||
+              std::all_of(operations.begin(), operations.end(), [](const shard::Operation& op) {
+                return op.type == shard::Operation::Type::kPut;
+              });
+  if (!told) {
+    result = OutcomeUnknownError(
+        "the write was applied, and its keys are several groups' now: what its operations gave is "
+        "not known");
+  }
+  Finish(run, std::move(result));
+  Tell(run->group, decision);
+}
+
+void Transactions::GiveUp(const RunPtr& run, const absl::Status& why) {
+  if (open_.erase(run->id) != 0) {
+    for (const Part& part : run->others)
+      send_(part.key, ResolveStep(run->id, part.key, Timestamp(), false), [](const auto&) {});
+  }
+  // Late answers are another attempt's.
+  run->id = 0;
+  // This may be its call.
+  loop_->Post([ended = std::shared_ptr<Timer>(std::move(run->timer))] {});
+  Duration pause =
+      std::min<Duration>(kPauseMin * (int64_t{1} << std::min(run->attempts, 10)), kPauseMax);
+  pause = Duration(static_cast<int64_t>(loop_->random().Between(
+      static_cast<uint64_t>(pause.count()) / 2, static_cast<uint64_t>(pause.count()))));
+  if (MaySucceedLater(why) && loop_->Now() + pause < run->until) {
+    run->timer = loop_->After(pause, [this, weak = std::weak_ptr<Run>(run)] {
+      RunPtr again = weak.lock();
+      if (again == nullptr) return;
+      loop_->Post([ended = std::shared_ptr<Timer>(std::move(again->timer))] {});
+      Start(again);
+    });
+    return;
+  }
+  // Another group's leader or shards are not for the client to look for.
+  bool told = !MaySucceedLater(why) || InfoOf(why).kind == ErrorKind::kBusy;
+  Finish(run, told ? why : BusyError(absl::StrCat("another group: ", why.message()), 50));
+}
+
+void Transactions::Finish(const RunPtr& run, absl::StatusOr<CommandResult> result) {
+  loop_->Post([ended = std::shared_ptr<Timer>(std::move(run->timer))] {});
+  runs_.erase(run);
+  run->done(std::move(result));
+}
+
+// Of a write that is not committed, too.
+void Transactions::Tell(GroupId group, const shard::TransactionDecision& decision) {
+  auto left = std::make_shared<size_t>(decision.parts.size());
+  for (const std::string& key : decision.parts) {
+    send_(key, ResolveStep(decision.run, key, decision.at, decision.otherwise),
+          [this, alive = std::weak_ptr<bool>(alive_), left, group, run = decision.run,
+           committed = static_cast<bool>(decision.at)](const absl::StatusOr<std::string>& answer) {
+            if (alive.expired() || !answer.ok() || --*left != 0 || !committed) return;
+            shard::DataGroup* here = router_->To(group).here;
+            if (here != nullptr) here->NoteResolved(run);
+          });
+  }
+}
+
+bool Transactions::IsDue(GroupId group, uint64_t run) {
+  MonotonicTime now = loop_->Now();
+  Known& known = known_[{group, run}];
+  bool due = known.next != kLongAgo && now >= known.next;
+  if (due || known.next == kLongAgo) known.next = now + kLeftAlone;
+  return due;
+}
+
+void Transactions::Tend(shard::DataGroup* group) {
+  GroupId id = group->group();
+  const shard::TransactionTable& table = group->meta().transactions;
+  std::erase_if(known_, [&](const auto& entry) {
+    uint64_t run = entry.first.second;
+    return entry.first.first == id && !table.parts().contains(run) &&
+           !table.decisions().contains(run);
+  });
+  std::vector<const shard::PreparedPart*> parts;
+  for (const auto& [run, part] : table.parts()) {
+    if (IsDue(id, run)) parts.push_back(&part);
+  }
+  std::vector<const shard::TransactionDecision*> decisions;
+  for (const auto& [run, decision] : table.decisions()) {
+    if (IsDue(id, run)) decisions.push_back(&decision);
+  }
+  // Answers come later: none changes the table here.
+  for (const auto* part : parts) Settle(id, *part);
+  for (const auto* decision : decisions) Tell(id, *decision);
+}
+
+void Transactions::Settle(GroupId group, const shard::PreparedPart& part) {
+  send_(part.primary, StepOf(TransactionStepKind::kSettle, part.run, part.primary),
+        [this, alive = std::weak_ptr<bool>(alive_), group, run = part.run](const auto& answer) {
+          if (alive.expired() || !answer.ok()) return;
+          auto fate = shard::DecodeTransactionFate(*answer);
+          shard::DataGroup* here = router_->To(group).here;
+          if (!fate || fate->open || here == nullptr || !here->leads()) return;
+          auto left = here->meta().transactions.parts().find(run);
+          if (left != here->meta().transactions.parts().end()) Resolve(group, left->second, *fate);
+        });
+}
+
+void Transactions::Resolve(GroupId group, const shard::PreparedPart& part,
+                           const shard::TransactionFate& fate) {
+  router_->To(group).here->Submit(ResolveStep(part.run, KeyOf(part), fate.at, fate.otherwise),
+                                  [](const auto&) {});
+}
+
+}  // namespace kvd::service

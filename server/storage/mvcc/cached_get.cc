@@ -1,0 +1,26 @@
+#include "server/storage/mvcc/cached_get.h"
+
+#include "raft/runtime/attempt.h"
+
+namespace kvd::storage {
+
+absl::StatusOr<std::optional<StoredVersion>> GetThrough(RowCache* rows, const MvccReader& reader,
+                                                        std::string_view user_key, Timestamp at,
+                                                        bool newest, bool counts) {
+  if (const RowCache::Row* row = rows->Find(user_key, at, counts)) {
+    std::optional<StoredVersion> version(std::in_place, row->timestamp, row->bytes);
+    if (!version->version.IsLiveAt(at)) return std::nullopt;
+    return version;
+  }
+  auto found = reader.Newest(user_key, at);
+  if (Attempt::HasMissed() || !found.ok() || !found->has_value()) return found;
+  const StoredVersion& version = **found;
+  bool live = version.version.IsLiveAt(at);
+  // What has expired by then was not checked, and a read in the past might be given it from here.
+  bool checked = live || version.version.kind == VersionKind::kTombstone;
+  if (checked && newest) rows->Insert(user_key, version.timestamp, version.bytes);
+  if (!live) found->reset();
+  return found;
+}
+
+}  // namespace kvd::storage

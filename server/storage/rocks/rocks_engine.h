@@ -1,0 +1,130 @@
+// The engine on RocksDB, without a WAL: the Raft log replays what was not flushed. Point reads go
+// through a bloom filter over whole MVCC prefixes; compactions drop what the safe point allows.
+#pragma once
+
+#include <rocksdb/iterator.h>
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "proto/types/timestamp.h"
+#include "raft/rocks/database_load.h"
+#include "raft/runtime/loop.h"
+#include "server/storage/engine/engine.h"
+#include "server/storage/rocks/compaction_room.h"
+#include "server/storage/rocks/sst/unflushed_deletes.h"
+
+namespace rocksdb {
+class Env;
+class DB;
+class Iterator;
+class Cache;
+}  // namespace rocksdb
+
+namespace kvd::storage {
+
+struct RocksEngineOptions {
+  size_t block_cache_bytes = 256 << 20;
+  size_t write_buffer_bytes = 64 << 20;
+  // Reads the durable safe point of a group from its meta record; used by compactions, on any
+  // thread.
+  std::function<Timestamp(const Engine&, GroupId)> safe_point;
+  // Of sorted files, staged ones too: with how much room a compaction can do something.
+  size_t file_bytes = 64 << 20;
+  // So much of the next level a file may overlap: its compaction reads no more, and needs no more
+  // room. 0: as much as 25 files hold.
+  size_t overlap_bytes = 0;
+  // Bounds compactions; may be null. Outlives the engine.
+  const CompactionRoom* compaction_room = nullptr;
+  // Flushed files may take so much of the disk while nobody reads (raft/rocks/spare_time.h).
+  uint64_t uncompacted_bytes = 0;
+  // Told, on any thread, that a flush or compaction found the disk full: nothing is flushed from
+  // there.
+  std::function<void(const std::string&)> on_full_disk;
+  // Told, on any thread, that a write or sync failed for another reason: what is on the disk can no
+  // longer be known.
+  std::function<void(const std::string&)> on_failed_write;
+};
+
+class RocksEngine : public Engine {
+ public:
+  // DATA_LOSS if what is there is damaged.
+  static absl::StatusOr<std::unique_ptr<RocksEngine>> Open(const std::string& directory,
+                                                           const RocksEngineOptions& options);
+  ~RocksEngine() override;
+
+  std::unique_ptr<Iterator> NewIterator(const IterateOptions& options) const override;
+  absl::StatusOr<std::optional<std::string>> Get(std::string_view key) const override;
+  std::unique_ptr<WriteBatch> NewBatch() override;
+  bool WouldStall() override { return writers_wait_ || load_->TooManyFullBuffers(db_.get()); }
+  absl::Status Write(WriteBatch& batch) override;
+  std::unique_ptr<View> Snapshot() override;
+  absl::StatusOr<std::optional<std::string>> GetPersisted(std::string_view key) const override;
+  absl::Status Flush() override;
+  absl::StatusOr<std::unique_ptr<Staging>> NewStaging(std::string_view begin,
+                                                      std::string_view end) override;
+  absl::Status Ingest(std::unique_ptr<Staging> staging) override;
+  absl::Status MakeWay(Staging* staging) override;
+  void ReleaseFiles() override;
+  uint64_t DiskBytes() const override;
+  uint64_t ApproximateBytes(std::string_view begin, std::string_view end) const override;
+  uint64_t RawBytes(std::string_view begin, std::string_view end) const override;
+
+  // Each of these loops keeps an iterator for its look-ups of one key; before they run. Until then
+  // one thread alone uses the engine.
+  void SetLoops(const std::vector<const Loop*>& loops);
+
+  // Whether a compaction of the sorted files that overlap these keys alone would drop something.
+  // May wait for the disk.
+  bool HoldsGarbage(std::string_view first_key, std::string_view last_key) const;
+  // Compacts everything, so that all garbage below the safe points goes. Blocks.
+  absl::Status CompactAll();
+  // A RocksDB property as a number; 0 if unknown. Thread-safe.
+  uint64_t Property(const std::string& name) const;
+  rocksdb::DB* db() const { return db_.get(); }
+  const raft::DatabaseLoad& load() const { return *load_; }
+  // How often a loop has waited for a sorted file.
+  uint64_t loop_reads() const { return *loop_reads_; }
+
+ private:
+  class FilterFactory;
+
+  // So many writes without a look-up end the life of the kept iterator.
+  static constexpr int kWritesWithoutLookUpMax = 64;
+
+  RocksEngine(std::string directory, const RocksEngineOptions& options);
+  std::unique_ptr<Iterator> NewPrefixIterator(const IterateOptions& options) const;
+
+  const std::string directory_;
+  const size_t file_bytes_;
+  const std::function<Timestamp(const Engine&, GroupId)> safe_point_;
+  std::shared_ptr<FilterFactory> filter_factory_;
+  std::unique_ptr<rocksdb::Env> env_;
+  const std::shared_ptr<std::atomic<uint64_t>> loop_reads_ =
+      std::make_shared<std::atomic<uint64_t>>();
+  const std::shared_ptr<raft::DatabaseLoad> load_ = std::make_shared<raft::DatabaseLoad>();
+  const std::shared_ptr<UnflushedDeletes> deletes_ = std::make_shared<UnflushedDeletes>();
+  std::shared_ptr<rocksdb::EventListener> spare_time_;  // may be null
+  std::unique_ptr<rocksdb::DB> db_;
+  // An iterator that is kept for the next look-up of one key, and how often its loop has written
+  // since.
+  struct Kept {
+    const Loop* loop = nullptr;
+    std::unique_ptr<rocksdb::Iterator> look_up;
+    int writes_since = 0;
+  };
+  // Of the loop that runs on this thread; null if it runs none.
+  Kept* kept() const;
+  void GiveUpKept() {
+    if (Kept* mine = kept()) mine->look_up.reset();
+  }
+  mutable std::vector<Kept> kept_ = std::vector<Kept>(1);
+  std::atomic<uint64_t> next_staging_ = 1;
+  // RocksDB holds up all writers: loops write later.
+  std::atomic<bool> writers_wait_ = false;
+};
+
+}  // namespace kvd::storage
