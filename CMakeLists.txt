@@ -33,7 +33,7 @@ if(KVD_UNITY)
 endif()
 
 if(KVD_SDK_ONLY)
-  add_subdirectory(client/sdk)
+  add_subdirectory(client/package)
   return()
 endif()
 

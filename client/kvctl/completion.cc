@@ -5,8 +5,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "client/kvctl/context.h"
-#include "client/kvctl/input_files.h"
+#include "client/kvctl/common/context.h"
+#include "client/kvctl/common/input_files.h"
 
 namespace kvd::kvctl {
 namespace {

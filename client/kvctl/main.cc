@@ -2,9 +2,9 @@
 #include <cstdlib>
 #include <string_view>
 
-#include "client/kvctl/context.h"
-#include "client/kvctl/lock_guard.h"
-#include "client/kvctl/standard_output.h"
+#include "client/kvctl/common/context.h"
+#include "client/kvctl/common/standard_output.h"
+#include "client/kvctl/kv/lock_guard.h"
 
 #ifdef KVD_GRPC_LOGS_THROUGH_ABSEIL
 #include "absl/log/globals.h"

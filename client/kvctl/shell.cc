@@ -6,9 +6,9 @@
 #include <cstring>
 #include <optional>
 
+#include "client/kvctl/common/context.h"
 #include "client/kvctl/completion.h"
-#include "client/kvctl/context.h"
-#include "client/kvctl/typed_line.h"
+#include "client/kvctl/text/typed_line.h"
 
 namespace kvd::kvctl {
 namespace {

@@ -9,7 +9,7 @@
 #include <memory>
 #include <set>
 
-#include "client/network/grpc_network.h"
+#include "client/lib/connection/grpc_network.h"
 #include "kvd/v1/cluster.grpc.pb.h"
 #include "server/grpc/auth/gate.h"
 #include "server/health/health_watch.h"

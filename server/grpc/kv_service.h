@@ -6,7 +6,7 @@
 #include <map>
 #include <memory>
 
-#include "client/network/grpc_network.h"
+#include "client/lib/connection/grpc_network.h"
 #include "kvd/v1/kv.grpc.pb.h"
 #include "server/grpc/auth/gate.h"
 #include "server/grpc/transport/answer_budget.h"

@@ -5,7 +5,7 @@
 #include <memory>
 #include <set>
 
-#include "client/network/grpc_network.h"
+#include "client/lib/connection/grpc_network.h"
 #include "kvd/internal/v1/store.grpc.pb.h"
 #include "server/grpc/auth/gate.h"
 #include "server/node/node.h"

@@ -7,7 +7,7 @@
 #include <thread>
 
 #include "absl/strings/str_cat.h"
-#include "client/src/controller_client.h"
+#include "client/tools/admin/controller_client.h"
 #include "tests/bench/pipeline_target.h"
 #include "tests/bench/report.h"
 #include "tests/bench/watchers.h"

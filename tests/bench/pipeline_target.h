@@ -5,9 +5,9 @@
 #include <memory>
 #include <vector>
 
-#include "client/network/grpc_network.h"
-#include "client/src/convert.h"
-#include "client/src/security.h"
+#include "client/lib/connection/grpc_network.h"
+#include "client/lib/kv/convert.h"
+#include "client/lib/kv/security.h"
 #include "proto/util/check.h"
 #include "tests/bench/unary_target.h"
 

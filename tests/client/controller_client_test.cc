@@ -1,5 +1,5 @@
 // Calls of the Controller service at stores of which some don't answer.
-#include "client/src/controller_client.h"
+#include "client/tools/admin/controller_client.h"
 
 #include <arpa/inet.h>
 #include <grpcpp/server.h>

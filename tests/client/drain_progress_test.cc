@@ -1,5 +1,5 @@
 // What kvctl store drain --wait tells of a drain.
-#include "client/kvctl/drain_progress.h"
+#include "client/kvctl/text/cluster/drain_progress.h"
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"

@@ -1,5 +1,5 @@
 // Jobs of the public SDK from and to messages.
-#include "client/src/job_convert.h"
+#include "client/lib/jobs/job_convert.h"
 
 #include "gtest/gtest.h"
 

@@ -1,8 +1,8 @@
 // Specs of jobs from files and from the command line.
-#include "client/kvctl/job_spec.h"
+#include "client/kvctl/text/job_spec.h"
 
 #include "absl/strings/match.h"
-#include "client/kvctl/message_json.h"
+#include "client/kvctl/text/message_json.h"
 #include "gtest/gtest.h"
 
 namespace kvd::kvctl {

@@ -1,13 +1,13 @@
 // What kvctl shows of jobs, and their rows as text and files.
-#include "client/kvctl/job_text.h"
+#include "client/kvctl/text/job_text.h"
 
 #include <filesystem>
 #include <fstream>
 #include <iterator>
 
 #include "absl/strings/match.h"
-#include "client/kvctl/format.h"
-#include "client/kvctl/job_rows.h"
+#include "client/kvctl/text/format.h"
+#include "client/kvctl/text/job_rows.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/scratch_directory.h"

@@ -1,8 +1,8 @@
 // What kvctl prints and reads back: tables, command lines, records of exports.
-#include "client/kvctl/controller_text.h"
-#include "client/kvctl/format.h"
-#include "client/kvctl/transfer_record.h"
-#include "client/kvctl/words.h"
+#include "client/kvctl/text/cluster/controller_text.h"
+#include "client/kvctl/text/format.h"
+#include "client/kvctl/text/transfer_record.h"
+#include "client/kvctl/text/words.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 

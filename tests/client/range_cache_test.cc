@@ -1,4 +1,4 @@
-#include "client/src/range_cache.h"
+#include "client/lib/session/range_cache.h"
 
 #include "gtest/gtest.h"
 

@@ -1,5 +1,5 @@
 // Seeded files of all shapes, read in pieces of all sizes.
-#include "client/files/record_file.h"
+#include "client/tools/file_import/record_file.h"
 
 #include <random>
 

@@ -1,5 +1,5 @@
 // What kvctl recover makes of what stores say of their replicas.
-#include "client/kvctl/recover_plan.h"
+#include "client/kvctl/text/cluster/recover_plan.h"
 
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"

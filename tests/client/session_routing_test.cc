@@ -2,7 +2,7 @@
 #include <set>
 #include <vector>
 
-#include "client/src/session.h"
+#include "client/lib/session/session.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "proto/types/error.h"

@@ -2,7 +2,7 @@
 // not answer holds up nobody else's writes.
 #include <vector>
 
-#include "client/src/session.h"
+#include "client/lib/session/session.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "proto/types/error.h"

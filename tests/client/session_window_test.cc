@@ -3,7 +3,7 @@
 #include <deque>
 #include <map>
 
-#include "client/src/session.h"
+#include "client/lib/session/session.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "proto/types/error.h"

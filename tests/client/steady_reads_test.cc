@@ -1,4 +1,4 @@
-#include "client/src/steady_reads.h"
+#include "client/lib/session/steady_reads.h"
 
 #include "gtest/gtest.h"
 

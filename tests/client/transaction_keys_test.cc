@@ -1,5 +1,5 @@
 // What a transaction reads of its own writes, and what it asks a store to do in the end.
-#include "client/src/transaction_keys.h"
+#include "client/lib/kv/transaction_keys.h"
 
 #include "gtest/gtest.h"
 

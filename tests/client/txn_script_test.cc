@@ -1,5 +1,5 @@
 // The language of `kvctl txn`.
-#include "client/kvctl/txn_script.h"
+#include "client/kvctl/text/txn_script.h"
 
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"

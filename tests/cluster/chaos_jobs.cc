@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "client/src/cluster_client.h"
+#include "client/tools/admin/cluster_client.h"
 #include "proto/types/key_range.h"
 #include "proto/util/check.h"
 #include "tests/cluster/job_fixture.h"

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "client/src/controller_client.h"
+#include "client/tools/admin/controller_client.h"
 #include "raft/runtime/random.h"
 #include "tests/cluster/job_data.h"
 #include "tests/cluster/mini_cluster.h"

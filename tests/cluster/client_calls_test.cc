@@ -6,7 +6,7 @@
 #include <atomic>
 #include <chrono>
 
-#include "client/src/waiter.h"
+#include "client/lib/connection/waiter.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "kvd/jobs.h"

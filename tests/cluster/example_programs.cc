@@ -1,4 +1,4 @@
-// Runs the programs of client/example, built against the installed package, while stores are
+// Runs the programs of client/examples/cpp, built against the installed package, while stores are
 // killed. tests/install/example_test.sh builds them, and says in KVD_EXAMPLES where they are.
 #include <signal.h>
 #include <sys/wait.h>

@@ -6,7 +6,7 @@
 
 #include <filesystem>
 
-#include "client/src/cluster_client.h"
+#include "client/tools/admin/cluster_client.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/cluster/mini_cluster.h"

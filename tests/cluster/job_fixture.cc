@@ -5,7 +5,7 @@
 #include <iostream>
 
 #include "absl/strings/str_cat.h"
-#include "client/src/cluster_client.h"
+#include "client/tools/admin/cluster_client.h"
 #include "proto/util/check.h"
 
 namespace kvd {

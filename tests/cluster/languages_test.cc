@@ -73,7 +73,7 @@ TEST(Languages, Python) {
   ScratchDirectory directory;
   std::vector<std::string> program = PythonWithProtocol(directory.path());
   if (program.empty()) GTEST_SKIP() << "python3-grpcio is missing: deploy/install-packages.sh test";
-  program.push_back(kSource + "/client/examples/counter.py");
+  program.push_back(kSource + "/client/examples/python/counter.py");
   ExpectToCount(program);
 }
 
@@ -127,7 +127,7 @@ TEST(Languages, Node) {
   Finished installed = Shell(
       absl::StrCat(
           "mkdir -p ", directory, " && cd ", directory, " && cp ", kSource,
-          "/client/examples/counter.mjs . && { [ -d node_modules/protobufjs ] || "
+          "/client/examples/node/counter.mjs . && { [ -d node_modules/protobufjs ] || "
           "npm install --no-audit --no-fund @grpc/grpc-js@1 @grpc/proto-loader protobufjs@7; }"),
       120);
   if (installed.exit_code != 0)

@@ -7,7 +7,7 @@
 #include <memory>
 #include <string>
 
-#include "client/src/cluster_client.h"
+#include "client/tools/admin/cluster_client.h"
 #include "kvd/client.h"
 
 namespace kvd {

@@ -7,7 +7,7 @@
 #include <filesystem>
 #include <fstream>
 
-#include "client/src/cluster_client.h"
+#include "client/tools/admin/cluster_client.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "server/datadir/data_directory.h"

@@ -5,7 +5,7 @@
 
 #include <sstream>
 
-#include "client/src/cluster_client.h"
+#include "client/tools/admin/cluster_client.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "kvd/v1/kv.grpc.pb.h"

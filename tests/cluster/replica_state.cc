@@ -6,7 +6,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "client/src/cluster_client.h"
+#include "client/tools/admin/cluster_client.h"
 #include "kvd/v1/kv.grpc.pb.h"
 #include "proto/util/crc32c.h"
 

@@ -5,8 +5,8 @@
 #include <future>
 #include <thread>
 
-#include "client/network/grpc_network.h"
-#include "client/src/cluster_client.h"
+#include "client/lib/connection/grpc_network.h"
+#include "client/tools/admin/cluster_client.h"
 #include "gmock/gmock.h"
 #include "grpc/health/v1/health.grpc.pb.h"
 #include "grpc/reflection/v1alpha/reflection.grpc.pb.h"

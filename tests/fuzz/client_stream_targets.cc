@@ -6,7 +6,7 @@
 #include <deque>
 #include <utility>
 
-#include "client/src/cluster_client.h"
+#include "client/tools/admin/cluster_client.h"
 #include "kvd/client.h"
 #include "proto/util/check.h"
 #include "proto/util/codec.h"

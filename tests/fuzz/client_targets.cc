@@ -5,14 +5,14 @@
 
 #include <algorithm>
 
-#include "client/kvctl/cluster_text.h"
-#include "client/kvctl/format.h"
-#include "client/kvctl/job_text.h"
-#include "client/kvctl/message_json.h"
-#include "client/kvctl/verdict.h"
-#include "client/kvctl/words.h"
-#include "client/src/convert.h"
-#include "client/src/session.h"
+#include "client/kvctl/text/cluster/cluster_text.h"
+#include "client/kvctl/text/cluster/verdict.h"
+#include "client/kvctl/text/format.h"
+#include "client/kvctl/text/job_text.h"
+#include "client/kvctl/text/message_json.h"
+#include "client/kvctl/text/words.h"
+#include "client/lib/kv/convert.h"
+#include "client/lib/session/session.h"
 #include "proto/util/bytes.h"
 #include "proto/util/check.h"
 #include "proto/util/codec.h"

@@ -1,7 +1,7 @@
 // The gRPC services as callers reach them: any bytes as the messages of any method.
 #include <grpcpp/server_builder.h>
 
-#include "client/network/grpc_network.h"
+#include "client/lib/connection/grpc_network.h"
 #include "proto/util/check.h"
 #include "proto/util/limits.h"
 #include "raft/transport/grpc/grpc_transport.h"

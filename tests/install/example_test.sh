@@ -9,7 +9,7 @@ work=$(mktemp -d)
 pid=
 trap '[ -z "$pid" ] || kill -9 $pid 2>/dev/null; rm -rf "$work"' EXIT
 cmake --install "$build" --prefix "$work/prefix" >/dev/null
-cp -r "$source/client/example" "$work/example"
+cp -r "$source/client/examples/cpp" "$work/example"
 cmake -G Ninja -S "$work/example" -B "$work/built" -DCMAKE_PREFIX_PATH="$work/prefix" >/dev/null
 cmake --build "$work/built" >/dev/null
 "$work/prefix/bin/kvd" --listen "$address" --data-dir "$work/data" >"$work/log" 2>&1 & pid=$!

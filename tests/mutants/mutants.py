@@ -225,7 +225,7 @@ MUTANTS = [
      "StartElection(/*pre_vote=*/true, /*transfer=*/false);", "StartElection(/*pre_vote=*/false, /*transfer=*/false);"),
     ("a lease is not confirmed after reading", "raft/host/host.cc",
      "return group->core->term() == ticket.term && group->core->HoldsLease(loop_->Now());", "return true;"),
-    ("a retry is sent as a new write", "client/src/session.cc",
+    ("a retry is sent as a new write", "client/lib/session/session.cc",
      "if (call.attempt == 1) {\n      writer->set_client_id", "if (true) {\n      writer->set_client_id"),
     ("a shard that arrives is served before it is whole", "server/group/state/shard_table.cc",
      "return shard != nullptr && shard->state == ShardState::kServing ? shard : nullptr;",

@@ -58,7 +58,7 @@ def follow_manual(machines):
 
 
 def use_and_purge(machines):
-    shutil.copytree(SOURCE / "client/example", machines.home / "solo/root/example")
+    shutil.copytree(SOURCE / "client/examples/cpp", machines.home / "solo/root/example")
     machines.shell("solo", f"""
         systemd-analyze verify kvd.service
         systemd-analyze security --offline=true --threshold=20 /lib/systemd/system/kvd.service

@@ -83,7 +83,7 @@ class NormalBudgets(unittest.TestCase):
             "kvd/v1/common.proto kvd/v1/kv.proto", SOURCE / "proto", cwd=cluster.home)
         printed = cluster.home / "printed"
         with open(printed, "w") as out:
-            cluster.spawn("/usr/bin/python3", "-B", SOURCE / "client/examples/watch.py",
+            cluster.spawn("/usr/bin/python3", "-B", SOURCE / "client/examples/python/watch.py",
                           cluster.address(), "key", stdout=out,
                           env={**os.environ, "PYTHONPATH": str(cluster.home)})
         until(lambda: put(cluster, "key") and printed.read_text())

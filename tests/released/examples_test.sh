@@ -31,7 +31,7 @@ layout "$released/include" >"$work/then"
 layout "$work/prefix/include" >"$work/now"
 soname=$(objdump -p "$library" | awk '$1 == "SONAME" {print $2}')
 if [ "$soname" = libkvd_client.so.0 ]; then
-  diff "$work/then" "$work/now" || fail "the layout has changed: raise KVD_CLIENT_ABI in client/sdk/CMakeLists.txt"
+  diff "$work/then" "$work/now" || fail "the layout has changed: raise KVD_CLIENT_ABI in client/package/CMakeLists.txt"
 elif compgen -G "$(dirname "$library")/libkvd_client.so.0*"; then
   fail "$soname can't be installed beside the released library, which has a file of that name"
 fi

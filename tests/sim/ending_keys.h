@@ -9,7 +9,7 @@
 #include <set>
 #include <string>
 
-#include "client/src/session.h"
+#include "client/lib/session/session.h"
 #include "tests/sim/sim_network.h"
 
 namespace kvd::sim {

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "client/src/session.h"
+#include "client/lib/session/session.h"
 #include "tests/sim/node_store.h"
 #include "tests/sim/scheduler.h"
 #include "tests/sim/sim_network.h"

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "client/src/session.h"
-#include "client/src/steady_reads.h"
+#include "client/lib/session/session.h"
+#include "client/lib/session/steady_reads.h"
 #include "tests/check/dependency_cycles.h"
 #include "tests/sim/sim_network.h"
 

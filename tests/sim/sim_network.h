@@ -8,7 +8,7 @@
 #include <set>
 #include <string>
 
-#include "client/src/session.h"
+#include "client/lib/session/session.h"
 #include "raft/transport/transport.h"
 #include "server/cluster/routing/store_caller.h"
 #include "server/request/dispatcher.h"

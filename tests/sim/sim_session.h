@@ -1,7 +1,7 @@
 // What clients of a simulated cluster are set to.
 #pragma once
 
-#include "client/src/session.h"
+#include "client/lib/session/session.h"
 #include "tests/sim/sim_network.h"
 
 namespace kvd::sim {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "client/src/session.h"
+#include "client/lib/session/session.h"
 #include "tests/check/linearizability.h"
 #include "tests/sim/sim_network.h"
 

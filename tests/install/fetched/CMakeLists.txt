@@ -1,7 +1,7 @@
 # Takes the SDK from the git repository KVD_URL, as docs/guides/cpp.md shows.
 cmake_minimum_required(VERSION 3.25)
 project(fetched CXX)
-add_executable(app ../../../client/example/main.cc)
+add_executable(app ../../../client/examples/cpp/main.cc)
 
 include(FetchContent)
 set(KVD_SDK_ONLY ON)

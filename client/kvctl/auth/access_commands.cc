@@ -1,0 +1,189 @@
+// auth, user, role, store invite.
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "client/kvctl/common/context.h"
+#include "client/kvctl/common/password.h"
+#include "client/kvctl/text/format.h"
+#include "client/kvctl/text/message_json.h"
+#include "kvd/v1/access.grpc.pb.h"
+#include "proto/types/user_names.h"
+
+namespace kvd::kvctl {
+namespace {
+
+using AccessChange = v1::ChangeAccessRequest;
+using AccessRules = v1::ShowAccessResponse;
+
+void ChangeAccess(const Context& context, const AccessChange& change) {
+  bool repeatable = change.has_enable() || change.has_grant() || change.has_invite_seconds();
+  auto done = OrFail(context.stores().Call(&v1::Access::Stub::ChangeAccess, change,
+                                           {repeatable, std::chrono::seconds(8)}));
+  std::cout << (context.json()                ? ToPlainJson(done)
+                : change.has_invite_seconds() ? done.invitation()
+                                              : "OK")
+            << "\n";
+  if (done.stores_behind().empty() || change.has_invite_seconds()) return;
+  std::cerr << "kvctl: not yet in force on these stores, which are down or cut off: "
+            << absl::StrJoin(done.stores_behind(), ", ") << "\n";
+}
+
+void AddAccessList(CLI::App* command, const Context& context,
+                   std::string (*text)(const AccessRules&)) {
+  command->callback([&context, text] {
+    AccessRules rules = OrFail(context.stores().Call(&v1::Access::Stub::ShowAccess, {}));
+    std::cout << (context.json() ? ToPlainJson(rules) + "\n" : text(rules));
+  });
+}
+
+std::string UsersText(const AccessRules& rules) {
+  auto limit = [](uint64_t value) { return value == 0 ? "-" : absl::StrCat(value); };
+  std::vector<std::vector<std::string>> rows = {
+      {"USER", "ROLES", "PASSWORD", "REQUESTS/S", "BYTES/S"}};
+  for (const v1::User& user : rules.users())
+    rows.push_back({user.name(), user.roles().empty() ? "-" : absl::StrJoin(user.roles(), ","),
+                    user.has_password() ? "yes" : "no", limit(user.requests_per_second()),
+                    limit(user.bytes_per_second())});
+  return Table(rows) + (rules.enabled() ? "" : "users are off: kvctl auth enable\n");
+}
+
+std::string RolesText(const AccessRules& rules) {
+  std::vector<std::vector<std::string>> rows = {{"ROLE", "RIGHTS", "PREFIX"},
+                                                {kAdminRole, "all", "\"\""}};
+  for (const v1::Role& role : rules.roles()) {
+    if (role.grants().empty()) rows.push_back({role.name(), "-", "-"});
+    for (const v1::Grant& grant : role.grants()) {
+      std::string rights = absl::StrCat(grant.read() ? ",read" : "", grant.write() ? ",write" : "",
+                                        grant.job() ? ",job" : "");
+      rows.push_back({role.name(), rights.erase(0, 1), "\"" + Escape(grant.prefix()) + "\""});
+    }
+  }
+  return Table(rows);
+}
+
+void AddSetUser(CLI::App* command, const Context& context, bool create) {
+  auto change = std::make_shared<AccessChange>();
+  AccessChange::SetUser* user = change->mutable_set_user();
+  user->set_create(create);
+  command
+      ->add_option("name", *user->mutable_name(), "Also the common name of the user's certificate")
+      ->required();
+  auto roles = [command](const char* flag, auto* list, const char* help) {
+    command
+        ->add_option_function<std::vector<std::string>>(
+            flag, [list](const auto& names) { list->Assign(names.begin(), names.end()); }, help)
+        ->delimiter(',');
+  };
+  roles(create ? "--roles" : "--add-roles", user->mutable_add_roles(), "Roles to give");
+  command->add_option_function<uint64_t>(
+      "--requests-per-second", [user](uint64_t n) { user->set_requests_per_second(n); },
+      "Limit at each store (0: none)");
+  command->add_option_function<uint64_t>(
+      "--bytes-per-second", [user](uint64_t n) { user->set_bytes_per_second(n); },
+      "Limit at each store (0: none)");
+  auto path = std::make_shared<std::string>();
+  auto* file = command->add_option("--new-password-file", *path,
+                                   "File with the user's password; -: standard input");
+  auto* ask = command->add_flag("--ask-password")
+                  ->description("Ask for the user's password")
+                  ->excludes(file);
+  if (!create) {
+    roles("--remove-roles", user->mutable_remove_roles(), "Roles to take");
+    command
+        ->add_flag_callback(
+            "--no-password", [user] { user->set_password(""); }, "Remove the password")
+        ->excludes(file, ask);
+  }
+  command->callback([&context, change, user, path, file, ask] {
+    OrFail(CheckUserName("user", user->name()));
+    auto read = [&](const char* prompt) {
+      return OrFail(ReadPassword("--new-password-file", *path, prompt));
+    };
+    if (*file || *ask) user->set_password(read("New password"));
+    if (*ask && read("Once more") != user->password())
+      throw Failure{absl::InvalidArgumentError("the passwords differ")};
+    ChangeAccess(context, *change);
+  });
+}
+
+void AddSetRights(CLI::App* command, const Context& context, bool give) {
+  auto change = std::make_shared<AccessChange>();
+  v1::Role* role = give ? change->mutable_grant() : change->mutable_revoke();
+  v1::Grant* grant = role->add_grants();
+  auto rights = std::make_shared<std::string>();
+  command->add_option("role", *role->mutable_name(), "The role's name")->required();
+  command->add_option("rights", *rights, "read, write or job; several with commas")->required();
+  command->add_option("prefix", *grant->mutable_prefix(), "Of the keys; \"\": all")->required();
+  command->callback([&context, change, grant, rights] {
+    for (absl::string_view word : absl::StrSplit(*rights, ',')) {
+      std::string right = absl::AsciiStrToLower(absl::StripAsciiWhitespace(word));
+      if (right == "read") {
+        grant->set_read(true);
+      } else if (right == "write") {
+        grant->set_write(true);
+      } else if (right == "job") {
+        grant->set_job(true);
+      } else {
+        throw Failure{absl::InvalidArgumentError("rights: " + Printable(right) +
+                                                 " is not read, write or job; admin is a role")};
+      }
+    }
+    grant->set_prefix(OrFail(context.Bytes(grant->prefix())));
+    ChangeAccess(context, *change);
+  });
+}
+
+// A command that sends the change which it returns.
+AccessChange* AddChange(CLI::App* command, const Context& context) {
+  auto change = std::make_shared<AccessChange>();
+  command->callback([&context, change] { ChangeAccess(context, *change); });
+  return change.get();
+}
+
+}  // namespace
+
+void AddAccessCommands(CLI::App& app, Context& context) {
+  CLI::App* auth =
+      app.add_subcommand("auth", "Turn users and their rights on or off")->require_subcommand(1);
+  AddChange(
+      auth->add_subcommand(
+          "enable", "Check rights from now on; makes the user admin if no user has that role"),
+      context)
+      ->set_enable(true);
+  AddChange(auth->add_subcommand("disable", "Give every identified client all rights"), context)
+      ->set_enable(false);
+  AddAccessList(auth->add_subcommand("status", "Show whether users are on"), context,
+                [](const AccessRules& rules) {
+                  return std::string(rules.enabled() ? "users are on\n" : "users are off\n");
+                });
+
+  CLI::App* user = app.add_subcommand("user", "Show and change users")->require_subcommand(1);
+  AddAccessList(user->add_subcommand("list", "Show all users"), context, UsersText);
+  AddSetUser(user->add_subcommand("add", "Add a user"), context, /*create=*/true);
+  AddSetUser(user->add_subcommand("set", "Change a user's roles, password or limits"), context,
+             /*create=*/false);
+  CLI::App* remove = user->add_subcommand("remove", "Remove a user; open streams and jobs end");
+  remove->add_option("name", *AddChange(remove, context)->mutable_remove_user(), "The user")
+      ->required();
+
+  CLI::App* role =
+      app.add_subcommand("role", "Show and change rights on keys")->require_subcommand(1);
+  AddAccessList(role->add_subcommand("list", "Show all roles"), context, RolesText);
+  AddSetRights(
+      role->add_subcommand("grant", "Give a role rights on a prefix; makes the role if it is new"),
+      context, /*give=*/true);
+  AddSetRights(role->add_subcommand("revoke", "Take rights back"), context, /*give=*/false);
+  remove = role->add_subcommand("remove", "Remove a role, from its users too");
+  remove->add_option("role", *AddChange(remove, context)->mutable_remove_role(), "The role")
+      ->required();
+
+  CLI::App* invite = app.get_subcommand("store")->add_subcommand(
+      "invite", "Print an invitation for one new store: kvd --invitation-file");
+  AccessChange* change = AddChange(invite, context);
+  change->set_invite_seconds(3600);
+  invite->add_option_function<uint64_t>(
+      "--seconds", [change](uint64_t n) { change->set_invite_seconds(n); },
+      "Valid for so long (default: 3600)");
+}
+
+}  // namespace kvd::kvctl

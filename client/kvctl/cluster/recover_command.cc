@@ -1,0 +1,220 @@
+// recover: what is left of groups whose majority is gone, and bringing them back.
+#include <algorithm>
+#include <thread>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "client/kvctl/common/ask_stores.h"
+#include "client/kvctl/common/controller_calls.h"
+#include "client/kvctl/text/cluster/recover_plan.h"
+
+namespace kvd::kvctl {
+namespace {
+
+constexpr auto kRecoverPoll = std::chrono::milliseconds(100);
+
+// Groups of which no replica may be left are known to the controller alone. None if it is not
+// there.
+v1::ListGroupsResponse KnownGroups(const Context& context) {
+  client::ControllerClient controller(context.addresses, std::chrono::milliseconds(500),
+                                      context.security());
+  return controller.Call(&ControllerStub::ListGroups, v1::ListGroupsRequest())
+      .value_or(v1::ListGroupsResponse());
+}
+
+// The whole map, all pages of one config.
+std::vector<v1::RoutingResponse::Shard> AllShards(const Context& context) {
+  std::vector<v1::RoutingResponse::Shard> shards;
+  v1::QueryRequest request;
+  do {
+    v1::QueryResponse page = OrFail(ClientOf(context).Call(&ControllerStub::Query, request));
+    shards.insert(shards.end(), page.shards().begin(), page.shards().end());
+    request.set_config(page.config());
+    request.set_next_key(page.next_key());
+  } while (!request.next_key().empty());
+  return shards;
+}
+
+RecoveryPlan Plan(Context& context) {
+  v1::MembersResponse members = OrFail(context.cluster().Members());
+  StoreAnswers answers =
+      AskStatus(members, std::chrono::milliseconds(context.timeout_ms), context.security());
+  // The plan would count a store that refuses the caller as lost.
+  for (const auto& [store, answer] : answers) {
+    if (!IsRefusal(answer.status())) continue;
+    throw Failure{absl::Status(answer.status().code(),
+                               absl::StrCat("store ", store, ": ", answer.status().message()))};
+  }
+  v1::ListGroupsResponse known = KnownGroups(context);
+  std::set<uint64_t> groups;
+  for (const auto& group : known.groups()) groups.insert(group.group().group_id());
+  RecoveryPlan plan = PlanRecovery(members, answers, groups);
+  bool all_lost = std::any_of(plan.lost.begin(), plan.lost.end(),
+                              [](const LostGroup& l) { return l.survivors.empty(); });
+  if (all_lost && !plan.ControllerLost()) AddRecords(known, AllShards(context), &plan);
+  return plan;
+}
+
+// What the controller has removed counts, though the survivor may not have heard of it yet.
+void NoteRemoved(const Context& context, const LostGroup& lost, RecoveryPlan* plan) {
+  bool all = std::all_of(lost.gone_stores.begin(), lost.gone_stores.end(),
+                         [&](uint64_t store) { return plan->removed.contains(store); });
+  if (all) return;
+  v1::ListStoresRequest request;
+  request.set_gone(true);
+  auto listed = ClientOf(context).Call(&ControllerStub::ListStores, request);
+  if (!listed.ok()) return;
+  for (const auto& store : listed->stores()) {
+    if (store.store().state() == v1::RoutingResponse::Store::GONE)
+      plan->removed.insert(store.store().store_id());
+  }
+}
+
+// A store that was just removed is known as such where it matters within a second.
+void AwaitRemoved(Context& context, const LostGroup& lost, const std::string& address) {
+  auto end = std::chrono::steady_clock::now() + std::chrono::milliseconds(context.timeout_ms);
+  while (std::chrono::steady_clock::now() < end) {
+    auto status = context.cluster().StatusOf(address);
+    if (!status.ok()) return;
+    std::set<uint64_t> removed(status->removed_stores().begin(), status->removed_stores().end());
+    bool all = std::all_of(lost.gone_stores.begin(), lost.gone_stores.end(),
+                           [&](uint64_t store) { return removed.contains(store); });
+    if (all) return;
+    std::this_thread::sleep_for(kRecoverPoll);
+  }
+}
+
+void Recover(Context& context, RecoveryPlan plan, const RecoveryChoice& choice) {
+  if (plan.Find(choice.group) != nullptr && choice.group != 1 && !plan.ControllerLost())
+    NoteRemoved(context, *plan.Find(choice.group), &plan);
+  absl::Status may = CheckChoice(plan, choice);
+  if (!may.ok()) throw Failure{may};
+  const LostGroup& lost = *plan.Find(choice.group);
+  auto from = std::find_if(lost.survivors.begin(), lost.survivors.end(),
+                           [&](const Survivor& s) { return s.store == choice.store; });
+  v1::RecoverGroupRequest request;
+  request.set_cluster_id(plan.cluster);
+  request.set_store_id(choice.store);
+  request.set_group_id(choice.group);
+  request.set_replica_id(from->status.replica_id());
+  request.set_last_index(from->status.last_index());
+  request.set_last_term(from->status.last_term());
+  std::set<uint64_t> gone(choice.gone.begin(), choice.gone.end());
+  gone.insert(lost.gone_stores.begin(), lost.gone_stores.end());
+  request.mutable_gone_stores()->Add(gone.begin(), gone.end());
+  for (const auto& r : from->status.replicas()) {
+    if (r.store_id() != choice.store && !gone.contains(r.store_id()))
+      request.add_other_stores(r.store_id());
+  }
+  if (choice.group != 1) AwaitRemoved(context, lost, from->address);
+  v1::RecoverGroupResponse response = OrFail(context.cluster().Recover(from->address, request));
+  if (context.json()) {
+    std::cout << ToJson(response) << "\n";
+    return;
+  }
+  std::cout << "OK group " << choice.group << " goes on from store " << choice.store
+            << ", its only replica until the controller has made more: term "
+            << response.group().term() << ", index " << response.group().last_index() << "\n";
+}
+
+// Has the group served anew, without its data, and waits until it is.
+void ServeEmpty(Context& context, const RecoveryPlan& plan, uint64_t group) {
+  absl::Status may = CheckEmpty(plan, group);
+  if (!may.ok()) throw Failure{may};
+  v1::BeginRequest request;
+  request.mutable_restart_group()->set_group_id(group);
+  request.set_reason("an operator has given up what the group had");
+  v1::ListOperationsRequest look;
+  look.set_operation_id(
+      OrFail(ClientOf(context).Call(&ControllerStub::Begin, request)).operation_id());
+  auto end = std::chrono::steady_clock::now() + std::chrono::milliseconds(context.timeout_ms);
+  while (true) {
+    auto told = OrFail(ClientOf(context).Call(&ControllerStub::ListOperations, look));
+    const auto& operation = told.operations(0);
+    if (operation.phase() == "done") {
+      std::cout << (context.json()
+                        ? ToJson(told) + "\n"
+                        : absl::StrCat("OK group ", group,
+                                       " is served anew, without its "
+                                       "data, on stores ",
+                                       absl::StrJoin(operation.added_stores(), ", "), "\n"));
+      return;
+    }
+    if (operation.phase() == "cancelled") {
+      throw Failure{absl::AbortedError(
+          absl::StrCat("operation ", look.operation_id(), " was replaced by another restart"))};
+    }
+    if (std::chrono::steady_clock::now() > end) {
+      throw Failure{absl::DeadlineExceededError(absl::StrCat(
+          "operation ", look.operation_id(), " goes on, it is not done yet: ", operation.trouble(),
+          "; see kvctl op show ", look.operation_id()))};
+    }
+    std::this_thread::sleep_for(kRecoverPoll);
+  }
+}
+
+struct Wanted {
+  RecoveryChoice choice;
+  bool plan_only = false;
+  bool empty = false;
+  bool yes = false;
+};
+
+void CheckFlags(const Wanted& wanted) {
+  if (wanted.plan_only) return;
+  bool from_store = wanted.choice.store != 0;
+  if (wanted.choice.group == 0 && (from_store || wanted.empty))
+    throw CLI::ValidationError("--group", "is required with --store and with --empty");
+  if (wanted.choice.group != 0 && from_store == wanted.empty) {
+    throw CLI::ValidationError("--group",
+                               "needs --store, whose replica the group goes on from, or --empty");
+  }
+}
+
+void RunRecover(Context& context, const Wanted& wanted) {
+  CheckFlags(wanted);
+  const RecoveryChoice& choice = wanted.choice;
+  RecoveryPlan plan = Plan(context);
+  if (!wanted.plan_only && choice.group != 0 && wanted.yes) {
+    return wanted.empty ? ServeEmpty(context, plan, choice.group)
+                        : Recover(context, std::move(plan), choice);
+  }
+  bool refused = choice.group != 0 && plan.Find(choice.group) == nullptr;
+  if (!refused) std::cout << PlanText(plan, choice.group, context.json());
+  if (wanted.plan_only || choice.group == 0) return;
+  absl::Status may = wanted.empty ? CheckEmpty(plan, choice.group) : CheckChoice(plan, choice);
+  if (!may.ok()) throw Failure{may};
+  throw Failure{absl::FailedPreconditionError("nothing was done: --yes is missing")};
+}
+
+}  // namespace
+
+void AddRecoverCommand(CLI::App& app, Context& context, int*) {
+  auto wanted = std::make_shared<Wanted>();
+  RecoveryChoice& choice = wanted->choice;
+  CLI::App* command = app.add_subcommand(
+      "recover",
+      "After a majority of a group's stores is gone for good: what is left, what may be "
+      "lost, and bringing the group back from one store, or without its data");
+  CLI::Option* plan = command->add_flag("--plan", wanted->plan_only,
+                                        "Show what is to be done, with the commands; the default");
+  command->add_option("--group", choice.group, "Group to bring back; 1 is the controller's");
+  CLI::Option* store =
+      command->add_option("--store", choice.store, "Store whose replica it goes on from");
+  command->add_option("--at", choice.at, "TERM:INDEX where that replica's log ends by the plan")
+      ->needs(store);
+  command
+      ->add_option("--gone", choice.gone,
+                   "With --group 1: stores that are gone for good; they are removed with it")
+      ->delimiter(',');
+  command
+      ->add_flag("--empty", wanted->empty,
+                 "No replica is left: give up all keys that the group had, and serve them anew")
+      ->excludes(store);
+  command->add_flag("--yes", wanted->yes, "Do it: what the plan says may be lost is given up")
+      ->excludes(plan);
+  command->callback([&context, wanted] { RunRecover(context, *wanted); });
+}
+
+}  // namespace kvd::kvctl

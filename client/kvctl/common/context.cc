@@ -1,0 +1,85 @@
+#include "client/kvctl/common/context.h"
+
+#include <algorithm>
+#include <cctype>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "client/kvctl/common/ask_stores.h"
+#include "client/kvctl/common/password.h"
+#include "client/kvctl/text/words.h"
+#include "client/lib/kv/security.h"
+#include "proto/util/hex.h"
+
+namespace kvd::kvctl {
+
+const Credentials& Context::credentials() const {
+  if (credentials_) return *credentials_;
+  Credentials given{tls_dir, user, ""};
+  if (!user.empty() || !password_file.empty())
+    given.password = OrFail(ReadPassword("--password-file", password_file, "Password of " + user));
+  return credentials_.emplace(std::move(given));
+}
+
+const Security& Context::security() const {
+  if (!security_) security_ = OrFail(client::SecurityOf(credentials()));
+  return *security_;
+}
+
+absl::StatusOr<Client*> Context::client() {
+  if (client_ == nullptr) {
+    ClientOptions options;
+    options.addresses = addresses;
+    options.deadline = std::chrono::milliseconds(timeout_ms);
+    auto connected = Client::ConnectAs(credentials(), options);
+    if (!connected.ok()) return connected.status();
+    client_ = *std::move(connected);
+  }
+  return client_.get();
+}
+
+const std::vector<std::string>& Context::answering() const {
+  constexpr std::chrono::milliseconds kPatienceMax(1'000);
+  if (answering_.empty()) {
+    answering_ = AnsweringFirst(
+        addresses, std::min(kPatienceMax, std::chrono::milliseconds(timeout_ms)), security());
+  }
+  return answering_;
+}
+
+absl::StatusOr<std::string> Context::Bytes(const std::string& argument) const {
+  if (!hex) return argument;
+  std::optional<std::string> bytes = FromHex(argument);
+  if (!bytes) return absl::InvalidArgumentError("--hex: " + argument + " is not hexadecimal");
+  return *std::move(bytes);
+}
+
+std::string Context::Command(std::vector<std::string> words) const {
+  if (in_shell) return JoinWords(words);
+  if (connect_given) {
+    words.insert(words.begin(), {"--connect", absl::StrJoin(addresses, ",")});
+  }
+  for (const auto& [flag, value] :
+       {std::pair("--password-file", password_file), {"--user", user}, {"--tls-dir", tls_dir}}) {
+    if (!value.empty()) words.insert(words.begin(), {flag, value});
+  }
+  words.insert(words.begin(), "kvctl");
+  return JoinWords(words);
+}
+
+std::string Context::ConnectNote(const std::string& message) const {
+  constexpr std::string_view kProgram = "kvctl ";
+  bool names_command = false;
+  for (size_t at = message.find(kProgram); at != std::string::npos;
+       at = message.find(kProgram, at + 1)) {
+    // An option behind it needs no cluster, or is --connect.
+    size_t next = at + kProgram.size();
+    names_command = names_command || (next < message.size() && message[next] != '-');
+  }
+  if (in_shell || !connect_given || !names_command) return "";
+  return absl::StrCat("for such commands: export KVCTL_CONNECT=",
+                      JoinWords({absl::StrJoin(addresses, ",")}));
+}
+
+}  // namespace kvd::kvctl

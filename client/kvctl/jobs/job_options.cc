@@ -1,0 +1,231 @@
+#include "client/kvctl/jobs/job_options.h"
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "client/kvctl/text/job_spec.h"
+
+namespace kvd::kvctl {
+namespace {
+
+struct LimitFlag {
+  const char* name;
+  const char* help;
+  uint64_t most;
+  void (*set)(uint64_t value, v1::JobLimits* limits);
+};
+
+constexpr uint64_t kMebibyte = 1 << 20;
+constexpr uint64_t kMany = uint64_t{1} << 31;
+
+constexpr LimitFlag kLimits[] = {
+    {"--memory-mb", "MiB of memory for each task; else 64", kMany,
+     [](uint64_t v, v1::JobLimits* limits) { limits->set_memory_bytes(v * kMebibyte); }},
+    {"--cpu-s", "Seconds of CPU for the code of each attempt; else 600", kMany,
+     [](uint64_t v, v1::JobLimits* limits) { limits->set_cpu_ms(v * 1'000); }},
+    {"--spill-mb", "MiB of a store's disk for each attempt; else 4,096", kMany,
+     [](uint64_t v, v1::JobLimits* limits) { limits->set_spill_bytes(v * kMebibyte); }},
+    {"--output-mb", "MiB that a task may emit; else 16,384", kMany,
+     [](uint64_t v, v1::JobLimits* limits) { limits->set_output_bytes(v * kMebibyte); }},
+    {"--attempts", "Attempts of a task before the job fails; else 4", kMany,
+     [](uint64_t v, v1::JobLimits* limits) { limits->set_attempts(static_cast<uint32_t>(v)); }},
+    {"--bad-records", "Records that may be skipped when the code fails on them; else none", kMany,
+     [](uint64_t v, v1::JobLimits* limits) { limits->set_bad_records(v); }},
+    {"--deadline-s", "Seconds after which the job fails; else it may take any time", kMany,
+     [](uint64_t v, v1::JobLimits* limits) { limits->set_deadline_ms(v * 1'000); }},
+    {"--concurrency", "Attempts at the same time; else as many as there is room for", kMany,
+     [](uint64_t v, v1::JobLimits* limits) { limits->set_concurrency(static_cast<uint32_t>(v)); }},
+};
+
+// none: not even the recipe's.
+const std::map<std::string, v1::JobSpec::Aggregator> kAggregators = {
+    {"sum", v1::JobSpec::SUM},           {"count", v1::JobSpec::COUNT}, {"min", v1::JobSpec::MIN},
+    {"max", v1::JobSpec::MAX},           {"topk", v1::JobSpec::TOPK},   {"hll", v1::JobSpec::HLL},
+    {"none", v1::JobSpec::NO_AGGREGATOR}};
+const std::map<std::string, v1::JobSpec::Order> kOrders = {
+    {"none", v1::JobSpec::NO_ORDER},
+    {"partition", v1::JobSpec::WITHIN_PARTITION},
+    {"total", v1::JobSpec::TOTAL}};
+
+template <class Value>
+std::vector<std::string> Names(const std::map<std::string, Value>& values) {
+  std::vector<std::string> names;
+  for (const auto& [name, value] : values) names.push_back(name);
+  return names;
+}
+
+// The name that the script of a flag gives the job.
+std::string ScriptOf(const std::string& code) {
+  return absl::StartsWith(code, "lua:") ? code.substr(4) : "";
+}
+
+}  // namespace
+
+std::shared_ptr<JobOptions> JobOptions::AddTo(CLI::App* command) {
+  auto o = std::make_shared<JobOptions>();
+  command->add_option("recipe", o->recipe_, "A common job; kvctl job functions lists them");
+  command
+      ->add_option("--input", o->inputs_,
+                   "prefix:P or range:START..END, the end left out; may be repeated")
+      ->allow_extra_args(false);
+  command->add_option(
+      "--output", o->output_,
+      "prefix:P, whose rows are replaced if jobs have written them: the job may have "
+      "one row for each key; json or csv, for job result; else inline");
+  auto* merge = command->add_flag("--merge", o->merge_,
+                                  "Keep the rows under the prefix that the job does not write");
+  command
+      ->add_flag("--replace", o->replace_,
+                 "Replace all keys under the prefix, also those that no job has written")
+      ->excludes(merge);
+  command->add_flag("--standing", o->standing_,
+                    "Keep --output prefix:P up to date as the input changes, until job cancel");
+  command->add_flag("--allow-empty", o->allow_empty_,
+                    "An input without a key is no error: the job may replace rows by nothing");
+  command
+      ->add_option("-p,--parameter", o->parameters_,
+                   "NAME=VALUE for the job's code; may be repeated")
+      ->allow_extra_args(false);
+  command->add_option("--select", o->select_,
+                      "For query: columns and totals, such as 'shop, sum(amount)'");
+  command->add_option(
+      "--where", o->where_,
+      "For query, group-by and count-distinct: only such rows, as in 'status >= 500'");
+  command->add_option("--file", o->file_,
+                      "A spec in JSON or Protobuf's text format; the other options go before it");
+  command->add_option("--name", o->name_, "For people; else the recipe's");
+  command->add_option("--priority", o->priority_, "Jobs with more go first")
+      ->check(CLI::Range(0, 10));
+  command->add_option("--timestamp", o->timestamp_,
+                      "Read the input as of then, not of now: what job show calls \"read at\"");
+  o->AddCode(command);
+  o->AddLimits(command);
+  return o;
+}
+
+void JobOptions::AddCode(CLI::App* command) {
+  constexpr char kGroup[] = "Code, in place of the recipe's";
+  auto add = [&](const char* name, auto* value, const char* help) {
+    return command->add_option(name, *value, help)->group(kGroup);
+  };
+  add("--map", &map_,
+      "builtin:NAME, lua:FILE or native:NAME, as the next three; or 'pipe:PROGRAM ARGUMENT...'");
+  add("--combine", &combine_, "Works on what one map task emits, key by key");
+  add("--reduce", &reduce_, "Gets each key with all its values");
+  add("--partition", &partition_, "Says which reducer gets a key");
+  add("--aggregator", &aggregator_, "What becomes of the values of a key")
+      ->check(CLI::IsMember(Names(kAggregators)));
+  add("--top", &top_, "For --aggregator topk: how many");
+  add("--order", &order_, "Sorted in each partition, or over all of them")
+      ->check(CLI::IsMember(Names(kOrders)));
+  add("--reducers", &reducers_, "Partitions of the output; else by the input's size");
+}
+
+void JobOptions::AddLimits(CLI::App* command) {
+  constexpr char kGroup[] = "Limits";
+  for (const LimitFlag& flag : kLimits) {
+    command
+        ->add_option_function<uint64_t>(
+            flag.name, [this, name = flag.name](uint64_t value) { limits_[name] = value; },
+            flag.help)
+        ->check(CLI::Range(uint64_t{1}, flag.most).description(""))
+        ->group(kGroup);
+  }
+  command
+      ->add_option("--slice-mb", slice_mb_,
+                   "MiB of input for each map task; else 4 to 64, by the input's size")
+      ->check(CLI::Range(1, 1'024))
+      ->group(kGroup);
+}
+
+void JobOptions::SetCode(v1::JobSpec* spec) const {
+  auto set = [](const std::string& flag, const std::string& text, auto&& code) {
+    if (text.empty()) return;
+    absl::Status status = ParseCode(text, ReadWhole, code());
+    if (!status.ok()) {
+      throw Failure{
+          absl::Status(status.code(), absl::StrCat(flag, ": ", std::string(status.message())))};
+    }
+  };
+  set("--map", map_, [spec] { return spec->mutable_map(); });
+  set("--combine", combine_, [spec] { return spec->mutable_combine(); });
+  set("--reduce", reduce_, [spec] { return spec->mutable_reduce(); });
+  set("--partition", partition_, [spec] { return spec->mutable_partition(); });
+}
+
+// In the place of whatever job the file has.
+void JobOptions::SetRecipe(v1::JobSpec* spec) const {
+  spec->clear_map();
+  spec->clear_combine();
+  spec->clear_reduce();
+  spec->clear_partition();
+  spec->clear_aggregator();
+  spec->clear_top();
+  spec->clear_order();
+  spec->clear_name();
+  spec->set_recipe(recipe_);
+}
+
+void JobOptions::CheckTexts() const {
+  for (const auto& [flag, text] : {std::pair{"the recipe", &recipe_},
+                                   {"--name", &name_},
+                                   {"--map", &map_},
+                                   {"--combine", &combine_},
+                                   {"--reduce", &reduce_},
+                                   {"--partition", &partition_}}) {
+    absl::Status status = CheckUtf8(flag, *text);
+    if (!status.ok()) throw Failure{status};
+  }
+}
+
+v1::JobSpec JobOptions::WithOptions(const Context& context, v1::JobSpec spec) const {
+  BytesOf bytes = [&context](const std::string& text) { return context.Bytes(text); };
+  CheckTexts();
+  if (!recipe_.empty()) SetRecipe(&spec);
+  if (!inputs_.empty()) spec.clear_inputs();
+  for (const std::string& text : inputs_) *spec.add_inputs() = OrFail(ParseInput(text, bytes));
+  if (merge_ && output_.empty() && !spec.output().prefix().empty()) {
+    spec.mutable_output()->set_kind(v1::JobOutput::MERGE);
+  } else if (!output_.empty() || merge_) {
+    *spec.mutable_output() = OrFail(ParseOutput(output_, merge_, bytes));
+  }
+  if (replace_) {
+    if (spec.output().kind() != v1::JobOutput::REPLACE) {
+      throw Failure{absl::InvalidArgumentError("--replace needs --output prefix:P")};
+    }
+    spec.mutable_output()->set_replace_all(true);
+  }
+  if (allow_empty_) spec.set_allow_empty(true);
+  if (standing_) spec.set_standing(true);
+  for (const std::string& text : parameters_) {
+    absl::Status status = ParseParameter(text, &spec);
+    if (!status.ok()) throw Failure{status};
+  }
+  if (select_) OrFail(ParseParameter("select=" + *select_, &spec));
+  if (where_) OrFail(ParseParameter("where=" + *where_, &spec));
+  SetCode(&spec);
+  if (!aggregator_.empty()) spec.set_aggregator(kAggregators.at(aggregator_));
+  if (top_) spec.set_top(*top_);
+  if (!order_.empty()) spec.set_order(kOrders.at(order_));
+  if (reducers_) spec.set_reducers(*reducers_);
+  if (priority_) spec.set_priority(*priority_);
+  if (timestamp_) spec.set_timestamp(*timestamp_);
+  if (slice_mb_) spec.set_slice_bytes(*slice_mb_ * kMebibyte);
+  for (const LimitFlag& flag : kLimits) {
+    auto it = limits_.find(flag.name);
+    if (it != limits_.end()) flag.set(it->second, spec.mutable_limits());
+  }
+  if (!name_.empty()) spec.set_name(name_);
+  if (spec.name().empty() && spec.recipe().empty()) {
+    spec.set_name(DefaultName(spec, ScriptOf(map_)));
+  }
+  if (spec.recipe().empty() && !spec.has_map()) {
+    throw Failure{absl::InvalidArgumentError(
+        "no job given: name a recipe (kvctl job functions lists them), --map or --file")};
+  }
+  if (spec.inputs().empty())
+    throw Failure{absl::InvalidArgumentError("no input given: --input prefix:P, or in --file")};
+  return spec;
+}
+
+}  // namespace kvd::kvctl

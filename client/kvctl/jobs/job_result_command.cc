@@ -1,0 +1,113 @@
+// job result: the rows of a job that wrote none under a prefix.
+#include <optional>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "client/kvctl/jobs/job_commands.h"
+#include "client/kvctl/jobs/job_tables.h"
+#include "client/kvctl/jobs/job_view.h"
+#include "client/kvctl/text/format.h"
+#include "client/kvctl/text/job_rows.h"
+
+namespace kvd::kvctl {
+namespace {
+
+struct ResultArgs {
+  uint64_t job = 0;
+  std::string to;
+  std::string format;
+  std::optional<uint32_t> partition;
+  uint64_t limit = 0;
+};
+
+RowFormat FormatOf(const Context& context, const ResultArgs& args, const v1::JobStatus& job) {
+  if (args.format == "csv") return RowFormat::kCsv;
+  if (args.format == "json") return RowFormat::kJson;
+  if (args.format == "text") return RowFormat::kText;
+  // Of files -o json says only how kvctl tells of them.
+  if (context.json() && args.to.empty()) return RowFormat::kJson;
+  auto kind = job.spec().output().kind();
+  if (kind == v1::JobOutput::CSV) return RowFormat::kCsv;
+  return kind == v1::JobOutput::JSON_LINES || !args.to.empty() ? RowFormat::kJson
+                                                               : RowFormat::kText;
+}
+
+v1::JobStatus FindDone(client::JobsClient* client, uint64_t id) {
+  v1::GetJobRequest request;
+  request.set_job_id(id);
+  v1::JobStatus job = OrFail(client->Call(&v1::Jobs::Stub::GetJob, request)).job();
+  if (job.state() != v1::JobStatus::DONE) {
+    throw Failure{absl::FailedPreconditionError(
+        absl::StrCat("job ", id, " is not done: see kvctl job show ", id))};
+  }
+  const v1::JobOutput& output = job.spec().output();
+  if (output.kind() == v1::JobOutput::REPLACE || output.kind() == v1::JobOutput::MERGE) {
+    bool plain = Escape(output.prefix()) == output.prefix();
+    throw Failure{absl::FailedPreconditionError(
+        absl::StrCat("job ", id, " has written its rows into the database: see kvctl ",
+                     plain ? "scan " : "--hex scan ",
+                     plain ? output.prefix() : absl::BytesToHexString(output.prefix())))};
+  }
+  return job;
+}
+
+void Print(client::ResultReader* reader, RowFormat format, uint64_t limit) {
+  v1::FetchResultResponse page;
+  uint64_t rows = 0;
+  while (reader->Next(&page)) {
+    for (const auto& row : page.rows()) {
+      std::cout << RowText(format, row.key(), row.value());
+      if (++rows == limit) return;
+    }
+    // Whoever reads has enough.
+    if (!std::cout) return;
+  }
+  if (!reader->status().ok()) throw Failure{reader->status()};
+}
+
+void Store(const Context& context, client::ResultReader* reader, RowFormat format,
+           const std::string& to, const v1::JobStatus& job) {
+  ResultDirectory directory(to, format);
+  absl::Status status = directory.Begin(job);
+  v1::FetchResultResponse page;
+  while (status.ok() && reader->Next(&page)) status = directory.Add(page);
+  if (status.ok()) status = reader->status();
+  if (status.ok()) status = directory.Finish();
+  if (!status.ok()) throw Failure{status};
+  std::cout << (context.json() ? absl::StrCat("{\"rows\": ", directory.rows(), "}\n")
+                               : absl::StrCat("OK ", directory.rows(), " rows in ", to, "\n"));
+}
+
+}  // namespace
+
+void AddJobResultCommand(CLI::App* job, Context& context) {
+  auto args = std::make_shared<ResultArgs>();
+  CLI::App* command = job->add_subcommand(
+      "result", "Print or store the rows of a job whose output is json, csv or inline");
+  command->footer(
+      "json: an object a line with key and value, or key_base64 and value_base64 if they are no\n"
+      "UTF-8, as kvctl import takes them. csv: key,value as they are, quoted where needed. text: "
+      "key\n"
+      "TAB value, escaped.\n"
+      "With --to, each partition is a file, and manifest.json comes last: if it is there, all is.");
+  command->add_option("job", args->job, "Its number")->required();
+  auto* to = command->add_option("--to", args->to, "Directory for the files; made if need be");
+  auto* format = command->add_option("--format", args->format, "Else as the job's output says");
+  format->check(CLI::IsMember({"json", "csv", "text"}));
+  command->add_option("--partition", args->partition, "Only this one, from 0")->excludes(to);
+  command->add_option("--limit", args->limit, "Rows, at most; 0: all")->excludes(to);
+  command->callback([&context, args] {
+    client::JobsClient client = JobsOf(context);
+    v1::JobStatus status = FindDone(&client, args->job);
+    RowFormat format = FormatOf(context, *args, status);
+    if (!args->to.empty() && format == RowFormat::kText) {
+      throw Failure{absl::InvalidArgumentError("--format text: files are json or csv")};
+    }
+    client::ResultReader reader(&client, args->job, args->partition);
+    if (args->to.empty() && PrintResultTable(status.spec(), &reader, format, args->limit)) return;
+    if (args->to.empty()) return Print(&reader, format, args->limit);
+    Store(context, &reader, format, args->to, status);
+  });
+}
+
+}  // namespace kvd::kvctl

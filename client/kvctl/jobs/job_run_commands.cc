@@ -1,0 +1,167 @@
+// job run, submit, dry-run: what takes a spec.
+#include "absl/strings/str_cat.h"
+#include "client/kvctl/jobs/job_commands.h"
+#include "client/kvctl/jobs/job_options.h"
+#include "client/kvctl/jobs/job_tables.h"
+#include "client/kvctl/jobs/job_view.h"
+#include "client/kvctl/text/job_rows.h"
+#include "client/kvctl/text/job_text.h"
+#include "client/kvctl/text/message_json.h"
+
+namespace kvd::kvctl {
+namespace {
+
+uint64_t Submit(client::JobsClient* client, const v1::JobSpec& spec) {
+  v1::SubmitJobRequest request;
+  *request.mutable_spec() = spec;
+  auto answer = client->Submit(std::move(request));
+  if (answer.ok()) return answer->job_id();
+  if (!client::IsPassing(answer.status())) throw Failure{answer.status()};
+  throw Failure{absl::Status(answer.status().code(),
+                             absl::StrCat(std::string(answer.status().message()),
+                                          "; whether there is a job now tells: kvctl job list"))};
+}
+
+// Calls `show` with each row of the result, at most `limit`; 0: all.
+template <class ShowRow>
+void ForRows(client::JobsClient* client, uint64_t job, uint64_t limit, const ShowRow& show) {
+  client::ResultReader reader(client, job, std::nullopt);
+  v1::FetchResultResponse page;
+  uint64_t shown = 0;
+  while (reader.Next(&page)) {
+    for (const auto& row : page.rows()) {
+      show(row);
+      if (++shown == limit) return;
+    }
+  }
+  if (!reader.status().ok()) throw Failure{reader.status()};
+}
+
+// Rows are printed of an output that was to be inline, also if it became too large for that.
+void ShowEnd(const Context& context, client::JobsClient* client, const v1::JobStatus& job,
+             bool is_inline, uint64_t limit) {
+  bool done = ExitCodeOf(job) == 0;
+  auto kind = job.spec().output().kind();
+  bool rows = done && is_inline;
+  if (context.json()) {
+    std::cout << "{\"job\": " << ToPlainJson(job);
+    const char* before = ", \"rows\": [";
+    if (rows) {
+      ForRows(client, job.job_id(), limit, [&](const auto& row) {
+        std::string text = RowText(RowFormat::kJson, row.key(), row.value());
+        text.pop_back();
+        std::cout << before << text;
+        before = ", ";
+      });
+      std::cout << (before[2] == '"' ? ", \"rows\": []" : "]");
+    }
+    std::cout << "}\n";
+    return;
+  }
+  std::string warnings = WarningsText(job);
+  if (!warnings.empty()) std::cerr << "kvctl: " << warnings;
+  // Rows are alone on standard output, and where a job has failed there are none.
+  (done && !is_inline ? std::cout : std::cerr) << JobText(job) << std::flush;
+  if (rows) {
+    client::ResultReader reader(client, job.job_id(), std::nullopt);
+    if (PrintResultTable(job.spec(), &reader, RowFormat::kText, limit)) return;
+    ForRows(client, job.job_id(), limit, [](const auto& row) {
+      std::cout << RowText(RowFormat::kText, row.key(), row.value());
+    });
+  } else if (done && (kind == v1::JobOutput::JSON_LINES || kind == v1::JobOutput::CSV)) {
+    std::cout << "\nfetch the rows with: kvctl job result " << job.job_id() << " --to DIRECTORY\n";
+  }
+}
+
+void AddRun(CLI::App* job, Context& context, int* exit_code) {
+  CLI::App* run =
+      job->add_subcommand("run", "Submit a job and show how far it is, until it is over");
+  run->footer(
+      "Rows of an inline output are printed at the end, as KEY TAB VALUE, and alone on standard "
+      "output.\n"
+      "Over 1 MiB they are kept in files, for job result too. Exit code: 0 if the job is done, 1 "
+      "if "
+      "it\n"
+      "failed or was cancelled. Ctrl-C ends only kvctl.\n"
+      "A spec in a file has the fields of JobSpec (proto/kvd/v1/jobs.proto), such as\n"
+      "  {\"recipe\": \"word-count\", \"inputs\": [{\"prefix\": \"books/\"}], \"map\": {\"lua\": "
+      "\"@map.lua\"}}\n"
+      "where @PATH stands for the script in that file, beside the spec. Lines of --- part a chain "
+      "of jobs.\n"
+      "Examples:\n"
+      "  kvctl job run query --select 'shop, avg(amount)' --where 'amount > 0' --input "
+      "prefix:sales/\n"
+      "  kvctl job run word-count --input prefix:books/ --output prefix:counts/\n"
+      "  kvctl job run group-by -p key=2 -p value=5 --input prefix:orders/ --output csv\n"
+      "  kvctl job run --map lua:map.lua --aggregator sum --input range:a..m --limit 20");
+  auto options = JobOptions::AddTo(run);
+  auto limit = std::make_shared<uint64_t>(0);
+  run->add_option("--limit", *limit, "Of an inline output, print at most so many rows");
+  run->callback([&context, options, limit, exit_code] {
+    std::vector<v1::JobSpec> chain = options->Chain(context);
+    client::JobsClient client = JobsOf(context);
+    for (v1::JobSpec& spec : chain) {
+      AddLayouts(context, &spec);
+      v1::JobStatus over = AwaitJob(context, &client, Submit(&client, spec));
+      *exit_code = ExitCodeOf(over);
+      auto kind = spec.output().kind();
+      bool is_inline = kind == v1::JobOutput::INLINE || kind == v1::JobOutput::KIND_UNSPECIFIED;
+      if (&spec != &chain.back() && !is_inline && !context.json()) {
+        std::cerr << WarningsText(over) << JobText(over);
+      } else {
+        ShowEnd(context, &client, over, is_inline, *limit);
+      }
+      if (*exit_code != 0) return;
+      SaveResultLayout(context, over.spec());
+    }
+  });
+}
+
+void AddSubmit(CLI::App* job, Context& context) {
+  CLI::App* submit = job->add_subcommand("submit", "Submit a job and print its number");
+  submit->footer("The options are those of job run. See it with: kvctl job watch N");
+  auto options = JobOptions::AddTo(submit);
+  submit->callback([&context, options] {
+    v1::JobSpec spec = options->Spec(context);
+    client::JobsClient client = JobsOf(context);
+    uint64_t id = Submit(&client, spec);
+    if (!spec.output().prefix().empty() &&
+        (spec.recipe() == "query" || spec.recipe() == "join-tables") &&
+        !StoresResolveTables(context))
+      std::cerr << "kvctl: below cluster version 8, only job run stores an output's columns\n";
+    std::cout << (context.json() ? absl::StrCat("{\"job_id\": \"", id, "\"}\n")
+                                 : absl::StrCat(id, "\n"));
+  });
+}
+
+void AddDryRun(CLI::App* job, Context& context, int* exit_code) {
+  CLI::App* dry_run = job->add_subcommand(
+      "dry-run", "Try a job's code on the first records of its input; nothing is written");
+  dry_run->footer(
+      "Shows what map emits for each record (RECORD -> KEY TAB VALUE), and what the job would put "
+      "out\n"
+      "if there were no more records. Exit code: 1 if the code failed.");
+  auto options = JobOptions::AddTo(dry_run);
+  auto records = std::make_shared<uint32_t>(10);
+  dry_run->add_option("--records", *records, "Of its input, so many")
+      ->check(CLI::Range(1, 10'000))
+      ->capture_default_str();
+  dry_run->callback([&context, options, records, exit_code] {
+    v1::DryRunRequest request;
+    *request.mutable_spec() = options->Spec(context);
+    request.set_records(*records);
+    auto told = OrFail(JobsOf(context).Call(&v1::Jobs::Stub::DryRun, request));
+    std::cout << (context.json() ? ToPlainJson(told) + "\n" : DryRunText(told));
+    *exit_code = told.error().empty() ? 0 : 1;
+  });
+}
+
+}  // namespace
+
+void AddJobRunCommands(CLI::App* job, Context& context, int* exit_code) {
+  AddRun(job, context, exit_code);
+  AddSubmit(job, context);
+  AddDryRun(job, context, exit_code);
+}
+
+}  // namespace kvd::kvctl

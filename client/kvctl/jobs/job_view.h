@@ -1,0 +1,24 @@
+// A job that somebody waits for: how far it is, again and again, and what came of it.
+#pragma once
+
+#include <chrono>
+#include <string>
+
+#include "client/kvctl/common/context.h"
+#include "client/lib/connection/jobs_client.h"
+
+namespace kvd::kvctl {
+
+inline client::JobsClient JobsOf(const Context& context) {
+  return {context.addresses, std::chrono::milliseconds(context.timeout_ms), /*cluster=*/0,
+          context.security()};
+}
+
+// Shows the job on standard error until it is over, or a standing job has published a run. After
+// Ctrl-C or an error the job goes on, and a message says so.
+v1::JobStatus AwaitJob(const Context& context, client::JobsClient* client, uint64_t job);
+
+// 0 if the job is done or standing, else 1.
+int ExitCodeOf(const v1::JobStatus& job);
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,156 @@
+// put, append, cas, incr.
+#include "client/kvctl/kv/kv_commands.h"
+
+#include "absl/strings/str_cat.h"
+#include "client/kvctl/common/input_files.h"
+#include "client/kvctl/text/format.h"
+
+namespace kvd::kvctl {
+namespace {
+
+class ValueSource {
+ public:
+  void AddTo(CLI::App* command) {
+    value_ = command->add_option("value", argument_, "The value; - or nothing: standard input");
+    file_ = command->add_option("--file", path_, "Take the value from this file")->excludes(value_);
+  }
+
+  std::string Read(const Context& context) const {
+    if (file_->count() > 0) return ReadFile(path_, "--file " + path_);
+    bool from_input =
+        value_->count() == 0 || (argument_ == "-" && !context.literal.contains(value_));
+    return from_input ? ReadStandardInput(context) : OrFail(context.Bytes(argument_));
+  }
+
+ private:
+  std::string argument_;
+  std::string path_;
+  CLI::Option* value_ = nullptr;
+  CLI::Option* file_ = nullptr;
+};
+
+void AddPut(CLI::App& app, Context& context, int* exit_code) {
+  struct Args {
+    std::string key;
+    ValueSource value;
+    uint64_t ttl_ms = 0;
+    bool if_absent = false;
+    uint64_t if_version = 0, lease = 0;
+  };
+  auto args = std::make_shared<Args>();
+  CLI::App* command = app.add_subcommand("put", "Set a key's value");
+  command->add_option("key", args->key, "The key")->required();
+  args->value.AddTo(command);
+  command->add_option("--ttl-ms", args->ttl_ms, "Milliseconds until it expires; 0: never");
+  command->add_flag("--if-absent", args->if_absent, "Only if the key does not exist");
+  command->add_option("--lease", args->lease, "Delete the key when this lease ends");
+  const CLI::Option* if_version =
+      command->add_option("--if-version", args->if_version,
+                          "Only if this is its version, as get --version shows it; 0: as "
+                          "--if-absent");
+  command->footer(
+      "Example: change a value that nobody else has changed meanwhile\n"
+      "  version=$(kvctl -o json get greeting | jq -r .version_text)\n"
+      "  kvctl put greeting hello --if-version \"$version\"\n"
+      "In JSON version_text is the version as text: many programs round a number as large as "
+      "version.");
+  command->callback([&context, args, exit_code, if_version] {
+    std::string key = OrFail(context.Bytes(args->key));
+    WriteOptions options;
+    options.ttl = std::chrono::milliseconds(args->ttl_ms);
+    bool absent = args->if_absent || (if_version->count() > 0 && args->if_version == 0);
+    if (absent) options.conditions.push_back(Condition::Absent(key));
+    if (args->if_version != 0) {
+      options.conditions.push_back(Condition::VersionEquals(key, args->if_version));
+    }
+    Client* client = OrFail(context.client());
+    std::string value = args->value.Read(context);
+    auto result = OrFail(args->lease == 0 ? client->Put(key, value, options)
+                                          : client->PutWithLease(key, value, args->lease, options));
+    *exit_code = ShowWrite(context, result, "", absl::StrCat("OK version ", result.version));
+  });
+}
+
+void AddAppend(CLI::App& app, Context& context, int* exit_code) {
+  auto key = std::make_shared<std::string>();
+  auto value = std::make_shared<ValueSource>();
+  CLI::App* command = app.add_subcommand("append", "Append bytes to a key's value");
+  command->add_option("key", *key, "The key")->required();
+  value->AddTo(command);
+  command->callback([&context, key, value, exit_code] {
+    auto result =
+        OrFail(OrFail(context.client())->Append(OrFail(context.Bytes(*key)), value->Read(context)));
+    *exit_code = ShowWrite(context, result, absl::StrCat(", \"length\": ", result.length),
+                           absl::StrCat("OK length ", result.length));
+  });
+}
+
+void AddCas(CLI::App& app, Context& context, int* exit_code) {
+  struct Args {
+    std::string key, expected, value;
+  };
+  auto args = std::make_shared<Args>();
+  CLI::App* command =
+      app.add_subcommand("cas", "Compare and set: put VALUE if the key holds EXPECTED");
+  command->add_option("key", args->key, "The key")->required();
+  command->add_option("expected", args->expected, "What it must hold now")->required();
+  command->add_option("value", args->value, "What it shall hold then")->required();
+  command->callback([&context, args, exit_code] {
+    std::string key = OrFail(context.Bytes(args->key));
+    WriteOptions options;
+    options.conditions = {Condition::ValueEquals(key, OrFail(context.Bytes(args->expected)))};
+    auto result =
+        OrFail(OrFail(context.client())->Put(key, OrFail(context.Bytes(args->value)), options));
+    *exit_code = ShowWrite(context, result, "", absl::StrCat("OK version ", result.version));
+  });
+}
+
+void AddIncr(CLI::App& app, Context& context, int* exit_code) {
+  auto key = std::make_shared<std::string>();
+  auto delta = std::make_shared<int64_t>(1);
+  CLI::App* command =
+      app.add_subcommand("incr", "Add to a decimal counter; a missing key counts as 0");
+  command->add_option("key", *key, "The key")->required();
+  command->add_option("delta", *delta, "How much to add")->capture_default_str();
+  command->callback([&context, key, delta, exit_code] {
+    auto result = OrFail(OrFail(context.client())->Increment(OrFail(context.Bytes(*key)), *delta));
+    *exit_code = ShowWrite(context, result, ", " + JsonNumber("counter", result.counter),
+                           std::to_string(result.counter));
+  });
+}
+
+}  // namespace
+
+int ShowWrite(const Context& context, const WriteResult& result, const std::string& json_extra,
+              const std::string& text) {
+  if (context.json()) {
+    std::cout << "{\"applied\": " << (result.applied ? "true" : "false") << ", "
+              << JsonNumber("version", result.version) << json_extra;
+    if (!result.applied) std::cout << ", " << JsonNumber("current_version", result.current_version);
+    std::cout << "}\n";
+  } else if (!result.applied) {
+    std::cout << "not applied: the condition does not hold (current version "
+              << result.current_version << ")\n";
+  } else if (!text.empty()) {
+    std::cout << text << "\n";
+  }
+  return result.applied ? 0 : kNothing;
+}
+
+void AddKvCommands(CLI::App& app, Context& context, int* exit_code) {
+  AddGetCommand(app, context, exit_code);
+  AddPut(app, context, exit_code);
+  AddAppend(app, context, exit_code);
+  AddDeleteCommand(app, context, exit_code);
+  AddCas(app, context, exit_code);
+  AddIncr(app, context, exit_code);
+  AddScanCommand(app, context);
+  AddTxnCommand(app, context, exit_code);
+  AddWatchCommand(app, context);
+  AddChangesCommand(app, context);
+  AddLeaseCommands(app, context);
+  AddLockCommand(app, context, exit_code);
+  AddElectCommand(app, context);
+}
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,122 @@
+// lease grant, lease keep, lease revoke, lease list, lease show.
+#include <atomic>
+#include <thread>
+
+#include "absl/strings/str_cat.h"
+#include "client/kvctl/kv/kv_commands.h"
+#include "client/kvctl/text/format.h"
+
+namespace kvd::kvctl {
+namespace {
+
+using std::chrono::milliseconds;
+
+std::string JsonOf(const LeaseInfo& lease, bool keys) {
+  std::string out =
+      absl::StrCat("{", JsonNumber("id", lease.id), ", \"ttl_ms\": ", lease.ttl.count(),
+                   ", \"left_ms\": ", lease.left.count());
+  if (keys) absl::StrAppend(&out, ", \"keys\": [");
+  for (size_t i = 0; i < lease.keys.size(); ++i)
+    absl::StrAppend(&out, i == 0 ? "" : ", ", "{", JsonBytes("key", lease.keys[i]), "}");
+  return out + (keys ? "]}" : "}");
+}
+
+LeaseInfo Find(const Context& context, Client* client, uint64_t id) {
+  LeaseInfo lease = OrFail(client->Leases(id)).at(0);
+  if (lease.ttl.count() == 0)
+    throw Failure{absl::NotFoundError(absl::StrCat("lease ", id, " has ended, or never was")),
+                  context.json() ? 0 : kNothing};
+  return lease;
+}
+
+void AddGrant(CLI::App* group, Context& context) {
+  auto ttl_ms = std::make_shared<uint64_t>(60'000);
+  CLI::App* command = group->add_subcommand("grant", "Begin a lease, and print its id");
+  command->add_option("--ttl-ms", *ttl_ms, "It ends after so long if nothing keeps it alive")
+      ->capture_default_str();
+  command->callback([&context, ttl_ms] {
+    LeaseOptions options;
+    options.ttl = milliseconds(*ttl_ms);
+    options.keep = false;
+    auto lease = OrFail(OrFail(context.client())->Grant(options));
+    if (context.json()) {
+      std::cout << "{" << JsonNumber("id", lease->id()) << "}\n";
+    } else {
+      std::cout << lease->id() << "\n";
+    }
+  });
+}
+
+void AddKeep(CLI::App* group, Context& context) {
+  auto id = std::make_shared<uint64_t>();
+  CLI::App* command = group->add_subcommand("keep", "Keep a lease alive, until interrupted");
+  command->add_option("id", *id, "The lease")->required();
+  command->callback([&context, id] {
+    Client* client = OrFail(context.client());
+    LeaseOptions options;
+    options.id = *id;
+    options.ttl = Find(context, client, *id).ttl;
+    auto lease = OrFail(client->Grant(options));
+    while (lease->Holds()) std::this_thread::sleep_for(milliseconds(100));
+    throw Failure{absl::NotFoundError(absl::StrCat("lease ", *id, " has ended"))};
+  });
+}
+
+void AddRevoke(CLI::App* group, Context& context) {
+  auto id = std::make_shared<uint64_t>();
+  CLI::App* command = group->add_subcommand("revoke", "End a lease, and delete its keys");
+  command->add_option("id", *id, "The lease")->required();
+  command->callback([&context, id] {
+    absl::Status over = OrFail(context.client())->Revoke(*id);
+    if (!over.ok()) throw Failure{over};
+  });
+}
+
+void AddList(CLI::App* group, Context& context) {
+  CLI::App* command = group->add_subcommand("list", "Show all leases");
+  command->callback([&context] {
+    std::vector<LeaseInfo> leases = OrFail(OrFail(context.client())->Leases());
+    std::vector<std::vector<std::string>> rows = {{"LEASE", "TTL MS", "LEFT MS"}};
+    for (const LeaseInfo& lease : leases) {
+      if (context.json()) std::cout << JsonOf(lease, /*keys=*/false) << "\n";
+      rows.push_back({std::to_string(lease.id), std::to_string(lease.ttl.count()),
+                      std::to_string(lease.left.count())});
+    }
+    if (!context.json()) std::cout << Table(rows);
+  });
+}
+
+void AddShow(CLI::App* group, Context& context) {
+  auto id = std::make_shared<uint64_t>();
+  CLI::App* command = group->add_subcommand("show", "Show a lease and its keys");
+  command->add_option("id", *id, "The lease")->required();
+  command->callback([&context, id] {
+    LeaseInfo lease = Find(context, OrFail(context.client()), *id);
+    if (context.json()) {
+      std::cout << JsonOf(lease, /*keys=*/true) << "\n";
+      return;
+    }
+    std::cout << "ends in " << lease.left.count() << " ms of " << lease.ttl.count() << "\n";
+    for (const std::string& key : lease.keys) std::cout << Escape(key) << "\n";
+  });
+}
+
+}  // namespace
+
+void AddLeaseCommands(CLI::App& app, Context& context) {
+  CLI::App* group = app.add_subcommand("lease", "Keys that go when nobody keeps them alive");
+  group->require_subcommand(1);
+  group->footer(
+      "Example:\n"
+      "  lease=$(kvctl lease grant --ttl-ms 10000)\n"
+      "  kvctl put workers/17 10.0.0.7:8080 --lease $lease\n"
+      "  kvctl lease keep $lease\n"
+      "The address is there as long as the last command runs, and ten seconds more at most.");
+  AddGrant(group, context);
+  AddKeep(group, context);
+  AddRevoke(group, context);
+  AddList(group, context);
+  AddShow(group, context);
+}
+
+}  // namespace kvd::kvctl

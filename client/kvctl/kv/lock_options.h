@@ -1,0 +1,37 @@
+// What commands that wait for their turn have in common.
+#pragma once
+
+#include <unistd.h>
+
+#include <string>
+
+#include "client/kvctl/common/context.h"
+#include "kvd/recipes.h"
+
+namespace kvd::kvctl {
+
+struct LockOptions {
+  uint64_t ttl_ms = 10'000;
+  uint64_t wait_ms = 0;
+  std::string owner;
+  const CLI::Option* wait = nullptr;
+
+  void AddTo(CLI::App* command) {
+    command->add_option("--ttl-ms", ttl_ms, "How long it is kept if this program is cut off")
+        ->capture_default_str();
+    wait = command->add_option("--wait-ms", wait_ms,
+                               "How long to wait for it; 0: not at all. Without it: for ever");
+    command->add_option("--owner", owner, "What others are told of who has it; else the host");
+  }
+  HoldOptions Get() const {
+    HoldOptions options;
+    options.ttl = std::chrono::milliseconds(ttl_ms);
+    if (wait->count() > 0) options.wait = std::chrono::milliseconds(wait_ms);
+    char host[256] = "";
+    (void)gethostname(host, sizeof(host) - 1);
+    options.owner = owner.empty() ? host : owner;
+    return options;
+  }
+};
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,113 @@
+// txn.
+#include <iterator>
+#include <set>
+
+#include "absl/strings/str_cat.h"
+#include "client/kvctl/kv/kv_commands.h"
+#include "client/kvctl/text/format.h"
+#include "client/kvctl/text/txn_script.h"
+
+namespace kvd::kvctl {
+namespace {
+
+struct Outcome {
+  std::string failed;  // the first condition that did not hold; empty: all did
+  std::vector<std::pair<std::string, std::optional<std::string>>> gets;
+};
+
+absl::Status Apply(Transaction& t, const TxnOperation& op, Outcome* outcome) {
+  if (op.name == "put") t.Put(op.key, op.value);
+  if (op.name == "delete") t.Delete(op.key);
+  if (op.name == "append") return t.Append(op.key, op.value);
+  if (op.name == "incr") return t.Increment(op.key, op.delta);
+  if (op.name != "get") return absl::OkStatus();
+  auto value = t.Get(op.key);
+  if (!value.ok()) return value.status();
+  outcome->gets.emplace_back(op.key, *std::move(value));
+  return absl::OkStatus();
+}
+
+// Called again if another client gets in the way.
+absl::Status Run(Transaction& t, const TxnScript& script, Outcome* outcome) {
+  *outcome = Outcome();
+  std::vector<std::string> keys;
+  for (const TxnCondition& condition : script.conditions) keys.push_back(condition.key);
+  if (!keys.empty()) {
+    auto values = t.MultiGet(keys);
+    if (!values.ok()) return values.status();
+    for (size_t i = 0; i < keys.size() && outcome->failed.empty(); ++i) {
+      auto holds = script.conditions[i].Holds((*values)[i]);
+      if (!holds.ok()) return holds.status();
+      if (!*holds) outcome->failed = script.conditions[i].text;
+    }
+  }
+  for (const TxnOperation& op : outcome->failed.empty() ? script.operations : script.otherwise) {
+    absl::Status applied = Apply(t, op, outcome);
+    if (!applied.ok()) return applied;
+  }
+  return absl::OkStatus();
+}
+
+void Show(const Context& context, const Outcome& outcome) {
+  if (context.json()) {
+    std::cout << "{\"held\": " << (outcome.failed.empty() ? "true" : "false");
+    if (!outcome.failed.empty()) std::cout << ", \"failed\": " << JsonText(outcome.failed);
+    std::cout << ", \"gets\": [";
+    for (size_t i = 0; i < outcome.gets.size(); ++i) {
+      const auto& [key, value] = outcome.gets[i];
+      std::cout << (i == 0 ? "" : ", ") << "{" << JsonBytes("key", key)
+                << ", \"found\": " << (value ? "true" : "false");
+      if (value) std::cout << ", " << JsonBytes("value", *value);
+      std::cout << "}";
+    }
+    std::cout << "]}\n";
+    return;
+  }
+  for (const auto& [key, value] : outcome.gets) {
+    if (value) {
+      std::cout << Escape(key) << "\t" << Escape(*value) << "\n";
+    } else {
+      std::cerr << "kvctl: no such key: " << Escape(key) << "\n";
+    }
+  }
+  if (!outcome.failed.empty()) std::cerr << "kvctl: did not hold: " << outcome.failed << "\n";
+}
+
+}  // namespace
+
+void AddTxnCommand(CLI::App& app, Context& context, int* exit_code) {
+  auto script = std::make_shared<std::string>();
+  CLI::App* command =
+      app.add_subcommand("txn", "Read and write several keys at one instant, under conditions");
+  command->add_option("script", *script, "What to do; without it: standard input");
+  command->footer(
+      "A line each, conditions first; quote words that have spaces:\n"
+      "  if stock/hammer > 0          # also = != < <= >=, exists, missing\n"
+      "  incr stock/hammer -1         # put KEY VALUE, append KEY TEXT, delete KEY, get KEY\n"
+      "  put order/17 hammer\n"
+      "  else                         # if a condition does not hold\n"
+      "  get stock/hammer\n"
+      "A JSON object or array needs no quotes: put user/1 {\"name\": \"bob\"}\n"
+      "Decimal numbers are compared as numbers, other values byte by byte; = '1.10' compares "
+      "bytes.\n"
+      "incr and append keep a key's TTL and lease; put replaces them.\n"
+      "Exit code 1 says that a condition did not hold.");
+  command->callback([&context, script, exit_code] {
+    std::string text = *script;
+    if (text.empty()) {
+      if (context.in_shell)
+        throw Failure{absl::InvalidArgumentError("give the script as one word, in quotes")};
+      text.assign(std::istreambuf_iterator<char>(std::cin), {});
+    }
+    TxnScript parsed = OrFail(ParseTxn(text));
+    Outcome outcome;
+    absl::Status done = OrFail(context.client())->Transact([&](Transaction& t) {
+      return Run(t, parsed, &outcome);
+    });
+    if (!done.ok()) throw Failure{done};
+    Show(context, outcome);
+    *exit_code = outcome.failed.empty() ? 0 : kNothing;
+  });
+}
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,223 @@
+// watch, changes.
+#include <chrono>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "client/kvctl/kv/change_files.h"
+#include "client/kvctl/kv/kv_commands.h"
+#include "client/kvctl/text/format.h"
+#include "client/lib/connection/time_max.h"
+#include "proto/types/key_range.h"
+
+namespace kvd::kvctl {
+namespace {
+
+// How often the position of an idle watch is printed or saved.
+constexpr std::chrono::seconds kPositionInterval(2);
+// The checkpoint of a feed whose snapshot is incomplete. It is not a valid resume token.
+constexpr char kResyncing[] = "resync";
+
+// Starts a watch and returns its first response. Only that one has a timeout.
+absl::StatusOr<Changes> StartWatch(Context& context, const WatchOptions& options,
+                                   std::unique_ptr<Watcher>* watcher) {
+  using std::chrono::milliseconds;
+  auto end =
+      std::chrono::steady_clock::now() + client::AtMostTimeMax(milliseconds(context.timeout_ms));
+  *watcher = OrFail(context.client())->Watch(options);
+  auto first =
+      (*watcher)->Next(std::chrono::ceil<milliseconds>(end - std::chrono::steady_clock::now()));
+  if (!first.ok() || first->resolved != 0) return first;
+  return absl::DeadlineExceededError(
+      absl::StrCat("no store has answered within ", context.timeout_ms, " ms at ",
+                   absl::StrJoin(context.addresses, ", "), ": is one running there?"));
+}
+
+struct WatchArgs {
+  std::string prefix, start, end, only, value_matches;
+  uint64_t after = 0, limit = 0;
+  bool previous = false, keys_only = false, progress = false;
+};
+
+std::string JsonOf(const Change& change, bool keys_only) {
+  std::string line = absl::StrCat("{", JsonBytes("key", change.key),
+                                  ", \"deleted\": ", change.deleted ? "true" : "false");
+  if (!change.deleted && !keys_only) absl::StrAppend(&line, ", ", JsonBytes("value", change.value));
+  if (change.previous && !keys_only)
+    absl::StrAppend(&line, ", ", JsonBytes("previous", *change.previous));
+  absl::StrAppend(&line, ", ", JsonNumber("version", change.version), "}\n");
+  return line;
+}
+
+void ShowText(const Change& change, bool keys_only) {
+  std::cout << (change.deleted ? "delete\t" : "put\t") << Escape(change.key);
+  if (!change.deleted && !keys_only) std::cout << "\t" << Escape(change.value);
+  std::cout << "\n";
+}
+
+void RunWatch(Context& context, const WatchArgs& args) {
+  KeyRange range{OrFail(context.Bytes(args.start)), OrFail(context.Bytes(args.end))};
+  WatchOptions options;
+  std::string prefix = OrFail(context.Bytes(args.prefix));
+  options.start = prefix.empty() ? range.start : prefix;
+  options.end = prefix.empty() ? range.end : PrefixEnd(prefix);
+  options.after = args.after;
+  options.previous = args.previous;
+  options.keys_only = args.keys_only;
+  options.value_matches = args.value_matches;
+  if (args.only == "puts") options.only = WatchOptions::Only::kPuts;
+  if (args.only == "deletes") options.only = WatchOptions::Only::kDeletes;
+  std::unique_ptr<Watcher> watcher;
+  uint64_t shown = 0, resolved = 0;
+  for (Changes next = OrFail(StartWatch(context, options, &watcher));;
+       next = OrFail(watcher->Next(kPositionInterval))) {
+    for (const Change& change : next.changes) {
+      if (context.json()) {
+        std::cout << JsonOf(change, args.keys_only);
+      } else {
+        ShowText(change, args.keys_only);
+      }
+      if (++shown == args.limit) return;
+    }
+    if (args.progress && next.resolved > resolved) {
+      resolved = next.resolved;
+      std::cout << (context.json() ? absl::StrCat("{", JsonNumber("resolved", resolved), "}\n")
+                                   : absl::StrCat("resolved\t", resolved, "\n"));
+    }
+    std::cout.flush();
+  }
+}
+
+struct ChangesArgs {
+  std::string prefix, directory;
+  uint64_t after = 0, file_mib = 64, limit = 0;
+  bool previous = false, resync = false;
+};
+
+void AppendOrFail(ChangeFiles* files, const std::string& lines, const std::string& resume) {
+  absl::Status appended = files->Append(lines, resume);
+  if (!appended.ok()) throw Failure{appended, kFileFailed};
+}
+
+// Writes all keys of the range between two marker lines, and returns the snapshot's timestamp.
+uint64_t WriteSnapshot(Context& context, const WatchOptions& range, ChangeFiles* files) {
+  constexpr size_t kChunkBytes = size_t{1} << 20;
+  ScanOptions options;
+  options.start = range.start;
+  options.end = range.end;
+  auto scanner = OrFail(context.client())->Scan(options);
+  bool more = scanner->Next();
+  auto marker = [&](const char* name) {
+    return absl::StrCat("{\"snapshot\": \"", name, "\", ",
+                        JsonNumber("version", scanner->timestamp()), "}\n");
+  };
+  std::string lines = marker("begin");
+  for (; more; more = scanner->Next()) {
+    Change row;
+    row.key = scanner->key();
+    row.value = scanner->value().bytes;
+    row.version = scanner->value().version;
+    lines += JsonOf(row, /*keys_only=*/false);
+    if (lines.size() >= kChunkBytes) AppendOrFail(files, std::exchange(lines, {}), kResyncing);
+  }
+  if (!scanner->status().ok()) throw Failure{scanner->status()};
+  AppendOrFail(files, lines + marker("end"), kResyncing);
+  return scanner->timestamp();
+}
+
+// Appends changes until `*written` reaches the limit, or the watch fails.
+absl::Status FollowChanges(Context& context, const ChangesArgs& args, const WatchOptions& options,
+                           ChangeFiles* files, uint64_t* written) {
+  std::unique_ptr<Watcher> watcher;
+  auto next = StartWatch(context, options, &watcher);
+  for (; next.ok(); next = watcher->Next(kPositionInterval)) {
+    std::string lines;
+    for (const Change& change : next->changes) lines += JsonOf(change, /*keys_only=*/false);
+    AppendOrFail(files, lines, next->resume);
+    *written += next->changes.size();
+    if (args.limit != 0 && *written >= args.limit) break;
+  }
+  return next.status();
+}
+
+void RunChanges(Context& context, const ChangesArgs& args) {
+  std::string prefix = OrFail(context.Bytes(args.prefix));
+  ChangeFiles files = OrFail(ChangeFiles::Open(
+      args.directory, absl::StrCat("\"", Escape(prefix), "\""), args.file_mib << 20));
+  WatchOptions options;
+  options.start = prefix;
+  options.end = PrefixEnd(prefix);
+  options.previous = args.previous;
+  options.resume = files.resume();
+  if (options.resume.empty()) options.after = args.after;
+  uint64_t written = 0;
+  for (bool behind = options.resume == kResyncing;; behind = true) {
+    if (behind) {
+      options.resume.clear();
+      options.after = WriteSnapshot(context, options, &files);
+    }
+    absl::Status status = FollowChanges(context, args, options, &files, &written);
+    if (status.ok()) return;
+    if (!absl::IsOutOfRange(status)) throw Failure{status};
+    if (args.resync) continue;
+    throw Failure{absl::OutOfRangeError(absl::StrCat(
+        "the feed in ", args.directory,
+        " needs changes that the cluster no longer keeps (kvd --retention-s): add --resync to "
+        "continue from a snapshot of the keys"))};
+  }
+}
+
+}  // namespace
+
+void AddChangesCommand(CLI::App& app, Context& context) {
+  auto args = std::make_shared<ChangesArgs>();
+  CLI::App* command =
+      app.add_subcommand("changes", "Write changes to files for other systems, until interrupted");
+  command->add_option("prefix", args->prefix, "Only keys that start with this");
+  command->add_option("--to", args->directory, "The directory; what is there is gone on with")
+      ->required();
+  command->add_option("--after", args->after,
+                      "At first all changes since this timestamp; without it: from now on");
+  command->add_option("--file-mib", args->file_mib, "MiB after which another file begins")
+      ->check(CLI::Range(1, 1 << 20));
+  command->add_option("--limit", args->limit, "End after this many changes or more; 0: go on");
+  command->add_flag("--previous", args->previous, "What each key was before, too");
+  command->add_flag("--resync", args->resync,
+                    "If the feed is behind the retained history, continue from a snapshot");
+  command->footer(
+      "DIRECTORY/changes-00000001.jsonl and so on have a change a line, as watch -o json prints\n"
+      "them, each once and in order. CHECKPOINT says how far they are: run the command again\n"
+      "after a crash, and it goes on there. What lies behind that in the last file is not final.\n"
+      "\n"
+      "With --resync, a snapshot replaces the lost changes: a line {\"snapshot\": \"begin\", "
+      "...},\n"
+      "a line for each key, and {\"snapshot\": \"end\", ...}. At \"begin\", a consumer discards\n"
+      "the keys that it has. An interrupted snapshot starts again with another \"begin\".");
+  command->callback([&context, args] { RunChanges(context, *args); });
+}
+
+void AddWatchCommand(CLI::App& app, Context& context) {
+  auto args = std::make_shared<WatchArgs>();
+  CLI::App* command =
+      app.add_subcommand("watch", "Print changes as they happen, until interrupted");
+  auto* prefix = command->add_option("prefix", args->prefix, "Only keys that start with this");
+  command->add_option("--start", args->start, "Only from this key on")->excludes(prefix);
+  command->add_option("--end", args->end, "Only before this key")->excludes(prefix);
+  command->add_option("--after", args->after,
+                      "First all changes since this timestamp, a key's version for instance");
+  command->add_option("--limit", args->limit, "End after this many changes; 0: go on");
+  command->add_option("--only", args->only, "puts or deletes")
+      ->check(CLI::IsMember({"puts", "deletes"}));
+  command->add_option("--match", args->value_matches,
+                      "Only puts whose value this regular expression (RE2) finds");
+  command->add_flag("--previous", args->previous, "With --output json: what the key was before");
+  command->add_flag("--keys-only", args->keys_only, "Without values");
+  command->add_flag("--progress", args->progress,
+                    "Also print the timestamp up to which the output is complete; the first such "
+                    "line shows that the watch has started");
+  command->callback([&context, args] { RunWatch(context, *args); });
+}
+
+}  // namespace kvd::kvctl

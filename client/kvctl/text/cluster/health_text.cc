@@ -1,0 +1,97 @@
+#include "client/kvctl/text/cluster/health_text.h"
+
+#include <algorithm>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "client/kvctl/text/cluster/controller_text.h"
+#include "client/kvctl/text/format.h"
+
+namespace kvd::kvctl {
+namespace {
+
+using Trouble = v1::ListTroublesResponse::Trouble;
+
+// A newer store may have severities that are not known here.
+std::string SeverityName(const Trouble& trouble) {
+  std::string name = Trouble::Severity_Name(trouble.severity());
+  return name.empty() ? absl::StrCat("SEVERITY ", static_cast<int>(trouble.severity())) : name;
+}
+
+std::string Count(int64_t n, const char* name) {
+  return absl::StrCat(n, " ", name, n == 1 ? "" : "s");
+}
+
+std::string AgeLine(const char* label, const v1::ListTroublesResponse::Age& age) {
+  return absl::StrCat(
+      label, ": ", age.seconds() == 0 ? "0s" : absl::FormatDuration(absl::Seconds(age.seconds())),
+      " old (", Escape(age.name()), ")\n");
+}
+
+std::string AgeJson(const char* field, const v1::ListTroublesResponse::Age& age) {
+  return absl::StrCat(", \"", field, "\": {\"name\": ", JsonText(age.name()),
+                      ", \"seconds\": ", age.seconds(), "}");
+}
+
+}  // namespace
+
+bool IsHealthy(const v1::ListTroublesResponse& told) {
+  return std::all_of(told.troubles().begin(), told.troubles().end(),
+                     [](const Trouble& t) { return t.severity() < Trouble::WARNING; });
+}
+
+std::string HealthText(const v1::ListTroublesResponse& told) {
+  auto notices = std::count_if(told.troubles().begin(), told.troubles().end(),
+                               [](const Trouble& t) { return t.severity() < Trouble::WARNING; });
+  int64_t troubles = told.troubles_size() - notices;
+  std::string out = troubles == 0 ? "healthy" : Count(troubles, "trouble");
+  if (notices > 0) absl::StrAppend(&out, ", ", Count(notices, "notice"));
+  out += "\n";
+  if (!told.whole() && troubles == 0)
+    out += "incomplete: the controller's leader is newly elected, or runs an older program\n";
+  if (told.has_last_backup()) out += AgeLine("last good backup", told.last_backup());
+  if (told.has_oldest_pin()) out += AgeLine("oldest pin", told.oldest_pin());
+  for (const Trouble& t : told.troubles()) {
+    absl::StrAppend(&out, "\n", SeverityName(t), " ", Escape(t.name()), ": ", Escape(t.what()),
+                    "\n  ", Escape(t.meaning()), "\n");
+    if (!t.command().empty()) absl::StrAppend(&out, "  > ", Escape(t.command()), "\n");
+  }
+  return out;
+}
+
+std::string HealthJson(const v1::ListTroublesResponse& told) {
+  std::string troubles;
+  for (const Trouble& t : told.troubles())
+    absl::StrAppend(&troubles, troubles.empty() ? "" : ", ", ToJson(t));
+  return absl::StrCat("{\"healthy\": ", IsHealthy(told) ? "true" : "false",
+                      ", \"whole\": ", told.whole() ? "true" : "false", ", \"troubles\": [",
+                      troubles, "]",
+                      told.has_last_backup() ? AgeJson("last_backup", told.last_backup()) : "",
+                      told.has_oldest_pin() ? AgeJson("oldest_pin", told.oldest_pin()) : "", "}\n");
+}
+
+bool AllUp(const StoreAnswers& answers) {
+  auto is_well = [](const v1::GroupStatus& g) { return !g.rebuilding() && g.damage().empty(); };
+  return std::all_of(answers.begin(), answers.end(), [&](const auto& item) {
+    const auto& answer = item.second;
+    return answer.ok() && std::all_of(answer->groups().begin(), answer->groups().end(), is_well);
+  });
+}
+
+std::string ConditionText(const v1::ListStoresResponse::Store& store) {
+  // A store of an older version tells none.
+  if (!store.condition().empty()) return Escape(store.condition());
+  return StateName(store.store().state()) + (store.slow().empty() ? "" : ", slow");
+}
+
+std::string SizeText(const v1::ListGroupsResponse::Group& group) {
+  std::string size = HumanBytes(group.bytes());
+  return group.leader_store_id() == 0 && group.bytes() != 0 ? size + " (old)" : size;
+}
+
+std::string ConditionText(const v1::ListGroupsResponse::Group& group) {
+  return Escape(group.condition().empty() ? group.state() : group.condition());
+}
+
+}  // namespace kvd::kvctl

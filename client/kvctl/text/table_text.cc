@@ -1,0 +1,80 @@
+#include "client/kvctl/text/table_text.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "client/kvctl/text/format.h"
+#include "mapreduce/functions/query/syntax/syntax.h"
+#include "proto/util/bytes.h"
+#include "proto/util/csv.h"
+
+namespace kvd::kvctl {
+namespace {
+
+bool IsFormula(const std::string& cell) {
+  if (cell.find_first_of("=@\t\r") == 0) return true;
+  return cell.find_first_of("+-") == 0 &&
+         cell.find_first_not_of("0123456789.,eE+-", 1) != cell.npos;
+}
+
+}  // namespace
+
+std::string TableText::Header() { return format == RowFormat::kJson ? "" : Row(columns); }
+
+std::string TableText::Row(std::vector<std::string> cells) {
+  for (size_t i = 0; i < cells.size(); ++i) {
+    std::string& cell = cells[i];
+    if (format == RowFormat::kText) cell = Escape(cell);
+    if (format == RowFormat::kJson)
+      cell = absl::StrCat(JsonText(columns[i]), ": ", cell.empty() ? "null" : JsonText(cell));
+    if (format != RowFormat::kCsv || !guards || !IsFormula(cell)) continue;
+    cell.insert(0, "'");
+    ++guarded;
+  }
+  if (format == RowFormat::kJson) return "{" + absl::StrJoin(cells, ", ") + "}\n";
+  return (format == RowFormat::kCsv ? JoinCsv(cells) : absl::StrJoin(cells, "\t")) + "\n";
+}
+
+void TableText::SetStoredLayout(const std::vector<std::string>& stored, char stored_delimiter) {
+  delimiter = stored_delimiter;
+  places.clear();
+  if (stored == columns) return;
+  for (const std::string& name : columns)
+    places.push_back(static_cast<size_t>(std::ranges::find(stored, name) - stored.begin()));
+}
+
+absl::StatusOr<std::string> TableText::Rows(std::string_view value) {
+  std::string lines;
+  CsvParser parser({delimiter});
+  for (std::string_view rest = value; !rest.empty();) {
+    std::string_view line = rest.substr(0, std::min(rest.find('\n'), rest.size()) + 1);
+    rest.remove_prefix(line.size());
+    CsvParser::Row row = parser.Feed(line);
+    if (row == CsvParser::Row::kOpen && !rest.empty()) continue;
+    if (row != CsvParser::Row::kWhole || parser.fields().size() != columns.size())
+      return absl::FailedPreconditionError(absl::StrCat(
+          "the value ", Printable(value), " is no row of ", columns.size(), " columns"));
+    std::vector<std::string> cells = std::exchange(parser.fields(), {});
+    if (!places.empty()) {
+      std::vector<std::string> stored = cells;
+      for (size_t i = 0; i < places.size(); ++i) cells[i] = std::move(stored[places[i]]);
+    }
+    lines += Row(std::move(cells));
+  }
+  return lines;
+}
+
+std::vector<std::string> ResultColumns(const v1::JobSpec& spec) {
+  if (spec.reduce().builtin() != "totals" && spec.reduce().builtin() != "table-pairs") return {};
+  std::vector<mapreduce::Syntax> all;
+  for (const char* name : {"select", "left-select", "right-select"}) {
+    if (!spec.map().parameters().contains(name)) continue;
+    auto list = mapreduce::ParseList(spec.map().parameters().at(name));
+    if (list.ok()) all.insert(all.end(), list->begin(), list->end());
+  }
+  return mapreduce::ColumnNames(all);
+}
+
+}  // namespace kvd::kvctl

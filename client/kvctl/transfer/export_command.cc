@@ -1,0 +1,173 @@
+// export: a key range to a file, as of one timestamp.
+#include "absl/strings/str_cat.h"
+#include "client/kvctl/common/incomplete_tables.h"
+#include "client/kvctl/transfer/export_file.h"
+#include "client/kvctl/transfer/transfer_commands.h"
+#include "client/kvctl/transfer/transfer_progress.h"
+#include "client/lib/kv/leased_rows.h"
+#include "client/tools/tables/descriptors.h"
+#include "proto/types/key_range.h"
+#include "proto/types/timestamp.h"
+
+namespace kvd::kvctl {
+namespace {
+
+struct ExportArgs {
+  std::string file;
+  std::string format = "json";
+  std::string prefix;
+  bool resume = false;
+  bool verbatim = false;
+};
+
+class Exporter {
+ public:
+  Exporter(Context& context, const ExportArgs& args)
+      : context_(context),
+        args_(args),
+        format_(args.format == "json" ? RecordFormat::kJson : RecordFormat::kRaw),
+        prefix_(OrFail(context.Bytes(args.prefix))),
+        to_output_(args.file == "-"),
+        file_(args.file, format_, prefix_) {}
+
+  void Run() {
+    if (args_.resume && to_output_)
+      throw Failure{absl::InvalidArgumentError("--resume: standard output can't be resumed")};
+    if (args_.resume) Check(file_.Resume());
+    // The file stays as it is until there is an answer.
+    auto [scanner, more] = tables::ScanTable(OrFail(context_.client()), Options());
+    if (!more && !scanner->status().ok()) Interrupt(scanner->status());
+    if (more && format_ == RecordFormat::kJson && file_.timestamp() == 0)
+      ReadTables(scanner->timestamp());
+    if (!to_output_) Check(file_.Begin(scanner->timestamp()));
+    for (; more; more = scanner->Next()) Add(*scanner);
+    if (!scanner->status().ok()) Interrupt(scanner->status());
+    absl::Status written = to_output_ ? absl::OkStatus() : file_.Finish();
+    if (!written.ok()) Interrupt(written, kFileFailed);
+    progress_.Done(records_, bytes_);
+    if (leased_ > 0) {
+      std::cerr << leased_
+                << " keys have a lease: their records expire at the time of the export, so import "
+                   "skips them\n";
+    }
+    if (context_.json() && !to_output_) std::cout << "{\"exported\": " << records_ << "}\n";
+  }
+
+ private:
+  ScanOptions Options() const {
+    ScanOptions options;
+    options.start = prefix_;
+    options.end = PrefixEnd(prefix_);
+    if (file_.timestamp() == 0) return options;
+    options.start = file_.last_key() + '\0';
+    options.read.consistency = Consistency::kSnapshot;
+    options.read.timestamp = file_.timestamp();
+    return options;
+  }
+
+  // The rows can be exported even while the group of the descriptors is down.
+  void ReadTables(uint64_t at) {
+    auto catalog = tables::ReadCatalog(OrFail(context_.client()), PrefixRange(prefix_), at);
+    if (!catalog.ok()) {
+      std::cerr << "kvctl: warning: the export has no table descriptors: "
+                << catalog.status().message() << "\n";
+      return;
+    }
+    WarnOfIncompleteTables(*catalog, "export");
+    for (const auto& [prefix, descriptor] : *catalog)
+      tables_[prefix] = EncodeDescriptor(descriptor);
+    file_.set_tables(tables_);
+  }
+
+  void Add(const Scanner& scanner) {
+    const Value& value = scanner.value();
+    TransferRecord record{scanner.key(), value.bytes, MillisOf(Timestamp(value.expires_at))};
+    // A lease is not exported, and its holder will not keep the copy alive.
+    if (client::IsLeased(scanner)) {
+      record.expires_ms = MillisOf(Timestamp(scanner.timestamp()));
+      ++leased_;
+    }
+    bytes_ += record.key.size() + record.value.size();
+    if (to_output_) {
+      ExportNote note{scanner.timestamp(), prefix_, std::exchange(tables_, {})};
+      bool with_note = records_ == 0 && format_ == RecordFormat::kJson;
+      std::cout << RecordText(format_, record, with_note ? &note : nullptr) << "\n";
+    } else {
+      absl::Status written = file_.Add(record);
+      if (!written.ok()) Interrupt(written, kFileFailed);
+    }
+    progress_.Show(++records_, bytes_);
+  }
+
+  static void Check(const absl::Status& status) {
+    if (!status.ok()) throw Failure{status};
+  }
+
+  // Ends the export, and says how it goes on.
+  [[noreturn]] void Interrupt(const absl::Status& status, int exit_code = 0) {
+    std::string message(status.message());
+    // The history that the timestamp is in has been given up.
+    bool too_old = absl::IsOutOfRange(status) && file_.timestamp() != 0;
+    if (too_old) {
+      absl::StrAppend(&message, "; ", args_.file,
+                      " can't be completed as of its timestamp any more: export it anew, without "
+                      "--resume");
+    } else if (!to_output_ && file_.Interrupt()) {
+      absl::StrAppend(&message, "; to go on: ", GoOn());
+    }
+    progress_.Clear();
+    throw Failure{absl::Status(status.code(), message), exit_code};
+  }
+
+  std::string GoOn() const {
+    std::vector<std::string> words = {"export", "--resume"};
+    if (args_.format != "json") words.insert(words.end(), {"--format", args_.format});
+    if (context_.hex) words.emplace_back("--hex");
+    if (!args_.prefix.empty()) words.insert(words.end(), {"--prefix", args_.prefix});
+    words.push_back(args_.file);
+    return context_.Command(words);
+  }
+
+  Context& context_;
+  const ExportArgs& args_;
+  const RecordFormat format_;
+  const std::string prefix_;
+  const bool to_output_;
+  ExportFile file_;
+  std::map<std::string, std::string> tables_;  // until the first record is written
+  TransferProgress progress_{"exported", 0};
+  uint64_t records_ = 0;
+  uint64_t bytes_ = 0;
+  uint64_t leased_ = 0;
+};
+
+}  // namespace
+
+void AddExportCommand(CLI::App& app, Context& context) {
+  auto args = std::make_shared<ExportArgs>();
+  CLI::App* command =
+      app.add_subcommand("export", "Write every key and value, at one timestamp, to a file");
+  command->add_option("file", args->file, "The file; - for standard output")->required();
+  command->add_option("--prefix", args->prefix, "Only keys that start with this");
+  command
+      ->add_option("--format", args->format,
+                   "json, raw: keys and values; csv, jsonl, text: the rows alone")
+      ->check(CLI::IsMember({"json", "raw", "csv", "jsonl", "text"}))
+      ->capture_default_str();
+  command->add_flag("--resume", args->resume,
+                    "Go on behind the last record of an export that was interrupted, at its "
+                    "timestamp");
+  command->add_flag("--verbatim", args->verbatim,
+                    "In CSV, put no ' before cells that a spreadsheet would run");
+  command->footer(kRecordFooter);
+  command->callback([&context, args] {
+    if (args->format == "json" || args->format == "raw") return Exporter(context, *args).Run();
+    if (args->resume)
+      throw Failure{absl::InvalidArgumentError("--resume needs --format json or raw")};
+    std::string prefix = OrFail(context.Bytes(args->prefix));
+    ExportRows(context, {args->file, args->format, prefix, args->verbatim},
+               {.start = prefix, .end = PrefixEnd(prefix)});
+  });
+}
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,110 @@
+// The values under a prefix as CSV, JSON lines or text.
+#include <algorithm>
+#include <cstring>
+#include <fstream>
+
+#include "absl/strings/str_cat.h"
+#include "client/kvctl/text/format.h"
+#include "client/kvctl/text/table_text.h"
+#include "client/kvctl/transfer/transfer_commands.h"
+#include "client/kvctl/transfer/transfer_progress.h"
+#include "client/lib/kv/leased_rows.h"
+#include "client/tools/file_import/json.h"
+#include "client/tools/tables/descriptors.h"
+#include "proto/util/csv.h"
+
+namespace kvd::kvctl {
+namespace {
+
+// Rows are written under one header, so their tables must have the same columns, in any order.
+void CheckSameColumns(const std::vector<TablePart>& parts) {
+  const TableLayout& first = parts[0].descriptor.layout;
+  for (const TablePart& part : parts) {
+    const TableLayout& layout = part.descriptor.layout;
+    if (layout.format != "csv" && first.format != "csv") continue;
+    if (layout.format == first.format && std::ranges::is_permutation(layout.columns, first.columns))
+      continue;
+    throw Failure{absl::FailedPreconditionError(absl::StrCat(
+        "the range holds ", Describe(first), " and, from key ", Escape(part.range.start), ", ",
+        Describe(layout), ": choose a longer prefix"))};
+  }
+}
+
+const TablePart& PartOfKey(const std::vector<TablePart>& parts, const std::string& key) {
+  return *(std::partition_point(parts.begin() + 1, parts.end(),
+                                [&key](const TablePart& part) { return part.range.start <= key; }) -
+           1);
+}
+
+// Nothing: the values are written as they are.
+std::optional<TableText> TableFor(const std::vector<TablePart>& parts, const RowExport& args) {
+  CheckSameColumns(parts);
+  const TableLayout& layout = parts[0].descriptor.layout;
+  if (args.format == "text" || (args.format == "jsonl" && (!layout || layout.format == "json")))
+    return std::nullopt;
+  if (layout.format != "csv") {
+    throw Failure{absl::FailedPreconditionError(
+        "the prefix \"" + Escape(args.prefix) +
+        "\" has no columns: import of a CSV and the recipe query make tables")};
+  }
+  RowFormat format = args.format == "csv"     ? RowFormat::kCsv
+                     : args.format == "jsonl" ? RowFormat::kJson
+                                              : RowFormat::kText;
+  return TableText{format, layout.columns, layout.delimiter, !args.verbatim};
+}
+
+absl::StatusOr<std::string> ValueLine(const RowExport& args, const std::string& value) {
+  if (args.format == "text") return value + "\n";
+  absl::Status valid = files::JsonFields(value).status();
+  if (!valid.ok()) return valid;
+  return files::JsonLine(value) + "\n";
+}
+
+}  // namespace
+
+void ExportRows(Context& context, const RowExport& args, const ScanOptions& scan) {
+  Client* client = OrFail(context.client());
+  // The file stays as it is until there is an answer.
+  auto [scanner, more] = tables::ScanTable(client, scan);
+  OrFail(scanner->status());
+  std::vector<TablePart> parts(1);
+  if (args.format != "text")
+    parts = OrFail(tables::ReadParts(client, {scan.start, scan.end}, scanner->timestamp()));
+  std::optional<TableText> table = TableFor(parts, args);
+  const TablePart* part = nullptr;
+  std::ofstream file;
+  if (args.file != "-") file.open(args.file, std::ios::binary);
+  std::ostream& out = args.file == "-" ? std::cout : file;
+  if (table) out << table->Header();
+  TransferProgress progress("exported", 0);
+  uint64_t records = 0, bytes = 0, temporary = 0;
+  for (; more && out; more = out && scanner->Next()) {
+    const std::string& value = scanner->value().bytes;
+    if (table && (part == nullptr || !part->range.Contains(scanner->key()))) {
+      part = &PartOfKey(parts, scanner->key());
+      table->SetStoredLayout(part->descriptor.layout.columns, part->descriptor.layout.delimiter);
+    }
+    auto lines = table ? table->Rows(value) : ValueLine(args, value);
+    if (!lines.ok())
+      throw Failure{absl::FailedPreconditionError(
+          absl::StrCat("key ", Escape(scanner->key()), ": ", lines.status().message()))};
+    if (args.file != "-") progress.Show(++records, bytes += lines->size());
+    if (scanner->value().expires_at != 0 || client::IsLeased(*scanner)) ++temporary;
+    out << *lines;
+  }
+  OrFail(scanner->status());
+  if (file.is_open()) file.close();
+  if (!file)
+    throw Failure{absl::UnavailableError(args.file + " can't be written: " + std::strerror(errno)),
+                  kFileFailed};
+  if (args.file != "-") progress.Done(records, bytes);
+  if (args.file != "-" && context.json()) std::cout << "{\"exported\": " << records << "}\n";
+  if (temporary > 0 && args.format != "table")
+    std::cerr << temporary << " keys have a TTL or a lease, which --format " << args.format
+              << " does not record: imported again, they are permanent\n";
+  if (table && table->guarded > 0)
+    std::cerr << "put ' before " << table->guarded
+              << " cells that a spreadsheet would run; --verbatim leaves them\n";
+}
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,213 @@
+// import: its options, and which way each file takes.
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "client/kvctl/common/input_files.h"
+#include "client/kvctl/text/format.h"
+#include "client/kvctl/transfer/import_interrupt.h"
+#include "client/kvctl/transfer/transfer_commands.h"
+#include "client/kvctl/transfer/transfer_progress.h"
+#include "client/tools/file_import/loader.h"
+#include "client/tools/file_import/paths.h"
+
+namespace kvd::kvctl {
+namespace {
+
+struct ImportArgs {
+  std::vector<std::string> paths;
+  std::string name;
+  PairImport pairs;
+  files::Hints hints;
+  files::LoadOptions load;
+  files::Omissions omissions;  // of the files that were read
+};
+
+absl::StatusOr<files::Bytes> OpenImported(const Context& context, const std::string& path) {
+  if (path == "-") StandardInput(context);  // refused in the shell
+  return files::OpenBytes(path);
+}
+
+void ImportPairFiles(Context& context, ImportArgs& args) {
+  if (args.hints.format == "raw") args.pairs.format = "raw";
+  for (const std::string& path : args.paths) {
+    files::Bytes bytes = OrFail(OpenImported(context, args.pairs.file = path));
+    if (!files::CompressionOf(bytes.Peek(8)).empty()) bytes = files::Unpack(std::move(bytes));
+    // Raw lines may hold any bytes.
+    std::string encoding = args.hints.encoding;
+    if (encoding.empty() && args.pairs.format == "json")
+      encoding = files::GuessEncoding(bytes.Peek(8).substr(0, 8));
+    if (!encoding.empty()) bytes = files::Decode(std::move(bytes), encoding);
+    ImportInterruptNote::BeginPairs();
+    ImportPairs(context, args.pairs, &bytes);
+  }
+}
+
+absl::Status LoadFiles(Context& context, ImportArgs& args, files::Loader* loader) {
+  std::vector<files::NamedPath> paths = OrFail(files::ListFiles(args.paths));
+  if (!args.name.empty() && paths.size() != 1)
+    return absl::InvalidArgumentError("--name is for one file");
+  std::string told;
+  for (const files::NamedPath& source : paths) {
+    const std::string& path = source.path;
+    auto bytes = OpenImported(context, path);
+    if (!bytes.ok()) return bytes.status();
+    auto file = files::RecordFile::Open(source.name, *std::move(bytes), args.hints);
+    if (!file.ok())
+      return {file.status().code(), absl::StrCat(path, ": ", file.status().message())};
+    if (std::exchange(told, Describe(file->shape())) != told)
+      args.load.note(absl::StrCat(Escape(path), ": ", told));
+    for (const std::string& note : file->shape().notes)
+      args.load.note(absl::StrCat(Escape(path), ": ", note));
+    if (file->shape().kind == files::Shape::Kind::kKeysAndValues) {
+      if (!args.load.key.empty())
+        return absl::InvalidArgumentError(path + " has its own keys: --key needs --format jsonl");
+      args.pairs.file = path;
+      ImportInterruptNote::BeginPairs();
+      ImportPairs(context, args.pairs, &file->bytes());
+      continue;
+    }
+    if (args.pairs.resume)
+      return absl::InvalidArgumentError(
+          "--resume is for lines of key and value; --replace imports a file anew");
+    absl::Status loaded =
+        loader->Load(args.name.empty() ? source : files::NamedPath{path, args.name}, &*file);
+    args.omissions.Merge(file->omissions(), Escape(path));
+    if (!loaded.ok()) return loaded;
+  }
+  return absl::OkStatus();
+}
+
+// Gives the exit code.
+int ImportRecords(Context& context, ImportArgs& args) {
+  TransferProgress progress("imported", 0);
+  args.load.progress = [&](uint64_t records, uint64_t bytes) {
+    ImportInterruptNote::SetRecords(records);
+    if (records % 256 == 0) progress.Show(records, bytes);
+  };
+  args.load.note = [&](const std::string& line) {
+    progress.Clear();
+    std::cerr << line << "\n";
+  };
+  files::Loader loader(OrFail(context.client()), args.load);
+  absl::Status status = loader.Finish(LoadFiles(context, args, &loader));
+  uint64_t records = loader.records(), repeats = loader.repeated_keys();
+  progress.Clear();
+  OrFail(status);
+  if (records + loader.refused() == 0 && !args.pairs.file.empty()) return 0;
+  progress.Done(records, loader.bytes());
+  if (repeats > 0)
+    std::cerr << repeats << " records repeat a key, and the last one counts: " << records - repeats
+              << " keys are stored\n";
+  for (const std::string& line : args.omissions.Describe()) std::cerr << line << "\n";
+  if (loader.refused() > 0) std::cerr << "refused " << loader.refused() << " records\n";
+  if (context.json())
+    std::cout << "{\"imported\": " << records << ", \"repeated_keys\": " << repeats
+              << ", \"refused\": " << loader.refused()
+              << ", \"other_lines\": " << args.omissions.Json() << "}\n";
+  return loader.refused() > 0 ? kFileFailed : 0;
+}
+
+constexpr char kWithPrefix[] = "With --prefix";
+
+void AddRecordOptions(CLI::App* command, ImportArgs* args) {
+  files::Hints& hints = args->hints;
+  auto add = [&](const char* name, const char* help,
+                 const std::function<void(const std::string&)>& set) {
+    return command->add_option_function<std::string>(name, set, help)->group(kWithPrefix);
+  };
+  auto add_list = [&](const char* name, const char* help, std::vector<std::string>* list) {
+    add(name, help, [=](const std::string& text) {
+      *list = SplitCsv(text).value_or(std::vector{text});
+    })->join(',');
+  };
+  auto add_choice = [&](const char* name, const char* help, std::optional<bool>* choice) {
+    add(name, help, [=](const std::string& text) {
+      *choice = text == "yes";
+    })->check(CLI::IsMember({"yes", "no"}));
+  };
+  add_list("--key", "Columns that make the key, with commas between; else FILE/LINE",
+           &args->load.key);
+  add_list("--columns", "Names of the columns in the file's order, with commas between",
+           &hints.columns);
+  add("--delimiter", "One character, or tab", [&hints](const std::string& text) {
+    hints.delimiter = text == "tab" || text == "\\t" ? '\t' : text[0];
+    if (hints.delimiter != '\t' &&
+        (text.size() != 1 || text.find_first_of("\"\r\n") == 0 || !absl::ascii_isascii(text[0])))
+      throw Failure{absl::InvalidArgumentError(
+          "--delimiter " + Escape(text) + ": it must be tab, or one ASCII character but a quote")};
+  });
+  add_choice("--header", "Whether the first row names the columns", &hints.header);
+  add_choice("--quotes", "Whether fields may stand in quotes", &hints.quotes);
+  add_choice("--backslashes", R"(Whether \" within quotes is a quote)", &hints.backslashes);
+  add_choice("--trim", "Whether spaces around fields are dropped", &hints.trim);
+  add_choice("--comments", "Whether rows that begin with # are left out", &hints.comments);
+  for (CLI::Option* option :
+       {command->add_option("--line-end", hints.line_end, "lf is for CRLF too")
+            ->check(CLI::IsMember({"lf", "cr"})),
+        command->add_option("--skip", hints.skip, "Lines to leave out at the beginning"),
+        command->add_flag("--ragged", hints.ragged, "Take rows with fewer fields than the header"),
+        command->add_flag("--empty-rows", hints.empty_rows,
+                          "Store rows whose fields are all empty"),
+        command->add_option("--records", hints.records,
+                            "The JSON field whose array holds the records, such as data.items"),
+        command->add_option("--name", args->name, "In keys, in place of the file's name"),
+        command->add_flag("--replace", args->load.replace,
+                          "Delete an earlier file of the same name; with --key, the whole prefix"),
+        command->add_option("--bad-records", args->load.bad_records,
+                            "Stop when more are refused; else 100")})
+    option->group(kWithPrefix);
+}
+
+}  // namespace
+
+void AddTransferCommands(CLI::App& app, Context& context, int* exit_code) {
+  auto args = std::make_shared<ImportArgs>();
+  CLI::App* command =
+      app.add_subcommand("import", "Put every record of files: CSV, JSON, logs, or an export");
+  command
+      ->add_option("file", args->paths,
+                   "Files or folders, also gzip, zstd or xz; - for standard input")
+      ->required()
+      ->type_name("FILES");
+  command->add_option("--prefix", args->load.prefix,
+                      "What the keys begin with; without it a file has keys and values");
+  command
+      ->add_option("--format", args->hints.format,
+                   "Else guessed, or without --prefix json; value: a whole file")
+      ->check(CLI::IsMember({"json", "raw", "csv", "tsv", "jsonl", "json-array", "text", "value"}));
+  command->add_option("--encoding", args->hints.encoding,
+                      "Such as UTF-8, UTF-16LE, Windows-1250, Windows-1252; else guessed");
+  command->add_flag("--resume", args->pairs.resume,
+                    "Go on where an import of keys and values stopped");
+  command
+      ->add_option("--window", args->pairs.window,
+                   "Most puts of keys and values under way; fewer while stores lag")
+      ->check(CLI::Range(1, 16384))
+      ->capture_default_str();
+  AddRecordOptions(command, args.get());
+  command->footer(std::string(kRecordFooter) +
+                  "\nA key lives until the time that its record names; one that has passed is left "
+                  "out.\nExit code 1: some records were refused.");
+  command->callback([&context, args, command, exit_code] {
+    args->pairs.prefix = args->load.prefix = OrFail(context.Bytes(args->load.prefix));
+    ImportInterruptNote interrupt_note;
+    const std::string& format = args->hints.format;
+    bool pairs = format == "json" || format == "raw";
+    if (!args->hints.records.empty() && !format.empty() && !format.starts_with("json"))
+      throw Failure{absl::InvalidArgumentError("--records is for JSON, not --format " + format)};
+    if (!pairs && !args->load.prefix.empty()) {
+      *exit_code = ImportRecords(context, *args);
+      return;
+    }
+    if (!pairs && !format.empty())
+      throw Failure{absl::InvalidArgumentError("--format " + format + " needs --prefix")};
+    for (const CLI::Option* option : command->get_options()) {
+      if (option->get_group() == kWithPrefix && option->count() > 0)
+        throw Failure{absl::InvalidArgumentError(
+            option->get_name() + " needs --prefix, and another --format than json or raw")};
+    }
+    ImportPairFiles(context, *args);
+  });
+  AddExportCommand(app, context);
+}
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,40 @@
+// import and export, by file, and the help that they share.
+#pragma once
+
+#include "client/kvctl/common/context.h"
+#include "client/tools/file_import/bytes.h"
+
+namespace kvd::kvctl {
+
+struct PairImport {
+  std::string file;
+  std::string format = "json";  // or raw
+  std::string prefix;           // put before each key
+  bool resume = false;
+  size_t window = 4096;
+};
+// import_pairs.cc: lines that have a key and a value each, as export writes them.
+void ImportPairs(Context& context, const PairImport& args, files::Bytes* text);
+
+struct RowExport {
+  std::string file = "-";
+  std::string format;  // csv, jsonl, text, or table: with tabs, as scan prints it
+  std::string prefix;
+  bool verbatim = false;
+};
+// tables/export_rows.cc: the values of a scan, without their keys.
+void ExportRows(Context& context, const RowExport& args, const ScanOptions& scan);
+
+// export_command.cc
+void AddExportCommand(CLI::App& app, Context& context);
+
+inline constexpr const char* kRecordFooter =
+    "json: {\"key\": ..., \"value\": ...}, with key_base64 or value_base64 for bytes that are no "
+    "UTF-8, and\n"
+    "expires_at if the key expires.\n"
+    "raw: a backslash is written as \\\\, a tab as \\t, a line feed as \\n, any other byte as "
+    "\\xNN. A "
+    "key that\n"
+    "expires has TAB \\@TIME behind its value.";
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,97 @@
+// Blocking calls at whichever of some stores answers. Thread-safe.
+#pragma once
+
+#include <grpcpp/channel.h>
+#include <grpcpp/client_context.h>
+
+#include <algorithm>
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "client/lib/connection/process_mark.h"
+#include "client/lib/connection/time_max.h"
+#include "raft/runtime/grpc/channel.h"
+#include "raft/runtime/mutex.h"
+
+namespace kvd::client {
+
+struct CallOptions {
+  // Else it ends once it may have begun somewhere.
+  bool repeatable = true;
+  // So long a store may work for it: none is left earlier, and the deadline is not before.
+  std::chrono::milliseconds takes{0};
+};
+
+class AnyStore {
+ public:
+  using Time = std::chrono::steady_clock::time_point;
+
+  // Requires: there is an address.
+  AnyStore(std::vector<std::string> addresses, std::chrono::milliseconds deadline,
+           Security security)
+      : deadline_(AtMostTimeMax(deadline)),
+        security_(std::move(security)),
+        addresses_(std::move(addresses)) {}
+  ~AnyStore();
+
+  // One of a service's calls, at the first address that can be reached, from the one on that
+  // answered last; again while none can, or what answers has no leader, until the deadline. Each
+  // try has its share of what is left of it: an address that is silent leaves the others theirs.
+  // `method` is the stub's.
+  template <class Stub, class Request, class Response>
+  absl::StatusOr<Response> Call(grpc::Status (Stub::*method)(grpc::ClientContext*, const Request&,
+                                                             Response*),
+                                const Request& request, const CallOptions& options = {}) {
+    Response response;
+    absl::Status status = Try(
+        [&](const std::shared_ptr<grpc::Channel>& channel, Time until) {
+          grpc::ClientContext context;
+          context.set_deadline(until);
+          return (Stub(channel).*method)(&context, request, &response);
+        },
+        std::max(Deadline(), std::chrono::steady_clock::now() + options.takes), options);
+    if (!status.ok()) return status;
+    return response;
+  }
+
+  // Whatever is to be done at a store, and over by `until`.
+  using Attempt =
+      std::function<grpc::Status(const std::shared_ptr<grpc::Channel>& channel, Time until)>;
+  // As above. FAILED_PRECONDITION in a process that was forked since.
+  absl::Status Try(const Attempt& attempt, Time end, const CallOptions& options = {});
+
+  // The one that answered last did not go on: another one is tried first.
+  void Skip();
+
+  // From now on, as calls have it.
+  Time Deadline() const { return std::chrono::steady_clock::now() + deadline_; }
+  // To be tried behind the others; those that are known already are left out.
+  void Add(const std::vector<std::string>& addresses);
+
+ private:
+  // The channel that was used last, if it is to this address, or a new one. Null if it can't be
+  // reached until then, or not within what reaching a store takes: nothing was sent there.
+  std::shared_ptr<grpc::Channel> Connect(const std::string& address, Time until);
+  // Where the next try goes, and how many there are.
+  std::pair<std::string, size_t> Next();
+  void Keep(const std::string& address, const std::shared_ptr<grpc::Channel>& channel);
+  // The next try goes to another one.
+  void Leave(const std::string& address);
+
+  const ProcessMark process_;
+  const std::chrono::milliseconds deadline_;
+  const Security security_;
+  Mutex mutex_;
+  std::vector<std::string> addresses_ ABSL_GUARDED_BY(mutex_);
+  size_t first_ ABSL_GUARDED_BY(mutex_) = 0;                     // of addresses_
+  std::shared_ptr<grpc::Channel> kept_ ABSL_GUARDED_BY(mutex_);  // to the first one, or null
+};
+
+// Whether a call that ended with this status may be tried again, at any store.
+bool IsPassing(const absl::Status& status);
+
+}  // namespace kvd::client

@@ -1,0 +1,251 @@
+#include "client/lib/connection/grpc_network.h"
+
+#include <cstdlib>
+#include <iostream>
+
+#include "proto/items/items.h"
+#include "proto/types/error.h"
+#include "proto/types/request_id.h"
+#include "proto/types/seal.h"
+#include "proto/util/limits.h"
+
+namespace kvd::client {
+namespace {
+
+// What leaves in one message; a request at its limit still fits.
+constexpr size_t kMessageBytesTarget = 1 << 20;
+constexpr size_t kMessageItemsMax = 1024;
+static_assert(kMessageItemsMax <= kPipelineItemsMax);
+
+}  // namespace
+
+absl::Status FromGrpc(const grpc::Status& status) {
+  if (status.ok()) return absl::OkStatus();
+  if (!status.error_details().empty()) {
+    absl::Status detailed = ParseStatus(status.error_details());
+    if (!detailed.ok()) return detailed;
+  }
+  return absl::Status(static_cast<absl::StatusCode>(status.error_code()), status.error_message());
+}
+
+// Kept alive by the operations under way.
+class GrpcNetwork::Stream : public std::enable_shared_from_this<Stream> {
+ public:
+  Stream(CqLoop* loop, const std::shared_ptr<grpc::Channel>& channel, bool sealed)
+      : loop_(loop), sealed_(sealed), stub_(v1::Kv::NewStub(channel)) {}
+
+  bool closed() const { return closed_; }
+  // The store has answered: calls are sent at once.
+  bool established() const { return established_; }
+
+  void Start() {
+    stream_ = stub_->PrepareAsyncPipeline(&context_, loop_->queue());
+    stream_->StartCall(Tag([this](bool ok) {
+      if (!ok) return Close();
+      // Nothing is written before the server has answered: until then a failure certainly means
+      // that nothing was executed.
+      stream_->ReadInitialMetadata(Tag([this](bool ok) {
+        if (!ok) return Close();
+        established_ = true;
+        Read();
+        Write();
+      }));
+    }));
+  }
+
+  void Call(RequestItem item, Duration timeout,
+            std::function<void(absl::StatusOr<ResponseItem>)> done) {
+    uint64_t id = next_id_++;
+    Pending& pending = pending_[id];
+    pending.caller_id = item.id();
+    pending.done = std::move(done);
+    item.set_id(id);
+    if (sealed_) Seal(&item);
+    pending.end = loop_->Now() + timeout;
+    // Another store may answer while this one is connected.
+    Duration first = established_ ? timeout : std::min<Duration>(timeout, kConnectPatience);
+    pending.timer = loop_->After(first, [this, id] { Expire(id); });
+    waiting_.push_back(std::move(item));
+    WriteSoon();
+  }
+
+  void Stop() { context_.TryCancel(); }
+
+ private:
+  struct Pending {
+    uint64_t caller_id = 0;
+    bool sent = false;
+    MonotonicTime end;
+    std::function<void(absl::StatusOr<ResponseItem>)> done;
+    std::unique_ptr<Timer> timer;
+  };
+
+  CqTag* Tag(std::function<void(bool)> f) {
+    return CqOnce::Make([self = shared_from_this(), f = std::move(f)](bool ok) { f(ok); });
+  }
+
+  void Expire(uint64_t id) {
+    // A timer that has come due is not stopped by the answer that came in the same turn.
+    auto it = pending_.find(id);
+    if (it == pending_.end()) return;
+    bool sent = it->second.sent;
+    Duration left = it->second.end - loop_->Now();
+    // Only for a connection it is not waited that long.
+    if ((sent || established_) && left > Duration::zero()) {
+      it->second.timer = loop_->After(left, [this, id] { Expire(id); });
+      return;
+    }
+    // Retries to a peer that takes nothing would heap up copies of it.
+    if (!sent) std::erase_if(waiting_, [id](const RequestItem& item) { return item.id() == id; });
+    Finish(id, sent ? OutcomeUnknownError("did not answer in time")
+                    : absl::UnavailableError("can't be reached"));
+  }
+
+  // Requests that are made in the same turn leave together.
+  void WriteSoon() {
+    if (!established_ || writing_ || write_posted_) return;
+    write_posted_ = true;
+    loop_->Post([self = shared_from_this()] {
+      self->write_posted_ = false;
+      if (!self->writing_ && !self->closed_) self->Write();
+    });
+  }
+
+  void Write() {
+    request_.Clear();
+    size_t bytes = 0;
+    size_t taken = 0;
+    while (taken < waiting_.size() && taken < kMessageItemsMax && bytes < kMessageBytesTarget) {
+      RequestItem& item = waiting_[taken++];
+      auto it = pending_.find(item.id());
+      if (it == pending_.end()) continue;  // timed out before it left
+      if (bytes != 0 && bytes + item.ByteSizeLong() > kRequestBytesMax) {
+        --taken;
+        break;
+      }
+      it->second.sent = true;
+      bytes += item.ByteSizeLong();
+      *request_.add_items() = std::move(item);
+    }
+    waiting_.erase(waiting_.begin(), waiting_.begin() + static_cast<ptrdiff_t>(taken));
+    if (request_.items().empty()) return;
+    writing_ = true;
+    stream_->Write(request_, Tag([this](bool ok) {
+                     writing_ = false;
+                     if (!ok) return Close();
+                     if (!waiting_.empty()) Write();
+                   }));
+  }
+
+  void Read() {
+    stream_->Read(&response_, Tag([this](bool ok) {
+      reading_ = false;
+      if (!ok) return Close();
+      for (ResponseItem& item : *response_.mutable_items()) {
+        if (sealed_ && !(item.has_sealed() && Unseal(&item))) return Close();
+        auto it = pending_.find(item.id());
+        if (it == pending_.end()) continue;
+        item.set_id(it->second.caller_id);
+        rejected_ = rejected_ || item.error().code() == grpc::StatusCode::UNAUTHENTICATED;
+        Finish(it->first, std::move(item));
+      }
+      if (rejected_ && pending_.empty()) return Close();
+      if (!closed_) Read();
+    }));
+    reading_ = true;
+  }
+
+  void Finish(uint64_t id, absl::StatusOr<ResponseItem> answer) {
+    auto node = pending_.extract(id);
+    auto timer = std::make_shared<std::unique_ptr<Timer>>(std::move(node.mapped().timer));
+    loop_->Post([timer] {});  // it may be the one that calls
+    node.mapped().done(std::move(answer));
+  }
+
+  void Close() {
+    if (closed_) return;
+    closed_ = true;
+    context_.TryCancel();
+    stream_->Finish(&status_, Tag([this](bool) { FailAll(); }));
+  }
+
+  void FailAll() {
+    std::vector<uint64_t> ids;
+    for (const auto& [id, pending] : pending_) ids.push_back(id);
+    std::string why = status_.error_message();
+    if (why.empty()) why = "the connection was closed";
+    for (uint64_t id : ids) {
+      if (!pending_.contains(id)) continue;
+      Finish(id, pending_.at(id).sent ? OutcomeUnknownError(why) : absl::UnavailableError(why));
+    }
+  }
+
+  CqLoop* const loop_;
+  const bool sealed_;
+  const std::unique_ptr<v1::Kv::Stub> stub_;
+  grpc::ClientContext context_;
+  std::unique_ptr<grpc::ClientAsyncReaderWriter<v1::PipelineRequest, v1::PipelineResponse>> stream_;
+  grpc::Status status_;
+  bool established_ = false;
+  bool writing_ = false;
+  bool write_posted_ = false;
+  bool reading_ = false;
+  bool closed_ = false;
+  // The store does not accept the token that the stream began with. A new stream has a new one.
+  bool rejected_ = false;
+  uint64_t next_id_ = 1;
+  std::map<uint64_t, Pending> pending_;
+  std::vector<RequestItem> waiting_;
+  v1::PipelineRequest request_;
+  v1::PipelineResponse response_;
+};
+
+GrpcNetwork::~GrpcNetwork() { Stop(); }
+
+void GrpcNetwork::Stop() {
+  stopped_ = true;
+  for (auto& [address, store] : stores_) {
+    if (store.stream != nullptr) store.stream->Stop();
+  }
+}
+
+GrpcNetwork::Store& GrpcNetwork::StoreAt(const std::string& address) {
+  return stores_.try_emplace(address, Store{SteadyChannel(address, security_), nullptr})
+      .first->second;
+}
+
+std::shared_ptr<grpc::Channel> GrpcNetwork::ChannelTo(const std::string& address) {
+  return StoreAt(address).channel.Get(loop_->Now());
+}
+
+bool GrpcNetwork::WouldWait(const std::string& address) {
+  SteadyChannel& channel = StoreAt(address).channel;
+  (void)channel.Get(loop_->Now());
+  return channel.WouldWait(loop_->Now());
+}
+
+void GrpcNetwork::Call(const std::string& address, RequestItem item, Duration timeout,
+                       std::function<void(absl::StatusOr<ResponseItem>)> done) {
+  static const bool traces = std::getenv("KVD_TRACE") != nullptr;
+  const v1::RequestHeader* header = traces ? HeaderOf(item) : nullptr;
+  if (header != nullptr && header->has_writer()) {
+    const v1::Writer& writer = header->writer();
+    std::cerr << absl::StrCat(
+        "sending request=", RequestId(ClientId(writer.client_id()), Sequence(writer.sequence())),
+        " attempt=", writer.attempt(), " to=", address, "\n");
+  }
+  if (stopped_) return done(absl::UnavailableError("the client is stopping"));
+  auto& stream = StoreAt(address).stream;
+  bool established = stream != nullptr && stream->established() && !stream->closed();
+  if (!established && WouldWait(address)) {
+    loop_->Post([done = std::move(done)] { done(absl::UnavailableError("can't be reached")); });
+    return;
+  }
+  if (stream == nullptr || stream->closed()) {
+    stream = std::make_shared<Stream>(loop_, ChannelTo(address), sealed_);
+    stream->Start();
+  }
+  stream->Call(std::move(item), timeout, std::move(done));
+}
+
+}  // namespace kvd::client

@@ -1,0 +1,137 @@
+#include "client/lib/connection/jobs_client.h"
+
+#include <algorithm>
+#include <random>
+#include <thread>
+
+#include "absl/strings/str_cat.h"
+#include "client/lib/connection/grpc_network.h"
+#include "proto/types/error.h"
+
+namespace kvd::client {
+namespace {
+
+using std::chrono::steady_clock;
+
+// For which a stream may say nothing before its store is asked anew, or another one.
+constexpr std::chrono::seconds kQuietMax(10);
+// Before a stream that broke is begun again.
+constexpr std::chrono::milliseconds kPause(50);
+
+uint64_t MakeNonce() {
+  std::random_device random;
+  uint64_t nonce = 0;
+  while (nonce == 0) nonce = uint64_t{random()} << 32 | random();
+  return nonce;
+}
+
+}  // namespace
+
+absl::StatusOr<v1::SubmitJobResponse> JobsClient::Submit(v1::SubmitJobRequest request) {
+  if (request.nonce() == 0) request.set_nonce(MakeNonce());
+  return Call(&v1::Jobs::Stub::SubmitJob, request);
+}
+
+absl::StatusOr<v1::JobStatus> JobsClient::Watch(
+    uint64_t job, Time end, const std::function<bool(const v1::JobStatus&)>& seen) {
+  absl::Status status = FindStores();
+  if (!status.ok()) return status;
+  v1::GetJobRequest request;
+  request.set_job_id(job);
+  v1::GetJobResponse told;
+  while (true) {
+    std::unique_ptr<MessageStream<v1::GetJobResponse>> stream;
+    status = stores_.Try(
+        [&](const auto& channel, Time until) {
+          v1::Jobs::Stub stub(channel);
+          return ReadFirst<v1::GetJobResponse>(
+              [&](auto* context, auto* queue) {
+                return stub.PrepareAsyncWatchJob(context, request, queue);
+              },
+              until, &stream, &told);
+        },
+        std::min(end, stores_.Deadline()));
+    if (!status.ok()) return status;
+    do {
+      if (!seen(told.job()) || IsOver(told.job().state())) return told.job();
+    } while (stream->Read(&told, std::min<Time>(end, steady_clock::now() + kQuietMax)));
+    status = FromGrpc(stream->Finish());
+    if (!status.ok() && !IsPassing(status)) return status;
+    if (steady_clock::now() >= end) {
+      return absl::DeadlineExceededError(absl::StrCat("job ", job, " is not over yet"));
+    }
+    // One that was only silent is asked anew: perhaps there was nothing to say.
+    if (absl::IsUnavailable(status)) stores_.Skip();
+    std::this_thread::sleep_for(kPause);
+  }
+}
+
+ResultReader::ResultReader(JobsClient* client, uint64_t job, std::optional<uint32_t> partition)
+    : client_(client), one_(partition.has_value()) {
+  request_.set_job_id(job);
+  request_.set_partition(partition.value_or(0));
+  status_ = client->FindStores();
+  finished_ = !status_.ok();
+}
+
+bool ResultReader::Next(v1::FetchResultResponse* page) {
+  while (!finished_) {
+    bool read =
+        stream_ == nullptr ? Open(page) : stream_->Read(page, steady_clock::now() + kQuietMax);
+    if (read && Take(page)) return true;
+    if (!read) finished_ = !GoOn();
+  }
+  return false;
+}
+
+bool ResultReader::Open(v1::FetchResultResponse* page) {
+  read_ = 0;
+  status_ = client_->stores_.Try(
+      [&](const auto& channel, AnyStore::Time until) {
+        v1::Jobs::Stub stub(channel);
+        return ReadFirst<v1::FetchResultResponse>(
+            [&](auto* context, auto* queue) {
+              return stub.PrepareAsyncFetchResult(context, request_, queue);
+            },
+            until, &stream_, page);
+      },
+      client_->stores_.Deadline());
+  return status_.ok();
+}
+
+bool ResultReader::GoOn() {
+  if (!status_.ok()) return false;
+  absl::Status ended = FromGrpc(stream_->Finish());
+  stream_.reset();
+  if (ended.ok()) {
+    if (one_ || request_.partition() + 1 >= partitions_) return false;
+    request_.set_partition(request_.partition() + 1);
+    given_ = 0;
+    shown_ = false;
+    return true;
+  }
+  // Streams that begin again and again but never get further end too.
+  if (!broken_) broken_ = steady_clock::now();
+  if (!IsPassing(ended) || steady_clock::now() - *broken_ > 2 * kQuietMax) {
+    status_ = ended;
+    return false;
+  }
+  client_->stores_.Skip();
+  std::this_thread::sleep_for(kPause);
+  return true;
+}
+
+bool ResultReader::Take(v1::FetchResultResponse* page) {
+  partitions_ = page->partitions();
+  auto rows = static_cast<uint64_t>(page->rows_size());
+  uint64_t again = std::min(rows, given_ - std::min(given_, read_));
+  read_ += rows;
+  page->mutable_rows()->DeleteSubrange(0, static_cast<int>(again));
+  given_ = std::max(given_, read_);
+  if (page->rows().empty() && shown_) return false;
+  shown_ = true;
+  broken_.reset();
+  return true;
+}
+
+}  // namespace kvd::client

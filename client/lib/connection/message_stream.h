@@ -1,0 +1,119 @@
+// The messages of a stream from a store, read by one thread, with a limit on each wait: a store
+// that says nothing more holds nobody up.
+#pragma once
+
+#include <grpcpp/client_context.h>
+#include <grpcpp/completion_queue.h>
+#include <grpcpp/support/async_stream.h>
+
+#include <chrono>
+#include <functional>
+#include <memory>
+
+#include "client/lib/connection/process_mark.h"
+#include "raft/runtime/grpc/channel.h"  // deadlines by the steady clock
+
+namespace kvd::client {
+
+template <class Message>
+class MessageStream {
+ public:
+  using Time = std::chrono::steady_clock::time_point;
+  using Reader = grpc::ClientAsyncReader<Message>;
+  using Prepare =
+      std::function<std::unique_ptr<Reader>(grpc::ClientContext*, grpc::CompletionQueue*)>;
+
+  // `prepare`: the stub's call of that name. `until`: for the call to begin.
+  MessageStream(const Prepare& prepare, Time until) : call_(std::make_unique<Call>()) {
+    call_->reader = prepare(&call_->context, &call_->queue);
+    call_->reader->StartCall(nullptr);
+    open_ = Await(until);
+  }
+  ~MessageStream() {
+    if (process_.forked()) {
+      // The stream is the parent's.
+      (void)call_.release();  // NOLINT(bugprone-unused-return-value)
+      return;
+    }
+    (void)Finish();
+    call_->queue.Shutdown();
+    void* tag = nullptr;
+    bool ok = false;
+    while (call_->queue.Next(&tag, &ok)) {
+    }
+  }
+  MessageStream(const MessageStream&) = delete;
+  MessageStream& operator=(const MessageStream&) = delete;
+
+  // False: there are no more, or none came in time. Finish tells which.
+  bool Read(Message* message, Time until) {
+    if (!open_ || process_.forked()) return false;
+    call_->reader->Read(message, nullptr);
+    open_ = Await(until);
+    return open_;
+  }
+
+  // Ends a wait, and the stream with it. Thread-safe.
+  void Cancel() {
+    if (!process_.forked()) call_->context.TryCancel();
+  }
+
+  // Ends the stream if it is open. How it ended: DEADLINE_EXCEEDED after a wait that was too long.
+  grpc::Status Finish() {
+    if (process_.forked()) {
+      return {grpc::StatusCode::FAILED_PRECONDITION, ProcessMark::kForked};
+    }
+    if (finished_) return status_;
+    finished_ = true;
+    if (open_) call_->context.TryCancel();
+    open_ = false;
+    call_->reader->Finish(&status_, nullptr);
+    Complete();
+    if (late_) status_ = {grpc::StatusCode::DEADLINE_EXCEEDED, "it says nothing"};
+    return status_;
+  }
+
+ private:
+  struct Call {
+    grpc::CompletionQueue queue;
+    grpc::ClientContext context;
+    std::unique_ptr<Reader> reader;
+  };
+
+  // Whether the one thing that is under way has succeeded.
+  bool Await(Time until) {
+    void* tag = nullptr;
+    bool ok = false;
+    if (call_->queue.AsyncNext(&tag, &ok, until) == grpc::CompletionQueue::GOT_EVENT) return ok;
+    late_ = true;
+    call_->context.TryCancel();
+    Complete();
+    return false;
+  }
+  void Complete() {
+    void* tag = nullptr;
+    bool ok = false;
+    call_->queue.Next(&tag, &ok);
+  }
+
+  const ProcessMark process_;
+  std::unique_ptr<Call> call_;
+  bool open_ = false;
+  bool late_ = false;
+  bool finished_ = false;
+  grpc::Status status_;
+};
+
+// As grpc's own calls have it, but for a stream and its first message.
+template <class Message>
+grpc::Status ReadFirst(const typename MessageStream<Message>::Prepare& prepare,
+                       typename MessageStream<Message>::Time until,
+                       std::unique_ptr<MessageStream<Message>>* stream, Message* message) {
+  *stream = std::make_unique<MessageStream<Message>>(prepare, until);
+  if ((*stream)->Read(message, until)) return grpc::Status::OK;
+  grpc::Status status = (*stream)->Finish();
+  stream->reset();
+  return status.ok() ? grpc::Status(grpc::StatusCode::UNAVAILABLE, "it answered nothing") : status;
+}
+
+}  // namespace kvd::client

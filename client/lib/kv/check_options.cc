@@ -1,0 +1,55 @@
+#include "client/lib/kv/check_options.h"
+
+#include "absl/strings/str_cat.h"
+#include "client/lib/connection/time_max.h"
+#include "proto/types/error.h"
+#include "proto/util/bytes.h"
+#include "proto/util/limits.h"
+
+namespace kvd::client {
+
+absl::Status CheckRead(const ReadOptions& options) {
+  if (options.timestamp != 0 && options.consistency != Consistency::kSnapshot) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("timestamp is ", options.timestamp,
+                     ", but consistency is not kSnapshot: the read would not be as of then"));
+  }
+  bool stale = options.consistency == Consistency::kBoundedStale;
+  if (options.staleness_max != ReadOptions().staleness_max && !stale) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("staleness_max is ", options.staleness_max.count(),
+                     " ms, but consistency is not kBoundedStale: no other replica would answer"));
+  }
+  if (options.staleness_max.count() < 0) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "staleness_max is ", options.staleness_max.count(), " ms, it must be at least 0"));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CheckTtl(const WriteOptions& options) {
+  if (options.ttl.count() < 0) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("ttl is ", options.ttl.count(), " ms, it must be at least 0"));
+  }
+  auto millis = static_cast<uint64_t>(options.ttl.count());
+  if (options.ttl == options.ttl.max() || millis <= kTtlMillisMax) return absl::OkStatus();
+  return LimitError("ttl", kTtlMillisMax, millis, "ms");
+}
+
+absl::Status CheckNoTtl(const WriteOptions& options, std::string_view method) {
+  if (options.ttl.count() == 0) return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat("ttl is ", options.ttl.count(), " ms, but ",
+                                                 ToAbsl(method), " sets none: only Put does"));
+}
+
+absl::StatusOr<std::chrono::milliseconds> TimeFor(std::optional<std::chrono::milliseconds> deadline,
+                                                  const ClientOptions& client) {
+  std::chrono::milliseconds time = deadline.value_or(client.deadline);
+  if (time.count() > 0) return AtMostTimeMax(time);
+  return absl::DeadlineExceededError(
+      absl::StrCat(deadline.has_value() ? "" : "ClientOptions::", "deadline is ", time.count(),
+                   " ms: there was no time to send anything"));
+}
+
+}  // namespace kvd::client

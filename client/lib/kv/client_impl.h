@@ -1,0 +1,129 @@
+// The client behind the public header: it checks calls and hands them to its session's thread.
+#pragma once
+
+#include <atomic>
+#include <condition_variable>
+#include <memory>
+#include <mutex>
+
+#include "client/lib/kv/lease_keeping.h"
+#include "client/lib/kv/locked_reads.h"
+#include "client/lib/kv/session_thread.h"
+#include "kvd/client.h"
+
+namespace kvd::client {
+
+class TransactionKeys;
+
+class ClientImpl : public Client {
+ public:
+  ClientImpl(const ClientOptions& options, const Security& security);
+  ~ClientImpl() override;
+
+  absl::StatusOr<std::optional<Value>> Get(std::string_view key,
+                                           const ReadOptions& options) override;
+  absl::StatusOr<std::vector<std::optional<Value>>> MultiGet(const std::vector<std::string>& keys,
+                                                             const ReadOptions& options) override;
+  absl::StatusOr<WriteResult> Put(std::string_view key, std::string_view value,
+                                  const WriteOptions& options) override;
+  absl::StatusOr<WriteResult> Append(std::string_view key, std::string_view suffix,
+                                     const WriteOptions& options) override;
+  absl::StatusOr<WriteResult> Delete(std::string_view key, const WriteOptions& options) override;
+  absl::StatusOr<WriteResult> Increment(std::string_view key, int64_t delta,
+                                        const WriteOptions& options) override;
+  absl::StatusOr<BatchResult> Batch(const std::vector<Operation>& operations,
+                                    const WriteOptions& options,
+                                    const std::vector<Operation>& otherwise) override;
+  absl::StatusOr<DeleteRangeResult> DeleteRange(std::string_view start,
+                                                std::string_view end) override;
+  std::unique_ptr<Scanner> Scan(const ScanOptions& options) override;
+
+  void AsyncGet(std::string_view key, const ReadOptions& options, GetCallback done) override;
+  void AsyncMultiGet(const std::vector<std::string>& keys, const ReadOptions& options,
+                     MultiGetCallback done) override;
+  void AsyncPut(std::string_view key, std::string_view value, const WriteOptions& options,
+                WriteCallback done) override;
+  void AsyncAppend(std::string_view key, std::string_view suffix, const WriteOptions& options,
+                   WriteCallback done) override;
+  void AsyncDelete(std::string_view key, const WriteOptions& options, WriteCallback done) override;
+  void AsyncIncrement(std::string_view key, int64_t delta, const WriteOptions& options,
+                      WriteCallback done) override;
+  void AsyncBatch(const std::vector<Operation>& operations, const WriteOptions& options,
+                  const std::vector<Operation>& otherwise, BatchCallback done) override;
+
+  // transact.cc
+  absl::Status Transact(const std::function<absl::Status(Transaction&)>& body,
+                        const TransactOptions& options) override;
+  std::unique_ptr<Watcher> Watch(const WatchOptions& options, Watcher::Seen seen) override;
+
+  // leases.cc
+  absl::StatusOr<std::unique_ptr<Lease>> Grant(const LeaseOptions& options) override;
+  absl::StatusOr<WriteResult> PutWithLease(std::string_view key, std::string_view value,
+                                           uint64_t lease, const WriteOptions& options) override;
+  absl::StatusOr<std::vector<LeaseInfo>> Leases(uint64_t id) override;
+  absl::Status Revoke(uint64_t lease) override;
+
+ private:
+  // Of all calls without an answer, about: beyond it a call ends with RESOURCE_EXHAUSTED. Within
+  // 10 s only a cluster that takes in 100 MB a second would have answered them.
+  static constexpr size_t kUnansweredBytesMax = size_t{1} << 30;
+
+  // What a call has beside its request.
+  struct Method {
+    std::string_view name;
+    absl::Status valid;  // whether its options are
+    std::optional<std::chrono::milliseconds> deadline;
+  };
+
+  // How long a call that holds `bytes` may take; then Answered has to be told of them. An error if
+  // it can't begin.
+  absl::StatusOr<std::chrono::milliseconds> Begin(const Method& method, size_t bytes);
+  void Answered(size_t bytes) { unanswered_bytes_ -= bytes; }
+  // Gives `why` to a callback, where callbacks run: the caller may hold what they need.
+  template <class Callback>
+  void Refuse(const absl::Status& why, Callback done);
+  void Submit(const Method& method, RequestItem item, Session::Callback done);
+  // Submits and waits.
+  absl::StatusOr<ResponseItem> Call(const Method& method, RequestItem item);
+
+  // What one attempt tells the next one.
+  struct Attempts {
+    std::chrono::steady_clock::time_point began;
+    std::chrono::steady_clock::time_point end;
+    std::string changed;            // the key that was in the way; empty: a range
+    bool in_turn = false;           // transactions that want the key take turns
+    LockedReads locked;             // by the last commit, if it had no writes
+    bool may_lock_prefixes = true;  // false: a commit with LockedReads::WidenToPrefixes has failed
+  };
+  absl::Status TryToTransact(const std::function<absl::Status(Transaction&)>& body,
+                             Attempts* attempts);
+  // Writes what the transaction has written, if nothing of what it read has changed.
+  absl::Status Commit(const TransactionKeys& keys, bool read_at_one_instant,
+                      std::chrono::milliseconds deadline, Attempts* attempts);
+  std::chrono::milliseconds RandomPause(std::chrono::milliseconds longest);
+
+  void RevokeLater(uint64_t lease);
+  // For a while: a program that ends gives back what it had.
+  void AwaitRevoked();
+  // Sends the request on `thread`, and waits.
+  absl::StatusOr<v1::LeaseResponse> AskOfLeases(SessionThread* thread,
+                                                const v1::LeaseRequest& request,
+                                                std::chrono::milliseconds deadline);
+  // Sets lease_thread_ and leases_, unless they are set.
+  void StartLeaseKeeping();
+
+  const ClientOptions options_;
+  const Security security_;
+  // Made at the first Grant.
+  std::mutex leases_mutex_;
+  // Keep-alives have their own thread and connections: on thread_ they would wait behind the
+  // program's requests and callbacks.
+  std::shared_ptr<SessionThread> lease_thread_;
+  std::shared_ptr<LeaseKeeping> leases_;
+  int revoking_ = 0;  // leases whose objects are gone
+  std::condition_variable revoked_;
+  std::atomic<size_t> unanswered_bytes_{0};
+  const std::shared_ptr<SessionThread> thread_;
+};
+
+}  // namespace kvd::client

@@ -1,0 +1,170 @@
+// The attempts of a transaction: each reads one snapshot, and commits if nothing of it has changed.
+#include <algorithm>
+#include <thread>
+
+#include "absl/strings/str_cat.h"
+#include "client/lib/kv/check_options.h"
+#include "client/lib/kv/client_impl.h"
+#include "client/lib/kv/convert.h"
+#include "client/lib/kv/transaction_keys.h"
+#include "client/lib/session/steady_reads.h"
+#include "proto/types/error.h"
+#include "proto/util/limits.h"
+
+namespace kvd::client {
+namespace {
+
+using std::chrono::milliseconds;
+using Clock = std::chrono::steady_clock;
+
+constexpr milliseconds kPauseMax{100};
+constexpr uint64_t kScannedRowsMax = 10'000;
+
+}  // namespace
+
+absl::Status ClientImpl::Transact(const std::function<absl::Status(Transaction&)>& body,
+                                  const TransactOptions& options) {
+  auto time = TimeFor(options.deadline, options_);
+  if (!time.ok()) return time.status();
+  Attempts attempts;
+  attempts.began = Clock::now();
+  attempts.end = attempts.began + *time;
+  for (int attempt = 1;; ++attempt) {
+    absl::Status done = TryToTransact(body, &attempts);
+    if (InfoOf(done).kind != ErrorKind::kConflict) return done;
+    // Longer each time, and each client for another time; where the store has them take turns, it
+    // is for the store to say when.
+    milliseconds longest = std::min(kPauseMax, milliseconds(1 << std::min(attempt, 10)));
+    milliseconds pause = attempts.in_turn ? milliseconds(0) : RandomPause(longest);
+    if (Clock::now() + pause >= attempts.end) {
+      return absl::DeadlineExceededError(
+          absl::StrCat("not committed after ", attempt, " attempts; last: ", done.message()));
+    }
+    std::this_thread::sleep_for(pause);
+  }
+}
+
+milliseconds ClientImpl::RandomPause(milliseconds longest) {
+  int64_t pause = 0;
+  (void)thread_->Run([&] {
+    pause = static_cast<int64_t>(
+        thread_->loop()->random().Between(0, static_cast<uint64_t>(longest.count())));
+  });
+  return milliseconds(pause);
+}
+
+// A conflict if what was read has changed since.
+absl::Status ClientImpl::TryToTransact(const std::function<absl::Status(Transaction&)>& body,
+                                       Attempts* attempts) {
+  auto left = [attempts] {
+    return std::max(milliseconds(0),
+                    std::chrono::duration_cast<milliseconds>(attempts->end - Clock::now()));
+  };
+  std::string turn = std::exchange(attempts->changed, "");
+  attempts->in_turn = false;
+  uint64_t snapshot = attempts->locked.timestamp();
+  SteadyReads steady;
+  auto read = [&](const std::vector<std::string>& keys) {
+    ReadOptions as_of;
+    as_of.consistency = Consistency::kSnapshot;
+    as_of.timestamp = snapshot;
+    RequestItem item = MultiGetItem(keys, as_of);
+    v1::MultiGetRequest* get = item.mutable_multi_get();
+    get->set_tell_unchanged(true);
+    if (!turn.empty() && std::find(keys.begin(), keys.end(), turn) != keys.end()) {
+      get->set_turn_key(std::exchange(turn, ""));
+      auto tried = std::chrono::duration_cast<milliseconds>(Clock::now() - attempts->began);
+      get->set_tried_ms(static_cast<uint64_t>(tried.count()));
+    }
+    MonotonicTime sent = thread_->loop()->Now();
+    auto answer = Call({"Transact", absl::OkStatus(), left()}, std::move(item));
+    if (answer.ok()) steady.Note(sent, thread_->loop()->Now(), answer->multi_get());
+    if (answer.ok() && answer->multi_get().in_turn()) attempts->in_turn = true;
+    if (answer.ok() && snapshot == 0) snapshot = answer->multi_get().read_timestamp();
+    return MultiGetAnswer(keys, std::move(answer));
+  };
+  uint64_t rows_left = kScannedRowsMax;
+  auto read_range = [&](const std::string& start, const std::string& end,
+                        uint64_t limit) -> absl::StatusOr<TransactionKeys::StoredRows> {
+    ScanOptions scan;
+    scan.start = start;
+    scan.end = end;
+    scan.limit = std::min(limit == 0 ? rows_left + 1 : limit, rows_left + 1);
+    scan.read.consistency = Consistency::kSnapshot;
+    scan.read.timestamp = snapshot;
+    scan.read.deadline = left();
+    TransactionKeys::StoredRows out;
+    auto scanner = Scan(scan);
+    while (scanner->Next()) out.rows.emplace_back(scanner->key(), scanner->value().bytes);
+    if (!scanner->status().ok()) return scanner->status();
+    if (out.rows.size() > rows_left)
+      return LimitError("transaction: rows of its scans", kScannedRowsMax, kScannedRowsMax + 1,
+                        "rows");
+    rows_left -= out.rows.size();
+    out.timestamp = snapshot = scanner->timestamp();
+    return out;
+  };
+  TransactionKeys keys(read, read_range);
+  absl::Status told = body(keys);
+  if (!keys.failure().ok()) return keys.failure();
+  if (!told.ok()) return told;
+  return Commit(keys, steady.AtOneInstant(), left(), attempts);
+}
+
+absl::Status ClientImpl::Commit(const TransactionKeys& keys, bool read_at_one_instant,
+                                milliseconds deadline, Attempts* attempts) {
+  WriteOptions commit;
+  commit.deadline = deadline;
+  commit.conditions = keys.Conditions();
+  if (commit.conditions.size() > kConditionsMax)
+    return LimitError("transaction: keys and ranges read", kConditionsMax, commit.conditions.size(),
+                      "of them");
+  std::vector<Operation> operations = keys.Operations();
+  // Of several keys one could be newer, and another one older, than a write that was acknowledged
+  // before. Where the reads don't tell, the commit does.
+  bool scanned =
+      !commit.conditions.empty() && commit.conditions.back().test == Condition::Test::kUnchanged;
+  LockedReads locked = std::exchange(attempts->locked, {});
+  // A single key is current only if it was read at the present.
+  size_t current_max = locked.timestamp() == 0 ? 1 : 0;
+  bool steady = !scanned && (commit.conditions.size() <= current_max || read_at_one_instant);
+  bool prefixes = false;
+  if (operations.empty()) {
+    if (steady || locked.Cover(commit.conditions)) return absl::OkStatus();
+    prefixes = attempts->may_lock_prefixes && locked.WidenToPrefixes(&commit.conditions);
+    locked.Widen(keys.scanned(), &commit.conditions);
+  }
+  // A single put costs less than a batch of one.
+  bool put = operations.size() == 1 && operations[0].type == Operation::Type::kPut &&
+             !keys.KeepsLifetime(operations[0].key);
+  RequestItem item = put ? PutItem(operations[0].key, operations[0].value, commit)
+                         : BatchItem(operations, commit, {});
+  if (put) {
+    item.mutable_put()->set_lease_id(keys.LeaseOf(operations[0].key));
+  } else {
+    for (v1::BatchOperation& op : *item.mutable_batch()->mutable_operations()) {
+      if (!op.has_put()) continue;
+      op.mutable_put()->set_lease_id(keys.LeaseOf(op.key()));
+      op.mutable_put()->set_keep_lifetime(keys.KeepsLifetime(op.key()));
+    }
+  }
+  auto answer = Call({"Transact", absl::OkStatus(), commit.deadline}, std::move(item));
+  // A prefix may exceed the user's permissions, or span too many groups.
+  if (!answer.ok() && prefixes) {
+    attempts->may_lock_prefixes = false;
+    return ConflictError("", std::string(answer.status().message()));
+  }
+  if (!answer.ok()) return answer.status();
+  if (put ? answer->write().applied() : answer->batch().conditions_held()) return absl::OkStatus();
+  uint32_t failed = put ? answer->write().failed_condition() : answer->batch().failed_condition();
+  bool known = failed < commit.conditions.size() &&
+               commit.conditions[failed].test != Condition::Test::kUnchanged;
+  if (operations.empty()) {
+    attempts->locked.NoteFailure(std::move(commit.conditions), answer->batch().header().token());
+  } else if (known) {
+    attempts->changed = commit.conditions[failed].key;
+  }
+  return ConflictError("", "a key that was read has changed");
+}
+
+}  // namespace kvd::client

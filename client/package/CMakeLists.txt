@@ -1,0 +1,87 @@
+# The client library as it is installed: shared, and as an archive. It has the messages of the protocol for
+# itself. They are generated for Protobuf's lite runtime, which registers no file by its name: a program that
+# generates the same messages would otherwise abort at its start.
+set(GEN ${CMAKE_CURRENT_BINARY_DIR}/gen)
+file(MAKE_DIRECTORY ${GEN})
+set(PROTO ${PROJECT_SOURCE_DIR}/proto)
+set(MESSAGES common kv cluster routing jobs access)
+set(SERVICES kv cluster jobs access)
+set(GENERATED)
+foreach(M ${MESSAGES})
+  set(OUT ${GEN}/kvd/v1/${M}.pb.h ${GEN}/kvd/v1/${M}.pb.cc)
+  set(GRPC_OUT)
+  if(M IN_LIST SERVICES)
+    list(APPEND OUT ${GEN}/kvd/v1/${M}.grpc.pb.h ${GEN}/kvd/v1/${M}.grpc.pb.cc)
+    set(GRPC_OUT --grpc_out=${GEN} --plugin=protoc-gen-grpc=${KVD_GRPC_PLUGIN})
+  endif()
+  add_custom_command(
+    OUTPUT ${OUT}
+    COMMAND ${KVD_PROTOC} -I ${PROTO} --cpp_out=lite:${GEN} ${GRPC_OUT} ${PROTO}/kvd/v1/${M}.proto
+    COMMAND ${CMAKE_COMMAND} -P ${CMAKE_CURRENT_SOURCE_DIR}/own_namespace.cmake ${OUT}
+    DEPENDS ${PROTO}/kvd/v1/${M}.proto own_namespace.cmake)
+  list(APPEND GENERATED ${OUT})
+endforeach()
+set_source_files_properties(${GENERATED} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+
+set(SRCS
+  proto/util/bytes.cc proto/util/check.cc proto/util/crc32c.cc proto/types/error.cc proto/util/host_port.cc proto/items/items.cc proto/util/utf8.cc
+  raft/runtime/grpc/channel.cc raft/runtime/grpc/cq_loop.cc raft/runtime/request_queue.cc raft/runtime/running_loop.cc
+  client/lib/connection/address.cc client/lib/connection/any_store.cc client/lib/kv/check_options.cc client/lib/kv/client.cc client/lib/kv/convert.cc
+  client/lib/connection/grpc_network.cc client/lib/jobs/job_convert.cc client/lib/jobs/jobs.cc
+  client/lib/connection/jobs_client.cc client/lib/kv/lease_keeping.cc client/lib/kv/leases.cc client/lib/connection/process_mark.cc
+  client/lib/recipes/barrier.cc client/lib/recipes/entries.cc client/lib/recipes/locks.cc client/lib/recipes/place.cc client/lib/recipes/work_queue.cc
+  client/lib/session/range_cache.cc client/lib/kv/range_deletion.cc client/lib/kv/scanner.cc
+  client/lib/session/send_window.cc client/lib/session/session.cc client/lib/session/session_routing.cc client/lib/kv/session_thread.cc
+  client/lib/session/session_token.cc client/lib/session/session_window.cc client/lib/kv/split_batch.cc client/lib/connection/store_finder.cc client/lib/kv/transact.cc
+  client/lib/kv/transaction_keys.cc client/lib/kv/watcher.cc client/lib/kv/security.cc raft/tls/pem.cc raft/tls/tls_files.cc)
+list(TRANSFORM SRCS PREPEND ${PROJECT_SOURCE_DIR}/)
+add_library(kvd_client_objects OBJECT ${SRCS} ${GENERATED})
+target_include_directories(kvd_client_objects PRIVATE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/client/include)
+target_include_directories(kvd_client_objects SYSTEM PRIVATE ${GEN})
+set(NEEDS gRPC::grpc++ OpenSSL::SSL protobuf::libprotobuf Threads::Threads absl::any_invocable absl::hash absl::strings)
+target_link_libraries(kvd_client_objects PRIVATE absl::status absl::statusor ${NEEDS} kvd_options)
+target_compile_options(kvd_client_objects PRIVATE ${KVD_BUILD_WELL})
+
+add_library(kvd_client_shared SHARED $<TARGET_OBJECTS:kvd_client_objects>)
+add_library(kvd_client_static STATIC $<TARGET_OBJECTS:kvd_client_objects>)
+foreach(LIBRARY kvd_client_shared kvd_client_static)
+  target_include_directories(${LIBRARY} INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/client/include>
+    $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
+  target_compile_features(${LIBRARY} PUBLIC cxx_std_20)
+  target_link_libraries(${LIBRARY} PUBLIC absl::status absl::statusor PRIVATE ${NEEDS}
+    $<BUILD_INTERFACE:${KVD_ISAL}> $<INSTALL_INTERFACE:isal> $<BUILD_INTERFACE:kvd_options>)
+  set_target_properties(${LIBRARY} PROPERTIES OUTPUT_NAME kvd_client LINKER_LANGUAGE CXX)
+endforeach()
+target_link_options(kvd_client_shared PRIVATE -Wl,--no-undefined -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
+# Raised when the layout of a public class changes (tests/released): programs that were built before keep
+# the library that they know, and both can be installed.
+set(KVD_CLIENT_ABI 0)
+set_target_properties(kvd_client_shared PROPERTIES EXPORT_NAME client LINK_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/exports.map
+  LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/client
+  VERSION ${KVD_CLIENT_ABI}.${PROJECT_VERSION_MINOR}.${PROJECT_VERSION_PATCH} SOVERSION ${KVD_CLIENT_ABI})
+set_target_properties(kvd_client_static PROPERTIES EXPORT_NAME client_static)
+
+# The public protocol. Its messages import each other from the target's include directory.
+add_library(kvd_proto_files INTERFACE)
+target_include_directories(kvd_proto_files INTERFACE $<BUILD_INTERFACE:${PROTO}> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
+set_target_properties(kvd_proto_files PROPERTIES EXPORT_NAME proto_files)
+file(GLOB PUBLIC_PROTO ${PROTO}/kvd/v1/*.proto)
+install(FILES ${PUBLIC_PROTO} DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/kvd/v1)
+
+# For projects that take the source with FetchContent.
+add_library(kvd::client ALIAS kvd_client_shared)
+add_library(kvd::client_static ALIAS kvd_client_static)
+add_library(kvd::proto_files ALIAS kvd_proto_files)
+
+set(PACKAGE ${CMAKE_INSTALL_LIBDIR}/cmake/kvd)
+install(TARGETS kvd_client_shared kvd_proto_files EXPORT kvdTargets)
+install(TARGETS kvd_client_static EXPORT kvdStaticTargets)
+install(FILES ${PROJECT_SOURCE_DIR}/client/include/kvd/client.h ${PROJECT_SOURCE_DIR}/client/include/kvd/jobs.h
+  ${PROJECT_SOURCE_DIR}/client/include/kvd/lease.h ${PROJECT_SOURCE_DIR}/client/include/kvd/recipes.h
+  ${PROJECT_SOURCE_DIR}/client/include/kvd/transaction.h ${PROJECT_SOURCE_DIR}/client/include/kvd/watch.h
+  DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/kvd)
+install(EXPORT kvdTargets NAMESPACE kvd:: DESTINATION ${PACKAGE})
+install(EXPORT kvdStaticTargets NAMESPACE kvd:: DESTINATION ${PACKAGE})
+write_basic_package_version_file(${CMAKE_CURRENT_BINARY_DIR}/kvdConfigVersion.cmake
+  COMPATIBILITY AnyNewerVersion)
+install(FILES kvdConfig.cmake ${CMAKE_CURRENT_BINARY_DIR}/kvdConfigVersion.cmake DESTINATION ${PACKAGE})

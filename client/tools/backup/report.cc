@@ -1,0 +1,155 @@
+#include "client/tools/backup/report.h"
+
+#include <algorithm>
+#include <chrono>
+#include <filesystem>
+#include <random>
+#include <thread>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "kvd/v1/controller.grpc.pb.h"
+#include "proto/util/utf8.h"
+
+namespace kvd::backup {
+namespace {
+
+constexpr std::chrono::seconds kReportInterval(2);
+
+// Valid UTF-8 within the limit of a report's fields.
+std::string ReportText(const std::string& bytes) {
+  constexpr size_t kBytesMax = 1024;
+  std::string text = ToUtf8(bytes).substr(0, kBytesMax);
+  while (!IsUtf8(text)) text.pop_back();
+  return text;
+}
+
+// Sends the start and the progress from a thread of its own, so that the backup never waits for the
+// controller. Nothing is sent without progress: that is how the cluster detects a hang.
+class Reporter {
+ public:
+  Reporter(client::AnyStore* stores, const CreateOptions& options)
+      : stores_(stores), checker_(options.checker.get()) {
+    constexpr uint64_t kIntervalSecondsMax = uint64_t{31} * 24 * 3600;
+    std::random_device random;
+    base_.set_directory(ReportedName(options.directory));
+    base_.set_attempt(uint64_t{random()} << 32 | random());
+    base_.set_interval_s(std::min(options.every_s != 0 ? options.every_s : options.keep_history_s,
+                                  kIntervalSecondsMax));
+    thread_ = std::thread([this] { SendProgress(); });
+  }
+  ~Reporter() { Stop(); }
+  Reporter(const Reporter&) = delete;
+  Reporter& operator=(const Reporter&) = delete;
+
+  // Thread-safe.
+  void NoteRows(uint64_t rows) {
+    MutexLock lock(&mutex_);
+    unsent_ = unsent_ || rows != rows_;
+    rows_ = rows;
+  }
+
+  // Sends the outcome. Once.
+  absl::Status Finish(const absl::StatusOr<std::vector<Link>>& made) {
+    v1::BackupReport report = base_;
+    report.set_rows(Stop());
+    if (made.ok()) {
+      report.set_state(v1::BackupReport::COMPLETED);
+      report.set_timestamp(made->back().timestamp);
+      return Send(report, stores_->Deadline());
+    }
+    report.set_state(v1::BackupReport::FAILED);
+    report.set_error(ReportText(std::string(made.status().message())));
+    return Send(report, ShortDeadline());
+  }
+
+ private:
+  using Clock = std::chrono::steady_clock;
+
+  Clock::time_point ShortDeadline() const {
+    return std::min(stores_->Deadline(), Clock::now() + kReportInterval);
+  }
+
+  absl::Status Send(const v1::BackupReport& report, Clock::time_point end) {
+    v1::PinRequest request;
+    *request.mutable_backup() = report;
+    auto call = [&request](const std::shared_ptr<grpc::Channel>& channel, Clock::time_point until) {
+      grpc::ClientContext context;
+      context.set_deadline(until);
+      v1::PinResponse response;
+      return v1::Controller::Stub(channel).Pin(&context, request, &response);
+    };
+    return stores_->Try(call, end);
+  }
+
+  void SendProgress() {
+    v1::BackupReport report = base_;
+    report.set_state(v1::BackupReport::RUNNING);
+    uint64_t checked = checker_->progress();
+    for (bool due = true;;) {
+      bool delivered = !due || Send(report, ShortDeadline()).ok();
+      MutexLock lock(&mutex_);
+      for (auto next = Clock::now() + kReportInterval; !stopped_ && Clock::now() < next;)
+        changed_.WaitFor(&mutex_, next - Clock::now());
+      if (stopped_) return;
+      // Checking the earlier backups of a large chain takes long, and saves no row.
+      uint64_t before = std::exchange(checked, checker_->progress());
+      due = unsent_ || !delivered || checked != before;
+      unsent_ = false;
+      report.set_rows(rows_);
+    }
+  }
+
+  // Returns the number of rows.
+  uint64_t Stop() {
+    uint64_t rows = 0;
+    {
+      MutexLock lock(&mutex_);
+      stopped_ = true;
+      rows = rows_;
+    }
+    changed_.NotifyAll();
+    if (thread_.joinable()) thread_.join();
+    return rows;
+  }
+
+  client::AnyStore* const stores_;
+  const DataChecker* const checker_;
+  v1::BackupReport base_;  // the fields that all reports share; constant once the thread runs
+  Mutex mutex_;
+  ConditionVariable changed_;
+  uint64_t rows_ ABSL_GUARDED_BY(mutex_) = 0;
+  bool unsent_ ABSL_GUARDED_BY(mutex_) = false;
+  bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
+  std::thread thread_;
+};
+
+}  // namespace
+
+std::string ReportedName(const std::string& directory) {
+  std::error_code error;
+  std::string path = std::filesystem::absolute(directory, error).lexically_normal();
+  if (error) path = directory;
+  if (path.size() > 1 && path.back() == '/') path.pop_back();
+  return ReportText(path);
+}
+
+absl::StatusOr<std::vector<Link>> WithReports(client::AnyStore* stores,
+                                              const CreateOptions& options,
+                                              const MakeBackup& make) {
+  Reporter reporter(stores, options);
+  CreateOptions reporting = options;
+  reporting.progress = [&](uint64_t rows, uint64_t bytes) {
+    reporter.NoteRows(rows);
+    options.progress(rows, bytes);
+  };
+  auto made = make(reporting);
+  absl::Status reported = reporter.Finish(made);
+  if (made.ok() && client::IsPassing(reported)) {
+    options.note(absl::StrCat("the backup is complete, but kvctl health will not count it: ",
+                              reported.message()));
+  }
+  return made;
+}
+
+}  // namespace kvd::backup

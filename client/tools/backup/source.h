@@ -1,0 +1,38 @@
+// Reads a cluster for a backup. Continues at another store when one fails. A read that makes no
+// progress ends with DEADLINE_EXCEEDED and the cause.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/lib/connection/any_store.h"
+#include "client/tools/backup/data_file.h"
+
+namespace kvd::backup {
+
+// Sets the pin for `seconds`, or releases it with 0. Gives the controller's time, as a timestamp,
+// or 0 after a release. OUT_OF_RANGE if the history from `from` on is not whole.
+absl::StatusOr<uint64_t> PinHistory(client::AnyStore* stores, const std::string& name,
+                                    uint64_t from, uint64_t seconds);
+
+// A timestamp at or above every write that was acknowledged before the call.
+absl::StatusOr<uint64_t> LatestTimestamp(client::AnyStore* stores);
+
+// Advances the clock of every group to `timestamp`: the state at that timestamp is then final, and
+// a watch does not wait for idle groups to reach it.
+absl::Status AdvanceGroups(client::AnyStore* stores, uint64_t timestamp);
+
+// All shards, with neighbours of one group joined.
+absl::StatusOr<std::vector<v1::LocateResponse::Shard>> LocateParts(client::AnyStore* stores);
+
+// Takes a page of rows, and where to go on behind it; nothing: a range is read to its end.
+using TakeRows = std::function<absl::Status(const Rows&, const std::optional<std::string>& resume)>;
+// The live keys of `range` at the manifest's timestamp.
+absl::Status FetchKeys(client::AnyStore* stores, const Manifest& manifest,
+                       const v1::KeyRange& range, const TakeRows& take);
+// The changes that an incremental backup holds, from the manifest's `resume` on.
+absl::Status FetchChanges(client::AnyStore* stores, const Manifest& manifest, const TakeRows& take);
+
+}  // namespace kvd::backup

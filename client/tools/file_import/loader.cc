@@ -1,0 +1,244 @@
+#include "client/tools/file_import/loader.h"
+
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/strip.h"
+#include "client/tools/file_import/json.h"
+#include "proto/types/key_range.h"
+#include "proto/util/bytes.h"
+#include "proto/util/limits.h"
+
+namespace kvd::files {
+namespace {
+
+TableLayout LayoutOf(const Shape& shape) {
+  if (shape.kind == Shape::Kind::kTable) return {"csv", shape.dialect.delimiter, shape.columns};
+  if (shape.kind == Shape::Kind::kText || shape.kind == Shape::Kind::kValue)
+    return {"text", '\n', {"line"}};
+  return {"json"};
+}
+
+// By its name, or its number from 1. The number of columns if there is none.
+size_t ColumnOf(const Shape& shape, const std::string& name) {
+  size_t at = std::find(shape.columns.begin(), shape.columns.end(), name) - shape.columns.begin();
+  size_t number = 0;
+  return at == shape.columns.size() && absl::SimpleAtoi(name, &number) ? std::min(number - 1, at)
+                                                                       : at;
+}
+
+// Why a row may spoil the answers of jobs; null if nothing shows.
+const char* DoubtAbout(const std::vector<std::string>& cells) {
+  bool first = true;
+  for (absl::string_view cell : cells) {
+    if (cell.empty()) continue;
+    if (cell.front() == ' ' || cell.back() == ' ')
+      return "spaces around a field are kept; --trim yes drops them";
+    if (!std::exchange(first, false)) continue;
+    for (const char* word : {"total", "totals", "grand total", "subtotal", "sum"}) {
+      if (absl::EqualsIgnoreCase(absl::StripSuffix(cell, ":"), word))
+        return "this looks like a row of totals, and is stored like any other";
+    }
+  }
+  return nullptr;
+}
+
+}  // namespace
+
+KeyRange Loader::KeysOfFile(const std::string& name, const Shape& shape) const {
+  std::string start = options_.prefix + name;
+  return shape.kind == Shape::Kind::kValue ? KeyRange{start, start + '\0'}
+                                           : PrefixRange(start + "/");
+}
+
+absl::Status Loader::CheckOtherNames(const NamedPath& source, const Shape& shape) {
+  if (!*had_keys_ || !options_.key.empty() || source.other_names.empty()) return absl::OkStatus();
+  auto has_own = tables::HasKeys(client_, KeysOfFile(source.name, shape));
+  if (!has_own.ok()) return has_own.status();
+  std::string stored;
+  for (const std::string& name : source.other_names) {
+    // The stored name that matches most of the path is the file's.
+    if (name.size() < stored.size() || (*has_own && name.size() < source.name.size())) continue;
+    auto has = tables::HasKeys(client_, KeysOfFile(name, shape));
+    if (!has.ok() && !absl::IsPermissionDenied(has.status())) return has.status();
+    if (has.ok() && *has) stored = name;
+  }
+  if (stored.empty()) return absl::OkStatus();
+  std::string other = Printable(stored, kKeyBytesMax), own = Printable(source.name, kKeyBytesMax);
+  std::string problem = absl::StrCat("its name in this import is ", own,
+                                     ", but the prefix may hold the same file as ", other);
+  // A shorter name may as well belong to a file of another folder.
+  if (!options_.replace && stored.size() < source.name.size()) {
+    options_.note(absl::StrCat(source.path, ": warning: ", problem, "; both are kept"));
+    return absl::OkStatus();
+  }
+  return absl::FailedPreconditionError(
+      absl::StrCat(problem, ": import it alone, with --name ", other,
+                   " --replace to replace that file, or with --name ", own, " to keep both"));
+}
+
+absl::StatusOr<std::optional<KeyRange>> Loader::ReplacedBy(const std::string& name,
+                                                           const Shape& shape) {
+  if (!*had_keys_) return std::nullopt;
+  if (!options_.key.empty()) {
+    // Keys made of columns don't show which file they came from.
+    if (options_.replace && !begun_) return PrefixRange(options_.prefix);
+    if (!begun_)
+      options_.note("the prefix has keys already: records replace those of the same key");
+    return std::nullopt;
+  }
+  KeyRange own = KeysOfFile(name, shape);
+  auto has = tables::HasKeys(client_, own);
+  if (!has.ok()) return has.status();
+  if (*has && !options_.replace) {
+    return absl::FailedPreconditionError(
+        Printable(own.start, kKeyBytesMax) +
+        " holds a file of this name: --replace deletes it first, --name keeps both");
+  }
+  if (!options_.replace) return std::nullopt;
+  if (*has || begun_ || LayoutOf(shape).format == "text") return own;
+  auto keyed = table_.FindKeyedRow();
+  if (!keyed.ok()) return keyed.status();
+  if (!*keyed) return own;
+  return absl::FailedPreconditionError(absl::StrCat(
+      "--replace finds no earlier file of this name, but keys such as ", Printable(**keyed),
+      ", which --key may have made: delete the prefix first, or leave out --replace to keep them"));
+}
+
+absl::Status Loader::Prepare(const NamedPath& source, const Shape& shape) {
+  for (const std::string& column : options_.key) {
+    if (LayoutOf(shape).format == "json" || ColumnOf(shape, column) < shape.columns.size())
+      continue;
+    return absl::InvalidArgumentError(
+        absl::StrCat("--key ", column, " is no column: the file is ", Describe(LayoutOf(shape))));
+  }
+  if (!had_keys_) {
+    auto has = tables::HasKeys(client_, PrefixRange(options_.prefix));
+    if (!has.ok()) return has.status();
+    had_keys_ = *has;
+  }
+  if (absl::Status unique = CheckOtherNames(source, shape); !unique.ok()) return unique;
+  auto replaced = ReplacedBy(source.name, shape);
+  if (!replaced.ok()) return replaced.status();
+  absl::Status status = table_.BeginFile(source.name, LayoutOf(shape), *replaced);
+  if (!status.ok()) return status;
+  begun_ = loading_ = true;
+  absl::StatusOr<uint64_t> deleted = *replaced ? table_.DeleteRows(**replaced) : uint64_t{0};
+  changed_ = !deleted.ok() || *deleted > 0;
+  if (deleted.ok() && *deleted > 0 && !options_.key.empty())
+    options_.note(absl::StrCat("--replace deleted the ", *deleted, " keys of the prefix"));
+  return deleted.status();
+}
+
+// An empty file has no layout to check.
+absl::Status Loader::ReplaceByNothing(const std::string& name) {
+  if (!options_.replace) return absl::OkStatus();
+  if (!options_.key.empty()) {
+    options_.note(Printable(name) + " is empty: --replace deletes no keys for it");
+    return absl::OkStatus();
+  }
+  KeyRange own = PrefixRange(options_.prefix + name + "/");
+  absl::Status deleted = client_->DeleteRange(own.start, own.end).status();
+  return deleted.ok() ? table_.RemoveMark(name) : deleted;
+}
+
+absl::Status Loader::Finish(absl::Status status) {
+  absl::Status ended = Flush();
+  bool partial = loading_ && changed_;
+  if (ended.ok() && !partial) ended = table_.Finish(/*file_is_stored=*/begun_ && !loading_);
+  status.Update(ended);
+  if (status.ok() || records_ == 0) return status;
+  if (partial || !ended.ok()) {
+    return {status.code(), absl::StrCat(status.message(), "; up to ", records_,
+                                        " records are stored: import again with --replace")};
+  }
+  return {
+      status.code(),
+      absl::StrCat(status.message(), "; the ", records_,
+                   " records of the files before it are stored, and no later file is imported")};
+}
+
+std::string Loader::KeyOf(const std::string& name, const Shape& shape, FileRecord* record) const {
+  if (shape.kind == Shape::Kind::kValue) return options_.prefix + name;
+  if (options_.key.empty())
+    return absl::StrCat(options_.prefix, name, "/", absl::Dec(record->number, absl::kZeroPad10));
+  bool is_table = shape.kind == Shape::Kind::kTable;
+  std::map<std::string, JsonField> fields;
+  auto is_nested = [](const std::string& column) { return absl::StrContains(column, '.'); };
+  if (!is_table) fields = *JsonFields(record->text, std::ranges::any_of(options_.key, is_nested));
+  std::string key = options_.prefix;
+  for (const std::string& column : options_.key) {
+    const std::string& part =
+        is_table ? record->cells[ColumnOf(shape, column)] : fields[column].text;
+    if (part.empty()) record->fault = "--key " + column + " has no value";
+    // So that a/b with c is not a with b/c.
+    key += &column == &options_.key.back()
+               ? part
+               : absl::StrReplaceAll(part, {{"%", "%25"}, {"/", "%2F"}}) + "/";
+  }
+  return key;
+}
+
+absl::Status Loader::Put(std::string key, std::string value) {
+  changed_ = true;
+  options_.progress(++records_, bytes_ += value.size());
+  if (options_.key.empty() || !seen_.Add(key))
+    return writer_.Add(Operation::Put(std::move(key), std::move(value)));
+  later_bytes_ += key.size() + value.size() + 2 * sizeof(std::string);
+  later_[std::move(key)] = std::move(value);
+  return later_bytes_ < (32 << 20) ? absl::OkStatus() : Flush();
+}
+
+absl::Status Loader::Flush() {
+  absl::Status status = writer_.Flush();
+  for (auto& [key, value] : std::exchange(later_, {})) {
+    if (status.ok()) status = writer_.Add(Operation::Put(key, std::move(value)));
+  }
+  later_bytes_ = 0;
+  return status.ok() ? writer_.Flush() : status;
+}
+
+absl::Status Loader::Load(const NamedPath& source, RecordFile* file) {
+  const std::string &path = source.path, &name = source.name;
+  const Shape& shape = file->shape();
+  FileRecord record;
+  bool more = file->Next(&record);
+  absl::Status status =
+      more || !shape.columns.empty() ? Prepare(source, shape) : ReplaceByNothing(name);
+  if (!status.ok()) return {status.code(), absl::StrCat(path, ": ", status.message())};
+  for (; more; more = status.ok() && file->Next(&record)) {
+    std::string key = record.fault.empty() ? KeyOf(name, shape, &record) : "";
+    absl::StatusOr<char> delimiter = table_.DelimiterAt(key);
+    if (!delimiter.ok()) {
+      record.fault = std::string(delimiter.status().message());
+    } else if (shape.kind == Shape::Kind::kTable) {
+      record.text = JoinCsv(record.cells, *delimiter);
+    }
+    if (key.size() > kKeyBytesMax)
+      record.fault =
+          absl::StrCat("the key has ", key.size(), " bytes, the limit is ", kKeyBytesMax);
+    if (record.fault.empty() && record.text.size() > kValueBytesMax)
+      record.fault = absl::StrCat("the value has ", record.text.size(), " bytes, the limit is ",
+                                  kValueBytesMax);
+    if (record.fault.empty()) {
+      const char* doubt = record.doubt != nullptr ? record.doubt : DoubtAbout(record.cells);
+      if (doubt != nullptr && doubts_.insert(doubt).second)
+        options_.note(absl::StrCat(path, ":", record.line, ": warning: ", doubt));
+      status = Put(std::move(key), std::exchange(record.text, {}));
+      continue;
+    }
+    options_.note(absl::StrCat(path, ":", record.line, ": refused: ", record.fault));
+    if (++refused_ > options_.bad_records)
+      status = absl::InvalidArgumentError(
+          absl::StrCat("more records were refused than --bad-records ", options_.bad_records));
+  }
+  status.Update(file->status());
+  // The mark moves to the next file only when all rows of this one are stored.
+  if (status.ok() && table_.marked()) status = Flush();
+  if (status.ok()) loading_ = false;
+  return {status.code(), absl::StrCat(path, ": ", status.message(),
+                                      "; the import stopped behind line ", file->lines())};
+}
+
+}  // namespace kvd::files

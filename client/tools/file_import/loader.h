@@ -1,0 +1,72 @@
+// Stores the records of files under a prefix. Used by one thread.
+#pragma once
+
+#include <map>
+#include <set>
+
+#include "client/tools/backup/bulk_writer.h"
+#include "client/tools/file_import/paths.h"
+#include "client/tools/file_import/record_file.h"
+#include "client/tools/file_import/seen_keys.h"
+#include "client/tools/tables/table_import.h"
+
+namespace kvd::files {
+
+struct LoadOptions {
+  std::string prefix;
+  std::vector<std::string> key;  // columns; none: the file's name and the record's number
+  bool replace = false;          // deletes an earlier file of this name; with `key`, all rows
+  uint64_t bad_records = 100;    // the load ends at one more
+  std::function<void(const std::string&)> note;  // a line for the user
+  std::function<void(uint64_t records, uint64_t bytes)> progress;
+};
+
+class Loader {
+ public:
+  // `client` outlives it.
+  Loader(Client* client, LoadOptions options)
+      : client_(client),
+        options_(std::move(options)),
+        writer_(client),
+        table_(client, options_.prefix) {}
+
+  absl::Status Load(const NamedPath& source, RecordFile* file);
+  // Waits until all is stored.
+  absl::Status Flush();
+  // Ends the import, whose result so far is `status`. A new or replaced table stays incomplete
+  // if a file is stored in part. An error states which records are stored.
+  absl::Status Finish(absl::Status status);
+
+  uint64_t records() const { return records_; }
+  uint64_t bytes() const { return bytes_; }
+  uint64_t refused() const { return refused_; }
+  uint64_t repeated_keys() const { return seen_.repeats(); }
+
+ private:
+  absl::Status Prepare(const NamedPath& source, const Shape& shape);
+  // FAILED_PRECONDITION if an earlier import seems to have stored the file under another name.
+  absl::Status CheckOtherNames(const NamedPath& source, const Shape& shape);
+  KeyRange KeysOfFile(const std::string& name, const Shape& shape) const;
+  absl::Status ReplaceByNothing(const std::string& name);
+  // The keys that the file replaces, if any.
+  absl::StatusOr<std::optional<KeyRange>> ReplacedBy(const std::string& name, const Shape& shape);
+  // Sets the record's fault if it has no key.
+  std::string KeyOf(const std::string& name, const Shape& shape, FileRecord* record) const;
+  absl::Status Put(std::string key, std::string value);
+
+  Client* const client_;
+  const LoadOptions options_;
+  backup::BulkWriter writer_;
+  std::optional<bool> had_keys_;  // the prefix, before the first file
+  tables::TableImport table_;
+  bool begun_ = false;    // a file has been prepared
+  bool loading_ = false;  // the last file that was prepared is not loaded to its end
+  bool changed_ = false;  // that file may have written or deleted rows
+  SeenKeys seen_;
+  std::set<const char*> doubts_;              // that the user was told of
+  std::map<std::string, std::string> later_;  // values of keys that may still be under way
+  size_t later_bytes_ = 0;
+  uint64_t records_ = 0, bytes_ = 0, refused_ = 0;
+};
+
+}  // namespace kvd::files

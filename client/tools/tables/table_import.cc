@@ -1,0 +1,206 @@
+#include "client/tools/tables/table_import.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "proto/util/bytes.h"
+
+namespace kvd::tables {
+namespace {
+
+// The delimiter does not count: rows are stored with that of their table.
+bool HasSameColumns(const TableLayout& a, const TableLayout& b) {
+  return a.format == b.format && a.columns == b.columns;
+}
+
+absl::Status OtherLayoutError(const TableLayout& layout, const std::string& prefix,
+                              const TableLayout& present) {
+  bool reordered = layout.format == present.format &&
+                   std::ranges::is_permutation(layout.columns, present.columns);
+  std::string remedy =
+      reordered ? absl::StrCat("import it with a --prefix below this one, such as ",
+                               Printable(prefix + "2/"), "; a query of ", Printable(prefix),
+                               " then reads both, and matches their columns by name")
+                : "name another --prefix or delete this one; --format sets the file's format, and "
+                  "--columns renames its columns by position";
+  return absl::InvalidArgumentError(absl::StrCat("it is ", Describe(layout), ", but ",
+                                                 Printable(prefix), " holds ", Describe(present),
+                                                 ": ", remedy));
+}
+
+std::string ImportOperation(const std::string& file) {
+  return "import of " + Printable(file, /*bytes_max=*/200);
+}
+
+// The length of PREFIX FILE/ in a key that ends with a line number; 0 in any other key.
+size_t FilePrefixLength(const std::string& key) {
+  constexpr size_t kDigits = 10;
+  if (key.size() <= kDigits || key[key.size() - kDigits - 1] != '/') return 0;
+  return std::all_of(key.end() - kDigits, key.end(), absl::ascii_isdigit) ? key.size() - kDigits
+                                                                          : 0;
+}
+
+}  // namespace
+
+absl::Status TableImport::BeginFile(const std::string& name, const TableLayout& layout,
+                                    const std::optional<KeyRange>& replaced) {
+  std::string operation = ImportOperation(name);
+  if (!layout_) {
+    operation_ = operation;
+    return BeginTable(layout, replaced);
+  }
+  if (!HasSameColumns(layout, layout_)) return OtherLayoutError(layout, prefix_, layout_);
+  if (marked_) {
+    absl::Status moved =
+        UpdateDescriptor(client_, prefix_, [&](std::optional<TableDescriptor> now) {
+          if (!now) now = {layout_, {}};
+          now->pending.erase(operation_);
+          marked_before_ = !now->pending.insert(operation).second;
+          return now;
+        });
+    if (!moved.ok()) return moved;
+  }
+  operation_ = operation;
+  return absl::OkStatus();
+}
+
+absl::Status TableImport::BeginTable(const TableLayout& layout,
+                                     const std::optional<KeyRange>& replaced) {
+  auto catalog = ReadCatalog(client_, PrefixRange(prefix_));
+  if (!catalog.ok()) return catalog.status();
+  catalog_ = *std::move(catalog);
+  auto keeps_rows = KeepsRows(replaced);
+  if (!keeps_rows.ok()) return keeps_rows.status();
+  const auto* table = FindTable(catalog_, prefix_);
+  TableLayout present = LayoutAt(catalog_, prefix_);
+  bool joins = *keeps_rows && present;
+  // JSON and text put no column names over the keys that are already there.
+  if (joins ? !HasSameColumns(layout, present) : *keeps_rows && layout.format == "csv")
+    return OtherLayoutError(layout, prefix_, present);
+  TableLayout chosen = joins ? present : layout;
+  if (!joins || replaced || (table->first == prefix_ && !table->second.pending.empty())) {
+    absl::Status status =
+        UpdateDescriptor(client_, prefix_, [&](std::optional<TableDescriptor> now) {
+          if (!now || !*keeps_rows) now.emplace();
+          now->layout = chosen;
+          marked_before_ = !now->pending.insert(operation_).second;
+          return now;
+        });
+    if (!status.ok()) return status;
+    marked_ = true;
+  }
+  layout_ = chosen;
+  return RemoveEmptyTables(replaced);
+}
+
+// Rows of tables below the prefix don't count: they have descriptors of their own.
+absl::StatusOr<bool> TableImport::KeepsRows(const std::optional<KeyRange>& replaced) const {
+  for (const TablePart& part : SplitByTable(catalog_, PrefixRange(prefix_))) {
+    if (IsBelow(part.prefix)) continue;
+    auto has = HasKeysOutside(client_, part.range, replaced);
+    if (!has.ok() || *has) return has;
+  }
+  return false;
+}
+
+// A range delete leaves descriptors behind, and the new rows may fall under one of them.
+absl::Status TableImport::RemoveEmptyTables(const std::optional<KeyRange>& replaced) {
+  if (catalog_.empty() || !IsBelow(catalog_.rbegin()->first)) return absl::OkStatus();
+  auto in_use = HasKeysOutside(client_, PrefixRange(prefix_), replaced);
+  if (!in_use.ok()) return in_use.status();
+  for (const auto& [prefix, descriptor] : TableCatalog(catalog_)) {
+    // An incomplete table may be about to get its first row.
+    if (!IsBelow(prefix) || (*in_use && !descriptor.pending.empty())) continue;
+    // Removing the descriptor of a table with this layout would change nothing.
+    if (*in_use && descriptor.layout == layout_) continue;
+    auto has = HasKeys(client_, PrefixRange(prefix));
+    absl::Status status = has.ok() && !*has ? RemoveTable(prefix) : has.status();
+    if (!status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<uint64_t> TableImport::DeleteRows(const KeyRange& range) {
+  std::vector<std::string> tables;
+  for (const auto& [prefix, descriptor] : catalog_) {
+    if (IsBelow(prefix) && range.Contains(PrefixRange(prefix))) tables.push_back(prefix);
+  }
+  for (const std::string& prefix : tables) {
+    absl::Status marked =
+        UpdateDescriptor(client_, prefix, [this](std::optional<TableDescriptor> now) {
+          if (now) now->pending.insert(operation_);
+          return now;
+        });
+    if (!marked.ok()) return marked;
+  }
+  uint64_t deleted = 0;
+  // The prefix may be one of the descriptors' own keys.
+  for (const KeyRange& rows : Without(range, DescriptorKeys({}))) {
+    auto result = client_->DeleteRange(rows.start, rows.end);
+    if (!result.ok()) return result.status();
+    deleted += result->deleted;
+  }
+  for (const std::string& prefix : tables) {
+    if (absl::Status removed = RemoveTable(prefix); !removed.ok()) return removed;
+  }
+  return deleted;
+}
+
+absl::Status TableImport::RemoveTable(const std::string& prefix) {
+  catalog_.erase(prefix);
+  return UpdateDescriptor(client_, prefix, [](const auto&) { return std::nullopt; });
+}
+
+absl::StatusOr<char> TableImport::DelimiterAt(const std::string& key) const {
+  if (catalog_.empty() || !IsBelow(catalog_.rbegin()->first)) return layout_.delimiter;
+  const auto* table = FindTable(catalog_, key);
+  if (table == nullptr || !IsBelow(table->first)) return layout_.delimiter;
+  if (HasSameColumns(layout_, table->second.layout)) return table->second.layout.delimiter;
+  return absl::InvalidArgumentError(
+      absl::StrCat("the key ", Printable(key), " lies in the table ", Printable(table->first),
+                   ", which holds ", Describe(table->second.layout), ", not ", Describe(layout_)));
+}
+
+absl::Status TableImport::RemoveMark(const std::string& name) {
+  absl::Status status =
+      UpdateDescriptor(client_, prefix_, [&name](std::optional<TableDescriptor> now) {
+        if (now) now->pending.erase(ImportOperation(name));
+        return now;
+      });
+  // A user who may not change the descriptor can still replace a file.
+  return absl::IsPermissionDenied(status) ? absl::OkStatus() : status;
+}
+
+absl::Status TableImport::Finish(bool file_is_stored) {
+  if (!marked_ || (marked_before_ && !file_is_stored)) return absl::OkStatus();
+  return CompleteDescriptor(client_, prefix_, operation_, layout_,
+                            [this](std::optional<TableDescriptor> now) {
+                              if (!now) now = {layout_, {}};
+                              now->pending.erase(operation_);
+                              return now;
+                            });
+}
+
+absl::StatusOr<std::optional<std::string>> TableImport::FindKeyedRow() const {
+  auto catalog = ReadCatalog(client_, PrefixRange(prefix_));
+  if (!catalog.ok()) return catalog.status();
+  for (const TablePart& part : SplitByTable(*catalog, PrefixRange(prefix_))) {
+    // One scan for each file.
+    for (KeyRange rest = part.range; !IsBelow(part.prefix) && !rest.Empty();) {
+      auto scanner =
+          client_->Scan({.start = rest.start, .end = rest.end, .limit = 1, .keys_only = true});
+      if (!scanner->Next()) {
+        if (!scanner->status().ok()) return scanner->status();
+        break;
+      }
+      size_t file = FilePrefixLength(scanner->key());
+      if (file <= prefix_.size()) return scanner->key();
+      rest.start = PrefixEnd(scanner->key().substr(0, file));
+    }
+  }
+  return std::nullopt;
+}
+
+}  // namespace kvd::tables

@@ -1,0 +1,57 @@
+// Keeps the descriptors of a prefix correct while files are imported there. Used by one thread.
+//
+// An import that creates a table or replaces rows marks the descriptor as incomplete before it
+// changes a row; the mark names the file that is being stored. One that only adds rows to a table
+// leaves the descriptor as it is.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "client/tools/tables/descriptors.h"
+
+namespace kvd::tables {
+
+class TableImport {
+ public:
+  // `client` outlives it.
+  TableImport(Client* client, std::string prefix) : client_(client), prefix_(std::move(prefix)) {}
+
+  // Prepares for the rows of the file `name`, which take the place of the keys of `replaced`.
+  // INVALID_ARGUMENT, before any change, if the rows that remain have another layout. Requires, if
+  // marked(): all rows of the previous file are stored.
+  absl::Status BeginFile(const std::string& name, const TableLayout& layout,
+                         const std::optional<KeyRange>& replaced);
+  // Deletes the keys that the file replaces; returns their number.
+  absl::StatusOr<uint64_t> DeleteRows(const KeyRange& range);
+  // The delimiter of the row with this key. INVALID_ARGUMENT if the key lies in a table below the
+  // prefix that has other columns. Requires: BeginFile has succeeded.
+  absl::StatusOr<char> DelimiterAt(const std::string& key) const;
+  // Removes the mark of the last file, which is either stored in full or has changed no row. In the
+  // second case, a mark that an earlier import has left for this file stays.
+  absl::Status Finish(bool file_is_stored);
+  // Removes the mark that an earlier import has left for a file whose rows are now deleted.
+  absl::Status RemoveMark(const std::string& name);
+  bool marked() const { return marked_; }
+
+  // The first key of this table, not of those below it, that is not of the form FILE/LINE.
+  absl::StatusOr<std::optional<std::string>> FindKeyedRow() const;
+
+ private:
+  absl::Status BeginTable(const TableLayout& layout, const std::optional<KeyRange>& replaced);
+  absl::StatusOr<bool> KeepsRows(const std::optional<KeyRange>& replaced) const;
+  absl::Status RemoveEmptyTables(const std::optional<KeyRange>& replaced);
+  absl::Status RemoveTable(const std::string& prefix);
+  bool IsBelow(const std::string& prefix) const { return prefix.size() > prefix_.size(); }
+
+  Client* const client_;
+  const std::string prefix_;
+  TableLayout layout_;     // empty before the first file
+  TableCatalog catalog_;   // as read before the first file, without the removed tables
+  std::string operation_;  // named after the current file
+  bool marked_ = false;
+  bool marked_before_ = false;  // an earlier import has left the mark of the current file
+};
+
+}  // namespace kvd::tables

@@ -1,0 +1,149 @@
+#include "client/tools/tables/table_transfer.h"
+
+#include <optional>
+
+#include "absl/strings/str_cat.h"
+#include "proto/util/bytes.h"
+#include "proto/util/limits.h"
+
+namespace kvd::tables {
+
+absl::Status TableTransfer::Plan() {
+  auto catalog = ReadCatalog(client_, source_.range);
+  if (!catalog.ok()) return catalog.status();
+  after_ = before_ = *std::move(catalog);
+  absl::Status status = TakeInnerTables();
+  for (const TablePart& part : SplitByTable(source_.tables, source_.range)) {
+    if (status.ok() && !(part.described && IsInside(part.prefix))) status = TakeOuterTable(part);
+  }
+  if (status.ok()) status = CheckLayouts();
+  if (status.ok()) ChooseMarks();
+  return status;
+}
+
+absl::StatusOr<bool> TableTransfer::KeepsRows(const KeyRange& range) const {
+  auto has = HasKeysOutside(client_, range,
+                            source_.replaces ? std::optional(source_.range) : std::nullopt);
+  // A table that the user can't read whole is not this user's to change.
+  return absl::IsPermissionDenied(has.status()) ? true : has;
+}
+
+// Tables that lie wholly in the range.
+absl::Status TableTransfer::TakeInnerTables() {
+  for (const auto& [prefix, descriptor] : before_) {
+    if (!IsInside(prefix) || !(source_.replaces || LayoutAt(source_.tables, prefix))) continue;
+    auto keeps = KeepsRows(PrefixRange(prefix));
+    if (!keeps.ok()) return keeps.status();
+    if (!*keeps) after_.erase(prefix);
+  }
+  for (const auto& [prefix, descriptor] : source_.tables) {
+    if (!IsInside(prefix)) continue;
+    // Keys that are already there without a descriptor get none.
+    absl::StatusOr<bool> plain = LayoutAt(before_, prefix) ? false : KeepsRows(PrefixRange(prefix));
+    if (!plain.ok()) return plain.status();
+    if (!*plain) after_.emplace(prefix, descriptor);
+  }
+  return absl::OkStatus();
+}
+
+// A part of the source whose table, if it has one, extends beyond the range.
+absl::Status TableTransfer::TakeOuterTable(const TablePart& part) {
+  if (!part.described && !source_.replaces) return absl::OkStatus();
+  // Descriptors of the cluster that would misname the part's rows go if they describe no others.
+  for (const auto& [prefix, descriptor] : before_) {
+    if (IsInside(prefix) || !PrefixRange(prefix).Overlaps(part.range) ||
+        descriptor.layout == part.descriptor.layout)
+      continue;
+    auto keeps = KeepsRows(PrefixRange(prefix));
+    if (!keeps.ok()) return keeps.status();
+    if (!*keeps && after_.contains(prefix) && after_.at(prefix) == descriptor) after_.erase(prefix);
+  }
+  if (!part.described || LayoutAt(after_, part.range.start) == part.descriptor.layout)
+    return absl::OkStatus();
+  auto keeps = KeepsRows(PrefixRange(part.prefix));
+  if (!keeps.ok()) return keeps.status();
+  if (!*keeps) {
+    after_[part.prefix] = part.descriptor;
+    return absl::OkStatus();
+  }
+  // Beside keys without a descriptor, the rows of a prefix become a table of their own.
+  const std::string& start = source_.range.start;
+  if (source_.range != PrefixRange(start) || LayoutAt(after_, start)) return absl::OkStatus();
+  keeps = KeepsRows(source_.range);
+  if (keeps.ok() && !*keeps) after_[start] = part.descriptor;
+  return keeps.status();
+}
+
+absl::Status TableTransfer::CheckLayouts() const {
+  TableCatalog bounds = before_;
+  bounds.insert(source_.tables.begin(), source_.tables.end());
+  for (const TablePart& part : SplitByTable(bounds, source_.range)) {
+    const std::string& key = part.range.start;
+    const TableLayout& incoming = LayoutAt(source_.tables, key);
+    const TableLayout& present = LayoutAt(before_, key);
+    const TableLayout& resulting = LayoutAt(after_, key);
+    absl::StatusOr<bool> mixes = false;
+    if (resulting && resulting != incoming) {
+      mixes = source_.replaces ? source_.has_rows(part.range) : static_cast<bool>(incoming);
+    } else if (present && present != resulting) {
+      mixes = KeepsRows(part.range);
+    }
+    if (!mixes.ok()) return mixes.status();
+    if (!*mixes) continue;
+    const auto* table = FindTable(resulting != incoming ? after_ : before_, key);
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the ", source_.operation, " would put ", Describe(incoming), " into the table ",
+        Printable(table->first), ", which holds ", Describe(table->second.layout),
+        ". Nothing was changed: replace that whole prefix, or delete its rows first"));
+  }
+  return absl::OkStatus();
+}
+
+void TableTransfer::ChooseMarks() {
+  for (const auto& [prefix, descriptor] : before_) {
+    if (!after_.contains(prefix)) marked_[prefix] = descriptor;
+  }
+  for (const auto& [prefix, descriptor] : after_) {
+    auto old = before_.find(prefix);
+    if (old == before_.end() || old->second != descriptor) marked_[prefix] = descriptor;
+  }
+  const std::string& start = source_.range.start;
+  bool whole_prefix = source_.replaces && source_.range == PrefixRange(start) &&
+                      DescriptorKey(start).size() <= kKeyBytesMax;
+  // A temporary descriptor covers the keys that are no table's, and spares an enclosing table.
+  if (whole_prefix) marked_[start] = {LayoutAt(after_, start), {}};
+  for (const TablePart& part : SplitByTable(after_, source_.range)) {
+    if (!part.described || (whole_prefix && !IsInside(part.prefix))) continue;
+    if (source_.replaces || LayoutAt(source_.tables, part.range.start))
+      marked_[part.prefix] = part.descriptor;
+  }
+}
+
+absl::Status TableTransfer::Begin() {
+  for (const auto& [prefix, descriptor] : marked_) {
+    TableDescriptor incomplete = descriptor;
+    incomplete.pending.insert(source_.operation);
+    absl::Status status =
+        UpdateDescriptor(client_, prefix, [&](const auto&) { return incomplete; });
+    if (!status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+// Longer prefixes first: a job on an enclosing prefix waits until the last one is written.
+absl::Status TableTransfer::Finish() {
+  for (auto it = marked_.rbegin(); it != marked_.rend(); ++it) {
+    std::optional<TableDescriptor> complete;
+    if (after_.contains(it->first)) {
+      complete = after_.at(it->first);
+      complete->pending.erase(source_.operation);
+    }
+    absl::Status status =
+        CompleteDescriptor(client_, it->first, source_.operation, it->second.layout,
+                           [&](const auto&) { return complete; });
+    if (!status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace kvd::tables
