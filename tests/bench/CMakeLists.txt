@@ -16,10 +16,10 @@ target_compile_options(kvd_bench_etcd PRIVATE ${KVD_BUILD_FAST})
 set_target_properties(kvd_bench_etcd PROPERTIES UNITY_BUILD ${KVD_UNITY})
 
 kvd_library(kvd_bench
-  SRCS generator.cc options.cc report.cc targets.cc usage.cc workload.cc
-  HDRS generator.h histogram.h options.h pipeline_target.h report.h servers_flags.h target.h unary_target.h usage.h workload.h
+  SRCS kvbench/generator.cc kvbench/options.cc kvbench/report.cc kvbench/targets.cc kvbench/usage.cc kvbench/workload.cc
+  HDRS kvbench/generator.h kvbench/histogram.h kvbench/options.h kvbench/pipeline_target.h kvbench/report.h kvbench/servers_flags.h kvbench/target.h kvbench/unary_target.h kvbench/usage.h kvbench/workload.h
   DEPS kvd_runtime_grpc kvd_client kvd_client_grpc kvd_grpc kvd_bench_etcd CLI11::CLI11)
-add_executable(kvbench kvbench.cc)
+add_executable(kvbench kvbench/kvbench.cc)
 target_link_libraries(kvbench PRIVATE kvd_bench absl::synchronization kvd_options)
 add_executable(move_pauses move_pauses.cc watchers.cc watchers.h)
 target_link_libraries(move_pauses PRIVATE kvd_bench kvd_cluster_client kvd_options)

@@ -11,8 +11,8 @@
 
 #include "etcd/lease.grpc.pb.h"
 #include "kvd/v1/kv.grpc.pb.h"
-#include "tests/bench/servers_flags.h"
-#include "tests/bench/usage.h"
+#include "tests/bench/kvbench/servers_flags.h"
+#include "tests/bench/kvbench/usage.h"
 
 namespace kvd::bench {
 namespace {

@@ -8,8 +8,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/tools/admin/controller_client.h"
-#include "tests/bench/pipeline_target.h"
-#include "tests/bench/report.h"
+#include "tests/bench/kvbench/pipeline_target.h"
+#include "tests/bench/kvbench/report.h"
 #include "tests/bench/watchers.h"
 
 namespace kvd::bench {

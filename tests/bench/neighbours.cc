@@ -12,7 +12,7 @@
 #include <thread>
 
 #include "kvd/client.h"
-#include "tests/bench/histogram.h"
+#include "tests/bench/kvbench/histogram.h"
 
 namespace {
 

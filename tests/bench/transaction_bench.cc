@@ -16,9 +16,9 @@
 #include "absl/strings/str_cat.h"
 #include "etcd/kv.grpc.pb.h"
 #include "kvd/client.h"
-#include "tests/bench/histogram.h"
-#include "tests/bench/servers_flags.h"
-#include "tests/bench/usage.h"
+#include "tests/bench/kvbench/histogram.h"
+#include "tests/bench/kvbench/servers_flags.h"
+#include "tests/bench/kvbench/usage.h"
 
 namespace kvd::bench {
 namespace {

@@ -14,9 +14,9 @@
 #include "etcd/kv.grpc.pb.h"
 #include "etcd/watch.grpc.pb.h"
 #include "kvd/v1/kv.grpc.pb.h"
-#include "tests/bench/histogram.h"
-#include "tests/bench/servers_flags.h"
-#include "tests/bench/usage.h"
+#include "tests/bench/kvbench/histogram.h"
+#include "tests/bench/kvbench/servers_flags.h"
+#include "tests/bench/kvbench/usage.h"
 
 namespace kvd::bench {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "tests/bench/report.h"
+#include "tests/bench/kvbench/report.h"
 
 namespace kvd::bench {
 namespace {

@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "tests/bench/histogram.h"
-#include "tests/bench/target.h"
+#include "tests/bench/kvbench/histogram.h"
+#include "tests/bench/kvbench/target.h"
 
 namespace kvd::bench {
 

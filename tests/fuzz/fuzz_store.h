@@ -3,7 +3,7 @@
 #pragma once
 
 #include "proto/util/codec.h"
-#include "tests/sim/sim_store.h"
+#include "tests/sim/harness/sim_store.h"
 
 namespace kvd::fuzz {
 

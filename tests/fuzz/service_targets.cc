@@ -14,7 +14,7 @@
 #include "tests/fuzz/fuzz_store.h"
 #include "tests/fuzz/raw_call.h"
 #include "tests/fuzz/target.h"
-#include "tests/sim/node_store.h"
+#include "tests/sim/harness/node_store.h"
 
 namespace kvd::fuzz {
 namespace {

@@ -11,7 +11,7 @@ import sys
 
 def claim(port):
     """Keeps a port for this process, also while its store is down: a socket to be closed, or None.
-    MiniCluster (tests/cluster/mini_cluster.cc) claims its ports by the same names."""
+    MiniCluster (tests/cluster/harness/mini_cluster.cc) claims its ports by the same names."""
     claimed = socket.socket(socket.AF_UNIX)
     try:
         claimed.bind(f"\0kvd-test-port-{port}")

@@ -2,7 +2,7 @@
 
 #include <cstdlib>
 
-#include "tests/cluster/process.h"
+#include "tests/cluster/harness/process.h"
 
 namespace kvd {
 

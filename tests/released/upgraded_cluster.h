@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "kvd/v1/cluster.pb.h"
-#include "tests/cluster/load.h"
-#include "tests/cluster/mini_cluster.h"
+#include "tests/cluster/harness/load.h"
+#include "tests/cluster/harness/mini_cluster.h"
 #include "tests/released/released_programs.h"
 
 namespace kvd {

@@ -13,7 +13,7 @@
 #include "server/group/state/shard_table.h"
 #include "shardctrler/driver/driver.h"
 #include "tests/shardctrler/lone_controller.h"
-#include "tests/sim/scheduler.h"
+#include "tests/sim/harness/scheduler.h"
 
 namespace kvd::shardctrler {
 

@@ -1,10 +1,10 @@
 kvd_test_program(sim_tests OPTIMISED)
 kvd_library(kvd_sim
-  SRCS cluster.cc cluster_checks.cc cluster_faults.cc cluster_lost.cc ending_keys.cc fault_points.cc invariants.cc job_work.cc lease_holders.cc list_appends.cc node_store.cc output_work.cc
-       scheduler.cc shard_oracle.cc sim_disk_reader.cc sim_jobs.cc sim_log_store.cc sim_network.cc sim_store.cc transfers.cc watches.cc workload.cc world.cc world_copies.cc world_stores.cc world_checks.cc
-       world_disks.cc world_faults.cc world_lost.cc world_outputs.cc world_reads.cc world_report.cc world_work.cc
-  HDRS cluster.h ending_keys.h fault_points.h invariants.h job_work.h lease_holders.h list_appends.h lone_router.h node_store.h output_work.h scheduler.h shard_oracle.h sim_disk_reader.h sim_jobs.h sim_log_store.h
-       sim_network.h sim_session.h sim_store.h transfers.h watches.h workload.h world.h world_report.h
+  SRCS world/cluster.cc world/cluster_checks.cc world/cluster_faults.cc world/cluster_lost.cc workloads/ending_keys.cc harness/fault_points.cc harness/invariants.cc world/job_work.cc workloads/lease_holders.cc workloads/list_appends.cc harness/node_store.cc world/output_work.cc
+       harness/scheduler.cc workloads/shard_oracle.cc harness/sim_disk_reader.cc harness/sim_jobs.cc harness/sim_log_store.cc harness/sim_network.cc harness/sim_store.cc workloads/transfers.cc world/watches.cc workloads/workload.cc world/world.cc world/world_copies.cc world/world_stores.cc world/world_checks.cc
+       world/world_disks.cc world/world_faults.cc world/world_lost.cc world/world_outputs.cc world/world_reads.cc world/world_report.cc world/world_work.cc
+  HDRS world/cluster.h workloads/ending_keys.h harness/fault_points.h harness/invariants.h world/job_work.h workloads/lease_holders.h workloads/list_appends.h harness/lone_router.h harness/node_store.h world/output_work.h harness/scheduler.h workloads/shard_oracle.h harness/sim_disk_reader.h harness/sim_jobs.h harness/sim_log_store.h
+       harness/sim_network.h harness/sim_session.h harness/sim_store.h workloads/transfers.h world/watches.h workloads/workload.h world/world.h world/world_report.h
   DEPS kvd_node kvd_session kvd_check)
 add_executable(soak soak.cc seed_blocks.h)
 target_link_libraries(soak PRIVATE kvd_sim CLI11::CLI11 kvd_options)
@@ -20,30 +20,30 @@ kvd_test(empty_ranges_sim_test SRCS empty_ranges_sim_test.cc DEPS kvd_sim)
 kvd_test(lost_disk_sim_test SRCS lost_disk_sim_test.cc DEPS kvd_sim)
 kvd_test(copies_sim_test SRCS copies_sim_test.cc DEPS kvd_sim)
 kvd_test(lost_majority_test SRCS lost_majority_test.cc DEPS kvd_sim)
-kvd_test(scenario_test SRCS scenario_test.cc DEPS kvd_sim)
+kvd_test(scenario_test SRCS scenarios/scenario_test.cc DEPS kvd_sim)
 add_test(NAME sim_seeds COMMAND soak --seeds ${KVD_SIM_SEEDS} --first 1)
 set_tests_properties(sim_seeds PROPERTIES TIMEOUT 600)
 kvd_label_test(sim_seeds soak "")
 kvd_test(damage_test SRCS damage_test.cc DEPS kvd_sim)
 kvd_test(disk_room_test SRCS disk_room_test.cc DEPS kvd_sim)
-kvd_library(kvd_scenario_world SRCS scenario_world.cc HDRS scenario_world.h DEPS kvd_sim)
-kvd_test(controller_scenario_test SRCS controller_scenario_test.cc DEPS kvd_scenario_world)
-kvd_test(controller_operator_scenario_test SRCS controller_operator_scenario_test.cc DEPS kvd_scenario_world)
-kvd_test(etcd_world_test SRCS etcd_calls.h etcd_history.cc etcd_history.h etcd_work.cc etcd_work.h etcd_world_test.cc
+kvd_library(kvd_scenario_world SRCS scenarios/scenario_world.cc HDRS scenarios/scenario_world.h DEPS kvd_sim)
+kvd_test(controller_scenario_test SRCS scenarios/controller_scenario_test.cc DEPS kvd_scenario_world)
+kvd_test(controller_operator_scenario_test SRCS scenarios/controller_operator_scenario_test.cc DEPS kvd_scenario_world)
+kvd_test(etcd_world_test SRCS etcd/etcd_calls.h etcd/etcd_history.cc etcd/etcd_history.h etcd/etcd_work.cc etcd/etcd_work.h etcd/etcd_world_test.cc
   DEPS kvd_scenario_world kvd_etcd_api TIMEOUT 900)
-kvd_test(move_scenario_test SRCS move_scenario_test.cc DEPS kvd_scenario_world)
-kvd_test(slow_disk_scenario_test SRCS slow_disk_scenario_test.cc DEPS kvd_scenario_world)
-kvd_test(lease_scenario_test SRCS lease_scenario_test.cc DEPS kvd_scenario_world)
-kvd_test(transaction_scenario_test SRCS transaction_scenario_test.cc DEPS kvd_scenario_world)
-kvd_test(shard_scenario_test SRCS shard_scenario_test.cc DEPS kvd_scenario_world)
-kvd_test(controller_change_scenario_test SRCS controller_change_scenario_test.cc DEPS kvd_scenario_world)
-kvd_test(controller_race_scenario_test SRCS controller_race_scenario_test.cc DEPS kvd_scenario_world)
-kvd_test(shard_workload_scenario_test SRCS shard_workload_scenario_test.cc DEPS kvd_scenario_world)
-kvd_test(shard_fault_scenario_test SRCS shard_fault_scenario_test.cc DEPS kvd_scenario_world)
-kvd_library(kvd_busy_store SRCS busy_store.cc HDRS busy_store.h DEPS kvd_sim kvd_request_queue)
-kvd_test(flood_scenario_test SRCS flood_scenario_test.cc DEPS kvd_scenario_world kvd_busy_store)
-kvd_test(bad_input_scenario_test SRCS bad_input_scenario_test.cc DEPS kvd_scenario_world)
-kvd_test(install_scenario_test SRCS install_scenario_test.cc DEPS kvd_scenario_world)
-kvd_test(output_scenario_test SRCS output_scenario_test.cc DEPS kvd_scenario_world)
-kvd_test(access_scenario_test SRCS access_scenario_test.cc DEPS kvd_scenario_world)
-kvd_test(watch_scenario_test SRCS watch_scenario_test.cc DEPS kvd_scenario_world)
+kvd_test(move_scenario_test SRCS scenarios/move_scenario_test.cc DEPS kvd_scenario_world)
+kvd_test(slow_disk_scenario_test SRCS scenarios/slow_disk_scenario_test.cc DEPS kvd_scenario_world)
+kvd_test(lease_scenario_test SRCS scenarios/lease_scenario_test.cc DEPS kvd_scenario_world)
+kvd_test(transaction_scenario_test SRCS scenarios/transaction_scenario_test.cc DEPS kvd_scenario_world)
+kvd_test(shard_scenario_test SRCS scenarios/shard_scenario_test.cc DEPS kvd_scenario_world)
+kvd_test(controller_change_scenario_test SRCS scenarios/controller_change_scenario_test.cc DEPS kvd_scenario_world)
+kvd_test(controller_race_scenario_test SRCS scenarios/controller_race_scenario_test.cc DEPS kvd_scenario_world)
+kvd_test(shard_workload_scenario_test SRCS scenarios/shard_workload_scenario_test.cc DEPS kvd_scenario_world)
+kvd_test(shard_fault_scenario_test SRCS scenarios/shard_fault_scenario_test.cc DEPS kvd_scenario_world)
+kvd_library(kvd_busy_store SRCS scenarios/busy_store.cc HDRS scenarios/busy_store.h DEPS kvd_sim kvd_request_queue)
+kvd_test(flood_scenario_test SRCS scenarios/flood_scenario_test.cc DEPS kvd_scenario_world kvd_busy_store)
+kvd_test(bad_input_scenario_test SRCS scenarios/bad_input_scenario_test.cc DEPS kvd_scenario_world)
+kvd_test(install_scenario_test SRCS scenarios/install_scenario_test.cc DEPS kvd_scenario_world)
+kvd_test(output_scenario_test SRCS scenarios/output_scenario_test.cc DEPS kvd_scenario_world)
+kvd_test(access_scenario_test SRCS scenarios/access_scenario_test.cc DEPS kvd_scenario_world)
+kvd_test(watch_scenario_test SRCS scenarios/watch_scenario_test.cc DEPS kvd_scenario_world)

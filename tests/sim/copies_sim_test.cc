@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "gtest/gtest.h"
-#include "tests/sim/world.h"
+#include "tests/sim/world/world.h"
 
 namespace kvd::sim {
 namespace {

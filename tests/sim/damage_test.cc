@@ -4,7 +4,7 @@
 #include "gtest/gtest.h"
 #include "proto/util/crc32c.h"
 #include "server/storage/mvcc/mvcc_key.h"
-#include "tests/sim/cluster.h"
+#include "tests/sim/world/cluster.h"
 
 namespace kvd::sim {
 namespace {

@@ -3,7 +3,7 @@
 #include "gtest/gtest.h"
 #include "proto/util/crc32c.h"
 #include "server/health/health_watch.h"
-#include "tests/sim/cluster.h"
+#include "tests/sim/world/cluster.h"
 
 namespace kvd::sim {
 namespace {

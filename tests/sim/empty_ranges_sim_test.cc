@@ -3,7 +3,7 @@
 #include <functional>
 
 #include "gtest/gtest.h"
-#include "tests/sim/world.h"
+#include "tests/sim/world/world.h"
 
 namespace kvd::sim {
 namespace {

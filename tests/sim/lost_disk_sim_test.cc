@@ -1,7 +1,7 @@
 // The lineage's scenarios of lost disks (MIT 6.824, lab 5 of 2015), by name, on whole simulated
 // clusters.
 #include "gtest/gtest.h"
-#include "tests/sim/cluster.h"
+#include "tests/sim/world/cluster.h"
 
 namespace kvd::sim {
 namespace {

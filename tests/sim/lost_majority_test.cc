@@ -5,7 +5,7 @@
 #include <optional>
 
 #include "gtest/gtest.h"
-#include "tests/sim/cluster.h"
+#include "tests/sim/world/cluster.h"
 
 namespace kvd::sim {
 namespace {

@@ -2,7 +2,7 @@
 #include <array>
 
 #include "gtest/gtest.h"
-#include "tests/sim/cluster.h"
+#include "tests/sim/world/cluster.h"
 
 namespace kvd::sim {
 namespace {

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "absl/strings/str_join.h"
-#include "tests/sim/cluster.h"
 #include "tests/sim/seed_blocks.h"
+#include "tests/sim/world/cluster.h"
 
 namespace {
 

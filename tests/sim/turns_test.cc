@@ -3,7 +3,7 @@
 #include <string>
 
 #include "gtest/gtest.h"
-#include "tests/sim/scheduler.h"
+#include "tests/sim/harness/scheduler.h"
 
 namespace kvd::service {
 namespace {

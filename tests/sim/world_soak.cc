@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "tests/sim/seed_blocks.h"
-#include "tests/sim/world.h"
+#include "tests/sim/world/world.h"
 
 namespace {
 

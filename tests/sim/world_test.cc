@@ -1,5 +1,5 @@
 // Whole simulated clusters that look after themselves.
-#include "tests/sim/world.h"
+#include "tests/sim/world/world.h"
 
 #include "gtest/gtest.h"
 #include "tests/shardctrler/commands.h"

@@ -1,7 +1,7 @@
 // Clients that flood, lie or never listen.
 #include "absl/strings/str_cat.h"
-#include "tests/cluster/bad_clients.h"
 #include "tests/cluster/faults/fault.h"
+#include "tests/cluster/nemesis/bad_clients.h"
 
 namespace kvd {
 namespace {

@@ -8,11 +8,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/util/check.h"
-#include "tests/cluster/damage.h"
-#include "tests/cluster/disk_image.h"
 #include "tests/cluster/faults/fault.h"
-#include "tests/cluster/replica_state.h"
-#include "tests/cluster/tracer.h"
+#include "tests/cluster/nemesis/damage.h"
+#include "tests/cluster/nemesis/disk_image.h"
+#include "tests/cluster/nemesis/replica_state.h"
+#include "tests/cluster/nemesis/tracer.h"
 
 namespace kvd {
 namespace {

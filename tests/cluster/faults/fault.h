@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "raft/runtime/random.h"
-#include "tests/cluster/fault_cluster.h"
+#include "tests/cluster/nemesis/fault_cluster.h"
 
 namespace kvd {
 

@@ -5,8 +5,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/util/check.h"
-#include "tests/cluster/control_group.h"
 #include "tests/cluster/faults/fault.h"
+#include "tests/cluster/nemesis/control_group.h"
 
 namespace kvd {
 namespace {

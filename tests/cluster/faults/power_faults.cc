@@ -4,8 +4,8 @@
 #include <sys/wait.h>
 
 #include "absl/strings/str_cat.h"
-#include "tests/cluster/disk_image.h"
 #include "tests/cluster/faults/fault.h"
+#include "tests/cluster/nemesis/disk_image.h"
 
 namespace kvd {
 namespace {

@@ -1,7 +1,7 @@
 # Takes the simulator's scheduler alone: the rest of it is whole stores.
 kvd_library(kvd_jobs_world
   SRCS jobs_report.cc jobs_world.cc jobs_world_checks.cc jobs_world_faults.cc jobs_world_standing.cc model.cc world_port.cc
-       ../../sim/scheduler.cc
+       ../../sim/harness/scheduler.cc
   HDRS jobs_world.h model.h world_port.h
   DEPS kvd_jobs kvd_storage)
 add_executable(jobs_soak jobs_soak.cc ../../sim/seed_blocks.h)

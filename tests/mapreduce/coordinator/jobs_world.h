@@ -17,7 +17,7 @@
 #include "mapreduce/coordinator/state/machine.h"
 #include "server/storage/memory/memory_engine.h"
 #include "tests/mapreduce/coordinator/model.h"
-#include "tests/sim/scheduler.h"
+#include "tests/sim/harness/scheduler.h"
 
 namespace kvd::jobs {
 

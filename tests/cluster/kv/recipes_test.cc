@@ -1,0 +1,207 @@
+// Recipes together with bursts of writes, deletes of their keys, and other names.
+#include "kvd/recipes.h"
+
+#include <atomic>
+#include <future>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "gtest/gtest.h"
+#include "tests/cluster/harness/mini_cluster.h"
+
+namespace kvd {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+class Recipes : public testing::Test {
+ protected:
+  static void SetUpTestSuite() { cluster_ = new MiniCluster(1); }
+  static void TearDownTestSuite() { delete cluster_; }
+
+  bool Passes(const Condition& condition) {
+    auto put = client_->Put("fenced", "v", {.conditions = {condition}});
+    EXPECT_TRUE(put.ok()) << put.status();
+    return put.ok() && put->applied;
+  }
+  void DeletePrefix(const std::string& prefix) {
+    EXPECT_TRUE(client_->DeleteRange(prefix, prefix + '\xff').ok());
+  }
+  uint64_t Count(const std::string& prefix) {
+    auto scanner = client_->Scan({.start = prefix, .end = prefix + '\xff'});
+    while (scanner->Next()) {
+    }
+    return scanner->count();
+  }
+  // The values of all work that is free, each of which is done.
+  std::vector<std::string> Drain(const std::string& queue) {
+    std::vector<std::string> values;
+    while (values.size() < 10) {
+      auto work = TakeWork(client_.get(), queue, {.wait = milliseconds(0)});
+      if (!work.ok()) break;
+      values.push_back((*work)->value());
+      EXPECT_TRUE((*work)->Done().ok());
+    }
+    return values;
+  }
+  // Returns when a lease that nothing renews has expired.
+  void OutlastLease(milliseconds ttl) {
+    auto unkept = client_->Grant({.ttl = ttl, .keep = false});
+    ASSERT_TRUE(unkept.ok()) << unkept.status();
+    EXPECT_TRUE(MiniCluster::Await(
+        [&] { return client_->Leases((*unkept)->id())->at(0).ttl.count() == 0; }, 60));
+  }
+
+  static inline MiniCluster* cluster_ = nullptr;
+  std::atomic<int> losses_ = 0;
+  std::unique_ptr<Client> client_ = cluster_->Connect(seconds(60));
+};
+
+TEST_F(Recipes, KeepAlivesDoNotWaitBehindRequestsOrCallbacks) {
+  auto busy = cluster_->Connect(seconds(60));
+  auto lock = AcquireLock(busy.get(), "busy", {.ttl = seconds(3)});
+  ASSERT_TRUE(lock.ok()) << lock.status();
+  // The first callback holds up the burst for longer than the TTL, however fast the store is.
+  std::promise<void> resume;
+  busy->AsyncPut("burst", "v", {},
+                 [resumed = resume.get_future().share()](const auto&) { resumed.wait(); });
+  for (int i = 0; i < 3'000; ++i) busy->AsyncPut("burst", "v", {}, [](const auto&) {});
+  OutlastLease(seconds(5));
+  EXPECT_TRUE((*lock)->Holds());
+  EXPECT_TRUE(Passes((*lock)->StillHeld()));
+  resume.set_value();
+}
+
+TEST_F(Recipes, ADeleteEndsTheLockAndNumbersStillRise) {
+  HoldOptions options{.ttl = seconds(600), .on_lost = [this] { ++losses_; }};
+  auto first = AcquireLock(client_.get(), "deleted", options);
+  ASSERT_TRUE(first.ok()) << first.status();
+  DeletePrefix("deleted");
+  auto second = AcquireLock(client_.get(), "deleted", options);
+  ASSERT_TRUE(second.ok()) << second.status();
+  EXPECT_GT((*second)->number(), (*first)->number());
+  EXPECT_LT((*second)->number(), uint64_t{1} << 53);
+  EXPECT_FALSE(Passes((*first)->StillHeld()));
+  EXPECT_TRUE(MiniCluster::Await([&] { return losses_ == 1; }));
+  EXPECT_FALSE((*first)->Holds());
+  EXPECT_TRUE((*second)->Holds());
+  // As an import of an export would.
+  ASSERT_TRUE(client_->Put((*first)->StillHeld().key, "x").ok());
+  EXPECT_FALSE(Passes((*first)->StillHeld()));
+}
+
+TEST_F(Recipes, AWaiterWhoseKeyIsDeletedDoesNotGetTheLock) {
+  auto holder = AcquireLock(client_.get(), "waited");
+  ASSERT_TRUE(holder.ok()) << holder.status();
+  auto lock = std::async([&] { return AcquireLock(client_.get(), "waited").status(); });
+  auto permit = std::async([&] { return AcquirePermit(client_.get(), "waited", 1).status(); });
+  auto party =
+      std::async([&] { return ArriveAtBarrier(client_.get(), "waited-for", 2, seconds(30)); });
+  EXPECT_TRUE(
+      MiniCluster::Await([&] { return Count("waited/") == 3 && Count("waited-for/") == 1; }));
+  DeletePrefix("waited");
+  for (auto* waiter : {&lock, &permit, &party}) {
+    absl::Status status = waiter->get();
+    EXPECT_TRUE(absl::IsAborted(status)) << status;
+  }
+}
+
+TEST_F(Recipes, AWorkerWhoseLeaseEndsDuringTheWaitStillGetsWork) {
+  auto ids = [&] {
+    std::set<uint64_t> all;
+    auto leases = client_->Leases();
+    EXPECT_TRUE(leases.ok()) << leases.status();
+    if (leases.ok())
+      for (const LeaseInfo& lease : *leases) all.insert(lease.id);
+    return all;
+  };
+  const std::set<uint64_t> others = ids();
+  auto taking = std::async(std::launch::async, [&] {
+    return TakeWork(client_.get(), "expiring", {.wait = milliseconds(60'000)});
+  });
+  EXPECT_TRUE(MiniCluster::Await([&] {
+    for (uint64_t id : ids())
+      if (!others.contains(id)) return client_->Revoke(id).ok();
+    return false;
+  }));
+  EXPECT_TRUE(PushWork(client_.get(), "expiring", "v").ok());
+  auto work = taking.get();
+  ASSERT_TRUE(work.ok()) << work.status();
+  EXPECT_TRUE((*work)->Holds());
+  EXPECT_TRUE((*work)->Done().ok());
+}
+
+TEST_F(Recipes, EachHolderOfWorkHasAHigherNumber) {
+  ASSERT_TRUE(PushWork(client_.get(), "retried", "v").ok());
+  HoldOptions options{.on_lost = [this] { ++losses_; }};
+  auto first = TakeWork(client_.get(), "retried", options);
+  ASSERT_TRUE(first.ok()) << first.status();
+  DeletePrefix("retried!");
+  auto second = TakeWork(client_.get(), "retried", options);
+  ASSERT_TRUE(second.ok()) << second.status();
+  EXPECT_GT((*second)->number(), (*first)->number());
+  EXPECT_TRUE((*second)->Done().ok());
+  EXPECT_TRUE(MiniCluster::Await([&] { return losses_ > 0; }));
+  EXPECT_FALSE((*first)->Holds());
+  OutlastLease(seconds(1));
+  EXPECT_EQ(losses_, 1) << "work that is done is not lost";
+}
+
+TEST_F(Recipes, ALoweredCounterOverwritesNoWork) {
+  for (const char* value : {"a", "b"}) ASSERT_TRUE(PushWork(client_.get(), "low", value).ok());
+  DeletePrefix("low#");
+  ASSERT_TRUE(PushWork(client_.get(), "low", "c").ok());
+  EXPECT_EQ(Drain("low"), (std::vector<std::string>{"a", "b", "c"}));
+}
+
+// Their keys sort before, among and behind those of the outer name.
+const char* const kSuffixes[] = {"/!", "/0", "/0000000000000001", "/1", "/2024", "/urgent", "!1"};
+
+TEST_F(Recipes, QueuesOfNestedNamesAreIndependent) {
+  for (std::string suffix : kSuffixes)
+    ASSERT_TRUE(PushWork(client_.get(), "mail" + suffix, suffix).ok());
+  for (const char* value : {"a", "b"}) ASSERT_TRUE(PushWork(client_.get(), "mail", value).ok());
+  EXPECT_EQ(Drain("mail"), (std::vector<std::string>{"a", "b"}));
+  for (std::string suffix : kSuffixes)
+    EXPECT_EQ(Drain("mail" + suffix), std::vector<std::string>{suffix});
+}
+
+TEST_F(Recipes, LocksAndElectionsOfNestedNamesAreIndependent) {
+  HoldOptions now{.wait = milliseconds(0), .owner = "outer"};
+  std::vector<std::unique_ptr<Held>> nested;
+  for (std::string suffix : kSuffixes) {
+    auto lock = AcquireLock(client_.get(), "db" + suffix, {.wait = milliseconds(0)});
+    ASSERT_TRUE(lock.ok()) << lock.status();
+    nested.push_back(*std::move(lock));
+  }
+  EXPECT_EQ(AwaitLeader(client_.get(), "db", 1, milliseconds(0)).value_or(Leader{1}).number, 0u);
+  for (int kind = 0; kind < 3; ++kind) {
+    auto held = kind == 0   ? AcquireLock(client_.get(), "db", now)
+                : kind == 1 ? AcquireSharedLock(client_.get(), "db", now)
+                            : AcquirePermit(client_.get(), "db", 1, now);
+    ASSERT_TRUE(held.ok()) << held.status();
+    EXPECT_EQ(AwaitLeader(client_.get(), "db")->owner, "outer");
+    EXPECT_TRUE(absl::IsDeadlineExceeded(AcquireLock(client_.get(), "db", now).status()));
+    EXPECT_TRUE((*held)->Release().ok());
+  }
+}
+
+TEST_F(Recipes, BarriersOfNestedNamesAreIndependent) {
+  auto arrive = [&](const char* name, milliseconds wait) {
+    return ArriveAtBarrier(client_.get(), name, 2, wait);
+  };
+  auto inner = std::async(arrive, "stage/1", seconds(30));
+  EXPECT_TRUE(MiniCluster::Await([&] { return Count("stage/1/") == 1; }));
+  EXPECT_TRUE(absl::IsDeadlineExceeded(arrive("stage", milliseconds(0))));
+  auto outer = std::async(arrive, "stage", seconds(30));
+  EXPECT_TRUE(arrive("stage", seconds(30)).ok());
+  EXPECT_TRUE(outer.get().ok());
+  EXPECT_TRUE(arrive("stage/1", seconds(30)).ok());
+  EXPECT_TRUE(inner.get().ok());
+}
+
+}  // namespace
+}  // namespace kvd

@@ -1,0 +1,122 @@
+// One client asks without end. The others are served as before, and no group loses its leader.
+#include <map>
+
+#include "absl/strings/str_cat.h"
+#include "gtest/gtest.h"
+#include "tests/sim/scenarios/busy_store.h"
+#include "tests/sim/scenarios/scenario_world.h"
+
+namespace kvd::sim {
+namespace {
+
+using std::chrono::seconds;
+
+constexpr Node kFlooder = 3000;
+
+// Three stores of which requests take time, and clients with connections of their own.
+class Flood : public testing::Test {
+ protected:
+  void Begin(const BusyOptions& options = {}) {
+    world_ = std::make_unique<ScenarioWorld>(Layout{.seed = 1});
+    for (uint64_t id : {1, 2, 3}) {
+      stores_[id] = std::make_unique<BusyStore>(&world_->scheduler(), &world_->network(),
+                                                &world_->store(id), options);
+    }
+    ASSERT_TRUE(world_->asker().Put("a", "before").ok());
+    ASSERT_TRUE(world_->asker().Put("z", "before").ok());
+    terms_ = Terms();
+  }
+  // Requests that are still under way end with their stores.
+  void TearDown() override { world_.reset(); }
+  std::map<GroupId, Term> Terms() {
+    std::map<GroupId, Term> terms;
+    for (uint64_t id : {1, 2, 3}) {
+      raft::HostSet& host = *world_->store(id).process().host;
+      for (GroupId group : host.groups())
+        terms[group] = std::max(terms[group], host.core(group).term());
+    }
+    return terms;
+  }
+
+  // `count` requests at once, without regard to what the store can take: over one connection.
+  void Ask(uint64_t store, int count, const std::function<service::RequestItem(int)>& item) {
+    for (int i = 0; i < count; ++i) {
+      world_->network().Carry(kFlooder, store, false, [this, store, request = item(i)] {
+        stores_[store]->Ask("the flood", request, [this](const service::ResponseItem& answer) {
+          answer.has_error() ? ++failed_ : ++answered_;
+        });
+      });
+    }
+  }
+  // Another client puts and gets meanwhile, in both groups: the longest that a call took.
+  Duration LongestCall() {
+    Duration longest{};
+    for (int i = 0; i < 20; ++i) {
+      std::string key = absl::StrCat(i % 2 == 0 ? "a" : "z", i % 10);
+      std::string value = absl::StrCat("value ", i);
+      auto began = world_->scheduler().now();
+      absl::Status put = world_->asker().Put(key, value);
+      EXPECT_TRUE(put.ok()) << put << " " << key;
+      auto written = world_->scheduler().now();
+      EXPECT_EQ(world_->asker().Get(key).value_or("none"), value);
+      longest = std::max({longest, written - began, world_->scheduler().now() - written});
+    }
+    return longest;
+  }
+  uint64_t LeaderOfA() { return world_->Leader(world_->OwnerOf("a"))->id().value(); }
+
+  std::unique_ptr<ScenarioWorld> world_;
+  std::map<uint64_t, std::unique_ptr<BusyStore>> stores_;
+  std::map<GroupId, Term> terms_;
+  int answered_ = 0;
+  int failed_ = 0;
+};
+
+service::RequestItem PutOf(int i) {
+  service::RequestItem item;
+  item.mutable_put()->set_key(absl::StrCat("burst ", i));
+  item.mutable_put()->set_value("value");
+  return item;
+}
+
+// Requests under way of one connection take about 50 ms, and those before a call may be as many.
+constexpr Duration kBound = milliseconds(200);
+
+TEST_F(Flood, PutsOfOneConnectionLeaveTheOthersServed) {
+  Begin();
+  Ask(LeaderOfA(), 20'000, PutOf);
+  EXPECT_LT(LongestCall(), kBound);
+  EXPECT_LT(answered_, 20'000) << "the flood lasted as long as that";
+  EXPECT_TRUE(world_->Await([&] { return answered_ + failed_ == 20'000; }));
+  EXPECT_EQ(failed_, 0);
+  EXPECT_EQ(Terms(), terms_) << "no elections";
+}
+
+TEST_F(Flood, PassedOnToAnotherStoreItDoesNeither) {
+  Begin();
+  Ask(LeaderOfA() % 3 + 1, 20'000, PutOf);
+  EXPECT_LT(LongestCall(), kBound);
+  EXPECT_TRUE(world_->Await([&] { return answered_ + failed_ == 20'000; }));
+  EXPECT_EQ(failed_, 0);
+  EXPECT_EQ(Terms(), terms_) << "no elections";
+}
+
+// The same flood without turns: to show that this world knows what it is about. All groups of the
+// released version lost their leaders so.
+TEST_F(Flood, WithoutTurnsLeadersAreLost) {
+  Begin({.request = milliseconds(1), .in_turns = false});
+  Ask(LeaderOfA(), 3'000, PutOf);
+  world_->Elapse(seconds(4));
+  EXPECT_NE(Terms(), terms_);
+}
+
+TEST_F(Flood, WithTurnsTheyStay) {
+  Begin({.request = milliseconds(1)});
+  Ask(LeaderOfA(), 3'000, PutOf);
+  world_->Elapse(seconds(4));
+  EXPECT_EQ(answered_, 3'000);
+  EXPECT_EQ(Terms(), terms_);
+}
+
+}  // namespace
+}  // namespace kvd::sim

@@ -1,0 +1,82 @@
+// Writes over several groups, step by step.
+#include "gtest/gtest.h"
+#include "tests/sim/scenarios/scenario_world.h"
+
+namespace kvd::sim {
+namespace {
+
+using std::chrono::seconds;
+
+v1::MultiGetResponse Read(ScenarioWorld& world, const std::string& key, uint64_t at) {
+  client::RequestItem item;
+  item.mutable_multi_get()->add_keys(key);
+  item.mutable_multi_get()->set_tell_unchanged(true);
+  item.mutable_multi_get()->mutable_read()->set_consistency(v1::ReadOptions::SNAPSHOT);
+  item.mutable_multi_get()->mutable_read()->set_timestamp(at);
+  auto answer = world.asker().Ask(std::move(item), seconds(5));
+  EXPECT_TRUE(answer.ok()) << answer.status();
+  return answer.ok() ? answer->multi_get() : v1::MultiGetResponse();
+}
+
+// Of two groups' keys, at the store that coordinates it.
+void Write(
+    ScenarioWorld& world, const std::string& value, const std::function<void()>& done = [] {}) {
+  client::RequestItem write;
+  for (const char* key : {"a", "p"}) {
+    v1::BatchOperation* op = write.mutable_batch()->add_operations();
+    op->set_key(key);
+    op->mutable_put()->set_value(value);
+  }
+  NodeStore* coordinator = world.Leader(world.OwnerOf("a"));
+  coordinator->process().loop->Post([coordinator, write, done] {
+    coordinator->node().dispatcher().Execute(write, [done](const auto&) { done(); });
+  });
+}
+
+// It may have been written at a time that has passed: the decision is another group's.
+TEST(WriteOverGroups, AKeyThatItLocksIsNotToldToBeUnchanged) {
+  for (uint64_t seed = 1; seed <= 5; ++seed) {
+    SCOPED_TRACE(seed);
+    ScenarioWorld world({.seed = seed, .stores = 9, .groups = {{4, 5, 6}, {7, 8, 9}}});
+    // The first write finds out who leads the other group.
+    Write(world, "1");
+    world.Elapse(seconds(1));
+    v1::MultiGetResponse before = Read(world, "p", 0);
+    EXPECT_GT(before.unchanged_us(), 0u);
+    // The group of "p" takes its part, and its vote does not arrive.
+    for (uint64_t from : {7, 8, 9}) {
+      for (uint64_t to : {4, 5, 6}) world.network().Cut(from, to);
+    }
+    Write(world, "2");
+    world.Elapse(milliseconds(100));
+    v1::MultiGetResponse during = Read(world, "p", before.read_timestamp());
+    ASSERT_EQ(during.items_size(), 1);
+    EXPECT_EQ(during.items(0).version().value(), "1");
+    EXPECT_EQ(during.unchanged_us(), 0u);
+    world.Finish();
+  }
+}
+
+// Some of them always hold locks, which pin what they have read.
+TEST(WriteOverGroups, HistoryIsForgottenThoughOneFollowsTheOther) {
+  ScenarioWorld world({.stores = 9, .groups = {{4, 5, 6}, {7, 8, 9}}, .retention = seconds(2)});
+  int written = 0;
+  bool ends = false;
+  std::function<void()> next = [&] {
+    ++written;
+    if (!ends) Write(world, "x", [&] { world.scheduler().After(Duration(1), next); });
+  };
+  for (int i = 0; i < 4; ++i) next();
+  world.Elapse(seconds(10));
+  EXPECT_GT(written, 500);
+  for (const char* key : {"a", "p"}) {
+    GroupId id = world.OwnerOf(key);
+    const shard::DataGroup& group = *world.Leader(id)->node().groups().Find(id)->group;
+    EXPECT_GT(MillisOf(group.meta().safe_point) + 4'000, MillisOf(group.meta().clock)) << key;
+  }
+  ends = true;
+  world.Finish();
+}
+
+}  // namespace
+}  // namespace kvd::sim
