@@ -54,7 +54,7 @@ step_places() { $bin/cluster/bit_flips --places 750; }
 step_scale() { $bin/shardctrler/scale 4000 32000 4000000; }
 step_manual() {
   deploy/install-packages.sh machines &&
-    KVD_BIN=$PWD/.build/tests/bin PYTHONPATH=tests/released /usr/bin/python3 -B tests/operations/manual.py
+    KVD_BIN=$PWD/.build/tests/bin PYTHONPATH=tests/operations:tests/released /usr/bin/python3 -B tests/docs/manual.py
 }
 step_fetch() {
   cmake -G Ninja -S tests/install/fetched -B .build/fetched -DCMAKE_BUILD_TYPE=None -DKVD_URL="file://$PWD" &&

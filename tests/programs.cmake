@@ -73,3 +73,14 @@ function(kvd_add_test_sources PROGRAM)
     target_sources(${PROGRAM} PRIVATE ${JOINED})
   endforeach()
 endfunction()
+
+# kvd_python_tests(NAME...): a CTest test for each NAME_test.py of this folder. Debian's Python has gRPC; another one on the
+# PATH may not.
+function(kvd_python_tests)
+  foreach(NAME ${ARGN})
+    add_test(NAME ${NAME}_test COMMAND /usr/bin/python3 -B -m unittest -v ${NAME}_test
+      WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+    set_tests_properties(${NAME}_test PROPERTIES TIMEOUT 600 LABELS "cluster;grpc" ENVIRONMENT
+      "KVD_BIN=${CMAKE_BINARY_DIR}/bin;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/released:${PROJECT_SOURCE_DIR}/tests/operations")
+  endforeach()
+endfunction()
