@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Measures etcd's API of three kvd stores beside three etcd members. See --help, and docs/internals/benchmarks.md.
+# Measures etcd's API of three kvd stores beside three etcd members. See --help, and docs/internals/testing/benchmarks.md.
 # It uses the programs in $KVD_BIN and $KVBENCH, or builds them.
 set -euo pipefail
 cd "$(dirname "$0")/../.."

@@ -51,7 +51,7 @@ target_compile_definitions(cluster_tests PRIVATE KVD_DEPLOY="${PROJECT_SOURCE_DI
 kvd_library(kvd_raw_http2 SRCS harness/raw_http2.cc HDRS harness/raw_http2.h)
 kvd_test(bad_client_test SRCS kv/bad_client_test.cc DEPS kvd_mini_cluster kvd_raw_http2 kvd_grpc kvd_server)
 
-# Faults on real stores: docs/internals/fault-injection.md.
+# Faults on real stores: docs/internals/testing/fault-injection.md.
 kvd_library(kvd_nemesis
   SRCS nemesis/bad_clients.cc nemesis/control_group.cc nemesis/damage.cc nemesis/disk_image.cc nemesis/fault_cluster.cc nemesis/fault_cluster_repair.cc faults/nemesis_run.cc
        nemesis/lone_store.cc nemesis/network.cc nemesis/replica_state.cc nemesis/sandbox.cc nemesis/slow_link.cc nemesis/tracer.cc nemesis/transaction_load.cc

@@ -1,4 +1,4 @@
-# The model-based test of the whole product: docs/internals/testing-model.md.
+# The model-based test of the whole product: docs/internals/testing/testing-model.md.
 add_executable(sdk_shell sdk_shell.cc)
 target_link_libraries(sdk_shell PRIVATE kvd_client_shared absl::strings Threads::Threads kvd_options)
 target_compile_options(sdk_shell PRIVATE ${KVD_BUILD_FAST})

@@ -24,7 +24,7 @@ import time
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SCRATCH = ROOT / ".build" / "mutants"
 
-# A mutant has to be found within so many seeds; more are refused (docs/internals/simulator.md).
+# A mutant has to be found within so many seeds; more are refused (docs/internals/testing/simulator.md).
 SEEDS_MAX = 2000
 CORE_SEEDS_MAX = 10000
 # What a run may take, for each second that the control took for as many seeds: no slow machine is a hang.

@@ -1,5 +1,5 @@
 kvd_test_program(released_tests)
-# What the released version promises: docs/internals/testing-releases.md.
+# What the released version promises: docs/internals/testing/testing-releases.md.
 set(KVD_RELEASED "" CACHE PATH "Folder with released programs, as COMMIT/bin/*.xz; else ../shared/released beside the repository")
 set(RELEASED ${CMAKE_CURRENT_SOURCE_DIR}/d46fcbf)
 set(ON_A_PORT ${KVD_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/ports.py)

@@ -8,7 +8,8 @@
 namespace kvd::sim {
 namespace {
 
-// A copy that decides alone can't be told by others in time: docs/internals/cluster-identity.md.
+// A copy that decides alone can't be told by others in time:
+// docs/internals/replication/cluster-identity.md.
 bool DecidesAlone(NodeStore& store) {
   if (!store.running()) return true;
   const auto& groups = store.node().groups().all();
