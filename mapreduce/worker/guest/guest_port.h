@@ -12,9 +12,6 @@
 
 namespace kvd::mapreduce {
 
-// What a worker process ends with when it can't go on; kOk after its socket was closed.
-enum ExitCode : int { kOk = 0, kBadUsage = 64, kBadStore = 65, kNoSandbox = 66, kTrapped = 67 };
-
 class GuestPort {
  public:
   explicit GuestPort(wire::Slot* slot) : slot_(slot) { out_.reserve(2 * wire::kBatchBytes); }

@@ -5,7 +5,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/interface/bad_record.h"
-#include "mapreduce/worker/guest/guest_port.h"
 #include "mapreduce/worker/host/guest_session.h"
 #include "mapreduce/worker/protocol/system_calls.h"
 #include "proto/util/bytes.h"

@@ -16,6 +16,13 @@
 #include "proto/util/codec.h"
 #include "proto/util/limits.h"
 
+namespace kvd::mapreduce {
+
+// The exit code of a worker process; kOk after its socket was closed.
+enum ExitCode : int { kOk = 0, kBadUsage = 64, kBadStore = 65, kNoSandbox = 66, kTrapped = 67 };
+
+}  // namespace kvd::mapreduce
+
 namespace kvd::mapreduce::wire {
 
 // The first things in kHello and kWelcome; their places and the frame's header never change.
