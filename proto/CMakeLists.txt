@@ -64,7 +64,7 @@ set(VERSION_SOURCE ${CMAKE_CURRENT_BINARY_DIR}/version.cc)
 add_custom_target(kvd_commit BYPRODUCTS ${VERSION_SOURCE}
   COMMAND ${CMAKE_COMMAND} -DSOURCE_DIR=${PROJECT_SOURCE_DIR} -DVERSION=${PROJECT_VERSION} -DOUTPUT=${VERSION_SOURCE}
           -P ${PROJECT_SOURCE_DIR}/deploy/cmake/commit.cmake)
-add_library(kvd_version STATIC ${VERSION_SOURCE} util/version.h)
+add_library(kvd_version STATIC ${VERSION_SOURCE} version/version.h)
 target_include_directories(kvd_version PUBLIC ${PROJECT_SOURCE_DIR})
 add_dependencies(kvd_version kvd_commit)
 

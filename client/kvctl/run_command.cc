@@ -9,8 +9,8 @@
 #include "client/kvctl/common/context.h"
 #include "client/kvctl/common/probe.h"
 #include "client/kvctl/text/format.h"
-#include "proto/util/help_layout.h"
-#include "proto/util/version.h"
+#include "proto/cli/help_layout.h"
+#include "proto/version/version.h"
 
 namespace kvd::kvctl {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_join.h"
 #include "proto/util/files.h"
-#include "proto/util/version.h"
+#include "proto/version/version.h"
 #include "server/grpc/transport/unary.h"
 
 namespace kvd::server {

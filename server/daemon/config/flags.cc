@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "proto/util/help_layout.h"
-#include "proto/util/version.h"
+#include "proto/cli/help_layout.h"
+#include "proto/version/version.h"
 #include "server/daemon/config/machine_limits.h"
 #include "server/daemon/config/toml_file.h"
 

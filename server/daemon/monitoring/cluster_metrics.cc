@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "proto/util/version.h"
+#include "proto/version/version.h"
 #include "server/cluster/controller/controller_health.h"
 #include "server/health/trouble_table.h"
 

@@ -7,7 +7,7 @@
 #include "client/kvctl/text/cluster/controller_text.h"
 #include "client/kvctl/text/format.h"
 #include "proto/types/permissions_unknown.h"
-#include "proto/util/version.h"
+#include "proto/version/version.h"
 
 namespace kvd::kvctl {
 namespace {
