@@ -87,8 +87,8 @@ kvd_library(kvd_rocks_log
 
 # Messages between stores in their form on the wire; no gRPC.
 kvd_library(kvd_raft_wire
-  SRCS transport/grpc/wire.cc
-  HDRS transport/who.h transport/grpc/wire.h
+  SRCS transport/wire/wire.cc
+  HDRS transport/wire/who.h transport/wire/wire.h
   DEPS kvd_raft kvd_proto)
 
 # Messages between stores over gRPC.

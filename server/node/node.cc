@@ -3,7 +3,7 @@
 #include "proto/types/error.h"
 #include "proto/util/fault_point.h"
 #include "raft/runtime/running_loop.h"
-#include "raft/transport/who.h"
+#include "raft/transport/wire/who.h"
 #include "server/cluster/records/access_role.h"
 #include "server/cluster/records/background_role.h"
 #include "server/cluster/records/pins.h"

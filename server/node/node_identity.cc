@@ -2,7 +2,7 @@
 // version: proto/types/cluster_identity.h.
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
-#include "raft/transport/who.h"
+#include "raft/transport/wire/who.h"
 #include "server/node/node.h"
 
 namespace kvd::node {

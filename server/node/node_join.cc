@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "proto/util/fault_point.h"
-#include "raft/transport/who.h"
+#include "raft/transport/wire/who.h"
 #include "server/cluster/controller/routing_answer.h"
 #include "server/cluster/records/access_role.h"
 #include "server/node/node.h"

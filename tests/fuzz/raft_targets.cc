@@ -8,7 +8,7 @@
 #include "raft/log/log_codec.h"
 #include "raft/log/rocks/side_file.h"
 #include "raft/log/rocks/wal_tail.h"
-#include "raft/transport/grpc/wire.h"
+#include "raft/transport/wire/wire.h"
 #include "tests/fuzz/target.h"
 #include "tests/raft/core/fake_disk.h"
 #include "tests/scratch_directory.h"

@@ -15,7 +15,7 @@
 #include "proto/util/crc32c.h"
 #include "raft/log/log_codec.h"
 #include "raft/log/rocks/side_file.h"
-#include "raft/transport/grpc/wire.h"
+#include "raft/transport/wire/wire.h"
 #include "server/datadir/data_directory.h"
 #include "server/datadir/state_files.h"
 #include "server/group/state/command.h"

@@ -5,7 +5,7 @@
 #include "proto/util/check.h"
 #include "proto/util/limits.h"
 #include "raft/transport/grpc/grpc_transport.h"
-#include "raft/transport/grpc/wire.h"
+#include "raft/transport/wire/wire.h"
 #include "server/grpc/cluster_service.h"
 #include "server/grpc/health_service.h"
 #include "server/grpc/kv_service.h"

@@ -15,7 +15,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
-#include "raft/transport/grpc/wire.h"
+#include "raft/transport/wire/wire.h"
 
 namespace kvd::raft {
 namespace {

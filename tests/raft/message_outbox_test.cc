@@ -7,7 +7,7 @@
 #include <string>
 
 #include "gtest/gtest.h"
-#include "raft/transport/grpc/wire.h"
+#include "raft/transport/wire/wire.h"
 
 namespace kvd::raft {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "raft/transport/grpc/wire.h"
+#include "raft/transport/wire/wire.h"
 
 namespace kvd::raft {
 

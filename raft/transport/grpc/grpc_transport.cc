@@ -5,8 +5,8 @@
 
 #include "raft/runtime/grpc/channel.h"
 #include "raft/runtime/running_loop.h"
-#include "raft/transport/grpc/wire.h"
-#include "raft/transport/who.h"
+#include "raft/transport/wire/who.h"
+#include "raft/transport/wire/wire.h"
 
 namespace kvd::raft {
 

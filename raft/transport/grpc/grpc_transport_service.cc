@@ -4,8 +4,8 @@
 #include "absl/strings/str_cat.h"
 #include "proto/util/limits.h"
 #include "raft/transport/grpc/grpc_transport.h"
-#include "raft/transport/grpc/wire.h"
-#include "raft/transport/who.h"
+#include "raft/transport/wire/who.h"
+#include "raft/transport/wire/wire.h"
 
 namespace kvd::raft {
 

@@ -5,7 +5,7 @@
 
 #include "raft/core/types.h"
 #include "raft/runtime/running_loop.h"
-#include "raft/transport/grpc/wire.h"
+#include "raft/transport/wire/wire.h"
 
 namespace kvd::raft {
 

@@ -1,6 +1,6 @@
 #include "raft/transport/grpc/message_outbox.h"
 
-#include "raft/transport/grpc/wire.h"
+#include "raft/transport/wire/wire.h"
 
 namespace kvd::raft {
 

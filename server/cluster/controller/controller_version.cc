@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "raft/transport/who.h"
+#include "raft/transport/wire/who.h"
 #include "server/cluster/controller/controller_role.h"
 
 namespace kvd::node {

@@ -1,4 +1,4 @@
-#include "raft/transport/grpc/wire.h"
+#include "raft/transport/wire/wire.h"
 
 #include "proto/types/timestamp.h"
 #include "proto/util/codec.h"
