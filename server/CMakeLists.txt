@@ -54,14 +54,14 @@ kvd_library(kvd_access
 kvd_library(kvd_node
   SRCS cluster/controller/controller_desk.cc cluster/controller/controller_desk_commands.cc cluster/controller/controller_role.cc cluster/routing/group_caller.cc cluster/controller/controller_explain.cc cluster/controller/controller_lookup.cc cluster/controller/controller_reports.cc cluster/controller/controller_version.cc cluster/replicas/groups.cc cluster/replicas/importer.cc node/issued_timestamps.cc cluster/replicas/load_report.cc node/lane.cc node/node.cc node/node_lanes.cc node/node_copies.cc node/node_handle.cc node/node_identity.cc node/node_recover.cc
        cluster/records/background_machine.cc cluster/records/background_role.cc cluster/controller/controller_health.cc cluster/controller/controller_lists.cc
-       jobs/job_changes.cc jobs/jobs_port_changes.cc jobs/jobs_port_descriptors.cc jobs/jobs_port_tables.cc jobs/table_reader.cc
-       jobs/job_cut.cc jobs/job_stager.cc jobs/job_station.cc jobs/jobs_port.cc jobs/jobs_port_output.cc
-       jobs/jobs_port_rows.cc jobs/jobs_role.cc jobs/jobs_role_desk.cc
-       node/node_router.cc cluster/routing/routing.cc cluster/controller/operator_gate.cc jobs/output_page.cc cluster/controller/remote_port.cc cluster/replicas/replica_change.cc cluster/controller/routing_answer.cc
+       cluster/jobs/job_changes.cc cluster/jobs/jobs_port_changes.cc cluster/jobs/jobs_port_descriptors.cc cluster/jobs/jobs_port_tables.cc cluster/jobs/table_reader.cc
+       cluster/jobs/job_cut.cc cluster/jobs/job_stager.cc cluster/jobs/job_station.cc cluster/jobs/jobs_port.cc cluster/jobs/jobs_port_output.cc
+       cluster/jobs/jobs_port_rows.cc cluster/jobs/jobs_role.cc cluster/jobs/jobs_role_desk.cc
+       node/node_router.cc cluster/routing/routing.cc cluster/controller/operator_gate.cc cluster/jobs/output_page.cc cluster/controller/remote_port.cc cluster/replicas/replica_change.cc cluster/controller/routing_answer.cc
        cluster/records/access_role.cc cluster/records/rules_copy.cc cluster/records/backup_marks.cc cluster/records/machine_log.cc cluster/records/pins.cc node/node_job_input.cc node/node_join.cc
-  HDRS cluster/controller/controller_desk.h cluster/controller/controller_role.h cluster/routing/group_caller.h cluster/replicas/groups.h cluster/replicas/importer.h node/issued_timestamps.h jobs/job_changes.h jobs/job_cut.h jobs/job_stager.h jobs/job_station.h jobs/job_store.h
-       jobs/jobs_port.h jobs/jobs_port_rows.h jobs/jobs_port_staging.h jobs/table_reader.h jobs/jobs_role.h cluster/replicas/load_report.h node/lane.h cluster/routing/loop_mail.h node/node.h
-       node/node_router.h cluster/routing/routing.h cluster/controller/operator_gate.h jobs/output_page.h cluster/controller/remote_port.h cluster/replicas/replica_change.h cluster/controller/routing_answer.h cluster/routing/store_caller.h
+  HDRS cluster/controller/controller_desk.h cluster/controller/controller_role.h cluster/routing/group_caller.h cluster/replicas/groups.h cluster/replicas/importer.h node/issued_timestamps.h cluster/jobs/job_changes.h cluster/jobs/job_cut.h cluster/jobs/job_stager.h cluster/jobs/job_station.h cluster/jobs/job_store.h
+       cluster/jobs/jobs_port.h cluster/jobs/jobs_port_rows.h cluster/jobs/jobs_port_staging.h cluster/jobs/table_reader.h cluster/jobs/jobs_role.h cluster/replicas/load_report.h node/lane.h cluster/routing/loop_mail.h node/node.h
+       node/node_router.h cluster/routing/routing.h cluster/controller/operator_gate.h cluster/jobs/output_page.h cluster/controller/remote_port.h cluster/replicas/replica_change.h cluster/controller/routing_answer.h cluster/routing/store_caller.h
        cluster/records/access_role.h cluster/records/rules_copy.h cluster/records/background_machine.h cluster/records/background_role.h cluster/records/backup_marks.h cluster/records/machine_log.h cluster/records/pins.h
   DEPS kvd_access kvd_dispatch kvd_shardctrler kvd_jobs kvd_job_messages kvd_job_tables kvd_health
   PRIVATE_DEPS kvd_dataflow)

@@ -4,8 +4,8 @@
 
 #include "mapreduce/messages/messages.h"
 #include "mapreduce/tables/input_tables.h"
+#include "server/cluster/jobs/table_reader.h"
 #include "server/grpc/transport/unary.h"
-#include "server/jobs/table_reader.h"
 #include "server/request/protocol/translate.h"
 
 namespace kvd::service {

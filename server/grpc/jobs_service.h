@@ -4,8 +4,8 @@
 
 #include "kvd/v1/jobs.grpc.pb.h"
 #include "raft/runtime/grpc/cq_loop.h"
+#include "server/cluster/jobs/job_store.h"
 #include "server/grpc/auth/gate.h"
-#include "server/jobs/job_store.h"
 #include "server/node/node.h"
 
 namespace kvd::service {

@@ -1,7 +1,7 @@
 // What a group's leader tells the coordinator about a job's input.
-#include "server/jobs/job_changes.h"
-#include "server/jobs/job_cut.h"
-#include "server/jobs/job_station.h"
+#include "server/cluster/jobs/job_changes.h"
+#include "server/cluster/jobs/job_cut.h"
+#include "server/cluster/jobs/job_station.h"
 #include "server/node/node.h"
 
 namespace kvd::node {

@@ -9,8 +9,8 @@
 
 #include "server/auth/access_machine.h"
 #include "server/auth/rules.h"
+#include "server/cluster/jobs/jobs_role.h"
 #include "server/cluster/records/machine_log.h"
-#include "server/jobs/jobs_role.h"
 
 namespace kvd::node {
 

@@ -12,9 +12,9 @@
 #include "proto/types/error.h"
 #include "proto/util/utf8.h"
 #include "raft/runtime/durable_file.h"
+#include "server/cluster/jobs/output_page.h"
 #include "server/daemon/job_host/ask.h"
 #include "server/daemon/job_host/cursors.h"
-#include "server/jobs/output_page.h"
 
 namespace kvd::jobs {
 namespace {

@@ -10,8 +10,8 @@
 
 #include "mapreduce/runner/thread_runner.h"
 #include "raft/runtime/thread_worker.h"
+#include "server/cluster/jobs/job_store.h"
 #include "server/daemon/job_host/cluster_reader.h"
-#include "server/jobs/job_store.h"
 
 namespace kvd::jobs {
 

@@ -1,5 +1,5 @@
 // How a job's input is cut: whatever groups say, the slices are exactly the inputs.
-#include "server/jobs/job_cut.h"
+#include "server/cluster/jobs/job_cut.h"
 
 #include "gtest/gtest.h"
 #include "raft/runtime/random.h"

@@ -7,7 +7,7 @@
 #include "proto/util/check.h"
 #include "proto/util/codec.h"
 #include "proto/util/crc32c.h"
-#include "server/jobs/output_page.h"
+#include "server/cluster/jobs/output_page.h"
 
 namespace kvd::sim {
 namespace {

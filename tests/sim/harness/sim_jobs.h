@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/jobs/job_store.h"
+#include "server/cluster/jobs/job_store.h"
 #include "server/node/node.h"
 #include "server/request/scan_reader.h"
 

@@ -1,11 +1,11 @@
-#include "server/jobs/jobs_port.h"
+#include "server/cluster/jobs/jobs_port.h"
 
 #include <algorithm>
 #include <set>
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/coordinator/state/command.h"
-#include "server/jobs/job_cut.h"
+#include "server/cluster/jobs/job_cut.h"
 
 namespace kvd::node {
 namespace {

@@ -1,4 +1,4 @@
-#include "server/jobs/job_stager.h"
+#include "server/cluster/jobs/job_stager.h"
 
 #include <algorithm>
 

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "proto/types/output_step.h"
+#include "server/cluster/jobs/job_store.h"
 #include "server/cluster/routing/group_caller.h"
-#include "server/jobs/job_store.h"
 
 namespace kvd::node {
 

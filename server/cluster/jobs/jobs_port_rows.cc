@@ -1,10 +1,10 @@
-#include "server/jobs/jobs_port_rows.h"
+#include "server/cluster/jobs/jobs_port_rows.h"
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/coordinator/state/command.h"
 #include "proto/util/bytes.h"
-#include "server/jobs/job_store.h"
-#include "server/jobs/jobs_port.h"
+#include "server/cluster/jobs/job_store.h"
+#include "server/cluster/jobs/jobs_port.h"
 
 namespace kvd::node {
 namespace {

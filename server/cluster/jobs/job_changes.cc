@@ -1,8 +1,8 @@
-#include "server/jobs/job_changes.h"
+#include "server/cluster/jobs/job_changes.h"
 
 #include <algorithm>
 
-#include "server/jobs/job_cut.h"
+#include "server/cluster/jobs/job_cut.h"
 #include "server/storage/mvcc/mvcc_key.h"
 
 namespace kvd::node {

@@ -1,4 +1,4 @@
-#include "server/jobs/table_reader.h"
+#include "server/cluster/jobs/table_reader.h"
 
 #include <algorithm>
 #include <memory>

@@ -9,8 +9,8 @@
 
 #include "mapreduce/coordinator/coordinator.h"
 #include "mapreduce/coordinator/state/machine.h"
+#include "server/cluster/jobs/jobs_port.h"
 #include "server/group/data_group.h"
-#include "server/jobs/jobs_port.h"
 
 namespace kvd::node {
 

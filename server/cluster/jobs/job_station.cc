@@ -1,4 +1,4 @@
-#include "server/jobs/job_station.h"
+#include "server/cluster/jobs/job_station.h"
 
 #include "mapreduce/coordinator/protocol_codec.h"
 #include "shardctrler/state/types.h"

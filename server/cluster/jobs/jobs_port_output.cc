@@ -3,11 +3,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/util/bytes.h"
+#include "server/cluster/jobs/job_store.h"
+#include "server/cluster/jobs/jobs_port.h"
+#include "server/cluster/jobs/jobs_port_rows.h"
+#include "server/cluster/jobs/jobs_port_staging.h"
 #include "server/group/state/output_codec.h"
-#include "server/jobs/job_store.h"
-#include "server/jobs/jobs_port.h"
-#include "server/jobs/jobs_port_rows.h"
-#include "server/jobs/jobs_port_staging.h"
 
 namespace kvd::node {
 namespace {

@@ -7,9 +7,9 @@
 #include <string>
 
 #include "mapreduce/coordinator/agent.h"
+#include "server/cluster/jobs/job_stager.h"
+#include "server/cluster/jobs/job_store.h"
 #include "server/cluster/routing/group_caller.h"
-#include "server/jobs/job_stager.h"
-#include "server/jobs/job_store.h"
 
 namespace kvd::node {
 

@@ -4,7 +4,7 @@
 #include "mapreduce/tables/input_tables.h"
 #include "mapreduce/tables/output_tables.h"
 #include "proto/types/cluster_identity.h"
-#include "server/jobs/jobs_port.h"
+#include "server/cluster/jobs/jobs_port.h"
 
 namespace kvd::node {
 

@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "absl/status/status.h"
-#include "server/jobs/job_store.h"
+#include "server/cluster/jobs/job_store.h"
 
 namespace kvd::node {
 

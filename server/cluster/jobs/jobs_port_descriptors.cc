@@ -6,8 +6,8 @@
 #include <algorithm>
 
 #include "proto/util/crc32c.h"
+#include "server/cluster/jobs/jobs_port_staging.h"
 #include "server/group/state/output_codec.h"
-#include "server/jobs/jobs_port_staging.h"
 
 namespace kvd::node {
 namespace {

@@ -1,6 +1,6 @@
 // Asks the groups which slices of a standing job's input have changed.
-#include "server/jobs/job_changes.h"
-#include "server/jobs/jobs_port.h"
+#include "server/cluster/jobs/job_changes.h"
+#include "server/cluster/jobs/jobs_port.h"
 
 namespace kvd::node {
 

@@ -1,4 +1,4 @@
-#include "server/jobs/jobs_role.h"
+#include "server/cluster/jobs/jobs_role.h"
 
 #include "mapreduce/dataflow/partitioners.h"
 

@@ -6,8 +6,8 @@
 #include "mapreduce/messages/messages.h"
 #include "proto/types/error.h"
 #include "proto/util/bytes.h"
-#include "server/jobs/job_store.h"
-#include "server/jobs/jobs_role.h"
+#include "server/cluster/jobs/job_store.h"
+#include "server/cluster/jobs/jobs_role.h"
 
 namespace kvd::node {
 namespace {

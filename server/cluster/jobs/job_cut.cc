@@ -1,4 +1,4 @@
-#include "server/jobs/job_cut.h"
+#include "server/cluster/jobs/job_cut.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "server/jobs/output_page.h"
+#include "server/cluster/jobs/output_page.h"
 
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"

@@ -12,8 +12,8 @@
 #include "mapreduce/coordinator/port.h"
 #include "mapreduce/coordinator/state/state.h"
 #include "proto/types/output_step.h"
+#include "server/cluster/jobs/table_reader.h"
 #include "server/cluster/routing/group_caller.h"
-#include "server/jobs/table_reader.h"
 #include "shardctrler/state/state.h"
 
 namespace kvd::node {

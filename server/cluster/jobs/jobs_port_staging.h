@@ -5,7 +5,7 @@
 #include <optional>
 #include <vector>
 
-#include "server/jobs/jobs_port.h"
+#include "server/cluster/jobs/jobs_port.h"
 
 namespace kvd::node {
 
