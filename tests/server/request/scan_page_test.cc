@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "raft/runtime/random.h"
 #include "tests/install_snapshot.h"
-#include "tests/server/shard/output_replica.h"
+#include "tests/server/group/output_replica.h"
 
 namespace kvd::service {
 namespace {

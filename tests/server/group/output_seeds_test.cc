@@ -7,7 +7,7 @@
 #include "proto/types/error.h"
 #include "proto/util/bytes.h"
 #include "raft/runtime/random.h"
-#include "tests/server/shard/output_replica.h"
+#include "tests/server/group/output_replica.h"
 
 namespace kvd::shard {
 namespace {

@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "raft/runtime/random.h"
 #include "server/group/maintenance/state_hash.h"
-#include "tests/server/shard/output_replica.h"
+#include "tests/server/group/output_replica.h"
 
 namespace kvd::shard {
 namespace {

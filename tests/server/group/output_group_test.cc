@@ -1,7 +1,7 @@
 // What a group does while the output of a job is published in it, case by case.
 #include "proto/types/error.h"
 #include "tests/install_snapshot.h"
-#include "tests/server/shard/output_replica.h"
+#include "tests/server/group/output_replica.h"
 
 namespace kvd::shard {
 namespace {

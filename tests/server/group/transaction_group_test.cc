@@ -1,7 +1,7 @@
 // What a group does with its part of a write whose keys several groups own, step by step.
 #include "proto/types/error.h"
 #include "server/group/state/transaction_codec.h"
-#include "tests/server/shard/output_replica.h"
+#include "tests/server/group/output_replica.h"
 
 namespace kvd::shard {
 namespace {

@@ -9,7 +9,7 @@
 #include "server/group/apply/range_changes.h"
 #include "server/group/etcd/range_listing.h"
 #include "server/storage/memory/memory_engine.h"
-#include "tests/server/shard/counting_view.h"
+#include "tests/server/group/counting_view.h"
 
 namespace kvd::shard {
 namespace {

@@ -2,7 +2,7 @@
 #include "server/request/watch/history_scan.h"
 
 #include "raft/runtime/random.h"
-#include "tests/server/shard/output_replica.h"
+#include "tests/server/group/output_replica.h"
 
 namespace kvd::watch {
 namespace {
