@@ -21,7 +21,7 @@ tidied=8074eec
 build=.build/tests
 
 # Paths of new files; the arguments are patterns of git's.
-new_files() { git diff --name-only --diff-filter=A --find-renames "$released" -- "$@"; }
+new_files() { tests/new_files.py "$released" "$@"; }
 
 has_released() {
   git cat-file -e "$released^{commit}" 2>/dev/null && return
