@@ -1,47 +1,70 @@
-# What a job's code is to the rest, and what its errors are.
-kvd_library(kvd_mapreduce_function
-  SRCS interface/bad_record.cc
-  HDRS interface/bad_record.h interface/exception.h interface/field_counters.h interface/function.h
-  DEPS absl::status
-  PRIVATE_DEPS kvd_vocabulary absl::strings)
-
-# The text of queries: kvctl reads the names of a result's columns from it.
-kvd_library(kvd_query_syntax SRCS functions/query/syntax/syntax.cc HDRS functions/query/syntax/syntax.h DEPS kvd_vocabulary)
-
-# What jobs do with data: functions over records, and the shuffle between them. Knows nothing of
-# gRPC, Protobuf, stores and slices.
 find_path(KVD_XXHASH_INCLUDE xxhash.h REQUIRED)
 find_path(KVD_SIMDJSON_INCLUDE simdjson.h REQUIRED)
 find_library(KVD_LZ4 lz4 REQUIRED)
 find_library(KVD_RE2 re2 REQUIRED)
 find_library(KVD_SIMDJSON simdjson REQUIRED)
-kvd_library(kvd_dataflow
-  SRCS dataflow/aggregate/aggregator.cc dataflow/files/block.cc dataflow/files/block_file.cc dataflow/aggregate/decimal.cc dataflow/aggregate/decimal_digits.cc
-       dataflow/emitters.cc dataflow/files/file.cc dataflow/fold.cc dataflow/hash_output.cc
-       dataflow/aggregate/hyperloglog.cc dataflow/map_output.cc dataflow/files/memory.cc dataflow/merge.cc
-       dataflow/aggregate/number_key.cc
-       dataflow/partitioners.cc dataflow/reduce_task.cc dataflow/runs.cc dataflow/sampler.cc
-       dataflow/files/shuffle_file.cc dataflow/files/shuffle_index.cc dataflow/sort.cc dataflow/sort_output.cc
-       dataflow/aggregate/top_values.cc dataflow/aggregate/wide_decimal.cc
-       functions/basic.cc functions/builtin.cc functions/parsing/column_reader.cc
-       functions/parsing/field_reader.cc functions/fields.cc
-       functions/join.cc functions/parsing/json_reader.cc functions/lists.cc functions/parsing/parameters.cc
-       functions/recipes.cc functions/registry.cc functions/text.cc functions/parsing/words.cc
-       functions/query/cells.cc functions/query/date_pattern.cc functions/query/dates.cc functions/query/expression.cc functions/join_tables.cc functions/query.cc functions/query/selection.cc functions/query/totals.cc
-  HDRS dataflow/aggregate/aggregator.h dataflow/files/block.h dataflow/files/block_file.h dataflow/files/block_source.h
-       dataflow/aggregate/decimal.h dataflow/emitters.h dataflow/files/file.h dataflow/fold.h dataflow/files/hash.h
-       dataflow/hash_output.h dataflow/aggregate/hyperloglog.h dataflow/files/limits.h dataflow/map_output.h
-       dataflow/files/memory.h dataflow/merge.h dataflow/aggregate/number_key.h dataflow/pairs.h dataflow/partitioners.h
-       dataflow/reduce_task.h dataflow/runs.h dataflow/sampler.h dataflow/files/short_bytes.h
-       dataflow/files/shuffle_file.h
-       dataflow/sort.h dataflow/sort_output.h dataflow/aggregate/top_values.h
-       dataflow/aggregate/wide_decimal.h
-       functions/builtin.h functions/parsing/column_position.h functions/parsing/field_reader.h functions/parsing/parameters.h functions/recipes.h
-       functions/registry.h functions/parsing/words.h functions/query/cells.h functions/query/date_pattern.h functions/query/dates.h functions/query/expression.h functions/query/selection.h functions/query/totals.h
-  DEPS kvd_mapreduce_function kvd_vocabulary absl::status absl::statusor absl::strings
-  PRIVATE_DEPS kvd_file_cipher kvd_query_syntax absl::flat_hash_set absl::time absl::str_format ${KVD_LZ4} ${KVD_RE2} ${KVD_SIMDJSON})
+
+# The interface of map and reduce functions, and their errors.
+kvd_folder(interface DEPS absl::status absl::statusor PRIVATE_DEPS kvd_proto_util)
+
+# Blocks, shuffle files and memory accounting.
+kvd_folder(dataflow/files DEPS kvd_raft_encryption xxhash PRIVATE_DEPS kvd_proto_types ${KVD_LZ4})
+
+# Aggregators and exact decimals.
+kvd_folder(dataflow/aggregate DEPS absl::statusor PRIVATE_DEPS kvd_mapreduce_dataflow_files kvd_proto_types)
+
+# Sorts, partitions and merges the output of map functions. Knows nothing of stores.
+kvd_folder(dataflow
+  DEPS kvd_mapreduce_dataflow_aggregate kvd_mapreduce_dataflow_files kvd_mapreduce_interface
+  PRIVATE_DEPS kvd_proto_types)
+
+# Parsers of parameters, fields, JSON and words.
+kvd_folder(functions/parsing DEPS kvd_mapreduce_interface PRIVATE_DEPS kvd_proto_util ${KVD_SIMDJSON})
+
+# The syntax of queries. kvctl takes the names of a result's columns from it.
+kvd_folder(functions/query/syntax DEPS absl::statusor PRIVATE_DEPS kvd_proto_util)
+
+# Expressions and aggregates of queries.
+kvd_folder(functions/query
+  DEPS kvd_mapreduce_dataflow_aggregate kvd_mapreduce_functions_parsing kvd_mapreduce_functions_query_syntax
+       kvd_proto_util absl::flat_hash_set absl::time
+  PRIVATE_DEPS ${KVD_RE2})
+
+# The built-in functions and job templates.
+kvd_folder(functions
+  DEPS kvd_mapreduce_dataflow_aggregate kvd_mapreduce_functions_parsing
+  PRIVATE_DEPS kvd_mapreduce_dataflow_files kvd_mapreduce_functions_query ${KVD_RE2})
+
+# The replicated state of jobs. Pure.
+kvd_folder(coordinator/state DEPS kvd_proto_types)
+
+# Schedules tasks, on the leader and on each store. No gRPC, files or threads.
+kvd_folder(coordinator DEPS kvd_mapreduce_coordinator_state kvd_raft_runtime PRIVATE_DEPS kvd_mapreduce_interface)
+
+# Table descriptors of a job's input and output. Pure.
+kvd_folder(tables
+  DEPS kvd_mapreduce_coordinator_state kvd_mapreduce_interface
+  PRIVATE_DEPS kvd_mapreduce_functions kvd_mapreduce_functions_query_syntax)
+
+# Converts jobs to and from Protobuf messages.
+kvd_folder(messages DEPS kvd_mapreduce_coordinator kvd_mapreduce_functions kvd_proto PRIVATE_DEPS kvd_mapreduce_tables)
+
+# The protocol between a store and a worker process. It needs only the C++ library.
+kvd_folder(worker/protocol DEPS kvd_proto_util)
+
+# The store's side of worker processes.
+kvd_folder(worker/host DEPS kvd_mapreduce_interface kvd_mapreduce_worker_protocol kvd_raft_runtime)
+
+# The threads, files, memory and CPU time of attempts.
+kvd_folder(runner/resources
+  DEPS kvd_mapreduce_coordinator kvd_mapreduce_dataflow_files
+  PRIVATE_DEPS kvd_mapreduce_worker_host)
+
+# Runs the attempts that the coordinator assigns to a store.
+kvd_folder(runner
+  DEPS kvd_mapreduce_dataflow kvd_mapreduce_runner_resources kvd_mapreduce_worker_host
+  PRIVATE_DEPS kvd_mapreduce_functions kvd_mapreduce_tables absl::flat_hash_set)
+# A class of its header has a field of an unnamed namespace, which gcc accepts only in the main file.
+set_source_files_properties(runner/resources/crash_marks.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+
 add_subdirectory(worker)
-add_subdirectory(coordinator)
-add_subdirectory(tables)
-add_subdirectory(messages)
-add_subdirectory(runner)

@@ -64,20 +64,21 @@ set(VERSION_SOURCE ${CMAKE_CURRENT_BINARY_DIR}/version.cc)
 add_custom_target(kvd_commit BYPRODUCTS ${VERSION_SOURCE}
   COMMAND ${CMAKE_COMMAND} -DSOURCE_DIR=${PROJECT_SOURCE_DIR} -DVERSION=${PROJECT_VERSION} -DOUTPUT=${VERSION_SOURCE}
           -P ${PROJECT_SOURCE_DIR}/deploy/cmake/commit.cmake)
-add_library(kvd_version STATIC ${VERSION_SOURCE} version/version.h)
-target_include_directories(kvd_version PUBLIC ${PROJECT_SOURCE_DIR})
-add_dependencies(kvd_version kvd_commit)
+add_library(kvd_proto_version STATIC ${VERSION_SOURCE} version/version.h)
+target_include_directories(kvd_proto_version PUBLIC ${PROJECT_SOURCE_DIR})
+add_dependencies(kvd_proto_version kvd_commit)
 
-# The small vocabulary every module shares. No protobuf header is visible to its users.
-kvd_library(kvd_vocabulary
-  SRCS util/check.cc util/bytes.cc util/crc32c.cc util/crc64.cc types/error.cc util/host_port.cc types/output_step.cc types/shard.cc types/table_descriptor.cc util/utf8.cc
-  HDRS util/budget.h util/bytes.h types/change_point.h util/check.h types/cluster_identity.h util/codec.h util/crc32c.h util/crc64.h util/csv.h types/disk_state.h types/error.h types/etcd_keyspace.h util/fault_point.h util/files.h util/hex.h util/host_port.h util/ids.h types/key_range.h types/lease_records.h types/recipe_keys.h types/record_machine.h util/limits.h types/output_step.h types/own_keys.h types/request_id.h types/seal.h types/settings.h types/shard.h
-       util/split_words.h types/table_descriptor.h types/timestamp.h types/user_names.h util/utf8.h types/permissions_unknown.h
-  DEPS absl::status absl::statusor absl::strings absl::hash
-  PRIVATE_DEPS kvd_proto ${KVD_ISAL})
+# Encodings, checksums, identifiers and limits.
+kvd_folder(util
+  DEPS absl::status absl::statusor absl::strings absl::str_format absl::hash absl::cleanup absl::function_ref
+       absl::inlined_vector absl::span
+  PRIVATE_DEPS ${KVD_ISAL})
 
-# The operations of the Kv service, and what their requests and responses have in common.
-kvd_library(kvd_items
-  SRCS items/items.cc
-  HDRS items/items.h items/kv_operations.h
-  DEPS kvd_proto)
+# The values that all modules share. No Protobuf header is visible to their users.
+kvd_folder(types DEPS kvd_proto_util PRIVATE_DEPS kvd_proto)
+
+# The operations of the Kv service, and the fields that their requests and responses share.
+kvd_folder(items DEPS kvd_proto PRIVATE_DEPS kvd_proto_types)
+
+# The layout of the programs' help.
+kvd_folder(cli DEPS CLI11::CLI11)

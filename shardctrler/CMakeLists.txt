@@ -1,6 +1,8 @@
-# The controller: its state machine and its scheduler, both pure, and what carries out what they decide.
-kvd_library(kvd_shardctrler
-  SRCS scheduler/balance.cc state/change_log.cc state/command.cc driver/driver.cc driver/driver_restart.cc scheduler/dwelling.cc scheduler/etcd_group.cc state/group_table.cc scheduler/leaders.cc scheduler/load.cc scheduler/load_stores.cc state/machine.cc state/machine_advance.cc state/machine_etcd.cc state/machine_open.cc state/machine_recover.cc state/machine_restart.cc state/machine_stores.cc state/machine_version.cc driver/operator_guard.cc scheduler/placement.cc scheduler/planner.cc state/records.cc
-       scheduler/replica_balance.cc scheduler/replica_relief.cc scheduler/replica_repair.cc scheduler/replicas.cc scheduler/scatter.cc scheduler/scheduler.cc state/shard_map.cc scheduler/sizing.cc scheduler/standing.cc state/state.cc state/types.cc
-  HDRS scheduler/balance.h state/change_log.h state/codec.h state/command.h driver/driver.h scheduler/dwelling.h scheduler/etcd_group.h state/group_table.h scheduler/leaders.h scheduler/load.h state/machine.h driver/operator_guard.h scheduler/placement.h scheduler/planner.h driver/port.h state/records.h scheduler/replicas.h scheduler/scatter.h scheduler/scheduler.h state/settings.h state/shard_map.h scheduler/sizing.h scheduler/standing.h state/state.h state/types.h
-  DEPS kvd_runtime absl::statusor absl::btree absl::flat_hash_map)
+# The controller's replicated state machine. Pure.
+kvd_folder(state DEPS kvd_proto_types absl::btree absl::flat_hash_map)
+
+# Decides on splits, merges, moves and replica changes. Pure.
+kvd_folder(scheduler DEPS kvd_raft_runtime kvd_shardctrler_state absl::flat_hash_set)
+
+# Executes these decisions through an interface.
+kvd_folder(driver DEPS kvd_shardctrler_scheduler)

@@ -21,16 +21,19 @@ add_subdirectory(shardctrler)
 add_subdirectory(sim)
 
 # Soaks, checkers and benchmarks spend their time in these.
-foreach(HOT kvd_sim kvd_bench kvd_check kvd_core_harness kvd_core_chaos kvd_jobs_world kvbench micro)
+set(SIMULATOR kvd_tests_sim_harness kvd_tests_sim_workloads kvd_tests_sim_world)
+foreach(HOT ${SIMULATOR} kvd_tests_bench_kvbench kvd_check kvd_core_harness kvd_core_chaos kvd_jobs_world kvbench micro)
   target_compile_options(${HOT} PRIVATE ${KVD_BUILD_WELL})
 endforeach()
 if(KVD_UNITY)
   get_property(TEST_LIBRARIES GLOBAL PROPERTY KVD_LIBRARIES)
   list(REMOVE_ITEM TEST_LIBRARIES ${PRODUCT_LIBRARIES} kvd_check)
   set_target_properties(${TEST_LIBRARIES} fuzz_replay PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
-  set_target_properties(kvd_sim kvd_bench fuzz_replay PROPERTIES UNITY_BUILD_BATCH_SIZE 6)
+  set_target_properties(${SIMULATOR} kvd_tests_bench_kvbench fuzz_replay PROPERTIES UNITY_BUILD_BATCH_SIZE 6)
 endif()
 
+add_test(NAME layout_test COMMAND ${KVD_PYTHON} -B -m unittest layout_test WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+set_tests_properties(layout_test PROPERTIES LABELS unit)
 add_test(NAME install_example_test
   COMMAND ${KVD_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/released/ports.py
     ${CMAKE_CURRENT_SOURCE_DIR}/install/example_test.sh ${CMAKE_BINARY_DIR} ${PROJECT_SOURCE_DIR})

@@ -9,12 +9,12 @@ target_link_libraries(kvd_test_main PUBLIC GTest::gmock GTest::gtest PRIVATE kvd
 
 # kvd_label_test(NAME PROGRAM DEPS): labels a test cluster if it needs a running daemon, else unit; and grpc if it uses gRPC.
 function(kvd_label_test NAME PROGRAM DEPS)
-  if(DEPS MATCHES "kvd_mini_cluster|kvd_job_fixture|kvd_disk_full_fixture|kvd_nemesis")
+  if(DEPS MATCHES "kvd_tests_cluster|kvd_job_fixture")
     set(LABELS cluster grpc)
   else()
     set(LABELS unit)
     add_dependencies(unit_tests ${PROGRAM})
-    if(DEPS MATCHES "grpc|kvd_client|kvd_kvctl|kvd_bench|kvd_server|kvd_services")
+    if(DEPS MATCHES "grpc|kvd_client|kvd_bench|kvd_server_daemon|kvd_server_etcd_gateway")
       list(APPEND LABELS grpc)
     else()
       add_dependencies(unit_tests_without_grpc ${PROGRAM})

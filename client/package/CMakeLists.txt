@@ -23,19 +23,12 @@ foreach(M ${MESSAGES})
 endforeach()
 set_source_files_properties(${GENERATED} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
-set(SRCS
-  proto/util/bytes.cc proto/util/check.cc proto/util/crc32c.cc proto/types/error.cc proto/util/host_port.cc proto/items/items.cc proto/util/utf8.cc
-  raft/runtime/grpc/channel.cc raft/runtime/grpc/cq_loop.cc raft/runtime/request_queue.cc raft/runtime/running_loop.cc
-  client/lib/connection/address.cc client/lib/connection/any_store.cc client/lib/kv/check_options.cc client/lib/kv/client.cc client/lib/kv/convert.cc
-  client/lib/connection/grpc_network.cc client/lib/jobs/job_convert.cc client/lib/jobs/jobs.cc
-  client/lib/connection/jobs_client.cc client/lib/kv/lease_keeping.cc client/lib/kv/leases.cc client/lib/connection/process_mark.cc
-  client/lib/recipes/barrier.cc client/lib/recipes/entries.cc client/lib/recipes/locks.cc client/lib/recipes/place.cc client/lib/recipes/work_queue.cc
-  client/lib/session/range_cache.cc client/lib/kv/range_deletion.cc client/lib/kv/scanner.cc
-  client/lib/session/send_window.cc client/lib/session/session.cc client/lib/session/session_routing.cc client/lib/kv/session_thread.cc
-  client/lib/session/session_token.cc client/lib/session/session_window.cc client/lib/kv/split_batch.cc client/lib/connection/store_finder.cc client/lib/kv/transact.cc
-  client/lib/kv/transaction_keys.cc client/lib/kv/watcher.cc client/lib/kv/security.cc raft/tls/pem.cc raft/tls/tls_files.cc)
+set(SRCS proto/util/bytes.cc proto/util/check.cc proto/util/crc32c.cc proto/types/error.cc proto/util/host_port.cc
+  proto/items/items.cc proto/util/utf8.cc raft/runtime/grpc/channel.cc raft/runtime/grpc/cq_loop.cc
+  raft/runtime/request_queue.cc raft/runtime/running_loop.cc raft/tls/pem.cc raft/tls/tls_files.cc)
 list(TRANSFORM SRCS PREPEND ${PROJECT_SOURCE_DIR}/)
-add_library(kvd_client_objects OBJECT ${SRCS} ${GENERATED})
+file(GLOB_RECURSE LIBRARY CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/client/lib/*.cc)
+add_library(kvd_client_objects OBJECT ${SRCS} ${LIBRARY} ${GENERATED})
 target_include_directories(kvd_client_objects PRIVATE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/client/include)
 target_include_directories(kvd_client_objects SYSTEM PRIVATE ${GEN})
 set(NEEDS gRPC::grpc++ OpenSSL::SSL protobuf::libprotobuf Threads::Threads absl::any_invocable absl::hash absl::strings)

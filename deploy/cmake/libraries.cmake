@@ -1,5 +1,4 @@
-# kvd_library(NAME SRCS ... HDRS ... DEPS ... PRIVATE_DEPS ...): one module. DEPS are visible to its users; linking enforces
-# the direction of dependencies.
+# kvd_library(NAME SRCS ... HDRS ... DEPS ... PRIVATE_DEPS ...): a static library. DEPS are visible to its users.
 function(kvd_library NAME)
   cmake_parse_arguments(ARG "" "" "SRCS;HDRS;DEPS;PRIVATE_DEPS" ${ARGN})
   if(ARG_SRCS)
@@ -14,6 +13,55 @@ function(kvd_library NAME)
   endif()
 endfunction()
 
+# With KVD_UNITY, each of these folders is compiled together with its subfolders, except for those that are listed too. The
+# compiler then parses their common headers once, and inlines calls between them.
+set(KVD_UNITY_FOLDERS client/kvctl client/kvctl/text mapreduce/coordinator mapreduce/dataflow mapreduce/functions
+  mapreduce/functions/query/syntax mapreduce/runner server/cluster server/daemon server/daemon/config server/group server/grpc
+  server/request server/storage server/storage/rocks shardctrler)
+
+# kvd_folder(FOLDER [MAIN FILE] DEPS ... PRIVATE_DEPS ...): the library of all C++ files in FOLDER, except for MAIN. It is named
+# after the path: server/group/state is kvd_server_group_state. tests/layout_test.py checks the includes against DEPS.
+function(kvd_folder FOLDER)
+  cmake_parse_arguments(ARG "" "MAIN" "DEPS;PRIVATE_DEPS" ${ARGN})
+  file(GLOB SRCS CONFIGURE_DEPENDS ${FOLDER}/*.cc)
+  list(REMOVE_ITEM SRCS ${CMAKE_CURRENT_SOURCE_DIR}/${FOLDER}/${ARG_MAIN})
+  file(RELATIVE_PATH PATH ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/${FOLDER})
+  string(REPLACE / _ NAME kvd_${PATH})
+  while(PATH AND NOT PATH IN_LIST KVD_UNITY_FOLDERS)
+    cmake_path(GET PATH PARENT_PATH PATH)
+  endwhile()
+  if(NOT KVD_UNITY OR NOT PATH)
+    kvd_library(${NAME} SRCS ${SRCS} DEPS ${ARG_DEPS} PRIVATE_DEPS ${ARG_PRIVATE_DEPS})
+    return()
+  endif()
+  string(REPLACE / _ UNIT kvd_${PATH}_unit)
+  if(TARGET ${UNIT})
+    target_sources(${UNIT} PRIVATE ${SRCS})
+  else()
+    kvd_library(${UNIT} SRCS ${SRCS})
+  endif()
+  add_library(${NAME} ALIAS ${UNIT})
+  kvd_resolve_aliases(ARG_DEPS ${UNIT})
+  kvd_resolve_aliases(ARG_PRIVATE_DEPS ${UNIT})
+  target_link_libraries(${UNIT} PUBLIC ${ARG_DEPS} PRIVATE ${ARG_PRIVATE_DEPS})
+endfunction()
+
+# kvd_resolve_aliases(LIST [WITHOUT]): replaces the folders' aliases in LIST by their targets, and removes WITHOUT.
+function(kvd_resolve_aliases LIST)
+  set(RESOLVED)
+  foreach(NAME ${${LIST}})
+    if(NAME MATCHES "^kvd_" AND TARGET ${NAME})
+      get_target_property(ALIASED ${NAME} ALIASED_TARGET)
+      if(ALIASED)
+        set(NAME ${ALIASED})
+      endif()
+    endif()
+    list(APPEND RESOLVED ${NAME})
+  endforeach()
+  list(REMOVE_ITEM RESOLVED "${ARGN}")
+  set(${LIST} ${RESOLVED} PARENT_SCOPE)
+endfunction()
+
 # kvd_own_dependencies(TARGET RESULT [VISIBLE]): sets RESULT to the libraries of this project that TARGET links, directly or
 # not. With VISIBLE, only to those whose headers it may include.
 function(kvd_own_dependencies TARGET RESULT)
@@ -24,6 +72,7 @@ function(kvd_own_dependencies TARGET RESULT)
     if(NOT ARGN STREQUAL "VISIBLE")
       string(REGEX REPLACE "^[$]<LINK_ONLY:(.*)>$" "\\1" NEXT "${NEXT}")
     endif()
+    kvd_resolve_aliases(NEXT)
     if(NEXT MATCHES "^kvd_" AND NOT NEXT IN_LIST FOUND)
       list(APPEND FOUND ${NEXT})
       get_target_property(MORE ${NEXT} INTERFACE_LINK_LIBRARIES)

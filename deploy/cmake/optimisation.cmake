@@ -1,10 +1,14 @@
 # How each library and program of the product is optimised. tests/bench/builds.py compares variants.
-foreach(COLD kvd_demo kvd_server kvd_shardctrler kvd_health kvd_data_directory kvd_job_messages kvd_cluster_client kvd_store_calls
-        kvd_tls kvd_query_syntax kvd_tables kvd_jobs kvd_job_tables kvd_job_runner kvd_worker_host kvd_backup kvd_kvctl_format)
+set(COLD_LIBRARIES ${PRODUCT_LIBRARIES})
+set(COLD_FOLDERS client_kvctl "client_tools_(admin|backup|etcd_import|tables)" "mapreduce_(coordinator|messages|runner|tables|worker)"
+  mapreduce_functions_query_syntax raft_tls "server_(daemon|datadir|demo|etcd_gateway|health)" shardctrler)
+list(JOIN COLD_FOLDERS "|" COLD_FOLDERS)
+list(FILTER COLD_LIBRARIES INCLUDE REGEX "^kvd_(${COLD_FOLDERS})")
+foreach(COLD ${COLD_LIBRARIES} kvd kvctl)
   target_compile_options(${COLD} PRIVATE ${KVD_BUILD_FAST})
 endforeach()
 # Without the installed libraries: users link those with compilers of their own.
-set(OPTIMISED ${PRODUCT_LIBRARIES} kvd_client kvd_proto kvd_etcd_proto kvd_grpc kvd kvctl)
+set(OPTIMISED ${PRODUCT_LIBRARIES} kvd_proto kvd_etcd_proto kvd_grpc kvd kvctl)
 foreach(TARGET ${OPTIMISED})
   get_target_property(OPTIONS ${TARGET} COMPILE_OPTIONS)
   if(NOT KVD_BUILD_FAST IN_LIST OPTIONS)
@@ -30,7 +34,11 @@ foreach(TARGET ${OPTIMISED})
   endif()
 endforeach()
 # The inner loops of jobs.
-target_compile_options(kvd_dataflow PRIVATE $<$<CONFIG:Release>:-O3>)
+foreach(LIBRARY ${PRODUCT_LIBRARIES})
+  if(LIBRARY MATCHES "^kvd_mapreduce_(dataflow|functions)" AND NOT LIBRARY IN_LIST COLD_LIBRARIES)
+    target_compile_options(${LIBRARY} PRIVATE $<$<CONFIG:Release>:-O3>)
+  endif()
+endforeach()
 
 # Most of the time to compile a file goes into headers that it shares with its neighbours, so each library is
 # compiled as one file. Names in unnamed namespaces must differ within a target.
@@ -44,6 +52,6 @@ if(KVD_UNITY)
   set_target_properties(kvd_client_objects PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 6)
   if(KVD_PRECOMPILE)
     include(${CMAKE_CURRENT_LIST_DIR}/precompiled_headers.cmake)
-    kvd_precompile(${PRODUCT_LIBRARIES} kvd kvctl kvd_client kvd_grpc)
+    kvd_precompile(${PRODUCT_LIBRARIES} kvd kvctl kvd_grpc)
   endif()
 endif()

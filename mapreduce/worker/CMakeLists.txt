@@ -1,19 +1,6 @@
 find_path(KVD_LUA_INCLUDE lua.hpp PATH_SUFFIXES lua5.4 REQUIRED)
 find_library(KVD_LUA liblua5.4.a REQUIRED)
 
-# What both sides speak. These need the C++ library only: they are in the SDK's archive too.
-set(PROTOCOL_SRCS protocol/protocol.cc protocol/system_calls.cc)
-set(PROTOCOL_HDRS protocol/protocol.h protocol/system_calls.h)
-
-# The store's side: processes, and user code in them as functions of a job.
-kvd_library(kvd_worker_host
-  SRCS ${PROTOCOL_SRCS} host/answer.cc host/guest_functions.cc host/guest_session.cc host/guest_session_errors.cc host/host_channel.cc host/launch.cc
-       host/file_rules.cc host/native_workers.cc host/pipe_command.cc host/pipe_map.cc host/worker_process.cc
-  HDRS ${PROTOCOL_HDRS} host/answer.h host/guest_functions.h host/guest_session.h host/host_channel.h host/launch.h host/native_workers.h host/worker_process.h
-       host/file_rules.h host/pipe_command.h host/pipe_map.h
-  DEPS kvd_mapreduce_function kvd_runtime absl::status absl::statusor
-  PRIVATE_DEPS kvd_vocabulary absl::strings)
-
 # Of what runs in the sandbox, to be named behind kvd_options: the check of vptr looks at memory through a
 # pipe, which is not allowed there; and TSan, whose runtime wants more, has nothing to find in one thread.
 add_library(kvd_guest_options INTERFACE)
@@ -26,8 +13,8 @@ endif()
 
 # The worker's side, and the SDK: one archive that needs nothing but the C++ library, so that a worker
 # program of one's own is a file and no more.
-add_library(kvd_mapreduce_sdk STATIC ${PROTOCOL_SRCS} ${PROTOCOL_HDRS} guest/guest.cc guest/guest.h guest/guest_port.cc guest/guest_port.h
-  guest/native_guest.cc guest/sandbox.cc guest/sandbox.h ${PROJECT_SOURCE_DIR}/mapreduce/include/kvd/mapreduce.h)
+file(GLOB SDK_SOURCES CONFIGURE_DEPENDS guest/*.cc protocol/*.cc)
+add_library(kvd_mapreduce_sdk STATIC ${SDK_SOURCES})
 target_include_directories(kvd_mapreduce_sdk
   PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/mapreduce/include> $<INSTALL_INTERFACE:include>
   PRIVATE ${PROJECT_SOURCE_DIR})
@@ -39,8 +26,8 @@ install(TARGETS kvd_mapreduce_sdk EXPORT kvdTargets)
 install(FILES ${PROJECT_SOURCE_DIR}/mapreduce/include/kvd/mapreduce.h
   DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/kvd)
 
-add_executable(kvd-worker lua/worker_main.cc lua/lua_guest.cc lua/lua_guest.h lua/lua_memory.cc lua/lua_memory.h lua/lua_numbers.cc
-  lua/lua_parsers.cc lua/lua_parsers.h lua/lua_state.cc lua/lua_state.h)
+file(GLOB LUA_SOURCES CONFIGURE_DEPENDS lua/*.cc)
+add_executable(kvd-worker ${LUA_SOURCES})
 target_include_directories(kvd-worker PRIVATE ${PROJECT_SOURCE_DIR})
 target_include_directories(kvd-worker SYSTEM PRIVATE ${KVD_LUA_INCLUDE})
 target_link_libraries(kvd-worker PRIVATE kvd_mapreduce_sdk ${KVD_LUA} m kvd_options kvd_guest_options)

@@ -15,20 +15,18 @@ target_link_libraries(kvd_bench_etcd PUBLIC gRPC::grpc++ kvd_etcd_proto)
 target_compile_options(kvd_bench_etcd PRIVATE ${KVD_BUILD_FAST})
 set_target_properties(kvd_bench_etcd PROPERTIES UNITY_BUILD ${KVD_UNITY})
 
-kvd_library(kvd_bench
-  SRCS kvbench/generator.cc kvbench/options.cc kvbench/report.cc kvbench/targets.cc kvbench/usage.cc kvbench/workload.cc
-  HDRS kvbench/generator.h kvbench/histogram.h kvbench/options.h kvbench/pipeline_target.h kvbench/report.h kvbench/servers_flags.h kvbench/target.h kvbench/unary_target.h kvbench/usage.h kvbench/workload.h
-  DEPS kvd_runtime_grpc kvd_client kvd_client_grpc kvd_grpc kvd_bench_etcd CLI11::CLI11)
+kvd_folder(kvbench MAIN kvbench.cc
+  DEPS kvd_client kvd_client_lib_kv kvd_bench_etcd CLI11::CLI11)
 add_executable(kvbench kvbench/kvbench.cc)
-target_link_libraries(kvbench PRIVATE kvd_bench absl::synchronization kvd_options)
+target_link_libraries(kvbench PRIVATE kvd_tests_bench_kvbench absl::synchronization kvd_options)
 add_executable(move_pauses move_pauses.cc watchers.cc watchers.h)
-target_link_libraries(move_pauses PRIVATE kvd_bench kvd_cluster_client kvd_options)
+target_link_libraries(move_pauses PRIVATE kvd_tests_bench_kvbench kvd_client_tools_admin kvd_options)
 add_executable(lease_bench lease_bench.cc)
-target_link_libraries(lease_bench PRIVATE kvd_bench kvd_options)
+target_link_libraries(lease_bench PRIVATE kvd_tests_bench_kvbench kvd_options)
 add_executable(transaction_bench transaction_bench.cc)
-target_link_libraries(transaction_bench PRIVATE kvd_bench kvd_client kvd_options)
+target_link_libraries(transaction_bench PRIVATE kvd_tests_bench_kvbench kvd_client kvd_options)
 add_executable(watch_bench watch_bench.cc)
-target_link_libraries(watch_bench PRIVATE kvd_bench kvd_options)
+target_link_libraries(watch_bench PRIVATE kvd_tests_bench_kvbench kvd_options)
 add_executable(neighbours neighbours.cc)
 target_include_directories(neighbours PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(neighbours PRIVATE kvd_client CLI11::CLI11 kvd_options)
@@ -40,4 +38,4 @@ target_link_libraries(mapreduce_data PRIVATE kvd_bench_data kvd_options)
 # The hot pieces one by one.
 find_package(benchmark REQUIRED)
 add_executable(micro micro/micro.cc)
-target_link_libraries(micro PRIVATE kvd_shard kvd_rocks_engine benchmark::benchmark kvd_options)
+target_link_libraries(micro PRIVATE kvd_server_group kvd_server_storage_rocks benchmark::benchmark kvd_options)

@@ -2,7 +2,7 @@ kvd_test_program(mapreduce_tests)
 kvd_library(kvd_local_job
   SRCS local_job.cc
   HDRS local_job.h
-  DEPS kvd_dataflow Threads::Threads)
+  DEPS kvd_mapreduce_dataflow kvd_mapreduce_functions Threads::Threads)
 
 kvd_library(kvd_bench_data
   SRCS bench_data.cc
@@ -29,7 +29,7 @@ kvd_test(dataflow_test
 kvd_library(kvd_function_checks
   SRCS arbitrary_rows.cc function_checks.cc
   HDRS arbitrary_rows.h function_checks.h
-  DEPS kvd_dataflow)
+  DEPS kvd_mapreduce_dataflow kvd_mapreduce_functions)
 
 kvd_test(functions_test
   SRCS arbitrary_rows_test.cc functions_testing.cc functions_testing.h many_rows_test.cc

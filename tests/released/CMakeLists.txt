@@ -13,7 +13,7 @@ add_test(NAME released_programs_test
   COMMAND ${ON_A_PORT} ${CMAKE_CURRENT_SOURCE_DIR}/programs_test.sh ${CMAKE_BINARY_DIR} ${PROJECT_SOURCE_DIR})
 kvd_test(released_upgrade_test
   SRCS released_programs.cc released_programs.h upgrade_test.cc upgraded_cluster.cc upgraded_cluster.h
-  DEPS kvd_mini_cluster
+  DEPS kvd_tests_cluster_harness
   TIMEOUT 600)
 target_compile_definitions(released_tests PRIVATE
   UNPACK_PROGRAMS="${CMAKE_CURRENT_SOURCE_DIR}/programs.sh")

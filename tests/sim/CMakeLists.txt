@@ -1,36 +1,38 @@
 kvd_test_program(sim_tests OPTIMISED)
-kvd_library(kvd_sim
-  SRCS world/cluster.cc world/cluster_checks.cc world/cluster_faults.cc world/cluster_lost.cc workloads/ending_keys.cc harness/fault_points.cc harness/invariants.cc world/job_work.cc workloads/lease_holders.cc workloads/list_appends.cc harness/node_store.cc world/output_work.cc
-       harness/scheduler.cc workloads/shard_oracle.cc harness/sim_disk_reader.cc harness/sim_jobs.cc harness/sim_log_store.cc harness/sim_network.cc harness/sim_store.cc workloads/transfers.cc world/watches.cc workloads/workload.cc world/world.cc world/world_copies.cc world/world_stores.cc world/world_checks.cc
-       world/world_disks.cc world/world_faults.cc world/world_lost.cc world/world_outputs.cc world/world_reads.cc world/world_report.cc world/world_work.cc
-  HDRS world/cluster.h workloads/ending_keys.h harness/fault_points.h harness/invariants.h world/job_work.h workloads/lease_holders.h workloads/list_appends.h harness/lone_router.h harness/node_store.h world/output_work.h harness/scheduler.h workloads/shard_oracle.h harness/sim_disk_reader.h harness/sim_jobs.h harness/sim_log_store.h
-       harness/sim_network.h harness/sim_session.h harness/sim_store.h workloads/transfers.h world/watches.h workloads/workload.h world/world.h world/world_report.h
-  DEPS kvd_node kvd_session kvd_check)
+# The simulated scheduler, network, disks and stores.
+kvd_folder(harness DEPS kvd_client_lib_session kvd_server_node kvd_server_storage_memory)
+
+# Clients that check one invariant each.
+kvd_folder(workloads DEPS kvd_tests_check kvd_tests_sim_harness)
+
+# Simulated clusters with their faults and checks.
+kvd_folder(world DEPS kvd_tests_sim_workloads)
+
 add_executable(soak soak.cc seed_blocks.h)
-target_link_libraries(soak PRIVATE kvd_sim CLI11::CLI11 kvd_options)
+target_link_libraries(soak PRIVATE kvd_tests_sim_world CLI11::CLI11 kvd_options)
 add_executable(world_soak world_soak.cc seed_blocks.h)
-target_link_libraries(world_soak PRIVATE kvd_sim CLI11::CLI11 kvd_options)
+target_link_libraries(world_soak PRIVATE kvd_tests_sim_world CLI11::CLI11 kvd_options)
 add_test(NAME world_seeds COMMAND world_soak --seeds ${KVD_WORLD_SEEDS} --first 1)
 set_tests_properties(world_seeds PROPERTIES TIMEOUT 1800)
 kvd_label_test(world_seeds world_soak "")
-kvd_test(world_test SRCS world_test.cc DEPS kvd_sim)
-kvd_test(sim_test SRCS sim_test.cc DEPS kvd_sim)
-kvd_test(turns_test SRCS turns_test.cc DEPS kvd_sim)
-kvd_test(empty_ranges_sim_test SRCS empty_ranges_sim_test.cc DEPS kvd_sim)
-kvd_test(lost_disk_sim_test SRCS lost_disk_sim_test.cc DEPS kvd_sim)
-kvd_test(copies_sim_test SRCS copies_sim_test.cc DEPS kvd_sim)
-kvd_test(lost_majority_test SRCS lost_majority_test.cc DEPS kvd_sim)
-kvd_test(scenario_test SRCS scenarios/scenario_test.cc DEPS kvd_sim)
+kvd_test(world_test SRCS world_test.cc DEPS kvd_tests_sim_world)
+kvd_test(sim_test SRCS sim_test.cc DEPS kvd_tests_sim_world)
+kvd_test(turns_test SRCS turns_test.cc DEPS kvd_tests_sim_world)
+kvd_test(empty_ranges_sim_test SRCS empty_ranges_sim_test.cc DEPS kvd_tests_sim_world)
+kvd_test(lost_disk_sim_test SRCS lost_disk_sim_test.cc DEPS kvd_tests_sim_world)
+kvd_test(copies_sim_test SRCS copies_sim_test.cc DEPS kvd_tests_sim_world)
+kvd_test(lost_majority_test SRCS lost_majority_test.cc DEPS kvd_tests_sim_world)
+kvd_test(scenario_test SRCS scenarios/scenario_test.cc DEPS kvd_tests_sim_world)
 add_test(NAME sim_seeds COMMAND soak --seeds ${KVD_SIM_SEEDS} --first 1)
 set_tests_properties(sim_seeds PROPERTIES TIMEOUT 600)
 kvd_label_test(sim_seeds soak "")
-kvd_test(damage_test SRCS damage_test.cc DEPS kvd_sim)
-kvd_test(disk_room_test SRCS disk_room_test.cc DEPS kvd_sim)
-kvd_library(kvd_scenario_world SRCS scenarios/scenario_world.cc HDRS scenarios/scenario_world.h DEPS kvd_sim)
+kvd_test(damage_test SRCS damage_test.cc DEPS kvd_tests_sim_world)
+kvd_test(disk_room_test SRCS disk_room_test.cc DEPS kvd_tests_sim_world)
+kvd_library(kvd_scenario_world SRCS scenarios/scenario_world.cc HDRS scenarios/scenario_world.h DEPS kvd_tests_sim_world)
 kvd_test(controller_scenario_test SRCS scenarios/controller_scenario_test.cc DEPS kvd_scenario_world)
 kvd_test(controller_operator_scenario_test SRCS scenarios/controller_operator_scenario_test.cc DEPS kvd_scenario_world)
 kvd_test(etcd_world_test SRCS etcd/etcd_calls.h etcd/etcd_history.cc etcd/etcd_history.h etcd/etcd_work.cc etcd/etcd_work.h etcd/etcd_world_test.cc
-  DEPS kvd_scenario_world kvd_etcd_api TIMEOUT 900)
+  DEPS kvd_scenario_world kvd_server_etcd_api TIMEOUT 900)
 kvd_test(move_scenario_test SRCS scenarios/move_scenario_test.cc DEPS kvd_scenario_world)
 kvd_test(slow_disk_scenario_test SRCS scenarios/slow_disk_scenario_test.cc DEPS kvd_scenario_world)
 kvd_test(lease_scenario_test SRCS scenarios/lease_scenario_test.cc DEPS kvd_scenario_world)
@@ -40,7 +42,7 @@ kvd_test(controller_change_scenario_test SRCS scenarios/controller_change_scenar
 kvd_test(controller_race_scenario_test SRCS scenarios/controller_race_scenario_test.cc DEPS kvd_scenario_world)
 kvd_test(shard_workload_scenario_test SRCS scenarios/shard_workload_scenario_test.cc DEPS kvd_scenario_world)
 kvd_test(shard_fault_scenario_test SRCS scenarios/shard_fault_scenario_test.cc DEPS kvd_scenario_world)
-kvd_library(kvd_busy_store SRCS scenarios/busy_store.cc HDRS scenarios/busy_store.h DEPS kvd_sim kvd_request_queue)
+kvd_library(kvd_busy_store SRCS scenarios/busy_store.cc HDRS scenarios/busy_store.h DEPS kvd_tests_sim_world kvd_raft_runtime)
 kvd_test(flood_scenario_test SRCS scenarios/flood_scenario_test.cc DEPS kvd_scenario_world kvd_busy_store)
 kvd_test(bad_input_scenario_test SRCS scenarios/bad_input_scenario_test.cc DEPS kvd_scenario_world)
 kvd_test(install_scenario_test SRCS scenarios/install_scenario_test.cc DEPS kvd_scenario_world)

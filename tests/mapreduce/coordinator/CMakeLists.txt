@@ -3,7 +3,7 @@ kvd_library(kvd_jobs_world
   SRCS jobs_report.cc jobs_world.cc jobs_world_checks.cc jobs_world_faults.cc jobs_world_standing.cc model.cc world_port.cc
        ../../sim/harness/scheduler.cc
   HDRS jobs_world.h model.h world_port.h
-  DEPS kvd_jobs kvd_storage)
+  DEPS kvd_mapreduce_coordinator kvd_server_storage_memory kvd_server_storage_records)
 add_executable(jobs_soak jobs_soak.cc ../../sim/seed_blocks.h)
 target_link_libraries(jobs_soak PRIVATE kvd_jobs_world CLI11::CLI11 kvd_options)
 add_test(NAME jobs_seeds COMMAND jobs_soak --seeds ${KVD_JOBS_SEEDS} --first 1)
@@ -11,4 +11,4 @@ add_test(NAME standing_seeds COMMAND jobs_soak --seeds ${KVD_JOBS_SEEDS} --first
 kvd_label_test(standing_seeds jobs_soak "")
 set_tests_properties(jobs_seeds standing_seeds PROPERTIES TIMEOUT 240)
 kvd_label_test(jobs_seeds jobs_soak "")
-kvd_test(jobs_test SRCS coordinator_test.cc machine_test.cc DEPS kvd_jobs kvd_storage)
+kvd_test(jobs_test SRCS coordinator_test.cc machine_test.cc DEPS kvd_mapreduce_coordinator kvd_server_storage_memory kvd_server_storage_records)

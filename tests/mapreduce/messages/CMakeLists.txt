@@ -1,1 +1,1 @@
-kvd_test(job_messages_test SRCS spec_messages_test.cc status_messages_test.cc DEPS kvd_job_messages)
+kvd_test(job_messages_test SRCS spec_messages_test.cc status_messages_test.cc DEPS kvd_mapreduce_messages)

@@ -1,7 +1,7 @@
 kvd_library(kvd_runner_stores
   SRCS stores.cc
   HDRS stores.h test_loop.h
-  DEPS kvd_job_runner GTest::gtest Threads::Threads)
+  DEPS kvd_mapreduce_runner GTest::gtest Threads::Threads)
 
 kvd_test(job_runner_test
   SRCS attempts_test.cc crash_marks_test.cc guarded_map_test.cc parts_test.cc recipes_test.cc
