@@ -31,7 +31,7 @@ struct RunnerOptions {
   // earlier. For user code, see `guests.memory_bytes`.
   uint64_t attempt_memory_max = UINT64_MAX;
   // Percent of one processor that an attempt gets however busy the store is, 0 to 100; see
-  // README.md for what the system must allow.
+  // docs/internals/jobs/job-runner.md for what the system must allow.
   uint32_t floor_percent = 5;
   // How user code is run. Its directory is the runner's affair.
   mapreduce::GuestHost guests;

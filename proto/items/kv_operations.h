@@ -1,6 +1,6 @@
 // The operations of the Kv service, one row each. What a store or a client must know of the
 // operation that a request asks for is in its row, or follows from the fields of its messages: see
-// proto/items/items.h and server/request/README.md. Pure and thread-safe.
+// proto/items/items.h and docs/internals/extending.md. Pure and thread-safe.
 #pragma once
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 // kvd's typed errors: absl::Status whose payload says what the caller should do. The table is in
-// deploy/reference.md. Pure: no protobuf header is visible here; the payload's bytes are those of
-// kvd.v1.ErrorDetail, so the services pass them on as they are. Thread-safe.
+// docs/reference/errors.md. Pure: no protobuf header is visible here; the payload's bytes are those
+// of kvd.v1.ErrorDetail, so the services pass them on as they are. Thread-safe.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,6 @@
 // Bringing a group back from one replica after a majority was lost for good: the one operation that
-// Raft has no proof for. What it gives up, and why nobody who is put out can do harm: README.md.
+// Raft has no proof for. What it gives up, and why nobody who is put out can do harm:
+// docs/internals/replication/lost-majority.md.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"

@@ -1,7 +1,7 @@
 // The host's end of taking a group's state in from another replica. The state machine collects it,
 // and puts it in the place of its own, away from the loop: the loop's other groups are served
 // meanwhile, while this one takes part in nothing once its state is being replaced. The log follows
-// the state (design: two instances, no atomicity between them): a crash in between is mended at the
+// the state (two instances, no atomicity between them): a crash in between is mended at the
 // next start.
 #include <algorithm>
 

@@ -1,5 +1,5 @@
 // The host's beginnings of a group: a new one, or one that its log and its state tell of. The two
-// are not written together (design: two instances, no atomicity between them), and either may be
+// are not written together (two instances, no atomicity between them), and either may be
 // damaged.
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-// Which shards should go to another group, so that all have about as much to do (design, 7). Pure.
+// Which shards should go to another group, so that all have about as much to do. Pure.
 #pragma once
 
 #include "shardctrler/scheduler/scheduler.h"

@@ -1,5 +1,5 @@
 // Who should lead which group: leaders spread over stores, and away from those that are slow or
-// drain (design, 7). Pure.
+// drain. Pure.
 #pragma once
 
 #include <vector>

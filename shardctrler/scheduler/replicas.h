@@ -1,4 +1,4 @@
-// Where replicas should be: repair, growth, and balance over stores (design, 7). Pure. Private to
+// Where replicas should be: repair, growth, and balance over stores. Pure. Private to
 // the scheduler.
 #pragma once
 

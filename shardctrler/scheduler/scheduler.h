@@ -1,4 +1,4 @@
-// What the controller should begin next: repair first, then growth, then balance (design, 7). A
+// What the controller should begin next: repair first, then growth, then balance. A
 // pure function of what it knows and what the stores say, asked again and again: what it began
 // shows in the state, and counts as done.
 #pragma once

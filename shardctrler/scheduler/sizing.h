@@ -1,5 +1,5 @@
 // Which shards should be split, because they are large or asked a lot, and which neighbours merged,
-// because they are neither (design, 7). Pure. Private to the scheduler.
+// because they are neither. Pure. Private to the scheduler.
 #pragma once
 
 #include "shardctrler/scheduler/scheduler.h"

@@ -1,4 +1,4 @@
-// The controller's state machine (design, 7): stores that come and go, groups, the shard map, and
+// The controller's state machine: stores that come and go, groups, the shard map, and
 // operations, which change them step by step. The same commands give the same state on every
 // replica. It decides nothing by itself: what to begin, and whether a step was carried out, is for
 // the leader to say, in the next command.

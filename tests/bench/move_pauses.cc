@@ -1,4 +1,5 @@
-// Moves shards back and forth, one after the other, under load, and tells who noticed: README.md.
+// Moves shards back and forth, one after the other, under load, and tells who noticed:
+// docs/internals/testing/benchmarks.md.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cstdio>

@@ -1,6 +1,6 @@
 // neighbours: what a client that asks for one thing at a time notices of another one that asks for
 // very much at once. Uses the public client library alone, so that it can be linked with an older
-// one too: README.md.
+// one too: docs/internals/testing/benchmarks.md.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <atomic>

@@ -1,4 +1,5 @@
-// The programs of the released version in tests of real stores: README.md.
+// The programs of the released version in tests of real stores:
+// docs/internals/testing/testing-releases.md.
 #pragma once
 
 #include <string>

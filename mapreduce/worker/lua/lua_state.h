@@ -1,5 +1,5 @@
 // A Lua state for one task: the libraries that jobs have, within a memory limit. What each script
-// sees, and why, is in README.md. Not thread-safe.
+// sees, and why, is in docs/internals/jobs/job-sandbox.md. Not thread-safe.
 #pragma once
 
 #include <cstdint>

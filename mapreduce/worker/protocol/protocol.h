@@ -2,7 +2,8 @@
 // memory. Frames: payload's length (4 B, big-endian) | type (1 B) | payload; the numbers and
 // strings in it are those of proto/util/codec.h. The store asks, one request at a time; the worker
 // answers with any number of kEmits, kCounts and kLog and then one frame that ends the answer. The
-// grammar is in README.md. Used by both sides, so nothing here needs more than the C++ library.
+// grammar is in docs/internals/jobs/job-worker-protocol.md. Used by both sides, so nothing here
+// needs more than the C++ library.
 #pragma once
 
 #include <atomic>

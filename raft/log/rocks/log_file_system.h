@@ -1,6 +1,6 @@
 // How RocksDB treats the files of the Raft log: their blocks are allocated ahead, size included, so
 // that a sync writes data and no file metadata. A crash then leaves a log that ends in zeroes,
-// which wal_tail.h cuts. On ext4 such a sync takes about two thirds of the time (README.md). Failed
+// which wal_tail.h cuts. On ext4 such a sync takes about two thirds of the time. Failed
 // writes are told, and loops read sorted files in attempts.
 #pragma once
 

@@ -1,5 +1,5 @@
 // The replicas that a store holds: opened from what is on its disks, created and removed while it
-// runs. A removed one leaves a tombstone, and can't come back (design, 4). Lives on the store's
+// runs. A removed one leaves a tombstone, and can't come back. Lives on the store's
 // loop.
 #pragma once
 

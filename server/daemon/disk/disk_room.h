@@ -1,5 +1,5 @@
-// The room on the store's disk: watched, made when it is short, and told of. server/README.md,
-// "Full disk". Lives on the loop of the host that it is started with.
+// The room on the store's disk: watched, made when it is short, and told of.
+// docs/internals/disk-space.md. Lives on the loop of the host that it is started with.
 #pragma once
 
 #include <cstdint>

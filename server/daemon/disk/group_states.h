@@ -1,8 +1,8 @@
 // The states of the groups that have a replica here, as they are opened at a start.
 //
 // A damaged state is given up then, and rebuilt from the other replicas by the ordinary way of a
-// state that is behind its log (raft/README.md, "Damage"). It may have been found damaged when the
-// store ran last (state_rebuild.h), or be found so now.
+// state that is behind its log (docs/internals/replication/corruption.md). It may have been found
+// damaged when the store ran last (state_rebuild.h), or be found so now.
 #pragma once
 
 #include <cstdint>

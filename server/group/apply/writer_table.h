@@ -1,4 +1,4 @@
-// The shortcut of the exactly-once rule (design, 6): which writes are certainly new, without a
+// The shortcut of the exactly-once rule: which writes are certainly new, without a
 // look-up in the history. It never changes an answer, only its cost. Pure; owned by one group.
 #pragma once
 

@@ -1,5 +1,5 @@
-// The shards of a group, and the steps by which the controller's operations change them (design,
-// 7). A step names its operation and the epoch that it expects; repeated, it changes nothing and
+// The shards of a group, and the steps by which the controller's operations change them.
+// A step names its operation and the epoch that it expects; repeated, it changes nothing and
 // tells how the operation has gone. What was carried out or given up is remembered, also of shards
 // that are gone, until the controller says that the operation is over: so a step that comes late
 // changes nothing either.

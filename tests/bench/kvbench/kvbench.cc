@@ -1,4 +1,5 @@
-// kvbench: puts load on a kvd or etcd cluster and tells rate, latency, CPU and syncs: README.md.
+// kvbench: puts load on a kvd or etcd cluster and tells rate, latency, CPU and syncs:
+// docs/internals/testing/benchmarks.md.
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>

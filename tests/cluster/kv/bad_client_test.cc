@@ -195,7 +195,7 @@ TEST_F(BadClientTest, ARapidResetHoldsNothingUp) {
 }
 
 // gRPC 1.51 measures header fields frame by frame and keeps them until they end: see the limits in
-// server/README.md. Others are served meanwhile, and so many give no call.
+// docs/reference/limits.md. Others are served meanwhile, and so many give no call.
 TEST_F(BadClientTest, HeadersOfManyFramesHoldNobodyUp) {
   auto client = cluster_->Connect();
   RawConnection raw(Port());

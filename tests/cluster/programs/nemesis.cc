@@ -1,4 +1,5 @@
-// Breaks a real cluster in every way it knows, and shows that it holds; see README.md beside this.
+// Breaks a real cluster in every way it knows, and shows that it holds; see
+// docs/internals/testing/fault-injection.md.
 #include <signal.h>
 #include <sys/stat.h>
 

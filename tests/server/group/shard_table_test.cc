@@ -1,5 +1,5 @@
 // The shards of a group: what each step does, what is refused, and that whatever comes twice or
-// late changes nothing (design, 7).
+// late changes nothing.
 #include "server/group/state/shard_table.h"
 
 #include "absl/strings/str_cat.h"

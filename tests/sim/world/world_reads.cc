@@ -1,5 +1,5 @@
 // What scans and multi-gets of a simulated cluster gave: what was there at their timestamp, and
-// nothing older than what had been acknowledged when they began (design, 6).
+// nothing older than what had been acknowledged when they began.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
