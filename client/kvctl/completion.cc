@@ -7,6 +7,7 @@
 #include "absl/strings/str_split.h"
 #include "client/kvctl/common/context.h"
 #include "client/kvctl/common/input_files.h"
+#include "proto/cli/help_layout.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -42,6 +43,7 @@ void AddLines(CLI::App& app, const std::string& path, std::string* out) {
   words.reserve(commands.size());
   for (const CLI::App* command : commands) words.push_back(command->get_name());
   for (const CLI::Option* option : app.get_options([](CLI::Option*) { return true; })) {
+    if (IsInherited(app, option)) continue;
     std::string fixed = ValuesOf(*option);
     if (option->get_lnames().empty()) {
       if (!fixed.empty()) words.push_back(fixed);

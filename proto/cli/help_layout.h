@@ -14,6 +14,14 @@
 
 namespace kvd {
 
+// Whether `option` belongs to a parent of `command`. In later versions of CLI11, get_options() of a
+// command with fallthrough returns these too.
+inline bool IsInherited(const CLI::App& command, const CLI::Option* option) {
+  if (command.get_parent() == nullptr) return false;
+  std::vector<const CLI::Option*> inherited = command.get_parent()->get_options();
+  return std::find(inherited.begin(), inherited.end(), option) != inherited.end();
+}
+
 class HelpLayout : public CLI::Formatter {
  public:
   // Subcommands that are added afterwards inherit the layout.
@@ -24,6 +32,9 @@ class HelpLayout : public CLI::Formatter {
 
   std::string make_help(const CLI::App* app, std::string name,
                         CLI::AppFormatMode mode) const override {
+    // Unlike get_description(), it has notes such as "[Exactly 1 of the following options ...]".
+    std::string description = make_description(app);
+    absl::StripTrailingAsciiWhitespace(&description);
     std::string usage = make_usage(app, std::move(name));
     absl::StripAsciiWhitespace(&usage);
     std::string sections = absl::StrReplaceAll(
@@ -32,7 +43,7 @@ class HelpLayout : public CLI::Formatter {
          {"\nOPTIONS:\n", "\nOptions:\n"},
          {"\nSUBCOMMANDS:\n", "\nSubcommands:\n"}});
     std::string footer = app->get_footer();
-    return absl::StrCat(app->get_description(), "\nUsage: ", usage, "\n", sections, "\n", footer,
+    return absl::StrCat(description, "\nUsage: ", usage, "\n", sections, "\n", footer,
                         footer.empty() ? "" : "\n");
   }
   std::string make_option(const CLI::Option* option, bool positional) const override {
@@ -44,15 +55,12 @@ class HelpLayout : public CLI::Formatter {
   }
 
  private:
-  // Without those of the parent commands, which later versions repeat.
   std::string OwnOptions(const CLI::App* app) const {
-    std::vector<const CLI::Option*> inherited;
-    if (app->get_parent() != nullptr) inherited = app->get_parent()->get_options();
     std::string text;
     for (const std::string& group : app->get_groups()) {
       auto options = app->get_options([&](const CLI::Option* option) {
         return option->get_group() == group && option->nonpositional() &&
-               std::find(inherited.begin(), inherited.end(), option) == inherited.end();
+               !IsInherited(*app, option);
       });
       if (!group.empty() && !options.empty()) text += make_group(group, false, options);
     }
