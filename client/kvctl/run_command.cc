@@ -1,6 +1,8 @@
 // From words to a command, and from its end to an exit code.
 #include <algorithm>
 #include <exception>
+#include <map>
+#include <set>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
@@ -25,6 +27,27 @@ constexpr const char* kFooter =
     "input;\n"
     "3 no answer in time; 4 the outcome of a write is unknown; 5 refused in this state; 6 data is\n"
     "damaged; 7 other; 8 not identified, or not allowed.";
+
+// Assigns the top-level commands to the sections of the help, whose headings end in "commands".
+// Requires: all commands have been added, since a new command inherits its parent's section.
+void GroupByTopic(CLI::App& app) {
+  const std::map<std::string, std::set<std::string>> topics = {
+      {"Key-value commands",
+       {"get", "put", "append", "delete", "cas", "incr", "scan", "txn", "watch", "changes"}},
+      {"Lease and lock commands", {"lease", "lock", "elect"}},
+      {"Import and export commands", {"import", "export", "etcd"}},
+      {"Job commands", {"job"}},
+      {"Monitoring commands", {"status", "health", "explain", "top", "verify", "doctor", "debug"}},
+      {"Cluster commands", {"member", "store", "group", "shard", "config", "op", "setting"}},
+      {"Backup and recovery commands", {"backup", "restore", "recover"}},
+      {"Security commands", {"cert", "auth", "user", "role"}},
+      {"Other commands", {"shell"}}};
+  for (CLI::App* command : app.get_subcommands([](CLI::App*) { return true; })) {
+    for (const auto& [topic, names] : topics) {
+      if (names.contains(command->get_name())) command->group(topic);
+    }
+  }
+}
 
 // Of a command that has others, which CLI11 does not name: which there are, and what was given.
 std::string ExplainMissing(const CLI::App& root, const std::string& otherwise) {
@@ -100,21 +123,23 @@ void AddCommandLine(CLI::App& app, Context& context, int* exit_code, bool in_she
   app.fallthrough();
   AddKvCommands(app, context, exit_code);
   AddTransferCommands(app, context, exit_code);
+  AddJobCommands(app, context, exit_code);
   AddClusterCommands(app, context, exit_code);
   AddControllerCommands(app, context, exit_code);
-  AddJobCommands(app, context, exit_code);
   AddVerifyCommand(app, context, exit_code);
+  AddBackupCommands(app, context);
+  AddRestoreCommand(app, context);
   AddRecoverCommand(app, context, exit_code);
   AddCertCommands(app);
   AddAccessCommands(app, context);
-  AddBackupCommands(app, context);
-  AddRestoreCommand(app, context);
   AddEtcdCommands(app, context);
   AddDoctorCommand(app, context, exit_code);
   AddDebugCommand(app, context);
-  if (in_shell) return;
-  AddShellCommand(app, context, exit_code);
-  AddCompletionCommand(app);
+  if (!in_shell) {
+    AddShellCommand(app, context, exit_code);
+    AddCompletionCommand(app);
+  }
+  GroupByTopic(app);
 }
 
 int RunCommand(const std::vector<std::string>& words, Context& context, bool in_shell) {

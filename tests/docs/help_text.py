@@ -46,13 +46,15 @@ class Help:
         self.description = " ".join(head.split())
         self.usage, _, rest = rest.partition("\n")
         self.options, self.commands = [], []
+        self.topics = {}  # the commands under each heading
         column = len(re.search(r"^  -h,--help +", rest, re.MULTILINE)[0])
         end = 0
         for section in SECTION.finditer(rest):
             if rest[end:section.start()].strip() or section[1].startswith("Example"):
                 break
-            if section[1] == "Subcommands":
-                self.commands += [name for name, _ in entries(section[2], column)]
+            if section[1].endswith("commands"):
+                self.topics[section[1]] = [name for name, _ in entries(section[2], column)]
+                self.commands += self.topics[section[1]]
             else:
                 self.options += [parse_option(*entry) for entry in entries(section[2], column)
                                  if entry[0] != "-h,--help"]

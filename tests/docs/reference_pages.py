@@ -66,9 +66,12 @@ def kvctl_link(words):
 
 
 def kvctl_index(words, commands):
-    children = [(*words, name) for name in commands[words].commands]
-    return table(["Command", "Meaning"],
-                 ([kvctl_link(child), escape(commands[child].description)] for child in children))
+    def index(title, names):
+        children = [(*words, name) for name in names]
+        return table([title, "Meaning"],
+                     ([kvctl_link(one), escape(commands[one].description)] for one in children))
+    return "".join(index("Command" if topic == "Subcommands" else topic, names)
+                   for topic, names in commands[words].topics.items())
 
 
 def kvctl_options(words, commands):
