@@ -23,6 +23,13 @@ std::vector<CLI::App*> Commands(CLI::App& app) {
   return app.get_subcommands([](const CLI::App* each) { return !each->get_group().empty(); });
 }
 
+// The name of a command, and its aliases.
+std::vector<std::string> NamesOf(const CLI::App& command) {
+  std::vector<std::string> names = command.get_aliases();
+  names.insert(names.begin(), command.get_name());
+  return names;
+}
+
 // The values of an option that has few: CLI11 shows them as TYPE:{A,B}. Or files.
 std::string ValuesOf(const CLI::Option& option) {
   static const std::set<std::string> path_names = {"file", "to"};
@@ -40,8 +47,10 @@ void AddLines(CLI::App& app, const std::string& path, std::string* out) {
   std::vector<std::string> words;
   std::string values;
   std::vector<CLI::App*> commands = Commands(app);
-  words.reserve(commands.size());
-  for (const CLI::App* command : commands) words.push_back(command->get_name());
+  for (const CLI::App* command : commands) {
+    std::vector<std::string> names = NamesOf(*command);
+    words.insert(words.end(), names.begin(), names.end());
+  }
   for (const CLI::Option* option : app.get_options([](CLI::Option*) { return true; })) {
     if (IsInherited(app, option)) continue;
     std::string fixed = ValuesOf(*option);
@@ -49,14 +58,17 @@ void AddLines(CLI::App& app, const std::string& path, std::string* out) {
       if (!fixed.empty()) words.push_back(fixed);
       continue;
     }
-    std::string name = "--" + option->get_lnames().front();
-    words.push_back(name);
-    if (!fixed.empty())
-      absl::StrAppend(&values, path, path.empty() ? "" : " ", name, "|", fixed, "\n");
+    for (const std::string& name : option->get_lnames()) {
+      words.push_back("--" + name);
+      if (!fixed.empty())
+        absl::StrAppend(&values, path, path.empty() ? "" : " ", "--", name, "|", fixed, "\n");
+    }
   }
   absl::StrAppend(out, path, "|", absl::StrJoin(words, " "), "\n", values);
-  for (CLI::App* command : commands)
-    AddLines(*command, absl::StrCat(path, path.empty() ? "" : " ", command->get_name()), out);
+  for (CLI::App* command : commands) {
+    for (const std::string& name : NamesOf(*command))
+      AddLines(*command, absl::StrCat(path, path.empty() ? "" : " ", name), out);
+  }
 }
 
 void AddNames(CLI::App& app, const std::string& path, std::vector<std::string>* names) {

@@ -47,13 +47,16 @@ class Help:
         self.usage, _, rest = rest.partition("\n")
         self.options, self.commands = [], []
         self.topics = {}  # the commands under each heading
+        self.aliases = {}  # the other names of each command
         column = len(re.search(r"^  -h,--help +", rest, re.MULTILINE)[0])
         end = 0
         for section in SECTION.finditer(rest):
             if rest[end:section.start()].strip() or section[1].startswith("Example"):
                 break
             if section[1].endswith("commands"):
-                self.topics[section[1]] = [name for name, _ in entries(section[2], column)]
+                names = [left.split(", ") for left, _ in entries(section[2], column)]
+                self.topics[section[1]] = [name for name, *_ in names]
+                self.aliases.update((name, aliases) for name, *aliases in names)
                 self.commands += self.topics[section[1]]
             else:
                 self.options += [parse_option(*entry) for entry in entries(section[2], column)

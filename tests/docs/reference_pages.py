@@ -91,6 +91,8 @@ def kvctl_section(words, commands):
     command = commands[words]
     text = heading(" ".join(["kvctl", *words]), 2 + min(len(words), 2))
     text += paragraph(escape(command.description))
+    for alias in commands[words[:-1]].aliases[words[-1]]:
+        text += paragraph(f"Alias: {code(' '.join(['kvctl', *words[:-1], alias]))}.")
     text += f"\n```text\n{command.usage}\n```\n" + kvctl_options(words, commands)
     if command.commands:
         text += kvctl_index(words, commands)

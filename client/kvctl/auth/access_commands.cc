@@ -178,7 +178,8 @@ void AddAccessCommands(CLI::App& app, Context& context) {
       ->required();
 
   CLI::App* invite = app.get_subcommand("store")->add_subcommand(
-      "invite", "Print an invitation for one new store: kvd --invitation-file");
+      "join-token", "Print a join token for one new store (kvd --join-token-file)");
+  invite->alias("invite");
   AccessChange* change = AddChange(invite, context);
   change->set_invite_seconds(3600);
   invite->add_option_function<uint64_t>(

@@ -104,7 +104,9 @@ void AddLogsCommand(CLI::App* job, Context& context) {
 }
 
 void AddFunctionsCommand(CLI::App* job, Context& context) {
-  CLI::App* functions = job->add_subcommand("functions", "Show what there is to make jobs of");
+  CLI::App* functions =
+      job->add_subcommand("functions", "List the job templates and built-in functions");
+  functions->alias("templates");
   auto name = std::make_shared<std::string>();
   functions->add_option("name", *name, "Only this recipe or function, with its parameters");
   functions->callback([&context, name] {

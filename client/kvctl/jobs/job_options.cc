@@ -78,7 +78,7 @@ std::shared_ptr<JobOptions> JobOptions::AddTo(CLI::App* command) {
       ->add_flag("--replace", o->replace_,
                  "Replace all keys under the prefix, also those that no job has written")
       ->excludes(merge);
-  command->add_flag("--standing", o->standing_,
+  command->add_flag("--continuous,--standing", o->standing_,
                     "Keep --output prefix:P up to date as the input changes, until job cancel");
   command->add_flag("--allow-empty", o->allow_empty_,
                     "An input without a key is no error: the job may replace rows by nothing");
@@ -132,7 +132,7 @@ void JobOptions::AddLimits(CLI::App* command) {
         ->group(kGroup);
   }
   command
-      ->add_option("--slice-mb", slice_mb_,
+      ->add_option("--split-mb,--slice-mb", slice_mb_,
                    "MiB of input for each map task; else 4 to 64, by the input's size")
       ->check(CLI::Range(1, 1'024))
       ->group(kGroup);

@@ -50,6 +50,7 @@ void AddGrant(CLI::App* group, Context& context) {
 void AddKeep(CLI::App* group, Context& context) {
   auto id = std::make_shared<uint64_t>();
   CLI::App* command = group->add_subcommand("keep", "Keep a lease alive, until interrupted");
+  command->alias("keep-alive");
   command->add_option("id", *id, "The lease")->required();
   command->callback([&context, id] {
     Client* client = OrFail(context.client());
