@@ -11,6 +11,10 @@
 namespace kvd::kvctl {
 namespace {
 
+bool IsQuery(const v1::JobSpec& spec) {
+  return spec.recipe() == "query" || spec.recipe() == "join-tables";
+}
+
 uint64_t Submit(client::JobsClient* client, const v1::JobSpec& spec) {
   v1::SubmitJobRequest request;
   *request.mutable_spec() = spec;
@@ -39,7 +43,7 @@ void ForRows(client::JobsClient* client, uint64_t job, uint64_t limit, const Sho
 
 // Rows are printed of an output that was to be inline, also if it became too large for that.
 void ShowEnd(const Context& context, client::JobsClient* client, const v1::JobStatus& job,
-             bool is_inline, uint64_t limit) {
+             const std::string& report, bool is_inline, uint64_t limit) {
   bool done = ExitCodeOf(job) == 0;
   auto kind = job.spec().output().kind();
   bool rows = done && is_inline;
@@ -61,7 +65,7 @@ void ShowEnd(const Context& context, client::JobsClient* client, const v1::JobSt
   std::string warnings = WarningsText(job);
   if (!warnings.empty()) std::cerr << "kvctl: " << warnings;
   // Rows are alone on standard output, and where a job has failed there are none.
-  (done && !is_inline ? std::cout : std::cerr) << JobText(job) << std::flush;
+  (done && !is_inline ? std::cout : std::cerr) << report << std::flush;
   if (rows) {
     client::ResultReader reader(client, job.job_id(), std::nullopt);
     if (PrintResultTable(job.spec(), &reader, RowFormat::kText, limit)) return;
@@ -97,19 +101,23 @@ void AddRun(CLI::App* job, Context& context, int* exit_code) {
   auto options = JobOptions::AddTo(run);
   auto limit = std::make_shared<uint64_t>(0);
   run->add_option("--limit", *limit, "Of an inline output, print at most so many rows");
-  run->callback([&context, options, limit, exit_code] {
+  auto verbose = std::make_shared<bool>(false);
+  run->add_flag("--verbose", *verbose, "For a query, print the full report instead of one line");
+  run->callback([&context, options, limit, verbose, exit_code] {
     std::vector<v1::JobSpec> chain = options->Chain(context);
     client::JobsClient client = JobsOf(context);
     for (v1::JobSpec& spec : chain) {
       AddLayouts(context, &spec);
       v1::JobStatus over = AwaitJob(context, &client, Submit(&client, spec));
       *exit_code = ExitCodeOf(over);
+      bool summary = IsQuery(spec) && *exit_code == 0 && !*verbose;
+      std::string report = summary ? JobSummary(over) : JobText(over);
       auto kind = spec.output().kind();
       bool is_inline = kind == v1::JobOutput::INLINE || kind == v1::JobOutput::KIND_UNSPECIFIED;
       if (&spec != &chain.back() && !is_inline && !context.json()) {
-        std::cerr << WarningsText(over) << JobText(over);
+        std::cerr << WarningsText(over) << report;
       } else {
-        ShowEnd(context, &client, over, is_inline, *limit);
+        ShowEnd(context, &client, over, report, is_inline, *limit);
       }
       if (*exit_code != 0) return;
       SaveResultLayout(context, over.spec());
@@ -125,9 +133,7 @@ void AddSubmit(CLI::App* job, Context& context) {
     v1::JobSpec spec = options->Spec(context);
     client::JobsClient client = JobsOf(context);
     uint64_t id = Submit(&client, spec);
-    if (!spec.output().prefix().empty() &&
-        (spec.recipe() == "query" || spec.recipe() == "join-tables") &&
-        !StoresResolveTables(context))
+    if (!spec.output().prefix().empty() && IsQuery(spec) && !StoresResolveTables(context))
       std::cerr << "kvctl: below cluster version 8, only job run stores an output's columns\n";
     std::cout << (context.json() ? absl::StrCat("{\"job_id\": \"", id, "\"}\n")
                                  : absl::StrCat(id, "\n"));

@@ -263,6 +263,27 @@ std::string JobText(const v1::JobStatus& job) {
   return absl::StrCat(Record(fields), PhasesText(job), CountersText(job), BadRecordsText(job));
 }
 
+std::string JobSummary(const v1::JobStatus& job) {
+  uint64_t millis =
+      job.has_standing() ? job.standing().took_ms() : MillisBetween(job.started(), job.ended());
+  std::string out =
+      absl::StrCat("job ", job.job_id(), " ", Escape(job.spec().name()), ": ", StateText(job), ", ",
+                   CounterOf(job, "kvd.map_records", 0), " records in, ", job.output_records(),
+                   " out, ", DurationText(millis));
+  if (job.bad_count() != 0) {
+    absl::StrAppend(&out, "; skipped ", job.bad_count(),
+                    job.bad_count() == 1 ? " bad record" : " bad records", " (kvctl job show ",
+                    job.job_id(), ")");
+  }
+  std::map<std::string, int64_t> counters(job.counters().begin(), job.counters().end());
+  for (const auto& [name, value] : counters) {
+    if (value != 0 && !name.starts_with("kvd."))
+      absl::StrAppend(&out, "; ", Escape(name), " ", value);
+  }
+  if (!job.reason().empty()) absl::StrAppend(&out, "; ", Escape(job.reason()));
+  return out + "\n";
+}
+
 std::string WarningsText(const v1::JobStatus& job) {
   if (job.state() != v1::JobStatus::DONE && !job.has_standing()) return "";
   int64_t records = CounterOf(job, "kvd.map_records", 0);
