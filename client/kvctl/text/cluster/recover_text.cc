@@ -1,11 +1,13 @@
 // The plan of a recovery as text and as JSON.
 #include <ctime>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/kvctl/text/cluster/controller_text.h"
 #include "client/kvctl/text/cluster/recover_plan.h"
 #include "client/kvctl/text/format.h"
+#include "client/kvctl/text/words.h"
 #include "proto/types/timestamp.h"
 
 namespace kvd::kvctl {
@@ -34,11 +36,18 @@ const char* StateName(v1::ShardDescriptor::State state) {
   }
 }
 
+// The arguments of kvctl restore that select the range, quoted for a shell.
+std::string RangeText(const std::string& start, const std::string& end) {
+  if (Escape(start) == start && Escape(end) == end) return JoinWords({"--range", start, end});
+  return JoinWords(
+      {"--hex", "--range", absl::BytesToHexString(start), absl::BytesToHexString(end)});
+}
+
 std::string ShardsText(const v1::GroupStatus& status) {
   std::string out;
   for (const v1::ShardDescriptor& shard : status.shards()) {
-    absl::StrAppend(&out, "    shard ", shard.shard_id(), " [", Escape(shard.range().start()), ", ",
-                    shard.range().end().empty() ? "end" : Escape(shard.range().end()), ") epoch ",
+    absl::StrAppend(&out, "    shard ", shard.shard_id(), " (",
+                    RangeText(shard.range().start(), shard.range().end()), ") epoch ",
                     shard.epoch(), ", ", StateName(shard.state()), "\n");
   }
   return out;
@@ -68,11 +77,6 @@ std::string LossText(const LostGroup& lost) {
   return out;
 }
 
-std::string RangeText(const LostRange& range) {
-  return absl::StrCat("[", Escape(range.start), ", ", range.end.empty() ? "end" : Escape(range.end),
-                      ")");
-}
-
 // Neighbours as one range: an operator has to know which keys are given up, not how they were cut.
 std::string AllLostText(const LostGroup& lost) {
   std::string out =
@@ -88,7 +92,7 @@ std::string AllLostText(const LostGroup& lost) {
     }
   }
   for (const LostRange& range : ranges)
-    absl::StrAppend(&out, "  given up would be all keys of ", RangeText(range), "\n");
+    absl::StrAppend(&out, "  keys that would be lost: ", RangeText(range.start, range.end), "\n");
   return out;
 }
 
