@@ -5,12 +5,14 @@
 #include <csignal>
 #include <filesystem>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "client/kvctl/common/context.h"
 #include "client/kvctl/common/password.h"
 #include "client/kvctl/text/format.h"
 #include "client/tools/etcd_import/live_copy.h"
 #include "client/tools/etcd_import/snapshots.h"
+#include "proto/util/host_port.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -131,6 +133,14 @@ absl::StatusOr<int64_t> ImportLiveEtcd(const Context& context, const EtcdImportW
   });
 }
 
+// Whether `source` begins with a URL or with HOST:PORT.
+bool BeginsWithEndpoint(const std::string& source) {
+  std::string first = source.substr(0, source.find(','));
+  absl::StripAsciiWhitespace(&first);
+  if (first.ends_with('/')) first.pop_back();
+  return first.find("://") != std::string::npos || ParseHostPort(first).ok();
+}
+
 void RunEtcdImport(const Context& context, const EtcdImportWords& words) {
   std::optional<EtcdProgressLine> line(std::in_place);
   etcd_import::Target target(context.addresses, std::chrono::milliseconds(context.timeout_ms),
@@ -139,6 +149,11 @@ void RunEtcdImport(const Context& context, const EtcdImportWords& words) {
   std::error_code error;
   bool is_file = std::filesystem::exists(words.source.endpoints, error) ||
                  error == std::errc::permission_denied;
+  if (!is_file && !BeginsWithEndpoint(words.source.endpoints)) {
+    throw Failure{absl::InvalidArgumentError(
+        absl::StrCat("the file ", words.source.endpoints,
+                     " does not exist; for a live etcd, specify HOST:PORT or a URL"))};
+  }
   auto keys = is_file ? ImportEtcdFile(words, &target) : ImportLiveEtcd(context, words, &target);
   line.reset();
   const etcd_import::Progress& done = target.progress();
