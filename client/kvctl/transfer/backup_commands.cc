@@ -160,10 +160,22 @@ void PruneBackups(const Context& context, const std::string& directory, uint64_t
   ShowLinks(context, OrFail(backup::ListLinks(directory)));
 }
 
+// The stores accept the release of any name, so that a client can retry it.
+void CheckPinExists(const Context& context, const std::string& name) {
+  v1::PinResponse all = OrFail(context.stores().Call(&v1::Controller::Stub::Pin, {}));
+  for (const auto& pin : all.pins()) {
+    if (pin.name() == name) return;
+  }
+  throw Failure{absl::NotFoundError(
+      absl::StrCat("--release: there is no pin \"", Escape(name), "\"; see kvctl backup pins"))};
+}
+
 void AddBackupPins(CLI::App* command, const Context& context) {
   auto request = std::make_shared<v1::PinRequest>();
-  command->add_option("--release", *request->mutable_name(), "Release the pin of this name");
-  command->callback([&context, request] {
+  const CLI::Option* release =
+      command->add_option("--release", *request->mutable_name(), "Release the pin of this name");
+  command->callback([&context, request, release] {
+    if (release->count() > 0) CheckPinExists(context, request->name());
     auto told = OrFail(context.stores().Call(&v1::Controller::Stub::Pin, *request));
     std::vector<std::vector<std::string>> rows = {{"PIN", "HISTORY FROM", "UNTIL"}};
     for (const auto& pin : told.pins())
