@@ -2,12 +2,28 @@
 #include <memory>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
+#include "mapreduce/dataflow/aggregate/wide_decimal.h"
 #include "mapreduce/functions/builtin.h"
 #include "mapreduce/functions/parsing/field_reader.h"
+#include "mapreduce/functions/query/cells.h"
 #include "mapreduce/functions/query/selection.h"
+#include "mapreduce/interface/bad_record.h"
 
 namespace kvd::mapreduce {
 namespace {
+
+constexpr char kMissingField[] =
+    "the row does not have the field; check -p format and -p delimiter, or skip such rows with -p "
+    "missing=skip";
+
+// Adds the helpful values of the parameter `numbers` to the error of an aggregator that rejected
+// `value`. Returns other errors unchanged.
+absl::Status WithNumberHint(const absl::Status& error, std::string_view value) {
+  if (!absl::IsInvalidArgument(error) || BadRecordOf(error) || ParseNumber(value).ok())
+    return error;
+  return absl::InvalidArgumentError(absl::StrCat(error.message(), NumberStyleHint(value)));
+}
 
 class Fields final : public MapFunction {
  public:
@@ -36,13 +52,13 @@ class Fields final : public MapFunction {
       absl::StatusOr<bool> more = reader_->Next(&fields_);
       if (!more.ok() || !*more) return more.status();
       if (IsMissing()) {
-        if (strict_) return absl::InvalidArgumentError("the row does not have the field");
+        if (strict_) return absl::InvalidArgumentError(kMissingField);
         ++*missing;
         continue;
       }
       absl::Status status =
           count_ ? out->EmitNumber(fields_[0], 1) : out->Emit(fields_[0], fields_[1]);
-      if (!status.ok()) return status;
+      if (!status.ok()) return count_ ? status : WithNumberHint(status, fields_[1]);
     }
   }
 
@@ -69,8 +85,11 @@ class SelectedFields final : public MapFunction {
 
   absl::Status Map(std::span<const Record> batch, Emitter* out) override {
     Selection::Take emit = [&](std::span<const std::string> pair) {
-      if ((!json_ || !pair[0].empty()) && !pair[1].empty()) return out->Emit(pair[0], pair[1]);
-      if (strict_) return absl::InvalidArgumentError("the row does not have the field");
+      if ((!json_ || !pair[0].empty()) && !pair[1].empty()) {
+        absl::Status status = out->Emit(pair[0], pair[1]);
+        return status.ok() ? status : WithNumberHint(status, pair[1]);
+      }
+      if (strict_) return absl::InvalidArgumentError(kMissingField);
       out->Count("rows_without_field", 1);
       return absl::OkStatus();
     };
@@ -114,13 +133,14 @@ std::unique_ptr<MapFunction> MakeFields(ParameterReader* p) {
 
 std::vector<Builtin> FieldBuiltins() {
   std::vector<ParameterInfo> parameters = {
-      {"key", nullptr, "the field to group by: a number from 1, a name, @key or @value"},
-      {"value", "", "the field whose values are wanted; none: 1"},
+      {"key", nullptr, "the field to group by: a position from 1, a name, @key or @value"},
+      {"value", "", "the field to emit as the value; if unset, the constant 1"},
       {"missing", "skip",
-       "a row without one of them, or with an empty value: skip it, or error: the record is bad"}};
+       "for a row with a missing field or an empty value: skip, or error (a bad record)"}};
   for (const ParameterInfo& parameter : FieldParameters()) parameters.push_back(parameter);
   for (const ParameterInfo& parameter : SelectionParameters()) parameters.push_back(parameter);
-  return {{"fields", "one field of each row with another one", parameters, MakeFields}};
+  return {{"fields", "emits one field of each row as the key and another as the value", parameters,
+           MakeFields}};
 }
 
 }  // namespace kvd::mapreduce

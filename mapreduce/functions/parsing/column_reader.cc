@@ -128,7 +128,8 @@ class ColumnReader final : public FieldReader {
     rest_.remove_prefix(1);
     while (true) {
       size_t quote = rest_.find('"');
-      if (quote == rest_.npos) return absl::InvalidArgumentError("a quoted CSV field has no end");
+      if (quote == rest_.npos)
+        return absl::InvalidArgumentError("a quoted CSV field is not closed");
       out.append(rest_.substr(0, quote));
       rest_.remove_prefix(quote + 1);
       if (rest_.empty() || rest_.front() != '"') break;
@@ -140,7 +141,8 @@ class ColumnReader final : public FieldReader {
     if (behind == "\r") behind = "";
     more_ = !behind.empty();
     if (more_ && behind.front() != delimiter_) {
-      return absl::InvalidArgumentError("a quoted CSV field does not end at a delimiter");
+      return absl::InvalidArgumentError(
+          "a quoted CSV field does not end at a delimiter; check -p delimiter");
     }
     size_t taken = more_ ? 1 : line_;
     rest_.remove_prefix(taken);
@@ -164,7 +166,9 @@ class ColumnReader final : public FieldReader {
       auto at = std::find(names.begin(), names.end(), place.name);
       if (at == names.end()) {
         return absl::InvalidArgumentError(
-            absl::StrCat("the first row names no field ", Printable(place.name)));
+            absl::StrCat("the header row has no field ", Printable(place.name),
+                         names.size() == 1 ? "; it has only one field: check -p delimiter"
+                                           : "; check the name, -p delimiter and -p header"));
       }
       place.column = static_cast<size_t>(at - names.begin());
     }

@@ -83,13 +83,18 @@ FieldPlace PlaceOf(ParameterReader* p, const WantedField& field, const Naming& n
     return {FieldPlace::kColumn, static_cast<size_t>(at - naming.columns.begin()), ""};
   }
   const char* columns = naming.columns.empty()
-                            ? ", but none has a name: the input is empty, or no file with a header "
-                              "was imported there; -p columns=A,B names them"
+                            ? ", but no column has a name: the input is empty, or was not imported "
+                              "from a file with a header; -p columns=A,B names the columns, -p "
+                              "header=true reads the names from the first row of each value"
                             : ": ";
+  bool unsplit =
+      naming.columns.size() == 1 && naming.columns[0].find_first_of("\t;|,") != std::string::npos;
   p->Wrong(field.parameter,
-           absl::StrCat(name == p->Text(field.parameter) ? "it" : Printable(name),
-                        " must be @key, @value, a number from 1 to ", kColumnsMax,
-                        " or one of the columns", columns, JoinCsv(naming.columns)));
+           absl::StrCat(
+               name == p->Text(field.parameter) ? "it" : Printable(name),
+               " must be @key, @value, a number from 1 to ", kColumnsMax, " or one of the columns",
+               columns, JoinCsv(naming.columns),
+               unsplit ? "; if that is several columns, import the file with --delimiter" : ""));
   return {};
 }
 
@@ -102,18 +107,18 @@ bool ReadsRows(const std::vector<FieldPlace>& places) {
 }
 
 std::vector<ParameterInfo> FieldParameters() {
-  return {{"format", "delimited", "what the rows of a value are: delimited, csv or json"},
-          {"delimiter", "", "one byte between fields; else a tab, of CSV a comma"},
-          {"columns", "", "names of the fields in their order, with commas between"},
-          {"header", "false", "true: the first row of each value has the names of the fields"},
-          {"optional", "", "JSON fields that may be absent from all rows, with commas between"}};
+  return {{"format", "delimited", "row format of the values: delimited, csv or json"},
+          {"delimiter", "", "field delimiter, one byte; if unset, a tab, or a comma for csv"},
+          {"columns", "", "comma-separated field names, in order"},
+          {"header", "false", "true: the first row of each value holds the field names"},
+          {"optional", "", "comma-separated JSON fields that may be absent from all rows"}};
 }
 
 std::vector<ParameterInfo> SideParameters() {
   std::vector<ParameterInfo> all;
   for (const char* name : {"left-format", "left-delimiter", "left-columns", "left-header",
                            "right-format", "right-delimiter", "right-columns", "right-header"})
-    all.push_back({name, "", "for this side alone"});
+    all.push_back({name, "", "overrides the parameter without the prefix for this side"});
   return all;
 }
 
@@ -127,11 +132,11 @@ std::unique_ptr<FieldReader> MakeFieldReader(ParameterReader* p,
   size_t format = p->Choice(own("format"), {"delimited", "csv", "json"});
   std::string delimiter = p->Text(own("delimiter"));
   if (delimiter.size() > 1 || delimiter == "\"")
-    p->Wrong(own("delimiter"), "it must be one byte, no \"");
+    p->Wrong(own("delimiter"), "it must be one byte other than \"");
   char byte = !delimiter.empty() ? delimiter[0] : format == kCsv ? ',' : '\t';
   Naming naming{format == kJson, p->Flag(own("header")), SplitColumns(p->Text(own("columns"))),
                 side.empty() ? "" : side.substr(0, side.size() - 1) + ":"};
-  if (naming.header && format == kJson) p->Wrong(own("header"), "JSON objects name their fields");
+  if (naming.header && format == kJson) p->Wrong(own("header"), "but JSON has no header row");
   std::vector<FieldPlace> places;
   places.reserve(fields.size());
   for (const WantedField& field : fields) places.push_back(PlaceOf(p, field, naming));

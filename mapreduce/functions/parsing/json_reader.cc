@@ -143,8 +143,9 @@ class JsonReader final : public FieldReader {
 
   absl::Status BadRow(std::string_view where, simdjson::error_code error) const {
     std::string row = rows_ > 1 ? absl::StrCat("row ", rows_, ": ") : "";
-    return absl::InvalidArgumentError(absl::StrCat(
-        row, "the value is no JSON object: ", ToAbsl(where), simdjson::error_message(error)));
+    return absl::InvalidArgumentError(
+        absl::StrCat(row, "the value is not a valid JSON object: ", ToAbsl(where),
+                     simdjson::error_message(error), " (-p format sets another row format)"));
   }
 
   // Finds a field whose name is written with escapes: at_pointer compares names as they are

@@ -3,6 +3,7 @@
 #include <re2/re2.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
@@ -35,18 +36,42 @@ std::string WithoutStyle(std::string_view cell, NumberStyle style) {
   return negative ? "-" + text : text;
 }
 
+// Advice for a cell that is not a number in any style.
+std::string NonNumberHint(std::string_view cell) {
+  std::string hint;
+  if (cell.find_first_of("\t;|,") != cell.npos) {
+    hint = "; if it is several fields, set -p delimiter or import the file with --delimiter";
+  } else if (std::ranges::none_of(cell, absl::ascii_isdigit)) {
+    hint =
+        "; if it is a column name, import the file with --header yes, or set -p header=true if "
+        "each value has a header row";
+  }
+  return hint +
+         "; -p numbers sets the number format; -p null=TEXT reads TEXT as null; text(X) and "
+         "time(X) compare texts and dates";
+}
+
 }  // namespace
+
+std::string NumberStyleHint(std::string_view cell) {
+  std::string hint;
+  for (auto [style, name] :
+       {std::pair(NumberStyle::kPoint, "point"), std::pair(NumberStyle::kComma, "comma")}) {
+    std::string text = WithoutStyle(cell, style);
+    if (!ParseNumber(text).ok()) continue;
+    absl::StrAppend(&hint, "; -p numbers=", name, " reads it as ", text);
+  }
+  return hint;
+}
 
 absl::StatusOr<std::string> ReadNumber(std::string_view cell, NumberStyle style) {
   std::string text = style == NumberStyle::kPlain
                          ? std::string(absl::StripAsciiWhitespace(ToAbsl(cell)))
                          : WithoutStyle(cell, style);
   if (ParseNumber(text).ok()) return text;
-  return absl::InvalidArgumentError(
-      absl::StrCat(QuotedCell(cell),
-                   " is no number; -p numbers=point reads $1,234.5, -p numbers=comma 1.234,5, -p "
-                   "null=n/a leaves n/a out; "
-                   "text(X) and time(X) compare texts and dates"));
+  std::string hint = NumberStyleHint(cell);
+  return absl::InvalidArgumentError(absl::StrCat(QuotedCell(cell), " is not a valid number",
+                                                 hint.empty() ? NonNumberHint(cell) : hint));
 }
 
 std::string QuotedCell(std::string_view cell) {

@@ -16,6 +16,10 @@ enum class NumberStyle {
 // A text that ParseNumber takes. INVALID_ARGUMENT names the cell, and the parameters that may help.
 absl::StatusOr<std::string> ReadNumber(std::string_view cell, NumberStyle style);
 
+// The end of an error message about `cell`: each value of the parameter `numbers` that reads it,
+// with the result. Empty if there is none. Slow: call it only for an error.
+std::string NumberStyleHint(std::string_view cell);
+
 // A cell in quotes, for a message. A short text keeps its letters and signs, such as €; other bytes
 // are escaped.
 std::string QuotedCell(std::string_view cell);

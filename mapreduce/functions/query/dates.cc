@@ -85,8 +85,9 @@ absl::StatusOr<DateFormat> DateFormat::Parse(const std::string& text, int year) 
 
 absl::Status DateFormat::Mismatch() const {
   return absl::InvalidArgumentError(absl::StrCat(
-      "is not a date of the form ",
-      is_iso() ? "2030-01-31 or 2030-01-31T12:00:00Z; -p dates=%d/%m/%Y names another" : text_));
+      "is not a date of the form ", is_iso() ? "2030-01-31 or 2030-01-31T12:00:00Z" : ToAbsl(text_),
+      is_iso() ? "; -p dates sets another format, such as %d/%m/%Y"
+               : "; -p dates sets another format (default: ISO 8601)"));
 }
 
 absl::StatusOr<absl::Time> DateFormat::ReadEpoch(std::string_view cell) const {
