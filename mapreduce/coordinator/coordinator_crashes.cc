@@ -107,8 +107,9 @@ std::string Coordinator::WhyWaits(JobId id, const Entry& entry) const {
         absl::StrAppend(&stores, stores.empty() ? "" : ", ", silent.value());
       }
       if (stores.empty()) continue;
-      return absl::StrCat(ToString(task), " waits for store ", stores,
-                          ": it ran there when the store stopped answering, and may be the cause");
+      return absl::StrCat(
+          ToString(task), " waits for store ", stores,
+          ": it was running there when the store stopped responding, and may be the cause");
     }
   }
   return "";

@@ -203,9 +203,9 @@ void Coordinator::TakeBadRecord(const Entry& entry, const AttemptResult& result)
   uint32_t most = options_.bad_hits * Effective(entry.spec->limits, state_->settings()).attempts;
   if (run.loose_hits <= most) return;
   EndJob(result.id.job, JobState::kFailed,
-         absl::StrCat(ToString(result.id.task), " blamed ", run.loose_hits,
-                      " records that were not bad again; the last one: ", Printable(result.bad.key),
-                      ": ", result.bad.reason));
+         absl::StrCat(ToString(result.id.task), " reported ", run.loose_hits,
+                      " bad records that did not fail again; the last one: ",
+                      Printable(result.bad.key), ": ", result.bad.reason));
 }
 
 // Whether map outputs caused the failure, because they are lost or were replaced. Then it does not
@@ -235,7 +235,7 @@ void Coordinator::CountFailure(StoreId store, const Entry& entry, const AttemptR
   uint32_t most = Effective(entry.spec->limits, state_->settings()).attempts;
   if (!result.permanent && task.failures < most) return;
   std::string tries = result.permanent
-                          ? " failed, as it would again,"
+                          ? " failed permanently"
                           : absl::StrCat(" failed ", task.failures, " times (limits.attempts is ",
                                          most, "), the last time");
   EndJob(result.id.job, JobState::kFailed,

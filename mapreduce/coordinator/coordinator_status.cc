@@ -100,13 +100,13 @@ absl::StatusOr<JobStatus> Coordinator::Status(JobId id, MonotonicTime now) {
   }
   const JobRun& run = runs_[id];
   if (entry->job.IsResting()) {
-    status.reason = run.trouble.empty() ? "waits for changes of its input" : run.trouble;
+    status.reason = run.trouble.empty() ? "waiting for its input to change" : run.trouble;
     return status;
   }
   if (entry->job.state == JobState::kPending) {
-    status.reason = run.trouble.empty() ? "waits for its turn" : run.trouble;
+    status.reason = run.trouble.empty() ? "waiting in the queue" : run.trouble;
   } else if (Waits(id, now_)) {
-    status.reason = "the coordinator is new and waits for stores to tell what they run";
+    status.reason = "the coordinator has changed and is waiting for stores to report their tasks";
   } else {
     status.reason = run.trouble.empty() ? WhyWaits(id, *entry) : run.trouble;
   }

@@ -92,7 +92,7 @@ void Coordinator::CheckDeadline(JobId id, const Entry& entry) {
   uint64_t age = MillisOf(clock_) - std::min(MillisOf(clock_), MillisOf(entry.job.run_submitted()));
   if (age < deadline) return;
   EndJob(id, JobState::kFailed,
-         absl::StrCat("it was not done within its deadline of ", deadline, " ms"));
+         absl::StrCat("it did not finish within its deadline of ", deadline, " ms"));
 }
 
 // Not a step: whatever the job waits for, it ends.
@@ -130,8 +130,8 @@ void Coordinator::CutInput(JobId id) {
                if (slices.size() > kSlicesMax) {
                  return EndJob(
                      id, JobState::kFailed,
-                     absl::StrCat("its input is ", slices.size(), " slices, the limit is ",
-                                  kSlicesMax, ": slice_bytes must be more"));
+                     absl::StrCat("its input has ", slices.size(), " splits, the limit is ",
+                                  kSlicesMax, ": increase slice_bytes"));
                }
                PlanPart(id, std::make_shared<std::vector<Slice>>(slices), 0);
              }));

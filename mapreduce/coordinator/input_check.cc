@@ -22,11 +22,11 @@ bool ReadNothing(const Task& map) {
 
 std::string DescribeInput(const KeyRange& input) {
   if (input.end == PrefixEnd(input.start)) {
-    return input.start.empty() ? "there is no key at all"
+    return input.start.empty() ? "there are no keys"
                                : absl::StrCat("no key begins with ", Printable(input.start));
   }
   return absl::StrCat("there is no key from ", Printable(input.start),
-                      input.end.empty() ? " on" : absl::StrCat(" to ", Printable(input.end)));
+                      input.end.empty() ? " onwards" : absl::StrCat(" to ", Printable(input.end)));
 }
 
 }  // namespace

@@ -181,7 +181,7 @@ absl::StatusOr<Poll> DecodePoll(std::string_view bytes) {
   if (fine && r.Byte() != 0) fine = DecodeList(r, &poll.files.emplace(), DecodeAttempt);
   fine = fine && DecodeList(r, &poll.marks, DecodeMark);
   if (!fine || format != kRecordFormat || !r.Done())
-    return absl::InvalidArgumentError("a store's poll for jobs is malformed");
+    return absl::InvalidArgumentError("a store's job poll is malformed");
   return poll;
 }
 
@@ -234,7 +234,7 @@ absl::StatusOr<PollAnswer> DecodePollAnswer(std::string_view bytes) {
          });
   fine = fine && DecodeList(r, &answer.marks, DecodeMark);
   if (!fine || format != kRecordFormat || !r.Done())
-    return absl::InvalidArgumentError("the jobs' coordinator's answer is malformed");
+    return absl::InvalidArgumentError("the job coordinator's response is malformed");
   return answer;
 }
 

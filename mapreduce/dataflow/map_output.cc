@@ -28,7 +28,7 @@ absl::Status Validate(const MapOutputOptions& options) {
   }
   if (!options.aggregator) return absl::OkStatus();
   if (options.combine != nullptr) {
-    return absl::InvalidArgumentError("combine and aggregator exclude each other");
+    return absl::InvalidArgumentError("combine and aggregator are mutually exclusive");
   }
   return Validate(*options.aggregator);
 }
@@ -54,8 +54,8 @@ MapOutput::MapOutput(MapOutputOptions options)
     : TaskEmitter(options.output_bytes), options_(std::move(options)) {}
 
 absl::Status MapOutput::NoPartition(std::string_view key, uint32_t partition) const {
-  return absl::InvalidArgumentError(absl::StrCat("the partitioner gives key ", Printable(key),
-                                                 " partition ", partition, ", there are ",
+  return absl::InvalidArgumentError(absl::StrCat("the partitioner assigns key ", Printable(key),
+                                                 " to partition ", partition, ", there are ",
                                                  options_.partitions));
 }
 

@@ -28,7 +28,7 @@ bool SourcePairs::NextBlock() {
   if (block->records == 0) return false;
   reader_.Begin(block->bytes, block->records);
   if (!reader_.Next()) return Damaged("the block's first pair is malformed");
-  if (reader_.key() < last_key_) return Damaged("the block's keys come too late");
+  if (reader_.key() < last_key_) return Damaged("the block's keys are out of order");
   return true;
 }
 

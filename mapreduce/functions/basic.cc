@@ -127,10 +127,11 @@ class Sizes final : public MapFunction {
 std::vector<Builtin> BasicBuiltins() {
   // The coordinator acts on this parameter; the functions only validate it.
   const ParameterInfo permanent = {
-      "permanent", "false", "true: keys with a TTL or a lease may be copied to permanent ones"};
+      "permanent", "false",
+      "true: allow keys with a TTL or a lease to be copied to permanent keys"};
   return {
       {"identity",
-       "the records as they are",
+       "emits each record unchanged",
        {permanent},
        [](ParameterReader* p) {
          p->Flag("permanent");
@@ -138,20 +139,20 @@ std::vector<Builtin> BasicBuiltins() {
        },
        [](ParameterReader*) { return std::make_unique<IdentityReduce>(); }},
       {"invert",
-       "the value with the record's key",
-       {{"numbers", "false", "true: values are numbers, to be sorted as such; not into keys"}},
+       "swaps the key and the value of each record",
+       {{"numbers", "false", "true: sort the values as numbers; not for an output prefix"}},
        [](ParameterReader* p) { return std::make_unique<Invert>(p->Flag("numbers")); }},
       {"sample",
-       "some of the records, always the same ones",
-       {{"rate", nullptr, "which part of the keys: 0 to 1"},
-        {"seed", "0", "another one takes others"},
+       "emits a repeatable sample of the records",
+       {{"rate", nullptr, "fraction of the keys to select, from 0 to 1"},
+        {"seed", "0", "hash seed; another seed selects another sample"},
         permanent},
        [](ParameterReader* p) {
          p->Flag("permanent");
          return MakeSample(p);
        }},
       {"sizes",
-       "how many keys and values are of which size, in powers of two",
+       "emits a histogram of key and value sizes, in powers of two",
        {},
        [](ParameterReader*) { return std::make_unique<Sizes>(); }},
   };

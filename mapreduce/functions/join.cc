@@ -88,7 +88,7 @@ std::unique_ptr<MapFunction> MakeJoinSides(ParameterReader* p) {
   };
   JoinSides::Side left = side(kLeft, "left", "left-on");
   JoinSides::Side right = side(kRight, "right", "right-on");
-  if (left.prefix == right.prefix) p->Wrong("right", "it must not be that of the left side");
+  if (left.prefix == right.prefix) p->Wrong("right", "it must differ from 'left'");
   bool left_first = left.prefix.size() > right.prefix.size();
   return left_first ? std::make_unique<JoinSides>(std::move(left), std::move(right))
                     : std::make_unique<JoinSides>(std::move(right), std::move(left));
@@ -123,13 +123,13 @@ class JoinPairs final : public ReduceFunction {
       bytes += value.size() + sizeof(std::string);
       if (bytes > kJoinedBytesMax) {
         return absl::ResourceExhaustedError(absl::StrCat("the rows to join on key ", Printable(key),
-                                                         " are more than ", kJoinedBytesMax,
+                                                         " exceed ", kJoinedBytesMax,
                                                          " B, the limit of join-pairs"));
       }
       char tag = value.empty() ? '\0' : value[0];
       if (tag != kLeft && tag != kRight) {
         return absl::InvalidArgumentError(
-            absl::StrCat("a value of key ", Printable(key), " is not one that join-sides gives"));
+            absl::StrCat("a value of key ", Printable(key), " was not emitted by join-sides"));
       }
       (tag == kLeft ? left_ : right_).emplace_back(value.substr(1));
     }
@@ -153,19 +153,19 @@ std::unique_ptr<ReduceFunction> MakeJoinPairs(bool keep_left, std::string separa
 
 std::vector<Builtin> JoinBuiltins() {
   std::vector<ParameterInfo> sides = {
-      {"left", nullptr, "what keys of the left side begin with"},
-      {"right", nullptr, "what keys of the right side begin with"},
-      {"left-on", "", "the left rows' field to join on; none: the key behind the prefix"},
-      {"right-on", "", "the right rows' field to join on; none: the key behind the prefix"}};
+      {"left", nullptr, "key prefix of the left side"},
+      {"right", nullptr, "key prefix of the right side"},
+      {"left-on", "", "the left side's field to join on; if unset, the key without the prefix"},
+      {"right-on", "", "the right side's field to join on; if unset, the key without the prefix"}};
   for (const ParameterInfo& parameter : FieldParameters()) sides.push_back(parameter);
   for (const ParameterInfo& parameter : SideParameters()) sides.push_back(parameter);
   return {
-      {"join-sides", "what rows of two prefixes are joined on, with side and value", sides,
-       MakeJoinSides},
+      {"join-sides", "emits the join key of each row of two prefixes, with its side and value",
+       sides, MakeJoinSides},
       {"join-pairs",
-       "each left value with each right value of the key",
-       {{"kind", "inner", "inner, or left: left values also without a right one"},
-        {"separator", "\t", "what stands between the two values"}},
+       "pairs each left value of a key with each right value",
+       {{"kind", "inner", "inner, or left: also keep left values without a match"},
+        {"separator", "\t", "separator between the two values"}},
        nullptr,
        [](ParameterReader* p) {
          return MakeJoinPairs(p->Choice("kind", {"inner", "left"}) == 1, p->Text("separator"), "");

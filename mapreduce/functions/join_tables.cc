@@ -13,8 +13,7 @@ class TableSides final : public MapFunction {
   explicit TableSides(ParameterReader* p) : keys_(ListIn(p, "left-on").size()) {
     if (keys_ == 0 || ListIn(p, "right-on").size() != keys_)
       p->Wrong("right-on", "it must name as many columns as left-on, and at least one");
-    if (p->Text("left") == p->Text("right"))
-      p->Wrong("right", "it must not be that of the left side");
+    if (p->Text("left") == p->Text("right")) p->Wrong("right", "it must differ from 'left'");
     for (std::string side : {"left", "right"}) {
       auto compile = [&](Compiler* compiler) {
         std::vector<Expression> all;
@@ -99,30 +98,35 @@ std::unique_ptr<ReduceFunction> MakeTablePairs(ParameterReader* p) {
 }  // namespace
 
 std::vector<Builtin> TableJoinBuiltins() {
-  ParameterInfo right = {"right-select", nullptr, "the same for the right side"};
   std::vector<ParameterInfo> sides = {
-      {"left", nullptr, "what keys of the left side begin with"},
-      {"right", nullptr, "what keys of the right side begin with"},
+      {"left", nullptr, "key prefix of the left side"},
+      {"right", nullptr, "key prefix of the right side"},
       {"left-on", nullptr, "the left side's columns to join on"},
       {"right-on", nullptr, "the right side's columns to join on"},
-      {"left-select", nullptr, "the left side's columns in the result; kvctl names all of a CSV"},
-      right,
-      {"left-where", "", "only left rows that meet it"},
-      {"right-where", "", "only right rows that meet it"}};
+      {"left-select", nullptr,
+       "the left side's columns in the result; kvctl defaults to all columns of a CSV table"},
+      {"right-select", nullptr,
+       "the right side's columns in the result; kvctl defaults to all columns of a CSV table"},
+      {"left-where", "", "condition that left rows must meet"},
+      {"right-where", "", "condition that right rows must meet"}};
   for (const auto& more : {SelectionParameters(), FieldParameters(), SideParameters()})
     sides.insert(sides.end(), more.begin(), more.end());
   std::erase_if(sides,
                 [](const ParameterInfo& one) { return std::string_view(one.name) == "where"; });
-  return {{"table-sides", "what rows of two tables are joined on, with side and cells", sides,
+  return {{"table-sides",
+           "emits the join key of each row of two tables, with its side and selected cells", sides,
            [](ParameterReader* p) { return std::make_unique<TableSides>(p); }},
           {"table-pairs",
-           "each left row with each right row of the key, as CSV",
-           {{"kind", "inner", "inner, or left: left rows also without a right one"}, right},
+           "pairs each left row of a key with each right row, as CSV",
+           {{"kind", "inner", "inner, or left: also keep left rows without a match"},
+            {"right-select", nullptr,
+             "the same list as for table-sides; a left row without a match gets one null for each "
+             "of its columns"}},
            nullptr,
            MakeTablePairs,
            /*keeps_order=*/false},
           {"numbered",
-           "each value under KEY/NUMBER, so that keys that repeat can be stored",
+           "emits each value under KEY/NUMBER, so that duplicate keys can be stored",
            {},
            nullptr,
            [](ParameterReader*) { return std::make_unique<Numbered>(nullptr); },

@@ -31,9 +31,9 @@ class ValueSet {
       if (bytes_ < compact_at) continue;
       Compact();
       if (bytes_ > kValuesBytesMax) {
-        return absl::ResourceExhaustedError(
-            absl::StrCat("the different values of key ", Printable(key), " are more than ",
-                         kValuesBytesMax, " B, the limit of one key"));
+        return absl::ResourceExhaustedError(absl::StrCat("the distinct values of key ",
+                                                         Printable(key), " exceed ",
+                                                         kValuesBytesMax, " B, the limit per key"));
       }
       // The less room is left, the more often; never for every value.
       compact_at = bytes_ + (kValuesBytesMax - bytes_) / 2 + kValuesBytesMax / 16;
@@ -98,15 +98,15 @@ class Distinct final : public ReduceFunction {
 std::vector<Builtin> ListBuiltins() {
   return {
       {"unique",
-       "the key with its different values, sorted, as one list",
-       {{"separator", "\n", "what stands between two values"},
-        {"limit", "0", "how many values, the least, are kept; 0: all"}},
+       "emits each key with its distinct values, sorted, as one list",
+       {{"separator", "\n", "separator between values"},
+        {"limit", "0", "keep only this many of the smallest values; 0: all"}},
        nullptr,
        [](ParameterReader* p) {
          return std::make_unique<Unique>(p->Text("separator"), p->Number("limit", 0, 1'000'000));
        }},
       {"distinct",
-       "the key with each of its different values, sorted; also to combine",
+       "emits each key with each of its distinct values, sorted; also usable as a combiner",
        {},
        nullptr,
        [](ParameterReader*) { return std::make_unique<Distinct>(); }},

@@ -25,7 +25,7 @@ struct Plan {
                                               : inputs.end();
       inputs.insert(at, item.inputs.begin(), item.inputs.end());
     }
-    if (items.empty()) compiler->Wrong("it must name a column or a total");
+    if (items.empty()) compiler->Wrong("it must name a column or an aggregate");
     if (tops > 1) compiler->Wrong("a query has at most one top");
   }
   bool groups() const { return keys < items.size(); }
@@ -89,7 +89,7 @@ class TotalRows : public ReduceFunction {
       if (*bytes <= kGroupBytesMax) continue;
       return absl::ResourceExhaustedError(absl::StrCat(
           "distinct and percentile hold more than ", kGroupBytesMax,
-          " B, the limit of one group; to count more values, group by them in a job before"));
+          " B, the limit per group; to count more values, group by them in an earlier job"));
     }
     if (plan_.groups()) {
       auto cells = SplitCsv(key);
@@ -110,7 +110,7 @@ class TotalRows : public ReduceFunction {
            std::all_of(plan_.items.begin(), plan_.items.end(), std::mem_fn(&Item::HasSubtotals));
   }
   static absl::Status NotSelected() {
-    return absl::InvalidArgumentError("the pair is not one that select gives");
+    return absl::InvalidArgumentError("the pair was not emitted by select");
   }
 
   // Gives the bytes that the group holds.
@@ -179,21 +179,22 @@ class SubtotalRows final : public TotalRows {
 std::vector<Builtin> QueryBuiltins() {
   ParameterInfo select = {
       "select", nullptr,
-      "columns to group by and totals, such as shop, month(date), count(), avg(amount)"};
+      "columns to group by and aggregates, such as shop, month(date), count(), avg(amount)"};
   std::vector<ParameterInfo> all = {select};
   for (const auto& more : {SelectionParameters(), FieldParameters()})
     all.insert(all.end(), more.begin(), more.end());
-  return {
-      {"select", "of each row what a query groups by, and what it totals", all,
-       [](ParameterReader* p) { return std::make_unique<SelectRows>(p); }},
-      {"subtotals",
-       "combines what select emits, for totals",
-       {select},
-       nullptr,
-       [](ParameterReader* p) { return std::make_unique<SubtotalRows>(p); }},
-      {"totals", "the rows of a query's result, as CSV", {select}, nullptr, [](ParameterReader* p) {
-         return std::make_unique<TotalRows>(p);
-       }}};
+  return {{"select", "emits the group key and the aggregate inputs of each row of a query", all,
+           [](ParameterReader* p) { return std::make_unique<SelectRows>(p); }},
+          {"subtotals",
+           "combines the output of select into partial aggregates",
+           {select},
+           nullptr,
+           [](ParameterReader* p) { return std::make_unique<SubtotalRows>(p); }},
+          {"totals",
+           "emits the rows of a query's result, as CSV",
+           {select},
+           nullptr,
+           [](ParameterReader* p) { return std::make_unique<TotalRows>(p); }}};
 }
 
 }  // namespace kvd::mapreduce

@@ -41,7 +41,7 @@ absl::StatusOr<const Builtin*> Find(Role role, std::string_view name) {
   }
   return absl::NotFoundError(absl::StrCat("there is no built-in ",
                                           role == Role::kMap ? "map" : "reduce", " function ",
-                                          Printable(name), ", there are: ", names));
+                                          Printable(name), "; available: ", names));
 }
 
 FunctionInfo InfoOf(const Builtin& builtin, Role role) {

@@ -261,32 +261,34 @@ class Grep final : public MapFunction {
 
 std::unique_ptr<MapFunction> MakeGrep(ParameterReader* p) {
   LineMatcher matcher(p->Text("pattern"), p->Flag("ignore-case"));
-  if (!matcher.ok()) p->Wrong("pattern", "which is no regular expression: " + matcher.error());
+  if (!matcher.ok())
+    p->Wrong("pattern", "which is not a valid regular expression: " + matcher.error());
   auto format = static_cast<GrepFormat>(p->Choice("format", {"text", "csv", "json"}));
   return std::make_unique<Grep>(std::move(matcher), p->Choice("emit", {"line", "record"}) == 1,
                                 p->Flag("invert"), format);
 }
 
-constexpr ParameterInfo kLower{"lower", "false", "true: words in small letters of ASCII"};
+constexpr ParameterInfo kLower{"lower", "false", "true: convert ASCII letters to lower case"};
 
 }  // namespace
 
 std::vector<Builtin> TextBuiltins() {
   return {
       {"words",
-       "each word of the value with 1",
+       "emits each word of the value with the count 1",
        {kLower},
        [](ParameterReader* p) { return std::make_unique<Words>(p->Flag("lower")); }},
       {"word-keys",
-       "each different word of the value with the record's key",
+       "emits each distinct word of the value with the record's key",
        {kLower},
        [](ParameterReader* p) { return std::make_unique<WordKeys>(p->Flag("lower")); }},
       {"grep",
-       "the record's key with each line of the value that matches",
-       {{"pattern", nullptr, "RE2 syntax; ^ and $ match at lines' ends, nothing matches those"},
+       "emits the record's key with each matching line of the value",
+       {{"pattern", nullptr,
+         "RE2 syntax; ^ and $ match at line boundaries, and a match cannot span lines"},
         {"emit", "line", "line, or record: the whole value if one of its lines matches"},
-        {"ignore-case", "false", "true: large and small letters are the same"},
-        {"invert", "false", "true: what does not match"},
+        {"ignore-case", "false", "true: match case-insensitively"},
+        {"invert", "false", "true: select non-matching lines"},
         {"format", "text", "text; csv or json: a row that spans lines is kept whole"}},
        MakeGrep},
   };

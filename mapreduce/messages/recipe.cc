@@ -93,7 +93,7 @@ absl::StatusOr<Recipe> FindRecipe(std::string_view name) {
     absl::StrAppend(&names, names.empty() ? "" : ", ", recipe.name);
   }
   return absl::InvalidArgumentError(
-      absl::StrCat("there is no recipe ", Printable(name), "; there are: ", names));
+      absl::StrCat("there is no job template ", Printable(name), "; available: ", names));
 }
 
 void ApplyRecipe(const Recipe& recipe, const Given& given, JobSpec* spec) {
@@ -136,8 +136,8 @@ absl::Status GiveParameters(const mapreduce::Parameters& parameters, JobSpec* sp
       absl::StrAppend(&names, names.empty() ? "" : ", ", parameter.name);
     }
     return absl::InvalidArgumentError(
-        absl::StrCat("parameters: none of the job's functions knows ", Printable(name),
-                     "; there are: ", names.empty() ? "none" : names));
+        absl::StrCat("parameters: none of the job's functions accepts ", Printable(name),
+                     "; available: ", names.empty() ? "none" : names));
   }
   return absl::OkStatus();
 }
@@ -150,7 +150,7 @@ absl::Status GiveJoinPrefixes(JobSpec* spec) {
     if (!IsUtf8(input.start)) {
       return absl::InvalidArgumentError(absl::StrCat(
           "inputs[", i, "].prefix is ", Printable(input.start),
-          ", which is no UTF-8: rows of such a prefix can't be joined by function join-sides"));
+          ", which is not valid UTF-8: function join-sides cannot join the rows of such a prefix"));
     }
     spec->map.parameters[kJoinPrefixes[i]] = input.start;
   }

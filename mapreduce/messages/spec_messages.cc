@@ -9,7 +9,7 @@ namespace {
 
 absl::Status UnknownNumber(std::string_view field, int number) {
   return absl::InvalidArgumentError(
-      absl::StrCat(ToAbsl(field), " is ", number, ", which this version does not know"));
+      absl::StrCat(ToAbsl(field), " is ", number, ", which this version does not support"));
 }
 
 // Without code but with parameters: the recipe's function with these.

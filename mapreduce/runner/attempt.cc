@@ -141,8 +141,8 @@ absl::Status AttemptRunner::ReadSlice(const ClusterData::RowSink& sink) {
     if (cancellation_->IsSet()) return absl::CancelledError("the attempt was cancelled");
     if (!absl::IsUnavailable(status) || steady_clock::now() >= give_up) {
       // UNAVAILABLE whatever the error is: the job did not cause it.
-      return absl::UnavailableError(absl::StrCat("the input can't be read from key ",
-                                                 Printable(left.start), " on: ", status.message()));
+      return absl::UnavailableError(absl::StrCat("cannot read the input from key ",
+                                                 Printable(left.start), ": ", status.message()));
     }
     cancellation_->WaitFor(kReadPause);
     if (left.Empty()) return absl::OkStatus();

@@ -65,7 +65,8 @@ absl::StatusOr<std::unique_ptr<mapreduce::BlockSource>> AttemptRunner::OpenLocal
   const auto& partitions = (*file)->info().partitions;
   if (partition >= partitions.size()) {
     return absl::DataLossError(absl::StrCat((*file)->data().path(), " has ", partitions.size(),
-                                            " partitions, ", partition, " is asked for"));
+                                            " partitions, but partition ", partition,
+                                            " was requested"));
   }
   if (partitions[partition].records == 0) return nullptr;
   return mapreduce::LocalPartition(

@@ -41,7 +41,8 @@ absl::Status CheckBuiltin(Role role, const Code& code) {
     case Role::kPartition: break;
   }
   return absl::NotFoundError(absl::StrCat("there is no built-in partition function ",
-                                          Printable(code.text), ", there are none of this role"));
+                                          Printable(code.text),
+                                          "; there are no built-in partition functions"));
 }
 
 }  // namespace

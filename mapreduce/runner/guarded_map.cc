@@ -37,7 +37,7 @@ absl::Status GuardedMap::Map(std::span<const Record> batch, Emitter* out) {
 
 absl::Status GuardedMap::OutOfMemory() const {
   return absl::UnavailableError(
-      absl::StrCat("function ", name_, ": the store's process has no memory left"));
+      absl::StrCat("function ", name_, ": the store's process is out of memory"));
 }
 
 absl::Status GuardedMap::Finish(Emitter* out) {

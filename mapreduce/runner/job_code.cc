@@ -131,7 +131,8 @@ absl::StatusOr<std::unique_ptr<mapreduce::Partitioner>> JobCode::Partitioner(
   const Code& code = spec_->partition;
   if (code.kind == CodeKind::kBuiltin) {
     return absl::NotFoundError(absl::StrCat("there is no built-in partition function ",
-                                            Printable(code.text), ": there is none at all"));
+                                            Printable(code.text),
+                                            "; there are no built-in partition functions"));
   }
   if (code) {
     if (absl::Status status = CheckHere(code); !status.ok()) return status;

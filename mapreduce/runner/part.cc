@@ -32,14 +32,14 @@ absl::StatusOr<PartHead> DecodePartHead(std::string_view bytes) {
   head.records = r.Fixed64();
   head.block_bytes_max = r.Fixed32();
   if (r.Fixed32() == Crc32c(bytes.substr(0, kPartHeadBytes - 4)) && r.Done()) return head;
-  return absl::DataLossError("a part's head does not match its checksum");
+  return absl::DataLossError("a partition's header does not match its checksum");
 }
 
 absl::StatusOr<std::string> ReadPartOf(const mapreduce::ShuffleFileReader& file, uint32_t partition,
                                        uint64_t offset, uint64_t bytes_max) {
   const auto& partitions = file.info().partitions;
   if (partition >= partitions.size()) {
-    return absl::OutOfRangeError(absl::StrCat("partition ", partition, " is asked for, ",
+    return absl::OutOfRangeError(absl::StrCat("partition ", partition, " was requested, but ",
                                               file.data().path(), " has ", partitions.size()));
   }
   const mapreduce::PartitionBlocks& blocks = partitions[partition];

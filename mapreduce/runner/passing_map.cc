@@ -161,7 +161,7 @@ absl::Status PassingMap::Skip(mapreduce::BadRecordPayload bad) {
   if (key_bytes_ > kSkippedKeyBytesMax) {
     return absl::ResourceExhaustedError(
         absl::StrCat("the keys of ", skipped_.size() + 1, " bad records have more than ",
-                     kSkippedKeyBytesMax, " B, the limit of one task"));
+                     kSkippedKeyBytesMax, " B, the limit per task"));
   }
   if (skipped_.size() >= kBadRecordsListed) bad.reason.clear();
   skipped_.push_back({std::move(bad.key), std::move(bad.reason)});

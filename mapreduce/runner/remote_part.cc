@@ -69,7 +69,7 @@ absl::StatusOr<std::string> PartStream::Await() {
 absl::StatusOr<std::string> PartStream::NextPiece() {
   if (reading_.silent->contains(store_)) {
     return absl::UnavailableError(
-        absl::StrCat("store ", store_.value(), " was asked for another part in vain"));
+        absl::StrCat("store ", store_.value(), " did not respond to an earlier request"));
   }
   steady_clock::time_point give_up = steady_clock::now() + kPatience;
   for (std::chrono::milliseconds pause = kPauseMin;; pause = std::min(2 * pause, kPauseMax)) {
@@ -77,7 +77,7 @@ absl::StatusOr<std::string> PartStream::NextPiece() {
     if (bytes.ok() || IsFinal(bytes.status()) || reading_.cancellation->IsSet()) return bytes;
     if (steady_clock::now() >= give_up) {
       reading_.silent->insert(store_);
-      return absl::UnavailableError(absl::StrCat("store ", store_.value(), " was asked for ",
+      return absl::UnavailableError(absl::StrCat("store ", store_.value(), " was unavailable for ",
                                                  kPatience.count(),
                                                  " s: ", bytes.status().message()));
     }
@@ -90,7 +90,7 @@ absl::StatusOr<std::string_view> PartStream::Peek(size_t size) {
     absl::StatusOr<std::string> piece = NextPiece();
     if (!piece.ok()) return piece.status();
     if (piece->empty()) {
-      return absl::DataLossError(absl::StrCat("it ends at ", came_upto_, " B, too early"));
+      return absl::DataLossError(absl::StrCat("it is truncated at ", came_upto_, " B"));
     }
     came_upto_ += piece->size();
     if (came_upto_ < end_) Prefetch();
@@ -141,7 +141,7 @@ absl::StatusOr<mapreduce::RawBlock> RemotePart::ReadBlock() {
   if (!status.ok()) return status;
   size_t size = mapreduce::kBlockHeaderBytes + header.stored_bytes;
   if (size > left_.data_bytes || header.records > left_.records || header.partition != partition_) {
-    return absl::DataLossError("the block is none of this part");
+    return absl::DataLossError("the block does not belong to this partition");
   }
   bytes = stream_->Peek(size);
   if (!bytes.ok()) return bytes.status();

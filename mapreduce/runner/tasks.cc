@@ -29,7 +29,7 @@ class GuardedReduce final : public mapreduce::ReduceFunction {
     absl::Status status;
     auto thrown = ExceptionOf([&] { status = function_->Reduce(key, values, out); });
     if (thrown && IsOutOfMemory(*thrown))
-      return absl::UnavailableError("the store's process has no memory left");
+      return absl::UnavailableError("the store's process is out of memory");
     if (thrown) return BlameRecord(code_, key, absl::InternalError(*thrown));
     // A function that holds back may fail because of an earlier key.
     if (function_->holds_back()) return status;

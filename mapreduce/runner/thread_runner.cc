@@ -45,7 +45,7 @@ absl::StatusOr<std::string> PrepareDirectory(const std::string& directory) {
   }
   std::string guests = directory + "/guests";
   if (error || (mkdir(guests.c_str(), 0500) != 0 && errno != EEXIST)) {
-    return absl::ErrnoToStatus(error ? error.value() : errno, absl::StrCat("make ", guests));
+    return absl::ErrnoToStatus(error ? error.value() : errno, absl::StrCat("create ", guests));
   }
   return guests;
 }
@@ -95,7 +95,7 @@ class ThreadRunner::Impl : public std::enable_shared_from_this<Impl> {
     shop_.progress = [this](const AttemptId& id, uint64_t bytes) { TellProgress(id, bytes); };
     for (const AttemptResult& crashed : marks_.Crashed()) {
       logs_.Add(crashed.id,
-                absl::StrCat("the store's process crashed while this ran: ", crashed.reason));
+                absl::StrCat("the store's process crashed during this attempt: ", crashed.reason));
     }
     for (uint32_t i = 0; i < options_.threads; ++i) threads_.emplace_back([this, i] { Work(i); });
   }
@@ -292,9 +292,9 @@ absl::StatusOr<std::unique_ptr<mapreduce::PairStream>> ThreadRunner::OpenOutput(
   auto file = impl_->files().Read(attempt);
   if (!file.ok()) return file.status();
   if (partition >= (*file)->info().partitions.size()) {
-    return absl::NotFoundError(absl::StrCat("the file of ", ToString(attempt), " has ",
-                                            (*file)->info().partitions.size(), " partitions, ",
-                                            partition, " is asked for"));
+    return absl::NotFoundError(
+        absl::StrCat("the file of ", ToString(attempt), " has ", (*file)->info().partitions.size(),
+                     " partitions, but partition ", partition, " was requested"));
   }
   uint64_t before = 0;
   auto pairs =
@@ -321,7 +321,7 @@ DryRunResult ThreadRunner::DryRun(const JobSpec& spec, const JobLimits& limits,
   std::string directory =
       absl::StrCat(impl_->options().directory, "/", ToAbsl(kDryRunPrefix), "XXXXXX");
   if (mkdtemp(directory.data()) == nullptr)
-    return {.error = absl::ErrnoToStatus(errno, absl::StrCat("make ", directory))};
+    return {.error = absl::ErrnoToStatus(errno, absl::StrCat("create ", directory))};
   DryRunResult result = jobs::DryRun(spec, limits, rows, impl_->options().attempt_memory_max,
                                      impl_->options().guests, directory, impl_->dry_runs_over());
   std::error_code ignored;

@@ -96,7 +96,7 @@ absl::Status CheckOneLayoutPerSide(const JobSpec& spec,
     return absl::InvalidArgumentError(absl::StrCat(
         "one side of the join has ", Describe(other->descriptor.layout), " and, from key ",
         Printable(part->range.start), ", ", Describe(part->descriptor.layout),
-        ": the recipe join-tables matches columns by name"));
+        ": the template join-tables matches columns by name"));
   }
   return absl::OkStatus();
 }

@@ -227,7 +227,7 @@ absl::StatusOr<Command> DecodeCommand(std::string_view bytes) {
   c.job = r.Id<JobId>();
   if ((kind & kHasRun) != 0) c.run = r.Varint();
   if (format != kCommandFormat || !DecodeFields(r, &c) || !r.Done()) {
-    return absl::InvalidArgumentError("a command of the jobs' coordinator is malformed");
+    return absl::InvalidArgumentError("a job coordinator command is malformed");
   }
   return c;
 }
@@ -250,7 +250,7 @@ absl::StatusOr<Result> DecodeResult(std::string_view bytes) {
   result.at = Timestamp(r.Fixed64());
   result.more = r.Byte() != 0;
   if (format != kRecordFormat || !r.Done()) {
-    return absl::InvalidArgumentError("an answer of the jobs' coordinator is malformed");
+    return absl::InvalidArgumentError("a job coordinator response is malformed");
   }
   return result;
 }

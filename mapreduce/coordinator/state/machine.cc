@@ -16,7 +16,7 @@ absl::Status NoJob(JobId id) {
 
 absl::Status IsIn(JobId id, JobState state, std::string_view wanted) {
   return absl::FailedPreconditionError(absl::StrCat(
-      "job ", id.value(), " is ", ToAbsl(ToString(state)), ": it can't ", ToAbsl(wanted)));
+      "job ", id.value(), " is ", ToAbsl(ToString(state)), ": it cannot ", ToAbsl(wanted)));
 }
 
 // Fills in the sums that are shown after the tasks are erased. Each task counts once, with its last
@@ -94,7 +94,7 @@ absl::Status JobsMachine::HandleJob(const Command& command, const Context& conte
     case CommandKind::kRenew: return Renew(command, context);
     case CommandKind::kEnd: return EndJob(command, context);
     case CommandKind::kSwept: return Swept(command, context, result);
-    default: return absl::InvalidArgumentError("unknown kind of command of jobs");
+    default: return absl::InvalidArgumentError("unknown kind of job command");
   }
 }
 
@@ -115,17 +115,17 @@ absl::Status JobsMachine::CheckSubmit(const JobSpec& spec, Timestamp now) const 
   absl::Status valid = kvd::jobs::Validate(spec, state_.settings());
   if (!valid.ok()) return valid;
   if (spec.timestamp > now) {
-    return LimitError("timestamp", now.value(), spec.timestamp.value(), "(the time now)");
+    return LimitError("timestamp", now.value(), spec.timestamp.value(), "(in the future)");
   }
   if (spec.timestamp && spec.timestamp < state_.ids().granted) {
     return absl::OutOfRangeError(absl::StrCat("timestamp is ", spec.timestamp.value(),
-                                              ": history is kept from ",
-                                              state_.ids().granted.value(), " on"));
+                                              ": history is retained from ",
+                                              state_.ids().granted.value(), " onwards"));
   }
   uint64_t most = state_.settings()[Setting::kJobsOpenMax];
   if (state_.CountOpen() >= most) {
     return BusyError(absl::StrCat("there are ", state_.CountOpen(),
-                                  " jobs that are not over, the limit (jobs-open-max) is ", most),
+                                  " unfinished jobs, the limit (jobs-open-max) is ", most),
                      1'000);
   }
   return CheckPrefix(spec);
@@ -163,7 +163,7 @@ absl::Status JobsMachine::CheckRoom() const {
   uint64_t most = state_.settings()[Setting::kJobsAtOnce];
   size_t run = state_.CountIn(JobState::kRunning) + state_.CountIn(JobState::kPublishing);
   if (run >= most) {
-    return BusyError(absl::StrCat(most, " jobs run (jobs-at-once)"), 1'000);
+    return BusyError(absl::StrCat(most, " jobs are running, the limit (jobs-at-once)"), 1'000);
   }
   return absl::OkStatus();
 }
@@ -173,7 +173,7 @@ absl::Status JobsMachine::Start(const Command& command, const Context& context, 
   result->at = entry.job.pin;
   if (entry.job.state == JobState::kRunning) return absl::OkStatus();
   if (entry.job.state != JobState::kPending || entry.job.IsResting())
-    return IsIn(command.job, entry.job.state, "begin");
+    return IsIn(command.job, entry.job.state, "start");
   if (absl::Status room = CheckRoom(); !room.ok()) return room;
   Job job = entry.job;
   job.state = JobState::kRunning;
@@ -189,7 +189,7 @@ absl::Status JobsMachine::ToFiles(const Command& command, const Context& context
   const Entry& entry = *state_.Find(command.job);
   if (entry.spec->output.kind == OutputKind::kJsonLines) return absl::OkStatus();
   if (entry.job.state != JobState::kRunning || entry.spec->output.kind != OutputKind::kInline) {
-    return IsIn(command.job, entry.job.state, "have its output in files instead");
+    return IsIn(command.job, entry.job.state, "switch its output to files");
   }
   JobSpec spec = *entry.spec;
   spec.output.kind = OutputKind::kJsonLines;
@@ -206,7 +206,7 @@ absl::Status JobsMachine::Decide(const Command& command, const Context& context)
     return absl::OkStatus();
   }
   if (entry.job.state != JobState::kRunning || entry.phase() != Phase::kPublish) {
-    return IsIn(command.job, entry.job.state, "be published: it has not all of its output");
+    return IsIn(command.job, entry.job.state, "be published: its output is incomplete");
   }
   Job job = entry.job;
   job.state = JobState::kPublishing;
@@ -248,7 +248,7 @@ void JobsMachine::Finish(JobId id, JobState state, const std::string& reason,
 // Erases tasks in parts, so that no log entry takes long to apply.
 absl::Status JobsMachine::Swept(const Command& command, const Context& context, Result* result) {
   const Entry& entry = *state_.Find(command.job);
-  if (!IsOver(entry.job.state)) return IsIn(command.job, entry.job.state, "be swept");
+  if (!IsOver(entry.job.state)) return IsIn(command.job, entry.job.state, "be cleaned up");
   if (entry.job.clean) return absl::OkStatus();
   bool keeps = entry.job.state == JobState::kDone && entry.spec->output.IsFiles();
   size_t left = kSweptAtOnce;

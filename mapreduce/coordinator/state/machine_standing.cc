@@ -44,7 +44,8 @@ absl::Status JobsMachine::Renew(const Command& command, const Context& context) 
   const Entry& entry = *state_.Find(command.job);
   Job job = entry.job;
   if (!job.IsResting() || job.pin != command.since || command.at < job.pin)
-    return absl::FailedPreconditionError("the job has moved on since its input was compared");
+    return absl::FailedPreconditionError(
+        "the job's state has changed since its input was compared");
   job.pin = command.at;
   job.standing.renewed = context.now;
   if (command.changed.empty() && !command.tables) {

@@ -35,7 +35,7 @@ std::string ExplainCrashes(JobId job, const TaskId& id, const Task& task) {
 absl::Status JobsMachine::SetTables(const Command& command, const Context& context) {
   const Job& job = state_.Find(command.job)->job;
   if (job.state != JobState::kRunning || job.planned)
-    return Refuse(command.job, "its tables are set only before it is planned");
+    return Refuse(command.job, "its tables can be set only before it is planned");
   PutTables(command, context);
   return absl::OkStatus();
 }
@@ -51,10 +51,11 @@ void JobsMachine::PutTables(const Command& command, const Context& context) {
 absl::Status JobsMachine::Plan(const Command& command, const Context& context) {
   const Entry& entry = *state_.Find(command.job);
   if (entry.job.planned) return absl::OkStatus();
-  if (entry.job.state != JobState::kRunning) return Refuse(command.job, "it does not run");
+  if (entry.job.state != JobState::kRunning) return Refuse(command.job, "it is not running");
   if (command.first > entry.maps.size()) {
     return Refuse(command.job,
-                  absl::StrCat("slices from ", command.first, " on, after ", entry.maps.size()));
+                  absl::StrCat("input splits from ", command.first,
+                               " onwards do not follow the existing ", entry.maps.size()));
   }
   state_.EraseTasks(command.job, Phase::kMap, command.first, context.records);
   uint32_t number = command.first;
@@ -94,13 +95,13 @@ absl::Status JobsMachine::Splitters(const Command& command, const Context& conte
   const Entry& entry = *state_.Find(command.job);
   if (entry.job.split) return absl::OkStatus();
   if (entry.job.state != JobState::kRunning || entry.phase() != Phase::kSample) {
-    return Refuse(command.job, "it is given splitters and does not wait for them");
+    return Refuse(command.job, "it is not waiting for splitters");
   }
   const auto& s = command.strings;
   if (s.size() >= entry.job.reducers ||
       std::adjacent_find(s.begin(), s.end(), std::greater_equal<>()) != s.end()) {
     return Refuse(command.job,
-                  absl::StrCat(s.size(), " splitters that don't rise, or too many, of ",
+                  absl::StrCat(s.size(), " splitters are not ascending, or too many for ",
                                entry.job.reducers, " partitions"));
   }
   Job job = entry.job;
@@ -112,7 +113,7 @@ absl::Status JobsMachine::Splitters(const Command& command, const Context& conte
 
 absl::StatusOr<const Entry*> JobsMachine::Running(JobId id, const TaskId& task) const {
   const Entry* entry = state_.Find(id);
-  if (entry->job.state != JobState::kRunning) return Refuse(id, "it does not run");
+  if (entry->job.state != JobState::kRunning) return Refuse(id, "it is not running");
   if (!entry->job.planned || entry->Find(task) == nullptr) {
     return Refuse(id, absl::StrCat("it has no ", ToString(task)));
   }
@@ -125,14 +126,15 @@ absl::Status JobsMachine::CheckComplete(const Entry& entry, const Command& comma
   if (entry.NeedsSplitters() && !entry.job.split) {
     return Refuse(command.job, "its partitions are not chosen yet");
   }
-  if (!output.store || output.attempt == 0) return Refuse(command.job, "an output of nobody's");
+  if (!output.store || output.attempt == 0)
+    return Refuse(command.job, "the output has no store or attempt");
   if (task.available) {
     return absl::AlreadyExistsError(
         absl::StrCat(ToString(command.task), " of job ", command.job.value(), " is done"));
   }
   if (output.attempt <= task.over_upto) {
     return Refuse(command.job, absl::StrCat("an attempt of ", ToString(command.task),
-                                            " that is over: its output was lost"));
+                                            " is obsolete: its output was lost"));
   }
   if (output.skipped != task.skipped.size()) {
     return Refuse(command.job, absl::StrCat(ToString(command.task), " skips ", task.skipped.size(),

@@ -31,7 +31,7 @@ absl::Status CheckCode(std::string_view field, Role role, const Code& code,
   std::string name(field);
   size_t most = code.kind == CodeKind::kLua ? kScriptBytesMax : kFunctionNameBytesMax;
   if (code.kind == CodeKind::kPipe) {
-    if (role != Role::kMap) return Invalid(field, "is a pipe, which only map can be");
+    if (role != Role::kMap) return Invalid(field, "is a pipe, which is allowed only for map");
     most = kCommandLineBytesMax;
   }
   absl::Status status = CheckSize(name, 1, most, code.text.size());
@@ -74,7 +74,7 @@ absl::Status CheckInputs(const JobSpec& spec) {
     status = CheckSize(field, 0, kKeyBytesMax, std::max(input.start.size(), input.end.size()));
     if (!status.ok()) return status;
     if (!input.Empty()) continue;
-    return Invalid(field, absl::StrCat("holds no key: it ends at ", Printable(input.end),
+    return Invalid(field, absl::StrCat("is an empty range: it ends at ", Printable(input.end),
                                        " and begins at ", Printable(input.start)));
   }
   for (size_t i = 0; i < spec.inputs.size(); ++i) {
@@ -94,7 +94,7 @@ absl::Status CheckOutput(const JobSpec& spec) {
   if (spec.standing && !output.IsKeys())
     return Invalid("standing", "requires an output in keys (kvctl: --output prefix:P)");
   if (spec.standing && spec.timestamp)
-    return Invalid("timestamp", "is given, but a standing job reads the present");
+    return Invalid("timestamp", "is given, but a continuous job reads the current data");
   if (!output.IsKeys()) {
     return output.prefix.empty()
                ? absl::OkStatus()
@@ -114,7 +114,7 @@ absl::Status CheckOutput(const JobSpec& spec) {
 
 absl::Status CheckShape(const JobSpec& spec) {
   bool aggregates = spec.aggregator != Aggregator::kNone;
-  if (aggregates && spec.combine) return Invalid("combine", "is given beside an aggregator");
+  if (aggregates && spec.combine) return Invalid("combine", "cannot be used with an aggregator");
   if (spec.combine && IsDirect(spec)) {
     return Invalid("combine", "is given, but nothing is grouped: there is no reduce and no order");
   }
@@ -124,7 +124,7 @@ absl::Status CheckShape(const JobSpec& spec) {
     return LimitError("top", spec.top == 0 ? 1 : kTopMax, spec.top, "values");
   }
   if (spec.order == Order::kTotal && spec.partition) {
-    return Invalid("partition", "is given, but with order TOTAL samples decide");
+    return Invalid("partition", "is given, but order TOTAL partitions by sampling");
   }
   absl::Status status = CheckAtMost("reducers", kReducersMax, spec.reducers, "reducers");
   status.Update(CheckAtMost("priority", kPriorityMax, spec.priority, ""));

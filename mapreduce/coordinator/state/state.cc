@@ -231,14 +231,14 @@ absl::Status State::Load(const RecordReader& reader, Timestamp at) {
     if (entry.spec == nullptr) bad = RecordKey(Table::kJobs, id);
   }
   if (bad.empty()) return absl::OkStatus();
-  return absl::DataLossError(absl::StrCat("the jobs' record ", Printable(bad), " is malformed"));
+  return absl::DataLossError(absl::StrCat("the job record ", Printable(bad), " is malformed"));
 }
 
 absl::StatusOr<std::string> ReadResult(const RecordReader& reader, JobId job, Timestamp now) {
   auto found = reader.GetRecord(RecordKey(Table::kResults, job), now);
   if (!found.ok()) return found.status();
   if (!found->has_value()) {
-    return absl::NotFoundError(absl::StrCat("job ", job.value(), " has no result kept with it"));
+    return absl::NotFoundError(absl::StrCat("job ", job.value(), " has no inline result"));
   }
   return **std::move(found);
 }

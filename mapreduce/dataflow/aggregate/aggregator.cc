@@ -60,7 +60,7 @@ absl::Status Validate(const AggregatorSpec& spec) {
   }
   bool extreme = spec.kind == AggregatorKind::kMin || spec.kind == AggregatorKind::kMax;
   if (spec.bytes && !extreme) {
-    return absl::InvalidArgumentError("only MIN and MAX can be of bytes");
+    return absl::InvalidArgumentError("only MIN and MAX can aggregate bytes");
   }
   return absl::OkStatus();
 }

@@ -129,7 +129,7 @@ absl::StatusOr<Decimal> ParseDecimal(std::string_view text) {
     }
   }
   for (; shift < 0; ++shift) {
-    if (units % 10 != 0) return NotANumber(text, "has more than nine digits behind the point");
+    if (units % 10 != 0) return NotANumber(text, "has more than nine decimal places");
     units /= 10;
   }
   if (units >= static_cast<Unsigned>(kDecimalLimit)) {

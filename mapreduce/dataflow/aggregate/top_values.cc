@@ -31,7 +31,7 @@ absl::Status TopValues::Add(std::string_view value, uint32_t top, bool wide) {
   std::string_view payload = end == value.npos ? std::string_view() : value.substr(end + 1);
   if (payload.size() > kTopPayloadMax) {
     // A limit is no fault of the record.
-    return absl::ResourceExhaustedError(absl::StrCat("the text behind a TOPK value's number is ",
+    return absl::ResourceExhaustedError(absl::StrCat("the text after a TOPK value's number is ",
                                                      payload.size(), " B, the limit is ",
                                                      kTopPayloadMax));
   }

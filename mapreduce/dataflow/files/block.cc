@@ -148,11 +148,11 @@ absl::Status DecodeBlockHeader(std::string_view bytes, BlockHeader* header) {
 
 absl::Status OpenBlock(std::string_view block, BlockHeader* header, Buffer* raw,
                        std::string_view* bytes) {
-  if (block.size() < kBlockHeaderBytes) return absl::DataLossError("the block is cut short");
+  if (block.size() < kBlockHeaderBytes) return absl::DataLossError("the block is truncated");
   absl::Status status = DecodeBlockHeader(block, header);
   if (!status.ok()) return status;
   std::string_view stored = block.substr(kBlockHeaderBytes);
-  if (stored.size() != header->stored_bytes) return absl::DataLossError("the block is cut short");
+  if (stored.size() != header->stored_bytes) return absl::DataLossError("the block is truncated");
   if (Crc32c(stored, Crc32c(block.substr(0, kBlockHeaderBytes - 4))) != header->crc32c) {
     return absl::DataLossError("the block does not match its checksum");
   }

@@ -17,7 +17,8 @@ constexpr uint64_t kSmallBytes = 256 << 10;
 
 absl::Status OutOfOrder(std::string_view key, std::string_view before) {
   return absl::InvalidArgumentError(absl::StrCat("key ", Printable(key), " comes after key ",
-                                                 Printable(before), ", keys must not fall"));
+                                                 Printable(before),
+                                                 ", keys must be in ascending order"));
 }
 
 }  // namespace
@@ -144,7 +145,7 @@ absl::StatusOr<RawBlock> FileBlockSource::Next() {
   RawBlock block;
   status = OpenBlock({stored, size}, &header, &raw_, &block.bytes);
   if (status.ok() && header != expected) {
-    status = absl::DataLossError("the block is not the one that the index names");
+    status = absl::DataLossError("the block does not match the index");
   }
   if (!status.ok()) {
     return absl::DataLossError(absl::StrCat(Where(), ": ", status.message()));

@@ -26,7 +26,7 @@ absl::Status CheckAddressSpace(size_t bytes) {
   if (at != MAP_FAILED) munmap(at, bytes);
   if (at != MAP_FAILED) return absl::OkStatus();
   return SystemError(absl::ResourceExhaustedError(
-      absl::StrCat("the system does not give ", bytes >> 20, " MiB of memory")));
+      absl::StrCat("cannot allocate ", bytes >> 20, " MiB of memory")));
 }
 
 Region::Region(size_t bytes) : size_(bytes) {

@@ -31,7 +31,8 @@ class LazyPartition final : public BlockSource {
       if (!reader.ok()) return reader.status();
       if (partition_ >= (*reader)->info().partitions.size()) {
         return absl::DataLossError(absl::StrCat(path_, " has ", (*reader)->info().partitions.size(),
-                                                " partitions, ", partition_, " is asked for"));
+                                                " partitions, but partition ", partition_,
+                                                " was requested"));
       }
       source_ = (*reader)->Partition(partition_);
     }
@@ -96,7 +97,7 @@ absl::StatusOr<std::shared_ptr<const ShuffleFileReader>> ShuffleFileReader::Open
   const InputFile& file = **index;
   if (file.size() > kIndexBytesMax) {
     return absl::DataLossError(
-        absl::StrCat(file.path(), " has ", file.size(), " B, more than an index can have"));
+        absl::StrCat(file.path(), " has ", file.size(), " B, too large for an index"));
   }
   std::string bytes(file.size(), '\0');
   absl::Status status = file.Read(0, bytes.size(), bytes.data());

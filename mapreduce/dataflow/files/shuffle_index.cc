@@ -19,7 +19,7 @@ absl::Status DecodePartition(uint32_t number, Reader* r, BlockFileInfo* info) {
   uint64_t count = r->Count();
   at.offset = r->Varint();
   if (!r->ok() || at.offset != (count == 0 ? 0 : info->bytes)) {
-    return Malformed("the index's partitions do not follow each other");
+    return Malformed("the index's partitions are not contiguous");
   }
   for (uint64_t i = 0; i < count; ++i) {
     // As a header, which knows what a block can be.
@@ -29,7 +29,7 @@ absl::Status DecodePartition(uint32_t number, Reader* r, BlockFileInfo* info) {
     w.Fixed32(number);
     for (int field = 0; field < 3; ++field) {
       uint64_t value = r->Varint();
-      if (value > UINT32_MAX) return Malformed("a block in the index is too great");
+      if (value > UINT32_MAX) return Malformed("a block in the index is too large");
       w.Fixed32(static_cast<uint32_t>(value));
     }
     w.Fixed32(r->Fixed32());
@@ -75,10 +75,10 @@ std::string EncodeIndex(const BlockFileInfo& info) {
 }
 
 absl::StatusOr<BlockFileInfo> DecodeIndex(std::string_view bytes) {
-  if (bytes.size() < kMagic.size() + 5) return Malformed("the index is cut short");
+  if (bytes.size() < kMagic.size() + 5) return Malformed("the index is truncated");
   Reader r(bytes.substr(0, bytes.size() - 4));
-  if (r.Raw(kMagic.size()) != kMagic) return Malformed("this is no index of a shuffle file");
-  if (r.Byte() != kVersion) return Malformed("the index is of an unknown version");
+  if (r.Raw(kMagic.size()) != kMagic) return Malformed("not a shuffle file index");
+  if (r.Byte() != kVersion) return Malformed("the index has an unknown version");
   if (Reader(bytes.substr(bytes.size() - 4)).Fixed32() !=
       Crc32c(bytes.substr(0, bytes.size() - 4))) {
     return Malformed("the index does not match its checksum");
@@ -96,7 +96,7 @@ absl::StatusOr<BlockFileInfo> DecodeIndex(std::string_view bytes) {
     absl::Status status = DecodePartition(i, &r, &info);
     if (!status.ok()) return status;
   }
-  if (!r.Done() || info.bytes != data_bytes) return Malformed("the index does not add up");
+  if (!r.Done() || info.bytes != data_bytes) return Malformed("the index is inconsistent");
   return info;
 }
 

@@ -109,7 +109,7 @@ Expression Compiler::Any(const Syntax& syntax) {
   }
   bool number = syntax.kind == Syntax::Kind::kNumber;
   if (number) status_.Update(ParseNumber(syntax.text).status());
-  if (syntax.text.empty()) return Wrong("an empty text is null: write X is null");
+  if (syntax.text.empty()) return Wrong("an empty string is null: write X is null");
   return {number ? Type::kNumber : Type::kText, [text = syntax.text](RowInHand*) { return text; }};
 }
 
@@ -125,7 +125,7 @@ Expression Compiler::Truth(const Syntax& syntax) {
   Expression made = Any(syntax);
   return made.type == Type::kTruth
              ? made
-             : Wrong(Printable(syntax.text) + " is no condition, such as X >= 500");
+             : Wrong(Printable(syntax.text) + " is not a condition, such as X >= 500");
 }
 
 TimeOfRow Compiler::AsTime(const Syntax& syntax, const Expression& of, bool is_operand) {
@@ -189,7 +189,7 @@ std::optional<Expression> Compiler::CompareColumnWithDate(const Syntax& call,
   if (!is_whole && !is_period) {
     if (!orders || !RE2::PartialMatch(literal.text, *local_day)) return std::nullopt;
     return Wrong(QuotedCell(literal.text) +
-                 " looks like a date: name its format, as in -p dates=%d/%m/%Y, or compare texts "
+                 " looks like a date: set its format, as in -p dates=%d/%m/%Y, or compare texts "
                  "with text(X)");
   }
   TimeOfRow constant = AsTime(literal, {}, /*is_operand=*/true);
@@ -268,9 +268,9 @@ Expression Compiler::Connect(const Syntax& call) {
 
 Expression Compiler::Match(const Syntax& call) {
   if (call.arguments[1].kind != Syntax::Kind::kText)
-    return Wrong("a pattern stands in single quotes");
+    return Wrong("a pattern must be in single quotes");
   auto pattern = std::make_shared<RE2>(call.arguments[1].text, RE2::Quiet);
-  if (!pattern->ok()) return Wrong("the pattern is wrong: " + pattern->error());
+  if (!pattern->ok()) return Wrong("the pattern is not valid: " + pattern->error());
   bool tests = call.text == "~";
   return Changed(
       tests ? Type::kTruth : Type::kCell, Any(call.arguments[0]), "", [=](const std::string& cell) {
@@ -309,11 +309,12 @@ Expression Compiler::Call(const Syntax& call) {
     }
     if (FindTruncation(name) != nullptr) return Truncate(call);
   }
-  return Wrong(absl::StrCat("there is no function ", Printable(name), " of ", call.arguments.size(),
-                            " arguments here; there are number, text, trim, year, month, week, "
-                            "day, hour, minute and time of one, and match(X, 'PATTERN'); "
-                            "outermost in select also count(), count, distinct, sum, avg, min, max "
-                            "and median of one, percentile(X, PERCENT) and top(N, X, LABEL, ...)"));
+  return Wrong(
+      absl::StrCat("there is no function ", Printable(name), " with ", call.arguments.size(),
+                   " arguments here; available: number, text, trim, year, month, week, day, hour, "
+                   "minute and time with one argument, and match(X, 'PATTERN'); at the top level "
+                   "of select also count(), count, distinct, sum, avg, min, max and median with "
+                   "one argument, percentile(X, PERCENT) and top(N, X, LABEL, ...)"));
 }
 
 }  // namespace kvd::mapreduce

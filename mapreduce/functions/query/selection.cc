@@ -55,11 +55,12 @@ void CheckLoneNumbers(ParameterReader* p, const std::string& parameter, const st
 }  // namespace
 
 std::vector<ParameterInfo> SelectionParameters() {
-  return {{"where", "", "only rows that meet it, such as status >= 500 and path ~ '^/api'"},
-          {"numbers", "plain", "plain: 1234.5; point: $1,234.50; comma: 1.234,50 EUR"},
-          {"dates", "", "a strptime format such as %d/%m/%Y, or epoch-ms; default ISO 8601"},
-          {"year", "", "the year of dates whose format has none"},
-          {"null", "", "texts that stand for no value, with commas between, such as n/a,NULL"}};
+  return {
+      {"where", "", "condition that rows must meet, such as status >= 500 and path ~ '^/api'"},
+      {"numbers", "plain", "number format; plain: 1234.5; point: $1,234.50; comma: 1.234,50 EUR"},
+      {"dates", "", "a strptime format such as %d/%m/%Y, or epoch-ms; default ISO 8601"},
+      {"year", "", "the year of dates whose format has none"},
+      {"null", "", "comma-separated texts that are read as null, such as n/a,NULL"}};
 }
 
 std::vector<Syntax> ListIn(ParameterReader* p, const std::string& parameter) {

@@ -21,7 +21,7 @@ constexpr std::string_view kJobPrefix = "job-";
 
 absl::Status MakePrivateDirectory(const std::string& path) {
   if (mkdir(path.c_str(), 0700) == 0 || errno == EEXIST) return absl::OkStatus();
-  return mapreduce::SystemError(absl::ErrnoToStatus(errno, ToAbsl("make " + path)));
+  return mapreduce::SystemError(absl::ErrnoToStatus(errno, ToAbsl("create " + path)));
 }
 
 absl::StatusOr<std::vector<std::string>> NamesIn(const std::string& path) {
@@ -233,7 +233,7 @@ absl::StatusOr<JobFiles::Reader> JobFiles::Read(const AttemptId& attempt) const 
   {
     MutexLock lock(&mutex_);
     if (whole_.count(attempt) == 0) {
-      return absl::NotFoundError(absl::StrCat("there is no file of ", ToString(attempt)));
+      return absl::NotFoundError(absl::StrCat("there is no file for ", ToString(attempt)));
     }
     if (Reader open = FindOpen(attempt)) return open;
   }

@@ -116,7 +116,7 @@ void JobLogs::Add(const AttemptId& attempt, std::string_view text) {
   job.full = job.bytes + line.size() > options_.job_bytes_max;
   if (job.full) {
     line = absl::StrCat(now, "\t", NameOf(attempt), "\tthe log is full: ", options_.job_bytes_max,
-                        " B of it are kept on each store\n");
+                        " B are kept on each store\n");
   }
   std::ofstream(PathOf(attempt.job), std::ios::app | std::ios::binary) << line;
   job.bytes += line.size();

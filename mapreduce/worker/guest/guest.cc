@@ -125,7 +125,7 @@ bool GroupStream::NextValue(std::string_view* value) {
 int Serve(Guest* guest) {
   wire::Slot* slot = MapSlot();
   if (slot == nullptr) {
-    std::fprintf(stderr, "this is a worker of kvd's: only a store can start it\n");
+    std::fprintf(stderr, "this is a kvd worker: only a store can start it\n");
     return kBadUsage;
   }
   GuestPort port(slot);

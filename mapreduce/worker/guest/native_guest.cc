@@ -115,7 +115,7 @@ class NativeGuest : public mapreduce::Guest {
     return Guarded(wire::FailureKind::kRecord, [&] {
       *to = partitioner_->PartitionOf(key, partitions);
       if (*to >= partitions)
-        throw std::out_of_range("partition gave " + std::to_string(*to) +
+        throw std::out_of_range("partition returned " + std::to_string(*to) +
                                 ", it must be from 0 to " + std::to_string(partitions - 1));
     });
   }

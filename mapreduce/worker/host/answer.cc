@@ -15,8 +15,8 @@ Answers::Verdict Answers::Take(FrameType type, std::string_view payload, Emitter
     return {};
   }
   if (type != FrameType::kEmits && type != FrameType::kCounts)
-    return {absl::StrCat("it sent a frame of type ", static_cast<int>(type)), {}};
-  if (out == nullptr) return {"it emits or counts where there is no input", {}};
+    return {absl::StrCat("it sent an unexpected frame of type ", static_cast<int>(type)), {}};
+  if (out == nullptr) return {"it emitted or counted without an input", {}};
   return type == FrameType::kEmits ? TakeEmits(payload, out) : TakeCounts(payload, out);
 }
 
@@ -26,7 +26,7 @@ Answers::Verdict Answers::TakeEmits(std::string_view payload, Emitter* out) {
     std::string_view key = r.Bytes();
     std::string_view value = r.Bytes();
     if (!r.ok() || key.size() > kKeyBytesMax || value.size() > kValueBytesMax) {
-      return {"what it emits is malformed or too long", {}};
+      return {"its emitted data is malformed or too long", {}};
     }
     if (absl::Status status = out->Emit(key, value); !status.ok()) return {"", status};
   }
@@ -57,7 +57,7 @@ void Answers::TakeLog(std::string_view payload) {
   // An empty line is not free either.
   log_bytes_ += payload.size() + 1;
   if (log_bytes_ <= log_bytes_max_) return log_(payload);
-  log_(absl::StrCat("... and more: of an attempt ", log_bytes_max_, " B are kept"));
+  log_(absl::StrCat("... truncated: only ", log_bytes_max_, " B are kept per attempt"));
 }
 
 }  // namespace kvd::mapreduce

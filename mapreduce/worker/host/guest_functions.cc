@@ -28,8 +28,9 @@ absl::Status AskForDone(GuestSession* session, std::string_view request,
                         const GuestSession::KeyAt& key_at, Emitter* out) {
   auto type = session->Ask(request, key_at, out);
   if (!type.ok()) return type.status();
-  return *type == FrameType::kDone ? absl::OkStatus()
-                                   : session->Nonsense("it ended its answer in a wrong way");
+  return *type == FrameType::kDone
+             ? absl::OkStatus()
+             : session->Nonsense("its response ended with an unexpected frame");
 }
 
 absl::Status AskToFinish(GuestSession* session, Emitter* out) {
@@ -104,7 +105,7 @@ absl::StatusOr<bool> GuestReduce::Send(Emitter* out) {
   auto type = session_->Ask(request_, key_at, out);
   if (!type.ok()) return type.status();
   if (*type != FrameType::kDone && *type != FrameType::kMore)
-    return session_->Nonsense("it ended its answer in a wrong way");
+    return session_->Nonsense("its response ended with an unexpected frame");
   Clear();
   return *type == FrameType::kMore;
 }
@@ -145,7 +146,7 @@ absl::Status GuestReduce::Flush(Emitter* out) {
   if (request_.size() == wire::kHeaderBytes) return absl::OkStatus();
   auto more = Send(out);
   if (!more.ok()) return more.status();
-  return *more ? session_->Nonsense("it wants more values of a key that has no more")
+  return *more ? session_->Nonsense("it requested more values after the last value of a key")
                : absl::OkStatus();
 }
 
@@ -204,7 +205,7 @@ absl::Status GuestPartitioner::Ask(std::span<const std::string_view> keys, uint3
   auto type = session_->Ask(request, key_at, nullptr, &payload);
   if (!type.ok()) return type.status();
   if (*type != FrameType::kPartitions)
-    return session_->Nonsense("it ended its answer in a wrong way");
+    return session_->Nonsense("its response ended with an unexpected frame");
   Reader r(payload);
   for (size_t i = 0; i < keys.size(); ++i) {
     uint64_t partition = r.Varint();
@@ -212,7 +213,7 @@ absl::Status GuestPartitioner::Ask(std::span<const std::string_view> keys, uint3
       return session_->Nonsense("a key's partition is missing or out of range");
     to[i] = static_cast<uint32_t>(partition);
   }
-  return r.Done() ? absl::OkStatus() : session_->Nonsense("it gave more partitions than keys");
+  return r.Done() ? absl::OkStatus() : session_->Nonsense("it returned more partitions than keys");
 }
 
 }  // namespace kvd::mapreduce

@@ -35,8 +35,7 @@ absl::Status CheckSpec(const GuestSpec& spec) {
   if (spec.limits.memory_bytes < kMemoryBytesMin || spec.limits.memory_bytes > kMemoryBytesMax)
     return refuse(absl::StrCat("the memory limit is ", spec.limits.memory_bytes,
                                " B, it must be from ", kMemoryBytesMin, " to ", kMemoryBytesMax));
-  if (spec.limits.cpu_ms == 0)
-    return refuse("the limit of CPU time is 0 ms, it must be at least 1");
+  if (spec.limits.cpu_ms == 0) return refuse("the CPU time limit is 0 ms, it must be at least 1");
   for (const auto& [name, value] : spec.parameters) {
     if (name.empty() || name.size() > wire::kNameBytesMax ||
         value.size() > wire::kParameterBytesMax)
@@ -60,7 +59,7 @@ absl::StatusOr<OwnedFd> OpenOurs(const std::string& path) {
   OwnedFd program(open(path.c_str(), O_PATH | O_CLOEXEC));
   if (program.get() < 0)
     return absl::UnavailableError(
-        absl::StrCat("the worker program ", path, " can't be run: ", strerrordesc_np(errno)));
+        absl::StrCat("the worker program ", path, " cannot be run: ", strerrordesc_np(errno)));
   return program;
 }
 
@@ -106,16 +105,16 @@ absl::Status GuestSession::Load(const std::string& program) {
   if (!type.ok()) return type.status();
   Reader r(welcome);
   if (*type != FrameType::kWelcome || r.Fixed32() != wire::kMagic)
-    return Nonsense("its first frame is no greeting");
+    return Nonsense("its first frame is not a handshake");
   uint64_t version = r.Varint();
   if (r.ok() && version != wire::kVersion) {
     return broken_ = absl::FailedPreconditionError(
                absl::StrCat(where_, ": worker ", Printable(program), " speaks version ", version,
-                            " of the workers' protocol, this store speaks version ", wire::kVersion,
+                            " of the worker protocol, this store speaks version ", wire::kVersion,
                             ": it must be built with this kvd's SDK"));
   }
   r.Varint();
-  if (!r.Done()) return Nonsense("its greeting is malformed");
+  if (!r.Done()) return Nonsense("its handshake is malformed");
   wire::Load load;
   load.role = spec_.role;
   load.job = spec_.job.substr(0, wire::kReasonBytesMax);
@@ -128,7 +127,8 @@ absl::Status GuestSession::Load(const std::string& program) {
   type =
       AskWithin(spec_.limits.answer, Frame(FrameType::kLoad, payload), kNoRecord, nullptr, nullptr);
   if (!type.ok()) return type.status();
-  return *type == FrameType::kLoaded ? absl::OkStatus() : Nonsense("it did not say it has loaded");
+  return *type == FrameType::kLoaded ? absl::OkStatus()
+                                     : Nonsense("it did not confirm that the code was loaded");
 }
 
 absl::StatusOr<FrameType> GuestSession::Ask(std::string_view request, const KeyAt& key_at,

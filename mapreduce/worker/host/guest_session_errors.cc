@@ -32,7 +32,7 @@ std::string Megabytes(uint64_t bytes) {
 absl::Status GuestSession::Nonsense(const std::string& what) {
   process_->End(0);
   return broken_ = absl::InternalError(
-             absl::StrCat(where_, ": killed: the worker does not keep to the protocol: ", what));
+             absl::StrCat(where_, ": killed: the worker violated the protocol: ", what));
 }
 
 std::optional<std::string_view> GuestSession::CurrentKey(const KeyAt& key_at) const {
@@ -84,7 +84,7 @@ absl::Status GuestSession::OnNoAnswer(const KeyAt& key_at) {
   }
   process_->End(0);
   auto limit = static_cast<uint64_t>(waited_.count());
-  std::string reason = absl::StrCat("killed: no answer for ", Seconds(limit), at_line);
+  std::string reason = absl::StrCat("killed: no response for ", Seconds(limit), at_line);
   if (!CurrentKey(key_at)) return Blame(reason, key_at);
   // The machine may have had a part in it: the task is tried again.
   return absl::DeadlineExceededError(OverLimit(reason, key_at).message());
@@ -95,7 +95,7 @@ absl::Status GuestSession::OnStarved(const KeyAt& key_at) {
   process_->End(0);
   return absl::UnavailableError(
       absl::StrCat(where_, key ? ", record " : "", key ? Printable(*key) : "",
-                   ": killed: the machine is too busy, it had no processor for most of the time"));
+                   ": killed: the machine is overloaded, the worker got almost no CPU time"));
 }
 
 absl::Status GuestSession::OnEnd(const KeyAt& key_at) {
@@ -109,7 +109,7 @@ absl::Status GuestSession::OnEnd(const KeyAt& key_at) {
   }
   if (end.signal == SIGKILL) {
     return absl::UnavailableError(absl::StrCat(
-        where_, ": the worker was killed, by the kernel for lack of memory or by somebody"));
+        where_, ": the worker was killed by the kernel's OOM killer or by another process"));
   }
   // It came while signals were held back, so that its number was not told.
   if (end.signal == SIGSYS)
@@ -125,7 +125,8 @@ absl::Status GuestSession::OnEnd(const KeyAt& key_at) {
     return absl::UnavailableError(absl::StrCat(
         where_, ": the worker could not enter its sandbox: the kernel lacks seccomp filters"));
   }
-  return Blame(absl::StrCat("the worker ended by itself, with exit code ", end.exit_code), key_at);
+  return Blame(absl::StrCat("the worker exited unexpectedly with exit code ", end.exit_code),
+               key_at);
 }
 
 absl::Status GuestSession::OnTrap(const KeyAt& key_at) {
@@ -144,7 +145,7 @@ absl::Status GuestSession::OnTrap(const KeyAt& key_at) {
     case wire::Trap::kNoMemory: return OnMemory("", key_at);
     case wire::Trap::kNone: break;
   }
-  return Blame("the worker ended by itself", key_at);
+  return Blame("the worker exited unexpectedly", key_at);
 }
 
 // Without a record the code can't run at all. `reason`: of another limit than that of memory.
@@ -156,7 +157,7 @@ absl::Status GuestSession::OnMemory(const std::string& reason, const KeyAt& key_
 absl::Status GuestSession::OnFailure(std::string_view payload, const KeyAt& key_at) {
   wire::Failure failure;
   bool decoded = failure.Decode(payload);
-  if (!decoded) return Nonsense("the failure that it tells is malformed");
+  if (!decoded) return Nonsense("its failure report is malformed");
   absl::Status status;
   switch (failure.kind) {
     case wire::FailureKind::kCode:

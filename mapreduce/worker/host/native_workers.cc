@@ -16,17 +16,17 @@ namespace {
 
 absl::Status Refuse(const std::string& path, const std::string& why) {
   return absl::FailedPreconditionError(
-      absl::StrCat("worker program ", Printable(path, 256), " is not run: ", why));
+      absl::StrCat("worker program ", Printable(path, 256), " is rejected: ", why));
 }
 
 // Why others than root and us could change what is there; empty: they can't.
 std::string WhoElse(const struct stat& file, const std::string& what) {
   if (file.st_uid != 0 && file.st_uid != geteuid())
     return absl::StrCat(what, " belongs to user ", file.st_uid,
-                        ", it must be root's or the store's");
+                        ", it must belong to root or to the store's user");
   bool sticky = S_ISDIR(file.st_mode) && (file.st_mode & S_ISVTX) != 0;
   if ((file.st_mode & (S_IWGRP | S_IWOTH)) != 0 && !sticky)
-    return absl::StrCat(what, " can be written by its group or by others");
+    return absl::StrCat(what, " is writable by its group or by others");
   return "";
 }
 
@@ -52,7 +52,7 @@ absl::StatusOr<OwnedFd> OpenProgram(const std::string& path) {
       return Refuse(path, why);
     at = std::move(next);
   }
-  if (!S_ISREG(file.st_mode)) return Refuse(path, "it is no file");
+  if (!S_ISREG(file.st_mode)) return Refuse(path, "it is not a regular file");
   if ((file.st_mode & (S_IXUSR | S_IXGRP | S_IXOTH)) == 0)
     return Refuse(path, "it is not executable");
   return at;
@@ -72,7 +72,7 @@ absl::StatusOr<NativeWorkers> NativeWorkers::Parse(std::span<const std::string> 
       return refuse("the name must have 1 to 64 B");
     if (entry.size() == at + 1 || entry[at + 1] != '/') return refuse("the path must be absolute");
     if (!workers.paths_.emplace(name, entry.substr(at + 1)).second)
-      return refuse("the name is there already");
+      return refuse("the name is a duplicate");
   }
   return workers;
 }

@@ -17,7 +17,7 @@ absl::StatusOr<PipeCommand> FindPipeCommand(const GuestHost& host, const std::st
       line.find('\0') != line.npos)
     return absl::InvalidArgumentError("the command " + Printable(line) +
                                       " must be one program with arguments, closed quotes and no "
-                                      "zero byte: no shell reads | & ; < >");
+                                      "zero byte: there is no shell to interpret | & ; < >");
   for (const auto& [name, value] : parameters) {
     if (name == "keys" && !absl::SimpleAtob(value, &command.keys))
       return absl::InvalidArgumentError("parameter keys is " + Printable(value) +
@@ -32,7 +32,7 @@ absl::StatusOr<PipeCommand> FindPipeCommand(const GuestHost& host, const std::st
     std::string names = absl::StrJoin(host.programs.names(), ", ");
     return absl::NotFoundError(
         absl::StrCat("program ", Printable(command.name),
-                     " is not in this store's list (kvd --pipe-program NAME=PATH); there are: ",
+                     " is not in this store's list (kvd --pipe-program NAME=PATH); available: ",
                      names.empty() ? "none" : names));
   }
   // On Debian, awk and python3 are symbolic links.

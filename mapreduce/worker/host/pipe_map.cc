@@ -29,8 +29,8 @@ class PipeMap final : public MapFunction {
     std::string lines;
     for (const Record& record : batch) {
       if (command_.keys && record.key.find_first_of("\t\n") != record.key.npos)
-        return Fault("can't be given the key " + Printable(record.key) +
-                     ": it has a tab or a line end");
+        return Fault("cannot receive the key " + Printable(record.key) +
+                     ": it contains a tab or a line break");
       if (command_.keys) lines.append(record.key) += '\t';
       lines += record.value;
       if (!record.value.ends_with('\n')) lines += '\n';
@@ -66,13 +66,13 @@ class PipeMap final : public MapFunction {
       WorkerProcess::Schedule now = process_->schedule();
       asleep_ms = ready == 0 && !now.runnable ? asleep_ms + kPollMs : 0;
       if (asleep_ms > spec_.limits.answer.count())
-        return Fault(
-            absl::StrCat("has neither read nor computed for ", spec_.limits.answer.count(), " ms"),
-            absl::StatusCode::kDeadlineExceeded);
+        return Fault(absl::StrCat("has neither read input nor used CPU time for ",
+                                  spec_.limits.answer.count(), " ms"),
+                     absl::StatusCode::kDeadlineExceeded);
       if (now.ran > ran + 3'000'000'000 && !std::exchange(warned_, true) && spec_.log)
         spec_.log(
-            "slow: the program has run for 3 s on one batch: an endless loop? It ends at the limit "
-            "of CPU time");
+            "slow: the program has run for 3 s on one batch, as in an endless loop; it is stopped "
+            "at the CPU time limit");
       if (fds[1].revents != 0) ReadErrors();
       if (fds[0].revents == 0) continue;
       if (!output_open_) return End(out);
@@ -139,7 +139,7 @@ class PipeMap final : public MapFunction {
                           ? absl::StrCat("signal ", end.signal)
                           : absl::StrCat("exit code ", end.exit_code, " (exit-code-max is ",
                                          command_.exit_code_max, ")");
-    return Fault("ended with " + how + (error_tail_.empty() ? "" : ": " + error_tail_));
+    return Fault("exited with " + how + (error_tail_.empty() ? "" : ": " + error_tail_));
   }
 
   const PipeCommand command_;

@@ -36,7 +36,7 @@ constexpr bool kLimitsMemory = true;
 #endif
 
 absl::Status SystemError(const std::string& name, const char* step, int error) {
-  return absl::UnavailableError(absl::StrCat("worker process ", name, " can't be started: ", step,
+  return absl::UnavailableError(absl::StrCat("worker process ", name, " cannot be started: ", step,
                                              ": ", strerrordesc_np(error)));
 }
 

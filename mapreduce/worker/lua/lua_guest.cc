@@ -224,9 +224,9 @@ int LuaGuest::RunPartition(lua_State* state) {
   int is_integer = 0;
   guest->partition_ = lua_tointegerx(state, -1, &is_integer);
   if (is_integer == 0)
-    return luaL_error(state, "partition gave a %s, not an integer", luaL_typename(state, -1));
+    return luaL_error(state, "partition returned a %s, not an integer", luaL_typename(state, -1));
   if (guest->partition_ < 0 || guest->partition_ >= static_cast<lua_Integer>(guest->partitions_))
-    return luaL_error(state, "partition gave %I, it must be from 0 to %d", guest->partition_,
+    return luaL_error(state, "partition returned %I, it must be from 0 to %d", guest->partition_,
                       static_cast<int>(guest->partitions_ - 1));
   return 0;
 }
@@ -244,7 +244,7 @@ int LuaGuest::RunFinish(lua_State* state) {
 
 void LuaGuest::CheckMayEmit(lua_State* state) {
   if (!guest->may_emit_)
-    luaL_error(state, "only functions that map, combine or reduce can emit or count");
+    luaL_error(state, "only map, combine and reduce functions can emit or count");
 }
 
 int LuaGuest::OverLimit(lua_State* state, const char* why) {

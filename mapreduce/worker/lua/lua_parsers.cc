@@ -113,7 +113,8 @@ int WithScratch(lua_State* state) {
   lua_pushcfunction(state, Function);
   lua_insert(state, 1);
   static bool in_use = false;
-  if (std::exchange(in_use, true)) return luaL_error(state, "a finalizer can't parse");
+  if (std::exchange(in_use, true))
+    return luaL_error(state, "parsing is not allowed in a finalizer");
   int status = lua_pcall(state, lua_gettop(state) - 1, 1, 0);
   in_use = false;
   return status == LUA_OK ? 1 : lua_error(state);
@@ -122,7 +123,7 @@ int WithScratch(lua_State* state) {
 int DecodeJson(lua_State* state) {
   std::string_view text = TextArgument(state, 1);
   if (!ParseDocument(text, &scratch.json))
-    return luaL_error(state, "json.decode: the text is no JSON");
+    return luaL_error(state, "json.decode: the text is not valid JSON");
   PushJson(state, scratch.json, 0);
   return 1;
 }
@@ -136,7 +137,7 @@ char DelimiterArgument(lua_State* state) {
 
 int DecodeCsv(lua_State* state) {
   scratch.fields = SplitCsv(TextArgument(state, 1), DelimiterArgument(state));
-  if (!scratch.fields) return luaL_error(state, "csv.decode: the quotes of the row are wrong");
+  if (!scratch.fields) return luaL_error(state, "csv.decode: the row has invalid quoting");
   lua_newtable(state);
   lua_Integer index = 0;
   for (const std::string& field : *scratch.fields) {

@@ -20,7 +20,7 @@ class QueryParser {
   absl::StatusOr<std::vector<Syntax>> Run() {
     std::vector<Syntax> list = List();
     if (!rest_.empty())
-      Expected("a comma or the end (a name with spaces or signs needs double quotes)");
+      Expected("a comma or the end (a name with spaces or symbols needs double quotes)");
     if (!status_.ok()) return status_;
     return list;
   }
@@ -137,7 +137,7 @@ class QueryParser {
       Advance(at);
       return text;
     }
-    Expected("a quote that is closed");
+    Expected("a closing quote");
     return text;
   }
 
