@@ -43,7 +43,7 @@ absl::Status AnyStore::Try(const Attempt& attempt, Time end, const CallOptions& 
       Time until = ShareOf(end, all - tried);
       until = std::min<Time>(end, std::max<Time>(until, steady_clock::now() + options.takes));
       auto channel = Connect(address, until);
-      absl::Status status = absl::UnavailableError("it can't be reached");
+      absl::Status status = absl::UnavailableError("the store is unreachable");
       if (channel != nullptr) {
         status = FromGrpc(attempt(channel, until));
         if (!IsPassing(status)) {

@@ -97,8 +97,8 @@ class GrpcNetwork::Stream : public std::enable_shared_from_this<Stream> {
     }
     // Retries to a peer that takes nothing would heap up copies of it.
     if (!sent) std::erase_if(waiting_, [id](const RequestItem& item) { return item.id() == id; });
-    Finish(id, sent ? OutcomeUnknownError("did not answer in time")
-                    : absl::UnavailableError("can't be reached"));
+    Finish(id, sent ? OutcomeUnknownError("did not respond in time")
+                    : absl::UnavailableError("is unreachable"));
   }
 
   // Requests that are made in the same turn leave together.
@@ -238,7 +238,7 @@ void GrpcNetwork::Call(const std::string& address, RequestItem item, Duration ti
   auto& stream = StoreAt(address).stream;
   bool established = stream != nullptr && stream->established() && !stream->closed();
   if (!established && WouldWait(address)) {
-    loop_->Post([done = std::move(done)] { done(absl::UnavailableError("can't be reached")); });
+    loop_->Post([done = std::move(done)] { done(absl::UnavailableError("is unreachable")); });
     return;
   }
   if (stream == nullptr || stream->closed()) {

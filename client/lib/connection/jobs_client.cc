@@ -58,7 +58,7 @@ absl::StatusOr<v1::JobStatus> JobsClient::Watch(
     status = FromGrpc(stream->Finish());
     if (!status.ok() && !IsPassing(status)) return status;
     if (steady_clock::now() >= end) {
-      return absl::DeadlineExceededError(absl::StrCat("job ", job, " is not over yet"));
+      return absl::DeadlineExceededError(absl::StrCat("job ", job, " has not finished yet"));
     }
     // One that was only silent is asked anew: perhaps there was nothing to say.
     if (absl::IsUnavailable(status)) stores_.Skip();

@@ -69,7 +69,7 @@ class MessageStream {
     open_ = false;
     call_->reader->Finish(&status_, nullptr);
     Complete();
-    if (late_) status_ = {grpc::StatusCode::DEADLINE_EXCEEDED, "it says nothing"};
+    if (late_) status_ = {grpc::StatusCode::DEADLINE_EXCEEDED, "the store did not respond"};
     return status_;
   }
 
@@ -113,7 +113,8 @@ grpc::Status ReadFirst(const typename MessageStream<Message>::Prepare& prepare,
   if ((*stream)->Read(message, until)) return grpc::Status::OK;
   grpc::Status status = (*stream)->Finish();
   stream->reset();
-  return status.ok() ? grpc::Status(grpc::StatusCode::UNAVAILABLE, "it answered nothing") : status;
+  return status.ok() ? grpc::Status(grpc::StatusCode::UNAVAILABLE, "the store sent no response")
+                     : status;
 }
 
 }  // namespace kvd::client

@@ -22,7 +22,7 @@ const int kRegistered = pthread_atfork([] { in_use_at_fork = grpc_is_initialized
 absl::Status CheckMayConnect() {
   if (kRegistered != 0 || !orphaned) return absl::OkStatus();
   return absl::FailedPreconditionError(
-      "gRPC was in use when this process was forked, and does not work here: make clients and "
+      "gRPC was in use when this process was forked, and does not work here: create clients and "
       "channels after fork() or daemon(), or destroy them before");
 }
 

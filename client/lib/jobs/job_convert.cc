@@ -13,7 +13,7 @@ using std::chrono::milliseconds;
 absl::Status CheckText(std::string_view field, std::string_view text) {
   if (IsUtf8(text)) return absl::OkStatus();
   return absl::InvalidArgumentError(
-      absl::StrCat(ToAbsl(field), " is ", Printable(text), ", which is no UTF-8"));
+      absl::StrCat(ToAbsl(field), " is ", Printable(text), ", which is not valid UTF-8"));
 }
 
 absl::Status WriteParameters(std::string_view field, const JobCode::Parameters& parameters,

@@ -12,13 +12,13 @@ absl::Status CheckRead(const ReadOptions& options) {
   if (options.timestamp != 0 && options.consistency != Consistency::kSnapshot) {
     return absl::InvalidArgumentError(
         absl::StrCat("timestamp is ", options.timestamp,
-                     ", but consistency is not kSnapshot: the read would not be as of then"));
+                     ", but consistency is not kSnapshot: the read would ignore the timestamp"));
   }
   bool stale = options.consistency == Consistency::kBoundedStale;
   if (options.staleness_max != ReadOptions().staleness_max && !stale) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("staleness_max is ", options.staleness_max.count(),
-                     " ms, but consistency is not kBoundedStale: no other replica would answer"));
+    return absl::InvalidArgumentError(absl::StrCat(
+        "staleness_max is ", options.staleness_max.count(),
+        " ms, but consistency is not kBoundedStale: no other replica would serve the read"));
   }
   if (options.staleness_max.count() < 0) {
     return absl::InvalidArgumentError(absl::StrCat(
@@ -40,7 +40,8 @@ absl::Status CheckTtl(const WriteOptions& options) {
 absl::Status CheckNoTtl(const WriteOptions& options, std::string_view method) {
   if (options.ttl.count() == 0) return absl::OkStatus();
   return absl::InvalidArgumentError(absl::StrCat("ttl is ", options.ttl.count(), " ms, but ",
-                                                 ToAbsl(method), " sets none: only Put does"));
+                                                 ToAbsl(method),
+                                                 " does not set a TTL: only Put does"));
 }
 
 absl::StatusOr<std::chrono::milliseconds> TimeFor(std::optional<std::chrono::milliseconds> deadline,

@@ -105,8 +105,8 @@ absl::StatusOr<std::chrono::milliseconds> ClientImpl::Begin(const Method& method
   if (unanswered_bytes_.fetch_add(bytes) + bytes <= kUnansweredBytesMax) return time;
   unanswered_bytes_ -= bytes;
   return absl::ResourceExhaustedError(
-      absl::StrCat("not sent: this client's calls without an answer would take more than ",
-                   kUnansweredBytesMax, " bytes; wait for some to end"));
+      absl::StrCat("not sent: this client's pending calls would exceed ", kUnansweredBytesMax,
+                   " bytes; wait for some to complete"));
 }
 
 template <class Callback>
@@ -253,8 +253,8 @@ void ClientImpl::AsyncBatch(const std::vector<Operation>& operations, const Writ
     return;
   }
   if (!options.conditions.empty() || !otherwise.empty()) {
-    method.valid.Update(absl::InvalidArgumentError(
-        "a batch that is not atomic has neither conditions nor `otherwise`"));
+    method.valid.Update(
+        absl::InvalidArgumentError("a non-atomic batch cannot have conditions or `otherwise`"));
   }
   size_t bytes = 0;
   for (const Operation& o : operations) bytes += o.key.size() + o.value.size() + kCallBytes;

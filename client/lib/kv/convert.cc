@@ -171,7 +171,7 @@ absl::StatusOr<std::vector<std::optional<Value>>> MultiGetAnswer(
     const std::vector<std::string>& keys, absl::StatusOr<ResponseItem> answer) {
   if (!answer.ok()) return answer.status();
   if (answer->multi_get().items_size() != static_cast<int>(keys.size())) {
-    return absl::InternalError(absl::StrCat("asked for ", keys.size(), " keys, the answer holds ",
+    return absl::InternalError(absl::StrCat("asked for ", keys.size(), " keys, the response has ",
                                             answer->multi_get().items_size()));
   }
   std::vector<std::optional<Value>> values;

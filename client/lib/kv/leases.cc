@@ -85,7 +85,7 @@ absl::StatusOr<v1::LeaseResponse> ClientImpl::AskOfLeases(SessionThread* thread,
     thread->session()->Submit(std::move(item), thread->loop()->Now() + *time,
                               [&waiter](auto answer) { waiter.Set(std::move(answer)); });
   });
-  if (!sent) return absl::UnavailableError("the client is ending");
+  if (!sent) return absl::UnavailableError("the client is shutting down");
   auto answer = waiter.Wait();
   if (!answer.ok()) return answer.status();
   return std::move(*answer->mutable_lease());

@@ -129,9 +129,9 @@ class StreamScanner : public LeaseAwareScanner {
     bool late = std::chrono::steady_clock::now() >= page_end_;
     bool passing = absl::IsUnavailable(status) || absl::IsResourceExhausted(status);
     if (late && (passing || absl::IsDeadlineExceeded(status))) {
-      Fail(absl::DeadlineExceededError(absl::StrCat("no store gave the scan's next page within ",
-                                                    page_time_.count(), " ms; last: ", address_,
-                                                    ": ", std::string(status.message()))));
+      Fail(absl::DeadlineExceededError(
+          absl::StrCat("no store returned the scan's next page within ", page_time_.count(),
+                       " ms; last: ", address_, ": ", std::string(status.message()))));
       return;
     }
     if (!passing) {

@@ -59,8 +59,9 @@ void SplitBatch::OnAnswer(const Piece& piece, const absl::StatusOr<ResponseItem>
     Send(Piece(piece.begin(), middle));
     Send(Piece(middle, piece.end()));
   } else {
-    status_.Update(result.ok() ? absl::InternalError("the answer has not one result for each write")
-                               : result.status());
+    status_.Update(result.ok()
+                       ? absl::InternalError("the response does not have one result for each write")
+                       : result.status());
   }
   if (running_ == 0) Finish();
 }

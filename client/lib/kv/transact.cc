@@ -118,7 +118,7 @@ absl::Status ClientImpl::Commit(const TransactionKeys& keys, bool read_at_one_in
   commit.conditions = keys.Conditions();
   if (commit.conditions.size() > kConditionsMax)
     return LimitError("transaction: keys and ranges read", kConditionsMax, commit.conditions.size(),
-                      "of them");
+                      "items");
   std::vector<Operation> operations = keys.Operations();
   // Of several keys one could be newer, and another one older, than a write that was acknowledged
   // before. Where the reads don't tell, the commit does.

@@ -20,12 +20,12 @@ absl::StatusOr<std::string> Sum(std::string_view name, const std::optional<std::
     auto [last, error] = std::from_chars(value->data(), end, sum);
     if (error != std::errc() || last != end) {
       return absl::FailedPreconditionError(
-          absl::StrCat("the value of key ", Printable(name), " is no decimal 64-bit integer"));
+          absl::StrCat("the value of key ", Printable(name), " is not a decimal 64-bit integer"));
     }
   }
   if (__builtin_add_overflow(sum, delta, &sum)) {
     return absl::OutOfRangeError(
-        absl::StrCat("incrementing key ", Printable(name), " would leave the 64-bit range"));
+        absl::StrCat("incrementing key ", Printable(name), " would overflow a 64-bit integer"));
   }
   return std::to_string(sum);
 }

@@ -217,7 +217,7 @@ bool WatchFeed::Give(absl::StatusOr<Changes> changes) {
 
 absl::StatusOr<Changes> WatchFeed::Next(std::chrono::milliseconds wait) {
   if (seen_ != nullptr)
-    return absl::FailedPreconditionError("this watch gives its changes to a callback");
+    return absl::FailedPreconditionError("this watch delivers its changes to a callback");
   auto until = steady_clock::now() + AtMostTimeMax(wait);
   std::unique_lock lock(mutex_);
   while (true) {

@@ -43,8 +43,8 @@ absl::Status CheckPassed(Client* client, std::string_view name, const recipes::P
   // Else it may have been others that passed, without this one.
   if (!place.Holds()) {
     return absl::AbortedError(absl::StrCat("barrier ", Printable(name),
-                                           ": this program was cut off for too long: others may "
-                                           "have passed with it, or not"));
+                                           ": this client was disconnected for too long: it is "
+                                           "unknown whether the others passed with it"));
   }
   uint64_t last = passed->has_value() ? std::strtoull((*passed)->bytes.c_str(), nullptr, 10) : 0;
   if (last >= place.number()) return absl::OkStatus();
@@ -92,8 +92,8 @@ absl::Status ArriveAtBarrier(Client* client, std::string_view name, uint64_t par
     auto left = Leave(client, (*place)->key());
     if (!left.ok()) return left.status();
     if (*left) {
-      return absl::DeadlineExceededError(
-          absl::StrCat("barrier ", Printable(name), ": not all of ", parties, " have come"));
+      return absl::DeadlineExceededError(absl::StrCat("barrier ", Printable(name), ": not all of ",
+                                                      parties, " parties have arrived"));
     }
   }
 }

@@ -74,7 +74,7 @@ absl::StatusOr<Leader> AwaitLeader(Client* client, std::string_view name, uint64
     }
     if (leader.number != other_than) return leader;
     if (recipes::Clock::now() >= until)
-      return absl::DeadlineExceededError("the leader is still the same");
+      return absl::DeadlineExceededError("the leader has not changed");
     recipes::AwaitChange(client, {first}, rows->timestamp, until);
   }
 }

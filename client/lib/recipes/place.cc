@@ -88,7 +88,7 @@ absl::Status Place::Await(const Turn& turn, std::chrono::milliseconds wait) {
     auto read = ReadEntries(client_, line);
     if (!read.ok()) return read.status();
     if (!lease_->Holds())
-      return absl::AbortedError("the lease of this program's place has ended: begin again");
+      return absl::AbortedError("this client's lease has expired or was revoked: try again");
     std::vector<Entry>& ahead = read->rows;
     bool cut_off = !line.reverse && line.limit != 0 && ahead.size() == line.limit;
     auto own = std::find_if(ahead.begin(), ahead.end(),
@@ -98,7 +98,7 @@ absl::Status Place::Await(const Turn& turn, std::chrono::milliseconds wait) {
       ahead.erase(own);
     } else if (!cut_off) {
       return absl::AbortedError(
-          absl::StrCat("key ", Printable(key_), " was deleted while waiting: begin again"));
+          absl::StrCat("key ", Printable(key_), " was deleted while waiting: try again"));
     }
     if (turn.has_come(ahead)) {
       client::DependOn(lease_.get(), {key_, version_});

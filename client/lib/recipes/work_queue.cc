@@ -41,7 +41,7 @@ class TakenWork : public Work {
     client::DependOn(lease_.get(), {claim_, claimed_});
     if (!gone.ok()) return gone.status();
     return absl::AbortedError(
-        "this program's claim has expired or was deleted: others may have taken the work");
+        "this client's claim has expired or was deleted: another client may have taken the work");
   }
 
  private:
@@ -131,7 +131,7 @@ absl::StatusOr<std::unique_ptr<Work>> TakeWork(Client* client, std::string_view 
     if (!work.ok() || *work != nullptr) return work;
     if (recipes::Clock::now() >= until)
       return absl::DeadlineExceededError(
-          absl::StrCat("queue ", Printable(queue), " has no work that is free"));
+          absl::StrCat("queue ", Printable(queue), " has no unclaimed work"));
     recipes::AwaitChange(client, {{.prefix = ClaimsOf(queue)}, {.prefix = recipes::LineOf(queue)}},
                          timestamp, until);
   }

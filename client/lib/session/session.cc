@@ -97,7 +97,7 @@ void Session::OnAnswer(uint64_t id, uint32_t attempt, absl::StatusOr<ResponseIte
   LeaveWindow(call);
   // An answer of another kind does not say what became of the request.
   if (answer.ok() && !answer->has_error() && !Answers(call.item, *answer)) {
-    answer = OutcomeUnknownError("the answer is of another kind than the request");
+    answer = OutcomeUnknownError("the response type does not match the request");
   }
   if (!answer.ok()) {
     // The store did not answer: another may.
@@ -225,8 +225,8 @@ void Session::FailAll() {
 absl::Status Session::Unanswered(const Call& call) const {
   // The call waited for a token: say why none came.
   if (call.attempt == 0) return Unsent(call);
-  std::string why =
-      absl::StrCat("no answer after ", call.attempt, call.attempt == 1 ? " attempt" : " attempts");
+  std::string why = absl::StrCat("no response after ", call.attempt,
+                                 call.attempt == 1 ? " attempt" : " attempts");
   if (!call.last_error.empty()) absl::StrAppend(&why, "; last: ", call.last_error);
   if (!call.read && (call.maybe_applied || call.waiting_answer)) return OutcomeUnknownError(why);
   return absl::DeadlineExceededError(why);

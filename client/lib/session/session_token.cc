@@ -90,7 +90,7 @@ absl::Status Session::Unsent(const Call& call) const {
     why = last;
     break;
   }
-  return absl::DeadlineExceededError(absl::StrCat("no store answered in time; nothing was sent",
+  return absl::DeadlineExceededError(absl::StrCat("no store responded in time; nothing was sent",
                                                   why.empty() ? "" : "; last: ", why));
 }
 

@@ -66,9 +66,9 @@ void Session::NoteOutcome(const Call& call, const absl::StatusOr<ResponseItem>& 
 
 absl::Status Session::StillQueued(const Call& call) const {
   return absl::DeadlineExceededError(
-      absl::StrCat("not sent: it waited in this client behind earlier calls, of which at most ",
-                   windows_.at(call.address).calls_max(), " are on their way to ", call.address,
-                   " at a time, and none was answered within this call's deadline"));
+      absl::StrCat("not sent: the call was queued in this client behind earlier calls; at most ",
+                   windows_.at(call.address).calls_max(), " can be in flight to ", call.address,
+                   ", and none completed within this call's deadline"));
 }
 
 }  // namespace kvd::client

@@ -55,7 +55,8 @@ absl::StatusOr<std::vector<Link>> ListLinks(const std::string& directory) {
     links.push_back(std::move(link));
   }
   if (error)
-    return absl::InvalidArgumentError(absl::StrCat(directory, " can't be read: ", error.message()));
+    return absl::InvalidArgumentError(
+        absl::StrCat(directory, " cannot be read: ", error.message()));
   if (links.empty() && std::filesystem::exists(directory + "/MANIFEST", error)) {
     return absl::InvalidArgumentError(absl::StrCat(
         directory, " is a single backup: name its parent directory, and select it with --at"));

@@ -55,7 +55,7 @@ class Creation {
       if (link.manifest.cluster_id() == cluster_) continue;
       return absl::FailedPreconditionError(
           absl::StrCat(options_.directory, " holds backups of cluster ", link.manifest.cluster_id(),
-                       ", and this is cluster ", cluster_, ": name another directory"));
+                       ", and this is cluster ", cluster_, ": use another directory"));
     }
     return absl::OkStatus();
   }
@@ -99,7 +99,7 @@ class Creation {
     absl::Status status = CheckResumable(*link, *history);
     if (status.ok()) {
       options_.note(
-          absl::StrCat("resuming ", link->path, " behind ", link->manifest.rows(), " rows"));
+          absl::StrCat("resuming ", link->path, " after ", link->manifest.rows(), " rows"));
       status = Fill(link);
       if (!absl::IsOutOfRange(status)) return status;
     }
@@ -121,7 +121,7 @@ class Creation {
     absl::Status pinned = Pin(base->timestamp).status();
     if (pinned.ok()) return base->timestamp;
     if (!absl::IsOutOfRange(pinned)) return pinned;
-    NoteFull("the history since the last one is gone; see --keep-history-hours");
+    NoteFull("the history since the last backup is no longer retained; see --keep-history-hours");
     return 0;
   }
 

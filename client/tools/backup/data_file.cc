@@ -91,7 +91,7 @@ absl::Status ReadFramesWith(std::string_view wanted, const Link& link,
     std::unique_ptr<UnpackedFrame> unpacked = ahead.front().second.get();
     if (unpacked == nullptr)
       return absl::DataLossError(absl::StrCat(
-          DataPath(link), " is damaged or cut off in the frame at byte ", ahead.front().first));
+          DataPath(link), " is corrupt or truncated in the frame at byte ", ahead.front().first));
     ahead.pop_front();
     for (Row& row : *unpacked->rows->mutable_rows()) {
       absl::Status taken = take(row);

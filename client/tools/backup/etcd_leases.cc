@@ -85,7 +85,7 @@ absl::StatusOr<uint64_t> EtcdLeases::WriteShare(const std::vector<const Held::va
     const v1::EtcdLease& lease = version.etcd_lease();
     absl::Status status;
     if (lease.ttl_s() == 0) {
-      status = absl::NotFoundError("the lease had ended when the backup read the key");
+      status = absl::NotFoundError("the lease had expired when the backup read the key");
     } else if (std::exchange(granted, lease.id()) != lease.id()) {
       status = Grant(lease);
     }

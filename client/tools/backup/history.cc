@@ -87,7 +87,7 @@ absl::Status History::CheckUnchangedSince(const Link& link) const {
   } else if (then.removed_stores() != record_.removed_stores()) {
     reason =
         absl::StrCat("a store was removed after backup ", link.timestamp,
-                     ", and below cluster version 8 that can't be distinguished from a recovery");
+                     ", and below cluster version 8 that cannot be distinguished from a recovery");
   }
   return reason.empty() ? absl::OkStatus() : absl::OutOfRangeError(reason);
 }

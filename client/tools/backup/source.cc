@@ -135,7 +135,7 @@ absl::StatusOr<std::vector<v1::LocateResponse::Shard>> LocateParts(AnyStore* sto
   do {
     auto located = stores->Call(&v1::Kv::Stub::Locate, locate);
     if (!located.ok()) return located.status();
-    if (located->shards().empty()) return absl::UnavailableError("the store knows no shards yet");
+    if (located->shards().empty()) return absl::UnavailableError("the store has no shard map yet");
     for (const auto& shard : located->shards()) {
       // The shard may begin earlier, if it was merged since the last page.
       if (parts.empty() || parts.back().group_id() != shard.group_id())
@@ -223,7 +223,7 @@ absl::StatusOr<uint64_t> PinHistory(AnyStore* stores, const std::string& name, u
     if (pin.name() == name) return pin.ends() - TimestampFromMillis(seconds * 1000).value();
   }
   if (seconds == 0) return 0;
-  return absl::AbortedError("the pin " + name + " was released at once");
+  return absl::AbortedError("the pin " + name + " was released immediately");
 }
 
 absl::StatusOr<uint64_t> LatestTimestamp(AnyStore* stores) {

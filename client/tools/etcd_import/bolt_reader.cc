@@ -77,7 +77,7 @@ absl::StatusOr<BoltReader> BoltReader::Open(const InputFile* file) {
   }
   if (!meta.valid && has_magic) return file->Damaged("neither of its meta pages is valid");
   if (!meta.valid)
-    return absl::InvalidArgumentError(file->path() + " is no snapshot of etcd or of kvd");
+    return absl::InvalidArgumentError(file->path() + " is not an etcd or kvd snapshot");
   if (meta.pages > file->size() / meta.page_bytes) {
     return file->Damaged(absl::StrCat("it has ", file->size(), " bytes, too few for its ",
                                       meta.pages, " pages of ", meta.page_bytes, " bytes"));
@@ -94,7 +94,7 @@ absl::Status BoltReader::ForEach(std::string_view bucket, const Visit& visit) co
   Walk names{find, pages_};
   if (absl::Status status = WalkPage(root_, 0, &names); !status.ok()) return status;
   if (!header) return absl::NotFoundError(absl::StrCat("it has no bucket ", std::string(bucket)));
-  if (header->size() < kBucketHeaderBytes) return file_->Damaged("a bucket's header is cut short");
+  if (header->size() < kBucketHeaderBytes) return file_->Damaged("a bucket's header is truncated");
   Walk pairs{visit, pages_};
   uint64_t root = LittleEndian(*header, 0, 8);
   if (root != 0) return WalkPage(root, 0, &pairs);
@@ -103,7 +103,7 @@ absl::Status BoltReader::ForEach(std::string_view bucket, const Visit& visit) co
 
 absl::Status BoltReader::WalkPage(uint64_t id, int depth, Walk* walk) const {
   auto damaged = [&](const char* why) { return file_->Damaged(absl::StrCat("page ", id, why)); };
-  if (id >= pages_) return damaged(" lies behind the last one");
+  if (id >= pages_) return damaged(" is beyond the last page");
   absl::StatusOr<std::string> page = file_->Read(id * page_bytes_, page_bytes_);
   if (!page.ok()) return page.status();
   if (LittleEndian(*page, 0, 8) != id) return damaged(" has the number of another page");
@@ -116,7 +116,7 @@ absl::Status BoltReader::WalkPage(uint64_t id, int depth, Walk* walk) const {
 }
 
 absl::Status BoltReader::WalkElements(std::string_view page, int depth, Walk* walk) const {
-  if (page.size() < kPageHeaderBytes) return file_->Damaged("a page is cut short");
+  if (page.size() < kPageHeaderBytes) return file_->Damaged("a page is truncated");
   uint64_t flags = LittleEndian(page, 8, 2);
   size_t end = kPageHeaderBytes + LittleEndian(page, 10, 2) * kElementBytes;
   if (flags != kBranchFlags && flags != kLeafFlags)

@@ -96,10 +96,11 @@ absl::Status ForEachCurrentKey(const InputFile& file, const BoltReader& bolt,
                                const std::function<absl::Status(mvccpb::KeyValue*)>& visit) {
   size_t change = 0;
   return bolt.ForEach("key", [&](std::string_view, std::string_view value) {
-    if (change == contents.current.size()) return file.Damaged("it has changed meanwhile");
+    if (change == contents.current.size())
+      return file.Damaged("it changed while it was being read");
     if (!contents.current[change++]) return absl::OkStatus();
     mvccpb::KeyValue pair;
-    if (!Parse(value, &pair)) return file.Damaged("it has changed meanwhile");
+    if (!Parse(value, &pair)) return file.Damaged("it changed while it was being read");
     // etcd, too, keeps a key permanently if its lease is missing from the file.
     if (!contents.lease_ttls_s.contains(pair.lease())) pair.clear_lease();
     return visit(&pair);
@@ -112,8 +113,8 @@ absl::Status CompareWithWal(const InputFile& file, const BoltReader& bolt, const
   auto entries = ReadWalAfter(directory, contents.applied_index);
   if (absl::IsNotFound(entries.status())) {
     return absl::NotFoundError(
-        absl::StrCat("it is a member's database, not a snapshot, and its WAL is not there (",
-                     entries.status().message(), "; --wal-dir names another directory)"));
+        absl::StrCat("it is a member's database, not a snapshot, and its WAL is missing (",
+                     entries.status().message(), "; --wal-dir sets another directory)"));
   }
   if (!entries.ok()) return entries.status();
   auto tail = WalTail::Parse(*entries);
@@ -174,7 +175,7 @@ absl::Status CopyEtcdSnapshot(const InputFile& file, const MemberOptions& member
   // A snapshot has a checksum behind its pages; a member's database has none.
   uint64_t trailer_bytes = file.size() % kBlockBytes;
   if (trailer_bytes != 0 && trailer_bytes != InputFile::kChecksumBytes)
-    return file.Damaged(absl::StrCat("it has ", trailer_bytes, " bytes behind its last page"));
+    return file.Damaged(absl::StrCat("it has ", trailer_bytes, " bytes after its last page"));
   absl::Status status = trailer_bytes != 0 ? file.VerifyChecksum() : absl::OkStatus();
   Contents contents;
   if (status.ok()) status = ReadChanges(file, *bolt, &contents);

@@ -72,7 +72,7 @@ grpc::Status CallUnary(const Channel& channel, const std::string& method, const 
   while (call.Read(response) == GenericCall::Outcome::kMessage) ++responses;
   grpc::Status status = call.Finish();
   if (!status.ok() || responses == 1) return status;
-  return {grpc::StatusCode::INTERNAL, absl::StrCat(method, " gave ", responses, " responses")};
+  return {grpc::StatusCode::INTERNAL, absl::StrCat(method, " returned ", responses, " responses")};
 }
 
 absl::Status Prefixed(const std::string& prefix, const absl::Status& status) {

@@ -17,7 +17,7 @@ namespace kvd::etcd_import {
 namespace {
 
 absl::Status Unreadable(const std::string& path) {
-  return absl::InvalidArgumentError(absl::StrCat(path, " can't be read: ", std::strerror(errno)));
+  return absl::InvalidArgumentError(absl::StrCat(path, " cannot be read: ", std::strerror(errno)));
 }
 
 }  // namespace
@@ -31,11 +31,11 @@ absl::StatusOr<std::unique_ptr<InputFile>> InputFile::Open(const std::string& pa
   if (fstat(fd, &info) != 0) return Unreadable(path);
   if (!S_ISREG(info.st_mode)) {
     return absl::InvalidArgumentError(
-        path + " is no regular file; in the data directory of etcd, name member/snap/db");
+        path + " is not a regular file; in an etcd data directory, specify member/snap/db");
   }
   if (flock(fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
     return absl::FailedPreconditionError(
-        path + " is in use by a running etcd: name that etcd's endpoints, or stop it");
+        path + " is in use by a running etcd: specify that etcd's endpoints, or stop it");
   }
   file->size_ = info.st_size;
   return file;
@@ -77,7 +77,7 @@ absl::Status InputFile::VerifyChecksum() const {
 }
 
 absl::Status InputFile::Damaged(const std::string& why) const {
-  return absl::DataLossError(absl::StrCat(path_, " is damaged: ", why));
+  return absl::DataLossError(absl::StrCat(path_, " is corrupt: ", why));
 }
 
 uint64_t BigEndian(std::string_view text, size_t bytes) {

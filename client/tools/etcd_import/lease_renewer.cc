@@ -91,7 +91,7 @@ absl::Status LeaseRenewer::Renew(const std::vector<int64_t>& ids, Clock::time_po
       return grpc::Status::OK;
     };
     absl::Status status = stores_.Try(attempt, std::max(deadline, stores_.Deadline()));
-    if (!status.ok()) return Prefixed("leases can't be renewed: ", status);
+    if (!status.ok()) return Prefixed("cannot renew leases: ", status);
   }
   return absl::OkStatus();
 }
@@ -102,10 +102,9 @@ void LeaseRenewer::OnRenewed(int64_t id, int64_t ttl_s) {
   if (lease == leases_.end()) return;
   lease->second.due = Clock::now() + lease->second.interval;
   if (ttl_s > 0) return;
-  status_ = absl::AbortedError(
-      absl::StrCat("lease ", absl::Hex(id),
-                   " has ended in kvd during the import, and its keys are missing there; import "
-                   "again with --replace"));
+  status_ = absl::AbortedError(absl::StrCat("lease ", absl::Hex(id),
+                                            " expired in kvd during the import, and its keys are "
+                                            "missing there; import again with --replace"));
 }
 
 }  // namespace kvd::etcd_import

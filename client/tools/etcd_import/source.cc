@@ -58,14 +58,15 @@ absl::StatusOr<Endpoints> ParseEndpoints(const SourceOptions& options) {
     if (absl::ConsumePrefix(&text, "http://")) plain = true;
     absl::StatusOr<HostPort> address = ParseHostPort(std::string(absl::StripSuffix(text, "/")));
     if (!address.ok()) {
-      return Prefixed(absl::StrCat(options.endpoints, " is no file, and no list of endpoints: "),
-                      address.status());
+      return Prefixed(
+          absl::StrCat(options.endpoints, " is neither a file nor a list of endpoints: "),
+          address.status());
     }
     endpoints.addresses.push_back(address->ToString());
   }
   if (plain && endpoints.tls) {
     return absl::InvalidArgumentError(absl::StrCat(
-        options.endpoints, ": http:// goes neither with https:// nor with certificates"));
+        options.endpoints, ": http:// cannot be combined with https:// or with certificates"));
   }
   return endpoints;
 }
@@ -126,7 +127,7 @@ absl::Status Source::LogIn() {
 absl::Status Source::Call(const std::string& method, const Message& request, Message* response) {
   absl::Status status = CallAsIs(method, request, response);
   if (options_.user.empty() && absl::StrContains(status.message(), "user name is empty"))
-    return absl::UnauthenticatedError("the source requires a user: name one with --source-user");
+    return absl::UnauthenticatedError("the source requires a user: specify one with --source-user");
   bool expired = absl::IsUnauthenticated(status) ||
                  absl::StrContains(status.message(), "revision of auth store is old");
   if (!expired || options_.user.empty()) return status;

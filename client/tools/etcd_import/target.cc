@@ -71,7 +71,7 @@ absl::Status Target::Call(const std::string& method, const Message& request, Mes
     stores_.Skip();
   }
   return absl::FailedPreconditionError(
-      "no store at --connect serves kvd's import of etcd's keys: the stores need --etcd-listen");
+      "no store at --connect accepts an etcd import: the stores need --etcd-listen");
 }
 
 // The token is old if an earlier attempt was applied unheard of. To apply it again changes nothing.

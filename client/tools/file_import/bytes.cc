@@ -106,7 +106,7 @@ Bytes Decode(Bytes text, const std::string& encoding) {
     text = Bytes([converter, encoding, in = std::move(text)](std::string* out) mutable {
       if (converter != nullptr) return Convert(converter.get(), encoding, &in, out);
       return absl::InvalidArgumentError("--encoding " + encoding +
-                                        " is none of those of iconv --list");
+                                        " is not a known encoding: see iconv --list");
     });
   }
   if (text.Peek(3).starts_with("\xef\xbb\xbf")) text.Skip(3);

@@ -104,10 +104,10 @@ size_t JsonEnd::Find(std::string_view text) {
 absl::StatusOr<std::map<std::string, JsonField>> JsonFields(std::string_view value, bool nested) {
   // The parser would take it for the end of its input.
   if (value.find('\0') != value.npos)
-    return absl::InvalidArgumentError("no JSON: it has a zero byte");
+    return absl::InvalidArgumentError("not valid JSON: it has a zero byte");
   FieldCollector collector(nested);
   if (nlohmann::json::sax_parse(value, &collector)) return std::move(collector.fields);
-  return absl::InvalidArgumentError("no JSON: " + collector.error);
+  return absl::InvalidArgumentError("not valid JSON: " + collector.error);
 }
 
 bool IsJsonPrefix(std::string_view text) {

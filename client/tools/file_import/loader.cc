@@ -85,7 +85,7 @@ absl::StatusOr<std::optional<KeyRange>> Loader::ReplacedBy(const std::string& na
     // Keys made of columns don't show which file they came from.
     if (options_.replace && !begun_) return PrefixRange(options_.prefix);
     if (!begun_)
-      options_.note("the prefix has keys already: records replace those of the same key");
+      options_.note("the prefix already has keys: records replace those with the same key");
     return std::nullopt;
   }
   KeyRange own = KeysOfFile(name, shape);
@@ -103,15 +103,15 @@ absl::StatusOr<std::optional<KeyRange>> Loader::ReplacedBy(const std::string& na
   if (!*keyed) return own;
   return absl::FailedPreconditionError(absl::StrCat(
       "--replace finds no earlier file of this name, but keys such as ", Printable(**keyed),
-      ", which --key may have made: delete the prefix first, or leave out --replace to keep them"));
+      ", which --key may have created: delete the prefix first, or omit --replace to keep them"));
 }
 
 absl::Status Loader::Prepare(const NamedPath& source, const Shape& shape) {
   for (const std::string& column : options_.key) {
     if (LayoutOf(shape).format == "json" || ColumnOf(shape, column) < shape.columns.size())
       continue;
-    return absl::InvalidArgumentError(
-        absl::StrCat("--key ", column, " is no column: the file is ", Describe(LayoutOf(shape))));
+    return absl::InvalidArgumentError(absl::StrCat(
+        "--key ", column, " is not a column: the file is ", Describe(LayoutOf(shape))));
   }
   if (!had_keys_) {
     auto has = tables::HasKeys(client_, PrefixRange(options_.prefix));
@@ -238,7 +238,7 @@ absl::Status Loader::Load(const NamedPath& source, RecordFile* file) {
   if (status.ok() && table_.marked()) status = Flush();
   if (status.ok()) loading_ = false;
   return {status.code(), absl::StrCat(path, ": ", status.message(),
-                                      "; the import stopped behind line ", file->lines())};
+                                      "; the import stopped after line ", file->lines())};
 }
 
 }  // namespace kvd::files

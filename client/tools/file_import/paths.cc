@@ -55,7 +55,7 @@ absl::StatusOr<std::vector<NamedPath>> ListFiles(const std::vector<std::string>&
     } else {
       files.push_back({path, fs::path(path).filename()});
     }
-    if (error) return absl::InvalidArgumentError(path + " can't be read: " + error.message());
+    if (error) return absl::InvalidArgumentError(path + " cannot be read: " + error.message());
   }
   std::map<std::string, int> uses;
   for (const NamedPath& file : files) ++uses[file.name];
@@ -63,7 +63,7 @@ absl::StatusOr<std::vector<NamedPath>> ListFiles(const std::vector<std::string>&
   for (NamedPath& file : files) {
     if (uses[file.name] > 1) file.name = fs::path(file.path).lexically_normal().relative_path();
     if (!names.insert(file.name).second)
-      return absl::InvalidArgumentError(file.path + " is named twice");
+      return absl::InvalidArgumentError(file.path + " is specified twice");
   }
   for (NamedPath& file : files) {
     if (file.path == "-") continue;
@@ -76,7 +76,7 @@ absl::StatusOr<std::vector<NamedPath>> ListFiles(const std::vector<std::string>&
 
 absl::StatusOr<Bytes> OpenBytes(const std::string& path) {
   int fd = path == "-" ? dup(STDIN_FILENO) : open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  if (fd < 0) return absl::InvalidArgumentError(path + " can't be read: " + std::strerror(errno));
+  if (fd < 0) return absl::InvalidArgumentError(path + " cannot be read: " + std::strerror(errno));
   std::shared_ptr<void> closer(nullptr, [fd](void*) { close(fd); });
   return Bytes([fd, closer](std::string* out) {
     char piece[64 << 10];

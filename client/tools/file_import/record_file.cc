@@ -16,7 +16,7 @@ namespace {
 constexpr size_t kGuessedBytes = 1 << 20;
 
 std::string TooLong() {
-  return absl::StrCat("the record has more than ", kValueBytesMax, " bytes, the limit of a value");
+  return absl::StrCat("the record has more than ", kValueBytesMax, " bytes, the value size limit");
 }
 
 // The beginning, in whole lines where it has any.
@@ -140,11 +140,11 @@ void RecordFile::FitToColumns(FileRecord* record) const {
   size_t columns = shape_.columns.size();
   while (cells.size() > columns && IsBlank(cells.back())) cells.pop_back();
   if (cells.size() > columns || (cells.size() < columns && !shape_.ragged)) {
-    const char* advice = cells.size() < columns ? "; --ragged takes short rows"
-                         : columns == 1         ? "; quote the value, or name another --delimiter"
-                                                : "";
+    const char* advice = cells.size() < columns ? "; --ragged accepts short rows"
+                         : columns == 1         ? "; quote the value, or set another --delimiter"
+                                                : "; check --delimiter and the quotes";
     record->fault =
-        absl::StrCat("the row has ", cells.size(), " fields, the table ", columns, advice);
+        absl::StrCat("the row has ", cells.size(), " fields, the table has ", columns, advice);
   }
   cells.resize(columns);
 }
@@ -215,7 +215,7 @@ bool RecordFile::NextRow(FileRecord* record) {
     if (std::all_of(record->cells.begin(), record->cells.end(), IsUtf8)) {
       FitToColumns(record);
     } else {
-      record->fault = "the row is no UTF-8: see --encoding";
+      record->fault = "the row is not valid UTF-8: see --encoding";
     }
     return true;
   }

@@ -31,9 +31,9 @@ bool RecordFile::TakeValue(std::string* value) {
   size_t size = 0;
   for (size_t seen = 0; size == 0; seen = text.size()) {
     if (seen > kValueBytesMax) {
-      return Fail(absl::StrCat("a JSON value has more than ", kValueBytesMax,
-                               " bytes, the limit of a value; --records FIELD stores each element "
-                               "of an array in it"));
+      return Fail(absl::StrCat(
+          "a JSON value has more than ", kValueBytesMax,
+          " bytes, the value size limit; --records FIELD stores each element of an array in it"));
     }
     text = bytes_.Peek(seen + 1);
     if (text.size() == seen) return Fail("the file ends within a JSON value");

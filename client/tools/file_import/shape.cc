@@ -161,7 +161,7 @@ std::string Describe(const Shape& shape) {
                                     "JSON values",
                                     "a JSON array",
                                     "JSON lines of key and value",
-                                    "text, a record a line",
+                                    "text, one record per line",
                                     "one value"};
   std::string text = kNames[static_cast<int>(shape.kind)];
   auto add = [&text](bool if_so, const auto&... what) {

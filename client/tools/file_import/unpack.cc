@@ -89,7 +89,7 @@ class Unpacker {
       out->resize(before + kOutputBytes - did.room_left);
       packed_.Skip(in.size() - did.in_left);
       if (did.damaged || (in.empty() && !did.whole && out->size() == before))
-        return absl::InvalidArgumentError("the " + name_ + " data is damaged or cut off");
+        return absl::InvalidArgumentError("the " + name_ + " data is corrupt or truncated");
       if (did.whole) step_ = nullptr;
     }
     return absl::OkStatus();
@@ -106,7 +106,8 @@ class Unpacker {
     if (name.empty() && (head.empty() || !packed_.status().ok())) return packed_.status();
     if (name.empty()) {
       return absl::InvalidArgumentError(absl::StrCat(
-          "the ", name_, " data is damaged or cut off: other bytes follow its last whole stream"));
+          "the ", name_,
+          " data is corrupt or truncated: other bytes follow its last complete stream"));
     }
     name_ = name;
     step_ = name == "gzip" ? Gzip() : name == "xz" ? Xz() : Zstd();

@@ -144,7 +144,7 @@ absl::Status UpdateDescriptor(Client* client, const std::string& prefix,
         updated.ok() ? absl::AbortedError("other clients keep changing it") : updated.status();
     if (!absl::IsAborted(status) || std::chrono::steady_clock::now() > deadline) {
       return {status.code(), absl::StrCat("the table descriptor ", Printable(key),
-                                          " can't be written: ", status.message())};
+                                          " cannot be written: ", status.message())};
     }
     if (!updated.ok()) std::this_thread::sleep_for(kLockPollInterval);
   }

@@ -23,7 +23,7 @@ absl::Status OtherLayoutError(const TableLayout& layout, const std::string& pref
       reordered ? absl::StrCat("import it with a --prefix below this one, such as ",
                                Printable(prefix + "2/"), "; a query of ", Printable(prefix),
                                " then reads both, and matches their columns by name")
-                : "name another --prefix or delete this one; --format sets the file's format, and "
+                : "use another --prefix or delete this one; --format sets the file's format, and "
                   "--columns renames its columns by position";
   return absl::InvalidArgumentError(absl::StrCat("it is ", Describe(layout), ", but ",
                                                  Printable(prefix), " holds ", Describe(present),
@@ -159,7 +159,7 @@ absl::StatusOr<char> TableImport::DelimiterAt(const std::string& key) const {
   if (table == nullptr || !IsBelow(table->first)) return layout_.delimiter;
   if (HasSameColumns(layout_, table->second.layout)) return table->second.layout.delimiter;
   return absl::InvalidArgumentError(
-      absl::StrCat("the key ", Printable(key), " lies in the table ", Printable(table->first),
+      absl::StrCat("the key ", Printable(key), " is in the table ", Printable(table->first),
                    ", which holds ", Describe(table->second.layout), ", not ", Describe(layout_)));
 }
 
