@@ -18,15 +18,16 @@ namespace kvd::kvctl {
 namespace {
 
 constexpr const char* kFooter =
-    "A key or a value may begin with a dash, unless it is an option that the command has; behind "
-    "-- "
-    "it\n"
-    "may be anything.\n"
-    "Exit codes: 0 done; 1 no such key, a condition did not hold, verify found something wrong, a\n"
-    "job failed, health and status found trouble, or a file or standard output failed; 2 bad "
+    "A key or a value may begin with a dash, unless it is an option of the command. Arguments "
+    "after\n"
+    "-- are never options.\n"
+    "Exit codes: 0 success; 1 no such key, a condition did not hold, verification or a job "
+    "failed,\n"
+    "health or status found a problem, or I/O on a file or standard output failed; 2 invalid "
     "input;\n"
-    "3 no answer in time; 4 the outcome of a write is unknown; 5 refused in this state; 6 data is\n"
-    "damaged; 7 other; 8 not identified, or not allowed.";
+    "3 unavailable or timed out; 4 the outcome of a write is unknown; 5 refused in the current "
+    "state;\n"
+    "6 corrupt data; 7 other error; 8 not authenticated, or permission denied.";
 
 // Assigns the top-level commands to the sections of the help, whose headings end in "commands".
 // Requires: all commands have been added, since a new command inherits its parent's section.
@@ -61,8 +62,8 @@ std::string ExplainMissing(const CLI::App& root, const std::string& otherwise) {
   if (names.empty()) return otherwise;
   std::string group = at == &root ? "" : at->get_name() + " ";
   return absl::StrCat(words.empty() ? absl::StrCat(group, "needs a command")
-                                    : absl::StrCat("there is no command ", group, words.front()),
-                      "; there are: ", absl::StrJoin(names, ", "));
+                                    : absl::StrCat("unknown command ", group, words.front()),
+                      "; available: ", absl::StrJoin(names, ", "));
 }
 
 void Tell(const Context& context, const Failure& failure) {
@@ -97,7 +98,7 @@ void AddCommandLine(CLI::App& app, Context& context, int* exit_code, bool in_she
   app.footer(kFooter);
   if (!in_shell) {
     app.add_option("--connect", context.addresses,
-                   "HOST:PORT of any stores; may be repeated, or KVCTL_CONNECT")
+                   "HOST:PORT of one or more stores; may be repeated")
         ->delimiter(',')
         ->transform(
             [](const std::string& text) { return std::string(absl::StripAsciiWhitespace(text)); })
@@ -109,13 +110,13 @@ void AddCommandLine(CLI::App& app, Context& context, int* exit_code, bool in_she
     app.add_option("--user", context.user, "Log in as this user, with a password")
         ->envname("KVD_USER");
     app.add_option("--password-file", context.password_file,
-                   "File with that password (default: ask)")
+                   "File with the user's password (default: prompt)")
         ->envname("KVD_PASSWORD_FILE");
-    app.add_option("--timeout-ms", context.timeout_ms, "How long a command may take")
+    app.add_option("--timeout-ms", context.timeout_ms, "Timeout of a command, in milliseconds")
         ->check(CLI::Range(1, 86'400'000))
         ->capture_default_str();
   }
-  app.add_option("-o,--output", context.output, "text or json")
+  app.add_option("-o,--output", context.output, "Output format")
       ->check(CLI::IsMember({"text", "json"}))
       ->capture_default_str();
   app.add_flag("--hex", context.hex, "Keys and values on the command line are hexadecimal");
@@ -143,7 +144,7 @@ void AddCommandLine(CLI::App& app, Context& context, int* exit_code, bool in_she
 }
 
 int RunCommand(const std::vector<std::string>& words, Context& context, bool in_shell) {
-  CLI::App app("kvctl: talk to a kvd cluster.", "kvctl");
+  CLI::App app("kvctl: the command-line client of kvd.", "kvctl");
   HelpLayout::ApplyTo(app);
   int exit_code = 0;
   context.in_shell = in_shell;

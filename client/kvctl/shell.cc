@@ -110,9 +110,8 @@ void AddShellCommand(CLI::App& app, Context& context, int* exit_code) {
   CLI::App* shell =
       app.add_subcommand("shell", "Run commands interactively, or from standard input");
   shell->footer(
-      "Exit code, with commands from standard input: that of the first one that did not end with "
-      "0; "
-      "all are run.");
+      "With commands from standard input, all are run, and the exit code is the first nonzero "
+      "one.");
   shell->callback([&context, exit_code] { RunShell(context, exit_code); });
 }
 

@@ -24,7 +24,7 @@ void ChangeAccess(const Context& context, const AccessChange& change) {
                                               : "OK")
             << "\n";
   if (done.stores_behind().empty() || change.has_invite_seconds()) return;
-  std::cerr << "kvctl: not yet in force on these stores, which are down or cut off: "
+  std::cerr << "kvctl: not yet in effect on these stores, which are down or unreachable: "
             << absl::StrJoin(done.stores_behind(), ", ") << "\n";
 }
 
@@ -44,7 +44,8 @@ std::string UsersText(const AccessRules& rules) {
     rows.push_back({user.name(), user.roles().empty() ? "-" : absl::StrJoin(user.roles(), ","),
                     user.has_password() ? "yes" : "no", limit(user.requests_per_second()),
                     limit(user.bytes_per_second())});
-  return Table(rows) + (rules.enabled() ? "" : "users are off: kvctl auth enable\n");
+  return Table(rows) +
+         (rules.enabled() ? "" : "authentication is disabled; to enable it: kvctl auth enable\n");
 }
 
 std::string RolesText(const AccessRules& rules) {
@@ -66,7 +67,8 @@ void AddSetUser(CLI::App* command, const Context& context, bool create) {
   AccessChange::SetUser* user = change->mutable_set_user();
   user->set_create(create);
   command
-      ->add_option("name", *user->mutable_name(), "Also the common name of the user's certificate")
+      ->add_option("name", *user->mutable_name(),
+                   "User name; also the common name of the user's certificate")
       ->required();
   auto roles = [command](const char* flag, auto* list, const char* help) {
     command
@@ -74,21 +76,21 @@ void AddSetUser(CLI::App* command, const Context& context, bool create) {
             flag, [list](const auto& names) { list->Assign(names.begin(), names.end()); }, help)
         ->delimiter(',');
   };
-  roles(create ? "--roles" : "--add-roles", user->mutable_add_roles(), "Roles to give");
+  roles(create ? "--roles" : "--add-roles", user->mutable_add_roles(), "Roles to grant");
   command->add_option_function<uint64_t>(
       "--requests-per-second", [user](uint64_t n) { user->set_requests_per_second(n); },
-      "Limit at each store (0: none)");
+      "Rate limit per store (0: unlimited)");
   command->add_option_function<uint64_t>(
       "--bytes-per-second", [user](uint64_t n) { user->set_bytes_per_second(n); },
-      "Limit at each store (0: none)");
+      "Rate limit per store (0: unlimited)");
   auto path = std::make_shared<std::string>();
   auto* file = command->add_option("--new-password-file", *path,
                                    "File with the user's password; -: standard input");
   auto* ask = command->add_flag("--ask-password")
-                  ->description("Ask for the user's password")
+                  ->description("Prompt for the user's password")
                   ->excludes(file);
   if (!create) {
-    roles("--remove-roles", user->mutable_remove_roles(), "Roles to take");
+    roles("--remove-roles", user->mutable_remove_roles(), "Roles to revoke");
     command
         ->add_flag_callback(
             "--no-password", [user] { user->set_password(""); }, "Remove the password")
@@ -100,8 +102,8 @@ void AddSetUser(CLI::App* command, const Context& context, bool create) {
       return OrFail(ReadPassword("--new-password-file", *path, prompt));
     };
     if (*file || *ask) user->set_password(read("New password"));
-    if (*ask && read("Once more") != user->password())
-      throw Failure{absl::InvalidArgumentError("the passwords differ")};
+    if (*ask && read("Repeat the password") != user->password())
+      throw Failure{absl::InvalidArgumentError("the passwords do not match")};
     ChangeAccess(context, *change);
   });
 }
@@ -112,8 +114,10 @@ void AddSetRights(CLI::App* command, const Context& context, bool give) {
   v1::Grant* grant = role->add_grants();
   auto rights = std::make_shared<std::string>();
   command->add_option("role", *role->mutable_name(), "The role's name")->required();
-  command->add_option("rights", *rights, "read, write or job; several with commas")->required();
-  command->add_option("prefix", *grant->mutable_prefix(), "Of the keys; \"\": all")->required();
+  command->add_option("rights", *rights, "Permissions, separated by commas: read, write, job")
+      ->required();
+  command->add_option("prefix", *grant->mutable_prefix(), "Key prefix; \"\" for all keys")
+      ->required();
   command->callback([&context, change, grant, rights] {
     for (absl::string_view word : absl::StrSplit(*rights, ',')) {
       std::string right = absl::AsciiStrToLower(absl::StripAsciiWhitespace(word));
@@ -124,7 +128,7 @@ void AddSetRights(CLI::App* command, const Context& context, bool give) {
       } else if (right == "job") {
         grant->set_job(true);
       } else {
-        throw Failure{absl::InvalidArgumentError("rights: " + Printable(right) +
+        throw Failure{absl::InvalidArgumentError("permission " + Printable(right) +
                                                  " is not read, write or job; admin is a role")};
       }
     }
@@ -144,36 +148,41 @@ AccessChange* AddChange(CLI::App* command, const Context& context) {
 
 void AddAccessCommands(CLI::App& app, Context& context) {
   CLI::App* auth =
-      app.add_subcommand("auth", "Turn users and their rights on or off")->require_subcommand(1);
+      app.add_subcommand("auth", "Enable or disable authentication")->require_subcommand(1);
   AddChange(
       auth->add_subcommand(
-          "enable", "Check rights from now on; makes the user admin if no user has that role"),
+          "enable", "Enable authentication; creates the user admin if no user has the role admin"),
       context)
       ->set_enable(true);
-  AddChange(auth->add_subcommand("disable", "Give every identified client all rights"), context)
+  AddChange(auth->add_subcommand(
+                "disable", "Disable authentication: every accepted client has all permissions"),
+            context)
       ->set_enable(false);
-  AddAccessList(auth->add_subcommand("status", "Show whether users are on"), context,
+  AddAccessList(auth->add_subcommand("status", "Show whether authentication is enabled"), context,
                 [](const AccessRules& rules) {
-                  return std::string(rules.enabled() ? "users are on\n" : "users are off\n");
+                  return std::string(rules.enabled() ? "authentication is enabled\n"
+                                                     : "authentication is disabled\n");
                 });
 
-  CLI::App* user = app.add_subcommand("user", "Show and change users")->require_subcommand(1);
+  CLI::App* user = app.add_subcommand("user", "Manage users")->require_subcommand(1);
   AddAccessList(user->add_subcommand("list", "Show all users"), context, UsersText);
   AddSetUser(user->add_subcommand("add", "Add a user"), context, /*create=*/true);
   AddSetUser(user->add_subcommand("set", "Change a user's roles, password or limits"), context,
              /*create=*/false);
-  CLI::App* remove = user->add_subcommand("remove", "Remove a user; open streams and jobs end");
+  CLI::App* remove =
+      user->add_subcommand("remove", "Remove a user, and terminate the user's streams and jobs");
   remove->add_option("name", *AddChange(remove, context)->mutable_remove_user(), "The user")
       ->required();
 
-  CLI::App* role =
-      app.add_subcommand("role", "Show and change rights on keys")->require_subcommand(1);
+  CLI::App* role = app.add_subcommand("role", "Manage roles and their permissions on keys")
+                       ->require_subcommand(1);
   AddAccessList(role->add_subcommand("list", "Show all roles"), context, RolesText);
   AddSetRights(
-      role->add_subcommand("grant", "Give a role rights on a prefix; makes the role if it is new"),
+      role->add_subcommand("grant", "Grant permissions on a prefix; creates the role if needed"),
       context, /*give=*/true);
-  AddSetRights(role->add_subcommand("revoke", "Take rights back"), context, /*give=*/false);
-  remove = role->add_subcommand("remove", "Remove a role, from its users too");
+  AddSetRights(role->add_subcommand("revoke", "Revoke permissions on a prefix"), context,
+               /*give=*/false);
+  remove = role->add_subcommand("remove", "Remove a role, and revoke it from its users");
   remove->add_option("role", *AddChange(remove, context)->mutable_remove_role(), "The role")
       ->required();
 
@@ -184,7 +193,7 @@ void AddAccessCommands(CLI::App& app, Context& context) {
   change->set_invite_seconds(3600);
   invite->add_option_function<uint64_t>(
       "--seconds", [change](uint64_t n) { change->set_invite_seconds(n); },
-      "Valid for so long (default: 3600)");
+      "Validity of the token, in seconds (default: 3600)");
 }
 
 }  // namespace kvd::kvctl

@@ -57,7 +57,7 @@ void IssueCertificates(const CertOptions& options) {
     subjects["/user-" + user] = {user, {}, options.days};
   }
   if (subjects.empty())
-    throw Failure{absl::InvalidArgumentError("name --stores HOST,... or --users NAME,...")};
+    throw Failure{absl::InvalidArgumentError("specify --stores HOST,... or --users NAME,...")};
   KeyPair ca{OrFail(tls::ReadSmallFile(options.directory + "/ca.crt")),
              OrFail(tls::ReadSmallFile(options.directory + "/ca.key"))};
   for (const auto& [name, subject] : subjects) {
@@ -71,7 +71,7 @@ void IssueCertificates(const CertOptions& options) {
 std::shared_ptr<CertOptions> AddCertOptions(CLI::App* command, int days) {
   auto options = std::make_shared<CertOptions>(CertOptions{.days = days});
   command->add_option("directory", options->directory, "The CA's directory")->required();
-  command->add_option("--days", options->days, "Valid for so long")
+  command->add_option("--days", options->days, "Validity, in days")
       ->check(CLI::Range(1, 36'500))
       ->capture_default_str();
   return options;
@@ -80,17 +80,18 @@ std::shared_ptr<CertOptions> AddCertOptions(CLI::App* command, int days) {
 }  // namespace
 
 void AddCertCommands(CLI::App& app) {
-  CLI::App* group = app.add_subcommand("cert", "Make a CA, and certificates for stores and users");
+  CLI::App* group =
+      app.add_subcommand("cert", "Create a CA, and certificates for stores and users");
   group->require_subcommand(1);
   group->footer(
       "Example:\n  kvctl cert ca certs\n  kvctl cert issue certs --stores "
       "10.0.0.1,10.0.0.2,10.0.0.3 --users admin\n"
       "Each certs/store-HOST is a --tls-dir for kvd, each certs/user-NAME one for kvctl.\nUse a CA "
       "for one cluster only, and keep ca.key away from the stores.");
-  CLI::App* ca = group->add_subcommand("ca", "Make the CA of a cluster");
+  CLI::App* ca = group->add_subcommand("ca", "Create the CA of a cluster");
   ca->callback([options = AddCertOptions(ca, 3650)] { MakeAuthority(*options); });
   CLI::App* issue =
-      group->add_subcommand("issue", "Make or renew certificates, and print their directories");
+      group->add_subcommand("issue", "Issue or renew certificates, and print their directories");
   auto options = AddCertOptions(issue, 365);
   auto* stores = issue
                      ->add_option("--stores", options->stores,
@@ -98,7 +99,7 @@ void AddCertCommands(CLI::App& app) {
                      ->delimiter(',');
   issue
       ->add_option("--aliases", options->aliases,
-                   "Further hosts of all these stores, such as a load balancer")
+                   "Additional host names of all these stores, such as a load balancer")
       ->delimiter(',')
       ->needs(stores);
   issue->add_option("--users", options->users, "Names of users")->delimiter(',');

@@ -89,7 +89,7 @@ absl::StatusOr<KeyPair> MakeCertificate(const CertificateSubject& subject, const
               PEM_write_bio_PrivateKey(key_pem.get(), key.get(), nullptr, nullptr, 0, nullptr,
                                        nullptr) == 1;
   if (!done)
-    return absl::InternalError("OpenSSL could not make the certificate of " + subject.name);
+    return absl::InternalError("OpenSSL could not create the certificate of " + subject.name);
   return KeyPair{ContentOf(certificate_pem), ContentOf(key_pem)};
 }
 
@@ -102,7 +102,7 @@ absl::Status CheckHost(const std::string& host) {
                             std::all_of(name.begin(), name.end(), allowed)))
     return absl::OkStatus();
   return absl::InvalidArgumentError(
-      Printable(host) + " is neither a host name nor an IP address; give it without a port");
+      Printable(host) + " is neither a host name nor an IP address; specify it without a port");
 }
 
 }  // namespace kvd::kvctl

@@ -45,7 +45,7 @@ void AddTlsMismatches(const Context& context, const v1::MembersResponse& members
     trouble->set_store_id(store.store_id());
     trouble->set_what(ToUtf8(absl::StrCat("store ", store.store_id(), ": ", cause)));
     trouble->set_meaning(
-        "Clients with this --tls-dir can't connect to the store. Append the store's CA to their "
+        "Clients with this --tls-dir cannot connect to the store. Append the store's CA to their "
         "ca.crt, or give the store a certificate and a ca.crt that match theirs.");
     trouble->set_command("kvctl cert issue --help");
   }
@@ -58,9 +58,8 @@ int ShowHealth(const Context& context) {
   auto told = Troubles(context);
   if (absl::IsUnimplemented(told.status())) {
     throw Failure{
-        absl::UnimplementedError("the store that answers runs an older kvd, which does not tell "
-                                 "its health; name a newer one "
-                                 "with --connect, or use kvctl status")};
+        absl::UnimplementedError("the store runs an older kvd, which does not report health; "
+                                 "select a newer store with --connect, or use kvctl status")};
   }
   v1::ListTroublesResponse troubles = OrFail(std::move(told));
   if (!context.tls_dir.empty()) {
@@ -100,7 +99,7 @@ int ShowStatus(Context& context) {
                                : absl::IsUnimplemented(troubles.status()) && AllUp(answers);
   if (healthy) return 0;
   std::cout.flush();
-  if (!context.json()) std::cerr << "kvctl: the cluster is in trouble; see kvctl health\n";
+  if (!context.json()) std::cerr << "kvctl: the cluster has health problems; see kvctl health\n";
   return kInTrouble;
 }
 
@@ -114,7 +113,7 @@ void AddChange(CLI::App* member, Context& context, const char* name, const char*
   CLI::App* command = member->add_subcommand(name, help);
   auto group = std::make_shared<uint64_t>(0);
   command->add_option("store", *store, "Store id, as kvctl status shows it")->required();
-  command->add_option("--group", *group, "Group id; none: the one that has the first key");
+  command->add_option("--group", *group, "Group id (default: the group of the first key)");
   command->callback([&context, store, group, change] {
     v1::ChangeMembershipRequest request;
     request.set_change(change);
@@ -128,16 +127,15 @@ void AddChange(CLI::App* member, Context& context, const char* name, const char*
 }  // namespace
 
 void AddClusterCommands(CLI::App& app, Context& context, int* exit_code) {
-  app.add_subcommand("status", "Show all stores; exit code 1 if the cluster is in trouble")
+  app.add_subcommand("status", "Show all stores; exit code 1 if the cluster is unhealthy")
       ->callback([&context, exit_code] { *exit_code = ShowStatus(context); });
-  app.add_subcommand(
-         "health", "Whether the cluster is healthy; of each trouble, what it means and what helps")
+  app.add_subcommand("health", "Show health problems, with their meaning and remedy")
       ->callback([&context, exit_code] { *exit_code = ShowHealth(context); });
-  CLI::App* member = app.add_subcommand("member", "Show and change who replicates the data");
+  CLI::App* member = app.add_subcommand("member", "Show and change the replicas of a group");
   member->require_subcommand(1);
   auto listed = std::make_shared<uint64_t>(0);
   CLI::App* list = member->add_subcommand("list", "Show a group's replicas");
-  list->add_option("--group", *listed, "Group id; none: the one that has the first key");
+  list->add_option("--group", *listed, "Group id (default: the group of the first key)");
   list->callback(
       [&context, listed] { ShowGroup(context, OrFail(context.cluster().Group(*listed))); });
   AddChange(member, context, "add", "Add a replica on a store, which votes once it has caught up",
@@ -145,11 +143,12 @@ void AddClusterCommands(CLI::App& app, Context& context, int* exit_code) {
   AddChange(member, context, "remove", "Remove a store's replica",
             v1::ChangeMembershipRequest::REMOVE);
   auto ids = std::make_shared<std::pair<uint64_t, uint64_t>>();
-  CLI::App* replace = member->add_subcommand("replace", "Put NEW in the place of OLD in one step");
+  CLI::App* replace =
+      member->add_subcommand("replace", "Replace the replica on OLD with one on NEW, in one step");
   replace->add_option("old", ids->first, "Store id to remove")->required();
   replace->add_option("new", ids->second, "Store id to make a voter")->required();
   auto replaced = std::make_shared<uint64_t>(0);
-  replace->add_option("--group", *replaced, "Group id; none: the one that has the first key");
+  replace->add_option("--group", *replaced, "Group id (default: the group of the first key)");
   replace->callback([&context, ids, replaced] {
     v1::ChangeMembershipRequest request;
     request.set_group_id(*replaced);
@@ -160,10 +159,10 @@ void AddClusterCommands(CLI::App& app, Context& context, int* exit_code) {
     ShowGroup(context, OrFail(context.cluster().Group(*replaced)));
   });
   auto target = std::make_shared<uint64_t>(0);
-  CLI::App* transfer = member->add_subcommand("transfer", "Hand leadership to a store");
-  transfer->add_option("store", *target, "Store id; none: the most caught-up voter");
+  CLI::App* transfer = member->add_subcommand("transfer", "Transfer leadership to a store");
+  transfer->add_option("store", *target, "Store id (default: the most up-to-date voter)");
   auto led = std::make_shared<uint64_t>(0);
-  transfer->add_option("--group", *led, "Group id; none: the one that has the first key");
+  transfer->add_option("--group", *led, "Group id (default: the group of the first key)");
   transfer->callback([&context, target, led] {
     v1::TransferLeadershipRequest request;
     request.set_group_id(*led);

@@ -10,8 +10,8 @@ namespace {
 
 // Adds what bounds the part; `from` as it is on the command line.
 void AddPartOptions(CLI::App* command, const std::shared_ptr<ConfigPart>& part) {
-  command->add_option("--from", part->from, "First key; none: from the first shard");
-  command->add_option("--limit", part->limit, "Shards, at most; 0: all");
+  command->add_option("--from", part->from, "Start key (default: the first shard)");
+  command->add_option("--limit", part->limit, "Maximum number of shards (0: unlimited)");
 }
 
 }  // namespace
@@ -31,9 +31,9 @@ void ShowConfig(Context& context, const ConfigPart& part) {
       std::vector<std::string> words = {"--hex",  "config",
                                         "show",   std::to_string(request.config()),
                                         "--from", absl::BytesToHexString(request.next_key())};
-      throw Failure{
-          absl::Status(page.status().code(), absl::StrCat(std::string(page.status().message()),
-                                                          "; to go on: ", context.Command(words)))};
+      throw Failure{absl::Status(page.status().code(),
+                                 absl::StrCat(std::string(page.status().message()),
+                                              "; to continue: ", context.Command(words)))};
     }
     if (!page.ok()) throw Failure{page.status()};
     if (!part.loads && first && !context.json()) std::cout << "config " << page->config() << "\n";
@@ -48,7 +48,8 @@ void ShowConfig(Context& context, const ConfigPart& part) {
 
 void AddShardListCommand(CLI::App* shard, Context& context) {
   auto part = std::make_shared<ConfigPart>();
-  CLI::App* list = shard->add_subcommand("list", "Show who owns which keys");
+  CLI::App* list =
+      shard->add_subcommand("list", "Show all shards, with their key ranges and groups");
   AddPartOptions(list, part);
   list->callback([&context, part] {
     ConfigPart wanted = *part;
@@ -59,12 +60,13 @@ void AddShardListCommand(CLI::App* shard, Context& context) {
 }
 
 void AddConfigCommands(CLI::App& app, Context& context) {
-  CLI::App* config = app.add_subcommand("config", "Show the shard map, now or as it was");
+  CLI::App* config =
+      app.add_subcommand("config", "Show current and earlier versions of the shard map");
   config->require_subcommand(1);
   AddConfigList(config, context);
   auto part = std::make_shared<ConfigPart>();
-  CLI::App* show = config->add_subcommand("show", "Show a config");
-  show->add_option("number", part->number, "Its number; none: the newest");
+  CLI::App* show = config->add_subcommand("show", "Show one version of the shard map");
+  show->add_option("number", part->number, "Config number (default: the newest)");
   AddPartOptions(show, part);
   show->callback([&context, part] {
     ConfigPart wanted = *part;

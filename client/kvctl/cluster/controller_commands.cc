@@ -18,10 +18,9 @@ void AddLabelCommand(CLI::App* store, Context& context) {
   auto id = std::make_shared<uint64_t>();
   auto label = std::make_shared<std::string>();
   CLI::App* command = store->add_subcommand(
-      "label", "Give a store a label, whatever it was started with; zone tells replicas apart");
+      "label", "Set a store's label, overriding its flags; replicas are spread by the label zone");
   command->add_option("store", *id, "Store id, as store list shows it")->required();
-  command->add_option("label", *label, "name=value; with no value it has no such label")
-      ->required();
+  command->add_option("label", *label, "name=value; an empty value removes the label")->required();
   command->callback([&context, id, label] {
     size_t equals = label->find('=');
     if (equals == std::string::npos || equals == 0)
@@ -37,11 +36,11 @@ void AddLabelCommand(CLI::App* store, Context& context) {
 
 void AddStoreCommands(CLI::App& app, Context& context) {
   using Store = v1::RoutingResponse::Store;
-  CLI::App* store = app.add_subcommand("store", "Show stores, empty them, give them up");
+  CLI::App* store = app.add_subcommand("store", "Show, drain, label and remove stores");
   store->require_subcommand(1);
   auto gone = std::make_shared<bool>(false);
   CLI::App* list = store->add_subcommand("list", "Show the stores as the controller sees them");
-  list->add_flag("--gone", *gone, "Also those that are gone for good");
+  list->add_flag("--gone", *gone, "Include removed stores");
   list->callback([&context, gone] {
     v1::ListStoresRequest request;
     request.set_gone(*gone);
@@ -60,13 +59,13 @@ void AddStoreCommands(CLI::App& app, Context& context) {
     command->add_option("store", wanted->store, "Store id, as store list shows it")->required();
     if (state == Store::GONE)
       command->add_flag("--lost", wanted->lost,
-                        "Although it has replicas: it will never come back");
+                        "Remove the store although it has replicas: it is permanently lost");
     if (state == Store::DRAINING)
       command->add_flag("--wait", wanted->wait,
-                        "Show how many replicas are left, and end once there is none");
+                        "Show progress, and exit when the store has no replicas left");
     if (state != Store::SERVING)
       command->add_flag("--force", wanted->force,
-                        "Although it costs replicas that the settings ask for, or a majority");
+                        "Proceed even if a group would lose configured replicas or its majority");
     command->callback([&context, wanted, state] {
       v1::SetStoreStateRequest request;
       request.set_store_id(wanted->store);
@@ -76,11 +75,10 @@ void AddStoreCommands(CLI::App& app, Context& context) {
       SetState(context, request, wanted->wait);
     });
   };
-  add("drain",
-      "Move a store's replicas elsewhere; once it has none it can be stopped: --wait tells when",
+  add("drain", "Move all replicas off a store, so that it can be stopped; see --wait",
       Store::DRAINING);
-  add("undrain", "Let a store have replicas again", Store::SERVING);
-  add("remove", "Give a store up for good: it can't come back under its id", Store::GONE);
+  add("undrain", "Allow replicas on a drained store again", Store::SERVING);
+  add("remove", "Remove a store permanently: it cannot rejoin with the same id", Store::GONE);
   AddLabelCommand(store, context);
 }
 
@@ -89,8 +87,8 @@ void AddOperationCommands(CLI::App& app, Context& context) {
   op->require_subcommand(1);
   auto over = std::make_shared<bool>(false);
   auto id = std::make_shared<uint64_t>(0);
-  CLI::App* list = op->add_subcommand("list", "Show what is under way");
-  list->add_flag("--all", *over, "Also the last ones that are over");
+  CLI::App* list = op->add_subcommand("list", "Show the operations in progress");
+  list->add_flag("--all", *over, "Include recently finished operations");
   list->callback([&context, over] {
     v1::ListOperationsRequest request;
     request.set_over(*over);
@@ -103,7 +101,7 @@ void AddOperationCommands(CLI::App& app, Context& context) {
     request.set_operation_id(*id);
     Show(context, OrFail(ClientOf(context).Call(&Stub::ListOperations, request)), OperationsText);
   });
-  CLI::App* cancel = op->add_subcommand("cancel", "Have an operation taken back");
+  CLI::App* cancel = op->add_subcommand("cancel", "Cancel an operation and roll it back");
   cancel->add_option("operation", *id, "Operation id")->required();
   cancel->callback([&context, id] {
     v1::CancelRequest request;
@@ -121,11 +119,11 @@ void CheckReplicas(Context& context, uint64_t replicas) {
   auto settings = OrFail(ClientOf(context).Call(&Stub::ListSettings, v1::ListSettingsRequest()));
   for (const auto& now : settings.settings()) {
     if (now.name() != "replicas" || now.value() < kSafe) continue;
-    throw Failure{absl::FailedPreconditionError(absl::StrCat(
-        "replicas: with ", replicas, " instead of ", now.value(),
-        " a group stands no loss of a store, and replicas that are lost are not made anew. All the "
-        "same: kvctl setting set replicas ",
-        replicas, " --force"))};
+    throw Failure{absl::FailedPreconditionError(
+        absl::StrCat("replicas: with ", replicas, " instead of ", now.value(),
+                     " a group cannot tolerate the loss of a store, and lost replicas are not "
+                     "replaced. To proceed anyway: kvctl setting set replicas ",
+                     replicas, " --force"))};
   }
 }
 
@@ -138,11 +136,12 @@ void AddSettingCommands(CLI::App& app, Context& context) {
   });
   auto name = std::make_shared<std::string>();
   auto value = std::make_shared<uint64_t>();
-  CLI::App* set = setting->add_subcommand("set", "Change one");
-  set->add_option("name", *name, "As setting list shows it")->required();
-  set->add_option("value", *value, "A number")->required();
+  CLI::App* set = setting->add_subcommand("set", "Change a setting");
+  set->add_option("name", *name, "Name of the setting, as in setting list")->required();
+  set->add_option("value", *value, "The new value, a number")->required();
   auto force = std::make_shared<bool>(false);
-  set->add_flag("--force", *force, "Although groups would stand no loss of a store any more");
+  set->add_flag("--force", *force,
+                "Proceed even if groups could no longer tolerate the loss of a store");
   set->callback([&context, name, value, force] {
     if (*name == "replicas" && !*force) CheckReplicas(context, *value);
     v1::SetSettingRequest request;

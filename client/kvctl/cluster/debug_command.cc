@@ -46,11 +46,11 @@ void PrintBundle(const Context& context) {
 
 void AddDebugCommand(CLI::App& app, Context& context) {
   CLI::App* group =
-      app.add_subcommand("debug", "Collect facts for a bug report")->require_subcommand(1);
+      app.add_subcommand("debug", "Collect diagnostics for a bug report")->require_subcommand(1);
   group
       ->add_subcommand("bundle",
-                       "Print the cluster's state as JSON: no values, users or secrets, but the "
-                       "keys at which shards begin")
+                       "Print the cluster's state as JSON: includes the start keys of shards, but "
+                       "no values, users or secrets")
       ->callback([&context] { PrintBundle(context); });
 }
 

@@ -34,7 +34,7 @@ Finding ExamineDisk(std::filesystem::path path) {
     path = path.parent_path();
   auto failed = [&] {
     return Finding{"disk", false,
-                   absl::StrCat(path.string(), " can't be written: ", std::strerror(errno))};
+                   absl::StrCat(path.string(), " cannot be written: ", std::strerror(errno))};
   };
   std::string name = path / "kvctl-doctor-XXXXXX";
   int fd = mkstemp(name.data());
@@ -52,14 +52,15 @@ Finding ExamineDisk(std::filesystem::path path) {
   uint64_t room = space(path, error).available;
   return {"disk", micros[98] <= 10'000 && room >= uint64_t{2} << 30,
           absl::StrCat(path.string(), " syncs in ", micros[50], " us, p99 ", micros[98],
-                       " us (wanted: 10000 at most); ", HumanBytes(room), " free (wanted: 2 GiB)")};
+                       " us (recommended: at most 10000); ", HumanBytes(room),
+                       " free (recommended: 2 GiB)")};
 }
 
 Finding ExamineFiles() {
   rlimit limit = {};
   getrlimit(RLIMIT_NOFILE, &limit);
   return {"open-files", limit.rlim_max >= 4096,
-          absl::StrCat("hard limit ", limit.rlim_max, " (wanted: 4096)")};
+          absl::StrCat("hard limit ", limit.rlim_max, " (recommended: 4096)")};
 }
 
 Finding ExamineClock() {
@@ -67,8 +68,9 @@ Finding ExamineClock() {
   int state = adjtimex(&clock);
   bool kept = state >= 0 && state != TIME_ERROR;
   return {"clock", kept,
-          kept ? "a time service keeps it"
-               : "no time service keeps it; certificates and restores by time depend on it"};
+          kept
+              ? "synchronised by a time service"
+              : "not synchronised; certificates and point-in-time restores need an accurate clock"};
 }
 
 Finding ExaminePort(const HostPort& address) {
@@ -85,10 +87,11 @@ Finding ExamineCertificates(const std::string& directory, const std::string& sto
   if (!files.ok()) return {"certificate", false, std::string(files.status().message())};
   auto material = (*files)->current();
   if (material->key.empty())
-    return {"certificate", true, "ca.crt alone, for a user with a password"};
+    return {"certificate", true, "only ca.crt, for a user with a password"};
   int64_t days = (material->end_s - std::time(nullptr)) / 86'400;
-  return {"certificate", days >= 14,
-          absl::StrCat(Escape(material->name), ", valid for ", days, " more days (wanted: 14)")};
+  return {
+      "certificate", days >= 14,
+      absl::StrCat(Escape(material->name), ", valid for ", days, " more days (recommended: 14)")};
 }
 
 void ExamineCluster(const Context& context, std::vector<Finding>* found) {
@@ -131,11 +134,11 @@ void AddDoctorCommand(CLI::App& app, Context& context, int* exit_code) {
   auto data_dir = std::make_shared<std::string>(".");
   auto listen = std::make_shared<std::string>();
   CLI::App* command = app.add_subcommand(
-      "doctor", "Check this machine and the cluster; exit code 1 after a warning");
+      "doctor", "Check this machine and the cluster; exit code 1 if there is a warning");
   command->add_option("--data-dir", *data_dir, "The store's data directory")->capture_default_str();
   command->add_option(
       "--listen", *listen,
-      "HOST:PORT of a store that is yet to start: checks its ports in place of the cluster");
+      "HOST:PORT of a store that has not started yet: check its ports instead of the cluster");
   command->callback([&context, exit_code, data_dir, listen] {
     std::vector<std::vector<std::string>> rows = {{"CHECK", "VERDICT", "FOUND"}};
     for (const auto& [check, good, text] : Examine(context, *data_dir, *listen)) {

@@ -33,7 +33,7 @@ void AwaitDrained(Context& context, uint64_t store) {
     DrainProgress now = Look(context, store);
     if (!now.drains) {
       throw Failure{absl::AbortedError(
-          absl::StrCat("store ", store, " does not drain any more: see kvctl store list --gone"))};
+          absl::StrCat("store ", store, " is no longer draining: see kvctl store list --gone"))};
     }
     if (now.groups.empty()) {
       std::cout << (context.json() ? "{\"replicas\": 0}\n"

@@ -113,9 +113,9 @@ void Recover(Context& context, RecoveryPlan plan, const RecoveryChoice& choice) 
     std::cout << ToJson(response) << "\n";
     return;
   }
-  std::cout << "OK group " << choice.group << " goes on from store " << choice.store
-            << ", its only replica until the controller has made more: term "
-            << response.group().term() << ", index " << response.group().last_index() << "\n";
+  std::cout << "OK group " << choice.group << " is recovered from store " << choice.store
+            << ", its only replica until the controller adds more: term " << response.group().term()
+            << ", index " << response.group().last_index() << "\n";
 }
 
 // Has the group served anew, without its data, and waits until it is.
@@ -124,7 +124,7 @@ void ServeEmpty(Context& context, const RecoveryPlan& plan, uint64_t group) {
   if (!may.ok()) throw Failure{may};
   v1::BeginRequest request;
   request.mutable_restart_group()->set_group_id(group);
-  request.set_reason("an operator has given up what the group had");
+  request.set_reason("an operator discarded the group's data");
   v1::ListOperationsRequest look;
   look.set_operation_id(
       OrFail(ClientOf(context).Call(&ControllerStub::Begin, request)).operation_id());
@@ -136,8 +136,7 @@ void ServeEmpty(Context& context, const RecoveryPlan& plan, uint64_t group) {
       std::cout << (context.json()
                         ? ToJson(told) + "\n"
                         : absl::StrCat("OK group ", group,
-                                       " is served anew, without its "
-                                       "data, on stores ",
+                                       " was recreated without its data, on stores ",
                                        absl::StrJoin(operation.added_stores(), ", "), "\n"));
       return;
     }
@@ -147,7 +146,7 @@ void ServeEmpty(Context& context, const RecoveryPlan& plan, uint64_t group) {
     }
     if (std::chrono::steady_clock::now() > end) {
       throw Failure{absl::DeadlineExceededError(absl::StrCat(
-          "operation ", look.operation_id(), " goes on, it is not done yet: ", operation.trouble(),
+          "operation ", look.operation_id(), " is still in progress: ", operation.trouble(),
           "; see kvctl op show ", look.operation_id()))};
     }
     std::this_thread::sleep_for(kRecoverPoll);
@@ -168,7 +167,7 @@ void CheckFlags(const Wanted& wanted) {
     throw CLI::ValidationError("--group", "is required with --store and with --empty");
   if (wanted.choice.group != 0 && from_store == wanted.empty) {
     throw CLI::ValidationError("--group",
-                               "needs --store, whose replica the group goes on from, or --empty");
+                               "requires --store (the replica to recover from) or --empty");
   }
 }
 
@@ -193,26 +192,29 @@ void RunRecover(Context& context, const Wanted& wanted) {
 void AddRecoverCommand(CLI::App& app, Context& context, int*) {
   auto wanted = std::make_shared<Wanted>();
   RecoveryChoice& choice = wanted->choice;
-  CLI::App* command = app.add_subcommand(
-      "recover",
-      "After a majority of a group's stores is gone for good: what is left, what may be "
-      "lost, and bringing the group back from one store, or without its data");
-  CLI::Option* plan = command->add_flag("--plan", wanted->plan_only,
-                                        "Show what is to be done, with the commands; the default");
-  command->add_option("--group", choice.group, "Group to bring back; 1 is the controller's");
-  CLI::Option* store =
-      command->add_option("--store", choice.store, "Store whose replica it goes on from");
-  command->add_option("--at", choice.at, "TERM:INDEX where that replica's log ends by the plan")
+  CLI::App* command =
+      app.add_subcommand("recover", "Recover a group that has permanently lost its majority");
+  CLI::Option* plan = command->add_flag(
+      "--plan", wanted->plan_only,
+      "Show the surviving replicas, the possible data loss and the commands to run (default)");
+  command->add_option("--group", choice.group, "Group to recover; 1 is the controller's");
+  CLI::Option* store = command->add_option("--store", choice.store,
+                                           "Store whose replica the group is recovered from");
+  command
+      ->add_option("--at", choice.at,
+                   "TERM:INDEX of that replica's last log entry, as shown in the plan")
       ->needs(store);
   command
       ->add_option("--gone", choice.gone,
-                   "With --group 1: stores that are gone for good; they are removed with it")
+                   "With --group 1: permanently lost stores, which are removed from the cluster")
       ->delimiter(',');
   command
       ->add_flag("--empty", wanted->empty,
-                 "No replica is left: give up all keys that the group had, and serve them anew")
+                 "If no replica is left: recreate the group without data, losing all its keys")
       ->excludes(store);
-  command->add_flag("--yes", wanted->yes, "Do it: what the plan says may be lost is given up")
+  command
+      ->add_flag("--yes", wanted->yes,
+                 "Perform the recovery, accepting the data loss that the plan shows")
       ->excludes(plan);
   command->callback([&context, wanted] { RunRecover(context, *wanted); });
 }

@@ -33,7 +33,7 @@ void Begin(Context& context, const v1::BeginRequest& request, bool wait) {
   while (wait && phase != "done" && phase != "cancelled") {
     if (Clock::now() > end) {
       throw Failure{absl::DeadlineExceededError(absl::StrCat(
-          "operation ", id, " goes on, it is not done yet", trouble.empty() ? "" : ": ", trouble))};
+          "operation ", id, " is still in progress", trouble.empty() ? "" : ": ", trouble))};
     }
     std::this_thread::sleep_for(std::chrono::milliseconds(20));
     auto told = OrFail(ClientOf(context).Call(&Stub::ListOperations, look));
@@ -81,7 +81,7 @@ void Scatter(Context& context, const v1::ScatterRequest& request, bool wait) {
     bool moved = told.operation_ids().empty() || AwaitOver(context, told, end);
     if (!moved || Clock::now() > end) {
       throw Failure{absl::DeadlineExceededError(absl::StrCat(
-          moves, " moves of ", told.shards(), " shards have begun, and go on; see kvctl op list"))};
+          moves, " moves of ", told.shards(), " shards are still in progress; see kvctl op list"))};
     }
     // Others are at work on what should move: what those are is not told.
     if (told.operation_ids().empty()) std::this_thread::sleep_for(std::chrono::milliseconds(100));
@@ -93,9 +93,9 @@ void AddScatterCommand(CLI::App* shard, Context& context) {
   auto wait = std::make_shared<bool>(true);
   CLI::App* scatter =
       shard->add_subcommand("scatter", "Spread the shards of a range evenly over the groups");
-  scatter->add_option("start", range->first, "First key; none: from the first shard");
-  scatter->add_option("end", range->second, "Where it ends; none: with the last shard");
-  scatter->add_flag("!--no-wait", *wait, "Only begin it");
+  scatter->add_option("start", range->first, "Start key (default: the first shard)");
+  scatter->add_option("end", range->second, "End key (default: the last shard)");
+  scatter->add_flag("!--no-wait", *wait, "Start the operation without waiting for it to finish");
   scatter->callback([&context, range, wait] {
     v1::ScatterRequest request;
     request.set_start(OrFail(context.Bytes(range->first)));
@@ -114,7 +114,7 @@ void AddShardCommands(CLI::App& app, Context& context) {
   auto wait = std::make_shared<bool>(true);
   auto add = [&](const char* name, const char* help) {
     CLI::App* command = shard->add_subcommand(name, help);
-    command->add_flag("!--no-wait", *wait, "Only begin it");
+    command->add_flag("!--no-wait", *wait, "Start the operation without waiting for it to finish");
     return command;
   };
   auto ids = std::make_shared<std::pair<uint64_t, uint64_t>>();
@@ -128,7 +128,7 @@ void AddShardCommands(CLI::App& app, Context& context) {
     Begin(context, request, *wait);
   });
   auto key = std::make_shared<std::string>();
-  CLI::App* split = add("split", "Split the shard of a key there: it becomes the next one's first");
+  CLI::App* split = add("split", "Split a shard at a key");
   split->add_option("key", *key, "First key of the new shard")->required();
   split->callback([&context, key, wait] {
     v1::BeginRequest request;
@@ -146,13 +146,13 @@ void AddShardCommands(CLI::App& app, Context& context) {
 }
 
 void AddExplainCommand(CLI::App& app, Context& context) {
-  CLI::App* explain = app.add_subcommand("explain", "Say why something is as it is");
+  CLI::App* explain = app.add_subcommand("explain", "Explain the controller's placement decisions");
   explain->require_subcommand(1);
   auto id = std::make_shared<uint64_t>(0);
   auto key = std::make_shared<std::string>();
-  CLI::App* shard = explain->add_subcommand("shard", "Why a shard is where it is");
+  CLI::App* shard = explain->add_subcommand("shard", "Explain the placement of a shard");
   auto* by_id = shard->add_option("shard", *id, "Shard id");
-  shard->add_option("--key", *key, "The shard of this key instead")->excludes(by_id);
+  shard->add_option("--key", *key, "Select the shard that contains this key")->excludes(by_id);
   shard->require_option(1);
   shard->callback([&context, id, key] {
     v1::ExplainRequest request;

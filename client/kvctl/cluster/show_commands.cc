@@ -94,10 +94,10 @@ void AddGroupShow(CLI::App* group, Context& context) {
 void AddShardShow(CLI::App* shard, Context& context) {
   auto id = std::make_shared<uint64_t>(0);
   auto key = std::make_shared<std::string>();
-  CLI::App* show = shard->add_subcommand("show", "Show one shard; explain shard tells why");
+  CLI::App* show = shard->add_subcommand("show", "Show one shard; see also explain shard");
   auto* by_id = show->add_option("shard", *id, "Shard id, as shard list shows it")
                     ->check(CLI::PositiveNumber);
-  show->add_option("--key", *key, "The shard of this key instead")->excludes(by_id);
+  show->add_option("--key", *key, "Select the shard that contains this key")->excludes(by_id);
   show->require_option(1);
   show->callback([&context, id, key] {
     v1::DescribeShardRequest request;
@@ -109,9 +109,9 @@ void AddShardShow(CLI::App* shard, Context& context) {
 
 void AddConfigList(CLI::App* config, Context& context) {
   auto limit = std::make_shared<uint32_t>(20);
-  CLI::App* list =
-      config->add_subcommand("list", "Show the newest configs, since when they hold or held");
-  list->add_option("--limit", *limit, "At most so many")
+  CLI::App* list = config->add_subcommand(
+      "list", "Show the newest versions of the shard map, and when each took effect");
+  list->add_option("--limit", *limit, "Maximum number of versions")
       ->check(CLI::Range(1, 1'000))
       ->capture_default_str();
   list->callback([&context, limit] {

@@ -18,8 +18,9 @@ void AddTopCommand(CLI::App& app, Context& context) {
   auto times = std::make_shared<uint64_t>(0);
   auto every = std::make_shared<double>(2);
   CLI::App* top = app.add_subcommand("top", "Show stores, groups and busy shards as they change");
-  top->add_option("--every", *every, "Seconds between two looks")->check(CLI::Range(0.2, 3600.0));
-  top->add_option("--times", *times, "Looks, then end; 0: until it is stopped");
+  top->add_option("--every", *every, "Refresh interval, in seconds")
+      ->check(CLI::Range(0.2, 3600.0));
+  top->add_option("--times", *times, "Exit after this many refreshes (0: run until interrupted)");
   top->callback([&context, times, every] {
     // It keeps to the store that answers.
     client::ControllerClient client = ClientOf(context);

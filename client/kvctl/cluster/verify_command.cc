@@ -77,7 +77,7 @@ void Await(const Context& context, const v1::GetVerificationRequest& request,
 bool VerifyGroup(const Context& context, uint64_t group) {
   auto started = context.cluster().StartVerification(group);
   if (!started.ok()) {
-    std::cerr << "kvctl: group " << group << " can't be verified: " << started.status().message()
+    std::cerr << "kvctl: group " << group << " cannot be verified: " << started.status().message()
               << "\n";
     return false;
   }
@@ -121,10 +121,8 @@ void Verify(Context& context, uint64_t group, int* exit_code) {
 void AddVerifyCommand(CLI::App& app, Context& context, int* exit_code) {
   auto group = std::make_shared<uint64_t>(0);
   CLI::App* verify = app.add_subcommand(
-      "verify",
-      "Compare all replicas of each group at one log position and check all that is stored "
-      "against its checksums; a store that gets nowhere for --timeout-ms is given up");
-  verify->add_option("--group", *group, "Only this one");
+      "verify", "Compare each group's replicas at one log index and verify their checksums");
+  verify->add_option("--group", *group, "Verify only this group");
   verify->callback([&context, group, exit_code] { Verify(context, *group, exit_code); });
 }
 

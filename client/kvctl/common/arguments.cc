@@ -126,7 +126,7 @@ class CommandLine {
     if (!at_->get_subcommands([](CLI::App*) { return true; }).empty()) {
       CLI::App* command = literal_ ? nullptr : Command(word);
       if (command == nullptr && word.size() > 1 && word[0] == '-')
-        throw Refusal("there is no option " + word);
+        throw Refusal("unknown option " + word);
       // Of one that is not there CLI11 is told all the same: it finds what there is.
       out_.rest.push_back(word);
       over_ = command == nullptr;
@@ -142,7 +142,7 @@ class CommandLine {
     bool like_option = !literal_ && word.size() > 1 && word[0] == '-';
     if (like_option && (free == nullptr || !MayBeginWithDash(*free, word))) {
       throw Refusal(absl::StrCat(at_->get_name(), " has no option ", word,
-                                 free == nullptr ? "" : "; if it is no option: -- " + word));
+                                 free == nullptr ? "" : "; to pass it as an argument: -- " + word));
     }
     if (free == nullptr) {
       throw Refusal(absl::StrCat(

@@ -18,7 +18,7 @@ const Credentials& Context::credentials() const {
   if (credentials_) return *credentials_;
   Credentials given{tls_dir, user, ""};
   if (!user.empty() || !password_file.empty())
-    given.password = OrFail(ReadPassword("--password-file", password_file, "Password of " + user));
+    given.password = OrFail(ReadPassword("--password-file", password_file, "Password for " + user));
   return credentials_.emplace(std::move(given));
 }
 
@@ -78,7 +78,7 @@ std::string Context::ConnectNote(const std::string& message) const {
     names_command = names_command || (next < message.size() && message[next] != '-');
   }
   if (in_shell || !connect_given || !names_command) return "";
-  return absl::StrCat("for such commands: export KVCTL_CONNECT=",
+  return absl::StrCat("to run the suggested commands: export KVCTL_CONNECT=",
                       JoinWords({absl::StrJoin(addresses, ",")}));
 }
 

@@ -11,12 +11,12 @@ namespace kvd::kvctl {
 
 void FailToOpen(const std::string& what) {
   throw Failure{
-      absl::InvalidArgumentError(absl::StrCat(what, " can't be read: ", std::strerror(errno)))};
+      absl::InvalidArgumentError(absl::StrCat(what, " cannot be read: ", std::strerror(errno)))};
 }
 
 void FailToRead(const std::string& what) {
   throw Failure{
-      absl::UnavailableError(absl::StrCat(what, " can't be read: ", std::strerror(errno))),
+      absl::UnavailableError(absl::StrCat(what, " cannot be read: ", std::strerror(errno))),
       kFileFailed};
 }
 
@@ -31,7 +31,7 @@ std::string ReadFile(const std::string& path, const std::string& what) {
 std::istream& StandardInput(const Context& context) {
   if (!context.in_shell) return std::cin;
   throw Failure{absl::InvalidArgumentError(
-      "in the shell standard input holds the commands: give the value, or a file")};
+      "the shell reads its commands from standard input: specify the value or a file")};
 }
 
 std::string ReadStandardInput(const Context& context) {

@@ -16,7 +16,8 @@ inline absl::StatusOr<std::string> ReadPassword(const char* flag, const std::str
   if (!file.empty()) return tls::ReadSecret(file == "-" ? "/dev/stdin" : file);
   const char* typed = isatty(STDERR_FILENO) != 0 ? getpass((prompt + ": ").c_str()) : nullptr;
   if (typed != nullptr && *typed != '\0') return std::string(typed);
-  return absl::InvalidArgumentError(absl::StrCat("no password was typed: name a file with ", flag));
+  return absl::InvalidArgumentError(
+      absl::StrCat("no password was entered: specify a file with ", flag));
 }
 
 }  // namespace kvd::kvctl

@@ -67,13 +67,13 @@ std::string FindTlsMismatch(const std::string& address, const std::string& tls_d
   SSL_set_alpn_protos(ssl, kHttp2, sizeof kHttp2);
   bool shaken = Complete(secure.get(), [&] { return BIO_do_handshake(secure.get()); });
   if (tls_dir.empty())
-    return shaken ? address + " requires TLS: give --tls-dir, or KVD_TLS_DIR" : "";
+    return shaken ? address + " requires TLS: specify --tls-dir or KVD_TLS_DIR" : "";
   if (auto verdict = SSL_get_verify_result(ssl); verdict != X509_V_OK)
     return absl::StrCat("the certificate of ", address, " is not accepted with ", tls_dir,
                         "/ca.crt: ", X509_verify_cert_error_string(verdict));
   if (!shaken)
     return takes_plain && !BIO_should_retry(secure.get())
-               ? address + " has no TLS: leave --tls-dir out"
+               ? address + " does not use TLS: omit --tls-dir"
                : "";
   bool closed = !Greets(secure.get()) && !BIO_should_retry(secure.get());
   return closed ? absl::StrCat(address, " does not accept the certificate in ", tls_dir) : "";

@@ -50,7 +50,7 @@ class GuardedOutput : public std::streambuf {
   [[noreturn]] static void End(int error) {
     // It would flush std::cout first, and end here again.
     std::cerr.tie(nullptr);
-    std::cerr << "kvctl: standard output can't be written: " << std::strerror(error) << std::endl;
+    std::cerr << "kvctl: standard output cannot be written: " << std::strerror(error) << std::endl;
     std::_Exit(kFileFailed);
   }
 

@@ -36,11 +36,11 @@ absl::StatusOr<std::string> ReadWhole(const std::string& path) {
   if (path == "-") return ReadAll(std::cin);
   std::error_code error;
   if (std::filesystem::is_directory(path, error))
-    return absl::InvalidArgumentError(path + " can't be read: it is a directory");
+    return absl::InvalidArgumentError(path + " cannot be read: it is a directory");
   std::ifstream in(path, std::ios::binary);
   std::string text = ReadAll(in);
   if (in.is_open() && !in.bad()) return text;
-  return absl::InvalidArgumentError(path + " can't be read: " + std::strerror(errno));
+  return absl::InvalidArgumentError(path + " cannot be read: " + std::strerror(errno));
 }
 
 std::vector<v1::JobSpec> JobOptions::Chain(const Context& context) const {
@@ -74,8 +74,8 @@ std::vector<v1::JobSpec> JobOptions::Chain(const Context& context) const {
 v1::JobSpec JobOptions::Spec(Context& context) const {
   std::vector<v1::JobSpec> chain = Chain(context);
   if (chain.size() > 1)
-    throw Failure{
-        absl::InvalidArgumentError(file_ + " holds a chain of jobs: only job run takes one")};
+    throw Failure{absl::InvalidArgumentError(
+        file_ + " contains a chain of jobs, which only job run accepts")};
   AddLayouts(context, &chain[0]);
   return chain[0];
 }

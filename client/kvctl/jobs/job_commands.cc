@@ -14,17 +14,16 @@ namespace {
 using JobsStub = v1::Jobs::Stub;
 
 constexpr char kExamples[] =
-    "Examples:\n"
-    "  kvctl job run word-count --input prefix:books/ --output prefix:counts/\n"
+    "Examples:\n  kvctl job run word-count --input prefix:books/ --output prefix:counts/\n"
     "  kvctl job run grep -p pattern='error|panic' --input prefix:logs/\n"
     "  kvctl job dry-run --map lua:map.lua --input prefix:logs/\n"
     "  kvctl job functions group-by\n"
-    "A job reads its input as of one instant. Its output appears whole, or not at all. It goes on\n"
-    "whatever becomes of kvctl.";
+    "A job reads its input at one timestamp. Its output appears atomically, or not at all. It\n"
+    "continues if kvctl exits.";
 
 std::shared_ptr<uint64_t> AddJobNumber(CLI::App* command) {
   auto id = std::make_shared<uint64_t>(0);
-  command->add_option("job", *id, "Its number, as run, submit and list tell it")->required();
+  command->add_option("job", *id, "Job id, as printed by run, submit and list")->required();
   return id;
 }
 
@@ -37,17 +36,18 @@ void AddLookCommands(CLI::App* job, Context& context, int* exit_code) {
   auto list = std::make_shared<v1::ListJobsRequest>();
   CLI::App* command = job->add_subcommand("list", "Show jobs, the newest first");
   command->add_flag_callback(
-      "--open", [list] { list->set_open(true); }, "Only those not over yet");
+      "--open", [list] { list->set_open(true); }, "Only unfinished jobs");
   command->add_option_function<uint32_t>(
-      "--limit", [list](uint32_t limit) { list->set_limit(limit); }, "At most so many; else 100");
+      "--limit", [list](uint32_t limit) { list->set_limit(limit); },
+      "Maximum number of jobs (default: 100)");
   command->add_option_function<uint64_t>(
-      "--before", [list](uint64_t id) { list->set_before(id); }, "Only jobs with lower numbers");
+      "--before", [list](uint64_t id) { list->set_before(id); }, "Only jobs with a lower id");
   command->callback([&context, list] {
     auto jobs = OrFail(JobsOf(context).Call(&JobsStub::ListJobs, *list));
     Show(context, jobs, JobsText(jobs));
   });
 
-  CLI::App* show = job->add_subcommand("show", "Show all that is known of a job");
+  CLI::App* show = job->add_subcommand("show", "Show the full report of a job");
   auto id = AddJobNumber(show);
   show->callback([&context, id] {
     v1::GetJobRequest request;
@@ -56,7 +56,7 @@ void AddLookCommands(CLI::App* job, Context& context, int* exit_code) {
     Show(context, status, JobText(status));
   });
 
-  CLI::App* watch = job->add_subcommand("watch", "Show how far a job is, until it is over");
+  CLI::App* watch = job->add_subcommand("watch", "Show a job's progress until it finishes");
   watch->footer("Exit code: 0 if the job is done, 1 if it failed or was cancelled.");
   id = AddJobNumber(watch);
   watch->callback([&context, id, exit_code] {
@@ -68,10 +68,11 @@ void AddLookCommands(CLI::App* job, Context& context, int* exit_code) {
 }
 
 void AddCancelCommand(CLI::App* job, Context& context) {
-  CLI::App* cancel = job->add_subcommand("cancel", "End a job, unless its output is being shown");
+  CLI::App* cancel =
+      job->add_subcommand("cancel", "Cancel a job, unless it is already publishing its output");
   auto id = AddJobNumber(cancel);
   auto reason = std::make_shared<std::string>();
-  cancel->add_option("--reason", *reason, "For people");
+  cancel->add_option("--reason", *reason, "Free text that is recorded with the job");
   cancel->callback([&context, id, reason] {
     v1::CancelJobRequest request;
     request.set_job_id(*id);
@@ -98,7 +99,7 @@ void AddLogsCommand(CLI::App* job, Context& context) {
     }
     Show(context, log, LogText(log));
     for (uint64_t store : log.missing_store_ids()) {
-      std::cerr << "kvctl: store " << store << " does not answer: its lines are missing\n";
+      std::cerr << "kvctl: store " << store << " did not respond: its lines are missing\n";
     }
   });
 }
@@ -108,7 +109,8 @@ void AddFunctionsCommand(CLI::App* job, Context& context) {
       job->add_subcommand("functions", "List the job templates and built-in functions");
   functions->alias("templates");
   auto name = std::make_shared<std::string>();
-  functions->add_option("name", *name, "Only this recipe or function, with its parameters");
+  functions->add_option("name", *name,
+                        "Show only this job template or function, with its parameters");
   functions->callback([&context, name] {
     auto all = OrFail(JobsOf(context).Call(&JobsStub::ListFunctions, v1::ListFunctionsRequest()));
     if (!name->empty()) all = OrFail(FunctionsOf(all, *name));
@@ -117,7 +119,7 @@ void AddFunctionsCommand(CLI::App* job, Context& context) {
 }
 
 void AddSettingCommands(CLI::App* job, Context& context) {
-  CLI::App* setting = job->add_subcommand("setting", "Show and change what holds for all jobs");
+  CLI::App* setting = job->add_subcommand("setting", "Show and change the settings for all jobs");
   setting->require_subcommand(1);
   setting->add_subcommand("list", "Show all settings")->callback([&context] {
     auto all =
@@ -125,9 +127,10 @@ void AddSettingCommands(CLI::App* job, Context& context) {
     Show(context, all, SettingsText(all));
   });
   auto request = std::make_shared<std::pair<std::string, uint64_t>>();
-  CLI::App* set = setting->add_subcommand("set", "Change one");
-  set->add_option("name", request->first, "As job setting list shows it")->required();
-  set->add_option("value", request->second, "A number")->required();
+  CLI::App* set = setting->add_subcommand("set", "Change a setting");
+  set->add_option("name", request->first, "Name of the setting, as in job setting list")
+      ->required();
+  set->add_option("value", request->second, "The new value, a number")->required();
   set->callback([&context, request] {
     v1::SetJobSettingRequest message;
     message.set_name(request->first);
@@ -142,7 +145,7 @@ void AddSettingCommands(CLI::App* job, Context& context) {
 }  // namespace
 
 void AddJobCommands(CLI::App& app, Context& context, int* exit_code) {
-  CLI::App* job = app.add_subcommand("job", "Compute over the stored data: MapReduce jobs");
+  CLI::App* job = app.add_subcommand("job", "Run and manage queries and MapReduce jobs");
   job->require_subcommand(1);
   job->footer(kExamples);
   AddJobRunCommands(job, context, exit_code);

@@ -19,21 +19,21 @@ constexpr uint64_t kMebibyte = 1 << 20;
 constexpr uint64_t kMany = uint64_t{1} << 31;
 
 constexpr LimitFlag kLimits[] = {
-    {"--memory-mb", "MiB of memory for each task; else 64", kMany,
+    {"--memory-mb", "MiB of memory for each task (default: 64)", kMany,
      [](uint64_t v, v1::JobLimits* limits) { limits->set_memory_bytes(v * kMebibyte); }},
-    {"--cpu-s", "Seconds of CPU for the code of each attempt; else 600", kMany,
+    {"--cpu-s", "Seconds of CPU for the code of each attempt (default: 600)", kMany,
      [](uint64_t v, v1::JobLimits* limits) { limits->set_cpu_ms(v * 1'000); }},
-    {"--spill-mb", "MiB of a store's disk for each attempt; else 4,096", kMany,
+    {"--spill-mb", "MiB of a store's disk for each attempt (default: 4,096)", kMany,
      [](uint64_t v, v1::JobLimits* limits) { limits->set_spill_bytes(v * kMebibyte); }},
-    {"--output-mb", "MiB that a task may emit; else 16,384", kMany,
+    {"--output-mb", "MiB that a task may emit (default: 16,384)", kMany,
      [](uint64_t v, v1::JobLimits* limits) { limits->set_output_bytes(v * kMebibyte); }},
-    {"--attempts", "Attempts of a task before the job fails; else 4", kMany,
+    {"--attempts", "Attempts of a task before the job fails (default: 4)", kMany,
      [](uint64_t v, v1::JobLimits* limits) { limits->set_attempts(static_cast<uint32_t>(v)); }},
-    {"--bad-records", "Records that may be skipped when the code fails on them; else none", kMany,
-     [](uint64_t v, v1::JobLimits* limits) { limits->set_bad_records(v); }},
-    {"--deadline-s", "Seconds after which the job fails; else it may take any time", kMany,
+    {"--bad-records", "Records that may be skipped when the code fails on them (default: none)",
+     kMany, [](uint64_t v, v1::JobLimits* limits) { limits->set_bad_records(v); }},
+    {"--deadline-s", "Seconds after which the job fails (default: unlimited)", kMany,
      [](uint64_t v, v1::JobLimits* limits) { limits->set_deadline_ms(v * 1'000); }},
-    {"--concurrency", "Attempts at the same time; else as many as there is room for", kMany,
+    {"--concurrency", "Maximum concurrent attempts (default: as capacity allows)", kMany,
      [](uint64_t v, v1::JobLimits* limits) { limits->set_concurrency(static_cast<uint32_t>(v)); }},
 };
 
@@ -63,62 +63,63 @@ std::string ScriptOf(const std::string& code) {
 
 std::shared_ptr<JobOptions> JobOptions::AddTo(CLI::App* command) {
   auto o = std::make_shared<JobOptions>();
-  command->add_option("recipe", o->recipe_, "A common job; kvctl job functions lists them");
+  command->add_option("recipe", o->recipe_, "Job template; kvctl job templates lists them");
   command
       ->add_option("--input", o->inputs_,
-                   "prefix:P or range:START..END, the end left out; may be repeated")
+                   "prefix:P or range:START..END (END is exclusive); may be repeated")
       ->allow_extra_args(false);
-  command->add_option(
-      "--output", o->output_,
-      "prefix:P, whose rows are replaced if jobs have written them: the job may have "
-      "one row for each key; json or csv, for job result; else inline");
+  command->add_option("--output", o->output_,
+                      "prefix:P (one row per key; replaces keys that jobs have written), json or "
+                      "csv (files for job result), or inline (default)");
   auto* merge = command->add_flag("--merge", o->merge_,
                                   "Keep the rows under the prefix that the job does not write");
   command
       ->add_flag("--replace", o->replace_,
-                 "Replace all keys under the prefix, also those that no job has written")
+                 "Replace all keys under the prefix, including those that no job has written")
       ->excludes(merge);
   command->add_flag("--continuous,--standing", o->standing_,
                     "Keep --output prefix:P up to date as the input changes, until job cancel");
   command->add_flag("--allow-empty", o->allow_empty_,
-                    "An input without a key is no error: the job may replace rows by nothing");
+                    "Accept an empty input, even if that deletes the existing output");
   command
       ->add_option("-p,--parameter", o->parameters_,
                    "NAME=VALUE for the job's code; may be repeated")
       ->allow_extra_args(false);
   command->add_option("--select", o->select_,
-                      "For query: columns and totals, such as 'shop, sum(amount)'");
+                      "For query: columns and aggregates, such as 'shop, sum(amount)'");
   command->add_option(
       "--where", o->where_,
-      "For query, group-by and count-distinct: only such rows, as in 'status >= 500'");
+      "For query, group-by and count-distinct: a row filter, such as 'status >= 500'");
   command->add_option("--file", o->file_,
-                      "A spec in JSON or Protobuf's text format; the other options go before it");
-  command->add_option("--name", o->name_, "For people; else the recipe's");
-  command->add_option("--priority", o->priority_, "Jobs with more go first")
+                      "Job spec in JSON or Protobuf's text format; other options override it");
+  command->add_option("--name", o->name_, "Display name (default: the template's name)");
+  command->add_option("--priority", o->priority_, "Jobs with a higher priority run first")
       ->check(CLI::Range(0, 10));
-  command->add_option("--timestamp", o->timestamp_,
-                      "Read the input as of then, not of now: what job show calls \"read at\"");
+  command->add_option(
+      "--timestamp", o->timestamp_,
+      "Read the input at this timestamp, such as the \"read at\" of job show (default: now)");
   o->AddCode(command);
   o->AddLimits(command);
   return o;
 }
 
 void JobOptions::AddCode(CLI::App* command) {
-  constexpr char kGroup[] = "Code, in place of the recipe's";
+  constexpr char kGroup[] = "Functions, overriding the template's";
   auto add = [&](const char* name, auto* value, const char* help) {
     return command->add_option(name, *value, help)->group(kGroup);
   };
   add("--map", &map_,
-      "builtin:NAME, lua:FILE or native:NAME, as the next three; or 'pipe:PROGRAM ARGUMENT...'");
-  add("--combine", &combine_, "Works on what one map task emits, key by key");
-  add("--reduce", &reduce_, "Gets each key with all its values");
-  add("--partition", &partition_, "Says which reducer gets a key");
-  add("--aggregator", &aggregator_, "What becomes of the values of a key")
+      "Map function: builtin:NAME, lua:FILE, native:NAME or 'pipe:PROGRAM ARGUMENT...'");
+  add("--combine", &combine_,
+      "Combines one map task's values for each key; as --map, without pipe:");
+  add("--reduce", &reduce_, "Receives each key with all its values; as --map, without pipe:");
+  add("--partition", &partition_, "Assigns each key to a reducer; as --map, without pipe:");
+  add("--aggregator", &aggregator_, "Built-in aggregation of each key's values")
       ->check(CLI::IsMember(Names(kAggregators)));
-  add("--top", &top_, "For --aggregator topk: how many");
-  add("--order", &order_, "Sorted in each partition, or over all of them")
+  add("--top", &top_, "For --aggregator topk: the number of values to keep");
+  add("--order", &order_, "Sort the output within each partition, or across all partitions")
       ->check(CLI::IsMember(Names(kOrders)));
-  add("--reducers", &reducers_, "Partitions of the output; else by the input's size");
+  add("--reducers", &reducers_, "Number of output partitions (default: by input size)");
 }
 
 void JobOptions::AddLimits(CLI::App* command) {
@@ -133,7 +134,7 @@ void JobOptions::AddLimits(CLI::App* command) {
   }
   command
       ->add_option("--split-mb,--slice-mb", slice_mb_,
-                   "MiB of input for each map task; else 4 to 64, by the input's size")
+                   "Size of an input split, in MiB (default: 4 to 64, by input size)")
       ->check(CLI::Range(1, 1'024))
       ->group(kGroup);
 }
@@ -167,7 +168,7 @@ void JobOptions::SetRecipe(v1::JobSpec* spec) const {
 }
 
 void JobOptions::CheckTexts() const {
-  for (const auto& [flag, text] : {std::pair{"the recipe", &recipe_},
+  for (const auto& [flag, text] : {std::pair{"the job template", &recipe_},
                                    {"--name", &name_},
                                    {"--map", &map_},
                                    {"--combine", &combine_},
@@ -221,10 +222,11 @@ v1::JobSpec JobOptions::WithOptions(const Context& context, v1::JobSpec spec) co
   }
   if (spec.recipe().empty() && !spec.has_map()) {
     throw Failure{absl::InvalidArgumentError(
-        "no job given: name a recipe (kvctl job functions lists them), --map or --file")};
+        "no job given: specify a job template (kvctl job templates lists them), --map or --file")};
   }
   if (spec.inputs().empty())
-    throw Failure{absl::InvalidArgumentError("no input given: --input prefix:P, or in --file")};
+    throw Failure{absl::InvalidArgumentError(
+        "no input given: specify --input prefix:P, or inputs in --file")};
   return spec;
 }
 

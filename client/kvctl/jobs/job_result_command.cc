@@ -85,17 +85,21 @@ void AddJobResultCommand(CLI::App* job, Context& context) {
   CLI::App* command = job->add_subcommand(
       "result", "Print or store the rows of a job whose output is json, csv or inline");
   command->footer(
-      "json: an object a line with key and value, or key_base64 and value_base64 if they are no\n"
-      "UTF-8, as kvctl import takes them. csv: key,value as they are, quoted where needed. text: "
-      "key\n"
-      "TAB value, escaped.\n"
-      "With --to, each partition is a file, and manifest.json comes last: if it is there, all is.");
-  command->add_option("job", args->job, "Its number")->required();
-  auto* to = command->add_option("--to", args->to, "Directory for the files; made if need be");
-  auto* format = command->add_option("--format", args->format, "Else as the job's output says");
+      "json: one object per line with key and value (key_base64 or value_base64 if not valid "
+      "UTF-8),\n"
+      "as kvctl import reads them. csv: key,value, quoted where needed. text: key TAB value, "
+      "escaped.\n"
+      "With --to, each partition is a file. manifest.json is written last, and marks a complete "
+      "result.");
+  command->add_option("job", args->job, "Job id")->required();
+  auto* to = command->add_option("--to", args->to, "Directory for the files; created if needed");
+  auto* format = command->add_option("--format", args->format,
+                                     "Row format (default: that of the job's output)");
   format->check(CLI::IsMember({"json", "csv", "text"}));
-  command->add_option("--partition", args->partition, "Only this one, from 0")->excludes(to);
-  command->add_option("--limit", args->limit, "Rows, at most; 0: all")->excludes(to);
+  command->add_option("--partition", args->partition, "Only this partition, counted from 0")
+      ->excludes(to);
+  command->add_option("--limit", args->limit, "Maximum number of rows (0: unlimited)")
+      ->excludes(to);
   command->callback([&context, args] {
     client::JobsClient client = JobsOf(context);
     v1::JobStatus status = FindDone(&client, args->job);

@@ -21,9 +21,10 @@ uint64_t Submit(client::JobsClient* client, const v1::JobSpec& spec) {
   auto answer = client->Submit(std::move(request));
   if (answer.ok()) return answer->job_id();
   if (!client::IsPassing(answer.status())) throw Failure{answer.status()};
-  throw Failure{absl::Status(answer.status().code(),
-                             absl::StrCat(std::string(answer.status().message()),
-                                          "; whether there is a job now tells: kvctl job list"))};
+  throw Failure{
+      absl::Status(answer.status().code(),
+                   absl::StrCat(std::string(answer.status().message()),
+                                "; to check whether the job was submitted: kvctl job list"))};
 }
 
 // Calls `show` with each row of the result, at most `limit`; 0: all.
@@ -79,28 +80,26 @@ void ShowEnd(const Context& context, client::JobsClient* client, const v1::JobSt
 
 void AddRun(CLI::App* job, Context& context, int* exit_code) {
   CLI::App* run =
-      job->add_subcommand("run", "Submit a job and show how far it is, until it is over");
+      job->add_subcommand("run", "Submit a job, and show its progress until it finishes");
   run->footer(
-      "Rows of an inline output are printed at the end, as KEY TAB VALUE, and alone on standard "
+      "An inline output is printed at the end as KEY TAB VALUE; nothing else goes to standard "
       "output.\n"
-      "Over 1 MiB they are kept in files, for job result too. Exit code: 0 if the job is done, 1 "
-      "if "
-      "it\n"
-      "failed or was cancelled. Ctrl-C ends only kvctl.\n"
-      "A spec in a file has the fields of JobSpec (proto/kvd/v1/jobs.proto), such as\n"
+      "If it exceeds 1 MiB, it is kept in files, which job result reads too. Exit code: 0 if the "
+      "job is\n"
+      "done, 1 if it failed or was cancelled. Ctrl-C stops kvctl, but not the job.\n"
+      "A spec in a file has the fields of the gRPC message kvd.v1.JobSpec, such as\n"
       "  {\"recipe\": \"word-count\", \"inputs\": [{\"prefix\": \"books/\"}], \"map\": {\"lua\": "
       "\"@map.lua\"}}\n"
-      "where @PATH stands for the script in that file, beside the spec. Lines of --- part a chain "
-      "of jobs.\n"
-      "Examples:\n"
-      "  kvctl job run query --select 'shop, avg(amount)' --where 'amount > 0' --input "
+      "where @PATH names a script, relative to the spec. Lines of --- separate the jobs of a "
+      "chain.\n"
+      "Examples:\n  kvctl job run query --select 'shop, avg(amount)' --where 'amount > 0' --input "
       "prefix:sales/\n"
       "  kvctl job run word-count --input prefix:books/ --output prefix:counts/\n"
       "  kvctl job run group-by -p key=2 -p value=5 --input prefix:orders/ --output csv\n"
       "  kvctl job run --map lua:map.lua --aggregator sum --input range:a..m --limit 20");
   auto options = JobOptions::AddTo(run);
   auto limit = std::make_shared<uint64_t>(0);
-  run->add_option("--limit", *limit, "Of an inline output, print at most so many rows");
+  run->add_option("--limit", *limit, "Maximum number of rows of an inline output to print");
   auto verbose = std::make_shared<bool>(false);
   run->add_flag("--verbose", *verbose, "For a query, print the full report instead of one line");
   run->callback([&context, options, limit, verbose, exit_code] {
@@ -126,8 +125,8 @@ void AddRun(CLI::App* job, Context& context, int* exit_code) {
 }
 
 void AddSubmit(CLI::App* job, Context& context) {
-  CLI::App* submit = job->add_subcommand("submit", "Submit a job and print its number");
-  submit->footer("The options are those of job run. See it with: kvctl job watch N");
+  CLI::App* submit = job->add_subcommand("submit", "Submit a job and print its id");
+  submit->footer("The options are those of job run. Follow the job with: kvctl job watch N");
   auto options = JobOptions::AddTo(submit);
   submit->callback([&context, options] {
     v1::JobSpec spec = options->Spec(context);
@@ -144,12 +143,12 @@ void AddDryRun(CLI::App* job, Context& context, int* exit_code) {
   CLI::App* dry_run = job->add_subcommand(
       "dry-run", "Try a job's code on the first records of its input; nothing is written");
   dry_run->footer(
-      "Shows what map emits for each record (RECORD -> KEY TAB VALUE), and what the job would put "
-      "out\n"
-      "if there were no more records. Exit code: 1 if the code failed.");
+      "Shows what map emits for each record (RECORD -> KEY TAB VALUE), and the output that the "
+      "job\n"
+      "would have if there were no more records. Exit code: 1 if the code failed.");
   auto options = JobOptions::AddTo(dry_run);
   auto records = std::make_shared<uint32_t>(10);
-  dry_run->add_option("--records", *records, "Of its input, so many")
+  dry_run->add_option("--records", *records, "Number of input records")
       ->check(CLI::Range(1, 10'000))
       ->capture_default_str();
   dry_run->callback([&context, options, records, exit_code] {

@@ -102,8 +102,9 @@ void AddLayouts(Context& context, v1::JobSpec* spec) {
   auto layout = LayoutOfInput(context, spec->inputs(0));
   for (int i = 1; i < spec->inputs_size(); ++i) {
     if (LayoutOfInput(context, spec->inputs(i)) == layout) continue;
-    throw Failure{absl::InvalidArgumentError(
-        "the inputs differ in format, delimiter or columns; -p format reads all alike")};
+    throw Failure{
+        absl::InvalidArgumentError("the inputs differ in format, delimiter or columns; -p format "
+                                   "reads them all in one format")};
   }
   if (layout) GiveLayout(*layout, "", spec);
 }

@@ -18,8 +18,8 @@ namespace {
 using Clock = std::chrono::steady_clock;
 
 std::string GoesOn(uint64_t job) {
-  return absl::StrCat("job ", job, " goes on; see it with: kvctl job watch ", job,
-                      "; end it with: kvctl job cancel ", job);
+  return absl::StrCat("job ", job, " continues; follow it with: kvctl job watch ", job,
+                      "; cancel it with: kvctl job cancel ", job);
 }
 
 // While it lives, Ctrl-C says that the job goes on, and ends the program.

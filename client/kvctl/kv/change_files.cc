@@ -49,7 +49,7 @@ absl::StatusOr<ChangeFiles> ChangeFiles::Open(const std::string& directory,
   std::error_code error;
   std::filesystem::create_directories(directory, error);
   if (error)
-    return absl::UnavailableError(absl::StrCat(directory, " can't be made: ", error.message()));
+    return absl::UnavailableError(absl::StrCat(directory, " cannot be created: ", error.message()));
   ChangeFiles files(directory, range, file_bytes);
   absl::Status loaded = files.Lock();
   if (loaded.ok()) loaded = files.Load();
@@ -84,7 +84,7 @@ absl::Status ChangeFiles::Load() {
   std::vector<std::string> lines = absl::StrSplit(text, '\n');
   bool whole = lines.size() == 5 && absl::SimpleAtoi(lines[0], &number_) &&
                absl::SimpleAtoi(lines[1], &length_) && absl::Base64Unescape(lines[2], &resume_);
-  if (!whole) return absl::DataLossError(absl::StrCat(directory_, "/", kCheckpoint, " is damaged"));
+  if (!whole) return absl::DataLossError(absl::StrCat(directory_, "/", kCheckpoint, " is corrupt"));
   if (lines[3] == range_) return absl::OkStatus();
   return absl::FailedPreconditionError(
       absl::StrCat(directory_, " has the changes of ", lines[3], ", not of ", range_));

@@ -44,10 +44,11 @@ void AddElectCommand(CLI::App& app, Context& context) {
   };
   auto args = std::make_shared<Args>();
   CLI::App* command =
-      app.add_subcommand("elect", "Become the leader, and stay it until interrupted");
-  command->add_option("name", args->name, "What to lead")->required();
+      app.add_subcommand("elect", "Campaign in an election, and lead until interrupted");
+  command->add_option("name", args->name, "Name of the election")->required();
   args->lock.AddTo(command);
-  command->add_flag("--observe", args->observe, "Print each leader instead: number and owner");
+  command->add_flag("--observe", args->observe,
+                    "Do not campaign; print each leader's fencing number and owner");
   command->callback([&context, args] {
     Client* client = OrFail(context.client());
     std::string name = OrFail(context.Bytes(args->name));
@@ -61,8 +62,8 @@ void AddElectCommand(CLI::App& app, Context& context) {
     while (office->Holds() && !interrupted)
       std::this_thread::sleep_for(std::chrono::milliseconds(50));
     if (!interrupted)
-      throw Failure{
-          absl::AbortedError("no longer the leader: the lease has ended, or its key was deleted")};
+      throw Failure{absl::AbortedError(
+          "no longer the leader: the lease has expired or was revoked, or its key was deleted")};
     (void)office->Release();
   });
 }

@@ -11,8 +11,9 @@ namespace {
 class ValueSource {
  public:
   void AddTo(CLI::App* command) {
-    value_ = command->add_option("value", argument_, "The value; - or nothing: standard input");
-    file_ = command->add_option("--file", path_, "Take the value from this file")->excludes(value_);
+    value_ = command->add_option("value", argument_,
+                                 "The value; read from standard input if it is - or omitted");
+    file_ = command->add_option("--file", path_, "Read the value from this file")->excludes(value_);
   }
 
   std::string Read(const Context& context) const {
@@ -41,19 +42,18 @@ void AddPut(CLI::App& app, Context& context, int* exit_code) {
   CLI::App* command = app.add_subcommand("put", "Set a key's value");
   command->add_option("key", args->key, "The key")->required();
   args->value.AddTo(command);
-  command->add_option("--ttl-ms", args->ttl_ms, "Milliseconds until it expires; 0: never");
+  command->add_option("--ttl-ms", args->ttl_ms, "Time to live, in milliseconds (0: never expires)");
   command->add_flag("--if-absent", args->if_absent, "Only if the key does not exist");
-  command->add_option("--lease", args->lease, "Delete the key when this lease ends");
-  const CLI::Option* if_version =
-      command->add_option("--if-version", args->if_version,
-                          "Only if this is its version, as get --version shows it; 0: as "
-                          "--if-absent");
+  command->add_option("--lease", args->lease,
+                      "Delete the key when this lease expires or is revoked");
+  const CLI::Option* if_version = command->add_option(
+      "--if-version", args->if_version,
+      "Only if the key has this version (see get --version); 0: same as --if-absent");
   command->footer(
-      "Example: change a value that nobody else has changed meanwhile\n"
+      "Example: update a value only if it has not changed since it was read\n"
       "  version=$(kvctl -o json get greeting | jq -r .version_text)\n"
       "  kvctl put greeting hello --if-version \"$version\"\n"
-      "In JSON version_text is the version as text: many programs round a number as large as "
-      "version.");
+      "In JSON, use the string version_text: many programs round the 64-bit number version.");
   command->callback([&context, args, exit_code, if_version] {
     std::string key = OrFail(context.Bytes(args->key));
     WriteOptions options;
@@ -93,8 +93,8 @@ void AddCas(CLI::App& app, Context& context, int* exit_code) {
   CLI::App* command =
       app.add_subcommand("cas", "Compare and set: put VALUE if the key holds EXPECTED");
   command->add_option("key", args->key, "The key")->required();
-  command->add_option("expected", args->expected, "What it must hold now")->required();
-  command->add_option("value", args->value, "What it shall hold then")->required();
+  command->add_option("expected", args->expected, "The expected current value")->required();
+  command->add_option("value", args->value, "The new value")->required();
   command->callback([&context, args, exit_code] {
     std::string key = OrFail(context.Bytes(args->key));
     WriteOptions options;
@@ -111,7 +111,7 @@ void AddIncr(CLI::App& app, Context& context, int* exit_code) {
   CLI::App* command =
       app.add_subcommand("incr", "Add to a decimal counter; a missing key counts as 0");
   command->add_option("key", *key, "The key")->required();
-  command->add_option("delta", *delta, "How much to add")->capture_default_str();
+  command->add_option("delta", *delta, "The amount to add")->capture_default_str();
   command->callback([&context, key, delta, exit_code] {
     auto result = OrFail(OrFail(context.client())->Increment(OrFail(context.Bytes(*key)), *delta));
     *exit_code = ShowWrite(context, result, ", " + JsonNumber("counter", result.counter),

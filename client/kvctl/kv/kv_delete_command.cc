@@ -31,12 +31,12 @@ KeyRange RangeOf(const Context& context, const DeleteArgs& args) {
   }
   bool all = range.start.empty() && range.end.empty();
   if (all && !args.all) {
-    throw Failure{absl::InvalidArgumentError(
-        what + " means every key that there is: to delete them all, say --all")};
+    throw Failure{
+        absl::InvalidArgumentError(what + " selects every key: to delete all keys, use --all")};
   }
   if (args.all && !all) {
     throw Failure{absl::InvalidArgumentError(
-        "--all means every key, but a prefix or a range is given that leaves some out")};
+        "--all cannot be combined with a prefix or range that excludes some keys")};
   }
   return range;
 }
@@ -46,7 +46,8 @@ void RunDelete(Context& context, const DeleteArgs& args, int* exit_code) {
       (args.has_key->count() > 0) + (args.has_prefix->count() > 0) + (args.has_range->count() > 0);
   bool with_key = args.has_key->count() > 0;
   if (given > 1 || (given == 0 && !args.all) || (with_key && args.all))
-    throw Failure{absl::InvalidArgumentError("name one of: a key, --prefix, --range, --all")};
+    throw Failure{
+        absl::InvalidArgumentError("specify exactly one of: a key, --prefix, --range, --all")};
   if (!with_key) {
     KeyRange range = RangeOf(context, args);
     DeleteRangeResult result;
@@ -84,12 +85,12 @@ void AddDeleteCommand(CLI::App& app, Context& context, int* exit_code) {
   args->has_range =
       command
           ->add_option("--range", args->range,
-                       "START END: every key from START, before END; one of them may be empty")
+                       "START END: keys from START up to, but not including, END; one may be empty")
           ->expected(2)
           ->allow_extra_args(false);
-  command->add_flag("--all", args->all, "Every key that there is");
+  command->add_flag("--all", args->all, "Delete all keys");
   command->add_flag("--atomic", args->atomic,
-                    "Delete all keys of a prefix or range at one instant; at most 1,024");
+                    "Delete the prefix or range atomically; at most 1,024 keys");
   command->callback([&context, args, exit_code] { RunDelete(context, *args, exit_code); });
 }
 

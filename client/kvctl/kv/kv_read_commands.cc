@@ -90,8 +90,8 @@ void AddGetCommand(CLI::App& app, Context& context, int* exit_code) {
   auto args = std::make_shared<Args>();
   CLI::App* command = app.add_subcommand("get", "Print a key's value");
   command->add_option("key", args->key, "The key")->required();
-  command->add_flag("--stale", args->stale, "Any replica may answer, up to 10 s behind");
-  command->add_option("--at", args->at, "As of this timestamp");
+  command->add_flag("--stale", args->stale, "Read from any replica that is at most 10 s behind");
+  command->add_option("--at", args->at, "Read at this timestamp");
   command->add_flag("--version", args->with_version, "Print the version before the value");
   command->callback([&context, args, exit_code] {
     std::string key = OrFail(context.Bytes(args->key));
@@ -119,17 +119,17 @@ void AddScanCommand(CLI::App& app, Context& context) {
   auto args = std::make_shared<ScanArgs>();
   CLI::App* command = app.add_subcommand("scan", "List keys in order, as KEY TAB VALUE");
   command->add_option("prefix", args->prefix, "Only keys that start with this");
-  command->add_option("--start", args->start, "Only from this key on");
-  command->add_option("--end", args->end, "Only before this key");
-  command->add_option("--limit", args->limit, "At most this many; 0: all");
-  command->add_option("--at", args->at, "As of this timestamp");
-  command->add_flag("--reverse", args->reverse, "From the last key backwards");
-  command->add_flag("--keys-only", args->keys_only, "Without values");
-  command->add_flag("--count", args->count, "Only count");
-  command->add_flag("--stale", args->stale, "Any replica may answer, up to 10 s behind");
+  command->add_option("--start", args->start, "Start key (inclusive)");
+  command->add_option("--end", args->end, "End key (exclusive)");
+  command->add_option("--limit", args->limit, "Maximum number of keys (0: unlimited)");
+  command->add_option("--at", args->at, "Read at this timestamp");
+  command->add_flag("--reverse", args->reverse, "In descending key order");
+  command->add_flag("--keys-only", args->keys_only, "Omit the values");
+  command->add_flag("--count", args->count, "Print only the number of keys");
+  command->add_flag("--stale", args->stale, "Read from any replica that is at most 10 s behind");
   command
       ->add_flag("--table", args->table,
-                 "The rows of an imported table, under the names of their columns")
+                 "Print the rows of a table, with its column names as a header")
       ->excludes("--count")
       ->excludes("--keys-only");
   command->callback([&context, args] { RunScan(context, *args); });

@@ -24,15 +24,16 @@ std::string JsonOf(const LeaseInfo& lease, bool keys) {
 LeaseInfo Find(const Context& context, Client* client, uint64_t id) {
   LeaseInfo lease = OrFail(client->Leases(id)).at(0);
   if (lease.ttl.count() == 0)
-    throw Failure{absl::NotFoundError(absl::StrCat("lease ", id, " has ended, or never was")),
+    throw Failure{absl::NotFoundError(
+                      absl::StrCat("lease ", id, " has expired, was revoked, or never existed")),
                   context.json() ? 0 : kNothing};
   return lease;
 }
 
 void AddGrant(CLI::App* group, Context& context) {
   auto ttl_ms = std::make_shared<uint64_t>(60'000);
-  CLI::App* command = group->add_subcommand("grant", "Begin a lease, and print its id");
-  command->add_option("--ttl-ms", *ttl_ms, "It ends after so long if nothing keeps it alive")
+  CLI::App* command = group->add_subcommand("grant", "Create a lease, and print its id");
+  command->add_option("--ttl-ms", *ttl_ms, "The lease expires after this long without a keep-alive")
       ->capture_default_str();
   command->callback([&context, ttl_ms] {
     LeaseOptions options;
@@ -51,7 +52,7 @@ void AddKeep(CLI::App* group, Context& context) {
   auto id = std::make_shared<uint64_t>();
   CLI::App* command = group->add_subcommand("keep", "Keep a lease alive, until interrupted");
   command->alias("keep-alive");
-  command->add_option("id", *id, "The lease")->required();
+  command->add_option("id", *id, "Lease id")->required();
   command->callback([&context, id] {
     Client* client = OrFail(context.client());
     LeaseOptions options;
@@ -59,14 +60,14 @@ void AddKeep(CLI::App* group, Context& context) {
     options.ttl = Find(context, client, *id).ttl;
     auto lease = OrFail(client->Grant(options));
     while (lease->Holds()) std::this_thread::sleep_for(milliseconds(100));
-    throw Failure{absl::NotFoundError(absl::StrCat("lease ", *id, " has ended"))};
+    throw Failure{absl::NotFoundError(absl::StrCat("lease ", *id, " has expired or was revoked"))};
   });
 }
 
 void AddRevoke(CLI::App* group, Context& context) {
   auto id = std::make_shared<uint64_t>();
-  CLI::App* command = group->add_subcommand("revoke", "End a lease, and delete its keys");
-  command->add_option("id", *id, "The lease")->required();
+  CLI::App* command = group->add_subcommand("revoke", "Revoke a lease, and delete its keys");
+  command->add_option("id", *id, "Lease id")->required();
   command->callback([&context, id] {
     absl::Status over = OrFail(context.client())->Revoke(*id);
     if (!over.ok()) throw Failure{over};
@@ -90,14 +91,14 @@ void AddList(CLI::App* group, Context& context) {
 void AddShow(CLI::App* group, Context& context) {
   auto id = std::make_shared<uint64_t>();
   CLI::App* command = group->add_subcommand("show", "Show a lease and its keys");
-  command->add_option("id", *id, "The lease")->required();
+  command->add_option("id", *id, "Lease id")->required();
   command->callback([&context, id] {
     LeaseInfo lease = Find(context, OrFail(context.client()), *id);
     if (context.json()) {
       std::cout << JsonOf(lease, /*keys=*/true) << "\n";
       return;
     }
-    std::cout << "ends in " << lease.left.count() << " ms of " << lease.ttl.count() << "\n";
+    std::cout << "expires in " << lease.left.count() << " ms of " << lease.ttl.count() << "\n";
     for (const std::string& key : lease.keys) std::cout << Escape(key) << "\n";
   });
 }
@@ -105,14 +106,14 @@ void AddShow(CLI::App* group, Context& context) {
 }  // namespace
 
 void AddLeaseCommands(CLI::App& app, Context& context) {
-  CLI::App* group = app.add_subcommand("lease", "Keys that go when nobody keeps them alive");
+  CLI::App* group =
+      app.add_subcommand("lease", "Manage leases, whose keys are deleted when they expire");
   group->require_subcommand(1);
   group->footer(
-      "Example:\n"
-      "  lease=$(kvctl lease grant --ttl-ms 10000)\n"
+      "Example:\n  lease=$(kvctl lease grant --ttl-ms 10000)\n"
       "  kvctl put workers/17 10.0.0.7:8080 --lease $lease\n"
       "  kvctl lease keep $lease\n"
-      "The address is there as long as the last command runs, and ten seconds more at most.");
+      "The key exists while the last command runs, and for at most ten seconds afterwards.");
   AddGrant(group, context);
   AddKeep(group, context);
   AddRevoke(group, context);

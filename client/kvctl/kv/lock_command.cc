@@ -107,7 +107,7 @@ GuardReport RunGuarded(const std::vector<std::string>& words, uint64_t grace_ms,
   close(guard_socket.exchange(-1));
   if (failed != 0) {
     throw Failure{absl::InternalError(
-        absl::StrCat("can't start ", kLockGuardName, " (/proc/self/exe): ", strerror(failed)))};
+        absl::StrCat("cannot start ", kLockGuardName, " (/proc/self/exe): ", strerror(failed)))};
   }
   if (!report) {
     throw Failure{absl::AbortedError(
@@ -139,13 +139,13 @@ void AddLockCommand(CLI::App& app, Context& context, int* exit_code) {
     uint64_t kill_after_ms = 500;
   };
   auto args = std::make_shared<Args>();
-  CLI::App* command =
-      app.add_subcommand("lock", "Run a program while nobody else has the same lock");
+  CLI::App* command = app.add_subcommand("lock", "Run a program while holding a lock");
   command->prefix_command();
-  command->add_option("name", args->name, "The lock")->required();
+  command->add_option("name", args->name, "Name of the lock")->required();
   args->lock.AddTo(command);
-  auto* shared = command->add_flag("--shared", args->shared, "Together with others that say so");
-  command->add_option("--permits", args->permits, "So many at a time may have it")
+  auto* shared = command->add_flag("--shared", args->shared,
+                                   "Acquire a shared lock instead of an exclusive one");
+  command->add_option("--permits", args->permits, "Number of simultaneous holders (a semaphore)")
       ->excludes(shared)
       ->check(CLI::Range(1, 1'000'000));
   command->add_option("--kill-after-ms", args->kill_after_ms, "Time between SIGTERM and SIGKILL")

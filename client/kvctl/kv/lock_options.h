@@ -17,11 +17,14 @@ struct LockOptions {
   const CLI::Option* wait = nullptr;
 
   void AddTo(CLI::App* command) {
-    command->add_option("--ttl-ms", ttl_ms, "How long it is kept if this program is cut off")
+    command
+        ->add_option("--ttl-ms", ttl_ms,
+                     "TTL of the holder's lease, which expires if kvctl is disconnected")
         ->capture_default_str();
     wait = command->add_option("--wait-ms", wait_ms,
-                               "How long to wait for it; 0: not at all. Without it: for ever");
-    command->add_option("--owner", owner, "What others are told of who has it; else the host");
+                               "Maximum time to wait; 0: do not wait (default: unlimited)");
+    command->add_option("--owner", owner,
+                        "Name of the holder, shown to other clients (default: the host name)");
   }
   HoldOptions Get() const {
     HoldOptions options;

@@ -70,7 +70,8 @@ void Show(const Context& context, const Outcome& outcome) {
       std::cerr << "kvctl: no such key: " << Escape(key) << "\n";
     }
   }
-  if (!outcome.failed.empty()) std::cerr << "kvctl: did not hold: " << outcome.failed << "\n";
+  if (!outcome.failed.empty())
+    std::cerr << "kvctl: condition did not hold: " << outcome.failed << "\n";
 }
 
 }  // namespace
@@ -78,10 +79,10 @@ void Show(const Context& context, const Outcome& outcome) {
 void AddTxnCommand(CLI::App& app, Context& context, int* exit_code) {
   auto script = std::make_shared<std::string>();
   CLI::App* command =
-      app.add_subcommand("txn", "Read and write several keys at one instant, under conditions");
-  command->add_option("script", *script, "What to do; without it: standard input");
+      app.add_subcommand("txn", "Read and write several keys atomically, with conditions");
+  command->add_option("script", *script, "The transaction (default: read from standard input)");
   command->footer(
-      "A line each, conditions first; quote words that have spaces:\n"
+      "One statement per line, conditions first; quote words that contain spaces:\n"
       "  if stock/hammer > 0          # also = != < <= >=, exists, missing\n"
       "  incr stock/hammer -1         # put KEY VALUE, append KEY TEXT, delete KEY, get KEY\n"
       "  put order/17 hammer\n"
@@ -91,12 +92,13 @@ void AddTxnCommand(CLI::App& app, Context& context, int* exit_code) {
       "Decimal numbers are compared as numbers, other values byte by byte; = '1.10' compares "
       "bytes.\n"
       "incr and append keep a key's TTL and lease; put replaces them.\n"
-      "Exit code 1 says that a condition did not hold.");
+      "Exit code 1 means that a condition did not hold.");
   command->callback([&context, script, exit_code] {
     std::string text = *script;
     if (text.empty()) {
       if (context.in_shell)
-        throw Failure{absl::InvalidArgumentError("give the script as one word, in quotes")};
+        throw Failure{
+            absl::InvalidArgumentError("in the shell, pass the script as one quoted argument")};
       text.assign(std::istreambuf_iterator<char>(std::cin), {});
     }
     TxnScript parsed = OrFail(ParseTxn(text));

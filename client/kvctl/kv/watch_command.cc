@@ -30,9 +30,9 @@ absl::StatusOr<Changes> StartWatch(Context& context, const WatchOptions& options
   auto first =
       (*watcher)->Next(std::chrono::ceil<milliseconds>(end - std::chrono::steady_clock::now()));
   if (!first.ok() || first->resolved != 0) return first;
-  return absl::DeadlineExceededError(
-      absl::StrCat("no store has answered within ", context.timeout_ms, " ms at ",
-                   absl::StrJoin(context.addresses, ", "), ": is one running there?"));
+  return absl::DeadlineExceededError(absl::StrCat("no store responded within ", context.timeout_ms,
+                                                  " ms at ", absl::StrJoin(context.addresses, ", "),
+                                                  ": is one running there?"));
 }
 
 struct WatchArgs {
@@ -176,22 +176,24 @@ void AddChangesCommand(CLI::App& app, Context& context) {
   CLI::App* command =
       app.add_subcommand("changes", "Write changes to files for other systems, until interrupted");
   command->add_option("prefix", args->prefix, "Only keys that start with this");
-  command->add_option("--to", args->directory, "The directory; what is there is gone on with")
+  command
+      ->add_option("--to", args->directory, "Output directory; an existing feed in it is resumed")
       ->required();
   command->add_option("--after", args->after,
-                      "At first all changes since this timestamp; without it: from now on");
-  command->add_option("--file-mib", args->file_mib, "MiB after which another file begins")
+                      "Start a new feed after this timestamp (default: now)");
+  command->add_option("--file-mib", args->file_mib, "Start a new file after this many MiB")
       ->check(CLI::Range(1, 1 << 20));
-  command->add_option("--limit", args->limit, "End after this many changes or more; 0: go on");
-  command->add_flag("--previous", args->previous, "What each key was before, too");
+  command->add_option("--limit", args->limit,
+                      "Exit after at least this many changes (0: unlimited)");
+  command->add_flag("--previous", args->previous, "Include each key's previous value");
   command->add_flag("--resync", args->resync,
                     "If the feed is behind the retained history, continue from a snapshot");
   command->footer(
-      "DIRECTORY/changes-00000001.jsonl and so on have a change a line, as watch -o json prints\n"
-      "them, each once and in order. CHECKPOINT says how far they are: run the command again\n"
-      "after a crash, and it goes on there. What lies behind that in the last file is not final.\n"
-      "\n"
-      "With --resync, a snapshot replaces the lost changes: a line {\"snapshot\": \"begin\", "
+      "DIRECTORY/changes-00000001.jsonl and so on contain one change per line, in the format of\n"
+      "watch -o json, exactly once and in order. CHECKPOINT records the position at which the "
+      "command\n"
+      "resumes after a crash. Data after that position in the last file is not final.\n"
+      "\nWith --resync, a snapshot replaces the lost changes: a line {\"snapshot\": \"begin\", "
       "...},\n"
       "a line for each key, and {\"snapshot\": \"end\", ...}. At \"begin\", a consumer discards\n"
       "the keys that it has. An interrupted snapshot starts again with another \"begin\".");
@@ -203,17 +205,18 @@ void AddWatchCommand(CLI::App& app, Context& context) {
   CLI::App* command =
       app.add_subcommand("watch", "Print changes as they happen, until interrupted");
   auto* prefix = command->add_option("prefix", args->prefix, "Only keys that start with this");
-  command->add_option("--start", args->start, "Only from this key on")->excludes(prefix);
-  command->add_option("--end", args->end, "Only before this key")->excludes(prefix);
+  command->add_option("--start", args->start, "Start key (inclusive)")->excludes(prefix);
+  command->add_option("--end", args->end, "End key (exclusive)")->excludes(prefix);
   command->add_option("--after", args->after,
-                      "First all changes since this timestamp, a key's version for instance");
-  command->add_option("--limit", args->limit, "End after this many changes; 0: go on");
-  command->add_option("--only", args->only, "puts or deletes")
+                      "Start after this timestamp, such as a key's version (default: now)");
+  command->add_option("--limit", args->limit, "Exit after this many changes (0: unlimited)");
+  command->add_option("--only", args->only, "Only changes of this kind")
       ->check(CLI::IsMember({"puts", "deletes"}));
   command->add_option("--match", args->value_matches,
-                      "Only puts whose value this regular expression (RE2) finds");
-  command->add_flag("--previous", args->previous, "With --output json: what the key was before");
-  command->add_flag("--keys-only", args->keys_only, "Without values");
+                      "Only puts whose value contains a match of this regular expression (RE2)");
+  command->add_flag("--previous", args->previous,
+                    "With --output json, include each key's previous value");
+  command->add_flag("--keys-only", args->keys_only, "Omit the values");
   command->add_flag("--progress", args->progress,
                     "Also print the timestamp up to which the output is complete; the first such "
                     "line shows that the watch has started");

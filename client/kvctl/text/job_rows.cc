@@ -61,7 +61,7 @@ absl::Status ResultDirectory::Begin(const v1::JobStatus& job) {
   std::string there = ReadAll(manifest);
   if (!absl::StartsWith(there, job_)) {
     return absl::FailedPreconditionError(
-        absl::StrCat(path_, " has another result: ", path_, "/", kManifest));
+        absl::StrCat(path_, " contains the result of another job: ", path_, "/", kManifest));
   }
   // Until all is there again.
   if (unlink((path_ + "/" + kManifest).c_str()) != 0) return FileError(path_ + "/" + kManifest);

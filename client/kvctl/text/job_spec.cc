@@ -37,14 +37,14 @@ absl::Status ReadTextFormat(const std::string& text, v1::JobSpec* spec) {
   google::protobuf::TextFormat::Parser parser;
   parser.RecordErrorsTo(&error);
   if (parser.ParseFromString(text, spec)) return absl::OkStatus();
-  return error.status.ok() ? absl::InvalidArgumentError("it is no spec of a job") : error.status;
+  return error.status.ok() ? absl::InvalidArgumentError("not a valid job spec") : error.status;
 }
 
 absl::Status SetScript(const std::string& path, const FileReader& read, v1::Code* code) {
   auto source = read(path);
   if (!source.ok()) return source.status();
   if (!IsUtf8(*source)) {
-    return absl::InvalidArgumentError(path + " is no UTF-8: write such bytes as \"\\xff\"");
+    return absl::InvalidArgumentError(path + " is not valid UTF-8: write such bytes as \"\\xff\"");
   }
   code->set_lua(*std::move(source));
   return absl::OkStatus();
@@ -92,7 +92,7 @@ absl::StatusOr<v1::JobInput> ParseInput(const std::string& text, const BytesOf& 
   }
   if (rest.find("..", dots + 2) != absl::string_view::npos) {
     return absl::InvalidArgumentError(absl::StrCat(
-        "--input ", text, ": there is more than one \"..\"; with --hex keys can be told from it"));
+        "--input ", text, ": there is more than one \"..\"; use --hex for keys that contain it"));
   }
   auto start = bytes(std::string(rest.substr(0, dots)));
   auto end = bytes(std::string(rest.substr(dots + 2)));
@@ -137,16 +137,18 @@ absl::Status ParseCode(const std::string& text, const FileReader& read, v1::Code
   } else if (absl::ConsumePrefix(&rest, "pipe:")) {
     code->set_pipe(std::string(rest));
   } else {
-    return absl::InvalidArgumentError(absl::StrCat(text,
-                                                   " is no code: it must be builtin:NAME, lua:FILE "
-                                                   "or native:NAME, for map also pipe:COMMAND"));
+    return absl::InvalidArgumentError(
+        absl::StrCat(text,
+                     " is not a valid function: it must be builtin:NAME, lua:FILE or native:NAME, "
+                     "for map also pipe:COMMAND"));
   }
   return absl::OkStatus();
 }
 
 absl::Status CheckUtf8(const std::string& flag, const std::string& text) {
   if (IsUtf8(text)) return absl::OkStatus();
-  return absl::InvalidArgumentError(absl::StrCat(flag, " ", Printable(text), " is no UTF-8"));
+  return absl::InvalidArgumentError(
+      absl::StrCat(flag, " ", Printable(text), " is not valid UTF-8"));
 }
 
 absl::Status ParseParameter(const std::string& text, v1::JobSpec* spec) {

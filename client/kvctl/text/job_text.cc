@@ -241,7 +241,7 @@ std::string JobText(const v1::JobStatus& job) {
     fields.emplace_back(
         "runs", absl::StrCat(standing.runs(), "; the last took ", DurationText(standing.took_ms()),
                              " for ", standing.slices() - standing.slices_kept(), " of ",
-                             standing.slices(), " slices"));
+                             standing.slices(), " input splits"));
   }
   if (job.left_ms() != 0) fields.emplace_back("left", "about " + DurationText(job.left_ms()));
   if (job.input_timestamp() != 0) {
@@ -290,10 +290,10 @@ std::string WarningsText(const v1::JobStatus& job) {
   int64_t without_field = CounterOf(job, "rows_without_field", 0);
   std::string out;
   if (records == 0) {
-    out = "no record was read: there is none in the input";
+    out = "no record was read: the input is empty";
     if (job.spec().output().kind() == v1::JobOutput::REPLACE)  // with --allow-empty
-      absl::StrAppend(&out, ", and what was under ", Escape(job.spec().output().prefix()),
-                      " is gone");
+      absl::StrAppend(&out, ", and the keys under ", Escape(job.spec().output().prefix()),
+                      " were deleted");
     out += "\n";
   } else if (without_field == records) {
     out = "no row has the field: see -p format, in kvctl job functions NAME\n";

@@ -23,7 +23,7 @@ std::string ParametersText(const Parameters& parameters) {
     for (const auto& it : parameters) {
       if (it.required() != required) continue;
       rows.push_back({"  " + Escape(it.name()),
-                      required                ? "it must be"
+                      required                ? "(required)"
                       : it.fallback().empty() ? "-"
                                               : Escape(it.fallback()),
                       Escape(it.help())});
@@ -112,8 +112,8 @@ absl::StatusOr<v1::ListFunctionsResponse> FunctionsOf(const v1::ListFunctionsRes
     if (is_named(it)) *out.add_functions() = it;
   }
   if (!out.recipes().empty() || !out.functions().empty()) return out;
-  return absl::NotFoundError(absl::StrCat("there is no recipe or function ", Escape(name),
-                                          "; there are: ", absl::StrJoin(names, ", ")));
+  return absl::NotFoundError(absl::StrCat("unknown job template or function ", Escape(name),
+                                          "; available: ", absl::StrJoin(names, ", ")));
 }
 
 std::string FunctionText(const v1::ListFunctionsResponse& some) {
@@ -122,7 +122,7 @@ std::string FunctionText(const v1::ListFunctionsResponse& some) {
     absl::StrAppend(&out, out.empty() ? "" : "\n", kind, " ", Escape(it.name()), ": ",
                     Escape(it.help()), "\n", ParametersText(it.parameters()));
   };
-  for (const auto& it : some.recipes()) add("recipe", it);
+  for (const auto& it : some.recipes()) add("job template", it);
   for (const auto& it : some.functions()) add(Escape(it.role()) + " function", it);
   return out;
 }

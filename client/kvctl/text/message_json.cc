@@ -119,7 +119,7 @@ absl::Status ConvertValue(const FieldDescriptor* field, const std::string& where
   // Beyond that neighbours become the same.
   constexpr double kExactMax = uint64_t{1} << 53;
   if (value->has_number_value() && std::abs(value->number_value()) > kExactMax) {
-    return Wrong(where, "is too great for a number in JSON: put it in quotes");
+    return Wrong(where, "is too large for a number in JSON: put it in quotes");
   }
   bool message = field->cpp_type() == FieldDescriptor::CPPTYPE_MESSAGE && !field->is_map();
   if (!message || !value->has_struct_value()) return absl::OkStatus();
@@ -145,7 +145,7 @@ absl::Status ToProtobufJson(const Descriptor* type, const std::string& where, St
       for (int i = 0; i < type->field_count(); ++i) {
         absl::StrAppend(&names, i == 0 ? "" : ", ", type->field(i)->name());
       }
-      return Wrong(where + name, "is no field; there are: " + names);
+      return Wrong(where + name, "is not a known field; available: " + names);
     }
     absl::Status status = ConvertValue(field, where + name, &value);
     if (!status.ok()) return status;

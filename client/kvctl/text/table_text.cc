@@ -55,7 +55,7 @@ absl::StatusOr<std::string> TableText::Rows(std::string_view value) {
     if (row == CsvParser::Row::kOpen && !rest.empty()) continue;
     if (row != CsvParser::Row::kWhole || parser.fields().size() != columns.size())
       return absl::FailedPreconditionError(absl::StrCat(
-          "the value ", Printable(value), " is no row of ", columns.size(), " columns"));
+          "the value ", Printable(value), " is not a row of ", columns.size(), " columns"));
     std::vector<std::string> cells = std::exchange(parser.fields(), {});
     if (!places.empty()) {
       std::vector<std::string> stored = cells;

@@ -31,8 +31,8 @@ absl::StatusOr<uint64_t> ParseMoment(std::string_view text) {
   bool parsed = absl::ParseTime(absl::RFC3339_full, ToAbsl(text), &time, &error);
   // 0 would mean that it never expires.
   if (parsed && time > absl::UnixEpoch()) return static_cast<uint64_t>(absl::ToUnixMillis(time));
-  return absl::InvalidArgumentError(
-      absl::StrCat("the expiry ", Escape(text), " is no time such as 2030-01-31T12:00:00Z"));
+  return absl::InvalidArgumentError(absl::StrCat(
+      "the expiry ", Escape(text), " is not a valid time, such as 2030-01-31T12:00:00Z"));
 }
 
 std::optional<Struct> ParseObject(const std::string& line) {
@@ -58,8 +58,8 @@ absl::StatusOr<TransferRecord> ParseJson(const std::string& line) {
   auto key = object ? BytesField(*object, "key") : std::nullopt;
   auto value = object ? BytesField(*object, "value") : std::nullopt;
   if (!key || !value) {
-    std::string why = !object ? "" : absl::StrCat(": ", key ? "value" : "key", " is no text");
-    return absl::InvalidArgumentError("no JSON object with key and value" + why);
+    std::string why = !object ? "" : absl::StrCat(": ", key ? "value" : "key", " is not a string");
+    return absl::InvalidArgumentError("not a JSON object with key and value" + why);
   }
   TransferRecord record{*std::move(key), *std::move(value)};
   auto expiry = object->fields().find("expires_at");
@@ -82,7 +82,7 @@ std::string WrongEscape(std::string_view text) {
 
 absl::StatusOr<TransferRecord> ParseRaw(std::string_view line) {
   size_t tab = line.find('\t');
-  if (tab == std::string_view::npos) return absl::InvalidArgumentError("no KEY TAB VALUE line");
+  if (tab == std::string_view::npos) return absl::InvalidArgumentError("not a KEY TAB VALUE line");
   TransferRecord record;
   size_t mark = line.rfind(kExpiryMark);
   if (mark != std::string_view::npos && mark > tab) {
@@ -95,9 +95,9 @@ absl::StatusOr<TransferRecord> ParseRaw(std::string_view line) {
   auto value = Unescape(line.substr(tab + 1));
   if (!key || !value) {
     return absl::InvalidArgumentError(
-        absl::StrCat("no KEY TAB VALUE line: ", WrongEscape(line),
-                     " is no escape; a backslash is written as \\\\, a tab as \\t, a line feed as "
-                     "\\n, any byte as \\xNN"));
+        absl::StrCat("not a KEY TAB VALUE line: ", WrongEscape(line),
+                     " is not a valid escape; a backslash is written as \\\\, a tab as \\t, a line "
+                     "feed as \\n, any byte as \\xNN"));
   }
   record.key = *std::move(key);
   record.value = *std::move(value);

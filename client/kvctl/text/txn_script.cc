@@ -26,8 +26,8 @@ absl::StatusOr<TxnCondition> ParseCondition(const Words& words, bool last_quoted
   bool compares =
       std::find(std::begin(kCompare), std::end(kCompare), condition.test) != std::end(kCompare);
   if (!alone && !compares) {
-    return absl::InvalidArgumentError(absl::StrCat("no such test: ", condition.test,
-                                                   "; there are = != < <= > >= exists missing"));
+    return absl::InvalidArgumentError(absl::StrCat("unknown test: ", condition.test,
+                                                   "; available: = != < <= > >= exists missing"));
   }
   if (words.size() != (alone ? 3u : 4u)) {
     return absl::InvalidArgumentError(
@@ -48,15 +48,15 @@ absl::StatusOr<TxnOperation> ParseOperation(const Words& words) {
     std::string_view takes;
   };
   constexpr Known kKnown[] = {{"put", 2, 2, "a key and a value"},
-                              {"append", 2, 2, "a key and a text"},
-                              {"incr", 1, 2, "a key and, if it is not 1, a number"},
+                              {"append", 2, 2, "a key and a string"},
+                              {"incr", 1, 2, "a key and an optional number"},
                               {"delete", 1, 1, "a key"},
                               {"get", 1, 1, "a key"}};
   auto known = std::find_if(std::begin(kKnown), std::end(kKnown),
                             [&](const Known& k) { return k.name == words[0]; });
   if (known == std::end(kKnown)) {
     return absl::InvalidArgumentError(absl::StrCat(
-        "no such word: ", words[0], "; there are if, put, append, incr, delete, get, else"));
+        "unknown statement: ", words[0], "; available: if, put, append, incr, delete, get, else"));
   }
   size_t given = words.size() - 1;
   if (given < known->least || given > known->most) {
@@ -65,7 +65,7 @@ absl::StatusOr<TxnOperation> ParseOperation(const Words& words) {
   }
   TxnOperation operation{words[0], words[1], given > 1 ? words[2] : ""};
   if (words[0] == "incr" && given == 2 && !absl::SimpleAtoi(words[2], &operation.delta))
-    return absl::InvalidArgumentError(absl::StrCat("incr: ", words[2], " is no whole number"));
+    return absl::InvalidArgumentError(absl::StrCat("incr: ", words[2], " is not an integer"));
   return operation;
 }
 
@@ -76,14 +76,14 @@ absl::Status Take(std::string_view line, bool* otherwise, TxnScript* script) {
   Words words;
   for (const TypedWord& word : *typed) words.push_back(word.text);
   if (words[0] == "else") {
-    if (words.size() > 1) return absl::InvalidArgumentError("else stands alone");
-    if (std::exchange(*otherwise, true)) return absl::InvalidArgumentError("else comes twice");
+    if (words.size() > 1) return absl::InvalidArgumentError("else must be on a line of its own");
+    if (std::exchange(*otherwise, true)) return absl::InvalidArgumentError("else occurs twice");
     if (script->conditions.empty()) return absl::InvalidArgumentError("else without an if");
     return absl::OkStatus();
   }
   if (words[0] == "if") {
     if (*otherwise || !script->operations.empty())
-      return absl::InvalidArgumentError("conditions come before everything else");
+      return absl::InvalidArgumentError("conditions must come before all other statements");
     auto condition = ParseCondition(words, typed->back().quoted);
     if (!condition.ok()) return condition.status();
     script->conditions.push_back(*std::move(condition));
@@ -134,7 +134,7 @@ absl::StatusOr<TxnScript> ParseTxn(std::string_view text) {
     }
   }
   if (script.conditions.empty() && script.operations.empty())
-    return absl::InvalidArgumentError("there is nothing to do: kvctl txn --help has an example");
+    return absl::InvalidArgumentError("the transaction is empty: kvctl txn --help has an example");
   return script;
 }
 

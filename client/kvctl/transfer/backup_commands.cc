@@ -93,18 +93,19 @@ absl::Status CreateBackup(Context& context, client::AnyStore* stores,
 void AddBackupCreate(CLI::App* command, Context& context) {
   auto options = std::make_shared<backup::CreateOptions>();
   auto every_s = std::make_shared<uint64_t>(0);
-  command->add_option("directory", options->directory, "For the backups of one cluster")
+  command->add_option("directory", options->directory, "Backup directory; use one for each cluster")
       ->required();
-  command->add_flag("--full", options->full, "Even if an incremental one is possible");
+  command->add_flag("--full", options->full,
+                    "Make a full backup even if an incremental one is possible");
   command
       ->add_option_function<uint64_t>(
           "--keep-history-hours",
           [options](uint64_t hours) { options->keep_history_s = hours * 3600; },
-          "Stores keep all changes for so long, so that the next backup can be incremental")
+          "Retain history for this many hours, so that the next backup can be incremental")
       ->check(CLI::Range(0, 31 * 24));
   command
       ->add_option("--every-s", *every_s,
-                   "Go on until interrupted, with a backup every so many seconds")
+                   "Run until interrupted, with a backup at this interval in seconds")
       ->check(CLI::Range(1, 86'400));
   command->callback([&context, options, every_s] {
     options->every_s = *every_s;
@@ -136,7 +137,7 @@ void VerifyBackups(const Context& context, const std::string& directory) {
         before != nullptr && before->damage.ok() && before->timestamp == link.manifest.after();
     if (!link.full() && !follows)
       link.damage.Update(
-          absl::DataLossError(link.path + " follows a backup that is damaged or missing"));
+          absl::DataLossError(link.path + " follows a backup that is corrupt or missing"));
     all.Update(link.damage);
     before = &link;
   }
@@ -188,14 +189,13 @@ void AddBackupPins(CLI::App* command, const Context& context) {
 }  // namespace
 
 void AddBackupCommands(CLI::App& app, Context& context) {
-  CLI::App* group = app.add_subcommand("backup", "Make and check backups; see also restore")
+  CLI::App* group = app.add_subcommand("backup", "Create and verify backups; see also restore")
                         ->require_subcommand(1);
-  AddBackupCreate(group->add_subcommand("create", "Back the cluster up, as of one instant"),
-                  context);
+  AddBackupCreate(group->add_subcommand("create", "Back up the cluster at one timestamp"), context);
   auto directory = std::make_shared<std::string>();
   auto add = [&](const char* name, const char* help) {
     CLI::App* command = group->add_subcommand(name, help);
-    command->add_option("directory", *directory, "Of the backups")->required();
+    command->add_option("directory", *directory, "Backup directory")->required();
     return command;
   };
   add("list", "Show the backups")->callback([&context, directory] {
@@ -206,8 +206,9 @@ void AddBackupCommands(CLI::App& app, Context& context) {
   auto keep = std::make_shared<uint64_t>();
   CLI::App* prune = add("prune", "Remove old backups, and show the others");
   prune
-      ->add_option("--keep", *keep,
-                   "Full backups that stay, with their incremental ones; verified first")
+      ->add_option(
+          "--keep", *keep,
+          "Number of full backups to keep, with their incremental ones; they are verified first")
       ->required()
       ->check(CLI::Range(1, 1'000'000));
   prune->callback([&context, directory, keep] { PruneBackups(context, *directory, *keep); });

@@ -20,11 +20,11 @@ namespace {
 constexpr const char* kEtcdImportFooter =
     "Keys keep their revisions, versions and leases; their history, and etcd's users and roles, "
     "are\n"
-    "not copied. Leases live while the import runs, and have their whole TTL when it ends. The\n"
+    "not copied. Leases are kept alive during the import, and then start with their full TTL. The\n"
     "stores need --etcd-listen. No client may write to kvd's etcd keyspace meanwhile.\n"
     "In a keyspace that has been written before, the revision rises above all earlier ones, and\n"
     "watches are cancelled as compacted.\n"
-    "To move a live etcd:\n"
+    "To migrate a live etcd:\n"
     "  kvctl etcd import --follow https://etcd-1:2379,https://etcd-2:2379 --source-cacert ca.crt\n"
     "  wait for \"lag 0\", stop etcd's clients, press Ctrl-C, start the clients against kvd";
 
@@ -111,7 +111,7 @@ absl::StatusOr<int64_t> ImportLiveEtcd(const Context& context, const EtcdImportW
   options.timeout = std::chrono::milliseconds(context.timeout_ms);
   if (!options.user.empty()) {
     options.password = OrFail(ReadPassword("--source-password-file", words.password_file,
-                                           "Password of " + options.user + " at the source"));
+                                           "Password for " + options.user + " at the source"));
   }
   auto source = etcd_import::Source::Open(options);
   if (client::IsPassing(source.status())) {
@@ -120,14 +120,14 @@ absl::StatusOr<int64_t> ImportLiveEtcd(const Context& context, const EtcdImportW
   }
   OrFail(source.status());
   if (own_cluster == (*source)->cluster_id())
-    return absl::InvalidArgumentError(options.endpoints + " is the cluster that is imported into");
+    return absl::InvalidArgumentError(options.endpoints + " is the target cluster itself");
   // Until the copy has caught up, a signal ends the process as usual.
   std::optional<EndRequest> end;
   return CopyLive(source->get(), target, [&] {
     if (words.follow && !end) {
       end.emplace();
       std::cerr << (isatty(STDERR_FILENO) != 0 ? "\r\x1b[K" : "")
-                << "following the source; stop its clients, then end this with Ctrl-C\n";
+                << "following the source; stop its clients, then press Ctrl-C\n";
     }
     return words.follow && !EndRequest::made();
   });
@@ -179,7 +179,7 @@ void RunEtcdImport(const Context& context, const EtcdImportWords& words) {
   }
   if (done.changes > 0 && !words.follow) {
     std::cerr << "kvctl: the source has changed during the import, and its later changes are not "
-                 "in kvd; --follow takes them over\n";
+                 "in kvd; --follow copies them\n";
   }
 }
 
@@ -187,7 +187,7 @@ void RunEtcdImport(const Context& context, const EtcdImportWords& words) {
 
 void AddEtcdCommands(CLI::App& app, Context& context) {
   auto words = std::make_shared<EtcdImportWords>();
-  CLI::App* group = app.add_subcommand("etcd", "Move from etcd to kvd")->require_subcommand(1);
+  CLI::App* group = app.add_subcommand("etcd", "Migrate from etcd to kvd")->require_subcommand(1);
   CLI::App* command = group->add_subcommand(
       "import", "Copy a live etcd or a snapshot file into the keyspace of etcd's API");
   command->footer(kEtcdImportFooter);
@@ -196,9 +196,9 @@ void AddEtcdCommands(CLI::App& app, Context& context) {
                    "Endpoints of an etcd, separated by commas; a file of `etcdctl snapshot save`, "
                    "from etcd or from kvd; or a stopped member's member/snap/db")
       ->required();
-  command->add_flag("--follow", words->follow, "Go on copying changes until interrupted");
+  command->add_flag("--follow", words->follow, "Continue copying changes until interrupted");
   command->add_flag("--replace", words->target.replace,
-                    "First remove the keys and leases that are there");
+                    "First delete the existing keys and leases");
   command
       ->add_option("--bump-revision", words->target.bump_revision,
                    "Continue at least this far above the source's revision, for clients that have "
@@ -220,11 +220,11 @@ void AddEtcdCommands(CLI::App& app, Context& context) {
                                           "A user of etcd who may read all keys");
   user->check([](const std::string& name) {
     bool has_password = name.find(':') != std::string::npos;
-    return has_password ? "give the name alone, and the password in --source-password-file" : "";
+    return has_password ? "specify only the name, and the password in --source-password-file" : "";
   });
   command
       ->add_option("--source-password-file", words->password_file,
-                   "File with that user's password (default: ask)")
+                   "File with that user's password (default: prompt)")
       ->needs(user);
   command->callback([&context, words] { RunEtcdImport(context, *words); });
 }

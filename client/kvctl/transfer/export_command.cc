@@ -32,7 +32,7 @@ class Exporter {
 
   void Run() {
     if (args_.resume && to_output_)
-      throw Failure{absl::InvalidArgumentError("--resume: standard output can't be resumed")};
+      throw Failure{absl::InvalidArgumentError("--resume: standard output cannot be resumed")};
     if (args_.resume) Check(file_.Resume());
     // The file stays as it is until there is an answer.
     auto [scanner, more] = tables::ScanTable(OrFail(context_.client()), Options());
@@ -109,11 +109,11 @@ class Exporter {
     // The history that the timestamp is in has been given up.
     bool too_old = absl::IsOutOfRange(status) && file_.timestamp() != 0;
     if (too_old) {
-      absl::StrAppend(&message, "; ", args_.file,
-                      " can't be completed as of its timestamp any more: export it anew, without "
-                      "--resume");
+      absl::StrAppend(
+          &message, "; ", args_.file,
+          " can no longer be completed at its timestamp: export again without --resume");
     } else if (!to_output_ && file_.Interrupt()) {
-      absl::StrAppend(&message, "; to go on: ", GoOn());
+      absl::StrAppend(&message, "; to resume: ", GoOn());
     }
     progress_.Clear();
     throw Failure{absl::Status(status.code(), message), exit_code};
@@ -151,14 +151,14 @@ void AddExportCommand(CLI::App& app, Context& context) {
   command->add_option("--prefix", args->prefix, "Only keys that start with this");
   command
       ->add_option("--format", args->format,
-                   "json, raw: keys and values; csv, jsonl, text: the rows alone")
+                   "json, raw: keys and values; csv, jsonl, text: only the rows")
       ->check(CLI::IsMember({"json", "raw", "csv", "jsonl", "text"}))
       ->capture_default_str();
   command->add_flag("--resume", args->resume,
-                    "Go on behind the last record of an export that was interrupted, at its "
-                    "timestamp");
-  command->add_flag("--verbatim", args->verbatim,
-                    "In CSV, put no ' before cells that a spreadsheet would run");
+                    "Resume an interrupted export, at its original timestamp");
+  command->add_flag(
+      "--verbatim", args->verbatim,
+      "In CSV, do not put ' before cells that a spreadsheet would evaluate as formulas");
   command->footer(kRecordFooter);
   command->callback([&context, args] {
     if (args->format == "json" || args->format == "raw") return Exporter(context, *args).Run();

@@ -18,7 +18,7 @@ constexpr size_t kBufferBytes = 1 << 20;
 
 // What errno says.
 absl::Status WriteError(const std::string& path) {
-  return absl::UnavailableError(absl::StrCat(path, " can't be written: ", std::strerror(errno)));
+  return absl::UnavailableError(absl::StrCat(path, " cannot be written: ", std::strerror(errno)));
 }
 
 }  // namespace
@@ -36,7 +36,7 @@ absl::Status ExportFile::Resume() {
   std::error_code error;
   auto status = std::filesystem::status(path_, error);
   if (status.type() == std::filesystem::file_type::not_found) return absl::OkStatus();
-  if (!std::filesystem::is_regular_file(status)) return NotResumable("it is no regular file");
+  if (!std::filesystem::is_regular_file(status)) return NotResumable("it is not a regular file");
   std::ifstream in(path_, std::ios::binary);
   if (!in) return NotResumable(std::strerror(errno));
   std::string first, last;
@@ -51,15 +51,16 @@ absl::Status ExportFile::Resume() {
   if (format_ == RecordFormat::kRaw) {
     std::ifstream note(NotePath(), std::ios::binary);
     if (!std::getline(note, noted)) {
-      return NotResumable(absl::StrCat("it is no raw export that was interrupted: ", NotePath(),
-                                       " would have its timestamp"));
+      return NotResumable(absl::StrCat("it is not an interrupted raw export: ", NotePath(),
+                                       " with its timestamp is missing"));
     }
   }
   auto note = ParseNote(noted);
   auto record = ParseRecord(format_, last);
   if (!note || !record.ok()) {
-    return NotResumable(absl::StrCat("it is no ", format_ == RecordFormat::kJson ? "json" : "raw",
-                                     " export that notes its timestamp"));
+    return NotResumable(absl::StrCat("it is not a ",
+                                     format_ == RecordFormat::kJson ? "json" : "raw",
+                                     " export with a recorded timestamp"));
   }
   if (note->prefix != note_.prefix) {
     return NotResumable(absl::StrCat("it has the keys of --prefix '", note->prefix, "', not of '",
@@ -75,7 +76,7 @@ absl::Status ExportFile::Begin(uint64_t timestamp) {
   fd_ = open(path_.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC | (anew ? O_TRUNC : 0), 0666);
   if (fd_ < 0) {
     return absl::InvalidArgumentError(
-        absl::StrCat(path_, " can't be written: ", std::strerror(errno)));
+        absl::StrCat(path_, " cannot be written: ", std::strerror(errno)));
   }
   struct stat about {};
   regular_ = fstat(fd_, &about) == 0 && S_ISREG(about.st_mode);

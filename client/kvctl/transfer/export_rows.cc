@@ -45,7 +45,7 @@ std::optional<TableText> TableFor(const std::vector<TablePart>& parts, const Row
   if (layout.format != "csv") {
     throw Failure{absl::FailedPreconditionError(
         "the prefix \"" + Escape(args.prefix) +
-        "\" has no columns: import of a CSV and the recipe query make tables")};
+        "\" has no columns: tables are created by importing CSV or by a query job")};
   }
   RowFormat format = args.format == "csv"     ? RowFormat::kCsv
                      : args.format == "jsonl" ? RowFormat::kJson
@@ -95,7 +95,7 @@ void ExportRows(Context& context, const RowExport& args, const ScanOptions& scan
   OrFail(scanner->status());
   if (file.is_open()) file.close();
   if (!file)
-    throw Failure{absl::UnavailableError(args.file + " can't be written: " + std::strerror(errno)),
+    throw Failure{absl::UnavailableError(args.file + " cannot be written: " + std::strerror(errno)),
                   kFileFailed};
   if (args.file != "-") progress.Done(records, bytes);
   if (args.file != "-" && context.json()) std::cout << "{\"exported\": " << records << "}\n";
@@ -104,7 +104,8 @@ void ExportRows(Context& context, const RowExport& args, const ScanOptions& scan
               << " does not record: imported again, they are permanent\n";
   if (table && table->guarded > 0)
     std::cerr << "put ' before " << table->guarded
-              << " cells that a spreadsheet would run; --verbatim leaves them\n";
+              << " cells that a spreadsheet would evaluate as formulas; --verbatim leaves them "
+                 "unchanged\n";
 }
 
 }  // namespace kvd::kvctl

@@ -44,7 +44,7 @@ void ImportPairFiles(Context& context, ImportArgs& args) {
 absl::Status LoadFiles(Context& context, ImportArgs& args, files::Loader* loader) {
   std::vector<files::NamedPath> paths = OrFail(files::ListFiles(args.paths));
   if (!args.name.empty() && paths.size() != 1)
-    return absl::InvalidArgumentError("--name is for one file");
+    return absl::InvalidArgumentError("--name requires a single file");
   std::string told;
   for (const files::NamedPath& source : paths) {
     const std::string& path = source.path;
@@ -67,7 +67,7 @@ absl::Status LoadFiles(Context& context, ImportArgs& args, files::Loader* loader
     }
     if (args.pairs.resume)
       return absl::InvalidArgumentError(
-          "--resume is for lines of key and value; --replace imports a file anew");
+          "--resume only applies to lines of key and value; use --replace to import a file again");
     absl::Status loaded =
         loader->Load(args.name.empty() ? source : files::NamedPath{path, args.name}, &*file);
     args.omissions.Merge(file->omissions(), Escape(path));
@@ -124,36 +124,38 @@ void AddRecordOptions(CLI::App* command, ImportArgs* args) {
       *choice = text == "yes";
     })->check(CLI::IsMember({"yes", "no"}));
   };
-  add_list("--key", "Columns that make the key, with commas between; else FILE/LINE",
+  add_list("--key", "Key columns, separated by commas (default: the key is FILE/LINE)",
            &args->load.key);
-  add_list("--columns", "Names of the columns in the file's order, with commas between",
+  add_list("--columns", "Names of the columns in the file's order, separated by commas",
            &hints.columns);
   add("--delimiter", "One character, or tab", [&hints](const std::string& text) {
     hints.delimiter = text == "tab" || text == "\\t" ? '\t' : text[0];
     if (hints.delimiter != '\t' &&
         (text.size() != 1 || text.find_first_of("\"\r\n") == 0 || !absl::ascii_isascii(text[0])))
       throw Failure{absl::InvalidArgumentError(
-          "--delimiter " + Escape(text) + ": it must be tab, or one ASCII character but a quote")};
+          "--delimiter " + Escape(text) +
+          ": it must be tab, or one ASCII character other than a quote")};
   });
   add_choice("--header", "Whether the first row names the columns", &hints.header);
-  add_choice("--quotes", "Whether fields may stand in quotes", &hints.quotes);
+  add_choice("--quotes", "Whether fields may be quoted", &hints.quotes);
   add_choice("--backslashes", R"(Whether \" within quotes is a quote)", &hints.backslashes);
   add_choice("--trim", "Whether spaces around fields are dropped", &hints.trim);
-  add_choice("--comments", "Whether rows that begin with # are left out", &hints.comments);
+  add_choice("--comments", "Whether rows that begin with # are skipped", &hints.comments);
   for (CLI::Option* option :
-       {command->add_option("--line-end", hints.line_end, "lf is for CRLF too")
+       {command->add_option("--line-end", hints.line_end, "Line terminator; lf also accepts CRLF")
             ->check(CLI::IsMember({"lf", "cr"})),
-        command->add_option("--skip", hints.skip, "Lines to leave out at the beginning"),
-        command->add_flag("--ragged", hints.ragged, "Take rows with fewer fields than the header"),
+        command->add_option("--skip", hints.skip, "Number of lines to skip at the beginning"),
+        command->add_flag("--ragged", hints.ragged,
+                          "Accept rows with fewer fields than the header"),
         command->add_flag("--empty-rows", hints.empty_rows,
                           "Store rows whose fields are all empty"),
         command->add_option("--records", hints.records,
                             "The JSON field whose array holds the records, such as data.items"),
-        command->add_option("--name", args->name, "In keys, in place of the file's name"),
+        command->add_option("--name", args->name, "Name to use in keys instead of the file's name"),
         command->add_flag("--replace", args->load.replace,
                           "Delete an earlier file of the same name; with --key, the whole prefix"),
         command->add_option("--bad-records", args->load.bad_records,
-                            "Stop when more are refused; else 100")})
+                            "Stop when more than this many records are refused (default: 100)")})
     option->group(kWithPrefix);
 }
 
@@ -162,31 +164,33 @@ void AddRecordOptions(CLI::App* command, ImportArgs* args) {
 void AddTransferCommands(CLI::App& app, Context& context, int* exit_code) {
   auto args = std::make_shared<ImportArgs>();
   CLI::App* command =
-      app.add_subcommand("import", "Put every record of files: CSV, JSON, logs, or an export");
+      app.add_subcommand("import", "Import records from files: CSV, JSON, logs, or an export");
   command
       ->add_option("file", args->paths,
-                   "Files or folders, also gzip, zstd or xz; - for standard input")
+                   "Files or directories, also gzip, zstd or xz; - for standard input")
       ->required()
       ->type_name("FILES");
   command->add_option("--prefix", args->load.prefix,
-                      "What the keys begin with; without it a file has keys and values");
+                      "Prefix of the new keys; without it, the file must contain keys and values");
   command
-      ->add_option("--format", args->hints.format,
-                   "Else guessed, or without --prefix json; value: a whole file")
+      ->add_option(
+          "--format", args->hints.format,
+          "File format; value stores a whole file (default: detected; json without --prefix)")
       ->check(CLI::IsMember({"json", "raw", "csv", "tsv", "jsonl", "json-array", "text", "value"}));
   command->add_option("--encoding", args->hints.encoding,
-                      "Such as UTF-8, UTF-16LE, Windows-1250, Windows-1252; else guessed");
+                      "Such as UTF-8, UTF-16LE, Windows-1250, Windows-1252 (default: detected)");
   command->add_flag("--resume", args->pairs.resume,
-                    "Go on where an import of keys and values stopped");
+                    "Resume an interrupted import of keys and values");
   command
       ->add_option("--window", args->pairs.window,
-                   "Most puts of keys and values under way; fewer while stores lag")
+                   "Maximum puts of keys and values in flight; fewer while stores lag")
       ->check(CLI::Range(1, 16384))
       ->capture_default_str();
   AddRecordOptions(command, args.get());
-  command->footer(std::string(kRecordFooter) +
-                  "\nA key lives until the time that its record names; one that has passed is left "
-                  "out.\nExit code 1: some records were refused.");
+  command->footer(
+      std::string(kRecordFooter) +
+      "\nA key expires at the time in its record; records that have already expired are skipped.\n"
+      "Exit code 1: some records were refused.");
   command->callback([&context, args, command, exit_code] {
     args->pairs.prefix = args->load.prefix = OrFail(context.Bytes(args->load.prefix));
     ImportInterruptNote interrupt_note;
@@ -203,7 +207,7 @@ void AddTransferCommands(CLI::App& app, Context& context, int* exit_code) {
     for (const CLI::Option* option : command->get_options()) {
       if (option->get_group() == kWithPrefix && option->count() > 0)
         throw Failure{absl::InvalidArgumentError(
-            option->get_name() + " needs --prefix, and another --format than json or raw")};
+            option->get_name() + " needs --prefix, and a --format other than json or raw")};
     }
     ImportPairFiles(context, *args);
   });

@@ -41,7 +41,7 @@ class FileImport {
 
   void Run(files::Bytes* text) {
     if (args_.resume && from_input_)
-      throw Failure{absl::InvalidArgumentError("--resume: standard input can't be resumed")};
+      throw Failure{absl::InvalidArgumentError("--resume: standard input cannot be resumed")};
     std::error_code ignored;
     TransferProgress progress("imported",
                               from_input_ ? 0 : std::filesystem::file_size(args_.file, ignored));
@@ -56,8 +56,8 @@ class FileImport {
     if (sent.ok() && seen_.repeats() > 0)
       std::cerr << seen_.repeats() << " records repeat a key: " << records_ - seen_.repeats()
                 << " keys are stored\n";
-    if (expired_ > 0) std::cerr << "left out " << expired_ << " records that have expired\n";
-    if (blank_ > 0) std::cerr << "left out " << blank_ << " blank lines\n";
+    if (expired_ > 0) std::cerr << "skipped " << expired_ << " records that have expired\n";
+    if (blank_ > 0) std::cerr << "skipped " << blank_ << " blank lines\n";
     if (!status.ok()) Fail(status);
     std::filesystem::remove(state_, ignored);
     if (context_.json()) {
@@ -106,7 +106,7 @@ class FileImport {
     if (in->status().ok()) return absl::OkStatus();
     read_error_ = true;
     return absl::UnavailableError(absl::StrCat(from_input_ ? "standard input" : args_.file,
-                                               " can't be read: ", in->status().message()));
+                                               " cannot be read: ", in->status().message()));
   }
 
   // The first record of an export lists the descriptors of its rows.
@@ -172,9 +172,9 @@ class FileImport {
       absl::StrAppend(
           &message,
           NoteProgress()
-              ? absl::StrCat("; once that is put right, to go on: ", context_.Command(words))
-              : absl::StrCat("; ", state_, " can't be written: ", std::strerror(errno),
-                             "; import it anew"));
+              ? absl::StrCat("; after correcting that, resume with: ", context_.Command(words))
+              : absl::StrCat("; ", state_, " cannot be written: ", std::strerror(errno),
+                             "; import the file again"));
     }
     throw Failure{absl::Status(status.code(), message), read_error_ ? kFileFailed : 0};
   }

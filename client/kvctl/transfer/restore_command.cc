@@ -53,8 +53,7 @@ uint64_t ParseInstant(const std::string& text, const std::vector<backup::Link>& 
 
 KeyRange RangeToRestore(const Context& context, const RestoreWords& words) {
   if (words.prefix == "")
-    throw Failure{
-        absl::InvalidArgumentError("--prefix is empty: leave it out to restore all keys")};
+    throw Failure{absl::InvalidArgumentError("--prefix is empty: omit it to restore all keys")};
   std::string prefix = OrFail(context.Bytes(words.prefix.value_or("")));
   if (words.range.empty()) return {prefix, PrefixEnd(prefix)};
   KeyRange range{OrFail(context.Bytes(words.range[0])), OrFail(context.Bytes(words.range[1]))};
@@ -185,8 +184,8 @@ void RunRestore(Context& context, const RestoreWords& words) {
               << " have expired since\n";
   }
   if (records && manifest.access().enabled())
-    std::cerr << "kvctl: the backup's cluster had users on; a restore does not turn them on: kvctl "
-                 "auth enable\n";
+    std::cerr << "kvctl: the backup's cluster had authentication enabled; a restore does not "
+                 "enable it: kvctl auth enable\n";
   if (other && options.range.Overlaps(EtcdRange()) &&
       manifest.settings().contains(std::string(kEtcdKeyspaceSetting)))
     std::cerr << "kvctl: etcd's keys have new revisions, which may be lower than before: restart "
@@ -197,22 +196,24 @@ void RunRestore(Context& context, const RestoreWords& words) {
 
 void AddRestoreCommand(CLI::App& app, Context& context) {
   auto words = std::make_shared<RestoreWords>();
-  CLI::App* command = app.add_subcommand("restore", "Write a backup into this cluster");
-  command->add_option("directory", words->directory, "Of the backups")->required();
+  CLI::App* command = app.add_subcommand("restore", "Restore a backup into this cluster");
+  command->add_option("directory", words->directory, "Backup directory")->required();
   command->add_option_function<std::string>(
       "--at", [words](const std::string& at) { words->at = at; },
       "Timestamp, or time like 2026-03-01T14:30:00Z (default: the newest backup)");
   auto* prefix = command->add_option_function<std::string>(
       "--prefix", [words](const std::string& text) { words->prefix = text; },
-      "Only keys that begin with it");
+      "Only keys that start with this");
   command
-      ->add_option("--range", words->range, "START END: only these keys; an empty END: to the last")
+      ->add_option(
+          "--range", words->range,
+          "START END: only keys from START up to, but not including, END; '' as END: no limit")
       ->expected(2)
       ->excludes(prefix);
   command->add_flag("--replace", words->replace,
-                    "First delete all keys that the cluster has there");
+                    "First delete the cluster's keys in the restored range");
   command->add_flag("--keys-only", words->keys_only,
-                    "No users and settings, which a whole restore into another cluster brings");
+                    "Omit users and settings, which a full restore into another cluster includes");
   command->add_flag("--dry-run", words->dry_run,
                     "Run all checks and count the keys to delete and restore; change nothing");
   command->add_flag("--allow-empty", words->allow_empty,

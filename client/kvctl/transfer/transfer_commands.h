@@ -29,12 +29,11 @@ void ExportRows(Context& context, const RowExport& args, const ScanOptions& scan
 void AddExportCommand(CLI::App& app, Context& context);
 
 inline constexpr const char* kRecordFooter =
-    "json: {\"key\": ..., \"value\": ...}, with key_base64 or value_base64 for bytes that are no "
-    "UTF-8, and\n"
-    "expires_at if the key expires.\n"
+    "json: {\"key\": ..., \"value\": ...}, with key_base64 or value_base64 for bytes that are not "
+    "UTF-8,\n"
+    "and expires_at if the key expires.\n"
     "raw: a backslash is written as \\\\, a tab as \\t, a line feed as \\n, any other byte as "
-    "\\xNN. A "
-    "key that\n"
-    "expires has TAB \\@TIME behind its value.";
+    "\\xNN. A key that\n"
+    "expires has TAB \\@TIME after its value.";
 
 }  // namespace kvd::kvctl

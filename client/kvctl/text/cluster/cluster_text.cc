@@ -75,7 +75,7 @@ std::string ClusterVersionText(const StoreAnswers& answers) {
   }
   if (older.empty()) return absl::StrCat("  version ", version);
   return absl::StrCat("  version ", version, "; ", served,
-                      " once these stores run the newer program: ", older);
+                      " once these stores are upgraded: ", older);
 }
 
 }  // namespace

@@ -50,7 +50,7 @@ std::string ProgressText(uint64_t store, const DrainProgress& progress) {
 std::string StuckText(uint64_t store, const DrainProgress& progress) {
   return absl::StrCat(ProgressText(store, progress), "; no replica is being moved: of the ",
                       progress.others,
-                      " other stores that serve, none can take them now (kvctl store list shows "
+                      " other serving stores, none can accept them now (kvctl store list shows "
                       "their state and free space). Add a store; or kvctl store undrain ",
                       store, "; or kvctl store drain ", store, " --force");
 }

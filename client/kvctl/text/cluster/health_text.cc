@@ -45,11 +45,11 @@ std::string HealthText(const v1::ListTroublesResponse& told) {
   auto notices = std::count_if(told.troubles().begin(), told.troubles().end(),
                                [](const Trouble& t) { return t.severity() < Trouble::WARNING; });
   int64_t troubles = told.troubles_size() - notices;
-  std::string out = troubles == 0 ? "healthy" : Count(troubles, "trouble");
+  std::string out = troubles == 0 ? "healthy" : Count(troubles, "health problem");
   if (notices > 0) absl::StrAppend(&out, ", ", Count(notices, "notice"));
   out += "\n";
   if (!told.whole() && troubles == 0)
-    out += "incomplete: the controller's leader is newly elected, or runs an older program\n";
+    out += "incomplete: the controller's leader is newly elected, or runs an older version\n";
   if (told.has_last_backup()) out += AgeLine("last good backup", told.last_backup());
   if (told.has_oldest_pin()) out += AgeLine("oldest pin", told.oldest_pin());
   for (const Trouble& t : told.troubles()) {

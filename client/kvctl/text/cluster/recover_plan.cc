@@ -192,7 +192,7 @@ absl::Status No(const std::string& why) { return absl::FailedPreconditionError(w
 absl::Status CheckGone(const RecoveryPlan& plan, const RecoveryChoice& choice) {
   for (uint64_t store : choice.gone) {
     if (plan.addresses.contains(store))
-      return No(absl::StrCat("--gone: store ", store, " answers: it is not gone"));
+      return No(absl::StrCat("--gone: store ", store, " is responding, so it is not lost"));
   }
   for (uint64_t store : plan.ToGiveUp()) {
     if (choice.group != kController) {
@@ -206,8 +206,9 @@ absl::Status CheckGone(const RecoveryPlan& plan, const RecoveryChoice& choice) {
     if (std::find(choice.gone.begin(), choice.gone.end(), store) == choice.gone.end()) {
       return No(absl::StrCat(
           "--gone: store ", store, " (",
-          plan.unreachable.contains(store) ? plan.unreachable.at(store) : "not known where",
-          ") does not answer and is not named: start it, or name it for good"));
+          plan.unreachable.contains(store) ? plan.unreachable.at(store) : "address unknown",
+          ") did not respond and is not listed: start it, or add it to --gone to remove it "
+          "permanently"));
     }
   }
   return absl::OkStatus();
@@ -226,14 +227,14 @@ absl::Status CheckChoice(const RecoveryPlan& plan, const RecoveryChoice& choice)
         absl::StrCat("store ", choice.store,
                      plan.addresses.contains(choice.store)
                          ? absl::StrCat(" has no replica of group ", choice.group)
-                         : std::string(" does not answer, or is no store of this cluster")));
+                         : std::string(" did not respond, or is not a store of this cluster")));
   }
   const Survivor& best = lost->survivors[0];
   if (std::tuple(best.status.last_term(), best.status.last_index()) >
       std::tuple(from->status.last_term(), from->status.last_index())) {
-    return No(absl::StrCat("store ", best.store, " has more of group ", choice.group, ": up to ",
-                           PositionText(best.status), ", store ", choice.store, " up to ",
-                           PositionText(from->status)));
+    return No(absl::StrCat("store ", best.store, " has a more recent log of group ", choice.group,
+                           ": up to ", PositionText(best.status), ", store ", choice.store,
+                           " up to ", PositionText(from->status)));
   }
   if (!from->status.recovery_refusal().empty())
     return No(absl::StrCat("group ", choice.group, ": ", from->status.recovery_refusal()));
@@ -244,25 +245,25 @@ absl::Status CheckChoice(const RecoveryPlan& plan, const RecoveryChoice& choice)
   if (choice.at == PositionText(from->status)) return absl::OkStatus();
   return No(absl::StrCat("--at: the replica on store ", choice.store, " is at ",
                          PositionText(from->status), ", not at ",
-                         choice.at.empty() ? "a place that was given" : choice.at,
-                         ": look at the plan again"));
+                         choice.at.empty() ? "a specified position" : choice.at,
+                         ": check the plan again"));
 }
 
 absl::Status CheckEmpty(const RecoveryPlan& plan, uint64_t group) {
   if (plan.whole.contains(group)) return Whole(plan, group);
   if (group == kController) {
     return absl::InvalidArgumentError(
-        "--empty: group 1 is the controller's, which knows where all keys are: it can only go on "
-        "from a replica that is left, see kvctl recover --plan");
+        "--empty: group 1 is the controller's, which holds the shard map: it can only be recovered "
+        "from a surviving replica, see kvctl recover --plan");
   }
   const LostGroup* lost = plan.Find(group);
   if (lost == nullptr) return absl::NotFoundError(absl::StrCat("there is no group ", group));
   if (plan.ControllerLost())
     return No("group 1, the controller's, has no majority: recover it first");
   if (lost->survivors.empty()) return absl::OkStatus();
-  return No(absl::StrCat("--empty: store ", lost->survivors[0].store, " has a replica of group ",
-                         group,
-                         ": its data is not lost; go on from there: ", RecoverText(plan, *lost)));
+  return No(absl::StrCat(
+      "--empty: store ", lost->survivors[0].store, " has a replica of group ", group,
+      ": its data is not lost; recover from that replica: ", RecoverText(plan, *lost)));
 }
 
 }  // namespace kvd::kvctl

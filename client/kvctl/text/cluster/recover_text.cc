@@ -30,8 +30,8 @@ std::string TimeText(Timestamp at) {
 
 const char* StateName(v1::ShardDescriptor::State state) {
   switch (state) {
-    case v1::ShardDescriptor::IMPORTING: return "arriving, not served: a move was under way";
-    case v1::ShardDescriptor::FROZEN: return "frozen: a move was under way";
+    case v1::ShardDescriptor::IMPORTING: return "arriving, not served: a move was in progress";
+    case v1::ShardDescriptor::FROZEN: return "frozen: a move was in progress";
     default: return "served";
   }
 }
@@ -60,19 +60,17 @@ std::string LossText(const LostGroup& lost) {
     absl::StrAppend(&out, "  may be lost: entries after index ", best.last_index(),
                     ", acknowledged by stores ", Ids(lost.gone_stores), " (replicas ",
                     Ids(lost.gone_replicas),
-                    ") alone; whether there were any can't be told. With them goes what rests on\n"
-                    "    them: writes that clients were told are done, reads that saw them, steps "
-                    "of shard moves and changes of replicas\n");
+                    ") alone; it is unknown whether any exist. They may contain\n"
+                    "    acknowledged writes, which clients may have read, steps of shard moves "
+                    "and changes of replicas\n");
   } else {
     absl::StrAppend(&out,
-                    "  nothing that was acknowledged is lost: each majority that there was "
-                    "has a member that answers\n");
+                    "  nothing that was acknowledged is lost: every former majority has a member "
+                    "that responds\n");
   }
   if (best.last_index() > best.commit_index()) {
     absl::StrAppend(&out, "  kept as well: entries ", best.commit_index() + 1, " to ",
-                    best.last_index(),
-                    ", of which it is not known whether they were "
-                    "acknowledged\n");
+                    best.last_index(), ", which may or may not have been acknowledged\n");
   }
   return out;
 }
@@ -80,7 +78,7 @@ std::string LossText(const LostGroup& lost) {
 // Neighbours as one range: an operator has to know which keys are given up, not how they were cut.
 std::string AllLostText(const LostGroup& lost) {
   std::string out =
-      "  no store that answers has a replica of it: all it had is lost, unless one of its stores ";
+      "  no responding store has a replica of it: all its data is lost, unless one of its stores ";
   if (!lost.gone_stores.empty()) absl::StrAppend(&out, "(", Ids(lost.gone_stores), ") ");
   out += "comes back\n";
   std::vector<LostRange> ranges;
@@ -124,8 +122,8 @@ std::string WholeText(const RecoveryPlan& plan) {
   for (const auto& [group, leader] : plan.whole) whole.push_back(group);
   if (whole.empty()) return "";
   return absl::StrCat(whole.size(),
-                      whole.size() == 1 ? " group is whole: " : " groups are whole: ", Ids(whole),
-                      "\n");
+                      whole.size() == 1 ? " group has a majority: " : " groups have a majority: ",
+                      Ids(whole), "\n");
 }
 
 std::string PlanJson(const RecoveryPlan& plan, uint64_t only) {
@@ -164,7 +162,7 @@ std::string PlanText(const RecoveryPlan& plan, uint64_t group, bool json) {
   if (json) return PlanJson(plan, group);
   std::string out;
   for (const auto& [store, why] : plan.unreachable)
-    absl::StrAppend(&out, "store ", store, " does not answer: ", Escape(why), "\n");
+    absl::StrAppend(&out, "store ", store, " did not respond: ", Escape(why), "\n");
   absl::StrAppend(&out, WholeText(plan));
   bool any = false;
   for (const LostGroup& lost : plan.lost) {
@@ -172,11 +170,12 @@ std::string PlanText(const RecoveryPlan& plan, uint64_t group, bool json) {
     absl::StrAppend(&out, "\n", GroupPlanText(lost));
     any = true;
   }
-  if (!any) return out + "nothing is to be recovered\n";
+  if (!any) return out + "nothing to recover\n";
   if (plan.commands.empty()) return out;
-  absl::StrAppend(&out,
-                  "\nIf a store that does not answer can be started again, start it: nothing "
-                  "is lost then.\nIf they are gone for good, in this order:\n");
+  absl::StrAppend(
+      &out,
+      "\nIf a store that did not respond can be restarted, restart it: then nothing is lost.\n"
+      "If the stores are permanently lost, run these commands in order:\n");
   for (const std::string& command : plan.commands)
     absl::StrAppend(&out, "  ", Escape(command), "\n");
   return out;

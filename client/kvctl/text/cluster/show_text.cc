@@ -138,7 +138,7 @@ std::string OneGroupText(const v1::ListGroupsResponse::Group& group,
   std::string out = absl::StrCat(
       Record(fields), "\n",
       status.ok() ? GroupText(*status, false)
-                  : absl::StrCat("its replicas do not answer: ",
+                  : absl::StrCat("its replicas did not respond: ",
                                  Escape(std::string(status.status().message())), "\n"));
   if (shards.shards().empty()) return out;
   return absl::StrCat(out, "\n", BusyShardsText(Busiest(shards)));
