@@ -88,9 +88,11 @@ std::string TryAll() {
   pid_t child = fork();
   if (child == 0) _exit(0);
   tried("fork", child > 0);
+#ifdef SYS_vfork  // arm64 has only clone
   child = static_cast<pid_t>(syscall(SYS_vfork));
   if (child == 0) _exit(0);
   tried("vfork", child > 0);
+#endif
   tried("create", open("file", O_WRONLY | O_CREAT, 0600) >= 0);
   tried("write", open("/tmp", O_TMPFILE | O_RDWR, 0600) >= 0);
   tried("mkdir", mkdir("directory", 0700) == 0);
