@@ -30,12 +30,13 @@ absl::Status Redeem(const Invitation& shown, AccessRecord* record) {
     if (invitation.hash() != shown.hash()) continue;
     if (invitation.join_nonce() != 0 && invitation.join_nonce() != shown.join_nonce())
       return absl::PermissionDeniedError(
-          "another store has used this invitation: kvctl store invite makes a new one");
+          "another store has used this join token: create a new one with kvctl store invite");
     invitation.set_join_nonce(shown.join_nonce());
     return absl::OkStatus();
   }
   return absl::PermissionDeniedError(
-      "the invitation has expired, or is not of this cluster: kvctl store invite makes a new one");
+      "the join token has expired, or belongs to another cluster: create a new one with kvctl "
+      "store invite");
 }
 
 absl::Status Execute(const AccessCommand& command, Timestamp now, AccessRecord* record) {

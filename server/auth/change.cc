@@ -63,7 +63,7 @@ absl::Status SetUser(const Change::SetUser& set, All* all) {
   absl::Status named = CheckUserName("user", set.name());
   if (!named.ok()) return named;
   if (Has(all->users(), set.name()) == set.create()) {
-    return set.create() ? absl::AlreadyExistsError("there is a user " + set.name() + " already")
+    return set.create() ? absl::AlreadyExistsError("user " + set.name() + " already exists")
                         : Missing("user", set.name());
   }
   v1::User* user = Slot(all->mutable_users(), set.name());
@@ -81,7 +81,7 @@ absl::Status SetUser(const Change::SetUser& set, All* all) {
     user->set_password_hash(set.password_hash());
     user->set_has_password(!set.password_hash().empty());
     if (user->has_password() && !IsPasswordHash(set.password_hash()))
-      return absl::InvalidArgumentError("password_hash is not one that a store has made");
+      return absl::InvalidArgumentError("password_hash is not a hash created by a store");
   }
   if (set.has_requests_per_second()) user->set_requests_per_second(set.requests_per_second());
   if (set.has_bytes_per_second()) user->set_bytes_per_second(set.bytes_per_second());
@@ -93,7 +93,7 @@ absl::Status SetRights(const v1::Role& named, bool give, All* all) {
   absl::Status valid = CheckUserName("role", named.name());
   if (!valid.ok()) return valid;
   if (named.name() == kAdminRole)
-    return absl::InvalidArgumentError("role admin is built in, and has all rights");
+    return absl::InvalidArgumentError("role admin is built in, and has all permissions");
   if (!give && !Has(all->roles(), named.name())) return Missing("role", named.name());
   v1::Role* role = Slot(all->mutable_roles(), named.name());
   role->set_name(named.name());
@@ -103,7 +103,7 @@ absl::Status SetRights(const v1::Role& named, bool give, All* all) {
       return LimitError("prefix", kKeyBytesMax, prefix.size(), "bytes");
     if (!give && !Has(role->grants(), prefix)) {
       return absl::NotFoundError(absl::StrCat(
-          "role ", named.name(), " has no grant of exactly the prefix ", Printable(prefix)));
+          "role ", named.name(), " has no grant on exactly the prefix ", Printable(prefix)));
     }
     v1::Grant* grant = Slot(role->mutable_grants(), prefix);
     grant->set_prefix(prefix);
@@ -141,7 +141,7 @@ absl::Status Carry(const Change& change, All* all) {
       for (v1::User& user : *all->mutable_users())
         Erase(user.mutable_roles(), change.remove_role());
       return absl::OkStatus();
-    default: return absl::InvalidArgumentError("change: holds none");
+    default: return absl::InvalidArgumentError("change: no change is set");
   }
 }
 
@@ -151,7 +151,7 @@ absl::Status ApplyChange(const Change& change, All* rules) {
   absl::Status status = Carry(change, rules);
   if (!status.ok() || !rules->enabled() || HasAdmin(*rules)) return status;
   return absl::FailedPreconditionError(
-      "no user would have the role admin: give it to another user first");
+      "no user would have the role admin: grant it to another user first");
 }
 
 }  // namespace kvd::acl

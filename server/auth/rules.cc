@@ -112,7 +112,7 @@ absl::Status Rights::Check(const Need& need) const {
     if (Allows(use)) continue;
     return absl::PermissionDeniedError(absl::StrCat("user ", name_, " has no ",
                                                     kRightNames[static_cast<size_t>(use.right)],
-                                                    " right on ", KeysOf(use)));
+                                                    " permission on ", KeysOf(use)));
   }
   return absl::OkStatus();
 }
@@ -122,7 +122,7 @@ absl::Status Rights::CountRequest(MonotonicTime now) const {
     Duration wait = limit->Wait(now);
     if (wait == Duration::zero()) continue;
     return BusyError(absl::StrCat("user ", name_, " is limited to ", limit->per_second(),
-                                  limit == &bytes_ ? " bytes" : " requests", " a second"),
+                                  limit == &bytes_ ? " bytes" : " requests", " per second"),
                      static_cast<uint64_t>(std::chrono::ceil<milliseconds>(wait).count()));
   }
   requests_.Charge(1, now);

@@ -15,7 +15,7 @@ absl::StatusOr<std::unique_ptr<GrpcPort>> GrpcPort::Take(const std::string& list
   auto bound = Listener::Bind(listen);
   if (!bound.ok()) {
     return absl::UnavailableError(absl::StrCat(
-        "--listen ", listen, " can't be used: ", std::string(bound.status().message())));
+        "--listen ", listen, " cannot be used: ", std::string(bound.status().message())));
   }
   return std::unique_ptr<GrpcPort>(new GrpcPort(*std::move(bound)));
 }
@@ -31,7 +31,7 @@ absl::Status GrpcPort::TakeEtcd(const std::string& listen) {
   auto bound = Listener::Bind(listen);
   if (!bound.ok()) {
     return absl::UnavailableError(absl::StrCat(
-        "--etcd-listen ", listen, " can't be used: ", std::string(bound.status().message())));
+        "--etcd-listen ", listen, " cannot be used: ", std::string(bound.status().message())));
   }
   etcd_listener_ = *std::move(bound);
   return absl::OkStatus();
@@ -53,7 +53,7 @@ absl::Status GrpcPort::Serve(const std::vector<grpc::Service*>& services,
   if (etcd_listener_ != nullptr) etcd_listener_->AddTo(*builder_, security);
   server_ = builder_->BuildAndStart();
   builder_.reset();
-  if (server_ == nullptr) return absl::InternalError("the gRPC server can't be started");
+  if (server_ == nullptr) return absl::InternalError("the gRPC server cannot be started");
   listener_->Start();
   if (etcd_listener_ != nullptr) etcd_listener_->Start();
   return absl::OkStatus();

@@ -30,7 +30,7 @@ void ReopenLog(int argc, char** argv, kvd::server::LogOptions* log) {
   absl::Status status = kvd::server::SetUpLogging(*log);
   status.Update(flags.status());
   if (!status.ok()) return spdlog::error("SIGHUP: {}", std::string(status.message()));
-  spdlog::info("SIGHUP: reopened the log, level={}; other flags are read at a start", log->level);
+  spdlog::info("SIGHUP: reopened the log, level={}; other flags need a restart", log->level);
 }
 
 // Returns when the process is told to end. A terminal that closes sends SIGHUP, and tools that
@@ -44,14 +44,14 @@ void AwaitEnd(const sigset_t& signals, kvd::server::Server* server,
     absl::Status sent;
     if (!server->IsStalled()) sent = kvd::server::NotifyServiceManager("READY=1\nWATCHDOG=1");
     if (!sent.ok() && !std::exchange(warned, true))
-      spdlog::warn("can't notify the service manager: {}", std::string(sent.message()));
+      spdlog::warn("cannot notify the service manager: {}", std::string(sent.message()));
     int signal = sigtimedwait(&signals, nullptr, &kSecond);
     if (signal == SIGTERM || signal == SIGINT || signal == SIGQUIT)
       return spdlog::info("stopping signal={}", signal);
     if (signal == SIGHUP) {
       on_hangup();
     } else if (signal > 0) {
-      spdlog::warn("signal {} ({}) changes nothing; SIGTERM ends a store", signal,
+      spdlog::warn("signal {} ({}) is ignored; use SIGTERM to stop the store", signal,
                    strsignal(signal));
     }
     server->Reload();
@@ -71,8 +71,8 @@ int Found(const kvd::server::ServerOptions& options) {
     std::cerr << "kvd: " << cluster.status().message() << "\n";
     return 1;
   }
-  std::cout << "founded cluster " << *cluster << " in " << options.data_dir
-            << ": start this store like every other one, with --join\n";
+  std::cout << "initialised cluster " << *cluster << " in " << options.data_dir
+            << ": start this store with --join, like the other stores\n";
   return 0;
 }
 

@@ -49,8 +49,9 @@ node::NodeOptions NodeOptionsOf(const Store::Environment& e, const DiskRoom* dis
 
 void LogUnrepairable(GroupId group, Index index) {
   spdlog::critical(
-      "entry {} of group {} is damaged here, may have been committed, and no replica can give "
-      "it: this one neither votes nor serves; restore a copy of it, or the data from a backup",
+      "entry {} of group {} is corrupt on this store, may have been committed, and no replica can "
+      "provide it: this replica neither votes nor serves requests; restore a copy of the replica, "
+      "or restore the data from a backup",
       index.value(), group.value());
 }
 

@@ -51,7 +51,7 @@ absl::Status SetGuests(const ServerOptions& options, jobs::RunnerOptions* out) {
   for (const std::string& name : out->guests.native.names()) {
     auto program = out->guests.native.Open(name);
     if (!program.ok())
-      spdlog::warn("jobs can't use --native-worker {} yet: {}", name,
+      spdlog::warn("jobs cannot use --native-worker {} yet: {}", name,
                    std::string(program.status().message()));
   }
   if (options.job_user.empty() && geteuid() != 0) return absl::OkStatus();
@@ -94,9 +94,10 @@ void StoreJobs::Watch() {
 
 void StoreJobs::Collect(service::Metrics* metrics) const {
   const node::JobStation* station = environment_.node->station();
-  metrics->Set("kvd_job_attempts_running", "Attempts of jobs that run on this store",
+  metrics->Set("kvd_job_attempts_running", "Job task attempts running on this store",
                static_cast<double>(station->agent().running().size()));
-  metrics->Set("kvd_job_pressure", "How much room attempts make for requests, 0 to 1",
+  metrics->Set("kvd_job_pressure",
+               "How strongly task attempts are throttled in favour of requests, 0 to 1",
                pressure_.value());
   const node::JobsRole* role = environment_.node->jobs();
   if (role == nullptr || !role->ready()) return;

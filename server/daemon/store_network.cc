@@ -41,7 +41,7 @@ StoreNetwork::StoreNetwork(CqLoop* loop, const std::vector<CqLoop*>& group_loops
   transport_.set_on_reached([](StoreId store, const std::string& at, const std::string& why_not) {
     if (why_not.empty())
       return spdlog::info("reached store={} address={} again", store.value(), at);
-    spdlog::warn("can't reach store={} address={}: {}", store.value(), at, why_not);
+    spdlog::warn("cannot reach store={} address={}: {}", store.value(), at, why_not);
   });
 }
 
@@ -73,7 +73,7 @@ void StoreNetwork::Stop() {
 
 void StoreNetwork::Collect(service::Metrics* metrics) const {
   metrics->SetTotal("kvd_raft_messages_damaged_total",
-                    "Batches of messages and heads of snapshot chunks that a network damaged",
+                    "Message batches and snapshot chunk headers corrupted in transit",
                     static_cast<double>(transport_.damaged()));
 }
 

@@ -36,7 +36,7 @@ absl::Status StoreSecurity::Connect(Loop* loop, node::GroupCaller* caller, Store
   loop_ = loop;
   if (IsExposed(options_))
     spdlog::warn(
-        "--listen {} accepts connections without TLS: anybody who reaches it can read and delete "
+        "--listen {} accepts connections without TLS: anyone who can reach it can read and delete "
         "all data",
         options_.listen);
   if (!options_.audit_log.empty()) {
@@ -52,7 +52,7 @@ absl::Status StoreSecurity::Connect(Loop* loop, node::GroupCaller* caller, Store
     if (now.users == enabled) return absl::OkStatus();
     now.users = enabled;
     absl::Status saved = files->Save(now);
-    if (saved.ok()) spdlog::info("users are {}", enabled ? "on" : "off");
+    if (saved.ok()) spdlog::info("authentication is {}", enabled ? "enabled" : "disabled");
     return saved;
   };
   rules_ = std::make_unique<node::RulesCopy>(

@@ -27,8 +27,8 @@ uint64_t DirectoryBytes(const std::string& path) {
 
 void LogRecovered(const v1::RecoverGroupRequest& request, const v1::GroupStatus& group) {
   spdlog::warn(
-      "group={} goes on from replica={} alone, term={}, by an operator's word: stores {} are gone "
-      "for good, what they acknowledged behind index={} is given up",
+      "group={} was recovered by an operator from replica={} alone, term={}: stores {} are "
+      "permanently lost, and the entries that they acknowledged after index={} are discarded",
       request.group_id(), request.replica_id(), group.term(),
       absl::StrJoin(request.gone_stores(), ","), request.last_index());
 }

@@ -47,9 +47,9 @@ absl::StatusOr<std::unique_ptr<DataDirectory>> DataDirectory::Open(const std::st
   std::error_code error;
   std::filesystem::create_directories(path, error);
   if (error) {
-    return absl::UnavailableError(absl::StrCat("--data-dir ", path, " can't be created (",
+    return absl::UnavailableError(absl::StrCat("--data-dir ", path, " cannot be created (",
                                                error.message(),
-                                               "); name a directory that this user may write to"));
+                                               "); use a directory that this user can write to"));
   }
   // Its own entry must outlive a power loss too, or its data would be gone with it.
   std::string parent =
@@ -61,12 +61,13 @@ absl::StatusOr<std::unique_ptr<DataDirectory>> DataDirectory::Open(const std::st
   if (lock < 0) {
     return absl::UnavailableError(absl::StrCat("--data-dir ", path, " is not writable (",
                                                std::strerror(errno),
-                                               "); name a directory that this user may write to"));
+                                               "); use a directory that this user can write to"));
   }
   if (flock(lock, LOCK_EX | LOCK_NB) != 0) {
     close(lock);
-    return absl::UnavailableError(absl::StrCat(
-        "--data-dir ", path, " is in use by another kvd; stop that one or name another directory"));
+    return absl::UnavailableError(
+        absl::StrCat("--data-dir ", path,
+                     " is in use by another kvd; stop that process or use another directory"));
   }
   std::unique_ptr<DataDirectory> directory(new DataDirectory(path, lock));
   absl::Status loaded = directory->Load();
@@ -84,20 +85,20 @@ absl::Status DataDirectory::Load() {
     if (!error) has_log |= std::filesystem::exists(raft_path() + ".rebuilt", error);
     if (error) {
       return absl::UnavailableError(
-          absl::StrCat("--data-dir ", path_, " can't be read: ", error.message()));
+          absl::StrCat("--data-dir ", path_, " cannot be read: ", error.message()));
     }
     if (has_log) {
       return absl::DataLossError(
           absl::StrCat("--data-dir ", path_,
-                       " holds data but no KVD file that says whose; restore it, or empty the "
-                       "directory and let the store join anew"));
+                       " holds data but no KVD file to identify the store; restore it, or empty "
+                       "the directory and let the store rejoin the cluster"));
     }
     return absl::OkStatus();
   }
   std::string text = ReadAll(file);
   if (file.bad()) {
-    return absl::UnavailableError(
-        absl::StrCat("--data-dir ", path_, ": the file KVD can't be read: ", std::strerror(errno)));
+    return absl::UnavailableError(absl::StrCat(
+        "--data-dir ", path_, ": the file KVD cannot be read: ", std::strerror(errno)));
   }
   auto identity = ParseIdentity(text);
   if (!identity.ok()) {
@@ -112,7 +113,7 @@ absl::StatusOr<StoreIdentity> ParseIdentity(const std::string& text) {
   StoreIdentity identity;
   if (!ChecksumMatches(text)) {
     return absl::DataLossError(
-        "KVD is damaged; restore it, or empty the directory and let the store join anew");
+        "KVD is corrupt; restore it, or empty the directory and let the store rejoin the cluster");
   }
   uint64_t format = 0, cluster = 0, store = 0, lost = 0, rejoins = 0, version = 1;
   std::string name, value, state;
@@ -147,17 +148,17 @@ absl::StatusOr<StoreIdentity> ParseIdentity(const std::string& text) {
       state = value;
     if (!ok)
       return absl::DataLossError(
-          absl::StrCat("KVD: ", name, " ", Printable(value), " is no number"));
+          absl::StrCat("KVD: ", name, " ", Printable(value), " is not a valid number"));
   }
   if (format > kNewestFormat) {
     return absl::FailedPreconditionError(absl::StrCat("it has format ", format,
-                                                      ", this kvd knows formats up to ",
+                                                      ", this kvd supports formats up to ",
                                                       kNewestFormat, "; start a newer kvd"));
   }
   // A file without a state was cut short, perhaps after the first digit of its format.
   if (format != 0 && format < kOldestFormat && !state.empty()) {
     return absl::FailedPreconditionError(
-        absl::StrCat("it has format ", format, ", this kvd knows formats from ", kOldestFormat,
+        absl::StrCat("it has format ", format, ", this kvd supports formats from ", kOldestFormat,
                      " on; export the data with the kvd that wrote it"));
   }
   using State = StoreIdentity::State;
@@ -178,7 +179,7 @@ absl::StatusOr<StoreIdentity> ParseIdentity(const std::string& text) {
   bool whole = absl::StrContains(text, kChecksum) ||
                (format == kOldestFormat && absl::EndsWith(text, "state " + state + "\n"));
   if (format < kOldestFormat || !whole || !(joining || (member && named)))
-    return absl::DataLossError("its file KVD is damaged");
+    return absl::DataLossError("its file KVD is corrupt");
   return identity;
 }
 

@@ -75,7 +75,7 @@ absl::Status DataDirectory::SetAside() {
       if (error) return Failed(lost_path(), error);
       if (rename(from.c_str(), to.c_str()) != 0) {
         return FileError(
-            absl::StrCat(from, " can't be moved to ", to, "; move it away and start again"));
+            absl::StrCat(from, " cannot be moved to ", to, "; move it away and start again"));
       }
       absl::Status synced = SyncDirectory(lost_path());
       if (!synced.ok()) return synced;
@@ -99,7 +99,7 @@ absl::StatusOr<std::optional<Peers>> DataDirectory::LoadPeers() const {
   if (!peers.ok()) return peers.status();
   if (identity_.cluster && peers->cluster != identity_.cluster) {
     return absl::DataLossError(
-        absl::StrCat("its file PEERS is of cluster ", peers->cluster.value()));
+        absl::StrCat("its file PEERS belongs to cluster ", peers->cluster.value()));
   }
   return *std::move(peers);
 }

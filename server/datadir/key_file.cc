@@ -61,7 +61,7 @@ absl::StatusOr<std::vector<Key256>> ReadMasterKeys(const std::string& file,
   }
   if (valid && !bytes.empty()) return KeysIn(bytes);
   return absl::InvalidArgumentError(
-      flag + " must give 64 hexadecimal digits a line, as openssl rand -hex 32 does");
+      flag + " must provide 64 hexadecimal digits per line, as printed by openssl rand -hex 32");
 }
 
 absl::StatusOr<std::vector<Key256>> OpenDataKeys(const std::string& path, bool has_databases,
@@ -74,13 +74,13 @@ absl::StatusOr<std::vector<Key256>> OpenDataKeys(const std::string& path, bool h
   std::string keys;
   if (file) {
     if (masters.empty())
-      return refuse("is encrypted: give --encryption-key-file or --encryption-key-command");
+      return refuse("is encrypted: use --encryption-key-file or --encryption-key-command");
     std::string wrapped = ReadAll(file);
     for (size_t i = 0; i < masters.size() && keys.empty(); ++i) {
       keys = KeyWrap(masters[i], wrapped, /*wraps=*/false);
       if (i == 0 && !keys.empty()) return KeysIn(keys);
     }
-    if (keys.empty()) return refuse("is encrypted with another key, or its file KEYS is damaged");
+    if (keys.empty()) return refuse("is encrypted with another key, or its file KEYS is corrupt");
   } else if (masters.empty()) {
     return KeysIn("");
   } else if (has_databases) {

@@ -15,7 +15,7 @@ namespace {
 constexpr uint64_t kFormat = 2;
 constexpr char kPeersChecksum[] = "checksum ";
 
-absl::Status Damaged() { return absl::DataLossError("its file PEERS is damaged"); }
+absl::Status Damaged() { return absl::DataLossError("its file PEERS is corrupt"); }
 
 // An address may be anything; what is no word is left out.
 bool IsWord(const std::string& address) {
@@ -111,15 +111,15 @@ absl::Status MayJoinAnew(const std::optional<Peers>& peers, bool asks) {
     }
     for (const auto& [group, who] : votes) {
       if (!who.first || who.second) continue;
-      return absl::DataLossError(absl::StrCat(
-          "it was the only voter of group ", group.value(),
-          ", so nobody else has what it acknowledged: restore the directory from a backup"));
+      return absl::DataLossError(absl::StrCat("it was the only voter of group ", group.value(),
+                                              ", so no other store has the writes that it "
+                                              "acknowledged: restore the directory from a backup"));
     }
     asks = asks || !AddressesOfOthers(*peers).empty();
   }
   if (asks) return absl::OkStatus();
   return absl::DataLossError(
-      "and who else is in its cluster is not known: start it with --join HOST:PORT of another "
+      "and the other stores of its cluster are unknown: start it with --join HOST:PORT of another "
       "store");
 }
 

@@ -41,7 +41,7 @@ absl::Status RemoveAll(const std::string& path) {
   std::error_code error;
   fs::remove_all(path, error);
   if (!error) return absl::OkStatus();
-  return absl::UnavailableError(absl::StrCat(path, " can't be removed: ", error.message()));
+  return absl::UnavailableError(absl::StrCat(path, " cannot be removed: ", error.message()));
 }
 
 uint64_t BytesOf(const std::string& directory) {
@@ -100,7 +100,7 @@ absl::Status StateFiles::Absolve() const {
   fs::remove(Path(kNote), error);
   if (error)
     return absl::UnavailableError(
-        absl::StrCat(Path(kNote), " can't be removed: ", error.message()));
+        absl::StrCat(Path(kNote), " cannot be removed: ", error.message()));
   return SyncDirectory(directory_);
 }
 
@@ -133,7 +133,7 @@ bool StateFiles::HasOld() const {
 
 absl::Status StateFiles::KeepOld() const {
   if (!HasOld() || KeepsOld()) return absl::OkStatus();
-  return ReplaceFile(Path(kOld), kKept, "the state that took its place carries damage too\n");
+  return ReplaceFile(Path(kOld), kKept, "the state that replaced this one is corrupt too\n");
 }
 
 bool StateFiles::KeepsOld() const {

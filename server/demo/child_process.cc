@@ -29,7 +29,7 @@ absl::StatusOr<std::unique_ptr<ChildProcess>> ChildProcess::Start(std::vector<st
   arguments.push_back(nullptr);
   const pid_t parent = getpid();
   const pid_t pid = fork();
-  if (pid < 0) return absl::ErrnoToStatus(errno, "can't start " + command[0]);
+  if (pid < 0) return absl::ErrnoToStatus(errno, "cannot start " + command[0]);
   if (pid > 0) return std::unique_ptr<ChildProcess>(new ChildProcess(pid));
   // After SIGHUP a shell ends its jobs and restores the terminal.
   prctl(PR_SET_PDEATHSIG, options.log.empty() ? SIGHUP : SIGKILL);

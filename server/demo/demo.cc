@@ -66,7 +66,7 @@ absl::Status ImportSamples(DemoCluster* cluster) {
   const std::string text = cluster->folder() / "reviews.txt";
   if (!(std::ofstream(table) << SalesTable() << std::flush) ||
       !(std::ofstream(text) << Reviews() << std::flush))
-    return absl::ErrnoToStatus(errno, "can't write in " + cluster->folder().string());
+    return absl::ErrnoToStatus(errno, "cannot write in " + cluster->folder().string());
   auto done = cluster->Kvctl({"import", table, "--prefix=sales/", "--key=order"});
   if (done.ok()) done = cluster->Kvctl({"import", text, "--prefix=reviews/", "--format=text"});
   return done.status();
@@ -108,7 +108,8 @@ absl::StatusOr<int> Demonstrate(bool with_load, StopSignals* signals) {
   const auto programs = std::filesystem::read_symlink("/proc/self/exe", error).parent_path();
   if (error) return absl::NotFoundError("/proc/self/exe: " + error.message());
   if (access((programs / "kvctl").c_str(), X_OK) != 0)
-    return absl::ErrnoToStatus(errno, "it needs kvctl beside kvd, in " + programs.string());
+    return absl::ErrnoToStatus(errno,
+                               "kvctl must be in the same directory as kvd, " + programs.string());
   ClearSettings();
   DemoCluster cluster(programs, signals);
   absl::Status status = cluster.Start();

@@ -46,7 +46,7 @@ DemoCluster::~DemoCluster() {
   for (Store& store : stores_) store.process.reset();
   std::error_code error;
   if (!folder_.empty()) std::filesystem::remove_all(folder_, error);
-  if (error) std::cerr << "kvd demo: can't remove " << folder_ << ": " << error.message() << "\n";
+  if (error) std::cerr << "kvd demo: cannot remove " << folder_ << ": " << error.message() << "\n";
 }
 
 std::string DemoCluster::PathOf(size_t index, const char* suffix) const {
@@ -68,7 +68,7 @@ absl::Status DemoCluster::ChooseAddresses() {
       socklen_t length = sizeof address;
       auto* generic = reinterpret_cast<sockaddr*>(&address);
       if (bind(fd, generic, length) != 0 || getsockname(fd, generic, &length) != 0)
-        status.Update(absl::ErrnoToStatus(errno, "can't listen on 127.0.0.1"));
+        status.Update(absl::ErrnoToStatus(errno, "cannot listen on 127.0.0.1"));
       *chosen = absl::StrCat("127.0.0.1:", ntohs(address.sin_port));
     }
   }
@@ -135,7 +135,7 @@ absl::Status DemoCluster::AwaitReplicas() {
 absl::Status DemoCluster::Start() {
   const char* parent = std::getenv("TMPDIR");
   std::string folder = parent != nullptr && *parent != '\0' ? parent : "/tmp";
-  const std::string failure = "can't create a folder in " + folder + " (set TMPDIR)";
+  const std::string failure = "cannot create a folder in " + folder + " (set TMPDIR)";
   if (mkdtemp(folder.append("/kvd-demo-XXXXXX").data()) == nullptr)
     return absl::ErrnoToStatus(errno, failure);
   folder_ = std::filesystem::absolute(folder);

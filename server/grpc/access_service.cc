@@ -65,7 +65,7 @@ void AccessService::Stop() {
 
 void AccessService::Hash(std::function<absl::Status()> work, const Gate::Done& done) {
   constexpr size_t kHashingMax = 16;
-  if (hashing_ >= kHashingMax) return done(BusyError("too many passwords wait to be checked", 500));
+  if (hashing_ >= kHashingMax) return done(BusyError("too many password checks are pending", 500));
   if (worker_ == nullptr) worker_ = std::make_unique<ThreadWorker>();
   ++hashing_;
   worker_->Run(

@@ -145,11 +145,11 @@ void ClusterService::OnStore(const std::shared_ptr<Survey>& survey, StoreId id,
   } else if (absl::IsUnimplemented(status)) {
     survey->troubles.push_back(health::MakeTrouble(
         health::TroubleKind::kUpgradeUnfinished, {},
-        absl::StrCat(store, " runs an older program, which does not tell what it sees")));
+        absl::StrCat(store, " runs an older release, which does not report health problems")));
   } else {
     survey->troubles.push_back(health::MakeTrouble(
         health::TroubleKind::kStoreUnreachable, {.store = id},
-        absl::StrCat(store, " does not answer: ", std::string(status.message()))));
+        absl::StrCat(store, " did not respond: ", std::string(status.message()))));
   }
   FinishSurvey(survey);
 }
@@ -160,7 +160,7 @@ void ClusterService::FinishSurvey(const std::shared_ptr<Survey>& survey) {
     if (!survey->of_leader.whole() && !survey->has_leader) {
       survey->troubles.push_back(
           health::MakeTrouble(health::TroubleKind::kControllerWithoutLeader, {},
-                              "none of the stores that answer leads the controller"));
+                              "none of the responding stores leads the controller"));
     }
     v1::ListTroublesResponse response = survey->of_leader;
     for (health::Trouble& trouble : health::Summarize(survey->troubles))

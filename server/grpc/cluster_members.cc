@@ -58,7 +58,7 @@ void ClusterService::AwaitOperation(OperationId id, GroupId group, MonotonicTime
         }
         if (loop_->Now() >= deadline) {
           return answer(absl::DeadlineExceededError(absl::StrCat(
-                            "operation ", id.value(), " goes on, it is not done yet: ", trouble)),
+                            "operation ", id.value(), " is still in progress: ", trouble)),
                         nullptr);
         }
         Later([=, this] { AwaitOperation(id, group, deadline, answer); },

@@ -8,7 +8,7 @@ absl::Status ClusterService::MayRecover(GroupId group) const {
   std::string damage = options_.rebuilder->damage();
   if (!damage.empty()) {
     return absl::FailedPreconditionError(
-        absl::StrCat("the state of this store is damaged: ", damage));
+        absl::StrCat("the state of this store is corrupt: ", damage));
   }
   return host_->MayStandAlone(group);
 }

@@ -153,7 +153,7 @@ void ClusterService::Members(v1::MembersRequest*, const Answer<v1::MembersRespon
 void ClusterService::Health(v1::HealthRequest*, const Answer<v1::HealthResponse>& answer) {
   v1::HealthResponse response;
   std::string reason;
-  if (node_->routing().shards().empty()) reason = "who owns which keys is not known yet";
+  if (node_->routing().shards().empty()) reason = "the shard map is not known yet";
   for (GroupId group : host_->groups()) {
     if (host_->core(group).NeedsState()) {
       reason = absl::StrCat("the state of group ", group.value(), " is being rebuilt");
@@ -206,7 +206,7 @@ void ClusterService::AwaitLeader(GroupId group, StoreId wanted, MonotonicTime de
   }
   if (loop_->Now() >= deadline) {
     return answer(absl::DeadlineExceededError(absl::StrCat(
-                      "store ", wanted.value(), " did not take over; the old leader goes on")),
+                      "store ", wanted.value(), " did not take over; the leader is unchanged")),
                   nullptr);
   }
   Later([=, this] { AwaitLeader(group, wanted, deadline, answer); },
@@ -242,10 +242,9 @@ void ClusterService::Join(v1::JoinRequest* request, const Answer<v1::JoinRespons
   if (named && named != node_->options().cluster)
     return answer(WrongClusterError(node_->options().cluster, named), nullptr);
   if (options_.strict && request->exposed()) {
-    return answer(
-        absl::FailedPreconditionError(
-            "stores of this cluster need --tls-dir, or --insecure, to listen beyond loopback"),
-        nullptr);
+    return answer(absl::FailedPreconditionError("stores of this cluster need --tls-dir, or "
+                                                "--insecure, to listen on a non-loopback address"),
+                  nullptr);
   }
   internal::v1::StoreRequest wire;
   auto* join = wire.mutable_join();

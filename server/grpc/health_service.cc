@@ -79,8 +79,7 @@ void HealthService::Start(grpc::ServerCompletionQueue* queue) {
       [this](HealthCheckRequest* request, auto answer) {
         HealthCheckResponse response;
         if (!request->service().empty() && !services_.contains(request->service())) {
-          return answer(absl::NotFoundError("no service " + request->service() + " here"),
-                        &response);
+          return answer(absl::NotFoundError("unknown service " + request->service()), &response);
         }
         response.set_status(serving_ ? HealthCheckResponse::SERVING
                                      : HealthCheckResponse::NOT_SERVING);

@@ -91,7 +91,7 @@ class JobsService::WatchStream : public JobStream<v1::GetJobRequest, v1::GetJobR
     written_ = heard_;
     response_.Swap(told->mutable_get_job());
     writer_.Write(response_, Tag([this](bool ok) {
-                    if (!ok) return Finish(absl::CancelledError("the client went away"));
+                    if (!ok) return Finish(absl::CancelledError("the client disconnected"));
                     bool over = response_.job().state() >= v1::JobStatus::DONE;
                     over ? Finish(absl::OkStatus()) : Later();
                   }));
@@ -209,7 +209,7 @@ class JobsService::ResultStream : public JobStream<v1::FetchResultRequest, v1::F
 
   void Write(bool last) {
     writer_.Write(response_, Tag([this, last](bool ok) {
-                    if (!ok) return Finish(absl::CancelledError("the client went away"));
+                    if (!ok) return Finish(absl::CancelledError("the client disconnected"));
                     heard_ = owner_->loop_->Now();
                     owner_->gate_->CountBytes(peer_, response_);
                     if (last) return Finish(absl::OkStatus());

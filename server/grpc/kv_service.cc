@@ -93,7 +93,7 @@ void KvService::ServeUnary(Accept accept) {
       absl::Status status = ErrorOf(out);
       // Else the client would get an empty response, as if the key were missing.
       if (status.ok() && !Operation::HasResponse(out))
-        status = OutcomeUnknownError("the answer is of another kind than the request");
+        status = OutcomeUnknownError("the response type does not match the request");
       answer(status, Operation::MutableResponseOf(&out));
     });
   };

@@ -102,7 +102,7 @@ class KvService::PipelineStream : public std::enable_shared_from_this<PipelineSt
       RequestItem item = std::move(*request_.mutable_items(next_item_++));
       bool sealed = item.has_sealed();
       if (sealed && !Unseal(&item)) {
-        return Refuse(absl::DataLossError("items.sealed: a request was damaged on its way"));
+        return Refuse(absl::DataLossError("items.sealed: a request was corrupted in transit"));
       }
       uint64_t id = item.id();
       RequestCost cost = CostOf(item);

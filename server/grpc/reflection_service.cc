@@ -45,7 +45,7 @@ void ReflectionService::Answer(const Request& request, Response* response) const
   if (file == nullptr) {
     response->mutable_error_response()->set_error_code(
         static_cast<int>(grpc::StatusCode::NOT_FOUND));
-    response->mutable_error_response()->set_error_message("nothing of that name here");
+    response->mutable_error_response()->set_error_message("no such file or symbol");
     return;
   }
   std::set<const FileDescriptor*> seen;

@@ -71,7 +71,7 @@ class KvService::ScanStream : public std::enable_shared_from_this<ScanStream> {
     writer_.Write(response_, Tag([this](bool ok) {
                     budget_->Return(counted_);
                     counted_ = 0;
-                    if (!ok) return Finish(absl::CancelledError("the client went away"));
+                    if (!ok) return Finish(absl::CancelledError("the client disconnected"));
                     if (response_.done()) return Finish(absl::OkStatus());
                     NextPage();
                   }));

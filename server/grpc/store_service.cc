@@ -18,7 +18,7 @@ void GrpcStoreCaller::Call(const std::string& address, internal::v1::StoreReques
   if (stopped_) return done(absl::UnavailableError("the store is stopping"));
   if (network_->WouldWait(address)) {
     loop_->Post([done = std::move(done)]() mutable {
-      done(absl::UnavailableError("it can't be reached"));
+      done(absl::UnavailableError("it cannot be reached"));
     });
     return;
   }

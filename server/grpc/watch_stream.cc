@@ -69,7 +69,7 @@ class KvService::WatchStream : public std::enable_shared_from_this<WatchStream> 
     writer_.Write(response_, Tag([this](bool ok) {
                     budget_->Return(counted_);
                     counted_ = 0;
-                    if (!ok) return Finish(absl::CancelledError("the client went away"));
+                    if (!ok) return Finish(absl::CancelledError("the client disconnected"));
                     Next();
                   }));
   }

@@ -50,8 +50,7 @@ std::string AlertCommand(const TroubleInfo& info) {
 
 std::string AlertRules() {
   std::string out =
-      "# Made from the table of troubles, server/health/trouble_table.cc, by health_test with "
-      "KVD_REWRITE=1.\n"
+      "# Generated; do not edit. To regenerate: KVD_REWRITE=1 tests/run.sh -R ^health_test\n"
       "groups:\n"
       "  - name: kvd\n"
       "    rules:\n";
@@ -71,10 +70,10 @@ std::string AlertRules() {
 
 std::string Runbook() {
   std::string out =
-      "# Runbook\n\nAn entry for each alert. `kvctl health` names the store or group, with the "
-      "figures of the case.\n"
-      "Made from `server/health/trouble_table.cc` by `KVD_REWRITE=1 tests/run.sh -R "
-      "^health_test`.\n";
+      "# Runbook\n\n"
+      "This page has an entry for each alert. `kvctl health` names the affected store or group, "
+      "and shows the details.\n\n"
+      "<!-- Generated: KVD_REWRITE=1 tests/run.sh -R ^health_test -->\n";
   for (const TroubleInfo& info : TroubleTable()) {
     std::string meaning =
         absl::StrReplaceAll(std::string(info.meaning), {{"{{ $labels.instance }}", "a store"}});

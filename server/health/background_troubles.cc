@@ -16,7 +16,7 @@ uint64_t SecondsSince(Timestamp then, Timestamp now) {
 
 std::string LastGoodText(uint64_t timestamp, Timestamp now) {
   if (timestamp == 0) return "no backup has completed";
-  return absl::StrCat("the last good backup is ", SecondsSince(Timestamp(timestamp), now),
+  return absl::StrCat("the last successful backup is ", SecondsSince(Timestamp(timestamp), now),
                       " s old");
 }
 
@@ -52,7 +52,7 @@ void AddBackupAge(const BackgroundView& view, uint64_t age_max_s, std::vector<Tr
 void AddJobs(const BackgroundView& view, uint64_t stall_s, std::vector<Trouble>* out) {
   for (const BackgroundView::FailedJob& job : view.failed_jobs) {
     out->push_back(MakeTrouble(TroubleKind::kStandingJobFailed, {.name = absl::StrCat(job.id)},
-                               absl::StrCat("standing job ", job.id, " no longer updates ",
+                               absl::StrCat("continuous job ", job.id, " no longer updates ",
                                             Printable(job.prefix), ": ", job.reason)));
   }
   for (const BackgroundView::StandingJob& job : view.standing_jobs) {
@@ -60,7 +60,7 @@ void AddJobs(const BackgroundView& view, uint64_t stall_s, std::vector<Trouble>*
     uint64_t age_s = SecondsSince(job.current, view.now);
     if (age_s < stall_s + 4 * job.took_ms / 1000) continue;
     out->push_back(MakeTrouble(TroubleKind::kStandingJobBehind, {.name = absl::StrCat(job.id)},
-                               absl::StrCat("the output of standing job ", job.id, " is ", age_s,
+                               absl::StrCat("the output of continuous job ", job.id, " is ", age_s,
                                             " s old, and its last run took ", job.took_ms, " ms")));
   }
 }

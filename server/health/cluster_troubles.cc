@@ -75,22 +75,23 @@ void AddGroup(const ClusterView& view, GroupId id, const Group& group, size_t wa
   if (IsLost(missing, group)) {
     out->push_back(MakeTrouble(
         TroubleKind::kGroupLost, {.group = id},
-        absl::StrCat(name, " has lost ", missing.gone.size(), " of ", group.replicas.size(),
-                     " replicas for good, with stores ", Ids(missing.gone))));
+        absl::StrCat(name, " has permanently lost ", missing.gone.size(), " of ",
+                     group.replicas.size(), " replicas, on stores ", Ids(missing.gone))));
   } else if (!HasMajority(missing, group)) {
     std::vector<StoreId> all = missing.gone;
     all.insert(all.end(), missing.silent.begin(), missing.silent.end());
     out->push_back(
         MakeTrouble(TroubleKind::kGroupWithoutMajority, {.group = id},
-                    absl::StrCat(name, " misses ", all.size(), " of ", group.replicas.size(),
+                    absl::StrCat(name, " is missing ", all.size(), " of ", group.replicas.size(),
                                  " replicas, on stores ", Ids(all))));
   } else if (group.replicas.size() - missing.gone.size() < wanted) {
     out->push_back(MakeTrouble(
         TroubleKind::kReplicasMissing, {.group = id},
         absl::StrCat(
             name, " has ", group.replicas.size() - missing.gone.size(), " of ", wanted, " replicas",
-            group.operation ? absl::StrCat("; operation ", group.operation.value(), " changes them")
-                            : "")));
+            group.operation
+                ? absl::StrCat("; operation ", group.operation.value(), " is changing them")
+                : "")));
   }
   auto leaderless = view.leaderless.find(id);
   if (leaderless == view.leaderless.end() || leaderless->second < kLeaderlessAfter) return;
@@ -140,10 +141,12 @@ void AddSilence(const ClusterView& view, StoreId id, const Store& store, Duratio
   bool down = Seconds(silence) >= static_cast<int64_t>(patience);
   out->push_back(MakeTrouble(
       TroubleKind::kStoreDown, {.store = id},
-      absl::StrCat("store ", id.value(), " at ", Printable(store.address),
-                   " was not heard from for ", Silence(view, id, silence), ", and holds ", replicas,
-                   replicas == 1 ? " replica" : " replicas",
-                   down ? "" : absl::StrCat("; after ", patience, " s other stores replace it"))));
+      absl::StrCat(
+          "store ", id.value(), " at ", Printable(store.address), " has not responded for ",
+          Silence(view, id, silence), ", and holds ", replicas,
+          replicas == 1 ? " replica" : " replicas",
+          down ? ""
+               : absl::StrCat("; after ", patience, " s its replicas are moved to other stores"))));
   size_t stuck = down ? StuckOn(view, id) : 0;
   if (stuck == 0) return;
   out->push_back(MakeTrouble(TroubleKind::kNoRoomToRepair, {.store = id},
@@ -170,7 +173,7 @@ void AddStore(const ClusterView& view, StoreId id, const Store& store, std::vect
   if (stuck == 0) return;
   out->push_back(MakeTrouble(TroubleKind::kDrainStuck, {.store = id},
                              absl::StrCat("no store can take ", stuck, " of the replicas of store ",
-                                          id.value(), ", which drains")));
+                                          id.value(), ", which is draining")));
 }
 
 bool Trusts(const Authorities& verifier, const Authorities& peer) {
@@ -213,7 +216,7 @@ void AddCertificates(const ClusterView& view, std::vector<Trouble>* out) {
       out->push_back(MakeTrouble(
           TroubleKind::kCertificateMismatch, {.store = id},
           absl::StrCat("store ", id.value(), cause, peer->second.stores[0].value(),
-                       ", and can't open a connection to ", own.mismatches, " of the stores")));
+                       ", and cannot open a connection to ", own.mismatches, " of the stores")));
     }
   }
 }
@@ -280,8 +283,8 @@ std::vector<Trouble> TroublesOf(const ClusterView& view) {
     out.push_back(
         MakeTrouble(TroubleKind::kUpgradeUnfinished, {},
                     absl::StrCat("the cluster has version ", state.identity().version,
-                                 ", and the program of the controller's leader serves version ",
-                                 view.program_version, ": some stores run an older one")));
+                                 ", and the controller's leader supports version ",
+                                 view.program_version, ": some stores run an older release")));
   }
   return out;
 }

@@ -20,7 +20,7 @@ void AddDisk(const StoreView& view, std::vector<Trouble>* out) {
   if (view.disk == DiskState::kOk) {
     if (!view.disk_short_ago) return;
     out->push_back(MakeTrouble(TroubleKind::kDiskLow, {.store = view.store},
-                               absl::StrCat("store ", view.store.value(), " was short of disk ",
+                               absl::StrCat("store ", view.store.value(), " was low on disk space ",
                                             WholeSeconds(*view.disk_short_ago), " s ago, and has ",
                                             view.disk_free >> 20, " MiB free")));
     return;
@@ -56,18 +56,19 @@ void AddGroup(StoreId store, const GroupView& group, std::vector<Trouble>* out) 
   if (group.leaderless_for >= kLeaderless) {
     out->push_back(MakeTrouble(
         TroubleKind::kGroupWithoutLeader, {.group = group.group},
-        absl::StrCat("store ", store.value(), " has known no leader of group ", group.group.value(),
+        absl::StrCat("store ", store.value(), " has seen no leader of group ", group.group.value(),
                      " for ", WholeSeconds(group.leaderless_for), " s")));
   }
   if (group.rebuilding) {
-    out->push_back(MakeTrouble(TroubleKind::kStateRebuilding, replica,
-                               absl::StrCat("the replica of group ", group.group.value(),
-                                            " on store ", store.value(), " waits for its data")));
+    out->push_back(
+        MakeTrouble(TroubleKind::kStateRebuilding, replica,
+                    absl::StrCat("the replica of group ", group.group.value(), " on store ",
+                                 store.value(), " is waiting for its data")));
   } else if (group.unapplied_for >= kBehind) {
     out->push_back(MakeTrouble(
         TroubleKind::kReplicaLags, replica,
         absl::StrCat("the replica of group ", group.group.value(), " on store ", store.value(),
-                     " has ", group.unapplied, " committed log entries that are not in its state, ",
+                     " has ", group.unapplied, " committed log entries that are not applied, ",
                      "and has not caught up for ", WholeSeconds(group.unapplied_for), " s")));
   }
   AddFollowers(group, out);
@@ -86,14 +87,14 @@ void AddSecurity(StoreId store, const StoreView::Security& view, std::vector<Tro
                    : absl::StrCat("has a certificate that expires in ", left_s / 3600, " hours"));
   if (!view.certificate_problem.empty())
     add(TroubleKind::kCertificateUnusable,
-        "can't load its certificates: " + view.certificate_problem);
+        "cannot load its certificates: " + view.certificate_problem);
   if (view.rights_unknown)
     add(TroubleKind::kRightsUnknown,
-        "has not heard the rights of users from the controller within the last 10 s");
+        "has not received the users' permissions from the controller in the last 10 s");
   if (!view.audit_problem.empty())
     add(TroubleKind::kAuditIncomplete, "has lost lines of its audit log: " + view.audit_problem);
   if (view.exposed)
-    add(TroubleKind::kWithoutTls, "accepts connections without TLS beyond loopback");
+    add(TroubleKind::kWithoutTls, "accepts connections without TLS on a non-loopback address");
 }
 
 }  // namespace
@@ -105,7 +106,7 @@ std::vector<Trouble> TroublesOf(const StoreView& view) {
   if (!view.damage.empty()) {
     out.push_back(MakeTrouble(
         TroubleKind::kStateDamaged, {.store = view.store},
-        absl::StrCat("the state of store ", view.store.value(), " is damaged: ", view.damage)));
+        absl::StrCat("the state of store ", view.store.value(), " is corrupt: ", view.damage)));
   }
   if (view.clock_ahead_ms >= kClockMs || view.clock_ahead_ms <= -kClockMs) {
     bool ahead = view.clock_ahead_ms > 0;
@@ -120,7 +121,7 @@ std::vector<Trouble> TroublesOf(const StoreView& view) {
     out.push_back(MakeTrouble(
         TroubleKind::kReplicaSetAside, {.store = view.store, .group = aside.group},
         absl::StrCat("a replica of group ", aside.group.value(), " on store ", view.store.value(),
-                     " is set aside, and erased at ",
+                     " is quarantined, and will be deleted at ",
                      absl::FormatTime("%Y-%m-%dT%H:%M:%SZ",
                                       absl::FromUnixMillis(static_cast<int64_t>(aside.until_ms)),
                                       absl::UTCTimeZone()))));

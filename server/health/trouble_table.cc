@@ -20,133 +20,142 @@ constexpr Severity kNotice = Trouble::NOTICE;
 
 constexpr std::array<TroubleInfo, kTroubleKinds> kTable = {{
     {Kind::kGroupLost, "group-lost", kCritical, Scope::kGroup,
-     "The keys of the group can't be read or written: the stores of most of its replicas were "
-     "removed for good.",
+     "The group's keys cannot be read or written, because the stores of a majority of its replicas "
+     "were permanently removed.",
      "kvctl recover --plan", "0s", ""},
     {Kind::kGroupWithoutMajority, "group-without-majority", kCritical, Scope::kGroup,
-     "The keys of the group can't be read or written until a majority of its stores runs. Start "
-     "these stores again; recover the group only if they are gone for good.",
+     "The group's keys cannot be read or written until a majority of its stores is running. "
+     "Restart these stores. Recover the group only if they are permanently lost.",
      "kvctl recover --plan", "10s", ""},
     {Kind::kGroupWithoutLeader, "group-without-leader", kCritical, Scope::kGroup,
-     "The keys of the group can't be read or written until its replicas elect a leader.",
+     "The group's keys cannot be read or written until its replicas elect a leader.",
      "kvctl group show {group}", "30s", ""},
     {Kind::kDiskCritical, "disk-critical", kCritical, Scope::kStore,
-     "The store takes nothing in: its replicas fall behind. Delete other files on its disk, or "
-     "keys, or add a store.",
+     "The store's disk is too full to accept any writes, so its replicas fall behind. Delete other "
+     "files on the disk, delete keys, or add a store.",
      "kvctl store list", "0s", ""},
     {Kind::kControllerWithoutLeader, "controller-without-leader", kWarning, Scope::kCluster,
-     "Data is served, but no shard or replica is moved or repaired, and no store can join.",
+     "The controller has no leader. Data is still served, but shards and replicas are not moved or "
+     "repaired, and no store can join.",
      "kvctl recover --plan", "30s", "sum by (job) (kvd_controller_leads) < 1"},
     {Kind::kStoreDown, "store-down", kWarning, Scope::kStore,
-     "Each group with a replica on the store can stand one failure less. Start the store again; if "
-     "it is gone for good, remove it, and its replicas are made anew elsewhere at once.",
+     "Each group with a replica on the store tolerates one failure fewer. Restart the store. If it "
+     "is permanently lost, remove it, and its replicas are recreated on other stores immediately.",
      "kvctl store show {store}", "30s", ""},
     {Kind::kStoreUnreachable, "store-unreachable", kWarning, Scope::kStore,
-     "It is down, or cut off from the store that was asked: what it sees by itself is missing in "
-     "this "
-     "list.",
+     "The store is down, or unreachable from the store that was queried. Health problems that only "
+     "it can detect are missing from the report.",
      "kvctl status", "1m", ""},
     {Kind::kStateDamaged, "state-damaged", kWarning, Scope::kStore,
-     "The store found data on its disk that is not what was written. It fetches the data anew "
-     "from other replicas by itself, where one of them is whole. Consider a new disk.",
+     "The store found corrupt data on its disk. It rebuilds the data automatically if another "
+     "replica is intact. Consider replacing the disk.",
      "kvctl verify", "0s", ""},
     {Kind::kStateRebuilding, "state-rebuilding", kWarning, Scope::kReplica,
-     "The replica has no data yet, and is no copy until another replica has sent all of it.",
+     "The replica has no data yet. It provides no redundancy until it has received all data from "
+     "another replica.",
      "kvctl group show {group}", "5m", ""},
     {Kind::kReplicasMissing, "replicas-missing", kWarning, Scope::kGroup,
-     "The group has fewer replicas than the settings ask for: one more failure can stop it or lose "
-     "data. The controller adds replicas by itself.",
+     "The group has fewer replicas than the settings require, so one more failure may make it "
+     "unavailable or lose data. The controller adds replicas automatically.",
      "kvctl op list", "5m", ""},
     {Kind::kNoRoomToRepair, "no-room-to-repair", kWarning, Scope::kStore,
-     "Replicas of the store should go elsewhere, and no other store can take them: start one more "
-     "store, or make room on the disks of those that are there.",
+     "The store is down, and no other store can take over its replicas. Add a store, or free disk "
+     "space on the existing stores.",
      "kvctl store list", "1m", ""},
     {Kind::kReplicaLags, "replica-lags", kWarning, Scope::kReplica,
-     "The replica lacks the newest writes: it is no copy of them, and can't take over at once.",
+     "The replica lacks the latest writes. It provides no redundancy for them, and cannot take "
+     "over as leader immediately.",
      "kvctl group show {group}", "1m", ""},
     {Kind::kSnapshotStuck, "snapshot-stuck", kWarning, Scope::kReplica,
-     "The replica is so far behind that it needs all data anew, and has not got it yet: it is no "
-     "copy until then. Look for a full disk or a slow network.",
+     "The replica is so far behind that it needs a snapshot, and has not received one yet. It "
+     "provides no redundancy until then. Check for a full disk or a slow network.",
      "kvctl group show {group}", "1m", ""},
     {Kind::kReplicaSetAside, "replica-set-aside", kWarning, Scope::kReplica,
-     "The controller does not know this replica, though its group never removed it. It serves "
-     "nobody, and is erased later. If the group misses data, stop the store and keep its "
-     "directory.",
+     "The replica is quarantined: the controller does not know it, although its group never "
+     "removed it. It serves no requests and will be deleted later. If the group is missing data, "
+     "stop the store and keep its data directory.",
      "kvctl recover --plan", "0s", ""},
     {Kind::kDrainStuck, "drain-stuck", kWarning, Scope::kStore,
-     "The store is to be emptied, and no other store can take what it has: start one more store, "
-     "or "
-     "let it keep its replicas.",
+     "The store is being drained, but no other store can take over its replicas. Add a store, or "
+     "cancel the drain.",
      "kvctl store undrain {store}", "1m", ""},
     {Kind::kDiskLow, "disk-low", kWarning, Scope::kStore,
-     "The store refuses to add data; reads and deletes go on. Delete other files on its disk, or "
-     "keys, or add a store.",
+     "The store is low on disk space and rejects writes that add data. Reads and deletes still "
+     "work. Delete other files on the disk, delete keys, or add a store.",
      "kvctl store list", "1m", ""},
     {Kind::kSlowStore, "slow-store", kWarning, Scope::kStore,
-     "Writes wait for the store where it is needed for a majority. If its disk or network stays "
-     "slow, move its replicas elsewhere.",
+     "The store is slow, and delays the writes that need it for a majority. If its disk or network "
+     "stays slow, drain it.",
      "kvctl store drain {store}", "1m", ""},
     {Kind::kClocksDiffer, "clocks-differ", kWarning, Scope::kStore,
-     "Reads as of a time and times that the store prints are wrong by as much. Have a time service "
-     "set its clock.",
+     "The store's clock differs from those of the other stores. Reads at a given time, and times "
+     "that the store prints, are off by the same amount. Synchronise its clock, for example with "
+     "NTP.",
      "timedatectl", "1m", ""},
     {Kind::kOperationStuck, "operation-stuck", kWarning, Scope::kGroup,
-     "A change of shards or replicas does not get on; others on the same ones wait for it.",
+     "An operation on shards or replicas is making no progress. It blocks other operations on the "
+     "same shards or replicas.",
      "kvctl op show {operation}", "5m", ""},
     {Kind::kStoreNotScraped, "store-not-scraped", kWarning, Scope::kCluster,
-     "Prometheus gets no metrics of {{ $labels.instance }}. If it gets none of any store, no other "
+     "Prometheus cannot scrape {{ $labels.instance }}. If it cannot scrape any store, no other "
      "alert can fire.",
      "kvctl status", "1m", "up{job=\"kvd\"} == 0"},
     {Kind::kUpgradeUnfinished, "upgrade-unfinished", kNotice, Scope::kCluster,
-     "What is new in the newest program is used only once all stores run it.", "kvctl status", "1d",
-     ""},
+     "Some stores still run an older release. The features of the new release are enabled only "
+     "when all stores run it.",
+     "kvctl status", "1d", ""},
     {Kind::kCertificateExpires, "certificate-expires", kWarning, Scope::kStore,
-     "Once the store's certificate or its CA's has expired, nobody can connect to it. Put new "
-     "files into its --tls-dir; it loads them while it runs.",
+     "The store's certificate or its CA certificate expires soon, or has expired. After expiry, "
+     "new connections to the store fail. Put new files into its --tls-dir; it reloads them without "
+     "a restart.",
      "kvctl cert issue --help", "1m", ""},
     {Kind::kCertificateUnusable, "certificate-unusable", kWarning, Scope::kStore,
-     "The store can't use the files in its --tls-dir. It goes on with those that it loaded before, "
-     "but would not start again. Replace them.",
+     "The store cannot use the files in its --tls-dir. It continues with the certificates that it "
+     "loaded earlier, but would fail to restart. Replace the files.",
      "kvctl cert issue --help", "1m", ""},
     {Kind::kRightsUnknown, "rights-unknown", kCritical, Scope::kStore,
-     "The store refuses all users until it reaches the controller. Mend its network, or start the "
-     "controller's stores; kvctl works with a store's --tls-dir meanwhile.",
+     "The store cannot confirm the current permissions, and rejects all users until it reaches the "
+     "controller. Repair its network, or start the controller's stores. Until then, kvctl works "
+     "with a store's --tls-dir.",
      "kvctl status", "10s", ""},
     {Kind::kAuditIncomplete, "audit-incomplete", kWarning, Scope::kStore,
-     "The store serves requests that are missing in its audit log. Make room for --audit-log, or "
-     "put it on a faster disk.",
+     "Some requests that the store serves are missing from its audit log. Free disk space for "
+     "--audit-log, or move it to a faster disk.",
      "df -h", "0s", ""},
     {Kind::kWithoutTls, "without-tls", kNotice, Scope::kStore,
-     "Anybody who reaches the store's port can read and delete all data. Turn TLS on, or start it "
-     "with --insecure.",
+     "Anyone who can reach the store's port can read and delete all data. Enable TLS, or accept "
+     "the risk by starting the store with --insecure.",
      "kvctl cert --help", "1h", ""},
     {Kind::kCertificateMismatch, "certificate-mismatch", kWarning, Scope::kStore,
      "The store and its peers do not trust each other's CA. Open connections still work, but new "
-     "ones fail, also those of clients. Put a certificate of the cluster's CA into its --tls-dir, "
-     "or append the new CA to every ca.crt.",
+     "ones fail, including those of clients. Put a certificate issued by the cluster's CA into its "
+     "--tls-dir, or append the new CA to every ca.crt.",
      "kvctl cert issue --help", "1m", ""},
     {Kind::kStandingJobFailed, "standing-job-failed", kWarning, Scope::kCluster,
-     "The job's output no longer follows its input. Remove the cause and submit the job again with "
-     "the same output, or acknowledge the failure with kvctl job cancel.",
+     "A continuous job has failed, and its output is no longer updated. Fix the cause and resubmit "
+     "the job with the same output, or acknowledge the failure with kvctl job cancel.",
      "kvctl job show {name}", "0s", ""},
     {Kind::kStandingJobBehind, "standing-job-behind", kWarning, Scope::kCluster,
-     "The job's output is out of date, and the stores keep all history since its timestamp.",
+     "The output of a continuous job is out of date, and the stores retain all history since its "
+     "timestamp.",
      "kvctl job show {name}", "1m", ""},
     {Kind::kBackupFailed, "backup-failed", kWarning, Scope::kCluster,
-     "Writes since the last good backup can't be restored. Remove the cause and run the backup "
-     "again, or clear this with kvctl backup status --dismiss.",
+     "A backup has failed. Writes since the last successful backup cannot be restored. Fix the "
+     "cause and run the backup again, or dismiss the problem with kvctl backup status --dismiss.",
      "kvctl backup status", "5m", ""},
     {Kind::kBackupStalled, "backup-stalled", kWarning, Scope::kCluster,
-     "The backup hangs, or its process was killed. Stop it and run it again, which resumes it, or "
-     "clear this with kvctl backup status --dismiss.",
+     "The backup is stuck, or its process was killed. Stop it and run it again to resume it, or "
+     "dismiss the problem with kvctl backup status --dismiss.",
      "kvctl backup status", "1m", ""},
     {Kind::kBackupOverdue, "backup-overdue", kWarning, Scope::kCluster,
-     "Writes since the last good backup can't be restored. Make a backup. If a directory is no "
-     "longer in use, remove it from the list with kvctl backup status --dismiss.",
+     "A backup is overdue. Writes since the last successful backup cannot be restored. Run a "
+     "backup. If a backup directory is no longer in use, remove it from the list with kvctl backup "
+     "status --dismiss.",
      "kvctl backup status", "1m", ""},
     {Kind::kPinHoldsHistory, "pin-holds-history", kWarning, Scope::kCluster,
-     "The stores keep every version since the pin, so deletes and overwrites free no disk space. "
-     "Release it with kvctl backup pins --release, or cancel the job that holds it.",
+     "The stores retain every version since the pin's timestamp, so deletes and overwrites free no "
+     "disk space. Release the pin with kvctl backup pins --release, or cancel the job that holds "
+     "it.",
      "kvctl backup pins", "1m", ""},
 }};
 

@@ -30,7 +30,7 @@ std::string CheckEtcd(const ServerOptions& options) {
   if (!listen.ok()) return absl::StrCat("--etcd-listen ", listen.status().message());
   if (!IsLoopback(o.listen) && !RequiresTls(options) && !options.insecure) {
     return absl::StrCat("--etcd-listen ", o.listen,
-                        " would let other machines read and delete all data without TLS: give "
+                        " would let other machines read and delete all data without TLS: use "
                         "--tls-dir (see kvctl cert --help), or --insecure");
   }
   if (o.compaction_mode != "periodic" && o.compaction_mode != "revision") {
@@ -41,7 +41,7 @@ std::string CheckEtcd(const ServerOptions& options) {
     return absl::StrCat("--etcd-compaction-retention ", o.compaction_retention, " is not ",
                         o.compaction_mode == "revision"
                             ? "a number of revisions"
-                            : "a number of hours, or a time such as 30m of 1s to a year");
+                            : "a number of hours, or a duration from 1s to one year, such as 30m");
   }
   return CheckEtcdUrl(EtcdUrlOf(options));
 }

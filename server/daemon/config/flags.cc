@@ -11,44 +11,42 @@ namespace kvd::server {
 namespace {
 
 constexpr const char* kDescription =
-    "kvd: a sharded, strongly consistent key-value database.\n"
-    "\n"
+    "kvd: a sharded, strongly consistent key-value database.\n\n"
     "Without flags it starts a cluster of one store in ./kvd-data and serves on 127.0.0.1:7480.\n"
-    "Three stores survive the loss of any one of them. A cluster is founded once, in one "
-    "directory;\n"
-    "from then on every store is started alike, with the addresses of all:\n"
-    "\n"
-    "  kvd --found --data-dir kvd-data-1\n"
+    "A cluster of three stores survives the loss of any one. Initialise it once, in one "
+    "directory,\n"
+    "then start every store with the addresses of all stores:\n\n"
+    "  kvd --init --data-dir kvd-data-1\n"
     "  all=127.0.0.1:7480,127.0.0.1:7490,127.0.0.1:7500\n"
     "  kvd --listen 127.0.0.1:7480 --data-dir kvd-data-1 --join $all\n"
     "  kvd --listen 127.0.0.1:7490 --data-dir kvd-data-2 --join $all\n"
-    "  kvd --listen 127.0.0.1:7500 --data-dir kvd-data-3 --join $all\n"
-    "\n"
-    "Talk to it with kvctl. `kvd demo` starts a temporary cluster with sample data.";
+    "  kvd --listen 127.0.0.1:7500 --data-dir kvd-data-3 --join $all\n\n"
+    "The command-line client is kvctl. `kvd demo` starts a temporary cluster with sample data.";
 
 void AddClusterFlags(CLI::App& app, ServerOptions& o) {
   app.add_option("--data-dir", o.data_dir, "Directory for this store's data")
       ->capture_default_str();
-  app.add_option("--listen", o.listen,
-                 "HOST:PORT to serve gRPC on; [::]:PORT with --advertise: on every address")
+  app.add_option(
+         "--listen", o.listen,
+         "HOST:PORT to serve gRPC on; [::]:PORT listens on all addresses and needs --advertise")
       ->capture_default_str();
-  app.add_option("--advertise", o.advertise,
-                 "HOST:PORT that others reach this store at (default: as --listen)");
+  app.add_option(
+      "--advertise", o.advertise,
+      "HOST:PORT at which clients and other stores reach this store (default: --listen)");
   app.add_option("--http-listen", o.http_listen,
                  "HOST:PORT for /metrics and /healthz, or none (default: the port after --listen)");
   app.add_option("--join", o.join, "HOST:PORT of any store of the cluster to join; may be repeated")
       ->delimiter(',');
   app.add_flag("--bootstrap", o.bootstrap,
                "Start a new cluster if --data-dir is empty; needed only when not on loopback");
-  app.add_option(
-         "--cluster-id", o.cluster_id,
-         "Refuse to run in any other cluster (0: any); with --bootstrap or --found, the new "
-         "cluster's id")
+  app.add_option("--cluster-id", o.cluster_id,
+                 "Refuse to run in a cluster with another ID (0: any); with --bootstrap or --init, "
+                 "the ID of the new cluster")
       ->capture_default_str();
   app.add_option("--election-timeout-ms", o.election_timeout_ms,
-                 "Without a leader's sign for this long, elect")
+                 "Start an election after this long without a heartbeat")
       ->capture_default_str();
-  app.add_option("--heartbeat-ms", o.heartbeat_ms, "Between a leader's signs of life")
+  app.add_option("--heartbeat-ms", o.heartbeat_ms, "Interval between a leader's heartbeats")
       ->capture_default_str();
   app.add_option("--retention-s", o.retention_s,
                  "Seconds of history kept for snapshot reads and retries")
@@ -59,80 +57,83 @@ void AddClusterFlags(CLI::App& app, ServerOptions& o) {
 }
 
 void AddResourceFlags(CLI::App& app, ServerOptions& o) {
-  app.add_option("--block-cache-mb", o.block_cache_mb,
-                 "Memory for cached data, MiB; by default at most an eighth of its cgroup's limit")
+  app.add_option(
+         "--block-cache-mb", o.block_cache_mb,
+         "Size of the block cache, MiB; by default at most an eighth of the cgroup's memory limit")
       ->capture_default_str();
   app.add_option("--row-cache-mb", o.row_cache_mb,
-                 "Memory for values that were read lately, MiB (0: none)")
+                 "Size of the cache of recently read values, MiB (0: disabled)")
       ->capture_default_str();
   app.add_option("--write-buffer-mb", o.write_buffer_mb,
-                 "Memory for unflushed data, MiB; up to three of these")
+                 "Size of a write buffer, MiB; up to three are in memory")
       ->capture_default_str();
-  app.add_option("--log-keep-mb", o.log_keep_mb, "Raft log kept for followers that lag, MiB")
+  app.add_option("--log-keep-mb", o.log_keep_mb, "Raft log retained for lagging followers, MiB")
       ->capture_default_str();
   app.add_option("--disk-low-water-mb", o.disk_low_water_mb,
-                 "With less free disk no data is added, only read and deleted, MiB (0: 1024, at "
-                 "most 5 % of the disk, but what the buffers need)")
+                 "Below this much free disk space, only reads and deletes are served, MiB (0: "
+                 "1024, at most 5 % of the disk, at least what the write buffers need)")
       ->capture_default_str();
   app.add_option("--disk-reserve-mb", o.disk_reserve_mb,
-                 "Disk kept in the file RESERVE for that time, MiB (0: 256, at most 2 % of the "
-                 "disk, but what the buffers need)")
+                 "Disk space reserved in the file RESERVE for when space runs low, MiB (0: 256, at "
+                 "most 2 % of the disk, at least what the write buffers need)")
       ->capture_default_str();
   app.add_option("--disk-reads", o.disk_reads,
-                 "Reads of data that is not in memory at a time: as many as the disk takes")
+                 "Maximum number of concurrent disk reads; set it to what the disk supports")
       ->capture_default_str();
   app.add_option("--cores", o.cores,
-                 "Cores that this store may use: what it has decides how many groups there are and "
-                 "who gets how much (0: all that its cgroup allows)")
+                 "CPU cores that this store may use; determines the number of groups and the "
+                 "store's share of the load (0: all that its cgroup allows)")
       ->capture_default_str();
   app.add_option("--loops", o.loops,
-                 "Threads that answer requests, each with some of the groups (0: one for every "
-                 "four cores, 8 at most)")
+                 "Number of event loop threads, each serving some of the groups (0: one for every "
+                 "four cores, at most 8)")
       ->capture_default_str();
   app.add_option("--job-threads", o.job_threads,
-                 "Attempts of jobs at a time, at idle priority (0: as many as cores)")
+                 "Maximum number of concurrent job task attempts, which run at idle priority (0: "
+                 "one per core)")
       ->capture_default_str();
   app.add_option("--job-floor-percent", o.job_floor_percent,
-                 "Part of a core that an attempt gets however busy the store is, percent")
+                 "Minimum share of a core for a task attempt when the store is busy, percent")
       ->capture_default_str();
-  app.add_option("--job-target-ms", o.job_target_ms,
-                 "While over one request in 100 takes longer, fewer attempts of jobs run")
+  app.add_option(
+         "--job-target-ms", o.job_target_ms,
+         "Target for the 99th percentile of request latency; above it, fewer task attempts run")
       ->capture_default_str();
   app.add_option("--job-user", o.job_user,
-                 "User that users' code runs as (default: nobody, if the store runs as root)");
+                 "OS user that runs the code of jobs (default: nobody, if the store runs as root)");
   app.add_option("--native-worker", o.native_workers,
-                 "NAME=PATH of a worker program that jobs may name; may be repeated");
+                 "NAME=PATH of a worker program that jobs may use; may be repeated");
   app.add_option("--pipe-program", o.pipe_programs,
                  "NAME=PATH of a program that jobs may run as --map pipe:NAME; may be repeated");
-  app.add_option(
-      "--label", o.labels,
-      "NAME=VALUE, may be repeated: stores of one zone never get all replicas of a group "
-      "where there are others");
+  app.add_option("--label", o.labels,
+                 "NAME=VALUE of a store label; may be repeated. If there are several zones, a "
+                 "group's replicas are never all in one");
 }
 
 void AddSecurityFlags(CLI::App& app, ServerOptions& o) {
   app.add_option("--tls-dir", o.tls_dir,
-                 "Directory with ca.crt, tls.crt and tls.key (kvctl cert); read again each second");
-  app.add_option(
-      "--tls-mode", o.tls_mode,
-      "require (default); to turn TLS on in a running cluster first accept, then prefer");
+                 "Directory with ca.crt, tls.crt and tls.key (kvctl cert); reloaded every second");
+  app.add_option("--tls-mode", o.tls_mode,
+                 "require (default), accept or prefer; to enable TLS in a running cluster, use "
+                 "accept, then prefer, then require");
   app.add_flag("--tls-anonymous", o.tls_anonymous,
-               "Clients need no certificate for /metrics, nor for data while users are off");
-  app.add_flag("--insecure", o.insecure, "Listen beyond loopback without TLS");
-  app.add_option("--invitation-file", o.invitation_file,
-                 "File with the output of kvctl store invite, to join a cluster with TLS");
+               "Allow clients without a certificate to read /metrics, and to access data while "
+               "authentication is disabled");
+  app.add_flag("--insecure", o.insecure, "Allow listening on a non-loopback address without TLS");
+  app.add_option("--join-token-file,--invitation-file", o.invitation_file,
+                 "File with a join token from kvctl store invite, to join a cluster that uses TLS");
   app.add_flag("--join-by-certificate", o.join_by_certificate,
-               "Let stores with a certificate join without an invitation; give it to all stores");
-  app.add_option(
-      "--encryption-key-file", o.encryption_key_file,
-      "Encrypts the data: 64 hexadecimal digits; to rotate, the new key above the old one");
+               "Let stores with a certificate join without a join token; set it on all stores");
+  app.add_option("--encryption-key-file", o.encryption_key_file,
+                 "Encrypt the data with the key in this file (64 hexadecimal digits); to rotate, "
+                 "put the new key above the old one");
   app.add_option("--encryption-key-command", o.encryption_key_command,
-                 "Shell command that prints the same")
+                 "Shell command that prints the keys, in the format of --encryption-key-file")
       ->excludes("--encryption-key-file");
   app.add_option("--audit-log", o.audit_log,
-                 "File for a line of JSON for each change and each refusal");
+                 "Audit log file: one line of JSON for each change and each denied request");
   app.add_option("--audit-log-mb", o.audit_log_mb,
-                 "Size at which it is rotated, MiB; 9 old files are kept")
+                 "Size at which the audit log is rotated, MiB; 9 old files are kept")
       ->capture_default_str();
   app.add_flag("--audit-reads", o.audit_reads, "Audit reads too");
 }
@@ -141,20 +142,22 @@ void AddEtcdFlags(CLI::App& app, EtcdOptions& o) {
   app.add_option("--etcd-listen", o.listen,
                  "HOST:PORT to serve etcd's v3 API on, as gRPC and JSON");
   app.add_option("--etcd-advertise", o.advertise,
-                 "URL of that port in etcd's member list (default: by --etcd-listen)");
+                 "URL of that port in etcd's member list (default: derived from --etcd-listen)");
   app.add_option("--etcd-compaction-mode", o.compaction_mode,
-                 "How etcd's history is compacted by itself: periodic or revision")
+                 "Mode of automatic compaction of etcd's history: periodic or revision")
       ->capture_default_str();
   app.add_option("--etcd-compaction-retention", o.compaction_retention,
-                 "History that this keeps: hours or a time such as 30m; or revisions (0: all)")
+                 "History that automatic compaction retains: hours or a duration such as 30m "
+                 "(periodic), or a number of revisions (revision); 0: all")
       ->capture_default_str();
   app.add_option("--etcd-progress-ms", o.progress_ms,
-                 "Between progress notifications of an idle watch")
+                 "Interval between progress notifications of an idle watch")
       ->capture_default_str();
   app.add_option("--etcd-txn-ops-max", o.txn_operations_max,
-                 "Operations in a transaction of etcd's API")
+                 "Maximum number of operations in an etcd transaction")
       ->capture_default_str();
-  app.add_option("--etcd-request-bytes-max", o.request_bytes_max, "Size of a write of etcd's API")
+  app.add_option("--etcd-request-bytes-max", o.request_bytes_max,
+                 "Maximum size of an etcd write request, bytes")
       ->capture_default_str();
 }
 
@@ -166,13 +169,13 @@ void AddLogFlags(CLI::App& app, Flags& flags) {
       ->check(CLI::IsMember({"text", "json"}))
       ->capture_default_str();
   app.add_option("--log-file", flags.log.file,
-                 "File for the log, opened anew at SIGHUP (default: standard error)");
+                 "Log file, reopened on SIGHUP (default: standard error)");
   app.add_option("--log-file-mb", flags.log.file_mb,
-                 "Size at which it is rotated, MiB; 4 old files are kept")
+                 "Size at which the log file is rotated, MiB; 4 old files are kept")
       ->check(CLI::Range(1, 1 << 20))
       ->capture_default_str();
   app.add_option("--slow-request-ms", flags.server.slow_request_ms,
-                 "Log requests that take longer, 5 a second at most (0: none)")
+                 "Log requests that take longer than this, at most 5 per second (0: disabled)")
       ->capture_default_str();
 }
 
@@ -208,9 +211,10 @@ absl::StatusOr<Flags> ParseFlags(int argc, char** argv) {
   HelpLayout::ApplyTo(app);
   app.set_version_flag("--version", "kvd " + VersionText());
   app.footer(
-      "Exit codes: 0 stopped by a signal; 1 could not start; 2 wrong flags or certificates;\n70 "
-      "the disk failed, and a new start may help; 78 no part of its cluster any more.");
-  app.set_config("--config", "", "TOML file with any of these flags, without the dashes");
+      "Exit codes: 0 stopped by a signal; 1 could not start; 2 invalid flags or certificates;\n"
+      "70 disk failure, a restart may help; 78 no longer a member of its cluster.");
+  app.set_config("--config", "",
+                 "TOML file with any of these flags except --init, without the leading dashes");
   app.config_formatter(std::make_shared<TomlFile>());
   app.allow_config_extras(CLI::config_extras_mode::error);
   AddClusterFlags(app, flags.server);
@@ -218,8 +222,8 @@ absl::StatusOr<Flags> ParseFlags(int argc, char** argv) {
   AddSecurityFlags(app, flags.server);
   AddEtcdFlags(app, flags.server.etcd);
   AddLogFlags(app, flags);
-  app.add_flag("--found", flags.found,
-               "Make the empty --data-dir that of a new cluster's first store, and end")
+  app.add_flag("--init,--found", flags.found,
+               "Initialise a new cluster in the empty --data-dir, and exit")
       ->configurable(false);
   RefuseNegative(app);
   try {

@@ -52,9 +52,9 @@ std::string CheckDiskMarks(const ServerOptions& o) {
   uint64_t reserve_min = mb_up(storage::ReserveBytesMin(floor, raft::kLogBufferBytes));
   auto check = [&o](const char* flag, uint64_t value, uint64_t least) {
     if (value == 0 || value >= least) return std::string();
-    return absl::StrCat(flag, " ", value, " is less than --write-buffer-mb ", o.write_buffer_mb,
-                        " and the log may have yet to write: at least ", least,
-                        ", or 0 to leave it to the store");
+    return absl::StrCat(
+        flag, " ", value, " is too small for the unflushed data of --write-buffer-mb ",
+        o.write_buffer_mb, " and the Raft log: use at least ", least, ", or 0 for the default");
   };
   std::string problem = check("--disk-low-water-mb", o.disk_low_water_mb, low_min);
   return problem.empty() ? check("--disk-reserve-mb", o.disk_reserve_mb, reserve_min) : problem;
@@ -64,25 +64,27 @@ std::string CheckDiskMarks(const ServerOptions& o) {
 std::string CheckPorts(const ServerOptions& o) {
   HostPort listen = *ParseHostPort(o.listen);
   if (listen.IsAnyAddress() && o.advertise.empty()) {
-    return absl::StrCat("--listen ", o.listen,
-                        " needs --advertise HOST:PORT, the address others reach it at");
+    return absl::StrCat(
+        "--listen ", o.listen,
+        " needs --advertise HOST:PORT, the address at which others reach this store");
   }
   if (!o.advertise.empty() && ParseHostPort(o.advertise)->IsAnyAddress()) {
     return absl::StrCat("--advertise ", o.advertise,
-                        " is an address that nobody can connect to: name this machine's");
+                        " is a wildcard address: use an address of this machine");
   }
   if (o.http_listen == "none") return "";
   if (o.http_listen.empty()) {
-    return listen.port != 65535 ? ""
-                                : absl::StrCat("--listen ", o.listen,
-                                               " leaves no port behind it for HTTP: name one with "
-                                               "--http-listen HOST:PORT, or none");
+    return listen.port != 65535
+               ? ""
+               : absl::StrCat(
+                     "--listen ", o.listen,
+                     " leaves no next port for HTTP: set --http-listen to HOST:PORT or none");
   }
   HostPort http = *ParseHostPort(o.http_listen);
   bool same_host = http.host == listen.host || http.IsAnyAddress() || listen.IsAnyAddress();
   if (http.port != listen.port || !same_host) return "";
   return absl::StrCat("--http-listen ", o.http_listen, " is the port of --listen ", o.listen,
-                      ": name another one, or none");
+                      ": use another port, or none");
 }
 
 std::string CheckSecurity(const ServerOptions& o) {
@@ -137,7 +139,8 @@ std::string Validate(const ServerOptions& o) {
         absl::StrCat("--read-mode ", o.read_mode, " is not one of: lease, read-index"));
   }
   if (o.bootstrap && !o.join.empty()) {
-    problems.push_back("--bootstrap and --join exclude each other: start a cluster or join one");
+    problems.push_back(
+        "--bootstrap and --join are mutually exclusive: start a cluster or join one");
   }
   for (const std::string& problem : problems) {
     if (!problem.empty()) return problem;

@@ -20,12 +20,12 @@ constexpr std::pair<const char*, const char*> kEngineProperties[] = {
 
 void CollectLog(const raft::RocksLogStore& log, service::Metrics* metrics) {
   raft::LogStoreStats stats = log.stats();
-  metrics->SetHistogram("kvd_log_sync_seconds", "Time of one write of the Raft log with its sync",
+  metrics->SetHistogram("kvd_log_sync_seconds", "Duration of a Raft log write, including its sync",
                         {raft::kSyncSecondsBounds.begin(), raft::kSyncSecondsBounds.end()},
                         {stats.sync_classes.begin(), stats.sync_classes.end()}, stats.sync_seconds);
   metrics->SetTotal("kvd_log_bytes_total", "Bytes written to the Raft log",
                     static_cast<double>(stats.bytes));
-  metrics->Set("kvd_log_disk_bytes", "Size of the Raft log's sorted files",
+  metrics->Set("kvd_log_disk_bytes", "Size of the Raft log's SST files",
                static_cast<double>(log.DiskBytes()));
 }
 
@@ -34,11 +34,10 @@ void CollectLog(const raft::RocksLogStore& log, service::Metrics* metrics) {
 void CollectDatabases(Databases* databases, service::Metrics* metrics) {
   CollectLog(*databases->log(), metrics);
   const storage::RocksEngine& engine = *databases->engine();
-  metrics->SetTotal("kvd_disk_reads_total",
-                    "Pieces of sorted files that were read for what is not in memory",
+  metrics->SetTotal("kvd_disk_reads_total", "Reads from SST files for data that was not in memory",
                     static_cast<double>(databases->reader()->reads()));
   metrics->SetTotal("kvd_loop_disk_reads_total",
-                    "Times that a loop has waited for a sorted file: none should",
+                    "Times that an event loop blocked on an SST file read; should be 0",
                     static_cast<double>(engine.loop_reads() + databases->log()->loop_reads()));
   for (const auto& [property, name] : kEngineProperties)
     metrics->Set(name, property, static_cast<double>(engine.Property(property)));

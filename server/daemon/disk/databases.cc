@@ -74,16 +74,16 @@ absl::Status Databases::PrepareDisk() {
       raft::kLogBufferBytes, size);
   if (size != 0 && size < marks_.low_water_bytes + marks_.reserve_bytes) {
     std::string why = absl::StrCat(
-        "--data-dir ", files_->path(), " lies on a disk of ", size,
-        " bytes: ", marks_.low_water_bytes, " that stay free and a reserve of ",
-        marks_.reserve_bytes, " leave no room for data; a smaller --write-buffer-mb needs less");
+        "--data-dir ", files_->path(), " is on a disk of ", size, " bytes: a low-water mark of ",
+        marks_.low_water_bytes, " and a reserve of ", marks_.reserve_bytes,
+        " leave no space for data; a smaller --write-buffer-mb reduces both");
     if (files_->identity().state == StoreIdentity::State::kNew)
       return absl::FailedPreconditionError(why);
     spdlog::warn("{}", why);
   }
   if (disk_.ReserveBytes() == 0 || disk_.FreeBytes() >= marks_.low_water_bytes)
     return absl::OkStatus();
-  spdlog::warn("only {} bytes of disk are free: the reserve of {} bytes is given back",
+  spdlog::warn("only {} bytes of disk space are free: releasing the reserve of {} bytes",
                disk_.FreeBytes(), disk_.ReserveBytes());
   disk_.ReleaseReserve();
   return absl::OkStatus();
@@ -102,12 +102,13 @@ absl::Status Databases::OpenLog() {
     if (!member || !absl::IsDataLoss(log.status())) return log.status();
     why = std::string(log.status().message());
   } else if (StoreId owner = OwnerOf((*log)->loaded()); member && !owner) {
-    why = absl::StrCat("the Raft log of store ", identity.store.value(), " is gone");
+    why = absl::StrCat("the Raft log of store ", identity.store.value(), " is missing");
     log->reset();
   } else if (owner && owner != identity.store) {
-    return absl::DataLossError(absl::StrCat(
-        "--data-dir ", files_->path(), ": raft/ is of store ", owner.value(), ", KVD of store ",
-        identity.store.value(), "; put back what belongs together, or remove raft/ to join anew"));
+    return absl::DataLossError(
+        absl::StrCat("--data-dir ", files_->path(), ": raft/ belongs to store ", owner.value(),
+                     ", but the file KVD to store ", identity.store.value(),
+                     "; restore the matching files, or remove raft/ to rejoin the cluster"));
   } else {
     log_ = *std::move(log);
     if (!log_->opening_report().empty()) spdlog::warn("{}", log_->opening_report());

@@ -47,10 +47,12 @@ void DiskRoom::Collect(service::Metrics* metrics) const {
     metrics->Set(name, help, static_cast<double>(value));
   };
   set("kvd_disk_free_bytes", "Bytes free on the data directory's disk", guard().free_bytes());
-  set("kvd_disk_state", "0 enough room, 1 low: no data is added, 2 critical: nothing is taken in",
+  set("kvd_disk_state",
+      "Disk space: 0 sufficient, 1 low (writes that add data are rejected), 2 critical (all writes "
+      "are rejected)",
       static_cast<int>(guard().state()));
   set("kvd_disk_promised_bytes",
-      "Bytes that commands under way and compactions have yet to write, at most",
+      "Upper bound of the bytes that commands in progress and compactions have yet to write",
       guard().promised_bytes());
   set("kvd_disk_reserve_bytes", "Bytes held by the file RESERVE",
       databases_->disk()->ReserveBytes());

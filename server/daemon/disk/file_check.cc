@@ -85,8 +85,9 @@ bool FileCheck::StepLogFiles(shard::StorageTotals* out) {
   if (status.ok()) status = batches_->status();
   batches_.reset();
   if (++tries_ < kTriesMax) return true;
-  out->Note(absl::StrCat("raft/*.log: the batch behind number ", last_seen_, " can't be read, ",
-                         last_wanted_, " was written last: ", status.ToString()));
+  out->Note(absl::StrCat("raft/*.log: the batch after sequence number ", last_seen_,
+                         " cannot be read, ", last_wanted_,
+                         " was written last: ", status.ToString()));
   return false;
 }
 

@@ -37,8 +37,9 @@ absl::Status KeepAside(const std::string& directory, const node::SetAsideReplica
 
 absl::Status KeepOldState(const std::string& directory) {
   spdlog::error(
-      "the state that the others sent has values that match no checksum; what was given up here "
-      "may have them right: data.damaged is kept, for you to look into and to remove");
+      "the state received from other replicas has values with checksum mismatches; the discarded "
+      "local state may have the correct values: data.damaged is kept for you to inspect and "
+      "remove");
   return StateFiles(directory).KeepOld();
 }
 
@@ -95,8 +96,7 @@ absl::Status GroupStates::Open(uint64_t now_s) {
   bool alone = IsOnlyVoter(databases_->log()->loaded());
   if (why && alone) {
     spdlog::error(
-        "the state is damaged ({}), but no other replica has it any more: it is used as it is",
-        *why);
+        "the state is corrupt ({}), but no other replica has it any more: using it as it is", *why);
     absl::Status absolved = files.Absolve();
     if (!absolved.ok()) return absolved;
     why.reset();
@@ -106,7 +106,7 @@ absl::Status GroupStates::Open(uint64_t now_s) {
     if (!absl::IsDataLoss(opened)) return opened;
     if (alone) {
       return absl::DataLossError(absl::StrCat("the state in ", directory,
-                                              "/data is damaged and no other replica has it; "
+                                              "/data is corrupt and no other replica has it; "
                                               "restore the data directory from a backup: ",
                                               std::string(opened.message())));
     }
@@ -115,7 +115,7 @@ absl::Status GroupStates::Open(uint64_t now_s) {
     databases_->CloseEngine();
     others_have_it = false;
   }
-  spdlog::error("the state is damaged: {}; it is given up and rebuilt from the other replicas",
+  spdlog::error("the state is corrupt: {}; discarding it and rebuilding it from the other replicas",
                 *why);
   absl::Status set_aside = files.SetAside(now_s, others_have_it);
   if (!set_aside.ok()) return set_aside;

@@ -44,16 +44,16 @@ StateRebuild::StateRebuild(Loop* loop, raft::HostSet* host, Worker* worker, Opti
   old_state_kept_ = files_.HasOld() && !files_.KeepsOld();
   if (record.last_hour >= kRebuildsAnHourMax) rebuilder_.Forbid(std::chrono::hours(1));
   rebuilder_.on_damage = [this](const std::string& damage) {
-    spdlog::error("the state is damaged: {}; {}", damage,
+    spdlog::error("the state is corrupt: {}; {}", damage,
                   rebuilder_.Possible()
                       ? "it will be rebuilt from the other replicas"
-                      : "what is damaged is answered with DATA_LOSS, since no other replica can "
-                        "help, or helped too often in the last hour");
+                      : "requests for corrupt data fail with DATA_LOSS, because no other replica "
+                        "can provide it, or it was rebuilt too often in the last hour");
   };
   rebuilder_.on_waiting = [](const std::string& damage) {
     spdlog::error(
-        "the state is damaged: {}; it can't be rebuilt as long as no other replica leads with a "
-        "whole state, or too few others have theirs",
+        "the state is corrupt: {}; it cannot be rebuilt until another replica with an intact state "
+        "is the leader, and enough other replicas have their state",
         damage);
   };
   rebuilder_.go_out = [this](const std::string& damage) { GoOut(damage); };
@@ -62,13 +62,13 @@ StateRebuild::StateRebuild(Loop* loop, raft::HostSet* host, Worker* worker, Opti
 void StateRebuild::GoOut(const std::string& damage) const {
   absl::Status noted = files_.Condemn(damage);
   if (noted.ok()) {
-    spdlog::error("starting anew without the damaged state: {}", damage);
+    spdlog::error("restarting without the corrupt state: {}", damage);
     ReplaceProcess(options_.start_anew);
   }
   EndProcess(kExitBroken,
-             absl::StrCat("the state is damaged and this process can't start itself anew (",
+             absl::StrCat("the state is corrupt and this process cannot restart itself (",
                           noted.ok() ? std::strerror(errno) : std::string(noted.message()),
-                          "); start it again"));
+                          "); restart it"));
 }
 
 void StateRebuild::Watch(const std::vector<GroupView>& groups) {
@@ -79,13 +79,13 @@ void StateRebuild::Watch(const std::vector<GroupView>& groups) {
   if (any(&GroupView::needs_state)) {
     waiting_ = true;
     if (++seconds_waiting_ % 10 == 0) {
-      spdlog::warn("the state is missing for {} s: no other replica has sent its own yet",
+      spdlog::warn("the state has been missing for {} s: no other replica has sent a snapshot yet",
                    seconds_waiting_);
     }
     return;
   }
   if (any(&GroupView::needs_repair)) return;
-  if (waiting_) spdlog::info("the state is there again");
+  if (waiting_) spdlog::info("the state has been rebuilt");
   waiting_ = false;
   seconds_waiting_ = 0;
   if (!std::exchange(old_state_kept_, false)) return;
@@ -94,9 +94,10 @@ void StateRebuild::Watch(const std::vector<GroupView>& groups) {
 
 void StateRebuild::Collect(service::Metrics* metrics) const {
   metrics->SetTotal("kvd_state_rebuilds_total",
-                    "Damaged states given up and rebuilt since the store was new",
+                    "Corrupt states discarded and rebuilt since the store was created",
                     static_cast<double>(total_));
-  metrics->SetTotal("kvd_state_damage_reports_total", "Times that the state was found damaged",
+  metrics->SetTotal("kvd_state_damage_reports_total",
+                    "Times that corruption was detected in the state",
                     static_cast<double>(rebuilder_.reports()));
 }
 

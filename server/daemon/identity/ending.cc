@@ -16,12 +16,13 @@ void EndProcess(int exit_code, const std::string& why) {
 
 void Die(const std::string& why) {
   if (absl::StrContains(why, "No space left on device")) {
-    EndProcess(kExitBroken, absl::StrCat("the disk is full: ", why,
-                                         "; ending; started again, the store frees its reserve and "
-                                         "serves reads and deletes until there is room"));
+    EndProcess(kExitBroken,
+               absl::StrCat("the disk is full: ", why,
+                            "; exiting; after a restart, the store releases its reserve and serves "
+                            "only reads and deletes until there is free space"));
   }
   EndProcess(kExitBroken,
-             absl::StrCat(why, "; ending, since what is on the disk can no longer be known"));
+             absl::StrCat(why, "; exiting, because the state of the data on disk is unknown"));
 }
 
 void ReplaceProcess(const std::function<void()>& start_anew) {

@@ -24,8 +24,9 @@ absl::StatusOr<uint64_t> FoundCluster(const ServerOptions& options) {
   if ((*directory)->identity().state != StoreIdentity::State::kNew ||
       (*directory)->HoldsDatabases()) {
     return absl::FailedPreconditionError(
-        absl::StrCat("--found: --data-dir ", options.data_dir,
-                     " has data already; start the store without --found, or name an empty one"));
+        absl::StrCat("cannot initialise a cluster: --data-dir ", options.data_dir,
+                     " already contains data; start the store without --init (--found), or use an "
+                     "empty directory"));
   }
   StoreIdentity identity = NewCluster(options.cluster_id);
   absl::Status saved = (*directory)->Save(identity);

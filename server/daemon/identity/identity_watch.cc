@@ -29,11 +29,12 @@ IdentityWatch::IdentityWatch(Environment environment) : environment_(std::move(e
 void IdentityWatch::EndRemoved() const {
   if (stopped_) return;
   const StoreFiles& files = *environment_.files;
-  EndProcess(kExitRemoved,
-             absl::StrCat("store=", files.identity().store.value(),
-                          " was removed from the cluster: ending; what it has is out of date and "
-                          "serves nobody; empty ",
-                          files.path(), " to join as a new store"));
+  EndProcess(
+      kExitRemoved,
+      absl::StrCat(
+          "store=", files.identity().store.value(),
+          " was removed from the cluster: exiting; its data is stale and no longer used; empty ",
+          files.path(), " to join as a new store"));
 }
 
 // Its replicas have forgotten what they promised since the copy was made: they are lost, and the
@@ -42,9 +43,9 @@ void IdentityWatch::GiveUpOldCopy(uint64_t log_count) const {
   if (stopped_) return;
   absl::Status given_up = environment_.files->GiveUpReplicas(
       absl::StrCat("it is an old copy of the store's data: its Raft log had ",
-                   environment_.log->LogCount(), " syncs, and others know of ", log_count));
+                   environment_.log->LogCount(), " syncs, but other stores have seen ", log_count));
   if (given_up.ok()) ReplaceProcess(environment_.start_anew);
-  EndProcess(kExitBroken, given_up.ok() ? "start the store again: it joins anew"
+  EndProcess(kExitBroken, given_up.ok() ? "restart the store: it will rejoin the cluster"
                                         : std::string(given_up.message()));
 }
 
@@ -53,9 +54,9 @@ void IdentityWatch::EndSecondCopy() const {
   const StoreFiles& files = *environment_.files;
   EndProcess(kExitRemoved,
              absl::StrCat("store=", files.identity().store.value(),
-                          " runs as another process too, on a copy of ", files.path(),
-                          ": this one began later, or with the older data, and ends; a directory "
-                          "belongs to one store: empty this one to join as a new store"));
+                          " is also running as another process, on a copy of ", files.path(),
+                          ": this process started later or has the older data, and exits; a data "
+                          "directory belongs to one store: empty this one to join as a new store"));
 }
 
 // A store that founded its cluster by itself, and is alone in it, was most likely started as before
@@ -70,14 +71,14 @@ void IdentityWatch::MeetStranger(const std::string& why) {
   if (stores <= 1 && files.identity().store == StoreId(1)) {
     EndProcess(
         kExitRemoved,
-        absl::StrCat(why, "; ", files.path(), " was empty and began a new cluster, ",
-                     files.identity().cluster.value(),
-                     ", which has no other store: ending. To take the place of the store that was "
-                     "here, empty ",
-                     files.path(),
-                     " and start with --join HOST:PORT of the other cluster; to keep the new one, "
-                     "give it another address, or have the other cluster forget its store: kvctl "
-                     "store remove N --lost"));
+        absl::StrCat(
+            why, "; ", files.path(), " was empty and started a new cluster, ",
+            files.identity().cluster.value(),
+            ", which has no other store: exiting. To replace the store that was here, empty ",
+            files.path(),
+            " and start with --join HOST:PORT of the other cluster; to keep the new cluster, give "
+            "this store another address, or remove the old store from the other cluster: kvctl "
+            "store remove N --lost"));
   }
   MonotonicTime now = environment_.loop->Now();
   auto [logged, is_new] = strangers_.emplace(why, now);

@@ -40,7 +40,7 @@ absl::StatusOr<v1::JoinResponse> AskToJoin(const std::vector<std::string>& seeds
   auto deadline = std::max(taken_until, now() + Duration(kJoinFor));
   std::string last;
   for (size_t i = 0; patience.endless || now() < deadline; ++i) {
-    if (ToldToEnd()) return absl::CancelledError("told to end while joining");
+    if (ToldToEnd()) return absl::CancelledError("received a stop signal while joining");
     const std::string& seed = seeds[i % seeds.size()];
     auto stub = v1::Cluster::NewStub(MakeChannel(seed, security));
     grpc::ClientContext context;
@@ -60,7 +60,7 @@ absl::StatusOr<v1::JoinResponse> AskToJoin(const std::vector<std::string>& seeds
     std::this_thread::sleep_for(kPauseBetweenCalls);
   }
   return absl::UnavailableError(
-      absl::StrCat("--join: no store of the cluster let it in in time; last: ", last));
+      absl::StrCat("--join: timed out joining the cluster; last error: ", last));
 }
 
 }  // namespace kvd::server

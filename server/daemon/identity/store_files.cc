@@ -22,11 +22,12 @@ using IdentityState = StoreIdentity::State;
 absl::Status CheckProtection(const ServerOptions& options, const StoreIdentity& identity) {
   if (identity.users.value_or(false) && !RequiresTls(options))
     return absl::InvalidArgumentError(
-        "this cluster has users: its stores need --tls-dir, and no other --tls-mode than require");
+        "authentication is enabled in this cluster: its stores need --tls-dir, and --tls-mode must "
+        "be require");
   if (!identity.strict || !IsExposed(options)) return absl::OkStatus();
   return absl::InvalidArgumentError(absl::StrCat(
       "--listen ", options.listen,
-      " would let other machines read and delete all data without TLS: give ",
+      " would let other machines read and delete all data without TLS: use ",
       options.tls_dir.empty() ? "--tls-dir (see kvctl cert --help)" : "--tls-mode require",
       ", or --insecure"));
 }
@@ -85,8 +86,7 @@ void StoreFiles::LoadPeers() {
   if (loaded.ok()) {
     peers_ = *std::move(loaded);
   } else {
-    spdlog::warn("--data-dir {}: {}; it is written anew", path(),
-                 std::string(loaded.status().message()));
+    spdlog::warn("--data-dir {}: {}; rewriting it", path(), std::string(loaded.status().message()));
   }
   seeds_ = options_.join;
   std::erase(seeds_, address_);  // all stores may be started with the same --join
@@ -116,8 +116,8 @@ absl::Status StoreFiles::GiveUpReplicas(const std::string& why) {
         absl::StrCat("--data-dir ", path(), ": ", why, ", ", std::string(may.message())));
   }
   spdlog::warn(
-      "{}: the replicas of store {} never vote again; what is left of them goes to {}, and the "
-      "store joins anew",
+      "{}: the replicas of store {} will never vote again; their remaining files are moved to {}, "
+      "and the store rejoins the cluster",
       why, was.store.value(), directory_->lost_path());
   return directory_->BeginAgain(was, RandomId());
 }
@@ -134,15 +134,14 @@ absl::StatusOr<StoreIdentity> StoreFiles::Begin() const {
   if (options_.bootstrap || (IsLoopback(options_.listen) && options_.cluster_id == 0))
     return NewCluster(options_.cluster_id);
   if (options_.cluster_id != 0) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        "--data-dir ", path(), " is empty, and --cluster-id ", options_.cluster_id,
-        " says that it should hold data of that cluster: is its disk mounted? Give --join "
-        "HOST:PORT to join the cluster, or --bootstrap to start a new one"));
+    return absl::FailedPreconditionError(
+        absl::StrCat("--data-dir ", path(), " is empty, and --cluster-id ", options_.cluster_id,
+                     " says that it should hold data of that cluster: is its disk mounted? Use "
+                     "--join HOST:PORT to join the cluster, or --bootstrap to start a new one"));
   }
-  return absl::FailedPreconditionError(
-      absl::StrCat("--data-dir ", path(),
-                   " is empty: give --join HOST:PORT to join a cluster, or --bootstrap to start a "
-                   "new one"));
+  return absl::FailedPreconditionError(absl::StrCat(
+      "--data-dir ", path(),
+      " is empty: use --join HOST:PORT to join a cluster, or --bootstrap to start a new one"));
 }
 
 absl::Status StoreFiles::Settle() {
@@ -165,9 +164,9 @@ absl::Status StoreFiles::Settle() {
     if (!joined.ok()) return joined;
   }
   if (options_.cluster_id != 0 && identity().cluster != ClusterId(options_.cluster_id)) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        "--data-dir ", path(), " belongs to cluster ", identity().cluster.value(),
-        ", not to --cluster-id ", options_.cluster_id, "; name the right directory or cluster"));
+    return absl::FailedPreconditionError(
+        absl::StrCat("--data-dir ", path(), " belongs to cluster ", identity().cluster.value(),
+                     ", not to --cluster-id ", options_.cluster_id, "; check both flags"));
   }
   return absl::OkStatus();
 }
@@ -175,8 +174,8 @@ absl::Status StoreFiles::Settle() {
 // A store that lost its log waits for as long as the others have no majority.
 absl::Status StoreFiles::Join() {
   if (seeds_.empty()) {
-    return absl::FailedPreconditionError(
-        absl::StrCat("--data-dir ", path(), " was joining a cluster: give --join HOST:PORT again"));
+    return absl::FailedPreconditionError(absl::StrCat(
+        "--data-dir ", path(), " was joining a cluster: start it with --join HOST:PORT again"));
   }
   StoreIdentity identity = this->identity();
   v1::JoinRequest request;
@@ -194,7 +193,7 @@ absl::Status StoreFiles::Join() {
     // A member that takes its own place needs none.
     if (!invitation.ok() && !again)
       return absl::InvalidArgumentError(
-          absl::StrCat("--invitation-file ", invitation.status().message()));
+          absl::StrCat("--join-token-file (--invitation-file) ", invitation.status().message()));
     request.set_invitation(invitation.value_or(""));
   }
   auto response = AskToJoin(seeds_, request, {GoneAfter(options_), again}, security_);

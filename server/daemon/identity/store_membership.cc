@@ -88,7 +88,7 @@ absl::Status StoreMembership::MarkVersion(uint32_t version) {
   absl::Status saved = files_->Save(identity);
   LogIfFailed(saved);
   if (saved.ok()) {
-    spdlog::info("marked for cluster version {}: older programs refuse {} from now on", version,
+    spdlog::info("marked for cluster version {}: older releases refuse {} from now on", version,
                  files_->path());
   }
   return saved;
@@ -170,7 +170,7 @@ void StoreMembership::OnLostDropped(const absl::Status& dropped) {
   absl::Status status = dropped.ok() ? files_->Save(identity) : dropped;
   if (!status.ok()) return LogIfFailed(status);
   holds_lost_ = false;
-  spdlog::info("store={} has taken the place of store={}; what was left of that one is removed",
+  spdlog::info("store={} has replaced store={}; the old store's remaining files are removed",
                identity.store.value(), lost.value());
 }
 

@@ -248,7 +248,7 @@ void LocalJobs::DryRun(const JobSpec& spec, uint32_t records, Done<v1::DryRunRes
   if (!valid.ok()) return loop_->Post([done = std::move(done), valid] { done(valid); });
   if (trying_ == kDryRunsMax) {
     return loop_->Post([done = std::move(done)] {
-      done(BusyError(absl::StrCat(kDryRunsMax, " dry runs are under way or wait on this store"),
+      done(BusyError(absl::StrCat(kDryRunsMax, " dry runs are in progress or queued on this store"),
                      1'000));
     });
   }

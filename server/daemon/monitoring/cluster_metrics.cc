@@ -31,7 +31,7 @@ void CollectOperations(const node::ControllerRole& role, service::Metrics* metri
     if (shardctrler::IsOpen(o.phase)) ++open[o.kind];
   }
   for (OperationKind kind : kKinds) {
-    metrics->Set("kvd_controller_operations_open", "Operations under way, by kind", open[kind],
+    metrics->Set("kvd_controller_operations_open", "Operations in progress, by kind", open[kind],
                  {{"kind", Text(ToString(kind))}});
     for (Phase phase : {Phase::kDone, Phase::kCancelled}) {
       auto ended = role.ended().find({kind, phase});
@@ -53,9 +53,9 @@ void CollectStores(const node::ControllerRole& role, service::Metrics* metrics) 
     if (store.state == StoreState::kGone) continue;
     std::map<std::string, std::string> labels = {{"store", std::to_string(id.value())}};
     double silence = std::chrono::duration<double>(role.SilenceOf(id)).count();
-    metrics->Set("kvd_controller_store_silent_seconds", "Since a store was last heard of", silence,
-                 labels);
-    metrics->Set("kvd_controller_store_slow", "1 if the store is slow beside the others",
+    metrics->Set("kvd_controller_store_silent_seconds",
+                 "Time since the controller last heard from the store", silence, labels);
+    metrics->Set("kvd_controller_store_slow", "1 if the store is slow compared with the others",
                  role.load().IsSlow(id) ? 1 : 0, labels);
   }
   for (StoreState state : {StoreState::kServing, StoreState::kDraining, StoreState::kGone}) {
@@ -69,7 +69,7 @@ void CollectStores(const node::ControllerRole& role, service::Metrics* metrics) 
 // series could not be told from one that is misspelt.
 void CollectTroubles(const v1::ListTroublesResponse& own, service::Metrics* metrics) {
   auto set = [metrics](double value, const std::map<std::string, std::string>& labels) {
-    metrics->Set("kvd_trouble", "1 while the trouble lasts; kvctl health explains it", value,
+    metrics->Set("kvd_trouble", "1 while the health problem lasts; kvctl health explains it", value,
                  labels);
   };
   for (const health::TroubleInfo& info : health::TroubleTable()) {
@@ -87,20 +87,19 @@ void CollectTroubles(const v1::ListTroublesResponse& own, service::Metrics* metr
 
 void CollectCluster(node::Node* node, const service::ClusterService& cluster,
                     service::Metrics* metrics) {
-  metrics->SetTotal("kvd_requests_forwarded_total", "Requests passed on to another store",
+  metrics->SetTotal("kvd_requests_forwarded_total", "Requests forwarded to another store",
                     static_cast<double>(node->dispatcher().forwarded()));
   metrics->SetTotal("kvd_migration_bytes_total",
-                    "Bytes of rows that shards brought that moved here",
+                    "Bytes of rows received with shards that moved to this store",
                     static_cast<double>(node->importer().bytes()));
   metrics->Set("kvd_clock_ahead_seconds",
-               "This store's wall clock less the median of its groups' voters",
+               "This store's wall clock minus the median of its groups' voters",
                static_cast<double>(cluster.health().ClockAheadMillis()) / 1e3);
   metrics->Set("kvd_build_info", "Always 1; the labels are the program's version and commit", 1,
                {{"version", kProgramVersion}, {"commit", kProgramCommit}});
-  metrics->Set("kvd_cluster_version", "The cluster's version that is in force",
-               node->identity().version);
-  metrics->Set("kvd_program_cluster_version",
-               "The highest version that this store's program serves", kProgramClusterVersion);
+  metrics->Set("kvd_cluster_version", "Current cluster version", node->identity().version);
+  metrics->Set("kvd_program_cluster_version", "Highest cluster version that this store supports",
+               kProgramClusterVersion);
   const node::ControllerRole* role = node->controller();
   bool leads = role != nullptr && role->ready();
   metrics->Set("kvd_controller_leads", "1 if this store leads the controller", leads ? 1 : 0);
@@ -115,11 +114,11 @@ void CollectCluster(node::Node* node, const service::ClusterService& cluster,
   set("kvd_controller_groups", "Data groups", state.groups().size() - 1);
   set("kvd_controller_shards", "Shards", state.shards().size());
   set("kvd_controller_config", "Number of the newest config", state.ids().config.value());
-  set("kvd_controller_bytes", "What all shards take on disk, about", role->load().total().bytes);
-  set("kvd_controller_schedule_seconds", "Time of the last look at what to begin",
+  set("kvd_controller_bytes", "Approximate disk size of all shards", role->load().total().bytes);
+  set("kvd_controller_schedule_seconds", "Duration of the last scheduling pass",
       std::chrono::duration<double>(role->schedule_time()).count());
   if (own.whole()) {
-    set("kvd_backup_age_seconds", "Age of the last good backup; +Inf if there is none",
+    set("kvd_backup_age_seconds", "Age of the last successful backup; +Inf if there is none",
         own.has_last_backup() ? static_cast<double>(own.last_backup().seconds())
                               : std::numeric_limits<double>::infinity());
     set("kvd_pin_age_seconds", "Age of the oldest history that a backup or a job pins; 0 if none",

@@ -19,14 +19,16 @@ void CollectReplica(const raft::HostSet& host, GroupId group, const GroupLabels&
       host.LeaderStore(group).value());
   set("kvd_raft_commit_index", "Committed log index", core.commit_index().value());
   set("kvd_raft_applied_index", "Applied log index", core.applied_index().value());
-  set("kvd_raft_log_start_index", "The log is kept behind this index", core.log().start().value());
+  set("kvd_raft_log_start_index", "Index after which the log is retained",
+      core.log().start().value());
   set("kvd_raft_commit_lag_entries", "Entries in the log that are not committed",
       core.log().last_index() - core.commit_index());
   set("kvd_raft_apply_lag_entries", "Entries committed that are not applied",
       core.commit_index() - core.applied_index());
   set("kvd_raft_pending_proposals", "Proposals waiting to be applied",
       host.pending_proposals(group));
-  set("kvd_state_missing", "1 while the state waits to be sent by another replica",
+  set("kvd_state_missing",
+      "1 while the replica waits for a snapshot of the state from another replica",
       core.NeedsState() ? 1 : 0);
   set("kvd_group_voters", "Voters of the group", core.configuration().voters.size());
   if (!core.IsLeader()) return;
@@ -37,7 +39,7 @@ void CollectReplica(const raft::HostSet& host, GroupId group, const GroupLabels&
     replica["store"] = std::to_string(member.store.value());
     auto lag = core.commit_index() - std::min(core.commit_index(), progress->second.match());
     metrics->Set("kvd_replica_lag_entries",
-                 "Committed entries that a follower lacks, as its leader knows",
+                 "Committed entries that a follower lacks, as seen by its leader",
                  static_cast<double>(lag), replica);
   }
 }
@@ -56,10 +58,11 @@ void CollectShards(const shard::DataGroup& state, bool leads, const GroupLabels&
     all.reads += stats.reads;
     all.writes += stats.writes;
   }
-  set("kvd_group_bytes", "What the shards that are led here take on disk, about", all.bytes);
-  set("kvd_group_reads_per_second", "Keys read where they are led, over the last seconds",
+  set("kvd_group_bytes", "Approximate disk size of the shards that this store leads", all.bytes);
+  set("kvd_group_reads_per_second", "Keys read per second on the leader, over the last few seconds",
       all.reads);
-  set("kvd_group_writes_per_second", "Keys written, over the last seconds", all.writes);
+  set("kvd_group_writes_per_second", "Keys written per second, over the last few seconds",
+      all.writes);
 }
 
 void CollectCounters(const raft::HostCounters& counters, service::Metrics* metrics) {
@@ -70,7 +73,7 @@ void CollectCounters(const raft::HostCounters& counters, service::Metrics* metri
   total("kvd_raft_messages_sent_total", "Raft messages sent", counters.messages_sent);
   total("kvd_raft_entries_applied_total", "Log entries applied", counters.entries_applied);
   total("kvd_raft_apply_stalls_total",
-        "Times that nothing more was applied until the state's buffers were flushed",
+        "Times that applying entries stalled until the write buffers were flushed",
         counters.apply_stalls);
   total("kvd_raft_elections_won_total", "Elections won", counters.elections_won);
   total("kvd_raft_snapshots_sent_total", "Snapshots sent and installed elsewhere",
@@ -88,13 +91,12 @@ void CollectRows(const node::Groups& groups, service::Metrics* metrics) {
     bytes += local.group->row_cache().bytes();
     swept += local.group->swept();
   }
-  metrics->SetTotal("kvd_row_cache_hits_total",
-                    "Reads of a key that were answered from the row cache",
+  metrics->SetTotal("kvd_row_cache_hits_total", "Key reads served from the row cache",
                     static_cast<double>(hits));
   metrics->SetTotal("kvd_row_cache_misses_total",
-                    "Reads of a key that were not, while there is a row cache",
+                    "Key reads that missed the row cache, while it is enabled",
                     static_cast<double>(misses));
-  metrics->Set("kvd_row_cache_bytes", "Memory of the row cache, at most",
+  metrics->Set("kvd_row_cache_bytes", "Upper bound of the memory used by the row cache",
                static_cast<double>(bytes));
   metrics->SetTotal("kvd_swept_keys_total", "Dead keys removed by the sweep",
                     static_cast<double>(swept));

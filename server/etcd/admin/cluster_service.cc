@@ -53,12 +53,12 @@ void TellStatus(const StorePort* store, const ExchangePtr& x) {
 // The one alarm follows the store's disk: it can't be raised or cleared by hand.
 void TellAlarms(const StorePort* store, const pb::AlarmRequest& request, const ExchangePtr& x) {
   if (request.action() == pb::AlarmRequest::ACTIVATE)
-    return x->End(Unfit("kvd raises and clears alarms by itself: see kvctl health"));
+    return x->End(Unfit("kvd raises and clears alarms automatically: see kvctl health"));
   pb::AlarmResponse response;
   bool asked = request.alarm() == pb::NONE || request.alarm() == pb::NOSPACE;
   if (store->LacksRoom() && asked) {
     if (request.action() == pb::AlarmRequest::DEACTIVATE)
-      return x->End(Unfit("the alarm ends by itself once the store's disk has room"));
+      return x->End(Unfit("the alarm clears automatically once the store's disk has free space"));
     pb::AlarmMember* alarm = response.add_alarms();
     alarm->set_memberid(x->api().client().view().store.value());
     alarm->set_alarm(pb::NOSPACE);
@@ -67,7 +67,7 @@ void TellAlarms(const StorePort* store, const pb::AlarmRequest& request, const E
 }
 
 void Defragment(const pb::DefragmentRequest&, const ExchangePtr& x) {
-  spdlog::info("etcd's defragment does nothing here: RocksDB frees space by itself");
+  spdlog::info("etcd's defragment does nothing here: RocksDB frees space automatically");
   pb::DefragmentResponse response;
   x->Answer(&response);
 }
@@ -80,7 +80,7 @@ void MoveLeader(StorePort* store, const pb::MoveLeaderRequest& request, const Ex
   };
   auto move = [store, to = StoreId(request.targetid()), x, moved](wire::EtcdAnswer& now) {
     if (now.leader() != x->api().client().view().store.value()) return x->End(Unfit("not leader"));
-    if (!to) return moved(absl::InvalidArgumentError("no store is named"));
+    if (!to) return moved(absl::InvalidArgumentError("no target store is specified"));
     to.value() == now.leader() ? moved(absl::OkStatus()) : store->MoveLeader(to, moved);
   };
   x->api().client().Read({}, Freshness::kStale, OrEnd(x, move));
@@ -95,8 +95,8 @@ void ServeCluster(Api* api, StorePort* store) {
     api->Serve<Message>(absl::StrCat("etcdserverpb.Cluster.Member", change),
                         [](const auto&, const ExchangePtr& x) {
                           x->End(
-                              Unfit("members are kvd's stores: one joins by kvd --join, and "
-                                    "leaves by kvctl store drain and kvctl store remove"));
+                              Unfit("members are kvd's stores: add one with kvd --join, and remove "
+                                    "one with kvctl store drain and kvctl store remove"));
                         });
   }
   api->Serve<Message>("etcdserverpb.Maintenance.Status",

@@ -40,7 +40,7 @@ class Exchange : public Call, public std::enable_shared_from_this<Exchange> {
 
   // Checks the caller's rights, and passes the request to Handle.
   void Receive(MessagePtr request) override;
-  void Cancel() override { End(absl::CancelledError("the client went away")); }
+  void Cancel() override { End(absl::CancelledError("the client disconnected")); }
 
   Api& api() const { return *ends_.api; }
   Caller& caller() { return ends_.caller; }

@@ -108,7 +108,7 @@ void KeyspaceClient::OnAnswer(uint64_t id, const ResponseItem& item) {
   if (item.has_error()) return OnFailure(id, ParseStatus(item.error().SerializeAsString()));
   wire::EtcdAnswer answer;
   if (!item.has_etcd() || !answer.ParseFromString(item.etcd().answer()))
-    return Finish(id, absl::InternalError("the answer of the keyspace's group is malformed"));
+    return Finish(id, absl::InternalError("the response of the keyspace's group is malformed"));
   Raise(&view_->revision, answer.revision());
   Raise(&view_->term, answer.term());
   if (answer.leader() != 0) view_->led_at = loop_->Now();

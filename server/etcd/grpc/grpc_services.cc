@@ -78,7 +78,7 @@ grpc::Status ToGrpcStatus(const absl::Status& status) {
 }
 
 absl::Status MalformedRequest() {
-  return absl::InvalidArgumentError("the request is no message of the method's type");
+  return absl::InvalidArgumentError("the request is not a valid message of the method's type");
 }
 
 }  // namespace kvd::etcd

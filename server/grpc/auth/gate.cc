@@ -33,8 +33,9 @@ absl::Status Unidentified(const Peer& peer) {
   if (peer.certified.empty())
     return absl::UnauthenticatedError(
         "this store requires a client certificate, or a user and a password");
-  return absl::UnauthenticatedError(absl::StrCat(
-      "the certificate's name ", Printable(peer.certified), " is no user: kvctl user add"));
+  return absl::UnauthenticatedError(absl::StrCat("the certificate's name ",
+                                                 Printable(peer.certified),
+                                                 " is not a user: create it with kvctl user add"));
 }
 
 // A change of the cluster as one line of text, without its secrets.
@@ -133,8 +134,8 @@ absl::Status Gate::Decide(Peer* peer, const acl::Need& need) const {
   if (!trusted && peer->name != kStoreUser)
     return absl::UnavailableError(absl::StrCat(
         kPermissionsUnknown,
-        ": the controller does not answer. Until it does, passwords and user certificates are "
-        "refused, also those of administrators. A store's certificate still works: give kvctl "
+        ": the controller is not responding. Until it does, passwords and user certificates are "
+        "refused, including those of administrators. A store's certificate still works: give kvctl "
         "the --tls-dir of any store, without --user"));
   if (need.level <= peer->level) return absl::OkStatus();
   return peer->rights != nullptr ? peer->rights->Check(need) : peer->refusal;

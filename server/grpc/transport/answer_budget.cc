@@ -13,9 +13,10 @@ constexpr int kRetryMillis = 100;
 
 absl::Status AnswerBudget::Check(size_t bytes) const {
   if (HasRoom(bytes)) return absl::OkStatus();
-  return BusyError(absl::StrCat("an answer of ", bytes, " bytes has no room: ", bytes_,
-                                " bytes wait for clients to read them, the limit is ", bytes_max_),
-                   kRetryMillis);
+  return BusyError(
+      absl::StrCat("no buffer space for a response of ", bytes, " bytes: ", bytes_,
+                   " bytes are waiting for clients to read them, the limit is ", bytes_max_),
+      kRetryMillis);
 }
 
 void AnswerBudget::Return(size_t bytes) {

@@ -149,7 +149,8 @@ bool Listener::AcceptFrom(int socket) {
     bool full = fd >= connection_descriptor_max_;
     if (full && !full_) {
       spdlog::warn(
-          "connections hold all descriptors that they may, {} in all; new ones are refused",
+          "connections have reached their limit of {} file descriptors; new connections are "
+          "refused",
           connection_descriptor_max_);
     }
     full_ = full;
