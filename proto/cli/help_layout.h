@@ -33,7 +33,9 @@ class HelpLayout : public CLI::Formatter {
   std::string make_help(const CLI::App* app, std::string name,
                         CLI::AppFormatMode mode) const override {
     // Unlike get_description(), it has notes such as "[Exactly 1 of the following options ...]".
-    std::string description = make_description(app);
+    std::string description = absl::StrReplaceAll(
+        make_description(app),
+        {{"Exactly 1 of the following options are", "Exactly 1 of the following options is"}});
     absl::StripTrailingAsciiWhitespace(&description);
     std::string usage = make_usage(app, std::move(name));
     absl::StripAsciiWhitespace(&usage);
