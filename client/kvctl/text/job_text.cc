@@ -277,8 +277,9 @@ std::string JobSummary(const v1::JobStatus& job) {
   }
   std::map<std::string, int64_t> counters(job.counters().begin(), job.counters().end());
   for (const auto& [name, value] : counters) {
-    if (value != 0 && !name.starts_with("kvd."))
-      absl::StrAppend(&out, "; ", Escape(name), " ", value);
+    // The others count rows with nulls or without a field, which the user may not expect.
+    bool routine = name.starts_with("kvd.") || name.starts_with("rows with ");
+    if (value != 0 && !routine) absl::StrAppend(&out, "; ", Escape(name), ": ", value);
   }
   if (!job.reason().empty()) absl::StrAppend(&out, "; ", Escape(job.reason()));
   return out + "\n";
