@@ -150,9 +150,9 @@ void RunEtcdImport(const Context& context, const EtcdImportWords& words) {
   bool is_file = std::filesystem::exists(words.source.endpoints, error) ||
                  error == std::errc::permission_denied;
   if (!is_file && !BeginsWithEndpoint(words.source.endpoints)) {
-    throw Failure{absl::InvalidArgumentError(
-        absl::StrCat("the file ", words.source.endpoints,
-                     " does not exist; for a live etcd, specify HOST:PORT or a URL"))};
+    throw Failure{absl::InvalidArgumentError(absl::StrCat(
+        words.source.endpoints,
+        " does not exist: it is neither a file nor a list of endpoints (HOST:PORT or URLs)"))};
   }
   auto keys = is_file ? ImportEtcdFile(words, &target) : ImportLiveEtcd(context, words, &target);
   line.reset();
