@@ -24,10 +24,10 @@ absl::Status NotLeaderError(GroupId group, StoreId leader, std::string_view lead
   detail.mutable_not_leader()->set_leader_address(std::string(leader_address));
   if (leader_address.empty()) detail.mutable_not_leader()->set_retry_after_ms(kRetryMillis);
   std::string where =
-      leader ? absl::StrCat("; store ", leader.value(), " does") : "; no leader is known";
-  return With(
-      absl::UnavailableError(absl::StrCat("this store does not lead group ", group.value(), where)),
-      detail);
+      leader ? absl::StrCat("; the leader is store ", leader.value()) : "; no leader is known";
+  return With(absl::UnavailableError(
+                  absl::StrCat("this store is not the leader of group ", group.value(), where)),
+              detail);
 }
 
 absl::Status SessionExpiredError(Timestamp safe_point, Timestamp fresh_token) {
@@ -36,7 +36,7 @@ absl::Status SessionExpiredError(Timestamp safe_point, Timestamp fresh_token) {
   detail.mutable_session_expired()->set_fresh_token(fresh_token.value());
   return With(absl::FailedPreconditionError(absl::StrCat(
                   "the write's token is older than the safe point ", safe_point.value(),
-                  ": whether an earlier attempt was applied can no longer be told")),
+                  ": cannot determine whether an earlier attempt was applied")),
               detail);
 }
 
@@ -86,10 +86,10 @@ absl::Status DiskFullError(StoreId store, uint64_t free_bytes, uint64_t needed_b
   std::string text =
       store ? absl::StrCat("the disk of store ", store.value(), " is nearly full: ", free_bytes,
                            " bytes are free, writes that add data need ", needed_bytes,
-                           "; delete data or make room")
+                           "; delete data or add disk space")
             : std::string(
-                  "too many stores have nearly full disks to add data; kvctl status tells "
-                  "which; delete data or make room");
+                  "too many stores have nearly full disks to add data; kvctl status lists them; "
+                  "delete data or add disk space");
   return With(absl::ResourceExhaustedError(text), detail);
 }
 
@@ -181,7 +181,7 @@ std::string SerializeStatus(const absl::Status& status) {
 absl::Status ParseStatus(std::string_view bytes) {
   v1::Status in;
   if (!in.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
-    return absl::InternalError("status details are no kvd.v1.Status");
+    return absl::InternalError("status details are not a valid kvd.v1.Status");
   }
   // 0 would make a failure a success, and gRPC has no others.
   constexpr int kCodeMax = 16;

@@ -54,7 +54,7 @@ class Settings {
       absl::StrAppend(&known, known.empty() ? "" : ", ", ToAbsl(info.name));
     }
     return absl::InvalidArgumentError(
-        absl::StrCat("there is no setting ", Printable(name), "; there are: ", known));
+        absl::StrCat("unknown setting ", Printable(name), "; valid settings: ", known));
   }
   // Requires: Check gave OK.
   void Set(std::string_view name, uint64_t value) { changed_[std::string(name)] = value; }

@@ -23,7 +23,7 @@ inline absl::Status CheckUserName(const char* field, const std::string& name) {
     return absl::ascii_isalnum(c) || c == '.' || c == '_' || c == '-' || c == '@';
   };
   if (name == kStoreUser)
-    return absl::InvalidArgumentError(absl::StrCat(field, " ", name, " is the name of stores"));
+    return absl::InvalidArgumentError(absl::StrCat(field, " ", name, " is reserved for stores"));
   if (!name.empty() && name.size() <= kUserNameBytesMax &&
       std::all_of(name.begin(), name.end(), allowed))
     return absl::OkStatus();

@@ -38,14 +38,14 @@ uint16_t PortOf(const std::string& text) {
 // Empty, or why `host`, as it was written, can be no host.
 std::string WhyNoHost(const std::string& host) {
   if (host.empty()) return ": the host is missing";
-  if (host.find('/') != std::string::npos) return ": it has neither a scheme nor a path";
+  if (host.find('/') != std::string::npos) return ": a scheme or path is not allowed";
   if (host.front() == '[' || host.back() == ']') {
     bool valid = host.size() > 2 && host.front() == '[' && host.back() == ']' &&
                  IsIpv6(host.substr(1, host.size() - 2));
-    return valid ? "" : ": in brackets stands an IPv6 address, as in [::1]:7480";
+    return valid ? "" : ": brackets must enclose an IPv6 address, as in [::1]:7480";
   }
   if (host.find(':') != std::string::npos)
-    return ": an IPv6 address stands in brackets, as in [::1]:7480";
+    return ": an IPv6 address must be in brackets, as in [::1]:7480";
   return "";
 }
 
@@ -70,7 +70,7 @@ absl::StatusOr<HostPort> ParseHostPort(const std::string& text) {
   if (text.size() > kAddressBytesMax)
     return error(absl::StrCat(": it is longer than ", kAddressBytesMax, " bytes"));
   if (std::any_of(text.begin(), text.end(), absl::ascii_isspace))
-    return error(": there is a space in it");
+    return error(": it contains whitespace");
   size_t colon = text.rfind(':');
   if (colon == std::string::npos) return error(" with a port from 1 to 65535");
   std::string host = text.substr(0, colon);

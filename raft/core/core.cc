@@ -9,12 +9,12 @@ std::string Validate(const CoreOptions& o) {
   auto millis = [](Duration d) { return std::chrono::duration_cast<milliseconds>(d).count(); };
   if (o.heartbeat_interval <= Duration::zero()) {
     return absl::StrCat("heartbeat_interval is ", millis(o.heartbeat_interval),
-                        " ms, the least is 1 ms");
+                        " ms, the minimum is 1 ms");
   }
   if (o.election_timeout_min < 3 * o.heartbeat_interval) {
     return absl::StrCat(
         "election_timeout_min is ", millis(o.election_timeout_min),
-        " ms, the least is three heartbeat intervals: ", 3 * millis(o.heartbeat_interval), " ms");
+        " ms, the minimum is three heartbeat intervals: ", 3 * millis(o.heartbeat_interval), " ms");
   }
   if (o.lease_duration >= o.election_timeout_min) {
     return absl::StrCat(

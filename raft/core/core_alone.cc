@@ -24,19 +24,19 @@ void Core::NoteHeard(const Message& m) {
 
 absl::Status Core::MayStandAlone(MonotonicTime now) const {
   if (removed_) return No("the replica was removed from its group");
-  if (IsLeader()) return No("the replica leads its group: there is a majority");
-  if (!configuration().Contains(id_)) return No("the replica is no member of its group yet");
+  if (IsLeader()) return No("the replica is the leader of its group: there is a majority");
+  if (!configuration().Contains(id_)) return No("the replica is not a member of its group yet");
   if (NeedsRepair()) {
     return No(absl::StrCat("entry ", damaged_.rbegin()->value(),
-                           " of the replica's log is damaged and waits to be repaired"));
+                           " of the replica's log is corrupt and awaits repair"));
   }
-  if (NeedsState()) return No("the replica's state is missing and waits for a snapshot");
+  if (NeedsState()) return No("the replica has no state and is waiting for a snapshot");
   auto millis = [](Duration d) { return std::chrono::duration_cast<milliseconds>(d).count(); };
   Duration wanted = kSilentTimeouts * options_.election_timeout_min;
   Duration silence = now - std::max({leader_contact_, started_at_, led_since_});
   if (silence < wanted) {
-    return No(absl::StrCat("a leader may be there yet: the replica has heard none for ",
-                           millis(silence), " ms, and waits for ", millis(wanted), " ms"));
+    return No(absl::StrCat("a leader may still exist: the replica has not heard from one for ",
+                           millis(silence), " ms, and must wait for ", millis(wanted), " ms"));
   }
   bool majority = QuorumValue(configuration(), [&](ReplicaId id) {
     auto heard = heard_.find(id);
@@ -47,8 +47,8 @@ absl::Status Core::MayStandAlone(MonotonicTime now) const {
   for (const auto& [id, at] : heard_) {
     if (now - at < wanted) absl::StrAppend(&who, who.empty() ? "" : ", ", id.value());
   }
-  return No(absl::StrCat("the group has a majority: with replicas that were heard of (",
-                         who.empty() ? "none is needed" : who, ") it can elect a leader"));
+  return No(absl::StrCat("the group has a majority: with the replicas that responded recently (",
+                         who.empty() ? "none needed" : who, ") it can elect a leader"));
 }
 
 absl::StatusOr<Index> Core::StandAlone(MonotonicTime now, Index last_index, Term last_term) {

@@ -140,11 +140,11 @@ absl::Status Core::TransferLeadership(MonotonicTime now, ReplicaId target) {
   }
   if (it->second.needs_state) {
     return absl::FailedPreconditionError("replica " + target.ToString() +
-                                         " waits for a snapshot of the state");
+                                         " is waiting for a snapshot");
   }
   if (transfer_target_) {
     return absl::FailedPreconditionError("a transfer to replica " + transfer_target_.ToString() +
-                                         " is under way");
+                                         " is in progress");
   }
   transfer_target_ = target;
   transfer_deadline_ = now_ + options_.election_timeout_min;

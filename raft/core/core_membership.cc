@@ -26,11 +26,11 @@ absl::StatusOr<Configuration> Target(const Configuration& from, const Membership
   }
   for (const Member& m : change.add_learners) {
     if (!m.replica || !m.store) return Bad(m.replica, "needs an id and a store");
-    if (from.Contains(m.replica)) return Bad(m.replica, "is a member already");
-    if (from.IsExpelled(m.replica)) return Bad(m.replica, "was put out for good");
+    if (from.Contains(m.replica)) return Bad(m.replica, "is already a member");
+    if (from.IsExpelled(m.replica)) return Bad(m.replica, "was permanently expelled");
     if (to.ReplicaOn(m.store)) {
       return absl::InvalidArgumentError(
-          absl::StrCat("store ", m.store.value(), " holds a replica already"));
+          absl::StrCat("store ", m.store.value(), " already has a replica"));
     }
     to.learners.push_back(m);
   }
@@ -65,14 +65,14 @@ absl::StatusOr<Index> Core::ChangeMembership(MonotonicTime now, const Membership
   // Two changes at once could elect two leaders; neither may one start before this term's first
   // commit (the defect of single-server changes found in 2015 applies alike).
   if (configuration().IsJoint() || configurations_.back().index > commit_index()) {
-    return absl::FailedPreconditionError("another membership change is under way");
+    return absl::FailedPreconditionError("another membership change is in progress");
   }
   if (!KnowsCommitted()) {
     return absl::FailedPreconditionError("the leader has not committed an entry of its term yet");
   }
   auto target = Target(configuration(), change);
   if (!target.ok()) return target.status();
-  if (*target == configuration()) return absl::InvalidArgumentError("the change changes nothing");
+  if (*target == configuration()) return absl::InvalidArgumentError("the change has no effect");
   Configuration next = *std::move(target);
   if (next.voters != configuration().voters) next.outgoing = configuration().voters;
   AppendAsLeader(EntryType::kConfiguration, next.Encode());

@@ -45,10 +45,11 @@ Host::~Host() {
 absl::Status Host::Propose(GroupId id, std::string command, std::unique_ptr<Proposal>* proposal) {
   Group* group = Find(id);
   if (group == nullptr || group->installing || group->halted) {
-    return absl::UnavailableError(absl::StrCat("no replica of group ", id.value(), " here"));
+    return absl::UnavailableError(
+        absl::StrCat("no replica of group ", id.value(), " on this store"));
   }
   if (group->proposals.size() >= options_.proposals_max) {
-    return BusyError("too many commands wait to be committed", 20);
+    return BusyError("too many commands are waiting to be committed", 20);
   }
   if ((group->stalled || !group->committed.empty()) &&
       UnappliedBytes() >= options_.core.uncommitted_bytes_max) {
@@ -111,9 +112,10 @@ bool Host::Confirm(GroupId id, const ReadTicket& ticket) const {
 void Host::ChangeMembership(GroupId id, const MembershipChange& change,
                             std::function<void(absl::Status)> done) {
   Group* group = Find(id);
-  if (group == nullptr) return done(absl::UnavailableError("no replica of this group here"));
+  if (group == nullptr)
+    return done(absl::UnavailableError("no replica of this group on this store"));
   if (group->membership_done) {
-    return done(absl::FailedPreconditionError("another membership change is under way"));
+    return done(absl::FailedPreconditionError("another membership change is in progress"));
   }
   auto index = group->core->ChangeMembership(loop_->Now(), change);
   if (!index.ok()) return done(index.status());
@@ -125,7 +127,7 @@ void Host::ChangeMembership(GroupId id, const MembershipChange& change,
 
 absl::Status Host::TransferLeadership(GroupId id, ReplicaId target) {
   Group* group = Find(id);
-  if (group == nullptr) return absl::UnavailableError("no replica of this group here");
+  if (group == nullptr) return absl::UnavailableError("no replica of this group on this store");
   KVD_FAULT_POINT(kTransferBegins);
   absl::Status status = group->core->TransferLeadership(loop_->Now(), target);
   Schedule(*group);

@@ -58,7 +58,7 @@ void Host::ApplyCommitted(Group& group) {
   }
   if (!applied.ok()) {
     for (auto& [proposal, was_applied] : finished) {
-      proposal->Finish(OutcomeUnknownError("the state of this replica is damaged"));
+      proposal->Finish(OutcomeUnknownError("the state of this replica is corrupt"));
     }
     return Halt(group);
   }

@@ -9,12 +9,12 @@ namespace kvd::raft {
 absl::Status Host::MayStandAlone(GroupId id) const {
   const Group* group = Find(id);
   if (group == nullptr) {
-    return absl::NotFoundError(absl::StrCat("no replica of group ", id.value(), " here"));
+    return absl::NotFoundError(absl::StrCat("no replica of group ", id.value(), " on this store"));
   }
   if (group->installing) return absl::FailedPreconditionError("a snapshot is being installed");
-  if (group->halted) return absl::FailedPreconditionError("the replica's state is damaged");
+  if (group->halted) return absl::FailedPreconditionError("the replica's state is corrupt");
   if (group->membership_done) {
-    return absl::FailedPreconditionError("a membership change is under way");
+    return absl::FailedPreconditionError("a membership change is in progress");
   }
   return group->core->MayStandAlone(loop_->Now());
 }
@@ -25,8 +25,9 @@ void Host::StandAlone(GroupId id, const AloneRequest& request,
   if (!may.ok()) return done(may);
   Group& group = *Find(id);
   if (group.core->id() != request.replica) {
-    return done(absl::FailedPreconditionError(absl::StrCat(
-        "replica ", group.core->id().value(), " is here, not replica ", request.replica.value())));
+    return done(absl::FailedPreconditionError(absl::StrCat("replica ", group.core->id().value(),
+                                                           " is on this store, not replica ",
+                                                           request.replica.value())));
   }
   auto index = group.core->StandAlone(loop_->Now(), request.last_index, request.last_term);
   if (!index.ok()) return done(index.status());

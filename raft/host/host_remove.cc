@@ -14,7 +14,7 @@ void Host::StopGroup(GroupId id) {
   for (auto& [read_id, read] : group.index_reads) read(NotLeaderError(id, StoreId(), ""));
   group.senders.clear();
   if (group.membership_done) {
-    group.membership_done(OutcomeUnknownError("the replica that led was removed"));
+    group.membership_done(OutcomeUnknownError("the leader replica was removed"));
   }
 }
 

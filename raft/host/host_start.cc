@@ -56,17 +56,16 @@ absl::Status CheckNotAlone(const Core& core, const SnapshotMeta& applied) {
   if (!configuration.IsVoter(core.id()) || configuration.voters.size() != 1)
     return absl::OkStatus();
   if (core.NeedsRepair()) {
-    return absl::DataLossError(absl::StrCat("the Raft log's entry ",
-                                            core.damaged().rbegin()->value(),
-                                            " is damaged, which may have been "
-                                            "acknowledged, and there is no other replica to repair "
-                                            "it from; restore the data directory from a backup"));
+    return absl::DataLossError(
+        absl::StrCat("the Raft log's entry ", core.damaged().rbegin()->value(),
+                     " is corrupt and may have been acknowledged, and there is no other replica to "
+                     "repair it from; restore the data directory from a backup"));
   }
   if (!core.NeedsState()) return absl::OkStatus();
   return absl::DataLossError(absl::StrCat(
-      "the state ends at index ", applied.index.value(), " but the log begins behind ",
+      "the state ends at index ", applied.index.value(), " but the log begins after ",
       core.log().start().value(),
-      ", and no other replica has what lies between; restore the data directory from a backup"));
+      ", and no other replica has the missing entries; restore the data directory from a backup"));
 }
 
 }  // namespace

@@ -25,16 +25,16 @@ EntryPtr Damaged(Index index, Term term) {
 absl::StatusOr<GroupRecord> NewestRecord(GroupId group, const FoundLog& found, bool damaged) {
   if (damaged && !found.side) {
     return Lost(group,
-                "its database is damaged, and no record in SYNCED tells what was acknowledged");
+                "its database is corrupt, and SYNCED has no record of what was acknowledged");
   }
   if (found.side && (!found.state || found.side->version > found.state->version))
     return *found.side;
-  if (!found.state) return Lost(group, "its hard state can't be read");
+  if (!found.state) return Lost(group, "its hard state cannot be read");
   GroupRecord record = *found.state;
   const auto& meta =
       found.meta && found.meta->meta_version == record.meta_version ? found.meta : found.side;
   if (!meta || meta->meta_version != record.meta_version) {
-    return Lost(group, "its replica id and where it begins can't be read");
+    return Lost(group, "its replica id and start index cannot be read");
   }
   record.replica = meta->replica;
   record.removed = meta->removed;

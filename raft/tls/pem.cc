@@ -29,7 +29,7 @@ absl::StatusOr<std::string> ReadSmallFile(const std::string& path) {
     text.append(piece, static_cast<size_t>(in.read(piece, sizeof piece).gcount()));
   if (text.size() > kBytesMax) return absl::InvalidArgumentError(path + " is larger than 1 MiB");
   if (in.eof()) return text;
-  return absl::InvalidArgumentError(absl::StrCat(path, " can't be read: ", std::strerror(errno)));
+  return absl::InvalidArgumentError(absl::StrCat(path, " cannot be read: ", std::strerror(errno)));
 }
 
 absl::StatusOr<std::string> ReadSecret(const std::string& path) {
@@ -39,7 +39,7 @@ absl::StatusOr<std::string> ReadSecret(const std::string& path) {
     return absl::InvalidArgumentError(path + " is UTF-16: save it as UTF-8");
   if (text->starts_with("\xef\xbb\xbf")) text->erase(0, 3);
   std::string line = text->substr(0, text->find_first_of("\r\n"));
-  if (line.empty()) return absl::InvalidArgumentError(path + " has nothing in its first line");
+  if (line.empty()) return absl::InvalidArgumentError(path + " has an empty first line");
   return line;
 }
 

@@ -33,7 +33,7 @@ std::string VerifyChain(int purpose, Material* material) {
                       SSL_CTX_get0_certificate(context), intermediates);
   X509_STORE_CTX_set_purpose(check.get(), purpose);
   if (X509_verify_cert(check.get()) != 1) {
-    return absl::StrCat("tls.crt is no valid ",
+    return absl::StrCat("tls.crt is not a valid ",
                         purpose == X509_PURPOSE_SSL_SERVER ? "server" : "client",
                         " certificate of ca.crt: ",
                         X509_verify_cert_error_string(X509_STORE_CTX_get_error(check.get())));
@@ -58,18 +58,18 @@ std::string CheckStore(const std::string& host, Material* material) {
   if (X509_check_ip_asc(own, host.c_str(), 0) != 1 &&
       X509_check_host(own, host.data(), host.size(), 0, nullptr) != 1)
     return absl::StrCat("tls.crt is not valid for ", host,
-                        ", at which others reach this store: kvctl cert issue --stores ", host);
+                        ", this store's advertised address: run kvctl cert issue --stores ", host);
   return VerifyChain(X509_PURPOSE_SSL_SERVER, material);
 }
 
 std::string UseCertificate(Material* material) {
   SSL_CTX* context = material->context.get();
   std::vector<Certificate> chain = ParseCertificates(material->certificate);
-  if (chain.empty()) return "tls.crt holds no whole certificate in PEM";
+  if (chain.empty()) return "tls.crt contains no complete PEM certificate";
   Key key = ParseKey(material->key);
-  if (key == nullptr) return "tls.key holds no private key in PEM without a passphrase";
+  if (key == nullptr) return "tls.key contains no unencrypted PEM private key";
   if (X509_check_private_key(chain[0].get(), key.get()) != 1)
-    return "tls.key is not the key of tls.crt";
+    return "tls.key does not match tls.crt";
   if (SSL_CTX_use_certificate(context, chain[0].get()) != 1 ||
       SSL_CTX_use_PrivateKey(context, key.get()) != 1)
     return "tls.crt has a key or a signature that OpenSSL refuses as too weak";
@@ -83,7 +83,7 @@ std::string UseCertificate(Material* material) {
 
 std::string MakeContext(Material* material) {
   SSL_CTX* context = SSL_CTX_new(TLS_method());
-  if (context == nullptr) return "ca.crt can't be used: OpenSSL does not start";
+  if (context == nullptr) return "ca.crt cannot be used: OpenSSL failed to initialise";
   material->context.reset(context, SSL_CTX_free);
   SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
   SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);
@@ -97,7 +97,7 @@ std::string MakeContext(Material* material) {
     X509_STORE_add_cert(SSL_CTX_get_cert_store(context), ca.get());
     material->trusted_keys.push_back(KeyHashOf(ca.get()));
   }
-  return authorities.empty() ? "ca.crt holds no whole certificate in PEM" : "";
+  return authorities.empty() ? "ca.crt contains no complete PEM certificate" : "";
 }
 
 }  // namespace

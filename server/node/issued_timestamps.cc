@@ -124,7 +124,7 @@ void IssuedTimestamps::EndRoundIfTold() {
   absl::Status told;
   if (untold) {
     told = absl::UnavailableError(
-        absl::StrCat("no majority of the stores of group ", untold.value(), " answers"));
+        absl::StrCat("a majority of the stores of group ", untold.value(), " did not respond"));
   }
   std::vector<Done> waiting;
   waiting.swap(waiting_);

@@ -221,7 +221,7 @@ void Node::OnReported(absl::StatusOr<wire::StoreResponse> answer) {
   }
   if (report.has_who() && !identity_.MayBe(IdentityOf(report.who()))) {
     reported_term_ = 0;
-    if (on_stranger) on_stranger("the controller of another cluster has answered a report");
+    if (on_stranger) on_stranger("the controller of another cluster responded to a report");
     return;
   }
   // What was told to one leader is not known to the next.

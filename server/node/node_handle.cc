@@ -65,10 +65,10 @@ void Node::Handle(wire::StoreRequest request, StoreDone done) {
   if (JobsRole::Takes(request)) return AskJobs(request, done);
   if (JobStation::Takes(request)) {
     if (station_ != nullptr) return station_->Handle(request, done);
-    return done(absl::NotFoundError("this store has no part in jobs"));
+    return done(absl::NotFoundError("this store does not run jobs"));
   }
   if (ControllerDesk::Takes(request)) return AskDesk(request, done);
-  done(absl::InvalidArgumentError("request: holds none"));
+  done(absl::InvalidArgumentError("request: is empty"));
 }
 
 absl::Status Node::NotLeader(GroupId group) {
@@ -95,7 +95,8 @@ void Node::ShardStep(const wire::ShardStepRequest& request, const StoreDone& don
     return done(absl::InvalidArgumentError("step: malformed"));
   // Rows come from the other group, by what is asked for here.
   if (command.step->kind == StepKind::kImport)
-    return done(absl::InvalidArgumentError("step: an import is not asked for by others"));
+    return done(
+        absl::InvalidArgumentError("step: an import step cannot be requested by another store"));
   // What came along was written at the other group's times, or what is lost was written at this
   // group's: nothing here may be earlier from now on.
   if (command.step->kind == StepKind::kCompleteImport) {
@@ -211,7 +212,7 @@ void Node::CreateReplica(const wire::CreateReplicaRequest& request, const StoreD
   // The controller refuses reports of a process that runs on an old copy of the store's data. What
   // such a process takes in now, it would soon give up with the rest.
   if (!reported())
-    return done(absl::UnavailableError("the controller has not taken in this store's report yet"));
+    return done(absl::UnavailableError("the controller has not accepted this store's report yet"));
   raft::Configuration voters;
   for (const auto& r : request.voters())
     voters.voters.push_back({ReplicaId(r.replica_id()), StoreId(r.store_id())});

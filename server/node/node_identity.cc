@@ -28,8 +28,8 @@ absl::Status Node::CheckWho(const wire::StoreRequest& request) const {
   if (!same_id) return WrongClusterError(options_.cluster, cluster);
   return StrangerError(
       options_.cluster,
-      absl::StrCat("the sender belongs to another cluster with the same id: birth ",
-                   request.who().birth(), ", here ", identity_.birth));
+      absl::StrCat("the sender belongs to another cluster with the same id: its cluster nonce is ",
+                   request.who().birth(), ", this store's is ", identity_.birth));
 }
 
 void Node::TakeIdentity(const wire::ReportResponse& report) {

@@ -21,7 +21,7 @@ std::function<absl::StatusOr<wire::JobCutResponse>()> CutWork(const shard::DataG
 
 void Node::CutRange(const shard::DataGroup& group, const wire::JobCutRequest& request,
                     const StoreDone& done) {
-  if (station_ == nullptr) return done(absl::NotFoundError("this store has no part in jobs"));
+  if (station_ == nullptr) return done(absl::NotFoundError("this store does not run jobs"));
   auto answer = [this, alive = std::weak_ptr<bool>(alive_), id = request.group_id(),
                  compares = !request.compared().empty(), state = group.state_version(),
                  done](absl::StatusOr<wire::JobCutResponse> cut) {

@@ -49,18 +49,19 @@ absl::Status Node::CheckGone(const v1::RecoverGroupRequest& request) const {
     bool gone = Names(request.gone_stores(), m.store);
     if (m.store == options_.store) {
       if (!gone) continue;
-      return absl::InvalidArgumentError(
-          absl::StrCat("gone_stores: store ", m.store.value(), " is the one that is asked"));
+      return absl::InvalidArgumentError(absl::StrCat("gone_stores: store ", m.store.value(),
+                                                     " is the store that received the request"));
     }
     if (!gone && !Names(request.other_stores(), m.store)) {
       return absl::FailedPreconditionError(
           absl::StrCat("store ", m.store.value(), " has a replica of group ", group.value(),
-                       ": it was named neither as gone nor as there"));
+                       ": it is in neither gone_stores nor other_stores"));
     }
     if (!gone || group == shardctrler::kControllerGroup || IsGone(m.store)) continue;
-    return absl::FailedPreconditionError(absl::StrCat(
-        "store ", m.store.value(), " is not removed from the cluster: first kvctl store remove ",
-        m.store.value(), " --lost"));
+    return absl::FailedPreconditionError(
+        absl::StrCat("store ", m.store.value(),
+                     " has not been removed from the cluster: first run kvctl store remove ",
+                     m.store.value(), " --lost"));
   }
   return absl::OkStatus();
 }

@@ -32,7 +32,7 @@ void Finish(const DeletionPtr& deletion, ResponseItem* out) {
   absl::Status status = ErrorOf(*out);
   if (!status.ok()) return deletion->Fail(status);
   if (!out->batch().conditions_held())
-    return deletion->Fail(ConflictError("", "keys of the range were written at the same time"));
+    return deletion->Fail(ConflictError("", "keys in the range were written concurrently"));
   ResponseItem answer;
   answer.set_id(deletion->asked.id());
   v1::DeleteRangeResponse* deleted = answer.mutable_delete_range();
@@ -68,7 +68,7 @@ void Read(Dispatcher* dispatcher, const DeletionPtr& deletion,
     deletion->read_at = page->read_timestamp();
     for (const auto& row : page->rows()) deletion->keys.push_back(row.key());
     if (deletion->keys.size() > deletion->keys_max) {
-      return deletion->Fail(LimitError("range, to be deleted at one instant", deletion->keys_max,
+      return deletion->Fail(LimitError("range to delete atomically", deletion->keys_max,
                                        deletion->keys.size(), "keys or more"));
     }
     if (!page->done()) return Read(dispatcher, deletion, reader);

@@ -34,7 +34,7 @@ absl::Status CheckOneGroup(const RequestItem& item, Router* router) {
         key,
         absl::StrCat("keys of one write must be in one group: key ", Printable(RoutingKey(item)),
                      " is in group ", route.group.value(), ", key ", Printable(key), " in group ",
-                     other.group.value(), "; send them apart"));
+                     other.group.value(), "; send them as separate writes"));
   });
   return status;
 }
@@ -85,7 +85,7 @@ void Dispatcher::FillHeader(v1::ResponseHeader* header, const Route& route, Time
 
 absl::Status Dispatcher::Check(const RequestItem& item) const {
   const v1::RequestHeader* header = HeaderOf(item);
-  if (header == nullptr) return absl::InvalidArgumentError("request: the item holds none");
+  if (header == nullptr) return absl::InvalidArgumentError("request: the item is empty");
   ClusterId named(header->cluster_id());
   if (named && named != identity_.cluster) return WrongClusterError(identity_.cluster, named);
   size_t bytes = item.ByteSizeLong();
@@ -191,8 +191,8 @@ void Dispatcher::Dispatch(const RequestPtr& request) {
   Route route = RouteOf(*request);
   if (!route.group) {
     return Refuse(request->item, route,
-                  absl::UnavailableError(absl::StrCat("who owns key ", Printable(request->key),
-                                                      " is not known here yet")),
+                  absl::UnavailableError(absl::StrCat("this store does not know the owner of key ",
+                                                      Printable(request->key), " yet")),
                   request->done);
   }
   if (Gather(request, route)) return;
@@ -312,7 +312,7 @@ void Dispatcher::SendStep(const std::string& key, const shard::Command& step,
   request->done = [answer = std::move(answer)](const ResponseItem& out) {
     if (out.has_error()) return answer(ErrorOf(out));
     if (!out.has_transaction_step())
-      return answer(absl::InternalError("the answer is of another kind than the request"));
+      return answer(absl::InternalError("the response type does not match the request"));
     answer(out.transaction_step().answer());
   };
   Dispatch(request);
@@ -338,7 +338,7 @@ void Dispatcher::NotServed(const RequestPtr& request, const Route& route, std::s
   bool before = request->reverse;
   const shard::ShardDescriptor* shard = before ? shards.Before(key) : shards.At(key);
   if (shard != nullptr && shard->state == shard::ShardState::kImporting && route.here->ready())
-    return Hold(request, BusyError("the shard has not arrived here yet", 50));
+    return Hold(request, BusyError("the shard is still moving to this group", 50));
   ErrorInfo now = router_->WhoHas(key, before, route.group);
   absl::Status status = ShardMovedError(
       absl::StrCat("group ", route.group.value(), " does not serve key ", Printable(key)), now);
@@ -357,8 +357,8 @@ void Dispatcher::NotServed(const RequestPtr& request, const Route& route, std::s
 void Dispatcher::Hold(const RequestPtr& request, absl::Status late) {
   size_t bytes = request->item.ByteSizeLong();
   if (held_.size() >= options_.held_max || held_bytes_ + bytes > options_.held_bytes_max) {
-    return Refuse(request->item, Route(), BusyError("too many requests wait here already", 50),
-                  request->done);
+    return Refuse(request->item, Route(),
+                  BusyError("too many requests are waiting on this store", 50), request->done);
   }
   uint64_t id = next_held_++;
   Held held{request, bytes, nullptr, id, std::move(late)};
@@ -436,7 +436,7 @@ void Dispatcher::Forward(const RequestPtr& request, const Route& route) {
                         if (!answer.ok() && read) {
                           answer = absl::UnavailableError(absl::StrCat(
                               "store ", route.leader.value(),
-                              " gave no answer: ", std::string(answer.status().message())));
+                              " did not respond: ", std::string(answer.status().message())));
                         }
                         OnForwarded(request, route, kept, std::move(answer));
                       });

@@ -284,7 +284,7 @@ absl::Status Dispatcher::ReadScan(const RequestItem& item, const Route& route, T
   // Between pages the history may have been given up.
   if (at < route.here->meta().floor) {
     return absl::OutOfRangeError(
-        absl::StrCat("the scan took longer than history is kept: it reads at timestamp ",
+        absl::StrCat("the scan took longer than the history retention: it reads at timestamp ",
                      at.value(), ", the history begins at ", route.here->meta().floor.value()));
   }
   v1::ScanResponse* response = out->mutable_scan();

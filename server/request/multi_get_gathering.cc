@@ -64,13 +64,13 @@ class Dispatcher::MultiGetGathering : public std::enable_shared_from_this<MultiG
   void OnAnswer(Part* part, ResponseItem out) {
     bool whole = static_cast<size_t>(out.multi_get().items_size()) == part->places.size();
     if (!out.has_error() && !whole)
-      SetError(absl::InternalError("a store answered for other keys than it was asked for"), &out);
+      SetError(absl::InternalError("a store's response does not match the requested keys"), &out);
     if (out.has_error()) {
       // The client named no timestamp: its history is not what was lacking.
       bool too_slow = gathers_again_ && absl::IsOutOfRange(ErrorOf(out));
       if (too_slow)
         SetError(
-            absl::UnavailableError("the read took longer than the groups keep history; ask again"),
+            absl::UnavailableError("the read took longer than the history retention; try again"),
             &out);
       if (!failed_.has_error()) failed_ = std::move(out);
     } else {

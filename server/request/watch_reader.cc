@@ -254,7 +254,7 @@ void WatchReader::StartOver(const absl::Status& why) {
   if (!begun_) told_ = StartOf(request_);
   if (absl::IsInvalidArgument(why)) {
     return Finish(absl::UnavailableError(
-        "a store that runs an earlier version can't tell of changes: finish the upgrade first"));
+        "a store that runs an earlier version does not support watches: finish the upgrade first"));
   }
   if (!MayPass(why)) return Finish(why);
   if (!failing_since_) failing_since_ = loop_->Now();

@@ -25,7 +25,7 @@ void Driver::Restart(OperationId id, const Operation& o) {
     if (!on_its_shards) continue;
     return Fail(id, absl::UnavailableError(absl::StrCat("operation ", other.value(), " (",
                                                         ToAbsl(ToString(open.kind)), ") of shard ",
-                                                        open.shard.value(), " has to end first")));
+                                                        open.shard.value(), " must finish first")));
   }
   // Changes of replicas that were asked of the lost ones may still be on their way.
   port_->AbandonChange(id, o.group, {}, {}, Then<StepOutcome>(id, [this, id, o](StepOutcome) {

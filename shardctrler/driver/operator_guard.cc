@@ -88,16 +88,16 @@ absl::Status CheckReplicas(const State& state, const Standing& standing, const O
   if (2 * answer <= after.size() && !after.empty()) {
     return absl::FailedPreconditionError(
         absl::StrCat("group ", o.group.value(), " would have ", answer, " of ", after.size(),
-                     " replicas on stores that answer, which is no majority"));
+                     " replicas on live stores, which is not a majority"));
   }
   size_t asked = VotersAsked(state);
   if (answer >= std::min(asked, now) || !leaves) return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat(
-      "group ", o.group.value(), " would have ", answer, " of the ", asked,
-      " replicas that the setting `replicas` asks for. Put another store in the place of store ",
-      leaves.value(), ": kvctl member replace ", leaves.value(), " NEW --group ", o.group.value(),
-      "; or ask for fewer first: kvctl setting set replicas ", VotersFor(answer, SIZE_MAX),
-      " --force"));
+  return absl::FailedPreconditionError(
+      absl::StrCat("group ", o.group.value(), " would have ", answer, " of the ", asked,
+                   " replicas that the setting `replicas` requires. Replace store ", leaves.value(),
+                   ": kvctl member replace ", leaves.value(), " NEW --group ", o.group.value(),
+                   "; or lower the setting first: kvctl setting set replicas ",
+                   VotersFor(answer, SIZE_MAX), " --force"));
 }
 
 absl::Status CheckMove(const State& state, const Standing& standing, const Operation& o) {
@@ -106,8 +106,8 @@ absl::Status CheckMove(const State& state, const Standing& standing, const Opera
   for (GroupId group : {shard->second.group, o.to}) {
     if (standing.HasMajority(group)) continue;
     return absl::FailedPreconditionError(absl::StrCat(
-        "group ", group.value(), " has no majority on stores that answer: shard ", o.shard.value(),
-        " can't be moved ", group == o.to ? "to" : "from", " it; see kvctl recover --plan"));
+        "group ", group.value(), " has no majority on live stores: shard ", o.shard.value(),
+        " cannot be moved ", group == o.to ? "to" : "from", " it; see kvctl recover --plan"));
   }
   return absl::OkStatus();
 }
@@ -134,11 +134,11 @@ absl::Status CheckWithdrawal(const State& state, const View& view, StoreId id, S
   }
   if (worse.empty()) return absl::OkStatus();
   bool drains = to == StoreState::kDraining;
-  return absl::FailedPreconditionError(absl::StrCat(
-      Names(worse), " would have ", least, " of ", VotersAsked(state),
-      " replicas: no other store that serves, answers and has room could take the place of store ",
-      id.value(), ". Add a store first; or, all the same: kvctl store ",
-      drains ? "drain " : "remove ", id.value(), " --force"));
+  return absl::FailedPreconditionError(
+      absl::StrCat(Names(worse), " would have ", least, " of ", VotersAsked(state),
+                   " replicas: no other live, serving store with free space can replace store ",
+                   id.value(), ". Add a store first, or force it: kvctl store ",
+                   drains ? "drain " : "remove ", id.value(), " --force"));
 }
 
 absl::Status RefuseLossOfLiveStore(const State& state, const View& view, StoreId id,
@@ -155,9 +155,9 @@ absl::Status RefuseLossOfLiveStore(const State& state, const View& view, StoreId
   std::string loss = absl::StrCat("the replicas of ", state.group_table().On(id).size(), " groups");
   if (!stopped.empty()) absl::StrAppend(&loss, ", and with them the majority of ", Names(stopped));
   return absl::FailedPreconditionError(absl::StrCat(
-      "store ", id.value(), " is not lost: the controller's leader heard of it ", heard_ms,
-      " ms ago. To empty it first: kvctl store drain ", id.value(), " --wait. To give up ", loss,
-      ", all the same: kvctl store remove ", id.value(), " --lost --force"));
+      "store ", id.value(), " is not lost: the controller's leader heard from it ", heard_ms,
+      " ms ago. To drain it first: kvctl store drain ", id.value(), " --wait. To discard ", loss,
+      " anyway: kvctl store remove ", id.value(), " --lost --force"));
 }
 
 absl::Status CheckOperation(const State& state, const View& view, const Operation& o) {
@@ -169,8 +169,8 @@ absl::Status CheckOperation(const State& state, const View& view, const Operatio
       // A program of version 1 can't read the command, so it must not reach the log.
       if (state.identity().version >= 2) return absl::OkStatus();
       return absl::FailedPreconditionError(
-          "restart_group: the cluster has version 1 until all its stores run a program that serves "
-          "version 2: upgrade them first, see kvctl status");
+          "restart_group: the cluster has version 1 until all its stores run a release that "
+          "supports version 2: upgrade them first, see kvctl status");
     default: return absl::OkStatus();
   }
 }

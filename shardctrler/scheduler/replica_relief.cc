@@ -51,7 +51,7 @@ void Replicas::RelieveOne(StoreId from) {
     auto here = std::find_if(group.replicas.begin(), group.replicas.end(),
                              [from](const Replica& r) { return r.store == from; });
     return Change(id, {*to}, {*here},
-                  absl::StrCat("room: the disk of store ", from.value(), " is nearly full"));
+                  absl::StrCat("disk: the disk of store ", from.value(), " is nearly full"));
   }
 }
 

@@ -144,7 +144,7 @@ class Scatter {
     o.shard = shard.id;
     o.epoch = shard.epoch;
     o.to = to;
-    o.reason = "an operator scatters the range";
+    o.reason = "range scattered by an operator";
   }
 
   const State& state_;

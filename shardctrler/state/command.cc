@@ -119,7 +119,7 @@ absl::Status CheckOperation(const Operation& o) {
 absl::Status Validate(const Command& c) {
   switch (c.kind) {
     case CommandKind::kBootstrap:
-      if (!c.cluster) return absl::InvalidArgumentError("cluster: 0 is none");
+      if (!c.cluster) return absl::InvalidArgumentError("cluster: must not be 0");
       [[fallthrough]];
     case CommandKind::kUpdateStore:
     case CommandKind::kJoin: {
@@ -138,7 +138,8 @@ absl::Status Validate(const Command& c) {
     case CommandKind::kOpen:
     case CommandKind::kAdoptMembers: return CheckOperation(c.operation);
     case CommandKind::kRaiseVersion:
-      if (c.identity.birth == 0) return absl::InvalidArgumentError("birth: 0 is none");
+      if (c.identity.birth == 0)
+        return absl::InvalidArgumentError("birth: the cluster nonce must not be 0");
       [[fallthrough]];
     case CommandKind::kRecover:
       if (c.stores.size() <= kStoresLostMax) return absl::OkStatus();
@@ -202,7 +203,7 @@ absl::StatusOr<Command> DecodeCommand(std::string_view bytes) {
   uint8_t format = r.Byte();
   c.kind = static_cast<CommandKind>(r.Byte());
   if (format != kCommandByte || !DecodeFields(r, &c) || !r.Done()) {
-    return absl::InvalidArgumentError("a command of the controller is malformed");
+    return absl::InvalidArgumentError("a controller command is malformed");
   }
   return c;
 }
@@ -227,7 +228,7 @@ absl::StatusOr<Result> DecodeResult(std::string_view bytes) {
   result.operation = r.Id<OperationId>();
   result.config = r.Id<ConfigNumber>();
   if (format != kFormat || !r.Done()) {
-    return absl::InvalidArgumentError("an answer of the controller is malformed");
+    return absl::InvalidArgumentError("a controller response is malformed");
   }
   return result;
 }

@@ -49,7 +49,7 @@ absl::Status Machine::Advance(const Command& command, const Context& context) {
   if (known->phase != command.phase || !MayFollow(*known, command.next)) {
     return absl::FailedPreconditionError(
         absl::StrCat("operation ", command.id.value(), " (", ToAbsl(ToString(known->kind)), ") is ",
-                     ToAbsl(ToString(known->phase)), ": it can't become ",
+                     ToAbsl(ToString(known->phase)), ": it cannot become ",
                      ToAbsl(ToString(command.next)), " from ", ToAbsl(ToString(command.phase))));
   }
   absl::Status may;

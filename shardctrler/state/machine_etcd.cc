@@ -7,23 +7,25 @@ namespace kvd::shardctrler {
 
 absl::Status Machine::CheckEtcdSetting(const Command& command) const {
   if (command.name == kEtcdGroupSetting)
-    return absl::InvalidArgumentError("setting etcd-group is the controller's: set etcd-keyspace");
+    return absl::InvalidArgumentError(
+        "setting etcd-group is managed by the controller: set etcd-keyspace instead");
   if (command.name != kEtcdKeyspaceSetting) return absl::OkStatus();
   if (state_.identity().version < kEtcdClusterVersion) {
-    return absl::FailedPreconditionError(
-        absl::StrCat("etcd's keyspace needs cluster version ", kEtcdClusterVersion, ", it is ",
-                     state_.identity().version, ": upgrade all stores"));
+    return absl::FailedPreconditionError(absl::StrCat(
+        "etcd's keyspace needs cluster version ", kEtcdClusterVersion,
+        ", and the cluster has version ", state_.identity().version, ": upgrade all stores"));
   }
   if (command.value != 0 || !state_.etcd_group()) return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat(
-      "setting etcd-keyspace stays 1: group ", state_.etcd_group().value(), " has the keyspace"));
+  return absl::FailedPreconditionError(absl::StrCat("setting etcd-keyspace must remain 1: group ",
+                                                    state_.etcd_group().value(),
+                                                    " holds the keyspace"));
 }
 
 absl::Status Machine::CheckOrdinary(GroupId group) const {
   if (group != state_.etcd_group()) return absl::OkStatus();
   return absl::FailedPreconditionError(
       absl::StrCat("group ", group.value(),
-                   " has etcd's keyspace alone: its shard never splits, merges or moves"));
+                   " is dedicated to etcd's keyspace: its shard never splits, merges or moves"));
 }
 
 void Machine::ChooseEtcdGroup(const Context& context) {

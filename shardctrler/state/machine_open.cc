@@ -62,11 +62,11 @@ absl::StatusOr<ShardMap::Position> Machine::FreeShard(ShardId id, Epoch epoch) c
     const Operation& open = *state_.FindOperation(shard->second.operation);
     return ConflictError(shard->first, absl::StrCat("operation ", shard->second.operation.value(),
                                                     " (", ToAbsl(ToString(open.kind)),
-                                                    ") is under way on shard ", id.value()));
+                                                    ") is in progress on shard ", id.value()));
   }
   if (epoch && epoch != shard->second.epoch) {
     return absl::FailedPreconditionError(absl::StrCat("shard ", id.value(), " is at epoch ",
-                                                      shard->second.epoch.value(), " by now, not ",
+                                                      shard->second.epoch.value(), " now, not ",
                                                       epoch.value()));
   }
   absl::Status served = CheckNotRestarting(shard->second.group);
@@ -83,7 +83,7 @@ absl::StatusOr<const Group*> Machine::FreeGroup(GroupId id) const {
     const Operation& open = *state_.FindOperation(group->operation);
     return ConflictError(
         "", absl::StrCat("operation ", group->operation.value(), " (", ToAbsl(ToString(open.kind)),
-                         ") is under way on group ", id.value()));
+                         ") is in progress on group ", id.value()));
   }
   if (group->state != GroupState::kServing) return NotServing(id, group->state);
   return group;
@@ -97,11 +97,11 @@ absl::Status Machine::OpenMove(Operation* o) const {
   if (target == nullptr) return UnknownGroup(o->to);
   if (o->to == kControllerGroup) {
     return absl::InvalidArgumentError(
-        absl::StrCat("group ", o->to.value(), " is the controller's: it holds no shards"));
+        absl::StrCat("group ", o->to.value(), " is the controller group: it cannot hold shards"));
   }
   if (o->to == known.group) {
     return absl::FailedPreconditionError(
-        absl::StrCat("shard ", o->shard.value(), " is in group ", o->to.value(), " already"));
+        absl::StrCat("shard ", o->shard.value(), " is already in group ", o->to.value()));
   }
   if (target->state != GroupState::kServing) return NotServing(o->to, target->state);
   o->epoch = known.epoch;
@@ -116,8 +116,8 @@ absl::Status Machine::OpenSplit(Operation* o, Ids* ids) const {
   KeyRange range = state_.shards().RangeOf(*shard);
   if (o->key <= range.start || !range.Contains(o->key)) {
     return absl::InvalidArgumentError(absl::StrCat(
-        "key ", Printable(o->key), " does not split shard ", o->shard.value(), ", which goes from ",
-        Printable(range.start), range.end.empty() ? " to the end" : " to ",
+        "key ", Printable(o->key), " does not split shard ", o->shard.value(),
+        ", which ranges from ", Printable(range.start), range.end.empty() ? " to the end" : " to ",
         range.end.empty() ? "" : Printable(range.end)));
   }
   o->epoch = (*shard)->second.epoch;
@@ -138,7 +138,7 @@ absl::Status Machine::OpenMerge(Operation* o) const {
   if (o->other && o->other != next->second.id) {
     return absl::FailedPreconditionError(
         absl::StrCat("shard ", o->other.value(), " is not the right neighbour of shard ",
-                     o->shard.value(), ", that is shard ", next->second.id.value()));
+                     o->shard.value(), ", which is followed by shard ", next->second.id.value()));
   }
   auto right = FreeShard(next->second.id, o->other_epoch);
   if (!right.ok()) return right.status();
@@ -172,7 +172,7 @@ absl::Status Machine::Place(std::vector<Replica>* added, const Group* into, Ids*
     }
     if (!taken.insert(replica.store).second) {
       return absl::FailedPreconditionError(
-          absl::StrCat("store ", replica.store.value(), " has a replica of the group already"));
+          absl::StrCat("store ", replica.store.value(), " already has a replica of the group"));
     }
     replica.id = ids->next_replica;
     ++ids->next_replica;
@@ -192,7 +192,7 @@ absl::Status Machine::OpenChangeReplicas(Operation* o, Ids* ids) const {
   auto group = FreeGroup(o->group);
   if (!group.ok()) return group.status();
   if (o->added.empty() && o->removed.empty()) {
-    return absl::InvalidArgumentError("no replica is to be added or removed");
+    return absl::InvalidArgumentError("no replica to add or remove was given");
   }
   std::set<ReplicaId> left;
   for (const Replica& r : (*group)->replicas) left.insert(r.id);
@@ -213,7 +213,7 @@ absl::Status Machine::OpenRetireGroup(Operation* o) const {
   if (!group.ok()) return group.status();
   if (o->group == kControllerGroup) {
     return absl::InvalidArgumentError(
-        absl::StrCat("group ", o->group.value(), " is the controller's: it stays"));
+        absl::StrCat("group ", o->group.value(), " is the controller group: it cannot be removed"));
   }
   size_t shards = state_.shards().Of(o->group).size();
   if (shards > 0) {

@@ -20,13 +20,15 @@ bool Has(const std::vector<Replica>& replicas, ReplicaId id) {
 }
 
 absl::Status CheckMembers(const std::vector<Replica>& members, const State& state) {
-  if (members.empty()) return absl::InvalidArgumentError("replicas: a group has some");
+  if (members.empty()) return absl::InvalidArgumentError("replicas: must not be empty");
   std::set<StoreId> stores;
   for (const Replica& r : members) {
     if (state.FindStore(r.store) == nullptr)
       return absl::NotFoundError(absl::StrCat("store ", r.store.value(), " is not known"));
     if (r.id >= state.ids().next_replica || !stores.insert(r.store).second)
-      return absl::InvalidArgumentError(absl::StrCat("replica ", r.id.value(), " can't be"));
+      return absl::InvalidArgumentError(
+          absl::StrCat("replica ", r.id.value(),
+                       " has an unassigned id or shares a store with another replica"));
   }
   return absl::OkStatus();
 }
@@ -84,7 +86,7 @@ absl::Status Machine::AdoptMembers(const Command& command, const Context& contex
   });
   if (!expelled && !lost) {
     return absl::FailedPreconditionError(
-        absl::StrCat("group ", told.group.value(), ": its record is as it should be"));
+        absl::StrCat("group ", told.group.value(), ": its record is already correct"));
   }
   absl::Status possible = CheckMembers(told.added, state_);
   if (!possible.ok()) return possible;

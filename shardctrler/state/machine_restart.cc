@@ -18,8 +18,8 @@ bool IsOnShardsOf(const Operation& o, GroupId group) {
 absl::Status MayComeBack(GroupId group, StoreId store) {
   return absl::FailedPreconditionError(absl::StrCat(
       "group ", group.value(), " has a replica on store ", store.value(),
-      ", which is not removed from the cluster. Start that store if it can be started in any way: "
-      "nothing is lost then. If it is gone for good: first kvctl store remove ",
+      ", which has not been removed from the cluster. Start that store if at all possible: then no "
+      "data is lost. If it is permanently lost, first run kvctl store remove ",
       store.value(), " --lost"));
 }
 
@@ -34,7 +34,7 @@ bool Machine::IsRestarting(GroupId id) const {
 absl::Status Machine::CheckNotRestarting(GroupId id) const {
   if (!IsRestarting(id)) return absl::OkStatus();
   return ConflictError("", absl::StrCat("operation ", state_.FindGroup(id)->operation.value(),
-                                        " (restart-group) is under way on group ", id.value()));
+                                        " (restart-group) is in progress on group ", id.value()));
 }
 
 // A restart may be begun anew if its new replicas are lost too: one of them while they hold nothing
@@ -43,15 +43,15 @@ absl::Status Machine::OpenRestartGroup(Operation* o, Ids* ids) const {
   if (state_.identity().version < 2) {
     return absl::FailedPreconditionError(
         "restart-group: the cluster has version 1, and this operation needs version 2, which the "
-        "cluster gets once all its stores run the new program");
+        "cluster gets once all its stores run the new release");
   }
   const Group* group = state_.FindGroup(o->group);
   if (group == nullptr)
     return absl::NotFoundError(absl::StrCat("there is no group ", o->group.value()));
   if (o->group == kControllerGroup) {
     return absl::InvalidArgumentError(
-        "group 1 is the controller's: it can only go on from a replica that is left, see kvctl "
-        "recover --plan");
+        "group 1 is the controller group: it can only be recovered from a surviving replica, see "
+        "kvctl recover --plan");
   }
   if (group->state != GroupState::kServing) {
     return absl::FailedPreconditionError(
@@ -97,7 +97,7 @@ absl::Status Machine::CheckRestarted(GroupId group) const {
     if (!IsOnShardsOf(o, group)) continue;
     return absl::FailedPreconditionError(
         absl::StrCat("operation ", id.value(), " (", ToAbsl(ToString(o.kind)), ") on shard ",
-                     o.shard.value(), " of group ", group.value(), " has to end first"));
+                     o.shard.value(), " of group ", group.value(), " must finish first"));
   }
   return absl::OkStatus();
 }

@@ -14,9 +14,9 @@ absl::Status UnknownStore(StoreId id) {
 }
 
 absl::Status Removed(StoreId id) {
-  return absl::FailedPreconditionError(
-      absl::StrCat("store ", id.value(),
-                   " was removed from the cluster; empty its data directory to join as a new one"));
+  return absl::FailedPreconditionError(absl::StrCat(
+      "store ", id.value(),
+      " was removed from the cluster; empty its data directory to join as a new store"));
 }
 
 Store ToStore(const JoiningStore& joining) {
@@ -29,7 +29,7 @@ Store ToStore(const JoiningStore& joining) {
 // owns all keys.
 absl::Status Machine::Bootstrap(const Command& command, const Context& context, Result* result) {
   if (state_.ids().cluster) {
-    return absl::FailedPreconditionError("the cluster is bootstrapped already");
+    return absl::FailedPreconditionError("the cluster is already bootstrapped");
   }
   constexpr StoreId kStore{1};
   constexpr GroupId kDataGroup = kControllerGroup + 1;
@@ -83,7 +83,7 @@ absl::Status Machine::CheckJoin(const Command& command) const {
   for (const JoiningStore& joining : command.joining) {
     if (!nonces.insert(joining.nonce).second || !addresses.insert(joining.address).second) {
       return absl::InvalidArgumentError(
-          absl::StrCat("two of the joining stores are the same one: ", Printable(joining.address)));
+          absl::StrCat("a joining store is listed twice: ", Printable(joining.address)));
     }
     StoreId known = StoreOf(joining.nonce);
     const Store* store = state_.FindStore(known ? known : joining.lost);
@@ -138,8 +138,8 @@ absl::Status Machine::UpdateStore(const Command& command, const Context& context
     if (id == command.store || other.state == StoreState::kGone) continue;
     if (other.address == now.address) {
       return absl::AlreadyExistsError(absl::StrCat("address ", Printable(now.address),
-                                                   " is that of store ", id.value(),
-                                                   ": one of the two needs another one"));
+                                                   " is in use by store ", id.value(),
+                                                   ": one of the two needs a different address"));
     }
   }
   Store store = ToStore(now);
@@ -179,11 +179,11 @@ absl::Status Machine::SetStoreState(const Command& command, const Context& conte
   if (command.state != StoreState::kServing && !AnotherServes(command.store)) {
     return absl::FailedPreconditionError(
         absl::StrCat("store ", command.store.value(),
-                     " is the last one that serves: what it has could go nowhere"));
+                     " is the last serving store: no other store can take its replicas"));
   }
   if (command.state == StoreState::kGone && !command.lost && state_.HoldsReplica(command.store)) {
     return absl::FailedPreconditionError(absl::StrCat(
-        "store ", command.store.value(), " still has replicas: first kvctl store drain ",
+        "store ", command.store.value(), " still has replicas: first run kvctl store drain ",
         command.store.value(), " --wait; if the store is lost: kvctl store remove ",
         command.store.value(), " --lost"));
   }

@@ -278,7 +278,7 @@ absl::StatusOr<ConfigPage> ReadConfig(const RecordReader& reader, ConfigNumber n
     if (!until.ok() && !absl::IsNotFound(until.status())) return until.status();
     if (until.ok() && *until <= at)
       return absl::OutOfRangeError(
-          absl::StrCat("config ", number.value(), " is older than the history that is kept"));
+          absl::StrCat("config ", number.value(), " is older than the retained history"));
   }
   ConfigPage page;
   KeyRange range{RecordKey(Table::kShards, from), PrefixEnd(Prefix(Table::kShards))};

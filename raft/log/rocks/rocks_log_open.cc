@@ -25,7 +25,7 @@ namespace {
 namespace fs = std::filesystem;
 
 absl::Status Lost(absl::string_view what) {
-  return absl::DataLossError(absl::StrCat("the Raft log is damaged: ", what));
+  return absl::DataLossError(absl::StrCat("the Raft log is corrupt: ", what));
 }
 
 // Whether the bytes are wrong, rather than not to be had now.
@@ -132,7 +132,7 @@ class Opener {
     if (cut.ok()) opened_.report = *cut;
     if (!cut.ok() && !absl::IsDataLoss(cut.status())) return cut.status();
     if (!cut.ok()) NoteDamage(std::string(cut.status().message()));
-    if (LacksCurrent(directory_)) NoteDamage(directory_ + "/CURRENT is gone");
+    if (LacksCurrent(directory_)) NoteDamage(directory_ + "/CURRENT is missing");
     // Then the same damage must not be met before everything is read.
     std::optional<std::string> noted_damage = NotedDamage(directory_);
     options_.disable_auto_compactions = noted_damage.has_value();
@@ -279,8 +279,9 @@ class Opener {
     if (!synced.ok()) return synced;
     rocksdb::Status status = OpenIn(directory_);
     if (!status.ok()) return Unavailable(directory_, status);
-    opened_.report = absl::StrCat("the Raft log was damaged (", why_,
-                                  "); what could be read was kept, the old files are in ", Old());
+    opened_.report =
+        absl::StrCat("the Raft log was corrupt (", why_,
+                     "); the readable records were kept, the old files are in ", Old());
     return OpenSideFile();
   }
 

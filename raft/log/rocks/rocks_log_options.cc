@@ -26,7 +26,7 @@ class ErrorListener : public rocksdb::EventListener {
     if (status->IsCorruption()) {
       absl::Status noted = ReplaceFile(directory_, kNote, what);
       if (!noted.ok())
-        absl::StrAppend(&what, "; it can't be noted: ", std::string(noted.message()));
+        absl::StrAppend(&what, "; cannot record the failure: ", std::string(noted.message()));
     }
     on_fatal_(absl::StrCat("writing the Raft log failed: ", what));
   }

@@ -109,15 +109,15 @@ absl::StatusOr<std::string> CutTornTail(const std::string& directory,
     // Damage in the middle is for RocksDB to refuse.
     if (!newest && !zeroes) continue;
     if (newest && tail.last_sequence && synced && *tail.last_sequence < *synced) {
-      return absl::DataLossError(absl::StrCat(path.string(), " is damaged at byte ",
-                                              tail.whole_bytes, ": its last whole batch ends with ",
-                                              *tail.last_sequence, ", but ", *synced,
-                                              " was synced and acknowledged"));
+      return absl::DataLossError(
+          absl::StrCat(path.string(), " is corrupt at byte ", tail.whole_bytes,
+                       ": its last complete batch ends with ", *tail.last_sequence, ", but ",
+                       *synced, " was synced and acknowledged"));
     }
     if (newest && !zeroes && !synced) {
-      return absl::DataLossError(absl::StrCat(path.string(), " is damaged at byte ",
-                                              tail.whole_bytes,
-                                              ", and SYNCED does not tell what was acknowledged"));
+      return absl::DataLossError(
+          absl::StrCat(path.string(), " is corrupt at byte ", tail.whole_bytes,
+                       ", and SYNCED has no record of what was acknowledged"));
     }
     if (!zeroes) {
       std::ofstream torn(directory + "/TORN", std::ios::binary | std::ios::trunc);
@@ -126,7 +126,7 @@ absl::StatusOr<std::string> CutTornTail(const std::string& directory,
       if (!torn) return Failed(directory + "/TORN");
       size_t end = rest.find_last_not_of('\0') + 1;
       report = absl::StrCat(
-          "cut ", end, " bytes off ", path.string(), " behind byte ", tail.whole_bytes,
+          "truncated ", end, " bytes from ", path.string(), " after byte ", tail.whole_bytes,
           ": a write that was never acknowledged; they are kept in ", directory, "/TORN");
     }
     absl::Status cut = CutAndSync(path, tail.whole_bytes);

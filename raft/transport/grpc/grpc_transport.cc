@@ -171,7 +171,7 @@ void GrpcTransport::OnLinkEnded(Peer& peer, bool was_open, const std::string& wh
   if (!peer.silent_since) peer.silent_since = now;
   if (!peer.reported && peer.incoming == nullptr && now - *peer.silent_since >= kReportedAfter) {
     peer.reported = true;
-    if (on_reached_) on_reached_(peer.store, peer.address, why.empty() ? "no answer" : why);
+    if (on_reached_) on_reached_(peer.store, peer.address, why.empty() ? "no response" : why);
   }
   // What broke one stream may be wrong with the connection.
   if (was_open || now - peer.connected_at > kChannelRenewal) Connect(peer, peer.address);

@@ -16,7 +16,7 @@ std::string HandOver(StoreId from, pb::MessageBatch* batch, TransportHandler* ha
   for (int i = 0; i < batch->messages_size(); ++i) {
     GroupMessage& message = messages[static_cast<size_t>(i)];
     if (!FromWire(batch->mutable_messages(i), &message)) return "malformed message";
-    if (message.message.from_store != from) return "a message of another store";
+    if (message.message.from_store != from) return "a message from a different store";
   }
   handler->OnMessages(std::move(messages));
   for (const auto& ack : batch->snapshot_acks()) handler->OnAck(FromWire(ack));
@@ -25,8 +25,8 @@ std::string HandOver(StoreId from, pb::MessageBatch* batch, TransportHandler* ha
 
 std::string GrpcTransportService::Refusal(const pb::Hello& hello) const {
   if (hello.protocol() != kTransportProtocol) {
-    return absl::StrCat("protocol version ", hello.protocol(), " between stores, this one speaks ",
-                        kTransportProtocol);
+    return absl::StrCat("protocol version ", hello.protocol(),
+                        " between stores is not supported, this store uses ", kTransportProtocol);
   }
   if (ClusterId(hello.cluster_id()) != transport_->cluster()) {
     std::string why =
@@ -37,8 +37,8 @@ std::string GrpcTransportService::Refusal(const pb::Hello& hello) const {
   }
   uint32_t version = transport_->identity().version;
   if (std::max(hello.version(), kFirstClusterVersion) < version) {
-    return absl::StrCat("this cluster has version ", version, ", the program of store ",
-                        hello.store_id(), " at ", hello.address(), " does not serve it");
+    return absl::StrCat("this cluster has version ", version, ", the kvd release on store ",
+                        hello.store_id(), " at ", hello.address(), " does not support it");
   }
   if (hello.has_who() && !transport_->identity().MayBe(IdentityOf(hello.who()))) {
     std::string why =
@@ -87,7 +87,7 @@ class GrpcTransportService::IncomingLink : public MessageLink {
       if (!owner_->transport_->Admits(from_, who_)) {
         return absl::StrCat(
             "store ", from_.value(),
-            " runs as another process too, or this one has an old copy of its data");
+            " is also running as another process, or this process has an old copy of its data");
       }
       owner_->on_hello_(from_, batch->hello().address());
       if (!owner_->stopped_) set_queue(owner_->transport_->Attach(from_, this));

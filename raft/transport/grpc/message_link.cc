@@ -112,7 +112,7 @@ void MessageLink::Watch() {
   bool late = now - watched_at_ > 2 * beat;
   watched_at_ = now;
   if (queue_ == nullptr) return;
-  if (!late && WaitedTooLong(now)) return End("nothing was answered for too long");
+  if (!late && WaitedTooLong(now)) return End("timed out waiting for a response");
   if (!writing_ && now - written_at_ >= beat) Write();
 }
 
@@ -133,7 +133,7 @@ void MessageLink::OnRead(bool ok) {
   std::string why = Refusal(incoming_);
   if (why.empty() && incoming_.checksum() != Checksum(incoming_)) {
     ++*damaged_;
-    why = "a batch was damaged on its way";
+    why = "a batch was corrupted in transit";
   }
   if (!why.empty()) return End(std::move(why));
   ++received_;

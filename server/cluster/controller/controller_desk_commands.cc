@@ -58,7 +58,7 @@ absl::StatusOr<Command> ControllerDesk::CommandOf(const internal::v1::StoreReque
       command.name = request.set_store_label().name();
       command.text = request.set_store_label().value();
       return command;
-    default: return absl::InvalidArgumentError("request: holds nothing to do");
+    default: return absl::InvalidArgumentError("request: no action given");
   }
 }
 
@@ -89,7 +89,7 @@ absl::StatusOr<Command> ControllerDesk::Begin(const v1::BeginRequest& request) c
   command.kind = CommandKind::kOpen;
   shardctrler::Operation& o = command.operation;
   o.by_hand = true;
-  o.reason = request.reason().empty() ? "an operator asked for it" : request.reason();
+  o.reason = request.reason().empty() ? "requested by an operator" : request.reason();
   switch (request.operation_case()) {
     case v1::BeginRequest::kMove:
       o.kind = OperationKind::kMove;
@@ -134,7 +134,7 @@ absl::StatusOr<Command> ControllerDesk::Begin(const v1::BeginRequest& request) c
       return command;
     case v1::BeginRequest::OPERATION_NOT_SET: break;
   }
-  return absl::InvalidArgumentError("operation: none is given");
+  return absl::InvalidArgumentError("operation: none given");
 }
 
 void ControllerDesk::Scatter(const v1::ScatterRequest& request, const Done& done) {
@@ -142,7 +142,7 @@ void ControllerDesk::Scatter(const v1::ScatterRequest& request, const Done& done
   KeyRange range{request.start(), request.end()};
   if (!range.end.empty() && range.end <= range.start) {
     return done(absl::InvalidArgumentError(absl::StrCat(
-        "end: ", Printable(range.end), " is not behind start, ", Printable(range.start))));
+        "end: ", Printable(range.end), " is not greater than start, ", Printable(range.start))));
   }
   shardctrler::Scattering plan =
       shardctrler::ScatterShards(role_->state(), role_->ViewNow(), range, kAtOnce);

@@ -27,7 +27,7 @@ std::string What(const Operation& o) {
                           " to group ", o.to.value());
     case OperationKind::kSplit:
       return absl::StrCat("split of shard ", o.shard.value(), " at ", Printable(o.key),
-                          o.other ? absl::StrCat(", which made shard ", o.other.value()) : "");
+                          o.other ? absl::StrCat(", which created shard ", o.other.value()) : "");
     case OperationKind::kMerge:
       return absl::StrCat("merge of shard ", o.other.value(), " into shard ", o.shard.value());
     default: return absl::StrCat(ToAbsl(ToString(o.kind)), " of group ", o.group.value());
@@ -43,22 +43,23 @@ std::string GroupLine(const health::ClusterView& view, GroupId id, StoreId leade
     absl::StrAppend(out, r.store.value());
   });
   return absl::StrFormat(
-      "group %d is %s, has %d shards, and replicas on stores %s; %s", id.value(),
+      "group %d is %s, has %d shards, and has replicas on stores %s; %s", id.value(),
       health::ConditionOf(view, id), state.shards().Of(id).size(), stores,
-      leader ? absl::StrFormat("store %d leads", leader.value()) : "no store says that it leads");
+      leader ? absl::StrFormat("store %d is the leader", leader.value()) : "no leader is known");
 }
 
 void AddLoad(const shardctrler::ShardReport* report, std::vector<std::string>* lines) {
   if (report == nullptr) {
-    lines->push_back("its size and load are not known: no leader has told them");
+    lines->push_back("its size and load are unknown: no leader has reported them");
     return;
   }
-  lines->push_back(absl::StrFormat("it takes %.1f MB, and is asked %.0f reads/s and %.0f writes/s",
+  lines->push_back(absl::StrFormat("it holds %.1f MB and serves %.0f reads/s and %.0f writes/s",
                                    static_cast<double>(report->bytes) / 1e6, report->reads,
                                    report->writes));
   if (report->hot_key.empty()) return;
-  lines->push_back(absl::StrCat("key ", Printable(report->hot_key), " takes ", report->hot_percent,
-                                " % of that: a split would not help, so there is none by load"));
+  lines->push_back(
+      absl::StrCat("key ", Printable(report->hot_key), " receives ", report->hot_percent,
+                   " % of that load: a split would not help, so the shard is not split by load"));
 }
 
 }  // namespace
@@ -88,13 +89,13 @@ absl::Status ControllerDesk::Explain(const v1::ExplainRequest& request,
                       limits.load > 0 ? absl::StrFormat(" or %.0f operations/s", limits.load)
                                       : ", and not by load while there is one group"));
   if (shard.keep)
-    lines.push_back("it begins where an operator split: it is not merged with what lies before");
+    lines.push_back("it starts at a manual split point: it is not merged with the preceding shard");
   for (const auto& [number, o] : state.operations()) {
     if (o.shard != id && o.other != id) continue;
     lines.push_back(absl::StrCat("operation ", number.value(), ", the ", What(o), ", is ",
                                  ToAbsl(ToString(o.phase)), ": ", Printable(o.reason)));
     std::string trouble = role_->Trouble(number);
-    if (!trouble.empty()) lines.push_back(absl::StrCat("  it does not get on: ", trouble));
+    if (!trouble.empty()) lines.push_back(absl::StrCat("  it is not making progress: ", trouble));
   }
   bool planned = false;
   // As the scheduler last planned: to plan anew for each request would keep the controller from its
@@ -105,8 +106,9 @@ absl::Status ControllerDesk::Explain(const v1::ExplainRequest& request,
     lines.push_back(absl::StrCat("next: ", What(o), ": ", o.reason));
   }
   if (role_->dwelling().Has(id))
-    lines.push_back("it has moved lately: balance leaves it where it is for now");
-  if (!planned && !shard.operation) lines.push_back("the scheduler wants nothing else of it");
+    lines.push_back(
+        "it moved recently: the balancer does not move it again until its cooldown ends");
+  if (!planned && !shard.operation) lines.push_back("the scheduler has no other plans for it");
   for (std::string& line : lines) out->add_lines(std::move(line));
   return absl::OkStatus();
 }

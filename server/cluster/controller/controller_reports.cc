@@ -13,9 +13,9 @@ namespace wire = internal::v1;
 using shardctrler::Command;
 
 absl::Status RemovedError(StoreId id) {
-  return absl::FailedPreconditionError(
-      absl::StrCat("store ", id.value(),
-                   " was removed from the cluster; empty its data directory to join as a new one"));
+  return absl::FailedPreconditionError(absl::StrCat(
+      "store ", id.value(),
+      " was removed from the cluster; empty its data directory to join as a new store"));
 }
 
 shardctrler::View ControllerRole::ViewNow() const {

@@ -127,16 +127,16 @@ void ControllerRole::Propose(const Command& command, Done<shardctrler::Result> d
   shard::Command logged;
   logged.kind = shard::CommandKind::kMachine;
   logged.payload = Encode(command);
-  group_->Submit(std::move(logged),
-                 [this, alive = std::weak_ptr<bool>(alive_),
-                  done = std::move(done)](absl::StatusOr<shard::CommandResult> result) {
-                   // The replica is being removed: its proposals end without it.
-                   if (alive.expired())
-                     return done(OutcomeUnknownError("the controller's replica was removed here"));
-                   if (!result.ok()) return done(result.status());
-                   done(shardctrler::DecodeResult(result->answer));
-                   if (!alive.expired() && leads_) driver_.Look();
-                 });
+  group_->Submit(
+      std::move(logged), [this, alive = std::weak_ptr<bool>(alive_),
+                          done = std::move(done)](absl::StatusOr<shard::CommandResult> result) {
+        // The replica is being removed: its proposals end without it.
+        if (alive.expired())
+          return done(OutcomeUnknownError("the controller's replica was removed from this store"));
+        if (!result.ok()) return done(result.status());
+        done(shardctrler::DecodeResult(result->answer));
+        if (!alive.expired() && leads_) driver_.Look();
+      });
 }
 
 // Whether those whose place it takes are gone, as far as a leader can tell.
@@ -150,13 +150,14 @@ absl::Status ControllerRole::CheckPlace(const shardctrler::JoiningStore& joining
     auto ms = std::chrono::duration_cast<milliseconds>(silence).count();
     if (heard_.contains(id)) {
       return absl::AlreadyExistsError(
-          absl::StrCat("address ", Printable(joining.address), " is that of store ", id.value(),
+          absl::StrCat("address ", Printable(joining.address), " is in use by store ", id.value(),
                        ", which was heard from ", ms,
-                       " ms ago: one of the two needs another --listen or --advertise"));
+                       " ms ago: one of the two needs a different --listen or --advertise"));
     }
-    return absl::UnavailableError(absl::StrCat("the controller leads for ", ms,
-                                               " ms and can't tell yet whether store ", id.value(),
-                                               " at ", Printable(joining.address), " is gone"));
+    return absl::UnavailableError(absl::StrCat("the controller's leader was elected ", ms,
+                                               " ms ago and cannot determine yet whether store ",
+                                               id.value(), " at ", Printable(joining.address),
+                                               " is gone"));
   }
   return absl::OkStatus();
 }
@@ -175,7 +176,7 @@ void ControllerRole::Join(const shardctrler::JoiningStore& joining, Done<StoreId
   // Two that come at once: the second one is told of the first once that is known.
   if (!joining_.insert(joining.address).second) {
     return done(absl::UnavailableError(
-        absl::StrCat("a store at address ", Printable(joining.address), " is being let in")));
+        absl::StrCat("a store at address ", Printable(joining.address), " is already joining")));
   }
   Command command;
   command.kind = CommandKind::kJoin;

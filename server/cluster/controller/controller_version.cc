@@ -30,7 +30,7 @@ absl::Status ControllerRole::CheckVersion(uint32_t served) const {
   for (const auto& [id, heard] : heard_) needed = std::max(needed, heard.marked);
   if (served >= needed) return absl::OkStatus();
   return absl::FailedPreconditionError(absl::StrCat("this cluster has version ", needed,
-                                                    ", and the joining program serves version ",
+                                                    ", and the joining kvd supports version ",
                                                     served, " at most: start a newer kvd"));
 }
 

@@ -28,7 +28,7 @@ bool Withdraws(const shardctrler::Command& command) {
 }
 
 absl::Status NoLongerLeads() {
-  return absl::UnavailableError("the controller has another leader: nothing was done");
+  return absl::UnavailableError("the controller's leader has changed: nothing was done");
 }
 
 }  // namespace
@@ -50,7 +50,7 @@ void OperatorGate::Tick() {
     std::optional<absl::Status> may = role_->ready() ? Judge(*it) : NoLongerLeads();
     if (!may && loop_->Now() - it->at >= kWaitMax) {
       may = absl::UnavailableError(
-          "the controller's leader can't tell yet which stores answer: ask again");
+          "the controller's leader does not know yet which stores are up: try again");
     }
     if (!may) {
       ++it;
@@ -110,8 +110,8 @@ std::optional<absl::Status> OperatorGate::CheckForced(const Asked& asked) const 
   bool recorded = role_->state().identity().version >= 2;
   if (recorded || asked.command.state != StoreState::kDraining) return absl::OkStatus();
   return absl::FailedPreconditionError(
-      "force: the cluster has version 1 until all its stores run a program that serves version 2: "
-      "upgrade them first, see kvctl status");
+      "force: the cluster has version 1 until all its stores run a release that supports version "
+      "2: upgrade them first, see kvctl status");
 }
 
 // Whether the store reports while the request waits tells best whether it lives.

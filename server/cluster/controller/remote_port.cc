@@ -34,7 +34,7 @@ void RemotePort::Step(GroupId group, ShardStep step, Done<StepAnswer> done) {
                       if (!answer.ok()) return done(answer.status());
                       auto decoded = shard::DecodeStepAnswer(answer->shard_step().answer());
                       if (!decoded)
-                        return done(absl::InternalError("a step's answer is malformed"));
+                        return done(absl::InternalError("the response to a step is malformed"));
                       done(*std::move(decoded));
                     });
 }

@@ -69,7 +69,7 @@ void JobStager::Stage(const wire::JobStageRequest& request, StoreDone done) {
   jobs::AttemptId attempt = FromMessage(request.attempt());
   OutputPtr& known = outputs_[attempt];
   if (known != nullptr && known->waiter)
-    std::exchange(known->waiter, nullptr)(absl::AbortedError("asked for again"));
+    std::exchange(known->waiter, nullptr)(absl::AbortedError("superseded by a repeated request"));
   if (known == nullptr || known->request != request.SerializeAsString()) known = Make(request);
   OutputPtr output = known;
   output->waiter = std::move(done);

@@ -117,7 +117,7 @@ struct JobsPort::Cutting {
     if (slice_bytes == 0 || bytes / slice_bytes < 2 * uint64_t{jobs::kSlicesMax}) return;
     failed = absl::InvalidArgumentError(
         absl::StrCat("slice_bytes is ", slice_bytes, ": its input of ", bytes >> 20,
-                     " MiB or more would be over ", jobs::kSlicesMax, " slices"));
+                     " MiB or more would be over ", jobs::kSlicesMax, " splits"));
   }
 };
 

@@ -53,7 +53,8 @@ void JobsPort::StepAll(std::map<GroupId, OutputStep> steps, Done<StepAnswers> do
            StepAnswers out;
            for (const auto& [group, answer] : *answers) {
              auto decoded = shard::DecodeOutputAnswer(answer.output_step().answer());
-             if (!decoded) return done(absl::InternalError("an output's answer is malformed"));
+             if (!decoded)
+               return done(absl::InternalError("the response to an output step is malformed"));
              out[group] = *std::move(decoded);
            }
            done(std::move(out));
@@ -139,9 +140,9 @@ void JobsPort::Open(const std::shared_ptr<Staging>& staging) {
   // A later leader, which may be on this store again, has rounds of its own: what it has prepared
   // may be decided on already.
   if (term_() != staging->term)
-    return Fail(staging, absl::AbortedError("the controller has another leader"));
+    return Fail(staging, absl::AbortedError("the controller's leader has changed"));
   if (++staging->rounds > kRoundsMax)
-    return Fail(staging, absl::UnavailableError("shards of the output's prefix are on the move"));
+    return Fail(staging, absl::UnavailableError("shards of the output's prefix are moving"));
   std::map<GroupId, OutputStep> steps = OpenSteps(*staging);
   staging->round = round_;
   StepAll(std::move(steps), [this, alive = std::weak_ptr<bool>(alive_), staging,
@@ -175,7 +176,7 @@ absl::StatusOr<JobsPort::StepAnswers> JobsPort::TargetsOf(const StepAnswers& ope
   }
   // A shard is just between two groups.
   if (!whole || upto != all.end)
-    return absl::UnavailableError("a shard of the output's prefix is on the move");
+    return absl::UnavailableError("a shard of the output's prefix is moving");
   return targets;
 }
 

@@ -58,7 +58,7 @@ void JobsRole::Poll(const wire::JobPollRequest& request, const StoreDone& done) 
   auto poll = jobs::DecodePoll(request.poll());
   if (!poll.ok()) return done(poll.status());
   auto answer = coordinator_->OnPoll(*poll, loop_->Now());
-  if (!answer) return done(absl::AbortedError("a later poll was answered"));
+  if (!answer) return done(absl::AbortedError("superseded by a later poll"));
   wire::StoreResponse response;
   response.mutable_job_poll()->set_answer(Encode(*answer));
   done(std::move(response));
@@ -73,16 +73,16 @@ void JobsRole::Submit(const v1::SubmitJobRequest& request, const StoreDone& done
   if (cluster_->identity().version < kAccessClusterVersion) {
     spec->submitter.clear();
     if (spec->standing || spec->map.kind == jobs::CodeKind::kPipe)
-      return done(absl::FailedPreconditionError(
-          absl::StrCat("standing jobs and pipes need cluster version ", kAccessClusterVersion,
-                       ", it is ", cluster_->identity().version, ": upgrade all stores")));
+      return done(absl::FailedPreconditionError(absl::StrCat(
+          "continuous jobs and pipes need cluster version ", kAccessClusterVersion,
+          ", and the cluster has version ", cluster_->identity().version, ": upgrade all stores")));
   }
   const std::string& prefix = spec->output.prefix;
   if (cluster_->settings()[shardctrler::Setting::kEtcdKeyspace] != 0 && spec->output.IsKeys() &&
       EtcdRange().Overlaps({prefix, PrefixEnd(prefix)})) {
     return done(absl::FailedPreconditionError(
-        absl::StrCat("output.prefix ", Printable(prefix), " has keys of etcd's keyspace ",
-                     Printable(kEtcdPrefix), ": jobs read there, but publish elsewhere")));
+        absl::StrCat("output.prefix ", Printable(prefix), " overlaps etcd's keyspace ",
+                     Printable(kEtcdPrefix), ": jobs can read it, but cannot write to it")));
   }
   coordinator_->Submit(*spec, request.nonce(), [done](const absl::StatusOr<jobs::JobId>& id) {
     if (!id.ok()) return done(id.status());
@@ -138,15 +138,15 @@ void JobsRole::Output(const wire::JobOutputRequest& request, const StoreDone& do
   if (entry == nullptr)
     return done(absl::NotFoundError(absl::StrCat("there is no job ", id.value())));
   if (entry->job.state != jobs::JobState::kDone) {
-    return done(absl::FailedPreconditionError(absl::StrCat("job ", id.value(), " is ",
-                                                           std::string(ToString(entry->job.state)),
-                                                           ": there is a result when it is done")));
+    return done(absl::FailedPreconditionError(
+        absl::StrCat("job ", id.value(), " is ", std::string(ToString(entry->job.state)),
+                     ": the result is available when it is done")));
   }
   wire::StoreResponse response;
   auto* out = response.mutable_job_output();
   if (entry->spec->output.IsKeys()) {
     return done(absl::FailedPreconditionError(
-        absl::StrCat("the result of job ", id.value(), " is in keys: read those that begin with ",
+        absl::StrCat("the result of job ", id.value(), " is in keys: read the keys with prefix ",
                      Printable(entry->spec->output.prefix))));
   }
   if (entry->spec->output.kind == jobs::OutputKind::kInline) {

@@ -96,7 +96,7 @@ class TablePartsReader : public std::enable_shared_from_this<TablePartsReader> {
     if (absl::IsOutOfRange(status)) return done_(status);
     if (!status.ok()) {
       return done_(absl::UnavailableError(
-          absl::StrCat("the table descriptors can't be read: ", status.message())));
+          absl::StrCat("the table descriptors cannot be read: ", status.message())));
     }
     const v1::ScanResponse& page = response.scan();
     for (const auto& row : page.rows()) {

@@ -72,8 +72,8 @@ void AccessRole::Change(const wire::AccessCommand& command, const StoreDone& don
     auto plain = StoresWithout([](const Poll& poll) { return poll.requires_tls; });
     if (!enables || plain.empty()) return absl::OkStatus();
     return absl::FailedPreconditionError(
-        absl::StrCat("users need every store to run with --tls-dir and --tls-mode require; these "
-                     "are down or do not: ",
+        absl::StrCat("authentication requires every store to run with --tls-dir and --tls-mode "
+                     "require; these stores are down or do not: ",
                      absl::StrJoin(plain, ", ")));
   };
   log_.Await(kPollSilenceMax, possible, [this, command, done](const absl::Status& status) {
@@ -109,8 +109,8 @@ void AccessRole::CheckInvitation(const wire::JoinStoreRequest& join, const Machi
   }
   if (join.invitation().empty()) {
     return done(
-        absl::PermissionDeniedError("a new store needs an invitation: save the output of kvctl "
-                                    "store invite, and name the file with --invitation-file"));
+        absl::PermissionDeniedError("a new store needs a join token: save the output of kvctl "
+                                    "store invite, and pass the file with --invitation-file"));
   }
   wire::AccessCommand command;
   command.mutable_invitation()->set_hash(acl::Sha256(join.invitation()));

@@ -19,7 +19,7 @@ constexpr int kFailedJobsRecordedMax = 256;
 absl::Status CheckBackupRequest(const v1::PinRequest& request) {
   const v1::BackupReport& report = request.backup();
   if (!request.name().empty())
-    return absl::InvalidArgumentError("name and backup can't be given together");
+    return absl::InvalidArgumentError("name and backup cannot be given together");
   if (!v1::BackupReport::State_IsValid(report.state())) {
     return absl::InvalidArgumentError(
         absl::StrCat("backup.state ", static_cast<int>(report.state()), " is not known"));

@@ -43,8 +43,8 @@ absl::StatusOr<std::string> PinMachine::Apply(std::string_view command, const Po
   if (request.seconds() != 0) {
     uint64_t granted = jobs_->state().ids().granted.value();
     if (request.timestamp() != 0 && request.timestamp() < granted) {
-      return absl::OutOfRangeError(absl::StrCat(
-          "timestamp ", request.timestamp(), " is too old: history is kept from ", granted, " on"));
+      return absl::OutOfRangeError(absl::StrCat("timestamp ", request.timestamp(),
+                                                " is too old: history begins at ", granted));
     }
     v1::PinResponse::Pin& pin = pins[request.name()];
     pin.set_name(request.name());

@@ -12,7 +12,7 @@ void AskAccess(GroupCaller* caller, const wire::AccessRequest& request, Duration
     if (!told.ok()) return done(told.status());
     wire::AccessResponse answer;
     if (!told->has_access() || !answer.ParseFromString(told->access()))
-      return done(absl::DataLossError("the controller's answer is malformed"));
+      return done(absl::DataLossError("the controller's response is malformed"));
     done(std::move(answer));
   };
   caller->ToLeader(shardctrler::kControllerGroup, std::move(wrapped), timeout, std::move(unwrap),

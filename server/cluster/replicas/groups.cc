@@ -159,7 +159,7 @@ void Groups::Begin(raft::GroupLog log, Done done) {
         // Unless it was removed meanwhile, and perhaps another one is on its way.
         auto creating = creating_.find(log.group);
         if (creating == creating_.end() || creating->second != log.replica)
-          return done(absl::AbortedError("the replica was removed while it was created"));
+          return done(absl::AbortedError("the replica was removed while it was being created"));
         creating_.erase(creating);
         absl::Status started =
             opened->ok() ? StartOne(std::move(log), *std::move(*opened)) : opened->status();
@@ -226,8 +226,8 @@ void Groups::Remove(GroupId id, ReplicaId replica, Done done) {
   // An older one is gone, or will never be: what is here now stays.
   if (replica < here || removed_[id] >= replica) return done(absl::OkStatus());
   if (here && here != replica) {
-    return done(absl::FailedPreconditionError(
-        absl::StrCat("replica ", here.value(), " of group ", id.value(), " is still here")));
+    return done(absl::FailedPreconditionError(absl::StrCat("replica ", here.value(), " of group ",
+                                                           id.value(), " is still on this store")));
   }
   removed_[id] = replica;
   creating_.erase(id);

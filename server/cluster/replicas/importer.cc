@@ -36,7 +36,7 @@ void Importer::Pull(shard::DataGroup* group, ShardId shard, OperationId operatio
   Key key(group->group(), shard);
   auto known = imports_.find(key);
   if (known != imports_.end() && known->second.operation != operation) {
-    Fail(key, absl::AbortedError("another operation imports the shard"));
+    Fail(key, absl::AbortedError("another operation is importing the shard"));
   }
   Import& import = imports_[key];
   import.group = group;
@@ -80,9 +80,9 @@ void Importer::Step(const Key& key) {
   }
   if (shard == nullptr || shard->state != ShardState::kImporting ||
       shard->operation != import.operation) {
-    return Fail(key, absl::FailedPreconditionError(
-                         absl::StrCat("operation ", import.operation.value(),
-                                      " does not import shard ", key.second.value(), " here")));
+    return Fail(key, absl::FailedPreconditionError(absl::StrCat(
+                         "operation ", import.operation.value(), " is not importing shard ",
+                         key.second.value(), " on this store")));
   }
   // Between rounds.
   if (!shard->copying && !Answer(key, *shard)) return;
@@ -140,10 +140,10 @@ void Importer::OnRows(const Key& key, Timestamp after, const std::string& from,
   if (!answer.ok()) return Fail(key, answer.status());
   wire::FetchResponse& rows = *answer->mutable_fetch();
   if (Crc32c(rows.rows()) != rows.crc32c()) {
-    return Fail(key, absl::DataLossError("rows of a shard that moves were damaged on their way"));
+    return Fail(key, absl::DataLossError("rows of a moving shard were corrupted in transit"));
   }
   const shard::ShardDescriptor* shard = import.group->meta().shards.Find(key.second);
-  if (shard == nullptr) return Fail(key, absl::AbortedError("the import was given up"));
+  if (shard == nullptr) return Fail(key, absl::AbortedError("the import was aborted"));
   shard::Command command;
   command.kind = shard::CommandKind::kShard;
   ShardStep& step = *command.step;

@@ -16,7 +16,7 @@ constexpr Duration kStepInterval = milliseconds(50);
 }  // namespace
 
 ReplicaChange::~ReplicaChange() {
-  Finish(absl::UnavailableError("the replica that led was removed from its store"));
+  Finish(absl::UnavailableError("the leader replica was removed from its store"));
 }
 
 void ReplicaChange::Finish(absl::StatusOr<bool> result) {
@@ -28,7 +28,7 @@ void ReplicaChange::Finish(absl::StatusOr<bool> result) {
 }
 
 void ReplicaChange::Run(const Change& change, Duration patience, Done done) {
-  Finish(absl::AbortedError("the change of replicas was asked for again"));
+  Finish(absl::AbortedError("the replica change was superseded by a repeated request"));
   change_ = change;
   done_ = std::move(done);
   deadline_ = loop_->Now() + patience;
@@ -74,7 +74,7 @@ absl::StatusOr<bool> ReplicaChange::Look() {
   const raft::Configuration& now = core.configuration();
   bool settled = !now.IsJoint() && core.applied_index() >= core.configuration_index();
   if (!settled) {
-    progress_ = "a change of members is being committed";
+    progress_ = "a membership change is being committed";
     return false;
   }
   // One that names no replica only has earlier changes refused from now on.
@@ -98,7 +98,7 @@ absl::StatusOr<bool> ReplicaChange::Look() {
   if (group_->meta().fence >= change_.operation) {
     return absl::FailedPreconditionError(absl::StrCat("operation ", change_.operation.value(),
                                                       " on group ", group_->group().value(),
-                                                      " was given up, or is long over"));
+                                                      " was aborted or has already finished"));
   }
   // Earlier ones are over: one that comes late must not bring back who has left since.
   if (group_->meta().fence + 1 < change_.operation) return Fence(change_.operation - 1), false;
@@ -139,7 +139,7 @@ void ReplicaChange::Fence(OperationId upto) {
 
 void ReplicaChange::Submit(const raft::MembershipChange& change) {
   submitted_ = true;
-  progress_ = "a change of members is being committed";
+  progress_ = "a membership change is being committed";
   host_->ChangeMembership(group_->group(), change,
                           [this, alive = std::weak_ptr<bool>(alive_)](const absl::Status& status) {
                             if (alive.expired()) return;

@@ -36,8 +36,8 @@ void GroupCaller::ToStore(StoreId store, wire::StoreRequest request, Duration ti
   }
   std::string address = routing_->AddressOf(store);
   if (address.empty()) {
-    return guarded(
-        absl::UnavailableError(absl::StrCat("where store ", store.value(), " is not known")));
+    return guarded(absl::UnavailableError(
+        absl::StrCat("the address of store ", store.value(), " is not known")));
   }
   caller_->Call(address, std::move(request), timeout, std::move(guarded));
 }
@@ -50,8 +50,8 @@ void GroupCaller::ToLeader(GroupId group, wire::StoreRequest request, Duration t
   search->timeout = timeout;
   search->done = std::move(done);
   search->once = once;
-  search->last =
-      absl::UnavailableError(absl::StrCat("where group ", group.value(), " is not known"));
+  search->last = absl::UnavailableError(
+      absl::StrCat("the location of group ", group.value(), " is not known"));
   Try(search);
 }
 

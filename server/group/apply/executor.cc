@@ -76,10 +76,10 @@ absl::Status Executor::FailureStatus(WriteFailure failure, const std::string& ke
     case WriteFailure::kNone: return absl::OkStatus();
     case WriteFailure::kNotANumber:
       return absl::FailedPreconditionError(
-          absl::StrCat("the value of key ", Printable(key), " is no decimal 64-bit integer"));
+          absl::StrCat("the value of key ", Printable(key), " is not a decimal 64-bit integer"));
     case WriteFailure::kOverflow:
       return absl::OutOfRangeError(
-          absl::StrCat("incrementing key ", Printable(key), " would leave the 64-bit range"));
+          absl::StrCat("incrementing key ", Printable(key), " would overflow the 64-bit range"));
     case WriteFailure::kTooLarge:
       return absl::OutOfRangeError(absl::StrCat("the value of key ", Printable(key),
                                                 " would exceed the limit of ", kValueBytesMax,

@@ -18,11 +18,11 @@ absl::StatusOr<CommandResult> Executor::Prepare(const Command& command, Timestam
   result.status = CheckOwner(command);
   if (result.status.ok()) result.status = CheckLocks(command);
   if (result.status.ok() && meta_->transactions.parts().contains(step.run))
-    result.status = BusyError("keys of two parts have come into one group", 5);
+    result.status = BusyError("two parts of a cross-group write are now in the same group", 5);
   // A part is written as of an earlier time: revisions would not rise with timestamps.
   if (meta_->etcd.open() && !(command.operations.empty() && command.otherwise.empty()))
     result.status.Update(absl::FailedPreconditionError(
-        "a write over several groups that changes etcd's keyspace must begin with a key of it"));
+        "a cross-group write that changes etcd's keyspace must begin with a key in that keyspace"));
   if (!result.status.ok()) return result;
 
   Outcome outcome;
@@ -97,7 +97,7 @@ absl::StatusOr<CommandResult> Executor::Decide(const Command& command, Timestamp
   const ShardDescriptor* shard = meta_->shards.Serving(command.PrimaryKey());
   // Groups that have asked meanwhile were told that it is not committed.
   if (step.term != term || shard->epoch != step.epoch || timestamp <= step.others.prepared)
-    result.status = BusyError("the group has had another leader or other shards since", 5);
+    result.status = BusyError("the group's leader or shards changed during the write", 5);
   if (result.status.ok()) result.status = CheckLocks(command);
   if (!result.status.ok()) return result;
 

@@ -51,7 +51,8 @@ absl::StatusOr<Timestamp> KeyspaceReader::TimestampOf(int64_t revision) const {
   if (!bytes.ok()) return bytes.status();
   auto record = bytes->has_value() ? DecodeEvent(key, **bytes) : std::nullopt;
   if (record) return record->at;
-  return absl::DataLossError(absl::StrCat("the record of etcd's revision ", revision, " is lost"));
+  return absl::DataLossError(
+      absl::StrCat("the record of etcd's revision ", revision, " is missing"));
 }
 
 absl::StatusOr<std::optional<std::string>> KeyspaceReader::Scan(

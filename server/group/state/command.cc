@@ -197,7 +197,7 @@ absl::Status CheckOperations(std::string_view field, const std::vector<Operation
     }
     if (!rising && !keys.insert(op.key).second) {
       return absl::InvalidArgumentError(
-          absl::StrCat(ToAbsl(field), " names key ", Printable(op.key), " twice"));
+          absl::StrCat(ToAbsl(field), " contains key ", Printable(op.key), " twice"));
     }
   }
   return absl::OkStatus();
@@ -233,7 +233,7 @@ absl::Status CheckOutput(const OutputStep& step) {
   if (step.kind != OutputStepKind::kOpen) return absl::OkStatus();
   if (step.range.Empty()) {
     return absl::InvalidArgumentError(
-        absl::StrCat("output.range: start ", Printable(step.range.start), " is not below end ",
+        absl::StrCat("output.range: start ", Printable(step.range.start), " is not less than end ",
                      Printable(step.range.end)));
   }
   size_t longest = std::max(step.range.start.size(), step.range.end.size());
@@ -349,7 +349,8 @@ absl::Status Validate(const Command& c) {
   if (c.kind == CommandKind::kDeleteRange) {
     if (c.range.Empty()) {
       return absl::InvalidArgumentError(absl::StrCat("range: start ", Printable(c.range.start),
-                                                     " is not below end ", Printable(c.range.end)));
+                                                     " is not less than end ",
+                                                     Printable(c.range.end)));
     }
     if (std::max(c.range.start.size(), c.range.end.size()) > kKeyBytesMax + 1) {
       return LimitError("range", kKeyBytesMax + 1,
@@ -383,7 +384,7 @@ absl::Status Validate(const Command& c) {
     if (condition.on_range() && condition.range().Empty()) {
       return absl::InvalidArgumentError(
           absl::StrCat("conditions.unchanged.end: ", Printable(condition.end),
-                       " is not behind key ", Printable(condition.key)));
+                       " is not greater than key ", Printable(condition.key)));
     }
     if (condition.end.size() > kKeyBytesMax + 1) {
       return LimitError("conditions.unchanged.end", kKeyBytesMax + 1, condition.end.size(),

@@ -224,7 +224,7 @@ absl::Status GroupMeta::TakeOutput(std::string_view name, std::string_view bytes
   if (name[0] == kOutputOverRecord) {
     // One byte: written before it was known when.
     bool when = bytes.size() == sizeof(uint64_t);
-    if (!when && bytes.size() != 1) return Damaged("output that is over");
+    if (!when && bytes.size() != 1) return Damaged("finished output");
     outputs.RestoreOver(owner, Timestamp(when ? Reader(bytes).Fixed64() : uint64_t{bytes[0] != 0}));
   }
   return absl::OkStatus();

@@ -23,7 +23,7 @@ absl::Status Refused(const OutputStep& step, std::string_view why) {
 absl::Status Gone(const OutputStep& step) {
   return absl::NotFoundError(absl::StrCat("output of ", Name(step.owner), ", ",
                                           ToAbsl(ToString(step.kind)),
-                                          ": what was staged here is gone: open it anew"));
+                                          ": the staged rows are gone: open the output again"));
 }
 
 // What is served of the range, neighbours as one.
@@ -107,8 +107,8 @@ absl::Status OutputTable::CheckFree(const OutputStep& step) const {
     if (owner == step.owner || !record.range.Overlaps(step.range)) continue;
     if (owner > step.owner) {
       return ConflictError(record.range.start,
-                           absl::StrCat(Name(owner), " came after ", Name(step.owner),
-                                        " and has begun an output there"));
+                           absl::StrCat(Name(owner), " was submitted after ", Name(step.owner),
+                                        " and has started an output in that range"));
     }
     if (record.phase != OutputPhase::kStaging)
       return BusyError(absl::StrCat("the output of ", Name(owner), " is being published there"),
@@ -123,10 +123,10 @@ absl::Status OutputTable::CheckFree(const OutputStep& step) const {
 absl::Status OutputTable::CheckReopen(const OutputRecord& record, const OutputStep& step) const {
   if (record.at) return Refused(step, "it is committed");
   if (step.round < record.round)
-    return Refused(step, absl::StrCat("round ", record.round, " came after it"));
+    return Refused(step, absl::StrCat("round ", record.round, " has superseded it"));
   bool same = step.range == record.range && step.merge == record.merge;
   if (step.round == record.round && !same)
-    return Refused(step, "the round was begun with another range");
+    return Refused(step, "the round was started with a different range");
   return absl::OkStatus();
 }
 
@@ -140,7 +140,7 @@ Timestamp OutputTable::DecidedAt(const OutputOwner& owner) const {
 
 absl::Status OutputTable::Open(const OutputStep& step, Timestamp now, const ShardTable& shards,
                                OutputEffect* effect) {
-  if (IsOver(step.owner)) return Refused(step, "it is over here");
+  if (IsOver(step.owner)) return Refused(step, "it has already finished in this group");
   const OutputRecord* known = Find(step.owner);
   absl::Status status = known != nullptr ? CheckReopen(*known, step) : absl::OkStatus();
   if (status.ok() && known != nullptr && step.round == known->round) {
@@ -214,7 +214,8 @@ absl::Status OutputTable::Commit(const OutputStep& step, Timestamp now, OutputEf
   auto it = records_.find(step.owner);
   if (it == records_.end()) {
     auto over = over_.find(step.owner);
-    if (over != over_.end() && !over->second) return Refused(step, "it was discarded here");
+    if (over != over_.end() && !over->second)
+      return Refused(step, "it was discarded in this group");
     effect->answer.done = true;
     return absl::OkStatus();
   }
@@ -224,8 +225,8 @@ absl::Status OutputTable::Commit(const OutputStep& step, Timestamp now, OutputEf
   bool fits = record.phase == OutputPhase::kPrepared && step.at >= record.prepared && now > step.at;
   if (!fits) {
     return Refused(step, absl::StrCat("it is prepared at ", record.prepared.value(),
-                                      ", committed at ", record.at.value(), ": not at ",
-                                      step.at.value(), " at the time ", now.value()));
+                                      ", committed at ", record.at.value(), ": cannot commit at ",
+                                      step.at.value(), " at time ", now.value()));
   }
   record.phase = OutputPhase::kCommitted;
   record.at = step.at;

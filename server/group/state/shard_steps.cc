@@ -25,7 +25,7 @@ void EndMove(ShardDescriptor* shard) {
 
 absl::Status ShardTable::Install(const ShardStep& step, Timestamp, StepEffect* effect) {
   ShardDescriptor shard{step.shard, step.range, step.epoch, ShardState::kServing};
-  if (!Restore(shard)) return Refused(step, "other shards are here");
+  if (!Restore(shard)) return Refused(step, "it conflicts with shards of this group");
   effect->changed = {step.shard};
   Finish(step, step.shard, StepOutcome::kDone, effect);
   return absl::OkStatus();
@@ -38,7 +38,8 @@ absl::Status ShardTable::Split(const ShardStep& step, Timestamp, StepEffect* eff
   if (step.key <= left.range.start || !left.range.Contains(step.key)) {
     return Refused(step, absl::StrCat("key ", Printable(step.key), " is not inside it"));
   }
-  if (!step.other || Find(step.other) != nullptr) return Refused(step, "the new one is here");
+  if (!step.other || Find(step.other) != nullptr)
+    return Refused(step, "the new shard's id is missing or in use");
   ShardDescriptor right{step.other, {step.key, left.range.end}, left.epoch + 1};
   left.range.end = step.key;
   ++left.epoch;
@@ -100,12 +101,12 @@ absl::Status ShardTable::BeginImport(const ShardStep& step, Timestamp, StepEffec
   const ShardDescriptor* here = Find(step.shard);
   if (here != nullptr) {
     bool again = here->operation == step.operation && here->state == ShardState::kImporting;
-    return again ? absl::OkStatus() : Refused(step, "it is here");
+    return again ? absl::OkStatus() : Refused(step, "it is already in this group");
   }
   ShardDescriptor shard{step.shard, step.range, step.epoch, ShardState::kImporting};
   shard.operation = step.operation;
   shard.peer = step.peer;
-  if (!step.epoch || !Restore(shard)) return Refused(step, "other shards are in its range");
+  if (!step.epoch || !Restore(shard)) return Refused(step, "other shards overlap its range");
   effect->changed = {step.shard};
   effect->erased = step.range;
   return absl::OkStatus();
@@ -123,12 +124,12 @@ absl::Status ShardTable::Import(const ShardStep& step, Timestamp, StepEffect* ef
   bool next = importing.copying ? step.at == importing.copying && step.key == importing.next_key &&
                                       (step.key_after == importing.next_after || again)
                                 : step.key.empty() && !step.key_after && step.at > importing.copied;
-  if (step.after != importing.copied || !next) return Refused(step, "it is no continuation");
+  if (step.after != importing.copied || !next) return Refused(step, "the chunk is out of sequence");
   bool rises = step.next_key.empty() ? !step.next_after
                                      : importing.range.Contains(step.next_key) &&
                                            std::tie(step.next_key, step.next_after) >
                                                std::tie(step.key, step.key_after);
-  if (!rises) return Refused(step, "it goes on where it has been");
+  if (!rises) return Refused(step, "the chunk does not advance the import");
   if (again) effect->erased = KeyRange{step.key, step.key + '\0'};
   importing.next_key = step.next_key;
   importing.next_after = step.next_after;
@@ -158,7 +159,7 @@ absl::Status ShardTable::CompleteImport(const ShardStep& step, Timestamp now, St
   auto shard = Expect(step, ShardState::kImporting, step.operation);
   if (!shard.ok()) return shard.status();
   if ((*shard)->copying || (*shard)->copied < step.at || now <= step.at) {
-    return Refused(step, absl::StrCat("it has what was written up to ", (*shard)->copied.value(),
+    return Refused(step, absl::StrCat("it has the writes up to ", (*shard)->copied.value(),
                                       ", not to ", step.at.value()));
   }
   EndMove(*shard);

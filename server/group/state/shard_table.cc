@@ -91,15 +91,16 @@ absl::Status ShardTable::CheckOperation(const ShardStep& step) const {
     return absl::FailedPreconditionError(absl::StrCat(
         "operation ", step.operation.value(), " on shard ", step.shard.value(), ": ", ToAbsl(why)));
   };
-  if (!step.operation) return over("it has no number");
-  if (step.operation < closed_below_) return over("it is over");
+  if (!step.operation) return over("it has no id");
+  if (step.operation < closed_below_) return over("it has already finished");
   auto finished = finished_.find(step.shard);
   if (finished != finished_.end() && finished->second.operation > step.operation) {
-    return over(absl::StrCat("operation ", finished->second.operation.value(), " came after it"));
+    return over(
+        absl::StrCat("operation ", finished->second.operation.value(), " has superseded it"));
   }
   const ShardDescriptor* shard = Find(step.shard);
   if (shard != nullptr && shard->operation && shard->operation != step.operation) {
-    return over(absl::StrCat("operation ", shard->operation.value(), " is under way"));
+    return over(absl::StrCat("operation ", shard->operation.value(), " is in progress"));
   }
   return absl::OkStatus();
 }
@@ -150,13 +151,13 @@ absl::StatusOr<ShardDescriptor*> ShardTable::Expect(const ShardStep& step, Shard
     return absl::FailedPreconditionError(absl::StrCat(ToAbsl(ToString(step.kind)), " of shard ",
                                                       step.shard.value(), ": ", ToAbsl(why)));
   };
-  if (shard == nullptr) return refuse("it is not here");
+  if (shard == nullptr) return refuse("it is not in this group");
   if (shard->state != state) return refuse(absl::StrCat("it is ", ToAbsl(ToString(shard->state))));
   if (shard->epoch != step.epoch) {
     return refuse(
         absl::StrCat("it is at epoch ", shard->epoch.value(), ", not ", step.epoch.value()));
   }
-  if (shard->operation != operation) return refuse("no such operation is under way");
+  if (shard->operation != operation) return refuse("no such operation is in progress");
   return shard;
 }
 

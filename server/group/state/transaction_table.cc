@@ -10,8 +10,7 @@
 namespace kvd::shard {
 
 absl::Status LockedError(std::string_view key) {
-  return BusyError(absl::StrCat("a write over several groups is under way at key ", Printable(key)),
-                   5);
+  return BusyError(absl::StrCat("a cross-group write is in progress at key ", Printable(key)), 5);
 }
 
 // Whether the part would write the key, or only has a condition on it.

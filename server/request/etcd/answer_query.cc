@@ -142,7 +142,7 @@ absl::Status AnswerQuery(const EtcdQuery& query, shard::DataGroup* group, Monoto
   if (meta.etcd.revision < query.stale_from()) return ReplicaBehind();
   if (!meta.etcd.open()) return NotOpen();
   if ((query.has_keep_alive() || query.has_time_to_live()) && !group->ready())
-    return absl::UnavailableError("this replica does not lead");
+    return absl::UnavailableError("this replica is not the leader");
   answer->set_revision(meta.etcd.revision);
   answer->set_term(group->host().core(group->group()).term().value());
   answer->set_leader(group->host().LeaderStore(group->group()).value());

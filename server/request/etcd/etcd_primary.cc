@@ -14,7 +14,7 @@ namespace {
 absl::Status RefuseLease(const std::string& key) {
   return absl::InvalidArgumentError(
       absl::StrCat("lease_id: key ", Printable(key),
-                   " is in etcd's keyspace: give it a time to live, or a lease of etcd's API"));
+                   " is in etcd's keyspace: use a TTL, or a lease granted through etcd's API"));
 }
 
 template <class Request>

@@ -103,7 +103,7 @@ absl::Status EventPage::FromRecords(int64_t from) {
   auto it = group_.engine().NewIterator(options);
   for (it->Seek(options.lower); it->Valid(); it->Next()) {
     auto record = DecodeEvent(it->key(), it->value());
-    if (!record) return absl::DataLossError("the record of a revision of etcd's is malformed");
+    if (!record) return absl::DataLossError("the record of an etcd revision is malformed");
     if (EndsBefore(record->revision, record->index)) break;
     std::string key = StoredKey(record->key);
     if (!range_.Contains(key)) continue;
@@ -114,7 +114,7 @@ absl::Status EventPage::FromRecords(int64_t from) {
                        : storage::DecodeVersion(record->replaced);
     if (!version) {
       return absl::DataLossError(
-          absl::StrCat("a version of etcd's revision ", record->revision, " is lost"));
+          absl::StrCat("a version of etcd's revision ", record->revision, " is missing"));
     }
     absl::Status added = Add(key, record->at, *version);
     if (!added.ok()) return added;

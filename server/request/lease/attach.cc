@@ -51,12 +51,12 @@ absl::Status AttachBatch(v1::BatchRequest* batch, Done* done) {
   }
   for (const v1::BatchOperation& op : batch->otherwise()) {
     if (op.has_put() && op.put().lease_id() != 0)
-      return absl::InvalidArgumentError("otherwise: a put there can't have a lease_id");
+      return absl::InvalidArgumentError("otherwise: a put in this branch cannot have a lease_id");
   }
   if (leases.empty()) return absl::OkStatus();
   // That the lease has ended would be taken for a condition that did not hold.
   if (!batch->otherwise().empty())
-    return absl::InvalidArgumentError("otherwise: must be empty where a put has a lease_id");
+    return absl::InvalidArgumentError("otherwise: must be empty if a put has a lease_id");
   for (uint64_t id : leases) {
     v1::Condition* there = batch->add_conditions();
     there->set_key(LeaseKey(id));

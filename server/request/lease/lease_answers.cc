@@ -46,7 +46,7 @@ void LeaseKeeper::Begin(GroupId group, const v1::LeaseRequest& request, Done don
   std::optional<Office> office;
   if (!HasLeases(&office)) return done(NotLeaderError(group, StoreId(), ""));
   if (waiting_.size() >= kWaitingMax)
-    return done(BusyError("too many requests wait for a new leader", 50));
+    return done(BusyError("too many requests are waiting for a new leader", 50));
   waiting_.push_back({request, std::move(done)});
 }
 
@@ -151,13 +151,13 @@ void LeaseKeeper::Grant(const v1::LeaseRequest& request, const Done& done) {
   uint64_t id = request.lease_ids().empty() ? loop_->random().Next() | 1 : request.lease_ids(0);
   uint64_t ttl_ms = request.ttl_ms();
   if (!router_->To(office_->group).here->CanLease()) {
-    return done(absl::FailedPreconditionError(
-        "leases are for clusters whose stores all know them: finish the upgrade"));
+    return done(absl::FailedPreconditionError("leases need cluster version 5: finish the upgrade"));
   }
   if (const LeaseTerms::Lease* lease = terms_.Find(id)) {
     if (lease->ttl_ms != ttl_ms) {
-      return done(absl::AlreadyExistsError(absl::StrCat("lease ", id, " was granted already, for ",
-                                                        lease->ttl_ms, " ms and not ", ttl_ms)));
+      return done(
+          absl::AlreadyExistsError(absl::StrCat("lease ", id, " was already granted with a TTL of ",
+                                                lease->ttl_ms, " ms, not ", ttl_ms)));
     }
     const std::string& restored = request.restore().owner();
     if (!restored.empty() && !lease->owner.empty() && lease->owner != restored) {
@@ -168,13 +168,14 @@ void LeaseKeeper::Grant(const v1::LeaseRequest& request, const Done& done) {
     keep.add_lease_ids(id);
     return KeepAlive(keep, done);
   }
-  if (ending_.contains(id)) return done(BusyError("the last lease with this id is ending", 50));
+  if (ending_.contains(id))
+    return done(BusyError("the previous lease with this id is still being deleted", 50));
   const std::string& owner = NewOwner(request);
   bool reserved = !owner.empty() && router_->To(office_->group).here->CanRecordLeaseOwners() &&
                   terms_.OwnedBy(owner) < kLeasesReservedPerUser;
   if (terms_.all().size() >= kLeasesMax && !reserved)
-    return done(absl::ResourceExhaustedError(
-        absl::StrCat("there are ", kLeasesMax, " leases already, which is the limit")));
+    return done(
+        absl::ResourceExhaustedError(absl::StrCat("too many leases: the limit is ", kLeasesMax)));
   WriteGrant(request, id, /*ended_at=*/0, done);
 }
 
@@ -196,7 +197,8 @@ void LeaseKeeper::WriteGrant(const v1::LeaseRequest& request, uint64_t id, uint6
     if (!out.batch().conditions_held()) {
       uint64_t ended = out.batch().current_version();
       if (!request.has_restore() || ended > request.restore().ended_before())
-        return done(absl::FailedPreconditionError(absl::StrCat("lease ", id, " has ended")));
+        return done(absl::FailedPreconditionError(
+            absl::StrCat("lease ", id, " has expired or was revoked")));
       if (!IsStillLeader(office) || router_->To(office.group).here == nullptr)
         return done(NotLeaderError(GroupId(), StoreId(), ""));
       return WriteGrant(request, id, ended, done);

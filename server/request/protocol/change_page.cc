@@ -27,11 +27,11 @@ absl::Status CheckWatch(const v1::WatchRequest& request) {
   absl::Status range = service::CheckRange(request.range());
   if (!range.ok()) return range;
   if (IsOwnKey(request.range().start()))
-    return absl::InvalidArgumentError("range.start: clients have no keys there");
+    return absl::InvalidArgumentError("range.start: the key is reserved for internal use");
   if (!request.resume().empty() && !DecodeChangePoint(request.resume()))
-    return absl::InvalidArgumentError("resume: it is not what an answer to Watch had there");
+    return absl::InvalidArgumentError("resume: not a valid value from a Watch response");
   if (!request.resume().empty() && request.after() != 0)
-    return absl::InvalidArgumentError("after has no effect beside resume: leave one of them out");
+    return absl::InvalidArgumentError("after has no effect with resume: omit one of them");
   if (!v1::WatchRequest::Kind_IsValid(request.only()))
     return LimitError("only", v1::WatchRequest::DELETES, static_cast<uint64_t>(request.only()), "");
   if (request.value_matches().size() > kPatternBytesMax)

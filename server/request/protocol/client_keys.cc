@@ -12,7 +12,7 @@ namespace {
 absl::Status Refused(std::string_view field) {
   return absl::InvalidArgumentError(absl::StrCat(ToAbsl(field), ": keys that begin with ",
                                                  kOwnMarkBytes,
-                                                 " bytes 0xff are for the stores' own use"));
+                                                 " bytes 0xff are reserved for internal use"));
 }
 
 template <class Messages>

@@ -46,7 +46,8 @@ absl::Status NotOwnerError(const std::string& user, uint64_t lease) {
 }
 
 absl::Status NoLeaseToAttachError() {
-  return absl::NotFoundError("lease_id: the lease has ended, or never was; nothing was written");
+  return absl::NotFoundError(
+      "lease_id: the lease has expired, was revoked or never existed; nothing was written");
 }
 
 }  // namespace kvd::lease

@@ -58,8 +58,9 @@ absl::Status CheckLimits(const v1::ScanRequest& request) {
 
 absl::Status CheckLimits(const v1::LocateRequest& request) {
   if (!request.end().empty() && request.end() <= request.start()) {
-    return absl::InvalidArgumentError(absl::StrCat(
-        "end: ", Printable(request.end()), " is not behind start, ", Printable(request.start())));
+    return absl::InvalidArgumentError(absl::StrCat("end: ", Printable(request.end()),
+                                                   " is not greater than start, ",
+                                                   Printable(request.start())));
   }
   if (request.limit() > kLocateShardsMax)
     return LimitError("limit", kLocateShardsMax, request.limit(), "shards");

@@ -31,9 +31,10 @@ absl::Status CheckReadOptions(const v1::ReadOptions& read) {
                     "unless read.consistency is BOUNDED_STALE");
   }
   if (read.mode() != v1::ReadOptions::MODE_DEFAULT && (stale || fixed)) {
-    return NoEffect("read.mode", static_cast<uint64_t>(read.mode()),
-                    stale ? "where read.consistency is BOUNDED_STALE"
-                          : "on a read at a timestamp: leave read.timestamp out to read as of now");
+    return NoEffect(
+        "read.mode", static_cast<uint64_t>(read.mode()),
+        stale ? "when read.consistency is BOUNDED_STALE"
+              : "on a read at a timestamp: omit read.timestamp to read the current state");
   }
   return absl::OkStatus();
 }

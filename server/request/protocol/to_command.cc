@@ -193,7 +193,7 @@ absl::Status FillCommand(v1::TransactionStepRequest* request, Command* c) {
   Kind kind = step->transaction->kind;
   bool sent = kind == Kind::kPrepare || kind == Kind::kResolve || kind == Kind::kSettle;
   if (step->kind != shard::CommandKind::kTransaction || !sent)
-    return absl::InvalidArgumentError("transaction_step.step: no store sends such a command");
+    return absl::InvalidArgumentError("transaction_step.step: not a valid transaction step");
   *c = *std::move(step);
   request->clear_step();
   return absl::OkStatus();
@@ -252,7 +252,7 @@ void FillResponse(const shard::CommandResult& result, v1::BatchResponse* respons
 absl::StatusOr<Command> ToCommand(RequestItem* item) {
   Command command;
   const v1::RequestHeader* header = HeaderOf(*item);
-  if (header == nullptr) return absl::InvalidArgumentError("request: the item holds none");
+  if (header == nullptr) return absl::InvalidArgumentError("request: the item is empty");
   command.writer = {ClientId(header->writer().client_id()), Sequence(header->writer().sequence())};
   command.attempt = std::max<uint32_t>(header->writer().attempt(), 1);
   command.token = Timestamp(header->writer().token());
@@ -261,7 +261,7 @@ absl::StatusOr<Command> ToCommand(RequestItem* item) {
   }
   absl::Status status = WithOperation(*item, [&](auto operation) {
     if constexpr (Reads(operation.kKind))
-      return absl::InvalidArgumentError("request: it reads");
+      return absl::InvalidArgumentError("request: expected a write, got a read");
     else
       return FillCommand(operation.MutableRequestOf(item), &command);
   });

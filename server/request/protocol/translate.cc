@@ -53,7 +53,8 @@ absl::Status CheckRange(const v1::KeyRange& range) {
   }
   if (!range.end().empty() && range.end() <= range.start()) {
     return absl::InvalidArgumentError(absl::StrCat("range: start ", Printable(range.start()),
-                                                   " is not below end ", Printable(range.end())));
+                                                   " is not less than end ",
+                                                   Printable(range.end())));
   }
   return absl::OkStatus();
 }

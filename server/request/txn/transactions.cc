@@ -191,7 +191,8 @@ void Transactions::Start(const RunPtr& run) {
   run->vote.operations.items.resize(run->write.operations.size());
   run->vote.otherwise.items.resize(run->write.otherwise.size());
   if (shard == nullptr || !Divide(router_, run.get()))
-    return GiveUp(run, BusyError("who owns the write's keys is not known here yet", 50));
+    return GiveUp(run,
+                  BusyError("this store does not know the owners of the write's keys yet", 50));
   run->epoch = shard->epoch;
   // Others would be locked in vain.
   for (const auto* operations : {&run->write.operations, &run->write.otherwise}) {
@@ -213,7 +214,7 @@ void Transactions::Start(const RunPtr& run) {
   run->timer = loop_->After(kVotesMax, [this, weak = std::weak_ptr<Run>(run), id] {
     RunPtr late = weak.lock();
     if (late == nullptr || late->id != id || late->missing == 0) return;
-    GiveUp(late, BusyError("a group of the write's keys did not answer", 50));
+    GiveUp(late, BusyError("a group that owns some of the write's keys did not respond", 50));
   });
   for (const Part& part : run->others) {
     send_(part.key, part.Of(run->write, TransactionStepKind::kPrepare, id),
@@ -285,8 +286,8 @@ void Transactions::OnDecided(const RunPtr& run, absl::StatusOr<CommandResult> re
               });
   if (!told) {
     result = OutcomeUnknownError(
-        "the write was applied, and its keys are several groups' now: what its operations gave is "
-        "not known");
+        "the write was applied, but its keys now span several groups: the results of its "
+        "operations are not available");
   }
   Finish(run, std::move(result));
   Tell(run->group, decision);

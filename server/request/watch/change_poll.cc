@@ -94,7 +94,7 @@ ChangePoint ChangePolls::Poll::FillFromHistory(const shard::DataGroup& here, Pag
     if (!here.meta().shards.Serving(next->key)) continue;
     auto version = here.reader().At(next->key, next->at);
     if (version.ok() && !version->has_value() && !Attempt::HasMissed())
-      version = CorruptionError("a version that was there is gone", next->key);
+      version = CorruptionError("an expected version is missing", next->key);
     if (!version.ok()) *failed = version.status();
     if (!failed->ok()) break;
     if (version->has_value() && !Add(here, *next, (*version)->version, bound, response, failed))

@@ -103,7 +103,7 @@ void ChangePolls::Look(const PollPtr& poll) {
   if (poll->from.resolved() < std::min(here->meta().floor, here->changes().since())) {
     return Finish(poll, absl::OutOfRangeError(absl::StrCat(
                             "timestamp ", poll->from.resolved().value(),
-                            " is older than the history kept, which begins at ",
+                            " is older than the retained history, which begins at ",
                             here->meta().floor.value(), ": read the range, and watch from there")));
   }
   uint64_t mark = ServedMark(&groups_[poll->group], *here);

@@ -24,7 +24,7 @@ void ChangePolls::Wait(const PollPtr& poll) {
   Group& group = groups_[poll->group];
   if (poll->id == 0) {
     if (polls_.size() >= kWaitingMax)
-      return Finish(poll, BusyError("too many watches wait at this store", 1000));
+      return Finish(poll, BusyError("too many watches are waiting on this store", 1000));
     poll->id = next_id_++;
     polls_[poll->id] = poll;
     group.all.insert(poll->id);

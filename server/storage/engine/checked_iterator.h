@@ -97,7 +97,7 @@ class CheckedIterator : public Iterator {
     EnterFiles();
     if (!cursor_.status().ok()) return;
     if (cursor_.Valid() && cursor_.key() < from) {
-      skipped_ = absl::DataLossError("storage: the end of a sorted file can't be read backwards");
+      skipped_ = absl::DataLossError("storage: the end of an SST file cannot be read backwards");
       return;
     }
     cursor_.SeekForPrev(here);

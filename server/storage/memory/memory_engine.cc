@@ -208,7 +208,7 @@ class MemoryStaging : public Staging {
   absl::Status Put(std::string_view key, std::string_view value) override {
     KVD_CHECK(key >= begin && key < end);
     if (!pairs.empty() && key <= pairs.back().first) {
-      return absl::InvalidArgumentError("keys of staged pairs must rise");
+      return absl::InvalidArgumentError("staged keys must be in ascending order");
     }
     pairs.emplace_back(key, value);
     return absl::OkStatus();

@@ -56,7 +56,7 @@ absl::StatusOr<std::string> MachineSet::Apply(std::string_view command, const Po
     PartSink sink(m.record_bytes, records);
     return m.machine->Apply(command, position, &sink);
   }
-  return absl::InvalidArgumentError("a command that is none of this group's machines'");
+  return absl::InvalidArgumentError("the command belongs to none of this group's state machines");
 }
 
 }  // namespace kvd::storage

@@ -39,7 +39,7 @@ RocksStaging::~RocksStaging() {
 absl::Status RocksStaging::Put(std::string_view key, std::string_view value) {
   KVD_CHECK(key < end_);
   if (!last_key_.empty() && key <= last_key_) {
-    return absl::InvalidArgumentError("keys of staged pairs must rise");
+    return absl::InvalidArgumentError("staged keys must be in ascending order");
   }
   bool full = writer_ != nullptr && writer_->FileSize() >= file_bytes_;
   if (full && key != After(last_key_)) {
