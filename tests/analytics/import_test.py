@@ -65,7 +65,7 @@ class Import(unittest.TestCase):
             self.load(packed)
             self.assertEqual(self.objects(), OBJECTS)
             for bad in (packed[:-3], packed[:-6] + bytes([packed[-6] ^ 1]) + packed[-5:]):
-                self.assertIn("damaged or cut off", self.load(bad, code=2))
+                self.assertIn("corrupt or truncated", self.load(bad, code=2))
 
     def test_keys_that_repeat_are_told_and_the_last_row_counts(self):
         self.assertIn("3 keys are stored", self.load(table(), "--key", "id"))
@@ -88,14 +88,14 @@ class Import(unittest.TestCase):
         self.assertEqual(self.export("csv"), "a,b\n1,2\n9,10\n")
         self.assertIn("--bad-records 1", self.load(bad, "--bad-records", 1, name="x.csv", code=2))
         self.assertIn("line 3 is not closed", self.load('a,b\n1,2\n"3,4\n', name="x.csv", code=2))
-        self.assertIn(":2: refused: no JSON", self.load('{"a":1}\n{"a":\n{"a":3}', code=1))
+        self.assertIn(":2: refused: not valid JSON", self.load('{"a":1}\n{"a":\n{"a":3}', code=1))
         self.assertIn(":2: refused: the record has more", self.load(f"a\n{'x' * 9**7 * 2}\nb",
                                                                     code=1))
         self.assertEqual(self.export("text"), "a\nb\n")
 
     def test_other_files_are_text_one_value_or_refused_by_name(self):
         for text in ("12:00:01,5 began\n\n12:00:02,7 ended\n", "[a] one\n[b] two\n"):
-            self.assertIn("a record a line", self.load(text))
+            self.assertIn("one record per line", self.load(text))
             self.assertEqual(self.export("text"), text)
         self.assertIn("no header", self.load("1,a\n2,b\n", name="x.csv"))
         self.assertIn("no header", self.load("AD\tAndorra\nDE\tGermany\nFR\tFrance\n"))

@@ -47,11 +47,11 @@ class Pipe(unittest.TestCase):
                 ("exit code 1", "grep nowhere"), ("ZeroDivisionError", "python3 -c 1/0"),
                 ("as KEY TAB VALUE", "cat", "--aggregator", "sum"),
                 ("not true or false", "cat", "-p", "keys=maybe"),
-                ("only map", "cat", "--reduce", "pipe:cat"),
+                ("only for map", "cat", "--reduce", "pipe:cat"),
                 ("CPU time", "awk 'BEGIN {while (1);}'", "--cpu-s", 1),
                 ("MemoryError", "python3 -c 'bytearray(1 << 30)'"),
                 ("a line of more than", "python3 -c 'print(chr(97) * (9 << 20))'"),
-                ("neither read nor computed", "python3 -c 'import select; select.poll().poll()'",
+                ("neither read input nor used CPU time", "python3 -c 'import select; select.poll().poll()'",
                  "--attempts", 1)):
             with self.subTest(cause):
                 self.assertIn(cause, self.job(*words, code=None))

@@ -72,7 +72,7 @@ class Questions(unittest.TestCase):
         self.sql("create table many(g, x)").executemany(
             "insert into many values (?, nullif(?, ''))", rows)
         select = "g, count(), count(x), sum(x), avg(x), min(x), max(x)"
-        answer = self.job("query", "--memory-mb=1", "--slice-mb=2", over="many/", select=select)
+        answer = self.job("query", "--memory-mb=1", "--split-mb=2", over="many/", select=select)
         self.assertEqual(comparable(answer[1:]),
                          comparable(self.sql(f"select {select} from many group by g")))
 
@@ -151,6 +151,13 @@ class Questions(unittest.TestCase):
         self.check(self.job("--map", code, "--reduce", code, over="hits/"),
                    collections.Counter(ip + ',","' for ip, gap in gaps if gap > 300).items())
 
+    def test_a_query_prints_a_summary_unless_it_is_verbose(self):
+        query = ["job", "run", "query", "--select", "count()", "--input", "prefix:sales/"]
+        brief = self.cluster.ctl(*query, code=None)
+        self.assertRegex(brief, r"(?m)^job \d+ query: done, 3000 records in, 1 out, [\d.]+ ?s")
+        self.assertNotIn("COUNTER", brief)
+        self.assertIn("COUNTER", self.cluster.ctl(*query, "--verbose", code=None))
+
     def test_results_have_a_header(self):
         job = self.cluster.json("job", "run", "query", "--select", "shop, count() as n", "--where",
                                 "id = 1", "--input", "prefix:sales/", "--output", "csv")[0]["job"]
@@ -164,7 +171,7 @@ class Questions(unittest.TestCase):
                                    ("mean(id)", 2, "avg"), ("percentile(id, 0.9)", 2, "1 to 100"),
                                    ("sum($5)", 1, "-p numbers"), ("year(date)", 1, "-p dates")):
             self.assertIn(told, self.job("query", select=select, code=code))
-        self.assertIn(' €" is no number',
+        self.assertIn(' €" is not a valid number; -p numbers=comma reads',
                       self.job("query", select="sum($5)", numbers="point", null="n/a", code=1))
         self.cluster.ctl("import", self.file(""), "--prefix", "empty/")
         self.assertIn("the input is empty", self.cluster.ctl(

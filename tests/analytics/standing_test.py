@@ -5,7 +5,7 @@ import unittest
 
 from stores import Cluster, until
 
-COUNT = ["job", "run", "word-count", "--input", "prefix:in/", "--standing"]
+COUNT = ["job", "run", "word-count", "--input", "prefix:in/", "--continuous"]
 
 
 class Standing(unittest.TestCase):

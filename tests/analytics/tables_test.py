@@ -90,7 +90,7 @@ class Tables(unittest.TestCase):
         self.assertEqual(self.query("joined/", select="city, sum(qty)").split()[2:],
                          ["Oslo", "1", "Rome", "2"])
         self.assertIn("join-tables", self.ctl("job", "run", "join", *join, code=2))
-        self.assertIn("lies in the table",
+        self.assertIn("is in the table",
                       self.load("sub/", QTY_PRICE, name="2024/more.csv", code=1))
         self.load("sub/other/", "name,size\nx,1\n")
         self.assertIn("sub/other/", self.query("sub/", code=2))

@@ -128,7 +128,7 @@ TEST(ControllerClient, NobodyIsThere) {
   ControllerClient client({silent.address(), "127.0.0.1:1"}, milliseconds(500));
   auto told = Ask(client);
   EXPECT_EQ(told.status().code(), absl::StatusCode::kUnavailable) << told.status();
-  EXPECT_THAT(std::string(told.status().message()), testing::HasSubstr("can't be reached"));
+  EXPECT_THAT(std::string(told.status().message()), testing::HasSubstr("is unreachable"));
 }
 
 }  // namespace

@@ -58,7 +58,7 @@ TEST_F(DrainProgressTest, ReplicasThatAreLeftAndWhatHoldsThemUp) {
 TEST_F(DrainProgressTest, OnlyAStuckDrainSuggestsForce) {
   EXPECT_EQ(ProgressText(1, Now()), "store 1: 2 replicas left, of groups 2, 5");
   EXPECT_THAT(StuckText(1, Now()),
-              testing::AllOf(HasSubstr("of the 2 other stores that serve, none can take them now"),
+              testing::AllOf(HasSubstr("of the 2 other serving stores, none can accept them now"),
                              EndsWith("kvctl store drain 1 --force")));
 }
 

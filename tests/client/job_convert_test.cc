@@ -92,7 +92,7 @@ TEST(JobConvert, TextHasToBeUtf8) {
   JobSpec spec = Full();
   spec.map.parameters["a"] = "\xff";
   EXPECT_EQ(ToMessage(spec).status(),
-            absl::InvalidArgumentError("map.parameters[a] is \"\\xff\", which is no UTF-8"));
+            absl::InvalidArgumentError("map.parameters[a] is \"\\xff\", which is not valid UTF-8"));
 }
 
 }  // namespace

@@ -45,9 +45,9 @@ TEST(JobSpecText, ErrorsSayWhere) {
   EXPECT_TRUE(absl::StrContains(ErrorOf("name: \"a\"\nmapp {}"), "line 2, column 6: "))
       << ErrorOf("name: \"a\"\nmapp {}");
   std::string error = ErrorOf(R"({"inputs": [{"prefix": "a"}, {"prefx": "a"}]})");
-  EXPECT_EQ(error, "inputs[1].prefx is no field; there are: prefix, range");
+  EXPECT_EQ(error, "inputs[1].prefx is not a known field; available: prefix, range");
   EXPECT_EQ(ErrorOf(R"({"timestamp": 465435345345345345})"),
-            "timestamp is too great for a number in JSON: put it in quotes");
+            "timestamp is too large for a number in JSON: put it in quotes");
   EXPECT_EQ(ErrorOf("map { lua: '@other.lua' }"), "other.lua can't be read");
   EXPECT_FALSE(ErrorOf("{\"name\": ").empty());
 }

@@ -115,7 +115,21 @@ TEST(JobText, WhatNobodyMeansIsSaid) {
   job.mutable_spec()->mutable_output()->set_kind(v1::JobOutput::REPLACE);
   job.mutable_spec()->mutable_output()->set_prefix("counts/");
   EXPECT_EQ(WarningsText(job),
-            "no record was read: there is none in the input, and what was under counts/ is gone\n");
+            "no record was read: the input is empty, and the keys under counts/ were deleted\n");
+}
+
+TEST(JobText, ASummaryShowsWhatWasSkipped) {
+  v1::JobStatus job = Done();
+  job.clear_counters();
+  job.clear_bad_count();
+  (*job.mutable_counters())["kvd.map_records"] = 5;
+  (*job.mutable_counters())["rows with amount"] = 5;
+  EXPECT_EQ(JobSummary(job), "job 7 word-count: done, 5 records in, 3 out, 13s\n");
+  job.set_bad_count(1);
+  job.set_reason("a note");
+  (*job.mutable_counters())["nulls in amount"] = 2;
+  EXPECT_THAT(JobSummary(job), HasSubstr("; skipped 1 bad record (kvctl job show 7); "
+                                         "nulls in amount: 2; a note\n"));
 }
 
 TEST(JobText, AList) {
@@ -143,11 +157,11 @@ TEST(JobText, OneFunction) {
   ASSERT_TRUE(found.ok()) << found.status();
   EXPECT_TRUE(found->functions().empty());
   std::string text = FunctionText(*found);
-  EXPECT_THAT(text, HasSubstr("recipe word-count: how often"));
+  EXPECT_THAT(text, HasSubstr("job template word-count: how often"));
   EXPECT_LT(text.find("must"), text.find("lower")) << "what has to be given comes first";
   all.clear_functions();
   EXPECT_EQ(FunctionsOf(all, "words").status(),
-            absl::NotFoundError("there is no recipe or function words; there are: word-count"));
+            absl::NotFoundError("unknown job template or function words; available: word-count"));
 }
 
 TEST(JobRows, Csv) {

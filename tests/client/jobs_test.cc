@@ -194,7 +194,7 @@ TEST(Jobs, AWaitHasAnEnd) {
   store.map_bytes = {10};
   store.falls_silent = true;
   auto last = Connect({store.address()})->Wait(7, milliseconds(300));
-  EXPECT_EQ(last.status(), absl::DeadlineExceededError("job 7 is not over yet"));
+  EXPECT_EQ(last.status(), absl::DeadlineExceededError("job 7 has not finished yet"));
 }
 
 TEST(Jobs, RowsComeOnceWhoeverGivesThem) {

@@ -65,13 +65,14 @@ TEST(TransferRecordTest, ErrorsSayWhatIsWrong) {
   auto error = [](RecordFormat format, const std::string& line) {
     return std::string(ParseRecord(format, line).status().message());
   };
-  EXPECT_THAT(error(RecordFormat::kRaw, "a b"), HasSubstr("no KEY TAB VALUE line"));
-  EXPECT_THAT(error(RecordFormat::kRaw, "a\t\\\\C:\\Users"), HasSubstr("\\U is no escape"));
-  EXPECT_THAT(error(RecordFormat::kRaw, "a\tb\t\\@soon"), HasSubstr("soon is no time"));
+  EXPECT_THAT(error(RecordFormat::kRaw, "a b"), HasSubstr("not a KEY TAB VALUE line"));
+  EXPECT_THAT(error(RecordFormat::kRaw, "a\t\\\\C:\\Users"),
+              HasSubstr("\\U is not a valid escape"));
+  EXPECT_THAT(error(RecordFormat::kRaw, "a\tb\t\\@soon"), HasSubstr("soon is not a valid time"));
   EXPECT_THAT(error(RecordFormat::kJson, R"({"key": "a", "value": 5})"),
-              HasSubstr("value is no text"));
+              HasSubstr("value is not a string"));
   EXPECT_THAT(error(RecordFormat::kJson, R"({"key": "a", "value": "b", "expires_at": 5})"),
-              HasSubstr("is no time"));
+              HasSubstr("is not a valid time"));
 }
 
 TEST(TransferRecordTest, TheFirstRecordHasTheNote) {

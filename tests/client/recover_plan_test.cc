@@ -78,8 +78,8 @@ TEST(RecoveryPlanTest, GroupsWithAMajorityAreWhole) {
   EXPECT_EQ(plan.whole.at(1), 1u);
   EXPECT_EQ(plan.whole.at(2), 0u);
   std::string text = PlanText(plan, 0, false);
-  EXPECT_THAT(text, HasSubstr("2 groups are whole: 1, 2\n"));
-  EXPECT_THAT(text, HasSubstr("nothing is to be recovered"));
+  EXPECT_THAT(text, HasSubstr("2 groups have a majority: 1, 2\n"));
+  EXPECT_THAT(text, HasSubstr("nothing to recover"));
   EXPECT_THAT(Said(CheckChoice(plan, {1, 1, "4:9", {}})),
               HasSubstr("group 1 has a majority, led by store 1"));
 }
@@ -101,7 +101,7 @@ TEST(RecoveryPlanTest, TheBestSurvivorHasTheHighestTermThenTheMost) {
                                          "kvctl --connect s1:1,s2:1 recover --group 2 --store 2 "
                                          "--at 5:20 --yes"));
   EXPECT_THAT(Said(CheckChoice(plan, {2, 1, "4:90", {}})),
-              HasSubstr("store 2 has more of group 2"));
+              HasSubstr("store 2 has a more recent log of group 2"));
   EXPECT_THAT(Said(CheckChoice(plan, {2, 2, "5:20", {}})), HasSubstr("store 3 is not removed"));
   world.store(2).add_removed_stores(3);
   world.store(2).add_removed_stores(4);
@@ -110,7 +110,7 @@ TEST(RecoveryPlanTest, TheBestSurvivorHasTheHighestTermThenTheMost) {
   EXPECT_EQ(plan.commands.size(), 1u);
   EXPECT_TRUE(CheckChoice(plan, {2, 2, "5:20", {}}).ok());
   EXPECT_THAT(Said(CheckChoice(plan, {2, 2, "5:21", {}})), HasSubstr("is at 5:20, not at 5:21"));
-  EXPECT_THAT(Said(CheckChoice(plan, {2, 3, "5:20", {}})), HasSubstr("store 3 does not answer"));
+  EXPECT_THAT(Said(CheckChoice(plan, {2, 3, "5:20", {}})), HasSubstr("store 3 did not respond"));
   EXPECT_THAT(Said(CheckChoice(plan, {9, 1, "5:20", {}})), HasSubstr("there is no group 9"));
 }
 
@@ -137,9 +137,9 @@ TEST(RecoveryPlanTest, TheControllerGoesFirstAndGivesAllUp) {
                           "kvctl --connect s1:1 recover --group 2 --store 1 --at 2:8 --yes"));
   EXPECT_THAT(Said(CheckChoice(plan, {2, 1, "2:8", {}})), HasSubstr("recover it first"));
   EXPECT_THAT(Said(CheckChoice(plan, {1, 1, "4:9", {2, 3, 4}})),
-              HasSubstr("store 5 (s5:1: nobody is there) does not answer and is not named"));
+              HasSubstr("store 5 (s5:1: nobody is there) did not respond and is not listed"));
   EXPECT_THAT(Said(CheckChoice(plan, {1, 1, "4:9", {1, 2, 3, 4, 5}})),
-              HasSubstr("store 1 answers"));
+              HasSubstr("store 1 is responding"));
   EXPECT_TRUE(CheckChoice(plan, {1, 1, "4:9", {2, 3, 4, 5}}).ok());
 }
 
@@ -159,7 +159,7 @@ TEST(RecoveryPlanTest, AGroupWithoutAnySurvivorIsNotHidden) {
   world.Add(1, {1}, {{1, 1, 1, true}});
   RecoveryPlan plan = world.Plan({1, 2});
   ASSERT_EQ(plan.lost.size(), 1u);
-  EXPECT_THAT(PlanText(plan, 0, false), HasSubstr("no store that answers has a replica of it"));
+  EXPECT_THAT(PlanText(plan, 0, false), HasSubstr("no responding store has a replica of it"));
   EXPECT_THAT(plan.commands, IsEmpty());
   EXPECT_THAT(Said(CheckChoice(plan, {2, 1, "4:9", {}})), HasSubstr("store 1 has no replica"));
 }
@@ -193,8 +193,9 @@ TEST(RecoveryPlanTest, WhatAGroupWithoutAnySurvivorHadCanBeGivenUp) {
                           "kvctl --connect s1:1 recover --group 4 --store 1 --at 4:9 --yes"));
   std::string text = PlanText(plan, 2, false);
   EXPECT_THAT(text, HasSubstr("unless one of its stores (2, 3) comes back"));
-  EXPECT_THAT(text, HasSubstr("given up would be all keys of [c, m)\n"));
-  EXPECT_THAT(text, HasSubstr("given up would be all keys of [t\\x1b, end)\n"));
+  EXPECT_THAT(text, HasSubstr("keys that would be lost: --range c m\n"));
+  EXPECT_THAT(text, HasSubstr("keys that would be lost: --hex --range 741b ''\n"))
+      << "restore takes the word end for a key, and reads no escapes";
   EXPECT_THAT(PlanText(plan, 2, true), HasSubstr("\"start\": \"c\""));
   EXPECT_TRUE(CheckEmpty(plan, 2).ok());
   EXPECT_THAT(Said(CheckEmpty(plan, 4)), HasSubstr("store 1 has a replica of group 4"));

@@ -191,7 +191,7 @@ TEST_F(SessionWindow, ACallThatWasNeverSentSaysWhy) {
   loop_.Elapse(milliseconds(100));
   ASSERT_EQ(outcomes_.size(), 1u);
   EXPECT_TRUE(absl::IsDeadlineExceeded(outcomes_[0])) << outcomes_[0];
-  EXPECT_THAT(std::string(outcomes_[0].message()), HasSubstr("at most 1024 are on their way"));
+  EXPECT_THAT(std::string(outcomes_[0].message()), HasSubstr("at most 1024 can be in flight"));
   // The others go on, without it.
   for (size_t i = 0; i <= SendWindow::kCallsAtFirst; ++i) ASSERT_EQ(store_.Answer(), "a");
   EXPECT_EQ(store_.under_way(), 0u);

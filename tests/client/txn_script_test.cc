@@ -88,17 +88,17 @@ TEST(TxnScript, ComparesNumbersAsNumbersAndTextsByTheirBytes) {
 
 TEST(TxnScript, NamesTheLineThatIsWrong) {
   for (const auto& [text, why] : std::vector<std::pair<std::string, std::string>>{
-           {"", "nothing to do"},
+           {"", "the transaction is empty"},
            {"put a", "line 1: put takes a key and a value"},
            {"put a b c", "line 1: put takes a key and a value; quote spaces"},
            {"\nput a 'b", "line 2: a quote is not closed"},
-           {"put a b\nif a = 1", "line 2: conditions come before everything else"},
+           {"put a b\nif a = 1", "line 2: conditions must come before all other statements"},
            {"put a b\nelse", "line 2: else without an if"},
-           {"if a = 1\nelse\nelse", "line 3: else comes twice"},
-           {"if a == 1", "no such test: =="},
+           {"if a = 1\nelse\nelse", "line 3: else occurs twice"},
+           {"if a == 1", "unknown test: =="},
            {"if a missing x", "missing takes no value"},
-           {"incr a x", "x is no whole number"},
-           {"set a b", "no such word: set"}}) {
+           {"incr a x", "x is not an integer"},
+           {"set a b", "unknown statement: set"}}) {
     EXPECT_THAT(std::string(ParseTxn(text).status().message()), HasSubstr(why)) << text;
   }
 }

@@ -108,7 +108,7 @@ def run_pods(machines):
             ({build})
             scp -r kvd1:certs/store-all.kvd.default.svc /etc/kvd/tls; chown -R 748 /etc/kvd/tls""")
     pods = [start_pod(machines, name, f"kvd-{n}", container) for n, name in enumerate(STORES)]
-    run(*pods[0], "kvd", "--found", "--data-dir", "store")
+    run(*pods[0], "kvd", "--init", "--data-dir", "store")
     await_three_replicas(machines)
     run(*pods[2], "kvctl", "put", "k", "v")
 

@@ -62,9 +62,14 @@ class Reference(unittest.TestCase):
         lines = (line.split("|") for line in run(BIN / "kvctl", "completion", script).splitlines())
         expected = {tuple(command.split()): set(re.findall(r"--[\w-]+", words)) - {"--help"}
                     for command, words in lines if "--" not in command}
+        commands = reference_pages.kvctl_commands()
         found = {words: {name for one in command.options for name in one.name.split(", ")
                          if name.startswith("--")}
-                 for words, command in reference_pages.kvctl_commands().items()}
+                 for words, command in commands.items()}
+        for words, command in commands.items():
+            found.update(((*words, alias), found[(*words, name)])
+                         for name, aliases in command.aliases.items() for alias in aliases)
+        self.assertNotIn("Subcommands", commands[()].topics, "give each command a topic")
         self.assertEqual(found, expected)
 
     def test_constraints_are_not_taken_for_the_meaning(self):

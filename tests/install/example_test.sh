@@ -46,7 +46,7 @@ for file in share/bash-completion/completions/kvctl share/zsh/site-functions/_kv
   [ -s "$work/prefix/$file" ] || { echo "not installed: $file"; exit 1; }
 done
 # Every command that kvctl has is completed.
-for command in $("$work/prefix/bin/kvctl" --help | awk '/^Subcommands:/ {on = 1; next} on && /^  [a-z]/ {print $1}'); do
+for command in $("$work/prefix/bin/kvctl" --help | awk '/commands:$/ {on = 1; next} on && /^  [a-z]/ {print $1}'); do
   grep -qw "$command" "$work/prefix/share/bash-completion/completions/kvctl" ||
     { echo "bash completion lacks: $command"; exit 1; }
 done

@@ -23,7 +23,7 @@ TEST(ArbitraryRows, AJsonValueThatIsNoneIsABadRecordThatNamesTheField) {
   for (const char* row :
        {R"({"t":nan})", R"({"t":NaN})", R"({"t":n})", R"({"t":nul})", R"({"t":Infinity})",
         R"({"t":-Infinity})", R"({"t":tru})", R"({"t":f})", R"({"t":01})"}) {
-    EXPECT_EQ(ReasonOf(row).rfind("the value is no JSON object: field \"/t\": ", 0), 0u)
+    EXPECT_EQ(ReasonOf(row).rfind("the value is not a valid JSON object: field \"/t\": ", 0), 0u)
         << row << ReasonOf(row);
   }
   EXPECT_EQ(ReasonOf(R"({"t":null})"), "fine");

@@ -52,8 +52,8 @@ TEST(Decimal, WhatIsNoNumberIsNamed) {
   EXPECT_THAT(Normal("-1e20"), HasSubstr("1e20"));
   EXPECT_THAT(Normal("1e99999"), HasSubstr("1e20"));
   EXPECT_THAT(Normal(std::string(100'000, '9')), HasSubstr("1e20"));
-  EXPECT_THAT(Normal("0.0000000001"), HasSubstr("nine digits"));
-  EXPECT_THAT(Normal("1e-10"), HasSubstr("nine digits"));
+  EXPECT_THAT(Normal("0.0000000001"), HasSubstr("nine decimal places"));
+  EXPECT_THAT(Normal("1e-10"), HasSubstr("nine decimal places"));
 }
 
 TEST(Decimal, StoredFormIsGivenBack) {

@@ -53,7 +53,7 @@ TEST(ManyRows, AQuotedCellMaySpanLines) {
   EXPECT_THAT(
       Mapped("fields", p, {{"k", "1,\"a\nb\",x\r\n2,c,\"y\n3,d\"\r\n\r\n4,\"e\"\r\n5,\"f\"\"\""}}),
       ElementsAre(Pair("a\nb", "1"), Pair("c", "2"), Pair("e", "4"), Pair("f\"", "5")));
-  EXPECT_THAT(ReasonOf(p, "1,a\n2,\"b"), HasSubstr("row 2: a quoted CSV field has no end"));
+  EXPECT_THAT(ReasonOf(p, "1,a\n2,\"b"), HasSubstr("row 2: a quoted CSV field is not closed"));
 }
 
 TEST(ManyRows, OfDelimitedText) {
@@ -76,9 +76,47 @@ TEST(ManyRows, TheFirstRowMayNameTheFields) {
   p["value"] = "3";
   EXPECT_THAT(*RunRecipe("group-by", p, {}, file), ElementsAre(Pair("Climb", "320")));
   p["value"] = "Spede";
-  EXPECT_THAT(ReasonOf(p, file[0].second), HasSubstr("the first row names no field \"Spede\""));
+  EXPECT_THAT(ReasonOf(p, file[0].second), HasSubstr("the header row has no field \"Spede\""));
   p = {{"format", "json"}, {"header", "true"}, {"key", "a"}};
   EXPECT_FALSE(MakeMap("fields", p).ok());
+}
+
+// Why a query over the CSV columns a and b rejects `row`.
+std::string QueryReasonOf(Parameters parameters, const std::string& row) {
+  parameters.insert({{"format", "csv"}, {"columns", "a,b"}, {"select", "sum(b)"}});
+  auto bad = BadRecordOf(MapPairs("select", parameters, {{"k", row}}).status());
+  return bad ? bad->reason : "";
+}
+
+TEST(ErrorHints, NameTheNumberFormatThatReadsTheCell) {
+  EXPECT_EQ(QueryReasonOf({}, "x,\"1.200,50\""),
+            "b: \"1.200,50\" is not a valid number; -p numbers=comma reads it as 1200.50");
+  EXPECT_EQ(QueryReasonOf({{"numbers", "comma"}}, "x,\"1,200.50\""),
+            "b: \"1,200.50\" is not a valid number; -p numbers=point reads it as 1200.50");
+  EXPECT_THAT(QueryReasonOf({}, "x,\"1,200\""),
+              HasSubstr("-p numbers=point reads it as 1200; -p numbers=comma reads it as 1.200"));
+}
+
+TEST(ErrorHints, GroupByNamesTheNumberFormat) {
+  Parameters p = {{"key", "1"}, {"value", "2"}};
+  for (const char* null : {"", "n/a"}) {
+    p["null"] = null;
+    auto bad = BadRecordOf(RunRecipe("group-by", p, {}, {{"k", "x\t1.200,50"}}).status());
+    ASSERT_TRUE(bad);
+    EXPECT_THAT(bad->reason, HasSubstr("-p numbers=comma reads it as 1200.50"));
+  }
+}
+
+TEST(ErrorHints, NameTheOptionsForDatesDelimitersAndHeaders) {
+  EXPECT_THAT(QueryReasonOf({{"select", "day(b)"}}, "x,31.01.2030"), HasSubstr("-p dates"));
+  EXPECT_THAT(QueryReasonOf({{"select", "day(b)"}, {"dates", "%d/%m/%Y"}}, "x,31.01.2030"),
+              HasSubstr("-p dates"));
+  EXPECT_THAT(QueryReasonOf({{"select", "sum(a)"}}, "1;2"), HasSubstr("-p delimiter"));
+  EXPECT_THAT(QueryReasonOf({}, "\"x\";2"), HasSubstr("-p delimiter"));
+  EXPECT_THAT(ReasonOf({{"format", "csv"}, {"header", "true"}, {"key", "b"}}, "a;b\n1;2"),
+              HasSubstr("only one field: check -p delimiter"));
+  EXPECT_THAT(QueryReasonOf({}, "a,b"), HasSubstr("--header yes"));
+  EXPECT_THAT(QueryReasonOf({}, "x,n/a"), HasSubstr("-p null"));
 }
 
 TEST(ManyRows, EmptyCellsAreMissing) {

@@ -208,7 +208,8 @@ TEST_F(ReduceTaskTest, OtherKeysAreSortedOnceMore) {
   options_.reduce_keeps_order = true;
   auto refused = Reduce();
   EXPECT_EQ(refused.status().code(), absl::StatusCode::kInvalidArgument);
-  EXPECT_THAT(std::string(refused.status().message()), HasSubstr("keys must not fall"));
+  EXPECT_THAT(std::string(refused.status().message()),
+              HasSubstr("keys must be in ascending order"));
 }
 
 TEST_F(ReduceTaskTest, LimitsAreNamedAndNothingIsLeft) {

@@ -50,7 +50,7 @@ TEST(Fields, OfCsv) {
   EXPECT_EQ(FieldOf(p, "\"\",\"\",\"\""), "nothing");
   EXPECT_EQ(FieldOf(p, "\"\",\"\",0"), "=0");
   EXPECT_EQ(FieldOf(p, "1,bob"), "nothing");
-  EXPECT_THAT(FieldOf(p, "1,\"bob"), HasSubstr("has no end"));
+  EXPECT_THAT(FieldOf(p, "1,\"bob"), HasSubstr("is not closed"));
   EXPECT_THAT(FieldOf(p, "1,\"bob\"x,2"), HasSubstr("delimiter"));
   // What is not read is not looked at.
   EXPECT_EQ(FieldOf({{"format", "csv"}, {"key", "1"}}, "1,\"bob"), "1=1");
@@ -234,7 +234,7 @@ TEST(Registry, UnknownNamesAndParametersAreAnswered) {
   EXPECT_THAT(message(MakeMap("fields", {{"key", "1"}, {"delimiter", "ab"}})),
               HasSubstr("one byte"));
   EXPECT_THAT(message(MakeMap("join-sides", {{"left", "a"}, {"right", "a"}})),
-              HasSubstr("left side"));
+              HasSubstr("must differ from 'left'"));
   EXPECT_THAT(message(MakeReduce("unique", {{"limit", "x"}})), HasSubstr("number"));
 }
 

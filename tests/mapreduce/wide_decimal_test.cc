@@ -134,7 +134,7 @@ TEST(WideDecimal, IsRefusedWhereOthersCantReadIt) {
   AggregateState state;
   max.Init(&state);
   EXPECT_THAT(std::string(max.Add(&state, "0.30000000000000004").message()),
-              HasSubstr("nine digits"));
+              HasSubstr("nine decimal places"));
   max.Destroy(&state);
 }
 

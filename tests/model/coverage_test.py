@@ -11,7 +11,8 @@ from stores import BIN
 
 def commands():
     """Those without subcommands."""
-    found = {text.removeprefix("command kvctl ") for text in interface.command_line(BIN / "kvctl")
+    found = {text.removeprefix("command kvctl ")
+             for text in interface.command_line(BIN / "kvctl", aliases=False)
              if text.startswith("command ")}
     return {one for one in found if not any(other.startswith(f"{one} ") for other in found)}
 

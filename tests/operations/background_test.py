@@ -89,7 +89,7 @@ class Background(unittest.TestCase):
         self.assertIn("no backup has completed", self.problem("backup-overdue")[0]["what"])
         self.ctl("backup", "create", failing)
         self.healthy()
-        self.assertRegex(self.ctl("health"), rf"^healthy\nlast good backup: \S+ old \({failing}\)")
+        self.assertRegex(self.ctl("health"), rf"^healthy\nlast successful backup: \S+ old \({failing}\)")
         self.assertLess(self.metric("kvd_backup_age_seconds"), 3600)
 
         # Opening a FIFO blocks, as reading from a file server that hangs does.
@@ -121,6 +121,8 @@ class Background(unittest.TestCase):
         until(lambda: self.ctl("put", "k", "v") and not self.health()["healthy"])
         self.assertEqual(self.problem("pin-holds-history")[0]["subject"], "forgotten")
         self.assertGreaterEqual(self.metric("kvd_pin_age_seconds"), 2)
+        self.assertIn('no pin "forgoten"',
+                      self.ctl("backup", "pins", "--release", "forgoten", code=1))
         self.ctl("backup", "pins", "--release", "forgotten")
         self.assertEqual(self.metric("kvd_pin_age_seconds"), 0)
         self.healthy()

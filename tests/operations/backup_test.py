@@ -43,7 +43,7 @@ class Backup(unittest.TestCase):
         ends = [caller.call("Kv.Get", key=b"hour").version.expires_at >> 18 for caller in callers]
         self.assertAlmostEqual(*ends, delta=60_000)
         until(lambda: callers[1].code("Access.Login", user="web", password=b"long enough") == "OK")
-        self.assertIn("name another directory",
+        self.assertIn("use another directory",
                       target.ctl("backup", "create", self.directory, code=5))
 
     def test_a_prefix_goes_back_to_any_instant(self):

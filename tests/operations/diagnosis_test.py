@@ -33,7 +33,7 @@ class Diagnosis(unittest.TestCase):
         for directory in (own, cluster.store_tls):
             (directory / "ca.crt").write_text(both)
         until(lambda: "is not accepted with" in cluster.ctl("health", code=1))
-        until(lambda: "in trouble" in cluster.ctl("status", code=None))
+        until(lambda: "has health problems" in cluster.ctl("status", code=None))
         (cluster.certs / "user-admin/ca.crt").write_text(both)
         until(lambda: not troubles(cluster))
 
@@ -48,7 +48,7 @@ class Diagnosis(unittest.TestCase):
                 self.assertIn("admin", refusal)
                 self.assertNotIn("down", refusal)
 
-        until(lambda: "users are on" in cluster.log(1))
+        until(lambda: "authentication is enabled" in cluster.log(1))
         for n in (1, 2, 3):
             cluster.kill(n)
         cluster.start(1)

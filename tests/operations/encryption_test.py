@@ -33,7 +33,7 @@ class Encryption(unittest.TestCase):
             if not flags:
                 self.assertIn("no file KEYS", run(*cluster.kvd(1), *keyed, code=2))
         cluster.flags, file = [], cluster.home / "key"
-        self.assertIn("is encrypted: give", run(*cluster.kvd(1), code=2))
+        self.assertIn("is encrypted: use", run(*cluster.kvd(1), code=2))
         cluster.flags = ["--encryption-key-file", file]
         for keys, refusal in ((NEW, "another key"), (OLD[1:], "64 hexadecimal"), ("", "64 hex"),
                               (f"{NEW}\r\n{OLD}\r\n", None), (OLD, "another key"), (NEW, None)):
@@ -58,7 +58,7 @@ class Encryption(unittest.TestCase):
                 log.write(b"torn")
             for n in (1, 2, 3):
                 cluster.start(n)
-                self.assertNotIn("damaged", cluster.log(n))
+                self.assertNotRegex(cluster.log(n), r"damaged|corrupt(ed)?\b")
             self.assertIn("never acknowledged", cluster.log(1))
         cluster.kill(3)
         shutil.rmtree(cluster.home / "3/data")

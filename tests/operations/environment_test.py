@@ -21,7 +21,7 @@ class Environment(unittest.TestCase):
                     with open(database / (database / "CURRENT").read_text().strip(), "ab") as file:
                         file.write(bytes(zeros))
                 cluster.start(1)
-                self.assertNotIn("damaged", cluster.log(1))
+                self.assertNotRegex(cluster.log(1), r"damaged|corrupt(ed)?\b")
                 self.assertEqual(cluster.ctl("get", "k").strip(), str(zeros))
 
     def test_jobs_keep_to_the_memory_limit_of_any_cgroup(self):

@@ -51,7 +51,7 @@ class Tls(unittest.TestCase):
     def test_mistakes_are_named(self):
         secure, plain = self.enterContext(Cluster(1, tls=True)), self.enterContext(Cluster(1))
         foreign = ["--tls-dir", plain.certs / "user-admin"]
-        for cluster, flags, cause in ((secure, [], "requires TLS"), (plain, foreign, "has no TLS"),
+        for cluster, flags, cause in ((secure, [], "requires TLS"), (plain, foreign, "does not use TLS"),
                                       (secure, foreign, "is not accepted with")):
             # kvctl gives up looking for the cause if the store is slow to answer.
             until(lambda: cause in run(BIN / "kvctl", "--connect", cluster.address(), *flags,
@@ -59,7 +59,7 @@ class Tls(unittest.TestCase):
         plain.issue("--stores", "elsewhere")
         for directory, cause in (("user-admin", "a store's must be kvd-store"),
                                  ("store-elsewhere", "not valid for 127.0.0.1"),
-                                 ("missing", "ca.crt can't be read")):
+                                 ("missing", "ca.crt cannot be read")):
             self.assertIn(cause, run(*plain.kvd(2), "--tls-dir", plain.certs / directory, code=2))
         self.assertIn("--tls-dir", plain.ctl("auth", "enable", code=5))
         self.assertIn("exists", plain.ctl("cert", "ca", plain.certs, code=5))
@@ -69,7 +69,7 @@ class Tls(unittest.TestCase):
         ports = (cluster.port(1), cluster.port(1) + 1)
         first = serial_at(cluster, ports[0])
         shutil.copy(cluster.certs / "user-admin/tls.key", cluster.store_tls)
-        until(lambda: "tls.key is not the key of tls.crt" in cluster.ctl("health", code=None))
+        until(lambda: "tls.key does not match tls.crt" in cluster.ctl("health", code=None))
         self.assertEqual([serial_at(cluster, port) for port in ports], [first, first])
         cluster.issue("--stores", "127.0.0.1", "--days", 3)
         until(lambda: all(serial_at(cluster, port) != first for port in ports))
@@ -77,13 +77,22 @@ class Tls(unittest.TestCase):
 
     def test_an_invitation_lets_one_store_in(self):
         cluster = self.enterContext(Cluster(3, tls=True))
-        self.assertIn("needs an invitation", run(*cluster.kvd(4), code=1))
+        self.assertIn("needs a join token", run(*cluster.kvd(4), code=1))
         used = ["--invitation-file", cluster.home / "invitation"]
         self.assertIn("another store has used", run(*cluster.kvd(4), *used, code=1))
         self.assertNotIn(used[1].read_text().strip(), cluster.log(1))
         cluster.kill(3)
         shutil.rmtree(cluster.home / "3")
         cluster.start(3)  # in its own place it needs none
+
+    def test_the_join_token_flag_has_two_names(self):
+        cluster = self.enterContext(Cluster(2, tls=True))
+        used, config = cluster.home / "invitation", cluster.home / "kvd.toml"
+        for name in ("join-token-file", "invitation-file"):
+            config.write_text(f'{name} = "{used}"\n')
+            for flags in ([f"--{name}", used], ["--config", config]):
+                self.assertIn("another store has used", run(*cluster.kvd(3), *flags, code=1))
+        cluster.start(3, "--join-token-file", cluster.invitation()[1])
 
     def test_only_older_clusters_listen_beyond_loopback_unasked(self):
         cluster = self.enterContext(Cluster(1))
@@ -113,6 +122,6 @@ class Tls(unittest.TestCase):
             cluster.user = "admin"
         cluster.ctl("auth", "enable")
         self.assertEqual(int(cluster.ctl("get", "writes")), writes)
-        until(lambda: "users are on" in cluster.log(1))
+        until(lambda: "authentication is enabled" in cluster.log(1))
         cluster.stop(1)
-        self.assertIn("this cluster has users", run(*cluster.kvd(1), code=2))
+        self.assertIn("authentication is enabled in this cluster", run(*cluster.kvd(1), code=2))

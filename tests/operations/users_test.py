@@ -41,7 +41,7 @@ class Users(unittest.TestCase):
         run(*kvctl, "put", "web/k", "two words")
         self.assertIn("two words", run(*kvctl, "scan", "web/"))
         self.assertIn("words", run(*kvctl, "job", "run", "word-count", "--input", "prefix:web/"))
-        self.assertIn('user web has no read right on key "x"', run(*kvctl, "get", "x", code=8))
+        self.assertIn('user web has no read permission on key "x"', run(*kvctl, "get", "x", code=8))
         token = Caller(self.cluster.address(1), self.cluster.certs).call(
             "Access.Login", user="web", password="pässword one".encode()).token
         holder = Caller(self.cluster.address(3), self.cluster.certs, token=token)
@@ -82,7 +82,7 @@ class Users(unittest.TestCase):
         self.change("role", "revoke", "feed", "read", "feed/")
         self.ctl("put", "feed/k", "v")
         self.assertEqual(get(), grpc.StatusCode.PERMISSION_DENIED.value[0])
-        with self.assertRaisesRegex(grpc.RpcError, "has no read right"):
+        with self.assertRaisesRegex(grpc.RpcError, "has no read permission"):
             for page in watch:
                 self.assertFalse(page.events)
 
@@ -114,13 +114,13 @@ class Users(unittest.TestCase):
         self.change("user", "set", "greedy", "--bytes-per-second", 1000)
         caller = as_user(self.cluster, "greedy")
         until(lambda: caller.code("Kv.Get", key=b"greedy/k") == "OK")
-        with self.assertRaisesRegex(grpc.RpcError, "limited to 1000 bytes a second"):
+        with self.assertRaisesRegex(grpc.RpcError, "limited to 1000 bytes per second"):
             caller.call("Kv.Get", key=b"greedy/k")
 
     def test_a_store_without_the_controller_refuses(self):
         cluster = self.enterContext(Cluster(3, tls=True))
         cluster.ctl("auth", "enable")
-        until(lambda: "users are on" in cluster.log(3))
+        until(lambda: "authentication is enabled" in cluster.log(3))
         cluster.kill(1)
         cluster.kill(2)
         until(lambda: as_user(cluster, "admin", 3).code("Cluster.Status") == "UNAVAILABLE")

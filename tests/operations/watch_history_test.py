@@ -220,7 +220,7 @@ class Feeds(unittest.TestCase):
         put(cluster, "f/kept")
         cluster.stop(1)
         cluster.start(1)
-        until(lambda: put(cluster, "other") and "older than the history" in cluster.ctl(
+        until(lambda: put(cluster, "other") and "older than the retained history" in cluster.ctl(
             "watch", "--after", first, "--limit", 1, code=None))
         self.assertIn("--resync", cluster.ctl(*command, "--limit", 1, code=None))
         feed = cluster.spawn(*cluster.kvctl(), *command, "--resync", "--limit", 1)

@@ -37,11 +37,13 @@ TEST(HostPort, WhatIsNoneIsExplained) {
        {Case{"nowhere", "a port from 1 to 65535"}, Case{"host:", "a port from 1 to 65535"},
         Case{"host:0", "a port from 1 to 65535"}, Case{"host:65536", "a port from 1 to 65535"},
         Case{"host:+80", "a port from 1 to 65535"}, Case{"host:99999999999", "a port from 1 to"},
-        Case{":7480", "the host is missing"}, Case{" host:7480", "a space"},
-        Case{"host :7480", "a space"}, Case{"host:7480\n", "a space"}, Case{"", "a port from 1"},
-        Case{"::1:7480", "in brackets, as in [::1]:7480"}, Case{"[::1", "in brackets"},
-        Case{"[host]:7480", "in brackets stands an IPv6 address"}, Case{"[]:7480", "in brackets"},
-        Case{"http://host:7480", "neither a scheme nor a path"},
+        Case{":7480", "the host is missing"}, Case{" host:7480", "whitespace"},
+        Case{"host :7480", "whitespace"}, Case{"host:7480\n", "whitespace"},
+        Case{"", "a port from 1"}, Case{"::1:7480", "in brackets, as in [::1]:7480"},
+        Case{"[::1", "brackets must enclose"},
+        Case{"[host]:7480", "brackets must enclose an IPv6 address"},
+        Case{"[]:7480", "brackets must enclose"},
+        Case{"http://host:7480", "a scheme or path is not allowed"},
         Case{std::string(300, 'h') + ":7480", "longer than 256 bytes"}}) {
     auto parsed = ParseHostPort(c.text);
     ASSERT_EQ(parsed.status().code(), absl::StatusCode::kInvalidArgument) << c.text;

@@ -355,7 +355,8 @@ TEST(GrpcTransportTest, WhoIsNoStoreOfTheClusterIsToldWhy) {
   EXPECT_EQ(status.error_message(), "this store belongs to cluster 77, store 1 at  to cluster 78");
   status = Greet(b, Greeting(77, 1, 1));
   EXPECT_EQ(status.error_code(), grpc::StatusCode::FAILED_PRECONDITION);
-  EXPECT_EQ(status.error_message(), "protocol version 1 between stores, this one speaks 4");
+  EXPECT_EQ(status.error_message(),
+            "protocol version 1 between stores is not supported, this store uses 4");
   EXPECT_EQ(Greet(b, Greeting(77, 0, kTransportProtocol)).error_message(), "malformed hello");
   EXPECT_EQ(b.greeted(), 0u);
 }
@@ -364,14 +365,14 @@ TEST(GrpcTransportTest, WhatWasDamagedOnItsWayIsTakenByNobody) {
   Node b(2);
   auto batch = Greeting(kCluster.value(), 9, kTransportProtocol);
   batch.mutable_hello()->set_store_id(8);
-  EXPECT_EQ(Greet(b, batch).error_message(), "a batch was damaged on its way");
+  EXPECT_EQ(Greet(b, batch).error_message(), "a batch was corrupted in transit");
   EXPECT_EQ(b.greeted(), 0u);
   batch.mutable_hello()->set_store_id(9);
   ToWire(MessageOf(b.id(), 1, MessageType::kHeartbeat), batch.add_messages());
   batch.mutable_messages(0)->set_from_store(9);
   batch.set_checksum(Checksum(batch));
   batch.mutable_messages(0)->set_wall_ms(batch.messages(0).wall_ms() ^ 1);
-  EXPECT_EQ(Greet(b, batch).error_message(), "a batch was damaged on its way");
+  EXPECT_EQ(Greet(b, batch).error_message(), "a batch was corrupted in transit");
   EXPECT_TRUE(b.numbers().empty());
   EXPECT_EQ(b.damaged(), 2u);
 }

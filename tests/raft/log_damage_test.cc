@@ -140,7 +140,7 @@ TEST_F(LogDamageTest, DamageThatOnlyACompactionMeetsIsMendedByTheNextStart) {
   EXPECT_NE(why.find("Corruption"), std::string::npos) << why;
   opened->reset();
   Reopen();
-  EXPECT_NE(store_->opening_report().find("damaged"), std::string::npos);
+  EXPECT_NE(store_->opening_report().find("was corrupt"), std::string::npos);
   ASSERT_EQ(logs_.size(), 1u);
   ASSERT_EQ(logs_[0].entries.size(), 2u);
   EXPECT_EQ(logs_[0].entries[1]->data, "d");

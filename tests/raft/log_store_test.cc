@@ -153,7 +153,7 @@ TEST_F(LogStoreTest, ATornTailIsCutAndReported) {
     std::ofstream(NewestLog(), std::ios::binary | std::ios::app) << tail;
     Reopen();
     // Zeroes are room that was allocated ahead: nothing to report.
-    std::string report = tail[0] == '\0' ? "" : absl::StrCat("cut ", tail.size(), " bytes");
+    std::string report = tail[0] == '\0' ? "" : absl::StrCat("truncated ", tail.size(), " bytes");
     EXPECT_EQ(store_->opening_report().substr(0, report.size()), report)
         << store_->opening_report();
     EXPECT_EQ(store_->opening_report().empty(), report.empty());

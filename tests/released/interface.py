@@ -28,6 +28,8 @@ ROUTES = ["/healthz", "/metrics"]
 # "  key TEXT REQUIRED           The key".
 OPTION = re.compile(r"^  (-[^ {]+)(?:{false})?( [A-Z]+)?(?::{([^}]*)})?(?=[ :=]|$)")
 WORD = re.compile(r"^  ([a-z][a-z0-9_-]*)(?: |$)")
+# A command and its aliases: "  join-token, invite          Print a join token".
+NAMES = re.compile(r"^  ([a-z][a-z0-9-]*(?:, [a-z][a-z0-9-]*)*)(?: |$)")
 
 
 def run(words):
@@ -35,7 +37,7 @@ def run(words):
                           stdout=subprocess.PIPE).stdout.decode()
 
 
-def command_line(program, path=()):
+def command_line(program, path=(), aliases=True):
     """Commands, arguments and flags of a program, from the help texts of all its commands."""
     name = " ".join([program.name, *path])
     section = ""
@@ -43,11 +45,12 @@ def command_line(program, path=()):
         heading = re.match(r"^([A-Z].*):$", line)
         if heading:
             section = heading.group(1)
-        elif section == "Subcommands":
-            command = WORD.match(line)
-            if command:
-                yield f"command {name} {command.group(1)}"
-                yield from command_line(program, (*path, command.group(1)))
+        elif section.endswith("commands"):
+            match = NAMES.match(line)
+            names = match.group(1).split(", ") if match else []
+            for command in names if aliases else names[:1]:
+                yield f"command {name} {command}"
+                yield from command_line(program, (*path, command), aliases)
         elif section == "Positionals":
             argument = WORD.match(line)
             if argument:

@@ -128,7 +128,8 @@ TEST_F(FileCheckTest, ALogFileOfTheLog) {
   Append({}, 501);
   // Allocated ahead: what is written is at its beginning.
   FlipBit("raft", ".log", 0.001);
-  EXPECT_THAT(Check().damage, ElementsAre(HasSubstr("raft/*.log: the batch behind number")));
+  EXPECT_THAT(Check().damage,
+              ElementsAre(HasSubstr("raft/*.log: the batch after sequence number")));
 }
 
 // Later versions of RocksDB loop on these types: see record_type_guard.h.

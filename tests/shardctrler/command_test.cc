@@ -76,7 +76,7 @@ TEST(ControllerCommandTest, LimitsAreNamed) {
   EXPECT_THAT(said(SetCommand("replicas", 8)),
               HasSubstr("setting replicas 8 is out of range: 1 to 7"));
   EXPECT_THAT(said(SetCommand("replica", 3)),
-              HasSubstr("there is no setting \"replica\"; there are:"));
+              HasSubstr("unknown setting \"replica\"; valid settings:"));
 }
 
 TEST(ControllerRecordTest, IsReadAsItWasWritten) {

@@ -81,9 +81,9 @@ TEST_F(MachineTest, BeginsWithOneStoreThatOwnsAllKeys) {
   EXPECT_EQ(fresh.state().FindGroup(GroupId(2))->state, GroupState::kCreating);
   EXPECT_EQ(fresh.state().open_operations(), 1u);
   EXPECT_THAT(std::string(fresh.Apply(BootstrapCommand()).status().message()),
-              HasSubstr("bootstrapped already"));
+              HasSubstr("already bootstrapped"));
   EXPECT_THAT(std::string(fresh.Apply(OpenCommand(SplitOf(1, "m"))).status().message()),
-              EndsWith("(create-group) is under way on shard 1"));
+              EndsWith("(create-group) is in progress on shard 1"));
 }
 
 TEST_F(MachineTest, AJoinThatIsAskedAgainGivesTheSameIds) {
@@ -101,11 +101,11 @@ TEST_F(MachineTest, AnAddressIsOneStores) {
   EXPECT_THAT(Refused(JoinCommand({StoreNumber(2)})), HasSubstr("store 2 was removed"));
   JoiningStore twice = StoreNumber(7);
   twice.nonce = 6;
-  EXPECT_THAT(Refused(JoinCommand({StoreNumber(7), twice})), HasSubstr("are the same one"));
+  EXPECT_THAT(Refused(JoinCommand({StoreNumber(7), twice})), HasSubstr("is listed twice"));
   Command update = JoinCommand({StoreNumber(3)});
   update.kind = CommandKind::kUpdateStore;
   update.store = StoreId(1);
-  EXPECT_THAT(Refused(update), HasSubstr("address \"10.0.0.3:7480\" is that of store 3"));
+  EXPECT_THAT(Refused(update), HasSubstr("address \"10.0.0.3:7480\" is in use by store 3"));
   update.joining = {StoreNumber(9, "west", 16)};
   Do(update);
   EXPECT_EQ(state().FindStore(StoreId(1))->address, "10.0.0.9:7480");
@@ -133,8 +133,7 @@ TEST_F(MachineTest, AStoreIsDrainedAndThenGivenUp) {
   Do(StateCommand(3, StoreState::kGone));
   EXPECT_THAT(Refused(StateCommand(3, StoreState::kServing)), HasSubstr("was removed"));
   Do(StateCommand(2, StoreState::kGone, /*lost=*/true));
-  EXPECT_THAT(Refused(StateCommand(1, StoreState::kDraining)),
-              HasSubstr("the last one that serves"));
+  EXPECT_THAT(Refused(StateCommand(1, StoreState::kDraining)), HasSubstr("the last serving store"));
 }
 
 TEST_F(MachineTest, Split) {
@@ -156,7 +155,7 @@ TEST_F(MachineTest, MergeTakesTheRightNeighbourOfTheSameGroup) {
   Begin(SplitOf(2, "t"), true);
   Operation merge = MergeOf(1);
   merge.other = ShardId(3);
-  EXPECT_THAT(Refused(OpenCommand(merge)), HasSubstr("that is shard 2"));
+  EXPECT_THAT(Refused(OpenCommand(merge)), HasSubstr("which is followed by shard 2"));
   Begin(MergeOf(1), true);
   EXPECT_THAT(Map(), ElementsAre(" s1 e4 g2", "t s3 e3 g2"));
   Begin(MoveOf(3, 3), true);
@@ -165,14 +164,14 @@ TEST_F(MachineTest, MergeTakesTheRightNeighbourOfTheSameGroup) {
 
 TEST_F(MachineTest, MoveIsPublishedOnceItIsDone) {
   EXPECT_THAT(Refused(OpenCommand(MoveOf(1, 9))), HasSubstr("there is no group 9"));
-  EXPECT_THAT(Refused(OpenCommand(MoveOf(1, 1))), HasSubstr("is the controller's"));
-  EXPECT_THAT(Refused(OpenCommand(MoveOf(1, 2))), HasSubstr("is in group 2 already"));
+  EXPECT_THAT(Refused(OpenCommand(MoveOf(1, 1))), HasSubstr("is the controller group"));
+  EXPECT_THAT(Refused(OpenCommand(MoveOf(1, 2))), HasSubstr("is already in group 2"));
   OperationId id = Begin(MoveOf(1, 3));
   Step(id);
   EXPECT_EQ(state().FindOperation(id)->phase, Phase::kForward);
   EXPECT_THAT(Map(), ElementsAre(" s1 e1 g2"));
   EXPECT_THAT(Refused(AdvanceCommand(id, Phase::kForward, Phase::kCancelling)),
-              HasSubstr("is forward: it can't become cancelling"));
+              HasSubstr("is forward: it cannot become cancelling"));
   Step(id);
   EXPECT_THAT(Map(), ElementsAre(" s1 e2 g3"));
   EXPECT_EQ(state().ids().config, ConfigNumber(2));
@@ -183,8 +182,8 @@ TEST_F(MachineTest, MoveIsPublishedOnceItIsDone) {
 
 TEST_F(MachineTest, OfTwoOppositeMovesOneIsRefused) {
   Begin(MoveOf(1, 3));
-  EXPECT_THAT(Refused(OpenCommand(MoveOf(1, 4))), HasSubstr("(move) is under way on shard 1"));
-  EXPECT_THAT(Refused(OpenCommand(SplitOf(1, "m"))), HasSubstr("(move) is under way on shard 1"));
+  EXPECT_THAT(Refused(OpenCommand(MoveOf(1, 4))), HasSubstr("(move) is in progress on shard 1"));
+  EXPECT_THAT(Refused(OpenCommand(SplitOf(1, "m"))), HasSubstr("(move) is in progress on shard 1"));
   EXPECT_THAT(Refused(OpenCommand(RetirementOf(3))), HasSubstr("is moving shard 1 to group 3"));
 }
 
@@ -207,7 +206,7 @@ TEST_F(MachineTest, WhatIsCancelledLeavesEverythingAsItWas) {
   EXPECT_EQ(state().FindGroup(GroupId(3))->state, GroupState::kRetiring);
   EXPECT_THAT(Refused(OpenCommand(MoveOf(1, 3))), HasSubstr("group 3 is retiring"));
   EXPECT_THAT(Refused(AdvanceCommand(retirement, Phase::kRunning, Phase::kCancelling)),
-              HasSubstr("can't become cancelling"));
+              HasSubstr("cannot become cancelling"));
   Carry(retirement);
   EXPECT_THAT(Map(), ElementsAre(" s1 e1 g2"));
   EXPECT_EQ(state().ids().config, ConfigNumber(1));
@@ -242,29 +241,29 @@ TEST_F(MachineTest, AStepFromAnEarlierPhaseIsRefused) {
   OperationId id = Begin(MoveOf(1, 3));
   Cancel(id);
   EXPECT_THAT(Refused(AdvanceCommand(id, Phase::kRunning, Phase::kForward)),
-              HasSubstr("is cancelling: it can't become forward from running"));
+              HasSubstr("is cancelling: it cannot become forward from running"));
   OperationId split = Begin(SplitOf(2, "t"));
   Cancel(split);
   EXPECT_THAT(Refused(AdvanceCommand(split, Phase::kRunning, Phase::kDone)),
-              HasSubstr("is cancelling: it can't become done from running"));
+              HasSubstr("is cancelling: it cannot become done from running"));
 }
 
 TEST_F(MachineTest, AnOperationOfAnEarlierEpochIsRefused) {
   Operation move = MoveOf(1, 3);
   move.epoch = Epoch(1);
   Begin(SplitOf(1, "m"), true);
-  EXPECT_THAT(Refused(OpenCommand(move)), HasSubstr("is at epoch 2 by now, not 1"));
+  EXPECT_THAT(Refused(OpenCommand(move)), HasSubstr("is at epoch 2 now, not 1"));
 }
 
 TEST_F(MachineTest, ReplicasChange) {
-  EXPECT_THAT(Refused(OpenCommand(ChangeOf(2, {}, {}))), HasSubstr("no replica is to be"));
+  EXPECT_THAT(Refused(OpenCommand(ChangeOf(2, {}, {}))), HasSubstr("no replica to add or remove"));
   EXPECT_THAT(Refused(OpenCommand(ChangeOf(2, {1}, {}))), HasSubstr("has a replica of the group"));
   EXPECT_THAT(Refused(OpenCommand(ChangeOf(2, {9}, {}))), HasSubstr("store 9 is not known"));
   EXPECT_THAT(Refused(OpenCommand(ChangeOf(2, {}, {2}))), HasSubstr("left without a replica"));
   EXPECT_THAT(Refused(OpenCommand(ChangeOf(2, {2}, {77}))), HasSubstr("has no replica 77"));
   OperationId id = Begin(ChangeOf(2, {2, 3}, {2}));
   EXPECT_THAT(Refused(OpenCommand(ChangeOf(2, {3}, {}))),
-              EndsWith("(change-replicas) is under way on group 2"));
+              EndsWith("(change-replicas) is in progress on group 2"));
   Carry(id);
   const Group& group = *state().FindGroup(GroupId(2));
   ASSERT_EQ(group.replicas.size(), 2u);
@@ -274,7 +273,7 @@ TEST_F(MachineTest, ReplicasChange) {
 
 TEST_F(MachineTest, AGroupRetiresOnceItHasNoShards) {
   EXPECT_THAT(Refused(OpenCommand(RetirementOf(2))), HasSubstr("still has 1 shards"));
-  EXPECT_THAT(Refused(OpenCommand(RetirementOf(1))), HasSubstr("is the controller's"));
+  EXPECT_THAT(Refused(OpenCommand(RetirementOf(1))), HasSubstr("is the controller group"));
   Begin(RetirementOf(4), true);
   EXPECT_EQ(state().FindGroup(GroupId(4)), nullptr);
   Begin(GroupOn({1}), true);
@@ -322,7 +321,7 @@ TEST_F(MachineTest, HistoricalQueries) {
                 HasSubstr("there is no config 9"));
     EXPECT_THAT(
         std::string(controller_.Query(ConfigNumber(1), controller_.now()).status().message()),
-        HasSubstr("config 1 is older than the history that is kept"));
+        HasSubstr("config 1 is older than the retained history"));
   }
 }
 

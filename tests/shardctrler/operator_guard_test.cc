@@ -85,7 +85,7 @@ TEST_F(OperatorGuardTest, WhatALiveStoreWouldTakeWithItIsSaid) {
   Grow(3);
   EXPECT_THAT(
       Line(RefuseLossOfLiveStore(state(), view_, StoreId(3), 120)),
-      AllOf(HasSubstr("store 3 is not lost: the controller's leader heard of it 120 ms ago"),
+      AllOf(HasSubstr("store 3 is not lost: the controller's leader heard from it 120 ms ago"),
             testing::Not(HasSubstr("majority")), HasSubstr("kvctl store remove 3 --lost --force")));
   view_.silence[StoreId(2)] = seconds(60);
   EXPECT_THAT(Line(RefuseLossOfLiveStore(state(), view_, StoreId(3), 120)),
@@ -99,12 +99,13 @@ TEST_F(OperatorGuardTest, AReplicaIsReplacedAndNotJustRemoved) {
   uint64_t spare = 1;
   while (std::count(on.begin(), on.end(), spare) > 0) ++spare;
   EXPECT_THAT(Refused(ChangeOf(2, {}, {ReplicaOn(2, on[0])})),
-              HasSubstr("would have 2 of the 3 replicas that the setting `replicas` asks for"));
+              HasSubstr("would have 2 of the 3 replicas that the setting `replicas` requires"));
   EXPECT_EQ(Refused(ChangeOf(2, {spare}, {ReplicaOn(2, on[0])})), "");
   view_.silence[StoreId(spare)] = seconds(60);
   EXPECT_THAT(Refused(ChangeOf(2, {spare}, {ReplicaOn(2, on[0])})), HasSubstr("2 of the 3"));
   view_.silence[StoreId(on[1])] = seconds(60);
-  EXPECT_THAT(Refused(ChangeOf(2, {}, {ReplicaOn(2, on[0])})), HasSubstr("which is no majority"));
+  EXPECT_THAT(Refused(ChangeOf(2, {}, {ReplicaOn(2, on[0])})),
+              HasSubstr("which is not a majority"));
   view_.silence.clear();
   Do(SetCommand("replicas", 1));
   EXPECT_EQ(Refused(ChangeOf(2, {}, {ReplicaOn(2, on[0])})), "") << "fewer are asked for";

@@ -106,14 +106,15 @@ TEST_F(Recovery, AGroupWithoutItsMajorityIsGrownAgain) {
   EXPECT_THAT(StoresOfGroup(), ElementsAre(1));
   EXPECT_EQ(changes(), 1u);
   // Told again, nothing changes.
-  EXPECT_THAT(Refused(AdoptCommand(2, {left}, {100})), HasSubstr("as it should be"));
+  EXPECT_THAT(Refused(AdoptCommand(2, {left}, {100})), HasSubstr("is already correct"));
 }
 
 TEST_F(Recovery, ALearnerThatIsLeftIsTheGroup) {
   Replica learner{ReplicaId(50), StoreId(4)};
   std::vector<uint64_t> all;
   for (uint64_t store : {1, 2, 3}) all.push_back(On(store).id.value());
-  EXPECT_THAT(Refused(AdoptCommand(2, {learner}, all)), HasSubstr("replica 50 can't be"));
+  EXPECT_THAT(Refused(AdoptCommand(2, {learner}, all)),
+              HasSubstr("replica 50 has an unassigned id"));
   Do(RecoverCommand({}));
   Do(AdoptCommand(2, {learner}, all));
   EXPECT_THAT(StoresOfGroup(), ElementsAre(4));
@@ -145,7 +146,7 @@ TEST_F(Recovery, WhatALeaderTellsOtherwiseChangesNothing) {
   Do(OpenCommand(ChangeOf(2, {4}, {})));
   ReplicaId added = state().ids().next_replica;
   EXPECT_THAT(Refused(AdoptCommand(2, {On(1), {added, StoreId(4)}}, {})),
-              HasSubstr("as it should be"));
+              HasSubstr("is already correct"));
   EXPECT_THAT(Refused(AdoptCommand(9, {On(1)}, {})), HasSubstr("there is no group 9"));
   EXPECT_THAT(StoresOfGroup(), ElementsAre(1, 2, 3));
 }

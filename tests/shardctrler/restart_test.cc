@@ -51,7 +51,7 @@ class RestartTest : public testing::Test {
 
 TEST_F(RestartTest, TheShardsAreServedAnewUnderHigherEpochs) {
   EXPECT_THAT(Refused(OpenCommand(RestartOf(2, {4}))),
-              AllOf(HasSubstr("has a replica on store 2, which is not removed"),
+              AllOf(HasSubstr("has a replica on store 2, which has not been removed"),
                     HasSubstr("kvctl store remove 2 --lost")));
   Lose(2);
   Epoch before = state().shards().At("a")->second.epoch;
@@ -60,10 +60,10 @@ TEST_F(RestartTest, TheShardsAreServedAnewUnderHigherEpochs) {
   EXPECT_THAT(state().FindOperation(id)->removed, ElementsAre(lost));
   // Nothing that changes its shards or its replicas can begin meanwhile.
   for (const Operation& o : {MoveOf(1, 3), SplitOf(1, "c"), MergeOf(1), ChangeOf(2, {3}, {})})
-    EXPECT_THAT(Refused(OpenCommand(o)), HasSubstr("(restart-group) is under way on group 2"));
-  EXPECT_THAT(Refused(OpenCommand(RestartOf(2, {4}))), HasSubstr("(restart-group) is under way"));
+    EXPECT_THAT(Refused(OpenCommand(o)), HasSubstr("(restart-group) is in progress on group 2"));
+  EXPECT_THAT(Refused(OpenCommand(RestartOf(2, {4}))), HasSubstr("(restart-group) is in progress"));
   EXPECT_THAT(Refused(AdvanceCommand(id, Phase::kRunning, Phase::kCancelling)),
-              HasSubstr("can't become cancelling"));
+              HasSubstr("cannot become cancelling"));
   ConfigNumber config = state().ids().config;
   Carry(id);
   for (const char* key : {"a", "z"}) {
@@ -78,7 +78,8 @@ TEST_F(RestartTest, TheShardsAreServedAnewUnderHigherEpochs) {
 }
 
 TEST_F(RestartTest, WhatCantBeRestartedIsRefused) {
-  EXPECT_THAT(Refused(OpenCommand(RestartOf(1, {4}))), HasSubstr("group 1 is the controller's"));
+  EXPECT_THAT(Refused(OpenCommand(RestartOf(1, {4}))),
+              HasSubstr("group 1 is the controller group"));
   EXPECT_THAT(Refused(OpenCommand(RestartOf(9, {4}))), HasSubstr("there is no group 9"));
   Lose(2);
   EXPECT_THAT(Refused(OpenCommand(RestartOf(2, {}))), HasSubstr("stores"));
@@ -104,7 +105,7 @@ TEST_F(RestartTest, OneThatWaitsForALostStoreIsBegunAnew) {
   Step(second);
   Lose(5);
   // The other one may have taken in data.
-  EXPECT_THAT(Refused(OpenCommand(RestartOf(2, {3}))), HasSubstr("(restart-group) is under way"));
+  EXPECT_THAT(Refused(OpenCommand(RestartOf(2, {3}))), HasSubstr("(restart-group) is in progress"));
   Lose(6);
   Carry(Begin(RestartOf(2, {3})));
   EXPECT_EQ(PhaseOf(second), Phase::kCancelled);
@@ -123,7 +124,7 @@ TEST_F(RestartTest, WhatDependsOnTheLostReplicasEnds) {
   EXPECT_EQ(PhaseOf(away), Phase::kCancelling);
   Step(id);
   EXPECT_THAT(Refused(AdvanceCommand(id, Phase::kForward, Phase::kDone)),
-              HasSubstr("(move) on shard 1 of group 2 has to end first"));
+              HasSubstr("(move) on shard 1 of group 2 must finish first"));
   Carry(split);
   // The target says that it had got everything before the source was lost.
   Do(AdvanceCommand(away, Phase::kCancelling, Phase::kPublished));
@@ -142,7 +143,7 @@ TEST_F(RestartTest, AMoveToTheGroupGoesOnAfterwards) {
   OperationId id = Begin(RestartOf(3, {5}));
   EXPECT_EQ(PhaseOf(move), Phase::kForward);
   EXPECT_THAT(Refused(AdvanceCommand(move, Phase::kForward, Phase::kPublished)),
-              HasSubstr("(restart-group) is under way on group 3"));
+              HasSubstr("(restart-group) is in progress on group 3"));
   Carry(id);
   Carry(move);
   EXPECT_EQ(state().shards().At("a")->second.group, GroupId(3));

@@ -6,7 +6,7 @@
 local pattern = assert(params.pattern, "the parameter pattern is missing")
 local plain = params.plain == "true"
 local max_bytes = math.tointeger(params.max_bytes or 1 << 20)
-assert(max_bytes, "the parameter max_bytes is no integer")
+assert(max_bytes, "the parameter max_bytes is not an integer")
 -- A malformed pattern is an error here, and not at the first record.
 string.find("", pattern, 1, plain)
 

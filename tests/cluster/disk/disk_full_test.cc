@@ -80,7 +80,7 @@ TEST_F(DiskFull, FilledByOthersItEndsAndServesWhatItCanAfterARestart) {
   Ballast(1, 0);
   ASSERT_EQ(std::filesystem::space(cluster_->DataDir(1)).available >> 20, 0u);
   ASSERT_TRUE(cluster_->Start(1)) << cluster_->Log(1);
-  EXPECT_THAT(cluster_->Log(1), HasSubstr("the reserve of 100663296 bytes is given back"));
+  EXPECT_THAT(cluster_->Log(1), HasSubstr("releasing the reserve of 100663296 bytes"));
   EXPECT_LT(ReserveBytes(1), 96u << 20);
   ExpectAllThere(*client);
   EXPECT_TRUE(absl::IsResourceExhausted(client->Put("more", "data").status()));

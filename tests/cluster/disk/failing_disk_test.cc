@@ -97,7 +97,7 @@ TEST_F(FailingDiskTest, AStateThatCannotBeReadIsRebuilt) {
   (void)cluster_.Kvctl({"verify"});
   ExpectAllReadable();
   ASSERT_TRUE(MiniCluster::Await([&] {
-    return absl::StrContains(cluster_.Log(victim), "the state is damaged: ");
+    return absl::StrContains(cluster_.Log(victim), "the state is corrupt: ");
   })) << cluster_.Log(victim);
   disk_.Mend();
   EXPECT_THAT(cluster_.Log(victim), HasSubstr("Input/output error"));

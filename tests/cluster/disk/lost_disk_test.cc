@@ -133,7 +133,8 @@ TEST_F(LostDisk, ALostLogComesBackThroughSavedPeers) {
   ASSERT_TRUE(cluster_.Start(1)) << cluster_.Log(1);
   EXPECT_THAT(
       cluster_.Log(1),
-      HasSubstr("the Raft log of store 1 is gone: the replicas of store 1 never vote again"));
+      HasSubstr(
+          "the Raft log of store 1 is missing: the replicas of store 1 will never vote again"));
   EXPECT_TRUE(TakesItsOwnPlace(cluster_, 1, old_store)) << cluster_.Log(1);
   ExpectAllThere();
   EXPECT_TRUE(SameEverywhere(cluster_));
@@ -271,7 +272,7 @@ TEST_F(LostDisk, TwoLiveStoresWithOneAddress) {
   EXPECT_TRUE(ended);
   EXPECT_EQ(ExitCode(status), 1);
   EXPECT_THAT(ReadAll(log),
-              HasSubstr("address \"" + cluster_.Address(n) + "\" is that of store " +
+              HasSubstr("address \"" + cluster_.Address(n) + "\" is in use by store " +
                         std::to_string(See(cluster_, n).store) + ", which was heard from"));
   EXPECT_EQ(See(cluster_, 1).voters, 3);
   EXPECT_TRUE(SameEverywhere(cluster_));
@@ -287,7 +288,8 @@ TEST(LostDiskAlone, TheOnlyVoterSaysWhatIsLostAndStops) {
   std::string identity = ReadAll(directory + "/KVD");
   fs::rename(directory + "/raft", directory + "-raft");
   EXPECT_FALSE(cluster.Start(1));
-  EXPECT_THAT(cluster.Log(1), HasSubstr("the Raft log of store 1 is gone, it was the only voter"));
+  EXPECT_THAT(cluster.Log(1),
+              HasSubstr("the Raft log of store 1 is missing, it was the only voter"));
   EXPECT_EQ(ReadAll(directory + "/KVD"), identity);
   // Nor does it begin another cluster over its state when its name is gone too.
   fs::remove_all(directory + "/raft");

@@ -156,7 +156,7 @@ class Recover : public testing::Test {
     std::string plan;
     ASSERT_TRUE(MiniCluster::Await([&] {
       plan = Plan();
-      return plan.find("may be there yet") == std::string::npos;
+      return plan.find("a leader may still exist") == std::string::npos;
     })) << plan;
     for (const auto& words : CommandsOf(plan)) {
       Finished ran = Run(words);
@@ -167,7 +167,7 @@ class Recover : public testing::Test {
   void ExpectOutForGood(int n) {
     if (!cluster().Running(n)) cluster().Launch(n);
     EXPECT_EQ(cluster().AwaitEnd(n), kRemovedExitCode) << cluster().Log(n);
-    EXPECT_THAT(cluster().Log(n), HasSubstr("was removed from the cluster: ending"));
+    EXPECT_THAT(cluster().Log(n), HasSubstr("was removed from the cluster: exiting"));
   }
 
   std::unique_ptr<MiniCluster> cluster_;
@@ -177,8 +177,8 @@ class Recover : public testing::Test {
 TEST_F(Recover, IsRefusedWhereNothingIsLost) {
   Begin(3);
   std::string plan = Plan();
-  EXPECT_THAT(plan, HasSubstr("2 groups are whole: 1, 2\n"));
-  EXPECT_THAT(plan, HasSubstr("nothing is to be recovered"));
+  EXPECT_THAT(plan, HasSubstr("2 groups have a majority: 1, 2\n"));
+  EXPECT_THAT(plan, HasSubstr("nothing to recover"));
   EXPECT_TRUE(CommandsOf(plan).empty());
   auto whole = Run({"recover", "--group", "2", "--store", "1", "--at", "1:1", "--yes"});
   EXPECT_EQ(whole.exit_code, 5);
@@ -225,16 +225,16 @@ TEST_F(Recover, EverythingFromOneStoreOfThree) {
   cluster().Kill(1);
   cluster().Kill(3);
   std::string early = Plan();
-  EXPECT_THAT(early, HasSubstr("store 1 does not answer"));
-  EXPECT_THAT(early, HasSubstr("store 3 does not answer"));
+  EXPECT_THAT(early, HasSubstr("store 1 did not respond"));
+  EXPECT_THAT(early, HasSubstr("store 3 did not respond"));
   EXPECT_THAT(early, HasSubstr("group 1 (the controller) has no majority"));
   EXPECT_THAT(early, HasSubstr("acknowledged by stores 1, 3"));
-  EXPECT_THAT(early, HasSubstr("start it: nothing is lost then"));
+  EXPECT_THAT(early, HasSubstr("restart it: then nothing is lost"));
   EXPECT_THAT(Run({"-o", "json", "recover", "--plan"}).output, HasSubstr("\"may_lose\": true"));
   std::string plan;
   ASSERT_TRUE(MiniCluster::Await([&] {
     plan = Plan();
-    return plan.find("may be there yet") == std::string::npos;
+    return plan.find("a leader may still exist") == std::string::npos;
   })) << plan;
   auto commands = CommandsOf(plan);
   ASSERT_EQ(commands.size(), 4u) << plan;
@@ -250,14 +250,14 @@ TEST_F(Recover, EverythingFromOneStoreOfThree) {
               HasSubstr("nothing was done: --yes is missing"));
   EXPECT_THAT(refused(With(controller, "--at", "1:2")), HasSubstr("not at 1:2"));
   EXPECT_THAT(refused(With(controller, "--gone", "1")),
-              HasSubstr("does not answer and is not named"));
-  EXPECT_THAT(refused(With(controller, "--gone", "1,2,3")), HasSubstr("store 2 answers"));
-  EXPECT_THAT(refused(With(controller, "--store", "3")), HasSubstr("store 3 does not answer"));
+              HasSubstr("did not respond and is not listed"));
+  EXPECT_THAT(refused(With(controller, "--gone", "1,2,3")), HasSubstr("store 2 is responding"));
+  EXPECT_THAT(refused(With(controller, "--store", "3")), HasSubstr("store 3 did not respond"));
   for (const auto& words : commands) {
     Finished ran = Run(words);
     ASSERT_EQ(ran.exit_code, 0) << ran.output << Plan() << cluster().Log(2);
   }
-  EXPECT_THAT(Plan(), HasSubstr("nothing is to be recovered"));
+  EXPECT_THAT(Plan(), HasSubstr("nothing to recover"));
   // What was acknowledged and is here is here; a write that was done is not done again.
   ExpectAll(0, kKeys, "before");
   auto again = Increment(cluster(), 2, token, ++attempt);
@@ -342,14 +342,14 @@ TEST_F(Recover, AGroupOfWhichNothingIsLeftIsServedEmpty) {
   Finished early;
   ASSERT_TRUE(MiniCluster::Await([&] {
     early = recover();
-    return early.output.find("first kvctl store remove") != std::string::npos;
+    return early.output.find("first run kvctl store remove") != std::string::npos;
   })) << early.output;
   EXPECT_EQ(early.exit_code, 5);
   EXPECT_THAT(Run({"recover", "--group", "2", "--empty", "--yes"}).output,
               HasSubstr("group 2 has a majority"));
-  EXPECT_THAT(Plan(), HasSubstr("given up would be all keys of [key5, end)"));
+  EXPECT_THAT(Plan(), HasSubstr("keys that would be lost: --range key5 ''\n"));
   RunPlan();
-  EXPECT_THAT(Plan(), HasSubstr("nothing is to be recovered"));
+  EXPECT_THAT(Plan(), HasSubstr("nothing to recover"));
   for (int i = 0; i < kKeys; ++i) {
     auto found = client_->Get(Key(i));
     ASSERT_TRUE(found.ok()) << i << " " << found.status();
@@ -378,8 +378,8 @@ TEST_F(Recover, ADataGroupWhoseControllerIsWhole) {
   std::string plan;
   ASSERT_TRUE(MiniCluster::Await([&] {
     plan = Plan();
-    return plan.find("1 group is whole: 1\n") != std::string::npos &&
-           plan.find("may be there yet") == std::string::npos;
+    return plan.find("1 group has a majority: 1\n") != std::string::npos &&
+           plan.find("a leader may still exist") == std::string::npos;
   })) << plan;
   auto commands = CommandsOf(plan);
   ASSERT_EQ(commands.size(), 3u) << plan;
@@ -419,8 +419,8 @@ TEST_F(Recover, TheControllerAloneFromOneOfTwo) {
   std::string plan;
   ASSERT_TRUE(MiniCluster::Await([&] {
     plan = Plan();
-    return plan.find("1 group is whole: 2\n") != std::string::npos &&
-           plan.find("may be there yet") == std::string::npos;
+    return plan.find("1 group has a majority: 2\n") != std::string::npos &&
+           plan.find("a leader may still exist") == std::string::npos;
   })) << plan;
   auto commands = CommandsOf(plan);
   ASSERT_EQ(commands.size(), 1u) << plan;
@@ -462,7 +462,7 @@ TEST_F(Recover, AWholeClusterComesBackByItself) {
   EXPECT_GT(load.Check(), 500u);
   EXPECT_TRUE(MiniCluster::Await([&] { return Healed(3); }));
   ExpectAll(0, kKeys, "before");
-  EXPECT_THAT(Plan(), HasSubstr("4 groups are whole"));
+  EXPECT_THAT(Plan(), HasSubstr("4 groups have a majority"));
   Finished verified = Run({"verify"});
   EXPECT_EQ(verified.exit_code, 0) << verified.output;
 }

@@ -114,8 +114,8 @@ TEST_F(StateDamage, ALeaderThatReadsItGoesOutAndComesBack) {
   ExpectAllReadable(cluster_);
   ASSERT_TRUE(Rebuilt(victim)) << cluster_.Log(victim);
   EXPECT_EQ(cluster_.Pid(victim), pid);
-  EXPECT_THAT(cluster_.Log(victim), HasSubstr("the state is damaged: "));
-  EXPECT_THAT(cluster_.Log(victim), HasSubstr("the state is there again"));
+  EXPECT_THAT(cluster_.Log(victim), HasSubstr("the state is corrupt: "));
+  EXPECT_THAT(cluster_.Log(victim), HasSubstr("the state has been rebuilt"));
   EXPECT_FALSE(fs::exists(cluster_.DataDir(victim) + "/DAMAGED"));
   ExpectWhole();
   // And it serves: the others are not needed for what it holds.
@@ -254,7 +254,7 @@ TEST(StateDamageAlone, IsToldAndTheRestIsServed) {
   }
   EXPECT_GT(lost, 0);
   EXPECT_LT(lost, 100);
-  EXPECT_THAT(store.Log(), HasSubstr("answered with DATA_LOSS"));
+  EXPECT_THAT(store.Log(), HasSubstr("fail with DATA_LOSS"));
   EXPECT_FALSE(fs::exists(scratch.path() + "/store/DAMAGED"));
 }
 

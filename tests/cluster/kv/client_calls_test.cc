@@ -201,7 +201,7 @@ TEST_F(ClientCalls, OptionsThatACallCantFollowAreNamed) {
   EXPECT_THAT(Text(client_->Increment("none", 1, ttl).status()), HasSubstr("ttl is 60000 ms"));
   EXPECT_THAT(Text(client_->Append("none", "v", ttl).status()), HasSubstr("ttl is 60000 ms"));
   EXPECT_THAT(Text(client_->Batch({Operation::Put("none", "v")}, ttl).status()),
-              HasSubstr("ttl is 60000 ms, but Batch sets none"));
+              HasSubstr("ttl is 60000 ms, but Batch does not set a TTL"));
   // It asks for nothing that isn't done: programs keep the options of all their writes in one.
   EXPECT_TRUE(client_->Delete("none", ttl).ok());
   ttl.ttl = milliseconds(-5);

@@ -53,7 +53,7 @@ TEST_F(OneStore, LimitsAreNamed) {
               HasSubstr("key is 4097 bytes, the limit is 4096"));
   EXPECT_THAT(message(client->Put("k", std::string((8 << 20) + 1, 'v')).status()),
               HasSubstr("value is 8388609 bytes, the limit is 8388608"));
-  EXPECT_THAT(message(client->DeleteRange("b", "a").status()), HasSubstr("is not below end"));
+  EXPECT_THAT(message(client->DeleteRange("b", "a").status()), HasSubstr("is not less than end"));
   std::vector<Operation> many;
   many.reserve(1025);
   for (int i = 0; i < 1025; ++i) many.push_back(Operation::Put("k" + std::to_string(i), "v"));
@@ -66,7 +66,7 @@ TEST_F(OneStore, LimitsAreNamed) {
   scan.end = "a";
   auto scanner = client->Scan(scan);
   EXPECT_FALSE(scanner->Next());
-  EXPECT_THAT(message(scanner->status()), HasSubstr("is not below end"));
+  EXPECT_THAT(message(scanner->status()), HasSubstr("is not less than end"));
   ReadOptions future;
   future.consistency = Consistency::kSnapshot;
   future.timestamp = ~uint64_t{0} >> 1;
@@ -187,11 +187,12 @@ TEST(Startup, WrongFlagsNameFlagValueAndRange) {
   EXPECT_EQ(result.exit_code, 2);
   EXPECT_THAT(
       result.output,
-      HasSubstr("--disk-low-water-mb 97 is less than --write-buffer-mb 16 and the log may have "
-                "yet to write: at least 98"));
+      HasSubstr(
+          "--disk-low-water-mb 97 is too small for the unflushed data of --write-buffer-mb 16 "
+          "and the Raft log: use at least 98"));
   result = run({"--disk-reserve-mb", "1"});
   EXPECT_EQ(result.exit_code, 2);
-  EXPECT_THAT(result.output, HasSubstr("--disk-reserve-mb 1 is less than"));
+  EXPECT_THAT(result.output, HasSubstr("--disk-reserve-mb 1 is too small"));
   result = run({"--read-mode", "maybe"});
   EXPECT_THAT(result.output, HasSubstr("--read-mode maybe is not one of: lease, read-index"));
   result = run({"--config", "/no/such/file.toml"});
@@ -223,6 +224,27 @@ TEST(Startup, ConfigurationFileHasTheFlagsNames) {
   EXPECT_THAT(result.output, HasSubstr("--listen host #1, 'really' is not HOST:PORT"));
 }
 
+TEST(Startup, InitAndFoundAreOneFlag) {
+  ScratchDirectory scratch;
+  for (std::string name : {"init", "found"}) {
+    SCOPED_TRACE(name);
+    std::string directory = scratch.path() + "/" + name;
+    auto result = RunProgram({KvdPath(), "--" + name, "--data-dir", directory}, 20);
+    EXPECT_EQ(result.exit_code, 0);
+    EXPECT_THAT(result.output, HasSubstr("initialised cluster "));
+    result = RunProgram({KvdPath(), "--" + name, "--data-dir", directory}, 20);
+    EXPECT_EQ(result.exit_code, 1);
+    EXPECT_THAT(result.output, HasSubstr("already contains data"));
+    // The file is read at every start: a store that lost its disk would create a second cluster.
+    std::ofstream(directory + ".toml") << name << " = true\n";
+    result =
+        RunProgram({KvdPath(), "--config", directory + ".toml", "--data-dir", directory + "2"}, 20);
+    EXPECT_EQ(result.exit_code, 2);
+    EXPECT_THAT(result.output, HasSubstr("not allowed in a configuration file"));
+  }
+  EXPECT_THAT(RunProgram({KvdPath(), "--help"}, 20).output, HasSubstr("--init,--found"));
+}
+
 TEST(Startup, SurroundingsThatDoNotFit) {
   MiniCluster cluster(1);
   ScratchDirectory scratch;
@@ -230,7 +252,7 @@ TEST(Startup, SurroundingsThatDoNotFit) {
       {KvdPath(), "--listen", cluster.Address(1), "--data-dir", scratch.path() + "/a"}, 20);
   EXPECT_EQ(result.exit_code, 1);
   EXPECT_THAT(result.output, HasSubstr("--listen " + cluster.Address(1) +
-                                       " can't be used: Address already in use"));
+                                       " cannot be used: Address already in use"));
   std::string free = "127.0.0.1:" + std::to_string(FreePortPair());
   result = RunProgram({KvdPath(), "--listen", free, "--data-dir", cluster.DataDir(1)}, 20);
   EXPECT_EQ(result.exit_code, 1);
@@ -247,7 +269,7 @@ TEST(Startup, SurroundingsThatDoNotFit) {
   std::ofstream(cluster.DataDir(1) + "/KVD") << "format 99\nstate ready\n";
   result = RunProgram({KvdPath(), "--listen", free, "--data-dir", cluster.DataDir(1)}, 20);
   EXPECT_EQ(result.exit_code, 1);
-  EXPECT_THAT(result.output, HasSubstr("has format 99, this kvd knows formats up to 10"));
+  EXPECT_THAT(result.output, HasSubstr("has format 99, this kvd supports formats up to 10"));
 }
 
 }  // namespace

@@ -122,7 +122,7 @@ TEST_F(ServiceTest, ADamagedSealedRequestIsNotExecuted) {
     EXPECT_FALSE(stream->Read(&response));
     grpc::Status status = stream->Finish();
     EXPECT_EQ(status.error_code(), grpc::StatusCode::DATA_LOSS);
-    EXPECT_EQ(status.error_message(), "items.sealed: a request was damaged on its way");
+    EXPECT_EQ(status.error_message(), "items.sealed: a request was corrupted in transit");
   }
   grpc::ClientContext context;
   v1::GetRequest get;

@@ -272,7 +272,7 @@ TEST_F(WatchOneStore, TransactionsAreReadFromStandardInput) {
   EXPECT_THAT(sold_out.output, HasSubstr("sold\ta b,a b,\n"));
   EXPECT_THAT(sold_out.output, HasSubstr("did not hold: stock > 0"));
   EXPECT_THAT(cluster_.Kvctl({"txn", "if a = 1\nputt a 2"}).output,
-              HasSubstr("line 2: no such word: putt"));
+              HasSubstr("line 2: unknown statement: putt"));
 }
 
 TEST(WatchTooLate, IsToldThatItsHistoryIsGone) {
@@ -288,7 +288,7 @@ TEST(WatchTooLate, IsToldThatItsHistoryIsGone) {
     absl::Status status = watcher->Next().status();
     if (status.ok()) return false;
     EXPECT_EQ(status.code(), absl::StatusCode::kOutOfRange);
-    EXPECT_THAT(std::string(status.message()), HasSubstr("older than the history kept"));
+    EXPECT_THAT(std::string(status.message()), HasSubstr("older than the retained history"));
     return true;
   };
   EXPECT_TRUE(MiniCluster::Await(is_told));

@@ -132,7 +132,7 @@ TEST_F(KvctlArguments, APrefixAndARangeApplyTogether) {
   EXPECT_EQ(none.output, "");
   EXPECT_EQ(Run({"scan", "p/a", "--start", "q", "--count"}).output, "0\n");
   EXPECT_THAT(Run({"scan", "p/", "--start", "p/b", "--end", "p/a"}).output,
-              HasSubstr("is not below end"));
+              HasSubstr("is not less than end"));
   // A value is one thing.
   EXPECT_EQ(Run({"put", "q", "v", "--file", "/dev/null"}).exit_code, 2);
 }
@@ -168,7 +168,7 @@ TEST_F(KvctlArguments, AShellTellsWhetherAllWentWell) {
   // Options of a line hold for it alone, and its commands are not data.
   result = Run({"shell"}, "-o json get s\nget s\nput s\nput s 3\n");
   EXPECT_THAT(result.output, AllOf(HasSubstr("\"version_text\""), HasSubstr("}\n2"),
-                                   HasSubstr("standard input holds the commands")));
+                                   HasSubstr("reads its commands from standard input")));
   EXPECT_EQ(Get("s"), "3");
 }
 

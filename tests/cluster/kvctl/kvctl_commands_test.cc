@@ -169,6 +169,10 @@ TEST(KvctlCommands, ShellsCompleteWhatThereIs) {
   EXPECT_THAT(complete("store dr"), ElementsAre("drain"));
   EXPECT_THAT(complete("--output ''"), ElementsAre("text", "json"));
   EXPECT_THAT(complete("-o json job run ''"), IsSupersetOf({"word-count", "grep"}));
+  EXPECT_THAT(complete("store jo"), ElementsAre("join-token"));
+  EXPECT_THAT(complete("store invite --sec"), ElementsAre("--seconds"));
+  EXPECT_THAT(complete("job run --cont"), ElementsAre("--continuous"));
+  EXPECT_THAT(complete("job run --stan"), ElementsAre("--standing"));
   EXPECT_THAT(complete("job run --agg"), ElementsAre("--aggregator"));
   EXPECT_THAT(complete("export --format ''"), ElementsAre("json", "raw", "csv", "jsonl", "text"));
   EXPECT_THAT(complete("import /etc/passw"), Contains("/etc/passwd"));

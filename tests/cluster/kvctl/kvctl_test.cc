@@ -59,7 +59,7 @@ TEST_F(KvctlTest, ConditionsAndCounters) {
   EXPECT_EQ(Run({"incr", "count", "--", "-7"}).output, "-2\n");
   auto wrong = Run({"incr", "lock"});
   EXPECT_EQ(wrong.exit_code, 5);
-  EXPECT_THAT(wrong.output, HasSubstr("no decimal 64-bit integer"));
+  EXPECT_THAT(wrong.output, HasSubstr("not a decimal 64-bit integer"));
 }
 
 TEST_F(KvctlTest, Scans) {
@@ -96,7 +96,7 @@ TEST_F(KvctlTest, ImportAndExportRoundTrip) {
   std::ofstream(out, std::ios::trunc) << "{\"key\": \"a\", \"value\": \"b\"}\nnot json\n";
   auto bad = Run({"import", out});
   EXPECT_EQ(bad.exit_code, 2);
-  EXPECT_THAT(bad.output, HasSubstr(out + ":2: no JSON object"));
+  EXPECT_THAT(bad.output, HasSubstr(out + ":2: not a JSON object"));
   EXPECT_THAT(bad.output, HasSubstr("--resume"));
 }
 

@@ -35,12 +35,13 @@ TEST_F(KvctlTransfer, AFullDiskIsAnError) {
         "status", "--help", "--version", "put full/b v", "store list", "job list"}) {
     Finished full = Sh(std::string("kvctl ") + command + " > /dev/full");
     EXPECT_EQ(full.exit_code, 1) << command << ": " << full.output;
-    EXPECT_THAT(full.output, HasSubstr("standard output can't be written: No space left on device"))
+    EXPECT_THAT(full.output,
+                HasSubstr("standard output cannot be written: No space left on device"))
         << command;
   }
   Finished file = Run({"export", "/dev/full"});
   EXPECT_EQ(file.exit_code, 1);
-  EXPECT_THAT(file.output, HasSubstr("/dev/full can't be written: No space left on device"));
+  EXPECT_THAT(file.output, HasSubstr("/dev/full cannot be written: No space left on device"));
 }
 
 TEST_F(KvctlTransfer, ADirectoryIsNoInput) {
@@ -51,7 +52,7 @@ TEST_F(KvctlTransfer, ADirectoryIsNoInput) {
         "kvctl append dir/k - < " + here, "kvctl import " + here, "kvctl import - < " + here}) {
     Finished refused = Sh(line);
     EXPECT_EQ(refused.exit_code, 1) << line << ": " << refused.output;
-    EXPECT_THAT(refused.output, HasSubstr("can't be read: Is a directory")) << line;
+    EXPECT_THAT(refused.output, HasSubstr("cannot be read: Is a directory")) << line;
   }
   EXPECT_EQ(Run({"get", "dir/k"}).output, "kept");
 }
@@ -72,7 +73,7 @@ TEST_F(KvctlTransfer, ExpiryIsPartOfARecord) {
     ASSERT_EQ(Run({"delete", "--prefix", "ttl/"}).exit_code, 0);
     Finished import = Run({"import", "--format", format, file});
     EXPECT_EQ(import.exit_code, 0) << import.output;
-    EXPECT_THAT(import.output, AllOf(HasSubstr("imported 2 records"), HasSubstr("left out 1")));
+    EXPECT_THAT(import.output, AllOf(HasSubstr("imported 2 records"), HasSubstr("skipped 1")));
     auto client = cluster_->Connect();
     auto lasting = client->Get("ttl/long");
     ASSERT_TRUE(lasting.ok() && *lasting);
@@ -99,8 +100,8 @@ TEST_F(KvctlTransfer, AnExportGoesOnAtItsTimestamp) {
     Finished cut = Sh("trap '' XFSZ; ulimit -f 4096; kvctl export --prefix same/ --format " +
                       std::string(format) + " '" + file + "'");
     EXPECT_EQ(cut.exit_code, 1) << cut.output;
-    EXPECT_THAT(cut.output, AllOf(HasSubstr("can't be written: File too large"),
-                                  HasSubstr("to go on: kvctl export --resume")));
+    EXPECT_THAT(cut.output, AllOf(HasSubstr("cannot be written: File too large"),
+                                  HasSubstr("to resume: kvctl export --resume")));
     std::string there = ReadAll(file);
     ASSERT_FALSE(there.empty());
     EXPECT_EQ(there.back(), '\n');
@@ -109,7 +110,7 @@ TEST_F(KvctlTransfer, AnExportGoesOnAtItsTimestamp) {
     // What was written since then is not in it.
     ASSERT_EQ(Run({"put", "same/13999", "later"}).exit_code, 0);
     ASSERT_EQ(Run({"delete", "same/13998"}).exit_code, 0);
-    std::string go_on = cut.output.substr(cut.output.find("to go on: ") + 10);
+    std::string go_on = cut.output.substr(cut.output.find("to resume: ") + 11);
     Finished rest = Sh(go_on);
     EXPECT_EQ(rest.exit_code, 0) << go_on << rest.output;
     EXPECT_FALSE(std::filesystem::exists(file + ".kvctl-export"));
@@ -146,7 +147,7 @@ TEST_F(KvctlTransfer, OnlyAnExportIsResumed) {
   Write("export", old_note);
   other = Run({"export", "--resume", "--prefix", "mine/", file});
   EXPECT_EQ(other.exit_code, 2) << other.output;
-  EXPECT_THAT(other.output, HasSubstr("can't be completed as of its timestamp any more"));
+  EXPECT_THAT(other.output, HasSubstr("can no longer be completed at its timestamp"));
   EXPECT_EQ(ReadAll(file), old_note);
   // Without an answer an older export stays.
   std::string nobody = "127.0.0.1:" + std::to_string(FreePortPair());
@@ -161,7 +162,7 @@ TEST_F(KvctlTransfer, AnImportNamesLineAndKeyAndGoesOnAsPrinted) {
   std::string file = Write("bad line.tsv", "r/1\ta\nr/2\tb\nbad line\nr/4\td\n");
   Finished bad = Run({"import", "--format", "raw", file});
   EXPECT_EQ(bad.exit_code, 2);
-  EXPECT_THAT(bad.output, HasSubstr(file + ":3: no KEY TAB VALUE line"));
+  EXPECT_THAT(bad.output, HasSubstr(file + ":3: not a KEY TAB VALUE line"));
   size_t command = bad.output.find("kvctl --connect");
   ASSERT_NE(command, std::string::npos) << bad.output;
   Write("bad line.tsv", "r/1\tnot again\nr/2\tb\nr/3\tc\nr/4\td\n");
@@ -175,8 +176,9 @@ TEST_F(KvctlTransfer, AnImportNamesLineAndKeyAndGoesOnAsPrinted) {
 
   file = Write("backslash.tsv", "k\tC:\\Users\\bob\n");
   bad = Run({"import", "--format", "raw", file});
-  EXPECT_THAT(bad.output, HasSubstr(file + ":1: no KEY TAB VALUE line: \\U is no escape; a "
-                                           "backslash is written as \\\\"));
+  EXPECT_THAT(bad.output,
+              HasSubstr(file + ":1: not a KEY TAB VALUE line: \\U is not a valid escape; a "
+                               "backslash is written as \\\\"));
   EXPECT_THAT(Run({"import", "--help"}).output, HasSubstr("a backslash is written as \\\\"));
 }
 

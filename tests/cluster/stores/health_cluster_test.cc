@@ -56,7 +56,7 @@ TEST_F(Health, ADeadStoreAndThenNoMajority) {
   }));
   Finished told = Ask(1, {"health"});
   EXPECT_EQ(told.exit_code, 1);
-  EXPECT_THAT(told.output, AllOf(StartsWith("1 trouble\n\nWARNING store-down: store 3 at "),
+  EXPECT_THAT(told.output, AllOf(StartsWith("1 health problem\n\nWARNING store-down: store 3 at "),
                                  HasSubstr("\n  > kvctl store show 3\n")));
   EXPECT_EQ(Ask(1, {"status"}).exit_code, 1);
   EXPECT_THAT(Ask(1, {"group", "list"}).output, HasSubstr("\n2      serving"));
@@ -102,10 +102,10 @@ TEST(HealthOfGroups, AGroupWithoutMajorityDoesNotServe) {
   Finished told = cluster.Kvctl({"health"});
   EXPECT_EQ(told.exit_code, 1);
   EXPECT_THAT(told.output,
-              AllOf(HasSubstr("CRITICAL group-without-majority: group 2 misses 2 of 3"),
+              AllOf(HasSubstr("CRITICAL group-without-majority: group 2 is missing 2 of 3"),
                     HasSubstr("\n  > kvctl recover --plan\n")));
   EXPECT_THAT(cluster.Kvctl({"explain", "shard", "--key", "key"}).output,
-              AllOf(HasSubstr("group 2 is without a majority"), HasSubstr("are not known")));
+              AllOf(HasSubstr("group 2 is without a majority"), HasSubstr("are unknown")));
 }
 
 // A load that the scheduler does not care about was shown as it was when it was told first, for

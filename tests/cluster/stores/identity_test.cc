@@ -97,7 +97,7 @@ TEST_F(IdentityTest, AnEmptyDirectoryIsNoClusterThatWasNamed) {
   words.emplace_back("--bootstrap");
   Finished ended = RunProgram(words, 60);
   EXPECT_EQ(ended.exit_code, 78);
-  EXPECT_THAT(ended.output, HasSubstr("which has no other store: ending"));
+  EXPECT_THAT(ended.output, HasSubstr("which has no other store: exiting"));
   ASSERT_TRUE(cluster_.Start(1)) << cluster_.Log(1);
   ExpectAllThere(100);
   EXPECT_TRUE(IsWhole()) << cluster_.Kvctl({"verify"}).output;
@@ -109,7 +109,7 @@ TEST_F(IdentityTest, AFirstStoreThatLostItsDiskDoesNotStayAClusterOfItsOwn) {
   fs::remove_all(cluster_.DataDir(1));
   cluster_.Launch(1);
   EXPECT_EQ(cluster_.AwaitEnd(1), 78) << cluster_.Log(1);
-  EXPECT_THAT(cluster_.Log(1), HasSubstr("which has no other store: ending"));
+  EXPECT_THAT(cluster_.Log(1), HasSubstr("which has no other store: exiting"));
   fs::remove_all(cluster_.DataDir(1));
   cluster_.JoinAlways();
   ASSERT_TRUE(cluster_.Start(1)) << cluster_.Log(1);
@@ -155,7 +155,7 @@ TEST_F(IdentityTest, OfTwoCopiesThatRunAtOnceOneEnds) {
                                 "--data-dir", copy, "--cores", "1", "--join", cluster_.Addresses()},
                                60);
   EXPECT_EQ(second.exit_code, 78);
-  EXPECT_THAT(second.output, HasSubstr("runs as another process too"));
+  EXPECT_THAT(second.output, HasSubstr("is also running as another process"));
   EXPECT_TRUE(cluster_.Running(n));
   ExpectAllThere(120);
   EXPECT_TRUE(IsWhole()) << cluster_.Log(n);

@@ -84,7 +84,7 @@ TEST(Listen, APortThatIsTakenIsNamedBeforeAnythingIsJoined) {
   // The cluster's own store has both.
   EXPECT_THAT(join({"--listen", cluster.Address(1)}),
               StartsWith("kvd: --listen " + cluster.Address(1) +
-                         " can't be used: Address already in use; "));
+                         " cannot be used: Address already in use; "));
   std::string free = At(FreePortPair());
   EXPECT_THAT(join({"--listen", free, "--http-listen", cluster.HttpAddress(1)}),
               StartsWith("kvd: --http-listen " + cluster.HttpAddress(1) +
@@ -95,8 +95,8 @@ TEST(Listen, APortThatIsTakenIsNamedBeforeAnythingIsJoined) {
   EXPECT_THAT(join({"--listen", At(port)}),
               StartsWith("kvd: --http-listen " + next.address() + " (the port after --listen"));
   EXPECT_THAT(join({"--listen", "192.0.2.1:7480"}),
-              StartsWith("kvd: --listen 192.0.2.1:7480 can't be used: Cannot assign requested "
-                         "address; it must be one of this machine's"));
+              StartsWith("kvd: --listen 192.0.2.1:7480 cannot be used: Cannot assign requested "
+                         "address; use an address of this machine"));
   client::ClusterClient client({cluster.Address(1)}, std::chrono::seconds(5));
   EXPECT_EQ(client.Members()->stores_size(), 1);
 }
@@ -111,11 +111,11 @@ TEST(Listen, AddressesThatCanBeNoneAreExplained) {
            Case{{"--listen", "127.0.0.1"}, "--listen 127.0.0.1 is not HOST:PORT with a port"},
            Case{{"--listen", "127.0.0.1:0"}, "with a port from 1 to 65535"},
            Case{{"--listen", "127.0.0.1:70000"}, "with a port from 1 to 65535"},
-           Case{{"--listen", "127.0.0.1: 7480"}, "there is a space in it"},
+           Case{{"--listen", "127.0.0.1: 7480"}, "it contains whitespace"},
            Case{{"--listen", "::1:7480"}, "in brackets, as in [::1]:7480"},
-           Case{{"--listen", "127.0.0.1:65535"}, "leaves no port behind it for HTTP"},
+           Case{{"--listen", "127.0.0.1:65535"}, "leaves no next port for HTTP"},
            Case{{"--listen", "[::]:7480"}, "--listen [::]:7480 needs --advertise HOST:PORT"},
-           Case{{"--advertise", "0.0.0.0:7480"}, "--advertise 0.0.0.0:7480 is an address that"},
+           Case{{"--advertise", "0.0.0.0:7480"}, "--advertise 0.0.0.0:7480 is a wildcard address"},
            Case{{"--http-listen", "127.0.0.1:7480"},
                 "--http-listen 127.0.0.1:7480 is the port of --listen 127.0.0.1:7480"},
            Case{{"--join", "a:1,b"}, "--join b is not HOST:PORT"},

@@ -84,7 +84,7 @@ TEST(Membership, TheLastStoreIsNotDrained) {
   MiniCluster cluster(1);
   auto drained = cluster.Kvctl({"store", "drain", "1"});
   EXPECT_NE(drained.exit_code, 0);
-  EXPECT_THAT(drained.output, HasSubstr("store 1 is the last one that serves"));
+  EXPECT_THAT(drained.output, HasSubstr("store 1 is the last serving store"));
   auto removed = cluster.Kvctl({"store", "remove", "7"});
   EXPECT_THAT(removed.output, HasSubstr("store 7 is not known to the cluster"));
 }
@@ -102,7 +102,7 @@ TEST(Membership, ASlipThatCostsReplicasIsRefused) {
   auto removed = cluster.Kvctl({"store", "remove", "3", "--lost"});
   EXPECT_EQ(removed.exit_code, 5);
   EXPECT_THAT(removed.output,
-              HasSubstr("store 3 is not lost: the controller's leader heard of it"));
+              HasSubstr("store 3 is not lost: the controller's leader heard from it"));
   auto member = cluster.Kvctl({"member", "remove", "3"});
   EXPECT_EQ(member.exit_code, 5);
   EXPECT_THAT(cluster.Kvctl({"setting", "set", "replicas", "1"}).output,

@@ -181,7 +181,7 @@ TEST_F(Prometheus, EveryPanelShowsSomething) {
     std::string why;
     EXPECT_TRUE(HasData(expression, panel.labels, &why))
         << panel.title << ": " << expression << ": " << why;
-    if (panel.title == "Stores that serve" || panel.title == "Groups") {
+    if (panel.title == "Serving stores" || panel.title == "Groups") {
       EXPECT_EQ(ValueOf(expression), 3) << panel.title;
     }
     if (panel.title == "Shards") {

@@ -145,7 +145,7 @@ TEST(Reach, AClockThatIsSetBackHoldsUpNoConnection) {
     for (int n = 1; n <= 3; ++n) {
       EXPECT_TRUE(Await(
           [&] {
-            return ReadAll(cluster.LogPath(n)).find("can't reach store=") != std::string::npos;
+            return ReadAll(cluster.LogPath(n)).find("cannot reach store=") != std::string::npos;
           },
           20))
           << ReadAll(cluster.LogPath(n));

@@ -236,8 +236,8 @@ TEST_F(Routing, KvctlShowsAndExplains) {
   auto why = cluster_.Kvctl({"explain", "shard", "--key", Key(150)});
   EXPECT_EQ(why.exit_code, 0) << why.output;
   EXPECT_THAT(why.output, AllOf(HasSubstr("from \"key1100\" to before \"key1200\""),
-                                HasSubstr("it begins where an operator split"),
-                                HasSubstr("an operator asked for it")));
+                                HasSubstr("it starts at a manual split point"),
+                                HasSubstr("requested by an operator")));
   EXPECT_THAT(cluster_.Kvctl({"explain", "shard", "777"}).output,
               HasSubstr("there is no shard 777"));
   auto top = cluster_.Kvctl({"top", "--times", "2", "--every", "0.2"});
@@ -255,7 +255,7 @@ TEST_F(Routing, KvctlShowsAndExplains) {
   EXPECT_THAT(cluster_.Kvctl({"store", "label", "9", "a=b"}).output,
               HasSubstr("store 9 is not known"));
   EXPECT_THAT(cluster_.Kvctl({"shard", "scatter", "m", "a"}).output,
-              HasSubstr("end: \"a\" is not behind start, \"m\""));
+              HasSubstr("end: \"a\" is not greater than start, \"m\""));
 }
 
 }  // namespace

@@ -482,7 +482,8 @@ TEST_F(CoordinatorTest, ATaskWhoseLastTwoStoresFellSilentWaitsForOneOfThem) {
   Pass(seconds(7));
   EXPECT_TRUE(Ask(3, 1).start.empty());
   EXPECT_EQ(coordinator_->Status(JobId(1), now_)->reason,
-            "map-0 waits for store 1, 2: it ran there when the store stopped answering, and may be "
+            "map-0 waits for store 1, 2: it was running there when the store stopped responding, "
+            "and may be "
             "the cause");
   ++restarts_[2];
   Ask(2, 0);

@@ -196,12 +196,12 @@ TEST_F(MachineTest, AJobGoesFromSubmissionToItsEndAndIsForgotten) {
   EXPECT_EQ(jobs_.job(1).phase(), Phase::kMap);
   DoAll(Phase::kMap);
   EXPECT_EQ(jobs_.job(1).phase(), Phase::kReduce);
-  Refused(Of(CommandKind::kDecide), "it has not all of its output");
+  Refused(Of(CommandKind::kDecide), "its output is incomplete");
   DoAll(Phase::kReduce);
   Command decide = Of(CommandKind::kDecide);
   decide.text = "rows";
   Do(decide);
-  Refused(EndAs(JobState::kCancelled), "is publishing: it can't become cancelled");
+  Refused(EndAs(JobState::kCancelled), "is publishing: it cannot become cancelled");
   Do(EndAs(JobState::kDone));
   EXPECT_EQ(jobs_.job(1).job.counters.at("records"), 40);
   EXPECT_EQ(jobs_.job(1).job.output_records, 10u);
@@ -229,7 +229,7 @@ TEST_F(MachineTest, APinHoldsGrantsBackUntilItsJobIsOver) {
   Timestamp before = jobs_.now();
   JobSpec past = WordCount();
   past.timestamp = before - 5'000;
-  Refused(Submission(past), "history is kept from");
+  Refused(Submission(past), "history is retained from");
   past.timestamp = before + 100;
   Do(Submission(past));
   jobs_.Pass(1'000);
@@ -315,7 +315,7 @@ TEST_F(MachineTest, APlanIsExactlyTheInputs) {
   Do(part);
   Command late = part;
   late.first = 3;
-  Refused(late, "slices from 3 on, after 1");
+  Refused(late, "input splits from 3 onwards do not follow the existing 1");
   Command gap = part;
   gap.first = 1;
   gap.final = true;
@@ -343,7 +343,7 @@ TEST_F(MachineTest, SplittersRiseAndTheFirstOnesStay) {
   Refused(Completion(Phase::kMap, 0, 100), "are not chosen yet");
   Command split = Of(CommandKind::kSplitters);
   split.strings = {"m", "f"};
-  Refused(split, "that don't rise, or too many");
+  Refused(split, "are not ascending, or too many");
   split.strings = {"m"};
   Do(split);
   split.strings = {"q"};
@@ -361,12 +361,12 @@ TEST_F(MachineTest, QuotasHold) {
   set.value = 1;
   Do(set);
   set.text = "speed";
-  Refused(set, "there is no setting \"speed\"");
+  Refused(set, "unknown setting \"speed\"");
   Do(Submission(WordCount(), 1));
   Do(Submission(WordCount(), 2));
   Refused(Submission(WordCount(), 3), "the limit (jobs-open-max) is 2");
   Do(Of(CommandKind::kStart, 1));
-  Refused(Of(CommandKind::kStart, 2), "1 jobs run (jobs-at-once)");
+  Refused(Of(CommandKind::kStart, 2), "1 jobs are running, the limit (jobs-at-once)");
 }
 
 // Of FILES the tasks whose files are the output stay.
@@ -399,14 +399,14 @@ TEST_F(MachineTest, WhatIsWrongIsNamed) {
   Refused(Submission(spec), "output.prefix \"k1\" overlaps inputs[0]");
   spec = WordCount();
   spec.combine = {CodeKind::kBuiltin, "distinct", {}};
-  Refused(Submission(spec), "combine is given beside an aggregator");
+  Refused(Submission(spec), "combine cannot be used with an aggregator");
   spec = WordCount();
   spec.reducers = 1'001;
   Refused(Submission(spec), "reducers is 1001");
   spec = WordCount();
   spec.order = Order::kTotal;
   spec.partition = {CodeKind::kLua, "return 1", {}};
-  Refused(Submission(spec), "partition is given, but with order TOTAL");
+  Refused(Submission(spec), "partition is given, but order TOTAL");
   spec = WordCount();
   spec.limits.memory_bytes = uint64_t{2} << 30;
   Refused(Submission(spec), "limits.memory_bytes is 2147483648 bytes");

@@ -115,21 +115,21 @@ TEST(JobSpecMessage, AJoinIsOfItsInputs) {
                    parameters {key: 'left' value: 'users/eu/'})");
   EXPECT_EQ(spec.map.parameters["left"], "users/eu/");
   std::string error = ErrorOf("recipe: 'join' inputs {prefix: 'a'} inputs {prefix: '\\377b'}");
-  EXPECT_EQ(error.find("inputs[1].prefix is \"\\xffb\", which is no UTF-8"), 0u) << error;
+  EXPECT_EQ(error.find("inputs[1].prefix is \"\\xffb\", which is not valid UTF-8"), 0u) << error;
 }
 
 TEST(JobSpecMessage, ErrorsSayWhatThereIs) {
   EXPECT_EQ(ErrorOf("recipe: 'words'"),
-            "there is no recipe \"words\"; there are: copy, count-distinct, grep, group-by, "
+            "there is no job template \"words\"; available: copy, count-distinct, grep, group-by, "
             "inverted-index, join, join-tables, query, sample, sizes, sort-by-value, word-count");
   EXPECT_EQ(ErrorOf("recipe: 'grep' parameters {key: 'patern' value: 'x'}"),
-            "parameters: none of the job's functions knows \"patern\"; there are: pattern, emit, "
+            "parameters: none of the job's functions accepts \"patern\"; available: pattern, emit, "
             "ignore-case, invert, format");
   EXPECT_EQ(ErrorOf("inputs {prefix: 'a'} inputs {}"), "inputs[1] has neither prefix nor range");
   v1::JobSpec message;
   message.set_aggregator(static_cast<v1::JobSpec::Aggregator>(99));
   EXPECT_EQ(FromMessage(message).status().message(),
-            "aggregator is 99, which this version does not know");
+            "aggregator is 99, which this version does not support");
 }
 
 TEST(JobSpecMessage, ASpecComesBackAsItWas) {

@@ -99,7 +99,7 @@ TEST_F(CatalogTest, KnowsBuiltInFunctions) {
   Check(Role::kCombine, {CodeKind::kBuiltin, "distinct", {}}, kOk);
   EXPECT_THAT(
       Check(Role::kMap, {CodeKind::kBuiltin, "word", {}}, kNotFound),
-      HasSubstr("map: there is no built-in map function \"word\", there are: fields, grep"));
+      HasSubstr("map: there is no built-in map function \"word\"; available: fields, grep"));
   EXPECT_THAT(Check(Role::kReduce, {CodeKind::kBuiltin, "words", {}}, kNotFound),
               HasSubstr("reduce: there is no built-in reduce function"));
   EXPECT_THAT(Check(Role::kPartition, {CodeKind::kBuiltin, "hash", {}}, kNotFound),

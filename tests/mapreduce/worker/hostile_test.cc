@@ -44,17 +44,17 @@ constexpr auto kNonsense = absl::StatusCode::kInternal;
 TEST_F(HostileTest, Greetings) {
   GuestLimits limits = Hasty();
   limits.start = std::chrono::milliseconds(300);
-  Expect(Run("silent", limits), kCode, "killed: no answer for 300 ms");
+  Expect(Run("silent", limits), kCode, "killed: no response for 300 ms");
   Expect(Run("garbage"), kNonsense, "it sent a frame longer than 10485760 B");
-  Expect(Run("wrong-magic"), kNonsense, "its first frame is no greeting");
+  Expect(Run("wrong-magic"), kNonsense, "its first frame is not a handshake");
   Expect(Run("next-version"), kCode,
-         "worker \"next-version\" speaks version 7 of the workers' protocol, this store speaks "
+         "worker \"next-version\" speaks version 7 of the worker protocol, this store speaks "
          "version 1");
 }
 
 TEST_F(HostileTest, Endings) {
-  Expect(Run("closes"), kCode, "at no record: the worker ended by itself, with exit code 0");
-  Expect(Run("exits"), kCode, "at no record: the worker ended by itself, with exit code 9");
+  Expect(Run("closes"), kCode, "at no record: the worker exited unexpectedly with exit code 0");
+  Expect(Run("exits"), kCode, "at no record: the worker exited unexpectedly with exit code 9");
   Expect(Run("closes-and-stays"), kNonsense, "it closed its socket");
   // A place in the slot that the request does not have names no record.
   if (!Sanitized()) Expect(Run("lies-in-slot"), kCode, "at no record: crashed: signal 11");
@@ -62,12 +62,12 @@ TEST_F(HostileTest, Endings) {
 
 TEST_F(HostileTest, Frames) {
   Expect(Run("huge-frame"), kNonsense, "it sent a frame longer than 10485760 B");
-  Expect(Run("bad-emits"), kNonsense, "what it emits is malformed or too long");
+  Expect(Run("bad-emits"), kNonsense, "its emitted data is malformed or too long");
   Expect(Run("bad-counts"), kNonsense, "a count is malformed");
   Expect(Run("many-counters"), kNonsense, "it has too many counters");
-  Expect(Run("bad-failure"), kNonsense, "the failure that it tells is malformed");
-  Expect(Run("wrong-answer"), kNonsense, "it ended its answer in a wrong way");
-  Expect(Run("bad-partition"), kNonsense, "it ended its answer in a wrong way");
+  Expect(Run("bad-failure"), kNonsense, "its failure report is malformed");
+  Expect(Run("wrong-answer"), kNonsense, "its response ended with an unexpected frame");
+  Expect(Run("bad-partition"), kNonsense, "its response ended with an unexpected frame");
 }
 
 TEST_F(HostileTest, FramesWithoutEnd) {
@@ -82,8 +82,8 @@ TEST_F(HostileTest, FramesWithoutEnd) {
 }
 
 TEST_F(HostileTest, Silence) {
-  Expect(Run("slow-frame"), kCode, "killed: no answer for 500 ms");
-  Expect(Run("trickles"), kCode, "killed: no answer for 500 ms");
+  Expect(Run("slow-frame"), kCode, "killed: no response for 500 ms");
+  Expect(Run("trickles"), kCode, "killed: no response for 500 ms");
   GuestSpec spec = Hostile("deaf");
   spec.limits = Hasty();
   auto map = GuestMap::Start(host_, spec);
@@ -93,7 +93,7 @@ TEST_F(HostileTest, Silence) {
   Record record{"key", large};
   Collector out;
   EXPECT_THAT(std::string((*map)->Map({&record, 1}, &out).message()),
-              HasSubstr("killed: no answer for 500 ms"));
+              HasSubstr("killed: no response for 500 ms"));
 }
 
 TEST_F(HostileTest, CpuTime) {
@@ -166,7 +166,7 @@ TEST_F(LaunchTest, WhatCanNotBeStartedIsTheEnvironmentsFault) {
   absl::Status status = GuestSession::Start(host_, Lua("function map() end")).status();
   EXPECT_EQ(status.code(), absl::StatusCode::kUnavailable);
   EXPECT_EQ(FromAbsl(status.message()),
-            "worker process kvd-worker can't be started: chdir: No such file or directory");
+            "worker process kvd-worker cannot be started: chdir: No such file or directory");
   host_.worker_program = "/no/such/program";
   EXPECT_EQ(GuestSession::Start(host_, Lua("function map() end")).status().code(),
             absl::StatusCode::kUnavailable);
@@ -178,7 +178,7 @@ TEST_F(LaunchTest, WorksWhereEndedChildrenAreNotKept) {
   absl::Status status = Map(Native("exit"), {{"bad", ""}}).status;
   auto good = Map(Native("echo"), {{"a", "b"}});
   signal(SIGCHLD, before);
-  ExpectBadRecord(status, "bad", "the worker ended by itself");
+  ExpectBadRecord(status, "bad", "the worker exited unexpectedly");
   EXPECT_TRUE(good.status.ok()) << good.status;
 }
 

@@ -61,18 +61,18 @@ TEST_F(LuaAttackTest, Errors) {
 
 TEST_F(LuaAttackTest, EndlessLoop) {
   ExpectOverLimit(Attack("while true do end", Hasty()), "bad",
-                  "killed: no answer for 400 ms (it was at line 3)");
+                  "killed: no response for 400 ms (it was at line 3)");
   // Errors that a script catches do not help it.
   ExpectOverLimit(Attack("while true do pcall(function() while true do end end) end", Hasty()),
-                  "bad", "killed: no answer for 400 ms");
+                  "bad", "killed: no response for 400 ms");
   ExpectOverLimit(Attack("local c = coroutine.wrap(function() while true do end end) c()", Hasty()),
-                  "bad", "killed: no answer for 400 ms");
+                  "bad", "killed: no response for 400 ms");
 }
 
 // No hook sees it: it is one call of a C function.
 TEST_F(LuaAttackTest, CatastrophicPattern) {
   ExpectOverLimit(Attack("value:find(('a-'):rep(30) .. 'b')", Hasty()), "bad",
-                  "killed: no answer for 400 ms");
+                  "killed: no response for 400 ms");
 }
 
 TEST_F(LuaAttackTest, TooMuchMemory) {
@@ -126,7 +126,7 @@ TEST_F(LuaAttackTest, Finalizers) {
   ExpectOverLimit(Attack("setmetatable({}, {__gc = function() while true do end end}) "
                          "local t = {} while true do t[#t + 1 & 255] = {} end",
                          Hasty()),
-                  "bad", "killed: no answer for 400 ms");
+                  "bad", "killed: no response for 400 ms");
 }
 
 TEST_F(LuaAttackTest, InFinishThereIsNoRecordToBlame) {

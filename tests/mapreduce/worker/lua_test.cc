@@ -130,7 +130,7 @@ TEST_F(LuaTest, LongAndManyLinesOfLogAreCut) {
   size_t bytes = 0;
   for (const std::string& line : outcome.log) bytes += line.size() + 1;
   bytes -= outcome.log.back().size() + 1;
-  EXPECT_EQ(outcome.log.back(), "... and more: of an attempt 2000 B are kept");
+  EXPECT_EQ(outcome.log.back(), "... truncated: only 2000 B are kept per attempt");
   EXPECT_LE(bytes, 2000u);
   EXPECT_GT(bytes, 1900u);
 }
@@ -223,7 +223,7 @@ TEST_F(LuaTest, PartitionsOutOfRangeAreErrors) {
   auto partitioner = GuestPartitioner::Start(host_, Lua("function partition(key, n) return n end"));
   ASSERT_TRUE(partitioner.ok()) << partitioner.status();
   EXPECT_EQ((*partitioner)->PartitionOf("k", 8), 0u);
-  ExpectBadRecord((*partitioner)->status(), "k", "partition gave 8, it must be from 0 to 7");
+  ExpectBadRecord((*partitioner)->status(), "k", "partition returned 8, it must be from 0 to 7");
 }
 
 TEST_F(LuaTest, ThereIsNothingToEmitToButInputsOutput) {
@@ -231,7 +231,7 @@ TEST_F(LuaTest, ThereIsNothingToEmitToButInputsOutput) {
     absl::Status status = CheckCode(host_, Lua(script));
     EXPECT_EQ(status.code(), absl::StatusCode::kFailedPrecondition);
     EXPECT_THAT(std::string(status.message()),
-                HasSubstr("script error at line 1: only functions that map, combine or reduce"));
+                HasSubstr("script error at line 1: only map, combine and reduce functions"));
   }
   auto partitioner =
       GuestPartitioner::Start(host_, Lua("function partition(k, n) emit(k, n) return 0 end"));
@@ -298,7 +298,7 @@ TEST_F(LuaTest, CodeIsCheckedWithoutARun) {
   absl::Status status = CheckCode(host_, endless);
   EXPECT_EQ(status.code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_THAT(std::string(status.message()),
-              HasSubstr("at no record: killed: no answer for 300 ms (it was at line 1)"));
+              HasSubstr("at no record: killed: no response for 300 ms (it was at line 1)"));
 }
 
 TEST_F(LuaTest, WhatIsBeyondItsLimitIsRefused) {
@@ -316,7 +316,7 @@ TEST_F(LuaTest, WhatIsBeyondItsLimitIsRefused) {
   spec.limits.memory_bytes = kMemoryBytesMin;
   EXPECT_TRUE(CheckCode(host_, spec).ok());
   spec.limits.cpu_ms = 0;
-  EXPECT_EQ(check(spec), "the limit of CPU time is 0 ms, it must be at least 1");
+  EXPECT_EQ(check(spec), "the CPU time limit is 0 ms, it must be at least 1");
   spec.native = "both";
   EXPECT_THAT(check(spec), HasSubstr("either a script or the name of a native worker"));
   EXPECT_THAT(check(Lua(std::string(wire::kScriptBytesMax + 1, ' '))),

@@ -71,7 +71,7 @@ TEST_F(NativeTest, ExceptionsAreTheRecordsFault) {
 
 TEST_F(NativeTest, CrashesAreTheRecordsFault) {
   ExpectBadRecord(Run(Native("exit")).status, "bad",
-                  "the worker ended by itself, with exit code 3");
+                  "the worker exited unexpectedly with exit code 3");
   if (Sanitized()) GTEST_SKIP() << "a sanitizer ends the process itself";
   ExpectBadRecord(Run(Native("null")).status, "bad", "crashed: signal 11 (Segmentation fault)");
   ExpectBadRecord(Run(Native("abort")).status, "bad", "crashed: signal 6 (Aborted)");
@@ -82,7 +82,7 @@ TEST_F(NativeTest, NoAnswer) {
   for (const char* what : {"loop", "stop"}) {
     GuestSpec spec = Native(what);
     spec.limits.answer = std::chrono::milliseconds(300);
-    ExpectOverLimit(Run(spec).status, "bad", "killed: no answer for 300 ms");
+    ExpectOverLimit(Run(spec).status, "bad", "killed: no response for 300 ms");
   }
 }
 

@@ -70,7 +70,7 @@ TEST(NativeWorkers, ListIsChecked) {
   EXPECT_THAT(error({std::string(65, 'n') + "=/bin/x"}), HasSubstr("1 to 64 B"));
   EXPECT_THAT(error({"a=bin/x"}), HasSubstr("the path must be absolute"));
   EXPECT_THAT(error({"a="}), HasSubstr("the path must be absolute"));
-  EXPECT_THAT(error({"a=/x", "a=/y"}), HasSubstr("the name is there already"));
+  EXPECT_THAT(error({"a=/x", "a=/y"}), HasSubstr("the name is a duplicate"));
   auto workers = NativeWorkers::Parse(std::vector<std::string>{"b=/no/such", "a=/x=y"});
   ASSERT_TRUE(workers.ok());
   EXPECT_THAT(workers->names(), ElementsAre("a", "b"));
@@ -94,19 +94,20 @@ TEST(NativeWorkers, ProgramsMustBeSafeFromOthers) {
   chmod(path.c_str(), 0755);
   EXPECT_EQ(error(path), "");
   chmod(path.c_str(), 0775);
-  EXPECT_THAT(error(path), HasSubstr("/program can be written by its group or by others"));
+  EXPECT_THAT(error(path), HasSubstr("/program is writable by its group or by others"));
   chmod(path.c_str(), 0755);
   chmod(scratch.path().c_str(), 0777);
-  EXPECT_THAT(error(path), HasSubstr("can be written by its group or by others"));
+  EXPECT_THAT(error(path), HasSubstr("is writable by its group or by others"));
   chmod(scratch.path().c_str(), 0755);
   std::filesystem::create_symlink(path, scratch.path() + "/link");
   EXPECT_THAT(error(scratch.path() + "/link"), HasSubstr("is a symbolic link"));
-  EXPECT_THAT(error(scratch.path()), HasSubstr("it is no file"));
+  EXPECT_THAT(error(scratch.path()), HasSubstr("it is not a regular file"));
   EXPECT_THAT(error("program"), HasSubstr("the path is not absolute"));
   EXPECT_THAT(error(""), HasSubstr("the path is not absolute"));
   if (geteuid() == 0) {
     ASSERT_EQ(chown(path.c_str(), 65534, 0), 0);
-    EXPECT_THAT(error(path), HasSubstr("belongs to user 65534, it must be root's or the store's"));
+    EXPECT_THAT(error(path),
+                HasSubstr("belongs to user 65534, it must belong to root or to the store's user"));
   }
 }
 

@@ -109,16 +109,16 @@ TEST(StandAlone, IsRefusedWhileALeaderMayBeThere) {
   h.Campaign(1);
   h.Stabilize();
   h.Elapse(milliseconds(200));
-  EXPECT_THAT(Why(StandAlone(h, 1)), HasSubstr("leads its group"));
-  EXPECT_THAT(Why(StandAlone(h, 3)), HasSubstr("waits for 3000 ms"));
+  EXPECT_THAT(Why(StandAlone(h, 1)), HasSubstr("is the leader of its group"));
+  EXPECT_THAT(Why(StandAlone(h, 3)), HasSubstr("must wait for 3000 ms"));
   h.Stop(1);
   h.Stop(2);
   h.Elapse(milliseconds(2900));
-  EXPECT_THAT(Why(StandAlone(h, 3)), HasSubstr("a leader may be there yet"));
+  EXPECT_THAT(Why(StandAlone(h, 3)), HasSubstr("a leader may still exist"));
   // Started again it remembers nobody, and waits as long.
   h.Restart(3);
   h.Elapse(milliseconds(2900));
-  EXPECT_THAT(Why(StandAlone(h, 3)), HasSubstr("a leader may be there yet"));
+  EXPECT_THAT(Why(StandAlone(h, 3)), HasSubstr("a leader may still exist"));
   h.Elapse(milliseconds(200));
   EXPECT_TRUE(StandAlone(h, 3).ok());
 }
@@ -131,7 +131,7 @@ TEST(StandAlone, IsRefusedToWhoLedUntilJustNow) {
   h.Elapse(milliseconds(5000));
   h.Isolate(1);
   while (h.core(1).IsLeader()) h.Elapse(milliseconds(20));
-  EXPECT_THAT(Why(StandAlone(h, 1)), HasSubstr("a leader may be there yet"));
+  EXPECT_THAT(Why(StandAlone(h, 1)), HasSubstr("a leader may still exist"));
 }
 
 TEST(StandAlone, IsRefusedWhereAMajorityIsHeardOf) {
@@ -144,7 +144,7 @@ TEST(StandAlone, IsRefusedWhereAMajorityIsHeardOf) {
   h.Cut(3, 2);
   h.Elapse(kSilence);
   ASSERT_FALSE(h.core(2).IsLeader());
-  EXPECT_THAT(Why(StandAlone(h, 3)), HasSubstr("with replicas that were heard of (2)"));
+  EXPECT_THAT(Why(StandAlone(h, 3)), HasSubstr("with the replicas that responded recently (2)"));
   EXPECT_TRUE(h.core(3).configuration().expelled.empty());
   h.Stop(2);
   h.Elapse(kSilence);
@@ -167,7 +167,7 @@ TEST(StandAlone, IsRefusedWithoutAPlaceInTheGroup) {
   Harness h(3);
   h.AddNode(4);
   h.Elapse(kSilence);
-  EXPECT_THAT(Why(StandAlone(h, 4)), HasSubstr("no member"));
+  EXPECT_THAT(Why(StandAlone(h, 4)), HasSubstr("not a member"));
 }
 
 // A change that would have made 4 a voter is under way, and may have been committed.
@@ -328,7 +328,7 @@ TEST(StandAlone, WhoIsPutOutIsNeverLetInAgain) {
   MembershipChange again;
   again.add_learners = {{ReplicaId(1), StoreId(1)}};
   EXPECT_THAT(Why(h.core(3).ChangeMembership(h.now(), again).status()),
-              HasSubstr("was put out for good"));
+              HasSubstr("was permanently expelled"));
 }
 
 TEST(Expelled, AreWrittenOnlyWhereThereAreSome) {

@@ -93,9 +93,10 @@ TEST_F(ShardTableTest, Split) {
   EXPECT_TRUE(table_.ServesRange({"a", "z"})) << "two shards side by side";
   EXPECT_THAT(Refused(SplitAt(3, 1, 2, "m", 8)), HasSubstr("key \"m\" is not inside it"));
   EXPECT_THAT(Refused(SplitAt(3, 7, 2, "m", 8)), HasSubstr("is not inside it"));
-  EXPECT_THAT(Refused(SplitAt(3, 1, 2, "c", 7)), HasSubstr("the new one is here"));
+  EXPECT_THAT(Refused(SplitAt(3, 1, 2, "c", 7)),
+              HasSubstr("the new shard's id is missing or in use"));
   EXPECT_THAT(Refused(SplitAt(3, 1, 1, "c", 8)), HasSubstr("it is at epoch 2, not 1"));
-  EXPECT_THAT(Refused(SplitAt(3, 9, 1, "c", 8)), HasSubstr("it is not here"));
+  EXPECT_THAT(Refused(SplitAt(3, 9, 1, "c", 8)), HasSubstr("it is not in this group"));
 }
 
 TEST_F(ShardTableTest, MergeRaisesTheEpochAboveBoth) {
@@ -131,13 +132,13 @@ TEST_F(ShardTableTest, WhatWasAbandonedIsNotCarriedOutAnyMore) {
 
 TEST_F(ShardTableTest, AnEarlierOperationIsRefused) {
   Do(SplitAt(5, 1, 1, "m", 7));
-  EXPECT_THAT(Refused(SplitAt(4, 1, 2, "c", 8)), HasSubstr("operation 5 came after it"));
+  EXPECT_THAT(Refused(SplitAt(4, 1, 2, "c", 8)), HasSubstr("operation 5 has superseded it"));
   ShardStep next = SplitAt(9, 1, 2, "c", 8);
   next.closed_below = OperationId(8);
   StepEffect effect = Do(next);
   EXPECT_THAT(effect.told, testing::Contains(ShardId(1)));
   EXPECT_EQ(table_.finished().size(), 1u) << "of what is over nothing need be remembered";
-  EXPECT_THAT(Refused(SplitAt(7, 7, 2, "t", 9)), HasSubstr("it is over"));
+  EXPECT_THAT(Refused(SplitAt(7, 7, 2, "t", 9)), HasSubstr("it has already finished"));
 }
 
 TEST_F(ShardTableTest, AMoveOnTheSideItLeaves) {
@@ -146,8 +147,8 @@ TEST_F(ShardTableTest, AMoveOnTheSideItLeaves) {
   EXPECT_EQ(table_.pin(), kTimestampMax);
   Do(begin);
   EXPECT_EQ(table_.pin(), now_);
-  EXPECT_THAT(Refused(SplitAt(6, 1, 1, "m", 7)), HasSubstr("operation 5 is under way"));
-  EXPECT_THAT(Refused(Step(StepKind::kAbandon, 6, 1)), HasSubstr("operation 5 is under way"));
+  EXPECT_THAT(Refused(SplitAt(6, 1, 1, "m", 7)), HasSubstr("operation 5 is in progress"));
+  EXPECT_THAT(Refused(Step(StepKind::kAbandon, 6, 1)), HasSubstr("operation 5 is in progress"));
   Timestamp told = now_;
   begin.at = told + 5;
   Do(begin);
@@ -185,14 +186,14 @@ TEST_F(ShardTableTest, AMoveOnTheSideItReaches) {
   ShardTable fresh;
   table_ = fresh;
   EXPECT_EQ(Do(BeginImportOf(5, 7, 2, {"c", "p"})).erased, (KeyRange{"c", "p"}));
-  EXPECT_THAT(Refused(BeginImportOf(6, 8, 2, {"m", "z"})), HasSubstr("in its range"));
+  EXPECT_THAT(Refused(BeginImportOf(6, 8, 2, {"m", "z"})), HasSubstr("overlap its range"));
   EXPECT_EQ(table_.Serving("d"), nullptr);
   EXPECT_TRUE(Do(Chunk(0, 150, "", "g")).takes_rows);
   EXPECT_FALSE(Do(BeginImportOf(5, 7, 2, {"c", "p"})).erased) << "only what is new begins empty";
-  EXPECT_THAT(Refused(Chunk(0, 150, "", "g")), HasSubstr("no continuation"));
-  EXPECT_THAT(Refused(Chunk(0, 160, "g", "")), HasSubstr("no continuation"));
-  EXPECT_THAT(Refused(Chunk(0, 150, "g", "g")), HasSubstr("where it has been"));
-  EXPECT_THAT(Refused(Chunk(0, 150, "g", "q")), HasSubstr("where it has been"));
+  EXPECT_THAT(Refused(Chunk(0, 150, "", "g")), HasSubstr("out of sequence"));
+  EXPECT_THAT(Refused(Chunk(0, 160, "g", "")), HasSubstr("out of sequence"));
+  EXPECT_THAT(Refused(Chunk(0, 150, "g", "g")), HasSubstr("does not advance the import"));
+  EXPECT_THAT(Refused(Chunk(0, 150, "g", "q")), HasSubstr("does not advance the import"));
   Do(Chunk(0, 150, "g", ""));
   EXPECT_EQ(table_.Find(ShardId(7))->copied, Timestamp(150));
   Do(Chunk(150, 170, "", ""));

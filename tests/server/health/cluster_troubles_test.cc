@@ -69,7 +69,7 @@ TEST_F(ClusterTroubles, ADeadStoreDoesNotServe) {
   auto troubles = TroublesOf(health_);
   ASSERT_EQ(troubles.size(), 1u);
   EXPECT_EQ(troubles[0].name(), "store-down");
-  EXPECT_THAT(troubles[0].what(), HasSubstr("not heard from for 12 s, and holds 2 replicas"));
+  EXPECT_THAT(troubles[0].what(), HasSubstr("has not responded for 12 s, and holds 2 replicas"));
 }
 
 TEST_F(ClusterTroubles, AGroupWithoutMajorityDoesNotServe) {

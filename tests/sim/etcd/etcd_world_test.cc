@@ -154,10 +154,10 @@ TEST(EtcdWorld, KeysInSeveralShardsBecomeOneThatStays) {
     EXPECT_THAT(world.Refused(command), HasSubstr("never splits"));
   }
   command.operation = {.shard = world.ShardAt("z"), .to = group};
-  EXPECT_THAT(world.Refused(command), HasSubstr("keyspace alone"));
+  EXPECT_THAT(world.Refused(command), HasSubstr("is dedicated to etcd's keyspace"));
   command = {.kind = shardctrler::CommandKind::kSet};
   command.name = kEtcdKeyspaceSetting;
-  EXPECT_THAT(world.Refused(command), HasSubstr("stays 1"));
+  EXPECT_THAT(world.Refused(command), HasSubstr("must remain 1"));
 }
 
 }  // namespace

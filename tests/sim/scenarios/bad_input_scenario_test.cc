@@ -62,7 +62,7 @@ TEST(BadInput, AnAddressOfALiveStoreIsRefused) {
   EXPECT_TRUE(absl::IsAlreadyExists(refused)) << refused;
   EXPECT_THAT(Line(refused),
               HasSubstr(absl::StrCat("address \"", address,
-                                     "\" is that of store 2, which was heard from")));
+                                     "\" is in use by store 2, which was heard from")));
   EXPECT_EQ(world.state()->FindStore(StoreId(2))->state, StoreState::kServing);
   EXPECT_EQ(world.state()->stores().size(), 3u);
   world.Finish();
@@ -89,7 +89,7 @@ TEST(BadInput, ASplitOfAShardThatMovesIsRefusedAndTheMoveGoesOn) {
   for (Phase phase : {Phase::kRunning, Phase::kForward, Phase::kPublished}) {
     ASSERT_TRUE(world.AwaitPhase(move, phase));
     EXPECT_EQ(world.Refused(OpenCommand(SplitOf(shard, "c"))),
-              absl::StrCat("operation ", move.value(), " (move) is under way on shard ", shard));
+              absl::StrCat("operation ", move.value(), " (move) is in progress on shard ", shard));
   }
   EXPECT_EQ(world.AwaitOperation(move), Phase::kDone);
   EXPECT_TRUE(world.Carry(SplitOf(shard, "c"))) << "now it can be";
@@ -112,12 +112,12 @@ TEST(BadInput, OfTwoOperatorsWithOppositeMovesOneIsRefused) {
     const auto& second = answers[0].ok() ? answers[1] : answers[0];
     EXPECT_EQ(InfoOf(second.status()).kind, ErrorKind::kConflict);
     EXPECT_EQ(Line(second.status()), absl::StrCat("operation ", first->operation.value(),
-                                                  " (move) is under way on shard ", shard));
+                                                  " (move) is in progress on shard ", shard));
     EXPECT_EQ(world.AwaitOperation(first->operation), Phase::kDone);
     // Back again is refused until it is there, and then carried out.
     EXPECT_TRUE(world.Carry(MoveOf(shard, 2)));
     EXPECT_EQ(world.Refused(OpenCommand(MoveOf(shard, 2))),
-              absl::StrCat("shard ", shard, " is in group 2 already"));
+              absl::StrCat("shard ", shard, " is already in group 2"));
     EXPECT_TRUE(world.ReadFilled("a", 20).ok());
     world.Finish();
   }
@@ -155,7 +155,7 @@ TEST(BadInput, TheDrainOfTheLastStoreIsRefused) {
   world.Do(StateCommand(2, StoreState::kDraining));
   for (StoreState state : {StoreState::kDraining, StoreState::kGone}) {
     EXPECT_EQ(world.Refused(StateCommand(3, state)),
-              "store 3 is the last one that serves: what it has could go nowhere");
+              "store 3 is the last serving store: no other store can take its replicas");
   }
   world.Settle();
   EXPECT_TRUE(world.ReadFilled("a", 5).ok());

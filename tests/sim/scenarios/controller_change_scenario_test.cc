@@ -148,7 +148,7 @@ TEST(DeposedController, IsFencedByLogAndGroups) {
     ASSERT_TRUE(world.Await([&] { return advanced.has_value(); }));
     EXPECT_FALSE(advanced->ok());
     EXPECT_THAT(world.Refused(AdvanceCommand(id, Phase::kRunning, Phase::kForward)),
-                HasSubstr("is cancelled: it can't become forward from running"));
+                HasSubstr("is cancelled: it cannot become forward from running"));
     ASSERT_TRUE(world.Await([&] { return world.Leader(GroupId(2)) && world.Leader(GroupId(3)); }));
     for (auto [kind, group] : {std::pair(StepKind::kBeginImport, GroupId(3)),
                                std::pair(StepKind::kBeginExport, GroupId(2)),

@@ -48,7 +48,7 @@ TEST(Operators, ASlipThatCostsReplicasIsRefused) {
                              HasSubstr("kvctl store drain 1 --force")));
   world.Crash({2});
   EXPECT_THAT(Line(Ask(world, StateOf(3, Store::GONE, /*lost=*/true))),
-              HasSubstr("store 3 is not lost: the controller's leader heard of it"));
+              HasSubstr("store 3 is not lost: the controller's leader heard from it"));
   world.StartAll();
   EXPECT_EQ(world.state()->FindStore(StoreId(3))->state, StoreState::kServing);
   // An operator who means it is obeyed.

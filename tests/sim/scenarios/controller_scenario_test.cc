@@ -293,7 +293,8 @@ TEST(Controller, SeveralAtOnce) {
     bool second = asked->name.starts_with("split") || asked->name.starts_with("again");
     EXPECT_EQ(asked->answer->ok(), !second) << asked->name << ": " << asked->answer->status();
     if (second) {
-      EXPECT_THAT(std::string(asked->answer->status().message()), HasSubstr("(move) is under way"));
+      EXPECT_THAT(std::string(asked->answer->status().message()),
+                  HasSubstr("(move) is in progress"));
     }
     if (!asked->answer->ok() || !(*asked->answer)->operation) continue;
     ++accepted;

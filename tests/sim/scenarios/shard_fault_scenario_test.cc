@@ -218,7 +218,7 @@ void LoseAGroup(uint64_t seed, bool to_it, int after_ms) {
   EXPECT_THAT(std::string(Ask(world, refused).status().message()),
               HasSubstr("group 3 has no majority"));
   EXPECT_THAT(std::string(Ask(world, Restart(3)).status().message()),
-              HasSubstr("first kvctl store remove 7 --lost"));
+              HasSubstr("first run kvctl store remove 7 --lost"));
   for (uint64_t id : {7, 8, 9}) {
     absl::Status removed = Ask(world, Removal(id)).status();
     ASSERT_TRUE(removed.ok()) << removed;

@@ -50,7 +50,7 @@ std::string HealthText(const v1::ListTroublesResponse& told) {
   out += "\n";
   if (!told.whole() && troubles == 0)
     out += "incomplete: the controller's leader is newly elected, or runs an older version\n";
-  if (told.has_last_backup()) out += AgeLine("last good backup", told.last_backup());
+  if (told.has_last_backup()) out += AgeLine("last successful backup", told.last_backup());
   if (told.has_oldest_pin()) out += AgeLine("oldest pin", told.oldest_pin());
   for (const Trouble& t : told.troubles()) {
     absl::StrAppend(&out, "\n", SeverityName(t), " ", Escape(t.name()), ": ", Escape(t.what()),
