@@ -9,9 +9,7 @@
 #include "raft/runtime/running_loop.h"
 #include "server/group/state/transaction_codec.h"
 #include "server/request/atomic_deletion.h"
-#include "server/request/etcd/etcd_primary.h"
-#include "server/request/lease/attach.h"
-#include "server/request/protocol/client_keys.h"
+#include "server/request/client_request.h"
 #include "server/request/protocol/request_keys.h"
 #include "server/request/protocol/request_options.h"
 
@@ -120,10 +118,7 @@ void Dispatcher::Execute(RequestItem item, ItemCallback done) {
   if (!status.ok()) return Refuse(item, Route(), status, done);
   if (item.has_locate()) return Locate(item, done);
   if (!HeaderOf(item)->forwarded()) {
-    // A put with a lease adds keys of the stores' own.
-    status = KeepToClientsKeys(&item);
-    if (status.ok()) status = LeadWithEtcdKey(&item, &done);
-    if (status.ok()) status = lease::Attach(&item, &done);
+    status = RewriteClientRequest(&item, &done);
     if (!status.ok()) return Refuse(item, Route(), status, done);
     if (item.delete_range().atomic()) return DeleteAtomically(loop_, this, item, std::move(done));
   }
