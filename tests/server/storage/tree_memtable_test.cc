@@ -19,7 +19,7 @@
 #include "server/storage/rocks/memtable/row_tree.h"
 #include "tests/scratch_directory.h"
 
-#if ROCKSDB_MAJOR >= 10
+#if ROCKSDB_MAJOR >= 10 || defined(__aarch64__)
 // A comparator's base class needs it, and the shared library does not export it.
 rocksdb::Slice rocksdb::GetLengthPrefixedSlice(const char* data) {
   return kvd::storage::RowTree::KeyOf(data);
