@@ -45,10 +45,12 @@ bool IsLacking(int error) { return error == EADDRNOTAVAIL || error == EAFNOSUPPO
 std::string WithRemedy(int error) {
   std::string why = std::strerror(error);
   switch (error) {
-    case EADDRINUSE: return why + "; stop what uses it, or name another port";
+    case EADDRINUSE: return why + "; stop the process that uses the port, or choose another port";
     case EADDRNOTAVAIL:
-      return why + "; it must be one of this machine's, --advertise names what others connect to";
-    case EACCES: return why + "; ports below 1024 need root or CAP_NET_BIND_SERVICE";
+      return why +
+             "; use an address of this machine, and set the address that others connect to with "
+             "--advertise";
+    case EACCES: return why + "; ports below 1024 require root or CAP_NET_BIND_SERVICE";
     default: return why;
   }
 }
@@ -66,7 +68,7 @@ absl::StatusOr<std::vector<int>> ListenOn(const std::string& address) {
       getaddrinfo(parsed->host.c_str(), std::to_string(parsed->port).c_str(), &hints, &found);
   if (error != 0) {
     return absl::UnavailableError(
-        absl::StrCat("its host can't be resolved (", gai_strerror(error), ")"));
+        absl::StrCat("cannot resolve the host name (", gai_strerror(error), ")"));
   }
   std::vector<int> sockets;
   std::set<std::string> seen;  // a hosts file may name an address twice

@@ -67,28 +67,29 @@ JsonObjects SplitObjects(std::string_view body) {
     if (depth == 0) {
       if (absl::ascii_isspace(c)) continue;
       if (c != '{') {
-        split.rest =
-            absl::InvalidArgumentError(absl::StrCat("the body has no JSON object at byte ", at));
+        split.rest = absl::InvalidArgumentError(
+            absl::StrCat("expected a JSON object in the request body at byte ", at));
         return split;
       }
       begin = at;
     }
     // Protobuf accepts strings in single quotes, which would hide brackets from the limits below.
     if (c == '\'') {
-      split.rest =
-          absl::InvalidArgumentError(absl::StrCat("the body has a single quote at byte ", at));
+      split.rest = absl::InvalidArgumentError(
+          absl::StrCat("unexpected single quote in the request body at byte ", at));
       return split;
     }
     if (c == '"') at = EndOfString(body, at);
     if ((c == '{' || c == '[') && ++depth > kJsonDepthMax) {
-      return {{},
-              absl::ResourceExhaustedError(absl::StrCat("the body's JSON is nested more than ",
-                                                        kJsonDepthMax, " levels deep"))};
+      return {
+          {},
+          absl::ResourceExhaustedError(absl::StrCat(
+              "the JSON in the request body is nested more than ", kJsonDepthMax, " levels deep"))};
     }
     if ((c == '{' || c == '[' || c == ',') && ++values > kJsonValuesMax) {
       return {{},
               absl::ResourceExhaustedError(
-                  absl::StrCat("the body has more than ", kJsonValuesMax, " JSON values"))};
+                  absl::StrCat("the request body has more than ", kJsonValuesMax, " JSON values"))};
     }
     if ((c == '}' || c == ']') && --depth == 0)
       split.objects.push_back(body.substr(begin, at + 1 - begin));
