@@ -23,6 +23,8 @@ mapfile -t documentation < <(grep '^[^#]' "$source/deploy/documentation.txt")
 # Libraries that are linked statically or consist of headers.
 packages=(libabsl-dev libgrpc-dev libprotobuf-dev librocksdb-dev libcli11-dev liblua5.4-dev nlohmann-json3-dev
   libxxhash-dev libc6-dev)
+# The name of Boost's package contains its version.
+packages+=("$(dpkg-query -S /usr/include/boost/beast.hpp | sed 's/:.*//')")
 mkdir "$root/lib"
 while read -r library; do
   case ${library##*/} in libc.so.* | libm.so.* | libmvec.so.* | libdl.so.* | libpthread.so.* | librt.so.* | libresolv.so.*) continue ;; esac

@@ -1,5 +1,4 @@
 # Folders are listed from the lowest layer to the highest.
-find_library(KVD_HTTP_PARSER http_parser REQUIRED)
 
 # The interface of a storage engine.
 kvd_folder(storage/engine DEPS kvd_proto_types)
@@ -99,7 +98,9 @@ kvd_folder(node
   PRIVATE_DEPS kvd_raft_transport_wire kvd_server_cluster_records)
 
 # The HTTP server and the metrics registry.
-kvd_folder(http DEPS kvd_proto_items kvd_raft_tls prometheus-cpp::core)
+kvd_folder(http DEPS kvd_proto_items kvd_raft_tls prometheus-cpp::core PRIVATE_DEPS kvd_boost)
+# Beast 1.74 has a wrong assertion, which an empty chunked body triggers if it arrives in pieces.
+target_compile_definitions(kvd_server_http PRIVATE BOOST_DISABLE_ASSERTS)
 
 # Authentication, authorisation and the audit log.
 kvd_folder(grpc/auth
@@ -124,7 +125,7 @@ kvd_folder(etcd/admin DEPS kvd_server_cluster_routing kvd_server_etcd_api PRIVAT
 kvd_folder(etcd/grpc DEPS kvd_server_etcd_api kvd_server_grpc_transport)
 
 # etcd's API as JSON on HTTP/1.1.
-kvd_folder(etcd/gateway DEPS kvd_server_etcd_api kvd_server_http ${KVD_HTTP_PARSER})
+kvd_folder(etcd/gateway DEPS kvd_server_etcd_api kvd_server_http)
 
 # The identity, format and keys of a data directory.
 kvd_folder(datadir DEPS kvd_proto_types kvd_raft_encryption PRIVATE_DEPS kvd_raft_runtime OpenSSL::Crypto)

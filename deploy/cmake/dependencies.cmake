@@ -17,6 +17,10 @@ if(NOT KVD_SDK_ONLY)
   find_package(prometheus-cpp CONFIG REQUIRED)
   find_package(spdlog CONFIG REQUIRED)
   find_package(CLI11 CONFIG REQUIRED)
+  # Only headers are used. conda-forge's package of them has no CMake files, and CMake 3.30 deprecates FindBoost.
+  find_path(KVD_BOOST_INCLUDE_DIR boost/beast.hpp REQUIRED)
+  add_library(kvd_boost INTERFACE)
+  target_include_directories(kvd_boost SYSTEM INTERFACE ${KVD_BOOST_INCLUDE_DIR})
 endif()
 
 # For programs that redirect gRPC's log.

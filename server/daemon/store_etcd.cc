@@ -2,12 +2,14 @@
 
 #include <atomic>
 
+#include "absl/strings/str_cat.h"
 #include "proto/types/etcd_keyspace.h"
 #include "server/daemon/config/etcd_options.h"
 #include "server/daemon/etcd_ports.h"
 #include "server/etcd/admin/keyspace_duty.h"
 #include "server/etcd/gateway/gateway.h"
 #include "server/etcd/grpc/grpc_services.h"
+#include "server/http/http_server.h"
 #include "server/http/listening_sockets.h"
 
 namespace kvd::server {
@@ -82,7 +84,8 @@ struct StoreEtcd::Parts {
   etcd::KeyspaceDuty duty;
   std::unique_ptr<etcd::GrpcServices> grpc;
   std::vector<std::unique_ptr<EtcdLane>> lanes;
-  std::unique_ptr<etcd::Gateway> gateway;
+  // Separate from the server of /metrics and /healthz, so that a large request cannot delay them.
+  std::unique_ptr<service::HttpServer> gateway;
 };
 
 StoreEtcd::StoreEtcd(const ServerOptions& options, const StoreServices::Sources& sources,
@@ -96,9 +99,14 @@ grpc::Service* StoreEtcd::service() { return parts_->grpc->service(); }
 absl::Status StoreEtcd::OpenGateway(GrpcPort* port, const service::PortSecurity& security,
                                     std::function<std::string()> metrics) {
   etcd::Api& api = parts_->own.api;
-  auto started = etcd::Gateway::Start(api.client().loop(), &api, security, std::move(metrics));
-  if (!started.ok()) return started.status();
+  auto started = service::HttpServer::Start("etcd-gateway", security, etcd::Gateway::kLimits);
+  if (!started.ok()) {
+    return absl::UnavailableError(
+        absl::StrCat("cannot start the JSON gateway: ", started.status().message()));
+  }
   parts_->gateway = *std::move(started);
+  parts_->gateway->Serve(std::make_unique<etcd::Gateway>(
+      api.client().loop(), &api, security.tls != nullptr, std::move(metrics)));
   port->set_etcd_http([&p = *parts_](int fd) {
     // The port serves before the store has started; a call must not run until then.
     p.started ? p.gateway->Take(fd) : service::TurnAway(fd);

@@ -9,11 +9,13 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "server/http/http_pages.h"
+#include "server/http/listening_sockets.h"
 
 namespace kvd::server {
 namespace {
 
-using Page = service::HttpServer::Response;
+using Page = service::HttpResponse;
 
 // A page waits so long for the loop.
 constexpr auto kCollectMax = std::chrono::seconds(2);
@@ -43,23 +45,25 @@ absl::StatusOr<std::unique_ptr<service::HttpServer>> StorePages::TakePort(
     const ServerOptions& options, const service::PortSecurity& security) {
   std::string address = HttpAddressOf(options);
   if (address.empty()) return std::unique_ptr<service::HttpServer>();
-  auto bound = service::HttpServer::Bind(address, security);
+  auto sockets = service::ListenOn(address);
+  auto bound = sockets.ok() ? service::HttpServer::Start("http", security,
+                                                         service::HttpPages::kLimits, *sockets)
+                            : sockets.status();
   if (bound.ok()) return bound;
-  return absl::UnavailableError(absl::StrCat(
-      "--http-listen ", address,
-      options.http_listen.empty() ? " (the port after --listen, since none is given)" : "",
-      " can't be used: ", std::string(bound.status().message()),
-      "; --http-listen none does without"));
+  return absl::UnavailableError(
+      absl::StrCat("--http-listen ", address,
+                   options.http_listen.empty() ? " (the port after --listen, by default)" : "",
+                   " can't be used: ", std::string(bound.status().message()),
+                   "; to disable the HTTP port, use --http-listen none"));
 }
 
 StorePages::StorePages(std::unique_ptr<service::HttpServer> port, Sources sources)
     : sources_(std::move(sources)), port_(std::move(port)) {
   if (port_ == nullptr) return;
-  port_->Serve({{"/metrics",
-                 [this] {
-                   return Page{200, "text/plain; version=0.0.4", RenderMetrics()};
-                 }},
-                {"/healthz", [this] { return HealthPage(); }}});
+  service::HttpPages::Pages pages;
+  pages["/metrics"] = [this] { return Page{200, "text/plain; version=0.0.4", RenderMetrics()}; };
+  pages["/healthz"] = [this] { return HealthPage(); };
+  port_->Serve(std::make_unique<service::HttpPages>(std::move(pages)));
 }
 
 // The loop owns the values. While it is busy for over 2 s the last ones are rendered, with their

@@ -49,7 +49,7 @@ class StorePages {
 
  private:
   void Collect();
-  service::HttpServer::Response HealthPage() const;
+  service::HttpResponse HealthPage() const;
 
   const Sources sources_;
   std::atomic<bool> begun_ = false;  // and not stopped

@@ -1,52 +1,37 @@
 #include "server/http/http_message.h"
 
-#include <vector>
+#include <boost/beast/http/empty_body.hpp>
+#include <boost/beast/http/write.hpp>
+#include <sstream>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
 
 namespace kvd::service {
-namespace {
 
-const char* PhraseOf(int code) {
-  switch (code) {
-    case 200: return "OK";
-    case 400: return "Bad Request";
-    case 403: return "Forbidden";
-    case 404: return "Not Found";
-    case 503: return "Service Unavailable";
-    default: return "Not OK";
-  }
+std::string HttpReasonPhrase(int code) {
+  namespace http = boost::beast::http;
+  return std::string(http::obsolete_reason(http::int_to_status(code)));
 }
 
-}  // namespace
-
-bool IsWholeHead(std::string_view received) {
-  return received.find("\r\n\r\n") != std::string_view::npos ||
-         received.find("\n\n") != std::string_view::npos;
+std::string FormatHttpHeader(int code, const std::string& content_type,
+                             std::optional<size_t> body_bytes, const HttpFraming& framing) {
+  namespace http = boost::beast::http;
+  http::response<http::empty_body> response;
+  response.result(code);
+  response.set(http::field::content_type, content_type);
+  if (body_bytes) response.content_length(*body_bytes);
+  if (!body_bytes) response.chunked(framing.chunked);
+  response.keep_alive(framing.keep_alive);
+  std::ostringstream text;
+  text << response.base();
+  return text.str();
 }
 
-std::optional<HttpRequest> ParseHttpRequest(std::string_view received) {
-  std::string line(received.substr(0, received.find_first_of("\r\n")));
-  std::vector<std::string> words = absl::StrSplit(line, ' ');
-  if (words.size() != 3 || words[0].empty() || !absl::StartsWith(words[2], "HTTP/1."))
-    return std::nullopt;
-  std::string target = words[1];
-  // A proxy is asked for http://HOST/PATH.
-  if (absl::StartsWith(target, "http://")) {
-    size_t slash = target.find('/', 7);
-    target = slash == std::string::npos ? "/" : target.substr(slash);
-  }
-  if (!absl::StartsWith(target, "/")) return std::nullopt;
-  return HttpRequest{target.substr(0, target.find_first_of("?#")), words[0] == "HEAD"};
-}
-
-std::string FormatHttpResponse(const HttpResponse& response, bool head_only) {
-  return absl::StrCat("HTTP/1.1 ", response.code, " ", PhraseOf(response.code),
-                      "\r\nContent-Type: ", response.content_type,
-                      "\r\nContent-Length: ", response.body.size(), "\r\nConnection: close\r\n\r\n",
-                      head_only ? "" : response.body);
+std::string FormatHttpChunk(std::string_view bytes, const HttpFraming& framing) {
+  if (framing.header_only) return "";
+  if (!framing.chunked) return std::string(bytes);
+  return absl::StrCat(absl::Hex(bytes.size()), "\r\n",
+                      absl::string_view(bytes.data(), bytes.size()), "\r\n");
 }
 
 }  // namespace kvd::service

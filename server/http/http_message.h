@@ -1,34 +1,54 @@
-// What a small HTTP server reads and writes. Pure.
+// HTTP/1 requests and responses, and the wire format of responses. No I/O; thread-safe.
 #pragma once
 
-#include <cstddef>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 namespace kvd::service {
 
-// A request's line and header fields; more is refused.
-inline constexpr size_t kHttpHeadBytesMax = 16 << 10;
+struct HttpPeer {
+  std::string address;  // HOST:PORT; empty if the client has disconnected
+  bool tls = false;
+  // The common name of the client's verified certificate. Unset without a certificate.
+  std::optional<std::string> certified_name;
+  // The port admits only clients with a certificate, and this client has none. Handlers decide
+  // which paths such a client may use.
+  bool lacks_certificate = false;
+};
 
 struct HttpRequest {
-  std::string path;        // without the query
-  bool head_only = false;  // HEAD: the answer has no body
+  std::string method;
+  std::string path;                                         // without the query
+  std::vector<std::pair<std::string, std::string>> fields;  // names are in lower case
+  std::string body;
+  HttpPeer peer;
 };
+
+inline constexpr char kHttpTextType[] = "text/plain; charset=utf-8";
 
 struct HttpResponse {
   int code = 200;
-  std::string content_type = "text/plain; charset=utf-8";
+  std::string content_type = kHttpTextType;
   std::string body;
 };
 
-// Whether `received` has a request's whole head, be it valid or not.
-bool IsWholeHead(std::string_view received);
+// The form of response that a request asks for.
+struct HttpFraming {
+  bool keep_alive = false;
+  bool chunked = false;  // false for HTTP/1.0, where a stream ends with the connection
+  bool header_only = false;
+};
 
-// Nothing if it is no HTTP/1 request. Requires: IsWholeHead.
-std::optional<HttpRequest> ParseHttpRequest(std::string_view received);
+// For example "Not Found" for 404.
+std::string HttpReasonPhrase(int code);
 
-// The answer's bytes; the connection is closed behind it.
-std::string FormatHttpResponse(const HttpResponse& response, bool head_only);
+// The status line and header fields. Without `body_bytes`, the body is a stream.
+std::string FormatHttpHeader(int code, const std::string& content_type,
+                             std::optional<size_t> body_bytes, const HttpFraming& framing);
+// A part of a stream. An empty part ends the stream.
+std::string FormatHttpChunk(std::string_view bytes, const HttpFraming& framing);
 
 }  // namespace kvd::service

@@ -1,64 +1,52 @@
-// A small HTTP server for people and Prometheus: /metrics, /healthz. One thread, on which the
-// handlers run; they must be thread-safe. A client that is slow or silent holds up nobody else.
+// The HTTP/1 server, on Boost.Beast and Boost.Asio. Each instance has one thread and one handler.
+// A slow or silent client does not delay other clients.
 #pragma once
 
-#include <chrono>
-#include <functional>
-#include <list>
 #include <map>
 #include <memory>
-#include <string>
-#include <thread>
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "raft/runtime/mutex.h"
-#include "server/http/http_message.h"
-#include "server/http/http_socket.h"
+#include "server/http/http_connection.h"
 
 namespace kvd::service {
 
 class HttpServer {
  public:
-  using Response = HttpResponse;
-  using Handler = std::function<Response()>;
-  using Handlers = std::map<std::string, Handler>;  // by path
-
-  // Takes HOST:PORT. Connections are turned away until Serve. The error is ListenOn's.
-  static absl::StatusOr<std::unique_ptr<HttpServer>> Bind(const std::string& address,
-                                                          PortSecurity security = {});
-  // Answers requests from now on. The handlers may be called until this is destroyed.
-  void Serve(Handlers handlers) ABSL_LOCKS_EXCLUDED(mutex_);
+  // `thread_name` is a literal. Takes ownership of the listening sockets (see ListenOn), if any.
+  // UNAVAILABLE if the process is out of descriptors or threads.
+  static absl::StatusOr<std::unique_ptr<HttpServer>> Start(const char* thread_name,
+                                                           PortSecurity security,
+                                                           const HttpLimits& limits,
+                                                           const std::vector<int>& sockets = {});
+  // Stops.
   ~HttpServer();
 
+  // Handles requests from now on; earlier connections are reset. Call it once. Thread-safe.
+  void Serve(std::unique_ptr<HttpHandler> handler);
+  // Takes ownership of a non-blocking connection that another listener has accepted and not read
+  // from. That listener is responsible for limiting their number. Thread-safe.
+  void Take(int fd);
+  // Closes all sockets, destroys all tasks and waits for the thread. From one thread only.
+  void Stop();
+
  private:
-  using Time = std::chrono::steady_clock::time_point;
-  struct Connection {
-    std::unique_ptr<HttpSocket> socket;
-    Time end;              // closed then, whatever it is doing
-    std::string received;  // until the request's head is whole
-    std::string unsent;    // of the answer
-    bool answered = false;
+  struct Entry {
+    std::shared_ptr<HttpConnection> connection;
+    size_t buffered_bytes = 0;  // as counted in buffered_bytes_
   };
 
-  HttpServer(std::vector<int> sockets, int stop_event, PortSecurity security);
-  void Run();
-  void Accept(int socket);
-  // What the connection is ready for; false once it is to be closed.
-  bool Proceed(Connection& connection);
-  bool Receive(Connection& connection);
-  bool Send(Connection& connection);
-  std::string Answer(const HttpSocket& socket, const std::string& received)
-      ABSL_LOCKS_EXCLUDED(mutex_);
+  HttpServer(std::shared_ptr<HttpLoop> loop, PortSecurity security, const HttpLimits& limits);
+  void Add(int fd);
+  void OnChange(HttpConnection* connection);
+  void ShedLoad(const HttpConnection* spared);
 
-  const std::vector<int> sockets_;
-  const int stop_event_;
-  const PortSecurity security_;
-  Mutex mutex_;
-  std::shared_ptr<const Handlers> handlers_ ABSL_GUARDED_BY(mutex_);  // null until Serve
-  // The thread's.
-  std::list<Connection> connections_;
-  std::thread thread_;
+  bool stopped_ = false;
+
+  // Used on the server's thread.
+  HttpConnection::Context context_;
+  std::map<const HttpConnection*, Entry> entries_;
+  size_t buffered_bytes_ = 0;
 };
 
 }  // namespace kvd::service

@@ -1,45 +1,37 @@
-// An accepted, non-blocking connection of the HTTP port: with TLS if its first byte says so.
+// An accepted connection with asynchronous I/O. It uses TLS if the client begins with a handshake.
+// For the thread of its HttpLoop only. Each callback must keep the socket alive.
 #pragma once
 
-#include <optional>
-#include <string>
+#include <chrono>
+#include <functional>
 #include <string_view>
 
-#include "raft/tls/pem.h"
-#include "server/http/port_security.h"
+#include "server/http/http_message.h"
 
 namespace kvd::service {
 
 class HttpSocket {
  public:
-  // Takes the descriptor. `security` outlives it.
-  HttpSocket(int fd, const PortSecurity* security) : fd_(fd), security_(security) {}
-  ~HttpSocket();
-  HttpSocket(const HttpSocket&) = delete;
-  HttpSocket& operator=(const HttpSocket&) = delete;
+  // Receives the number of bytes transferred; 0 after an error or at the end of the input.
+  using Done = std::function<void(size_t bytes)>;
 
-  // Both give the number of bytes, 0 if they have to wait, and nothing once the connection is over.
-  // With a buffer of kReceiveBytes no bytes stay in OpenSSL, where poll would not see them.
-  static constexpr size_t kReceiveBytes = 16 << 10;
-  std::optional<size_t> Receive(char (&buffer)[kReceiveBytes]);
-  std::optional<size_t> Send(std::string_view bytes);
-  bool EndSending();
+  virtual ~HttpSocket() = default;
 
-  int fd() const { return fd_; }
-  // Whether Receive waits for room to send a part of the handshake.
-  bool wants_write() const { return ssl_ != nullptr && SSL_want_write(ssl_.get()); }
-  bool tls() const { return ssl_ != nullptr; }
-  bool has_certificate() const { return tls() && SSL_get0_peer_certificate(ssl_.get()) != nullptr; }
-  // The common name of the client's certificate, which the handshake has verified; else empty.
-  std::string certified_name() const;
+  // At most one Read, and one Write or EndSending, may be in progress. A Read comes first.
+  virtual void Read(Done done) = 0;
+  // The buffer that Read fills.
+  virtual const char* received() const = 0;
+  // Sends a prefix of `bytes`, which must stay valid until `done` runs.
+  virtual void Write(std::string_view bytes, Done done) = 0;
+  virtual void EndSending(std::function<void()> done) = 0;
+  // Replaces the previous timer, which may still fire if it has already expired.
+  virtual void SetTimer(std::chrono::steady_clock::time_point at, std::function<void()> fire) = 0;
+  // Aborts all operations and the timer.
+  virtual void Close() = 0;
 
- private:
-  std::optional<size_t> Outcome(ssize_t result) const;
-
-  const int fd_;
-  const PortSecurity* const security_;
-  bool begun_ = false;
-  tls::Ssl ssl_;
+  // Whether the client has closed its end, even if some of its input is unread.
+  virtual bool HasHungUp() = 0;
+  virtual HttpPeer Peer() = 0;
 };
 
 }  // namespace kvd::service

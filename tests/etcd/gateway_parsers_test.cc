@@ -5,7 +5,6 @@
 
 #include "etcd/kv.pb.h"
 #include "raft/tls/pem.h"
-#include "server/etcd/gateway/http_reader.h"
 #include "server/etcd/gateway/json.h"
 #include "server/etcd/gateway/routes.h"
 #include "server/grpc/transport/first_bytes.h"
@@ -114,32 +113,6 @@ TEST(Json, DeepNestingIsRefused) {
     EXPECT_EQ(absl::IsResourceExhausted(SplitObjects(deep).rest), arrays == kJsonDepthMax);
   }
   EXPECT_FALSE(SplitObjects(R"({"a":'"',"b":[[]],"c":'"'})").rest.ok());
-}
-
-// The requests in `bytes`, read in pieces of at most `piece_bytes`.
-std::string ReadRequests(std::string_view bytes, size_t piece_bytes) {
-  HttpReader reader;
-  std::string seen;
-  while (!bytes.empty()) {
-    absl::StatusOr<size_t> used = reader.Read(bytes.substr(0, piece_bytes));
-    if (!used.ok()) return seen + "error";
-    EXPECT_GT(*used, 0);
-    bytes.remove_prefix(std::max<size_t>(*used, 1));
-    if (!reader.complete()) continue;
-    HttpRequest request = reader.Take();
-    seen += request.path + " " + request.token + " " + request.body + ";";
-  }
-  return seen;
-}
-
-TEST(HttpReader, PiecesDoNotMatter) {
-  const std::string two =
-      "POST /a?b HTTP/1.1\r\nEmpty:\r\nAUTHORIZATION: Bearer t \r\nContent-Length: 2\r\n\r\n{}"
-      "POST /c HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n1\r\n{\r\n1\r\n}\r\n0\r\nA: b\r\n\r\n";
-  for (size_t piece_bytes = 1; piece_bytes <= 2 * two.size(); ++piece_bytes)
-    ASSERT_EQ(ReadRequests(two + two, piece_bytes), "/a t {};/c  {};/a t {};/c  {};");
-  std::mt19937 random(1);
-  for (int i = 0; i < 20'000; ++i) ReadRequests(Damage(two, random), 1 + random() % two.size());
 }
 
 }  // namespace

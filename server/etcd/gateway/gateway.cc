@@ -1,183 +1,113 @@
 #include "server/etcd/gateway/gateway.h"
 
-#include <sys/epoll.h>
-#include <sys/eventfd.h>
-#include <unistd.h>
-
-#include <cerrno>
-#include <cstring>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "raft/runtime/thread_name.h"
-#include "server/etcd/gateway/connection.h"
+#include "etcd/kv.pb.h"
+#include "proto/types/user_names.h"
+#include "server/etcd/api/methods.h"
+#include "server/etcd/gateway/call_tasks.h"
+#include "server/etcd/gateway/json.h"
+#include "server/etcd/gateway/responses.h"
+#include "server/etcd/gateway/routes.h"
+#include "server/http/http_pages.h"
 
 namespace kvd::etcd {
 namespace {
 
-constexpr uint64_t kMailboxId = 0;
-constexpr std::chrono::milliseconds kTimeCheckInterval(1'000);
+using service::HttpRequest;
+using service::HttpResponse;
+using service::kHttpTextType;
 
-bool Await(int epoll, int operation, int fd, uint64_t id, uint32_t events) {
-  epoll_event event = {.events = events, .data = {.u64 = id}};
-  return epoll_ctl(epoll, operation, fd, &event) == 0;
+// As in etcd, an empty body is an empty request, and text after the last valid request is ignored.
+absl::StatusOr<std::vector<MessagePtr>> RequestsOf(Method method, std::string_view body) {
+  JsonObjects split = SplitObjects(body);
+  if (split.objects.empty() && !split.rest.ok()) return split.rest;
+  if (!method->client_streaming()) split.objects.resize(1, "{}");
+  std::vector<MessagePtr> requests;
+  for (std::string_view object : split.objects) {
+    absl::StatusOr<MessagePtr> request = ParseRequest(method->input_type(), object);
+    if (!request.ok() && requests.empty()) return request.status();
+    if (!request.ok()) break;
+    requests.push_back(*std::move(request));
+  }
+  return requests;
+}
+
+Caller CallerOf(const HttpRequest& request) {
+  constexpr absl::string_view kScheme = "Bearer ";
+  Caller caller;
+  caller.peer.address = request.peer.address;
+  caller.peer.tls = request.peer.tls;
+  caller.peer.certified = request.peer.certified_name.value_or("");
+  for (const auto& [name, value] : request.fields) {
+    if (request.peer.tls && (name == "authorization" || name == "grpc-metadata-token")) {
+      caller.peer.token =
+          value.substr(absl::StartsWithIgnoreCase(value, kScheme) ? kScheme.size() : 0);
+    }
+    if (name == "grpc-metadata-hasleader") caller.requires_leader = value == "true";
+  }
+  return caller;
 }
 
 }  // namespace
 
-// What other threads have for the gateway's.
-struct Gateway::Mailbox {
-  struct Mail {
-    std::vector<int> accepted;
-    std::vector<uint64_t> woken;
-    bool stops = false;
-  };
-
-  ~Mailbox() {
-    for (int fd : mail.accepted) close(fd);
-    if (event >= 0) close(event);
+Gateway::Result Gateway::Handle(const HttpRequest& request, const Wake& wake) {
+  // Otherwise any web page could write to a store that its visitor's browser can reach.
+  for (const auto& [name, value] : request.fields) {
+    if (name == "origin")
+      return Reject(absl::PermissionDeniedError("requests with an Origin header are not allowed"));
   }
-
-  template <class Change>
-  void Put(Change change) {
-    MutexLock lock(&mutex);
-    if (mail.accepted.empty() && mail.woken.empty()) eventfd_write(event, 1);
-    change(mail);
+  if (request.method == "OPTIONS") return HttpResponse{};
+  const std::string& path = request.path;
+  std::optional<std::string_view> route = WithoutVersion(path);
+  Method method = route ? MethodAt(*route) : nullptr;
+  if (method == nullptr && path != "/health" && path != "/version" && path != "/metrics")
+    return HttpResponse{404, kHttpTextType, route ? "Not Found\n" : "404 page not found\n"};
+  if (request.method != (method != nullptr ? "POST" : "GET"))
+    return HttpResponse{405, kHttpTextType, "Method Not Allowed\n"};
+  if (method != nullptr) return StartCall(method, request, wake);
+  if (path == "/health") return StartHealthCheck(request.peer, wake);
+  if (path == "/metrics") {
+    if (auto forbidden = service::CheckClientCertificate(request.peer)) return *forbidden;
+    return HttpResponse{200, "text/plain; version=0.0.4", metrics_()};
   }
+  return HttpResponse{200, kJsonType,
+                      absl::StrCat(R"({"etcdserver":")", kEtcdVersion, R"(","etcdcluster":")",
+                                   kEtcdClusterVersion, R"("})")};
+}
 
-  Mail Take() {
-    MutexLock lock(&mutex);
-    eventfd_t count = 0;
-    eventfd_read(event, &count);
-    return std::exchange(mail, {});
+HttpResponse Gateway::Reject(const absl::Status& error) { return ErrorResponse(error); }
+
+Gateway::Result Gateway::StartCall(Method method, const HttpRequest& request, const Wake& wake) {
+  auto requests = RequestsOf(method, request.body);
+  if (!requests.ok()) {
+    // etcd has no code for a malformed request of a stream.
+    bool unknown = method->client_streaming() && absl::IsInvalidArgument(requests.status());
+    return Reject(unknown ? absl::UnknownError(requests.status().message()) : requests.status());
   }
-
-  const int event = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-  Mutex mutex;
-  Mail mail ABSL_GUARDED_BY(mutex);
-};
-
-absl::StatusOr<std::unique_ptr<Gateway>> Gateway::Start(Loop* loop, CallServer* server,
-                                                        service::PortSecurity security,
-                                                        Metrics metrics) {
-  auto mailbox = std::make_shared<Mailbox>();
-  int epoll = mailbox->event < 0 ? -1 : epoll_create1(EPOLL_CLOEXEC);
-  if (epoll < 0 || !Await(epoll, EPOLL_CTL_ADD, mailbox->event, kMailboxId, EPOLLIN)) {
-    std::string cause = std::strerror(errno);
-    if (epoll >= 0) close(epoll);
-    return absl::UnavailableError(absl::StrCat("the JSON gateway can't be started: ", cause));
-  }
-  return std::unique_ptr<Gateway>(new Gateway(loop, server, std::move(security), std::move(metrics),
-                                              epoll, std::move(mailbox)));
+  auto call = std::make_shared<CallBridge>(loop_, wake);
+  call->Start(server_, method, CallerOf(request), *std::move(requests));
+  return MakeCallTask(std::move(call), method);
 }
 
-Gateway::Gateway(Loop* loop, CallServer* server, service::PortSecurity security, Metrics metrics,
-                 int epoll, std::shared_ptr<Mailbox> mailbox)
-    : loop_(loop),
-      server_(server),
-      security_(std::move(security)),
-      metrics_(std::move(metrics)),
-      epoll_(epoll),
-      mailbox_(std::move(mailbox)),
-      thread_([this] { Run(); }) {}
-
-Gateway::~Gateway() {
-  Stop();
-  close(epoll_);
-}
-
-void Gateway::Take(int fd) {
-  mailbox_->Put([fd](Mailbox::Mail& mail) { mail.accepted.push_back(fd); });
-}
-
-void Gateway::Stop() {
-  if (!thread_.joinable()) return;
-  mailbox_->Put([](Mailbox::Mail& mail) { mail.stops = true; });
-  thread_.join();
-  entries_.clear();
-}
-
-void Gateway::Run() {
-  NameThread("etcd-gateway");
-  constexpr int kEventsMax = 64;
-  auto checked_at = HttpConnection::Clock::now();
-  while (true) {
-    epoll_event events[kEventsMax];
-    int timeout_ms = entries_.empty() ? -1 : static_cast<int>(kTimeCheckInterval.count());
-    int count = epoll_wait(epoll_, events, kEventsMax, timeout_ms);
-    for (int i = 0; i < count; ++i) {
-      if (events[i].data.u64 != kMailboxId) {
-        Serve(events[i].data.u64, events[i].events);
-      } else if (!ReadMailbox()) {
-        return;
-      }
-    }
-    auto now = HttpConnection::Clock::now();
-    if (now - checked_at < kTimeCheckInterval) continue;
-    checked_at = now;
-    for (auto next = entries_.begin(); next != entries_.end();) {
-      auto at = next++;
-      Settle(at, at->second.connection->CheckTime(now));
-    }
-  }
-}
-
-bool Gateway::ReadMailbox() {
-  Mailbox::Mail mail = mailbox_->Take();
-  for (int fd : mail.accepted) Add(fd);
-  for (uint64_t id : mail.woken) Serve(id, 0);
-  return !mail.stops;
-}
-
-void Gateway::Add(int fd) {
-  uint64_t id = ++last_id_;
-  auto wake = [mailbox = mailbox_, id] {
-    mailbox->Put([id](Mailbox::Mail& mail) { mail.woken.push_back(id); });
-  };
-  auto connection =
-      std::make_unique<HttpConnection>(fd, &security_, loop_, server_, &metrics_, wake);
-  uint32_t awaited = connection->awaited();
-  if (Await(epoll_, EPOLL_CTL_ADD, fd, id, awaited))
-    entries_[id] = {std::move(connection), fd, awaited};
-}
-
-void Gateway::Serve(uint64_t id, uint32_t events) {
-  auto at = entries_.find(id);
-  if (at == entries_.end()) return;
-  Settle(at, at->second.connection->Proceed(events));
-  ShedLoad(id);
-}
-
-void Gateway::Settle(Entries::iterator at, bool goes_on) {
-  Entry& entry = at->second;
-  uint32_t awaited = entry.connection->awaited();
-  if (goes_on && std::exchange(entry.awaited, awaited) != awaited)
-    goes_on = Await(epoll_, EPOLL_CTL_MOD, entry.fd, at->first, awaited);
-  held_bytes_ -= entry.held_bytes;
-  if (!goes_on) {
-    // A child process may hold a copy of the descriptor, which would keep it in epoll.
-    Await(epoll_, EPOLL_CTL_DEL, entry.fd, at->first, 0);
-    entries_.erase(at);
-    return;
-  }
-  entry.held_bytes = entry.connection->held_bytes();
-  held_bytes_ += entry.held_bytes;
-}
-
-void Gateway::ShedLoad(uint64_t spared_id) {
-  // Closing a connection that holds less frees little, and would hit ordinary clients.
-  constexpr size_t kSmallBytes = 16 << 10;
-  while (held_bytes_ > kHeldBytesMax) {
-    auto slowest = entries_.end();
-    for (auto at = entries_.begin(); at != entries_.end(); ++at) {
-      if (at->first == spared_id || at->second.held_bytes <= kSmallBytes) continue;
-      if (slowest == entries_.end() ||
-          at->second.connection->progress_at() < slowest->second.connection->progress_at())
-        slowest = at;
-    }
-    if (slowest == entries_.end()) return;
-    Settle(slowest, /*goes_on=*/false);
-  }
+Gateway::Result Gateway::StartHealthCheck(const service::HttpPeer& peer, const Wake& wake) {
+  // Probes have no identity, and a permission error would say nothing about the quorum. The store
+  // reads with its own identity; the client learns only whether the read succeeded.
+  Caller caller;
+  caller.requires_leader = true;
+  caller.peer.address = peer.address;
+  caller.peer.tls = has_tls_;
+  if (has_tls_) caller.peer.certified = kStoreUser;
+  auto range = std::make_unique<etcdserverpb::RangeRequest>();
+  range->set_key("health");
+  range->set_count_only(true);
+  std::vector<MessagePtr> requests;
+  requests.push_back(std::move(range));
+  auto call = std::make_shared<CallBridge>(loop_, wake);
+  call->Start(server_, MethodAt("kv/range"), std::move(caller), std::move(requests));
+  return MakeHealthTask(std::move(call));
 }
 
 }  // namespace kvd::etcd

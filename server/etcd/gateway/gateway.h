@@ -1,79 +1,45 @@
-// etcd's JSON gateway: serves HTTP/1 connections on a thread of its own, and runs their requests as
-// calls of etcd's API on a loop. Thread-safe.
+// etcd's JSON gateway: an HTTP handler that runs requests as calls of etcd's API on a loop.
 #pragma once
 
 #include <functional>
-#include <map>
-#include <memory>
 #include <string>
-#include <thread>
 
-#include "absl/status/statusor.h"
+#include "proto/util/limits.h"
 #include "raft/runtime/loop.h"
-#include "server/http/port_security.h"
+#include "server/etcd/api/call.h"
+#include "server/http/http_handler.h"
+#include "server/http/http_limits.h"
 
 namespace kvd::etcd {
 
-class CallServer;
-class HttpConnection;
-
-class Gateway {
+class Gateway final : public service::HttpHandler {
  public:
-  // Unfinished requests and unsent responses of all connections together. Beyond it, those
-  // connections are closed whose bytes have not moved for the longest time.
-  static constexpr size_t kHeldBytesMax = 256 << 20;
+  static constexpr service::HttpLimits kLimits = {.body_bytes_max = kRequestBytesMax,
+                                                  .buffered_bytes_max = 256 << 20,
+                                                  .first_request_timeout = std::chrono::seconds(60),
+                                                  .next_request_timeout = std::chrono::seconds(300),
+                                                  .send_stall_timeout = std::chrono::seconds(60),
+                                                  .linger_timeout = std::chrono::seconds(2)};
 
-  // Makes the page /metrics, on the gateway's thread.
+  // Renders /metrics, on the HTTP server's thread.
   using Metrics = std::function<std::string()>;
 
-  // `server` lives on `loop`. Both outlive this, and the tasks that Stop posts.
-  static absl::StatusOr<std::unique_ptr<Gateway>> Start(Loop* loop, CallServer* server,
-                                                        service::PortSecurity security,
-                                                        Metrics metrics);
-  // Stops.
-  ~Gateway();
+  // `server` lives on `loop`. Both must outlive the cancellations that are posted to the loop when
+  // the HTTP server stops. `has_tls`: the store has a certificate.
+  Gateway(Loop* loop, CallServer* server, bool has_tls, Metrics metrics)
+      : loop_(loop), server_(server), has_tls_(has_tls), metrics_(std::move(metrics)) {}
 
-  // Takes an accepted, non-blocking connection of which nothing has been read.
-  void Take(int fd);
-  // Closes all connections, posts the cancellation of their calls to the loop, and waits for the
-  // thread. From one thread only.
-  void Stop();
+  Result Handle(const service::HttpRequest& request, const Wake& wake) override;
+  service::HttpResponse Reject(const absl::Status& error) override;
 
  private:
-  struct Mailbox;
-  struct Entry {
-    std::unique_ptr<HttpConnection> connection;
-    int fd = -1;
-    uint32_t awaited = 0;   // as epoll has it
-    size_t held_bytes = 0;  // as held_bytes_ counts it
-  };
-  using Entries = std::map<uint64_t, Entry>;
-
-  Gateway(Loop* loop, CallServer* server, service::PortSecurity security, Metrics metrics,
-          int epoll, std::shared_ptr<Mailbox> mailbox);
-  void Run();
-  // False: the gateway stops.
-  bool ReadMailbox();
-  void Add(int fd);
-  void Serve(uint64_t id, uint32_t events);
-  // Brings epoll and held_bytes_ up to date with a connection, or closes it.
-  void Settle(Entries::iterator at, bool goes_on);
-  void ShedLoad(uint64_t spared_id);
+  Result StartCall(Method method, const service::HttpRequest& request, const Wake& wake);
+  Result StartHealthCheck(const service::HttpPeer& peer, const Wake& wake);
 
   Loop* const loop_;
   CallServer* const server_;
-  const service::PortSecurity security_;
+  const bool has_tls_;
   const Metrics metrics_;
-  const int epoll_;
-  // Calls share it, as they may outlive the gateway.
-  const std::shared_ptr<Mailbox> mailbox_;
-
-  // The thread's. An id is never used again: a late wake-up finds no connection.
-  Entries entries_;
-  uint64_t last_id_ = 0;
-  size_t held_bytes_ = 0;
-
-  std::thread thread_;
 };
 
 }  // namespace kvd::etcd

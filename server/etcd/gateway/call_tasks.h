@@ -1,0 +1,18 @@
+// Turns the output of a call into an HTTP response. For the gateway's thread.
+#pragma once
+
+#include <memory>
+
+#include "server/etcd/gateway/call_bridge.h"
+#include "server/http/http_handler.h"
+
+namespace kvd::etcd {
+
+// Each task takes a call that has started, and cancels it if it is destroyed before the call ends.
+
+// Responds with the call's result as JSON: one object, or a stream of objects.
+std::unique_ptr<service::HttpTask> MakeCallTask(std::shared_ptr<CallBridge> call, Method method);
+// Responds as etcd's /health does. The store is healthy if the call succeeds within 2 s.
+std::unique_ptr<service::HttpTask> MakeHealthTask(std::shared_ptr<CallBridge> call);
+
+}  // namespace kvd::etcd
