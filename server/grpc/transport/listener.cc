@@ -54,6 +54,9 @@ void ApplyLimits(grpc::ServerBuilder& builder, const ListenerPatience& patience)
   builder.AddChannelArgument(GRPC_ARG_ABSOLUTE_MAX_METADATA_SIZE, L::kMetadataBytesMax);
 #endif
   builder.AddChannelArgument(GRPC_ARG_MAX_CONCURRENT_STREAMS, L::kStreamsMax);
+  // Later versions of gRPC also count finished calls that the server has not released yet, and so
+  // refuse calls of a client that keeps to the limit.
+  builder.AddChannelArgument("grpc.http.overload_protection", 0);
   builder.AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS, L::kHandshakeMillisMax);
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS,
                              L::kPingMillisMin);
