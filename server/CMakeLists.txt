@@ -37,8 +37,14 @@ kvd_folder(group/apply DEPS kvd_server_group_state absl::flat_hash_map)
 # Snapshots, exports, verification and rebuilding.
 kvd_folder(group/maintenance DEPS kvd_raft_host kvd_server_group_apply)
 
+# The state that the parts of a data group share, and the interface of its command handlers.
+kvd_folder(group/replica DEPS kvd_server_group_maintenance PRIVATE_DEPS absl::time)
+
+# A handler for each family of commands.
+kvd_folder(group/handlers DEPS kvd_server_group_replica)
+
 # The replicated state machine of a data group.
-kvd_folder(group DEPS kvd_server_group_maintenance PRIVATE_DEPS absl::time)
+kvd_folder(group DEPS kvd_server_group_handlers)
 
 # Validates requests and translates them into commands.
 kvd_folder(request/protocol DEPS kvd_proto_items kvd_server_group PRIVATE_DEPS ${KVD_RE2})

@@ -20,7 +20,7 @@ Timestamp IssuedTimestamps::Highest() const {
   if (stopped_ || IsElsewhere(loop_)) return std::max(Heard(), highest_seen_);
   Timestamp highest = Heard();
   for (const auto& [id, local] : groups_->all())
-    highest = std::max(highest, local.group->IssuedHere());
+    highest = std::max(highest, local.group->timestamps().IssuedHere());
   return highest;
 }
 

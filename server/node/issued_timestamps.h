@@ -12,7 +12,7 @@
 #include "server/cluster/replicas/groups.h"
 #include "server/cluster/routing/group_caller.h"
 #include "server/cluster/routing/routing.h"
-#include "server/group/cluster_clock.h"
+#include "server/group/replica/cluster_clock.h"
 
 namespace kvd::node {
 

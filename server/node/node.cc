@@ -46,7 +46,7 @@ Node::Node(Loop* loop, raft::HostSet* host, Groups* groups, StoreCaller* caller,
   groups_->on_created = [this](GroupId id) {
     LocalGroup* local = groups_->Find(id);
     local->group->SetClusterVersion(identity_.version);
-    local->group->SetClusterClock(issued_.get());
+    local->group->timestamps().SetClusterClock(issued_.get());
     service::Dispatcher* dispatcher = &lanes_[host_->IndexOf(id)]->dispatcher();
     local->group->on_shards_changed = [dispatcher] { dispatcher->OnShardsChanged(); };
     local->group->on_changes = [dispatcher, id] { dispatcher->OnChanges(id); };
@@ -71,7 +71,7 @@ Node::Node(Loop* loop, raft::HostSet* host, Groups* groups, StoreCaller* caller,
           BackgroundRole::Machines{local->background.get(), local->pins.get(),
                                    &local->jobs->state(), &local->machine->state()});
     } else {
-      local->group->SetGranted(granted_);
+      local->group->handlers().garbage.SetGranted(granted_);
     }
     ReportSoon();
   };
@@ -248,14 +248,14 @@ void Node::Grant(Timestamp safe_point) {
   if (safe_point <= granted_) return;
   granted_ = safe_point;
   for (const auto& [id, local] : groups_->all()) {
-    if (local.machine == nullptr) local.group->SetGranted(granted_);
+    if (local.machine == nullptr) local.group->handlers().garbage.SetGranted(granted_);
   }
 }
 
 Timestamp Node::WantedSafePoint() const {
   Timestamp wanted;
   for (const auto& [id, local] : groups_->all())
-    wanted = std::max(wanted, local.group->wanted_safe_point());
+    wanted = std::max(wanted, local.group->handlers().garbage.wanted_safe_point());
   return wanted;
 }
 

@@ -179,7 +179,7 @@ void Node::Fetch(const wire::FetchRequest& request, const StoreDone& done,
   absl::StatusOr<shard::ExportedRows> rows = shard::ExportedRows();
   {
     Attempt attempt(&pieces, kReadBytes);
-    rows = local->group->Export(wanted);
+    rows = local->group->handlers().shards.Export(wanted);
     if (!attempt.whole()) {
       return AwaitDisk(*local->group, pieces, done, [this, request, done](auto fetched) {
         Fetch(request, done, std::move(fetched));

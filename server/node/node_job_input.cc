@@ -49,7 +49,7 @@ void Node::CutJob(const wire::JobCutRequest& request, const StoreDone& done) {
   shard::ReadSpec read;
   read.consistency = shard::Consistency::kSnapshot;
   read.timestamp = Timestamp(request.at());
-  group->PrepareRead(read, [done](const absl::StatusOr<shard::ReadPoint>& point) {
+  group->reads().Prepare(read, [done](const absl::StatusOr<shard::ReadPoint>& point) {
     if (!point.ok()) return done(point.status());
     wire::StoreResponse response;
     response.mutable_job_cut()->set_clock(point->at.value());

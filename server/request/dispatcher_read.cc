@@ -52,7 +52,7 @@ bool Dispatcher::AnswerFrom(const Route& route, const RequestItem& item, Respons
                             std::shared_ptr<Pieces>* pieces) {
   auto spec = ToReadSpec(item.get().read());
   if (route.here == nullptr || !spec.ok()) return false;
-  auto point = route.here->TryPrepareRead(*spec);
+  auto point = route.here->reads().TryPrepare(*spec);
   if (!point) return false;
   KVD_FAULT_POINT(kReadPrepared);
   {
@@ -61,7 +61,7 @@ bool Dispatcher::AnswerFrom(const Route& route, const RequestItem& item, Respons
     if (!attempt.whole() || !status.ok()) return false;
   }
   KVD_FAULT_POINT(kReadDone);
-  if (!route.here->Confirm(*point)) return false;
+  if (!route.here->reads().Confirm(*point)) return false;
   out->set_id(item.id());
   FillHeader(MutableHeaderOf(out), route, point->at);
   return true;
@@ -110,10 +110,10 @@ void Dispatcher::ExecuteRead(const RequestPtr& request, const Route& route, bool
   if (!spec.ok()) return Refuse(request->item, route, spec.status(), request->done);
   if (read_index) spec->mode = raft::ReadMode::kReadIndex;
   spec->of_leader = request->item.multi_get().tell_unchanged();
-  route.here->PrepareRead(*spec,
-                          [this, request, route](const absl::StatusOr<shard::ReadPoint>& point) {
-                            Read(request, route, point);
-                          });
+  route.here->reads().Prepare(
+      *spec, [this, request, route](const absl::StatusOr<shard::ReadPoint>& point) {
+        Read(request, route, point);
+      });
 }
 
 void Dispatcher::Read(const RequestPtr& request, const Route& route,
@@ -150,7 +150,7 @@ void Dispatcher::Read(const RequestPtr& request, const Route& route,
   if (!status.ok()) return Refuse(request->item, route, status, request->done);
   KVD_FAULT_POINT(kReadDone);
   // The lease may have run out while reading: then only a round of heartbeats can tell.
-  if (!route.here->Confirm(*point)) return ExecuteRead(request, route, /*read_index=*/true);
+  if (!route.here->reads().Confirm(*point)) return ExecuteRead(request, route, /*read_index=*/true);
   FillHeader(MutableHeaderOf(&out), route, point->at);
   if (request->in_turn) out.mutable_multi_get()->set_in_turn(true);
   request->done(std::move(out));
@@ -170,7 +170,7 @@ absl::Status Dispatcher::ReadGet(const RequestItem& item, const Route& route, Ti
   const shard::ShardDescriptor* shard = route.here->meta().shards.Serving(key);
   if (shard == nullptr) return Elsewhere(key);
   if (route.here->MustWait(key, at)) return Undecided(key);
-  auto found = route.here->Get(key, at);
+  auto found = route.here->reads().Get(key, at);
   if (!found.ok()) return route.here->Unreadable(found.status());
   // Count the load once: in the attempt that had all of its blocks in memory.
   if (!Attempt::HasMissed()) route.here->NoteRead(*shard, key);
@@ -194,10 +194,10 @@ absl::Status Dispatcher::ReadMultiGet(const RequestItem& item, const Route& rout
     if (shard == nullptr) return Elsewhere(key);
     if (route.here->MustWait(key, at)) return Undecided(key);
     if (!Attempt::IsAgain()) route.here->NoteRead(*shard, key);
-    auto found = route.here->Get(key, at);
+    auto found = route.here->reads().Get(key, at);
     if (!found.ok()) return route.here->Unreadable(found.status());
     if (request.tell_unchanged() && unchanged > Duration::zero())
-      unchanged = std::min(unchanged, route.here->UnchangedFor(key, at, *found));
+      unchanged = std::min(unchanged, route.here->reads().UnchangedFor(key, at, *found));
     auto* row = response->add_items();
     if (!found->has_value()) continue;
     row->set_found(true);

@@ -4,7 +4,7 @@
     tests/mutants/mutants.py [--only NAME ...] [--by SIMULATOR ...] [--seeds N] [--core-seeds N]
     tests/mutants/mutants.py --check
 
-Each mutant is a replacement in one file that has cost some real system data. The tree is copied and run as it is
+Each mutant is a small replacement that has cost some real system data. The tree is copied and run as it is
 over the same seeds, which must be clean: else nothing that follows means anything. Then each mutant is built, and
 the tests of a group's state, of outputs, slow disks, leases and transactions, random runs of bare cores, the scenarios by name, and the simulated
 clusters, of one group and those that look after themselves, and of jobs, run until a seed or a scenario fails,
@@ -40,7 +40,7 @@ TARGETS = {"transfers": "raft_tests", "groups": "server_tests", "outputs": "sim_
            "cores": "core_chaos", "scenarios": "sim_tests", "jobs": "jobs_soak", "cluster": "soak",
            "world": "world_soak"}
 
-# name, file, what is there, what the mutant has instead; more such pairs may follow
+# name, file, original code, mutated code. More pairs may follow, in this file or with a tuple of one file for each.
 MUTANTS = [
     ("a scan leaves out a file that it can't read, and says OK", "server/storage/engine/checked_iterator.h",
      "while (next_ != end_ && (!cursor_.Valid() || cursor_.key() >= *next_)) {", "while (false) {"),
@@ -118,10 +118,10 @@ MUTANTS = [
      "{target, group.state_machine->DurableIndex(), group.core->applied_index(), log.stable()}",
      "{target, group.core->applied_index(), log.stable()}",
      "if (target > group.state_machine->DurableIndex() || !log", "if (!log"),
-    ("a duplicate is not recognised after a restart", "server/group/data_group.cc",
-     "writers_.Restart(meta_.clock);", "writers_.Restart(Timestamp());"),
-    ("a duplicate is not recognised after a snapshot", "server/group/data_group_snapshot.cc",
-     "writers_.Restart(meta_.clock);", ""),
+    ("a duplicate is not recognised after a restart", "server/group/replica/replica_state.cc",
+     "writers.Restart(meta.clock);", "writers.Restart(Timestamp());"),
+    ("a duplicate is not recognised after a snapshot", "server/group/replica/replica_state.cc",
+     "writers.Restart(meta.clock);", ""),
     ("duplicates are never looked up", "server/group/apply/executor.cc",
      "if (writers_->IsNew(command.writer, command.token)) return std::nullopt;", "return std::nullopt;"),
     ("a retry that changes nothing leaves no outcome", "server/group/apply/executor.cc",
@@ -131,8 +131,8 @@ MUTANTS = [
      "if (locks_.empty()) return false;", "return false;"),
     ("a write does not wait for one over several groups", "server/group/apply/executor.cc",
      "if (transactions.parts().empty()) return absl::OkStatus();", "return absl::OkStatus();"),
-    ("a move forgets locks", "server/group/data_group_outputs.cc",
-     "if (freezes && meta_.transactions.Holds(shard->range)) {", "if (false) {"),
+    ("a move forgets locks", "server/group/handlers/shard_handler.cc",
+     "if (freezes && replica_.meta.transactions.Holds(shard->range)) {", "if (false) {"),
     ("a lock is not on disk", "server/group/apply/executor_transaction.cc",
      "meta_->StorePrepared(step.run, *batch_, group_);\n  result.answer", "result.answer"),
     ("a decision is not on disk", "server/group/apply/executor_transaction.cc",
@@ -147,13 +147,13 @@ MUTANTS = [
     ("the sweep does not look for older versions", "server/storage/mvcc/sweeper.cc",
      "if (!it.Valid() || !IsVersionOf(prefix, it.key())) return dead;",
      "if (dead || !it.Valid() || !IsVersionOf(prefix, it.key())) return dead;"),
-    ("entries in one batch do not see each other", "server/group/data_group_apply.cc",
-     "if (unwritten_ && Reads(*command) && touched_.MayHaveKeyOf(*command)) {", "if (false) {"),
-    ("a key that a lock's end writes counts as untouched", "server/group/data_group_transactions.cc",
-     "touched_.Add(write.key);", "(void)write;"),
-    ("a write over several groups counts as old before it is there", "server/group/data_group_transactions.cc",
-     "applied_times_.NoteLate(step.at);", ""),
-    ("an older version than the newest counts as unchanged", "server/group/data_group_read.cc",
+    ("entries in one batch do not see each other", "server/group/applier.cc",
+     "if (replica_.unwritten && handler.Reads(*command) &&", "if (false && handler.Reads(*command) &&"),
+    ("a key that a lock's end writes counts as untouched", "server/group/handlers/transaction_handler.cc",
+     "replica_.touched.Add(write.key);", "(void)write;"),
+    ("a write over several groups counts as old before it is there", "server/group/handlers/transaction_handler.cc",
+     "replica_.applied_times.NoteLate(step.at);", ""),
+    ("an older version than the newest counts as unchanged", "server/group/group_reads.cc",
      "if ((*newest)->timestamp > at) return Duration::zero();", ""),
     ("a write does not tell the row cache", "server/group/apply/executor.cc",
      "rows_->Replace(key, timestamp, encoded);", ""),
@@ -163,12 +163,12 @@ MUTANTS = [
     ("a watch is told before a job's output is whole", "server/request/watch/change_poll.cc",
      "{meta.clock, meta.outputs.SettledUpto(range), meta.transactions.SettledUpto(range)}",
      "{meta.clock, meta.transactions.SettledUpto(range)}"),
-    ("a watch skips what a shard brought along", "server/group/data_group_shards.cc",
-     "recent_.changes().Skip(timestamp);", ""),
-    ("a watch skips what a job's output was", "server/group/data_group_outputs.cc",
-     "if (!resolved.empty()) recent_.changes().Skip(record.at);", ""),
-    ("a watch skips what was before a leader's start", "server/group/data_group.cc",
-     "writers_.Restart(meta_.clock);\n  recent_.changes().Restart(meta_.clock);", "writers_.Restart(meta_.clock);"),
+    ("a watch skips what a shard brought along", "server/group/handlers/shard_handler.cc",
+     "replica_.recent.changes().Skip(timestamp);", ""),
+    ("a watch skips what a job's output was", "server/group/handlers/output_rows.cc",
+     "if (!resolved.empty()) replica.recent.changes().Skip(record.at);", ""),
+    ("a watch skips what was before a leader's start", "server/group/replica/replica_state.cc",
+     "writers.Restart(meta.clock);\n  recent.changes().Restart(meta.clock);", "writers.Restart(meta.clock);"),
     ("a watch is told of a shard that is another group's", "server/request/watch/change_poll.cc",
      "if (here.meta().shards.Serving(point.key) == nullptr) return true;", ""),
     ("a decision of an earlier leader still counts", "server/group/apply/executor_transaction.cc",
@@ -176,14 +176,14 @@ MUTANTS = [
     ("a write over several groups counts from before its locks", "server/request/txn/transactions.cc",
      "  command.timestamp = run->vote.prepared + 1;\n", "",
      "  step.others = run->vote;\n", "  step.others = run->vote;\n  step.others.prepared = Timestamp();\n"),
-    ("a locked key counts as untouched", "server/group/data_group_read.cc",
-     "meta_.outputs.locks() || meta_.transactions.IsLocked(user_key)", "meta_.outputs.locks()"),
+    ("a locked key counts as untouched", "server/group/group_reads.cc",
+     "replica_.meta.outputs.locks() || replica_.meta.transactions.IsLocked(user_key)", "replica_.meta.outputs.locks()"),
     ("a watch goes on where its history is forgotten", "server/request/watch/change_polls.cc",
      "if (poll->from.resolved() < std::min(here->meta().floor, here->changes().since())) {", "if (false) {",
      "  if (poll->from.resolved() < here->meta().floor) {", "  if (false) {"),
     ("a search of history keeps its turn", "server/request/watch/change_polls.cc", "  --steps_;\n", ""),
     ("a former leader keeps leases alive", "server/request/lease/lease_answers.cc",
-     "  here->PrepareRead({}, [", "  if (loaded_) return then();\n  here->PrepareRead({}, ["),
+     "  here->reads().Prepare({}, [", "  if (loaded_) return then();\n  here->reads().Prepare({}, ["),
     ("a former leader ends leases", "server/request/dispatcher.cc",
      "  bool lasts = !request->office ||", "  bool lasts = true || !request->office ||"),
     ("a lease ends while a key is put with it", "server/request/lease/lease_ending.cc",
@@ -200,12 +200,12 @@ MUTANTS = [
      "return locks_.contains(key) ||", "return locks_.contains(key) || false &&"),
     ("a read in the past fills the row cache", "server/storage/mvcc/cached_get.cc",
      "if (checked && newest) rows", "if (checked) rows"),
-    ("a wiped state keeps the row cache", "server/group/data_group_snapshot.cc",
-     "  row_cache_.Clear();\n", ""),
+    ("a wiped state keeps the row cache", "server/group/replica/replica_state.cc",
+     "ClearCaches() {\n  row_cache.Clear();", "ClearCaches() {"),
     ("a value that is not the one written is read all the same", "server/storage/mvcc/mvcc_reader.cc",
      "if (v.kind != VersionKind::kValue || ValueChecksum(user_key, v.value) == v.crc32c) {", "if (true) {"),
-    ("a damaged state is not reported by who applies", "server/group/data_group.cc",
-     "  rebuilder_->Report(status, Duration::zero(),", "  if (false) rebuilder_->Report(status, Duration::zero(),"),
+    ("a damaged state is not reported by who applies", "server/group/replica/replica_state.cc",
+     "  rebuilder->Report(status, Duration::zero(),", "  if (false) rebuilder->Report(status, Duration::zero(),"),
     ("a damaged log ends where the damage begins", "raft/log/log_recovery.cc",
      "  place(index) = Damaged(index, term);",
      "  log.entries.resize(0);\n  log.hard_state.commit = record.start.index;\n  return log;\n  place(index) = Damaged(index, term);"),
@@ -239,15 +239,15 @@ MUTANTS = [
      "AppendRow(&key_rows_, {key, timestamp, Portable(version)});",
      "{\n      storage::Version nobodys = version;\n      nobodys.writer = {};\n"
      "      AppendRow(&key_rows_, {key, timestamp, Portable(nobodys)});\n    }"),
-    ("whoever wrote to an arrived shard is taken for new", "server/group/data_group_shards.cc",
-     "writers_.Restart(timestamp);", ""),
+    ("whoever wrote to an arrived shard is taken for new", "server/group/handlers/shard_handler.cc",
+     "replica_.writers.Restart(timestamp);", ""),
     ("the history of a shard that leaves is not pinned", "server/group/state/shard_table.cc",
      "if (exported) pin = std::min(pin, shard.copied);", "(void)exported;"),
     ("a round leaves out its last moment", "server/group/maintenance/shard_export.cc",
      "if (timestamp > request_.after && timestamp <= out_->upto)",
      "if (timestamp > request_.after && timestamp < out_->upto)"),
-    ("a replica gives what it does not have yet", "server/group/data_group_shards.cc",
-     "!moves || request.upto > meta_.clock) {", "!moves) {"),
+    ("a replica gives what it does not have yet", "server/group/handlers/shard_handler.cc",
+     "!moves || request.upto > replica_.meta.clock) {", "!moves) {"),
     ("the source drops a shard before the target has it", "shardctrler/driver/driver.cc",
      "Timestamp safe_point = frozen.safe_point;",
      "Timestamp safe_point = frozen.safe_point;\n    ShardStep drop = StepOf(id, o, StepKind::kDrop);\n"
@@ -276,18 +276,18 @@ MUTANTS = [
      "request->item.mutable_scan()->mutable_read()\n                 : "
      "request->item.mutable_multi_get()->mutable_read();\n    read->set_consistency(v1::ReadOptions::SNAPSHOT);\n"
      "    read->set_timestamp(point->at.value());\n    return Hold(request, status);"),
-    ("what an output replaces gets no tombstone", "server/group/data_group_outputs.cc",
+    ("what an output replaces gets no tombstone", "server/group/handlers/output_rows.cc",
      "bool replaced = timestamp != record.at;", "bool replaced = timestamp != record.at;\n    if (replaced) return true;"),
-    ("what is staged survives a move", "server/group/data_group_shards.cc",
-     "if (moved) NoteOutputs(meta_.outputs.Moved(effect->shard->range), batch);", "(void)moved;"),
-    ("a shard leaves while an output is published in it", "server/group/data_group_outputs.cc",
+    ("what is staged survives a move", "server/group/handlers/shard_handler.cc",
+     "if (moved) outputs_->Store(replica_.meta.outputs.Moved(effect->shard->range), batch);", "(void)moved;"),
+    ("a shard leaves while an output is published in it", "server/group/handlers/shard_handler.cc",
      "if (lock == nullptr) return absl::OkStatus();", "return absl::OkStatus();"),
-    ("a shard is copied beyond what is settled in it", "server/group/data_group_shards.cc",
-     "std::min(meta_.outputs.SettledUpto(shard->range),", "std::min(kTimestampMax,"),
+    ("a shard is copied beyond what is settled in it", "server/group/handlers/shard_handler.cc",
+     "std::min(replica_.meta.outputs.SettledUpto(shard->range),", "std::min(kTimestampMax,"),
     ("writes go on where an output is published", "server/group/apply/executor.cc",
      "if (!status.ok() || !meta_->outputs.locks()) return status;", "return status;"),
-    ("an output that counts leaves the row cache as it was", "server/group/data_group_outputs.cc",
-     "    row_cache_.Clear();\n", ""),
+    ("an output that counts leaves the row cache as it was", "server/group/handlers/output_handler.cc",
+     "    replica_.row_cache.Clear();\n", ""),
     ("a late step undoes what was prepared since", "server/group/state/output_steps.cc",
      "if (step.round < record.round)", "if (false)",
      "step.round == known->round", "step.round == known->round && known->phase == OutputPhase::kStaging"),
@@ -335,18 +335,19 @@ MUTANTS = [
      "if (Attempt::HasMissed() || !found.ok() ||", "if (!found.ok() ||"),
     ("a scan that lacks versions takes ranges for empty", "server/request/scan_page.cc",
      "|| !learns_ || Attempt::HasMissed()) return;", "|| !learns_) return;"),
-    ("an entry is applied before its values are there", "server/group/data_group_apply.cc",
-     "if (Attempt::HasMissed()) return absl::OkStatus();", "", "if (!attempt.whole()) {", "if (false) {"),
+    ("an entry is applied before its values are there", "server/group/applier.cc",
+     "if (Attempt::HasMissed()) return absl::OkStatus();", "",
+     "if (!attempt.whole()) {", "if (false) {"),
     ("a write that lacks values tells the row cache", "server/group/apply/executor.cc",
      "timestamp;\n  read = Number(timestamp, &planned);\n  if (!read.ok()) return read;\n"
      "  // What was read does not count, and the command is executed again.\n"
      "  if (Attempt::HasMissed()) return result;",
      "timestamp;"),
-    ("keys that end are passed over while they are read", "server/group/data_group_expiring.cc",
-     "if (Attempt::HasMissed()) {\n    meta_.expiring", "if (false) {\n    meta_.expiring"),
-    ("an output leaves out the rows that are being read", "server/group/data_group_outputs.cc",
-     "if (Attempt::HasMissed()) {\n    meta_.outputs", "if (false) {\n    meta_.outputs",
-     "  // What was read does not count, and the step is executed again.\n"
+    ("keys that end are passed over while they are read", "server/group/handlers/expiry_handler.cc",
+     "if (Attempt::HasMissed()) {\n    replica_.meta.expiring", "if (false) {\n    replica_.meta.expiring"),
+    ("an output leaves out the rows that are being read",
+     ("server/group/handlers/output_handler.cc", "server/group/handlers/output_rows.cc"),
+     "if (Attempt::HasMissed()) {", "if (false) {",
      "  if (Attempt::HasMissed()) return absl::OkStatus();\n", ""),
     ("a get that waited for the disk is answered by who had the key before", "server/request/dispatcher_read.cc",
      "[this, alive = std::weak_ptr<bool>(alive_), request] {\n    if (!alive.expired()) return Dispatch(request);",
@@ -444,13 +445,15 @@ def hunt(directory, seeds, core_seeds, took, chosen):
     return "missed", "-", None
 
 
-def mutate(text, name, file, replacements):
-    """The file's text with the mistake in it. Ends if the code to replace is not there."""
-    mutated = text
-    for old, new in zip(replacements[::2], replacements[1::2]):
-        if mutated.count(old) != 1:
-            sys.exit(f"{name}: the code to replace is {mutated.count(old)} times in {file}")
-        mutated = mutated.replace(old, new)
+def mutate(source, name, files, replacements):
+    """Maps each file of the mutant to its mutated text. Exits if the code to replace is not there."""
+    olds, news = replacements[::2], replacements[1::2]
+    mutated = {}
+    for file, old, new in zip([files] * len(olds) if isinstance(files, str) else files, olds, news):
+        text = mutated.get(source / file) or (source / file).read_text()
+        if text.count(old) != 1:
+            sys.exit(f"{name}: the code to replace is {text.count(old)} times in {file}")
+        mutated[source / file] = text.replace(old, new)
     return mutated
 
 
@@ -482,7 +485,7 @@ def main():
         sys.exit(f"--only {' '.join(arguments.only)}: no mutant has that in its name")
     if arguments.check:
         for name, file, *replacements in chosen:
-            mutate((ROOT / file).read_text(), name, file, replacements)
+            mutate(ROOT, name, file, replacements)
         return
     source = copy_tree()
     built, directory = build(source, arguments.by)
@@ -493,8 +496,10 @@ def main():
     holes = 0
     for name, file, *replacements in chosen:
         start = time.monotonic()
-        text = (source / file).read_text()
-        (source / file).write_text(mutate(text, name, file, replacements))
+        mutated = mutate(source, name, file, replacements)
+        originals = {path: path.read_text() for path in mutated}
+        for path, text in mutated.items():
+            path.write_text(text)
         try:
             built, _ = build(source, arguments.by)
             if built.returncode != 0:
@@ -502,7 +507,8 @@ def main():
             verdict, by, seed = hunt(directory, arguments.seeds, arguments.core_seeds, took,
                                       arguments.by)
         finally:
-            (source / file).write_text(text)
+            for path, text in originals.items():
+                path.write_text(text)
         holes += verdict == "missed" or (verdict == "hung" and name not in MAY_HANG)
         told = by if verdict == "found" else verdict
         print(f"{name:62} {told:9} {seed if seed is not None else '-':>6}  {time.monotonic() - start:.0f}", flush=True)

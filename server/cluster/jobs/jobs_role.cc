@@ -36,7 +36,7 @@ void JobsRole::Tick() {
         },
         jobs::CoordinatorOptions());
   }
-  coordinator_->Tick(loop_->Now(), group_->Time());
+  coordinator_->Tick(loop_->Now(), group_->timestamps().Now());
   WakeStores();
 }
 

@@ -47,7 +47,7 @@ void AccessRole::Read(const wire::AccessRequest& request, const StoreDone& done)
   log_.Confirm([this, request, done](const absl::Status& leads) {
     if (!leads.ok()) return done(leads);
     wire::AccessResponse answer;
-    answer.set_now_ms(MillisOf(group_->Time()));
+    answer.set_now_ms(MillisOf(group_->timestamps().Now()));
     if (!request.has_revision() || request.revision() != machine_->record().revision())
       *answer.mutable_record() = machine_->record();
     done(Wrapped(answer));
@@ -110,7 +110,7 @@ void AccessRole::CheckInvitation(const wire::JoinStoreRequest& join, const Machi
   if (join.invitation().empty()) {
     return done(
         absl::PermissionDeniedError("a new store needs a join token: save the output of kvctl "
-                                    "store invite, and pass the file with --invitation-file"));
+                                    "store join-token, and pass the file with --join-token-file"));
   }
   wire::AccessCommand command;
   command.mutable_invitation()->set_hash(acl::Sha256(join.invitation()));

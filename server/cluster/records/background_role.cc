@@ -51,12 +51,12 @@ void BackgroundRole::Tick() {
   log_.Tick();
   if (!group_->ready() || loop_->Now() < next_check_) return;
   next_check_ = loop_->Now() + milliseconds(500);
-  v1::PinResponse live = machines_.pins->PinsAt(group_->Time());
+  v1::PinResponse live = machines_.pins->PinsAt(group_->timestamps().Now());
   if (std::none_of(live.pins().begin(), live.pins().end(),
                    [](const auto& pin) { return pin.timestamp() == 0; })) {
     pinned_at_zero_ = Timestamp();
   } else if (!pinned_at_zero_) {
-    pinned_at_zero_ = group_->Time();
+    pinned_at_zero_ = group_->timestamps().Now();
   }
   if (machines_.cluster->identity().version >= kClusterVersion8) RecordFailures();
 }
@@ -152,7 +152,7 @@ bool BackgroundRole::IsReplaced(const internal::v1::FailedJob& job) const {
 
 health::BackgroundView BackgroundRole::View() const {
   health::BackgroundView view;
-  view.now = group_->Time();
+  view.now = group_->timestamps().Now();
   view.backups = machines_.background->record().backups();
   for (const internal::v1::FailedJob& job : FailedJobs()) {
     if (!IsReplaced(job)) view.failed_jobs.push_back({job.job_id(), job.prefix(), job.reason()});

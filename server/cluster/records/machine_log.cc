@@ -60,7 +60,7 @@ void MachineLog::Propose(std::string command, const Done& done) {
 }
 
 void MachineLog::Confirm(Done done) {
-  group_->PrepareRead(
+  group_->reads().Prepare(
       {}, [tracked = Track(std::move(done))](const auto& point) { tracked(point.status()); });
 }
 

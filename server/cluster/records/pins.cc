@@ -65,7 +65,7 @@ void PinRole::HandleHistory(const v1::PinRequest::History& request, const StoreD
   auto respond = [this, done, name = request.name()](const absl::Status& status) {
     if (!status.ok()) return done(status);
     wire::StoreResponse response;
-    *response.mutable_pin() = machine_->PinsAt(group_->Time());
+    *response.mutable_pin() = machine_->PinsAt(group_->timestamps().Now());
     *response.mutable_pin()->mutable_history() = machine_->marks().Describe(name, *cluster_);
     done(std::move(response));
   };
@@ -85,7 +85,7 @@ void PinRole::Handle(const v1::PinRequest& request, const StoreDone& done) {
   auto answer = [this, done](const absl::Status& status) {
     if (!status.ok()) return done(status);
     wire::StoreResponse response;
-    *response.mutable_pin() = machine_->PinsAt(group_->Time());
+    *response.mutable_pin() = machine_->PinsAt(group_->timestamps().Now());
     done(std::move(response));
   };
   if (request.name().empty()) return log_.Confirm(answer);
@@ -99,7 +99,7 @@ void PinRole::Handle(const v1::PinRequest& request, const StoreDone& done) {
 
 Timestamp PinRole::Lowest() const {
   Timestamp lowest = proposed_ > 0 ? Timestamp() : kTimestampMax;
-  v1::PinResponse live = machine_->PinsAt(group_->Time());
+  v1::PinResponse live = machine_->PinsAt(group_->timestamps().Now());
   for (const auto& pin : live.pins()) lowest = std::min(lowest, Timestamp(pin.timestamp()));
   return lowest;
 }

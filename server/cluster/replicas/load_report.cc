@@ -105,7 +105,7 @@ void LoadReport::Suggest(const shard::DataGroup& group, const shard::ShardDescri
   }
   if (!now->large || !now->report.split_key.empty()) return;
   --middles_left_;
-  auto middle = group.MiddleOf(shard);
+  auto middle = group.sizes().MiddleOf(shard);
   if (middle.ok()) now->report.split_key = *std::move(middle);
   now->awaits_key = absl::IsUnavailable(middle.status());
 }

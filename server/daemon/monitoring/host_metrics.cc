@@ -89,7 +89,7 @@ void CollectRows(const node::Groups& groups, service::Metrics* metrics) {
     hits += local.group->row_cache().hits();
     misses += local.group->row_cache().misses();
     bytes += local.group->row_cache().bytes();
-    swept += local.group->swept();
+    swept += local.group->handlers().garbage.swept();
   }
   metrics->SetTotal("kvd_row_cache_hits_total", "Key reads served from the row cache",
                     static_cast<double>(hits));

@@ -123,7 +123,7 @@ struct Command {
   // kDeleteRange ends once the deleted values have so many bytes; 0: no bound. Set by the leader.
   uint32_t limit_bytes = 0;
   Boxed<KeyListing> listing;  // kDeleteRange. Set by the leader
-  // Not logged: the leader has read the command's ranges (data_group_ranges.cc).
+  // Not logged: the leader has read the command's ranges (range_reader.h).
   bool ranges_read = false;
 
   Timestamp safe_point;  // kSafePoint

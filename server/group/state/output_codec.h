@@ -46,7 +46,7 @@ std::string EncodeLiveKeys(const std::vector<std::string>& keys);
 std::optional<std::vector<std::string>> DecodeLiveKeys(std::string_view bytes);
 
 // Whether a job has published the version, not a client. Its writer has the time of the job's
-// submission as client id, and the partition, from 1, as sequence (data_group_outputs.cc). The
+// submission as client id, and the partition, from 1, as sequence (output_rows.cc). The
 // SDK's ids are too large for a time; of other clients' random ones one in 25,000 looks like one.
 bool IsOutputRow(const storage::Version& version, Timestamp written);
 

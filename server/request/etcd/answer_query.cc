@@ -82,7 +82,7 @@ void KeepAlive(int64_t id, shard::DataGroup* group, MonotonicTime now,
                etcdserverpb::LeaseTimeToLiveResponse* out) {
   out->set_id(id);
   auto lease = group->meta().etcd.leases.find(id);
-  LeaseClock& clock = group->lease_clock();
+  LeaseClock& clock = group->handlers().etcd.lease_clock();
   if (lease == group->meta().etcd.leases.end() || clock.Left(id, now) == Duration::zero()) return;
   clock.Set(id, lease->second.ttl_s, now);
   out->set_ttl(lease->second.ttl_s);
@@ -156,7 +156,7 @@ absl::Status AnswerQuery(const EtcdQuery& query, shard::DataGroup* group, Monoto
       return ReadEvents(query.events(), *group, reader, answer->mutable_events());
     case EtcdQuery::kTimeToLive:
       return ReadLease(query.time_to_live(), reader,
-                       group->lease_clock().Left(query.time_to_live().id(), now),
+                       group->handlers().etcd.lease_clock().Left(query.time_to_live().id(), now),
                        answer->mutable_lease());
     case EtcdQuery::kKeepAlive:
       KeepAlive(query.keep_alive().id(), group, now, answer->mutable_lease());

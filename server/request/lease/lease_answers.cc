@@ -92,13 +92,13 @@ void LeaseKeeper::Tell(uint64_t id, v1::LeaseResponse* response) const {
 
 void LeaseKeeper::Confirm(const Done& done, std::function<void()> then) {
   shard::DataGroup* here = router_->To(office_->group).here;
-  here->PrepareRead({}, [this, alive = std::weak_ptr<bool>(alive_), round = round_, done,
-                         then = std::move(then)](const auto& point) {
+  here->reads().Prepare({}, [this, alive = std::weak_ptr<bool>(alive_), round = round_, done,
+                             then = std::move(then)](const auto& point) {
     if (alive.expired()) return done(Stopping());
     if (!point.ok()) return done(point.status());
     Refresh();
     bool same = loaded_ && round == round_;
-    if (!same || !router_->To(office_->group).here->Confirm(*point))
+    if (!same || !router_->To(office_->group).here->reads().Confirm(*point))
       return done(NotLeaderError(GroupId(), StoreId(), ""));
     then();
   });

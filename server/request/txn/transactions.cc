@@ -199,7 +199,7 @@ void Transactions::Start(const RunPtr& run) {
     for (const shard::Operation& op : *operations) {
       if (group->meta().transactions.IsLocked(op.key))
         return GiveUp(run, shard::LockedError(op.key));
-      if (group->IsKeptClear(op.key))
+      if (group->handlers().transactions.IsKeptClear(op.key))
         return GiveUp(run, BusyError("the shard is about to leave the group", 50));
     }
   }
@@ -335,7 +335,7 @@ void Transactions::Tell(GroupId group, const shard::TransactionDecision& decisio
            committed = static_cast<bool>(decision.at)](const absl::StatusOr<std::string>& answer) {
             if (alive.expired() || !answer.ok() || --*left != 0 || !committed) return;
             shard::DataGroup* here = router_->To(group).here;
-            if (here != nullptr) here->NoteResolved(run);
+            if (here != nullptr) here->handlers().transactions.NoteResolved(run);
           });
   }
 }

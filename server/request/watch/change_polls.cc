@@ -68,14 +68,15 @@ void ChangePolls::TellHowFar(const PollPtr& poll) {
     spec.consistency = shard::Consistency::kSnapshot;
     spec.timestamp = reach;
   }
-  here->PrepareRead(spec, [this, alive = std::weak_ptr<bool>(alive_), poll](const auto& point) {
+  here->reads().Prepare(spec, [this, alive = std::weak_ptr<bool>(alive_), poll](const auto& point) {
     if (alive.expired()) return poll->done(absl::UnavailableError("the store is stopping"));
     shard::DataGroup* here = Leader(poll->group);
     // This store has not learned yet that another group has issued the timestamp.
     if (absl::IsInvalidArgument(point.status()))
       return Finish(poll, absl::UnavailableError(point.status().message()));
     if (!point.ok()) return Finish(poll, point.status());
-    if (here == nullptr || !here->Confirm(*point)) return Finish(poll, NotLeading(poll->group));
+    if (here == nullptr || !here->reads().Confirm(*point))
+      return Finish(poll, NotLeading(poll->group));
     poll->from = ChangePoint::After(point->at);
     Look(poll);
   });
@@ -160,7 +161,7 @@ void ChangePolls::SendPage(const PollPtr& poll, shard::DataGroup* here, Timestam
     return;
   }
   groups_[poll->group].reaching.insert(poll->id);
-  Advance(poll->group, std::max(reach, here->Time()));
+  Advance(poll->group, std::max(reach, here->timestamps().Now()));
 }
 
 void ChangePolls::QueueStep(const PollPtr& poll) {

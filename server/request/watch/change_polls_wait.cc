@@ -42,8 +42,9 @@ void ChangePolls::Wait(const PollPtr& poll) {
 void ChangePolls::OnTime(const PollPtr& poll) {
   poll->late = true;
   shard::DataGroup* here = Leader(poll->group);
-  if (here != nullptr && MillisOf(here->Time()) > MillisOf(here->meta().clock) + kBehindMillisMax)
-    Advance(poll->group, here->Time());
+  if (here != nullptr &&
+      MillisOf(here->timestamps().Now()) > MillisOf(here->meta().clock) + kBehindMillisMax)
+    Advance(poll->group, here->timestamps().Now());
   Look(poll);
 }
 

@@ -1,4 +1,4 @@
-#include "server/group/applied_times.h"
+#include "server/group/replica/applied_times.h"
 
 #include "gtest/gtest.h"
 

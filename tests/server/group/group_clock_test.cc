@@ -1,4 +1,4 @@
-#include "server/group/group_clock.h"
+#include "server/group/replica/group_clock.h"
 
 #include "gtest/gtest.h"
 

@@ -33,7 +33,7 @@ class OutputGroupTest : public testing::Test {
     request.operation = OperationId(9);
     request.after = after;
     request.bytes_max = 10'000;
-    return replica_.group->Export(request);
+    return replica_.group->handlers().shards.Export(request);
   }
   std::string Get(const std::string& key) { return View(&replica_).Get(key, replica_.now()); }
 

@@ -134,7 +134,7 @@ class View {
   explicit View(Replica* replica) : replica_(replica) {}
 
   std::string Get(const std::string& key, Timestamp at) const {
-    auto found = replica_->group->Get(key, at);
+    auto found = replica_->group->reads().Get(key, at);
     EXPECT_TRUE(found.ok()) << found.status();
     return found.ok() && found->has_value() ? std::string((*found)->version.value) : "none";
   }

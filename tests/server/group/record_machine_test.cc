@@ -71,7 +71,7 @@ struct Replica {
     ASSERT_TRUE(group->Apply(absl::MakeConstSpan(&item, 1)).ok());
   }
   std::string Read(const std::string& key, Timestamp at) {
-    auto found = group->Get(key, at);
+    auto found = group->reads().Get(key, at);
     return found.ok() && found->has_value() ? std::string((*found)->version.value) : "none";
   }
 

@@ -76,7 +76,7 @@ struct Replica {
   uint64_t hits() const { return group->row_cache().hits(); }
   std::string Get(const std::string& key) { return Get(key, now()); }
   std::string Get(const std::string& key, Timestamp at) {
-    auto found = group->Get(key, at);
+    auto found = group->reads().Get(key, at);
     if (!found.ok()) return found.status().ToString();
     auto beside = group->reader().Get(key, at);
     EXPECT_EQ((*found).has_value(), (*beside).has_value()) << key;
@@ -257,8 +257,8 @@ TEST(GroupRowCache, DamageIsNotKept) {
   ASSERT_TRUE(r.engine.Flush().ok());
   std::string key = storage::VersionKey(kGroup, "k", r.now());
   ASSERT_TRUE(r.engine.Damage(key, storage::MemoryEngine::Rot::kFlippedBit));
-  EXPECT_TRUE(absl::IsDataLoss(r.group->Get("k", r.now()).status()));
-  EXPECT_TRUE(absl::IsDataLoss(r.group->Get("k", r.now()).status()));
+  EXPECT_TRUE(absl::IsDataLoss(r.group->reads().Get("k", r.now()).status()));
+  EXPECT_TRUE(absl::IsDataLoss(r.group->reads().Get("k", r.now()).status()));
   EXPECT_TRUE(r.group->row_cache().rows().empty());
 }
 

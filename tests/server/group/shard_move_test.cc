@@ -48,7 +48,7 @@ struct Group {
     return DecodeStepAnswer(done.answer).value_or(StepAnswer());
   }
   std::string Get(const std::string& key, Timestamp at) {
-    auto found = group->Get(key, at);
+    auto found = group->reads().Get(key, at);
     EXPECT_TRUE(found.ok()) << found.status();
     return found.ok() && found->has_value() ? std::string((*found)->version.value) : "none";
   }
@@ -118,7 +118,7 @@ class ShardMoveTest : public testing::Test {
     request.key = shard.next_key;
     request.key_after = shard.next_after;
     request.bytes_max = bytes_max;
-    auto rows = source.group->Export(request);
+    auto rows = source.group->handlers().shards.Export(request);
     EXPECT_TRUE(rows.ok()) << rows.status();
     ShardStep chunk = StepOf(StepKind::kImport, 2);
     chunk.after = request.after;

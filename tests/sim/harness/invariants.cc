@@ -85,7 +85,7 @@ void Invariants::AfterTurn(SimStore& store) {
       absl::StrCat("the log of store ", store.id().value(), " begins behind ",
                    core.log().start().value(), ", the state is durable up to ", durable.value()));
   // It can be told at any time, also while the state is behind the log's start.
-  KVD_CHECK(store.group().IssuedHere() >= store.group().meta().clock);
+  KVD_CHECK(store.group().timestamps().IssuedHere() >= store.group().meta().clock);
   if (!core.IsLeader()) return;
   // Election safety: at most one leader a term.
   auto [it, first] = leaders_.emplace(core.term(), core.id());
@@ -121,7 +121,7 @@ void Invariants::CheckRows(SimStore& store) {
   Timestamp safe_point = group.meta().safe_point;
   if (read_random_.Chance(0.3)) at = safe_point + read_random_.Below(at - safe_point + 1);
   uint64_t hits = group.row_cache().hits();
-  auto through = group.Get(key, at);
+  auto through = group.reads().Get(key, at);
   cached_reads_ += group.row_cache().hits() - hits;
   auto beside = group.reader().Get(key, at);
   if (!through.ok() || !beside.ok()) return;

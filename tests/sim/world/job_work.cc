@@ -147,7 +147,7 @@ void JobWork::Sweep() {
   const jobs::State* known = state();
   if (known == nullptr || known->OldestUnclean() != kTimestampMax) return;
   node::Groups& groups = world_->Leader()->node().groups();
-  Timestamp now = groups.Find(shardctrler::kControllerGroup)->group->Time();
+  Timestamp now = groups.Find(shardctrler::kControllerGroup)->group->timestamps().Now();
   swept_ = world_->SweepOutputs(random_, now, told_);
 }
 

@@ -91,8 +91,10 @@ void World::SetAllAhead() {
 // Then keys end by what wall clocks say, which may be anything.
 void World::NoteWallClocksUsed(NodeStore& store) {
   for (const auto& [id, local] : store.node().groups().all()) {
-    if (local.group->resumed_by_wall() == 0 || !store.process().host->Has(id)) continue;
-    uint64_t which = store.process().host->core(id).life() + local.group->resumed_by_wall();
+    if (local.group->handlers().expiry.resumed_by_wall() == 0 || !store.process().host->Has(id))
+      continue;
+    uint64_t which =
+        store.process().host->core(id).life() + local.group->handlers().expiry.resumed_by_wall();
     for (auto& client : ending_keys_) client->NoteWallClocksUsed(which);
   }
 }

@@ -1,11 +1,10 @@
-// The group's timestamps: what its leader takes for the time, and how far ahead of that clients may
-// be.
+#include "server/group/replica/timestamps.h"
+
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "proto/types/error.h"
 #include "proto/util/bytes.h"
 #include "proto/util/limits.h"
-#include "server/group/data_group.h"
 
 namespace kvd::shard {
 namespace {
@@ -31,7 +30,7 @@ absl::Status AheadError(std::string_view field, Timestamp given, Timestamp limit
           AheadText(field, given, physical_millis), "; the limit is ", TimeText(MillisOf(limit)),
           ": ", ahead_millis_max,
           " ms ahead (kvctl setting set client-ahead-max-ms), or the newest timestamp that "
-          "the cluster has issued. Check the clock of the host that it comes from"));
+          "the cluster has issued. Check the clock of the client"));
   LimitError(field, limit.value(), given.value(), "")
       .ForEachPayload([&refused](absl::string_view type, const absl::Cord& payload) {
         refused.SetPayload(type, payload);
@@ -41,16 +40,17 @@ absl::Status AheadError(std::string_view field, Timestamp given, Timestamp limit
 
 }  // namespace
 
-uint64_t DataGroup::PhysicalMillis() {
-  return clock_.Millis(host_->MedianWallMillis(group_), loop_->Now());
+uint64_t Timestamps::PhysicalMillis() {
+  return clock_.Millis(replica_.host->MedianWallMillis(replica_.group), replica_.loop->Now());
 }
 
-Timestamp DataGroup::AheadMax(uint64_t physical_millis) const {
-  if (!HasExpiringClock()) {
+Timestamp Timestamps::AheadMax(uint64_t physical_millis) const {
+  if (!replica_.HasExpiringClock()) {
     // Not an hour above the group's clock: then each use could drive it another hour ahead.
-    return std::max(meta_.clock, TimestampFromMillis(physical_millis + kTimestampAheadMillisMax));
+    return std::max(replica_.meta.clock,
+                    TimestampFromMillis(physical_millis + kTimestampAheadMillisMax));
   }
-  Timestamp issued = meta_.clock;
+  Timestamp issued = replica_.meta.clock;
   uint64_t ahead_millis_max = kClientAheadMillisDefault;
   if (cluster_clock_ != nullptr) {
     issued = std::max(issued, cluster_clock_->Issued());
@@ -59,21 +59,21 @@ Timestamp DataGroup::AheadMax(uint64_t physical_millis) const {
   return std::max(issued, TimestampFromMillis(physical_millis + ahead_millis_max));
 }
 
-bool DataGroup::IsAhead(Timestamp given, uint64_t physical_millis) const {
+bool Timestamps::IsAhead(Timestamp given, uint64_t physical_millis) const {
   // Nearly all are known to be right without a look at the other groups.
-  if (given <= meta_.clock || MillisOf(given) <= physical_millis) return false;
+  if (given <= replica_.meta.clock || MillisOf(given) <= physical_millis) return false;
   return given > AheadMax(physical_millis);
 }
 
-Timestamp DataGroup::IssuedHere() {
-  if (host_ == nullptr || !host_->Has(group_)) return meta_.clock;
-  Timestamp issued = ready() ? Time() : meta_.clock;
+Timestamp Timestamps::IssuedHere() {
+  if (replica_.host == nullptr || !replica_.host->Has(replica_.group)) return replica_.meta.clock;
+  Timestamp issued = replica_.ready() ? Now() : replica_.meta.clock;
   // Entries that are not applied may have been acknowledged by the leader. Timestamps rise with the
-  // log: the last one tells.
-  const raft::Log& log = host_->core(group_).log();
+  // log: the last one is the highest.
+  const raft::Log& log = replica_.host->core(replica_.group).log();
   // A replica that lost its state waits for a snapshot: its log may begin far behind what is
   // applied.
-  Index known = std::max(meta_.applied.index, log.start());
+  Index known = std::max(replica_.meta.applied.index, log.start());
   for (Index index = log.last_index(); index > known; index = index - 1) {
     auto entries = log.Slice(index, index + 1, 1);
     if (entries.empty()) break;
@@ -83,23 +83,23 @@ Timestamp DataGroup::IssuedHere() {
   return issued;
 }
 
-void DataGroup::CheckAhead(std::string_view field, Timestamp given,
-                           std::function<void(absl::Status)> done) {
-  if (!HasExpiringClock()) {
+void Timestamps::CheckAhead(std::string_view field, Timestamp given,
+                            std::function<void(absl::Status)> done) {
+  if (!replica_.HasExpiringClock()) {
     return done(LimitError(field, AheadMax(PhysicalMillis()).value(), given.value(),
                            "(a timestamp, over an hour ahead of the cluster's clock)"));
   }
-  auto decide = [this, alive = std::weak_ptr<bool>(alive_), name = std::string(field), given,
-                 done = std::move(done)](const absl::Status& told) {
+  auto decide = [this, alive = replica_.Alive(), name = std::string(field), given,
+                 done = std::move(done)](const absl::Status& asked) {
     if (alive.expired()) return done(absl::UnavailableError("the replica is being removed"));
     uint64_t physical_millis = PhysicalMillis();
     Timestamp limit = AheadMax(physical_millis);
     if (given <= limit) return done(absl::OkStatus());
-    if (!told.ok()) {
+    if (!asked.ok()) {
       return done(absl::UnavailableError(
           absl::StrCat(AheadText(name, given, physical_millis),
-                       ", and it can't be told whether the cluster has issued it: ",
-                       std::string(told.message()))));
+                       ", and the cluster could not confirm that it issued this timestamp: ",
+                       std::string(asked.message()))));
     }
     uint64_t ahead_millis_max =
         cluster_clock_ != nullptr ? cluster_clock_->AheadMillisMax() : kClientAheadMillisDefault;

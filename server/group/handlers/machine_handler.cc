@@ -1,6 +1,6 @@
-// What a record machine keeps in the group.
+#include "server/group/handlers/machine_handler.h"
+
 #include "proto/util/crc32c.h"
-#include "server/group/data_group.h"
 
 namespace kvd::shard {
 namespace {
@@ -43,27 +43,30 @@ class VersionSink : public RecordSink {
 
 }  // namespace
 
-void DataGroup::ExecuteMachine(const Command& command, Timestamp timestamp, CommandResult* result,
-                               storage::WriteBatch& batch) {
-  if (options_.machine == nullptr) {
-    result->status = absl::UnimplementedError("this group keeps no records of that kind");
-    return;
+absl::StatusOr<CommandResult> MachineHandler::Execute(const Command& command,
+                                                      const EntryContext& entry) {
+  CommandResult result;
+  if (replica_.options.machine == nullptr) {
+    result.status = absl::UnimplementedError("this group has no record machine");
+    return result;
   }
-  VersionSink sink(group_, timestamp, &batch, &row_cache_);
-  auto answer =
-      options_.machine->Apply(command.payload, {meta_.applied.index + 1, timestamp}, &sink);
-  if (sink.deleted()) sweeper_.NoteDeath(timestamp);
+  VersionSink sink(replica_.group, entry.timestamp, &entry.batch, &replica_.row_cache);
+  auto answer = replica_.options.machine->Apply(
+      command.payload, {replica_.meta.applied.index + 1, entry.timestamp}, &sink);
+  if (sink.deleted()) replica_.sweeper.NoteDeath(entry.timestamp);
   if (!answer.ok()) {
-    result->status = answer.status();
-    return;
+    result.status = answer.status();
+    return result;
   }
-  result->answer = *std::move(answer);
+  result.answer = *std::move(answer);
+  return result;
 }
 
-absl::Status DataGroup::LoadMachine(const storage::View& view) {
-  if (options_.machine == nullptr) return absl::OkStatus();
-  return options_.machine->Load(storage::MvccReader(&view, group_, meta_.outputs.overlay()),
-                                meta_.clock);
+absl::Status MachineHandler::Load(const storage::View& view) const {
+  if (replica_.options.machine == nullptr) return absl::OkStatus();
+  return replica_.options.machine->Load(
+      storage::MvccReader(&view, replica_.group, replica_.meta.outputs.overlay()),
+      replica_.meta.clock);
 }
 
 }  // namespace kvd::shard

@@ -1,12 +1,6 @@
-// Commands that depend on history: range deletes, range conditions, ranges of etcd's API, and
-// writes with an old token, whose earlier attempt may be among the versions of their first key.
-//
-// History can have any size, and no read is served while an entry waits for the disk.
-// So the leader reads the history before it proposes the command, a bounded page at a time, and
-// records the result in the command. Applying the entry needs only the changes since that read,
-// which every replica has in its change log.
+#include "server/group/range_reader.h"
+
 #include <algorithm>
-#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -18,7 +12,6 @@
 #include "proto/util/bytes.h"
 #include "proto/util/limits.h"
 #include "server/group/apply/range_changes.h"
-#include "server/group/data_group.h"
 #include "server/group/etcd/range_listing.h"
 
 namespace kvd::shard {
@@ -35,7 +28,7 @@ uint64_t OldTokenMillis() { return Budget<uint64_t>(1'000, 20); }
 
 }  // namespace
 
-struct DataGroup::RangeRead {
+struct RangeReader::RangeRead {
   Command command;
   CommandCallback callback;
   Term term;
@@ -60,86 +53,86 @@ struct DataGroup::RangeRead {
 };
 
 // The highest timestamp up to which the range has all versions that it will ever have.
-Timestamp DataGroup::SettledIn(const KeyRange& range) const {
-  return std::min(
-      {meta_.clock, meta_.outputs.SettledUpto(range), meta_.transactions.SettledUpto(range)});
+Timestamp RangeReader::SettledIn(const KeyRange& range) const {
+  return std::min({replica_.meta.clock, replica_.meta.outputs.SettledUpto(range),
+                   replica_.meta.transactions.SettledUpto(range)});
 }
 
 // Whether applying the condition would read its range from the engine.
-bool DataGroup::NeedsSearch(const Condition& condition) const {
-  return condition.test == Condition::Test::kUnchanged && condition.version >= meta_.floor &&
-         condition.version < changes().since() && meta_.shards.ServesRange(condition.range());
+bool RangeReader::NeedsSearch(const Condition& condition) const {
+  return condition.test == Condition::Test::kUnchanged &&
+         condition.version >= replica_.meta.floor &&
+         condition.version < replica_.recent.changes().since() &&
+         replica_.meta.shards.ServesRange(condition.range());
 }
 
 // Whether applying the command may search long history for an earlier attempt.
-bool DataGroup::HasOldToken(const Command& command) const {
-  if (!command.writer || MillisOf(command.token) + OldTokenMillis() >= MillisOf(meta_.clock))
+bool RangeReader::HasOldToken(const Command& command) const {
+  if (!command.writer ||
+      MillisOf(command.token) + OldTokenMillis() >= MillisOf(replica_.meta.clock))
     return false;
   bool searches = command.kind == CommandKind::kWrite ||
                   command.kind == CommandKind::kDeleteRange ||
                   (command.kind == CommandKind::kTransaction &&
                    command.transaction->kind == TransactionStepKind::kDecide);
-  return searches && command.token >= meta_.floor &&
-         meta_.shards.Serving(command.PrimaryKey()) != nullptr;
+  return searches && command.token >= replica_.meta.floor &&
+         replica_.meta.shards.Serving(command.PrimaryKey()) != nullptr;
 }
 
-// Raises the token over history in which the leader knows that there is no earlier attempt. A
-// replica that has restarted does not know that, and would search it.
-void DataGroup::AdvanceToken(Command* command) const {
-  if (!HasOldToken(*command) || !writers_.IsNew(command->writer, command->token)) return;
+void RangeReader::AdvanceToken(Command* command) const {
+  if (!HasOldToken(*command) || !replica_.writers.IsNew(command->writer, command->token)) return;
   const std::string& key = command->PrimaryKey();
   command->token = std::max(command->token, SettledIn({key, key + '\0'}));
 }
 
-bool DataGroup::NeedsRangeRead(const Command& command) const {
+bool RangeReader::NeedsRangeRead(const Command& command) const {
   if (command.ranges_read) return false;
   if (HasOldToken(command)) return true;
   if (command.kind == CommandKind::kEtcd)
-    return meta_.etcd.open() && etcd::ReadsRanges(*command.etcd);
-  if (command.kind == CommandKind::kDeleteRange) return cluster_version_ >= kClusterVersion8;
+    return replica_.meta.etcd.open() && etcd::ReadsRanges(*command.etcd);
+  if (command.kind == CommandKind::kDeleteRange)
+    return replica_.cluster_version >= kClusterVersion8;
   return std::any_of(command.conditions.begin(), command.conditions.end(),
                      [this](const Condition& condition) { return NeedsSearch(condition); });
 }
 
-void DataGroup::ReadRanges(Command&& command, CommandCallback callback) {
+void RangeReader::ReadRanges(Command&& command, CommandCallback callback) {
   auto read = std::make_shared<RangeRead>();
   read->searches_attempt = HasOldToken(command);
   read->command = std::move(command);
   read->callback = std::move(callback);
-  read->term = term_;
+  read->term = replica_.term;
   ContinueRangeRead(read);
 }
 
-void DataGroup::ContinueRangeRead(const std::shared_ptr<RangeRead>& read) {
-  if (!ready() || term_ != read->term)
-    return read->callback(NotLeaderError(group_, host_->LeaderStore(group_), ""));
-  Task again = [this, read, alive = std::weak_ptr<bool>(alive_)] {
-    // Once the group is detached its host may have ended.
-    if (alive.expired() || duty_timer_ == nullptr)
+void RangeReader::ContinueRangeRead(const std::shared_ptr<RangeRead>& read) {
+  if (!replica_.ready() || replica_.term != read->term) return read->callback(replica_.NotLeader());
+  Task again = [this, read, alive = replica_.Alive()] {
+    if (alive.expired() || !replica_.attached)
       return read->callback(absl::UnavailableError("the replica is stopping"));
     ContinueRangeRead(read);
   };
   // The engine lacks the entries that are being applied.
-  if (unwritten_) return loop_->Post(std::move(again));
+  if (replica_.unwritten) return replica_.loop->Post(std::move(again));
   absl::StatusOr<bool> done = false;
   bool whole = true;
   {
     std::optional<MayWaitForDisk> may_wait;
-    if (loop_disk_.waits()) may_wait.emplace();
+    if (replica_.loop_disk.waits()) may_wait.emplace();
     Attempt attempt(&read->pieces, kRangeFetchBytes);
     done = ReadRangePage(read.get());
     whole = attempt.whole();
   }
-  if (!whole) return loop_disk_.Fetch(read->pieces, std::move(again));
+  if (!whole) return replica_.loop_disk.Fetch(read->pieces, std::move(again));
   read->pieces = nullptr;
-  if (!done.ok()) return read->callback(Unreadable(done.status()));
-  if (!*done) return loop_->Post(std::move(again));
+  if (!done.ok()) return read->callback(replica_.Unreadable(done.status()));
+  if (!*done) return replica_.loop->Post(std::move(again));
   read->command.ranges_read = true;
-  ProposeNow(std::move(read->command), std::move(read->callback));
+  log_->Propose(std::move(read->command), std::move(read->callback));
 }
 
 // Returns whether the command is ready to be proposed.
-absl::StatusOr<bool> DataGroup::ReadRangePage(RangeRead* read) const {
+absl::StatusOr<bool> RangeReader::ReadRangePage(RangeRead* read) const {
   if (read->searches_attempt) {
     absl::Status searched = SearchAttempt(read);
     if (!searched.ok()) return searched;
@@ -147,13 +140,13 @@ absl::StatusOr<bool> DataGroup::ReadRangePage(RangeRead* read) const {
   }
   if (read->command.kind == CommandKind::kEtcd) return ListEtcdRanges(read);
   if (read->command.kind != CommandKind::kDeleteRange) return SearchPage(read);
-  if (cluster_version_ < kClusterVersion8) return true;
+  if (replica_.cluster_version < kClusterVersion8) return true;
   return ListKeys(&read->command);
 }
 
 // Searches one page of the first key's versions for an earlier attempt. At the end the token is
 // raised to just below that attempt, or else over all versions searched.
-absl::Status DataGroup::SearchAttempt(RangeRead* read) const {
+absl::Status RangeReader::SearchAttempt(RangeRead* read) const {
   Command& command = read->command;
   // Versions may have been removed meanwhile, by compactions or with their shard.
   if (!HasOldToken(command)) {
@@ -164,7 +157,7 @@ absl::Status DataGroup::SearchAttempt(RangeRead* read) const {
   if (!read->attempt_upto)
     read->attempt_upto = read->attempt_settled = SettledIn({key, key + '\0'});
   auto page =
-      storage::MvccReader(engine_, group_)
+      storage::MvccReader(replica_.engine, replica_.group)
           .SearchWriter(key, command.token, read->attempt_upto, command.writer, RangePageBytes());
   if (Attempt::HasMissed()) return absl::OkStatus();
   if (!page.ok()) return page.status();
@@ -177,14 +170,15 @@ absl::Status DataGroup::SearchAttempt(RangeRead* read) const {
 }
 
 // Lists one page of the ranges of an etcd command. Returns whether all ranges are done.
-absl::StatusOr<bool> DataGroup::ListEtcdRanges(RangeRead* read) const {
+absl::StatusOr<bool> RangeReader::ListEtcdRanges(RangeRead* read) const {
   Command& command = read->command;
   if (!read->lister) {
     read->lister.emplace(command.etcd->operation(),
                          (kRequestBytesMax - command.payload.size()) / 2);
   }
   if (!read->lister->done()) {
-    etcd::KeyspaceReader reader(engine_, group_, &meta_.etcd, nullptr, SettledIn(EtcdRange()));
+    etcd::KeyspaceReader reader(replica_.engine, replica_.group, &replica_.meta.etcd, nullptr,
+                                SettledIn(EtcdRange()));
     absl::Status listed = read->lister->ReadPage(reader);
     if (!listed.ok()) return listed;
   }
@@ -195,11 +189,11 @@ absl::StatusOr<bool> DataGroup::ListEtcdRanges(RangeRead* read) const {
 }
 
 // Sets the listing of a range delete from one page. Always returns true, or an error.
-absl::StatusOr<bool> DataGroup::ListKeys(Command* command) const {
+absl::StatusOr<bool> RangeReader::ListKeys(Command* command) const {
   storage::ScanOptions scan;
-  scan.range = meta_.shards.ServedStart(command->range);
+  scan.range = replica_.meta.shards.ServedStart(command->range);
   if (scan.range.Empty()) {
-    return ShardMovedError(absl::StrCat("group ", group_.value(), " does not serve key ",
+    return ShardMovedError(absl::StrCat("group ", replica_.group.value(), " does not serve key ",
                                         Printable(command->range.start)));
   }
   scan.at = SettledIn(scan.range);
@@ -215,7 +209,7 @@ absl::StatusOr<bool> DataGroup::ListKeys(Command* command) const {
     listing.keys.push_back(key);
     return true;
   };
-  auto resume = storage::MvccReader(engine_, group_).Scan(scan, list);
+  auto resume = storage::MvccReader(replica_.engine, replica_.group).Scan(scan, list);
   if (!resume.ok()) return resume.status();
   if (resume->has_value()) listing.end = **resume;
   *command->listing = std::move(listing);
@@ -224,7 +218,7 @@ absl::StatusOr<bool> DataGroup::ListKeys(Command* command) const {
 
 // Searches one page for changes that violate a range condition. If a whole pass finds none, the
 // condition's timestamp is raised to that of the pass. Returns whether all conditions are done.
-absl::StatusOr<bool> DataGroup::SearchPage(RangeRead* read) const {
+absl::StatusOr<bool> RangeReader::SearchPage(RangeRead* read) const {
   std::vector<Condition>& conditions = read->command.conditions;
   while (read->condition < conditions.size() && !NeedsSearch(conditions[read->condition]))
     read->NextCondition();
@@ -235,8 +229,8 @@ absl::StatusOr<bool> DataGroup::SearchPage(RangeRead* read) const {
     read->settled = std::max(condition.version, SettledIn(condition.range()));
   }
   bool found = false;
-  auto resume = ScanChanges(*engine_, group_, {read->resume, condition.end}, condition.version,
-                            RangePageBytes(), [&found](const std::string&) {
+  auto resume = ScanChanges(*replica_.engine, replica_.group, {read->resume, condition.end},
+                            condition.version, RangePageBytes(), [&found](const std::string&) {
                               found = true;
                               return false;
                             });
@@ -244,7 +238,7 @@ absl::StatusOr<bool> DataGroup::SearchPage(RangeRead* read) const {
   if (Attempt::HasMissed()) return false;
   read->resume = resume->value_or("");
   if (found) {
-    if (cluster_version_ >= kClusterVersion8) condition.test = Condition::Test::kChanged;
+    if (replica_.cluster_version >= kClusterVersion8) condition.test = Condition::Test::kChanged;
     read->NextCondition();
   } else if (!resume->has_value()) {
     condition.version = read->settled;

@@ -1,19 +1,18 @@
-// Steps of outputs of jobs: what they do beside changing the table.
+#include "server/group/handlers/output_rows.h"
+
 #include <optional>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "proto/types/error.h"
 #include "proto/util/bytes.h"
 #include "proto/util/fault_point.h"
 #include "proto/util/limits.h"
-#include "server/group/data_group.h"
 #include "server/group/state/output_codec.h"
 
 namespace kvd::shard {
 namespace {
 
-// Of one entry that turns rows into versions: no more than others take.
+// Limits of one entry that turns rows into versions, so that it costs no more than other entries.
 constexpr uint32_t kResolvedRowsMax = 1000;
 constexpr size_t kResolvedBytesMax = 1 << 20;
 // Each may have dead keys to step over.
@@ -63,14 +62,13 @@ absl::StatusOr<std::optional<std::string>> ScanListedOutput(const storage::MvccR
   return scanned;
 }
 
-}  // namespace
-
 // Whether no other partition has a row for one of the keys.
-absl::StatusOr<bool> DataGroup::AreDistinct(const OutputStep& step, absl::Status* refusal) const {
+absl::StatusOr<bool> AreDistinct(const ReplicaState& replica, const OutputStep& step,
+                                 absl::Status* refusal) {
   absl::Status unread;
   ForEachOutputRow(step.rows, [&](const OutputRow& row) {
-    std::string key = storage::StagedKey(group_, row.key, step.token);
-    auto bytes = engine_->Get(key);
+    std::string key = storage::StagedKey(replica.group, row.key, step.token);
+    auto bytes = replica.engine->Get(key);
     if (bytes.ok() && bytes->has_value() && !storage::DecodeVersion(**bytes))
       bytes = storage::CheckVersion(key, **bytes);
     if (!bytes.ok()) unread = bytes.status();
@@ -86,10 +84,12 @@ absl::StatusOr<bool> DataGroup::AreDistinct(const OutputStep& step, absl::Status
   return refusal->ok();
 }
 
-absl::Status DataGroup::StageRows(const OutputStep& step, absl::Status* refusal,
-                                  storage::WriteBatch& batch) const {
+}  // namespace
+
+absl::Status StageRows(const ReplicaState& replica, const OutputStep& step, absl::Status* refusal,
+                       storage::WriteBatch& batch) {
   if (step.distinct) {
-    auto distinct = AreDistinct(step, refusal);
+    auto distinct = AreDistinct(replica, step, refusal);
     if (!distinct.ok() || !*distinct) return distinct.status();
   }
   ForEachOutputRow(step.rows, [&](const OutputRow& row) {
@@ -97,28 +97,28 @@ absl::Status DataGroup::StageRows(const OutputStep& step, absl::Status* refusal,
     version.writer = WriterOf(step.owner, row.partition);
     version.crc32c = row.crc32c;
     version.value = row.value;
-    batch.Put(storage::StagedKey(group_, row.key, step.token), storage::Encode(version));
+    batch.Put(storage::StagedKey(replica.group, row.key, step.token), storage::Encode(version));
     return true;
   });
   return absl::OkStatus();
 }
 
-void DataGroup::BoundResolve(OutputStep* step) const {
-  if (step->limit == 0) step->limit = options_.resolved_rows_max;
+void BoundResolve(const ReplicaState& replica, OutputStep* step) {
+  if (step->limit == 0) step->limit = replica.options.resolved_rows_max;
   step->rows.clear();
-  const OutputRecord* record = meta_.outputs.Find(step->owner);
-  // What is merged replaces nothing: of the versions that are there none is looked at.
+  const OutputRecord* record = replica.meta.outputs.Find(step->owner);
+  // A merged output replaces nothing, so no existing version is examined.
   if (record == nullptr || !record->at || record->merge) return;
   std::string start = std::max(record->range.start, record->resolved);
   storage::IterateOptions options;
   std::tie(options.lower, options.upper) =
-      storage::VersionBounds(group_, {start, record->range.end});
+      storage::VersionBounds(replica.group, {start, record->range.end});
   options.fill_cache = false;
-  auto it = engine_->NewIterator(options);
+  auto it = replica.engine->NewIterator(options);
   it->Seek(options.lower);
   // Values are read with their keys.
   size_t bytes = 0;
-  for (uint32_t looked = 0; looked < options_.resolved_keys_max && it->Valid(); ++looked) {
+  for (uint32_t looked = 0; looked < replica.options.resolved_keys_max && it->Valid(); ++looked) {
     bytes += it->key().size() + it->value().size();
     it->Next();
     if (bytes >= 4 * kResolvedBytesMax) break;
@@ -129,16 +129,13 @@ void DataGroup::BoundResolve(OutputStep* step) const {
     step->range.end = key > start ? key : start + '\0';
   }
   // While entries are being applied, the engine may lack the last writes before the lock.
-  if (unwritten_ || !it->status().ok()) return;
-  ListLiveKeys({engine_, group_}, {start, record->range.end}, record->at, step);
+  if (replica.unwritten || !it->status().ok()) return;
+  ListLiveKeys({replica.engine, replica.group}, {start, record->range.end}, record->at, step);
 }
 
-// The next rows become versions, and what they replace gets tombstones: the same on every replica,
-// since nothing is written to a range that is locked, and what is dead below the safe point, which
-// stays below the lock, does not count.
-absl::Status DataGroup::ResolveRows(const OutputStep& step, OutputEffect* effect,
-                                    storage::WriteBatch& batch) {
-  const OutputRecord& record = *meta_.outputs.Find(step.owner);
+absl::Status ResolveRows(ReplicaState& replica, const OutputStep& step, OutputEffect* effect,
+                         storage::WriteBatch& batch) {
+  const OutputRecord& record = *replica.meta.outputs.Find(step.owner);
   storage::StagedOutput output{record.range, record.token, record.at, record.merge};
   uint32_t limit = step.limit == 0 ? kResolvedRowsMax : std::min(step.limit, kResolvedRowsMax);
   uint32_t rows = 0;
@@ -165,7 +162,7 @@ absl::Status DataGroup::ResolveRows(const OutputStep& step, OutputEffect* effect
     return true;
   };
   size_t ranges = 0;
-  storage::MvccReader reader(engine_, group_);
+  storage::MvccReader reader(replica.engine, replica.group);
   auto live = DecodeLiveKeys(step.rows);
   const std::string& upto = step.range.end;
   for (const KeyRange& range : record.ranges) {
@@ -179,95 +176,26 @@ absl::Status DataGroup::ResolveRows(const OutputStep& step, OutputEffect* effect
     if (cut) scan.range.end = upto;
     scan.at = record.at;
     scan.dead_max = kDeleteRangeDeadKeysMax;
-    scan.safe_point = meta_.safe_point;
+    scan.safe_point = replica.meta.safe_point;
     auto scanned = live ? ScanListedOutput(reader, output, *live, scan, take)
                         : reader.ScanOutput(output, !record.merge, scan, take);
     if (!scanned.ok()) return scanned.status();
     if (scanned->has_value()) next = **scanned;
     if (next.empty() && cut) next = upto;
   }
-  // What was read does not count, and the step is executed again.
+  // The step is executed again once its data is in memory.
   if (Attempt::HasMissed()) return absl::OkStatus();
   for (const Resolved& row : resolved) {
-    batch.Put(storage::VersionKey(group_, row.key, record.at), row.version);
-    row_cache_.Replace(row.key, record.at, row.version);
-    if (!recent_.empty()) recent_.Note(row.key, record.at);
-    if (row.replaced) sweeper_.NoteDeath(record.at);
+    batch.Put(storage::VersionKey(replica.group, row.key, record.at), row.version);
+    replica.row_cache.Replace(row.key, record.at, row.version);
+    if (!replica.recent.empty()) replica.recent.Note(row.key, record.at);
+    if (row.replaced) replica.sweeper.NoteDeath(record.at);
   }
   // There may be more of them than are worth keeping.
-  if (!resolved.empty()) recent_.changes().Skip(record.at);
+  if (!resolved.empty()) replica.recent.changes().Skip(record.at);
   KVD_FAULT_POINT(kOutputResolves);
-  meta_.outputs.Resolve(step.owner, next, effect);
+  replica.meta.outputs.Resolve(step.owner, next, effect);
   return absl::OkStatus();
-}
-
-void DataGroup::NoteOutputs(const OutputEffect& effect, storage::WriteBatch& batch) {
-  meta_.StoreOutputs(effect, batch, group_);
-  for (const KeyRange& range : effect.erased) {
-    auto [begin, end] = storage::StagedBounds(group_, range);
-    batch.DeleteRange(begin, end);
-  }
-  if (effect.unlocked && on_shards_changed) on_shards_changed();
-}
-
-absl::Status DataGroup::ExecuteOutput(const OutputStep& step, Timestamp timestamp,
-                                      CommandResult* result, storage::WriteBatch& batch) {
-  bool reads = step.kind == OutputStepKind::kResolve ||
-               (step.kind == OutputStepKind::kStage && step.distinct);
-  std::optional<OutputTable> before;
-  if (reads) before = meta_.outputs;
-  if (step.kind == OutputStepKind::kPrepare) {
-    // What they write may get an earlier timestamp than the output's lock.
-    const OutputRecord* record = meta_.outputs.Find(step.owner);
-    bool staged = record != nullptr && record->phase == OutputPhase::kStaging;
-    if (staged && meta_.transactions.HasLocksIn(record->range)) {
-      KeepClear(record->range);
-      result->status = BusyError("a write over several groups is under way in the range", 20);
-      return absl::OkStatus();
-    }
-  }
-  OutputEffect effect = meta_.outputs.Apply(step, timestamp, meta_.shards);
-  absl::Status read;
-  if (effect.takes_rows) read = StageRows(step, &effect.status, batch);
-  if (effect.resolves) read = ResolveRows(step, &effect, batch);
-  if (Attempt::HasMissed()) {
-    meta_.outputs = *std::move(before);
-    return absl::OkStatus();
-  }
-  if (!read.ok()) return read;
-  // From now on the newest versions are others than those that were read.
-  if (step.kind == OutputStepKind::kCommit && effect.unlocked) {
-    KVD_FAULT_POINT(kOutputCounts);
-    row_cache_.Clear();
-  }
-  NoteOutputs(effect, batch);
-  result->status = effect.status;
-  result->answer = Encode(effect.answer);
-  return absl::OkStatus();
-}
-
-// A shard leaves only once what is being published in it is there, and writes over several groups
-// are over. What is staged would be lost with it, and the job have to stage all anew: it waits for
-// that too, for a while.
-absl::Status DataGroup::CheckLeaves(const ShardStep& step, Timestamp now) {
-  const ShardDescriptor* shard = meta_.shards.Find(step.shard);
-  if (shard == nullptr) return absl::OkStatus();
-  bool freezes = step.kind == StepKind::kFreeze && shard->state == ShardState::kServing;
-  if (freezes && meta_.transactions.Holds(shard->range)) {
-    KeepClear(shard->range);
-    return BusyError(
-        absl::StrCat("a write over several groups is under way in shard ", shard->id.value()), 20);
-  }
-  if (meta_.outputs.records().empty()) return absl::OkStatus();
-  bool leaves = (step.kind == StepKind::kBeginExport && !shard->operation) ||
-                (step.kind == StepKind::kFreeze && shard->state == ShardState::kServing);
-  if (!leaves) return absl::OkStatus();
-  const OutputRecord* lock = meta_.outputs.LockOn(shard->range);
-  if (lock == nullptr) lock = meta_.outputs.StagedOn(shard->range, now);
-  if (lock == nullptr) return absl::OkStatus();
-  return BusyError(absl::StrCat("the output of job ", lock->owner.job,
-                                " is being published in shard ", shard->id.value()),
-                   50);
 }
 
 }  // namespace kvd::shard

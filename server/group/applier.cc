@@ -1,0 +1,171 @@
+#include "server/group/applier.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "proto/util/check.h"
+#include "proto/util/fault_point.h"
+#include "raft/runtime/running_loop.h"
+#include "server/group/command_proposal.h"
+
+namespace kvd::shard {
+namespace {
+
+// Entries after the waiting one whose values are fetched too.
+constexpr size_t kRehearsedMax = 128;
+// Of values for entries that are not applied yet. Beyond it they are dropped and fetched again.
+constexpr size_t kValueBytesMax = 16 << 20;
+// For this long after an entry had to wait, the values of new entries are read while the log is
+// written.
+constexpr Duration kExpectsFor = std::chrono::seconds(10);
+
+}  // namespace
+
+absl::StatusOr<size_t> Applier::Apply(absl::Span<const raft::ApplyItem> items) {
+  KVD_CHECK_LOOP(replica_.loop);
+  // Applying entries to a corrupt state would make it look intact at the next start.
+  if (replica_.halted) return absl::DataLossError("the state is corrupt");
+  if (fetches_values_) return 0;
+  auto applied = ApplyUntilMissing(items);
+  if (!applied.ok()) return replica_.Halt(applied.status());
+  if (*applied < items.size()) {
+    FetchValues(items.subspan(*applied));
+  } else if (replica_.meta.applied.index >= expected_upto_) {
+    values_ = nullptr;
+  }
+  if (*applied == 0) return 0;
+  if (replica_.loop != nullptr)
+    replica_.applied_times.Note(replica_.loop->Now(), replica_.meta.clock);
+  if (replica_.events.on_changes && replica_.recent.changes().has_fresh())
+    replica_.events.on_changes();
+  if (replica_.events.on_revision && replica_.meta.etcd.open())
+    replica_.events.on_revision(replica_.meta.etcd.revision);
+  return applied;
+}
+
+// Returns the number of entries applied: all of them, or those before the first that needs the
+// disk.
+absl::StatusOr<size_t> Applier::ApplyUntilMissing(absl::Span<const raft::ApplyItem> items) {
+  // Versions are larger than the operations of their entry: reserve a quarter more, and 64 B.
+  constexpr size_t kEach = 64;
+  size_t bytes = kEach;
+  for (const raft::ApplyItem& item : items) bytes += item.entry->data.size() * 5 / 4 + kEach;
+  std::optional<MayWaitForDisk> may_wait;
+  if (replica_.loop_disk.waits()) may_wait.emplace();
+  auto batch = replica_.engine->NewBatch();
+  batch->Reserve(bytes);
+  size_t applied = 0;
+  for (const raft::ApplyItem& item : items) {
+    KVD_FAULT_POINT(kBetweenEntries);
+    Attempt attempt(&values_);
+    absl::Status status = ApplyOne(item, batch);
+    if (!attempt.whole()) {
+      // Discard the entry's writes. A batch with earlier entries needs no repair: it admits only
+      // commands that read none of its keys, and these write nothing until all reads are complete.
+      if (!replica_.unwritten) batch = replica_.engine->NewBatch();
+      break;
+    }
+    if (!status.ok()) return status;
+    ++applied;
+  }
+  if (!replica_.unwritten) return applied;
+  absl::Status written = WriteBatch(batch);
+  if (!written.ok()) return written;
+  return applied;
+}
+
+absl::Status Applier::ApplyOne(const raft::ApplyItem& item,
+                               std::unique_ptr<storage::WriteBatch>& batch) {
+  const raft::Entry& entry = *item.entry;
+  KVD_CHECK(entry.index == replica_.meta.applied.index + 1);
+  CommandResult result;
+  if (entry.type == raft::EntryType::kConfiguration) {
+    ApplyConfiguration(entry, *batch);
+  } else if (entry.type == raft::EntryType::kCommand) {
+    auto command = DecodeCommand(entry.data);
+    if (!command.ok()) return command.status();
+    CommandHandler& handler = handlers_->For(command->kind);
+    if (replica_.unwritten && handler.Reads(*command) && replica_.touched.MayHaveKeyOf(*command)) {
+      absl::Status written = WriteBatch(batch);
+      if (!written.ok()) return written;
+    }
+    Timestamp timestamp = std::max(command->timestamp, replica_.meta.clock + 1);
+    auto executed = handler.Execute(*command, {timestamp, entry.term, *batch});
+    if (Attempt::HasMissed()) return absl::OkStatus();
+    if (!executed.ok()) return executed.status();
+    result = *std::move(executed);
+    replica_.meta.clock = timestamp;
+    replica_.touched.Add(*command);
+    result.applied_at = timestamp;
+    result.index = entry.index;
+  }
+  replica_.meta.applied.index = entry.index;
+  replica_.meta.applied.term = entry.term;
+  replica_.unwritten = true;
+  if (replica_.events.on_applied) replica_.events.on_applied(entry, result);
+  if (item.proposal != nullptr) {
+    static_cast<CommandProposal*>(item.proposal)->result = std::move(result);
+  }
+  return absl::OkStatus();
+}
+
+void Applier::ApplyConfiguration(const raft::Entry& entry, storage::WriteBatch& batch) {
+  KVD_CHECK(raft::Configuration::Decode(entry.data, &replica_.meta.applied.configuration));
+  replica_.meta.StoreConfiguration(batch, replica_.group);
+}
+
+// Writes the entries' effects, the applied position and the clock atomically.
+absl::Status Applier::WriteBatch(std::unique_ptr<storage::WriteBatch>& batch) {
+  replica_.meta.StoreApplied(*batch, replica_.group);
+  KVD_FAULT_POINT(kBeforeBatch);
+  absl::Status written = replica_.engine->Write(*batch);
+  if (!written.ok()) return written;
+  KVD_FAULT_POINT(kAfterBatch);
+  batch = replica_.engine->NewBatch();
+  replica_.unwritten = false;
+  replica_.touched.Clear();
+  return absl::OkStatus();
+}
+
+void Applier::FetchValues(absl::Span<const raft::ApplyItem> items) {
+  KVD_FAULT_POINT(kValuesMissing);
+  for (const raft::ApplyItem& item : items.subspan(1, kRehearsedMax))
+    Rehearse(*item.entry, &values_);
+  fetches_values_ = true;
+  expects_until_ = replica_.loop->Now() + kExpectsFor;
+  replica_.loop_disk.Fetch(values_, [this, alive = replica_.Alive()] {
+    if (alive.expired()) return;
+    fetches_values_ = false;
+    if (replica_.attached) replica_.host->ResumeApplying(replica_.group);
+  });
+}
+
+void Applier::Expect(absl::Span<const raft::EntryPtr> entries) {
+  if (replica_.halted || replica_.loop->Now() >= expects_until_) return;
+  std::shared_ptr<Pieces> pieces;
+  for (const raft::EntryPtr& entry : entries.subspan(0, kRehearsedMax)) Rehearse(*entry, &pieces);
+  if (pieces == nullptr) return;
+  expected_upto_ = entries.back()->index;
+  replica_.loop_disk.Fetch(pieces, [this, pieces, alive = replica_.Alive()] {
+    // A fetch in progress owns values_, so these pieces are discarded.
+    if (alive.expired() || fetches_values_) return;
+    if (values_ == nullptr || values_->bytes() > kValueBytesMax)
+      values_ = std::make_shared<Pieces>();
+    values_->Absorb(pieces.get());
+  });
+}
+
+// Records the data that the entry would read if it were applied now.
+void Applier::Rehearse(const raft::Entry& entry, std::shared_ptr<Pieces>* pieces) {
+  if (entry.type != raft::EntryType::kCommand) return;
+  auto command = DecodeCommand(entry.data);
+  if (!command.ok()) return;
+  CommandHandler& handler = handlers_->For(command->kind);
+  if (!handler.CanRehearse() || !handler.Reads(*command)) return;
+  Attempt rehearsal = Attempt::Rehearsal(pieces);
+  auto batch = replica_.engine->NewBatch();
+  Timestamp timestamp = std::max(command->timestamp, replica_.meta.clock + 1);
+  (void)handler.Execute(*command, {timestamp, entry.term, *batch});
+}
+
+}  // namespace kvd::shard

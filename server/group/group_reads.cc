@@ -1,0 +1,147 @@
+#include "server/group/group_reads.h"
+
+#include "absl/strings/str_cat.h"
+#include "proto/util/check.h"
+#include "raft/runtime/running_loop.h"
+#include "server/storage/mvcc/cached_get.h"
+
+namespace kvd::shard {
+
+void GroupReads::Prepare(const ReadSpec& spec, ReadPointCallback callback) {
+  KVD_CHECK_LOOP(replica_.loop);
+  callback = ComesHome<absl::StatusOr<ReadPoint>>(replica_.loop, std::move(callback));
+  raft::ReadMode mode = spec.mode.value_or(replica_.options.read_mode);
+  if (!replica_.serves()) return callback(replica_.NotLeader());
+  if (spec.consistency == Consistency::kBoundedStale) {
+    bool fresh = replica_.loop->Now() - replica_.host->core(replica_.group).fresh_as_of() <=
+                 spec.staleness_max;
+    if (fresh) return callback(ReadPoint{replica_.meta.clock, std::nullopt});
+    // The leader is always fresh enough; a follower redirects the caller to it.
+    if (!replica_.leads) return callback(replica_.NotLeader());
+  }
+  if (spec.consistency == Consistency::kSnapshot && spec.timestamp) {
+    return PrepareSnapshotRead(spec.timestamp, mode, spec.of_leader, std::move(callback));
+  }
+  replica_.host->Read(replica_.group, mode, [this, callback = std::move(callback)](auto ticket) {
+    if (!ticket.ok()) return callback(ticket.status());
+    callback(PointFor(replica_.meta.clock, *ticket));
+  });
+}
+
+std::optional<ReadPoint> GroupReads::TryPrepare(const ReadSpec& spec) {
+  KVD_CHECK_LOOP(replica_.loop);
+  bool now = spec.consistency == Consistency::kLinearizable ||
+             (spec.consistency == Consistency::kSnapshot && !spec.timestamp);
+  if (!now || !replica_.serves()) return std::nullopt;
+  auto ticket =
+      replica_.host->TryRead(replica_.group, spec.mode.value_or(replica_.options.read_mode));
+  if (!ticket) return std::nullopt;
+  return PointFor(replica_.meta.clock, *ticket);
+}
+
+bool GroupReads::Confirm(const ReadPoint& point) const {
+  KVD_CHECK_LOOP(replica_.loop);
+  return !point.ticket.has_value() || replica_.host->Confirm(replica_.group, *point.ticket);
+}
+
+absl::StatusOr<std::optional<storage::StoredVersion>> GroupReads::Get(std::string_view user_key,
+                                                                      Timestamp at) {
+  KVD_CHECK_LOOP(replica_.loop);
+  // The cache may hold versions that the engine lacks.
+  if (!replica_.EngineIsCurrent()) {
+    replica_.row_cache.Clear();
+    return replica_.reader().Get(user_key, at);
+  }
+  // No version is above the clock, so at the clock it is the newest of all.
+  return storage::GetThrough(&replica_.row_cache, replica_.reader(), user_key, at,
+                             at >= replica_.meta.clock,
+                             /*counts=*/!Attempt::IsAgain());
+}
+
+Duration GroupReads::UnchangedFor(std::string_view user_key, Timestamp at,
+                                  const std::optional<storage::StoredVersion>& found) const {
+  // The client compares the duration with its own clock, and this mode relies on no clocks.
+  if (replica_.options.read_mode == raft::ReadMode::kReadIndex || !replica_.EngineIsCurrent())
+    return Duration::zero();
+  if (replica_.meta.outputs.locks() || replica_.meta.transactions.IsLocked(user_key))
+    return Duration::zero();
+  // Tombstones below the floor may have been removed.
+  Timestamp changed = replica_.meta.floor;
+  if (found.has_value() && at >= replica_.meta.clock) {
+    changed = std::max(changed, found->timestamp);
+  } else {
+    auto newest = replica_.reader().Newest(user_key, replica_.meta.clock);
+    if (!newest.ok()) return Duration::zero();
+    if (newest->has_value()) {
+      // The key has changed since `at`.
+      if ((*newest)->timestamp > at) return Duration::zero();
+      changed = std::max(changed, (*newest)->timestamp);
+      if (!(*newest)->version.IsLiveAt(replica_.meta.clock))
+        changed = std::max(changed, std::min((*newest)->version.expiry, replica_.meta.clock));
+    }
+  }
+  return replica_.applied_times.Since(changed, replica_.loop->Now());
+}
+
+void GroupReads::RaiseClock(Timestamp at, std::function<void(const absl::Status&)> done) {
+  if (advance_ != nullptr && advance_->to >= at) {
+    advance_->waiting.push_back(std::move(done));
+    return;
+  }
+  auto advance = std::make_shared<Advance>();
+  advance->to = at;
+  advance->waiting.push_back(std::move(done));
+  advance_ = advance;
+  Command command;
+  command.kind = CommandKind::kClockAdvance;
+  command.timestamp = at;
+  log_->Submit(std::move(command), [this, advance](const auto& result) {
+    if (advance_ == advance) advance_ = nullptr;
+    for (const auto& waiting : advance->waiting) waiting(result.status());
+  });
+}
+
+void GroupReads::PrepareSnapshotRead(Timestamp at, raft::ReadMode mode, bool of_leader,
+                                     ReadPointCallback callback) {
+  // Timestamps rise with the log: the versions up to this replica's clock are final.
+  if (!of_leader && at <= replica_.meta.clock && at >= replica_.meta.floor)
+    return callback(ReadPoint{at, std::nullopt});
+  if (!replica_.leads) return callback(replica_.NotLeader());
+  if (at < replica_.meta.floor) {
+    return callback(absl::OutOfRangeError(absl::StrCat(
+        "timestamp ", at.value(), " is older than the retained history, which begins at ",
+        replica_.meta.floor.value())));
+  }
+  if (timestamps_->IsAhead(at, timestamps_->PhysicalMillis())) {
+    return timestamps_->CheckAhead(
+        "timestamp", at, [this, at, mode, of_leader, callback](const absl::Status& may) {
+          may.ok() ? PrepareSnapshotRead(at, mode, of_leader, callback) : callback(may);
+        });
+  }
+  if (at > replica_.meta.clock) {
+    return RaiseClock(at, [this, at, mode, of_leader,
+                           callback = std::move(callback)](const absl::Status& raised) {
+      if (!raised.ok()) return callback(raised);
+      PrepareSnapshotRead(at, mode, of_leader, callback);
+    });
+  }
+  replica_.host->Read(
+      replica_.group, mode, [this, at, callback = std::move(callback)](auto ticket) {
+        if (!ticket.ok()) return callback(ticket.status());
+        if (at < replica_.meta.floor) {
+          return callback(absl::OutOfRangeError(
+              absl::StrCat("timestamp ", at.value(),
+                           ": its history was discarded during the read, and now begins at ",
+                           replica_.meta.floor.value())));
+        }
+        callback(PointFor(at, *ticket));
+      });
+}
+
+ReadPoint GroupReads::PointFor(Timestamp at, const raft::ReadTicket& ticket) const {
+  // The read sees every write that was acknowledged before it began (thesis, 6.4).
+  KVD_CHECK(replica_.meta.applied.index >= ticket.index);
+  return ReadPoint{at, ticket};
+}
+
+}  // namespace kvd::shard

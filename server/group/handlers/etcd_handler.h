@@ -1,0 +1,32 @@
+// The commands of etcd's API, and the expiry of its leases.
+#pragma once
+
+#include "server/group/etcd/lease_clock.h"
+#include "server/group/replica/replica_state.h"
+
+namespace kvd::shard {
+
+class EtcdHandler final : public CommandHandler {
+ public:
+  EtcdHandler(ReplicaState* replica, CommandSink* log) : replica_(*replica), log_(log) {}
+
+  absl::StatusOr<CommandResult> Execute(const Command& command, const EntryContext& entry) override;
+  bool Reads(const Command&) const override { return true; }
+  bool CanRehearse() const override { return true; }
+  void OnRoleChange() override { lease_clock_ = {}; }
+  // Revokes expired leases.
+  void Tick() override;
+  bool IsIdle() override { return replica_.meta.etcd.leases.empty(); }
+
+  // The leases' deadlines. Requires: the replica is a ready leader.
+  etcd::LeaseClock& lease_clock();
+
+ private:
+  void RetryRevoke(int64_t id, Timestamp granted);
+
+  ReplicaState& replica_;
+  CommandSink* const log_;
+  etcd::LeaseClock lease_clock_;
+};
+
+}  // namespace kvd::shard

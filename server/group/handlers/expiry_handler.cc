@@ -1,0 +1,207 @@
+#include "server/group/handlers/expiry_handler.h"
+
+#include "server/group/apply/expirer.h"
+#include "server/group/state/shard_codec.h"
+
+namespace kvd::shard {
+namespace {
+
+// How long a new leader that has just started waits for voters that may know how much time has
+// passed, before it relies on wall clocks.
+constexpr Duration kVotersTimeout = milliseconds(2000);
+
+}  // namespace
+
+absl::StatusOr<CommandResult> ExpiryHandler::Execute(const Command& command,
+                                                     const EntryContext& entry) {
+  if (command.kind == CommandKind::kExpire)
+    return ExecuteExpire(command, entry.timestamp, entry.batch);
+  ExecuteClock(entry.timestamp, entry.batch);
+  return CommandResult();
+}
+
+absl::StatusOr<CommandResult> ExpiryHandler::ExecuteExpire(const Command& command,
+                                                           Timestamp timestamp,
+                                                           storage::WriteBatch& batch) {
+  Expirer expirer(replica_.group, replica_.engine, &replica_.meta, &batch, &replica_.row_cache,
+                  &replica_.recent);
+  ExpiringRecord expiring = replica_.meta.expiring;
+  std::string due_from = replica_.meta.due_from;
+  bool parked = replica_.meta.parked;
+  auto result = expirer.Run(command, timestamp);
+  if (Attempt::HasMissed()) {
+    replica_.meta.expiring = std::move(expiring);
+    replica_.meta.due_from = std::move(due_from);
+    replica_.meta.parked = parked;
+    return result;
+  }
+  if (result.ok() && result->deleted != 0) replica_.sweeper.NoteDeath(timestamp);
+  return result;
+}
+
+// Reads of several groups advance the clock often. A range deletion each time, even of an empty
+// range, would slow down every iterator until the next flush.
+void ExpiryHandler::ExecuteClock(Timestamp timestamp, storage::WriteBatch& batch) {
+  if (replica_.no_expiries) return;
+  Timestamp first = FirstExpiry();
+  if (Attempt::HasMissed()) return;
+  replica_.no_expiries = !first && !replica_.damaged();
+  if (replica_.no_expiries || first >= timestamp) return;
+  batch.DeleteRange(ExpiryKey(replica_.group, Timestamp()), ExpiryKey(replica_.group, timestamp));
+}
+
+void ExpiryHandler::OnRoleChange() {
+  expiring_.Restart();
+  peer_clocks_.Clear();
+  expire_proposed_ = false;
+  led_since_ = replica_.loop->Now();
+}
+
+void ExpiryHandler::Tick() {
+  if (!replica_.ready() || expire_proposed_) return;
+  // The rows of a shard that moves away carry their remaining TTL, even if none has one:
+  // without the clock the move would wait for ever.
+  bool exports = replica_.meta.expiring.millis != 0 && replica_.meta.shards.pin() != kTimestampMax;
+  if ((!NextDue() && !exports) || !ResumeExpiringClock()) return;
+  if (expire_proposed_ || !NextDue()) return;
+  bool due = *NextDue() <= expiring_.Millis(replica_.loop->Now());
+  if (due || expiring_.IsOutdated(replica_.meta.expiring, ReadClocks())) ProposeExpire();
+}
+
+std::optional<Command> ExpiryHandler::NextTask(Timestamp now) {
+  Timestamp expiry = NextExpiry();
+  if (!expiry || expiry >= now) return std::nullopt;
+  return Command{.kind = CommandKind::kClockAdvance};
+}
+
+bool ExpiryHandler::IsIdle() {
+  return !NextExpiry() && !NextDue() && !expiry_look_up_.fetching() && !due_look_up_.fetching();
+}
+
+bool ExpiryHandler::Stamp(Command* command) {
+  if (!NeedsExpiringClock(*command)) return true;
+  if (!ResumeExpiringClock()) return false;
+  command->expiring_ms = expiring_.Millis(replica_.loop->Now());
+  return true;
+}
+
+std::optional<uint64_t> ExpiryHandler::ExpiringMillis() const {
+  if (replica_.meta.expiring.millis == 0 || replica_.host == nullptr)
+    return replica_.meta.expiring.millis;
+  MonotonicTime now = replica_.loop->Now();
+  if (replica_.leads && expiring_.known()) return expiring_.Millis(now);
+  const raft::Core& core = replica_.host->core(replica_.group);
+  return ExpiringClock::MillisBy(replica_.meta.expiring, core.id(), core.life(), now);
+}
+
+bool ExpiryHandler::NeedsExpiringClock(const Command& command) const {
+  // Rows with a TTL come from a group that has such a clock: so the cluster is at version 2.
+  if (command.kind == CommandKind::kShard)
+    return command.step->kind == StepKind::kImport && HaveEnds(command.step->rows);
+  bool writes = command.kind == CommandKind::kWrite || command.kind == CommandKind::kTransaction;
+  if (!writes || !replica_.HasExpiringClock()) return false;
+  for (const auto* operations : {&command.operations, &command.otherwise}) {
+    for (const Operation& op : *operations) {
+      if (op.ttl_ms != 0) return true;
+    }
+  }
+  return false;
+}
+
+ClockReadings ExpiryHandler::ReadClocks() {
+  const raft::Core& core = replica_.host->core(replica_.group);
+  ClockReadings readings;
+  readings.self = core.id();
+  readings.life = core.life();
+  readings.now = replica_.loop->Now();
+  readings.wall_ms = replica_.host->MedianWallMillis(replica_.group);
+  for (const auto& [peer, progress] : core.progress()) {
+    readings.peers.push_back(peer_clocks_.Note(
+        {peer, progress.peer_life, progress.last_contact - progress.round_trip / 2,
+         progress.peer_clock, core.configuration().IsVoter(peer)}));
+  }
+  return readings;
+}
+
+bool ExpiryHandler::ResumeExpiringClock() {
+  if (expiring_.known()) return true;
+  bool wait = replica_.loop->Now() < led_since_ + kVotersTimeout;
+  if (!expiring_.Resume(replica_.meta.expiring, ReadClocks(), wait)) return false;
+  if (expiring_.by_wall()) ++resumed_by_wall_;
+  // Before any command that carries the clock's time: the next leader continues from there.
+  ProposeExpire();
+  return expiring_.known();
+}
+
+void ExpiryHandler::ProposeExpire() {
+  ClockReadings readings = ReadClocks();
+  Command command;
+  command.kind = CommandKind::kExpire;
+  command.expiring_ms = expiring_.Millis(readings.now);
+  command.wall_ms = readings.wall_ms;
+  command.marks = expiring_.Marks(replica_.meta.expiring, readings);
+  command.limit = replica_.options.expired_keys_max;
+  expire_proposed_ = true;
+  auto at_once = std::make_shared<bool>(true);
+  log_->Propose(std::move(command), [this, at_once, alive = replica_.Alive(), term = replica_.term](
+                                        const absl::StatusOr<CommandResult>& result) {
+    if (alive.expired() || term != replica_.term) return;
+    expire_proposed_ = false;
+    // Rejected: the log may know nothing of the clock yet.
+    if (*at_once) return expiring_.Restart();
+    if (!result.ok() || !result->more) return;
+    // Other requests run before the next deletions.
+    replica_.loop->Post([this, alive] {
+      if (!alive.expired()) Tick();
+    });
+  });
+  *at_once = false;
+}
+
+const std::optional<uint64_t>& ExpiryHandler::NextDue() {
+  // It changes only with the state.
+  if (next_due_at_ == replica_.meta.applied.index && replica_.meta.applied.index) return next_due_;
+  next_due_.reset();
+  next_due_at_ = Index();
+  if (replica_.meta.expiring.millis == 0) return next_due_;
+  due_look_up_.Try(
+      replica_.loop_disk,
+      [this] {
+        auto next = Expirer::NextDue(*replica_.engine, replica_.group, replica_.meta);
+        if (Attempt::HasMissed()) return;
+        if (!next.ok()) return replica_.Unread(next.status());
+        next_due_ = *next;
+        next_due_at_ = replica_.damaged() ? Index() : replica_.meta.applied.index;
+      },
+      [this] {
+        if (replica_.attached) Tick();
+      });
+  return next_due_;
+}
+
+Timestamp ExpiryHandler::NextExpiry() {
+  // It changes only with the state.
+  if (next_expiry_at_ == replica_.meta.applied.index && replica_.meta.applied.index)
+    return next_expiry_;
+  next_expiry_ = Timestamp();
+  expiry_look_up_.Try(replica_.loop_disk, [this] {
+    Timestamp first = FirstExpiry();
+    if (Attempt::HasMissed()) return;
+    next_expiry_ = first;
+    next_expiry_at_ = replica_.damaged() ? Index() : replica_.meta.applied.index;
+  });
+  return next_expiry_;
+}
+
+Timestamp ExpiryHandler::FirstExpiry() {
+  storage::IterateOptions options;
+  options.lower = ExpiryKey(replica_.group, Timestamp());
+  options.upper = ExpiryKey(replica_.group, kTimestampMax);
+  auto it = replica_.engine->NewIterator(options);
+  it->Seek(options.lower);
+  if (it->Valid()) return ExpiryOf(it->key());
+  if (!it->status().ok()) replica_.Unread(it->status());
+  return Timestamp();
+}
+
+}  // namespace kvd::shard

@@ -1,0 +1,76 @@
+#include "server/group/handlers/output_handler.h"
+
+#include "proto/types/error.h"
+#include "proto/util/fault_point.h"
+#include "server/group/handlers/output_rows.h"
+#include "server/group/state/output_codec.h"
+
+namespace kvd::shard {
+
+absl::StatusOr<CommandResult> OutputHandler::Execute(const Command& command,
+                                                     const EntryContext& entry) {
+  const OutputStep& step = *command.output;
+  CommandResult result;
+  if (replica_.meta.etcd.open() && step.kind == OutputStepKind::kOpen) {
+    result.status = absl::FailedPreconditionError("jobs cannot publish in etcd's keyspace");
+    return result;
+  }
+  replica_.applied_times.Clear();
+  std::optional<OutputTable> before;
+  if (Reads(command)) before = replica_.meta.outputs;
+  if (step.kind == OutputStepKind::kPrepare) {
+    // A prepared transaction may get an earlier timestamp than the output's lock.
+    const OutputRecord* record = replica_.meta.outputs.Find(step.owner);
+    bool staged = record != nullptr && record->phase == OutputPhase::kStaging;
+    if (staged && replica_.meta.transactions.HasLocksIn(record->range)) {
+      transactions_->KeepClear(record->range);
+      result.status = BusyError("a transaction is in progress in the range", 20);
+      return result;
+    }
+  }
+  OutputEffect effect = replica_.meta.outputs.Apply(step, entry.timestamp, replica_.meta.shards);
+  absl::Status read;
+  if (effect.takes_rows) read = StageRows(replica_, step, &effect.status, entry.batch);
+  if (effect.resolves) read = ResolveRows(replica_, step, &effect, entry.batch);
+  if (Attempt::HasMissed()) {
+    replica_.meta.outputs = *std::move(before);
+    return result;
+  }
+  if (!read.ok()) return read;
+  // The cached versions are no longer the newest.
+  if (step.kind == OutputStepKind::kCommit && effect.unlocked) {
+    KVD_FAULT_POINT(kOutputCounts);
+    replica_.row_cache.Clear();
+  }
+  Store(effect, entry.batch);
+  result.status = effect.status;
+  result.answer = Encode(effect.answer);
+  return result;
+}
+
+bool OutputHandler::Reads(const Command& command) const {
+  return command.output->kind == OutputStepKind::kResolve ||
+         (command.output->kind == OutputStepKind::kStage && command.output->distinct);
+}
+
+std::optional<Command> OutputHandler::NextTask(Timestamp) {
+  const OutputRecord* orphan = replica_.meta.outputs.Orphan();
+  if (orphan == nullptr) return std::nullopt;
+  Command command{.kind = CommandKind::kOutput};
+  command.output->kind = OutputStepKind::kResolve;
+  command.output->owner = orphan->owner;
+  if (!resolve_look_up_.Try(replica_.loop_disk, [&] { BoundResolve(replica_, &*command.output); }))
+    return std::nullopt;
+  return command;
+}
+
+void OutputHandler::Store(const OutputEffect& effect, storage::WriteBatch& batch) {
+  replica_.meta.StoreOutputs(effect, batch, replica_.group);
+  for (const KeyRange& range : effect.erased) {
+    auto [begin, end] = storage::StagedBounds(replica_.group, range);
+    batch.DeleteRange(begin, end);
+  }
+  if (effect.unlocked && replica_.events.on_shards_changed) replica_.events.on_shards_changed();
+}
+
+}  // namespace kvd::shard

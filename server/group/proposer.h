@@ -1,0 +1,62 @@
+// The leader's side of a command: checks it, assigns its timestamp and proposes it.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "server/group/handlers/expiry_handler.h"
+#include "server/group/range_reader.h"
+#include "server/group/replica/timestamps.h"
+
+namespace kvd::shard {
+
+class Proposer final : public CommandSink {
+ public:
+  // `on_awaiting_clock` is called when a command is queued until the expiry clock is known: call
+  // ProposeQueued periodically then.
+  Proposer(const ReplicaState* replica, Timestamps* timestamps, ExpiryHandler* expiry,
+           std::function<void()> on_awaiting_clock)
+      : replica_(*replica),
+        timestamps_(timestamps),
+        expiry_(expiry),
+        on_awaiting_clock_(std::move(on_awaiting_clock)),
+        ranges_(replica, this) {}
+
+  void Submit(Command command, CommandCallback callback) override;
+  void Propose(Command&& command, CommandCallback callback) override;
+
+  // Proposes the commands that were queued while the leader got ready.
+  void ProposeQueued();
+  // Proposes the resolve steps of transactions that wait to share a sync with the next entry.
+  void HurryResolves();
+  // Rejects all queued commands.
+  void OnRoleChange();
+  void Detach() { resolves_timer_.reset(); }
+
+  bool has_queued() const { return !waiting_.empty(); }
+  bool awaits_clock() const { return awaits_clock_; }
+
+ private:
+  struct Waiting {
+    Command command;
+    CommandCallback callback;
+  };
+
+  void Enqueue(Command&& command, CommandCallback callback);
+  void SubmitResolve(Command&& command, CommandCallback callback);
+  absl::Status CheckDisk(const Command& command, size_t bytes) const;
+
+  const ReplicaState& replica_;
+  Timestamps* const timestamps_;
+  ExpiryHandler* const expiry_;
+  const std::function<void()> on_awaiting_clock_;
+  RangeReader ranges_;
+  Timestamp last_assigned_;
+  std::vector<Waiting> waiting_;
+  size_t waiting_bytes_ = 0;
+  bool awaits_clock_ = false;
+  std::vector<Waiting> resolves_;
+  std::unique_ptr<Timer> resolves_timer_;
+};
+
+}  // namespace kvd::shard

@@ -1,0 +1,69 @@
+// The options of a data group, and the events that it reports.
+#pragma once
+
+#include <functional>
+
+#include "proto/types/record_machine.h"
+#include "proto/util/budget.h"
+#include "raft/host/host.h"
+#include "raft/runtime/worker.h"
+#include "server/group/state/command.h"
+
+namespace kvd::shard {
+
+struct DataGroupOptions {
+  // Older history is discarded.
+  Duration retention = std::chrono::minutes(10);
+  // Between two runs of the periodic tasks.
+  Duration duty_interval = milliseconds(100);
+  // Keys that one run examines for garbage.
+  uint64_t sweep_keys_max = 500;
+  // Rows that one entry of an output commit publishes, and live or dead keys that it examines.
+  // The leader's values apply.
+  uint32_t resolved_rows_max = 1'000;
+  uint32_t resolved_keys_max = 5'000;
+  // Keys that one expiry entry examines. The leader's value applies.
+  uint32_t expired_keys_max = 200;
+  size_t snapshot_chunk_bytes = 256 << 10;
+  // The size of the row cache (0 disables it), and of its largest row.
+  size_t row_cache_bytes = 32 << 20;
+  size_t row_cache_row_bytes_max = 512 << 10;
+  size_t clients_max = 100'000;
+  // Memory for the keys that were written to shards while they move.
+  size_t recent_writes_bytes_max = 16 << 20;
+  // Memory for the change log, from which watches are served.
+  size_t changes_bytes_max = Budget<size_t>(16 << 20, 4 << 10);
+  size_t waiting_max = 16'384;  // commands queued until a new leader is ready
+  size_t waiting_bytes_max = 64 << 20;
+  raft::ReadMode read_mode = raft::ReadMode::kLease;
+  // Executes commands of kind kMachine; null: they are rejected. Outlives the group.
+  RecordMachine* machine = nullptr;
+  // One writes the files of a received snapshot, the other installs them, which can take much
+  // longer. Null: the caller does the work and blocks. Both outlive the group.
+  Worker* snapshot_stager = nullptr;
+  Worker* snapshot_installer = nullptr;
+};
+
+// Each callback may be empty.
+struct GroupEvents {
+  // The state cannot be written, or it is corrupt and no other replica has it. The default
+  // terminates the process.
+  std::function<void(const absl::Status&)> on_fatal;
+  // A snapshot with corrupt values is about to replace a state that may have them intact. An error
+  // cancels the installation. Called by the installer, which may outlive the group.
+  std::function<absl::Status()> on_damaged_snapshot;
+  // The shards have changed, or an output or a transaction has released its locks. Called while the
+  // entry is applied.
+  std::function<void()> on_shards_changed;
+  // Ten times a second, while this replica leads and has prepared parts or decisions of
+  // transactions.
+  std::function<void()> on_transactions;
+  // Keys have changed while ChangeLog::Listen was on, or this replica's role has changed.
+  std::function<void()> on_changes;
+  // Entries were applied to etcd's keyspace, which now has this revision.
+  std::function<void(int64_t)> on_revision;
+  // Every applied entry, for checkers and metrics.
+  std::function<void(const raft::Entry&, const CommandResult&)> on_applied;
+};
+
+}  // namespace kvd::shard

@@ -1,0 +1,42 @@
+// Sends and replaces a replica's whole state. A snapshot is every pair of the group in engine
+// order, in chunks. The pairs include the applied position, so they are installed in one step.
+#pragma once
+
+#include <memory>
+
+#include "server/group/applier.h"
+#include "server/group/maintenance/snapshot_installation.h"
+
+namespace kvd::shard {
+
+class Snapshots {
+ public:
+  Snapshots(ReplicaState* replica, const MachineHandler* machine, Applier* applier)
+      : replica_(*replica), machine_(machine), applier_(applier) {}
+
+  // As in raft::StateMachine.
+  absl::StatusOr<std::unique_ptr<raft::SnapshotReader>> Take();
+  absl::StatusOr<std::unique_ptr<raft::SnapshotStage>> Stage();
+  void Install(std::unique_ptr<raft::SnapshotStage> stage, const raft::SnapshotMeta& meta,
+               ReplicaId replica, std::function<void(absl::Status)> done);
+  absl::Status Wipe(ReplicaId replica);
+  Index DurableIndex();
+
+  // Changes with each installation. Unique among the states of all replicas in the process.
+  uint64_t state_version() const { return state_version_; }
+
+ private:
+  static uint64_t NewStateVersion();
+  absl::Status TakeOver(SnapshotInstallation::Result& installed, const raft::SnapshotMeta& meta,
+                        ReplicaId replica);
+
+  ReplicaState& replica_;
+  const MachineHandler* const machine_;
+  Applier* const applier_;
+  uint64_t state_version_ = NewStateVersion();
+  LookUp snapshot_look_up_;
+  Index durable_index_;  // as last read
+  LookUp durable_look_up_;
+};
+
+}  // namespace kvd::shard
