@@ -54,7 +54,9 @@ kvd_folder(kvctl/text
   PRIVATE_DEPS kvd_client kvd_mapreduce_functions_query_syntax kvd_proto_types kvd_raft_runtime absl::time)
 
 # Formats the state of a cluster.
-kvd_folder(kvctl/text/cluster DEPS kvd_proto absl::time PRIVATE_DEPS kvd_client_kvctl_text kvd_proto_types)
+kvd_folder(kvctl/text/cluster
+  DEPS kvd_proto absl::time
+  PRIVATE_DEPS kvd_client_kvctl_text kvd_proto_types kvd_proto_version)
 
 # The options and connections that all commands share.
 kvd_folder(kvctl/common
@@ -83,8 +85,8 @@ kvd_folder(kvctl/kv DEPS kvd_client_kvctl_common PRIVATE_DEPS kvd_client_kvctl_t
 # The command line and the shell.
 kvd_folder(kvctl MAIN main.cc
   DEPS CLI11::CLI11
-  PRIVATE_DEPS kvd_client_kvctl_kv kvd_client_kvctl_text kvd_proto_cli ${KVD_EDIT} kvd_client_kvctl_auth
-               kvd_client_kvctl_cluster kvd_client_kvctl_jobs kvd_client_kvctl_transfer kvd_grpc_logging)
+  PRIVATE_DEPS kvd_client_kvctl_auth kvd_client_kvctl_cluster kvd_client_kvctl_jobs kvd_client_kvctl_kv
+               kvd_client_kvctl_transfer kvd_grpc_logging kvd_proto_cli kvd_proto_version ${KVD_EDIT})
 
 add_executable(kvctl kvctl/main.cc)
 target_link_libraries(kvctl PRIVATE kvd_client_kvctl kvd_client_kvctl_common kvd_grpc_logging kvd_steady_wait kvd_options)

@@ -140,12 +140,12 @@ kvd_folder(datadir DEPS kvd_proto_types kvd_raft_encryption PRIVATE_DEPS kvd_raf
 kvd_folder(demo DEPS absl::statusor absl::str_format absl::strings)
 
 # Logs and metrics.
-kvd_folder(daemon/monitoring DEPS kvd_server_grpc PRIVATE_DEPS kvd_grpc_logging)
+kvd_folder(daemon/monitoring DEPS kvd_server_grpc PRIVATE_DEPS kvd_grpc_logging kvd_proto_version)
 
 # Flags and the configuration file.
 kvd_folder(daemon/config
   DEPS kvd_server_daemon_monitoring kvd_server_etcd_admin CLI11::CLI11
-  PRIVATE_DEPS kvd_proto_cli kvd_raft_log_rocks absl::time)
+  PRIVATE_DEPS kvd_proto_cli kvd_proto_version kvd_raft_log_rocks absl::time)
 
 # Initialising and joining a cluster.
 kvd_folder(daemon/identity DEPS kvd_raft_log_rocks kvd_raft_transport_grpc kvd_server_daemon_config kvd_server_datadir)
@@ -159,9 +159,9 @@ kvd_folder(daemon/job_host DEPS kvd_mapreduce_runner kvd_server_node PRIVATE_DEP
 # Puts a store together.
 kvd_folder(daemon MAIN main.cc
   DEPS kvd_server_cluster_records kvd_server_daemon_disk kvd_server_daemon_job_host
-  PRIVATE_DEPS kvd_server_demo kvd_server_etcd_gateway kvd_server_etcd_grpc absl::synchronization absl::time)
+  PRIVATE_DEPS kvd_proto_version kvd_server_etcd_gateway kvd_server_etcd_grpc absl::time)
 
 add_executable(kvd daemon/main.cc)
-target_link_libraries(kvd PRIVATE kvd_server_daemon kvd_server_demo kvd_proto_version kvd_steady_wait kvd_options)
+target_link_libraries(kvd PRIVATE kvd_server_daemon kvd_server_demo kvd_steady_wait absl::synchronization kvd_options)
 set_target_properties(kvd PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 install(TARGETS kvd RUNTIME COMPONENT server)
