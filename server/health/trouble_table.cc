@@ -35,7 +35,8 @@ constexpr std::array<TroubleInfo, kTroubleKinds> kTable = {{
      "files on the disk, delete keys, or add a store.",
      "kvctl store list", "0s", ""},
     {Kind::kControllerWithoutLeader, "controller-without-leader", kWarning, Scope::kCluster,
-     "The controller has no leader. Data is still served, but shards and replicas are not moved or "
+     "The controller has no leader. Groups that have a leader still serve data, but shards and "
+     "replicas are not moved or "
      "repaired, and no store can join.",
      "kvctl recover --plan", "30s", "sum by (job) (kvd_controller_leads) < 1"},
     {Kind::kStoreDown, "store-down", kWarning, Scope::kStore,
