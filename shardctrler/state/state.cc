@@ -266,6 +266,22 @@ absl::StatusOr<Timestamp> ConfigSince(const RecordReader& reader, ConfigNumber n
   return Timestamp(*value);
 }
 
+absl::StatusOr<Timestamp> ConfigUntil(const RecordReader& reader, ConfigNumber number,
+                                      Timestamp now) {
+  KeyRange later{RecordKey(Table::kConfigs, number.value() + 1),
+                 PrefixEnd(Prefix(Table::kConfigs))};
+  std::optional<uint64_t> until = kTimestampMax.value();
+  absl::Status scanned =
+      reader.ScanRecords(later, now, [&](const std::string&, std::string_view value) {
+        until = DecodeNumber(value);
+        return false;
+      });
+  if (!scanned.ok()) return scanned;
+  if (until) return Timestamp(*until);
+  return absl::DataLossError(
+      absl::StrCat("the record after config ", number.value(), " is malformed"));
+}
+
 absl::StatusOr<ConfigPage> ReadConfig(const RecordReader& reader, ConfigNumber number,
                                       Timestamp now, Timestamp safe_point, std::string_view from,
                                       size_t most) {
@@ -274,9 +290,9 @@ absl::StatusOr<ConfigPage> ReadConfig(const RecordReader& reader, ConfigNumber n
   // What held when the history that is kept begins is the map as it was then.
   Timestamp at = std::max(*since, safe_point);
   if (*since < at) {
-    auto until = ConfigSince(reader, ConfigNumber(number.value() + 1), now);
-    if (!until.ok() && !absl::IsNotFound(until.status())) return until.status();
-    if (until.ok() && *until <= at)
+    auto until = ConfigUntil(reader, number, now);
+    if (!until.ok()) return until.status();
+    if (*until <= at)
       return absl::OutOfRangeError(
           absl::StrCat("config ", number.value(), " is older than the retained history"));
   }

@@ -91,6 +91,11 @@ class State {
 absl::StatusOr<Timestamp> ConfigSince(const RecordReader& reader, ConfigNumber number,
                                       Timestamp now);
 
+// When the first config after `number` began; kTimestampMax if there is none. A recovery of the
+// controller skips numbers.
+absl::StatusOr<Timestamp> ConfigUntil(const RecordReader& reader, ConfigNumber number,
+                                      Timestamp now);
+
 // A part of a config, in the order of the keys.
 struct ConfigPage {
   std::vector<std::pair<std::string, Shard>> shards;  // with their start keys

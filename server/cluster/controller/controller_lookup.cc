@@ -35,15 +35,16 @@ absl::Status ControllerDesk::ListConfigs(const v1::ListConfigsRequest& request,
   uint32_t limit = request.limit() == 0 ? kConfigsDefault : request.limit();
   uint64_t newest = role_->state().ids().config.value();
   uint64_t number = request.before() == 0 ? newest : std::min(newest, request.before() - 1);
-  auto since = [this](uint64_t config) {
-    return shardctrler::ConfigSince(group_->reader(), ConfigNumber(config), group_->meta().clock);
-  };
-  absl::StatusOr<Timestamp> until = kTimestampMax;  // when the next one began
-  if (number < newest) until = since(number + 1);
-  for (; number > 0 && limit > 0; --number, --limit) {
-    auto began = since(number);
+  storage::MvccReader reader = group_->reader();
+  Timestamp now = group_->meta().clock;
+  auto until = shardctrler::ConfigUntil(reader, ConfigNumber(number), now);
+  if (!until.ok()) return until.status();
+  for (; number > 0 && limit > 0; --number) {
+    auto began = shardctrler::ConfigSince(reader, ConfigNumber(number), now);
+    // A recovery of the controller skips numbers.
+    if (absl::IsNotFound(began.status())) continue;
     if (!began.ok()) return began.status();
-    if (!until.ok()) return until.status();
+    --limit;
     auto* config = out->add_configs();
     config->set_config(number);
     config->set_since(began->value());

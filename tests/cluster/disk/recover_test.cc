@@ -437,6 +437,10 @@ TEST_F(Recover, TheControllerAloneFromOneOfTwo) {
   }
   ExpectAll(0, 1, "meanwhile");
   ExpectAll(1, kKeys, "before");
+  // The list continues across the numbers that the recovery has skipped.
+  Finished configs = Run({"config", "list"});
+  EXPECT_EQ(configs.exit_code, 0) << configs.output;
+  EXPECT_THAT(configs.output, testing::ContainsRegex("\n *1 "));
 }
 
 // Power is lost everywhere at once, under load: no hand is needed.
