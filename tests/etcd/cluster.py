@@ -3,6 +3,7 @@
 With KVD_TEST_SERVER=etcd, `tested()` gives etcd members. That checks the tests themselves.
 """
 import contextlib
+import functools
 import json
 import os
 import pathlib
@@ -21,6 +22,12 @@ ENVIRONMENT = {name: value for name, value in os.environ.items()
 # kvd's flag for each of etcd's that the tests set.
 KVD_FLAGS = {"--auto-compaction-mode": "--etcd-compaction-mode",
              "--auto-compaction-retention": "--etcd-compaction-retention"}
+
+
+@functools.cache
+def etcd_is_3_4():
+    """Whether the installed etcd is 3.4, which kvd imitates. Debian 13 has 3.5."""
+    return "etcd Version: 3.4." in run("etcd", "--version", env=ENVIRONMENT)
 
 
 class Server:

@@ -18,7 +18,8 @@ def run_seed(program, seed, options):
     reference, tested = cluster.Members(1), cluster.tested(1 if cluster.ON_ETCD else 3)
     with reference, tested:
         go_programs.run_on(tested, program, "-reference", reference.endpoint(), "-seed", seed,
-                           "-requests", options.requests, "-differences", options.differences)
+                           "-requests", options.requests, "-differences", options.differences,
+                           f"-reference-is-3.4={cluster.etcd_is_3_4()}")
 
 
 def main():

@@ -149,7 +149,8 @@ class Etcdctl(SideBySide):
         self.same("endpoint health")
         self.same("endpoint health --cluster", n=1)
         self.soon_same("endpoint status", any_order=True, masks=[
-            (r", [0-9a-f]+, 3\.4\.\d+, [\d.]+ \w?B,", ", ID, VERSION, SIZE,"), (r" \d+,", " N,")])
+            (r", [0-9a-f]+, 3\.[45]\.\d+, [\d.]+ \w?B,", ", ID, VERSION, SIZE,"),
+            (r" \d+,", " N,")])
         self.same("endpoint hashkv", masks=[(r", \d+", ", HASH")])
         hashes = f"endpoint hashkv --rev {revision(self.tested)}".split()
         until(lambda: len({line.split()[-1] for line in

@@ -8,6 +8,7 @@ import socket
 import ssl
 import unittest
 
+from cluster import etcd_is_3_4
 from json_endpoints import Endpoint, EtcdStores, b64, start_etcd
 from stores import run, until
 
@@ -40,6 +41,10 @@ REQUESTS = [
     ("/v3/auth/authenticate", {"name": "a", "password": "b"}),
     ("/v3/nothing", {}), ("/nothing", {}), ("/health", {}), ("/version", {}),
 ]
+# Debian 13 builds etcd 3.5 with grpc-gateway 2. It never responds to the first of these requests,
+# and ignores the unknown name of an enum value in the second.
+MALFORMED_WATCH = ("POST", "/v3/watch", "{")
+UNKNOWN_ENUM = '{"key": "YQ==", "sort_order": "UP", "x": 1}'
 
 
 def without_ids(text):
@@ -51,6 +56,22 @@ def without_ids(text):
         return [json.loads(line, object_hook=strip) for line in text.splitlines()]
     except ValueError:
         return text
+
+
+def as_in_3_4(path, code, body):
+    """Converts an HTTP code and a result of without_ids() from Debian 13's etcd 3.5 to 3.4's."""
+    if code == 200 and path == "/health":  # 3.5 adds an empty reason
+        return code, [{name: value for name, value in body[0].items()
+                       if (name, value) != ("reason", "")}]
+    if code == 200 or isinstance(body, str):
+        return code, body
+    error, = body
+    # 3.4 reports routing errors as plain text, and a wrong method as 405 instead of 501.
+    if routing := {(404, "Not Found"): 404,
+                   (501, "Method Not Allowed"): 405}.get((code, error["message"])):
+        return routing, error["message"] + "\n"
+    # 3.4 maps FAILED_PRECONDITION to 412 instead of 400, and repeats the message as "error".
+    return 412 if (code, error["code"]) == (400, 9) else code, [error | {"error": error["message"]}]
 
 
 def exchange(endpoint, *pieces):
@@ -75,12 +96,15 @@ class Plain(unittest.TestCase):
                  for path, body in REQUESTS]
         for request in [*posts, ("GET", "/health"), ("GET", "/v3/kv/range"), ("OPTIONS", "/")]:
             with self.subTest(request):
-                ours, theirs = self.kvd.request(*request), etcd.request(*request)
-                self.assertEqual((ours[0], without_ids(ours[1])),
-                                 (theirs[0], without_ids(theirs[1])))
+                if request == MALFORMED_WATCH and not etcd_is_3_4():
+                    continue
+                ours, theirs = ((code, without_ids(text)) for code, text in
+                                (self.kvd.request(*request), etcd.request(*request)))
+                self.assertEqual(ours, theirs if etcd_is_3_4() else as_in_3_4(request[1], *theirs))
         for body in ("[]", '{"key": "!"}', '{"key": "YQ==", "limit": "x"}', '{"key" 1}',
-                     '{"key": "YQ==", "sort_order": "UP", "x": 1}'):
-            for endpoint in (self.kvd, etcd):
+                     UNKNOWN_ENUM):
+            rejected_by_etcd = body != UNKNOWN_ENUM or etcd_is_3_4()
+            for endpoint in (self.kvd, etcd) if rejected_by_etcd else (self.kvd,):
                 code, text = endpoint.request("POST", "/v3/kv/range", body)
                 self.assertEqual((code, json.loads(text)["code"]), (400, 3), body)
         self.assertEqual(json.loads(self.kvd.request("GET", "/version")[1])["etcdcluster"], "3.4.0")

@@ -1,7 +1,9 @@
 """Builds Go programs against Debian's Go libraries, and runs them on a cluster."""
 import fcntl
+import json
 import os
 import pathlib
+import re
 import signal
 import socket
 import subprocess
@@ -11,6 +13,30 @@ from cluster import ENVIRONMENT, ON_ETCD
 from stores import run
 
 HERE = pathlib.Path(__file__).resolve().parent
+GOPATH = pathlib.Path("/usr/share/gocode")
+# The sources import etcd 3.4's packages. These are their directories in etcd 3.5.
+MOVED_IN_3_5 = {"clientv3": "client/v3",
+                "contrib/recipes": "client/v3/experimental/recipes",
+                "etcdserver/api/v3election": "server/etcdserver/api/v3election",
+                "etcdserver/api/v3lock": "server/etcdserver/api/v3lock",
+                "etcdserver/api/v3rpc/rpctypes": "api/v3rpc/rpctypes",
+                "etcdserver/etcdserverpb": "api/etcdserverpb",
+                "mvcc/mvccpb": "api/mvccpb"}
+
+
+def overlay_flags(package, directory):
+    """With etcd 3.5's libraries, Go's flag to compile copies that have 3.5's import paths."""
+    if not (GOPATH / "src/go.etcd.io/etcd/client/v3").is_dir():
+        return []
+    moved = re.compile(rf'(?<="go\.etcd\.io/etcd/)({"|".join(MOVED_IN_3_5)})(?=[/"])')
+    copies = {}
+    for source in [*(HERE / package).resolve().glob("*.go"), *HERE.glob("harness/*.go")]:
+        copy = directory / f"{source.parent.name}-{source.name}"
+        copy.write_text(moved.sub(lambda old: MOVED_IN_3_5[old[0]], source.read_text()))
+        copies[str(source)] = str(copy)
+    overlay = directory / "overlay.json"
+    overlay.write_text(json.dumps({"Replace": copies}))
+    return ["-overlay", overlay]
 
 
 def build(package, directory):
@@ -22,8 +48,8 @@ def build(package, directory):
         # Builds take turns, so that the libraries are compiled once and then found in Go's cache.
         fcntl.flock(lock, fcntl.LOCK_EX)
         run("go", *(["test", "-c", "-vet=off"] if has_tests else ["build"]), "-ldflags=-s -w",
-            "-o", program, cwd=HERE / package,
-            env={**ENVIRONMENT, "GO111MODULE": "off", "GOPATH": "/usr/share/gocode",
+            *overlay_flags(package, program.parent), "-o", program, cwd=HERE / package,
+            env={**ENVIRONMENT, "GO111MODULE": "off", "GOPATH": str(GOPATH),
                  "CGO_ENABLED": "0", "GOFLAGS": ""})
     finally:
         os.close(lock)

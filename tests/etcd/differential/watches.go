@@ -68,7 +68,10 @@ func (r *run) progress(p *streamPair) {
 	request := &pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{
 		ProgressRequest: &pb.WatchProgressRequest{}}}
 	r.count(request.GetProgressRequest(), nil)
-	want, got := p.reference.request(request), answer{}
+	want, got := r.referenceProgress(p, request), answer{}
+	if harness.OnEtcd && !*referenceIs34 {
+		return
+	}
 	// For a node that lags, a watch from the next revision would be one from the future.
 	_, err := pb.NewKVClient(p.node).Range(context.Background(),
 		&pb.RangeRequest{Key: []byte("a"), CountOnly: true})
@@ -85,6 +88,17 @@ func (r *run) progress(p *streamPair) {
 	}) || got.err != nil {
 		r.differ(request, want, got)
 	}
+}
+
+// referenceProgress returns etcd 3.4's reply to a progress request. etcd 3.5 sends none if the
+// stream has no watch, or one that lags or is compacted, so the reply is constructed instead.
+func (r *run) referenceProgress(p *streamPair, request *pb.WatchRequest) answer {
+	if *referenceIs34 {
+		return p.reference.request(request)
+	}
+	read := ask(r.reference, &pb.RangeRequest{Key: []byte("a"), CountOnly: true})
+	harness.Must(read.err)
+	return answer{response: &pb.WatchResponse{Header: headerOf(read.response), WatchId: -1}}
 }
 
 func (r *run) startsLater(w *watch) bool { return w.request.StartRevision > r.revision+1 }
