@@ -163,7 +163,7 @@ class Plain(unittest.TestCase):
 
     def test_limits(self):
         for sent, answer in [
-                (b"hello\r\n\r\n", "400 .*no HTTP request"),
+                (b"hello\r\n\r\n", "400 .*not a valid HTTP request"),
                 (b"GET / HTTP/1.1\r\nA: " + b"a" * 20_000, "429 .*16384 bytes"),
                 (b"POST / HTTP/1.1\r\nContent-Length: 16777217\r\n\r\n", "429 .*is 16777216")]:
             self.assertRegex(exchange(self.kvd, sent), "(?s)" + answer)

@@ -234,7 +234,7 @@ class Members(Base):
         self.assertEqual(self.kvd.contents()[1:], source[1:])
 
         copy = shutil.copy(database, etcd.data)
-        self.assert_refused("its WAL is not there", copy)
+        self.assert_refused("its WAL is missing", copy)
         self.load(copy, "--replace", "--wal-dir", etcd.data / "member/wal")
         other = start_etcd(self.cluster)
         self.stop(other)

@@ -147,11 +147,12 @@ class Live(Base):
         closed = f"127.0.0.1:{self.enterContext(ports.pair())}"
         words = [self.cluster.kvctl()[0], "--timeout-ms", 1000, "--connect", self.cluster.address()]
         self.assertIn("check the endpoints", run(*words, "etcd", "import", closed, code=3))
-        self.assertIn("no file, and no list of endpoints", self.load("missing.db", code=2))
+        self.assertIn("neither a file nor a list of endpoints", self.load("missing.db", code=2))
         self.kvd.put("mine", "1")
         self.kvd.put("mine", "2")
+        self.assertIn("missing.db does not exist", self.load("backups/missing.db", code=2))
         self.assertIn("--replace", self.load(self.etcd.url, code=5))
-        self.assertIn("is the cluster that is imported into",
+        self.assertIn("is the target cluster itself",
                       self.load("--replace", self.kvd.url, code=2))
         self.assertTrue(self.kvd.call("kv/range", key=b64("mine"), revision=2)["kvs"])
         self.etcd.put("k" * 4091)
@@ -198,7 +199,7 @@ class Secured(Base):
         self.etcd.etcdctl("user", "add", "root:secret")
         self.etcd.etcdctl("auth", "enable")
         self.assertIn("permission denied", self.load(*words, code=8))
-        self.assertIn("the name alone", self.load(*words, "--source-user", "root:secret", code=2))
+        self.assertIn("only the name", self.load(*words, "--source-user", "root:secret", code=2))
         words += ["--source-user", "root", "--source-password-file", password]
         password.write_text("wrong")
         self.assertIn("authentication failed", self.load(*words, code=2))
@@ -244,12 +245,12 @@ class Files(Base):
             flipped = whole[:-40] + bytes([whole[-40] ^ 1]) + whole[-39:]
             half = whole[:len(whole) // 1024 * 512 or 512]
             for content in (flipped, whole[:-1], half, whole + b"\n"):
-                self.assertIn("is damaged", self.load_bytes(content, "--replace", code=6))
+                self.assertIn("is corrupt", self.load_bytes(content, "--replace", code=6))
         endless = ours[:20] + b"\xff" * 492
         self.assertIn("the limit is", self.load_bytes(endless + hashlib.sha256(endless).digest(),
                                                       "--replace", code=6))
         for content in (b"", b"text\n" * 10_000):
-            self.assertIn("is no snapshot", self.load_bytes(content, "--replace", code=2))
+            self.assertIn("is not an etcd or kvd snapshot", self.load_bytes(content, "--replace", code=2))
         self.assertIn("member/snap/db", self.load(self.etcd.data, code=2))
         self.assertIn("needs a live etcd", self.load_bytes(theirs, "--follow", code=2))
         self.assertEqual(self.kvd.contents(), before)
@@ -266,6 +267,6 @@ class Files(Base):
                 at = rand.randrange(len(damaged) // 4096) * 4096 + rand.randrange(64)
                 damaged[at] = rand.choice([0, 1, 2, 255, rand.randrange(20), rand.randrange(256)])
             told = self.load_bytes(damaged, "--replace", "--force", code=None)
-            self.assertRegex(told, "imported |is damaged: |is no snapshot|not etcd's")
-            refused += "is damaged" in told
+            self.assertRegex(told, "imported |is corrupt: |is not an etcd or kvd snapshot|not etcd's")
+            refused += "is corrupt" in told
         self.assertGreater(refused, 0)
