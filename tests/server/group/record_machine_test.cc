@@ -20,13 +20,11 @@ class Notes : public RecordMachine {
  public:
   absl::Status Load(const RecordReader& reader, Timestamp at) override {
     notes.clear();
-    storage::ScanOptions options;
-    options.at = at;
-    auto row = [this](const std::string& key, Timestamp, const storage::Version& version) {
-      notes[key] = std::string(version.value);
+    auto row = [this](const std::string& key, std::string_view value) {
+      notes[key] = std::string(value);
       return true;
     };
-    return reader.Scan(options, row).status();
+    return reader.ScanRecords(KeyRange(), at, row);
   }
   absl::StatusOr<std::string> Apply(std::string_view command, const Position& position,
                                     RecordSink* records) override {

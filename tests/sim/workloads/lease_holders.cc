@@ -8,8 +8,8 @@
 namespace kvd::sim {
 namespace {
 
-constexpr uint64_t kTtlMillisMin = 1000;
-constexpr uint64_t kTtlMillisMax = 4000;
+constexpr uint64_t kLeaseMillisMin = 1000;
+constexpr uint64_t kLeaseMillisMax = 4000;
 
 }  // namespace
 
@@ -61,7 +61,7 @@ void LeaseHolder::Submit(client::RequestItem item, Answer done) {
 void LeaseHolder::Grant() {
   Held lease;
   lease.id = loop_.random().Next() | 1;
-  lease.ttl = milliseconds(loop_.random().Between(kTtlMillisMin, kTtlMillisMax));
+  lease.ttl = milliseconds(loop_.random().Between(kLeaseMillisMin, kLeaseMillisMax));
   client::RequestItem item;
   item.mutable_lease()->set_action(v1::LeaseRequest::GRANT);
   item.mutable_lease()->add_lease_ids(lease.id);
@@ -161,7 +161,7 @@ void LeaseHolder::PutLate() {
 }
 
 MonotonicTime LeaseHolder::AllEnded() const {
-  return scheduler_->now() + milliseconds(kTtlMillisMax + kTtlMillisMax / 20 + 3000);
+  return scheduler_->now() + milliseconds(kLeaseMillisMax + kLeaseMillisMax / 20 + 3000);
 }
 
 void LeaseHolder::ReadAll() { ReadFrom(0); }
