@@ -1,7 +1,7 @@
 kvd_test_program(cluster_tests)
 # Starts stores as processes, and runs load on them.
 kvd_folder(harness
-  DEPS kvd_client kvd_proto kvd_raft_runtime kvd_tests_check GTest::gtest
+  DEPS kvd_client kvd_proto kvd_raft_runtime kvd_check GTest::gtest
   PRIVATE_DEPS kvd_client_tools_admin kvd_raft_rocks)
 target_compile_definitions(kvd_tests_cluster_harness PRIVATE KVD_BIN="${CMAKE_BINARY_DIR}/bin")
 add_dependencies(kvd_tests_cluster_harness kvd kvctl)
@@ -58,7 +58,7 @@ kvd_test(bad_client_test SRCS kv/bad_client_test.cc DEPS kvd_tests_cluster_harne
 
 # Clusters whose disks, network and processes can fail: docs/internals/testing/fault-injection.md.
 kvd_folder(nemesis
-  DEPS kvd_client kvd_client_tools_admin kvd_tests_check
+  DEPS kvd_client kvd_client_tools_admin kvd_check
   PRIVATE_DEPS kvd_proto_types kvd_tests_cluster_harness)
 # The faults, and a run that injects them.
 kvd_folder(faults DEPS kvd_tests_cluster_nemesis PRIVATE_DEPS kvd_tests_cluster_harness)

@@ -3,7 +3,7 @@ kvd_test_program(sim_tests OPTIMISED)
 kvd_folder(harness DEPS kvd_client_lib_session kvd_server_node kvd_server_storage_memory)
 
 # Clients that check one invariant each.
-kvd_folder(workloads DEPS kvd_tests_check kvd_tests_sim_harness)
+kvd_folder(workloads DEPS kvd_check kvd_tests_sim_harness)
 
 # Simulated clusters with their faults and checks.
 kvd_folder(world DEPS kvd_tests_sim_workloads)
