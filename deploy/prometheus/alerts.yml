@@ -1,4 +1,4 @@
-# Made from the table of troubles, server/health/trouble_table.cc, by health_test with KVD_REWRITE=1.
+# Generated; do not edit. To regenerate: KVD_REWRITE=1 tests/run.sh -R ^health_test
 groups:
   - name: kvd
     rules:
@@ -8,7 +8,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Group {{ $labels.group }}: The keys of the group can't be read or written: the stores of most of its replicas were removed for good."
+          summary: "Group {{ $labels.group }}: The group's keys cannot be read or written, because the stores of a majority of its replicas were permanently removed."
           command: "kvctl recover --plan"
           runbook: "runbook.md#grouplost"
       - alert: GroupWithoutMajority
@@ -17,7 +17,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Group {{ $labels.group }}: The keys of the group can't be read or written until a majority of its stores runs. Start these stores again; recover the group only if they are gone for good."
+          summary: "Group {{ $labels.group }}: The group's keys cannot be read or written until a majority of its stores is running. Restart these stores. Recover the group only if they are permanently lost."
           command: "kvctl recover --plan"
           runbook: "runbook.md#groupwithoutmajority"
       - alert: GroupWithoutLeader
@@ -26,7 +26,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Group {{ $labels.group }}: The keys of the group can't be read or written until its replicas elect a leader."
+          summary: "Group {{ $labels.group }}: The group's keys cannot be read or written until its replicas elect a leader."
           command: "kvctl group show {{ $labels.group }}"
           runbook: "runbook.md#groupwithoutleader"
       - alert: DiskCritical
@@ -35,7 +35,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Store {{ $labels.store }}: The store takes nothing in: its replicas fall behind. Delete other files on its disk, or keys, or add a store."
+          summary: "Store {{ $labels.store }}: The store's disk is too full to accept any writes, so its replicas fall behind. Delete other files on the disk, delete keys, or add a store."
           command: "kvctl store list"
           runbook: "runbook.md#diskcritical"
       - alert: ControllerWithoutLeader
@@ -44,7 +44,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Data is served, but no shard or replica is moved or repaired, and no store can join."
+          summary: "The controller has no leader. Groups that have a leader still serve data, but shards and replicas are not moved or repaired, and no store can join."
           command: "kvctl recover --plan"
           runbook: "runbook.md#controllerwithoutleader"
       - alert: StoreDown
@@ -53,7 +53,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Store {{ $labels.store }}: Each group with a replica on the store can stand one failure less. Start the store again; if it is gone for good, remove it, and its replicas are made anew elsewhere at once."
+          summary: "Store {{ $labels.store }}: Each group with a replica on the store tolerates one failure fewer. Restart the store. If it is permanently lost, remove it, and its replicas are recreated on other stores immediately."
           command: "kvctl store show {{ $labels.store }}"
           runbook: "runbook.md#storedown"
       - alert: StoreUnreachable
@@ -62,7 +62,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Store {{ $labels.store }}: It is down, or cut off from the store that was asked: what it sees by itself is missing in this list."
+          summary: "Store {{ $labels.store }}: The store is down, or unreachable from the store that was queried. Health problems that only it can detect are missing from the report."
           command: "kvctl status"
           runbook: "runbook.md#storeunreachable"
       - alert: StateDamaged
@@ -71,7 +71,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Store {{ $labels.store }}: The store found data on its disk that is not what was written. It fetches the data anew from other replicas by itself, where one of them is whole. Consider a new disk."
+          summary: "Store {{ $labels.store }}: The store found corrupt data on its disk. It rebuilds the data automatically if another replica is intact. Consider replacing the disk."
           command: "kvctl verify"
           runbook: "runbook.md#statedamaged"
       - alert: StateRebuilding
@@ -80,7 +80,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Replica of group {{ $labels.group }} on store {{ $labels.store }}: The replica has no data yet, and is no copy until another replica has sent all of it."
+          summary: "Replica of group {{ $labels.group }} on store {{ $labels.store }}: The replica has no data yet. It provides no redundancy until it has received all data from another replica."
           command: "kvctl group show {{ $labels.group }}"
           runbook: "runbook.md#staterebuilding"
       - alert: ReplicasMissing
@@ -89,7 +89,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Group {{ $labels.group }}: The group has fewer replicas than the settings ask for: one more failure can stop it or lose data. The controller adds replicas by itself."
+          summary: "Group {{ $labels.group }}: The group has fewer replicas than the settings require, so one more failure may make it unavailable or lose data. The controller adds replicas automatically."
           command: "kvctl op list"
           runbook: "runbook.md#replicasmissing"
       - alert: NoRoomToRepair
@@ -98,7 +98,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Store {{ $labels.store }}: Replicas of the store should go elsewhere, and no other store can take them: start one more store, or make room on the disks of those that are there."
+          summary: "Store {{ $labels.store }}: The store is down, and no other store can take over its replicas. Add a store, or free disk space on the existing stores."
           command: "kvctl store list"
           runbook: "runbook.md#noroomtorepair"
       - alert: ReplicaLags
@@ -107,7 +107,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Replica of group {{ $labels.group }} on store {{ $labels.store }}: The replica lacks the newest writes: it is no copy of them, and can't take over at once."
+          summary: "Replica of group {{ $labels.group }} on store {{ $labels.store }}: The replica lacks the latest writes. It provides no redundancy for them, and cannot take over as leader immediately."
           command: "kvctl group show {{ $labels.group }}"
           runbook: "runbook.md#replicalags"
       - alert: SnapshotStuck
@@ -116,7 +116,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Replica of group {{ $labels.group }} on store {{ $labels.store }}: The replica is so far behind that it needs all data anew, and has not got it yet: it is no copy until then. Look for a full disk or a slow network."
+          summary: "Replica of group {{ $labels.group }} on store {{ $labels.store }}: The replica is so far behind that it needs a snapshot, and has not received one yet. It provides no redundancy until then. Check for a full disk or a slow network."
           command: "kvctl group show {{ $labels.group }}"
           runbook: "runbook.md#snapshotstuck"
       - alert: ReplicaSetAside
@@ -125,7 +125,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Replica of group {{ $labels.group }} on store {{ $labels.store }}: The controller does not know this replica, though its group never removed it. It serves nobody, and is erased later. If the group misses data, stop the store and keep its directory."
+          summary: "Replica of group {{ $labels.group }} on store {{ $labels.store }}: The replica is quarantined: the controller does not know it, although its group never removed it. It serves no requests and will be deleted later. If the group is missing data, stop the store and keep its data directory."
           command: "kvctl recover --plan"
           runbook: "runbook.md#replicasetaside"
       - alert: DrainStuck
@@ -134,7 +134,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Store {{ $labels.store }}: The store is to be emptied, and no other store can take what it has: start one more store, or let it keep its replicas."
+          summary: "Store {{ $labels.store }}: The store is being drained, but no other store can take over its replicas. Add a store, or cancel the drain."
           command: "kvctl store undrain {{ $labels.store }}"
           runbook: "runbook.md#drainstuck"
       - alert: DiskLow
@@ -143,7 +143,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Store {{ $labels.store }}: The store refuses to add data; reads and deletes go on. Delete other files on its disk, or keys, or add a store."
+          summary: "Store {{ $labels.store }}: The store is low on disk space and rejects writes that add data. Reads and deletes still work. Delete other files on the disk, delete keys, or add a store."
           command: "kvctl store list"
           runbook: "runbook.md#disklow"
       - alert: SlowStore
@@ -152,7 +152,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Store {{ $labels.store }}: Writes wait for the store where it is needed for a majority. If its disk or network stays slow, move its replicas elsewhere."
+          summary: "Store {{ $labels.store }}: The store is slow, and delays the writes that need it for a majority. If its disk or network stays slow, drain it."
           command: "kvctl store drain {{ $labels.store }}"
           runbook: "runbook.md#slowstore"
       - alert: ClocksDiffer
@@ -161,7 +161,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Store {{ $labels.store }}: Reads as of a time and times that the store prints are wrong by as much. Have a time service set its clock."
+          summary: "Store {{ $labels.store }}: The store's clock differs from those of the other stores. Reads at a given time, and times that the store prints, are off by the same amount. Synchronise its clock, for example with NTP."
           command: "timedatectl"
           runbook: "runbook.md#clocksdiffer"
       - alert: OperationStuck
@@ -170,7 +170,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Group {{ $labels.group }}: A change of shards or replicas does not get on; others on the same ones wait for it."
+          summary: "Group {{ $labels.group }}: An operation on shards or replicas is making no progress. It blocks other operations on the same shards or replicas."
           command: "kvctl health"
           runbook: "runbook.md#operationstuck"
       - alert: StoreNotScraped
@@ -179,7 +179,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Prometheus gets no metrics of {{ $labels.instance }}. If it gets none of any store, no other alert can fire."
+          summary: "Prometheus cannot scrape {{ $labels.instance }}. If it cannot scrape any store, no other alert can fire."
           command: "kvctl status"
           runbook: "runbook.md#storenotscraped"
       - alert: UpgradeUnfinished
@@ -188,7 +188,7 @@ groups:
         labels:
           severity: notice
         annotations:
-          summary: "What is new in the newest program is used only once all stores run it."
+          summary: "Some stores still run an older release. The features of the new release are enabled only when all stores run it."
           command: "kvctl status"
           runbook: "runbook.md#upgradeunfinished"
       - alert: CertificateExpires
@@ -197,7 +197,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Store {{ $labels.store }}: Once the store's certificate or its CA's has expired, nobody can connect to it. Put new files into its --tls-dir; it loads them while it runs."
+          summary: "Store {{ $labels.store }}: The store's certificate or its CA certificate expires soon, or has expired. After expiry, new connections to the store fail. Put new files into its --tls-dir; it reloads them without a restart."
           command: "kvctl cert issue --help"
           runbook: "runbook.md#certificateexpires"
       - alert: CertificateUnusable
@@ -206,7 +206,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Store {{ $labels.store }}: The store can't use the files in its --tls-dir. It goes on with those that it loaded before, but would not start again. Replace them."
+          summary: "Store {{ $labels.store }}: The store cannot use the files in its --tls-dir. It continues with the certificates that it loaded earlier, but would fail to restart. Replace the files."
           command: "kvctl cert issue --help"
           runbook: "runbook.md#certificateunusable"
       - alert: RightsUnknown
@@ -215,7 +215,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Store {{ $labels.store }}: The store refuses all users until it reaches the controller. Mend its network, or start the controller's stores; kvctl works with a store's --tls-dir meanwhile."
+          summary: "Store {{ $labels.store }}: The store cannot confirm the current permissions, and rejects all users until it reaches the controller. Repair its network, or start the controller's stores. Until then, kvctl works with a store's --tls-dir."
           command: "kvctl status"
           runbook: "runbook.md#rightsunknown"
       - alert: AuditIncomplete
@@ -224,7 +224,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Store {{ $labels.store }}: The store serves requests that are missing in its audit log. Make room for --audit-log, or put it on a faster disk."
+          summary: "Store {{ $labels.store }}: Some requests that the store serves are missing from its audit log. Free disk space for --audit-log, or move it to a faster disk."
           command: "df -h"
           runbook: "runbook.md#auditincomplete"
       - alert: WithoutTls
@@ -233,7 +233,7 @@ groups:
         labels:
           severity: notice
         annotations:
-          summary: "Store {{ $labels.store }}: Anybody who reaches the store's port can read and delete all data. Turn TLS on, or start it with --insecure."
+          summary: "Store {{ $labels.store }}: Anyone who can reach the store's port can read and delete all data. Enable TLS, or accept the risk by starting the store with --insecure."
           command: "kvctl cert --help"
           runbook: "runbook.md#withouttls"
       - alert: CertificateMismatch
@@ -242,7 +242,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Store {{ $labels.store }}: The store and its peers do not trust each other's CA. Open connections still work, but new ones fail, also those of clients. Put a certificate of the cluster's CA into its --tls-dir, or append the new CA to every ca.crt."
+          summary: "Store {{ $labels.store }}: The store and its peers do not trust each other's CA. Open connections still work, but new ones fail, including those of clients. Put a certificate issued by the cluster's CA into its --tls-dir, or append the new CA to every ca.crt."
           command: "kvctl cert issue --help"
           runbook: "runbook.md#certificatemismatch"
       - alert: StandingJobFailed
@@ -251,7 +251,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The job's output no longer follows its input. Remove the cause and submit the job again with the same output, or acknowledge the failure with kvctl job cancel."
+          summary: "A continuous job has failed, and its output is no longer updated. Fix the cause and resubmit the job with the same output, or acknowledge the failure with kvctl job cancel."
           command: "kvctl health"
           runbook: "runbook.md#standingjobfailed"
       - alert: StandingJobBehind
@@ -260,7 +260,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The job's output is out of date, and the stores keep all history since its timestamp."
+          summary: "The output of a continuous job is out of date, and the stores retain all history since its timestamp."
           command: "kvctl health"
           runbook: "runbook.md#standingjobbehind"
       - alert: BackupFailed
@@ -269,7 +269,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Writes since the last good backup can't be restored. Remove the cause and run the backup again, or clear this with kvctl backup status --dismiss."
+          summary: "A backup has failed. Writes since the last successful backup cannot be restored. Fix the cause and run the backup again, or dismiss the problem with kvctl backup status --dismiss."
           command: "kvctl backup status"
           runbook: "runbook.md#backupfailed"
       - alert: BackupStalled
@@ -278,7 +278,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The backup hangs, or its process was killed. Stop it and run it again, which resumes it, or clear this with kvctl backup status --dismiss."
+          summary: "The backup is stuck, or its process was killed. Stop it and run it again to resume it, or dismiss the problem with kvctl backup status --dismiss."
           command: "kvctl backup status"
           runbook: "runbook.md#backupstalled"
       - alert: BackupOverdue
@@ -287,7 +287,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Writes since the last good backup can't be restored. Make a backup. If a directory is no longer in use, remove it from the list with kvctl backup status --dismiss."
+          summary: "A backup is overdue. Writes since the last successful backup cannot be restored. Run a backup. If a backup directory is no longer in use, remove it from the list with kvctl backup status --dismiss."
           command: "kvctl backup status"
           runbook: "runbook.md#backupoverdue"
       - alert: PinHoldsHistory
@@ -296,6 +296,6 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The stores keep every version since the pin, so deletes and overwrites free no disk space. Release it with kvctl backup pins --release, or cancel the job that holds it."
+          summary: "The stores retain every version since the pin's timestamp, so deletes and overwrites free no disk space. Release the pin with kvctl backup pins --release, or cancel the job that holds it."
           command: "kvctl backup pins"
           runbook: "runbook.md#pinholdshistory"

@@ -120,8 +120,9 @@ void AddSecurityFlags(CLI::App& app, ServerOptions& o) {
                "Allow clients without a certificate to read /metrics, and to access data while "
                "authentication is disabled");
   app.add_flag("--insecure", o.insecure, "Allow listening on a non-loopback address without TLS");
-  app.add_option("--join-token-file,--invitation-file", o.invitation_file,
-                 "File with a join token from kvctl store invite, to join a cluster that uses TLS");
+  app.add_option(
+      "--join-token-file,--invitation-file", o.invitation_file,
+      "File with a join token from kvctl store join-token, to join a cluster that uses TLS");
   app.add_flag("--join-by-certificate", o.join_by_certificate,
                "Let stores with a certificate join without a join token; set it on all stores");
   app.add_option("--encryption-key-file", o.encryption_key_file,
