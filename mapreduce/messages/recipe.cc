@@ -93,7 +93,7 @@ absl::StatusOr<Recipe> FindRecipe(std::string_view name) {
     absl::StrAppend(&names, names.empty() ? "" : ", ", recipe.name);
   }
   return absl::InvalidArgumentError(
-      absl::StrCat("there is no job template ", Printable(name), "; available: ", names));
+      absl::StrCat("recipe: there is no job template ", Printable(name), "; available: ", names));
 }
 
 void ApplyRecipe(const Recipe& recipe, const Given& given, JobSpec* spec) {

@@ -120,7 +120,8 @@ TEST(JobSpecMessage, AJoinIsOfItsInputs) {
 
 TEST(JobSpecMessage, ErrorsSayWhatThereIs) {
   EXPECT_EQ(ErrorOf("recipe: 'words'"),
-            "there is no job template \"words\"; available: copy, count-distinct, grep, group-by, "
+            "recipe: there is no job template \"words\"; available: copy, count-distinct, grep, "
+            "group-by, "
             "inverted-index, join, join-tables, query, sample, sizes, sort-by-value, word-count");
   EXPECT_EQ(ErrorOf("recipe: 'grep' parameters {key: 'patern' value: 'x'}"),
             "parameters: none of the job's functions accepts \"patern\"; available: pattern, emit, "
