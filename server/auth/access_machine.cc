@@ -30,13 +30,13 @@ absl::Status Redeem(const Invitation& shown, AccessRecord* record) {
     if (invitation.hash() != shown.hash()) continue;
     if (invitation.join_nonce() != 0 && invitation.join_nonce() != shown.join_nonce())
       return absl::PermissionDeniedError(
-          "another store has used this join token: create a new one with kvctl store invite");
+          "another store has used this join token: create a new one with kvctl store join-token");
     invitation.set_join_nonce(shown.join_nonce());
     return absl::OkStatus();
   }
   return absl::PermissionDeniedError(
       "the join token has expired, or belongs to another cluster: create a new one with kvctl "
-      "store invite");
+      "store join-token");
 }
 
 absl::Status Execute(const AccessCommand& command, Timestamp now, AccessRecord* record) {
