@@ -159,7 +159,7 @@ kvd_folder(daemon/job_host DEPS kvd_mapreduce_runner kvd_server_node PRIVATE_DEP
 # Puts a store together.
 kvd_folder(daemon MAIN main.cc
   DEPS kvd_server_cluster_records kvd_server_daemon_disk kvd_server_daemon_job_host
-  PRIVATE_DEPS kvd_proto_version kvd_server_etcd_gateway kvd_server_etcd_grpc absl::time)
+  PRIVATE_DEPS kvd_proto_version kvd_server_demo kvd_server_etcd_gateway kvd_server_etcd_grpc absl::time)
 
 add_executable(kvd daemon/main.cc)
 target_link_libraries(kvd PRIVATE kvd_server_daemon kvd_server_demo kvd_steady_wait absl::synchronization kvd_options)

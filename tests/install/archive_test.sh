@@ -18,7 +18,7 @@ for file in LICENSE docs/README.md docs/operations/runbook.md licences/librocksd
   [ -s "$root/$file" ] || { echo "not in the archive: $file"; exit 1; }
 done
 [ -s "$work/package/usr/share/doc/kvd/runbook.md" ] || { echo "not in the package: runbook.md"; exit 1; }
-PYTHONPATH=$tests/../operations python3 -B "$tests/shipped_links.py" "$root" "$work/package/usr/share/doc/kvd"
+PYTHONPATH=$tests/../docs python3 -B "$tests/shipped_links.py" "$root" "$work/package/usr/share/doc/kvd"
 outside=$(ldd "$root/bin/kvd" "$root/bin/kvctl" | grep '=>' | grep -vF "=> $root/" | grep -vE 'lib(c|m|mvec|resolv)\.so' || true)
 [ -z "$outside" ] || { printf 'libraries outside of the archive:\n%s\n' "$outside"; exit 1; }
 

@@ -86,7 +86,7 @@ TEST(Languages, PythonTransactionsAndWatches) {
   auto run = [&](const std::string& name, const std::vector<std::string>& arguments,
                  const std::string& output) {
     std::vector<std::string> words = python;
-    words.insert(words.end(), {kSource + "/client/examples/" + name, cluster.Addresses()});
+    words.insert(words.end(), {kSource + "/client/examples/python/" + name, cluster.Addresses()});
     words.insert(words.end(), arguments.begin(), arguments.end());
     return Spawn(words, directory.path() + "/" + output);
   };
