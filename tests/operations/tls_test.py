@@ -86,7 +86,8 @@ class Tls(unittest.TestCase):
         cluster.start(3)  # in its own place it needs none
 
     def test_the_join_token_flag_has_two_names(self):
-        cluster = self.enterContext(Cluster(2, tls=True))
+        cluster = self.enterContext(Cluster(1, tls=True))
+        cluster.start(2, *cluster.invitation())
         used, config = cluster.home / "invitation", cluster.home / "kvd.toml"
         for name in ("join-token-file", "invitation-file"):
             config.write_text(f'{name} = "{used}"\n')
