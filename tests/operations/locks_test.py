@@ -164,10 +164,14 @@ class Locks(unittest.TestCase):
                 self.assertTrue(select.select([terminal], [], [], 60)[0], output)
                 output += os.read(terminal, 4096)
         kvctl = " ".join(map(str, self.cluster.kvctl()))
-        script = "echo up$((1+1)); while read line; do echo got-$line; done"
+        pid = self.cluster.home / "pid"
+        script = f"echo $$ >{pid}; echo up$((1+1)); while read line; do echo got-$line; done"
         enter(f"{kvctl} lock tty --ttl-ms 600000 sh -c '{script}'\n", "up2")
         enter("one\n", "got-one")
         enter("\x1a", "Stopped")
+        # bash waits only for kvctl. Until the command has stopped too, it can still read input.
+        stat = pathlib.Path(f"/proc/{int(pid.read_text())}/stat")
+        until(lambda: stat.read_text().split()[2] == "T")
         enter("echo back$((1+1)); fg\n", "back2")
         enter("two\n", "got-two")
         os.write(terminal, b"\x03")
