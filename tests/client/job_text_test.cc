@@ -125,6 +125,9 @@ TEST(JobText, ASummaryShowsWhatWasSkipped) {
   (*job.mutable_counters())["kvd.map_records"] = 5;
   (*job.mutable_counters())["rows with amount"] = 5;
   EXPECT_EQ(JobSummary(job), "job 7 word-count: done, 5 records in, 3 out, 13s\n");
+  v1::JobStatus continuous = job;
+  continuous.mutable_standing();
+  EXPECT_THAT(JobSummary(continuous), testing::Not(testing::HasSubstr(" out")));
   job.set_bad_count(1);
   job.set_reason("a note");
   (*job.mutable_counters())["nulls in amount"] = 2;

@@ -266,10 +266,11 @@ std::string JobText(const v1::JobStatus& job) {
 std::string JobSummary(const v1::JobStatus& job) {
   uint64_t millis =
       job.has_standing() ? job.standing().took_ms() : MillisBetween(job.started(), job.ended());
-  std::string out =
-      absl::StrCat("job ", job.job_id(), " ", Escape(job.spec().name()), ": ", StateText(job), ", ",
-                   CounterOf(job, "kvd.map_records", 0), " records in, ", job.output_records(),
-                   " out, ", DurationText(millis));
+  std::string out = absl::StrCat(
+      "job ", job.job_id(), " ", Escape(job.spec().name()), ": ", StateText(job), ", ",
+      CounterOf(job, "kvd.map_records", 0), " records in, ",
+      // The status of a continuous job does not count its output.
+      job.has_standing() ? "" : absl::StrCat(job.output_records(), " out, "), DurationText(millis));
   if (job.bad_count() != 0) {
     absl::StrAppend(&out, "; skipped ", job.bad_count(),
                     job.bad_count() == 1 ? " bad record" : " bad records", " (kvctl job show ",
