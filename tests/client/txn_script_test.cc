@@ -95,7 +95,7 @@ TEST(TxnScript, NamesTheLineThatIsWrong) {
            {"put a b\nif a = 1", "line 2: conditions must come before all other statements"},
            {"put a b\nelse", "line 2: else without an if"},
            {"if a = 1\nelse\nelse", "line 3: else occurs twice"},
-           {"if a == 1", "unknown test: =="},
+           {"if a == 1", "unknown operator: =="},
            {"if a missing x", "missing takes no value"},
            {"incr a x", "x is not an integer"},
            {"set a b", "unknown statement: set"}}) {

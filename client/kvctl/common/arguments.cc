@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
@@ -122,6 +123,16 @@ class CommandLine {
            Command(words_[next_]) == nullptr;
   }
 
+  // Names an option of the command that begins like `word`, if there is one.
+  std::string Suggestion(const std::string& word) const {
+    std::string name = word.substr(0, word.find('='));
+    for (const CLI::Option* option : std::as_const(*at_).get_options()) {
+      if (name.size() > 2 && option->get_name().starts_with(name))
+        return absl::StrCat(" (did you mean ", option->get_name(), "?)");
+    }
+    return "";
+  }
+
   void TakeArgument(const std::string& word) {
     if (!at_->get_subcommands([](CLI::App*) { return true; }).empty()) {
       CLI::App* command = literal_ ? nullptr : Command(word);
@@ -141,12 +152,12 @@ class CommandLine {
     }
     bool like_option = !literal_ && word.size() > 1 && word[0] == '-';
     if (like_option && (free == nullptr || !MayBeginWithDash(*free, word))) {
-      throw Refusal(absl::StrCat(at_->get_name(), " has no option ", word,
+      throw Refusal(absl::StrCat(at_->get_name(), " has no option ", word, Suggestion(word),
                                  free == nullptr ? "" : "; to pass it as an argument: -- " + word));
     }
     if (free == nullptr) {
       throw Refusal(absl::StrCat(
-          at_->get_name(), ": one argument too many: ", word.empty() ? "an empty one" : word));
+          at_->get_name(), ": unexpected argument: ", word.empty() ? "an empty string" : word));
     }
     Give(free, free->get_single_name(), word);
     if (literal_) out_.literal.insert(free);

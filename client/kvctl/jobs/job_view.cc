@@ -136,8 +136,8 @@ v1::JobStatus AwaitJob(const Context& context, client::JobsClient* client, uint6
     return !status.has_standing();
   });
   if (last.ok() && !client::IsOver(last->state()))
-    progress.Note(
-        absl::StrCat("job ", job, " keeps its output up to date until: kvctl job cancel ", job));
+    progress.Note(absl::StrCat(
+        "job ", job, " keeps its output up to date; stop it with: kvctl job cancel ", job));
   if (last.ok()) return *std::move(last);
   if (absl::IsNotFound(last.status())) throw Failure{last.status()};
   throw Failure{

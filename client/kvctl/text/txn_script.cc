@@ -26,7 +26,7 @@ absl::StatusOr<TxnCondition> ParseCondition(const Words& words, bool last_quoted
   bool compares =
       std::find(std::begin(kCompare), std::end(kCompare), condition.test) != std::end(kCompare);
   if (!alone && !compares) {
-    return absl::InvalidArgumentError(absl::StrCat("unknown test: ", condition.test,
+    return absl::InvalidArgumentError(absl::StrCat("unknown operator: ", condition.test,
                                                    "; available: = != < <= > >= exists missing"));
   }
   if (words.size() != (alone ? 3u : 4u)) {
@@ -61,7 +61,8 @@ absl::StatusOr<TxnOperation> ParseOperation(const Words& words) {
   size_t given = words.size() - 1;
   if (given < known->least || given > known->most) {
     return absl::InvalidArgumentError(
-        absl::StrCat(words[0], " takes ", std::string(known->takes), "; quote spaces"));
+        absl::StrCat(words[0], " takes ", std::string(known->takes),
+                     "; quote spaces, and write one statement per line"));
   }
   TxnOperation operation{words[0], words[1], given > 1 ? words[2] : ""};
   if (words[0] == "incr" && given == 2 && !absl::SimpleAtoi(words[2], &operation.delta))

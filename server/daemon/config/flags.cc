@@ -38,7 +38,8 @@ void AddClusterFlags(CLI::App& app, ServerOptions& o) {
   app.add_option("--join", o.join, "HOST:PORT of any store of the cluster to join; may be repeated")
       ->delimiter(',');
   app.add_flag("--bootstrap", o.bootstrap,
-               "Start a new cluster if --data-dir is empty; needed only when not on loopback");
+               "Start a new cluster if --data-dir is empty; implied on loopback. Unlike --init, it "
+               "continues to serve");
   app.add_option("--cluster-id", o.cluster_id,
                  "Refuse to run in a cluster with another ID (0: any); with --bootstrap or --init, "
                  "the ID of the new cluster")

@@ -97,7 +97,7 @@ absl::Status StoreMembership::MarkVersion(uint32_t version) {
 void StoreMembership::KeepIdentity(const ClusterIdentity& now) {
   StoreIdentity identity = files_->identity();
   if (identity.identity.version != now.version)
-    spdlog::info("cluster version {} is in force", now.version);
+    spdlog::info("the cluster version is now {}", now.version);
   identity.identity = now;
   transport_->set_identity(now);
   LogIfFailed(files_->Save(identity));
