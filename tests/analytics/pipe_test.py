@@ -51,7 +51,8 @@ class Pipe(unittest.TestCase):
                 ("CPU time", "awk 'BEGIN {while (1);}'", "--cpu-s", 1),
                 ("MemoryError", "python3 -c 'bytearray(1 << 30)'"),
                 ("a line of more than", "python3 -c 'print(chr(97) * (9 << 20))'"),
-                ("neither read input nor used CPU time", "python3 -c 'import select; select.poll().poll()'",
+                ("neither read input nor used CPU time",
+                 "python3 -c 'import select; select.poll().poll()'",
                  "--attempts", 1)):
             with self.subTest(cause):
                 self.assertIn(cause, self.job(*words, code=None))

@@ -250,7 +250,8 @@ class Files(Base):
         self.assertIn("the limit is", self.load_bytes(endless + hashlib.sha256(endless).digest(),
                                                       "--replace", code=6))
         for content in (b"", b"text\n" * 10_000):
-            self.assertIn("is not an etcd or kvd snapshot", self.load_bytes(content, "--replace", code=2))
+            self.assertIn("is not an etcd or kvd snapshot",
+                          self.load_bytes(content, "--replace", code=2))
         self.assertIn("member/snap/db", self.load(self.etcd.data, code=2))
         self.assertIn("needs a live etcd", self.load_bytes(theirs, "--follow", code=2))
         self.assertEqual(self.kvd.contents(), before)
@@ -267,6 +268,7 @@ class Files(Base):
                 at = rand.randrange(len(damaged) // 4096) * 4096 + rand.randrange(64)
                 damaged[at] = rand.choice([0, 1, 2, 255, rand.randrange(20), rand.randrange(256)])
             told = self.load_bytes(damaged, "--replace", "--force", code=None)
-            self.assertRegex(told, "imported |is corrupt: |is not an etcd or kvd snapshot|not etcd's")
+            self.assertRegex(
+                told, "imported |is corrupt: |is not an etcd or kvd snapshot|not etcd's")
             refused += "is corrupt" in told
         self.assertGreater(refused, 0)

@@ -89,7 +89,8 @@ class Background(unittest.TestCase):
         self.assertIn("no backup has completed", self.problem("backup-overdue")[0]["what"])
         self.ctl("backup", "create", failing)
         self.healthy()
-        self.assertRegex(self.ctl("health"), rf"^healthy\nlast successful backup: \S+ old \({failing}\)")
+        self.assertRegex(self.ctl("health"),
+                         rf"^healthy\nlast successful backup: \S+ old \({failing}\)")
         self.assertLess(self.metric("kvd_backup_age_seconds"), 3600)
 
         # Opening a FIFO blocks, as reading from a file server that hangs does.

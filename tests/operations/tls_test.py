@@ -51,7 +51,8 @@ class Tls(unittest.TestCase):
     def test_mistakes_are_named(self):
         secure, plain = self.enterContext(Cluster(1, tls=True)), self.enterContext(Cluster(1))
         foreign = ["--tls-dir", plain.certs / "user-admin"]
-        for cluster, flags, cause in ((secure, [], "requires TLS"), (plain, foreign, "does not use TLS"),
+        for cluster, flags, cause in ((secure, [], "requires TLS"),
+                                      (plain, foreign, "does not use TLS"),
                                       (secure, foreign, "is not accepted with")):
             # kvctl gives up looking for the cause if the store is slow to answer.
             until(lambda: cause in run(BIN / "kvctl", "--connect", cluster.address(), *flags,
