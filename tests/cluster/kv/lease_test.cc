@@ -62,7 +62,9 @@ class Leases : public testing::Test {
 };
 
 TEST_F(Leases, KeysGoWithTheirLeaseAndNotBefore) {
-  auto kept = client_->Grant({.ttl = seconds(2)});
+  // Shorter than the test, but long enough for an election between two renewals: a client abandons
+  // a lease that it could not renew within the TTL.
+  auto kept = client_->Grant({.ttl = seconds(6)});
   ASSERT_TRUE(kept.ok()) << kept.status();
   auto left = client_->Grant({.ttl = seconds(2), .keep = false});
   ASSERT_TRUE(left.ok()) << left.status();
