@@ -4,7 +4,7 @@
 #   programs.sh COMMIT DIRECTORY
 #
 # They are taken from COMMIT/bin/*.xz in the folder that KVD_RELEASED names; without it from
-# ../shared/released beside the repository. Exit code 77, and a line that says so, if there are none.
+# ../shared/released beside the repository. Exit code 77, and a line that says so, if there are none or they cannot run here.
 set -euo pipefail
 commit=$1 directory=$2
 released=${KVD_RELEASED:-$(cd "$(dirname "$0")/../.." && pwd)/../shared/released}
@@ -17,3 +17,7 @@ for packed in "$released/$commit"/bin/*.xz; do
   xz -dc "$packed" >"$program"
   chmod 755 "$program"
 done
+if missing=$(ldd "$directory/kvd" "$directory/kvctl" | grep 'not found'); then
+  echo "skipped: the released version $commit needs Debian 12's libraries:${missing%%=>*}"
+  exit 77
+fi
