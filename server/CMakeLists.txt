@@ -107,6 +107,8 @@ kvd_folder(node
 kvd_folder(http DEPS kvd_proto_items kvd_raft_tls prometheus-cpp::core PRIVATE_DEPS kvd_boost)
 # Beast 1.74 has a wrong assertion, which an empty chunked body triggers if it arrives in pieces.
 target_compile_definitions(kvd_server_http PRIVATE BOOST_DISABLE_ASSERTS)
+# Asio would free memory from glibc's aligned_alloc with jemalloc, where that lacks the function, as conda-forge's does.
+target_compile_definitions(kvd_server_http PRIVATE BOOST_ASIO_DISABLE_STD_ALIGNED_ALLOC)
 
 # Authentication, authorisation and the audit log.
 kvd_folder(grpc/auth
