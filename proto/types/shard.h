@@ -1,5 +1,5 @@
-// A shard as a group has it, and the steps by which the controller's operations change it (design,
-// 7): what controller and groups say to each other. Values.
+// A shard as a group has it, and the steps by which the controller's operations change it.
+// The controller and the groups exchange them. Values.
 #pragma once
 
 #include <optional>

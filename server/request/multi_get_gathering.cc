@@ -1,5 +1,5 @@
 // A multi-get whose keys several groups own: each is asked for its own, and those that answered as
-// of an earlier timestamp than another once more, so that all is as it was at one instant.
+// of an earlier timestamp than another once more, so that all keys are read at one timestamp.
 #include <algorithm>
 #include <limits>
 #include <map>

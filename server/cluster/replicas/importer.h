@@ -1,6 +1,6 @@
 // Fetches what a shard that moves here lacks, at the leader of the group that imports it: rounds of
 // the other group's history, chunk by chunk, each replicated before the next is asked for; so a new
-// leader goes on where the last one stopped. Lives on the store's loop.
+// leader resumes where the last one stopped. Lives on the store's loop.
 #pragma once
 
 #include <map>

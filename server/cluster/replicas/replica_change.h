@@ -1,6 +1,6 @@
 // Carries a change of a group's members out, at the group's leader: those to be added become
 // learners, catch up, and then become voters in the same joint change in which the others leave.
-// Asked again it goes on where it is. Lives on the store's loop.
+// A repeated request resumes the change. Lives on the store's loop.
 #pragma once
 
 #include <memory>
