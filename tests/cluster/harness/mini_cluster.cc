@@ -89,13 +89,18 @@ bool MiniCluster::HasGrown(int stores) const {
   int of_data = stores >= 3 ? 3 : 1;
   int of_controller = stores >= 5 ? 5 : of_data;
   client::ClusterClient cluster({Address(1)}, std::chrono::seconds(2));
+  std::vector<uint64_t> leaders;
   for (int group : {1, 2}) {
     auto status = cluster.Group(static_cast<uint64_t>(group));
     if (!status.ok() || status->role() != v1::GroupStatus::LEADER || status->joint()) return false;
     int voters = 0;
     for (const auto& replica : status->replicas()) voters += replica.voter() ? 1 : 0;
     if (voters != (group == 1 ? of_controller : of_data)) return false;
+    leaders.push_back(status->leader_store_id());
   }
+  // While one store leads both groups, a leadership transfer is due, and it rejects requests.
+  bool two_groups = stores == 3 && std::ranges::count(flags_, "--cores") == 0;
+  if (two_groups && leaders[0] == leaders[1]) return false;
   return cluster.Group(0).ok();
 }
 
