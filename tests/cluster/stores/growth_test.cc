@@ -158,8 +158,10 @@ TEST(Growth, AStoreWithASlowDiskLeadsNothing) {
   RecordProperty("seconds", static_cast<int>(std::chrono::duration_cast<std::chrono::seconds>(
                                                  std::chrono::steady_clock::now() - begun)
                                                  .count()));
-  std::string stores = cluster.Kvctl({"store", "list"}).output;
-  EXPECT_THAT(stores, HasSubstr("slow"));
+  // If store 2 led the controller, the next leader needs several reports to judge it again.
+  auto stores = [&] { return cluster.Kvctl({"store", "list"}).output; };
+  EXPECT_TRUE(MiniCluster::Await([&] { return stores().find("slow") != std::string::npos; }, 30))
+      << stores();
   kill(tracer, SIGTERM);
   waitpid(tracer, nullptr, 0);
   load.Stop();
