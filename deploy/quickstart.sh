@@ -29,10 +29,12 @@ start_store() {
   # With four cores each there are as many data groups as stores, whatever the machine has.
   nohup "$bin/kvd" --listen "127.0.0.1:$port" --data-dir "$home/store-$n" --cores 4 --join "$all" \
     >>"$home/store-$n.log" 2>&1 </dev/null &
-  echo $! >"$home/store-$n.pid"
+  local pid=$!
+  echo $pid >"$home/store-$n.pid"
   disown # its end, when it is killed below, is told by this script
   for _ in $(seq 200); do
-    running "$n" || { tail -n 3 "$home/store-$n.log" >&2; fail "store $n did not start"; }
+    # Not `running`: the new process may not have executed kvd yet.
+    kill -0 $pid 2>/dev/null || { tail -n 3 "$home/store-$n.log" >&2; fail "store $n did not start"; }
     curl -s -o /dev/null "http://127.0.0.1:$((port + 1))/metrics" && return 0
     sleep 0.05
   done
