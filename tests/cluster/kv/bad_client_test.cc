@@ -110,17 +110,20 @@ class Watches {
       void* tag = nullptr;
       bool ok = false;
       if (queue_.AsyncNext(&tag, &ok, end) != grpc::CompletionQueue::GOT_EVENT) return false;
+      if (tag == this) continue;  // a cancelled call has finished
       auto& call = *static_cast<Call*>(tag);
       // The first event of a call is that it was sent, the second its answer.
       if (ok && ++call.events == 2) ++answered_;
     }
     return true;
   }
-  // Ends so many of the answered calls.
+  // Ends so many of the answered calls. Later versions of gRPC count a cancelled call against the
+  // limit until the client has asked for its status.
   void CancelAnswered(int count) {
     for (Call& call : calls_) {
       if (count > 0 && call.events == 2) {
         call.context.TryCancel();
+        call.reader->Finish(&call.status, this);
         --count;
       }
     }
@@ -131,6 +134,7 @@ class Watches {
     grpc::ClientContext context;
     grpc::health::v1::HealthCheckResponse response;
     std::unique_ptr<grpc::ClientAsyncReader<grpc::health::v1::HealthCheckResponse>> reader;
+    grpc::Status status;
     int events = 0;
   };
 
