@@ -152,6 +152,8 @@ int RunCommand(const std::vector<std::string>& words, Context& context, bool in_
   AddCommandLine(app, context, &exit_code, in_shell);
   try {
     Arguments given = GiveArguments(app, words);
+    for (const std::string& warning : given.warnings)
+      std::cerr << "kvctl: warning: " << warning << "\n";
     context.literal = std::move(given.literal);
     context.program = std::move(given.program);
     if (!in_shell) context.connect_given = app.get_option("--connect")->count() > 0;

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -158,6 +159,11 @@ class CommandLine {
     if (free == nullptr) {
       throw Refusal(absl::StrCat(
           at_->get_name(), ": unexpected argument: ", word.empty() ? "an empty string" : word));
+    }
+    if (like_option && word.size() > 2 && word[1] == '-' && absl::ascii_isalpha(word[2])) {
+      out_.warnings.push_back(absl::StrCat(
+          at_->get_name(), " has no option ", word, Suggestion(word), ", so it is used as the ",
+          free->get_single_name(), "; write -- before it if that is intended"));
     }
     Give(free, free->get_single_name(), word);
     if (literal_) out_.literal.insert(free);

@@ -16,6 +16,7 @@ struct Arguments {
   std::vector<std::string> rest;         // commands and flags, for CLI11 to parse
   std::set<const CLI::Option*> literal;  // options whose argument stood behind --
   std::vector<std::string> program;      // another one's command line, behind that of a command
+  std::vector<std::string> warnings;     // for standard error
 };
 
 // The command that `words` name, with the program: "kvctl job run".

@@ -47,6 +47,7 @@ TEST_F(KvctlArguments, WhatLooksLikeAnOptionIsAValue) {
     Finished put = Run({"put", "dash", value});
     EXPECT_EQ(put.exit_code, 0) << put.output;
     EXPECT_THAT(put.output, HasSubstr("OK version"));
+    EXPECT_EQ(put.output.find("warning") != std::string::npos, value[1] == '-') << put.output;
     EXPECT_EQ(Get("dash"), value);
     EXPECT_EQ(Run({"cas", "dash", value, "-next"}).exit_code, 0) << value;
     EXPECT_EQ(Get("dash"), "-next");
