@@ -157,6 +157,9 @@ class Questions(unittest.TestCase):
         self.assertRegex(brief, r"(?m)^job \d+ query: done, 3000 records in, 1 out, [\d.]+ ?s")
         self.assertNotIn("COUNTER", brief)
         self.assertIn("COUNTER", self.cluster.ctl(*query, "--verbose", code=None))
+        query[4] = "sum($5)"
+        self.assertRegex(self.cluster.ctl(*query, code=1).splitlines()[-1],
+                         r"^job \d+ query: failed: .* is not a valid number")
 
     def test_results_have_a_header(self):
         job = self.cluster.json("job", "run", "query", "--select", "shop, count() as n", "--where",

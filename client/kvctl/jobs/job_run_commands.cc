@@ -109,7 +109,7 @@ void AddRun(CLI::App* job, Context& context, int* exit_code) {
       AddLayouts(context, &spec);
       v1::JobStatus over = AwaitJob(context, &client, Submit(&client, spec));
       *exit_code = ExitCodeOf(over);
-      bool summary = IsQuery(spec) && *exit_code == 0 && !*verbose;
+      bool summary = IsQuery(spec) && !*verbose;
       std::string report = summary ? JobSummary(over) : JobText(over);
       auto kind = spec.output().kind();
       bool is_inline = kind == v1::JobOutput::INLINE || kind == v1::JobOutput::KIND_UNSPECIFIED;

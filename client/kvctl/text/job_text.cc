@@ -264,6 +264,10 @@ std::string JobText(const v1::JobStatus& job) {
 }
 
 std::string JobSummary(const v1::JobStatus& job) {
+  if (job.state() == v1::JobStatus::FAILED || job.state() == v1::JobStatus::CANCELLED) {
+    return absl::StrCat("job ", job.job_id(), " ", Escape(job.spec().name()), ": ", StateText(job),
+                        job.reason().empty() ? "" : ": ", Escape(job.reason()), "\n");
+  }
   uint64_t millis =
       job.has_standing() ? job.standing().took_ms() : MillisBetween(job.started(), job.ended());
   std::string out = absl::StrCat(

@@ -16,8 +16,8 @@ std::string StateName(v1::JobStatus::State state);
 std::string JobsText(const v1::ListJobsResponse& jobs);
 // All there is to say of one, but its code's source.
 std::string JobText(const v1::JobStatus& job);
-// One line for a job that has succeeded, with its skipped records, its counts of nulls and
-// missing fields, and its note.
+// One line: for a job that has succeeded, its skipped records, its counts of nulls and missing
+// fields, and its note; for a failed or cancelled job, the cause.
 std::string JobSummary(const v1::JobStatus& job);
 
 // What a user may not have meant, though the job is done; a line each.
