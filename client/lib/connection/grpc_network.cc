@@ -17,6 +17,15 @@ constexpr size_t kMessageBytesTarget = 1 << 20;
 constexpr size_t kMessageItemsMax = 1024;
 static_assert(kMessageItemsMax <= kPipelineItemsMax);
 
+// The message of `status`. Of gRPC's long text for a failed connect(), only the cause is kept.
+std::string MessageOf(const grpc::Status& status) {
+  constexpr std::string_view kBeforeCause = "Failed to connect to remote host: ";
+  std::string text = status.error_message();
+  size_t at = text.find(kBeforeCause);
+  if (at == std::string::npos || !text.starts_with("failed to connect")) return text;
+  return "cannot connect: " + text.substr(at + kBeforeCause.size());
+}
+
 }  // namespace
 
 absl::Status FromGrpc(const grpc::Status& status) {
@@ -25,7 +34,7 @@ absl::Status FromGrpc(const grpc::Status& status) {
     absl::Status detailed = ParseStatus(status.error_details());
     if (!detailed.ok()) return detailed;
   }
-  return absl::Status(static_cast<absl::StatusCode>(status.error_code()), status.error_message());
+  return absl::Status(static_cast<absl::StatusCode>(status.error_code()), MessageOf(status));
 }
 
 // Kept alive by the operations under way.
@@ -172,7 +181,7 @@ class GrpcNetwork::Stream : public std::enable_shared_from_this<Stream> {
   void FailAll() {
     std::vector<uint64_t> ids;
     for (const auto& [id, pending] : pending_) ids.push_back(id);
-    std::string why = status_.error_message();
+    std::string why = MessageOf(status_);
     if (why.empty()) why = "the connection was closed";
     for (uint64_t id : ids) {
       if (!pending_.contains(id)) continue;

@@ -195,7 +195,7 @@ TEST_F(KvctlTest, ErrorsHaveTheirExitCodes) {
   auto result =
       RunProgram({KvctlPath(), "--connect", nobody, "--timeout-ms", "500", "get", "k"}, 20);
   EXPECT_EQ(result.exit_code, 3);
-  EXPECT_THAT(result.output, HasSubstr(nobody));
+  EXPECT_THAT(result.output, HasSubstr(nobody + ": cannot connect: "));
   result =
       RunProgram({KvctlPath(), "--connect", nobody, "--timeout-ms", "500", "put", "k", "v"}, 20);
   EXPECT_EQ(result.exit_code, 3);
