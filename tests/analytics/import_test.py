@@ -84,12 +84,12 @@ class Import(unittest.TestCase):
 
     def test_bad_records_are_named_and_the_others_go_on(self):
         bad = 'a,b\n1,2\n3\n4,5,6\n"7"x,8\n9,10\n'
-        self.assertRegex(self.load(bad, name="x.csv", code=1), r"(?s)x.csv:3: .*:4: .*:5: refused")
+        self.assertRegex(self.load(bad, name="x.csv", code=1), r"(?s)x.csv:3: .*:4: .*:5: rejected")
         self.assertEqual(self.export("csv"), "a,b\n1,2\n9,10\n")
         self.assertIn("--bad-records 1", self.load(bad, "--bad-records", 1, name="x.csv", code=2))
         self.assertIn("line 3 is not closed", self.load('a,b\n1,2\n"3,4\n', name="x.csv", code=2))
-        self.assertIn(":2: refused: not valid JSON", self.load('{"a":1}\n{"a":\n{"a":3}', code=1))
-        self.assertIn(":2: refused: the record has more", self.load(f"a\n{'x' * 9**7 * 2}\nb",
+        self.assertIn(":2: rejected: not valid JSON", self.load('{"a":1}\n{"a":\n{"a":3}', code=1))
+        self.assertIn(":2: rejected: the record has more", self.load(f"a\n{'x' * 9**7 * 2}\nb",
                                                                     code=1))
         self.assertEqual(self.export("text"), "a\nb\n")
 

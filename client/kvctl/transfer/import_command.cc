@@ -98,7 +98,7 @@ int ImportRecords(Context& context, ImportArgs& args) {
     std::cerr << repeats << " records repeat a key, and the last one counts: " << records - repeats
               << " keys are stored\n";
   for (const std::string& line : args.omissions.Describe()) std::cerr << line << "\n";
-  if (loader.refused() > 0) std::cerr << "refused " << loader.refused() << " records\n";
+  if (loader.refused() > 0) std::cerr << "rejected " << loader.refused() << " records\n";
   if (context.json())
     std::cout << "{\"imported\": " << records << ", \"repeated_keys\": " << repeats
               << ", \"refused\": " << loader.refused()
@@ -155,7 +155,7 @@ void AddRecordOptions(CLI::App* command, ImportArgs* args) {
         command->add_flag("--replace", args->load.replace,
                           "Delete an earlier file of the same name; with --key, the whole prefix"),
         command->add_option("--bad-records", args->load.bad_records,
-                            "Stop when more than this many records are refused (default: 100)")})
+                            "Stop when more than this many records are rejected (default: 100)")})
     option->group(kWithPrefix);
 }
 
@@ -190,7 +190,7 @@ void AddTransferCommands(CLI::App& app, Context& context, int* exit_code) {
   command->footer(
       std::string(kRecordFooter) +
       "\nA key expires at the time in its record; records that have already expired are skipped.\n"
-      "Exit code 1: some records were refused.");
+      "Exit code 1: some records were rejected.");
   command->callback([&context, args, command, exit_code] {
     args->pairs.prefix = args->load.prefix = OrFail(context.Bytes(args->load.prefix));
     ImportInterruptNote interrupt_note;

@@ -228,10 +228,10 @@ absl::Status Loader::Load(const NamedPath& source, RecordFile* file) {
       status = Put(std::move(key), std::exchange(record.text, {}));
       continue;
     }
-    options_.note(absl::StrCat(path, ":", record.line, ": refused: ", record.fault));
+    options_.note(absl::StrCat(path, ":", record.line, ": rejected: ", record.fault));
     if (++refused_ > options_.bad_records)
       status = absl::InvalidArgumentError(
-          absl::StrCat("more records were refused than --bad-records ", options_.bad_records));
+          absl::StrCat("more records were rejected than --bad-records ", options_.bad_records));
   }
   status.Update(file->status());
   // The mark moves to the next file only when all rows of this one are stored.
