@@ -77,6 +77,8 @@ class Backup(unittest.TestCase):
         self.create()
         restored, = self.source.json("restore", self.directory, "--at", at)
         self.assertEqual((restored["expired"], leases(self.source)), (1, {}))
+        output = self.source.ctl("restore", self.directory, "--at", at, "--replace", code=None)
+        self.assertIn("warning: .etcd:lock is not restored", output)
 
     def test_many_leases_come_back_through_the_one_store_that_serves_them(self):
         caller = Caller(self.source.address())

@@ -1,6 +1,7 @@
 // restore.
 #include <unistd.h>
 
+#include <algorithm>
 #include <csignal>
 
 #include "absl/strings/numbers.h"
@@ -36,7 +37,14 @@ struct RestoreWords {
 // A time means the end of its millisecond, or the backup that was made in it.
 uint64_t ParseInstant(const std::string& text, const std::vector<backup::Link>& links) {
   uint64_t timestamp = 0;
-  if (absl::SimpleAtoi(text, &timestamp) && timestamp != 0) return timestamp;
+  if (absl::SimpleAtoi(text, &timestamp) && timestamp != 0) {
+    // As a timestamp, a Unix time in seconds or milliseconds lies in 1970.
+    constexpr uint64_t kUnixMillisMax = 10'000'000'000'000;
+    if (timestamp >= kUnixMillisMax) return timestamp;
+    throw Failure{absl::InvalidArgumentError(
+        "--at " + text +
+        " is too small for a timestamp of kvd; write a Unix time like 2026-03-01T14:30:00Z")};
+  }
   absl::Time time;
   bool parsed = absl::ParseTime(absl::RFC3339_full, text, &time, nullptr) ||
                 absl::ParseTime("%Y-%m-%d %H:%M:%E*S %Ez", text, &time, nullptr);
@@ -108,9 +116,21 @@ void ShowDryRun(Context& context, const backup::RestoreOptions& options,
               << ", \"users_and_settings\": " << (records ? "true" : "false") << "}\n";
     return;
   }
-  std::cout << "would delete " << deleted << " keys and restore " << contents.keys << " keys ("
-            << HumanBytes(contents.bytes) << ")" << (records ? ", users and settings" : "")
-            << " as of " << backup::TimeOf(options.at) << "; nothing was changed\n";
+  std::cout << "would delete " << deleted << " keys and restore up to " << contents.keys
+            << " keys (" << HumanBytes(contents.bytes) << ")"
+            << (records ? ", users and settings" : "") << " as of " << backup::TimeOf(options.at)
+            << "; nothing was changed\n";
+}
+
+void WarnOfOmittedKeys(const std::vector<std::string>& keys) {
+  constexpr size_t kNamedMax = 20;
+  for (size_t i = 0; i < std::min(keys.size(), kNamedMax); ++i) {
+    PrintRestoreNote(absl::StrCat("warning: ", Escape(keys[i]),
+                                  " is not restored: its lease ended before the backup read it"));
+  }
+  if (keys.size() > kNamedMax)
+    PrintRestoreNote(
+        absl::StrCat("warning: the same holds for ", keys.size() - kNamedMax, " more"));
 }
 
 void ReportInterruption(int signal_number) {
@@ -174,14 +194,15 @@ void RunRestore(Context& context, const RestoreWords& words) {
   progress.Clear();
   OrFail(ended.status());
   if (words.dry_run) return ShowDryRun(context, options, contents, records);
+  WarnOfOmittedKeys(etcd_leases.KeysWithoutLease());
   if (records) OrFail(backup::RestoreRecords(manifest, &stores));
   if (context.json()) {
     std::cout << "{" << JsonNumber("timestamp", options.at) << ", \"rows\": " << rows
               << ", \"expired\": " << *ended << "}\n";
   } else {
     std::cout << "restored " << (records ? "keys, users and settings" : "keys") << " as of "
-              << backup::TimeOf(options.at) << " from " << rows << " rows; " << *ended
-              << " have expired since\n";
+              << backup::TimeOf(options.at) << " from " << rows
+              << " versions; omitted as expired: " << *ended << "\n";
   }
   if (records && manifest.access().enabled())
     std::cerr << "kvctl: the backup's cluster had authentication enabled; a restore does not "

@@ -55,6 +55,14 @@ bool EtcdLeases::Hold(const Row& row) {
   return true;
 }
 
+std::vector<std::string> EtcdLeases::KeysWithoutLease() const {
+  std::vector<std::string> keys;
+  for (const auto& [key, version] : held_) {
+    if (version.etcd_lease().ttl_s() == 0) keys.push_back(key);
+  }
+  return keys;
+}
+
 absl::Status EtcdLeases::Grant(const v1::EtcdLease& lease) const {
   etcdserverpb::LeaseGrantRequest request;
   request.set_id(lease.id());

@@ -25,6 +25,8 @@ class EtcdLeases {
   // Grants the leases under their ids, and puts their keys. Gives the number of keys that were left
   // out because their lease has ended.
   absl::StatusOr<uint64_t> Write() const;
+  // The held keys whose lease had ended when the backup read them, so that its TTL is unknown.
+  std::vector<std::string> KeysWithoutLease() const;
 
  private:
   using Held = std::map<std::string, v1::Version>;
