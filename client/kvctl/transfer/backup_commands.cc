@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/kvctl/common/context.h"
 #include "client/kvctl/common/incomplete_tables.h"
+#include "client/kvctl/common/probe.h"
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/text/message_json.h"
 #include "client/kvctl/transfer/transfer_progress.h"
@@ -121,7 +122,11 @@ void AddBackupCreate(CLI::App* command, Context& context) {
       std::this_thread::sleep_until(began + std::chrono::seconds(*every_s));
       began = std::chrono::steady_clock::now();
       absl::Status status = CreateBackup(context, &stores, *options);
-      if (!status.ok()) std::cerr << "kvctl: " << status.message() << "; trying again\n";
+      if (status.ok()) continue;
+      std::string tls =
+          context.addresses.empty() ? "" : FindTlsMismatch(context.addresses[0], context.tls_dir);
+      std::cerr << "kvctl: " << status.message() << (tls.empty() ? "" : "; ") << tls
+                << "; trying again\n";
     }
   });
 }
