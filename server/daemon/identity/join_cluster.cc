@@ -8,6 +8,7 @@
 #include <csignal>
 #include <thread>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "kvd/v1/cluster.grpc.pb.h"
 #include "raft/runtime/grpc/channel.h"
@@ -49,6 +50,9 @@ absl::StatusOr<v1::JoinResponse> AskToJoin(const std::vector<std::string>& seeds
     grpc::Status status = stub->Join(&context, request, &response);
     if (status.ok()) return response;
     last = absl::StrCat(seed, ": ", status.error_message());
+    // gRPC does not report that the peer expects TLS.
+    if (absl::StrContains(last, "Socket closed") || absl::StrContains(last, "Connection reset"))
+      absl::StrAppend(&last, " (if the cluster requires TLS, this store needs --tls-dir)");
     bool taken = status.error_code() == grpc::StatusCode::ALREADY_EXISTS;
     if (status.error_code() == grpc::StatusCode::FAILED_PRECONDITION ||
         status.error_code() == grpc::StatusCode::INVALID_ARGUMENT ||
