@@ -2,6 +2,9 @@
 
 #include <algorithm>
 
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/strip.h"
 #include "proto/cli/help_layout.h"
 #include "proto/version/version.h"
 #include "server/daemon/config/machine_limits.h"
@@ -205,6 +208,15 @@ void FitMemory(const CLI::App& app, ServerOptions& o) {
   fit("--write-buffer-mb", o.write_buffer_mb, 64);
 }
 
+// CLI11 reports an unknown key of the configuration file as a syntax error.
+std::string ExplainConfigError(const CLI::App& app, absl::string_view message) {
+  if (!absl::ConsumePrefix(&message, "INI was not able to parse ")) return std::string(message);
+  std::string dashed = absl::StrReplaceAll(message, {{"_", "-"}});
+  bool known = dashed != message && app.get_option_no_throw("--" + dashed) != nullptr;
+  return absl::StrCat("--config: unknown key ", message,
+                      known ? "; did you mean " + dashed + "?" : "; see kvd --help");
+}
+
 }  // namespace
 
 absl::StatusOr<Flags> ParseFlags(int argc, char** argv) {
@@ -234,6 +246,8 @@ absl::StatusOr<Flags> ParseFlags(int argc, char** argv) {
     std::ostringstream text;
     app.exit(e, text);
     flags.text = text.str();
+  } catch (const CLI::ConfigError& e) {
+    return absl::InvalidArgumentError(ExplainConfigError(app, e.what()));
   } catch (const CLI::ParseError& e) {
     return absl::InvalidArgumentError(e.what());
   }

@@ -199,6 +199,9 @@ TEST(Startup, WrongFlagsNameFlagValueAndRange) {
   EXPECT_EQ(result.exit_code, 2);
   EXPECT_THAT(result.output, HasSubstr("/no/such/file.toml"));
   ScratchDirectory scratch;
+  std::ofstream(scratch.path() + "/typo.toml") << "data_dir = \"data\"\n";
+  EXPECT_THAT(run({"--config", scratch.path() + "/typo.toml"}).output,
+              HasSubstr("unknown key data_dir; did you mean data-dir?"));
   std::ofstream(scratch.path() + "/bad.toml") << "no-such-setting = 3\n";
   result = run({"--config", scratch.path() + "/bad.toml"});
   EXPECT_EQ(result.exit_code, 2);
