@@ -7,6 +7,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/strip.h"
 #include "client/kvctl/common/arguments.h"
 #include "client/kvctl/common/context.h"
 #include "client/kvctl/common/probe.h"
@@ -64,6 +65,17 @@ std::string ExplainMissing(const CLI::App& root, const std::string& otherwise) {
   return absl::StrCat(words.empty() ? absl::StrCat(group, "needs a command")
                                     : absl::StrCat("unknown command ", group, words.front()),
                       "; available: ", absl::StrJoin(names, ", "));
+}
+
+// Rewords CLI11's messages for a malformed value and for a repeated option.
+std::string Explain(const CLI::ParseError& error) {
+  absl::string_view text = error.what();
+  if (absl::ConsumePrefix(&text, "Could not convert: "))
+    return absl::StrCat(text, ": expected a whole number, without a unit");
+  size_t repeated = text.find(": At Most 1 required");
+  if (repeated != text.npos)
+    return absl::StrCat(text.substr(0, repeated), " may be given only once");
+  return std::string(text);
 }
 
 void Tell(const Context& context, const Failure& failure) {
@@ -167,7 +179,7 @@ int RunCommand(const std::vector<std::string>& words, Context& context, bool in_
   } catch (const CLI::ParseError& e) {
     bool missing = dynamic_cast<const CLI::RequiredError*>(&e) != nullptr ||
                    dynamic_cast<const CLI::ExtrasError*>(&e) != nullptr;
-    std::cerr << "kvctl: " << (missing ? ExplainMissing(app, e.what()) : e.what()) << "\nRun "
+    std::cerr << "kvctl: " << (missing ? ExplainMissing(app, e.what()) : Explain(e)) << "\nRun "
               << CommandOf(app, words) << " --help.\n";
     return 2;
   } catch (const Failure& failure) {

@@ -153,6 +153,10 @@ class CommandLine {
     }
     bool like_option = !literal_ && word.size() > 1 && word[0] == '-';
     if (like_option && (free == nullptr || !MayBeginWithDash(*free, word))) {
+      if (free != nullptr && word == "--" + free->get_single_name()) {
+        throw Refusal(absl::StrCat(at_->get_name(), " has no option ", word, "; give the ",
+                                   free->get_single_name(), " as an argument, without ", word));
+      }
       throw Refusal(absl::StrCat(at_->get_name(), " has no option ", word, Suggestion(word),
                                  free == nullptr ? "" : "; to pass it as an argument: -- " + word));
     }

@@ -82,9 +82,12 @@ TEST_F(KvctlArguments, EmptyOptionsAreNotTheNextOnes) {
   EXPECT_THAT(refused.output, HasSubstr("--if-version: a number is missing"));
   EXPECT_EQ(Get("e/a"), "v");
   EXPECT_THAT(Run({"scan", "--limit", "-1"}).output, HasSubstr("--limit: -1, must be 0 or more"));
-  EXPECT_THAT(Run({"scan", "--limit", "1", "--limit", "2"}).output, HasSubstr("--limit"));
+  EXPECT_THAT(Run({"scan", "--limit", "1", "--limit", "2"}).output,
+              HasSubstr("--limit may be given only once"));
+  EXPECT_THAT(Run({"put", "e/a", "1", "--ttl-ms", "5s"}).output, HasSubstr("without a unit"));
   EXPECT_THAT(Run({"get", "e/a", "e/b"}).output, HasSubstr("unexpected argument: e/b"));
   EXPECT_THAT(Run({"put", "e/a", "1", "--ttl", "60"}).output, HasSubstr("did you mean --ttl-ms?"));
+  EXPECT_THAT(Run({"scan", "--prefix", "e/"}).output, HasSubstr("give the prefix as an argument"));
   EXPECT_EQ(Run({"incr", "e/n", "010"}).output, "10\n");
   EXPECT_THAT(Run({"incr", "e/n", "9223372036854775808"}).output, HasSubstr("is out of range"));
 }
