@@ -174,6 +174,9 @@ class Questions(unittest.TestCase):
                                    ("mean(id)", 2, "avg"), ("percentile(id, 0.9)", 2, "1 to 100"),
                                    ("sum($5)", 1, "-p numbers"), ("year(date)", 1, "-p dates")):
             self.assertIn(told, self.job("query", select=select, code=code))
+        for where, told in (('shop = "Oslo"', "single quotes"), ("id in (1, 2)", "X = 'a' or"),
+                            ("shop like 'O%'", "X ~ 'REGEX'")):
+            self.assertIn(told, self.job("query", select="count()", where=where, code=2))
         self.assertIn(' €" is not a valid number; -p numbers=comma reads',
                       self.job("query", select="sum($5)", numbers="point", null="n/a", code=1))
         self.cluster.ctl("import", self.file(""), "--prefix", "empty/")

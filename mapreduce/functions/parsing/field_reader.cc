@@ -87,14 +87,16 @@ FieldPlace PlaceOf(ParameterReader* p, const WantedField& field, const Naming& n
                               "from a file with a header; -p columns=A,B names the columns, -p "
                               "header=true reads the names from the first row of each value"
                             : ": ";
+  bool quoted = p->Text(field.parameter).find('"' + name + '"') != std::string::npos;
   bool unsplit =
       naming.columns.size() == 1 && naming.columns[0].find_first_of("\t;|,") != std::string::npos;
-  p->Wrong(field.parameter,
-           absl::StrCat(
-               name == p->Text(field.parameter) ? "it" : Printable(name),
-               " must be @key, @value, a number from 1 to ", kColumnsMax, " or one of the columns",
-               columns, JoinCsv(naming.columns),
-               unsplit ? "; if that is several columns, import the file with --delimiter" : ""));
+  p->Wrong(
+      field.parameter,
+      absl::StrCat(name == p->Text(field.parameter) ? "it" : Printable(name),
+                   " must be @key, @value, a number from 1 to ", kColumnsMax,
+                   " or one of the columns", columns, JoinCsv(naming.columns),
+                   unsplit ? "; if that is several columns, import the file with --delimiter" : "",
+                   quoted ? "; text needs single quotes" : ""));
   return {};
 }
 

@@ -19,6 +19,10 @@ class QueryParser {
 
   absl::StatusOr<std::vector<Syntax>> Run() {
     std::vector<Syntax> list = List();
+    std::string word = absl::AsciiStrToLower(rest_.substr(0, rest_.find_first_of(" (")));
+    if (word == "in") Expected("an operator (instead of `in`, write X = 'a' or X = 'b')");
+    if (word == "like") Expected("an operator (instead of `like`, write X ~ 'REGEX')");
+    if (word == "group") Expected("a comma or the end (rows are grouped by the selected columns)");
     if (!rest_.empty())
       Expected("a comma or the end (a name with spaces or symbols needs double quotes)");
     if (!status_.ok()) return status_;
