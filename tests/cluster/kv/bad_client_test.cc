@@ -388,14 +388,14 @@ class ImpatientServer {
   ~ImpatientServer() { server_->Shutdown(std::chrono::system_clock::now()); }
   int port() const { return port_; }
   // On a connection of its own.
-  grpc::Status Check(const std::string& service) const {
+  grpc::Status Check(const std::string& service, int seconds = 30) const {
     grpc::ChannelArguments arguments;
     arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
     arguments.SetMaxSendMessageSize(-1);
     auto stub = grpc::health::v1::Health::NewStub(grpc::CreateCustomChannel(
         "127.0.0.1:" + std::to_string(port_), grpc::InsecureChannelCredentials(), arguments));
     grpc::ClientContext context;
-    context.set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(30));
+    context.set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(seconds));
     grpc::health::v1::HealthCheckRequest request;
     request.set_service(service);
     grpc::health::v1::HealthCheckResponse response;
@@ -463,7 +463,8 @@ TEST(MemoryQuota, WhatIsSentBeyondItIsGivenUp) {
     return false;
   }));
   senders.clear();
-  EXPECT_TRUE(MiniCluster::Await([&] { return impatient.Check("").ok(); }));
+  // A call that starts before the server has released that memory can stall until its deadline.
+  EXPECT_TRUE(MiniCluster::Await([&] { return impatient.Check("", /*seconds=*/2).ok(); }));
 }
 
 }  // namespace
