@@ -19,5 +19,5 @@ export PATH=$prefix/bin:$PATH CMAKE_PREFIX_PATH=$prefix
 cmake --preset tests -B .build/conda -DKVD_WERROR=OFF >/dev/null
 cmake --build .build/conda
 # Two tests link with the released SDK's binaries, which need Debian 12's libraries.
-ctest --test-dir .build/conda -j "$(nproc)" --output-on-failure --no-tests=error \
+ctest --test-dir .build/conda -j $(($(nproc) * 3 / 2)) --output-on-failure --no-tests=error \
   -E '^released_(programs|7f2fab7_sdk)_test$' "$@"
