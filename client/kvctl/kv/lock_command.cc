@@ -145,7 +145,9 @@ void AddLockCommand(CLI::App& app, Context& context, int* exit_code) {
   args->lock.AddTo(command);
   auto* shared = command->add_flag("--shared", args->shared,
                                    "Acquire a shared lock instead of an exclusive one");
-  command->add_option("--permits", args->permits, "Number of simultaneous holders (a semaphore)")
+  command
+      ->add_option("--permits", args->permits,
+                   "Number of simultaneous holders (a semaphore); must be the same for all callers")
       ->excludes(shared)
       ->check(CLI::Range(1, 1'000'000));
   command->add_option("--kill-after-ms", args->kill_after_ms, "Time between SIGTERM and SIGKILL")
