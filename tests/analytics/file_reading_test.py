@@ -176,7 +176,8 @@ class Lines(Case):
 
     def test_the_rows_of_one_column_are_not_a_title(self):
         one_column = "comment\ngreat\nfine\nslow, but ok\n"
-        self.assertIn(":4: rejected", self.check(one_column, ["great", "fine"], refused=1, header=1))
+        self.assertIn(":4: rejected",
+                      self.check(one_column, ["great", "fine"], refused=1, header=1))
         self.check(one_column + "bad, really\n", ["great", "fine"], refused=2, header=1)
         self.check("Sales\nMarch\n\na,b\n1,2\n", ["1,2"], skipped=3, header=1)
 

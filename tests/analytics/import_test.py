@@ -90,7 +90,7 @@ class Import(unittest.TestCase):
         self.assertIn("line 3 is not closed", self.load('a,b\n1,2\n"3,4\n', name="x.csv", code=2))
         self.assertIn(":2: rejected: not valid JSON", self.load('{"a":1}\n{"a":\n{"a":3}', code=1))
         self.assertIn(":2: rejected: the record has more", self.load(f"a\n{'x' * 9**7 * 2}\nb",
-                                                                    code=1))
+                                                                     code=1))
         self.assertEqual(self.export("text"), "a\nb\n")
 
     def test_other_files_are_text_one_value_or_refused_by_name(self):
