@@ -6,7 +6,8 @@ set(ON_A_PORT ${KVD_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/ports.py)
 add_test(NAME released_interface_test
   COMMAND ${KVD_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/interface.py ${CMAKE_BINARY_DIR}/bin --covers ${RELEASED}/interface.txt)
 add_test(NAME released_data_test
-  COMMAND ${KVD_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/data_test.py ${CMAKE_BINARY_DIR}/bin ${RELEASED})
+  COMMAND ${KVD_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/data_test.py ${CMAKE_BINARY_DIR}/bin ${RELEASED}
+    $<TARGET_FILE:kvd_wall_clock>)
 add_test(NAME released_examples_test
   COMMAND ${ON_A_PORT} ${CMAKE_CURRENT_SOURCE_DIR}/examples_test.sh ${CMAKE_BINARY_DIR} ${PROJECT_SOURCE_DIR})
 add_test(NAME released_programs_test

@@ -1,10 +1,13 @@
 #!/usr/bin/env python3
 """Starts this build's kvd on the data directories of a released version: every key is there.
 
-  data_test.py BIN RELEASED    BIN has kvd and kvctl, RELEASED stores.tar.xz and expected.jsonl.xz
+  data_test.py BIN RELEASED WALL_CLOCK_LIBRARY
+
+BIN has kvd and kvctl, RELEASED stores.tar.xz and expected.jsonl.xz.
 """
 import json
 import lzma
+import os
 import pathlib
 import signal
 import subprocess
@@ -17,8 +20,8 @@ import ports
 
 # Where the stores were, which is noted in their directories.
 PORTS = [27310, 27320, 27330]
-# Of the one key that expires: after that it is missing rightly.
-EXPIRES = {"ttl/year": 1829292065}  # 2027-12-20
+# The stores' clock starts a day after the data was written, before any key or job has expired.
+STORES_TIME = 1797842465  # 2026-12-21
 
 
 def claim_all():
@@ -36,7 +39,11 @@ def claim_all():
 
 
 class Cluster:
-    def __init__(self, binaries, directory):
+    def __init__(self, binaries, directory, clock_library):
+        clock = directory / "clock"
+        clock.write_text(str(STORES_TIME - int(time.time())))
+        environment = {**os.environ, "LD_PRELOAD": str(clock_library),
+                       "WALL_CLOCK_FILE": str(clock)}
         self.kvctl = [str(binaries / "kvctl"), "--connect", f"127.0.0.1:{PORTS[0]}"]
         self.logs = [directory / f"store{n}.log" for n in (1, 2, 3)]
         self.stores = []
@@ -44,7 +51,8 @@ class Cluster:
             with open(self.logs[n - 1], "wb") as log:
                 self.stores.append(subprocess.Popen(
                     [str(binaries / "kvd"), "--listen", f"127.0.0.1:{port}", "--data-dir",
-                     str(directory / f"store{n}"), "--cores", "4"], stdout=log, stderr=log))
+                     str(directory / f"store{n}"), "--cores", "4"], stdout=log, stderr=log,
+                    env=environment))
 
     def run(self, *words):
         return subprocess.run([*self.kvctl, *words], stdout=subprocess.PIPE,
@@ -88,10 +96,6 @@ def rows_of(lines):
 
 
 def compare(expected, found):
-    for key, until in EXPIRES.items():
-        if time.time() > until - 7 * 86400:
-            expected.pop(key)
-            found.pop(key, None)
     wrong = [f"missing: {key}" for key in expected if key not in found]
     wrong += [f"not expected: {key}" for key in found if key not in expected]
     # Later versions export more than key and value.
@@ -101,7 +105,7 @@ def compare(expected, found):
 
 
 def main():
-    binaries, released = map(pathlib.Path, sys.argv[1:])
+    binaries, released, clock_library = map(pathlib.Path, sys.argv[1:])
     claims = claim_all()
     with tempfile.TemporaryDirectory() as name:
         directory = pathlib.Path(name)
@@ -109,7 +113,7 @@ def main():
             stores.extractall(directory)
         with lzma.open(released / "expected.jsonl.xz", "rt") as lines:
             expected = rows_of(lines)
-        cluster = Cluster(binaries, directory)
+        cluster = Cluster(binaries, directory, clock_library)
         try:
             cluster.until_ok("verify")
             wrong = []
