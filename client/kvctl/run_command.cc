@@ -71,7 +71,7 @@ std::string ExplainMissing(const CLI::App& root, const std::string& otherwise) {
 std::string Explain(const CLI::ParseError& error) {
   absl::string_view text = error.what();
   if (absl::ConsumePrefix(&text, "Could not convert: "))
-    return absl::StrCat(text, ": expected a whole number, without a unit");
+    return absl::StrCat(text, ": invalid value (write a number as an integer, without a unit)");
   size_t repeated = text.find(": At Most 1 required");
   if (repeated != text.npos)
     return absl::StrCat(text.substr(0, repeated), " may be given only once");

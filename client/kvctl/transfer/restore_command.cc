@@ -43,7 +43,7 @@ uint64_t ParseInstant(const std::string& text, const std::vector<backup::Link>& 
     if (timestamp >= kUnixMillisMax) return timestamp;
     throw Failure{absl::InvalidArgumentError(
         "--at " + text +
-        " is too small for a timestamp of kvd; write a Unix time like 2026-03-01T14:30:00Z")};
+        " is not a kvd timestamp; instead of a Unix time, use the form 2026-03-01T14:30:00Z")};
   }
   absl::Time time;
   bool parsed = absl::ParseTime(absl::RFC3339_full, text, &time, nullptr) ||
