@@ -451,6 +451,8 @@ void Dispatcher::OnForwarded(const RequestPtr& request, const Route& route, bool
     --request->hops;
     if (other && next.group) return Dispatch(request);
   }
+  // A guess that was wrong tells the client nothing: the group has no known leader.
+  if (!answer.ok() && free && route.guessed) answer = NotLeadingError(route, identity_.store);
   if (!answer.ok()) return Refuse(request->item, route, answer.status(), request->done);
   answer->set_id(request->item.id());
   request->done(*std::move(answer));

@@ -51,8 +51,6 @@ TEST(PlainClient, IsToldToWaitWhereNoLeaderIsKnown) {
   ASSERT_TRUE(MiniCluster::Await([&] { return ask(false).has_not_leader(); }, 30));
   for (int i = 0; i < 20; ++i) {
     v1::ErrorDetail detail = ask(i % 2 == 0);
-    // The store may try another one first, which is not there.
-    if (detail.detail_case() == v1::ErrorDetail::DETAIL_NOT_SET) continue;
     ASSERT_TRUE(detail.has_not_leader()) << detail.ShortDebugString();
     EXPECT_EQ(detail.not_leader().leader_address(), "");
     EXPECT_EQ(detail.not_leader().leader_store_id(), 0u);
