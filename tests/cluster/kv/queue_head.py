@@ -14,7 +14,7 @@ import time
 
 import grpc
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 PER_BATCH = 1000
 
 
