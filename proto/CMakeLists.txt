@@ -75,7 +75,7 @@ kvd_folder(util
   PRIVATE_DEPS ${KVD_ISAL})
 
 # The values that all modules share. No Protobuf header is visible to their users.
-kvd_folder(types DEPS kvd_proto_util PRIVATE_DEPS kvd_proto)
+kvd_folder(types DEPS kvd_proto_util absl::time PRIVATE_DEPS kvd_proto)
 
 # The operations of the Kv service, and the fields that their requests and responses share.
 kvd_folder(items DEPS kvd_proto PRIVATE_DEPS kvd_proto_types)

@@ -1,6 +1,7 @@
 #include "server/group/group_reads.h"
 
 #include "absl/strings/str_cat.h"
+#include "proto/types/history_error.h"
 #include "proto/util/check.h"
 #include "raft/runtime/running_loop.h"
 #include "server/storage/mvcc/cached_get.h"
@@ -107,11 +108,7 @@ void GroupReads::PrepareSnapshotRead(Timestamp at, raft::ReadMode mode, bool of_
   if (!of_leader && at <= replica_.meta.clock && at >= replica_.meta.floor)
     return callback(ReadPoint{at, std::nullopt});
   if (!replica_.leads) return callback(replica_.NotLeader());
-  if (at < replica_.meta.floor) {
-    return callback(absl::OutOfRangeError(absl::StrCat(
-        "timestamp ", at.value(), " is older than the retained history, which begins at ",
-        replica_.meta.floor.value())));
-  }
+  if (at < replica_.meta.floor) return callback(HistoryDiscardedError(at, replica_.meta.floor));
   if (timestamps_->IsAhead(at, timestamps_->PhysicalMillis())) {
     return timestamps_->CheckAhead(
         "timestamp", at, [this, at, mode, of_leader, callback](const absl::Status& may) {
@@ -125,17 +122,13 @@ void GroupReads::PrepareSnapshotRead(Timestamp at, raft::ReadMode mode, bool of_
       PrepareSnapshotRead(at, mode, of_leader, callback);
     });
   }
-  replica_.host->Read(
-      replica_.group, mode, [this, at, callback = std::move(callback)](auto ticket) {
-        if (!ticket.ok()) return callback(ticket.status());
-        if (at < replica_.meta.floor) {
-          return callback(absl::OutOfRangeError(
-              absl::StrCat("timestamp ", at.value(),
-                           ": its history was discarded during the read, and now begins at ",
-                           replica_.meta.floor.value())));
-        }
-        callback(PointFor(at, *ticket));
-      });
+  replica_.host->Read(replica_.group, mode,
+                      [this, at, callback = std::move(callback)](auto ticket) {
+                        if (!ticket.ok()) return callback(ticket.status());
+                        if (at < replica_.meta.floor)
+                          return callback(HistoryDiscardedError(at, replica_.meta.floor));
+                        callback(PointFor(at, *ticket));
+                      });
 }
 
 ReadPoint GroupReads::PointFor(Timestamp at, const raft::ReadTicket& ticket) const {

@@ -1,5 +1,6 @@
 // The dispatcher's reads.
 #include "absl/strings/str_cat.h"
+#include "proto/types/history_error.h"
 #include "proto/util/bytes.h"
 #include "proto/util/fault_point.h"
 #include "proto/util/limits.h"
@@ -283,9 +284,8 @@ absl::Status Dispatcher::ReadScan(const RequestItem& item, const Route& route, T
     route.here->NoteRead(*shard, std::max(first, shard->range.start));
   // Between pages the history may have been given up.
   if (at < route.here->meta().floor) {
-    return absl::OutOfRangeError(
-        absl::StrCat("the scan took longer than the history retention: it reads at timestamp ",
-                     at.value(), ", the history begins at ", route.here->meta().floor.value()));
+    return HistoryDiscardedError(at, route.here->meta().floor,
+                                 "the history was discarded during the scan");
   }
   v1::ScanResponse* response = out->mutable_scan();
   response->set_done(true);

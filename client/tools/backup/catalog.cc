@@ -7,8 +7,8 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/time/time.h"
 #include "proto/types/timestamp.h"
+#include "proto/types/timestamp_text.h"
 #include "proto/util/codec.h"
 #include "proto/util/crc32c.h"
 #include "proto/util/files.h"
@@ -127,10 +127,6 @@ absl::Status RemoveLink(const Link& link) {
   return SyncDirectory(fs::path(link.path).parent_path());
 }
 
-std::string TimeOf(uint64_t timestamp) {
-  auto millis = static_cast<int64_t>(MillisOf(Timestamp(timestamp)));
-  return absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", absl::FromUnixMillis(millis),
-                          absl::UTCTimeZone());
-}
+std::string TimeOf(uint64_t timestamp) { return TimeText(Timestamp(timestamp)); }
 
 }  // namespace kvd::backup

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
+#include "proto/types/history_error.h"
 #include "proto/util/fault_point.h"
 #include "server/request/watch/change_poll.h"
 
@@ -102,10 +103,8 @@ void ChangePolls::Look(const PollPtr& poll) {
   Timestamp settled = poll->SettledUpto(*here);
   poll->SkipWhatIsKnown(settled);
   if (poll->from.resolved() < std::min(here->meta().floor, here->changes().since())) {
-    return Finish(poll, absl::OutOfRangeError(absl::StrCat(
-                            "timestamp ", poll->from.resolved().value(),
-                            " is older than the retained history, which begins at ",
-                            here->meta().floor.value(), ": read the range, and watch from there")));
+    return Finish(poll, HistoryDiscardedError(poll->from.resolved(), here->meta().floor,
+                                              "read the range, and watch from there"));
   }
   uint64_t mark = ServedMark(&groups_[poll->group], *here);
   if (poll->request.shards() != mark) {
