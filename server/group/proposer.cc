@@ -48,7 +48,7 @@ void Proposer::Propose(Command&& command, CommandCallback callback) {
   uint64_t physical_millis = timestamps_->PhysicalMillis();
   // For a later attempt, the history may no longer show whether an earlier one was applied.
   if (command.writer && !command.token && command.attempt <= 1)
-    command.token = FirstToken(replica_.meta.floor, physical_millis, replica_.options.retention);
+    command.token = FirstToken(replica_.meta.floor, physical_millis, replica_.retention);
   ranges_.AdvanceToken(&command);
   if (ranges_.NeedsRangeRead(command))
     return ranges_.ReadRanges(std::move(command), std::move(callback));

@@ -71,6 +71,7 @@ Node::Node(Loop* loop, raft::HostSet* host, Groups* groups, StoreCaller* caller,
           BackgroundRole::Machines{local->background.get(), local->pins.get(),
                                    &local->jobs->state(), &local->machine->state()});
     } else {
+      local->group->handlers().garbage.SetRetention(retention_);
       local->group->handlers().garbage.SetGranted(granted_);
     }
     ReportSoon();
@@ -252,6 +253,14 @@ void Node::Grant(Timestamp safe_point) {
   }
 }
 
+void Node::SetRetention(Duration retention) {
+  if (retention == retention_) return;
+  retention_ = retention;
+  for (const auto& [id, local] : groups_->all()) {
+    if (local.machine == nullptr) local.group->handlers().garbage.SetRetention(retention_);
+  }
+}
+
 Timestamp Node::WantedSafePoint() const {
   Timestamp wanted;
   for (const auto& [id, local] : groups_->all())
@@ -266,6 +275,7 @@ void Node::TakeAnswer(const wire::ReportResponse& report) {
   if (report.has_limits()) {
     load_report_.SetLimits(report.limits());
     importer_->SetRate(report.limits().migration_rate());
+    SetRetention(std::chrono::seconds(report.limits().history_retention_s()));
   }
   for (const auto& transfer : report.transfers())
     HandOver(GroupId(transfer.group_id()), StoreId(transfer.store_id()));

@@ -206,6 +206,7 @@ class Node {
   void CutRange(const shard::DataGroup& group, const wire::JobCutRequest& request,
                 const StoreDone& done);
   void Grant(Timestamp safe_point);
+  void SetRetention(Duration retention);
   Timestamp WantedSafePoint() const;
 
   // node_join.cc
@@ -237,6 +238,7 @@ class Node {
   bool superseded_ = false;                // by a newer copy of itself
   MonotonicTime behind_since_ = kLongAgo;  // first told that others know of more log syncs
   Timestamp granted_;                      // groups here may forget what is below
+  Duration retention_{0};                  // the cluster's setting; zero: not set, or not known yet
   std::unique_ptr<Timer> tick_;
   MonotonicTime next_report_ = kLongAgo;
   MonotonicTime next_removal_ = kLongAgo;

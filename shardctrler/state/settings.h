@@ -30,11 +30,12 @@ enum class Setting : uint8_t {
   kBackgroundStallSeconds,
   kBackupAgeSecondsMax,
   kPinAgeSecondsMax,
+  kHistoryRetentionSeconds,
 };
 
 inline constexpr std::string_view kClientAheadSetting = "client-ahead-max-ms";
 
-inline constexpr std::array<SettingInfo<Setting>, 19> kSettings = {{
+inline constexpr std::array<SettingInfo<Setting>, 20> kSettings = {{
     {Setting::kReplicas, "replicas", 3, 1, 7,
      "number of voters in each data group, if there are enough stores"},
     {Setting::kCoresPerGroup, "cores-per-group", 4, 1, 4096,
@@ -71,6 +72,8 @@ inline constexpr std::array<SettingInfo<Setting>, 19> kSettings = {{
      "age in seconds at which health reports the last good backup as too old (0: never)"},
     {Setting::kPinAgeSecondsMax, "pin-age-max-s", 172'800, 1, 31'536'000,
      "age in seconds at which health reports a pin that keeps history beyond the retention"},
+    {Setting::kHistoryRetentionSeconds, "history-retention-s", 0, 0, 31'536'000,
+     "seconds for which old versions of keys are kept (0: each store's --retention-s)"},
 }};
 
 // Whether programs before cluster version 8 refuse the setting as unknown.

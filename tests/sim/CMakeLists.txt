@@ -49,4 +49,5 @@ kvd_test(install_scenario_test SRCS scenarios/install_scenario_test.cc DEPS kvd_
 kvd_test(output_scenario_test SRCS scenarios/output_scenario_test.cc DEPS kvd_scenario_world)
 kvd_test(access_scenario_test SRCS scenarios/access_scenario_test.cc DEPS kvd_scenario_world)
 kvd_test(leaderless_scenario_test SRCS scenarios/leaderless_scenario_test.cc DEPS kvd_scenario_world)
+kvd_test(retention_scenario_test SRCS scenarios/retention_scenario_test.cc DEPS kvd_scenario_world)
 kvd_test(watch_scenario_test SRCS scenarios/watch_scenario_test.cc DEPS kvd_scenario_world)

@@ -99,9 +99,15 @@ void PinRole::Handle(const v1::PinRequest& request, const StoreDone& done) {
 
 Timestamp PinRole::Lowest() const {
   Timestamp lowest = proposed_ > 0 ? Timestamp() : kTimestampMax;
-  v1::PinResponse live = machine_->PinsAt(group_->timestamps().Now());
+  Timestamp now = group_->timestamps().Now();
+  v1::PinResponse live = machine_->PinsAt(now);
   for (const auto& pin : live.pins()) lowest = std::min(lowest, Timestamp(pin.timestamp()));
-  return lowest;
+  // A store that has just started does not know the setting yet, and asks according to its flag.
+  uint64_t kept_millis =
+      cluster_->settings()[shardctrler::Setting::kHistoryRetentionSeconds] * 1000;
+  if (kept_millis == 0) return lowest;
+  return std::min(lowest,
+                  TimestampFromMillis(MillisOf(now) - std::min(MillisOf(now), kept_millis)));
 }
 
 }  // namespace kvd::node

@@ -49,7 +49,8 @@ class PinRole {
   void Tick() { log_.Tick(); }
   // Requires: the group is ready.
   void Handle(const v1::PinRequest& request, const StoreDone& done);
-  // The highest safe point that may be granted now: none while a pin is on its way to the log.
+  // The highest safe point that the pins and the setting history-retention-s allow; 0 while a pin
+  // is on its way to the log.
   Timestamp Lowest() const;
 
  private:

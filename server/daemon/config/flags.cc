@@ -53,7 +53,8 @@ void AddClusterFlags(CLI::App& app, ServerOptions& o) {
   app.add_option("--heartbeat-ms", o.heartbeat_ms, "Interval between a leader's heartbeats")
       ->capture_default_str();
   app.add_option("--retention-s", o.retention_s,
-                 "Seconds of history kept for snapshot reads and retries")
+                 "Seconds of history kept for snapshot reads and retries, unless the setting "
+                 "history-retention-s is set")
       ->capture_default_str();
   app.add_option("--read-mode", o.read_mode,
                  "How linearizable reads are confirmed: lease or read-index")

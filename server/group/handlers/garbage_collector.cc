@@ -1,6 +1,7 @@
 #include "server/group/handlers/garbage_collector.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "proto/util/fault_point.h"
 
@@ -14,8 +15,8 @@ absl::StatusOr<CommandResult> GarbageCollector::Execute(const Command& command,
 
 std::optional<Command> GarbageCollector::NextTask(Timestamp now) {
   const GroupMeta& meta = replica_.meta;
-  auto retention = static_cast<uint64_t>(
-      std::chrono::duration_cast<milliseconds>(replica_.options.retention).count());
+  auto retention =
+      static_cast<uint64_t>(std::chrono::duration_cast<milliseconds>(replica_.retention).count());
   uint64_t step = std::max<uint64_t>(retention / 10, 100);
   bool due = MillisOf(now) > retention + step &&
              TimestampFromMillis(MillisOf(now) - retention - step) > meta.safe_point;
@@ -30,6 +31,11 @@ std::optional<Command> GarbageCollector::NextTask(Timestamp now) {
   Timestamp allowed = std::min(wanted, granted_);
   if (allowed <= meta.safe_point) return std::nullopt;
   return Command{.kind = CommandKind::kSafePoint, .safe_point = allowed};
+}
+
+void GarbageCollector::SetRetention(Duration retention) {
+  if (retention == Duration::zero()) retention = replica_.options.retention;
+  if (std::exchange(replica_.retention, retention) != retention) wanted_safe_point_ = Timestamp();
 }
 
 void GarbageCollector::Sweep() {

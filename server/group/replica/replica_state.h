@@ -103,6 +103,7 @@ struct ReplicaState {
   bool no_expiries = false;  // no version expires by timestamps; false: unknown
   bool leads = false;
   Term term;
+  Duration retention = options.retention;  // the cluster's setting overrides the option
   uint32_t cluster_version = kFirstClusterVersion;
   std::shared_ptr<bool> alive = std::make_shared<bool>(true);
 };

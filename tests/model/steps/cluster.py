@@ -129,6 +129,6 @@ def inspect(world, command):
 @step("setting set, job setting set, store label, Controller.SetSetting, Jobs.SetJobSetting, "
       "Controller.SetStoreLabel", 0.5,
       command=["setting set moves-at-once 1", "job setting set jobs-at-once 2",
-               "store label 1 disk=ssd"])
+               "store label 1 disk=ssd", "setting set history-retention-s 7200"])
 def configure(world, command):
     world.kvctl(*command.split())
