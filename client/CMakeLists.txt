@@ -50,8 +50,8 @@ kvd_folder(tools/file_import DEPS kvd_client_tools_backup absl::flat_hash_set xx
 
 # Parses and formats keys, transactions and jobs.
 kvd_folder(kvctl/text
-  DEPS kvd_proto kvd_proto_util
-  PRIVATE_DEPS kvd_client kvd_mapreduce_functions_query_syntax kvd_proto_types kvd_raft_runtime absl::time)
+  DEPS kvd_proto kvd_proto_types kvd_proto_util absl::time
+  PRIVATE_DEPS kvd_client kvd_mapreduce_functions_query_syntax kvd_raft_runtime)
 
 # Formats the state of a cluster.
 kvd_folder(kvctl/text/cluster
@@ -60,8 +60,9 @@ kvd_folder(kvctl/text/cluster
 
 # The options and connections that all commands share.
 kvd_folder(kvctl/common
-  DEPS kvd_client kvd_client_kvctl_text_cluster kvd_client_tools_admin kvd_proto_types kvd_raft_tls CLI11::CLI11
-  PRIVATE_DEPS kvd_client_kvctl_text kvd_client_lib_kv)
+  DEPS kvd_client kvd_client_kvctl_text kvd_client_kvctl_text_cluster kvd_client_tools_admin kvd_proto_types kvd_raft_tls
+       CLI11::CLI11
+  PRIVATE_DEPS kvd_client_lib_kv)
 
 # Commands for users, roles and certificates.
 kvd_folder(kvctl/auth PRIVATE_DEPS kvd_client_kvctl_common kvd_client_kvctl_text)

@@ -3,6 +3,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "client/kvctl/common/time_option.h"
 #include "client/kvctl/text/job_spec.h"
 
 namespace kvd::kvctl {
@@ -95,9 +96,12 @@ std::shared_ptr<JobOptions> JobOptions::AddTo(CLI::App* command) {
   command->add_option("--name", o->name_, "Display name (default: the template's name)");
   command->add_option("--priority", o->priority_, "Jobs with a higher priority run first")
       ->check(CLI::Range(0, 10));
-  command->add_option(
-      "--timestamp", o->timestamp_,
-      "Read the input at this timestamp, such as the \"read at\" of job show (default: now)");
+  AddTimeOption(command, "--timestamp",
+                "Read the input at this timestamp or time, such as the \"read at\" of job show "
+                "(default: now)",
+                SmallNumbers::kAccepted, [options = &*o](const TimeArgument& time) {
+                  options->timestamp_ = time.timestamp.value();
+                });
   o->AddCode(command);
   o->AddLimits(command);
   return o;

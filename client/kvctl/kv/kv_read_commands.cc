@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "absl/strings/escaping.h"
+#include "client/kvctl/common/time_option.h"
 #include "client/kvctl/kv/kv_commands.h"
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/transfer/transfer_commands.h"
@@ -91,7 +92,8 @@ void AddGetCommand(CLI::App& app, Context& context, int* exit_code) {
   CLI::App* command = app.add_subcommand("get", "Print a key's value");
   command->add_option("key", args->key, "The key")->required();
   command->add_flag("--stale", args->stale, "Read from any replica that is at most 10 s behind");
-  command->add_option("--at", args->at, "Read at this timestamp");
+  AddTimeOption(command, "--at", "Read at this timestamp or time, such as 5m or 14:30",
+                SmallNumbers::kAccepted, &args->at);
   command->add_flag("--version", args->with_version, "Print the version before the value");
   command->callback([&context, args, exit_code] {
     std::string key = OrFail(context.Bytes(args->key));
@@ -122,7 +124,8 @@ void AddScanCommand(CLI::App& app, Context& context) {
   command->add_option("--start", args->start, "Start key (inclusive)");
   command->add_option("--end", args->end, "End key (exclusive)");
   command->add_option("--limit", args->limit, "Maximum number of keys (0: unlimited)");
-  command->add_option("--at", args->at, "Read at this timestamp");
+  AddTimeOption(command, "--at", "Read at this timestamp or time, such as 5m or 14:30",
+                SmallNumbers::kAccepted, &args->at);
   command->add_flag("--reverse", args->reverse, "In descending key order");
   command->add_flag("--keys-only", args->keys_only, "Omit the values");
   command->add_flag("--count", args->count, "Print only the number of keys");

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "client/kvctl/common/time_option.h"
 #include "client/kvctl/kv/change_files.h"
 #include "client/kvctl/kv/kv_commands.h"
 #include "client/kvctl/text/format.h"
@@ -164,7 +165,7 @@ void RunChanges(Context& context, const ChangesArgs& args) {
     if (args.resync) continue;
     throw Failure{absl::OutOfRangeError(absl::StrCat(
         "the feed in ", args.directory,
-        " needs changes that the cluster no longer keeps (kvd --retention-s): add --resync to "
+        " needs changes that the cluster no longer keeps (history-retention-s): add --resync to "
         "continue from a snapshot of the keys"))};
   }
 }
@@ -179,8 +180,8 @@ void AddChangesCommand(CLI::App& app, Context& context) {
   command
       ->add_option("--to", args->directory, "Output directory; an existing feed in it is resumed")
       ->required();
-  command->add_option("--after", args->after,
-                      "Start a new feed after this timestamp (default: now)");
+  AddTimeOption(command, "--after", "Start a new feed after this timestamp or time (default: now)",
+                SmallNumbers::kAccepted, &args->after);
   command->add_option("--file-mib", args->file_mib, "Start a new file after this many MiB")
       ->check(CLI::Range(1, 1 << 20));
   command->add_option("--limit", args->limit,
@@ -207,8 +208,9 @@ void AddWatchCommand(CLI::App& app, Context& context) {
   auto* prefix = command->add_option("prefix", args->prefix, "Only keys that start with this");
   command->add_option("--start", args->start, "Start key (inclusive)")->excludes(prefix);
   command->add_option("--end", args->end, "End key (exclusive)")->excludes(prefix);
-  command->add_option("--after", args->after,
-                      "Start after this timestamp, such as a key's version (default: now)");
+  AddTimeOption(command, "--after",
+                "Start after this timestamp or time, such as a key's version or 5m (default: now)",
+                SmallNumbers::kAccepted, &args->after);
   command->add_option("--limit", args->limit, "Exit after this many changes (0: unlimited)");
   command->add_option("--only", args->only, "Only changes of this kind")
       ->check(CLI::IsMember({"puts", "deletes"}));

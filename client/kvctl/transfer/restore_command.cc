@@ -4,10 +4,9 @@
 #include <algorithm>
 #include <csignal>
 
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/time/time.h"
 #include "client/kvctl/common/context.h"
+#include "client/kvctl/common/time_option.h"
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/transfer/restore_checks.h"
 #include "client/kvctl/transfer/transfer_progress.h"
@@ -25,7 +24,8 @@ namespace {
 
 struct RestoreWords {
   std::string directory;
-  std::optional<std::string> at, prefix;
+  std::optional<TimeArgument> at;
+  std::optional<std::string> prefix;
   std::vector<std::string> range;
   bool replace = false;
   bool keys_only = false;
@@ -35,28 +35,12 @@ struct RestoreWords {
 };
 
 // A time means the end of its millisecond, or the backup that was made in it.
-uint64_t ParseInstant(const std::string& text, const std::vector<backup::Link>& links) {
-  uint64_t timestamp = 0;
-  if (absl::SimpleAtoi(text, &timestamp) && timestamp != 0) {
-    // As a timestamp, a Unix time in seconds or milliseconds lies in 1970.
-    constexpr uint64_t kUnixMillisMax = 10'000'000'000'000;
-    if (timestamp >= kUnixMillisMax) return timestamp;
-    throw Failure{absl::InvalidArgumentError(
-        "--at " + text +
-        " is not a kvd timestamp; instead of a Unix time, use the form 2026-03-01T14:30:00Z")};
-  }
-  absl::Time time;
-  bool parsed = absl::ParseTime(absl::RFC3339_full, text, &time, nullptr) ||
-                absl::ParseTime("%Y-%m-%d %H:%M:%E*S %Ez", text, &time, nullptr);
-  auto millis = static_cast<uint64_t>(absl::ToUnixMillis(time));
-  if (!parsed || millis >= MillisOf(kTimestampMax))
-    throw Failure{absl::InvalidArgumentError(
-        "--at " + text +
-        " is neither a timestamp nor a time with its zone, like 2026-03-01T14:30:00Z")};
+uint64_t TimestampOf(const TimeArgument& at, const std::vector<backup::Link>& links) {
   for (const backup::Link& link : links) {
-    if (MillisOf(Timestamp(link.timestamp)) == millis) return link.timestamp;
+    if (!at.exact && MillisOf(Timestamp(link.timestamp)) == MillisOf(at.timestamp))
+      return link.timestamp;
   }
-  return TimestampFromMillis(millis + 1).value() - 1;
+  return at.timestamp.value();
 }
 
 KeyRange RangeToRestore(const Context& context, const RestoreWords& words) {
@@ -167,7 +151,7 @@ void RunRestore(Context& context, const RestoreWords& words) {
   auto no_prune = backup::FileLock::ForReading(words.directory, PrintRestoreNote);
   auto links = OrFail(backup::ListLinks(words.directory));
   options.accept_unfinished = words.at.has_value();
-  if (words.at) options.at = ParseInstant(*words.at, links);
+  if (words.at) options.at = TimestampOf(*words.at, links);
   auto chain = OrFail(backup::ChainTo(links, options.at));
   const backup::Manifest& manifest = chain.back().manifest;
   if (!words.at) options.at = manifest.timestamp();
@@ -219,9 +203,10 @@ void AddRestoreCommand(CLI::App& app, Context& context) {
   auto words = std::make_shared<RestoreWords>();
   CLI::App* command = app.add_subcommand("restore", "Restore a backup into this cluster");
   command->add_option("directory", words->directory, "Backup directory")->required();
-  command->add_option_function<std::string>(
-      "--at", [words](const std::string& at) { words->at = at; },
-      "Timestamp, or time like 2026-03-01T14:30:00Z (default: the newest backup)");
+  AddTimeOption(
+      command, "--at",
+      "Timestamp or time, such as 2026-03-01T14:30:00Z or 2h (default: the newest backup)",
+      SmallNumbers::kRefused, [words](const TimeArgument& at) { words->at = at; });
   auto* prefix = command->add_option_function<std::string>(
       "--prefix", [words](const std::string& text) { words->prefix = text; },
       "Only keys that start with this");
