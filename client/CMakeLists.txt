@@ -45,6 +45,9 @@ kvd_folder(tools/backup
   DEPS kvd_client_lib_connection kvd_client_tools_tables
   PRIVATE_DEPS kvd_client_tools_etcd_import absl::flat_hash_map absl::time zstd)
 
+# Reads the versions of keys, and compares a range at two timestamps.
+kvd_folder(tools/history DEPS kvd_client kvd_client_lib_connection kvd_proto_types PRIVATE_DEPS kvd_client_tools_backup)
+
 # Reads CSV, JSON and text files.
 kvd_folder(tools/file_import DEPS kvd_client_tools_backup absl::flat_hash_set xxhash PRIVATE_DEPS lzma z zstd)
 
@@ -80,8 +83,10 @@ kvd_folder(kvctl/transfer
   DEPS kvd_client_kvctl_common kvd_client_kvctl_text kvd_client_tools_file_import
   PRIVATE_DEPS kvd_client_lib_kv kvd_client_tools_etcd_import)
 
-# Commands for keys, transactions, watches, leases and locks.
-kvd_folder(kvctl/kv DEPS kvd_client_kvctl_common PRIVATE_DEPS kvd_client_kvctl_transfer kvd_client_lib_recipes)
+# Commands for keys, their history, transactions, watches, leases and locks.
+kvd_folder(kvctl/kv
+  DEPS kvd_client_kvctl_common
+  PRIVATE_DEPS kvd_client_kvctl_transfer kvd_client_lib_recipes kvd_client_tools_history)
 
 # The command line and the shell.
 kvd_folder(kvctl MAIN main.cc

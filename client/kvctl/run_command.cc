@@ -22,6 +22,8 @@ constexpr const char* kFooter =
     "A key or a value may begin with a dash, unless it is an option of the command. Arguments "
     "after\n"
     "-- are never options.\n"
+    "A TIME is a timestamp, a time such as 2026-03-01T14:30:00Z or 14:30 (local), or a duration\n"
+    "before now such as 90s, 5m, 2h or 1d.\n"
     "Exit codes: 0 success; 1 no such key, a condition did not hold, verification or a job "
     "failed,\n"
     "health or status found a problem, or I/O on a file or standard output failed; 2 invalid "
@@ -35,7 +37,8 @@ constexpr const char* kFooter =
 void GroupByTopic(CLI::App& app) {
   const std::map<std::string, std::set<std::string>> topics = {
       {"Key-value commands",
-       {"get", "put", "append", "delete", "cas", "incr", "scan", "txn", "watch", "changes"}},
+       {"get", "put", "append", "delete", "cas", "incr", "scan", "txn", "watch", "changes",
+        "history", "diff"}},
       {"Lease and lock commands", {"lease", "lock", "elect"}},
       {"Import and export commands", {"import", "export", "etcd"}},
       {"Job commands", {"job"}},

@@ -148,6 +148,8 @@ void AddKvCommands(CLI::App& app, Context& context, int* exit_code) {
   AddTxnCommand(app, context, exit_code);
   AddWatchCommand(app, context);
   AddChangesCommand(app, context);
+  AddHistoryCommand(app, context, exit_code);
+  AddDiffCommand(app, context);
   AddLeaseCommands(app, context);
   AddLockCommand(app, context, exit_code);
   AddElectCommand(app, context);

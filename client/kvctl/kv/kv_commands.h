@@ -13,6 +13,10 @@ void AddScanCommand(CLI::App& app, Context& context);
 // watch_command.cc
 void AddWatchCommand(CLI::App& app, Context& context);
 void AddChangesCommand(CLI::App& app, Context& context);
+// history_command.cc
+void AddHistoryCommand(CLI::App& app, Context& context, int* exit_code);
+// diff_command.cc
+void AddDiffCommand(CLI::App& app, Context& context);
 // txn_command.cc
 void AddTxnCommand(CLI::App& app, Context& context, int* exit_code);
 // lease_commands.cc

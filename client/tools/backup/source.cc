@@ -40,6 +40,7 @@ AnyStore::Time StallDeadline(const AnyStore& stores) {
 // The worst health problem of the cluster, as the end of an error message.
 std::string HealthHint(AnyStore* stores) {
   auto listed = stores->Call(&v1::Cluster::Stub::ListTroubles, {});
+  if (absl::IsPermissionDenied(listed.status())) return "";
   if (!listed.ok()) return "; no store responds to a health check";
   if (listed->troubles().empty())
     return "; kvctl health reports no problem: if the stores are slow, raise --timeout-ms";
@@ -181,11 +182,16 @@ absl::Status FetchChanges(AnyStore* stores, const Manifest& manifest, const Take
   v1::WatchRequest request;
   request.mutable_header()->set_cluster_id(manifest.cluster_id());
   request.set_resume(manifest.resume());
-  if (manifest.resume().empty()) request.set_after(manifest.after());
+  request.set_own_keys(true);
+  return FollowChanges(stores, std::move(request), manifest.after(), manifest.timestamp(), take);
+}
+
+absl::Status FollowChanges(AnyStore* stores, v1::WatchRequest request, uint64_t after,
+                           uint64_t until, const TakeChanges& take) {
+  if (request.resume().empty()) request.set_after(after);
   request.set_page_bytes(PageBytes());
   request.set_progress_ms(100);
-  request.set_own_keys(true);
-  uint64_t resolved = manifest.after();
+  uint64_t resolved = after;
   auto on_page = [&](v1::WatchResponse& page) -> absl::StatusOr<Progress> {
     // A watch sends empty messages while it waits for a group. Those of older stores can lack the
     // token, and a request without one would watch from now on.
@@ -196,11 +202,11 @@ absl::Status FetchChanges(AnyStore* stores, const Manifest& manifest, const Take
     request.set_resume(page.resume());
     Rows rows;
     for (Row& event : *page.mutable_events()) {
-      if (event.version().version() <= manifest.timestamp()) rows.add_rows()->Swap(&event);
+      if (event.version().version() <= until) rows.add_rows()->Swap(&event);
     }
     absl::Status taken = take(rows, page.resume());
     if (!taken.ok()) return taken;
-    if (page.resolved() >= manifest.timestamp()) return Progress::kDone;
+    if (page.resolved() >= until) return Progress::kDone;
     if (advanced) return Progress::kAdvanced;
     return page.searching() ? Progress::kWorking : Progress::kNone;
   };
@@ -226,9 +232,12 @@ absl::StatusOr<uint64_t> PinHistory(AnyStore* stores, const std::string& name, u
   return absl::AbortedError("the pin " + name + " was released immediately");
 }
 
-absl::StatusOr<uint64_t> LatestTimestamp(AnyStore* stores) {
+absl::StatusOr<uint64_t> LatestTimestamp(AnyStore* stores, const KeyRange& range) {
   // A scan without a limit asks all groups before its first page.
-  return BeginScan(stores, {});
+  v1::ScanRequest scan;
+  scan.mutable_range()->set_start(range.start);
+  scan.mutable_range()->set_end(range.end);
+  return BeginScan(stores, std::move(scan));
 }
 
 absl::Status AdvanceGroups(AnyStore* stores, uint64_t timestamp) {

@@ -9,6 +9,7 @@
 
 #include "client/lib/connection/any_store.h"
 #include "client/tools/backup/data_file.h"
+#include "proto/types/key_range.h"
 
 namespace kvd::backup {
 
@@ -17,8 +18,8 @@ namespace kvd::backup {
 absl::StatusOr<uint64_t> PinHistory(client::AnyStore* stores, const std::string& name,
                                     uint64_t from, uint64_t seconds);
 
-// A timestamp at or above every write that was acknowledged before the call.
-absl::StatusOr<uint64_t> LatestTimestamp(client::AnyStore* stores);
+// A timestamp at or above every write to the range that was acknowledged before the call.
+absl::StatusOr<uint64_t> LatestTimestamp(client::AnyStore* stores, const KeyRange& range = {});
 
 // Advances the clock of every group to `timestamp`: the state at that timestamp is then final, and
 // a watch does not wait for idle groups to reach it.
@@ -34,5 +35,11 @@ absl::Status FetchKeys(client::AnyStore* stores, const Manifest& manifest,
                        const v1::KeyRange& range, const TakeRows& take);
 // The changes that an incremental backup holds, from the manifest's `resume` on.
 absl::Status FetchChanges(client::AnyStore* stores, const Manifest& manifest, const TakeRows& take);
+
+// Takes a page of changes, and the watch's position after it.
+using TakeChanges = std::function<absl::Status(Rows&, const std::string& resume)>;
+// The changes in (after, until] that `request` selects, from its `resume` on if it has one.
+absl::Status FollowChanges(client::AnyStore* stores, v1::WatchRequest request, uint64_t after,
+                           uint64_t until, const TakeChanges& take);
 
 }  // namespace kvd::backup
