@@ -36,7 +36,8 @@ TEST(TimeArgument, ATimestampIsTakenExactly) {
 }
 
 TEST(TimeArgument, ATimeIncludesAllWritesOfItsMillisecond) {
-  Timestamp last = ParseTimeArgument("--at", "2026-03-01T12:00:00.005Z", {})->timestamp;
+  Timestamp last =
+      ParseTimeArgument("--at", "2026-03-01T12:00:00.005Z", At("2026-03-01T12:00:00Z"))->timestamp;
   EXPECT_EQ(TimeText(last), "2026-03-01T12:00:00.005Z");
   EXPECT_EQ(TimeText(Timestamp(last.value() + 1)), "2026-03-01T12:00:00.006Z");
 }
@@ -59,7 +60,9 @@ TEST(TimeArgument, ADurationCountsBackFromNow) {
   EXPECT_EQ(Parsed("now"), "2026-03-01T12:30:00.000Z");
 }
 
-TEST(TimeArgument, ATimeOfDayMustHavePassed) {
+TEST(TimeArgument, ATimeMustHavePassed) {
+  EXPECT_THAT(Parsed("2026-03-01T14:00:00Z"),
+              HasSubstr("is in the future: the time is 2026-03-01T14:30:00+02:00"));
   EXPECT_EQ(Parsed("23:58", At("2026-03-01T00:02:00+02:00")), "2026-02-28T21:58:00.000Z");
   EXPECT_EQ(Parsed("00:01", At("2026-03-01T23:00:00+02:00")), "2026-02-28T22:01:00.000Z");
   EXPECT_THAT(Parsed("14:31"), HasSubstr("is in the future: the local time is 14:30:00"));

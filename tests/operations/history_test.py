@@ -56,7 +56,8 @@ class SeveralGroups(unittest.TestCase):
         self.ctl("delete", "d/brief")
         self.ctl("delete", "d/deleted")
         self.assertEqual(self.ctl("diff", "d/", "--since", since),
-                         "added\td/added\t\nchanged\td/changed\told\tnew\ndeleted\td/deleted\told\n")
+                         "added\td/added\t\nchanged\td/changed\told\tnew\n"
+                         "deleted\td/deleted\told\n")
         self.assertEqual(self.ctl("diff", "--start", "d/b", "--end", "d/d", "--since", since,
                                   "--until", last, "--keys-only"),
                          "added\td/brief\nchanged\td/changed\n")
@@ -95,7 +96,8 @@ class SeveralGroups(unittest.TestCase):
             self.assertEqual(self.ctl("get", "t/key", "--at", text, env=env), "before")
         at = then.isoformat()
         self.assertEqual(self.ctl("scan", "t/", "--at", at), "t/key\tbefore\n")
-        self.assertEqual(self.ctl("watch", "t/", "--after", at, "--limit", 1), "put\tt/key\tafter\n")
+        self.assertEqual(self.ctl("watch", "t/", "--after", at, "--limit", 1),
+                         "put\tt/key\tafter\n")
         self.assertIn("before", self.ctl("job", "run", "word-count", "--input", "prefix:t/",
                                          "--timestamp", at))
         feed = self.cluster.home / "feed"
@@ -105,11 +107,14 @@ class SeveralGroups(unittest.TestCase):
 
     def test_slips_are_refused_with_their_cause(self):
         ahead = (instant() + datetime.timedelta(hours=1)).isoformat()
+        stamp = int(time.time() + 3600) * 1000 << 18
+        self.assertIn("needs a unit", self.ctl("get", "k", "--at", 300, code=None))
         for words, cause in ((["diff", "n/"], "--since is required"),
                              (["diff", "--since", 5], "needs a unit"),
                              (["diff", "--since", "1m", "--until", "2m"], "is before --since"),
-                             (["diff", "--since", ahead], "ahead of the cluster's clock"),
-                             (["history", "k", "--since", ahead], "ahead of the cluster's clock"),
+                             (["watch", "--after", ahead], "is in the future"),
+                             (["diff", "--since", stamp], "ahead of the cluster's clock"),
+                             (["history", "k", "--since", stamp], "ahead of the cluster's clock"),
                              (["diff", "--since", "1m", "--start", "b", "--end", "a"], "below"),
                              (["history", ""], "key"),
                              (["get", "k", "--at", int(time.time())], "Unix time"),

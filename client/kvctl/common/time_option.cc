@@ -26,7 +26,12 @@ CLI::Option* AddTimeOption(CLI::App* command, const std::string& name,
                            std::function<void(const TimeArgument&)> set) {
   auto parse = [name, small_numbers, set = std::move(set)](const std::string& text) {
     TimeContext context{absl::Now(), LocalZone(), small_numbers == SmallNumbers::kAccepted};
-    set(OrFail(ParseTimeArgument(name, text, context)));
+    TimeArgument time = OrFail(ParseTimeArgument(name, text, context));
+    context.small_numbers = false;
+    absl::Status strict = ParseTimeArgument(name, text, context).status();
+    if (!strict.ok() && time.timestamp.value() > 1)
+      std::cerr << "kvctl: warning: " << strict.message() << "\n";
+    set(time);
   };
   return command->add_option_function<std::string>(name, parse, description)->type_name("TIME");
 }

@@ -82,8 +82,10 @@ void RunDiff(Context& context, const DiffArgs& args) {
     const char* kind = counts.Add(difference);
     if (!args.count) ShowDifference(context, kind, difference, args.keys_only);
   };
-  uint64_t until = OrFail(history::Diff(&reader, range, args.since, args.until, show));
-  ShowCounts(context, args, counts, until);
+  absl::StatusOr<uint64_t> until = history::Diff(&reader, range, args.since, args.until, show);
+  if (!until.ok() && !args.count && counts.added + counts.changed + counts.deleted > 0)
+    std::cerr << "kvctl: the list of differences is incomplete\n";
+  ShowCounts(context, args, counts, OrFail(until));
 }
 
 }  // namespace

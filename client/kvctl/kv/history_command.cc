@@ -46,12 +46,13 @@ int RunHistory(Context& context, const HistoryArgs& args) {
     ShowVersion(context, event);
     return absl::OkStatus();
   }));
-  if (context.json()) return any ? 0 : kNothing;
   std::cout.flush();
   std::string time = TimeText(Timestamp(complete_from));
   if (!any) {
     std::cerr << "kvctl: key " << Escape(key) << " has no versions"
-              << (complete_from == 0 ? "" : " after " + time) << "\n";
+              << (complete_from == 0 ? "" : " after " + time)
+              << (key.ends_with('/') ? "; for the changes under a prefix, use diff or watch" : "")
+              << "\n";
   } else if (complete_from != 0 && args.since == 0) {
     std::cerr << "kvctl: the retained history begins at " << time << "\n";
   }

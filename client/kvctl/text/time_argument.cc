@@ -17,6 +17,8 @@ namespace {
 // all be in 1970.
 constexpr uint64_t kUnixTimeMin = 1'000'000'000;
 constexpr uint64_t kUnixTimeMax = 10'000'000'000'000'000;
+// A time that the cluster has printed may be ahead of this machine's clock.
+constexpr absl::Duration kClockSkewMax = absl::Seconds(5);
 
 absl::Status Invalid(absl::string_view why) { return absl::InvalidArgumentError(why); }
 
@@ -119,6 +121,9 @@ absl::StatusOr<TimeArgument> Parse(const std::string& text, const TimeContext& c
   int64_t millis = absl::ToUnixMillis(*time);
   if (millis < 0 || static_cast<uint64_t>(millis) >= MillisOf(kTimestampMax))
     return Invalid("is out of range: timestamps cover the years 1970 to 4199");
+  if (*time > context.now + kClockSkewMax)
+    return Invalid(absl::StrCat("is in the future: the time is ",
+                                absl::FormatTime(absl::RFC3339_sec, context.now, context.zone)));
   return TimeArgument{
       Timestamp(TimestampFromMillis(static_cast<uint64_t>(millis) + 1).value() - 1)};
 }

@@ -24,8 +24,8 @@ struct TimeContext {
 };
 
 // Accepts a timestamp, a time in RFC 3339, a time of day (14:02), a duration before now (5m), and
-// "now". A time of day means its nearest occurrence, which must have passed. The error begins with
-// `option`.
+// "now". A time of day means its nearest occurrence. A time in the future is refused, because a
+// watch would silently skip all changes until then. The error begins with `option`.
 absl::StatusOr<TimeArgument> ParseTimeArgument(const std::string& option, const std::string& text,
                                                const TimeContext& context);
 

@@ -9,6 +9,7 @@
 #include "client/lib/connection/message_stream.h"
 #include "kvd/v1/cluster.grpc.pb.h"
 #include "kvd/v1/controller.grpc.pb.h"
+#include "proto/types/own_keys.h"
 #include "proto/types/timestamp.h"
 #include "proto/util/budget.h"
 #include "proto/util/bytes.h"
@@ -40,8 +41,7 @@ AnyStore::Time StallDeadline(const AnyStore& stores) {
 // The worst health problem of the cluster, as the end of an error message.
 std::string HealthHint(AnyStore* stores) {
   auto listed = stores->Call(&v1::Cluster::Stub::ListTroubles, {});
-  if (absl::IsPermissionDenied(listed.status())) return "";
-  if (!listed.ok()) return "; no store responds to a health check";
+  if (!listed.ok()) return "; kvctl health may name the cause";
   if (listed->troubles().empty())
     return "; kvctl health reports no problem: if the stores are slow, raise --timeout-ms";
   const auto& worst = listed->troubles(0);
@@ -121,7 +121,7 @@ absl::Status AdvanceGroupOf(const std::string& key, uint64_t timestamp, AnyStore
   v1::ScanRequest scan;
   scan.mutable_range()->set_start(key);
   scan.mutable_range()->set_end(key + '\0');
-  scan.set_own_keys(true);
+  scan.set_own_keys(IsOwnKey(key));
   scan.mutable_read()->set_consistency(v1::ReadOptions::SNAPSHOT);
   scan.mutable_read()->set_timestamp(timestamp);
   return BeginScan(stores, std::move(scan)).status();
@@ -240,14 +240,17 @@ absl::StatusOr<uint64_t> LatestTimestamp(AnyStore* stores, const KeyRange& range
   return BeginScan(stores, std::move(scan));
 }
 
-absl::Status AdvanceGroups(AnyStore* stores, uint64_t timestamp) {
+absl::Status AdvanceGroups(AnyStore* stores, uint64_t timestamp,
+                           const std::optional<KeyRange>& range) {
   auto parts = LocateParts(stores);
   if (!parts.ok()) return parts.status();
   std::set<uint64_t> groups;
   for (const auto& part : *parts) {
-    if (!groups.insert(part.group_id()).second) continue;
-    absl::Status advanced =
-        AdvanceGroupOf(std::max(part.start(), std::string(1, '\0')), timestamp, stores);
+    std::string key = std::max({part.start(), range ? range->start : "", std::string(1, '\0')});
+    bool wanted = !range || (range->Contains(key) && !IsOwnKey(key) &&
+                             KeyRange{part.start(), part.end()}.Contains(key));
+    if (!wanted || !groups.insert(part.group_id()).second) continue;
+    absl::Status advanced = AdvanceGroupOf(key, timestamp, stores);
     if (!advanced.ok()) return advanced;
   }
   return absl::OkStatus();

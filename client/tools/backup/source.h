@@ -22,8 +22,10 @@ absl::StatusOr<uint64_t> PinHistory(client::AnyStore* stores, const std::string&
 absl::StatusOr<uint64_t> LatestTimestamp(client::AnyStore* stores, const KeyRange& range = {});
 
 // Advances the clock of every group to `timestamp`: the state at that timestamp is then final, and
-// a watch does not wait for idle groups to reach it.
-absl::Status AdvanceGroups(client::AnyStore* stores, uint64_t timestamp);
+// a watch does not wait for idle groups to reach it. With a range, only the groups that own a part
+// of it, which needs only the permission to read the range.
+absl::Status AdvanceGroups(client::AnyStore* stores, uint64_t timestamp,
+                           const std::optional<KeyRange>& range = std::nullopt);
 
 // All shards, with neighbours of one group joined.
 absl::StatusOr<std::vector<v1::LocateResponse::Shard>> LocateParts(client::AnyStore* stores);

@@ -1,13 +1,10 @@
 #include "client/tools/history/history_reader.h"
 
-#include <algorithm>
 #include <optional>
-#include <set>
 #include <utility>
 
 #include "client/tools/backup/source.h"
 #include "proto/types/history_error.h"
-#include "proto/types/own_keys.h"
 
 namespace kvd::history {
 namespace {
@@ -31,20 +28,7 @@ absl::StatusOr<uint64_t> HistoryReader::Latest(const KeyRange& range) {
 }
 
 absl::Status HistoryReader::Settle(const KeyRange& range, uint64_t timestamp) {
-  auto parts = backup::LocateParts(stores_);
-  if (!parts.ok()) return parts.status();
-  std::set<uint64_t> groups;
-  for (const auto& part : *parts) {
-    std::string key = std::max({part.start(), range.start, std::string(1, '\0')});
-    bool in_range = range.Contains(key) && KeyRange{part.start(), part.end()}.Contains(key);
-    if (!in_range || IsOwnKey(key) || !groups.insert(part.group_id()).second) continue;
-    // A snapshot read advances the group's clock.
-    ScanOptions options = OptionsAt(RangeOf(key), timestamp);
-    options.keys_only = true;
-    auto scanner = client_->Scan(options);
-    if (!scanner->Next() && !scanner->status().ok()) return scanner->status();
-  }
-  return absl::OkStatus();
+  return backup::AdvanceGroups(stores_, timestamp, range);
 }
 
 absl::Status HistoryReader::Changes(const KeyRange& range, uint64_t after, uint64_t until,

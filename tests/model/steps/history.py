@@ -33,7 +33,8 @@ def diff(world, prefix, one, other, user):
     if allowed:
         before, after = (state_at(world, history, at, prefix) for at in (since, until))
         expected = {key: (before.get(key, ""), after.get(key, ""),
-                          "added" if key not in before else "changed" if key in after else "deleted")
+                          "added" if key not in before
+                          else "changed" if key in after else "deleted")
                     for key in {*before, *after} if before.get(key) != after.get(key)}
         require_equal({text_of(line, "key"): (text_of(line, "previous"), text_of(line, "value"),
                                               line["change"]) for line in lines}, expected, "diff")
