@@ -14,12 +14,9 @@ def load(cluster, rows):
                 text="".join(f"{key}\t{value}\n" for key, value in rows.items()))
 
 
-def instant():
-    """A time that no write shares."""
-    time.sleep(0.01)
-    now = datetime.datetime.now(datetime.timezone.utc)
-    time.sleep(0.01)
-    return now
+def time_of(timestamp):
+    epoch = datetime.datetime.fromtimestamp(0, datetime.timezone.utc)
+    return epoch + datetime.timedelta(milliseconds=timestamp >> 18)
 
 
 class SeveralGroups(unittest.TestCase):
@@ -69,7 +66,9 @@ class SeveralGroups(unittest.TestCase):
         chance = random.Random(1)
         keys = [f"{group}~{n}" for group in "anz" for n in range(300)]
         load(self.cluster, dict.fromkeys(chance.sample(keys, 600), "old"))
-        since, before = instant().isoformat(), self.rows()
+        # Every group has reached this timestamp, so later writes are above it.
+        since = self.cluster.json("diff", "--since", "1m", "--count")[0]["until"]
+        before = self.rows()
         self.ctl("delete", "--range", "a~5", "n/")
         load(self.cluster, {key: chance.choice(["old", "new"]) for key in chance.sample(keys, 300)})
         after = self.rows()
@@ -85,8 +84,8 @@ class SeveralGroups(unittest.TestCase):
         return {row["key"]: row["value"] for row in self.cluster.json("scan")}
 
     def test_every_option_for_a_timestamp_takes_a_time(self):
-        put(self.cluster, "t/key", "before")
-        then = instant()
+        then = time_of(put(self.cluster, "t/key", "before"))
+        until(lambda: time_of(put(self.cluster, "t0")) > then)  # the same group's clock
         put(self.cluster, "t/key", "after")
         local = then.astimezone(datetime.timezone(datetime.timedelta(hours=5, minutes=30)))
         for text, zone in ((then.isoformat(), "UTC"), (local.isoformat(" "), "UTC"),
@@ -106,8 +105,8 @@ class SeveralGroups(unittest.TestCase):
         self.assertEqual(self.ctl("diff", "t/", "--since", "5m"), "added\tt/key\tafter\n")
 
     def test_slips_are_refused_with_their_cause(self):
-        ahead = (instant() + datetime.timedelta(hours=1)).isoformat()
         stamp = int(time.time() + 3600) * 1000 << 18
+        ahead = time_of(stamp).isoformat()
         self.assertIn("needs a unit", self.ctl("get", "k", "--at", 300, code=None))
         for words, cause in ((["diff", "n/"], "--since is required"),
                              (["diff", "--since", 5], "needs a unit"),
