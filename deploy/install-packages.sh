@@ -22,7 +22,8 @@ build=(g++ cmake ninja-build pkg-config ccache libgrpc++-dev libgrpc-dev protobu
   libsimdjson-dev libsnappy-dev libbz2-dev zlib1g-dev libssl-dev libre2-dev libc-ares-dev libjemalloc-dev libgflags-dev libboost-dev
   libcurl4-openssl-dev liblua5.4-dev liblzma-dev nlohmann-json3-dev wamerican procps curl)
 release=(dpkg-dev file patchelf)
-tests=(libgtest-dev libgmock-dev libbenchmark-dev python3 python3-grpcio python3-protobuf git prometheus
+# libhttp-parser2.9 is for the programs of released versions.
+tests=(libhttp-parser2.9 libgtest-dev libgmock-dev libbenchmark-dev python3 python3-grpcio python3-protobuf git prometheus
   xz-utils zstd iproute2 nftables iptables strace e2fsprogs mount util-linux openssl jq tzdata
   etcd-server etcd-client golang-go golang-etcd-server-dev python3-etcd3)
 lint=(git clang-format clang-tidy shellcheck flake8 golang-go)
