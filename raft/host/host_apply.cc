@@ -198,10 +198,12 @@ void Host::MaybeTruncate(Group& group) {
   if (short_of_room) bytes_kept = std::min(bytes_kept, kBytesKeptWhenLow);
   bool many = log.last_index() - log.start() > 2 * entries_kept;
   bool large = group.log_size.Bytes() > 2 * bytes_kept;
-  if (!many && !large) return;
+  bool unneeded = group.log_size.Bytes() > kSoleLogBytes && HasSoleTruncatedLog(*group.core);
+  if (!many && !large && !unneeded) return;
   Index target = log.start();
   if (many) target = log.last_index() - entries_kept;
   if (large) target = std::max(target, group.log_size.PlaceLeaving(bytes_kept));
+  if (unneeded) target = log.last_index();
   // What followers are about to need stays, unless they take too long: for a snapshot as long as a
   // start can read so much, and the disk has room.
   bool huge = group.log_size.Bytes() > 10 * bytes_kept;

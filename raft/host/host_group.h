@@ -106,6 +106,19 @@ struct Host::Group : public LogReader {
   std::function<void(absl::Status)> membership_done;
   Index membership_index;
   LogSize log_size;
+  uint64_t log_bytes_checked = 0;  // the size of the log after the last attempt to truncate it
 };
+
+// A group without other members keeps no log for followers once the log is larger than this, and
+// tries to truncate it whenever it has grown by as much.
+inline constexpr uint64_t kSoleLogBytes = 4 << 20;
+
+// Whether the group has one member and its log is of no use behind the durable state. A log that
+// was never truncated is of use: a corrupt state can be rebuilt from it.
+inline bool HasSoleTruncatedLog(const Core& core) {
+  const Configuration& members = core.configuration();
+  return members.voters.size() == 1 && members.learners.empty() && !members.IsJoint() &&
+         core.log().start() > Index();
+}
 
 }  // namespace kvd::raft

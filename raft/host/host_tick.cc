@@ -14,7 +14,11 @@ void Host::Tick() {
   for (auto& [id, group] : groups_) {
     if (group->installing || group->tombstone_written) continue;
     group->core->Tick(now);
-    if (truncate) MaybeTruncate(*group);
+    bool grown = group->log_size.Bytes() > group->log_bytes_checked + kSoleLogBytes;
+    if (truncate || (grown && HasSoleTruncatedLog(*group->core))) {
+      MaybeTruncate(*group);
+      group->log_bytes_checked = group->log_size.Bytes();
+    }
     if (group->core->NeedsRepair()) ReportDamage(*group);
     // An idle group costs no turn.
     if (group->core->HasOutput() || RoleChanged(*group)) Schedule(*group);
