@@ -49,7 +49,8 @@ bool IsManifest(std::string_view path) {
 }
 
 bool IsEncrypted(std::string_view path) {
-  return path.ends_with(".sst") || path.ends_with(".log") || IsManifest(path);
+  return path.ends_with(".sst") || path.ends_with(".blob") || path.ends_with(".log") ||
+         IsManifest(path);
 }
 
 // After a power loss a file can end in zeros that were never written. RocksDB skips them in a

@@ -1,17 +1,20 @@
 #include "raft/rocks/table_files.h"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <map>
 #include <string>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "raft/runtime/attempt.h"
+#include "raft/runtime/mutex.h"
 
 namespace kvd::raft {
 namespace {
@@ -145,12 +148,31 @@ class TableFileSystem : public rocksdb::FileSystemWrapper {
     int fd = open(name.c_str(), O_RDONLY | O_CLOEXEC);
     // It knows how to say why.
     if (fd < 0) return target()->NewRandomAccessFile(name, options, file, dbg);
-    *file = std::make_unique<TableFile>(std::make_shared<OpenFile>(fd, name), reads_);
+    std::shared_ptr<const OpenFile> opened = std::make_shared<OpenFile>(fd, name);
+    if (Attempt::Current() != nullptr) opened = Share(std::move(opened));
+    *file = std::make_unique<TableFile>(std::move(opened), reads_);
     return IOStatus::OK();
   }
 
  private:
+  // RocksDB opens a blob file at its first read, and closes it again if the header is not in
+  // memory. The next attempt must get the same OpenFile, or it would not find the pieces fetched
+  // for it.
+  std::shared_ptr<const OpenFile> Share(std::shared_ptr<const OpenFile> opened) {
+    struct stat found = {};
+    if (fstat(opened->fd(), &found) != 0) return opened;
+    MutexLock lock(&mutex_);
+    std::erase_if(shared_, [](const auto& entry) { return entry.second.expired(); });
+    std::weak_ptr<const OpenFile>& known = shared_[{found.st_dev, found.st_ino}];
+    if (auto earlier = known.lock()) return earlier;
+    known = opened;
+    return opened;
+  }
+
   const std::shared_ptr<LoopReads> reads_;
+  Mutex mutex_;
+  // The files that were opened in attempts.
+  std::map<std::pair<dev_t, ino_t>, std::weak_ptr<const OpenFile>> shared_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace
