@@ -3,6 +3,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "raft/runtime/cooperative_yield.h"
 #include "raft/runtime/thread_name.h"
 
 namespace kvd {
@@ -39,6 +40,7 @@ void ThreadWorker::Thread() {
     Job* job = jobs_.front().get();
     lock.unlock();
     bool more = job->Step();
+    if (more) YieldToRequests();
     lock.lock();
     if (more) continue;
     std::unique_ptr<Job> done = std::move(jobs_.front());
