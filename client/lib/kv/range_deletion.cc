@@ -9,6 +9,20 @@ constexpr int kAtOnce = 8;
 
 }  // namespace
 
+// The first step names the whole range, so a missing permission on any part deletes nothing.
+void RangeDeletion::Start() {
+  RequestItem item;
+  item.mutable_delete_range()->mutable_range()->set_start(cursor_);
+  item.mutable_delete_range()->mutable_range()->set_end(end_);
+  session_->Submit(std::move(item), loop_->Now() + step_,
+                   [self = shared_from_this()](const absl::StatusOr<ResponseItem>& answer) {
+                     if (!answer.ok()) return self->done_(answer.status());
+                     self->result_.deleted = answer->delete_range().deleted();
+                     self->cursor_ = answer->delete_range().resume_key();
+                     answer->delete_range().more() ? self->Locate() : self->done_(self->result_);
+                   });
+}
+
 void RangeDeletion::Locate() {
   RequestItem item;
   item.mutable_locate()->set_start(cursor_);

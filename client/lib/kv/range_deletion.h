@@ -26,7 +26,7 @@ class RangeDeletion : public std::enable_shared_from_this<RangeDeletion> {
         end_(std::move(end)),
         done_(std::move(done)) {}
 
-  void Start() { Locate(); }
+  void Start();
 
  private:
   struct Piece {

@@ -14,6 +14,7 @@
 #include "client/lib/connection/store_finder.h"
 #include "kvd/client.h"
 #include "kvd/v1/kv.grpc.pb.h"
+#include "proto/types/timestamp.h"
 
 namespace kvd::client {
 
