@@ -2,10 +2,11 @@
 set(GEN ${CMAKE_CURRENT_BINARY_DIR}/gen)
 file(MAKE_DIRECTORY ${GEN})
 set(MESSAGES kvd/v1/common kvd/v1/kv kvd/v1/cluster kvd/v1/routing kvd/v1/controller kvd/v1/jobs kvd/internal/v1/raft kvd/internal/v1/store
-    kvd/v1/access kvd/internal/v1/backup kvd/internal/v1/rules grpc/health/v1/health grpc/reflection/v1alpha/reflection)
+    kvd/v1/access kvd/v1/bulk kvd/internal/v1/bulk_store kvd/internal/v1/backup kvd/internal/v1/rules
+    grpc/health/v1/health grpc/reflection/v1alpha/reflection)
 # These messages are rare: Protobuf parses and writes them by reflection, and generates less than half of the code.
-set(RARE kvd/v1/cluster kvd/v1/controller kvd/v1/access kvd/internal/v1/rules grpc/health/v1/health grpc/reflection/v1alpha/reflection
-    etcd/auth etcd/cluster etcd/election etcd/lock etcd/permission)
+set(RARE kvd/v1/cluster kvd/v1/controller kvd/v1/access kvd/v1/bulk kvd/internal/v1/bulk_store kvd/internal/v1/rules
+    grpc/health/v1/health grpc/reflection/v1alpha/reflection etcd/auth etcd/cluster etcd/election etcd/lock etcd/permission)
 
 # Sets RESULT to protoc's optimisation mode for FILE, which is named without ".proto".
 function(kvd_generator_mode FILE RESULT)
@@ -28,7 +29,7 @@ foreach(M ${MESSAGES})
   list(APPEND GRPC_SRCS ${GEN}/${M}.grpc.pb.cc)
 endforeach()
 list(REMOVE_ITEM GRPC_SRCS ${GEN}/kvd/v1/common.grpc.pb.cc ${GEN}/kvd/v1/routing.grpc.pb.cc
-  ${GEN}/kvd/internal/v1/rules.grpc.pb.cc ${GEN}/kvd/internal/v1/backup.grpc.pb.cc)
+  ${GEN}/kvd/internal/v1/rules.grpc.pb.cc ${GEN}/kvd/internal/v1/backup.grpc.pb.cc ${GEN}/kvd/internal/v1/bulk_store.grpc.pb.cc)
 
 add_library(kvd_proto STATIC ${PB_SRCS})
 target_include_directories(kvd_proto SYSTEM PUBLIC ${GEN})
@@ -75,7 +76,7 @@ kvd_folder(util
   PRIVATE_DEPS ${KVD_ISAL})
 
 # The values that all modules share. No Protobuf header is visible to their users.
-kvd_folder(types DEPS kvd_proto_util absl::time PRIVATE_DEPS kvd_proto)
+kvd_folder(types DEPS kvd_proto_util absl::time PRIVATE_DEPS kvd_proto ${KVD_ISAL})
 
 # The operations of the Kv service, and the fields that their requests and responses share.
 kvd_folder(items DEPS kvd_proto PRIVATE_DEPS kvd_proto_types)

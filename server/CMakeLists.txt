@@ -6,6 +6,9 @@ kvd_folder(storage/engine DEPS kvd_proto_types)
 # Versions of keys on an engine: encoding, reads, caches and garbage collection.
 kvd_folder(storage/mvcc DEPS kvd_server_storage_engine absl::flat_hash_set PRIVATE_DEPS kvd_raft_runtime)
 
+# The rows and range tombstones of bulk changes, shown as versions.
+kvd_folder(storage/layers DEPS kvd_server_storage_mvcc)
+
 # An engine in memory, for the simulator.
 kvd_folder(storage/memory DEPS kvd_server_storage_mvcc PRIVATE_DEPS kvd_raft_runtime)
 
@@ -23,13 +26,13 @@ kvd_folder(storage/rocks/sst
 # The engine on RocksDB.
 kvd_folder(storage/rocks
   DEPS kvd_raft_rocks kvd_server_storage_mvcc kvd_server_storage_rocks_sst
-  PRIVATE_DEPS kvd_server_storage_rocks_memtable)
+  PRIVATE_DEPS kvd_server_storage_rocks_memtable ${KVD_LZ4})
 
 # The replicated state of etcd's keyspace.
 kvd_folder(group/etcd DEPS kvd_etcd_proto kvd_raft_runtime kvd_server_storage_mvcc)
 
 # The commands of a data group, and the tables in its metadata.
-kvd_folder(group/state DEPS kvd_raft_core kvd_server_group_etcd)
+kvd_folder(group/state DEPS kvd_raft_core kvd_server_group_etcd kvd_server_storage_layers)
 
 # Executes commands on storage.
 kvd_folder(group/apply DEPS kvd_server_group_state absl::flat_hash_map)
@@ -87,11 +90,14 @@ kvd_folder(cluster/records
   DEPS kvd_server_auth kvd_server_cluster_jobs kvd_server_health
   PRIVATE_DEPS kvd_mapreduce_messages kvd_server_storage_records)
 
+# Bulk changes: their records, their driver on the controller's leader, and the staging of blocks.
+kvd_folder(cluster/bulk DEPS kvd_server_cluster_records kvd_shardctrler_scheduler PRIVATE_DEPS kvd_server_storage_records)
+
 # The replicas of a store.
 kvd_folder(cluster/replicas
   DEPS kvd_mapreduce_coordinator_state kvd_server_cluster_routing kvd_server_group kvd_server_storage_records
        kvd_shardctrler_scheduler
-  PRIVATE_DEPS kvd_server_cluster_records)
+  PRIVATE_DEPS kvd_server_cluster_bulk kvd_server_cluster_records)
 
 # The controller's leader.
 kvd_folder(cluster/controller
@@ -101,7 +107,7 @@ kvd_folder(cluster/controller
 # A store as a member of a cluster, without I/O. The simulator runs this layer.
 kvd_folder(node
   DEPS kvd_server_cluster_controller kvd_server_cluster_jobs kvd_server_cluster_replicas kvd_server_request
-  PRIVATE_DEPS kvd_raft_transport_wire kvd_server_cluster_records)
+  PRIVATE_DEPS kvd_raft_transport_wire kvd_server_cluster_bulk kvd_server_cluster_records)
 
 # The HTTP server and the metrics registry.
 kvd_folder(http DEPS kvd_proto_items kvd_raft_tls prometheus-cpp::core PRIVATE_DEPS kvd_boost)
@@ -121,7 +127,7 @@ kvd_folder(grpc/transport DEPS kvd_server_grpc_auth kvd_server_http kvd_server_r
 # kvd's gRPC services.
 kvd_folder(grpc
   DEPS kvd_client_lib_connection kvd_server_grpc_transport kvd_server_node
-  PRIVATE_DEPS kvd_mapreduce_messages kvd_mapreduce_tables kvd_server_cluster_records)
+  PRIVATE_DEPS kvd_mapreduce_messages kvd_mapreduce_tables kvd_server_cluster_bulk kvd_server_cluster_records)
 
 # etcd's services, independent of a transport.
 kvd_folder(etcd/api DEPS kvd_server_auth kvd_server_request_watch PRIVATE_DEPS OpenSSL::Crypto)

@@ -19,11 +19,13 @@ namespace kvd {
 //   6  users, roles, invitations of stores, pins of history, standing jobs and pipes
 //   7  etcd's keyspace
 //   8  modifications keep TTLs and leases, bounded range deletes, table descriptors in job outputs
+//   9  bulk changes, range tombstones and blob files
 inline constexpr uint32_t kFirstClusterVersion = 1;
 inline constexpr uint32_t kAccessClusterVersion = 6;
 inline constexpr uint32_t kEtcdClusterVersion = 7;
 inline constexpr uint32_t kClusterVersion8 = 8;
-inline constexpr uint32_t kProgramClusterVersion = 8;
+inline constexpr uint32_t kBulkClusterVersion = 9;
+inline constexpr uint32_t kProgramClusterVersion = 9;
 
 struct ClusterIdentity {
   uint32_t version = kFirstClusterVersion;  // in force

@@ -1,6 +1,14 @@
 #include "proto/types/output_step.h"
 
+#include "absl/strings/str_cat.h"
+
 namespace kvd {
+
+std::string NameOf(const OutputOwner& owner) {
+  if (!owner.bulk()) return absl::StrCat("job ", owner.job);
+  return absl::StrCat("bulk change ",
+                      (owner.job & ~OutputOwner::kBulkBit) >> OutputOwner::kBulkRangeBits);
+}
 
 std::string_view ToString(OutputStepKind kind) {
   switch (kind) {

@@ -8,6 +8,10 @@
 //   kResolve   they become versions like others, a few at a time; the last time ends the lock
 //   kDiscard   instead of kCommit: nothing remains
 //
+// A bulk change takes the same steps, with an owner for each of its ranges. It stages blocks of
+// sorted rows, and kCommit ends its lock at once (server/storage/layers). kResolve only tells its
+// commit timestamp.
+//
 // Each step may come twice, or late. A group that the controller has retired meanwhile has nothing
 // left to do: it will never answer.
 //
@@ -25,6 +29,7 @@
 #include <vector>
 
 #include "proto/types/key_range.h"
+#include "proto/types/row_block.h"
 #include "proto/types/timestamp.h"
 
 namespace kvd {
@@ -34,6 +39,14 @@ namespace kvd {
 struct OutputOwner {
   Timestamp submitted;
   uint64_t job = 0;
+
+  static constexpr uint64_t kBulkBit = uint64_t{1} << 63;
+  static constexpr int kBulkRangeBits = 8;
+  // The owner of one range of a bulk change.
+  static OutputOwner OfBulk(Timestamp begun, uint64_t change_id, uint8_t range_index) {
+    return {begun, kBulkBit | change_id << kBulkRangeBits | range_index};
+  }
+  bool bulk() const { return (job & kBulkBit) != 0; }
 
   auto operator<=>(const OutputOwner&) const = default;
 };
@@ -51,7 +64,8 @@ struct OutputStep {
   OutputStepKind kind = OutputStepKind::kOpen;
   OutputOwner owner;
   // Jobs that were submitted before are over: what is left of them here goes, unless it is
-  // committed, and what comes late of them is refused.
+  // committed, and what comes late of them is refused. Jobs and bulk changes have separate limits:
+  // this one applies to the owner's kind.
   Timestamp closed_below;
 
   // kOpen. Rows replace all that is in the range, or are merged into it. A higher round gives up
@@ -59,11 +73,17 @@ struct OutputStep {
   uint64_t round = 0;
   KeyRange range;  // kResolve: its end is how far to look, empty: as far as there is something
   bool merge = false;
+  // kOpen of a bulk change: writes to the range wait from now on, and its shards do not leave.
+  bool exclusive = false;
 
   Timestamp token;  // kStage, kPrepare: that kOpen has answered
   std::string
       rows;  // kStage: rows; kResolve: live keys, or empty. server/group/state/output_codec.h
   bool distinct = true;  // kStage: other partitions may have a row for a key: then it is refused
+  // kStage of a bulk change, instead of `rows`: in key order, each within one of the ranges that
+  // kOpen has answered. A block that does not start above all staged rows is ignored as a
+  // duplicate. The step is refused as Busy until the rows up to `range.start` are staged.
+  std::vector<CheckedBlock> blocks;
 
   // kCommit: the highest of all that kPrepare has answered. kOpen: the first token that any group
   // has answered to the job, 0: this is the first round.
@@ -78,10 +98,13 @@ struct OutputAnswer {
   std::vector<KeyRange> ranges;  // kOpen: that are served here, in order
   Timestamp prepared;  // kPrepare: not 0; kResolve: it is committed at, 0: not known here to be
   bool done = false;   // kCommit, kResolve, kDiscard: nothing is left to do here, or never was
+  uint64_t rows = 0;   // kOpen, kStage, kPrepare of a bulk change: staged in this group and round
 
   bool operator==(const OutputAnswer&) const = default;
 };
 
+// "job 7" or "bulk change 7", for messages.
+std::string NameOf(const OutputOwner& owner);
 std::string_view ToString(OutputStepKind kind);
 
 }  // namespace kvd

@@ -4,6 +4,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "kvd/v1/access.pb.h"
+#include "kvd/v1/bulk.pb.h"
 #include "kvd/v1/cluster.pb.h"
 #include "kvd/v1/controller.pb.h"
 #include "kvd/v1/jobs.pb.h"
@@ -101,6 +102,12 @@ void Add(const v1::PinRequest& request, Need* need) {
                   request.backup().state() == v1::BackupReport::DISMISSED;
 }
 
+// The controller restricts the later calls of a change to the user who began it.
+void Add(const v1::BeginChangeRequest& request, Need* need) {
+  for (const v1::ChangeRange& range : request.ranges())
+    AddRange(Right::kWrite, range.range(), need);
+}
+
 void Add(const v1::JobSpec& spec, Need* need) {
   for (Right right : {Right::kJob, Right::kRead}) {
     if (spec.inputs().empty()) need->uses.push_back({right, Use::Shape::kPrefix, ""});
@@ -168,6 +175,9 @@ Table* MakeTable() {
   AddRows<PutRequest, AppendRequest, DeleteRequest, IncrementRequest, DeleteRangeRequest,
           BatchRequest, TxnRequest, SubmitJobRequest, CancelJobRequest>(Level::kUser, kChanges,
                                                                         table);
+  AddRows<KeepChangeRequest>(Level::kUser, kReads, table);
+  AddRows<BeginChangeRequest, StageBlocksRequest, CommitChangeRequest, CancelChangeRequest>(
+      Level::kUser, kChanges, table);
   AddRows<StatusRequest, StartVerificationRequest, GetVerificationRequest, ListTroublesRequest,
           ListStoresRequest, ListGroupsRequest, QueryRequest, DescribeShardRequest,
           ListConfigsRequest, ListOperationsRequest, ListSettingsRequest, ExplainRequest,

@@ -85,7 +85,7 @@ Store::Store(const Environment& e)
 absl::Status Store::Start() {
   auto logs = environment_.databases->TakeLogs();
   if (!logs.ok()) return logs.status();
-  disk_.Start(&hosts_);
+  disk_.Start(&hosts_, environment_.group_loops);
   absl::Status started = environment_.states->groups()->Start(
       {environment_.loop, &hosts_, &verifier_, rebuild_.rebuilder(), &disk_.guard(),
        environment_.databases->reader()},
@@ -108,6 +108,10 @@ void Store::Watch() {
   std::vector<GroupView> groups = ViewGroups(hosts_);
   rebuild_.Watch(groups);
   membership_.Watch(groups);
+  disk_.Watch(environment_.files->identity().identity.version,
+              std::ranges::any_of(groups, [](const GroupView& group) {
+                return group.configuration.Members().size() > 1;
+              }));
   log_counts_.Keep();
   status_log_.NoteDisks(node_.routing(), hosts_, disk_.guard(),
                         environment_.databases->disk()->ReserveBytes());

@@ -58,15 +58,17 @@ StoreServices::StoreServices(const Sources& s)
       access_(s.loop, &s.node->caller(), policy_),
       cluster_(s.loop, s.hosts, s.node, s.network->requests(), ClusterOptionsOf(s)),
       controller_(s.node),
+      bulk_(s.loop, &s.node->caller(), s.metrics),
       jobs_(s.loop, s.node, s.jobs),
       stores_(s.node),
       raft_(s.network->transport_loop(), s.network->transport(), s.hosts,
             [node = s.node](StoreId store, const std::string& address) {
               node->NoteAddress(store, address);
             }),
-      health_({"kvd.v1.Kv", "kvd.v1.Cluster", "kvd.v1.Controller", "kvd.v1.Jobs", "kvd.v1.Access"}),
+      health_({"kvd.v1.Kv", "kvd.v1.Cluster", "kvd.v1.Controller", "kvd.v1.Jobs", "kvd.v1.Access",
+               "kvd.v1.Bulk"}),
       reflection_({"kvd.v1.Kv", "kvd.v1.Cluster", "kvd.v1.Controller", "kvd.v1.Jobs",
-                   "kvd.v1.Access", "grpc.health.v1.Health",
+                   "kvd.v1.Access", "kvd.v1.Bulk", "grpc.health.v1.Health",
                    "grpc.reflection.v1alpha.ServerReflection"}) {
   for (size_t i = 0; i < loops_->size(); ++i) {
     kv_.push_back(std::make_unique<service::KvService>(service::KvService::Surroundings{
@@ -82,13 +84,14 @@ StoreServices::StoreServices(const Sources& s)
 }
 
 std::vector<grpc::Service*> StoreServices::all() {
-  return {&kv_methods_,          jobs_.service(),       cluster_.service(),
-          controller_.service(), stores_.service(),     raft_.service(),
-          health_.service(),     reflection_.service(), access_.service()};
+  return {&kv_methods_,      jobs_.service(), cluster_.service(), controller_.service(),
+          stores_.service(), raft_.service(), health_.service(),  reflection_.service(),
+          access_.service(), bulk_.service()};
 }
 
 void StoreServices::Start(grpc::ServerCompletionQueue* queue) {
   controller_.Start(queue, &gate_);
+  bulk_.Start(queue, &gate_);
   jobs_.Start(queue, &gate_);
   stores_.Start(queue, &gate_);
   access_.Start(queue, &gate_);
@@ -104,6 +107,7 @@ void StoreServices::Stop() {
   access_.Stop();
   cluster_.Stop();
   controller_.Stop();
+  bulk_.Stop();
   jobs_.Stop();
   stores_.Stop();
   raft_.Stop();

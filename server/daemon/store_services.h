@@ -17,6 +17,7 @@
 #include "server/group/maintenance/rebuilder.h"
 #include "server/group/maintenance/verifier.h"
 #include "server/grpc/access_service.h"
+#include "server/grpc/bulk_service.h"
 #include "server/grpc/cluster_service.h"
 #include "server/grpc/controller_service.h"
 #include "server/grpc/health_service.h"
@@ -76,6 +77,7 @@ class StoreServices {
   std::vector<std::unique_ptr<service::KvService>> kv_;  // on each of the groups' loops
   service::ClusterService cluster_;
   service::ControllerService controller_;
+  service::BulkService bulk_;
   service::JobsService jobs_;
   service::StoreService stores_;
   raft::GrpcTransportService raft_;

@@ -25,10 +25,14 @@ DataGroup::DataGroup(storage::Engine* engine, GroupId group, const DataGroupOpti
       reads_(&state_, &timestamps_, &proposer_),
       snapshots_(&state_, &handlers_.machine, &applier_),
       sizes_(&state_),
-      periodic_(&state_, &handlers_, &proposer_, &timestamps_, &sizes_) {}
+      layer_maintenance_(&state_),
+      periodic_(&state_, &handlers_, &proposer_, &timestamps_, &sizes_, &layer_maintenance_) {}
 
 // Callbacks that run while the parts are destroyed must find the group gone.
-DataGroup::~DataGroup() { state_.alive.reset(); }
+DataGroup::~DataGroup() {
+  state_.alive.reset();
+  state_.engine->CancelIngestions();
+}
 
 void DataGroup::Attach(Loop* loop, raft::Host* host, Verifier* verifier, Rebuilder* rebuilder,
                        const storage::DiskGuard* disk, DiskReader* reader) {
@@ -44,6 +48,8 @@ void DataGroup::Attach(Loop* loop, raft::Host* host, Verifier* verifier, Rebuild
 
 void DataGroup::Detach() {
   state_.attached = false;
+  state_.engine->CancelIngestions();
+  layer_maintenance_.Stop();
   periodic_.Stop();
   proposer_.Detach();
 }

@@ -57,6 +57,9 @@ class DataGroup : public raft::StateMachine, public GroupEvents {
   bool installing() const { return state_.installing; }
 
   const storage::Engine& engine() const { return *state_.engine; }
+  // The same for another thread, which may outlive the group.
+  std::shared_ptr<const storage::Engine> shared_engine() const { return state_.shared_engine; }
+  storage::SharedLayers layers() const { return state_.engine->layers(); }
   // Fetches the data that an attempt has missed.
   const LoopDisk& disk() const { return state_.loop_disk; }
   storage::MvccReader reader() const { return state_.reader(); }
@@ -143,6 +146,7 @@ class DataGroup : public raft::StateMachine, public GroupEvents {
   GroupReads reads_;
   Snapshots snapshots_;
   ShardSizes sizes_;
+  LayerMaintenance layer_maintenance_;
   PeriodicTasks periodic_;
 };
 

@@ -29,6 +29,7 @@ void PeriodicTasks::Run() {
   if (!replica_.serves()) return;
   // A corrupt replica that cannot be rebuilt continues without sweeping.
   if (!replica_.sweeper.resting() && !replica_.damaged()) handlers_->garbage.Sweep();
+  layers_->Run();
   if (!replica_.ready()) return;
   sizes_->Measure();
   YieldIfLow();

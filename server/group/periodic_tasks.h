@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "server/group/handlers/handlers.h"
+#include "server/group/layer_maintenance.h"
 #include "server/group/proposer.h"
 #include "server/group/shard_sizes.h"
 
@@ -12,12 +13,13 @@ namespace kvd::shard {
 class PeriodicTasks {
  public:
   PeriodicTasks(const ReplicaState* replica, Handlers* handlers, Proposer* proposer,
-                Timestamps* timestamps, ShardSizes* sizes)
+                Timestamps* timestamps, ShardSizes* sizes, LayerMaintenance* layers)
       : replica_(*replica),
         handlers_(handlers),
         proposer_(proposer),
         timestamps_(timestamps),
-        sizes_(sizes) {}
+        sizes_(sizes),
+        layers_(layers) {}
 
   void Start();
   void Stop() { timer_.reset(); }
@@ -39,6 +41,7 @@ class PeriodicTasks {
   Proposer* const proposer_;
   Timestamps* const timestamps_;
   ShardSizes* const sizes_;
+  LayerMaintenance* const layers_;
   std::unique_ptr<Timer> timer_;
   Index scheduled_at_;    // the applied index when the timer was set
   bool resting_ = false;  // the timer is set for longer than usual

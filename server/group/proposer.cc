@@ -1,6 +1,7 @@
 #include "server/group/proposer.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "proto/types/error.h"
 #include "proto/util/fault_point.h"
@@ -81,6 +82,7 @@ void Proposer::Propose(Command&& command, CommandCallback callback) {
   std::string encoded = Encode(command);
   // A staged row is written once more, when it becomes a version: that write cannot be rejected.
   size_t written = encoded.size() * (command.kind == CommandKind::kOutput ? 2 : 1);
+  for (const CheckedBlock& block : std::as_const(command).output->blocks) written += block.bytes;
   absl::Status space = CheckDisk(command, written);
   if (!space.ok()) return callback(std::move(space));
   std::unique_ptr<raft::Proposal> proposal = std::make_unique<CommandProposal>(std::move(callback));

@@ -69,8 +69,8 @@ class GroupSnapshotReader : public raft::SnapshotReader {
   absl::Status Check() const {
     bool version =
         storage::IsVersionKey(iterator_->key()) || storage::IsStagedKey(iterator_->key());
-    if (!version) return absl::OkStatus();
-    absl::Status whole = storage::CheckVersion(iterator_->key(), iterator_->value());
+    absl::Status whole = version ? storage::CheckVersion(iterator_->key(), iterator_->value())
+                                 : storage::CheckLayerData(iterator_->key(), iterator_->value());
     if (whole.ok()) return whole;
     absl::Status reported = replica_->Unreadable(whole);
     return absl::IsDataLoss(reported) ? absl::OkStatus() : reported;
@@ -98,7 +98,7 @@ absl::StatusOr<std::unique_ptr<raft::SnapshotReader>> Snapshots::Take() {
   // Opening an iterator reads the indexes of files. One that lacks an index is unusable.
   std::unique_ptr<raft::SnapshotReader> reader;
   bool there = snapshot_look_up_.Try(replica_.loop_disk, [&] {
-    reader = std::make_unique<GroupSnapshotReader>(replica_.engine->Snapshot(), &replica_,
+    reader = std::make_unique<GroupSnapshotReader>(replica_.engine->base().Snapshot(), &replica_,
                                                    replica_.meta.applied,
                                                    replica_.options.snapshot_chunk_bytes);
   });
@@ -131,12 +131,13 @@ void Snapshots::Install(std::unique_ptr<raft::SnapshotStage> stage, const raft::
         absl::DataLossError("the snapshot's content does not match its announced position"));
   }
   replica_.installing = true;
+  replica_.engine->CancelIngestions();
   replica_.ClearCaches();
   applier_->DropValues();
   state_version_ = NewStateVersion();
   auto installation = std::make_shared<SnapshotInstallation>(
-      replica_.engine, replica_.group, std::move(pairs), replica_.events.on_damaged_snapshot,
-      replica_.options.machine != nullptr);
+      &replica_.engine->base(), replica_.group, std::move(pairs),
+      replica_.events.on_damaged_snapshot, replica_.options.machine != nullptr);
   LoopWorker(replica_.loop, replica_.options.snapshot_installer)
       .Run([installation] { return installation->Step(); },
            [this, alive = replica_.Alive(), installation, meta, replica, done = std::move(done)] {

@@ -4,6 +4,7 @@
 #include "proto/util/fault_point.h"
 #include "raft/runtime/running_loop.h"
 #include "raft/transport/wire/who.h"
+#include "server/cluster/bulk/bulk_role.h"
 #include "server/cluster/records/access_role.h"
 #include "server/cluster/records/background_role.h"
 #include "server/cluster/records/pins.h"
@@ -70,6 +71,9 @@ Node::Node(Loop* loop, raft::HostSet* host, Groups* groups, StoreCaller* caller,
           loop_, local->group.get(),
           BackgroundRole::Machines{local->background.get(), local->pins.get(),
                                    &local->jobs->state(), &local->machine->state()});
+      bulk_ = std::make_unique<BulkRole>(
+          BulkRole::Sources{loop_, local->group.get(), caller_.get(), local->bulk.get(),
+                            &local->machine->state(), &controller_->load()});
     } else {
       local->group->handlers().garbage.SetRetention(retention_);
       local->group->handlers().garbage.SetGranted(granted_);
@@ -81,6 +85,7 @@ Node::Node(Loop* loop, raft::HostSet* host, Groups* groups, StoreCaller* caller,
     if (id == shardctrler::kControllerGroup) {
       access_.reset();
       background_.reset();
+      bulk_.reset();
       pins_.reset();
       jobs_.reset();
       desk_.reset();
@@ -110,6 +115,7 @@ void Node::Stop() {
   station_.reset();
   access_.reset();
   background_.reset();
+  bulk_.reset();
   pins_.reset();
   jobs_.reset();
   importer_.reset();
@@ -142,6 +148,7 @@ void Node::Tick() {
   if (access_ != nullptr) access_->Tick();
   if (pins_ != nullptr) pins_->Tick();
   if (background_ != nullptr) background_->Tick();
+  if (bulk_ != nullptr) bulk_->Tick();
   if (station_ != nullptr) station_->Tick();
   if (loop_->Now() >= next_report_) Report();
   // The controller may be away, or be this store's own idea.
@@ -311,6 +318,19 @@ void Node::Bootstrap(std::function<void(absl::Status)> done) {
   command.joining = {self};
   controller_->Propose(command,
                        [done = std::move(done)](const auto& result) { done(result.status()); });
+  if (marked_version_ == kFirstClusterVersion) return;
+  // In the next log entry, so that no client meets a new cluster at an older version.
+  shardctrler::Command raise;
+  raise.kind = shardctrler::CommandKind::kRaiseVersion;
+  raise.identity.version = marked_version_;
+  raise.identity.birth = identity_.birth;
+  raise.stores = {options_.store};
+  controller_->Propose(raise, [this, alive = std::weak_ptr<bool>(alive_)](const auto& result) {
+    if (alive.expired() || !result.ok() || controller_ == nullptr) return;
+    wire::ReportResponse report;
+    ToWire(controller_->identity(), report.mutable_who());
+    TakeIdentity(report);
+  });
 }
 
 }  // namespace kvd::node

@@ -31,6 +31,7 @@ namespace kvd::node {
 
 class AccessRole;
 class BackgroundRole;
+class BulkRole;
 class PinRole;
 
 struct NodeOptions {
@@ -201,6 +202,7 @@ class Node {
   void ChangeReplicas(const wire::ChangeReplicasRequest& request, const StoreDone& done);
   void TakeReport(const wire::StoreRequest& asked, const StoreDone& done);
   void AskDesk(const wire::StoreRequest& request, const StoreDone& done);
+  void ListOperations(const wire::StoreRequest& request, const StoreDone& done);
   void AskJobs(const wire::StoreRequest& request, const StoreDone& done);
   void CutJob(const wire::JobCutRequest& request, const StoreDone& done);
   void CutRange(const shard::DataGroup& group, const wire::JobCutRequest& request,
@@ -231,6 +233,7 @@ class Node {
   std::unique_ptr<AccessRole> access_;
   std::unique_ptr<PinRole> pins_;
   std::unique_ptr<BackgroundRole> background_;
+  std::unique_ptr<BulkRole> bulk_;
   std::unique_ptr<JobStation> station_;
   ClusterIdentity identity_;
   uint32_t marked_version_;

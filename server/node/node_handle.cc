@@ -6,6 +6,7 @@
 #include "proto/util/crc32c.h"
 #include "proto/util/fault_point.h"
 #include "raft/runtime/running_loop.h"
+#include "server/cluster/bulk/bulk_role.h"
 #include "server/cluster/records/access_role.h"
 #include "server/cluster/records/background_role.h"
 #include "server/cluster/records/pins.h"
@@ -45,6 +46,7 @@ void Node::Handle(wire::StoreRequest request, StoreDone done) {
     case wire::StoreRequest::kReport: return TakeReport(request, done);
     case wire::StoreRequest::kJoin: return Join(request.join(), done);
     case wire::StoreRequest::kAccess:
+    case wire::StoreRequest::kBulk:
     case wire::StoreRequest::kPin: return AskDesk(request, done);
     case wire::StoreRequest::kStanding: {
       StoreId asker(request.standing().store_id());
@@ -286,7 +288,8 @@ void Node::TakeReport(const wire::StoreRequest& asked, const StoreDone& done) {
   wire::StoreResponse response;
   *response.mutable_report() = *std::move(report);
   background_->NoteWanted(Timestamp(request.wanted_safe_point()));
-  jobs_->Want(std::min(Timestamp(request.wanted_safe_point()), pins_->Lowest()));
+  jobs_->Want(std::min(
+      {Timestamp(request.wanted_safe_point()), pins_->Lowest(), bulk_->HighestSafePoint()}));
   response.mutable_report()->set_granted_safe_point(jobs_->granted().value());
   issued_->Hear(Timestamp(request.issued()));
   response.mutable_report()->set_issued(issued_->Highest().value());
@@ -301,7 +304,22 @@ void Node::AskDesk(const wire::StoreRequest& request, const StoreDone& done) {
   if (request.has_access()) return access_->Handle(request.access(), done);
   if (request.pin().has_backup()) return background_->HandleBackup(request.pin(), done);
   if (request.has_pin()) return pins_->Handle(request.pin(), done);
+  if (request.has_bulk()) return bulk_->Handle(request.bulk(), done);
+  if (request.has_list_operations()) return ListOperations(request, done);
+  uint64_t cancelled = request.cancel().operation_id();
+  if (bulk_->Has(cancelled)) return bulk_->CancelOperation(cancelled, done);
   desk_->Handle(request, done);
+}
+
+void Node::ListOperations(const wire::StoreRequest& request, const StoreDone& done) {
+  const v1::ListOperationsRequest& list = request.list_operations();
+  auto add_changes = [this, &list, &done](absl::StatusOr<wire::StoreResponse> response) {
+    if (response.ok()) bulk_->List(list, response->mutable_list_operations());
+    done(std::move(response));
+  };
+  if (bulk_->Has(list.operation_id())) return add_changes(wire::StoreResponse());
+  // It responds to this request before it returns.
+  desk_->Handle(request, add_changes);
 }
 
 void Node::AskJobs(const wire::StoreRequest& request, const StoreDone& done) {

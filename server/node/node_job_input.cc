@@ -10,7 +10,7 @@ namespace {
 std::function<absl::StatusOr<wire::JobCutResponse>()> CutWork(const shard::DataGroup& group,
                                                               const wire::JobCutRequest& request) {
   if (!request.compared().empty()) return FindUnchanged(group, request);
-  return [engine = &group.engine(), id = group.group(),
+  return [engine = group.shared_engine(), id = group.group(),
           part = FindServed(group, {request.range().start(), request.range().end()}),
           slice_bytes = request.slice_bytes(), find = request.find_client_keys()] {
     return find ? FindClientKeys(*engine, id, part) : CutServed(*engine, id, part, slice_bytes);

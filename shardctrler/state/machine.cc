@@ -77,9 +77,9 @@ absl::Status Machine::Handle(const Command& command, const Context& context, Res
         return absl::FailedPreconditionError(
             "setting client-ahead-max-ms can be set once all stores run this version of kvd");
       }
-      if (NeedsVersion8(command.name) && state_.identity().version < kClusterVersion8) {
+      if (state_.identity().version < VersionNeededBy(command.name)) {
         return absl::FailedPreconditionError(absl::StrCat(
-            "setting ", command.name, " needs cluster version ", kClusterVersion8,
+            "setting ", command.name, " needs cluster version ", VersionNeededBy(command.name),
             ", and the cluster has version ", state_.identity().version, ": upgrade all stores"));
       }
       if (absl::Status fits = CheckEtcdSetting(command); !fits.ok()) return fits;

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "proto/types/cluster_identity.h"
 #include "proto/types/etcd_keyspace.h"
 #include "proto/types/settings.h"
 
@@ -31,11 +32,12 @@ enum class Setting : uint8_t {
   kBackupAgeSecondsMax,
   kPinAgeSecondsMax,
   kHistoryRetentionSeconds,
+  kUndoWindowSeconds,
 };
 
 inline constexpr std::string_view kClientAheadSetting = "client-ahead-max-ms";
 
-inline constexpr std::array<SettingInfo<Setting>, 20> kSettings = {{
+inline constexpr std::array<SettingInfo<Setting>, 21> kSettings = {{
     {Setting::kReplicas, "replicas", 3, 1, 7,
      "number of voters in each data group, if there are enough stores"},
     {Setting::kCoresPerGroup, "cores-per-group", 4, 1, 4096,
@@ -74,14 +76,17 @@ inline constexpr std::array<SettingInfo<Setting>, 20> kSettings = {{
      "age in seconds at which health reports a pin that keeps history beyond the retention"},
     {Setting::kHistoryRetentionSeconds, "history-retention-s", 0, 0, 31'536'000,
      "seconds for which old versions of keys are kept (0: each store's --retention-s)"},
+    {Setting::kUndoWindowSeconds, "undo-window-s", 3'600, 0, 31'536'000,
+     "seconds for which the history before a bulk change is kept, unless disk space is low"},
 }};
 
-// Whether programs before cluster version 8 refuse the setting as unknown.
-constexpr bool NeedsVersion8(std::string_view name) {
+// The cluster version, from 8 on, below which programs refuse the setting as unknown; otherwise 0.
+constexpr uint32_t VersionNeededBy(std::string_view name) {
   for (const SettingInfo<Setting>& info : kSettings) {
-    if (info.name == name) return info.setting > Setting::kEtcdGroup;
+    if (info.name != name || info.setting <= Setting::kEtcdGroup) continue;
+    return info.setting >= Setting::kUndoWindowSeconds ? kBulkClusterVersion : kClusterVersion8;
   }
-  return false;
+  return 0;
 }
 
 using Settings = kvd::Settings<kSettings>;

@@ -1,7 +1,9 @@
-// The vocabulary: the binary codec, typed errors.
+// The vocabulary: the binary codec, typed errors, row blocks.
 #include "proto/types/error.h"
+#include "proto/types/row_block.h"
 #include "proto/util/check.h"
 #include "proto/util/codec.h"
+#include "proto/util/crc32c.h"
 #include "tests/fuzz/target.h"
 
 namespace kvd {
@@ -60,6 +62,34 @@ KVD_FUZZ_TARGET(error_status) {
   (void)status.ToString();
   absl::Status again = ParseStatus(SerializeStatus(status));
   KVD_CHECK(again.code() == status.code() && InfoOf(again).kind == InfoOf(status).kind);
+}
+
+// The input is read as a block, and as the rows of a block with a valid checksum. The rows of an
+// accepted block ascend, and each survives being encoded again.
+KVD_FUZZ_TARGET(row_block) {
+  std::string wrapped;
+  Writer w(&wrapped);
+  w.Byte(0);
+  w.Fixed32(Crc32c(input));
+  w.Varint(input.size());
+  w.Raw(input);
+  for (const std::string& block : {std::string(input), wrapped}) {
+    auto checked = CheckBlock(block);
+    if (!checked.ok()) continue;
+    RowBlockReader reader;
+    RowBlockReader again;
+    RowBlockBuilder builder;
+    KVD_CHECK(reader.Open(block).ok());
+    std::string previous;
+    uint64_t rows = 0;
+    for (; reader.Next(); ++rows) {
+      KVD_CHECK(reader.row().key > previous);
+      previous = reader.row().key;
+      builder.Add(reader.row());
+      KVD_CHECK(again.Open(builder.Finish()).ok() && again.Next() && again.row() == reader.row());
+    }
+    KVD_CHECK(reader.status().ok() && rows == checked->rows && previous == checked->last_key);
+  }
 }
 
 }  // namespace

@@ -5,6 +5,7 @@ kvd_test(response_batch_test SRCS response_batch_test.cc DEPS kvd_server_grpc_tr
 kvd_test(engine_test SRCS storage/engine_test.cc DEPS kvd_server_storage_rocks RocksDB::rocksdb-shared)
 kvd_test(copied_range_test SRCS storage/copied_range_test.cc DEPS kvd_server_storage_memory kvd_raft_runtime)
 kvd_test(direct_iterator_test SRCS storage/direct_iterator_test.cc DEPS kvd_server_storage_rocks kvd_raft_encryption RocksDB::rocksdb-shared)
+kvd_test(blob_files_test SRCS storage/blob_files_test.cc DEPS kvd_server_storage_rocks RocksDB::rocksdb-shared)
 kvd_test(skipped_rows_test SRCS storage/skipped_rows_test.cc DEPS kvd_server_storage_rocks RocksDB::rocksdb-shared)
 kvd_test(cold_files_test SRCS group/cold_commands_test.cc storage/cold_files.cc storage/cold_files_test.cc DEPS kvd_server_group kvd_server_storage_rocks RocksDB::rocksdb-shared)
 kvd_test(compaction_plan_test SRCS storage/compaction_plan_test.cc DEPS kvd_server_storage_memory)
@@ -16,6 +17,7 @@ kvd_test(row_cache_test SRCS storage/row_cache_test.cc DEPS kvd_server_storage_m
 kvd_test(empty_ranges_test SRCS storage/empty_ranges_test.cc DEPS kvd_server_storage_memory kvd_raft_runtime)
 kvd_test(dispatch_test SRCS request/attach_test.cc request/request_test.cc request/scan_page_test.cc request/history_scan_test.cc request/range_index_test.cc DEPS kvd_server_request)
 kvd_test(tree_memtable_test SRCS storage/tree_memtable_test.cc DEPS kvd_server_storage_rocks kvd_raft_runtime RocksDB::rocksdb-shared)
+kvd_test(layers_test SRCS storage/layers_test.cc DEPS kvd_server_storage_layers kvd_server_storage_memory kvd_server_storage_rocks)
 kvd_test(sweeper_test SRCS storage/sweeper_test.cc DEPS kvd_server_storage_rocks kvd_raft_runtime)
 kvd_test(shard_test
   SRCS group/applied_times_test.cc group/executor_test.cc group/expirer_test.cc group/expiring_clock_test.cc group/group_clock_test.cc group/long_history_test.cc group/output_group_test.cc group/output_seeds_test.cc group/output_table_test.cc group/record_machine_test.cc group/row_cache_test.cc group/shard_load_test.cc group/shard_move_test.cc group/shard_table_test.cc

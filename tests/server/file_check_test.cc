@@ -116,6 +116,24 @@ TEST_F(FileCheckTest, ASortedFileOfTheState) {
   }
 }
 
+TEST_F(FileCheckTest, ABlobFile) {
+  ASSERT_TRUE(engine_->EnableBlobFiles().ok());
+  auto batch = engine_->NewBatch();
+  for (const char* key : {"a", "b"}) batch->Put(key, std::string(storage::kBlobBytesMin, 'v'));
+  ASSERT_TRUE(engine_->Write(*batch).ok());
+  ASSERT_TRUE(engine_->Flush().ok());
+  for (int percent = 0; percent < 100; ++percent) {
+    FlipBit("data", ".blob", percent / 100.0);
+    EXPECT_THAT(Check().damage, ElementsAre(HasSubstr(".blob: Corruption"))) << percent;
+    FlipBit("data", ".blob", percent / 100.0);
+  }
+  EXPECT_EQ(Check().damaged, 0u);
+  for (const auto& file : std::filesystem::directory_iterator(directory_.path() + "/data")) {
+    if (file.path().extension() == ".blob") std::filesystem::remove(file.path());
+  }
+  EXPECT_THAT(Check().damage, ElementsAre(HasSubstr(".blob: IO error")));
+}
+
 TEST_F(FileCheckTest, ASortedFileOfTheLog) {
   ASSERT_TRUE(log_->db()->Flush({}).ok());
   FlipBit("raft", ".sst", 0.3);

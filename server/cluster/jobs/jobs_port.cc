@@ -1,11 +1,11 @@
 #include "server/cluster/jobs/jobs_port.h"
 
 #include <algorithm>
-#include <set>
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/coordinator/state/command.h"
 #include "server/cluster/jobs/job_cut.h"
+#include "server/cluster/jobs/output_targets.h"
 
 namespace kvd::node {
 namespace {
@@ -14,20 +14,8 @@ constexpr Duration kJobCallTimeout = milliseconds(5'000);
 
 }  // namespace
 
-// A shard that moves may be served at its new owner already, though the map does not say so yet.
 std::vector<GroupId> JobsPort::GroupsOf(const std::vector<KeyRange>& ranges) const {
-  std::set<GroupId> groups;
-  const auto& shards = cluster_->shards().shards();
-  for (const KeyRange& range : ranges) {
-    auto it = shards.upper_bound(range.start);
-    if (it != shards.begin()) --it;
-    for (; it != shards.end() && (range.end.empty() || it->first < range.end); ++it) {
-      groups.insert(it->second.group);
-      const shardctrler::Operation* open = cluster_->FindOperation(it->second.operation);
-      if (open != nullptr && open->to) groups.insert(open->to);
-    }
-  }
-  return {groups.begin(), groups.end()};
+  return GroupsServing(*cluster_, ranges);
 }
 
 // Enough of them that the last ones to end are a small part of all; more would mean more of what

@@ -7,6 +7,7 @@
 #include "server/cluster/jobs/jobs_port.h"
 #include "server/cluster/jobs/jobs_port_rows.h"
 #include "server/cluster/jobs/jobs_port_staging.h"
+#include "server/cluster/jobs/output_targets.h"
 #include "server/group/state/output_codec.h"
 
 namespace kvd::node {
@@ -166,16 +167,8 @@ absl::StatusOr<JobsPort::StepAnswers> JobsPort::TargetsOf(const StepAnswers& ope
     targets[group] = answer;
     ranges.insert(ranges.end(), answer.ranges.begin(), answer.ranges.end());
   }
-  std::sort(ranges.begin(), ranges.end(),
-            [](const KeyRange& a, const KeyRange& b) { return a.start < b.start; });
-  std::string upto = all.start;
-  bool whole = !ranges.empty();
-  for (const KeyRange& range : ranges) {
-    whole = whole && range.start == upto;
-    upto = range.end;
-  }
   // A shard is just between two groups.
-  if (!whole || upto != all.end)
+  if (!CoverExactly(std::move(ranges), all))
     return absl::UnavailableError("a shard of the output's prefix is moving");
   return targets;
 }

@@ -6,6 +6,7 @@
 #include "raft/runtime/loop_worker.h"
 #include "raft/runtime/running_loop.h"
 #include "server/auth/access_machine.h"
+#include "server/cluster/bulk/bulk_machine.h"
 #include "server/cluster/records/background_machine.h"
 #include "server/cluster/records/pins.h"
 #include "server/storage/mvcc/mvcc_key.h"
@@ -31,6 +32,8 @@ absl::StatusOr<LocalGroup> OpenOne(storage::Engine* engine, shard::DataGroupOpti
     local.background = std::make_shared<BackgroundMachine>(local.jobs.get());
     local.machines->Add(BackgroundMachine::kByte, {&BackgroundMachine::kByte, 1},
                         local.background.get());
+    local.bulk = std::make_shared<BulkMachine>(&local.machine->state());
+    local.machines->Add(BulkMachine::kByte, {&BulkMachine::kByte, 1}, local.bulk.get());
     options.machine = local.machines.get();
   }
   auto opened = shard::DataGroup::Open(engine, id, options);

@@ -21,6 +21,7 @@ class AccessMachine;
 namespace kvd::node {
 
 class BackgroundMachine;
+class BulkMachine;
 class PinMachine;
 
 // A replica here.
@@ -31,6 +32,7 @@ struct LocalGroup {
   std::shared_ptr<acl::AccessMachine> access;
   std::shared_ptr<PinMachine> pins;
   std::shared_ptr<BackgroundMachine> background;
+  std::shared_ptr<BulkMachine> bulk;
   std::unique_ptr<storage::MachineSet> machines;  // all of these
   std::unique_ptr<shard::DataGroup> group;
   std::unique_ptr<ReplicaChange> change;

@@ -15,6 +15,8 @@ constexpr std::pair<const char*, const char*> kEngineProperties[] = {
     {"rocksdb.cur-size-all-mem-tables", "kvd_rocksdb_memtable_bytes"},
     {"rocksdb.block-cache-usage", "kvd_rocksdb_block_cache_bytes"},
     {"rocksdb.total-sst-files-size", "kvd_rocksdb_sst_bytes"},
+    {"rocksdb.total-blob-file-size", "kvd_rocksdb_blob_bytes"},
+    {"rocksdb.live-blob-file-garbage-size", "kvd_rocksdb_blob_garbage_bytes"},
     {"rocksdb.estimate-num-keys", "kvd_rocksdb_estimated_keys"},
 };
 

@@ -10,6 +10,7 @@
 #include "proto/util/check.h"
 #include "server/daemon/identity/ending.h"
 #include "server/group/state/group_meta.h"
+#include "server/storage/layers/layered_engine.h"
 #include "shardctrler/state/types.h"
 
 namespace kvd::server {
@@ -119,6 +120,11 @@ absl::Status Databases::OpenLog() {
   return settled.ok() ? OpenLog() : settled;
 }
 
+uint64_t Databases::large_log_buffer_bytes() const {
+  return std::clamp<uint64_t>(4 * (options_.write_buffer_mb << 20), raft::kLogBufferBytes,
+                              64 << 20);
+}
+
 bool Databases::IsFounding() const {
   return !OwnerOf(log_->loaded()) &&
          files_->identity().state == StoreIdentity::State::kBootstrapping;
@@ -145,10 +151,10 @@ absl::Status Databases::OpenEngine() {
   engine.compaction_room = &compactions_;
   engine.uncompacted_bytes = marks_.low_water_bytes / 2;
   engine.safe_point = [](const storage::Engine& e, GroupId group) {
-    auto bytes = e.GetPersisted(shard::SafePointKey(group));
-    if (!bytes.ok()) return Timestamp();
-    auto safe_point = shard::DecodeSafePoint(*bytes);
-    return safe_point.ok() ? *safe_point : Timestamp();
+    return shard::DurableSafePoint(e, group).value_or(Timestamp());
+  };
+  engine.layer_pin = [](const storage::Engine& e, GroupId group) {
+    return storage::DurableLayerPin(e, group).value_or(Timestamp());
   };
   engine.on_full_disk = Die;
   engine.on_failed_write = [](const std::string& what) { Die(absl::StrCat("storage: ", what)); };

@@ -40,6 +40,8 @@ class Databases {
 
   DataDisk* disk() { return &disk_; }
   const storage::DiskMarks& marks() const { return marks_; }
+  // The size of the log's write buffer during a fast load: see LargeValues.
+  uint64_t large_log_buffer_bytes() const;
   // Null before they are opened.
   raft::RocksLogStore* log() const { return log_.get(); }
   storage::RocksEngine* engine() const { return engine_.get(); }

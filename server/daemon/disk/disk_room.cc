@@ -6,7 +6,8 @@ namespace kvd::server {
 
 DiskRoom::DiskRoom(Loop* loop, Databases* databases) : loop_(loop), databases_(databases) {}
 
-void DiskRoom::Start(raft::HostSet* host) {
+void DiskRoom::Start(raft::HostSet* host, const std::vector<Loop*>& readers) {
+  large_values_ = std::make_unique<LargeValues>(loop_, readers, &worker_, databases_);
   reclaimer_ = std::make_unique<Reclaimer>(loop_, &worker_, databases_->log(), databases_->engine(),
                                            databases_->disk(), databases_->marks().floor_bytes);
   watch_ = std::make_unique<shard::DiskWatch>(
@@ -14,7 +15,13 @@ void DiskRoom::Start(raft::HostSet* host) {
       [this](bool low) { low ? reclaimer_->Want() : reclaimer_->Rest(); });
 }
 
+void DiskRoom::Watch(uint32_t cluster_version, bool replicated) {
+  large_values_->Watch(
+      {cluster_version, replicated, guard().state() == DiskState::kOk ? BytesToSpare() : 0});
+}
+
 void DiskRoom::Stop() {
+  large_values_.reset();
   watch_.reset();
   reclaimer_.reset();
 }

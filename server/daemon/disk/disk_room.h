@@ -4,11 +4,13 @@
 
 #include <cstdint>
 #include <memory>
+#include <vector>
 
 #include "kvd/v1/cluster.pb.h"
 #include "raft/runtime/thread_worker.h"
 #include "server/cluster/replicas/load_report.h"
 #include "server/daemon/disk/databases.h"
+#include "server/daemon/disk/large_values.h"
 #include "server/daemon/disk/reclaimer.h"
 #include "server/group/maintenance/disk_watch.h"
 #include "server/http/metrics.h"
@@ -20,7 +22,11 @@ class DiskRoom {
   // `loop` and `databases`, which are open, outlive it.
   DiskRoom(Loop* loop, Databases* databases);
 
-  void Start(raft::HostSet* host);
+  // `readers`: the loops that read the state.
+  void Start(raft::HostSet* host, const std::vector<Loop*>& readers);
+  // Call once a second, from Start to Stop. `replicated`: a group of this store has another
+  // replica.
+  void Watch(uint32_t cluster_version, bool replicated);
   // Before the host ends.
   void Stop();
   // Ends compactions that were asked for, which may have minutes before them, and waits for the
@@ -43,6 +49,7 @@ class DiskRoom {
   Databases* const databases_;
   ThreadWorker worker_;
   std::unique_ptr<Reclaimer> reclaimer_;
+  std::unique_ptr<LargeValues> large_values_;
   std::unique_ptr<shard::DiskWatch> watch_;
 };
 

@@ -6,9 +6,11 @@
 #include <rocksdb/table.h>
 #include <rocksdb/transaction_log.h>
 
+#include <algorithm>
 #include <filesystem>
 
 #include "absl/strings/str_cat.h"
+#include "server/storage/rocks/sst/blob_file.h"
 
 namespace kvd::server {
 namespace {
@@ -21,6 +23,18 @@ constexpr int kTriesMax = 3;
 std::string ShortName(const std::string& path) {
   std::filesystem::path p(path);
   return (p.parent_path().filename() / p.filename()).string();
+}
+
+rocksdb::Status VerifySstFile(rocksdb::Env* env, const std::string& path) {
+  // A cache would hide blocks that have become corrupt on the disk.
+  rocksdb::BlockBasedTableOptions table;
+  table.no_block_cache = true;
+  rocksdb::Options options;
+  options.env = env;
+  options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
+  rocksdb::SstFileReader reader(options);
+  rocksdb::Status status = reader.Open(path);
+  return status.ok() ? reader.VerifyChecksum() : status;
 }
 
 }  // namespace
@@ -39,12 +53,12 @@ bool FileCheck::Step(shard::StorageTotals* out) {
       if (StepLogFiles(out)) return true;
       batches_.reset();
       phase_ = Phase::kSorted;
-      ListSorted(log_->db());
-      ListSorted(engine_->db());
+      files_ = LiveFiles(log_->db());
+      for (File& file : LiveFiles(engine_->db())) files_.push_back(std::move(file));
       return true;
     case Phase::kSorted:
       if (files_.empty()) return false;
-      CheckSorted(files_.front(), out);
+      CheckFile(files_.front(), out);
       files_.pop_front();
       return true;
   }
@@ -91,40 +105,41 @@ bool FileCheck::StepLogFiles(shard::StorageTotals* out) {
   return false;
 }
 
-void FileCheck::ListSorted(rocksdb::DB* db) {
-  std::vector<rocksdb::LiveFileMetaData> files;
-  db->GetLiveFilesMetaData(&files);
-  for (const rocksdb::LiveFileMetaData& file : files)
-    files_.push_back({db, file.db_path + file.name});
+std::deque<FileCheck::File> FileCheck::LiveFiles(rocksdb::DB* db) {
+  rocksdb::ColumnFamilyMetaData family;
+  db->GetColumnFamilyMetaData(&family);
+  auto path = [db](const std::string& name) {
+    return (db->GetName() / std::filesystem::path(name).filename()).string();
+  };
+  std::deque<File> files;
+  for (const rocksdb::LevelMetaData& level : family.levels) {
+    for (const rocksdb::SstFileMetaData& file : level.files)
+      files.push_back({db, path(file.relative_filename), std::nullopt});
+  }
+  for (const rocksdb::BlobMetaData& file : family.blob_files)
+    files.push_back({db, path(file.blob_file_name), file.total_blob_count});
+  return files;
 }
 
-void FileCheck::CheckSorted(const File& file, shard::StorageTotals* out) {
-  // A cache would answer for blocks that are damaged on the disk by now.
-  rocksdb::BlockBasedTableOptions table;
-  table.no_block_cache = true;
-  rocksdb::Options options;
-  options.env = file.db->GetEnv();
-  options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
-  rocksdb::SstFileReader reader(options);
-  rocksdb::Status status = reader.Open(file.path);
-  if (status.ok()) status = reader.VerifyChecksum();
+void FileCheck::CheckFile(const File& file, shard::StorageTotals* out) {
+  rocksdb::Status status =
+      file.blobs ? storage::VerifyBlobFile(file.db->GetFileSystem(), file.path, *file.blobs)
+                 : VerifySstFile(file.db->GetEnv(), file.path);
   std::error_code gone;
   uint64_t bytes = std::filesystem::file_size(file.path, gone);
   if (!gone) out->bytes += bytes;
   if (status.ok()) return;
-  std::vector<rocksdb::LiveFileMetaData> files;
-  file.db->GetLiveFilesMetaData(&files);
-  for (const rocksdb::LiveFileMetaData& live : files) {
-    if (live.db_path + live.name != file.path) continue;
-    std::string what = absl::StrCat(ShortName(file.path), ": ", status.ToString());
-    if (file.db == engine_->db() && status.IsCorruption()) {
-      out->NoteState(std::move(what));
-    } else {
-      out->Note(std::move(what));
-    }
-    return;
+  // A compaction may have replaced the file in the meantime.
+  auto is_file = [&file](const File& live) { return live.path == file.path; };
+  if (std::ranges::none_of(LiveFiles(file.db), is_file)) return;
+  std::string what = absl::StrCat(ShortName(file.path), ": ", status.ToString());
+  // RocksDB does not notice a missing blob file when it opens the database.
+  bool corrupt = status.IsCorruption() || (file.blobs && status.IsPathNotFound());
+  if (file.db == engine_->db() && corrupt) {
+    out->NoteState(std::move(what));
+  } else {
+    out->Note(std::move(what));
   }
-  // A compaction has replaced it meanwhile.
 }
 
 }  // namespace kvd::server

@@ -1,9 +1,10 @@
 // Checks what a running store has on its disk, against RocksDB's checksums and the log's own: every
-// entry of the Raft log, every sorted file of both databases, every log file of the Raft log.
+// entry of the Raft log, every SST and blob file, every log file of the Raft log.
 #pragma once
 
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "raft/log/rocks/rocks_log_store.h"
@@ -22,20 +23,21 @@ class FileCheck : public shard::StorageCheck {
   FileCheck(const raft::RocksLogStore* log, const storage::RocksEngine* engine);
   ~FileCheck() override;
 
-  // Entries first, then the log files, then the sorted files, one in a slice.
+  // Entries first, then the log files, then the SST and blob files, one in a slice.
   bool Step(shard::StorageTotals* out) override;
 
  private:
   struct File {
     rocksdb::DB* db;
     std::string path;
+    std::optional<uint64_t> blobs;  // the number of records, if it is a blob file
   };
 
   bool StepEntries(shard::StorageTotals* out);
   // The log files hold every batch up to the last one that was written when this began.
   bool StepLogFiles(shard::StorageTotals* out);
-  void ListSorted(rocksdb::DB* db);
-  void CheckSorted(const File& file, shard::StorageTotals* out);
+  static std::deque<File> LiveFiles(rocksdb::DB* db);
+  void CheckFile(const File& file, shard::StorageTotals* out);
 
   const raft::RocksLogStore* const log_;
   const storage::RocksEngine* const engine_;

@@ -54,7 +54,7 @@ void LogApplied(const raft::Entry& entry, const shard::CommandResult& result) {
 }
 
 shard::DataGroupOptions GroupOptionsOf(const ServerOptions& options, Worker* snapshot_stager,
-                                       Worker* snapshot_installer) {
+                                       Worker* snapshot_installer, Worker* layer_worker) {
   shard::DataGroupOptions group;
   group.retention = std::chrono::seconds(options.retention_s);
   // These counts are the leader's, and travel in its log entries.
@@ -68,6 +68,10 @@ shard::DataGroupOptions GroupOptionsOf(const ServerOptions& options, Worker* sna
       options.read_mode == "lease" ? raft::ReadMode::kLease : raft::ReadMode::kReadIndex;
   group.snapshot_stager = snapshot_stager;
   group.snapshot_installer = snapshot_installer;
+  group.layer_worker = layer_worker;
+  storage::LayerLimits& layers = group.layer_limits;
+  layers.step_versions = Budget(layers.step_versions, 16);
+  layers.expanded_bytes = Budget(layers.expanded_bytes, 1 << 10);
   return group;
 }
 
@@ -126,6 +130,7 @@ absl::Status GroupStates::Open(uint64_t now_s) {
 void GroupStates::Close() {
   snapshot_stager_.Stop();
   snapshot_installer_.Stop();
+  layer_worker_.Stop();
   groups_.reset();
 }
 
@@ -134,7 +139,8 @@ absl::Status GroupStates::Read() {
   if (!opened.ok()) return opened;
   const std::string& directory = options_.data_dir;
   groups_ = std::make_unique<node::Groups>(
-      databases_->engine(), GroupOptionsOf(options_, &snapshot_stager_, &snapshot_installer_),
+      databases_->engine(),
+      GroupOptionsOf(options_, &snapshot_stager_, &snapshot_installer_, &layer_worker_),
       [directory](shard::DataGroup* group) {
         group->on_fatal = [](const absl::Status& status) { Die(std::string(status.message())); };
         group->on_applied = LogApplied;

@@ -41,6 +41,7 @@ class GroupStates {
   // shard::DataGroupOptions.
   ThreadWorker snapshot_stager_;
   ThreadWorker snapshot_installer_;
+  ThreadWorker layer_worker_;
   std::unique_ptr<node::Groups> groups_;
   bool given_up_ = false;
 };

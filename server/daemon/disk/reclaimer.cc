@@ -12,6 +12,7 @@
 
 #include "raft/rocks/spare_time.h"
 #include "server/storage/engine/compaction_plan.h"
+#include "server/storage/rocks/blob_gc.h"
 
 namespace kvd::server {
 namespace {
@@ -25,6 +26,8 @@ constexpr Duration kRestAfter = std::chrono::milliseconds(500);
 // Where what was flushed can't be compacted, it waits in memory rather than in ever more files.
 constexpr uint64_t kFlushedFilesMax = 100;
 constexpr uint64_t kFlushLeavesBytes = 4 << 20;
+// The compactions of the pass have found the garbage already, and a small gain is worth a rewrite.
+constexpr storage::BlobGcOptions kUrgentBlobGc = {.find_garbage = false, .garbage_share_min = 0.1};
 
 uint64_t Property(rocksdb::DB* db, const char* name) {
   uint64_t value = 0;
@@ -81,7 +84,8 @@ class ReclaimJob : public Job {
         floor_bytes_(floor_bytes),
         pause_(pause),
         wanted_(std::move(wanted)),
-        done_(std::move(done)) {}
+        done_(std::move(done)),
+        blobs_(engine, kUrgentBlobGc) {}
 
   bool Step() override {
     if (!flushed_) {
@@ -98,10 +102,11 @@ class ReclaimJob : public Job {
       flushed_ = true;
       return true;
     }
-    if (steps_.empty() || !*wanted_) {
+    if (!*wanted_ || (steps_.empty() && !CollectBlobs())) {
       done_();
       return false;
     }
+    if (steps_.empty()) return true;
     log_->DropCutFiles();  // the log is cut further as the state reaches the disk
     Compact(steps_.front().first, steps_.front().second);
     steps_.pop_front();
@@ -137,11 +142,27 @@ class ReclaimJob : public Job {
     return db == engine_->db() && engine_->HoldsGarbage(step.first_key, step.last_key);
   }
 
+  // The space that a compaction must leave free.
+  uint64_t BytesToLeave(uint64_t free) const {
+    bool gone = free + disk_->ReserveBytes() < floor_bytes_;
+    return gone ? floor_bytes_ / 2 : floor_bytes_ + floor_bytes_ / 4;
+  }
+
+  // Returns false when there is nothing more to collect.
+  bool CollectBlobs() {
+    uint64_t garbage = Property(engine_->db(), "rocksdb.live-blob-file-garbage-size");
+    if (garbage == 0) return false;
+    if (garbage > disk_->ReserveBytes()) disk_->ReleaseReserve();
+    uint64_t free = disk_->FreeBytes();
+    uint64_t spare = free - std::min(free, BytesToLeave(free));
+    disk_->LimitCompactions(spare);
+    return blobs_.Step(spare);
+  }
+
   void Compact(rocksdb::DB* db, const storage::CompactionStep& step) {
     if (!step.merges && !HoldsGarbage(db, step)) return;
     uint64_t free = disk_->FreeBytes();
-    bool gone = free + disk_->ReserveBytes() < floor_bytes_;
-    uint64_t left = gone ? floor_bytes_ / 2 : floor_bytes_ + floor_bytes_ / 4;
+    uint64_t left = BytesToLeave(free);
     uint64_t needed = step.bytes + left;
     if (free < needed && free + disk_->ReserveBytes() >= needed) {
       disk_->ReleaseReserve();
@@ -164,6 +185,7 @@ class ReclaimJob : public Job {
   const bool pause_;
   const std::shared_ptr<const std::atomic<bool>> wanted_;  // until there is room again
   const std::function<void()> done_;
+  storage::BlobGc blobs_;
   bool flushed_ = false;
   std::deque<std::pair<rocksdb::DB*, storage::CompactionStep>> steps_;
 };

@@ -84,8 +84,12 @@ void CollectCounters(const raft::HostCounters& counters, service::Metrics* metri
 
 // Of all groups together.
 void CollectRows(const node::Groups& groups, service::Metrics* metrics) {
-  uint64_t hits = 0, misses = 0, bytes = 0, swept = 0;
+  uint64_t hits = 0, misses = 0, bytes = 0, swept = 0, row_layers = 0, range_tombstones = 0;
   for (const auto& [id, local] : groups.all()) {
+    if (storage::SharedLayers layers = local.group->layers()) {
+      row_layers += layers->rows().size();
+      range_tombstones += layers->layers().size() - layers->rows().size();
+    }
     hits += local.group->row_cache().hits();
     misses += local.group->row_cache().misses();
     bytes += local.group->row_cache().bytes();
@@ -100,6 +104,11 @@ void CollectRows(const node::Groups& groups, service::Metrics* metrics) {
                static_cast<double>(bytes));
   metrics->SetTotal("kvd_swept_keys_total", "Dead keys removed by the sweep",
                     static_cast<double>(swept));
+  metrics->Set("kvd_bulk_ingestions_pending",
+               "Committed parts of bulk changes whose rows are not ingested yet",
+               static_cast<double>(row_layers));
+  metrics->Set("kvd_range_tombstones", "Range tombstones whose hidden versions are still stored",
+               static_cast<double>(range_tombstones));
 }
 
 }  // namespace

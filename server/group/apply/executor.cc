@@ -131,6 +131,10 @@ absl::Status Executor::CheckLocks(const Command& command) const {
   if (!status.ok() || !meta_->outputs.locks()) return status;
   auto note = [&status](std::string_view key, const OutputRecord* lock) {
     if (lock == nullptr) return;
+    if (lock->owner.bulk()) {
+      return status.Update(
+          BusyError(absl::StrCat(NameOf(lock->owner), " has locked key ", Printable(key)), 10));
+    }
     status.Update(ConflictError(
         key, absl::StrCat("the output of job ", lock->owner.job, " is being published there")));
   };
@@ -183,6 +187,10 @@ absl::StatusOr<CommandResult> Executor::ResultOf(const Command& command,
     if (outcome.writes) result.version = primary.timestamp;
     return result;
   }
+  // The keys that the earlier attempt wrote may all have moved to other groups since.
+  const TransactionVote& others = command.transaction->others;
+  if (result.status.ok() && (outcome.otherwise ? others.otherwise : others.operations).writes)
+    result.version = primary.timestamp;
   for (const Operation& op : outcome.otherwise ? command.otherwise : command.operations) {
     OperationResult item;
     auto left = reader_.At(op.key, primary.timestamp);

@@ -15,7 +15,8 @@ constexpr uint32_t kKeysMax = 1'000;
 constexpr size_t kValueBytesReadMax = 4 << 20;
 
 bool IsBlocked(const GroupMeta& meta, const ShardDescriptor& shard) {
-  return shard.state != ShardState::kServing || meta.outputs.LockOn(shard.range) != nullptr;
+  return shard.state != ShardState::kServing || meta.outputs.LockOn(shard.range) != nullptr ||
+         meta.outputs.HasExpiringRows(shard.range);
 }
 
 std::string_view NameOf(std::string_view engine_key) {
@@ -129,11 +130,13 @@ absl::Status Expirer::Take(std::string_view key) {
   const ShardDescriptor* shard = meta_->shards.At(key);
   if (shard == nullptr) return absl::OkStatus();
   bool locked = meta_->outputs.LockOn(key) != nullptr || meta_->transactions.IsLocked(key);
-  if (shard->state != ShardState::kServing || locked) {
+  bool blocked = shard->state != ShardState::kServing || locked;
+  // The hint may belong to a staged row, which must be examined again after its commit.
+  if (blocked || meta_->outputs.HasExpiringRows(shard->range)) {
     batch_->Put(storage::MetaKey(group_, ParkedName(shard->id, key)), "");
     meta_->parked = true;
-    return absl::OkStatus();
   }
+  if (blocked) return absl::OkStatus();
   auto newest = reader_.Newest(key, timestamp_);
   if (!newest.ok()) return newest.status();
   if (!newest->has_value()) return absl::OkStatus();

@@ -52,6 +52,13 @@ class RecentWrites {
   void Forget(ShardId id) { shards_.erase(id); }
   void Clear() { shards_.clear(); }
 
+  // Keys of the range have got versions at `timestamp` that were not noted.
+  void Skip(const KeyRange& range, Timestamp timestamp) {
+    for (auto& [id, shard] : shards_) {
+      if (shard.range.Overlaps(range)) shard.since = std::max(shard.since, timestamp);
+    }
+  }
+
   void Note(std::string_view key, Timestamp timestamp) {
     for (auto& [id, shard] : shards_) {
       if (!shard.range.Contains(key)) continue;

@@ -98,6 +98,8 @@ bool ExpiryHandler::NeedsExpiringClock(const Command& command) const {
   // Rows with a TTL come from a group that has such a clock: so the cluster is at version 2.
   if (command.kind == CommandKind::kShard)
     return command.step->kind == StepKind::kImport && HaveEnds(command.step->rows);
+  if (command.kind == CommandKind::kOutput)
+    return std::ranges::any_of(command.output->blocks, &CheckedBlock::expiring);
   bool writes = command.kind == CommandKind::kWrite || command.kind == CommandKind::kTransaction;
   if (!writes || !replica_.HasExpiringClock()) return false;
   for (const auto* operations : {&command.operations, &command.otherwise}) {

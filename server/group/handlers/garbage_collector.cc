@@ -24,6 +24,8 @@ std::optional<Command> GarbageCollector::NextTask(Timestamp now) {
   // The clock of an idle group stands still, and so does its safe point. With little free space,
   // even its last deletes must be collected.
   bool idle = meta.clock <= meta.safe_point + (step << kTimestampCounterBits);
+  storage::SharedLayers layers = replica_.engine->layers();
+  if (layers != nullptr && layers->layers().back().id.at > meta.safe_point) idle = false;
   if (idle && replica_.disk->state() == DiskState::kOk) return std::nullopt;
   Timestamp wanted =
       std::min({TimestampFromMillis(MillisOf(now) - retention), meta.clock, meta.pin()});
@@ -53,10 +55,11 @@ void GarbageCollector::SweepStep() {
   if (!replica_.sweeper.passing()) {
     // The durable safe point is no higher than this one.
     if (!replica_.sweeper.CanBegin(replica_.meta.safe_point)) return;
-    auto bytes = replica_.engine->GetPersisted(SafePointKey(replica_.group));
-    auto safe_point = bytes.ok() ? DecodeSafePoint(*bytes) : bytes.status();
+    auto safe_point = DurableSafePoint(*replica_.engine, replica_.group);
     if (!safe_point.ok()) return replica_.Unread(safe_point.status());
-    durable = *safe_point;
+    auto pin = storage::DurableLayerPin(*replica_.engine, replica_.group);
+    if (!pin.ok()) return replica_.Unread(pin.status());
+    durable = std::min(*safe_point, *pin);
   }
   auto removed = replica_.sweeper.Step(durable, replica_.options.sweep_keys_max);
   if (Attempt::HasMissed()) return;

@@ -43,6 +43,7 @@ absl::Status ShardHandler::ExecuteStep(const Command& command, Timestamp timesta
   }
   if (effect->erased) {
     auto [begin, end] = storage::VersionBounds(replica_.group, *effect->erased);
+    replica_.engine->Erase(*effect->erased, kTimestampMax, batch);
     batch.DeleteRange(begin, end);
     replica_.row_cache.Clear();
   }
@@ -103,7 +104,7 @@ absl::Status ShardHandler::CheckLeaves(const ShardStep& step, Timestamp now) {
   const OutputRecord* lock = replica_.meta.outputs.LockOn(shard->range);
   if (lock == nullptr) lock = replica_.meta.outputs.StagedOn(shard->range, now);
   if (lock == nullptr) return absl::OkStatus();
-  return BusyError(absl::StrCat("the output of job ", lock->owner.job,
+  return BusyError(absl::StrCat("the output of ", NameOf(lock->owner),
                                 " is being published in shard ", shard->id.value()),
                    50);
 }

@@ -47,7 +47,10 @@ absl::Status SnapshotPairs::Check(std::string_view key, std::string_view value) 
   if (version && (!user_key || !storage::DecodeVersion(value))) {
     return absl::DataLossError("a version in a snapshot is malformed");
   }
-  whole_ = whole_ && (!version || storage::CheckVersion(key, value).ok());
+  absl::Status intact =
+      version ? storage::CheckVersion(key, value) : storage::CheckLayerData(key, value);
+  if (!intact.ok() && !version && !storage::IsBlockKey(key)) return intact;
+  whole_ = whole_ && intact.ok();
   return absl::OkStatus();
 }
 

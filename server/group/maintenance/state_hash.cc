@@ -71,6 +71,13 @@ void StateHasher::AddVersion(std::string_view engine_key, std::string_view value
 void StateHasher::Add(std::string_view engine_key, std::string_view value) {
   totals_.bytes += engine_key.size() + value.size();
   if (storage::IsVersionKey(engine_key)) return AddVersion(engine_key, value);
+  // The versions that layers stand for are hashed instead.
+  if (storage::IsLayerData(engine_key)) {
+    absl::Status intact = storage::CheckLayerData(engine_key, value);
+    if (!intact.ok() && ++totals_.damaged == 1)
+      totals_.first_damage = std::string(intact.message());
+    return;
+  }
   if (storage::IsStagedKey(engine_key)) {
     auto row = storage::DecodeVersion(value);
     Check(engine_key, row.has_value() ? &*row : nullptr);

@@ -8,6 +8,7 @@
 #include "raft/host/host.h"
 #include "raft/runtime/worker.h"
 #include "server/group/state/command.h"
+#include "server/storage/layers/layer_limits.h"
 
 namespace kvd::shard {
 
@@ -42,6 +43,9 @@ struct DataGroupOptions {
   // longer. Null: the caller does the work and blocks. Both outlive the group.
   Worker* snapshot_stager = nullptr;
   Worker* snapshot_installer = nullptr;
+  // Converts the rows of bulk changes to SST files. Null: the loop does. Outlives the group.
+  Worker* layer_worker = nullptr;
+  storage::LayerLimits layer_limits;
 };
 
 // Each callback may be empty.

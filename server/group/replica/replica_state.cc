@@ -1,6 +1,7 @@
 #include "server/group/replica/replica_state.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
@@ -12,7 +13,7 @@ namespace kvd::shard {
 ReplicaState::ReplicaState(storage::Engine* engine_in, GroupId group_in,
                            const DataGroupOptions& options_in, const GroupEvents* events_in,
                            GroupMeta meta_in)
-    : engine(engine_in),
+    : shared_engine(std::make_shared<storage::LayeredEngine>(engine_in, group_in)),
       group(group_in),
       options(options_in),
       events(*events_in),
@@ -20,7 +21,7 @@ ReplicaState::ReplicaState(storage::Engine* engine_in, GroupId group_in,
       row_cache(options.row_cache_bytes, options.row_cache_row_bytes_max),
       recent(options.recent_writes_bytes_max, options.changes_bytes_max),
       load(group.value()),
-      sweeper(engine, group, Timestamp()) {
+      sweeper(engine_in, group, Timestamp()) {
   Reset(std::move(meta_in));
 }
 
@@ -52,11 +53,12 @@ void ReplicaState::ClearCaches() {
 
 void ReplicaState::Reset(GroupMeta replacement) {
   meta = std::move(replacement);
+  engine->Reset(std::exchange(meta.loaded_layers, {}));
   recent.Clear();
   for (const auto& [start, shard] : meta.shards.shards()) NoteExport(shard.id);
   writers.Restart(meta.clock);
   recent.changes().Restart(meta.clock);
-  sweeper = storage::Sweeper(engine, group, meta.clock);
+  sweeper = storage::Sweeper(&engine->base(), group, meta.clock);
 }
 
 void ReplicaState::Unread(const absl::Status& status) const {

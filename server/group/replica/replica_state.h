@@ -14,6 +14,7 @@
 #include "server/group/replica/group_options.h"
 #include "server/group/replica/touched_keys.h"
 #include "server/storage/engine/disk_guard.h"
+#include "server/storage/layers/layered_engine.h"
 #include "server/storage/mvcc/sweeper.h"
 
 namespace kvd::shard {
@@ -72,7 +73,9 @@ struct ReplicaState {
   absl::Status Halt(const absl::Status& status);
   void Fatal(const absl::Status& status) const;
 
-  storage::Engine* const engine;
+  // Shared with work on other threads, which may outlive the group.
+  const std::shared_ptr<storage::LayeredEngine> shared_engine;
+  storage::LayeredEngine* const engine = shared_engine.get();
   const GroupId group;
   const DataGroupOptions options;
   const GroupEvents& events;

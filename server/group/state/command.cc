@@ -229,6 +229,8 @@ absl::Status CheckOutputRows(std::string_view rows) {
 
 absl::Status CheckOutput(const OutputStep& step) {
   if (!step.owner.submitted) return absl::InvalidArgumentError("output.owner.submitted: is 0");
+  if (size_t bytes = BlockBytesOf(step); bytes > kRequestBytesMax)
+    return LimitError("output.blocks", kRequestBytesMax, bytes, "bytes");
   if (step.kind == OutputStepKind::kStage) return CheckOutputRows(step.rows);
   if (step.kind != OutputStepKind::kOpen) return absl::OkStatus();
   if (step.range.Empty()) {
@@ -247,7 +249,7 @@ size_t EncodedBytes(const Command& c) {
   constexpr size_t kHead = 64;
   constexpr size_t kEach = 24;  // lengths, numbers, the type
   size_t bytes = kHead + c.range.start.size() + c.range.end.size() + c.payload.size() +
-                 c.step->rows.size() + c.output->rows.size();
+                 c.step->rows.size() + c.output->rows.size() + BlockBytesOf(*c.output);
   for (const std::string& key : c.listing->keys) bytes += kEach + key.size();
   for (const Condition& condition : c.conditions) {
     bytes += kEach + condition.key.size() + condition.value.size() + condition.end.size();

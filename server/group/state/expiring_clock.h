@@ -20,17 +20,13 @@
 #include "proto/util/codec.h"
 #include "proto/util/ids.h"
 #include "raft/runtime/time.h"
+#include "server/storage/mvcc/version.h"
 
 namespace kvd::shard {
 
-// What a version that ends by this clock has as its expiry. Above all timestamps: reads see a value
-// until the group deletes it.
-inline constexpr uint64_t kEndsByClock = uint64_t{1} << 63;
-constexpr Timestamp ExpiryAt(uint64_t end_ms) { return Timestamp(kEndsByClock | end_ms); }
-// Milliseconds on this clock; 0: the version does not end, or by a timestamp.
-constexpr uint64_t EndOf(Timestamp expiry) {
-  return expiry.value() < kEndsByClock ? 0 : expiry.value() & ~kEndsByClock;
-}
+using storage::EndOf;
+using storage::ExpiryAt;
+using storage::kEndsByClock;
 
 // What one process of a replica subtracts from its own clock.
 struct ClockMark {

@@ -6,6 +6,7 @@
 #include "server/group/state/output_codec.h"
 #include "server/group/state/shard_codec.h"
 #include "server/group/state/transaction_codec.h"
+#include "server/storage/layers/layer_set.h"
 #include "server/storage/mvcc/mvcc_key.h"
 
 namespace kvd::shard {
@@ -62,6 +63,11 @@ constexpr Record kRecords[] = {
     {"outputs",
      [](Reader& r, GroupMeta* meta) {
        meta->outputs.RestoreClosedBelow(Timestamp(r.Fixed64()));
+       return r.Done();
+     }},
+    {"bulk",
+     [](Reader& r, GroupMeta* meta) {
+       meta->outputs.RestoreClosedBelow(Timestamp(r.Fixed64()), /*bulk=*/true);
        return r.Done();
      }},
     {"fence",
@@ -162,6 +168,9 @@ absl::StatusOr<GroupMeta> GroupMeta::Load(const storage::View& view, GroupId gro
     absl::Status loaded = LoadAll(view, group, kind, &meta);
     if (!loaded.ok()) return loaded;
   }
+  auto layers = storage::LayerSet::Load(view, group);
+  if (!layers.ok()) return layers.status();
+  meta.loaded_layers = *std::move(layers);
   return meta;
 }
 
@@ -299,6 +308,8 @@ void GroupMeta::StoreOutputs(const OutputEffect& effect, storage::WriteBatch& ba
   }
   if (!effect.closed) return;
   batch.Put(MetaKey(group, "outputs"), EncodeTime(outputs.closed_below()));
+  if (Timestamp bulk = outputs.closed_below(/*bulk=*/true))
+    batch.Put(MetaKey(group, "bulk"), EncodeTime(bulk));
 }
 
 void GroupMeta::StorePrepared(uint64_t run, storage::WriteBatch& batch, GroupId group) const {
@@ -335,6 +346,11 @@ void GroupMeta::StoreExpiring(storage::WriteBatch& batch, GroupId group) const {
   w.Bytes(due_from);
   w.Byte(parked ? 1 : 0);
   batch.Put(MetaKey(group, "expiring"), out);
+}
+
+absl::StatusOr<Timestamp> DurableSafePoint(const storage::Engine& engine, GroupId group) {
+  auto bytes = engine.GetPersisted(SafePointKey(group));
+  return bytes.ok() ? DecodeSafePoint(*bytes) : bytes.status();
 }
 
 absl::StatusOr<Index> DecodeAppliedIndex(const std::optional<std::string>& bytes) {

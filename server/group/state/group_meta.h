@@ -12,6 +12,7 @@
 //   meta "o" job       an output on its way into the data; job: time of submission, number (8 B)
 //   meta "p" job       1 B: that its output is published here, or given up
 //   meta "outputs"     when the jobs were submitted before which all are over
+//   meta "bulk"        the same for bulk changes
 //   meta "t" run       part of a write over several groups that is prepared here; run: 8 B
 //   meta "u" run       decision on such a write, until all its groups know it
 //   meta "x" expiry    (8 B big-endian) one per expiry ahead: when the clock has to move. Of
@@ -39,6 +40,7 @@
 #include "server/group/state/shard_table.h"
 #include "server/group/state/transaction_table.h"
 #include "server/storage/engine/engine.h"
+#include "server/storage/layers/layer.h"
 
 namespace kvd::shard {
 
@@ -62,6 +64,8 @@ struct GroupMeta {
   std::string due_from;
   bool parked = false;  // there may be "z" records
   etcd::Keyspace etcd;
+  // Not replicated. Load finds them, and the replica moves them to its storage::LayeredEngine.
+  std::vector<storage::Layer> loaded_layers;
 
   // The history above must be kept; kTimestampMax: nothing depends on it.
   Timestamp pin() const {
@@ -113,6 +117,9 @@ std::string_view DueKeyOf(std::string_view name);
 std::string ParkedName(ShardId shard, std::string_view key);
 ShardId ParkedShardOf(std::string_view name);
 std::string_view ParkedKeyOf(std::string_view name);
+
+// The safe point that has been flushed. Thread-safe.
+absl::StatusOr<Timestamp> DurableSafePoint(const storage::Engine& engine, GroupId group);
 
 // For what was read with Engine::GetPersisted; 0 if absent.
 absl::StatusOr<Index> DecodeAppliedIndex(const std::optional<std::string>& bytes);

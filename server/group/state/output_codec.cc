@@ -18,6 +18,34 @@ std::vector<KeyRange> DecodeRanges(Reader& r) {
 
 constexpr uint8_t kMerge = 1;
 constexpr uint8_t kDistinct = 2;
+constexpr uint8_t kExclusive = 4;
+constexpr uint8_t kHasExpiryOffset = 8;
+
+void EncodeBlocks(Writer& w, const std::vector<CheckedBlock>& blocks) {
+  w.Varint(blocks.size());
+  for (const CheckedBlock& block : blocks) {
+    w.Bytes(block.first_key);
+    w.Bytes(block.last_key);
+    w.Varint(block.rows);
+    w.Varint(block.bytes);
+    w.Byte(block.expiring ? 1 : 0);
+    w.Bytes(block.block);
+  }
+}
+
+std::vector<CheckedBlock> DecodeBlocks(Reader& r) {
+  std::vector<CheckedBlock> blocks;
+  for (uint64_t left = r.Count(); left > 0 && r.ok(); --left) {
+    CheckedBlock& block = blocks.emplace_back();
+    block.first_key = r.Bytes();
+    block.last_key = r.Bytes();
+    block.rows = r.Varint();
+    block.bytes = r.Varint();
+    block.expiring = r.Byte() != 0;
+    block.block = r.Bytes();
+  }
+  return blocks;
+}
 
 }  // namespace
 
@@ -28,11 +56,13 @@ void EncodeOutputStep(Writer& w, const OutputStep& s) {
   w.Fixed64(s.closed_below.value());
   w.Varint(s.round);
   EncodeRange(w, s.range);
-  w.Byte(static_cast<uint8_t>((s.merge ? kMerge : 0) | (s.distinct ? kDistinct : 0)));
+  w.Byte(static_cast<uint8_t>((s.merge ? kMerge : 0) | (s.distinct ? kDistinct : 0) |
+                              (s.exclusive ? kExclusive : 0)));
   w.Fixed64(s.token.value());
   w.Bytes(s.rows);
   w.Fixed64(s.at.value());
   w.Varint(s.limit);
+  if (s.owner.bulk()) EncodeBlocks(w, s.blocks);
 }
 
 bool DecodeOutputStep(Reader& r, OutputStep* s) {
@@ -49,14 +79,26 @@ bool DecodeOutputStep(Reader& r, OutputStep* s) {
   s->rows = r.Bytes();
   s->at = Timestamp(r.Fixed64());
   s->limit = static_cast<uint32_t>(r.Varint());
-  return r.ok() && (flags & ~(kMerge | kDistinct)) == 0 && s->kind >= OutputStepKind::kOpen &&
+  s->exclusive = (flags & kExclusive) != 0;
+  if (s->owner.bulk()) s->blocks = DecodeBlocks(r);
+  int known = kMerge | kDistinct | (s->owner.bulk() ? kExclusive : 0);
+  return r.ok() && (flags & ~known) == 0 && s->kind >= OutputStepKind::kOpen &&
          s->kind <= OutputStepKind::kDiscard;
+}
+
+size_t BlockBytesOf(const OutputStep& step) {
+  constexpr size_t kEach = 32;  // lengths and numbers
+  size_t bytes = 0;
+  for (const CheckedBlock& block : step.blocks)
+    bytes += kEach + block.first_key.size() + block.last_key.size() + block.block.size();
+  return bytes;
 }
 
 std::string Encode(const OutputStep& step) {
   constexpr size_t kHead = 128;  // beside ranges and rows
   std::string out;
-  out.reserve(kHead + step.range.start.size() + step.range.end.size() + step.rows.size());
+  out.reserve(kHead + step.range.start.size() + step.range.end.size() + step.rows.size() +
+              BlockBytesOf(step));
   Writer w(&out);
   EncodeOutputStep(w, step);
   return out;
@@ -85,6 +127,7 @@ std::string Encode(const OutputAnswer& answer) {
   w.Fixed64(answer.prepared.value());
   w.Byte(answer.done ? 1 : 0);
   EncodeRanges(w, answer.ranges);
+  if (answer.rows != 0) w.Varint(answer.rows);
   return out;
 }
 
@@ -95,6 +138,7 @@ std::optional<OutputAnswer> DecodeOutputAnswer(std::string_view bytes) {
   answer.prepared = Timestamp(r.Fixed64());
   answer.done = r.Byte() != 0;
   answer.ranges = DecodeRanges(r);
+  if (!r.Done()) answer.rows = r.Varint();
   if (!r.Done()) return std::nullopt;
   return answer;
 }
@@ -114,6 +158,12 @@ std::string Encode(const OutputRecord& record) {
   w.Bytes(record.resolved);
   EncodeRanges(w, record.ranges);
   w.Fixed64(record.since.value());
+  if (!record.owner.bulk()) return out;
+  w.Byte(static_cast<uint8_t>((record.exclusive ? kExclusive : 0) |
+                              (record.expiry_offset_ms ? kHasExpiryOffset : 0)));
+  w.Varint(record.rows);
+  w.Bytes(record.last_key);
+  if (record.expiry_offset_ms) w.SignedVarint(*record.expiry_offset_ms);
   return out;
 }
 
@@ -133,6 +183,13 @@ std::optional<OutputRecord> DecodeOutputRecord(std::string_view bytes) {
   record.ranges = DecodeRanges(r);
   // Not there in what was written before shards waited.
   record.since = r.Done() ? record.token : Timestamp(r.Fixed64());
+  if (record.owner.bulk()) {
+    uint8_t flags = r.Byte();
+    record.exclusive = (flags & kExclusive) != 0;
+    record.rows = r.Varint();
+    record.last_key = r.Bytes();
+    if ((flags & kHasExpiryOffset) != 0) record.expiry_offset_ms = r.SignedVarint();
+  }
   bool known = record.phase >= OutputPhase::kStaging && record.phase <= OutputPhase::kCommitted;
   if (!known || !r.Done()) return std::nullopt;
   return record;

@@ -20,6 +20,9 @@ void EncodeOutputStep(Writer& w, const OutputStep& step);
 // False if malformed; does not look into the rows.
 bool DecodeOutputStep(Reader& r, OutputStep* step);
 
+// The encoded size of the step's blocks, or a little more.
+size_t BlockBytesOf(const OutputStep& step);
+
 std::string Encode(const OutputAnswer& answer);
 std::optional<OutputAnswer> DecodeOutputAnswer(std::string_view bytes);
 

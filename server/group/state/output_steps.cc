@@ -13,15 +13,13 @@ namespace {
 // Asked again so much later, for as long as another output is being published.
 constexpr uint64_t kAgainMillis = 50;
 
-std::string Name(const OutputOwner& owner) { return absl::StrCat("job ", owner.job); }
-
 absl::Status Refused(const OutputStep& step, std::string_view why) {
   return absl::FailedPreconditionError(absl::StrCat(
-      "output of ", Name(step.owner), ", ", ToAbsl(ToString(step.kind)), ": ", ToAbsl(why)));
+      "output of ", NameOf(step.owner), ", ", ToAbsl(ToString(step.kind)), ": ", ToAbsl(why)));
 }
 
 absl::Status Gone(const OutputStep& step) {
-  return absl::NotFoundError(absl::StrCat("output of ", Name(step.owner), ", ",
+  return absl::NotFoundError(absl::StrCat("output of ", NameOf(step.owner), ", ",
                                           ToAbsl(ToString(step.kind)),
                                           ": the staged rows are gone: open the output again"));
 }
@@ -49,14 +47,16 @@ std::vector<KeyRange> Served(const ShardTable& shards, const KeyRange& range) {
 }  // namespace
 
 bool OutputTable::IsOver(const OutputOwner& owner) const {
-  return owner.submitted < closed_below_ || over_.contains(owner);
+  return IsClosed(owner) || over_.contains(owner);
 }
 
 void OutputTable::Remove(OutputOwner owner, OutputEffect* effect) {
   auto it = records_.find(owner);
-  effect->erased.push_back(it->second.range);
+  const OutputRecord& record = it->second;
+  if (!owner.bulk()) effect->erased.push_back(record.range);
+  if (record.rows != 0 && !record.at) effect->dropped.push_back(record.token);
   effect->changed.push_back(owner);
-  effect->unlocked = effect->unlocked || it->second.phase != OutputPhase::kStaging;
+  effect->unlocked = effect->unlocked || record.phase != OutputPhase::kStaging || record.exclusive;
   records_.erase(it);
   Note();
 }
@@ -70,28 +70,33 @@ void OutputTable::End(const OutputOwner& owner, Timestamp at, OutputEffect* effe
 }
 
 // What is committed is there until it is resolved, whatever is said.
-void OutputTable::Close(Timestamp below, OutputEffect* effect) {
-  if (below <= closed_below_) return;
-  closed_below_ = below;
+void OutputTable::Close(Timestamp below, bool bulk, OutputEffect* effect) {
+  if (below <= closed_below(bulk)) return;
+  RestoreClosedBelow(below, bulk);
   effect->closed = true;
-  while (!over_.empty() && over_.begin()->first.submitted < below) {
-    effect->told.push_back(over_.begin()->first);
-    over_.erase(over_.begin());
+  for (auto it = over_.begin(); it != over_.end() && it->first.submitted < below;) {
+    bool forgotten = IsClosed(it->first);
+    if (forgotten) effect->told.push_back(it->first);
+    it = forgotten ? over_.erase(it) : std::next(it);
   }
   std::vector<OutputOwner> left;
   for (const auto& [owner, record] : records_) {
-    bool over = owner.submitted < below && record.phase != OutputPhase::kCommitted;
+    bool over = IsClosed(owner) && record.phase != OutputPhase::kCommitted;
     if (over) left.push_back(owner);
   }
   for (const OutputOwner& owner : left) Remove(owner, effect);
 }
 
-OutputEffect OutputTable::Apply(const OutputStep& step, Timestamp now, const ShardTable& shards) {
+OutputEffect OutputTable::Apply(const OutputStep& step, Timestamp now, const ShardTable& shards,
+                                uint64_t expiring_ms) {
   OutputEffect effect;
-  Close(std::min(step.closed_below, step.owner.submitted), &effect);
+  Close(std::min(step.closed_below, step.owner.submitted), step.owner.bulk(), &effect);
   switch (step.kind) {
     case OutputStepKind::kOpen: effect.status = Open(step, now, shards, &effect); break;
-    case OutputStepKind::kStage: effect.status = Stage(step, &effect); break;
+    case OutputStepKind::kStage:
+      effect.status =
+          step.owner.bulk() ? StageBlocks(step, now, expiring_ms, &effect) : Stage(step, &effect);
+      break;
     case OutputStepKind::kPrepare: effect.status = Prepare(step, now, &effect); break;
     case OutputStepKind::kCommit: effect.status = Commit(step, now, &effect); break;
     case OutputStepKind::kResolve: effect.status = Resolve(step, &effect); break;
@@ -107,11 +112,11 @@ absl::Status OutputTable::CheckFree(const OutputStep& step) const {
     if (owner == step.owner || !record.range.Overlaps(step.range)) continue;
     if (owner > step.owner) {
       return ConflictError(record.range.start,
-                           absl::StrCat(Name(owner), " was submitted after ", Name(step.owner),
+                           absl::StrCat(NameOf(owner), " was submitted after ", NameOf(step.owner),
                                         " and has started an output in that range"));
     }
     if (record.phase != OutputPhase::kStaging)
-      return BusyError(absl::StrCat("the output of ", Name(owner), " is being published there"),
+      return BusyError(absl::StrCat("the output of ", NameOf(owner), " is being published there"),
                        kAgainMillis);
   }
   if (records_.size() >= kOutputsMax && !records_.contains(step.owner))
@@ -146,6 +151,7 @@ absl::Status OutputTable::Open(const OutputStep& step, Timestamp now, const Shar
   if (status.ok() && known != nullptr && step.round == known->round) {
     effect->answer.token = known->token;
     effect->answer.ranges = known->ranges;
+    effect->answer.rows = known->rows;
     return status;
   }
   if (status.ok()) status = CheckFree(step);
@@ -160,6 +166,7 @@ absl::Status OutputTable::Open(const OutputStep& step, Timestamp now, const Shar
   record.round = step.round;
   record.range = step.range;
   record.merge = step.merge;
+  record.exclusive = step.exclusive;
   record.ranges = Served(shards, step.range);
   if (record.ranges.empty()) return absl::OkStatus();
   record.token = now;
@@ -168,6 +175,7 @@ absl::Status OutputTable::Open(const OutputStep& step, Timestamp now, const Shar
   effect->answer.ranges = record.ranges;
   effect->changed.push_back(step.owner);
   records_[step.owner] = std::move(record);
+  Note();
   return absl::OkStatus();
 }
 
@@ -192,6 +200,37 @@ absl::Status OutputTable::Stage(const OutputStep& step, OutputEffect* effect) co
   return absl::OkStatus();
 }
 
+absl::Status OutputTable::StageBlocks(const OutputStep& step, Timestamp now, uint64_t expiring_ms,
+                                      OutputEffect* effect) {
+  auto it = records_.find(step.owner);
+  if (it == records_.end() || it->second.token != step.token) return Gone(step);
+  OutputRecord& record = it->second;
+  if (record.phase == OutputPhase::kStaging && record.last_key < step.range.start)
+    return BusyError("the preceding blocks are not staged yet", kAgainMillis);
+  for (const CheckedBlock& block : step.blocks) {
+    auto holds = [&block](const KeyRange& range) {
+      return range.Contains(block.first_key) && range.Contains(block.last_key);
+    };
+    if (std::none_of(record.ranges.begin(), record.ranges.end(), holds)) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("blocks: the keys from ", Printable(block.first_key), " to ",
+                       Printable(block.last_key), " are not in a range that was opened here"));
+    }
+  }
+  for (const CheckedBlock& block : step.blocks) {
+    if (record.phase != OutputPhase::kStaging || block.first_key <= record.last_key) continue;
+    record.rows += block.rows;
+    record.last_key = block.last_key;
+    if (block.expiring && !record.expiry_offset_ms)
+      record.expiry_offset_ms = static_cast<int64_t>(expiring_ms - MillisOf(now));
+    effect->blocks.push_back(&block);
+  }
+  if (!effect->blocks.empty()) effect->changed.push_back(step.owner);
+  effect->answer.token = record.token;
+  effect->answer.rows = record.rows;
+  return absl::OkStatus();
+}
+
 absl::Status OutputTable::Prepare(const OutputStep& step, Timestamp now, OutputEffect* effect) {
   auto it = records_.find(step.owner);
   if (it == records_.end() || it->second.token != step.token) return Gone(step);
@@ -204,6 +243,7 @@ absl::Status OutputTable::Prepare(const OutputStep& step, Timestamp now, OutputE
   }
   effect->answer.token = record.token;
   effect->answer.prepared = record.prepared;
+  effect->answer.rows = record.rows;
   return absl::OkStatus();
 }
 
@@ -232,6 +272,10 @@ absl::Status OutputTable::Commit(const OutputStep& step, Timestamp now, OutputEf
   record.at = step.at;
   effect->changed.push_back(step.owner);
   effect->unlocked = true;
+  if (step.owner.bulk()) {
+    effect->published = record;
+    End(step.owner, step.at, effect);
+  }
   Note();
   return absl::OkStatus();
 }

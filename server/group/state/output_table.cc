@@ -7,7 +7,8 @@
 namespace kvd::shard {
 namespace {
 
-bool IsLock(const OutputRecord& record) { return record.phase != OutputPhase::kStaging; }
+bool IsPrepared(const OutputRecord& record) { return record.phase != OutputPhase::kStaging; }
+bool IsLock(const OutputRecord& record) { return IsPrepared(record) || record.exclusive; }
 
 // The first of the ranges that ends behind the key. Requires: they are in order.
 std::vector<KeyRange>::const_iterator FirstBehind(const std::vector<KeyRange>& ranges,
@@ -36,7 +37,7 @@ bool IsSound(const OutputRecord& record) {
     before = &range;
   }
   return before != nullptr && record.token &&
-         IsLock(record) == static_cast<bool>(record.prepared) &&
+         IsPrepared(record) == static_cast<bool>(record.prepared) &&
          (!record.prepared || record.prepared > record.token) &&
          (record.phase == OutputPhase::kCommitted) == static_cast<bool>(record.at) &&
          (!record.at || record.at >= record.prepared) && (record.at || record.resolved.empty());
@@ -74,6 +75,12 @@ const OutputRecord* OutputTable::StagedOn(const KeyRange& range, Timestamp now) 
   return nullptr;
 }
 
+bool OutputTable::HasExpiringRows(const KeyRange& range) const {
+  return std::any_of(records_.begin(), records_.end(), [&range](const auto& entry) {
+    return entry.second.expiry_offset_ms.has_value() && Has(entry.second, range);
+  });
+}
+
 bool OutputTable::MustWait(std::string_view key, Timestamp at) const {
   const OutputRecord* lock = LockOn(key);
   return lock != nullptr && lock->phase == OutputPhase::kPrepared && at >= lock->prepared;
@@ -90,7 +97,7 @@ bool OutputTable::MustWait(const KeyRange& range, Timestamp at) const {
 Timestamp OutputTable::SettledUpto(const KeyRange& range) const {
   Timestamp settled = kTimestampMax;
   for (const auto& [owner, record] : records_) {
-    if (IsLock(record) && Has(record, range)) settled = std::min(settled, record.prepared - 1);
+    if (IsPrepared(record) && Has(record, range)) settled = std::min(settled, record.prepared - 1);
   }
   return settled;
 }
@@ -99,15 +106,16 @@ Timestamp OutputTable::pin() const {
   Timestamp pin = kTimestampMax;
   if (!locks()) return pin;
   for (const auto& [owner, record] : records_) {
-    if (IsLock(record)) pin = std::min(pin, record.prepared - 1);
+    if (IsPrepared(record)) pin = std::min(pin, record.prepared - 1);
   }
   return pin;
 }
 
 const OutputRecord* OutputTable::Orphan() const {
-  auto first = records_.begin();
-  bool orphan = first != records_.end() && first->first.submitted < closed_below_;
-  return orphan ? &first->second : nullptr;
+  for (const auto& [owner, record] : records_) {
+    if (IsClosed(owner)) return &record;
+  }
+  return nullptr;
 }
 
 // What follows from the records.
@@ -143,13 +151,13 @@ void OutputTable::CheckState() const {
     const OutputRecord& record = it->second;
     KVD_CHECK(record.owner == it->first && !over_.contains(record.owner));
     KVD_CHECK(IsSound(record));
-    KVD_CHECK(record.at || record.owner.submitted >= closed_below_);
+    KVD_CHECK(record.at || !IsClosed(record.owner));
     for (auto other = std::next(it); other != records_.end(); ++other)
       KVD_CHECK(!record.range.Overlaps(other->second.range));
     if (IsLock(record)) ++locks;
   }
   KVD_CHECK(locks == locks_ && records_.size() <= kOutputsMax);
-  KVD_CHECK(over_.empty() || over_.begin()->first.submitted >= closed_below_);
+  for (const auto& [owner, at] : over_) KVD_CHECK(!IsClosed(owner));
 }
 
 }  // namespace kvd::shard

@@ -5,7 +5,9 @@
 // Pure; the same steps give the same table on every replica.
 #pragma once
 
+#include <array>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -39,6 +41,13 @@ struct OutputRecord {
   std::string resolved;          // committed: of keys below, versions alone count
   Timestamp since;               // when the job's first round was opened
 
+  // Of a bulk change.
+  bool exclusive = false;
+  uint64_t rows = 0;     // staged so far
+  std::string last_key;  // of those rows
+  // Set by the first staged row with an expiry: see storage::Layer.
+  std::optional<int64_t> expiry_offset_ms;
+
   bool operator==(const OutputRecord&) const = default;
 };
 
@@ -53,6 +62,10 @@ struct OutputEffect {
   bool unlocked = false;             // who waits may look again
   bool takes_rows = false;
   bool resolves = false;
+  // Of bulk changes.
+  std::vector<const CheckedBlock*> blocks;  // of the step, to be staged
+  std::vector<Timestamp> dropped;           // tokens whose blocks are discarded
+  std::optional<OutputRecord> published;    // it is committed, and becomes layers
 };
 
 class OutputTable {
@@ -64,12 +77,15 @@ class OutputTable {
 
   // Whether there is anything that writes or reads must heed.
   bool locks() const { return locks_ != 0; }
-  // An output that is prepared and not yet resolved, and has keys of the range; null: none.
+  // An output that is prepared and not yet resolved, or exclusive, and has keys of the range; null:
+  // none.
   const OutputRecord* LockOn(const KeyRange& range) const;
   const OutputRecord* LockOn(std::string_view key) const;
   // An output that is being staged there and that shards which leave now would spoil; null: none,
   // or they have waited for it long enough.
   const OutputRecord* StagedOn(const KeyRange& range, Timestamp now) const;
+  // Whether a bulk change has staged rows with an expiry in the range.
+  bool HasExpiringRows(const KeyRange& range) const;
   // Whether it can't be told yet what a read at `at` is to see there.
   bool MustWait(const KeyRange& range, Timestamp at) const;
   bool MustWait(std::string_view key, Timestamp at) const;
@@ -82,8 +98,9 @@ class OutputTable {
   // One that nobody will bring to its end any more; null: there is none.
   const OutputRecord* Orphan() const;
 
-  // Applies a step at the time `now`.
-  OutputEffect Apply(const OutputStep& step, Timestamp now, const ShardTable& shards);
+  // Applies a step at the time `now`. A step with expiring rows needs the expiry clock's time.
+  OutputEffect Apply(const OutputStep& step, Timestamp now, const ShardTable& shards,
+                     uint64_t expiring_ms = 0);
   // Rows of a committed output have become versions, up to `next`; empty: all.
   void Resolve(const OutputOwner& owner, const std::string& next, OutputEffect* effect);
   // Keys of the range are served here from now on, or no more.
@@ -91,19 +108,25 @@ class OutputTable {
 
   // When the rows of those that were published began to count; 0: they were discarded.
   const std::map<OutputOwner, Timestamp>& over() const { return over_; }
-  Timestamp closed_below() const { return closed_below_; }
+  // Of jobs, or of bulk changes.
+  Timestamp closed_below(bool bulk = false) const { return closed_below_[bulk ? 1 : 0]; }
 
   // As records say. False if they contradict each other.
   bool Restore(const OutputRecord& record);
   void RestoreOver(const OutputOwner& owner, Timestamp at) { over_[owner] = at; }
-  void RestoreClosedBelow(Timestamp submitted) { closed_below_ = submitted; }
+  void RestoreClosedBelow(Timestamp submitted, bool bulk = false) {
+    closed_below_[bulk ? 1 : 0] = submitted;
+  }
 
   // Fails the process if what belongs together does not.
   void CheckState() const;
 
  private:
   bool IsOver(const OutputOwner& owner) const;
-  void Close(Timestamp below, OutputEffect* effect);
+  bool IsClosed(const OutputOwner& owner) const {
+    return owner.submitted < closed_below(owner.bulk());
+  }
+  void Close(Timestamp below, bool bulk, OutputEffect* effect);
   void Remove(OutputOwner owner, OutputEffect* effect);
   void End(const OutputOwner& owner, Timestamp at, OutputEffect* effect);
   void Note();
@@ -114,6 +137,8 @@ class OutputTable {
   absl::Status Open(const OutputStep& step, Timestamp now, const ShardTable& shards,
                     OutputEffect* effect);
   absl::Status Stage(const OutputStep& step, OutputEffect* effect) const;
+  absl::Status StageBlocks(const OutputStep& step, Timestamp now, uint64_t expiring_ms,
+                           OutputEffect* effect);
   absl::Status Prepare(const OutputStep& step, Timestamp now, OutputEffect* effect);
   absl::Status Commit(const OutputStep& step, Timestamp now, OutputEffect* effect);
   absl::Status Resolve(const OutputStep& step, OutputEffect* effect) const;
@@ -121,7 +146,7 @@ class OutputTable {
 
   Records records_;  // their ranges do not overlap
   std::map<OutputOwner, Timestamp> over_;
-  Timestamp closed_below_;
+  std::array<Timestamp, 2> closed_below_;
   // Of the records.
   size_t locks_ = 0;
   storage::StagedOverlay overlay_;

@@ -7,6 +7,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "kvd/v1/bulk.pb.h"
 #include "kvd/v1/cluster.pb.h"
 #include "kvd/v1/kv.pb.h"
 #include "proto/types/permissions_unknown.h"
@@ -162,7 +163,8 @@ absl::Status Gate::Count(const Peer& peer, const Message& request) const {
     return within;
   }
   const auto* lease = dynamic_cast<const v1::LeaseRequest*>(&request);
-  bool keep_alive = lease != nullptr && lease->action() == v1::LeaseRequest::KEEP_ALIVE;
+  bool keep_alive = (lease != nullptr && lease->action() == v1::LeaseRequest::KEEP_ALIVE) ||
+                    dynamic_cast<const v1::KeepChangeRequest*>(&request) != nullptr;
   return keep_alive && peer.rights->CountKeepAlive(loop_->Now()) ? absl::OkStatus() : within;
 }
 

@@ -12,6 +12,34 @@ size_t CostOf(const ChangePoint& point) { return sizeof(point) + point.key.size(
 
 }  // namespace
 
+// The changes of one timestamp are in key order, so a bulk change of any size is read only once.
+HistoryScan::HistoryScan(KeyRange range, ChangePoint from, Timestamp upto, size_t bytes_max)
+    : range_(std::move(range)),
+      from_(std::move(from)),
+      end_(ChangePoint::After(from_.key.empty() ? upto : std::min(upto, from_.at))),
+      bytes_max_(bytes_max) {
+  range_.start = std::max(range_.start, from_.key);
+}
+
+// The hint skips whole files. It may show erased versions, so it yields no change by itself.
+absl::StatusOr<std::optional<KeyRange>> HistoryScan::SkipUnchanged(
+    const shard::DataGroup& group, const WatchBudgets& budgets) const {
+  if (range_.Empty()) return std::nullopt;
+  storage::IterateOptions options{.fill_cache = false, .above = from_.resolved()};
+  std::tie(options.lower, options.upper) = storage::VersionBounds(group.group(), range_);
+  auto it = group.engine().NewIterator(options);
+  size_t versions = 0;
+  size_t bytes = 0;
+  for (it->Seek(options.lower); it->Valid(); it->Next()) {
+    bytes += it->value().size();
+    if (storage::TimestampOf(it->key()) >= from_.at || ++versions >= budgets.step_versions_max ||
+        bytes >= budgets.step_bytes_max)
+      return KeyRange{storage::UserKeyOf(it->key()).value_or(range_.start), range_.end};
+  }
+  if (!it->status().ok()) return it->status();
+  return std::nullopt;
+}
+
 absl::Status HistoryScan::Step(const shard::DataGroup& group, const ChangeFilter& filter,
                                const WatchBudgets& budgets) {
   std::vector<ChangePoint> changes;
@@ -30,9 +58,14 @@ absl::Status HistoryScan::Step(const shard::DataGroup& group, const ChangeFilter
       changes.push_back(std::move(point));
     return true;
   };
-  absl::Status read =
-      key_rest_ ? group.reader().KeyHistory(range_.start, key_rest_->after, key_rest_->upto, row)
-                : group.reader().DeltaScan(range_, Timestamp(), kTimestampMax, row);
+  absl::Status read;
+  if (key_rest_) {
+    read = group.reader().KeyHistory(range_.start, key_rest_->after, key_rest_->upto, row);
+  } else if (auto rest = SkipUnchanged(group, budgets); rest.ok() && rest->has_value()) {
+    read = group.reader().DeltaScan(**rest, Timestamp(), kTimestampMax, row);
+  } else {
+    read = rest.status();
+  }
   if (!read.ok() || Attempt::HasMissed()) return read;
   for (ChangePoint& point : changes) Add(std::move(point));
   // DeltaScan returns a key's versions newest first, and KeyHistory oldest first.
@@ -45,11 +78,17 @@ absl::Status HistoryScan::Step(const shard::DataGroup& group, const ChangeFilter
     key_rest_.reset();
     range_.start.push_back('\0');
   } else {
-    done_ = true;
-    Cut();
-    found_.shrink_to_fit();
+    Complete();
   }
+  // No later key can have an earlier change.
+  if (!done_ && end_.at == from_.at) Complete();
   return absl::OkStatus();
+}
+
+void HistoryScan::Complete() {
+  done_ = true;
+  Cut();
+  found_.shrink_to_fit();
 }
 
 void HistoryScan::Limit(size_t bytes_max) {
@@ -76,6 +115,11 @@ void HistoryScan::Cut() {
   }
   if (count == found_.size()) return;
   end_ = found_[count];
+  // A search that began within a timestamp would take a pass for that timestamp alone.
+  if (found_.front().at < end_.at) {
+    end_.key.clear();
+    for (; found_[count - 1].at == end_.at; --count) bytes_ -= CostOf(found_[count - 1]);
+  }
   found_.resize(count);
 }
 

@@ -1,6 +1,6 @@
-// The changes of a range that are no longer in a group's ChangeLog, found in the engine: all of the
-// range is looked at, some thousand versions at a time, and the places of the earliest changes are
-// kept. Lives on the group's loop.
+// Finds the changes of a range that are no longer in a group's ChangeLog. It reads the range in the
+// engine, a few thousand versions at a time, and keeps the positions of the earliest changes. Lives
+// on the group's loop.
 #pragma once
 
 #include <optional>
@@ -18,11 +18,8 @@ namespace kvd::watch {
 class HistoryScan {
  public:
   // Changes from `from` on, up to `upto`; about `bytes_max` of their places.
-  HistoryScan(KeyRange range, ChangePoint from, Timestamp upto, size_t bytes_max)
-      : range_(std::move(range)),
-        from_(std::move(from)),
-        end_(ChangePoint::After(upto)),
-        bytes_max_(bytes_max) {}
+  // If `from` lies within a timestamp, only the rest of that timestamp is searched.
+  HistoryScan(KeyRange range, ChangePoint from, Timestamp upto, size_t bytes_max);
 
   // Reads the next versions, as many as `budgets` allow. Has no effect if the attempt around it is
   // not whole. Fails if a version can't be read. Requires: !done().
@@ -44,6 +41,11 @@ class HistoryScan {
     Timestamp upto;
   };
 
+  // The remaining range without leading keys that have no version from `from_` on; nothing if no
+  // key has one.
+  absl::StatusOr<std::optional<KeyRange>> SkipUnchanged(const shard::DataGroup& group,
+                                                        const WatchBudgets& budgets) const;
+  void Complete();
   void Add(ChangePoint point);
   // Puts them in order, and leaves what there is no room for to the next scan.
   void Cut();

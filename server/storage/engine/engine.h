@@ -39,6 +39,9 @@ struct IterateOptions {
   // A hint, not with `bulk`: only versions above this timestamp matter. Other pairs may be left
   // out, and pairs that were deleted may appear.
   Timestamp above;
+  // A hint: only the live keys at this timestamp matter. Versions that a range tombstone hides from
+  // it may be left out.
+  Timestamp live_at;
 };
 
 // key() and value() are valid until the iterator moves.
@@ -72,6 +75,8 @@ class Staging {
   // Requires: the key lies in the range. INVALID_ARGUMENT if it is not above the one before. After
   // a failure it can only be dropped.
   virtual absl::Status Put(std::string_view key, std::string_view value) = 0;
+  // Writes and syncs the remaining pairs, so that the ingestion need not. Optional; no Put follows.
+  virtual absl::Status Finish() { return absl::OkStatus(); }
 };
 
 class Engine : public View {
@@ -98,6 +103,15 @@ class Engine : public View {
   // The first part of Ingest, for who wants to do it by itself: ends the staging, and removes what
   // is in the range, durably. After a failure the staging can only be dropped.
   virtual absl::Status MakeWay(Staging* staging) = 0;
+  // For pairs that are added to the engine's content: see IngestAddition.
+  virtual absl::StatusOr<std::unique_ptr<Staging>> NewAddition() = 0;
+  // Adds the pairs of NewAddition durably, all or none. They replace pairs with the same keys.
+  // Requires: there is a pair. On any thread, also during other writes.
+  virtual absl::Status IngestAddition(std::unique_ptr<Staging> addition) = 0;
+  // Compacts [begin, end), to return the space of deleted pairs. Blocks; on any thread.
+  virtual absl::Status Compact(std::string_view /*begin*/, std::string_view /*end*/) {
+    return absl::OkStatus();
+  }
   // Gives up what is kept for the next look-ups: it may hold files that were replaced.
   virtual void ReleaseFiles() {}
   // Bytes on disk, about.

@@ -206,7 +206,7 @@ class MemoryStaging : public Staging {
  public:
   MemoryStaging(std::string_view begin, std::string_view end) : begin(begin), end(end) {}
   absl::Status Put(std::string_view key, std::string_view value) override {
-    KVD_CHECK(key >= begin && key < end);
+    KVD_CHECK(key >= begin && (end.empty() || key < end));
     if (!pairs.empty() && key <= pairs.back().first) {
       return absl::InvalidArgumentError("staged keys must be in ascending order");
     }
@@ -305,6 +305,22 @@ absl::Status MemoryEngine::Ingest(std::unique_ptr<Staging> staging) {
   auto written = map_.lower_bound(staged.begin);
   KVD_CHECK(written == map_.end() || written->first >= staged.end);
   for (auto& [key, value] : staged.pairs) map_[key] = std::move(value);
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::unique_ptr<Staging>> MemoryEngine::NewAddition() { return NewStaging("", ""); }
+
+// As in RocksDB, the pairs are durable before earlier writes are, unless those overlap them.
+absl::Status MemoryEngine::IngestAddition(std::unique_ptr<Staging> addition) {
+  if (failed_) return absl::DataLossError("memory: a compaction met a pair that can't be read");
+  auto& pairs = static_cast<MemoryStaging&>(*addition).pairs;
+  KVD_CHECK(!pairs.empty());
+  auto unflushed = undo_.lower_bound(pairs.front().first);
+  if (unflushed != undo_.end() && unflushed->first <= pairs.back().first) undo_.clear();
+  for (auto& [key, value] : pairs) {
+    damaged_.erase(key);
+    map_[key] = std::move(value);
+  }
   return absl::OkStatus();
 }
 

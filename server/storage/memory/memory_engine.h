@@ -28,6 +28,8 @@ class MemoryEngine : public Engine {
                                                       std::string_view end) override;
   absl::Status Ingest(std::unique_ptr<Staging> staging) override;
   absl::Status MakeWay(Staging* staging) override;
+  absl::StatusOr<std::unique_ptr<Staging>> NewAddition() override;
+  absl::Status IngestAddition(std::unique_ptr<Staging> addition) override;
   uint64_t DiskBytes() const override;
   uint64_t ApproximateBytes(std::string_view begin, std::string_view end) const override;
   uint64_t RawBytes(std::string_view begin, std::string_view end) const override {

@@ -10,6 +10,7 @@ bool GcFilter::Drops(std::string_view engine_key, std::string_view value) {
   if (group != group_) {
     group_ = group;
     group_safe_point_ = safe_point_(group);
+    if (sees_all_levels_ && layer_pin_) group_pin_ = layer_pin_(group);
   }
   if (PrefixOf(engine_key) != prefix_) {
     prefix_ = PrefixOf(engine_key);
@@ -22,7 +23,8 @@ bool GcFilter::Drops(std::string_view engine_key, std::string_view value) {
   // Tokens below the safe point are refused: nobody can ask for this outcome.
   if (version->kind == VersionKind::kOutcome) return true;
   newest_seen_ = true;
-  return sees_all_levels_ && IsDead(*version, group_safe_point_);
+  return sees_all_levels_ && TimestampOf(engine_key) <= group_pin_ &&
+         IsDead(*version, group_safe_point_);
 }
 
 }  // namespace kvd::storage

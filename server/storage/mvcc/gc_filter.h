@@ -24,19 +24,25 @@ inline bool IsDead(const Version& version, Timestamp safe_point) {
 
 class GcFilter {
  public:
+  using Bound = std::function<Timestamp(GroupId)>;
+
   // `safe_point(group)` must be the durable one: a replay after a crash must see what this pass
-  // saw.
-  GcFilter(std::function<Timestamp(GroupId)> safe_point, bool sees_all_levels)
-      : safe_point_(std::move(safe_point)), sees_all_levels_(sees_all_levels) {}
+  // saw. A dead version above `layer_pin(group)` is kept, because it may hide a row of a layer.
+  GcFilter(Bound safe_point, bool sees_all_levels, Bound layer_pin = {})
+      : safe_point_(std::move(safe_point)),
+        layer_pin_(std::move(layer_pin)),
+        sees_all_levels_(sees_all_levels) {}
 
   // Called with rising keys. True: the pair is dropped.
   bool Drops(std::string_view engine_key, std::string_view value);
 
  private:
-  std::function<Timestamp(GroupId)> safe_point_;
+  Bound safe_point_;
+  Bound layer_pin_;
   const bool sees_all_levels_;
   GroupId group_;
   Timestamp group_safe_point_;
+  Timestamp group_pin_ = kTimestampMax;
   std::string prefix_;        // of the key now passing
   bool newest_seen_ = false;  // its newest version at or below the safe point has passed
 };

@@ -20,10 +20,10 @@ namespace kvd::storage {
 
 enum class Space : uint8_t {
   kVersions = 1,
-  kStaged = 2,        // unpublished output of jobs
-  kLocks = 3,         // of transactions
-  kTransactions = 4,  // their records
-  kMeta = 5,          // of the group; keys are "name" without escape or timestamp
+  kStaged = 2,  // unpublished output of jobs
+  kBlocks = 3,  // rows of bulk changes: server/storage/layers/layer.h
+  kLayers = 4,  // records of layers
+  kMeta = 5,    // of the group; keys are "name" without escape or timestamp
 };
 
 inline constexpr size_t kSpacePrefixBytes = 5;

@@ -154,6 +154,8 @@ MvccReader::Scanned MvccReader::ScanForward(const ScanOptions& options, const Ro
   std::tie(iterate.lower, iterate.upper) = VersionBounds(group_, options.range);
   iterate.fill_cache = options.fill_cache;
   iterate.bulk = options.bulk;
+  // The hint changes the number of dead keys that the scan sees.
+  if (options.dead_max == 0) iterate.live_at = options.at;
   auto it = view_->NewIterator(iterate);
   std::string user_key;
   std::string done_prefix;   // of the key that is decided already
@@ -187,7 +189,9 @@ MvccReader::Scanned MvccReader::ScanForward(const ScanOptions& options, const Ro
     if (timestamp > options.at) {
       std::string sought(prefix);
       AppendTimestamp(&sought, options.at);
-      it->Seek(sought);
+      // After a bulk change every key has one newer version, and a step is cheaper than a seek.
+      if (it->value().size() <= kSteppedOverBytesMax) it->Next();
+      if (it->Valid() && it->key() < sought) it->Seek(sought);
       continue;
     }
     auto version = DecodeVersion(it->value());
@@ -213,6 +217,7 @@ MvccReader::Scanned MvccReader::ScanReverse(const ScanOptions& options, const Ro
   IterateOptions iterate;
   std::tie(iterate.lower, iterate.upper) = VersionBounds(group_, options.range);
   iterate.fill_cache = options.fill_cache;
+  iterate.live_at = options.at;
   auto it = view_->NewIterator(iterate);
   for (it->SeekForPrev(iterate.upper); it->Valid();) {
     std::string prefix(PrefixOf(it->key()));

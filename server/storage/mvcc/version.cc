@@ -18,7 +18,12 @@ constexpr uint8_t kLeased = 0x80;
 std::string Encode(const Version& v) {
   std::string out;
   out.reserve(v.value.size() + v.outcome.size() + v.stamp.size() + 40);
-  Writer writer(&out);
+  AppendEncoded(v, &out);
+  return out;
+}
+
+void AppendEncoded(const Version& v, std::string* out) {
+  Writer writer(out);
   writer.Byte(static_cast<uint8_t>(
       static_cast<uint8_t>(v.kind) | (v.writer ? kHasWriter : 0) | (v.expiry ? kHasExpiry : 0) |
       (v.outcome.empty() ? 0 : kHasOutcome) | (v.stamp.empty() ? 0 : kHasStamp) |
@@ -33,7 +38,6 @@ std::string Encode(const Version& v) {
   if (v.put_at) writer.Fixed64(v.put_at.value());
   writer.Fixed32(v.crc32c);
   writer.Raw(v.value);
-  return out;
 }
 
 [[gnu::flatten]] std::optional<Version> DecodeVersion(std::string_view bytes) {

@@ -25,6 +25,15 @@ namespace kvd::storage {
 
 enum class VersionKind : uint8_t { kValue = 0, kTombstone = 1, kOutcome = 2 };
 
+// Marks an expiry on the group's expiry clock. It is above all timestamps, so reads see the value
+// until the group deletes it.
+inline constexpr uint64_t kEndsByClock = uint64_t{1} << 63;
+constexpr Timestamp ExpiryAt(uint64_t end_ms) { return Timestamp(kEndsByClock | end_ms); }
+// Milliseconds on that clock; 0: the version does not expire, or at a timestamp.
+constexpr uint64_t EndOf(Timestamp expiry) {
+  return expiry.value() < kEndsByClock ? 0 : expiry.value() & ~kEndsByClock;
+}
+
 struct WriterId {
   ClientId client;
   Sequence sequence;
@@ -52,6 +61,7 @@ struct Version {
 };
 
 std::string Encode(const Version& version);
+void AppendEncoded(const Version& version, std::string* out);
 // Empty if malformed. Does not check the checksum: see MvccReader.
 std::optional<Version> DecodeVersion(std::string_view bytes);
 

@@ -61,6 +61,9 @@ class CompactionRoom::Listener : public rocksdb::EventListener {
   void OnTableFileCreated(const rocksdb::TableFileCreationInfo& file) override {
     ledger_->Wrote({file.db_name, file.job_id}, file.file_size);
   }
+  void OnBlobFileCreated(const rocksdb::BlobFileCreationInfo& file) override {
+    ledger_->Wrote({file.db_name, file.job_id}, file.total_blob_bytes);
+  }
   void OnCompactionCompleted(rocksdb::DB* db, const rocksdb::CompactionJobInfo& job) override {
     ledger_->End({db->GetName(), job.job_id});
   }

@@ -79,12 +79,24 @@ bool DirectIterator::OpenSources() {
     auto cursor = std::make_unique<TableCursor>(options_.upper, snapshot_->GetSequenceNumber());
     if (!cursor->Open(db_->GetFileSystem(), *file, options_.lower)) return false;
     sources_.push_back(std::move(cursor));
+    if (file->oldest_blob_file_number != 0 && blobs_ == nullptr)
+      blobs_ = NewRocksIterator(db_, files_, snapshot_, options_);
   }
   return true;
 }
 
+void DirectIterator::ReadBlob() {
+  if (blobs_ != nullptr) {
+    blobs_->Seek(key_);
+    if (blobs_->Valid() && blobs_->key() == key_) return;
+  }
+  HandOver();
+  rocks_->Seek(key_);
+}
+
 void DirectIterator::HandOver() {
-  rocks_ = NewRocksIterator(db_, files_, snapshot_, options_);
+  rocks_ =
+      blobs_ != nullptr ? std::move(blobs_) : NewRocksIterator(db_, files_, snapshot_, options_);
   order_.clear();
   sources_.clear();
 }
@@ -138,6 +150,7 @@ void DirectIterator::Settle() {
   while (!order_.empty()) {
     const RowSource::Row& newest = order_.front()->row();
     Overwrite(newest.key, &key_);
+    if (newest.in_blob_file) return ReadBlob();
     if (!newest.deleted || !PassKey()) return;
   }
 }

@@ -35,7 +35,9 @@ class DirectIterator final : public Iterator {
   void Next() override;
   std::string_view key() const override { return direct() ? key_ : rocks_->key(); }
   std::string_view value() const override {
-    return direct() ? order_.front()->row().value : rocks_->value();
+    if (!direct()) return rocks_->value();
+    const RowSource::Row& row = order_.front()->row();
+    return row.in_blob_file ? blobs_->value() : row.value;
   }
   absl::Status status() const override { return direct() ? absl::OkStatus() : rocks_->status(); }
 
@@ -54,6 +56,8 @@ class DirectIterator final : public Iterator {
   bool PassKey();
   // Moves to the first key that is not deleted, from the first source's on.
   void Settle();
+  // Moves `blobs_` to `key_`, or hands over if that fails.
+  void ReadBlob();
   void HandOver();
 
   rocksdb::DB* const db_;
@@ -65,6 +69,8 @@ class DirectIterator final : public Iterator {
   // The sources that have a row, in the order of these rows.
   std::vector<RowSource*> order_;
   std::string key_;
+  // RocksDB's iterator, for the values in blob files. Null if no source refers to one.
+  std::unique_ptr<Iterator> blobs_;
   std::unique_ptr<Iterator> rocks_;
 };
 

@@ -2,7 +2,6 @@
 // Internal to the engine.
 #pragma once
 
-#include <rocksdb/compaction_filter.h>
 #include <rocksdb/db.h>
 #include <rocksdb/listener.h>
 #include <rocksdb/slice_transform.h>
@@ -21,7 +20,6 @@
 #include "absl/strings/str_cat.h"
 #include "proto/util/check.h"
 #include "server/storage/engine/engine.h"
-#include "server/storage/mvcc/gc_filter.h"
 #include "server/storage/mvcc/mvcc_key.h"
 #include "server/storage/rocks/sst/unflushed_deletes.h"
 
@@ -86,19 +84,6 @@ class RocksBatch : public WriteBatch {
   }
   rocksdb::WriteBatch batch;
   bool deletes_versions = false;
-};
-
-class RocksGcFilter : public rocksdb::CompactionFilter {
- public:
-  explicit RocksGcFilter(GcFilter filter) : filter_(std::move(filter)) {}
-  const char* Name() const override { return "kvd.GcFilter"; }
-  bool Filter(int, const rocksdb::Slice& key, const rocksdb::Slice& value, std::string*,
-              bool*) const override {
-    return filter_.Drops(V(key), V(value));
-  }
-
- private:
-  mutable GcFilter filter_;  // one per compaction, used by one thread
 };
 
 // Other errors of flushes and compactions come back from the next write.

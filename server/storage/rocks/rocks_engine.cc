@@ -20,10 +20,14 @@
 #include "raft/rocks/table_files.h"
 #include "raft/rocks/watched_files.h"
 #include "raft/runtime/running_loop.h"
+#include "server/storage/rocks/blob_note.h"
+#include "server/storage/rocks/file_cuts.h"
 #include "server/storage/rocks/garbage_notes.h"
 #include "server/storage/rocks/memtable/tree_memtable.h"
 #include "server/storage/rocks/newest_note.h"
 #include "server/storage/rocks/rocks_adapters.h"
+#include "server/storage/rocks/rocks_addition.h"
+#include "server/storage/rocks/rocks_gc_filter.h"
 #include "server/storage/rocks/rocks_iterator.h"
 #include "server/storage/rocks/rocks_staging.h"
 
@@ -35,7 +39,7 @@ bool LacksBeginning(const std::string& directory) {
   std::error_code error;
   if (std::filesystem::exists(directory + "/CURRENT", error)) return false;
   for (const auto& file : ListDirectory(directory, error)) {
-    if (file.path().extension() == ".sst") return true;
+    if (file.path().extension() == ".sst" || file.path().extension() == ".blob") return true;
   }
   return error && error != std::errc::no_such_file_or_directory;
 }
@@ -48,6 +52,15 @@ std::shared_ptr<rocksdb::Cache> NewBlockCache(size_t bytes) {
   int bits = 0;
   while (bits < kPartBitsMax && bytes >> (bits + 1) >= kPartBytes) ++bits;
   return rocksdb::NewLRUCache(bytes, bits);
+}
+
+// Whether an SST file that lies within the range refers to a blob file.
+bool EnclosesBlobReferences(rocksdb::DB* db, std::string_view begin, std::string_view end) {
+  std::vector<rocksdb::LiveFileMetaData> files;
+  db->GetLiveFilesMetaData(&files);
+  return std::ranges::any_of(files, [&](const rocksdb::LiveFileMetaData& file) {
+    return file.oldest_blob_file_number != 0 && file.smallestkey >= begin && file.largestkey <= end;
+  });
 }
 
 }  // namespace
@@ -68,7 +81,10 @@ class RocksEngine::FilterFactory : public rocksdb::CompactionFilterFactory {
     const RocksEngine* engine = engine_.load(std::memory_order_acquire);
     if (!options_.safe_point || engine == nullptr) return nullptr;
     auto safe_point = [this, engine](GroupId group) { return options_.safe_point(*engine, group); };
-    return std::make_unique<RocksGcFilter>(GcFilter(safe_point, context.is_full_compaction));
+    auto pin = [this, engine](GroupId group) {
+      return options_.layer_pin ? options_.layer_pin(*engine, group) : kTimestampMax;
+    };
+    return std::make_unique<RocksGcFilter>(engine, safe_point, context.is_full_compaction, pin);
   }
 
  private:
@@ -119,7 +135,9 @@ absl::StatusOr<std::unique_ptr<RocksEngine>> RocksEngine::Open(const std::string
   rocks.allow_concurrent_memtable_write = false;  // its writers take turns
   rocks.memtable_prefix_bloom_size_ratio = 0.05;
   rocks.compaction_filter_factory = engine->filter_factory_;
-  rocks.table_properties_collector_factories = {NewGarbageNotes(), NewNewestNotes()};
+  rocks.sst_partitioner_factory = engine->cuts_ = std::make_shared<FileCuts>();
+  rocks.table_properties_collector_factories = {NewGarbageNotes(), NewNewestNotes(),
+                                                NewBlobNotes()};
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = NewBlockCache(options.block_cache_bytes);
   table.cache_index_and_filter_blocks = true;
@@ -128,6 +146,12 @@ absl::StatusOr<std::unique_ptr<RocksEngine>> RocksEngine::Open(const std::string
   table.whole_key_filtering = false;
   table.format_version = 5;
   rocks.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
+  // These take effect with EnableBlobFiles. RocksDB's own garbage collection stays off, because it
+  // rewrites old blobs in every compaction, garbage or not: see blob_gc.h.
+  rocks.min_blob_size = kBlobBytesMin;
+  rocks.blob_file_size = options.file_bytes;
+  rocks.blob_compression_type = rocksdb::kLZ4Compression;
+  rocks.blob_cache = table.block_cache;
   if (LacksBeginning(directory)) {
     return absl::DataLossError(absl::StrCat("storage: ", directory, "/CURRENT is missing"));
   }
@@ -255,8 +279,11 @@ absl::Status RocksEngine::MakeWay(Staging* staging) {
   if (status.ok()) status = Convert(db_->Flush(rocksdb::FlushOptions()));
   if (!status.ok()) return status;
   // All is hidden, durably: in which order it goes does not matter now.
-  status = Convert(rocksdb::DeleteFilesInRange(db_.get(), db_->DefaultColumnFamily(), &first, &last,
-                                               /*include_end=*/false));
+  // Only a compaction counts the blobs of the keys that it drops as garbage.
+  if (!EnclosesBlobReferences(db_.get(), staged.begin(), staged.end())) {
+    status = Convert(rocksdb::DeleteFilesInRange(db_.get(), db_->DefaultColumnFamily(), &first,
+                                                 &last, /*include_end=*/false));
+  }
   if (!status.ok()) return status;
   // What is left is what was flushed lately. If there is no room for that, the files go on top.
   rocksdb::CompactRangeOptions options;
@@ -265,15 +292,35 @@ absl::Status RocksEngine::MakeWay(Staging* staging) {
   return compacted.IsCompactionTooLarge() ? absl::OkStatus() : Convert(compacted);
 }
 
+absl::Status RocksEngine::Ingest(std::unique_ptr<Staging> staging) {
+  auto& staged = static_cast<RocksStaging&>(*staging);
+  absl::Status status = staged.finished() ? absl::OkStatus() : MakeWay(&staged);
+  return status.ok() ? IngestFiles(staged.paths()) : status;
+}
+
+absl::StatusOr<std::unique_ptr<Staging>> RocksEngine::NewAddition() {
+  std::string path = absl::StrCat(directory_, "/staged/", next_staging_++, ".sst");
+  return RocksAddition::Open(db_->GetOptions(), std::move(path));
+}
+
+absl::Status RocksEngine::IngestAddition(std::unique_ptr<Staging> addition) {
+  absl::Status status = addition->Finish();
+  if (!status.ok()) return status;
+  const rocksdb::ExternalSstFileInfo& file = static_cast<RocksAddition&>(*addition).info();
+  // A gap costs the rewrite of one file, which a small addition does not repay.
+  if (file.file_size >= file_bytes_ / 8) {
+    raft::Hurry hurry;
+    cuts_->MakeGap(db_.get(), file.smallest_key, file.largest_key);
+  }
+  return IngestFiles({file.file_path});
+}
+
 // RocksDB holds up all writers while it takes the files in. That is a sync of its manifest, unless
 // something near the range is in memory and has to be flushed: so it is flushed before, and only if
 // there is something again and again RocksDB does it.
-absl::Status RocksEngine::Ingest(std::unique_ptr<Staging> staging) {
+absl::Status RocksEngine::IngestFiles(const std::vector<std::string>& paths) {
   constexpr int kAttemptsMax = 5;
   raft::Hurry hurry;
-  auto& staged = static_cast<RocksStaging&>(*staging);
-  absl::Status status = staged.finished() ? absl::OkStatus() : MakeWay(&staged);
-  if (!status.ok()) return status;
   rocksdb::IngestExternalFileOptions options;
   options.move_files = true;
   options.snapshot_consistency = true;
@@ -281,14 +328,29 @@ absl::Status RocksEngine::Ingest(std::unique_ptr<Staging> staging) {
   options.write_global_seqno = false;
   for (int attempt = 1;; ++attempt) {
     options.allow_blocking_flush = attempt == kAttemptsMax;
-    writers_wait_ = true;
-    rocksdb::Status ingested = db_->IngestExternalFile(staged.paths(), options);
-    writers_wait_ = false;
+    ++ingestions_;
+    rocksdb::Status ingested = db_->IngestExternalFile(paths, options);
+    --ingestions_;
     bool needs_flush = ingested.IsInvalidArgument() && !options.allow_blocking_flush;
     if (!needs_flush) return Convert(ingested);
-    status = Convert(db_->Flush(rocksdb::FlushOptions()));
-    if (!status.ok()) return status;
+    absl::Status flushed = Convert(db_->Flush(rocksdb::FlushOptions()));
+    if (!flushed.ok()) return flushed;
   }
+}
+
+absl::Status RocksEngine::Compact(std::string_view begin, std::string_view end) {
+  // CompactRange flushes only for keys in the range, not for a range deletion.
+  absl::Status flushed = Convert(db_->Flush(rocksdb::FlushOptions()));
+  if (!flushed.ok()) return flushed;
+  rocksdb::Slice first = S(begin);
+  rocksdb::Slice last = S(end);
+  rocksdb::CompactRangeOptions options;
+  options.exclusive_manual_compaction = false;
+  return Convert(db_->CompactRange(options, &first, &last));
+}
+
+absl::Status RocksEngine::EnableBlobFiles() {
+  return Convert(db_->SetOptions({{"enable_blob_files", "true"}}));
 }
 
 void RocksEngine::ReleaseFiles() { GiveUpKept(); }

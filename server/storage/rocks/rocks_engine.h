@@ -26,12 +26,19 @@ class Cache;
 
 namespace kvd::storage {
 
+// The smallest value that is stored in a blob file: docs/internals/large-values.md.
+inline constexpr size_t kBlobBytesMin = 16 << 10;
+
+class FileCuts;
+
 struct RocksEngineOptions {
   size_t block_cache_bytes = 256 << 20;
   size_t write_buffer_bytes = 64 << 20;
   // Reads the durable safe point of a group from its meta record; used by compactions, on any
   // thread.
   std::function<Timestamp(const Engine&, GroupId)> safe_point;
+  // Reads the pin of a group's layers likewise; see GcFilter. Optional.
+  std::function<Timestamp(const Engine&, GroupId)> layer_pin = {};
   // Of sorted files, staged ones too: with how much room a compaction can do something.
   size_t file_bytes = 64 << 20;
   // So much of the next level a file may overlap: its compaction reads no more, and needs no more
@@ -59,7 +66,7 @@ class RocksEngine : public Engine {
   std::unique_ptr<Iterator> NewIterator(const IterateOptions& options) const override;
   absl::StatusOr<std::optional<std::string>> Get(std::string_view key) const override;
   std::unique_ptr<WriteBatch> NewBatch() override;
-  bool WouldStall() override { return writers_wait_ || load_->TooManyFullBuffers(db_.get()); }
+  bool WouldStall() override { return ingestions_ > 0 || load_->TooManyFullBuffers(db_.get()); }
   absl::Status Write(WriteBatch& batch) override;
   std::unique_ptr<View> Snapshot() override;
   absl::StatusOr<std::optional<std::string>> GetPersisted(std::string_view key) const override;
@@ -68,6 +75,9 @@ class RocksEngine : public Engine {
                                                       std::string_view end) override;
   absl::Status Ingest(std::unique_ptr<Staging> staging) override;
   absl::Status MakeWay(Staging* staging) override;
+  absl::StatusOr<std::unique_ptr<Staging>> NewAddition() override;
+  absl::Status IngestAddition(std::unique_ptr<Staging> addition) override;
+  absl::Status Compact(std::string_view begin, std::string_view end) override;
   void ReleaseFiles() override;
   uint64_t DiskBytes() const override;
   uint64_t ApproximateBytes(std::string_view begin, std::string_view end) const override;
@@ -76,6 +86,12 @@ class RocksEngine : public Engine {
   // Each of these loops keeps an iterator for its look-ups of one key; before they run. Until then
   // one thread alone uses the engine.
   void SetLoops(const std::vector<const Loop*>& loops);
+
+  // Flushes and compactions write large values to blob files from now on, until the engine is
+  // closed. Requires: kBulkClusterVersion is in force. Thread-safe; waits for the disk.
+  absl::Status EnableBlobFiles();
+  // The part of ApproximateBytes that is in blob files. Thread-safe.
+  uint64_t BlobBytes(std::string_view begin, std::string_view end) const;
 
   // Whether a compaction of the sorted files that overlap these keys alone would drop something.
   // May wait for the disk.
@@ -97,11 +113,13 @@ class RocksEngine : public Engine {
 
   RocksEngine(std::string directory, const RocksEngineOptions& options);
   std::unique_ptr<Iterator> NewPrefixIterator(const IterateOptions& options) const;
+  absl::Status IngestFiles(const std::vector<std::string>& paths);
 
   const std::string directory_;
   const size_t file_bytes_;
   const std::function<Timestamp(const Engine&, GroupId)> safe_point_;
   std::shared_ptr<FilterFactory> filter_factory_;
+  std::shared_ptr<FileCuts> cuts_;
   std::unique_ptr<rocksdb::Env> env_;
   const std::shared_ptr<std::atomic<uint64_t>> loop_reads_ =
       std::make_shared<std::atomic<uint64_t>>();
@@ -123,8 +141,8 @@ class RocksEngine : public Engine {
   }
   mutable std::vector<Kept> kept_ = std::vector<Kept>(1);
   std::atomic<uint64_t> next_staging_ = 1;
-  // RocksDB holds up all writers: loops write later.
-  std::atomic<bool> writers_wait_ = false;
+  // In progress. Each holds up all writers, so loops write later.
+  std::atomic<int> ingestions_ = 0;
 };
 
 }  // namespace kvd::storage

@@ -1,9 +1,11 @@
 // How much there is of a range, as RocksDB can tell without reading it.
+#include <lz4.h>
 #include <rocksdb/db.h>
 #include <rocksdb/table_properties.h>
 
 #include <algorithm>
 
+#include "server/storage/rocks/blob_note.h"
 #include "server/storage/rocks/garbage_notes.h"
 #include "server/storage/rocks/rocks_adapters.h"
 #include "server/storage/rocks/rocks_engine.h"
@@ -44,10 +46,33 @@ double ExpansionAt(rocksdb::DB* db, const rocksdb::Slice& key) {
   return status.ok() && stored > 0 ? std::max(1.0, raw / stored) : 1;
 }
 
+// The ratio of a value's size to its size in a blob file; 1 for a value that is too small for one.
+double BlobExpansionOf(std::string_view value) {
+  constexpr size_t kSampleBytes = 64 << 10;
+  if (value.size() < kBlobBytesMin) return 1;
+  auto bytes = static_cast<int>(std::min(value.size(), kSampleBytes));
+  int bound = LZ4_compressBound(bytes);
+  std::string packed(static_cast<size_t>(bound), '\0');
+  int packed_bytes = LZ4_compress_default(value.data(), packed.data(), bytes, bound);
+  return std::max(1.0, static_cast<double>(bytes) / std::max(packed_bytes, 1));
+}
+
 }  // namespace
 
+uint64_t RocksEngine::BlobBytes(std::string_view begin, std::string_view end) const {
+  if (begin >= end || Property("rocksdb.num-blob-files") == 0) return 0;
+  rocksdb::Range range(S(begin), S(end));
+  rocksdb::TablePropertiesCollection files;
+  // After a failure the files that were read still count.
+  (void)db_->GetPropertiesOfTablesInRange(db_->DefaultColumnFamily(), &range, 1, &files);
+  uint64_t bytes = 0;
+  for (const auto& [name, properties] : files) bytes += BlobBytesIn(*properties, begin, end);
+  return bytes;
+}
+
 uint64_t RocksEngine::ApproximateBytes(std::string_view begin, std::string_view end) const {
-  return SizeOf(db_.get(), rocksdb::Range(S(begin), S(end)), /*with_memory=*/true);
+  return SizeOf(db_.get(), rocksdb::Range(S(begin), S(end)), /*with_memory=*/true) +
+         BlobBytes(begin, end);
 }
 
 uint64_t RocksEngine::RawBytes(std::string_view begin, std::string_view end) const {
@@ -61,6 +86,8 @@ uint64_t RocksEngine::RawBytes(std::string_view begin, std::string_view end) con
   rocksdb::Range range(S(begin), S(end));
   double expansion = ExpansionAt(db_.get(), S(it->key()));
   double files = expansion * static_cast<double>(SizeOf(db_.get(), range, /*with_memory=*/false));
+  if (uint64_t blobs = BlobBytes(begin, end); blobs != 0)
+    files += BlobExpansionOf(it->value()) * static_cast<double>(blobs);
   // Of a part of a buffer RocksDB knows how many rows it has, and takes them for average ones.
   uint64_t rows = 0, bytes = 0;
   db_->GetApproximateMemTableStats(range, &rows, &bytes);
@@ -68,7 +95,9 @@ uint64_t RocksEngine::RawBytes(std::string_view begin, std::string_view end) con
   return static_cast<uint64_t>(files + memory);
 }
 
-uint64_t RocksEngine::DiskBytes() const { return Property("rocksdb.total-sst-files-size"); }
+uint64_t RocksEngine::DiskBytes() const {
+  return Property("rocksdb.total-sst-files-size") + Property("rocksdb.total-blob-file-size");
+}
 
 bool RocksEngine::HoldsGarbage(std::string_view first_key, std::string_view last_key) const {
   if (!safe_point_) return false;

@@ -24,7 +24,7 @@ class RocksStaging : public Staging {
 
   absl::Status Put(std::string_view key, std::string_view value) override;
   // Ends the last file. Nothing is put from now on.
-  absl::Status Finish();
+  absl::Status Finish() override;
   bool finished() const { return finished_; }
   std::string_view begin() const { return begin_; }
   std::string_view end() const { return end_; }

@@ -238,9 +238,11 @@ TEST(OutputCodec, WhatIsEncodedComesBack) {
           4,
           {"a", std::string("b\0", 2)},
           true,
+          /*exclusive=*/false,
           Timestamp(5),
           "",
           true,
+          /*blocks=*/{},
           Timestamp(6),
           7};
   AppendOutputRow(&step.rows, {"a", 300, ValueChecksum("a", "value"), "value"});

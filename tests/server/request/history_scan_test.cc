@@ -45,6 +45,31 @@ TEST(HistoryScan, GivesEveryChangeOnceAndInOrderHoweverFewAtATime) {
   }
 }
 
+TEST(HistoryScan, TakesLinearTimeForManyChangesAtOneTimestamp) {
+  constexpr int kKeys = 1'000;
+  shard::Replica replica;
+  ChangePoint from = ChangePoint::After(replica.now());
+  shard::Command batch = shard::Put("k0", "v");
+  for (int i = 1; i < kKeys; ++i)
+    batch.operations.push_back(shard::Put("k" + std::to_string(i), "v").operations.front());
+  replica.Apply(batch);
+  replica.Apply(shard::Put("a", "later"));
+  WatchBudgets budgets;
+  budgets.step_versions_max = 10;
+  std::vector<ChangePoint> found;
+  int steps = 0;
+  while (from < ChangePoint::After(replica.now())) {
+    HistoryScan scan(KeyRange(), from, replica.now(), /*bytes_max=*/1'000);
+    for (; !scan.done(); ++steps)
+      ASSERT_TRUE(scan.Step(*replica.group, ChangeFilter{v1::WatchRequest()}, budgets).ok());
+    found.insert(found.end(), scan.found().begin(), scan.found().end());
+    from = scan.end();
+  }
+  EXPECT_EQ(found.size(), kKeys + 1);
+  EXPECT_TRUE(std::is_sorted(found.begin(), found.end()));
+  EXPECT_LT(steps, kKeys);
+}
+
 TEST(ChangePoint, IsReadAsItWasWrittenAndNothingElseIs) {
   ChangePoint point{Timestamp(77), std::string("k\0", 2)};
   EXPECT_EQ(DecodeChangePoint(Encode(point)), point);

@@ -2,6 +2,9 @@
 // compacted meanwhile, or DATA_LOSS where the disk can't be read.
 #include "tests/server/storage/cold_files.h"
 
+#include "proto/util/crc32c.h"
+#include "server/storage/mvcc/mvcc_key.h"
+
 namespace kvd::storage {
 namespace {
 
@@ -21,6 +24,24 @@ TEST_F(ColdFiles, GiveEveryRowWhileFilesAreReplaced) {
   };
   for (int i = 0; i < 300; ++i) ASSERT_NO_FATAL_FAILURE(ReadSomething());
   EXPECT_GT(changes, 3);
+  EXPECT_EQ(engine_->loop_reads(), 0u);
+}
+
+TEST_F(ColdFiles, GiveEveryRowOfBlobFiles) {
+  ASSERT_TRUE(engine_->EnableBlobFiles().ok());
+  for (uint64_t i = 0; i < kKeys; i += 5) {
+    std::string value(kBlobBytesMin, static_cast<char>(i));
+    Version version{.crc32c = ValueChecksum(KeyOf(i), value), .value = value};
+    clock_ = clock_ + 100;
+    for (Engine* engine : std::initializer_list<Engine*>{engine_.get(), &memory_}) {
+      auto batch = engine->NewBatch();
+      batch->Put(VersionKey(kGroup, KeyOf(i), clock_), Encode(version));
+      ASSERT_TRUE(engine->Write(*batch).ok());
+    }
+  }
+  ASSERT_TRUE(engine_->Flush().ok());
+  ASSERT_GT(engine_->Property("rocksdb.num-blob-files"), 1u);
+  for (int i = 0; i < 300; ++i) ASSERT_NO_FATAL_FAILURE(ReadSomething());
   EXPECT_EQ(engine_->loop_reads(), 0u);
 }
 

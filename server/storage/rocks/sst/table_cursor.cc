@@ -8,6 +8,7 @@ namespace {
 // The types of rows that the engine writes into data blocks.
 constexpr uint8_t kDeleteRow = 0;
 constexpr uint8_t kPutRow = 1;
+constexpr uint8_t kBlobRow = 0x11;
 
 }  // namespace
 
@@ -57,9 +58,10 @@ bool TableCursor::Next() {
     std::string_view key(tagged.data(), tagged.size() - kRowTagBytes);
     uint64_t tag = LittleEndian({key.data() + key.size(), kRowTagBytes});
     auto type = static_cast<uint8_t>(tag);
-    if (type != kDeleteRow && type != kPutRow) return false;
+    if (type != kDeleteRow && type != kPutRow && type != kBlobRow) return false;
     if (block_ >= last_block_ && key >= upper_) return true;
-    row_ = {key, entries_.value(), std::max(tag >> 8, sequence_min_), type == kDeleteRow};
+    row_ = {key, entries_.value(), std::max(tag >> 8, sequence_min_), type == kDeleteRow,
+            type == kBlobRow};
     valid_ = row_.sequence <= snapshot_;
   }
   return true;

@@ -18,6 +18,7 @@ class RowSource {
     std::string_view value;
     uint64_t sequence = 0;
     bool deleted = false;
+    bool in_blob_file = false;  // `value` is only a reference
   };
 
   virtual ~RowSource() = default;

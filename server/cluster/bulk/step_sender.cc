@@ -1,0 +1,59 @@
+#include "server/cluster/bulk/step_sender.h"
+
+#include <algorithm>
+
+#include "server/group/state/output_codec.h"
+
+namespace kvd::node {
+namespace {
+
+constexpr Duration kBulkStepTimeout = milliseconds(2'500);
+constexpr Duration kBulkBackoffMax = milliseconds(250);
+
+}  // namespace
+
+bool IsTransientStepError(const absl::Status& status) {
+  ErrorKind kind = InfoOf(status).kind;
+  return kind == ErrorKind::kNotLeader || kind == ErrorKind::kOutcomeUnknown ||
+         kind == ErrorKind::kBusy || kind == ErrorKind::kWrongCluster ||
+         absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) ||
+         absl::IsCancelled(status);
+}
+
+void StepSender::Send(GroupId group, std::string step, Retry retry, Done done) {
+  Call& call = calls_[++last_id_];
+  call.group = group;
+  call.request.mutable_output_step()->set_group_id(group.value());
+  call.request.mutable_output_step()->set_step(std::move(step));
+  call.retry = std::move(retry);
+  call.done = std::move(done);
+  Try(last_id_);
+}
+
+void StepSender::Try(uint64_t id) {
+  const Call& call = calls_.at(id);
+  auto received = [this, loop = loop_, alive = std::weak_ptr(alive_),
+                   id](absl::StatusOr<wire::StoreResponse> response) {
+    loop->Post([this, alive, id, response = std::move(response)] {
+      if (!alive.expired()) OnResponse(id, response);
+    });
+  };
+  caller_->ToLeader(call.group, call.request, kBulkStepTimeout, std::move(received));
+}
+
+void StepSender::OnResponse(uint64_t id, const absl::StatusOr<wire::StoreResponse>& response) {
+  Call& call = calls_.at(id);
+  if (!response.ok() && call.retry(response.status())) {
+    call.timer = loop_->After(call.backoff, [this, id] { Try(id); });
+    call.backoff = std::min(2 * call.backoff, kBulkBackoffMax);
+    return;
+  }
+  Done done = std::move(call.done);
+  calls_.erase(id);
+  if (!response.ok()) return done(response.status());
+  auto answer = shard::DecodeOutputAnswer(response->output_step().answer());
+  if (!answer) return done(absl::InternalError("the response to an output step is malformed"));
+  done(*std::move(answer));
+}
+
+}  // namespace kvd::node

@@ -1,0 +1,149 @@
+#include "server/storage/layers/layered_engine.h"
+
+#include <algorithm>
+
+#include "proto/util/codec.h"
+
+namespace kvd::storage {
+
+SharedLayers LayeredEngine::layers() const {
+  if (!layered_) return nullptr;
+  std::lock_guard lock(layers_mutex_);
+  return layers_;
+}
+
+std::vector<Layer> LayeredEngine::CopyLayers() const {
+  SharedLayers present = layers();
+  return present != nullptr ? present->layers() : std::vector<Layer>();
+}
+
+void LayeredEngine::Set(std::vector<Layer> layers) {
+  SharedLayers set;
+  if (!layers.empty()) set = std::make_shared<const LayerSet>(group_, std::move(layers));
+  std::lock_guard lock(layers_mutex_);
+  layered_ = set != nullptr;
+  layers_.swap(set);
+}
+
+void LayeredEngine::Reset(std::vector<Layer> layers) {
+  CancelIngestions();
+  Set(std::move(layers));
+}
+
+void LayeredEngine::Store(const Layer& layer, WriteBatch& batch) {
+  std::string key = LayerKey(group_, layer.id);
+  if (!layer.ranges.empty()) return batch.Put(key, EncodeLayer(layer));
+  batch.Delete(key);
+  if (layer.id.kind == LayerKind::kRows) DropBlocks(layer.id.token, batch);
+}
+
+void LayeredEngine::Publish(std::vector<Layer> layers, WriteBatch& batch) {
+  std::erase_if(layers, [](const Layer& layer) { return layer.ranges.empty(); });
+  Set(std::move(layers));
+  if (!layered_) return batch.Delete(LayerPinKey(group_));
+  std::string pin;
+  Writer(&pin).Fixed64((this->layers()->layers().front().id.at - 1).value());
+  batch.Put(LayerPinKey(group_), pin);
+}
+
+void LayeredEngine::Add(Layer layer, WriteBatch& batch) {
+  Store(layer, batch);
+  std::vector<Layer> layers = CopyLayers();
+  layers.push_back(std::move(layer));
+  Publish(std::move(layers), batch);
+}
+
+void LayeredEngine::Shrink(const LayerId& id, const KeyRange& range, WriteBatch& batch) {
+  std::vector<Layer> layers = CopyLayers();
+  auto layer = std::ranges::find(layers, id, &Layer::id);
+  if (layer == layers.end()) return;
+  layer->ranges = Subtract(layer->ranges, range);
+  Store(*layer, batch);
+  Publish(std::move(layers), batch);
+}
+
+void LayeredEngine::Erase(const KeyRange& range, Timestamp below, WriteBatch& batch) {
+  std::vector<Layer> layers = CopyLayers();
+  bool changed = false;
+  for (Layer& layer : layers) {
+    if (layer.id.at >= below) break;
+    std::vector<KeyRange> left = Subtract(layer.ranges, range);
+    if (left == layer.ranges) continue;
+    if (layer.id.kind == LayerKind::kRows) CancelIngestions();
+    layer.ranges = std::move(left);
+    Store(layer, batch);
+    changed = true;
+  }
+  if (changed) Publish(std::move(layers), batch);
+}
+
+void LayeredEngine::DropBlocks(Timestamp token, WriteBatch& batch) {
+  auto [lower, upper] = BlockBounds(group_, token);
+  DeleteAndNote({std::move(lower), std::move(upper)}, batch);
+  // An SST file can begin only at a key. Without this one, the range deletion would extend the file
+  // before it over the group's versions, and its compaction would rewrite them all.
+  batch.Put(SpacePrefix(group_, Space::kBlocks), "");
+}
+
+void LayeredEngine::DeleteAndNote(Extent extent, WriteBatch& batch) {
+  // Beyond it the space returns with RocksDB's own compactions.
+  constexpr size_t kNotedMax = 1'024;
+  batch.DeleteRange(extent.lower, extent.upper);
+  if (!deleted_.empty() && deleted_.back().upper == extent.lower) {
+    deleted_.back().upper = std::move(extent.upper);
+  } else if (deleted_.size() < kNotedMax) {
+    deleted_.push_back(std::move(extent));
+  }
+}
+
+void LayeredEngine::CancelIngestions() {
+  std::lock_guard lock(ingestion_mutex_);
+  ++generation_;
+}
+
+absl::Status LayeredEngine::IngestRows(std::unique_ptr<Staging> addition, uint64_t generation) {
+  std::lock_guard lock(ingestion_mutex_);
+  if (generation != generation_) return absl::AbortedError("the layer has changed");
+  return base_->IngestAddition(std::move(addition));
+}
+
+std::unique_ptr<View> LayeredEngine::Snapshot() {
+  if (!layered_) return base_->Snapshot();
+  return std::make_unique<LayeredView>(base_->Snapshot(), layers());
+}
+
+uint64_t LayeredEngine::BlockBytes(std::string_view begin, std::string_view end) const {
+  SharedLayers present = layers();
+  if (present == nullptr) return 0;
+  uint64_t bytes = 0;
+  for (const LayerSet::Rows& rows : present->rows()) {
+    for (const Extent& extent : Overlapping(rows.extents, begin, end)) {
+      bytes += base_->ApproximateBytes(
+          BlockPosition(group_, rows.id.token, std::max<std::string_view>(begin, extent.lower)),
+          BlockPosition(group_, rows.id.token, std::min<std::string_view>(end, extent.upper)));
+    }
+  }
+  return bytes;
+}
+
+uint64_t LayeredEngine::ApproximateBytes(std::string_view begin, std::string_view end) const {
+  return base_->ApproximateBytes(begin, end) + BlockBytes(begin, end);
+}
+
+uint64_t LayeredEngine::RawBytes(std::string_view begin, std::string_view end) const {
+  // An assumed compression ratio: the result only guides the size of a job's slices.
+  constexpr uint64_t kBlockExpansion = 3;
+  return base_->RawBytes(begin, end) + kBlockExpansion * BlockBytes(begin, end);
+}
+
+absl::StatusOr<Timestamp> DurableLayerPin(const Engine& engine, GroupId group) {
+  auto bytes = engine.GetPersisted(LayerPinKey(group));
+  if (!bytes.ok()) return bytes.status();
+  if (!bytes->has_value()) return kTimestampMax;
+  Reader reader(**bytes);
+  Timestamp pin(reader.Fixed64());
+  if (!reader.Done()) return absl::DataLossError("the pin of the layers is malformed");
+  return pin;
+}
+
+}  // namespace kvd::storage
