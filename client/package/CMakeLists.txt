@@ -4,8 +4,8 @@
 set(GEN ${CMAKE_CURRENT_BINARY_DIR}/gen)
 file(MAKE_DIRECTORY ${GEN})
 set(PROTO ${PROJECT_SOURCE_DIR}/proto)
-set(MESSAGES common kv cluster routing jobs access)
-set(SERVICES kv cluster jobs access)
+set(MESSAGES common kv cluster routing jobs access bulk)
+set(SERVICES kv cluster jobs access bulk)
 set(GENERATED)
 foreach(M ${MESSAGES})
   set(OUT ${GEN}/kvd/v1/${M}.pb.h ${GEN}/kvd/v1/${M}.pb.cc)
@@ -24,7 +24,7 @@ endforeach()
 set_source_files_properties(${GENERATED} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 set(SRCS proto/util/bytes.cc proto/util/check.cc proto/util/crc32c.cc proto/types/error.cc proto/util/host_port.cc
-  proto/items/items.cc proto/util/utf8.cc raft/runtime/grpc/channel.cc raft/runtime/grpc/cq_loop.cc
+  proto/types/row_block.cc proto/items/items.cc proto/util/utf8.cc raft/runtime/grpc/channel.cc raft/runtime/grpc/cq_loop.cc
   raft/runtime/request_queue.cc raft/runtime/running_loop.cc raft/tls/pem.cc raft/tls/tls_files.cc)
 list(TRANSFORM SRCS PREPEND ${PROJECT_SOURCE_DIR}/)
 file(GLOB_RECURSE LIBRARY CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/client/lib/*.cc)
@@ -72,6 +72,7 @@ install(TARGETS kvd_client_static EXPORT kvdStaticTargets)
 install(FILES ${PROJECT_SOURCE_DIR}/client/include/kvd/client.h ${PROJECT_SOURCE_DIR}/client/include/kvd/jobs.h
   ${PROJECT_SOURCE_DIR}/client/include/kvd/lease.h ${PROJECT_SOURCE_DIR}/client/include/kvd/recipes.h
   ${PROJECT_SOURCE_DIR}/client/include/kvd/transaction.h ${PROJECT_SOURCE_DIR}/client/include/kvd/watch.h
+  ${PROJECT_SOURCE_DIR}/client/include/kvd/bulk.h
   DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/kvd)
 install(EXPORT kvdTargets NAMESPACE kvd:: DESTINATION ${PACKAGE})
 install(EXPORT kvdStaticTargets NAMESPACE kvd:: DESTINATION ${PACKAGE})
