@@ -20,12 +20,15 @@ kvd_folder(lib/kv DEPS kvd_client_headers kvd_client_lib_connection kvd_client_l
 # The Jobs class.
 kvd_folder(lib/jobs DEPS kvd_client_headers kvd_proto PRIVATE_DEPS kvd_client_lib_kv)
 
+# The Bulk class: sorts rows, and commits them as one change.
+kvd_folder(lib/bulk DEPS kvd_client_headers kvd_client_lib_connection kvd_proto_types PRIVATE_DEPS kvd_client_lib_kv)
+
 # Locks, elections, barriers and queues.
 kvd_folder(lib/recipes DEPS kvd_client_headers kvd_proto_types PRIVATE_DEPS kvd_client_lib_kv)
 
 # The client library for programs of this tree. package/ builds the installed one.
 add_library(kvd_client INTERFACE)
-target_link_libraries(kvd_client INTERFACE kvd_client_lib_recipes kvd_client_lib_jobs kvd_client_lib_kv)
+target_link_libraries(kvd_client INTERFACE kvd_client_lib_bulk kvd_client_lib_recipes kvd_client_lib_jobs kvd_client_lib_kv)
 add_subdirectory(package)
 
 find_library(KVD_EDIT edit REQUIRED)
@@ -40,13 +43,18 @@ kvd_folder(tools/etcd_import
   DEPS kvd_client_lib_connection kvd_etcd_proto
   PRIVATE_DEPS kvd_proto_types kvd_raft_tls absl::flat_hash_map)
 
+# Runs the bulk change of a delete, a restore or an undo.
+kvd_folder(tools/atomic DEPS kvd_client kvd_proto_types)
+
 # Creates and restores backups.
 kvd_folder(tools/backup
-  DEPS kvd_client_lib_connection kvd_client_tools_tables
-  PRIVATE_DEPS kvd_client_tools_etcd_import absl::flat_hash_map absl::time zstd)
+  DEPS kvd_client_lib_bulk kvd_client_lib_connection kvd_client_tools_atomic kvd_client_tools_tables
+  PRIVATE_DEPS kvd_client_tools_etcd_import absl::flat_hash_map absl::time xxhash zstd)
 
-# Reads the versions of keys, and compares a range at two timestamps.
-kvd_folder(tools/history DEPS kvd_client kvd_client_lib_connection kvd_proto_types PRIVATE_DEPS kvd_client_tools_backup)
+# Reads the versions of keys, compares a range at two timestamps, and reverts it.
+kvd_folder(tools/history
+  DEPS kvd_client kvd_client_lib_connection kvd_client_tools_backup kvd_proto_types
+  PRIVATE_DEPS kvd_client_lib_kv)
 
 # Reads CSV, JSON and text files.
 kvd_folder(tools/file_import DEPS kvd_client_tools_backup absl::flat_hash_set xxhash PRIVATE_DEPS lzma z zstd)

@@ -11,6 +11,7 @@
 
 #include "client/lib/connection/any_store.h"
 #include "client/tools/admin/cluster_client.h"
+#include "kvd/bulk.h"
 #include "kvd/client.h"
 
 namespace kvd::kvctl {
@@ -35,6 +36,10 @@ struct Context {
 
   // Connected at first use and kept: a shell runs many commands.
   absl::StatusOr<Client*> client();
+  // A new connection for bulk changes.
+  absl::StatusOr<std::unique_ptr<Bulk>> bulk() const {
+    return Bulk::ConnectAs(credentials(), {answering(), std::chrono::milliseconds(timeout_ms)});
+  }
   client::ClusterClient cluster() const {
     return client::ClusterClient(answering(), std::chrono::milliseconds(timeout_ms), security());
   }

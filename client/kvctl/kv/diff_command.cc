@@ -95,8 +95,19 @@ void AddDiffCommand(CLI::App& app, Context& context) {
   CLI::App* command =
       app.add_subcommand("diff", "List the keys that were added, changed or deleted since a time");
   auto* prefix = command->add_option("prefix", args->prefix, "Only keys that start with this");
-  command->add_option("--start", args->start, "Start key (inclusive)")->excludes(prefix);
-  command->add_option("--end", args->end, "End key (exclusive)")->excludes(prefix);
+  auto* start =
+      command->add_option("--start", args->start, "Start key (inclusive)")->excludes(prefix);
+  auto* end = command->add_option("--end", args->end, "End key (exclusive)")->excludes(prefix);
+  auto set_range = [args](const std::vector<std::string>& keys) {
+    args->start = keys.front();
+    args->end = keys.back();
+  };
+  command
+      ->add_option_function<std::vector<std::string>>("--range", set_range,
+                                                      "START END: the same as --start and --end")
+      ->expected(2)
+      ->allow_extra_args(false)
+      ->excludes(prefix, start, end);
   AddTimeOption(command, "--since", "The earlier time, such as 5m or 14:30", SmallNumbers::kRefused,
                 &args->since)
       ->required();

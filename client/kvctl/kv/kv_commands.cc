@@ -150,6 +150,7 @@ void AddKvCommands(CLI::App& app, Context& context, int* exit_code) {
   AddChangesCommand(app, context);
   AddHistoryCommand(app, context, exit_code);
   AddDiffCommand(app, context);
+  AddUndoCommand(app, context);
   AddLeaseCommands(app, context);
   AddLockCommand(app, context, exit_code);
   AddElectCommand(app, context);

@@ -17,6 +17,8 @@ void AddChangesCommand(CLI::App& app, Context& context);
 void AddHistoryCommand(CLI::App& app, Context& context, int* exit_code);
 // diff_command.cc
 void AddDiffCommand(CLI::App& app, Context& context);
+// undo_command.cc
+void AddUndoCommand(CLI::App& app, Context& context);
 // txn_command.cc
 void AddTxnCommand(CLI::App& app, Context& context, int* exit_code);
 // lease_commands.cc

@@ -1,6 +1,9 @@
 // delete.
 #include "absl/strings/str_cat.h"
+#include "client/kvctl/common/undo_hint.h"
+#include "client/kvctl/kv/atomic_delete.h"
 #include "client/kvctl/kv/kv_commands.h"
+#include "proto/types/etcd_keyspace.h"
 #include "proto/types/key_range.h"
 
 namespace kvd::kvctl {
@@ -12,6 +15,8 @@ struct DeleteArgs {
   std::vector<std::string> range;
   bool all = false;
   bool atomic = false;
+  bool no_atomic = false;
+  bool no_count = false;
   // Whether they were given: each may be empty.
   const CLI::Option* has_key = nullptr;
   const CLI::Option* has_prefix = nullptr;
@@ -41,6 +46,36 @@ KeyRange RangeOf(const Context& context, const DeleteArgs& args) {
   return range;
 }
 
+// Returns the number of deleted keys.
+uint64_t DeleteByOrdinaryWrites(Client* client, const KeyRange& range, bool atomic) {
+  if (!atomic) return OrFail(client->DeleteRange(range.start, range.end)).deleted;
+  uint64_t keys = 0;
+  OrFail(client->Transact([&](Transaction& transaction) {
+    auto deleted = transaction.DeleteRange(range.start, range.end);
+    if (deleted.ok()) keys = *deleted;
+    return deleted.status();
+  }));
+  return keys;
+}
+
+void RunDeleteRange(Context& context, const DeleteArgs& args) {
+  KeyRange range = RangeOf(context, args);
+  // Only a transaction covers etcd's keyspace and other keys atomically.
+  bool ordinary = args.no_atomic || (args.atomic && range.Overlaps(EtcdRange()));
+  std::optional<DeletedRange> deleted;
+  if (!ordinary) deleted = DeleteAtomically(context, range, !args.no_count);
+  if (!deleted) deleted = {DeleteByOrdinaryWrites(OrFail(context.client()), range, args.atomic)};
+  if (args.no_count || !deleted->keys) {
+    std::cout << (context.json() ? "{}\n" : "OK\n");
+  } else if (context.json()) {
+    std::cout << "{\"deleted\": " << *deleted->keys << "}\n";
+  } else {
+    std::cout << "OK deleted " << *deleted->keys << "\n";
+  }
+  if (deleted->keys.value_or(1) != 0)
+    PrintUndoHint(context, range, deleted->committed, deleted->undo_window);
+}
+
 void RunDelete(Context& context, const DeleteArgs& args, int* exit_code) {
   int given =
       (args.has_key->count() > 0) + (args.has_prefix->count() > 0) + (args.has_range->count() > 0);
@@ -48,26 +83,7 @@ void RunDelete(Context& context, const DeleteArgs& args, int* exit_code) {
   if (given > 1 || (given == 0 && !args.all) || (with_key && args.all))
     throw Failure{
         absl::InvalidArgumentError("specify exactly one of: a key, --prefix, --range, --all")};
-  if (!with_key) {
-    KeyRange range = RangeOf(context, args);
-    DeleteRangeResult result;
-    if (args.atomic) {
-      absl::Status done = OrFail(context.client())->Transact([&](Transaction& transaction) {
-        auto deleted = transaction.DeleteRange(range.start, range.end);
-        if (deleted.ok()) result.deleted = *deleted;
-        return deleted.status();
-      });
-      if (!done.ok()) throw Failure{done};
-    } else {
-      result = OrFail(OrFail(context.client())->DeleteRange(range.start, range.end));
-    }
-    if (context.json()) {
-      std::cout << "{\"deleted\": " << result.deleted << "}\n";
-    } else {
-      std::cout << "OK deleted " << result.deleted << "\n";
-    }
-    return;
-  }
+  if (!with_key) return RunDeleteRange(context, args);
   auto result = OrFail(OrFail(context.client())->Delete(OrFail(context.Bytes(args.key))));
   ShowWrite(context, result, absl::StrCat(", \"existed\": ", result.existed ? "true" : "false"),
             result.existed ? "OK" : "OK (there was no such key)");
@@ -89,8 +105,15 @@ void AddDeleteCommand(CLI::App& app, Context& context, int* exit_code) {
           ->expected(2)
           ->allow_extra_args(false);
   command->add_flag("--all", args->all, "Delete all keys");
-  command->add_flag("--atomic", args->atomic,
-                    "Delete the prefix or range atomically; at most 1,024 keys");
+  auto* atomic = command->add_flag(
+      "--atomic", args->atomic,
+      "Fail unless the delete is atomic; without a bulk change, at most 1,024 keys");
+  command
+      ->add_flag("--no-atomic", args->no_atomic,
+                 "Delete in steps of ordinary writes instead of one bulk change")
+      ->excludes(atomic);
+  command->add_flag("--no-count", args->no_count,
+                    "Do not count the deleted keys, so that a bulk change takes constant time");
   command->callback([&context, args, exit_code] { RunDelete(context, *args, exit_code); });
 }
 

@@ -1,8 +1,10 @@
 // import: its options, and which way each file takes.
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "client/kvctl/common/input_files.h"
 #include "client/kvctl/text/format.h"
+#include "client/kvctl/transfer/atomic_import.h"
 #include "client/kvctl/transfer/import_interrupt.h"
 #include "client/kvctl/transfer/transfer_commands.h"
 #include "client/kvctl/transfer/transfer_progress.h"
@@ -36,13 +38,29 @@ void ImportPairFiles(Context& context, ImportArgs& args) {
     if (encoding.empty() && args.pairs.format == "json")
       encoding = files::GuessEncoding(bytes.Peek(8).substr(0, 8));
     if (!encoding.empty()) bytes = files::Decode(std::move(bytes), encoding);
-    ImportInterruptNote::BeginPairs();
     ImportPairs(context, args.pairs, &bytes);
   }
 }
 
-absl::Status LoadFiles(Context& context, ImportArgs& args, files::Loader* loader) {
-  std::vector<files::NamedPath> paths = OrFail(files::ListFiles(args.paths));
+// Null if the records are to be written in batches.
+std::unique_ptr<AtomicImport> OpenRecordImport(Context& context, const ImportArgs& args,
+                                               size_t file_count) {
+  if (!args.pairs.atomic || args.pairs.resume) return nullptr;
+  constexpr size_t kFilesMax = files::ImportChange::kReplacedFilesMax;
+  if (args.load.replace && args.load.key.empty() && file_count > kFilesMax) {
+    std::cerr << "note: this import is not atomic: it replaces " << file_count
+              << " files, and the limit is " << kFilesMax << "\n";
+    return nullptr;
+  }
+  if (files::OverlapsReservedKeys(PrefixRange(args.load.prefix))) {
+    std::cerr << "note: this import is not atomic: the prefix has keys of etcd or of the system\n";
+    return nullptr;
+  }
+  return OrFail(AtomicImport::Open(context, absl::StrJoin(args.paths, " ")));
+}
+
+absl::Status LoadFiles(Context& context, ImportArgs& args,
+                       const std::vector<files::NamedPath>& paths, files::Loader* loader) {
   if (!args.name.empty() && paths.size() != 1)
     return absl::InvalidArgumentError("--name requires a single file");
   std::string told;
@@ -61,7 +79,6 @@ absl::Status LoadFiles(Context& context, ImportArgs& args, files::Loader* loader
       if (!args.load.key.empty())
         return absl::InvalidArgumentError(path + " has its own keys: --key needs --format jsonl");
       args.pairs.file = path;
-      ImportInterruptNote::BeginPairs();
       ImportPairs(context, args.pairs, &file->bytes());
       continue;
     }
@@ -78,20 +95,25 @@ absl::Status LoadFiles(Context& context, ImportArgs& args, files::Loader* loader
 
 // Gives the exit code.
 int ImportRecords(Context& context, ImportArgs& args) {
+  std::vector<files::NamedPath> paths = OrFail(files::ListFiles(args.paths));
+  std::unique_ptr<AtomicImport> atomic = OpenRecordImport(context, args, paths.size());
   TransferProgress progress("imported", 0);
   args.load.progress = [&](uint64_t records, uint64_t bytes) {
-    ImportInterruptNote::SetRecords(records);
+    if (!atomic) ImportInterruptNote::SetRecords(records);
     if (records % 256 == 0) progress.Show(records, bytes);
   };
   args.load.note = [&](const std::string& line) {
     progress.Clear();
     std::cerr << line << "\n";
   };
-  files::Loader loader(OrFail(context.client()), args.load);
-  absl::Status status = loader.Finish(LoadFiles(context, args, &loader));
-  uint64_t records = loader.records(), repeats = loader.repeated_keys();
+  files::Loader loader(OrFail(context.client()), args.load, atomic ? &atomic->change() : nullptr);
+  absl::Status status = loader.Finish(LoadFiles(context, args, paths, &loader));
   progress.Clear();
-  OrFail(status);
+  OrFail(atomic ? atomic->Finish(status) : status);
+  uint64_t records = loader.records();
+  uint64_t repeats = atomic ? atomic->repeated_keys() : loader.repeated_keys();
+  if (loader.replaced_keys() > 0)
+    std::cerr << "--replace deleted the " << loader.replaced_keys() << " keys of the prefix\n";
   if (records + loader.refused() == 0 && !args.pairs.file.empty()) return 0;
   progress.Done(records, loader.bytes());
   if (repeats > 0)
@@ -103,6 +125,7 @@ int ImportRecords(Context& context, ImportArgs& args) {
     std::cout << "{\"imported\": " << records << ", \"repeated_keys\": " << repeats
               << ", \"refused\": " << loader.refused()
               << ", \"other_lines\": " << args.omissions.Json() << "}\n";
+  if (atomic) atomic->PrintUndo(args.load.prefix);
   return loader.refused() > 0 ? kFileFailed : 0;
 }
 
@@ -180,10 +203,12 @@ void AddTransferCommands(CLI::App& app, Context& context, int* exit_code) {
   command->add_option("--encoding", args->hints.encoding,
                       "Such as UTF-8, UTF-16LE, Windows-1250, Windows-1252 (default: detected)");
   command->add_flag("--resume", args->pairs.resume,
-                    "Resume an interrupted import of keys and values");
+                    "Resume an interrupted import of keys and values; implies --no-atomic");
+  command->add_flag("!--no-atomic", args->pairs.atomic,
+                    "Store records as they are read, instead of all at one timestamp");
   command
       ->add_option("--window", args->pairs.window,
-                   "Maximum puts of keys and values in flight; fewer while stores lag")
+                   "With --no-atomic: maximum puts of keys and values in flight")
       ->check(CLI::Range(1, 16384))
       ->capture_default_str();
   AddRecordOptions(command, args.get());

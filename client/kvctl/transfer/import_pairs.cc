@@ -1,4 +1,5 @@
-// Imports keys and values as export writes them. Stops at the first bad line, and can be resumed.
+// Imports keys and values as export writes them. Stops at the first bad line. The import is either
+// atomic or resumable.
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
@@ -6,6 +7,8 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "client/kvctl/transfer/atomic_import.h"
+#include "client/kvctl/transfer/import_interrupt.h"
 #include "client/kvctl/transfer/importer.h"
 #include "client/kvctl/transfer/transfer_commands.h"
 #include "client/kvctl/transfer/transfer_progress.h"
@@ -45,16 +48,25 @@ class FileImport {
     std::error_code ignored;
     TransferProgress progress("imported",
                               from_input_ ? 0 : std::filesystem::file_size(args_.file, ignored));
-    absl::Status status = Send(text, &progress);
+    absl::Status status = ChooseMode();
+    if (status.ok()) status = Send(text, &progress);
     absl::Status sent = importer_.Wait();
     if (!sent.ok())
       status =
           absl::Status(sent.code(), absl::StrCat(args_.file, ":", std::string(sent.message())));
-    if (status.ok() && tables_) status = tables_->Finish();
-    records_ = importer_.acknowledged() + (status.ok() ? descriptors_ : 0);
+    if (atomic_) {
+      progress.Clear();
+      status = atomic_->Finish(status);
+      if (!status.ok()) records_ = 0;
+    } else {
+      if (status.ok() && tables_) status = tables_->Finish();
+      records_ = importer_.acknowledged();
+    }
+    if (status.ok()) records_ += descriptors_;
     progress.Done(records_, records_ == 0 ? 0 : bytes_);
-    if (sent.ok() && seen_.repeats() > 0)
-      std::cerr << seen_.repeats() << " records repeat a key: " << records_ - seen_.repeats()
+    uint64_t repeats = atomic_ ? atomic_->repeated_keys() : seen_.repeats();
+    if (sent.ok() && records_ > 0 && repeats > 0)
+      std::cerr << repeats << " records repeat a key: " << records_ - repeats
                 << " keys are stored\n";
     if (expired_ > 0) std::cerr << "skipped " << expired_ << " records that have expired\n";
     if (blank_ > 0) std::cerr << "skipped " << blank_ << " blank lines\n";
@@ -63,9 +75,20 @@ class FileImport {
     if (context_.json()) {
       std::cout << "{\"imported\": " << records_ << ", \"expired\": " << expired_ << "}\n";
     }
+    if (atomic_) atomic_->PrintUndo(args_.prefix + exported_prefix_);
   }
 
  private:
+  absl::Status ChooseMode() {
+    if (args_.atomic && !args_.resume) {
+      auto opened = AtomicImport::Open(context_, args_.file);
+      if (!opened.ok()) return opened.status();
+      atomic_ = *std::move(opened);
+    }
+    if (!atomic_) ImportInterruptNote::BeginPairs();
+    return absl::OkStatus();
+  }
+
   // The number of lines that need not be sent again.
   uint64_t Skipped() const {
     uint64_t lines = 0;
@@ -101,7 +124,7 @@ class FileImport {
       absl::Status status = Put(*record, &more);
       if (!status.ok() || !more) return status;
       progress->Show(records_, bytes_);
-      if (!from_input_ && records_ % kRecordsPerNote == 0) NoteProgress();
+      if (!atomic_ && !from_input_ && records_ % kRecordsPerNote == 0) NoteProgress();
     }
     if (in->status().ok()) return absl::OkStatus();
     read_error_ = true;
@@ -112,6 +135,7 @@ class FileImport {
   // The first record of an export lists the descriptors of its rows.
   absl::Status BeginTables(const std::string& first_line) {
     std::optional<ExportNote> note = ParseNote(first_line);
+    if (note) exported_prefix_ = note->prefix;
     if (!note || note->tables.empty()) return absl::OkStatus();
     KeyRange range = PrefixRange(args_.prefix + note->prefix);
     for (const auto& [prefix, descriptor] : note->tables)
@@ -120,7 +144,8 @@ class FileImport {
         client_, tables::TransferSource{"import of an export of " + Printable(note->prefix), range,
                                         exported_});
     absl::Status status = tables_->Plan();
-    if (status.ok()) status = tables_->Begin();
+    if (status.ok())
+      status = atomic_ ? tables_->Record(&atomic_->change().edits()) : tables_->Begin();
     if (!absl::IsPermissionDenied(status)) return status;
     // Stores of earlier versions ask for a grant on the descriptors' own keys.
     std::cerr << "kvctl: warning: " << status.message() << "\n";
@@ -145,10 +170,21 @@ class FileImport {
       }
       ttl = std::chrono::milliseconds(record.expires_ms - *now);
     }
+    if (atomic_) return Collect(record);
     *more = importer_.Put(line_, record, ttl);
     if (*more) ++records_;
     seen_.Add(record.key);
     return absl::OkStatus();
+  }
+
+  absl::Status Collect(const TransferRecord& record) {
+    absl::Status status = atomic_->change().Put(record.key, record.value, record.expires_ms);
+    if (!status.ok()) {
+      return {status.code(), absl::StrCat(args_.file, ":", line_ + 1, ": key ",
+                                          Printable(record.key), ": ", status.message())};
+    }
+    ++records_;
+    return status;
   }
 
   // Where --resume goes on. Whether it could be written.
@@ -163,7 +199,7 @@ class FileImport {
     // Of a directory, say, there is nothing to go on with.
     if (line_ == 0 && exported_.empty() && args_.prefix.empty() && args_.format == "json")
       message += "; CSV, logs, other JSON and folders need --prefix";
-    if (!from_input_ && line_ > 0) {
+    if (!atomic_ && !from_input_ && line_ > 0) {
       std::vector<std::string> words = {"import", "--resume"};
       if (args_.format != "json") words.insert(words.end(), {"--format", args_.format});
       if (!args_.prefix.empty())
@@ -176,6 +212,7 @@ class FileImport {
               : absl::StrCat("; ", state_, " cannot be written: ", std::strerror(errno),
                              "; import the file again"));
     }
+    if (atomic_ && IsOutcomeUnknown(status)) throw Failure{status};
     throw Failure{absl::Status(status.code(), message), read_error_ ? kFileFailed : 0};
   }
 
@@ -184,9 +221,11 @@ class FileImport {
   const bool from_input_;
   const std::string state_;
   Client* const client_;
+  std::unique_ptr<AtomicImport> atomic_;  // null: `importer_` writes the records
   Importer importer_;
   files::SeenKeys seen_;
   ClusterTime time_;
+  std::string exported_prefix_;
   TableCatalog exported_;
   std::optional<tables::TableTransfer> tables_;
   uint64_t descriptors_ = 0;  // records that `tables_` stores

@@ -56,8 +56,10 @@ absl::StatusOr<std::optional<std::string>> FirstKeyIn(Client* client, const KeyR
   return std::optional<std::string>();
 }
 
-absl::StatusOr<uint64_t> CountKeysIn(Client* client, const KeyRange& range) {
-  auto scanner = client->Scan({.start = range.start, .end = range.end, .count_only = true});
+absl::StatusOr<uint64_t> CountKeysIn(Client* client, const KeyRange& range, uint64_t at) {
+  ScanOptions options{.start = range.start, .end = range.end, .count_only = true};
+  if (at != 0) options.read = {.consistency = Consistency::kSnapshot, .timestamp = at};
+  auto scanner = client->Scan(options);
   while (scanner->Next()) {
   }
   if (!scanner->status().ok()) return scanner->status();

@@ -12,7 +12,8 @@ namespace kvd::kvctl {
 
 // The first live key of the range, if any. Fails unless all groups of the range serve.
 absl::StatusOr<std::optional<std::string>> FirstKeyIn(Client* client, const KeyRange& range);
-absl::StatusOr<uint64_t> CountKeysIn(Client* client, const KeyRange& range);
+// `at` is a timestamp; 0: now.
+absl::StatusOr<uint64_t> CountKeysIn(Client* client, const KeyRange& range, uint64_t at = 0);
 
 // FAILED_PRECONDITION if this process runs under `kvctl lock`, and the lock's key is in the range.
 // Deleting that key would terminate the restore after it has deleted the data.

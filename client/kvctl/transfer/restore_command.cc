@@ -5,11 +5,15 @@
 #include <csignal>
 
 #include "absl/strings/str_cat.h"
+#include "client/kvctl/common/cancel_on_signal.h"
 #include "client/kvctl/common/context.h"
 #include "client/kvctl/common/time_option.h"
 #include "client/kvctl/text/format.h"
+#include "client/kvctl/transfer/presplit.h"
 #include "client/kvctl/transfer/restore_checks.h"
+#include "client/kvctl/transfer/restore_summary.h"
 #include "client/kvctl/transfer/transfer_progress.h"
+#include "client/tools/atomic/atomic_change.h"
 #include "client/tools/backup/cluster_records.h"
 #include "client/tools/backup/contents.h"
 #include "client/tools/backup/file_lock.h"
@@ -32,6 +36,7 @@ struct RestoreWords {
   bool dry_run = false;
   bool allow_empty = false;
   bool skip_space_check = false;
+  bool no_atomic = false;
 };
 
 // A time means the end of its millisecond, or the backup that was made in it.
@@ -90,20 +95,15 @@ backup::Contents CheckKeys(Context& context, const RestoreWords& words,
   return contents;
 }
 
-void ShowDryRun(Context& context, const backup::RestoreOptions& options,
-                const backup::Contents& contents, bool records) {
-  uint64_t deleted = OrFail(CountKeysIn(OrFail(context.client()), options.range));
-  if (context.json()) {
-    std::cout << "{" << JsonNumber("timestamp", options.at) << ", \"dry_run\": true"
-              << ", \"keys\": " << contents.keys << ", \"bytes\": " << contents.bytes
-              << ", \"deleted\": " << deleted
-              << ", \"users_and_settings\": " << (records ? "true" : "false") << "}\n";
-    return;
-  }
-  std::cout << "would delete " << deleted << " keys and restore up to " << contents.keys
-            << " keys (" << HumanBytes(contents.bytes) << ")"
-            << (records ? ", users and settings" : "") << " as of " << backup::TimeOf(options.at)
-            << "; nothing was changed\n";
+// Null if the restore has to use ordinary writes.
+std::unique_ptr<Bulk> BulkForRestore(Context& context, const RestoreWords& words,
+                                     const KeyRange& range) {
+  if (words.no_atomic || words.dry_run || backup::BulkPartsOf(range).empty()) return nullptr;
+  std::unique_ptr<Bulk> bulk = OrFail(context.bulk());
+  absl::Status supported = bulk->CheckSupported();
+  if (absl::IsUnimplemented(supported)) return nullptr;
+  OrFail(supported);
+  return bulk;
 }
 
 void WarnOfOmittedKeys(const std::vector<std::string>& keys) {
@@ -145,6 +145,39 @@ class InterruptionNotice {
   }
 };
 
+backup::RestoreResult RestoreKeys(Context& context, const std::vector<backup::Link>& chain,
+                                  backup::RestoreOptions options, backup::EtcdLeases* etcd_leases,
+                                  TransferProgress* progress) {
+  std::optional<InterruptionNotice> notice;
+  std::optional<CancelOnSignal> cancel;
+  if (options.bulk != nullptr) {
+    options.cancel = cancel.emplace().flag();
+  } else if (!options.dry_run) {
+    notice.emplace();
+  }
+  auto result = backup::Restore(chain, options, OrFail(context.client()), etcd_leases);
+  progress->Clear();
+  if (cancel) cancel->ExitIfInterrupted(result.status());
+  return OrFail(std::move(result));
+}
+
+// etcd's keyspace takes no bulk changes, so its keys follow the commit as ordinary revisions.
+void RestoreEtcdKeys(Context& context, const std::vector<backup::Link>& chain,
+                     backup::RestoreOptions options, backup::EtcdLeases* etcd_leases,
+                     TransferProgress* progress, backup::RestoreResult* total) {
+  InterruptionNotice notice;
+  options.bulk = nullptr;
+  options.now = OrFail(backup::PinHistory(options.stores, "restore", 0, 30));
+  // An undo to the timestamp before the commit must find the previous keys.
+  backup::AdvanceGroups(options.stores, total->committed.timestamp, options.range).IgnoreError();
+  backup::RestoreResult part = RestoreKeys(context, chain, options, etcd_leases, progress);
+  total->ended += part.ended;
+  if (!total->changes || !part.changes) return;
+  // The first comparison has counted the unchanged keys of the whole range.
+  total->changes->written += part.changes->written;
+  total->changes->deleted += part.changes->deleted;
+}
+
 void RunRestore(Context& context, const RestoreWords& words) {
   backup::RestoreOptions options{
       .range = RangeToRestore(context, words), .replace = words.replace, .dry_run = words.dry_run};
@@ -164,6 +197,13 @@ void RunRestore(Context& context, const RestoreWords& words) {
       PrintRestoreNote(warning);
   }
   backup::Contents contents = CheckKeys(context, words, links, chain, options);
+  std::unique_ptr<Bulk> bulk = BulkForRestore(context, words, options.range);
+  options.bulk = bulk.get();
+  options.metadata = contents.metadata;
+  if (bulk != nullptr) {
+    auto split_keys = [&contents](size_t parts) { return contents.sample.SplitKeys(parts); };
+    Presplit(context, {options.range, contents.bytes, split_keys}, /*cancel=*/false);
+  }
   options.now = OrFail(backup::PinHistory(&stores, "restore", 0, 30));
   TransferProgress progress("restored", 0);
   uint64_t rows = 0;
@@ -172,25 +212,28 @@ void RunRestore(Context& context, const RestoreWords& words) {
   };
   options.stores = &stores;
   backup::EtcdLeases etcd_leases(&stores, context.addresses.size());
-  std::optional<InterruptionNotice> notice;
-  if (!words.dry_run) notice.emplace();
-  auto ended = backup::Restore(chain, options, OrFail(context.client()), &etcd_leases);
-  progress.Clear();
-  OrFail(ended.status());
-  if (words.dry_run) return ShowDryRun(context, options, contents, records);
-  WarnOfOmittedKeys(etcd_leases.KeysWithoutLease());
-  if (records) OrFail(backup::RestoreRecords(manifest, &stores));
-  if (context.json()) {
-    std::cout << "{" << JsonNumber("timestamp", options.at) << ", \"rows\": " << rows
-              << ", \"expired\": " << *ended << "}\n";
-  } else {
-    std::cout << "restored " << (records ? "keys, users and settings" : "keys") << " as of "
-              << backup::TimeOf(options.at) << " from " << rows
-              << " versions; omitted as expired: " << *ended << "\n";
+  std::optional<KeyRange> etcd = bulk != nullptr ? backup::EtcdPartOf(options.range) : std::nullopt;
+  if (etcd && !contents.etcd_keys && !OrFail(FirstKeyIn(OrFail(context.client()), *etcd)))
+    etcd.reset();
+  backup::RestoreResult result = RestoreKeys(context, chain, options, &etcd_leases, &progress);
+  if (etcd) {
+    backup::RestoreOptions rest = options;
+    rest.range = *etcd;
+    uint64_t earlier_rows = std::exchange(rows, 0);
+    RestoreEtcdKeys(context, chain, rest, &etcd_leases, &progress, &result);
+    rows += earlier_rows;
   }
+  RestoreSummary summary{options.at, options.range, contents, result, rows, records};
+  if (words.dry_run) return ShowRestoreDryRun(context, summary);
+  WarnOfOmittedKeys(etcd_leases.KeysWithoutLease());
+  if (records) {
+    InterruptionNotice notice;
+    OrFail(backup::RestoreRecords(manifest, &stores));
+  }
+  ShowRestoreSummary(context, summary);
   if (records && manifest.access().enabled())
     std::cerr << "kvctl: the backup's cluster had authentication enabled; a restore does not "
-                 "enable it: kvctl auth enable\n";
+                 "enable it. Unless it is enabled already: kvctl auth enable\n";
   if (other && options.range.Overlaps(EtcdRange()) &&
       manifest.settings().contains(std::string(kEtcdKeyspaceSetting)))
     std::cerr << "kvctl: etcd's keys have new revisions, which may be lower than before: restart "
@@ -217,15 +260,18 @@ void AddRestoreCommand(CLI::App& app, Context& context) {
       ->expected(2)
       ->excludes(prefix);
   command->add_flag("--replace", words->replace,
-                    "First delete the cluster's keys in the restored range");
+                    "Overwrite or delete the keys in the range that differ from the backup");
   command->add_flag("--keys-only", words->keys_only,
                     "Omit users and settings, which a full restore into another cluster includes");
   command->add_flag("--dry-run", words->dry_run,
-                    "Run all checks and count the keys to delete and restore; change nothing");
+                    "Run all checks and count the keys that would change; change nothing");
   command->add_flag("--allow-empty", words->allow_empty,
                     "Restore even if the backup has no keys there: --replace then only deletes");
   command->add_flag("--skip-space-check", words->skip_space_check,
                     "Restore even if the uncompressed data exceeds the stores' free disk space");
+  command->add_flag(
+      "--no-atomic", words->no_atomic,
+      "Use ordinary writes: other writers do not wait, but an interruption leaves a part");
   command->callback([&context, words] { RunRestore(context, *words); });
 }
 

@@ -11,6 +11,7 @@ struct PairImport {
   std::string format = "json";  // or raw
   std::string prefix;           // put before each key
   bool resume = false;
+  bool atomic = true;  // if the cluster has bulk changes, and without `resume`
   size_t window = 4096;
 };
 // import_pairs.cc: lines that have a key and a value each, as export writes them.

@@ -11,7 +11,7 @@
 namespace kvd::kvctl {
 
 void TransferProgress::Show(uint64_t records, uint64_t bytes) {
-  if (!isatty(2) || Clock::now() - last_ < std::chrono::milliseconds(100)) return;
+  if (!terminal_ || Clock::now() - last_ < std::chrono::milliseconds(100)) return;
   last_ = Clock::now();
   std::cerr << "\r" << Line(records, bytes) << "\x1b[K" << std::flush;
 }

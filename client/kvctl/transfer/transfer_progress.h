@@ -1,6 +1,8 @@
 // How far an import or an export is: a line that changes on a terminal, else only a last one.
 #pragma once
 
+#include <unistd.h>
+
 #include <chrono>
 #include <cstdint>
 #include <string>
@@ -26,6 +28,7 @@ class TransferProgress {
   const std::string verb_;
   const uint64_t bytes_total_;
   const Clock::time_point start_;
+  const bool terminal_ = isatty(STDERR_FILENO) != 0;
   Clock::time_point last_{};
 };
 

@@ -1,10 +1,12 @@
 #include "client/tools/backup/contents.h"
 
+#include <algorithm>
 #include <string>
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/hash/hash.h"
-#include "client/tools/backup/data_file.h"
+#include "client/tools/tables/descriptors.h"
+#include "proto/types/etcd_keyspace.h"
 #include "proto/types/own_keys.h"
 
 namespace kvd::backup {
@@ -18,8 +20,14 @@ uint64_t BytesOf(const Row& row) {
 
 absl::StatusOr<Contents> ReadContents(const std::vector<Link>& chain, uint64_t at,
                                       const KeyRange& range) {
+  Contents contents;
   auto selected = [&](const Row& row) {
-    return !IsOwnKey(row.key()) && range.Contains(row.key()) && row.version().version() <= at;
+    if (row.version().version() > at) return false;
+    bool own = IsOwnKey(row.key());
+    if (own || row.key().starts_with(kDescriptorPrefix)) contents.metadata.push_back(row);
+    if (own || !range.Contains(row.key())) return false;
+    contents.etcd_keys = contents.etcd_keys || IsEtcdKey(row.key());
+    return true;
   };
   // The bytes of each changed key after its last change, by the hash of the key; 0: deleted.
   absl::flat_hash_map<size_t, uint64_t> changed;
@@ -31,17 +39,21 @@ absl::StatusOr<Contents> ReadContents(const std::vector<Link>& chain, uint64_t a
     });
     if (!read.ok()) return read;
   }
-  Contents contents;
+  const auto incremental_rows = std::ssize(contents.metadata);
   auto count = [&contents](uint64_t bytes) {
     if (bytes != 0) ++contents.keys;
     contents.bytes += bytes;
   };
   for (const auto& [key, bytes] : changed) count(bytes);
   absl::Status read = ReadRows(chain.front(), [&](const Row& row) {
-    if (selected(row) && !changed.contains(hash(row.key()))) count(BytesOf(row));
+    if (!selected(row)) return absl::OkStatus();
+    if (changed.empty() || !changed.contains(hash(row.key()))) count(BytesOf(row));
+    if (!IsEtcdKey(row.key())) contents.sample.Add(row.key(), BytesOf(row));
     return absl::OkStatus();
   });
   if (!read.ok()) return read;
+  std::rotate(contents.metadata.begin(), contents.metadata.begin() + incremental_rows,
+              contents.metadata.end());
   return contents;
 }
 

@@ -4,14 +4,21 @@
 #include <cstdint>
 #include <vector>
 
+#include "client/lib/bulk/key_sample.h"
 #include "client/tools/backup/catalog.h"
+#include "client/tools/backup/data_file.h"
 #include "proto/types/key_range.h"
 
 namespace kvd::backup {
 
 struct Contents {
-  uint64_t keys = 0;   // including those whose TTL or lease has expired since
-  uint64_t bytes = 0;  // of keys and values, uncompressed
+  uint64_t keys = 0;         // including those whose TTL or lease has expired since
+  uint64_t bytes = 0;        // of keys and values, uncompressed
+  bool etcd_keys = false;    // a row, live or not, is in etcd's keyspace
+  client::KeySample sample;  // of the full backup's rows outside of etcd's keyspace
+  // The rows of the stores' own keys and of table descriptors up to the timestamp, whatever the
+  // range, in the order of the chain.
+  std::vector<Row> metadata;
 };
 
 // The keys of `range` that were live at the timestamp `at`. Reads and checks all rows of the chain:

@@ -54,8 +54,8 @@ struct UnpackedFrame {
   Rows* rows = Rows::default_instance().New(&arena);
 };
 
-// Null if the frame is empty or damaged. Without rows if it does not contain the bytes of `wanted`.
-std::unique_ptr<UnpackedFrame> UnpackFrame(const std::string& frame, std::string_view wanted) {
+// Null if the frame is empty or damaged.
+std::unique_ptr<UnpackedFrame> UnpackFrame(const std::string& frame) {
   Reader reader(frame);
   uint32_t size = reader.Fixed32();
   uint32_t crc = reader.Fixed32();
@@ -66,40 +66,9 @@ std::unique_ptr<UnpackedFrame> UnpackFrame(const std::string& frame, std::string
   auto plain = std::make_unique_for_overwrite<char[]>(plain_bytes);
   if (ZSTD_decompress(plain.get(), plain_bytes, packed.data(), size) != plain_bytes) return nullptr;
   auto out = std::make_unique<UnpackedFrame>();
-  if (memmem(plain.get(), plain_bytes, wanted.data(), wanted.size()) == nullptr) return out;
   bool whole = out->rows->ParseFromArray(plain.get(), static_cast<int>(plain_bytes)) &&
                CheckValues(*out->rows).ok();
   return whole ? std::move(out) : nullptr;
-}
-
-absl::Status ReadFramesWith(std::string_view wanted, const Link& link,
-                            const std::function<absl::Status(Row&)>& take) {
-  if (!link.damage.ok()) return link.damage;
-  std::ifstream in(DataPath(link), std::ios::binary);
-  if (!in) return absl::DataLossError(FileError(DataPath(link)).message());
-  std::deque<std::pair<uint64_t, std::future<std::unique_ptr<UnpackedFrame>>>> ahead;  // by offset
-  uint32_t crc = 0;
-  for (uint64_t at = 0; at < link.manifest.bytes() || !ahead.empty();) {
-    if (at < link.manifest.bytes() && ahead.size() < kFramesAhead) {
-      std::string frame = ReadFrame(in);
-      crc = Crc32c(frame, crc);
-      uint64_t next = frame.empty() ? link.manifest.bytes() : at + frame.size();
-      ahead.emplace_back(at, std::async(UnpackFrame, std::move(frame), wanted));
-      at = next;
-      continue;
-    }
-    std::unique_ptr<UnpackedFrame> unpacked = ahead.front().second.get();
-    if (unpacked == nullptr)
-      return absl::DataLossError(absl::StrCat(
-          DataPath(link), " is corrupt or truncated in the frame at byte ", ahead.front().first));
-    ahead.pop_front();
-    for (Row& row : *unpacked->rows->mutable_rows()) {
-      absl::Status taken = take(row);
-      if (!taken.ok()) return taken;
-    }
-  }
-  if (crc == link.manifest.crc32c()) return absl::OkStatus();
-  return absl::DataLossError(DataPath(link) + " does not match the checksum in its manifest");
 }
 
 absl::Status CheckFileChecksum(const Link& link, std::atomic<uint64_t>* chunks) {
@@ -170,20 +139,40 @@ absl::Status DataWriter::Checkpoint() {
   return fsync(fd_) == 0 ? SaveManifest(*link_) : FileError(DataPath(*link_));
 }
 
+absl::Status ReadFrames(const Link& link, const std::function<absl::Status(Rows&)>& take) {
+  if (!link.damage.ok()) return link.damage;
+  std::ifstream in(DataPath(link), std::ios::binary);
+  if (!in) return absl::DataLossError(FileError(DataPath(link)).message());
+  std::deque<std::pair<uint64_t, std::future<std::unique_ptr<UnpackedFrame>>>> ahead;  // by offset
+  uint32_t crc = 0;
+  for (uint64_t at = 0; at < link.manifest.bytes() || !ahead.empty();) {
+    if (at < link.manifest.bytes() && ahead.size() < kFramesAhead) {
+      std::string frame = ReadFrame(in);
+      crc = Crc32c(frame, crc);
+      uint64_t next = frame.empty() ? link.manifest.bytes() : at + frame.size();
+      ahead.emplace_back(at, std::async(UnpackFrame, std::move(frame)));
+      at = next;
+      continue;
+    }
+    std::unique_ptr<UnpackedFrame> unpacked = ahead.front().second.get();
+    if (unpacked == nullptr)
+      return absl::DataLossError(absl::StrCat(
+          DataPath(link), " is corrupt or truncated in the frame at byte ", ahead.front().first));
+    ahead.pop_front();
+    absl::Status taken = take(*unpacked->rows);
+    if (!taken.ok()) return taken;
+  }
+  if (crc == link.manifest.crc32c()) return absl::OkStatus();
+  return absl::DataLossError(DataPath(link) + " does not match the checksum in its manifest");
+}
+
 absl::Status ReadRows(const Link& link, const std::function<absl::Status(Row&)>& take) {
-  return ReadFramesWith("", link, take);
-}
-
-absl::Status ReadOwnRows(const Link& link, const std::function<absl::Status(Row&)>& take) {
-  return ReadFramesWith(OwnKeysStart(), link, [&take](Row& row) {
-    return IsOwnKey(row.key()) ? take(row) : absl::OkStatus();
-  });
-}
-
-absl::Status ReadRowsUnder(const Link& link, std::string_view prefix,
-                           const std::function<absl::Status(Row&)>& take) {
-  return ReadFramesWith(prefix, link, [&](Row& row) {
-    return row.key().starts_with(prefix) ? take(row) : absl::OkStatus();
+  return ReadFrames(link, [&take](Rows& frame) {
+    for (Row& row : *frame.mutable_rows()) {
+      absl::Status taken = take(row);
+      if (!taken.ok()) return taken;
+    }
+    return absl::OkStatus();
   });
 }
 

@@ -49,11 +49,8 @@ class DataWriter {
 // Gives each row that the manifest counts to `take`, until that fails. No row of a damaged frame is
 // given; frames that are missing or exchanged show only at the end. Both are DATA_LOSS.
 absl::Status ReadRows(const Link& link, const std::function<absl::Status(Row&)>& take);
-// Likewise for the rows of the stores' own keys. Other frames are checked by their checksums alone.
-absl::Status ReadOwnRows(const Link& link, const std::function<absl::Status(Row&)>& take);
-// Likewise for the rows whose keys begin with `prefix`.
-absl::Status ReadRowsUnder(const Link& link, std::string_view prefix,
-                           const std::function<absl::Status(Row&)>& take);
+// Likewise, with all rows of a frame at a time.
+absl::Status ReadFrames(const Link& link, const std::function<absl::Status(Rows&)>& take);
 // Reads and checks all rows.
 absl::Status VerifyRows(const Link& link);
 

@@ -5,8 +5,10 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
+#include "client/tools/atomic/atomic_change.h"
 #include "client/tools/backup/bulk_writer.h"
 #include "client/tools/backup/data_file.h"
+#include "client/tools/backup/live_comparison.h"
 #include "client/tools/backup/restore_tables.h"
 #include "kvd/v1/kv.grpc.pb.h"
 #include "proto/types/etcd_keyspace.h"
@@ -27,42 +29,79 @@ class Restoration {
   Restoration(const RestoreOptions& options, Client* client, EtcdLeases* etcd_leases)
       : options_(options), client_(client), etcd_leases_(etcd_leases), writer_(client) {}
 
-  absl::StatusOr<uint64_t> Run(const std::vector<Link>& chain) {
-    absl::Status status = ReadLeases(chain);
-    if (status.ok() && NeedsEtcdApi(chain)) status = etcd_leases_->Check();
+  absl::StatusOr<RestoreResult> Run(const std::vector<Link>& chain) {
+    ReadLeases();
+    absl::Status status = NeedsEtcdApi(chain) ? etcd_leases_->Check() : absl::OkStatus();
     if (status.ok() && !options_.replace) status = CheckRangeIsEmpty();
     if (status.ok()) status = tables_.Plan(chain);
-    // Every check belongs above this line, every change below it.
-    if (status.ok() && options_.dry_run) return 0;
-    if (status.ok()) status = MakeRoom();
-    if (!status.ok()) return status;
-    for (const Link& link : chain) {
-      if (status.ok()) status = ReadRows(link, [&](Row& row) { return Take(row, link.full()); });
+    if (status.ok()) {
+      status = options_.dry_run           ? CountChanges(chain)
+               : options_.bulk != nullptr ? WriteAtomically(chain)
+                                          : WriteInBatches(chain);
     }
-    if (status.ok()) status = WriteChanges();
-    if (status.ok()) status = tables_.Finish();
-    if (status.ok()) status = WriteLeases();
+    if (!status.ok()) return status;
+    if (options_.dry_run) return result_;
+    status = WriteLeases();
     absl::StatusOr<uint64_t> etcd_ended = status.ok() ? etcd_leases_->Write() : status;
-    if (etcd_ended.ok()) return ended_ + *etcd_ended;
-    return Incomplete(etcd_ended.status());
+    if (!etcd_ended.ok()) return Incomplete(etcd_ended.status());
+    result_.ended += *etcd_ended;
+    return result_;
   }
 
  private:
-  // Reads, and so checks, the whole chain.
-  absl::Status ReadLeases(const std::vector<Link>& chain) {
+  absl::Status CountChanges(const std::vector<Link>& chain) {
+    if (!options_.replace) return absl::OkStatus();
+    add_ = [](const BulkRow&) { return absl::OkStatus(); };
+    LiveComparison comparison(chain, options_, attached_);
+    absl::StatusOr<bool> compares = comparison.Prepare();
+    return compares.ok() && *compares ? WriteDifferences(&comparison) : compares.status();
+  }
+
+  // With `replace` the change is exclusive: a write after the comparison would survive the restore.
+  absl::Status WriteAtomically(const std::vector<Link>& chain) {
+    AtomicChange change{.range = options_.range,
+                        .descriptors = tables_.Changed(),
+                        .options = {.duplicates = BulkDuplicates::kLastWins,
+                                    .kind = "restore",
+                                    .description = "as of " + TimeOf(options_.at),
+                                    .exclusive = options_.replace,
+                                    .cancel = options_.cancel}};
+    auto produce = [&](uint64_t /*opened*/, const AddRow& add) {
+      add_ = add;
+      result_ = {};
+      leased_.clear();
+      rows_ = bytes_ = 0;
+      LiveComparison comparison(chain, options_, attached_);
+      absl::StatusOr<bool> compares = options_.replace ? comparison.Prepare() : false;
+      if (!compares.ok()) return compares.status();
+      return *compares ? WriteDifferences(&comparison) : WriteAll(chain);
+    };
+    absl::StatusOr<BulkResult> committed = RunAtomicChange(options_.bulk, change, produce);
+    if (committed.ok()) result_.committed = *committed;
+    return committed.status();
+  }
+
+  absl::Status WriteInBatches(const std::vector<Link>& chain) {
+    LiveComparison comparison(chain, options_, attached_);
+    absl::StatusOr<bool> compares = options_.replace ? comparison.Prepare() : false;
+    if (!compares.ok()) return compares.status();
+    absl::Status status = tables_.Begin();
+    if (status.ok()) status = *compares ? WriteDifferences(&comparison) : WriteAll(chain);
+    if (status.ok()) status = WriteChanges();
+    if (status.ok()) status = tables_.Finish();
+    return status.ok() ? status : Incomplete(status);
+  }
+
+  void ReadLeases() {
     std::map<std::string, v1::Version> records;
-    for (const Link& link : chain) {
-      absl::Status read = ReadOwnRows(link, [&](Row& row) {
-        if (row.version().version() > options_.at) return absl::OkStatus();
-        // Also of versions that a later link replaces: they must not be written without a lease.
-        if (auto record = lease::ParseRecordKey(row.key());
-            record && !record->key.empty() && !row.deleted())
-          attached_[{record->key, row.version().version()}] = record->lease;
-        records.erase(row.key());
-        if (!row.deleted()) records.emplace(row.key(), row.version());
-        return absl::OkStatus();
-      });
-      if (!read.ok()) return read;
+    for (const Row& row : options_.metadata) {
+      if (!IsOwnKey(row.key())) continue;
+      // Also of versions that a later link replaces: they must not be written without a lease.
+      if (auto record = lease::ParseRecordKey(row.key());
+          record && !record->key.empty() && !row.deleted())
+        attached_[{record->key, row.version().version()}] = record->lease;
+      records.erase(row.key());
+      if (!row.deleted()) records.emplace(row.key(), row.version());
     }
     for (const auto& [key, version] : records) {
       if (auto owned = lease::ParseOwnerKey(key)) owners_[*owned] = version.value();
@@ -70,7 +109,6 @@ class Restoration {
       if (record && record->key.empty())
         ttls_[record->lease] = milliseconds(lease::DecodeTtl(version.value()));
     }
-    return absl::OkStatus();
   }
 
   bool NeedsEtcdApi(const std::vector<Link>& chain) const {
@@ -79,10 +117,46 @@ class Restoration {
                        [](const Link& link) { return link.manifest.etcd_leases(); });
   }
 
-  absl::Status MakeRoom() {
-    absl::Status status = tables_.Begin();
-    if (status.ok() && options_.replace) status = tables_.DeleteRows();
-    return status.ok() ? status : Incomplete(status);
+  absl::Status DeleteLiveKeys() {
+    if (!add_) return tables_.DeleteRows();
+    const KeyRange& range = options_.range;
+    auto scanner = client_->Scan({.start = range.start, .end = range.end, .keys_only = true});
+    while (scanner->Next()) {
+      if (tables_.Handles(scanner->key()) || Omits(scanner->key())) continue;
+      absl::Status deleted = Delete(scanner->key());
+      if (!deleted.ok()) return deleted;
+    }
+    return scanner->status();
+  }
+
+  absl::Status WriteAll(const std::vector<Link>& chain) {
+    absl::Status status = options_.replace ? DeleteLiveKeys() : absl::OkStatus();
+    for (const Link& link : chain) {
+      auto take = [&](Row& row) {
+        return Select(row) ? Take(row, /*at_once=*/link.full()) : absl::OkStatus();
+      };
+      if (status.ok()) status = ReadRows(link, take);
+    }
+    return status;
+  }
+
+  absl::Status WriteDifferences(LiveComparison* comparison) {
+    RestoreChanges& changes = result_.changes.emplace();
+    auto take = [&](Row& row, bool write) {
+      if (!Select(row) || !write) return CheckNotCancelled(options_.cancel);
+      ++(row.deleted() ? changes.deleted : changes.written);
+      uint64_t ended = result_.ended;
+      absl::Status taken = Take(row, /*at_once=*/true);
+      changes.written -= result_.ended - ended;
+      return taken;
+    };
+    absl::Status status = comparison->Run(take, [&](const std::string& key) {
+      if (tables_.Handles(key) || Omits(key)) return absl::OkStatus();
+      ++changes.deleted;
+      return Delete(key);
+    });
+    changes.unchanged = comparison->unchanged();
+    return status;
   }
 
   static absl::Status Incomplete(const absl::Status& cause) {
@@ -95,19 +169,26 @@ class Restoration {
     const KeyRange& range = options_.range;
     auto scanner = client_->Scan({.start = range.start, .end = range.end, .limit = 1});
     if (!scanner->Next()) return scanner->status();
-    return absl::FailedPreconditionError(
-        absl::StrCat("the cluster has keys in the range to restore, such as ",
-                     Printable(scanner->key()), "; --replace deletes them first"));
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the cluster has keys in the range to restore, such as ", Printable(scanner->key()),
+        "; --replace replaces them with the keys of the backup"));
   }
 
-  absl::Status Take(Row& row, bool full) {
+  bool Omits(const std::string& key) const { return options_.bulk != nullptr && IsEtcdKey(key); }
+
+  // Counts a row of the chain, and returns whether it is restored as an ordinary key.
+  bool Select(const Row& row) {
     if (!attached_.empty() && row.key().ends_with('#')) counters_.insert(row.key());
     if (IsOwnKey(row.key()) || !options_.range.Contains(row.key()) ||
-        row.version().version() > options_.at)
-      return absl::OkStatus();
+        row.version().version() > options_.at || Omits(row.key()))
+      return false;
+    options_.progress(++rows_, bytes_ += row.key().size() + row.version().value().size());
+    return !tables_.Handles(row.key());
+  }
+
+  // `at_once`: no other write of the key can be in flight.
+  absl::Status Take(Row& row, bool at_once) {
     size_t bytes = row.key().size() + row.version().value().size();
-    options_.progress(++rows_, bytes_ += bytes);
-    if (tables_.Handles(row.key())) return absl::OkStatus();
     leased_.erase(row.key());
     // A lease's record has the version of the put, whatever modifications followed.
     if (row.version().put_version() != 0)
@@ -117,7 +198,7 @@ class Restoration {
       row.set_deleted(true);
     }
     if (etcd_leases_->Hold(row)) row.set_deleted(true);
-    if (full) return Write(row);
+    if (at_once || add_) return Write(row);
     // Only the last change of each key is written.
     changes_[row.key()].Swap(&row);
     change_bytes_ += bytes + sizeof(Row) + sizeof(v1::Version);
@@ -125,7 +206,7 @@ class Restoration {
   }
 
   // The time left until the version expires; zero if it never does. A version that has expired
-  // gives nothing, and is counted in `ended_`.
+  // gives nothing, and is counted in `result_`.
   std::optional<milliseconds> TtlOf(const v1::Version& version) {
     if (version.expires_at() == 0) return milliseconds(0);
     auto passed = std::chrono::floor<milliseconds>(std::chrono::steady_clock::now() - began_);
@@ -133,13 +214,23 @@ class Restoration {
                         milliseconds(MillisOf(Timestamp(options_.now))) - passed;
     // The clock of this cluster can be behind that of the backup's.
     if (left.count() > 0) return std::min(left, milliseconds(kTtlMillisMax));
-    ++ended_;
+    ++result_.ended;
     return std::nullopt;
+  }
+
+  absl::Status Delete(const std::string& key) {
+    return add_ ? add_({.key = key, .deletes = true}) : writer_.Add(Operation::Delete(key));
   }
 
   absl::Status Write(Row& row) {
     std::optional<milliseconds> ttl = row.deleted() ? std::nullopt : TtlOf(row.version());
-    if (!ttl) return writer_.Add(Operation::Delete(row.key()));
+    if (!ttl) return Delete(row.key());
+    if (add_) {
+      uint64_t latest_ms = MillisOf(Timestamp(options_.now)) + kTtlMillisMax;
+      uint64_t expires_at_ms = std::min(MillisOf(Timestamp(row.version().expires_at())), latest_ms);
+      return add_(
+          {.key = row.key(), .value = row.version().value(), .expires_at_ms = expires_at_ms});
+    }
     return writer_.Add(
         Operation::Put(row.key(), std::move(*row.mutable_version()->mutable_value())), *ttl);
   }
@@ -182,7 +273,7 @@ class Restoration {
       // A lock may have had other holders since: its key would let fenced writes pass again.
       if (IsPlace(key, version)) {
         of_places.insert(id);
-        ++ended_;
+        ++result_.ended;
       } else {
         keys[id].push_back(key);
       }
@@ -194,7 +285,7 @@ class Restoration {
         std::optional<milliseconds> left = TtlOf(leased_[key]);
         if (status.ok() && left)
           status = client_->PutWithLease(key, leased_[key].value(), id, {.ttl = *left}).status();
-        if (!status.ok() && left) ++ended_;
+        if (!status.ok() && left) ++result_.ended;
       }
       if (!status.ok() && !absl::IsNotFound(status)) return status;
     }
@@ -206,21 +297,23 @@ class Restoration {
   EtcdLeases* const etcd_leases_;
   const std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
   BulkWriter writer_;
+  AddRow add_;  // if set, it receives the rows instead of writer_; the last row of a key counts
   RestoredTables tables_{options_, client_};
-  std::map<uint64_t, milliseconds> ttls_;                          // by lease
-  std::map<std::pair<std::string, uint64_t>, uint64_t> attached_;  // lease by key and version
-  std::map<std::string, v1::Version> leased_;                      // held back for WriteLeases
-  std::map<uint64_t, std::string> owners_;                         // by lease
-  std::set<std::string> counters_;  // keys that may be the counters of recipes
+  std::map<uint64_t, milliseconds> ttls_;  // by lease
+  AttachedLeases attached_;
+  std::map<std::string, v1::Version> leased_;  // held back for WriteLeases
+  std::map<uint64_t, std::string> owners_;     // by lease
+  std::set<std::string> counters_;             // keys that may be the counters of recipes
   std::map<std::string, Row> changes_;
   size_t change_bytes_ = 0;
-  uint64_t rows_ = 0, bytes_ = 0, ended_ = 0;
+  uint64_t rows_ = 0, bytes_ = 0;
+  RestoreResult result_;
 };
 
 }  // namespace
 
-absl::StatusOr<uint64_t> Restore(const std::vector<Link>& chain, const RestoreOptions& options,
-                                 Client* client, EtcdLeases* etcd_leases) {
+absl::StatusOr<RestoreResult> Restore(const std::vector<Link>& chain, const RestoreOptions& options,
+                                      Client* client, EtcdLeases* etcd_leases) {
   return Restoration(options, client, etcd_leases).Run(chain);
 }
 

@@ -9,19 +9,14 @@
 namespace kvd::backup {
 namespace {
 
-absl::StatusOr<TableCatalog> ReadBackupCatalog(const std::vector<Link>& chain,
-                                               const RestoreOptions& options) {
+TableCatalog BackupCatalog(const RestoreOptions& options) {
   TableCatalog catalog;
-  for (const Link& link : chain) {
-    absl::Status read = ReadRowsUnder(link, kDescriptorPrefix, [&](Row& row) {
-      std::string prefix = row.key().substr(kDescriptorPrefix.size());
-      if (row.version().version() > options.at || !PrefixRange(prefix).Overlaps(options.range))
-        return absl::OkStatus();
-      catalog.erase(prefix);
-      if (!row.deleted()) catalog[prefix] = DecodeDescriptor(row.version().value());
-      return absl::OkStatus();
-    });
-    if (!read.ok()) return read;
+  for (const Row& row : options.metadata) {
+    if (!row.key().starts_with(kDescriptorPrefix)) continue;
+    std::string prefix = row.key().substr(kDescriptorPrefix.size());
+    if (!PrefixRange(prefix).Overlaps(options.range)) continue;
+    catalog.erase(prefix);
+    if (!row.deleted()) catalog[prefix] = DecodeDescriptor(row.version().value());
   }
   return catalog;
 }
@@ -72,16 +67,15 @@ absl::Status KeepUnfinishedRestores(const RestoreOptions& options, TableCatalog&
 
 absl::Status RestoredTables::Plan(const std::vector<Link>& chain) {
   if (PrefixRange(".kvd").Contains(options_.range)) return absl::OkStatus();
-  auto catalog = ReadBackupCatalog(chain, options_);
-  if (!catalog.ok()) return catalog.status();
-  absl::Status usable = KeepUnfinishedRestores(options_, *catalog);
+  TableCatalog catalog = BackupCatalog(options_);
+  absl::Status usable = KeepUnfinishedRestores(options_, catalog);
   if (!usable.ok()) return usable;
   auto has_rows = [&chain, at = options_.at](const KeyRange& range) {
     return BackupHasRows(chain, at, range);
   };
   transfer_.emplace(client_,
                     tables::TransferSource{RestoreOperationName(options_.range), options_.range,
-                                           *std::move(catalog), /*replaces=*/true, has_rows});
+                                           std::move(catalog), /*replaces=*/true, has_rows});
   return transfer_->Plan();
 }
 

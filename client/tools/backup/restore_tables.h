@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "client/tools/atomic/atomic_change.h"
 #include "client/tools/backup/restore.h"
 #include "client/tools/tables/table_transfer.h"
 
@@ -26,6 +27,10 @@ class RestoredTables {
   // Whether the key is a descriptor that must not be restored like other keys.
   bool Handles(const std::string& key) const;
   absl::Status Finish() { return transfer_ ? transfer_->Finish() : absl::OkStatus(); }
+  // For an atomic restore, in place of Begin and Finish.
+  DescriptorRows Changed() const {
+    return transfer_ ? transfer_->ChangedDescriptors() : DescriptorRows();
+  }
 
  private:
   const RestoreOptions& options_;

@@ -149,13 +149,13 @@ absl::StatusOr<std::vector<v1::LocateResponse::Shard>> LocateParts(AnyStore* sto
 }
 
 absl::Status FetchKeys(AnyStore* stores, const Manifest& manifest, const v1::KeyRange& range,
-                       const TakeRows& take) {
+                       const TakeRows& take, uint64_t page_bytes) {
   v1::ScanRequest request;
   request.mutable_header()->set_cluster_id(manifest.cluster_id());
   *request.mutable_range() = range;
   request.mutable_read()->set_consistency(v1::ReadOptions::SNAPSHOT);
   request.mutable_read()->set_timestamp(manifest.timestamp());
-  request.set_page_bytes(PageBytes());
+  request.set_page_bytes(page_bytes != 0 ? page_bytes : PageBytes());
   request.set_own_keys(true);
   Rows rows;
   auto on_page = [&](v1::ScanResponse& page) -> absl::StatusOr<Progress> {

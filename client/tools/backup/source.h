@@ -32,9 +32,9 @@ absl::StatusOr<std::vector<v1::LocateResponse::Shard>> LocateParts(client::AnySt
 
 // Takes a page of rows, and where to go on behind it; nothing: a range is read to its end.
 using TakeRows = std::function<absl::Status(const Rows&, const std::optional<std::string>& resume)>;
-// The live keys of `range` at the manifest's timestamp.
+// The live keys of `range` at the manifest's timestamp. `page_bytes` 0: the default for backups.
 absl::Status FetchKeys(client::AnyStore* stores, const Manifest& manifest,
-                       const v1::KeyRange& range, const TakeRows& take);
+                       const v1::KeyRange& range, const TakeRows& take, uint64_t page_bytes = 0);
 // The changes that an incremental backup holds, from the manifest's `resume` on.
 absl::Status FetchChanges(client::AnyStore* stores, const Manifest& manifest, const TakeRows& take);
 

@@ -1,9 +1,9 @@
 #include "client/tools/file_import/loader.h"
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_replace.h"
 #include "absl/strings/strip.h"
 #include "client/tools/file_import/json.h"
 #include "proto/types/key_range.h"
@@ -35,7 +35,7 @@ const char* DoubtAbout(const std::vector<std::string>& cells) {
     if (cell.empty()) continue;
     if (cell.front() == ' ' || cell.back() == ' ')
       return "spaces around a field are kept; --trim yes drops them";
-    if (!std::exchange(first, false)) continue;
+    if (!std::exchange(first, false) || !absl::ascii_isalpha(cell.front())) continue;
     for (const char* word : {"total", "totals", "grand total", "subtotal", "sum"}) {
       if (absl::EqualsIgnoreCase(absl::StripSuffix(cell, ":"), word))
         return "this looks like a row of totals, and is stored like any other";
@@ -80,7 +80,11 @@ absl::Status Loader::CheckOtherNames(const NamedPath& source, const Shape& shape
 
 absl::StatusOr<std::optional<KeyRange>> Loader::ReplacedBy(const std::string& name,
                                                            const Shape& shape) {
-  if (!*had_keys_) return std::nullopt;
+  if (!*had_keys_) {
+    // Another import may fill the prefix before this one commits.
+    bool replaces_all = change_ != nullptr && options_.replace && !options_.key.empty() && !begun_;
+    return replaces_all ? std::optional(PrefixRange(options_.prefix)) : std::nullopt;
+  }
   if (!options_.key.empty()) {
     // Keys made of columns don't show which file they came from.
     if (options_.replace && !begun_) return PrefixRange(options_.prefix);
@@ -107,7 +111,9 @@ absl::StatusOr<std::optional<KeyRange>> Loader::ReplacedBy(const std::string& na
 }
 
 absl::Status Loader::Prepare(const NamedPath& source, const Shape& shape) {
+  key_columns_.clear();
   for (const std::string& column : options_.key) {
+    key_columns_.push_back(ColumnOf(shape, column));
     if (LayoutOf(shape).format == "json" || ColumnOf(shape, column) < shape.columns.size())
       continue;
     return absl::InvalidArgumentError(absl::StrCat(
@@ -124,6 +130,16 @@ absl::Status Loader::Prepare(const NamedPath& source, const Shape& shape) {
   absl::Status status = table_.BeginFile(source.name, LayoutOf(shape), *replaced);
   if (!status.ok()) return status;
   begun_ = loading_ = true;
+  if (change_ != nullptr && !*replaced && options_.key.empty())
+    change_->edits().RequireEmpty(KeysOfFile(source.name, shape));
+  if (change_ != nullptr && *replaced && !options_.key.empty()) {
+    auto keys =
+        client_->Scan({.start = (*replaced)->start, .end = (*replaced)->end, .count_only = true});
+    while (keys->Next()) {
+    }
+    if (!keys->status().ok()) return keys->status();
+    replaced_keys_ = keys->count();
+  }
   absl::StatusOr<uint64_t> deleted = *replaced ? table_.DeleteRows(**replaced) : uint64_t{0};
   changed_ = !deleted.ok() || *deleted > 0;
   if (deleted.ok() && *deleted > 0 && !options_.key.empty())
@@ -139,11 +155,17 @@ absl::Status Loader::ReplaceByNothing(const std::string& name) {
     return absl::OkStatus();
   }
   KeyRange own = PrefixRange(options_.prefix + name + "/");
-  absl::Status deleted = client_->DeleteRange(own.start, own.end).status();
+  absl::Status deleted;
+  if (change_ != nullptr) {
+    change_->edits().Replace(own);
+  } else {
+    deleted = client_->DeleteRange(own.start, own.end).status();
+  }
   return deleted.ok() ? table_.RemoveMark(name) : deleted;
 }
 
 absl::Status Loader::Finish(absl::Status status) {
+  if (change_ != nullptr) return status.ok() ? table_.Finish(/*file_is_stored=*/begun_) : status;
   absl::Status ended = Flush();
   bool partial = loading_ && changed_;
   if (ended.ok() && !partial) ended = table_.Finish(/*file_is_stored=*/begun_ && !loading_);
@@ -159,34 +181,44 @@ absl::Status Loader::Finish(absl::Status status) {
                    " records of the files before it are stored, and no later file is imported")};
 }
 
-std::string Loader::KeyOf(const std::string& name, const Shape& shape, FileRecord* record) const {
-  if (shape.kind == Shape::Kind::kValue) return options_.prefix + name;
-  if (options_.key.empty())
-    return absl::StrCat(options_.prefix, name, "/", absl::Dec(record->number, absl::kZeroPad10));
+void Loader::MakeKey(const std::string& name, const Shape& shape, FileRecord* record) {
+  key_ = options_.prefix;
+  if (shape.kind == Shape::Kind::kValue || options_.key.empty()) {
+    key_ += name;
+    if (shape.kind == Shape::Kind::kValue) return;
+    constexpr size_t kDigits = 10;
+    absl::AlphaNum number(record->number);
+    key_ += '/';
+    key_.append(kDigits - std::min(kDigits, number.size()), '0');
+    key_.append(number.data(), number.size());
+    return;
+  }
   bool is_table = shape.kind == Shape::Kind::kTable;
   std::map<std::string, JsonField> fields;
   auto is_nested = [](const std::string& column) { return absl::StrContains(column, '.'); };
   if (!is_table) fields = *JsonFields(record->text, std::ranges::any_of(options_.key, is_nested));
-  std::string key = options_.prefix;
-  for (const std::string& column : options_.key) {
-    const std::string& part =
-        is_table ? record->cells[ColumnOf(shape, column)] : fields[column].text;
+  for (size_t i = 0; i < options_.key.size(); ++i) {
+    const std::string& column = options_.key[i];
+    const std::string& part = is_table ? record->cells[key_columns_[i]] : fields[column].text;
     if (part.empty()) record->fault = "--key " + column + " has no value";
+    if (i + 1 == options_.key.size()) {
+      key_ += part;
+      return;
+    }
     // So that a/b with c is not a with b/c.
-    key += &column == &options_.key.back()
-               ? part
-               : absl::StrReplaceAll(part, {{"%", "%25"}, {"/", "%2F"}}) + "/";
+    for (char c : part) key_ += c == '%' ? "%25" : c == '/' ? "%2F" : std::string_view(&c, 1);
+    key_ += '/';
   }
-  return key;
 }
 
-absl::Status Loader::Put(std::string key, std::string value) {
+absl::Status Loader::Put(const std::string& key, std::string_view value) {
   changed_ = true;
   options_.progress(++records_, bytes_ += value.size());
+  if (change_ != nullptr) return change_->Put(key, value);
   if (options_.key.empty() || !seen_.Add(key))
-    return writer_.Add(Operation::Put(std::move(key), std::move(value)));
+    return writer_.Add(Operation::Put(key, std::string(value)));
   later_bytes_ += key.size() + value.size() + 2 * sizeof(std::string);
-  later_[std::move(key)] = std::move(value);
+  later_[key] = value;
   return later_bytes_ < (32 << 20) ? absl::OkStatus() : Flush();
 }
 
@@ -208,24 +240,30 @@ absl::Status Loader::Load(const NamedPath& source, RecordFile* file) {
       more || !shape.columns.empty() ? Prepare(source, shape) : ReplaceByNothing(name);
   if (!status.ok()) return {status.code(), absl::StrCat(path, ": ", status.message())};
   for (; more; more = status.ok() && file->Next(&record)) {
-    std::string key = record.fault.empty() ? KeyOf(name, shape, &record) : "";
+    key_.clear();
+    if (record.fault.empty()) MakeKey(name, shape, &record);
+    const std::string& key = key_;
+    std::string_view value = record.text;
     absl::StatusOr<char> delimiter = table_.DelimiterAt(key);
     if (!delimiter.ok()) {
       record.fault = std::string(delimiter.status().message());
     } else if (shape.kind == Shape::Kind::kTable) {
-      record.text = JoinCsv(record.cells, *delimiter);
+      bool plain = !record.plain.empty() && *delimiter == shape.dialect.delimiter;
+      if (!plain) record.text = JoinCsv(record.cells, *delimiter);
+      value = plain ? record.plain : record.text;
     }
     if (key.size() > kKeyBytesMax)
       record.fault =
           absl::StrCat("the key has ", key.size(), " bytes, the limit is ", kKeyBytesMax);
-    if (record.fault.empty() && record.text.size() > kValueBytesMax)
-      record.fault = absl::StrCat("the value has ", record.text.size(), " bytes, the limit is ",
-                                  kValueBytesMax);
+    if (record.fault.empty() && value.size() > kValueBytesMax)
+      record.fault =
+          absl::StrCat("the value has ", value.size(), " bytes, the limit is ", kValueBytesMax);
     if (record.fault.empty()) {
       const char* doubt = record.doubt != nullptr ? record.doubt : DoubtAbout(record.cells);
       if (doubt != nullptr && doubts_.insert(doubt).second)
         options_.note(absl::StrCat(path, ":", record.line, ": warning: ", doubt));
-      status = Put(std::move(key), std::exchange(record.text, {}));
+      status = Put(key, value);
+      record.text.clear();
       continue;
     }
     options_.note(absl::StrCat(path, ":", record.line, ": rejected: ", record.fault));

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "client/tools/backup/bulk_writer.h"
+#include "client/tools/file_import/import_change.h"
 #include "client/tools/file_import/paths.h"
 #include "client/tools/file_import/record_file.h"
 #include "client/tools/file_import/seen_keys.h"
@@ -23,12 +24,14 @@ struct LoadOptions {
 
 class Loader {
  public:
-  // `client` outlives it.
-  Loader(Client* client, LoadOptions options)
+  // With `change`, nothing is written: the caller commits the change after Finish. Both pointers
+  // outlive the loader.
+  Loader(Client* client, LoadOptions options, ImportChange* change = nullptr)
       : client_(client),
+        change_(change),
         options_(std::move(options)),
         writer_(client),
-        table_(client, options_.prefix) {}
+        table_(client, options_.prefix, change != nullptr ? &change->edits() : nullptr) {}
 
   absl::Status Load(const NamedPath& source, RecordFile* file);
   // Waits until all is stored.
@@ -40,6 +43,9 @@ class Loader {
   uint64_t records() const { return records_; }
   uint64_t bytes() const { return bytes_; }
   uint64_t refused() const { return refused_; }
+  // With a change: the number of keys that `replace` with `key` deletes.
+  uint64_t replaced_keys() const { return replaced_keys_; }
+  // Without a change.
   uint64_t repeated_keys() const { return seen_.repeats(); }
 
  private:
@@ -50,18 +56,22 @@ class Loader {
   absl::Status ReplaceByNothing(const std::string& name);
   // The keys that the file replaces, if any.
   absl::StatusOr<std::optional<KeyRange>> ReplacedBy(const std::string& name, const Shape& shape);
-  // Sets the record's fault if it has no key.
-  std::string KeyOf(const std::string& name, const Shape& shape, FileRecord* record) const;
-  absl::Status Put(std::string key, std::string value);
+  // Sets key_, or the record's fault if it has no key.
+  void MakeKey(const std::string& name, const Shape& shape, FileRecord* record);
+  absl::Status Put(const std::string& key, std::string_view value);
 
   Client* const client_;
+  ImportChange* const change_;
   const LoadOptions options_;
   backup::BulkWriter writer_;
   std::optional<bool> had_keys_;  // the prefix, before the first file
   tables::TableImport table_;
-  bool begun_ = false;    // a file has been prepared
-  bool loading_ = false;  // the last file that was prepared is not loaded to its end
-  bool changed_ = false;  // that file may have written or deleted rows
+  bool begun_ = false;               // a file has been prepared
+  bool loading_ = false;             // the last file that was prepared is not loaded to its end
+  bool changed_ = false;             // that file may have written or deleted rows
+  std::vector<size_t> key_columns_;  // positions in the current file
+  std::string key_;                  // of the current record
+  uint64_t replaced_keys_ = 0;
   SeenKeys seen_;
   std::set<const char*> doubts_;              // that the user was told of
   std::map<std::string, std::string> later_;  // values of keys that may still be under way

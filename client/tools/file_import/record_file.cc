@@ -149,7 +149,34 @@ void RecordFile::FitToColumns(FileRecord* record) const {
   cells.resize(columns);
 }
 
+bool RecordFile::SplitPlainRow(std::string_view line, FileRecord* record) const {
+  while (!line.empty() && (line.back() == '\n' || line.back() == '\r')) line.remove_suffix(1);
+  std::vector<std::string>& cells = record->cells;
+  if (shape_.dialect.trims || line.empty() || shape_.columns.empty()) return false;
+  cells.resize(shape_.columns.size());
+  const char delimiter = shape_.dialect.delimiter;
+  size_t cell = 0;
+  size_t start = 0;
+  unsigned bits = 0;
+  for (size_t at = 0; at < line.size(); ++at) {
+    char c = line[at];
+    bits |= static_cast<unsigned char>(c);
+    if (c == '"' || c == '\r' || c == '\n') return false;
+    if (c != delimiter) continue;
+    if (cell + 1 == cells.size()) return false;
+    cells[cell].clear();
+    cells[cell++].append(line.data() + start, at - start);
+    start = at + 1;
+  }
+  if (cell + 1 != cells.size() || (bits >= 0x80 && !IsUtf8(line))) return false;
+  cells[cell].clear();
+  cells[cell].append(line.substr(start));
+  record->plain = line;
+  return true;
+}
+
 bool RecordFile::ParseRow(std::string_view line, FileRecord* record) {
+  if (SplitPlainRow(line, record)) return true;
   CsvParser parser(shape_.dialect);
   CsvParser::Row row = parser.Feed(line);
   std::string spanned(row == CsvParser::Row::kOpen ? line : "");
@@ -192,6 +219,7 @@ std::optional<Omissions::Reason> RecordFile::OmissionOf(const FileRecord& record
 bool RecordFile::NextRow(FileRecord* record) {
   for (std::string_view line; !(line = NextLine(&record->fault)).empty();) {
     record->line = record->number = lines_;
+    record->plain = {};
     if (!record->fault.empty()) return true;
     if (IsComment(shape_, lines_ - 1, line)) {
       omissions_.Add(Omissions::kComment, lines_);
@@ -211,7 +239,7 @@ bool RecordFile::NextRow(FileRecord* record) {
           "this line begins with # but has the fields of a row, and is stored; --comments yes "
           "leaves such lines out";
     }
-    if (!record->fault.empty()) return true;
+    if (!record->fault.empty() || !record->plain.empty()) return true;
     if (std::all_of(record->cells.begin(), record->cells.end(), IsUtf8)) {
       FitToColumns(record);
     } else {

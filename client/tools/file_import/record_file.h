@@ -15,8 +15,11 @@ struct FileRecord {
   uint64_t number = 0;             // rises within the file: the line, or the place in a JSON array
   std::string text;                // but of a table
   std::vector<std::string> cells;  // of a table: one for each column
-  std::string fault;               // why it is refused; empty: it is not
-  const char* doubt = nullptr;     // why it may have been misread
+  // Of a table, if not empty: the cells as JoinCsv joins them with the file's delimiter. Valid
+  // until the next record is read.
+  std::string_view plain;
+  std::string fault;            // why it is refused; empty: it is not
+  const char* doubt = nullptr;  // why it may have been misread
 };
 
 class RecordFile {
@@ -41,6 +44,8 @@ class RecordFile {
   std::string_view NextLine(std::string* fault);
   bool NextText(FileRecord* record);
   bool NextRow(FileRecord* record);
+  // Splits a line that needs no CSV parser, reusing the cells' memory. False for any other line.
+  bool SplitPlainRow(std::string_view line, FileRecord* record) const;
   // Reads the row that begins with `line`. False after an error.
   bool ParseRow(std::string_view line, FileRecord* record);
   // The reason why the row is not a record; nothing: it is one.

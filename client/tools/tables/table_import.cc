@@ -44,6 +44,20 @@ size_t FilePrefixLength(const std::string& key) {
 
 }  // namespace
 
+absl::Status TableImport::Update(const std::string& prefix, const DescriptorChange& change) {
+  return edits_ != nullptr ? edits_->Update(prefix, change)
+                           : UpdateDescriptor(client_, prefix, change);
+}
+
+absl::StatusOr<bool> TableImport::HasOtherKeys(const KeyRange& range,
+                                               const std::optional<KeyRange>& replaced) const {
+  for (const KeyRange& kept : edits_ != nullptr ? edits_->Kept(range) : std::vector{range}) {
+    auto has = HasKeysOutside(client_, kept, replaced);
+    if (!has.ok() || *has) return has;
+  }
+  return false;
+}
+
 absl::Status TableImport::BeginFile(const std::string& name, const TableLayout& layout,
                                     const std::optional<KeyRange>& replaced) {
   std::string operation = ImportOperation(name);
@@ -53,13 +67,12 @@ absl::Status TableImport::BeginFile(const std::string& name, const TableLayout& 
   }
   if (!HasSameColumns(layout, layout_)) return OtherLayoutError(layout, prefix_, layout_);
   if (marked_) {
-    absl::Status moved =
-        UpdateDescriptor(client_, prefix_, [&](std::optional<TableDescriptor> now) {
-          if (!now) now = {layout_, {}};
-          now->pending.erase(operation_);
-          marked_before_ = !now->pending.insert(operation).second;
-          return now;
-        });
+    absl::Status moved = Update(prefix_, [&](std::optional<TableDescriptor> now) {
+      if (!now) now = {layout_, {}};
+      now->pending.erase(operation_);
+      marked_before_ = !now->pending.insert(operation).second;
+      return now;
+    });
     if (!moved.ok()) return moved;
   }
   operation_ = operation;
@@ -81,15 +94,18 @@ absl::Status TableImport::BeginTable(const TableLayout& layout,
     return OtherLayoutError(layout, prefix_, present);
   TableLayout chosen = joins ? present : layout;
   if (!joins || replaced || (table->first == prefix_ && !table->second.pending.empty())) {
-    absl::Status status =
-        UpdateDescriptor(client_, prefix_, [&](std::optional<TableDescriptor> now) {
-          if (!now || !*keeps_rows) now.emplace();
-          now->layout = chosen;
-          marked_before_ = !now->pending.insert(operation_).second;
-          return now;
-        });
+    absl::Status status = Update(prefix_, [&](std::optional<TableDescriptor> now) {
+      if (!now || !*keeps_rows) now.emplace();
+      now->layout = chosen;
+      marked_before_ = !now->pending.insert(operation_).second;
+      return now;
+    });
     if (!status.ok()) return status;
     marked_ = true;
+  } else if (edits_ != nullptr) {
+    // The commit verifies that the table still has this layout.
+    absl::Status watched = edits_->Update(table->first, [](auto now) { return now; });
+    if (!watched.ok()) return watched;
   }
   layout_ = chosen;
   return RemoveEmptyTables(replaced);
@@ -99,7 +115,7 @@ absl::Status TableImport::BeginTable(const TableLayout& layout,
 absl::StatusOr<bool> TableImport::KeepsRows(const std::optional<KeyRange>& replaced) const {
   for (const TablePart& part : SplitByTable(catalog_, PrefixRange(prefix_))) {
     if (IsBelow(part.prefix)) continue;
-    auto has = HasKeysOutside(client_, part.range, replaced);
+    auto has = HasOtherKeys(part.range, replaced);
     if (!has.ok() || *has) return has;
   }
   return false;
@@ -108,14 +124,14 @@ absl::StatusOr<bool> TableImport::KeepsRows(const std::optional<KeyRange>& repla
 // A range delete leaves descriptors behind, and the new rows may fall under one of them.
 absl::Status TableImport::RemoveEmptyTables(const std::optional<KeyRange>& replaced) {
   if (catalog_.empty() || !IsBelow(catalog_.rbegin()->first)) return absl::OkStatus();
-  auto in_use = HasKeysOutside(client_, PrefixRange(prefix_), replaced);
+  auto in_use = HasOtherKeys(PrefixRange(prefix_), replaced);
   if (!in_use.ok()) return in_use.status();
   for (const auto& [prefix, descriptor] : TableCatalog(catalog_)) {
     // An incomplete table may be about to get its first row.
     if (!IsBelow(prefix) || (*in_use && !descriptor.pending.empty())) continue;
     // Removing the descriptor of a table with this layout would change nothing.
     if (*in_use && descriptor.layout == layout_) continue;
-    auto has = HasKeys(client_, PrefixRange(prefix));
+    auto has = HasOtherKeys(PrefixRange(prefix), std::nullopt);
     absl::Status status = has.ok() && !*has ? RemoveTable(prefix) : has.status();
     if (!status.ok()) return status;
   }
@@ -128,16 +144,19 @@ absl::StatusOr<uint64_t> TableImport::DeleteRows(const KeyRange& range) {
     if (IsBelow(prefix) && range.Contains(PrefixRange(prefix))) tables.push_back(prefix);
   }
   for (const std::string& prefix : tables) {
-    absl::Status marked =
-        UpdateDescriptor(client_, prefix, [this](std::optional<TableDescriptor> now) {
-          if (now) now->pending.insert(operation_);
-          return now;
-        });
+    absl::Status marked = Update(prefix, [this](std::optional<TableDescriptor> now) {
+      if (now) now->pending.insert(operation_);
+      return now;
+    });
     if (!marked.ok()) return marked;
   }
   uint64_t deleted = 0;
   // The prefix may be one of the descriptors' own keys.
   for (const KeyRange& rows : Without(range, DescriptorKeys({}))) {
+    if (edits_ != nullptr) {
+      edits_->Replace(rows);
+      continue;
+    }
     auto result = client_->DeleteRange(rows.start, rows.end);
     if (!result.ok()) return result.status();
     deleted += result->deleted;
@@ -150,7 +169,7 @@ absl::StatusOr<uint64_t> TableImport::DeleteRows(const KeyRange& range) {
 
 absl::Status TableImport::RemoveTable(const std::string& prefix) {
   catalog_.erase(prefix);
-  return UpdateDescriptor(client_, prefix, [](const auto&) { return std::nullopt; });
+  return Update(prefix, [](const auto&) { return std::nullopt; });
 }
 
 absl::StatusOr<char> TableImport::DelimiterAt(const std::string& key) const {
@@ -164,23 +183,23 @@ absl::StatusOr<char> TableImport::DelimiterAt(const std::string& key) const {
 }
 
 absl::Status TableImport::RemoveMark(const std::string& name) {
-  absl::Status status =
-      UpdateDescriptor(client_, prefix_, [&name](std::optional<TableDescriptor> now) {
-        if (now) now->pending.erase(ImportOperation(name));
-        return now;
-      });
+  absl::Status status = Update(prefix_, [&name](std::optional<TableDescriptor> now) {
+    if (now) now->pending.erase(ImportOperation(name));
+    return now;
+  });
   // A user who may not change the descriptor can still replace a file.
   return absl::IsPermissionDenied(status) ? absl::OkStatus() : status;
 }
 
 absl::Status TableImport::Finish(bool file_is_stored) {
   if (!marked_ || (marked_before_ && !file_is_stored)) return absl::OkStatus();
-  return CompleteDescriptor(client_, prefix_, operation_, layout_,
-                            [this](std::optional<TableDescriptor> now) {
-                              if (!now) now = {layout_, {}};
-                              now->pending.erase(operation_);
-                              return now;
-                            });
+  auto unmark = [this](std::optional<TableDescriptor> now) {
+    if (!now) now = {layout_, {}};
+    now->pending.erase(operation_);
+    return now;
+  };
+  if (edits_ != nullptr) return edits_->Update(prefix_, unmark);
+  return CompleteDescriptor(client_, prefix_, operation_, layout_, unmark);
 }
 
 absl::StatusOr<std::optional<std::string>> TableImport::FindKeyedRow() const {

@@ -9,21 +9,22 @@
 #include <string>
 #include <utility>
 
-#include "client/tools/tables/descriptors.h"
+#include "client/tools/tables/pending_edits.h"
 
 namespace kvd::tables {
 
 class TableImport {
  public:
-  // `client` outlives it.
-  TableImport(Client* client, std::string prefix) : client_(client), prefix_(std::move(prefix)) {}
+  // With `edits`, changes are recorded there instead of being written. Both pointers outlive it.
+  TableImport(Client* client, std::string prefix, PendingEdits* edits = nullptr)
+      : client_(client), edits_(edits), prefix_(std::move(prefix)) {}
 
   // Prepares for the rows of the file `name`, which take the place of the keys of `replaced`.
   // INVALID_ARGUMENT, before any change, if the rows that remain have another layout. Requires, if
   // marked(): all rows of the previous file are stored.
   absl::Status BeginFile(const std::string& name, const TableLayout& layout,
                          const std::optional<KeyRange>& replaced);
-  // Deletes the keys that the file replaces; returns their number.
+  // Deletes the keys that the file replaces; returns their number, or 0 with `edits`.
   absl::StatusOr<uint64_t> DeleteRows(const KeyRange& range);
   // The delimiter of the row with this key. INVALID_ARGUMENT if the key lies in a table below the
   // prefix that has other columns. Requires: BeginFile has succeeded.
@@ -39,6 +40,10 @@ class TableImport {
   absl::StatusOr<std::optional<std::string>> FindKeyedRow() const;
 
  private:
+  absl::Status Update(const std::string& prefix, const DescriptorChange& change);
+  // Whether `range` has keys that neither `replaced` nor an earlier file replaces.
+  absl::StatusOr<bool> HasOtherKeys(const KeyRange& range,
+                                    const std::optional<KeyRange>& replaced) const;
   absl::Status BeginTable(const TableLayout& layout, const std::optional<KeyRange>& replaced);
   absl::StatusOr<bool> KeepsRows(const std::optional<KeyRange>& replaced) const;
   absl::Status RemoveEmptyTables(const std::optional<KeyRange>& replaced);
@@ -46,6 +51,7 @@ class TableImport {
   bool IsBelow(const std::string& prefix) const { return prefix.size() > prefix_.size(); }
 
   Client* const client_;
+  PendingEdits* const edits_;
   const std::string prefix_;
   TableLayout layout_;     // empty before the first file
   TableCatalog catalog_;   // as read before the first file, without the removed tables

@@ -119,6 +119,21 @@ void TableTransfer::ChooseMarks() {
   }
 }
 
+std::map<std::string, std::optional<std::string>> TableTransfer::ChangedDescriptors() const {
+  std::map<std::string, std::optional<std::string>> rows;
+  for (const auto& [prefix, descriptor] : before_) {
+    if (!after_.contains(prefix)) rows[DescriptorKey(prefix)] = std::nullopt;
+  }
+  for (const auto& [prefix, descriptor] : after_) {
+    TableDescriptor complete = descriptor;
+    complete.pending.erase(source_.operation);
+    auto old = before_.find(prefix);
+    if (old == before_.end() || old->second != complete)
+      rows[DescriptorKey(prefix)] = EncodeDescriptor(complete);
+  }
+  return rows;
+}
+
 absl::Status TableTransfer::Begin() {
   for (const auto& [prefix, descriptor] : marked_) {
     TableDescriptor incomplete = descriptor;
@@ -130,14 +145,26 @@ absl::Status TableTransfer::Begin() {
   return absl::OkStatus();
 }
 
+std::optional<TableDescriptor> TableTransfer::FinalDescriptor(const std::string& prefix) const {
+  if (!after_.contains(prefix)) return std::nullopt;
+  TableDescriptor complete = after_.at(prefix);
+  complete.pending.erase(source_.operation);
+  return complete;
+}
+
+absl::Status TableTransfer::Record(PendingEdits* edits) const {
+  for (const auto& marked : marked_) {
+    absl::Status status =
+        edits->Update(marked.first, [&](const auto&) { return FinalDescriptor(marked.first); });
+    if (!status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
 // Longer prefixes first: a job on an enclosing prefix waits until the last one is written.
 absl::Status TableTransfer::Finish() {
   for (auto it = marked_.rbegin(); it != marked_.rend(); ++it) {
-    std::optional<TableDescriptor> complete;
-    if (after_.contains(it->first)) {
-      complete = after_.at(it->first);
-      complete->pending.erase(source_.operation);
-    }
+    std::optional<TableDescriptor> complete = FinalDescriptor(it->first);
     absl::Status status =
         CompleteDescriptor(client_, it->first, source_.operation, it->second.layout,
                            [&](const auto&) { return complete; });

@@ -3,10 +3,12 @@
 #pragma once
 
 #include <functional>
+#include <map>
+#include <optional>
 #include <string>
 #include <utility>
 
-#include "client/tools/tables/descriptors.h"
+#include "client/tools/tables/pending_edits.h"
 
 namespace kvd::tables {
 
@@ -32,9 +34,14 @@ class TableTransfer {
   absl::Status Begin();
   // Writes the final descriptors, once all rows are stored.
   absl::Status Finish();
+  // In place of Begin and Finish: records the final descriptors for a bulk change.
+  absl::Status Record(PendingEdits* edits) const;
 
   // Whether Finish writes or deletes the descriptor of this prefix.
   bool Changes(const std::string& prefix) const { return marked_.contains(prefix); }
+  // After Plan, in place of Begin and Finish: the keys and values of the descriptors that a bulk
+  // change has to write with the rows. Nothing: the descriptor is deleted.
+  std::map<std::string, std::optional<std::string>> ChangedDescriptors() const;
 
  private:
   bool IsInside(const std::string& prefix) const {
@@ -46,6 +53,7 @@ class TableTransfer {
   absl::Status TakeOuterTable(const TablePart& part);
   absl::Status CheckLayouts() const;
   void ChooseMarks();
+  std::optional<TableDescriptor> FinalDescriptor(const std::string& prefix) const;
 
   Client* const client_;
   const TransferSource source_;

@@ -11,6 +11,7 @@
 #include "absl/time/time.h"
 #include "client/kvctl/text/cluster/health_text.h"
 #include "client/kvctl/text/format.h"
+#include "proto/types/table_descriptor.h"
 #include "proto/types/timestamp.h"
 
 namespace kvd::kvctl {
@@ -37,6 +38,24 @@ std::string TimeText(uint64_t timestamp) {
   if (timestamp == 0) return "-";
   auto millis = static_cast<int64_t>(MillisOf(Timestamp(timestamp)));
   return absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", absl::FromUnixMillis(millis), absl::UTCTimeZone());
+}
+
+// Names the first range of a bulk change that holds rows, not table descriptors.
+std::string RangesText(const v1::ListOperationsResponse::Operation& operation) {
+  const auto& ranges = operation.ranges();
+  if (ranges.empty()) return "-";
+  auto first = std::find_if(ranges.begin(), ranges.end(), [](const v1::KeyRange& range) {
+    return !range.start().starts_with(kDescriptorPrefix);
+  });
+  if (first == ranges.end()) first = ranges.begin();
+  return absl::StrCat("[", Escape(first->start()), ", ", Escape(first->end()), ")",
+                      ranges.size() > 1 ? absl::StrCat(" and ", ranges.size() - 1, " more") : "");
+}
+
+std::string StagedRowsText(const v1::ListOperationsResponse::Operation& operation) {
+  if (operation.ranges().empty()) return "-";
+  if (operation.expected_rows() == 0) return std::to_string(operation.staged_rows());
+  return absl::StrCat(operation.staged_rows(), " of ", operation.expected_rows());
 }
 
 // Of the cluster or of jobs.
@@ -145,11 +164,15 @@ std::string BusyShardsText(const v1::QueryResponse& busiest) {
 std::string OperationsText(const v1::ListOperationsResponse& operations) {
   Rows rows = {{"OPERATION", "KIND", "PHASE", "SHARD", "GROUP", "TO", "OPENED", "CHANGED", "REASON",
                 "IN THE WAY"}};
+  bool has_bulk = std::any_of(operations.operations().begin(), operations.operations().end(),
+                              [](const auto& o) { return !o.ranges().empty(); });
+  if (has_bulk) rows.back().insert(rows.back().end(), {"RANGE", "ROWS"});
   for (const auto& o : operations.operations()) {
     rows.push_back({std::to_string(o.operation_id()), Escape(o.kind()), Escape(o.phase()),
                     IdText(o.shard_id()), IdText(o.group_id()), IdText(o.to_group_id()),
                     TimeText(o.opened()), TimeText(o.changed()), Escape(o.reason()),
                     Escape(o.trouble())});
+    if (has_bulk) rows.back().insert(rows.back().end(), {RangesText(o), StagedRowsText(o)});
   }
   return Table(rows);
 }

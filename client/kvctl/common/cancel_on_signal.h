@@ -1,0 +1,26 @@
+// Cancels a bulk change when the process is interrupted.
+#pragma once
+
+#include <atomic>
+
+#include "absl/status/status.h"
+
+namespace kvd::kvctl {
+
+// While it exists, SIGINT, SIGTERM and SIGHUP set a flag instead of terminating the process. A
+// second signal terminates it at once. Signals that are ignored or have a handler are left as they
+// are. One instance at a time.
+class CancelOnSignal {
+ public:
+  CancelOnSignal();
+  ~CancelOnSignal();
+  CancelOnSignal(const CancelOnSignal&) = delete;
+  CancelOnSignal& operator=(const CancelOnSignal&) = delete;
+
+  // For BulkOptions::cancel.
+  const std::atomic<bool>* flag() const;
+  // If a signal has arrived, prints the outcome of the change and terminates the process.
+  void ExitIfInterrupted(const absl::Status& outcome) const;
+};
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,189 @@
+#include "client/tools/backup/live_comparison.h"
+
+#include <xxhash.h>
+
+#include <algorithm>
+#include <iterator>
+#include <optional>
+
+#include "client/tools/backup/source.h"
+#include "proto/types/lease_records.h"
+#include "proto/types/own_keys.h"
+#include "proto/types/recipe_keys.h"
+#include "proto/types/timestamp.h"
+#include "proto/util/budget.h"
+#include "proto/util/limits.h"
+
+namespace kvd::backup {
+namespace {
+
+// Stores report expiry times approximately.
+constexpr uint64_t kExpiryToleranceMs = 1'000;
+
+std::pair<uint64_t, uint64_t> DigestOf(std::string_view bytes, uint64_t seed = 0) {
+  XXH128_hash_t hash = XXH3_128bits_withSeed(bytes.data(), bytes.size(), seed);
+  return {hash.high64, hash.low64};
+}
+
+// Takes a new snapshot after a number of pages, because nothing pins the history for a long scan.
+absl::Status ScanLiveKeys(client::AnyStore* stores, const KeyRange& keys,
+                          const std::function<absl::Status(const Row&)>& take) {
+  // A user's rate limit delays the next page in proportion to this one, which must not look like a
+  // stalled stream.
+  const uint64_t page_bytes = Budget(uint64_t{64} << 10, kScanPageBytesMin);
+  v1::KeyRange range;
+  range.set_start(keys.start);
+  range.set_end(keys.end);
+  for (bool more = !keys.Empty(); std::exchange(more, false);) {
+    int pages = Budget(256, 2);
+    auto take_page = [&](const Rows& page, const std::optional<std::string>& resume) {
+      for (const Row& row : page.rows()) {
+        absl::Status taken = take(row);
+        if (!taken.ok()) return taken;
+      }
+      more = resume && !page.rows().empty() && --pages == 0;
+      if (more) range.set_start(*resume);
+      return more ? absl::AlreadyExistsError("") : absl::OkStatus();
+    };
+    absl::Status scanned = FetchKeys(stores, Manifest(), range, take_page, page_bytes);
+    if (!more) return scanned;
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+LiveComparison::KeyState LiveComparison::StateOf(const Row& row, const AttachedLeases& attached) {
+  const v1::Version& version = row.version();
+  uint64_t put_version = version.put_version() != 0 ? version.put_version() : version.version();
+  auto found = attached.empty() ? attached.end() : attached.find({row.key(), put_version});
+  uint64_t lease = found == attached.end() ? 0 : found->second;
+  auto etcd_lease = static_cast<uint64_t>(version.etcd_lease().id());
+  KeyState state;
+  state.value_and_leases = DigestOf(version.value(), lease);
+  state.value_and_leases.first ^= etcd_lease;
+  if (version.expires_at() != 0) state.expiry_ms = MillisOf(Timestamp(version.expires_at()));
+  bool unknown_lease = version.leased() && lease == 0 && etcd_lease == 0;
+  // A restore removes the holders and waiters of locks, whether or not they are still alive.
+  bool holds_lock = lease != 0 && recipes::NameOfPlace(row.key(), version.value());
+  state.rewritten = row.deleted() || unknown_lease || holds_lock;
+  return state;
+}
+
+bool LiveComparison::AreEqual(const KeyState& saved, const KeyState& live) {
+  auto [early, late] = std::minmax(saved.expiry_ms, live.expiry_ms);
+  return !saved.rewritten && !live.rewritten && saved.value_and_leases == live.value_and_leases &&
+         late - early <= kExpiryToleranceMs;
+}
+
+bool LiveComparison::IsSelected(const Row& row) const {
+  return !IsOwnKey(row.key()) && options_.range.Contains(row.key()) &&
+         row.version().version() <= options_.at;
+}
+
+absl::StatusOr<bool> LiveComparison::Prepare() {
+  absl::StatusOr<bool> sorted = ReadFrameBounds();
+  if (!sorted.ok() || !*sorted) return sorted;
+  absl::Status read = ReadLastChanges();
+  if (read.ok()) read = ReadLiveLeases();
+  if (!read.ok()) return read;
+  return true;
+}
+
+// A frame is one page of a scan, but the pages of several shards are interleaved.
+absl::StatusOr<bool> LiveComparison::ReadFrameBounds() {
+  bool sorted = true;
+  absl::Status read = ReadFrames(chain_.front(), [&](Rows& frame) {
+    const auto& rows = frame.rows();
+    auto descends = [](const Row& a, const Row& b) { return a.key() >= b.key(); };
+    if (rows.empty()) return absl::OkStatus();
+    sorted = sorted && std::adjacent_find(rows.begin(), rows.end(), descends) == rows.end() &&
+             frames_.emplace(rows.begin()->key(), rows.rbegin()->key()).second;
+    return absl::OkStatus();
+  });
+  if (!read.ok()) return read;
+  auto overlap = [](const auto& a, const auto& b) { return a.second >= b.first; };
+  return sorted && std::adjacent_find(frames_.begin(), frames_.end(), overlap) == frames_.end();
+}
+
+absl::Status LiveComparison::ReadLastChanges() {
+  absl::Status status;
+  uint64_t ordinal = 0;
+  for (size_t i = 1; i < chain_.size() && status.ok(); ++i) {
+    status = ReadRows(chain_[i], [&](const Row& row) {
+      ++ordinal;
+      if (IsSelected(row))
+        changes_[DigestOf(row.key())] = {ordinal, StateOf(row, attached_), !row.deleted()};
+      return absl::OkStatus();
+    });
+  }
+  return status;
+}
+
+absl::Status LiveComparison::ReadLiveLeases() {
+  return ScanLiveKeys(options_.stores, {OwnKeysStart(), ""}, [this](const Row& row) {
+    if (auto record = lease::ParseRecordKey(row.key()); record && !record->key.empty())
+      live_attached_[{record->key, row.version().version()}] = record->lease;
+    return absl::OkStatus();
+  });
+}
+
+KeyRange LiveComparison::RangeOfFrame(const std::string& first_key) const {
+  KeyRange range{options_.range.start, ClientsEnd(options_.range.end)};
+  auto frame = frames_.find(first_key);
+  if (frame == frames_.end()) return range;
+  if (frame != frames_.begin()) range.start = std::max(range.start, first_key);
+  if (++frame != frames_.end()) range.end = std::min(range.end, frame->first);
+  return range;
+}
+
+absl::Status LiveComparison::CompareFrame(Rows& frame, const KeyRange& range, const TakeRow& take,
+                                          const TakeSurplus& surplus) {
+  auto next = frame.mutable_rows()->begin();
+  const auto end = frame.mutable_rows()->end();
+  auto is_last = [this](const Row& row) {
+    return IsSelected(row) && (changes_.empty() || !changes_.contains(DigestOf(row.key())));
+  };
+  absl::Status status = ScanLiveKeys(options_.stores, range, [&](const Row& live) {
+    for (; next != end && next->key() < live.key(); ++next) {
+      absl::Status taken = take(*next, is_last(*next));
+      if (!taken.ok()) return taken;
+    }
+    KeyState state = StateOf(live, live_attached_);
+    if (auto change = changes_.find(DigestOf(live.key())); change != changes_.end()) {
+      change->second.write = !AreEqual(change->second.state, state);
+      if (!change->second.write) ++unchanged_;
+      return absl::OkStatus();
+    }
+    if (next == end || next->key() != live.key() || !IsSelected(*next)) return surplus(live.key());
+    Row& saved = *next++;
+    bool equal = AreEqual(StateOf(saved, attached_), state);
+    if (equal) ++unchanged_;
+    return take(saved, !equal);
+  });
+  for (; status.ok() && next != end; ++next) status = take(*next, is_last(*next));
+  return status;
+}
+
+absl::Status LiveComparison::Run(const TakeRow& take, const TakeSurplus& surplus) {
+  Rows none;
+  absl::Status status =
+      frames_.empty()
+          ? CompareFrame(none, RangeOfFrame(""), take, surplus)
+          : ReadFrames(chain_.front(), [&](Rows& frame) {
+              if (frame.rows().empty()) return absl::OkStatus();
+              return CompareFrame(frame, RangeOfFrame(frame.rows(0).key()), take, surplus);
+            });
+  uint64_t ordinal = 0;
+  for (size_t i = 1; i < chain_.size() && status.ok(); ++i) {
+    status = ReadRows(chain_[i], [&](Row& row) {
+      ++ordinal;
+      auto last = changes_.find(DigestOf(row.key()));
+      return take(row,
+                  last != changes_.end() && last->second.ordinal == ordinal && last->second.write);
+    });
+  }
+  return status;
+}
+
+}  // namespace kvd::backup

@@ -1,0 +1,95 @@
+#include "client/tools/file_import/import_change.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "proto/types/etcd_keyspace.h"
+#include "proto/util/limits.h"
+
+namespace kvd::files {
+namespace {
+
+constexpr std::string_view kSystemKeyPrefix = ".kvd/";
+
+// The lowest valid key above `key`.
+std::string KeyAfter(const std::string& key) {
+  return key.size() < kKeyBytesMax ? key + '\0' : PrefixEnd(key);
+}
+
+}  // namespace
+
+bool OverlapsReservedKeys(const KeyRange& range) {
+  return range.Overlaps(EtcdRange()) || range.Overlaps(PrefixRange(std::string(kSystemKeyPrefix)));
+}
+
+absl::StatusOr<std::unique_ptr<ImportChange>> ImportChange::Open(Client* client, Bulk* bulk,
+                                                                 BulkOptions options) {
+  auto change = std::make_unique<ImportChange>(client);
+  options.duplicates = BulkDuplicates::kLastWins;
+  options.before_commit = [edits = &change->edits_] { return edits->Verify(); };
+  auto writer = bulk->NewWriter(std::move(options));
+  if (!writer.ok()) return writer.status();
+  change->writer_ = *std::move(writer);
+  return change;
+}
+
+absl::Status ImportChange::Put(std::string_view key, std::string_view value,
+                               uint64_t expires_at_ms) {
+  return Add({.key = key, .value = value, .expires_at_ms = expires_at_ms});
+}
+
+absl::Status ImportChange::Add(const BulkRow& row) {
+  if (absl::Status added = writer_->Add(row); !added.ok()) return added;
+  ++rows_;
+  std::string_view key = row.key;
+  bytes_ += key.size() + row.value.size();
+  Region region = kAfterSystem;
+  if (static_cast<unsigned char>(key.front()) <= '.') {
+    if (key.starts_with(kDescriptorPrefix)) {
+      region = kDescriptors;
+    } else if (IsEtcdKey(key) || key.starts_with(kSystemKeyPrefix)) {
+      has_reserved_keys_ = true;
+    } else if (key < kSystemKeyPrefix) {
+      region = key < kEtcdPrefix ? kBeforeEtcd : kBeforeSystem;
+    }
+  }
+  Span& span = spans_[region];
+  if (span.first.empty() || key < span.first) span.first = key;
+  if (key > span.last) span.last = key;
+  return absl::OkStatus();
+}
+
+absl::Status ImportChange::Seal() {
+  for (const auto& [prefix, edit] : edits_.descriptors()) {
+    if (edit.before == edit.after) continue;
+    std::string key = DescriptorKey(prefix);
+    std::string value = edit.after ? EncodeDescriptor(*edit.after) : "";
+    if (absl::Status added = Add({key, value, /*deletes=*/!edit.after}); !added.ok()) return added;
+  }
+  if (empty() || has_reserved_keys_) return absl::OkStatus();
+  std::vector<BulkRange> ranges;
+  for (const KeyRange& range : edits_.replaced()) ranges.push_back({range.start, range.end, true});
+  for (const Span& span : spans_) {
+    if (span.first.empty()) continue;
+    for (const KeyRange& range : edits_.Kept({span.first, KeyAfter(span.last)}))
+      ranges.push_back({range.start, range.end, false});
+  }
+  return writer_->SetRanges(std::move(ranges));
+}
+
+KeyRange ImportChange::Extent() const {
+  std::vector<KeyRange> ranges = edits_.replaced();
+  for (Region region : {kBeforeEtcd, kBeforeSystem, kAfterSystem, kDescriptors}) {
+    const Span& span = spans_[region];
+    if (!span.first.empty() && (region != kDescriptors || ranges.empty()))
+      ranges.push_back({span.first, KeyAfter(span.last)});
+  }
+  KeyRange all = ranges.empty() ? KeyRange() : ranges.front();
+  for (const KeyRange& range : ranges) {
+    all.start = std::min(all.start, range.start);
+    all.end = all.end.empty() || range.end.empty() ? "" : std::max(all.end, range.end);
+  }
+  return all;
+}
+
+}  // namespace kvd::files

@@ -1,0 +1,207 @@
+#include "client/tools/history/undo.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "client/tools/history/guarded_batches.h"
+#include "client/tools/tables/table_transfer.h"
+#include "proto/types/timestamp.h"
+#include "proto/types/timestamp_text.h"
+
+namespace kvd::history {
+namespace {
+
+absl::Status DiscardRow(const BulkRow& /*row*/) { return absl::OkStatus(); }
+
+class Reversion {
+ public:
+  Reversion(Client* client, Bulk* bulk, client::AnyStore* stores, const UndoOptions& options)
+      : client_(client),
+        bulk_(bulk),
+        options_(options),
+        reader_(client, stores),
+        leases_(client, stores, options.to) {}
+
+  absl::StatusOr<UndoResult> Run() {
+    std::optional<KeyRange> etcd = backup::EtcdPartOf(options_.range);
+    absl::Status status = reader_.Settle(options_.range, options_.to);
+    if (status.ok()) status = RevertInBulk();
+    if (status.ok() && etcd) status = RevertInBatches(*etcd);
+    for (const SinglePut& put : single_puts_) {
+      if (status.ok()) status = Put(put);
+    }
+    if (status.ok()) return result_;
+    if (result_.first_write == 0) return status;
+    return absl::Status(status.code(),
+                        absl::StrCat(status.message(), "; the undo is incomplete: run it again ",
+                                     "with --to ", options_.to));
+  }
+
+ private:
+  // The descriptors whose keys lie in the range are reverted like all other keys.
+  absl::StatusOr<backup::DescriptorRows> PlanDescriptors() {
+    if (PrefixRange(".kvd").Contains(options_.range)) return backup::DescriptorRows();
+    auto catalog = tables::ReadCatalog(client_, options_.range, options_.to);
+    if (!catalog.ok()) return catalog.status();
+    auto had_rows = [this](const KeyRange& part) {
+      return tables::HasKeys(client_, part, options_.to);
+    };
+    tables::TableTransfer transfer(
+        client_, {"undo", options_.range, *std::move(catalog), /*replaces=*/true, had_rows});
+    absl::Status planned = transfer.Plan();
+    if (!planned.ok()) return planned;
+    backup::DescriptorRows rows = transfer.ChangedDescriptors();
+    std::erase_if(rows, [this](const auto& row) { return options_.range.Contains(row.first); });
+    return rows;
+  }
+
+  absl::Status Compare(const RangeComparison& comparison, UndoRows* rows,
+                       const backup::AddRow& add) {
+    now_ = std::max(now_, comparison.until());
+    now_read_at_ = std::chrono::steady_clock::now();
+    return comparison.ForEach([&](const ChangedKey& changed) {
+      absl::Status status =
+          backup::CheckNotCancelled(result_.first_write == 0 ? options_.cancel : nullptr);
+      return status.ok() ? rows->Revert(changed, now_, add) : status;
+    });
+  }
+
+  void Accept(const UndoRows& rows) {
+    result_.counts.Add(rows.counts());
+    single_puts_.insert(single_puts_.end(), rows.single_puts().begin(), rows.single_puts().end());
+  }
+
+  void NoteWrite(uint64_t version) {
+    if (version != 0 && (result_.first_write == 0 || version < result_.first_write))
+      result_.first_write = version;
+  }
+
+  // Compares without a lock first, so that writers wait only for the changes since then.
+  absl::Status RevertInBulk() {
+    std::vector<RangeComparison> parts;
+    for (const KeyRange& part : backup::BulkPartsOf(options_.range))
+      parts.emplace_back(&reader_, part, options_.to);
+    if (parts.empty()) return absl::OkStatus();
+    UndoRows rows(&leases_);
+    bool may_differ = false;
+    for (RangeComparison& part : parts) {
+      absl::Status status = part.AdvanceToNow();
+      bool deferred = part.scans() && !options_.dry_run;
+      if (status.ok() && !deferred) status = Compare(part, &rows, DiscardRow);
+      if (!status.ok()) return status;
+      may_differ = may_differ || deferred || rows.counts().written + rows.counts().deleted > 0;
+    }
+    auto descriptors = PlanDescriptors();
+    if (!descriptors.ok()) return descriptors.status();
+    result_.descriptors = descriptors->size();
+    if (!options_.dry_run && (may_differ || !descriptors->empty()))
+      return Commit(parts, *descriptors);
+    Accept(rows);
+    return absl::OkStatus();
+  }
+
+  absl::Status Commit(std::vector<RangeComparison>& parts,
+                      const backup::DescriptorRows& descriptors) {
+    UndoRows rows(&leases_);
+    auto produce = [&](uint64_t opened, const backup::AddRow& add) {
+      auto locked = PlanDescriptors();
+      if (!locked.ok()) return locked.status();
+      if (*locked != descriptors)
+        return absl::AbortedError("a table descriptor has changed during the undo: run it again");
+      rows = UndoRows(&leases_);
+      absl::Status status;
+      for (RangeComparison& part : parts) {
+        if (status.ok()) status = part.Advance(opened);
+        if (status.ok()) status = Compare(part, &rows, add);
+      }
+      return status;
+    };
+    backup::AtomicChange change{.range = options_.range,
+                                .descriptors = descriptors,
+                                .options = {.kind = "undo",
+                                            .description = "to " + TimeText(Timestamp(options_.to)),
+                                            .exclusive = true,
+                                            .cancel = options_.cancel}};
+    auto committed = backup::RunAtomicChange(bulk_, change, produce);
+    if (!committed.ok()) return committed.status();
+    NoteWrite(committed->timestamp);
+    result_.window = committed->undo_window;
+    Accept(rows);
+    return absl::OkStatus();
+  }
+
+  // After a conflict, the keys of the applied batches no longer differ.
+  absl::Status RevertInBatches(const KeyRange& range) {
+    constexpr int kAttemptsMax = 20;
+    RangeComparison comparison(&reader_, range, options_.to);
+    for (int attempt = 1;; ++attempt) {
+      absl::Status status = comparison.AdvanceToNow();
+      if (!status.ok()) return status;
+      UndoRows rows(&leases_);
+      GuardedBatches batches(client_, range, comparison.until());
+      status = Compare(comparison, &rows, [&](const BulkRow& row) {
+        return options_.dry_run ? absl::OkStatus() : batches.Add(row);
+      });
+      if (status.ok()) status = batches.Finish();
+      NoteWrite(batches.first_version());
+      if (status.ok()) Accept(rows);
+      if (!absl::IsAborted(status) || attempt == kAttemptsMax) return status;
+      result_.counts.written += batches.written();
+      result_.counts.deleted += batches.deleted();
+    }
+  }
+
+  // The time until the timestamp, but at least 1 ms: a TTL of 0 means no expiry.
+  std::chrono::milliseconds TtlUntil(uint64_t expires_at) const {
+    using std::chrono::milliseconds;
+    if (expires_at == 0) return milliseconds(0);
+    auto passed = std::chrono::floor<milliseconds>(std::chrono::steady_clock::now() - now_read_at_);
+    return std::max(milliseconds(1), milliseconds(MillisOf(Timestamp(expires_at))) -
+                                         milliseconds(MillisOf(Timestamp(now_))) - passed);
+  }
+
+  absl::Status Put(const SinglePut& put) {
+    if (options_.dry_run) {
+      ++result_.counts.written;
+      return absl::OkStatus();
+    }
+    WriteOptions write;
+    write.ttl = TtlUntil(put.expires_at);
+    write.conditions = {put.replaced_version == 0
+                            ? Condition::Absent(put.key)
+                            : Condition::VersionEquals(put.key, put.replaced_version)};
+    auto written = put.lease == 0 ? client_->Put(put.key, put.value, write)
+                                  : client_->PutWithLease(put.key, put.value, put.lease, write);
+    if (absl::IsNotFound(written.status())) {
+      result_.counts.Skip(put.key, "its lease has ended");
+    } else if (!written.ok()) {
+      return written.status();
+    } else if (!written->applied) {
+      result_.counts.Skip(put.key, "another client has written it during the undo");
+    } else {
+      ++result_.counts.written;
+      NoteWrite(written->version);
+    }
+    return absl::OkStatus();
+  }
+
+  Client* const client_;
+  Bulk* const bulk_;
+  const UndoOptions& options_;
+  HistoryReader reader_;
+  PastLeases leases_;
+  uint64_t now_ = 0;  // the cluster's time at now_read_at_
+  std::chrono::steady_clock::time_point now_read_at_;
+  std::vector<SinglePut> single_puts_;
+  UndoResult result_;
+};
+
+}  // namespace
+
+absl::StatusOr<UndoResult> Undo(Client* client, Bulk* bulk, client::AnyStore* stores,
+                                const UndoOptions& options) {
+  return Reversion(client, bulk, stores, options).Run();
+}
+
+}  // namespace kvd::history

@@ -1,0 +1,59 @@
+#include "client/tools/history/undo_rule.h"
+
+#include <algorithm>
+#include <charconv>
+
+#include "proto/types/recipe_keys.h"
+#include "proto/types/timestamp.h"
+
+namespace kvd::history {
+namespace {
+
+// Stores report expiry times approximately.
+constexpr uint64_t kExpiryTolerance = TimestampFromMillis(1'000).value();
+
+bool AreEquivalent(const KeyState& a, const KeyState& b) {
+  auto [early, late] = std::minmax(a.expires_at, b.expires_at);
+  return a.value == b.value && a.leased == b.leased && late - early <= kExpiryTolerance;
+}
+
+bool IsPlaceOrClaim(std::string_view key, const std::optional<KeyState>& state) {
+  if (!state || !state->leased || key.size() <= recipes::kNumberDigits) return false;
+  std::string_view prefix = key.substr(0, key.size() - recipes::kNumberDigits);
+  return recipes::NameOfPlace(key, state->value) ||
+         (prefix.ends_with('!') && recipes::NumberIn(prefix, key));
+}
+
+std::optional<uint64_t> DecimalOf(const std::optional<KeyState>& state) {
+  if (!state) return std::nullopt;
+  uint64_t number = 0;
+  const char* end = state->value.data() + state->value.size();
+  auto parsed = std::from_chars(state->value.data(), end, number);
+  if (parsed.ec != std::errc() || parsed.ptr != end) return std::nullopt;
+  return number;
+}
+
+bool WouldLowerCounter(const ChangedKey& changed) {
+  std::optional<uint64_t> present = DecimalOf(changed.after);
+  if (!present) return false;
+  bool of_barrier =
+      changed.key.ends_with('!') && changed.after->value.size() == recipes::kNumberDigits;
+  if (!of_barrier && !changed.key.ends_with('#')) return false;
+  std::optional<uint64_t> earlier = DecimalOf(changed.before);
+  return !changed.before || (earlier && *earlier < *present);
+}
+
+}  // namespace
+
+UndoAction UndoActionFor(const ChangedKey& changed, uint64_t now) {
+  const auto& [key, before, after] = changed;
+  if (before && after ? AreEquivalent(*before, *after) : !before && !after)
+    return UndoAction::kNone;
+  if (IsPlaceOrClaim(key, before) || IsPlaceOrClaim(key, after)) return UndoAction::kKeepLock;
+  if (WouldLowerCounter(changed)) return UndoAction::kKeepCounter;
+  if (!before) return UndoAction::kDelete;
+  if (before->expires_at != 0 && before->expires_at <= now) return UndoAction::kExpire;
+  return before->leased ? UndoAction::kPutWithLease : UndoAction::kPut;
+}
+
+}  // namespace kvd::history
