@@ -38,7 +38,7 @@ TARGETS = {"transfers": "raft_tests", "groups": "server_tests", "outputs": "sim_
            "disks": "sim_tests", "leases": "sim_tests",
            "transactions": "sim_tests", "watches": "sim_tests",
            "cores": "core_chaos", "scenarios": "sim_tests", "jobs": "jobs_soak", "cluster": "soak",
-           "world": "world_soak"}
+           "bulk": "world_soak", "world": "world_soak"}
 
 # name, file, original code, mutated code. More pairs may follow, in this file or with a tuple of one file for each.
 MUTANTS = [
@@ -143,7 +143,7 @@ MUTANTS = [
      "if (alive.expired() || !answer.ok() || --*left != 0 || !committed) return;",
      "if (alive.expired() || --*left != 0 || !committed) return;"),
     ("a compaction drops the last tombstone above older versions", "server/storage/mvcc/gc_filter.cc",
-     "return sees_all_levels_ && IsDead(", "return IsDead("),
+     "return sees_all_levels_ && ", "return "),
     ("the sweep does not look for older versions", "server/storage/mvcc/sweeper.cc",
      "if (!it.Valid() || !IsVersionOf(prefix, it.key())) return dead;",
      "if (dead || !it.Valid() || !IsVersionOf(prefix, it.key())) return dead;"),
@@ -368,6 +368,18 @@ MUTANTS = [
      "  auto found = Get(condition.key, fetched);"),
     ("the sweep goes by what it has read so far", "server/storage/mvcc/sweeper.cc",
      "  if (Attempt::HasMissed()) return 0;\n", ""),
+    ("bulk: a range tombstone is lost in a move", "server/group/handlers/shard_handler.cc",
+     "ExportRows(replica_.reader(), shard->range, wanted,",
+     "ExportRows({&replica_.engine->base(), replica_.group}, shard->range, wanted,"),
+    ("bulk: a file is ingested twice", "server/group/layer_maintenance.cc",
+     "  (void)Complete(ingested.id, ingested.range, *replica_.engine->NewBatch());\n", ""),
+    ("bulk: an import is published in one group only", "server/cluster/bulk/change_driver.cc",
+     "  SendAll(OutputStepKind::kCommit, record().parts(), note,",
+     "  *refused = record().parts();\n"
+     "  SendAll(OutputStepKind::kCommit, {refused->begin(), refused->begin() + 1}, note,"),
+    ("bulk: a validation misses a range delete", "server/group/range_reader.cc",
+     "ScanChanges(*replica_.engine, replica_.group, {read->resume,",
+     "ScanChanges(replica_.engine->base(), replica_.group, {read->resume,"),
 ]
 
 
@@ -413,6 +425,7 @@ def simulators(directory, core_seeds, seeds, chosen):
              ("scenarios", [directory / "tests/sim/sim_tests", "scenario_test.cc", "--gtest_brief=1"], 1),
              ("jobs", [directory / "tests/mapreduce/coordinator/jobs_soak", "--stop", "--seeds", str(seeds)], seeds),
              ("cluster", [directory / "tests/sim/soak", "--stop", "--seeds", str(seeds)], seeds),
+             ("bulk", [directory / "tests/sim/world_soak", "--bulk", "--stop", "--seeds", str(seeds)], seeds),
              ("world", [directory / "tests/sim/world_soak", "--stop", "--seeds", str(seeds)], seeds)]
     return [simulator for simulator in found if simulator[0] in chosen]
 
@@ -440,7 +453,7 @@ def hunt(directory, seeds, core_seeds, took, chosen):
             return "hung", by, None
         seed = failing_seed(ran.stdout)
         # Runs of whole systems also fail for what never happened in them, which is no find.
-        if seed is not None or (by not in ("jobs", "cluster", "world") and ran.returncode != 0):
+        if seed is not None or (by not in ("jobs", "cluster", "bulk", "world") and ran.returncode != 0):
             return "found", by, seed
     return "missed", "-", None
 

@@ -26,12 +26,14 @@ std::string Missing(const Totals& all, uint64_t seeds) {
   return absl::StrCat(report, report.empty() || points.empty() ? "" : ", ", points);
 }
 
-void RunSeed(uint64_t seed, uint64_t seconds, bool verbose, Totals* all) {
+void RunSeed(uint64_t seed, uint64_t seconds, bool verbose, bool bulk, Totals* all) {
   kvd::sim::WorldOptions options;
   options.seed = seed;
   options.stores = 3 + static_cast<int>(seed % 3);
-  options.outputs = seed % 4 == 0;
-  options.jobs = seed % 4 == 2;
+  options.outputs = !bulk && seed % 4 == 0;
+  options.jobs = !bulk && seed % 4 == 2;
+  options.bulk = bulk || seed % 4 == 1;
+  if (bulk) options.clients = 0;
   options.duration = std::chrono::seconds(seconds);
   kvd::sim::World world(options);
   kvd::sim::WorldReport report = world.Run();
@@ -46,13 +48,15 @@ int main(int argc, char** argv) {
   CLI::App app("Runs simulated clusters with a controller, moving shards and faults.",
                "world_soak");
   uint64_t first = 1, seeds = 100, seconds = 10;
-  bool verbose = false, coverage = false, stop = false;
+  bool verbose = false, coverage = false, stop = false, bulk = false;
   app.add_option("--first", first, "First seed")->capture_default_str();
   app.add_option("--seeds", seeds, "How many")->capture_default_str();
   app.add_option("--seconds-simulated", seconds, "Of each seed, under faults")
       ->capture_default_str();
   app.add_flag("--verbose", verbose, "A line for each seed");
   app.add_flag("--coverage", coverage, "A line for each fault point");
+  app.add_flag("--bulk", bulk,
+               "Only bulk changes, with transactions, reads and watches in their range");
   app.add_flag("--stop", stop, "At the first seed that fails");
   CLI11_PARSE(app, argc, argv);
   auto start = std::chrono::steady_clock::now();
@@ -61,14 +65,14 @@ int main(int argc, char** argv) {
   uint64_t failed = 0, done = 0, next = first;
   while (next < first + seeds) {
     uint64_t count = std::min(kBlock, first + seeds - next);
-    uint64_t bad = kvd::sim::RunBlock(next, count,
-                                      [&](uint64_t seed) { RunSeed(seed, seconds, verbose, all); });
+    uint64_t bad = kvd::sim::RunBlock(
+        next, count, [&](uint64_t seed) { RunSeed(seed, seconds, verbose, bulk, all); });
     done += bad == 0 ? count : bad - next + 1;
     next = bad == 0 ? next + count : bad + 1;
     if (bad == 0) continue;
     ++failed;
-    std::printf("seed %lu failed; replay: %s --seeds 1 --first %lu --seconds-simulated %lu\n", bad,
-                argv[0], bad, seconds);
+    std::printf("seed %lu failed; replay: %s --seeds 1 --first %lu --seconds-simulated %lu%s\n",
+                bad, argv[0], bad, seconds, bulk ? " --bulk" : "");
     std::fflush(stdout);
     if (stop) break;
   }
@@ -76,7 +80,7 @@ int main(int argc, char** argv) {
   std::printf("%lu seeds from %lu, %lu failed, %.1f seeds/s\n%s\n", done, first, failed,
               static_cast<double>(done) / took.count(), all->report.ToString().c_str());
   std::printf("%s", all->points.ToString(kvd::kFaultPointCount, coverage).c_str());
-  std::string missing = Missing(*all, done);
+  std::string missing = bulk ? "" : Missing(*all, done);
   bool complete = missing.empty();
   if (!complete) std::printf("never happened in %lu seeds: %s\n", done, missing.c_str());
   return failed == 0 && complete ? 0 : 1;

@@ -262,14 +262,7 @@ void NodeStore::ScheduleFlush() {
     if (p.loop->random().Chance(0.7)) {
       KVD_CHECK(engine_.Flush().ok());
     } else {
-      auto safe_point = [this](GroupId group) {
-        auto bytes = engine_.GetPersisted(shard::SafePointKey(group));
-        return bytes.ok() ? *shard::DecodeSafePoint(*bytes) : Timestamp();
-      };
-      Random& random = p.loop->random();
-      bool all = random.Chance(0.5);
-      engine_.Collect(storage::GcFilter(safe_point, all),
-                      [&] { return all || random.Chance(0.5); });
+      SimulateCompaction(&engine_, p.loop->random());
     }
     auto finished = std::move(p.flush_timer);
     ScheduleFlush();

@@ -192,14 +192,7 @@ void SimStore::ScheduleFlush() {
     if (p.loop->random().Chance(0.7)) {
       KVD_CHECK(engine_.Flush().ok());
     } else {
-      auto safe_point = [this](GroupId group) {
-        auto bytes = engine_.GetPersisted(shard::SafePointKey(group));
-        return bytes.ok() ? *shard::DecodeSafePoint(*bytes) : Timestamp();
-      };
-      Random& random = p.loop->random();
-      bool all = random.Chance(0.5);
-      engine_.Collect(storage::GcFilter(safe_point, all),
-                      [&] { return all || random.Chance(0.5); });
+      SimulateCompaction(&engine_, p.loop->random());
     }
     auto finished = std::move(p.flush_timer);
     ScheduleFlush();
@@ -240,6 +233,18 @@ void SimStore::Lose() {
   engine_ = storage::MemoryEngine();
   condemned_ = false;
   rebuilding_ = false;
+}
+
+void SimulateCompaction(storage::MemoryEngine* engine, Random& random) {
+  auto safe_point = [engine](GroupId group) {
+    return shard::DurableSafePoint(*engine, group).value_or(Timestamp());
+  };
+  auto pin = [engine](GroupId group) {
+    return storage::DurableLayerPin(*engine, group).value_or(Timestamp());
+  };
+  bool all = random.Chance(0.5);
+  engine->Collect(storage::GcFilter(safe_point, all, pin),
+                  [&] { return all || random.Chance(0.5); });
 }
 
 }  // namespace kvd::sim

@@ -55,17 +55,24 @@ class SimWorker : public Worker {
   std::unique_ptr<Timer> timer_;  // null while nothing is under way
 };
 
+// Applies the compaction filter to all versions, or to a random part of them.
+void SimulateCompaction(storage::MemoryEngine* engine, Random& random);
+
 // What takes in the states that other replicas send.
 struct SnapshotWorkers {
   explicit SnapshotWorkers(Loop* loop)
-      : stager(loop, milliseconds(3)), installer(loop, milliseconds(200)) {}
+      : stager(loop, milliseconds(3)),
+        installer(loop, milliseconds(200)),
+        layers(loop, milliseconds(100)) {}
   SimWorker stager;
   SimWorker installer;
+  SimWorker layers;
 
   // The options, with these workers.
   shard::DataGroupOptions In(shard::DataGroupOptions options) {
     options.snapshot_stager = &stager;
     options.snapshot_installer = &installer;
+    options.layer_worker = &layers;
     return options;
   }
 };

@@ -57,6 +57,41 @@ TEST(WriteOverGroups, AKeyThatItLocksIsNotToldToBeUnchanged) {
   }
 }
 
+TEST(WriteOverGroups, ARetryReportsTheVersionAfterTheWrittenKeyHasMoved) {
+  ScenarioWorld world(Layout{});
+  world.SplitAt({"b"});
+  client::RequestItem write;
+  v1::BatchRequest* batch = write.mutable_batch();
+  batch->add_conditions()->set_key("a");
+  batch->mutable_conditions(0)->set_absent(true);
+  batch->add_operations()->set_key("c");
+  batch->mutable_operations(0)->mutable_put()->set_value("1");
+  v1::Writer* writer = batch->mutable_header()->mutable_writer();
+  writer->set_client_id(7);
+  writer->set_sequence(1);
+  writer->set_token(Read(world, "a", 0).read_timestamp());
+  auto attempt = [&] {
+    writer->set_attempt(writer->attempt() + 1);
+    std::optional<uint64_t> version;
+    NodeStore* store = world.Leader(world.OwnerOf("a"));
+    store->process().loop->Post([&] {
+      store->node().dispatcher().Execute(
+          write, [&](const auto& response) { version = response.batch().version(); });
+    });
+    EXPECT_TRUE(world.Await([&] { return version.has_value(); }));
+    return version.value_or(0);
+  };
+  uint64_t first = attempt();
+  ASSERT_NE(first, 0U);
+  shardctrler::Operation move;
+  move.kind = shardctrler::OperationKind::kMove;
+  move.shard = world.ShardAt("c");
+  move.to = world.OwnerOf("p");
+  ASSERT_TRUE(world.Carry(move));
+  world.Settle();
+  EXPECT_EQ(attempt(), first);
+}
+
 // Some of them always hold locks, which pin what they have read.
 TEST(WriteOverGroups, HistoryIsForgottenThoughOneFollowsTheOther) {
   ScenarioWorld world({.stores = 9, .groups = {{4, 5, 6}, {7, 8, 9}}, .retention = seconds(2)});

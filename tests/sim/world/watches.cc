@@ -28,9 +28,10 @@ watch::WatchBudgets SmallWatchBudgets(size_t log_bytes) {
   return budgets;
 }
 
-Watches::Watches(World* world, WorldReport* report, uint64_t seed)
+Watches::Watches(World* world, WorldReport* report, uint64_t seed, const std::string& prefix)
     : world_(world), report_(report), random_(seed) {
-  const std::vector<KeyRange> ranges = {{"", ""}, {"k1", "k4"}, {"k2", PrefixEnd("k2")}};
+  const std::vector<KeyRange> ranges = {
+      {"", ""}, {prefix + "1", prefix + "4"}, {prefix + "2", prefix + "3"}};
   for (const KeyRange& range : ranges) {
     auto watch = std::make_unique<Watch>();
     watch->request.mutable_range()->set_start(range.start);

@@ -29,7 +29,8 @@ class Watches {
   using Versions = std::map<std::string, std::map<Timestamp, std::optional<std::string>>>;
 
   // World and report outlive it, and it what runs on the world's stores.
-  Watches(World* world, WorldReport* report, uint64_t seed);
+  // Some watches cover only keys that begin with `prefix` and a digit.
+  Watches(World* world, WorldReport* report, uint64_t seed, const std::string& prefix = "k");
 
   void Start();
   void Stop() { stopped_ = true; }

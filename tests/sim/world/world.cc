@@ -17,11 +17,16 @@ World::World(const WorldOptions& options)
       loss_random_(options.seed ^ 0x10575),
       copy_random_(options.seed ^ 0xC0B1) {
   DrawOptions();
+  DrawLayerLimits();
   crowded_ = operation_random_.Chance(0.1);
   scheduler_.after_event = [this] { AfterEvent(); };
   if (options_.outputs)
     outputs_ = std::make_unique<OutputWork>(this, &report_, options_.seed ^ 0x0a7b);
   if (options_.jobs) jobs_ = std::make_unique<JobWork>(this, &report_, options_.seed ^ 0x10b5);
+  if (options_.bulk) {
+    bulk_ = std::make_unique<BulkWork>(this, &report_, options_.seed ^ 0xb01c,
+                                       std::max(options_.stores, 1));
+  }
   Bootstrap();
 }
 
@@ -74,6 +79,18 @@ void World::DrawOptions() {
   // Then nobody may count on leases: reads go by ReadIndex, and everything else must hold.
   clocks_beyond_bound_ = random.Chance(0.1);
   if (clocks_beyond_bound_) store_options_.group.read_mode = raft::ReadMode::kReadIndex;
+}
+
+// Small enough that the few keys of a simulated change take every path.
+void World::DrawLayerLimits() {
+  Random random(options_.seed ^ 0x1a7e5);
+  storage::LayerLimits& limits = store_options_.group.layer_limits;
+  if (random.Chance(0.8)) limits.step_versions = random.Between(1, 12);
+  if (random.Chance(0.3)) limits.step_bytes = random.Between(1, 500);
+  if (random.Chance(0.7)) limits.file_bytes = random.Between(1, 600);
+  if (random.Chance(0.7)) limits.expanded_bytes = random.Chance(0.6) ? 0 : random.Between(1, 2000);
+  if (random.Chance(0.3)) limits.tombstones = random.Below(4);
+  if (random.Chance(0.5)) limits.compacted_bytes = random.Below(500);
 }
 
 bool World::Await(const std::function<bool()>& condition, Duration limit) {
@@ -183,10 +200,11 @@ WorldReport World::Run() {
   if (options_.operations) ScheduleOperation();
   ScheduleScan();
   StartNewerClients();
-  watches_ = std::make_unique<Watches>(this, &report_, options_.seed);
+  watches_ = std::make_unique<Watches>(this, &report_, options_.seed, BusyPrefix());
   watches_->Start();
   if (outputs_) outputs_->Start();
   if (jobs_) jobs_->Start();
+  if (bulk_) bulk_->Start();
   Elapse(options_.duration);
   faulting_ = working_ = false;
   if (outputs_) outputs_->Stop();
@@ -194,6 +212,11 @@ WorldReport World::Run() {
   fault_points_.set_active(false);
   Heal();
   GiveUpTheForgotten();
+  if (bulk_) {
+    // Under heavy faults few changes commit. These meet replicas that are still catching up.
+    Elapse(std::chrono::seconds(4));
+    bulk_->Stop();
+  }
   // While they go on, replicas are hardly ever at the same index.
   for (auto& client : transfers_) client->Stop();
   for (auto& holder : lease_holders_) holder->Stop();

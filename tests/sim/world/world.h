@@ -19,6 +19,7 @@
 #include "tests/sim/workloads/shard_oracle.h"
 #include "tests/sim/workloads/transfers.h"
 #include "tests/sim/workloads/workload.h"
+#include "tests/sim/world/bulk_work.h"
 #include "tests/sim/world/job_work.h"
 #include "tests/sim/world/output_work.h"
 #include "tests/sim/world/watches.h"
@@ -37,6 +38,7 @@ struct WorldOptions {
   bool outputs = false;    // some are published, step by step
   bool jobs = false;       // MapReduce jobs run, and publish theirs
   Duration retention{};    // of history; 0: by the seed
+  bool bulk = false;       // clients make bulk changes
 };
 
 // What a scan or a multi-get gave.
@@ -126,7 +128,10 @@ class World {
   const FaultPointCoverage& coverage() const { return fault_points_.coverage(); }
 
  private:
+  // The prefix of the keys that operations and watches aim at.
+  std::string BusyPrefix() const { return options_.bulk && options_.clients == 0 ? "y" : "k"; }
   void DrawOptions();
+  void DrawLayerLimits();
   NodeStore& MakeStore(StoreId id, const std::string& address, uint64_t nonce);
   void Bootstrap();
   void Join(Node at, StoreId before, bool knows);
@@ -209,6 +214,7 @@ class World {
   bool working_ = false;                 // operations and scans are begun
   std::unique_ptr<OutputWork> outputs_;  // null: none
   std::unique_ptr<JobWork> jobs_;        // likewise
+  std::unique_ptr<BulkWork> bulk_;       // likewise
   std::map<StoreId, std::unique_ptr<NodeStore>> stores_;
   struct Joining {
     Node at;

@@ -6,17 +6,38 @@
 #include "proto/types/own_keys.h"
 #include "proto/util/bytes.h"
 #include "proto/util/check.h"
+#include "server/cluster/bulk/bulk_machine.h"
 #include "server/group/maintenance/state_hash.h"
 #include "shardctrler/scheduler/scheduler.h"
 #include "tests/sim/world/world.h"
 
 namespace kvd::sim {
+namespace {
+
+const node::BulkMachine& BulkMachineOf(NodeStore& controller) {
+  return *controller.node().groups().Find(shardctrler::kControllerGroup)->bulk;
+}
+
+// Whether the replica has yet to convert committed blocks to versions.
+bool HasRowLayers(const shard::DataGroup& group) {
+  storage::SharedLayers layers = group.layers();
+  return layers != nullptr && !layers->rows().empty();
+}
+
+bool HasBlocks(const storage::MemoryEngine& engine, GroupId group) {
+  auto first = engine.contents().lower_bound(storage::BlockBounds(group, Timestamp()).first);
+  return first != engine.contents().end() &&
+         first->first < storage::BlockBounds(group, kTimestampMax - 1).first;
+}
+
+}  // namespace
 
 bool World::Settled() {
   const shardctrler::State* known = state();
   if (known == nullptr || known->open_operations() > 0) return false;
   if (outputs_ && !outputs_->idle()) return false;
   if (jobs_ && !jobs_->idle()) return false;
+  if ((bulk_ && !bulk_->idle()) || !BulkMachineOf(*Leader()).active().empty()) return false;
   for (const auto& [nonce, joining] : joined_) {
     auto store = stores_.find(joining.id);
     if (store == stores_.end()) return false;
@@ -32,6 +53,7 @@ bool World::Settled() {
       NodeStore& store = *stores_.at(r.store);
       if (!store.running() || store.node().groups().ReplicaOf(id) != r.id) return false;
       if (store.process().host->core(id).applied_index() < applied) return false;
+      if (HasRowLayers(*store.node().groups().Find(id)->group)) return false;
     }
   }
   // Replicas that belong nowhere are gone, and every store knows the newest map.
@@ -78,6 +100,8 @@ std::string World::Describe() {
                       " shard ", o.shard.value(), ": ", Leader()->node().controller()->Trouble(id),
                       "\n");
     }
+    for (uint64_t id : BulkMachineOf(*Leader()).active())
+      absl::StrAppend(&text, BulkMachineOf(*Leader()).Find(id)->ShortDebugString(), "\n");
     for (const auto& o : shardctrler::Schedule(*known, Leader()->node().controller()->ViewNow()))
       absl::StrAppend(&text, "wanted: ", ToAbsl(ToString(o.kind)), " ", o.reason, "\n");
   }
@@ -101,6 +125,7 @@ std::string World::Describe() {
                       core.configuration().ToString());
       if (core.IsLeader() && !local.group->ready()) absl::StrAppend(&text, " is not ready");
       if (local.group->installing()) absl::StrAppend(&text, " takes a state in");
+      if (HasRowLayers(*local.group)) absl::StrAppend(&text, " has layers of rows");
       const shard::TransactionTable& transactions = local.group->meta().transactions;
       for (const auto& [run, part] : transactions.parts())
         absl::StrAppend(&text, " locked by ", run, " of ", Printable(part.primary));
@@ -116,6 +141,7 @@ std::string World::Describe() {
     if (!joining.id) absl::StrAppend(&text, "joining: ", nonce, "\n");
   }
   if (watches_) absl::StrAppend(&text, watches_->Describe(), "\n");
+  if (bulk_) absl::StrAppend(&text, bulk_->Describe());
   return text + (outputs_ ? outputs_->Describe() : "") + (jobs_ ? jobs_->Describe() : "");
 }
 
@@ -150,8 +176,9 @@ void World::CheckReplicas(GroupId group, const shardctrler::Group& record) {
   Index applied;
   for (const shardctrler::Replica& r : record.replicas) {
     NodeStore& store = *stores_.at(r.store);
-    const shard::GroupMeta& meta = store.node().groups().Find(group)->group->meta();
-    auto totals = shard::HashState(store.engine(), group, meta.safe_point, meta.clock);
+    const shard::DataGroup& replica = *store.node().groups().Find(group)->group;
+    const shard::GroupMeta& meta = replica.meta();
+    auto totals = shard::HashState(replica.engine(), group, meta.safe_point, meta.clock);
     KVD_CHECK_MSG(totals.ok(), totals.status().ToString());
     // One that has gone on meanwhile has another state.
     if (hash && applied == meta.applied.index) KVD_CHECK_MSG(*hash == totals->hash, Describe());
@@ -161,6 +188,7 @@ void World::CheckReplicas(GroupId group, const shardctrler::Group& record) {
     auto [begin, end] = storage::StagedBounds(group, KeyRange());
     auto staged = store.engine().contents().lower_bound(begin);
     KVD_CHECK_MSG(staged == store.engine().contents().end() || staged->first >= end, Describe());
+    KVD_CHECK_MSG(!HasBlocks(store.engine(), group), Describe());
     KVD_CHECK_MSG(meta.outputs.records().empty(), Describe());
     meta.outputs.CheckState();
   }

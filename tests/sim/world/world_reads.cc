@@ -84,6 +84,28 @@ void NoteSeen(const PublishedOutput& output, std::vector<std::string> keys,
   for (const std::string& key : keys) acknowledged->push_back({key, output.at, when});
 }
 
+// The reads, and the stored versions around each commit and at the end, agree with the ledger.
+void CheckBulkChanges(BulkLedger ledger, std::vector<WorldRead> reads, const Versions& written,
+                      Timestamp forgotten) {
+  std::vector<Timestamp> instants = {kTimestampMax};
+  for (const BulkLedger::Change& change : ledger.changes()) {
+    if (change.committed > forgotten)
+      instants.insert(instants.end(), {change.committed - 1, change.committed});
+  }
+  for (Timestamp at : instants) {
+    WorldRead& stored = reads.emplace_back();
+    stored.range = BulkLedger::Range();
+    stored.at = at;
+    stored.rows = Expected(stored, written);
+  }
+  for (const WorldRead& read : reads) {
+    std::vector<std::string> keys = BulkLedger::Keys();
+    std::erase_if(keys, [&read](const std::string& key) { return !Asks(read, key); });
+    ledger.AddRead(std::move(keys), read.at, {read.rows.begin(), read.rows.end()});
+  }
+  ledger.Check();
+}
+
 }  // namespace
 
 void World::CheckReads() {
@@ -135,6 +157,15 @@ void World::CheckReads() {
       job.output.rows = CopyOf(job, written);
       CheckOutput(job.output, written, forgotten);
       report_.job_rows += job.output.rows.size();
+    }
+  }
+  if (bulk_) {
+    CheckBulkChanges(bulk_->ledger(), scans_, written, forgotten);
+    for (const BulkLedger::Change& change : bulk_->ledger().changes()) {
+      for (const BulkLedger::Part& part : change.parts) {
+        NoteSeen({.range = part.range, .at = change.committed, .when = change.acknowledged},
+                 BulkLedger::Keys(), scans_, &acknowledged);
+      }
     }
   }
   for (const WorldRead& read : reads) {

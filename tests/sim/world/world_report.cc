@@ -78,6 +78,13 @@ constexpr WorldCounter kCounters[] = {
     {"tasks run again", &WorldReport::job_reruns},
     {"rows compared", &WorldReport::job_rows},
     {"files of jobs damaged", &WorldReport::job_files_damaged},
+    {"bulk changes committed", &WorldReport::bulk_committed},
+    {"range deletes", &WorldReport::bulk_range_deletes},
+    {"undos", &WorldReport::bulk_undos},
+    {"bulk changes cancelled", &WorldReport::bulk_cancelled},
+    {"bulk changes abandoned", &WorldReport::bulk_abandoned},
+    {"bulk changes staged again", &WorldReport::bulk_rounds},
+    {"transactions beside bulk changes", &WorldReport::bulk_transactions},
 };
 
 }  // namespace

@@ -75,6 +75,13 @@ struct WorldReport {
   uint64_t job_reruns = 0;     // of tasks
   uint64_t job_rows = 0;       // of outputs that were compared with their input
   uint64_t job_files_damaged = 0;
+  uint64_t bulk_committed = 0;
+  uint64_t bulk_range_deletes = 0;  // of those, without rows
+  uint64_t bulk_undos = 0;          // of those, exclusive
+  uint64_t bulk_cancelled = 0;
+  uint64_t bulk_abandoned = 0;
+  uint64_t bulk_rounds = 0;        // after the first of a change
+  uint64_t bulk_transactions = 0;  // on the keys of bulk changes
 
   std::string ToString() const;
   // What did not happen at all; empty if everything did.

@@ -27,7 +27,8 @@ void World::Spread() {
     auto begun = ControlNow(command);
     if (begun.ok()) AwaitOperation(begun->operation);
   };
-  for (const char* key : {"k1", "k2", "k3", "k4"}) {
+  for (char digit : {'1', '2', '3', '4'}) {
+    const std::string key = BusyPrefix() + digit;
     if (!Await([this] { return state() != nullptr; })) return;
     Command split;
     split.operation.kind = OperationKind::kSplit;
@@ -68,7 +69,7 @@ void World::Operate() {
     command.operation.to = group->first;
   } else if (pick < 60) {
     command.operation.kind = OperationKind::kSplit;
-    command.operation.key = absl::StrCat(random.Chance(0.2) ? "n" : "k", random.Below(6),
+    command.operation.key = absl::StrCat(random.Chance(0.2) ? "n" : BusyPrefix(), random.Below(6),
                                          random.Chance(0.5) ? "" : std::to_string(random.Below(9)));
     command.operation.by_hand = random.Chance(0.3);
   } else if (pick < 75) {
