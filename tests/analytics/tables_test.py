@@ -182,10 +182,10 @@ class Tables(unittest.TestCase):
         self.load("half/", "qty,note\n" + f"1,{'x' * 2000}\n" * 600)
         backup = self.backup("half")
         self.add_user("slow", "--roles", "admin", "--bytes-per-second", 30_000)
-        before = self.ctl("scan", "half/", "--limit", 1, "-o", "json")
+        self.ctl("delete", "--prefix", "half/")
         restore = self.cluster.spawn(*self.cluster.kvctl("slow"), "restore", backup, "--prefix",
-                                     "half/", "--replace")
-        until(lambda: self.ctl("scan", "half/", "--limit", 1, "-o", "json") != before)
+                                     "half/", "--replace", "--no-atomic")
+        until(lambda: self.ctl("scan", "half/", "--limit", 1))
         restore.kill()
         restore.wait()
         self.assertIn("is incomplete: the restore", self.query("half/", code=5))
@@ -194,7 +194,7 @@ class Tables(unittest.TestCase):
         self.ctl("delete", "--prefix", "half/")
 
     def test_jobs_refuse_a_table_whose_import_has_failed(self):
-        self.load("cut/", QTY_PRICE + "b\nc,2,200\n", "--bad-records", 0, code=2)
+        self.load("cut/", QTY_PRICE + "b\nc,2,200\n", "--bad-records", 0, "--no-atomic", code=2)
         self.assertIn("is incomplete: the import", self.query("cut/", code=5))
         self.assertIn("is incomplete",
                       self.ctl("job", "run", "word-count", "--input", "prefix:cut/", code=1))
@@ -205,7 +205,7 @@ class Tables(unittest.TestCase):
         packed = gzip.compress(("qty,note\n" + f"1,{'x' * 2000}\n" * 1000).encode())
         self.file("s1.csv", "qty,note\n5,a\n")
         self.file("cut.csv.gz", packed[:-200])
-        self.files("part/", "s1.csv", "cut.csv.gz", code=2)
+        self.files("part/", "s1.csv", "cut.csv.gz", "--no-atomic", code=2)
         self.assertIn('import of "cut.csv.gz"', self.query("part/", code=5))
         self.files("part/", "s1.csv", "--replace")
         self.assertIn('import of "cut.csv.gz"', self.query("part/", code=5))
@@ -213,7 +213,7 @@ class Tables(unittest.TestCase):
         self.files("part/", "cut.csv.gz", "--replace")
         self.assertEqual(self.total("part/"), "1005")
         self.file("cut.csv.gz", packed[:-200])
-        self.files("part/", "s1.csv", "cut.csv.gz", "--replace", code=2)
+        self.files("part/", "s1.csv", "cut.csv.gz", "--replace", "--no-atomic", code=2)
         self.file("cut.csv.gz", "")
         self.files("part/", "cut.csv.gz", "--replace")
         self.assertEqual(self.total("part/"), "5")
@@ -238,7 +238,7 @@ class Tables(unittest.TestCase):
     def test_columns_in_another_order_go_below_the_table(self):
         self.file("jan.csv", QTY_PRICE)
         self.file("feb.csv", PRICE_QTY)
-        refusal = self.files("months/", "jan.csv", "feb.csv", code=2)
+        refusal = self.files("months/", "jan.csv", "feb.csv", "--no-atomic", code=2)
         self.assertIn('"months/2/"', refusal)
         self.assertNotIn("--replace", refusal)
         self.assertEqual(self.total("months/"), "1")
@@ -264,7 +264,8 @@ class Tables(unittest.TestCase):
 
     def test_ctrl_c_reports_the_records_of_an_import(self):
         client = self.cluster.spawn(*self.cluster.kvctl(), "import", "-", "--prefix", "piped/",
-                                    stdin=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+                                    "--no-atomic", stdin=subprocess.PIPE, stderr=subprocess.PIPE,
+                                    text=True)
         client.stdin.write("qty,note\n" + f"1,{'x' * 2000}\n" * 1000)
         client.stdin.flush()
         until(lambda: self.ctl("scan", "piped/", "--limit", 1, "--keys-only"))

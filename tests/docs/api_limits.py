@@ -28,7 +28,7 @@ LIMITS = {
         ("Conditions of one request", "{limits.h:kConditionsMax}"),
         ("Keys deleted by one step of a range delete",
          "{limits.h:kDeleteRangeKeysMax}; default {limits.h:kDeleteRangeKeysDefault}"),
-        ("Keys deleted by an atomic range delete", "{limits.h:kBatchOperationsMax}"),
+        ("Keys deleted by a range delete in a transaction", "{limits.h:kBatchOperationsMax}"),
         ("Rows scanned by one transaction of the C++ client", "{transact.cc:kScannedRowsMax}")],
     "Reads and watches": [
         ("Keys of a multi-get, or gets of a transaction", "{limits.h:kMultiGetKeysMax}"),

@@ -56,6 +56,39 @@ class Backup(unittest.TestCase):
             target.etcdctl("lease", "revoke", f"{kept:x}")
             self.assertEqual(leases(target), {"plain": 0, "gone": revoked})
 
+    def test_unchanged_keys_keep_their_revisions(self):
+        lease, other = grant(self.source, 600), grant(self.source, 600)
+        for key, held_by in (("plain", 0), ("held", lease), ("changed", 0), ("moved", lease)):
+            self.put(key, held_by)
+        self.create()
+        self.put("late", lease)
+        self.create()
+        saved = get(self.source, "--prefix", "")[1]
+        self.source.etcdctl("put", "changed", "new")
+        self.source.etcdctl("put", "moved", f"moved {lease}", f"--lease={other:x}")
+        self.put("surplus")
+        self.source.ctl("restore", self.directory, "--replace")
+        restored = get(self.source, "--prefix", "")[1]
+        self.assertEqual({key for key in restored if restored[key] != saved[key]},
+                         {"changed", "moved"})
+        self.assertEqual(leases(self.source),
+                         {"plain": 0, "held": lease, "changed": 0, "moved": lease, "late": lease})
+        self.assertEqual(*(one["changed"]["create_revision"] for one in (restored, saved)))
+
+    def test_the_other_keys_are_restored_atomically(self):
+        ctl = self.source.ctl
+        ctl("txn", "put +before old\nput after old\nput .etcd:k old\nput .etcd:same old")
+        self.create()
+        saved = ctl("scan")
+        ctl("txn", "put +before new\nput after new\nput .etcd:k new\nput .etcd:surplus new")
+        changed = ctl("scan")
+        output = ctl("restore", self.directory, "--replace", code=None)
+        self.assertIn("3 written, 1 deleted, 1 unchanged", output)
+        self.assertEqual(ctl("scan"), saved)
+        self.assertEqual(ctl("get", "+before", "--version"), ctl("get", "after", "--version"))
+        ctl("undo", "--all", "--to", output.split("--to ")[1].split()[0])
+        self.assertEqual(ctl("scan"), changed)
+
     def test_a_prefix_at_any_timestamp_keeps_its_leases(self):
         lease, caller = grant(self.source, 600), Caller(self.source.address())
         self.put("p/full", lease)

@@ -92,6 +92,18 @@ class OwnApi(unittest.TestCase):
         self.ctl("delete", "--prefix", ".etcd:r/")
         self.assertEqual(events(2), "DELETE r/a DELETE r/b".split())
 
+    def test_an_undo_is_one_revision_with_events(self):
+        for key in ("u/changed", "u/deleted", "u/same"):
+            self.etcdctl("put", key, "old")
+        time = self.stores.json("get", ".etcd:u/same")[0]["version"]
+        for key in ("u/added", "u/changed"):
+            self.etcdctl("put", key, "new")
+        self.etcdctl("del", "u/deleted")
+        events = self.watch("u/")
+        self.ctl("undo", ".etcd:u/", "--to", time)
+        self.assertEqual(events(3), "DELETE u/added PUT u/changed old PUT u/deleted old".split())
+        self.assertEqual(get(self.stores, "u/same")[0], self.before + 1)
+
     def test_kvctl_watches_writes_of_etcd_clients(self):
         with open(self.stores.home / "watched", "w") as output:
             self.addCleanup(self.stores.spawn(*self.stores.kvctl(), "watch", ".etcd:w/",

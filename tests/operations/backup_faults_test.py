@@ -16,7 +16,8 @@ from stores import Cluster, run, until
 def fill(cluster, keys):
     chance = random.Random(2)
     lines = "".join(f"k{n:05}\t{chance.randbytes(400).hex()}\n" for n in range(keys))
-    cluster.ctl("import", "--format", "raw", "-", text=lines)
+    # A bulk change would keep the history for its undo window.
+    cluster.ctl("import", "--no-atomic", "--format", "raw", "-", text=lines)
 
 
 def answers_unless_unavailable(caller, method, request):

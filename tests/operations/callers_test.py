@@ -59,6 +59,11 @@ TABLE = [
     ("Kv.Pipeline", {"items": [{"changes": KEY}]}, STORE),
     ("Kv.Pipeline", {"items": [{"etcd_write": {}}]}, STORE),
     ("Kv.Pipeline", {"items": [{"etcd_read": {}}]}, STORE),
+    # Without a request_id, and with an unknown change, the service refuses them after the gate.
+    ("Bulk.BeginChange", {"ranges": [RANGE]}, WRITE),
+    ("Bulk.BeginChange", {"ranges": [RANGE, {"range": {"start": b"c/", "end": b"c0"}}]}, ADMIN),
+    ("Bulk.BeginChange", {"ranges": [{}]}, ADMIN),
+    ("Bulk.StageBlocks Bulk.CommitChange Bulk.CancelChange Bulk.KeepChange", {}, USER),
     ("Jobs.SubmitJob Jobs.DryRun", {"spec": SPEC}, OWNER),
     ("Jobs.SubmitJob", {"spec": {**SPEC, "output": {"kind": "MERGE", "prefix": b"c/"}}}, ADMIN),
     ("Jobs.GetJob Jobs.WatchJob Jobs.FetchResult Jobs.FetchLog Jobs.CancelJob",
@@ -128,4 +133,23 @@ class Callers(unittest.TestCase):
                     with self.subTest(method=method, request=request, code=code):
                         self.assertEqual({name for name in codes if codes[name] == code},
                                          kinds - allowed, codes)
+        self.check_owner_of_bulk_change(cluster, callers)
         cluster.stop(1)
+
+    def check_owner_of_bulk_change(self, cluster, callers):
+        """Only its user or an admin continues a change, and the commit needs the permission."""
+        change = {"change_id": callers["writer"].call(
+            "Bulk.BeginChange", request_id=1, ranges=[RANGE], timeout_ms=600_000).change_id}
+        owner = callers["owner"]
+        denied = [owner.code("Bulk.BeginChange", request_id=1, ranges=[RANGE]),
+                  owner.code("Bulk.StageBlocks", round=1, **change),
+                  owner.code("Bulk.CommitChange", round=1, **change),
+                  owner.code("Bulk.CancelChange", **change),
+                  owner.code("Bulk.KeepChange", **change)]
+        self.assertEqual(denied, ["PERMISSION_DENIED"] * 5)
+        self.assertEqual(callers["writer"].code("Bulk.KeepChange", **change), "OK")
+        cluster.ctl("role", "revoke", "writer", "write", "a/")
+        self.assertEqual(callers["writer"].code("Bulk.CommitChange", round=1, **change),
+                         "PERMISSION_DENIED")
+        self.assertEqual(callers["admin"].call("Bulk.CancelChange", **change).reason,
+                         "cancelled by its client")

@@ -25,7 +25,7 @@ class Ranges(unittest.TestCase):
         for n in range(0, 600, 100):
             cls.kv.call("Kv.Batch", operations=[put(b"h/%03d" % i, os.urandom(50_000))
                                                 for i in range(n, n + 100)])
-        assert cls.cluster.ctl("delete", "--prefix", "h/") == "OK deleted 600\n"
+        assert cls.cluster.ctl("delete", "--prefix", "h/", "--no-atomic") == "OK deleted 600\n"
         cls.deleted_at = cls.kv.call("Kv.Put", key=b"a/clock", value=b"").version
         cls.kv.call("Kv.Put", key=b"a/clock", value=b"")
 

@@ -1,5 +1,6 @@
 """A restore refuses before its first change, and keeps TTLs, leases and permissions."""
 import os
+import random
 import shutil
 import unittest
 import unittest.mock
@@ -169,6 +170,70 @@ class Restore(unittest.TestCase):
                 self.restore("--replace", "--at", at, *part)
                 self.assertEqual(
                     (self.temporary_keys(self.target, lease), self.target.ctl("scan", "t/")), state)
+
+    def events_of_restore(self, cluster, prefix, *flags):
+        """The sorted keys that a restore with --replace writes, with a minus if it deletes them."""
+        caller, events = Caller(cluster.address()), []
+        before = caller.call("Kv.Put", key=b"live/key").version
+        cluster.ctl("restore", self.directory, "--replace", "--prefix", prefix, *flags)
+        after = caller.call("Kv.Put", key=b"live/key").version
+        keys = {"start": prefix.encode(), "end": prefix.encode() + b"~"}
+        for page in caller.stream("Kv.Watch", [{"range": keys, "after": before,
+                                                "progress_ms": 100}]):
+            events += ["-" * event.deleted + event.key.decode() for event in page.events]
+            if page.resolved >= after:
+                return sorted(events)
+
+    def test_only_keys_that_differ_are_written(self):
+        ctl, generator, states = self.source.ctl, random.Random(1), {}
+        caller, live = Caller(self.source.address()), {}
+
+        def change(count):
+            for _ in range(count):
+                key = f"d/{generator.randrange(400):03}"
+                if generator.random() < 0.3:
+                    live.pop(key, None)
+                    caller.call("Kv.Delete", key=key.encode())
+                else:
+                    live[key] = generator.choice("ab") * 200
+                    caller.call("Kv.Put", key=key.encode(), value=live[key].encode())
+        for split in ("d/100", "d/250"):
+            ctl("shard", "split", split)
+        for count in (500, 150, 150):
+            change(count)
+            states[self.create()] = dict(live)
+        for prefix in ("d/", "d/2"):
+            for at, saved in states.items():
+                change(100)
+                differing = [key for key in live.keys() | saved.keys()
+                             if key.startswith(prefix) and live.get(key) != saved.get(key)]
+                self.assertEqual(self.events_of_restore(self.source, prefix, "--at", at),
+                                 sorted("-" * (key not in saved) + key for key in differing))
+                for key in differing:
+                    live.pop(key, None)
+                live.update({key: saved[key] for key in differing if key in saved})
+                self.assertEqual(dict(map(str.split, ctl("scan", "d/").splitlines())), live)
+
+    def test_a_key_differs_if_its_ttl_or_lease_does(self):
+        ctl, lease, other = self.source.ctl, self.grant(), self.grant()
+        lifetimes = {"plain": [], "ttl": ["--ttl-ms", 3_600_000], "long": ["--ttl-ms", 7_200_000],
+                     "lease": ["--lease", lease], "other": ["--lease", other]}
+        pairs = [(saved, live) for saved in lifetimes for live in lifetimes]
+        for saved, live in pairs:
+            ctl("put", f"l/{saved}-{live}", "v", *lifetimes[saved])
+        self.create()
+        leased = ctl("lease", "show", lease).count("l/")
+        for saved, live in pairs:
+            if saved != live:
+                ctl("put", f"l/{saved}-{live}", "v", *lifetimes[live])
+        written = {key.lstrip("-") for key in self.events_of_restore(self.source, "l/")}
+        self.assertEqual(written, {f"l/{saved}-{live}" for saved, live in pairs if saved != live})
+        self.assertEqual(ctl("lease", "show", lease).count("l/"), leased)
+        for one in (lease, other):
+            ctl("lease", "revoke", one)
+        self.assertEqual(set(ctl("scan", "l/").split()) - {"v"},
+                         {f"l/{saved}-{live}" for saved, live in pairs
+                          if saved not in ("lease", "other")})
 
     def test_a_key_of_an_ended_lease_is_never_written_as_a_permanent_one(self):
         lease = self.grant()

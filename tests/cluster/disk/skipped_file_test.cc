@@ -30,7 +30,8 @@ void Load(MiniCluster& cluster) {
     for (int n = 0; n < 700; ++n) rows.push_back(static_cast<char>('a' + random.Below(26)));
     rows.push_back('\n');
   }
-  Finished imported = cluster.Kvctl({"import", "--format", "raw", "-"}, rows);
+  // The rows must be stored versions, not blocks of a bulk change, when the store stops.
+  Finished imported = cluster.Kvctl({"import", "--no-atomic", "--format", "raw", "-"}, rows);
   ASSERT_EQ(imported.exit_code, 0) << imported.output;
 }
 

@@ -96,7 +96,8 @@ TEST_F(KvctlArguments, BracketsAreNotAList) {
   for (std::string text : {"[]", "[[]]", "[[11]]", "[1,2]", "[[1,2],[3]]"}) {
     EXPECT_EQ(Run({"put", text, text}).exit_code, 0) << text;
     EXPECT_EQ(Run({"scan", text}).output, absl::StrCat(text, "\t", text, "\n"));
-    EXPECT_EQ(Run({"delete", "--range", text, text + "]"}).output, "OK deleted 1\n") << text;
+    EXPECT_THAT(Run({"delete", "--range", text, text + "]"}).output, HasSubstr("OK deleted 1\n"))
+        << text;
   }
 }
 
@@ -117,7 +118,7 @@ TEST_F(KvctlArguments, DeletingAllNeedsTheWord) {
   EXPECT_EQ(Run({"scan", "d/", "--keys-only"}).output, "d/b\n");
   EXPECT_EQ(Run({"delete", "--range", "", "", "--all"}).exit_code, 0);
   EXPECT_EQ(Run({"put", "d/a", "v"}).exit_code, 0);
-  EXPECT_EQ(Run({"delete", "--all"}).output, "OK deleted 1\n");
+  EXPECT_THAT(Run({"delete", "--all"}).output, HasSubstr("OK deleted 1\n"));
   EXPECT_EQ(Run({"scan", "--count"}).output, "0\n");
 }
 

@@ -128,7 +128,7 @@ TEST(KvctlCommands, CommandsInMessagesRunAsPrinted) {
   const std::vector<std::vector<std::string>> mistakes = {{"setting", "set", "replicas", "1"},
                                                           {"store", "drain", "1"},
                                                           {"store", "remove", "1"},
-                                                          {"import", in},
+                                                          {"import", "--no-atomic", in},
                                                           {"job", "result", "99"},
                                                           {"recover", "--group", "2"},
                                                           {"recover", "--empty", "--group", "1"},

@@ -97,7 +97,8 @@ TEST_F(KvctlTest, ImportAndExportRoundTrip) {
   auto bad = Run({"import", out});
   EXPECT_EQ(bad.exit_code, 2);
   EXPECT_THAT(bad.output, HasSubstr(out + ":2: not a JSON object"));
-  EXPECT_THAT(bad.output, HasSubstr("--resume"));
+  EXPECT_THAT(bad.output, HasSubstr("no record is stored"));
+  EXPECT_THAT(Run({"import", "--no-atomic", out}).output, HasSubstr("--resume"));
 }
 
 TEST_F(KvctlTest, StatusAndMembers) {

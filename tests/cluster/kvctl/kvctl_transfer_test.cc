@@ -160,7 +160,7 @@ TEST_F(KvctlTransfer, OnlyAnExportIsResumed) {
 
 TEST_F(KvctlTransfer, AnImportNamesLineAndKeyAndGoesOnAsPrinted) {
   std::string file = Write("bad line.tsv", "r/1\ta\nr/2\tb\nbad line\nr/4\td\n");
-  Finished bad = Run({"import", "--format", "raw", file});
+  Finished bad = Run({"import", "--no-atomic", "--format", "raw", file});
   EXPECT_EQ(bad.exit_code, 2);
   EXPECT_THAT(bad.output, HasSubstr(file + ":3: not a KEY TAB VALUE line"));
   size_t command = bad.output.find("kvctl --connect");
@@ -171,8 +171,10 @@ TEST_F(KvctlTransfer, AnImportNamesLineAndKeyAndGoesOnAsPrinted) {
   EXPECT_EQ(Run({"scan", "r/"}).output, "r/1\ta\nr/2\tb\nr/3\tc\nr/4\td\n");
 
   file = Write("long.tsv", "r/5\te\n" + std::string(5'000, 'k') + "\tv\n");
-  bad = Run({"import", "--format", "raw", file});
+  bad = Run({"import", "--no-atomic", "--format", "raw", file});
   EXPECT_THAT(bad.output, ContainsRegex(file + ":2: key k+\\.\\.\\.: .*key is 5000 bytes"));
+  bad = Run({"import", "--format", "raw", file});
+  EXPECT_THAT(bad.output, ContainsRegex(file + ":2: key .*key is 5000 bytes.*no record is stored"));
 
   file = Write("backslash.tsv", "k\tC:\\Users\\bob\n");
   bad = Run({"import", "--format", "raw", file});

@@ -1,3 +1,3 @@
 """The kinds of steps, one module for each feature."""
-from steps import (access, backups, cluster, etcd, history, jobs, keys, leases,  # noqa: F401
-                   recipes, tables, watches)
+from steps import (access, backups, bulk, cluster, etcd, history, jobs, keys,  # noqa: F401
+                   leases, recipes, tables, watches)

@@ -21,21 +21,30 @@ def backup(world, how):
     world.model.backups[name] = copy.deepcopy(world.data)
 
 
-@step("restore", 5, number=ANY, prefix=[*PREFIXES, "", "", ""])
-def restore(world, number, prefix):
+@step("restore", 5, number=ANY, prefix=[*PREFIXES, "", "", ""],
+      flags=[[], [], ["--no-atomic"]])
+def restore(world, number, prefix, flags):
     """A restore of a prefix under which the backup has no key must not delete the live ones."""
     name = world.pick(world.model.backups, number)
     if not name:
         return
     saved = world.model.backups[name]
     has_keys = under(saved.keys, prefix) or under(saved.rows, prefix)
+    # Equal entries with a TTL may have different expiry times.
+    unchanged = [key for key, entry in world.data.keys.items()
+                 if saved.keys.get(key) == entry and not entry.ttl]
+    before = world.scan()
     result = world.kvctl("restore", "backups", "--replace", "--at", world.variable(name),
-                         *(["--prefix", prefix] if prefix else []),
+                         *(["--prefix", prefix] if prefix else []), *flags,
                          codes=[0] if has_keys or not prefix else None)
     live = under(world.data.keys, prefix) or under(world.data.rows, prefix)
     require(has_keys or not live or not prefix or result.code, "a restore of nothing deletes keys")
     if result.code == 0:
         world.data.restore(saved, prefix)
+        after = world.scan()
+        rewritten = [key for key in unchanged
+                     if key not in after or after[key].version != before[key].version]
+        require(not rewritten, "a restore rewrites unchanged keys", rewritten)
         lose_locks(world, prefix)
         check_tables_around(world, prefix)
 

@@ -70,10 +70,12 @@ def compare_and_set(world, key, value, matches):
         world.data.apply([("put", key, value)])
 
 
-@step("delete, Kv.DeleteRange", prefix=[*DATA, "a/bulk/", "a/k"], atomic=FLAG)
-def delete_prefix(world, prefix, atomic):
-    atomic = atomic and len(under(world.data.keys, prefix)) <= 1024
-    world.kvctl("delete", "--prefix", prefix, *(["--atomic"] if atomic else []))
+@step("delete, Kv.DeleteRange", 2, prefix=[*DATA, "a/bulk/", "a/k"],
+      flags=[[], ["--atomic"], ["--no-atomic"]])
+def delete_prefix(world, prefix, flags):
+    count = len(under(world.data.keys, prefix))
+    flags = [] if flags == ["--atomic"] and count > 1024 else flags
+    require_equal(world.json("delete", "--prefix", prefix, *flags), [{"deleted": count}], "count")
     world.data.delete_prefix(prefix)
 
 
