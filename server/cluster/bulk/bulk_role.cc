@@ -1,7 +1,6 @@
 #include "server/cluster/bulk/bulk_role.h"
 
 #include <algorithm>
-#include <ranges>
 
 #include "absl/strings/str_cat.h"
 #include "proto/types/cluster_identity.h"
@@ -253,7 +252,9 @@ void BulkRole::List(const v1::ListOperationsRequest& request,
   size_t finished = 0;
   size_t bytes = 0;
   int others = out->operations_size();
-  for (const auto& [id, record] : std::views::reverse(context_.machine->changes())) {
+  const auto& changes = context_.machine->changes();
+  for (auto it = changes.rbegin(); it != changes.rend(); ++it) {
+    const auto& [id, record] = *it;
     if (!all && !ids.contains(id)) continue;
     if (all && (IsClean(record) || record.phase() == BulkRecord::COMMITTED)) {
       if (!request.over() || ++finished > kListedChangesMax || bytes > kListedChangeBytesMax)

@@ -140,8 +140,8 @@ void TombstoneIterator::Prev() {
 }
 
 std::string_view TombstoneIterator::value() const {
-  static const std::string kTombstone = Encode(Version{.kind = VersionKind::kTombstone});
-  return added_ ? kTombstone : versions_->value();
+  static const std::string tombstone = Encode(Version{.kind = VersionKind::kTombstone});
+  return added_ ? tombstone : versions_->value();
 }
 
 }  // namespace kvd::storage
