@@ -54,6 +54,9 @@ class Space(unittest.TestCase):
         while "no record is stored" not in load(cluster, rows(f"a/{imports}/", 16), code=None):
             imports += 1
             self.assertLess(imports, 25)
+            # Otherwise staged blocks would fill the disk, instead of the files of the rows.
+            until(lambda: metric(cluster, 1, "kvd_bulk_ingestions_pending") == 0
+                  or metric(cluster, 1, "kvd_disk_state") != 0)
         self.assertEqual(int(cluster.ctl("scan", "--count")), imports * 16 * 1024)
 
         cluster.ctl("delete", "--prefix", "a/", "--no-count")

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "raft/rocks/spare_time.h"
+#include "server/daemon/disk/deleted_files.h"
 #include "server/storage/engine/compaction_plan.h"
 #include "server/storage/rocks/blob_gc.h"
 
@@ -93,7 +94,8 @@ class ReclaimJob : public Job {
         SetAutomatic(engine_->db(), false);
         SetAutomatic(log_->db(), false);
       }
-      Flush(engine_->db(), engine_->load());
+      DeletedFiles deleted(engine_->db());
+      if (Flush(engine_->db(), engine_->load())) deleted.Remove();
       Flush(log_->db(), log_->load());
       log_->DropCutFiles();
       // Most of the log was cut off: its compactions read much and write little.
@@ -116,13 +118,13 @@ class ReclaimJob : public Job {
  private:
   const raft::Hurry hurry_;  // deletes wait for the room that this makes
   // Failures are the database's to report: its errors end the process.
-  void Flush(rocksdb::DB* db, const raft::DatabaseLoad& load) {
-    if (load.flushed_files() > kFlushedFilesMax) return;
+  bool Flush(rocksdb::DB* db, const raft::DatabaseLoad& load) {
+    if (load.flushed_files() > kFlushedFilesMax) return false;
     uint64_t bytes = Property(db, "rocksdb.cur-size-all-mem-tables");
-    if (disk_->FreeBytes() <= bytes + kFlushLeavesBytes) return;
+    if (disk_->FreeBytes() <= bytes + kFlushLeavesBytes) return false;
     rocksdb::FlushOptions options;
     options.allow_write_stall = true;  // or it would wait for compactions, which may not come
-    (void)db->Flush(options);
+    return db->Flush(options).ok();
   }
 
   void Plan(rocksdb::DB* db) {
