@@ -2,9 +2,27 @@
 
 #include <algorithm>
 
+#include "proto/types/row_block.h"
 #include "proto/util/codec.h"
 
 namespace kvd::storage {
+namespace {
+
+// The compression ratio of the first block at or after `position`.
+double BlockExpansionAt(const Engine& engine, const std::string& position) {
+  IterateOptions options;
+  options.lower = position;
+  std::string upper = PrefixEnd(position.substr(0, kSpacePrefixBytes));
+  options.upper = upper;
+  auto it = engine.NewIterator(options);
+  it->Seek(position);
+  if (!it->Valid()) return 1;
+  auto block = CheckBlock(std::string(it->value()));
+  return block.ok() ? static_cast<double>(block->bytes) / static_cast<double>(block->block.size())
+                    : 1;
+}
+
+}  // namespace
 
 SharedLayers LayeredEngine::layers() const {
   if (!layered_) return nullptr;
@@ -131,9 +149,16 @@ uint64_t LayeredEngine::ApproximateBytes(std::string_view begin, std::string_vie
 }
 
 uint64_t LayeredEngine::RawBytes(std::string_view begin, std::string_view end) const {
-  // An assumed compression ratio: the result only guides the size of a job's slices.
-  constexpr uint64_t kBlockExpansion = 3;
-  return base_->RawBytes(begin, end) + kBlockExpansion * BlockBytes(begin, end);
+  uint64_t bytes = base_->RawBytes(begin, end);
+  SharedLayers present = layers();
+  if (present == nullptr) return bytes;
+  for (const LayerSet::Rows& rows : present->rows()) {
+    if (Overlapping(rows.extents, begin, end).empty()) continue;
+    // One block stands for all: the result only guides the size of a job's input splits.
+    double expansion = BlockExpansionAt(*base_, BlockPosition(group_, rows.id.token, begin));
+    return bytes + static_cast<uint64_t>(expansion * static_cast<double>(BlockBytes(begin, end)));
+  }
+  return bytes;
 }
 
 absl::StatusOr<Timestamp> DurableLayerPin(const Engine& engine, GroupId group) {
