@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <deque>
+#include <map>
 #include <optional>
 
 #include "absl/container/flat_hash_map.h"
@@ -12,13 +14,20 @@ namespace {
 
 // Who was silent for longer may be down.
 constexpr Duration kHeardOf = std::chrono::seconds(3);
+// The controller has little work, so its leadership only breaks ties.
+constexpr size_t kDataGroupWeight = 2;
+constexpr size_t kControllerWeight = 1;
 
 class Spreading {
  public:
   Spreading(const State& state, const View& view)
       : view_(view), balances_(state.settings()[Setting::kAutoBalance] != 0) {
     for (const auto& [id, store] : state.stores())
-      places_[id] = {view.load->LeadsOf(id), MayLead(id, store), MayLead(id, store) && IsWell(id)};
+      places_[id] = {kDataGroupWeight * view.load->LeadsOf(id), MayLead(id, store),
+                     MayLead(id, store) && IsWell(id)};
+    auto controller = view.load->leaders().find(kControllerGroup);
+    if (controller != view.load->leaders().end() && places_.contains(controller->second))
+      places_.at(controller->second).leads -= kDataGroupWeight - kControllerWeight;
   }
 
   // Whether no group should be led elsewhere, wherever its replicas are.
@@ -29,7 +38,7 @@ class Spreading {
       most = std::max(most, place.leads);
       if (place.may_get) least = std::min(least, place.leads);
     }
-    return !balances_ || least >= most || most - least <= 1;
+    return !balances_ || least >= most || most - least <= kDataGroupWeight;
   }
 
   // Where the group should rather be led.
@@ -50,18 +59,62 @@ class Spreading {
       best = &place;
     }
     // Else it would come back.
-    if (best == nullptr || (!leaves && best->leads + 1 >= here->second.leads)) return std::nullopt;
-    --here->second.leads;
-    ++best->leads;
+    if (best == nullptr || (!leaves && best->leads + kDataGroupWeight >= here->second.leads))
+      return std::nullopt;
+    size_t weight = id == kControllerGroup ? kControllerWeight : kDataGroupWeight;
+    here->second.leads -= weight;
+    best->leads += weight;
     return Transfer{id, leader, to};
+  }
+
+  // The shortest series of transfers from a busiest store to one with spare capacity, for stores
+  // that share no group. Each store in between gains one leadership and loses one.
+  std::vector<Transfer> Chain(const State& state) const {
+    std::map<StoreId, std::vector<Transfer>> possible = PossibleTransfers(state);
+    size_t most = 0;
+    for (const auto& [store, transfers] : possible) most = std::max(most, places_.at(store).leads);
+    std::deque<StoreId> queue;
+    for (const auto& [store, transfers] : possible) {
+      if (places_.at(store).leads == most) queue.push_back(store);
+    }
+    std::map<StoreId, Transfer> reached_by;
+    for (; !queue.empty(); queue.pop_front()) {
+      for (const Transfer& step : possible[queue.front()]) {
+        size_t leads = places_.at(step.to).leads;
+        if (leads >= most || !reached_by.emplace(step.to, step).second) continue;
+        queue.push_back(step.to);
+        if (leads + kDataGroupWeight >= most) continue;
+        std::vector<Transfer> chain = {step};
+        while (reached_by.contains(chain.back().from))
+          chain.push_back(reached_by.at(chain.back().from));
+        return chain;
+      }
+    }
+    return {};
   }
 
  private:
   struct Place {
-    size_t leads = 0;
+    size_t leads = 0;       // weighted
     bool may_keep = false;  // one that leads loses it only for a reason
     bool may_get = false;   // one that does not gets it only if all is well
   };
+
+  std::map<StoreId, std::vector<Transfer>> PossibleTransfers(const State& state) const {
+    std::map<StoreId, std::vector<Transfer>> possible;
+    if (!balances_) return possible;
+    for (const auto& [id, leader] : view_.load->leaders()) {
+      auto group = state.groups().find(id);
+      if (id == kControllerGroup || group == state.groups().end() || !places_.contains(leader) ||
+          group->second.state != GroupState::kServing || group->second.operation)
+        continue;
+      for (const Replica& replica : group->second.replicas) {
+        if (replica.store != leader && places_.at(replica.store).may_get)
+          possible[leader].push_back({id, leader, replica.store});
+      }
+    }
+    return possible;
+  }
 
   bool MayLead(StoreId id, const Store& store) const {
     return store.state == StoreState::kServing && !view_.load->IsSlow(id);
@@ -93,7 +146,9 @@ std::vector<Transfer> SpreadLeaders(const State& state, const View& view, size_t
     if (leader == end || leader->first != id) continue;
     if (auto transfer = spreading.For(id, group, leader->second)) out.push_back(*transfer);
   }
-  return out;
+  if (!out.empty()) return out;
+  std::vector<Transfer> chain = spreading.Chain(state);
+  return chain.size() <= most ? chain : out;
 }
 
 }  // namespace kvd::shardctrler

@@ -20,7 +20,7 @@ class LeaderTest : public LoadedCluster {
   size_t SettleLeaders() {
     size_t transfers = 0;
     for (int i = 0; i < 100; ++i) {
-      auto next = SpreadLeaders(state(), view_, 2);
+      auto next = SpreadLeaders(state(), view_, 4);
       if (next.empty()) return transfers;
       for (const Transfer& t : next) {
         EXPECT_EQ(load_.LeaderOf(t.group), t.from);
@@ -51,6 +51,18 @@ TEST_F(LeaderTest, SpreadOverStores) {
   SettleLeaders();
   for (auto [store, count] : Leads()) EXPECT_LE(count, 2) << store.value();
   EXPECT_EQ(SettleLeaders(), 0u);
+}
+
+TEST_F(LeaderTest, DataGroupsAreSpreadEvenlyWhereverTheControllerIsLed) {
+  Grow(6);
+  for (uint64_t first = 1; first <= 6; ++first) {
+    Lead(StoreId(first));
+    SettleLeaders();
+    std::map<StoreId, int> leads = Leads();
+    --leads[load_.LeaderOf(kControllerGroup)];
+    int share = static_cast<int>(state().groups().size() - 1) / 6;
+    for (auto [store, count] : leads) EXPECT_EQ(count, share) << store.value();
+  }
 }
 
 TEST_F(LeaderTest, NothingIsKnownAtFirst) {
