@@ -4,6 +4,7 @@
 # + 10 x its number, its pages are five ports on. Gives: kvd_pids, and the functions below.
 kvd_pids=()
 kvd_flags=()  # added to every store's
+read -ra common_flags <<<"${KVD_BENCH_FLAGS:-}"  # likewise
 kvd_under=()  # what a store runs under, such as env; has to become the store
 bench_under=()  # what kvbench runs under, such as chrt
 
@@ -17,7 +18,7 @@ start_kvd() { # store
   [ -d "$data/kvd$1" ] && how=(--join "127.0.0.1:$(kvd_port 2)")
   [ -d "$data/kvd$1" ] && [ "$1" = 1 ] && how=()
   "${kvd_under[@]}" "$bin/kvd" --listen "127.0.0.1:$(kvd_port "$1")" --http-listen "127.0.0.1:$((port_base + 10 * $1 + 5))" \
-    --data-dir "$data/kvd$1" "${how[@]}" "${kvd_flags[@]}" >>"$data/kvd$1.log" 2>&1 &
+    --data-dir "$data/kvd$1" "${how[@]}" "${kvd_flags[@]}" "${common_flags[@]}" >>"$data/kvd$1.log" 2>&1 &
   kvd_pids[$1]=$!
 }
 await() { # seconds, command...

@@ -62,6 +62,9 @@ void AddClusterFlags(CLI::App& app, ServerOptions& o) {
 }
 
 void AddResourceFlags(CLI::App& app, ServerOptions& o) {
+  app.add_option("--memory-mb", o.memory_mb,
+                 "Memory target of the store, MiB, at least 256; determines the default sizes of "
+                 "all caches and buffers");
   app.add_option(
          "--block-cache-mb", o.block_cache_mb,
          "Size of the block cache, MiB; by default at most an eighth of the cgroup's memory limit")
@@ -197,9 +200,9 @@ void RefuseNegative(CLI::App& app) {
   }
 }
 
-// Shrinks buffers whose flags were not given to a share of the cgroup's memory.
+// Sizes the buffers whose flags were not given by --memory-mb, or else by the cgroup's memory.
 void FitMemory(const CLI::App& app, ServerOptions& o) {
-  uint64_t limit_mb = OwnLimits().memory_bytes >> 20;
+  uint64_t limit_mb = o.memory_mb != 0 ? o.memory_mb : OwnLimits().memory_bytes >> 20;
   auto fit = [&](const char* flag, uint64_t& mb, uint64_t share) {
     if (app.count(flag) == 0) mb = std::clamp<uint64_t>(limit_mb / share, 1, mb);
   };
@@ -207,6 +210,10 @@ void FitMemory(const CLI::App& app, ServerOptions& o) {
   fit("--log-keep-mb", o.log_keep_mb, 16);
   fit("--row-cache-mb", o.row_cache_mb, 64);
   fit("--write-buffer-mb", o.write_buffer_mb, 64);
+  // The program, the log's buffers and the requests in progress do not shrink with the target.
+  constexpr uint64_t kFixedMb = 224;
+  if (o.memory_mb > kFixedMb && app.count("--block-cache-mb") == 0)
+    o.block_cache_mb = (o.memory_mb - kFixedMb) / 2;
 }
 
 // CLI11 reports an unknown key of the configuration file as a syntax error.

@@ -112,6 +112,7 @@ std::string Validate(const ServerOptions& o) {
       CheckNumber("--heartbeat-ms", o.heartbeat_ms, 10, 10'000),
       CheckNumber("--election-timeout-ms", o.election_timeout_ms, 3 * o.heartbeat_ms, 60'000),
       CheckNumber("--retention-s", o.retention_s, 1, uint64_t{365} * 24 * 3600),
+      o.memory_mb == 0 ? "" : CheckNumber("--memory-mb", o.memory_mb, 256, 1 << 20),
       CheckNumber("--block-cache-mb", o.block_cache_mb, 1, 1 << 20),
       CheckNumber("--row-cache-mb", o.row_cache_mb, 0, 1 << 20),
       CheckNumber("--write-buffer-mb", o.write_buffer_mb, 1, 1 << 14),
@@ -179,6 +180,11 @@ bool IsExposed(const ServerOptions& options) {
 uint32_t CoresOf(const ServerOptions& options) {
   if (options.cores != 0) return static_cast<uint32_t>(options.cores);
   return OwnLimits().cores;
+}
+
+size_t MemoryShare(const ServerOptions& options, size_t usual, uint64_t divisor) {
+  return options.memory_mb == 0 ? usual
+                                : std::min<size_t>(usual, (options.memory_mb << 20) / divisor);
 }
 
 size_t LoopsOf(const ServerOptions& options) {

@@ -36,6 +36,7 @@ struct ServerOptions {
   uint64_t heartbeat_ms = 100;
   uint64_t retention_s = 600;
   std::string read_mode = "lease";
+  uint64_t memory_mb = 0;  // 0: none; see ParseFlags
   uint64_t block_cache_mb = 256;
   uint64_t row_cache_mb = 32;  // 0: none
   uint64_t write_buffer_mb = 16;
@@ -87,6 +88,8 @@ bool RequiresTls(const ServerOptions& options);
 bool IsExposed(const ServerOptions& options);
 // Cores that the store may use; at least 1.
 uint32_t CoresOf(const ServerOptions& options);
+// `usual` bytes, but at most this fraction of --memory-mb.
+size_t MemoryShare(const ServerOptions& options, size_t usual, uint64_t divisor);
 // That have groups; at least 1.
 size_t LoopsOf(const ServerOptions& options);
 // Values of --label by their names, and the URL of etcd's API.

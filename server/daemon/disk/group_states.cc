@@ -64,6 +64,7 @@ shard::DataGroupOptions GroupOptionsOf(const ServerOptions& options, Worker* sna
   group.row_cache_bytes = options.row_cache_mb << Budget(20, 10);
   // A few large values must not push out everything else.
   group.row_cache_row_bytes_max = group.row_cache_bytes / 64;
+  group.changes_bytes_max = MemoryShare(options, group.changes_bytes_max, 64);
   group.read_mode =
       options.read_mode == "lease" ? raft::ReadMode::kLease : raft::ReadMode::kReadIndex;
   group.snapshot_stager = snapshot_stager;
