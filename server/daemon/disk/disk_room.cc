@@ -16,6 +16,7 @@ void DiskRoom::Start(raft::HostSet* host, const std::vector<Loop*>& readers) {
 }
 
 void DiskRoom::Watch(uint32_t cluster_version, bool replicated) {
+  cache_release_.Watch();
   large_values_->Watch(
       {cluster_version, replicated, guard().state() == DiskState::kOk ? BytesToSpare() : 0});
 }

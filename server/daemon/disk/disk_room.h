@@ -9,6 +9,7 @@
 #include "kvd/v1/cluster.pb.h"
 #include "raft/runtime/thread_worker.h"
 #include "server/cluster/replicas/load_report.h"
+#include "server/daemon/disk/cache_release.h"
 #include "server/daemon/disk/databases.h"
 #include "server/daemon/disk/large_values.h"
 #include "server/daemon/disk/reclaimer.h"
@@ -48,6 +49,7 @@ class DiskRoom {
   Loop* const loop_;
   Databases* const databases_;
   ThreadWorker worker_;
+  CacheRelease cache_release_{&worker_, databases_};
   std::unique_ptr<Reclaimer> reclaimer_;
   std::unique_ptr<LargeValues> large_values_;
   std::unique_ptr<shard::DiskWatch> watch_;

@@ -1,0 +1,60 @@
+#include "server/daemon/disk/cache_release.h"
+
+#include <rocksdb/cache.h>
+#include <rocksdb/db.h>
+#include <rocksdb/table.h>
+
+#include <algorithm>
+#include <utility>
+
+// jemalloc's; null with another allocator.
+// NOLINTNEXTLINE(readability-identifier-naming)
+extern "C" [[gnu::weak]] int mallctl(const char*, void*, size_t*, void*, size_t);
+
+namespace kvd::server {
+namespace {
+
+constexpr std::clock_t kIdleCpuTimeMax = CLOCKS_PER_SEC / 20;  // in a second
+constexpr int kIdleSecondsMin = 5;
+constexpr uint64_t kRewrittenBytesMin = 16 << 20;
+
+class ReleaseJob : public Job {
+ public:
+  explicit ReleaseJob(rocksdb::DB* db) : db_(db) {}
+
+  // In small steps, because reads wait for the cache's locks.
+  bool Step() override {
+    constexpr size_t kStepBytes = 4 << 20;
+    auto* table = db_->GetOptions().table_factory->GetOptions<rocksdb::BlockBasedTableOptions>();
+    rocksdb::Cache& cache = *table->block_cache;
+    size_t capacity = cache.GetCapacity();
+    left_ = std::min(left_, cache.GetUsage());
+    left_ -= std::min(left_, kStepBytes);
+    cache.SetCapacity(left_);
+    cache.SetCapacity(capacity);
+    if (left_ != 0) return true;
+    // An arena returns free pages only while it is in use. 4096 is MALLCTL_ARENAS_ALL.
+    if (mallctl != nullptr) mallctl("arena.4096.purge", nullptr, nullptr, nullptr, 0);
+    return false;
+  }
+
+ private:
+  rocksdb::DB* const db_;
+  size_t left_ = SIZE_MAX;
+};
+
+}  // namespace
+
+void CacheRelease::Watch() {
+  std::clock_t previous = std::exchange(cpu_time_, std::clock());
+  idle_seconds_ = cpu_time_ - previous <= kIdleCpuTimeMax ? idle_seconds_ + 1 : 0;
+  if (idle_seconds_ < kIdleSecondsMin) return;
+  idle_seconds_ = 0;
+  uint64_t log_bytes = databases_->log()->stats().bytes;
+  uint64_t written = log_bytes - log_bytes_at_release_;
+  if (written < kRewrittenBytesMin || written < databases_->engine()->DiskBytes() / 2) return;
+  log_bytes_at_release_ = log_bytes;
+  worker_->Run(std::make_unique<ReleaseJob>(databases_->engine()->db()));
+}
+
+}  // namespace kvd::server
