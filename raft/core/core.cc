@@ -88,7 +88,11 @@ void Core::Tick(MonotonicTime now) {
     return;
   }
   if (NeedsRepair() && now_ >= next_repair_) AskNextForRepair();
-  if (judges && now_ >= election_deadline_) Campaign(now);
+  if (follower_reads_.IsOverdue(now_, options_.election_timeout_min)) {
+    follower_reads_.Fail(&output_.failed_reads);
+    follower_reads_.Suspend(now_);
+  }
+  if (judges) now_ >= election_deadline_ ? Campaign(now) : MaybeCampaignEarly();
 }
 
 void Core::Campaign(MonotonicTime now) {
@@ -122,6 +126,7 @@ void Core::BecomeFollower(Term term, ReplicaId leader) {
     FailReads();
     led_since_ = now_;
   }
+  follower_reads_.Fail(&output_.failed_reads);
   bool keep_timer = role_ == Role::kFollower && leader_ == leader;
   role_ = Role::kFollower;
   leader_ = leader;
@@ -138,6 +143,8 @@ void Core::BecomeLeader(EntryType first, std::string data) {
   leader_ = id_;
   votes_.clear();
   led_since_ = now_;
+  early_election_.reset();
+  follower_reads_.Fail(&output_.failed_reads);
   lease_forfeited_until_ = kLongAgo;
   transfer_target_ = ReplicaId();
   uncommitted_bytes_ = 0;
@@ -215,6 +222,8 @@ void Core::Step(MonotonicTime now, const Message& m) {
     case MessageType::kVoteReply:
     case MessageType::kPreVoteReply: return HandleVoteReply(m);
     case MessageType::kTimeoutNow: return HandleTimeoutNow(m);
+    case MessageType::kReadIndex: return HandleReadIndex(m);
+    case MessageType::kReadIndexReply: return HandleReadIndexReply(m);
     case MessageType::kRemoved: removed_ = true; return;
     case MessageType::kRepair:
     case MessageType::kRepairReply: return;  // of no term, above
@@ -245,6 +254,7 @@ void Core::OnPersisted(MonotonicTime now, Index index, Term term) {
 void Core::OnApplied(Index index) {
   KVD_CHECK(index >= applied_ && index <= commit_index());
   applied_ = index;
+  follower_reads_.TakeReady(applied_, &output_.reads);
   if (fresh_pending_index_ && applied_ >= fresh_pending_index_) {
     fresh_as_of_ = std::max(fresh_as_of_, fresh_pending_);
     fresh_pending_index_ = Index();

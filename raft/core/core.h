@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "raft/core/follower_reads.h"
 #include "raft/core/log.h"
 #include "raft/core/progress.h"
 #include "raft/core/quorum.h"
@@ -30,9 +31,11 @@ struct CoreOptions {
   // A leader of which nothing was asked for idle_after beats more slowly: see BeatInterval.
   Duration heartbeat_interval = milliseconds(100);
   Duration idle_after = milliseconds(1000);
-  // A lease holds this long from the sending of the round that a quorum answered. Shorter than
-  // election_timeout_min by what two clocks may drift apart in that time.
+  // The lease that a promise of election_timeout_min gives, counted from the sending of the round.
+  // The difference allows for clock drift. A shorter promise gives a proportional lease.
   Duration lease_duration = milliseconds(540);
+  // Whether a leader gives followers a read index, which relies on its lease.
+  bool follower_reads = true;
   size_t append_bytes_max = 1 << 20;        // entries of one message
   size_t inflight_bytes_max = 8 << 20;      // per follower, not yet acknowledged
   size_t inflight_messages_max = 256;       // likewise; fewer after losses
@@ -56,11 +59,6 @@ struct InitialState {
   Index applied;                  // what the state machine has applied; below start.index if it
                                   // lost its state, see Core::NeedsState
   bool restarted = false;         // it has run before: it may have granted a lease it forgot
-};
-
-struct ReadState {
-  uint64_t id;  // as given to ReadIndex
-  Index index;  // a read is linearizable once this index is applied
 };
 
 struct SnapshotRequest {
@@ -111,10 +109,20 @@ class Core {
   // Confirms leadership by a round of heartbeats; the answer comes in Output::reads. UNAVAILABLE if
   // not the leader.
   absl::Status ReadIndex(MonotonicTime now, uint64_t id);
+  // The same on a follower, which asks the leader. The read appears in Output::reads once its index
+  // is applied. UNAVAILABLE if the read should go to the leader instead.
+  absl::Status FollowerRead(MonotonicTime now, uint64_t id);
+  // All replicas support Message::promise and kReadIndex.
+  void EnableShortLeases() { short_leases_ = true; }
+  // A connection to the leader was refused. This is only a hint: an election may start as soon as
+  // the promise to the leader has ended.
+  void OnLeaderUnreachable(MonotonicTime now);
   // FAILED_PRECONDITION while another change is open, INVALID_ARGUMENT if it makes no sense.
   absl::StatusOr<Index> ChangeMembership(MonotonicTime now, const MembershipChange& change);
   // Hands over to `target`, or gives up after an election timeout.
   absl::Status TransferLeadership(MonotonicTime now, ReplicaId target);
+  // Whether a transfer to `target` would be quick. Proposals are refused while one lasts.
+  bool IsReadyToLead(MonotonicTime now, ReplicaId target) const;
   // core_alone.cc
   // A majority of the members is gone for good, and somebody who may decide that says so: from now
   // on this replica is the group's only voter, and leads it, by an entry that nobody else has to
@@ -217,6 +225,8 @@ class Core {
   // the sending of the last round that a quorum answered. Never true again in a term in which
   // TimeoutNow was sent.
   bool HoldsLease(MonotonicTime now) const;
+  // While the leadership is changing: until when a new leader can be expected. Else kLongAgo.
+  MonotonicTime LeaderExpectedBy() const;
   // Random, one per start; told in every reply to a leader.
   uint64_t life() const { return life_; }
   // The applied state reflects every write acknowledged before this moment of the own clock.
@@ -267,6 +277,14 @@ class Core {
   bool InLeaderLease() const;
   void CheckQuorum();
 
+  // core_failover.cc
+  Duration PromiseToAsk(Duration beat_interval, const Progress& progress) const;
+  Duration LeaseFor(Duration promise) const;
+  // Notes an append or a heartbeat, and returns the promise for the reply.
+  Duration HearLeader(const Message& m);
+  void MaybeCampaignEarly();
+  void YieldToPreCandidate(const Message& request);
+
   // core_follower.cc
   void HandleAppend(const Message& m);
   void HandleHeartbeat(const Message& m);
@@ -299,6 +317,9 @@ class Core {
   void ConfirmReads();
   void FailReads();
   MonotonicTime QuorumSentAt() const;
+  void RequestReadIndex();
+  void HandleReadIndex(const Message& m);
+  void HandleReadIndexReply(const Message& m);
 
   // core_repair.cc
   void TakeDamage(const InitialState& initial);
@@ -345,6 +366,15 @@ class Core {
   MonotonicTime election_deadline_;
   MonotonicTime leader_contact_ = kLongAgo;   // last time the current leader was heard
   MonotonicTime no_votes_before_ = kLongAgo;  // after a restart: may have promised to a lease
+  MonotonicTime promised_until_ = kLongAgo;   // no vote before; never falls
+  bool short_leases_ = false;
+  // Set from OnLeaderUnreachable until a leader is heard.
+  struct EarlyElection {
+    Term term;  // of the unreachable leader
+    MonotonicTime next_attempt;
+  };
+  std::optional<EarlyElection> early_election_;
+  FollowerReads follower_reads_;
   MonotonicTime started_at_;
   // Members of whom something was heard, and when, by which they may take part in an election.
   std::map<ReplicaId, MonotonicTime> heard_;

@@ -8,6 +8,8 @@ namespace kvd::raft {
 // as soon as it has committed something (OnCommittedConfiguration).
 bool Core::MayCampaign() const {
   if (removed_ || NeedsState() || NeedsRepair()) return false;
+  // A new replica may have entries, but not yet one that names the voters.
+  if (configuration().voters.empty()) return false;
   if (IsVoter() || now_ < wanted_until_) return true;
   size_t known = configurations_.size();
   return known > 1 && configurations_.back().index > commit_index() &&
@@ -18,6 +20,7 @@ void Core::StartElection(bool pre_vote, bool transfer) {
   KVD_CHECK(role_ != Role::kLeader);
   leader_ = ReplicaId();
   votes_.clear();
+  follower_reads_.Fail(&output_.failed_reads);
   ResetElectionTimer();
   role_ = pre_vote ? Role::kPreCandidate : Role::kCandidate;
   Term asked = term() + 1;
@@ -50,7 +53,9 @@ bool Core::InLeaderLease() const {
     return now_ < QuorumSentAt() + options_.election_timeout_min;
   }
   // Whatever has become of its term since: the leader last heard may still count on this promise.
-  return now_ < leader_contact_ + options_.election_timeout_min;
+  if (now_ < promised_until_) return true;
+  // A leader that is only slow keeps its followers for the whole timeout.
+  return !early_election_ && now_ < leader_contact_ + options_.election_timeout_min;
 }
 
 void Core::HandleVoteRequest(const Message& m) {
@@ -69,7 +74,10 @@ void Core::HandleVoteRequest(const Message& m) {
   if (pre_vote) {
     // Equal terms: the candidate's view of a finished election; nothing can come of it.
     grant = up_to_date && free && m.term > term();
-    if (grant) reply.term = m.term;
+    if (grant) {
+      reply.term = m.term;
+      YieldToPreCandidate(m);
+    }
     reply.reject = !grant;
     Send(std::move(reply));
     return;

@@ -6,12 +6,11 @@ namespace kvd::raft {
 
 void Core::HandleAppend(const Message& m) {
   KVD_CHECK(role_ != Role::kLeader);  // one leader a term (thesis, figure 3.2: election safety)
-  if (role_ != Role::kFollower || leader_ != m.from) BecomeFollower(m.term, m.from);
-  leader_contact_ = now_;
-  ResetElectionTimer();
+  Duration promise = HearLeader(m);
   if (NeedsRepair()) return;  // what the log holds can't be told
   Message reply = Envelope(MessageType::kAppendReply, m.from);
   reply.sent_at = m.sent_at;
+  reply.promise = promise;
   reply.round = m.round;
   reply.follower_sent_at = now_;
   reply.follower_life = life_;
@@ -56,9 +55,7 @@ Index Core::AppendEntries(const Message& m) {
 
 void Core::HandleHeartbeat(const Message& m) {
   KVD_CHECK(role_ != Role::kLeader);
-  if (role_ != Role::kFollower || leader_ != m.from) BecomeFollower(m.term, m.from);
-  leader_contact_ = now_;
-  ResetElectionTimer();
+  Duration promise = HearLeader(m);
   // The leader never sends a commit index beyond what this replica is known to hold. On an old copy
   // of its disk other entries may stand there, or none. Older leaders don't tell the term.
   if (!m.log_term || log_.Matches(m.commit, m.log_term))
@@ -66,6 +63,7 @@ void Core::HandleHeartbeat(const Message& m) {
   NoteFreshness(m);
   Message reply = Envelope(MessageType::kHeartbeatReply, m.from);
   reply.sent_at = m.sent_at;
+  reply.promise = promise;
   reply.round = m.round;
   reply.follower_sent_at = now_;
   reply.follower_life = life_;

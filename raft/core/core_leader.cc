@@ -61,6 +61,7 @@ Message Core::AppendAfter(Index previous, ReplicaId to) const {
 
 void Core::SendAppend(Message m, Progress& progress) {
   progress.sent_commit = m.commit;
+  m.promise = PromiseToAsk(options_.heartbeat_interval, progress);
   // A leader by its own vote alone has told nobody of its term yet: the vote must be on disk, or
   // the same term could begin anew after a crash, with other entries.
   if (log_.stable() < term_start_) {
@@ -120,7 +121,8 @@ Duration Core::BeatInterval() const {
 
 void Core::BroadcastHeartbeat() {
   // Those of all groups at the same time: they travel together.
-  next_heartbeat_ = now_ + UntilNext(now_, BeatInterval());
+  Duration interval = BeatInterval();
+  next_heartbeat_ = now_ + UntilNext(now_, interval);
   bool lease = KnowsCommitted() && HoldsLease(now_);
   for (auto& [peer, progress] : progress_) {
     Message m = Envelope(MessageType::kHeartbeat, peer);
@@ -134,6 +136,7 @@ void Core::BroadcastHeartbeat() {
     progress.sent_commit = std::max(progress.sent_commit, m.commit);
     m.round = round_;
     m.sent_at = now_;
+    m.promise = PromiseToAsk(interval, progress);
     if (lease) {
       m.closed_index = commit_index();
       m.follower_sent_at = progress.peer_clock;
@@ -153,6 +156,7 @@ void Core::NoteRoundTrip(Duration took, Progress& progress) {
 void Core::NoteContact(const Message& m, Progress& progress) {
   progress.last_contact = now_;
   progress.acked_sent_at = std::max(progress.acked_sent_at, m.sent_at);
+  progress.lease_end = std::max(progress.lease_end, m.sent_at + LeaseFor(m.promise));
   progress.acked_round = std::max(progress.acked_round, m.round);
   progress.peer_clock = m.follower_sent_at;
   progress.peer_life = m.follower_life;

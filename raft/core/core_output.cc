@@ -6,7 +6,7 @@
 namespace kvd::raft {
 
 bool Core::IsCalm(MonotonicTime now) const {
-  if (NeedsState() || NeedsRepair()) return false;
+  if (NeedsState() || NeedsRepair() || early_election_ || !follower_reads_.empty()) return false;
   if (role_ == Role::kFollower) {
     // An election needs finer ticks, and so does what a silent leader's followers do before.
     return now + 2 * options_.heartbeat_interval < leader_contact_ + options_.election_timeout_min;
@@ -21,7 +21,7 @@ bool Core::HasOutput() const {
   return !output_.messages.empty() || !output_.messages_after_persist.empty() ||
          !output_.entries.empty() || !output_.repaired.empty() || !output_.reads.empty() ||
          !output_.failed_reads.empty() || !output_.snapshots.empty() || round_wanted_ || removed_ ||
-         hard_state_.term != persisted_hard_state_.term ||
+         follower_reads_.IsRequestDue(now_) || hard_state_.term != persisted_hard_state_.term ||
          hard_state_.vote != persisted_hard_state_.vote ||
          emitted_ < std::min(commit_index(), log_.stable());
 }
@@ -38,6 +38,7 @@ Output Core::TakeOutput(bool apply) {
     // Here, so that all proposals since the last output share messages.
     BroadcastAppend();
   }
+  if (follower_reads_.IsRequestDue(now_)) RequestReadIndex();
   bool changed = hard_state_.term != persisted_hard_state_.term ||
                  hard_state_.vote != persisted_hard_state_.vote;
   if (changed || (!output_.entries.empty() && hard_state_ != persisted_hard_state_)) {

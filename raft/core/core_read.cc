@@ -17,12 +17,12 @@ MonotonicTime Core::QuorumSentAt() const {
 
 bool Core::HoldsLease(MonotonicTime now) const {
   if (!KnowsCommitted() || now < lease_forfeited_until_) return false;
-  auto sent_at = QuorumValue(configuration(), [&](ReplicaId id) {
-    if (id == id_) return now;
+  auto end = QuorumValue(configuration(), [&](ReplicaId id) {
+    if (id == id_) return now + options_.lease_duration;
     auto it = progress_.find(id);
-    return it == progress_.end() ? kLongAgo : it->second.acked_sent_at;
+    return it == progress_.end() ? kLongAgo : it->second.lease_end;
   });
-  return now < sent_at + options_.lease_duration;
+  return now < end;
 }
 
 absl::Status Core::ReadIndex(MonotonicTime now, uint64_t id) {
@@ -63,6 +63,48 @@ void Core::FailReads() {
   for (const PendingRead& read : reads_) output_.failed_reads.push_back(read.id);
   reads_.clear();
   round_wanted_ = false;
+}
+
+absl::Status Core::FollowerRead(MonotonicTime now, uint64_t id) {
+  SetNow(now);
+  bool follows = role_ == Role::kFollower && leader_ && !early_election_ && !removed_;
+  if (!short_leases_ || !follows || NeedsState() || NeedsRepair() || !follower_reads_.Accepts(now))
+    return absl::UnavailableError("not the leader");
+  follower_reads_.Add(id);
+  return absl::OkStatus();
+}
+
+void Core::RequestReadIndex() {
+  Message request = Envelope(MessageType::kReadIndex, leader_);
+  request.round = follower_reads_.StartRequest(now_);
+  request.follower_life = life_;
+  Send(std::move(request));
+}
+
+// Without a lease the follower forwards its reads, which then take a round of heartbeats.
+void Core::HandleReadIndex(const Message& m) {
+  Message reply = Envelope(MessageType::kReadIndexReply, m.from);
+  reply.round = m.round;
+  reply.follower_life = m.follower_life;
+  reply.reject = !options_.follower_reads || !HoldsLease(now_);
+  if (!reply.reject) {
+    NoteUse(now_);
+    reply.commit = commit_index();
+    reply.log_term = term();  // a leader with a lease has committed an entry of its term
+  }
+  Send(std::move(reply));
+}
+
+void Core::HandleReadIndexReply(const Message& m) {
+  if (m.follower_life != life_ || m.from != leader_ || follower_reads_.empty()) return;
+  bool has_entries = m.commit <= commit_index() || log_.Matches(m.commit, m.log_term);
+  if (m.reject || !has_entries) {
+    follower_reads_.Fail(&output_.failed_reads);
+    return follower_reads_.Suspend(now_);
+  }
+  CommitTo(m.commit);
+  follower_reads_.OnIndex(m.round, m.commit, now_);
+  follower_reads_.TakeReady(applied_, &output_.reads);
 }
 
 }  // namespace kvd::raft

@@ -43,8 +43,10 @@ class Progress {
   MonotonicTime last_contact = kLongAgo;
   // Of heartbeats, over the last ones; 0: none was answered yet.
   Duration round_trip = Duration::zero();
-  // Send time of the latest round that the peer answered: the lease counts from the quorum's.
+  // Send time of the latest round that the peer answered.
   MonotonicTime acked_sent_at = kLongAgo;
+  // Until then the peer votes for nobody, allowing for clock drift.
+  MonotonicTime lease_end = kLongAgo;
   uint64_t acked_round = 0;
   // The peer's own clock in its last reply; echoed to it.
   MonotonicTime peer_clock = kLongAgo;

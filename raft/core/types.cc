@@ -157,6 +157,8 @@ const char* ToString(MessageType type) {
     case MessageType::kRemoved: return "Removed";
     case MessageType::kRepair: return "Repair";
     case MessageType::kRepairReply: return "RepairReply";
+    case MessageType::kReadIndex: return "ReadIndex";
+    case MessageType::kReadIndexReply: return "ReadIndexReply";
   }
   return "Unknown";
 }

@@ -110,6 +110,9 @@ enum class MessageType : uint8_t {
   // Bound to no term, since index and term together name an entry (log matching):
   kRepair = 11,  // asks for the entry at (index, log_term), and for what lies before it
   kRepairReply = 12,
+  // A follower asks for the leader's commit index. The reply echoes `round` and `follower_life`.
+  kReadIndex = 13,
+  kReadIndexReply = 14,
 };
 
 // What a replica has to say of an entry that another one asks for.
@@ -145,6 +148,9 @@ struct Message {
   uint64_t round = 0;
   // The leader's clock when it sent this round, echoed: the lease counts from here.
   MonotonicTime sent_at = kLongAgo;
+  // Append and heartbeat: how long the receiver is asked not to vote. Their replies: how long it
+  // has promised that. Zero: the election timeout.
+  Duration promise = Duration::zero();
   // The follower's clock when it sent its last reply, echoed in heartbeats; with closed_index it
   // proves that everything committed before that moment is at or below that index.
   MonotonicTime follower_sent_at = kLongAgo;
@@ -165,6 +171,11 @@ struct Message {
   StoreId from_store;
   // The room on that store's disk.
   DiskState disk = DiskState::kOk;
+};
+
+struct ReadState {
+  uint64_t id;  // as given to Core::ReadIndex or Core::FollowerRead
+  Index index;  // a read is linearizable once this index is applied
 };
 
 enum class Role : uint8_t { kFollower, kPreCandidate, kCandidate, kLeader };

@@ -70,45 +70,6 @@ absl::Status Host::Propose(GroupId id, std::string command, std::unique_ptr<Prop
   return absl::OkStatus();
 }
 
-std::optional<ReadTicket> Host::TryRead(GroupId id, ReadMode mode) {
-  Group* group = Find(id);
-  if (mode != ReadMode::kLease || group == nullptr || group->halted) return std::nullopt;
-  Core& core = *group->core;
-  bool can = core.IsLeader() && core.HoldsLease(loop_->Now()) &&
-             core.applied_index() >= core.commit_index();
-  if (!can) return std::nullopt;
-  core.NoteUse(loop_->Now());
-  KVD_FAULT_POINT(kReadByLease);
-  return ReadTicket{ReadMode::kLease, core.term(), core.commit_index()};
-}
-
-void Host::Read(GroupId id, ReadMode mode, ReadCallback read) {
-  if (auto ticket = TryRead(id, mode)) return read(*ticket);
-  Group* group = Find(id);
-  if (group == nullptr || group->halted || !group->core->IsLeader()) {
-    return read(NotLeaderError(id, LeaderStore(id), ""));
-  }
-  auto now = loop_->Now();
-  Core& core = *group->core;
-  if (mode == ReadMode::kLease && core.HoldsLease(now)) {
-    ReadTicket ticket{ReadMode::kLease, core.term(), core.commit_index()};
-    group->waiting_reads.push_back({ticket, std::move(read)});
-    return;
-  }
-  uint64_t read_id = group->next_read_id++;
-  group->index_reads.emplace(read_id, std::move(read));
-  KVD_CHECK(core.ReadIndex(now, read_id).ok());
-  KVD_FAULT_POINT(kReadByIndex);
-  Schedule(*group);
-}
-
-bool Host::Confirm(GroupId id, const ReadTicket& ticket) const {
-  const Group* group = Find(id);
-  if (group == nullptr) return false;
-  if (ticket.mode == ReadMode::kReadIndex) return true;
-  return group->core->term() == ticket.term && group->core->HoldsLease(loop_->Now());
-}
-
 void Host::ChangeMembership(GroupId id, const MembershipChange& change,
                             std::function<void(absl::Status)> done) {
   Group* group = Find(id);
@@ -160,6 +121,19 @@ void Host::Campaign(GroupId id) {
   Schedule(*group);
 }
 
+void Host::EnableShortLeases() {
+  short_leases_ = true;
+  for (auto& [id, group] : groups_) group->core->EnableShortLeases();
+}
+
+void Host::OnUnreachable(StoreId store) {
+  for (auto& [id, group] : groups_) {
+    if (group->installing || group->tombstone_written || LeaderStore(id) != store) continue;
+    group->core->OnLeaderUnreachable(loop_->Now());
+    Schedule(*group);
+  }
+}
+
 void Host::Schedule(Group& group) {
   if (!group.dirty) {
     group.dirty = true;
@@ -208,6 +182,7 @@ void Host::RunTurn() {
   KVD_FAULT_POINT(kAfterSubmit);
   for (Group* group : groups) {
     OnRoleChange(*group);
+    AnnounceLeader(*group);
     ApplyCommitted(*group);
     FinishReads(*group);
     CheckMembershipDone(*group);
@@ -239,20 +214,6 @@ LogWrite Host::Collect(Group& group, Output& output, InFlightWrite& flight) {
   flight.parts.push_back({group.id, write.entries.back()->index, write.entries.back()->term});
   group.state_machine->Expect(write.entries);
   return write;
-}
-
-void Host::TakeReads(Group& group, const Output& output) {
-  for (const ReadState& read : output.reads) {
-    KVD_FAULT_POINT(kReadConfirmed);
-    auto node = group.index_reads.extract(read.id);
-    ReadTicket ticket{ReadMode::kReadIndex, group.core->term(), read.index};
-    group.waiting_reads.push_back({ticket, std::move(node.mapped())});
-  }
-  for (uint64_t read_id : output.failed_reads) {
-    KVD_FAULT_POINT(kReadsFailed);
-    auto node = group.index_reads.extract(read_id);
-    node.mapped()(NotLeaderError(group.id, LeaderStore(group.id), ""));
-  }
 }
 
 void Host::AwaitGathering(Group& group) {

@@ -95,7 +95,9 @@ class Host : public TransportHandler {
   // Calls `read`, perhaps at once, when the state machine reflects every write acknowledged before
   // now; it reads, then asks Confirm before it answers.
   void Read(GroupId group, ReadMode mode, ReadCallback read);
-  // The same, if it can be told at once.
+  // The same on a follower. `read` gets NotLeader if the read should go to the leader instead.
+  void FollowerRead(GroupId group, ReadCallback read);
+  // As Read, if no waiting is needed.
   std::optional<ReadTicket> TryRead(GroupId group, ReadMode mode);
   // The group's state machine can apply the entries that it has left.
   void ResumeApplying(GroupId group);
@@ -111,6 +113,8 @@ class Host : public TransportHandler {
   bool HandOver(GroupId group);
   // Starts an election at once; for the only voter of a group.
   void Campaign(GroupId group);
+  // See Core. Also applies to groups that start later.
+  void EnableShortLeases();
 
   // host_recover.cc
   // Brings a group back from the replica here, of which the log must end as the request says:
@@ -173,6 +177,7 @@ class Host : public TransportHandler {
   void OnMessages(std::vector<GroupMessage> messages) override;
   void OnChunk(StoreId from, SnapshotChunk chunk) override;
   void OnAck(SnapshotAck ack) override;
+  void OnUnreachable(StoreId store) override;
 
   // Told of what proposals, messages and snapshots bring, as it is taken in.
   std::function<void(uint64_t bytes)> on_taken_in;
@@ -207,7 +212,6 @@ class Host : public TransportHandler {
   void Schedule(Group& group);
   void RunTurn();
   LogWrite Collect(Group& group, Output& output, InFlightWrite& flight);
-  void TakeReads(Group& group, const Output& output);
   void AwaitGathering(Group& group);
   void SubmitWrite(std::vector<LogWrite> writes, InFlightWrite flight);
   void SubmitTurn(std::vector<LogWrite> writes, InFlightWrite flight);
@@ -218,6 +222,11 @@ class Host : public TransportHandler {
   Group* Find(GroupId group);
   const Group* Find(GroupId group) const;
 
+  // host_read.cc
+  void TakeReads(Group& group, const Output& output);
+  void FinishReads(Group& group);
+  void FailReads(Group& group);
+
   // host_tick.cc
   void Tick();
   void AwaitTick();
@@ -227,12 +236,11 @@ class Host : public TransportHandler {
   bool CanApply(Group& group);
   void ApplyCommitted(Group& group);
   void Halt(Group& group);
-  void FinishReads(Group& group);
   // Whether the state machine was not told yet.
   static bool RoleChanged(const Group& group);
   void OnRoleChange(Group& group);
+  static void AnnounceLeader(Group& group);
   void FailProposals(Group& group);
-  void FailReads(Group& group);
   void CheckMembershipDone(Group& group);
   Index NeededByFollowers(const Group& group) const;
   void MaybeTruncate(Group& group);
@@ -287,6 +295,7 @@ class Host : public TransportHandler {
   std::map<StoreId, DiskState> disks_;  // of the others
   uint64_t turn_bytes_ = 0;             // taken in since the last turn
   bool state_damaged_ = false;
+  bool short_leases_ = false;
   std::unique_ptr<Timer> tick_timer_;
   bool ticks_calmly_ = false;  // all groups are calm
   MonotonicTime next_truncate_;

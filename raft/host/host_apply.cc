@@ -85,29 +85,6 @@ void Host::Halt(Group& group) {
   FailReads(group);
 }
 
-void Host::FailReads(Group& group) {
-  std::vector<Group::WaitingRead> waiting;
-  waiting.swap(group.waiting_reads);
-  for (Group::WaitingRead& item : waiting)
-    item.read(NotLeaderError(group.id, LeaderStore(group.id), ""));
-}
-
-void Host::FinishReads(Group& group) {
-  if (group.halted) return FailReads(group);
-  if (group.waiting_reads.empty()) return;
-  std::vector<Group::WaitingRead> waiting;
-  waiting.swap(group.waiting_reads);
-  for (Group::WaitingRead& item : waiting) {
-    if (group.core->applied_index() >= item.ticket.index) {
-      item.read(item.ticket);
-    } else if (!group.core->IsLeader()) {
-      item.read(NotLeaderError(group.id, LeaderStore(group.id), ""));
-    } else {
-      group.waiting_reads.push_back(std::move(item));
-    }
-  }
-}
-
 bool Host::RoleChanged(const Group& group) {
   bool leads = group.core->IsLeader();
   return leads != group.led || (leads && group.led_term != group.core->term());
@@ -135,6 +112,14 @@ void Host::OnRoleChange(Group& group) {
     KVD_FAULT_POINT(kBecameLeader);
   }
   group.state_machine->OnRoleChange(leads, group.core->term());
+}
+
+void Host::AnnounceLeader(Group& group) {
+  ReplicaId leader =
+      group.core->LeaderExpectedBy() == kLongAgo ? group.core->leader() : ReplicaId();
+  if (leader == group.announced_leader) return;
+  group.announced_leader = leader;
+  if (leader) group.state_machine->OnLeaderKnown();
 }
 
 void Host::FailProposals(Group& group) {

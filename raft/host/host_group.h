@@ -67,6 +67,7 @@ struct Host::Group : public LogReader {
   bool dirty = false;
   bool led = false;
   Term led_term;
+  ReplicaId announced_leader;  // by StateMachine::OnLeaderKnown; 0 while the leadership changes
   bool tombstone_written = false;
   Index log_end_at_start;
   bool damage_reported = false;

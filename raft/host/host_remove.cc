@@ -11,7 +11,6 @@ void Host::StopGroup(GroupId id) {
   Group& group = *node.mapped();
   FailProposals(group);
   FailReads(group);
-  for (auto& [read_id, read] : group.index_reads) read(NotLeaderError(id, StoreId(), ""));
   group.senders.clear();
   if (group.membership_done) {
     group.membership_done(OutcomeUnknownError("the leader replica was removed"));

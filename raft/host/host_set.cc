@@ -79,4 +79,9 @@ void HostSet::OnAck(SnapshotAck ack) {
   On(IndexOf(ack.group), [ack](Host& host) { host.OnAck(ack); });
 }
 
+void HostSet::OnUnreachable(StoreId store) {
+  for (size_t i = 0; i < places_.size(); ++i)
+    On(i, [store](Host& host) { host.OnUnreachable(store); });
+}
+
 }  // namespace kvd::raft

@@ -37,6 +37,7 @@ class HostSet : public TransportHandler {
   void OnMessages(std::vector<GroupMessage> messages) override;
   void OnChunk(StoreId from, SnapshotChunk chunk) override;
   void OnAck(SnapshotAck ack) override;
+  void OnUnreachable(StoreId store) override;
 
   // host_set_all.cc: as Host, for whichever group is named.
   void CreateGroup(GroupId group, ReplicaId replica, const Configuration& configuration, Task done);
@@ -65,6 +66,7 @@ class HostSet : public TransportHandler {
 
   // Of all hosts.
   std::vector<GroupId> groups() const;
+  void EnableShortLeases();
   void SetDisk(DiskState state);
   DiskState DiskOf(StoreId store) const;
   uint64_t UnappliedBytes() const;

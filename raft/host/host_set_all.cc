@@ -49,6 +49,10 @@ std::vector<GroupId> HostSet::groups() const {
   return all;
 }
 
+void HostSet::EnableShortLeases() {
+  for (const Place& place : places_) place.host->EnableShortLeases();
+}
+
 void HostSet::SetDisk(DiskState state) {
   for (const Place& place : places_) place.host->SetDisk(state);
 }

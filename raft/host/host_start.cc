@@ -126,6 +126,7 @@ absl::Status Host::StartGroup(GroupLog log, StateMachine* state_machine) {
   initial.restarted = log.hard_state.term > Term();
   group->core = std::make_unique<Core>(log.replica, options_.core, std::move(initial), group.get(),
                                        loop_->Now(), loop_->random().Next());
+  if (short_leases_) group->core->EnableShortLeases();
   absl::Status alone = CheckNotAlone(*group->core, applied);
   if (!alone.ok()) return alone;
   state_machine->OnStart(

@@ -94,6 +94,8 @@ class StateMachine {
 
   // This replica started or ceased to lead. Proposals are accepted in between.
   virtual void OnRoleChange(bool leads, Term term) = 0;
+  // Another leader is known, or a leadership transfer has ended.
+  virtual void OnLeaderKnown() {}
 };
 
 }  // namespace kvd::raft

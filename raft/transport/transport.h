@@ -51,6 +51,8 @@ class TransportHandler {
   virtual void OnMessages(std::vector<GroupMessage> messages) = 0;
   virtual void OnChunk(StoreId from, SnapshotChunk chunk) = 0;
   virtual void OnAck(SnapshotAck ack) = 0;
+  // An attempt to connect to the store failed, and no other connection to it exists.
+  virtual void OnUnreachable(StoreId /*store*/) {}
 };
 
 }  // namespace kvd::raft

@@ -18,8 +18,9 @@ raft::HostOptions HostOptionsOf(const ServerOptions& options, StoreId store, Dis
   host.core.election_timeout_min = milliseconds(options.election_timeout_ms);
   host.core.heartbeat_interval = milliseconds(options.heartbeat_ms);
   host.core.lease_duration = milliseconds(options.election_timeout_ms * 9 / 10);
+  host.core.follower_reads = options.read_mode == "lease";
   host.core.rounds.bytes_max = 256 << 10;
-  host.core.cache_bytes_max = 8 << 20;
+  host.core.cache_bytes_max = MemoryShare(options, 8 << 20, 128);
   // A turn of the loop: 250 entries of 1 KiB take 25 ms if old values are read for each.
   host.core.apply_bytes_max = 256 << 10;
   host.tick_interval = milliseconds(std::max<uint64_t>(options.heartbeat_ms / 5, 2));

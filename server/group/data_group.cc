@@ -54,6 +54,11 @@ void DataGroup::Detach() {
   proposer_.Detach();
 }
 
+MonotonicTime DataGroup::LeaderExpectedBy() const {
+  bool runs = state_.attached && state_.host->Has(state_.group);
+  return runs ? state_.host->core(state_.group).LeaderExpectedBy() : kLongAgo;
+}
+
 void DataGroup::BoundResolve(OutputStep* step) const { shard::BoundResolve(state_, step); }
 
 absl::StatusOr<size_t> DataGroup::Apply(absl::Span<const raft::ApplyItem> items) {

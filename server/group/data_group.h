@@ -50,6 +50,8 @@ class DataGroup : public raft::StateMachine, public GroupEvents {
   const raft::Host& host() const { return *state_.host; }
   bool leads() const { return state_.leads; }
   Term term() const { return state_.term; }
+  // See raft::Core.
+  MonotonicTime LeaderExpectedBy() const;
   // See ReplicaState.
   bool ready() const { return state_.ready(); }
   absl::Status Unreadable(const absl::Status& status) const { return state_.Unreadable(status); }
@@ -133,6 +135,9 @@ class DataGroup : public raft::StateMachine, public GroupEvents {
     snapshots_.Install(std::move(stage), meta, replica, std::move(done));
   }
   void OnRoleChange(bool leads, Term term) override;
+  void OnLeaderKnown() override {
+    if (on_leader_known) on_leader_known();
+  }
 
  private:
   DataGroup(storage::Engine* engine, GroupId group, const DataGroupOptions& options,

@@ -23,10 +23,13 @@ void GroupReads::Prepare(const ReadSpec& spec, ReadPointCallback callback) {
   if (spec.consistency == Consistency::kSnapshot && spec.timestamp) {
     return PrepareSnapshotRead(spec.timestamp, mode, spec.of_leader, std::move(callback));
   }
-  replica_.host->Read(replica_.group, mode, [this, callback = std::move(callback)](auto ticket) {
+  auto read = [this, callback = std::move(callback)](auto ticket) {
     if (!ticket.ok()) return callback(ticket.status());
     callback(PointFor(replica_.meta.clock, *ticket));
-  });
+  };
+  if (!replica_.leads && spec.on_follower && mode == raft::ReadMode::kLease)
+    return replica_.host->FollowerRead(replica_.group, std::move(read));
+  replica_.host->Read(replica_.group, mode, std::move(read));
 }
 
 std::optional<ReadPoint> GroupReads::TryPrepare(const ReadSpec& spec) {

@@ -19,6 +19,8 @@ struct ReadSpec {
   std::optional<raft::ReadMode> mode;
   // Whether only the leader may respond, even to a read at a given timestamp.
   bool of_leader = false;
+  // Whether a follower may serve a linearizable read.
+  bool on_follower = false;
 };
 
 // The timestamp of a read. Confirm it after reading and before responding.

@@ -43,6 +43,7 @@ Node::Node(Loop* loop, raft::HostSet* host, Groups* groups, StoreCaller* caller,
                                          options_.address);
   router_->on_outdated = [this] { ReportSoon(); };
   MakeLanes(forwarders);
+  if (identity_.version >= kShortLeaseClusterVersion) host_->EnableShortLeases();
   NoteAddress(options_.store, options_.address);
   groups_->on_created = [this](GroupId id) {
     LocalGroup* local = groups_->Find(id);
@@ -50,6 +51,7 @@ Node::Node(Loop* loop, raft::HostSet* host, Groups* groups, StoreCaller* caller,
     local->group->timestamps().SetClusterClock(issued_.get());
     service::Dispatcher* dispatcher = &lanes_[host_->IndexOf(id)]->dispatcher();
     local->group->on_shards_changed = [dispatcher] { dispatcher->OnShardsChanged(); };
+    local->group->on_leader_known = [dispatcher, id] { dispatcher->OnLeaderKnown(id); };
     local->group->on_changes = [dispatcher, id] { dispatcher->OnChanges(id); };
     local->group->on_revision = [dispatcher](int64_t revision) {
       dispatcher->OnRevision(revision);
@@ -299,6 +301,8 @@ void Node::HandOver(GroupId group, StoreId to) {
   load_report_.TellLeads();
   if (groups_->Find(group) == nullptr || !host_->core(group).IsLeader()) return;
   ReplicaId target = host_->core(group).configuration().ReplicaOn(to);
+  // The controller learns only after seconds that a store is down, and not that it lags.
+  if (!host_->core(group).IsReadyToLead(loop_->Now(), target)) return;
   KVD_FAULT_POINT(kHandingOver);
   // One whose state is damaged would have to hand over again, and never be rebuilt.
   if (target && host_->MayHaveState(group, target)) (void)host_->TransferLeadership(group, target);

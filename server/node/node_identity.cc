@@ -45,6 +45,7 @@ void Node::TakeIdentity(const wire::ReportResponse& report) {
   ClusterIdentity told = IdentityOf(report.who());
   if (!identity_.MayBe(told) || !identity_.Learn(told)) return;
   for (const auto& [id, local] : groups_->all()) local.group->SetClusterVersion(identity_.version);
+  if (identity_.version >= kShortLeaseClusterVersion) host_->EnableShortLeases();
   if (controller_ != nullptr) controller_->set_birth(identity_.birth);
   if (on_identity) on_identity(identity_);
 }

@@ -18,6 +18,7 @@ namespace {
 
 // A larger request is not kept to be sent on elsewhere.
 constexpr size_t kKeptBytesMax = 256 << 10;
+constexpr Duration kLeaderNewsDelay = milliseconds(50);
 
 // One log entry is one group's: what names keys of several can't be done at once.
 absl::Status CheckOneGroup(const RequestItem& item, Router* router) {
@@ -52,6 +53,7 @@ Dispatcher::Dispatcher(Loop* loop, Router* router, Forwarder* forwarder, Identit
             SendStep(key, step, std::move(answer));
           })),
       turns_(loop),
+      leader_wait_(loop, options.held_max, options.held_bytes_max),
       watches_(std::make_unique<watch::ChangePolls>(loop, router, options.watch)),
       leases_(std::make_unique<lease::LeaseKeeper>(
           loop, router, [this](const lease::Office& office, RequestItem item, ItemCallback done) {
@@ -61,6 +63,7 @@ Dispatcher::Dispatcher(Loop* loop, Router* router, Forwarder* forwarder, Identit
 Dispatcher::~Dispatcher() {
   alive_.reset();
   turns_.EndAll();
+  leader_wait_.ResumeAll();
   transactions_.reset();
   watches_.reset();
   leases_.reset();
@@ -202,6 +205,9 @@ void Dispatcher::Dispatch(const RequestPtr& request) {
     absl::Status over = NotLeaderError(route.group, StoreId(), "");
     return Refuse(request->item, route, over, request->done);
   }
+  if (!read && route.here != nullptr &&
+      AwaitLeader(request, route.group, route.here->LeaderExpectedBy()))
+    return;
   bool elsewhere = route.here == nullptr || (!read && !route.here->leads());
   if (elsewhere && CanForward(*request, route)) return Forward(request, route);
   if (route.here == nullptr) {
@@ -450,6 +456,11 @@ void Dispatcher::OnForwarded(const RequestPtr& request, const Route& route, bool
     bool other = next.group != route.group || next.leader != route.leader;
     --request->hops;
     if (other && next.group) return Dispatch(request);
+    // The replica here is about to learn that its leader is gone.
+    bool first = request->leader_deadline == kLongAgo;
+    if (first && next.here != nullptr && info.kind != ErrorKind::kShardMoved && !next.guessed &&
+        AwaitLeader(request, next.group, loop_->Now() + kLeaderNewsDelay))
+      return;
   }
   // A guess that was wrong tells the client nothing: the group has no known leader.
   if (!answer.ok() && free && route.guessed) answer = NotLeadingError(route, identity_.store);

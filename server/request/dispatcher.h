@@ -11,6 +11,7 @@
 #include <string>
 
 #include "raft/host/host.h"
+#include "server/request/leader_wait.h"
 #include "server/request/lease/lease_keeper.h"
 #include "server/request/protocol/router.h"
 #include "server/request/protocol/translate.h"
@@ -87,6 +88,8 @@ class Dispatcher {
 
   // The shards of a group here have changed, or an output is published: what was held may go on.
   void OnShardsChanged();
+  // Resumes the requests that wait for the group's leader: DataGroup::on_leader_known.
+  void OnLeaderKnown(GroupId group) { leader_wait_.Wake(group); }
 
   // Looks after the group's parts of writes over several groups: DataGroup::on_transactions.
   void TendTransactions(GroupId group);
@@ -105,12 +108,14 @@ class Dispatcher {
     ItemCallback done;
     std::string key;  // that it goes by; with `reverse` the end of its range
     bool reverse = false;
-    MonotonicTime held_until = kLongAgo;  // if it was held
-    int hops = 0;                         // places that it may still go on to
-    GroupId meant;                        // by the store that passed it on; 0: not told
-    std::shared_ptr<Pieces> pieces;       // of files that it reads; null: nothing was missing
-    std::optional<lease::Office> office;  // a write: only while it lasts
-    bool in_turn = false;                 // a read that has waited for its turn
+    MonotonicTime held_until = kLongAgo;       // if it was held
+    int hops = 0;                              // places that it may still go on to
+    GroupId meant;                             // by the store that passed it on; 0: not told
+    std::shared_ptr<Pieces> pieces;            // of files that it reads; null: nothing was missing
+    std::optional<lease::Office> office;       // a write: only while it lasts
+    bool in_turn = false;                      // a read that has waited for its turn
+    bool needs_leader = false;                 // a read that a follower could not serve
+    MonotonicTime leader_deadline = kLongAgo;  // if it has waited for a leader
   };
   using RequestPtr = std::shared_ptr<Request>;
   struct Held {
@@ -150,6 +155,8 @@ class Dispatcher {
   void ToOtherLoop(const RequestPtr& request, const Route& route);
   void OnForwarded(const RequestPtr& request, const Route& route, bool kept,
                    absl::StatusOr<ResponseItem> answer);
+  // Whether the request now waits for a new leader of the group, until `until` at the latest.
+  bool AwaitLeader(const RequestPtr& request, GroupId group, MonotonicTime until);
   void Hold(const RequestPtr& request, absl::Status late);
   // The group here does not serve `key`: waits, goes on elsewhere, or refuses.
   void NotServed(const RequestPtr& request, const Route& route, std::string_view key);
@@ -187,6 +194,7 @@ class Dispatcher {
   // To be called when the write is applied: then others have their turn at its keys. Null: nobody
   // waits.
   std::function<void()> EndOfTurns(const RequestItem& write);
+  bool FollowerMayServe(const Request& request, const Route& route) const;
   void ExecuteRead(const RequestPtr& request, const Route& route, bool read_index);
   void Read(const RequestPtr& request, const Route& route,
             const absl::StatusOr<shard::ReadPoint>& point);
@@ -211,6 +219,7 @@ class Dispatcher {
   const DispatcherOptions options_;
   std::unique_ptr<Transactions> transactions_;
   Turns turns_;
+  LeaderWait leader_wait_;
   std::unique_ptr<watch::ChangePolls> watches_;
   std::unique_ptr<lease::LeaseKeeper> leases_;
   std::deque<Held> held_;

@@ -1,8 +1,25 @@
-// What a group's leader answers from its memory: how keys change, and how long leases last.
+// Requests that need a group's leader: the wait for one, and the watches and leases that it serves
+// from its memory.
+#include <algorithm>
+
 #include "proto/types/own_keys.h"
 #include "server/request/dispatcher.h"
 
 namespace kvd::service {
+
+bool Dispatcher::AwaitLeader(const RequestPtr& request, GroupId group, MonotonicTime until) {
+  // Below half of a client's attempt timeout, after which the client reduces its window.
+  constexpr Duration kWaitMax = milliseconds(900);
+  if (until == kLongAgo || alive_ == nullptr) return false;
+  MonotonicTime now = loop_->Now();
+  if (request->leader_deadline == kLongAgo) request->leader_deadline = now + kWaitMax;
+  until = std::min(until, request->leader_deadline);
+  auto resume = [this, request] {
+    if (alive_ != nullptr) return Dispatch(request);
+    Refuse(request->item, Route(), absl::UnavailableError("the store is stopping"), request->done);
+  };
+  return now < until && leader_wait_.Add(group, until, request->item.ByteSizeLong(), resume);
+}
 
 void Dispatcher::AwaitChanges(const RequestPtr& request, const Route& route) {
   watches_->Begin(route.group, request->item.changes(),

@@ -106,11 +106,20 @@ std::function<void()> Dispatcher::EndOfTurns(const RequestItem& write) {
   };
 }
 
+// A forwarded request is refused, so that its sender learns the leader.
+bool Dispatcher::FollowerMayServe(const Request& request, const Route& route) const {
+  const v1::MultiGetRequest& keys = request.item.multi_get();
+  bool plain = request.item.has_get() ||
+               (request.item.has_multi_get() && !keys.tell_unchanged() && keys.turn_key().empty());
+  return plain && !request.needs_leader && !request.office && CanForward(request, route);
+}
+
 void Dispatcher::ExecuteRead(const RequestPtr& request, const Route& route, bool read_index) {
   auto spec = ToReadSpec(ReadOptionsOf(request->item));
   if (!spec.ok()) return Refuse(request->item, route, spec.status(), request->done);
   if (read_index) spec->mode = raft::ReadMode::kReadIndex;
   spec->of_leader = request->item.multi_get().tell_unchanged();
+  spec->on_follower = FollowerMayServe(*request, route);
   route.here->reads().Prepare(
       *spec, [this, request, route](const absl::StatusOr<shard::ReadPoint>& point) {
         Read(request, route, point);
@@ -121,8 +130,11 @@ void Dispatcher::Read(const RequestPtr& request, const Route& route,
                       const absl::StatusOr<shard::ReadPoint>& point) {
   if (!point.ok()) {
     Route now = RouteOf(*request);
-    if (InfoOf(point.status()).kind == ErrorKind::kNotLeader && CanForward(*request, now))
-      return Forward(request, now);
+    if (InfoOf(point.status()).kind == ErrorKind::kNotLeader) {
+      if (now.here != nullptr && AwaitLeader(request, now.group, now.here->LeaderExpectedBy()))
+        return;
+      if (CanForward(*request, now)) return Forward(request, now);
+    }
     return Refuse(request->item, now, point.status(), request->done);
   }
   KVD_FAULT_POINT(kReadPrepared);
@@ -140,6 +152,11 @@ void Dispatcher::Read(const RequestPtr& request, const Route& route,
     request->pieces = std::make_shared<Pieces>(kEtcdRangeReadBytes);
     return Read(request, route, point);
   }
+  // The leader learns first that a lock is released or a shard has arrived. Its caches are warmer,
+  // and a second attempt there needs no round trip.
+  bool on_follower = point->ticket && !route.here->leads();
+  if (on_follower && (!whole || !status.ok()) && !std::exchange(request->needs_leader, true))
+    return Dispatch(request);
   if (!whole) return AwaitDisk(request, route);
   if (InfoOf(status).kind == ErrorKind::kShardMoved)
     return NotServed(request, route, FromAbsl(status.message()));

@@ -55,3 +55,4 @@ kvd_test(access_scenario_test SRCS scenarios/access_scenario_test.cc DEPS kvd_sc
 kvd_test(leaderless_scenario_test SRCS scenarios/leaderless_scenario_test.cc DEPS kvd_scenario_world)
 kvd_test(retention_scenario_test SRCS scenarios/retention_scenario_test.cc DEPS kvd_scenario_world)
 kvd_test(watch_scenario_test SRCS scenarios/watch_scenario_test.cc DEPS kvd_scenario_world)
+kvd_test(failover_scenario_test SRCS scenarios/failover_scenario_test.cc DEPS kvd_scenario_world)

@@ -168,13 +168,18 @@ void GrpcTransport::OnLinkEnded(Peer& peer, bool was_open, const std::string& wh
   NoteEnded(peer.store, std::exchange(peer.who, pb::Who()));
   if (peer.incoming == nullptr) peer.queue.outbox.Clear();
   auto now = loop_->Now();
-  if (!peer.silent_since) peer.silent_since = now;
+  bool was_responding = !peer.silent_since;
+  if (was_responding) peer.silent_since = now;
+  if (!was_responding && peer.incoming == nullptr && handler_ != nullptr)
+    handler_->OnUnreachable(peer.store);
   if (!peer.reported && peer.incoming == nullptr && now - *peer.silent_since >= kReportedAfter) {
     peer.reported = true;
     if (on_reached_) on_reached_(peer.store, peer.address, why.empty() ? "no response" : why);
   }
   // What broke one stream may be wrong with the connection.
   if (was_open || now - peer.connected_at > kChannelRenewal) Connect(peer, peer.address);
+  // The first attempt is immediate: its failure shows that the peer's process has exited.
+  if (was_open && was_responding && peer.incoming == nullptr) return StartLink(peer);
   // What is sent during the pause waits, so that the first batch after it has something to say.
   peer.pause = loop_->After(options_.reconnect_after, [this, &peer] {
     peer.pause.reset();
@@ -217,6 +222,10 @@ void GrpcTransport::Detach(StoreId store, MessageLink* link) {
     peers_.erase(it);
   } else if (OpenLink(peer) == nullptr) {
     peer.queue.outbox.Clear();
+    if (stopped_ || peer.outgoing != nullptr) return;
+    // A new channel: the old one may still report an earlier failure.
+    Connect(peer, peer.address);
+    StartLink(peer);
   }
 }
 

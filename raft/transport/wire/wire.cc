@@ -28,7 +28,7 @@ bool InRange(Numbers... numbers) {
 
 bool NumbersInRange(const internal::v1::Message& in) {
   return InRange(in.term(), in.index(), in.log_term(), in.commit(), in.hint_index(), in.hint_term(),
-                 in.round(), in.sent_at_ns(), in.echo_ns(), in.closed_index()) &&
+                 in.round(), in.sent_at_ns(), in.echo_ns(), in.closed_index(), in.promise_ns()) &&
          in.wall_ms() <= kWallMillisMax;
 }
 
@@ -92,6 +92,7 @@ void WriteNumbers(Writer& w, const internal::v1::Message& m) {
                           m.leave()}) {
     w.Varint(number);
   }
+  if (m.promise_ns() != 0) w.Varint(m.promise_ns());
   w.Varint(static_cast<uint64_t>(m.entries_size()));
   for (const auto& e : m.entries()) {
     w.Varint(e.term());
@@ -184,6 +185,7 @@ void ToWire(const GroupMessage& in, internal::v1::Message* out) {
   out->set_needs_state(m.needs_state);
   out->set_state_damaged(m.state_damaged);
   out->set_leave(m.leave);
+  out->set_promise_ns(static_cast<uint64_t>(m.promise.count()));
   out->set_transfer(m.transfer);
   out->set_from_store(m.from_store.value());
   out->set_repair(static_cast<uint32_t>(m.repair));
@@ -194,7 +196,7 @@ bool FromWire(internal::v1::Message* in, GroupMessage* out) {
   out->group = GroupId(in->group_id());
   Message& m = out->message;
   if (in->type() < static_cast<uint32_t>(MessageType::kAppend) ||
-      in->type() > static_cast<uint32_t>(MessageType::kRepairReply) ||
+      in->type() > static_cast<uint32_t>(MessageType::kReadIndexReply) ||
       in->repair() > static_cast<uint32_t>(RepairAnswer::kCompacted)) {
     return false;
   }
@@ -222,6 +224,7 @@ bool FromWire(internal::v1::Message* in, GroupMessage* out) {
   m.needs_state = in->needs_state();
   m.state_damaged = in->state_damaged();
   m.leave = in->leave();
+  m.promise = Duration(static_cast<int64_t>(in->promise_ns()));
   m.transfer = in->transfer();
   m.from_store = StoreId(in->from_store());
   m.repair = static_cast<RepairAnswer>(in->repair());

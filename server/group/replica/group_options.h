@@ -64,6 +64,8 @@ struct GroupEvents {
   std::function<void()> on_transactions;
   // Keys have changed while ChangeLog::Listen was on, or this replica's role has changed.
   std::function<void()> on_changes;
+  // See raft::StateMachine::OnLeaderKnown.
+  std::function<void()> on_leader_known;
   // Entries were applied to etcd's keyspace, which now has this revision.
   std::function<void(int64_t)> on_revision;
   // Every applied entry, for checkers and metrics.

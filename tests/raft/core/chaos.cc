@@ -27,6 +27,7 @@ enum Kind {
   kRead,
   kCampaign,
   kDamage,
+  kRefuse,
   kKinds
 };
 
@@ -40,7 +41,7 @@ Chaos::Chaos(uint64_t seed) : seed_(seed), random_(seed), late_random_(seed ^ 0x
   options_.rounds.bytes_max = random_.Chance(0.5) ? 300 : 0;
   options_.rounds.gather_commands_min = 1;
   // Some of these dominate a run, some are absent from it.
-  weights_ = {600, 300, 60, 1, 30, 5, 5, 2, 20, 2, 4, 2, 6, 1, 2, 8, 3, 2};
+  weights_ = {600, 300, 60, 1, 30, 5, 5, 2, 20, 2, 4, 2, 6, 1, 2, 16, 3, 2, 6};
   for (size_t kind = kPropose; kind < kKinds; ++kind) {
     if (kind == kStart || kind == kSnapshot) continue;
     auto pick = random_.Below(6);
@@ -82,6 +83,9 @@ void Chaos::Start(ReplicaId id) {
   node.reads.clear();
   node.core = std::make_unique<Core>(id, options_, std::move(initial), &node.disk, Now(node),
                                      random_.Next());
+  // Some replicas run a version that has neither short leases nor follower reads.
+  node.old_version = late_random_.Chance(0.15);
+  if (!node.old_version) node.core->EnableShortLeases();
   Note(absl::StrCat("start ", id.value(), " applied ", node.applied.value()));
 }
 
@@ -187,6 +191,7 @@ void Chaos::Event() {
     case kMembers: return ChangeMembers();
     case kCampaign: return Campaign();
     case kDamage: return Damage();
+    case kRefuse: return RefuseConnections();
     default: return AskToRead();
   }
 }
@@ -203,6 +208,8 @@ void Chaos::Deliver() {
     if (network_.size() < 2000) network_.push_back(std::move(m));
     return;
   }
+  bool of_leader = m.type == MessageType::kAppend || m.type == MessageType::kHeartbeat;
+  if (node.old_version && of_leader) m.promise = Duration::zero();
   Note(Describe(m));
   node.core->Step(Now(node), m);
   Settle(m.to);
@@ -260,12 +267,15 @@ void Chaos::Propose() {
 }
 
 void Chaos::AskToRead() {
-  ReplicaId id = PickLeader();
+  ReplicaId id = random_.Chance(0.5) ? PickLeader() : Pick();
   if (!id) return;
   Node& node = nodes_.at(id);
+  if (!node.core || node.paused) return;
   uint64_t read = node.next_read++;
   node.reads[read] = acknowledged_;
-  if (node.core->ReadIndex(Now(node), read).ok()) Settle(id);
+  absl::Status asked = node.core->IsLeader() ? node.core->ReadIndex(Now(node), read)
+                                             : node.core->FollowerRead(Now(node), read);
+  if (asked.ok()) Settle(id);
 }
 
 ChaosReport Chaos::Run(uint64_t events) {

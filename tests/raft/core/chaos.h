@@ -46,6 +46,7 @@ class Chaos {
     Configuration durable_configuration;
     bool ran = false;
     bool paused = false;
+    bool old_version = false;
     bool led = false;
     double rate = 1;
     uint64_t next_read = 1;
@@ -71,6 +72,7 @@ class Chaos {
   void SendSnapshot();
   void Transfer();
   void Campaign();
+  void RefuseConnections();
   void ChangeMembers();
   void AskToRead();
 

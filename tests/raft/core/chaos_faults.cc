@@ -174,6 +174,15 @@ void Chaos::Campaign() {
   Settle(id);
 }
 
+// Whether or not the leader is alive.
+void Chaos::RefuseConnections() {
+  for (auto& [id, node] : nodes_) {
+    if (!node.core || node.paused || node.old_version || random_.Chance(0.2)) continue;
+    node.core->OnLeaderUnreachable(Now(node));
+    Settle(id);
+  }
+}
+
 void Chaos::ChangeMembers() {
   ReplicaId id = PickLeader();
   if (!id) return;

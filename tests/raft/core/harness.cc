@@ -235,6 +235,8 @@ std::string Describe(const Message& m) {
       absl::StrAppend(&out, " wanted=", m.index.value(), "/", m.log_term.value(),
                       " from=", m.hint_index.value());
       break;
+    case MessageType::kReadIndex:
+    case MessageType::kReadIndexReply: break;
     case MessageType::kRepairReply: {
       static constexpr const char* kAnswers[] = {"nothing", "has", "lacks", "damaged", "compacted"};
       absl::StrAppend(&out, " wanted=", m.hint_index.value(), "/", m.hint_term.value(), " ",

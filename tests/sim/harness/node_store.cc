@@ -236,6 +236,9 @@ void NodeStore::AnswerNetwork() {
       p.host->OnChunk(from, std::move(chunk));
     });
   };
+  endpoint.on_unreachable = [loop = transport_loop, &p](StoreId store) {
+    loop->Post([&p, store] { p.host->OnUnreachable(store); });
+  };
   endpoint.on_ack = [loop = transport_loop, &p](raft::SnapshotAck ack) {
     loop->Post([&p, ack] { p.host->OnAck(ack); });
   };
@@ -274,6 +277,7 @@ void NodeStore::Crash() {
   lost_state_ = !HasStates();
   std::erase_if(given_up_, [this](GroupId group) { return !Rebuilds(group); });
   network_->endpoints.erase(id_.value());
+  network_->RefuseConnections(id_.value());
   const uint64_t life = id_.value() << 32 | starts_;
   network_->ended.insert(life);
   for (auto& [node, endpoint] : network_->endpoints) {

@@ -27,6 +27,25 @@ Duration SimNetwork::Delay() {
   return faults.delay_min + Duration(static_cast<int64_t>(random.Below(spread + 1)));
 }
 
+void SimNetwork::ReportUnreachable(Node store, Node to) {
+  auto it = endpoints.find(to);
+  if (it != endpoints.end() && it->second.on_unreachable) it->second.on_unreachable(StoreId(store));
+}
+
+void SimNetwork::Cut(Node from, Node to) {
+  cut_.insert({from, to});
+  if (scheduler_->random().Chance(0.5)) ReportUnreachable(from, to);
+}
+
+void SimNetwork::RefuseConnections(Node store) {
+  // After the messages in flight, except for the late ones.
+  scheduler_->After(faults.delay_max, [this, store] {
+    for (const auto& [node, endpoint] : endpoints) {
+      if (node != store && !IsCut(store, node)) ReportUnreachable(store, node);
+    }
+  });
+}
+
 void SimNetwork::Carry(Node from, Node to, bool may_double, const std::function<void()>& arrive) {
   Random& random = scheduler_->random();
   ++carried;

@@ -42,7 +42,10 @@ class SimNetwork {
   explicit SimNetwork(Scheduler* scheduler) : scheduler_(scheduler) {}
 
   NetworkFaults faults;
-  void Cut(Node from, Node to) { cut_.insert({from, to}); }
+  // Some cuts refuse connections, as a firewall can.
+  void Cut(Node from, Node to);
+  // The other stores find that connections to the store are refused, if the network carries that.
+  void RefuseConnections(Node store);
   void Mend(Node from, Node to) { cut_.erase({from, to}); }
   void MendAll() { cut_.clear(); }
   bool IsCut(Node from, Node to) const { return cut_.contains({from, to}); }
@@ -59,6 +62,7 @@ class SimNetwork {
     std::function<void(StoreId, uint64_t life)> on_ended;
     std::function<void(StoreId, raft::SnapshotChunk)> on_chunk;
     std::function<void(raft::SnapshotAck)> on_ack;
+    std::function<void(StoreId)> on_unreachable;
     std::function<void(service::RequestItem, service::ItemCallback)> on_request;
     std::function<void(internal::v1::StoreRequest, node::StoreDone)> on_store_request;
   };
@@ -90,6 +94,7 @@ class SimNetwork {
 
  private:
   Duration Delay();
+  void ReportUnreachable(Node store, Node to);
 
   Scheduler* const scheduler_;
   std::set<std::pair<Node, Node>> cut_;

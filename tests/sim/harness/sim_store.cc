@@ -154,6 +154,9 @@ void SimStore::Start() {
   p.dispatcher = std::make_unique<service::Dispatcher>(
       p.loop.get(), p.router.get(), p.caller.get(),
       service::Identity{kCluster, id_, AddressOf(id_.value())});
+  p.group->on_leader_known = [&p] { p.dispatcher->OnLeaderKnown(kGroup); };
+  // The others have not learned the cluster version.
+  if ((id_.value() + starts_) % 5 != 0) p.host->EnableShortLeases();
   p.change = std::make_unique<node::ReplicaChange>(p.loop.get(), p.host.get(), p.group.get());
   AnswerNetwork();
   ScheduleFlush();
@@ -172,6 +175,9 @@ void SimStore::AnswerNetwork() {
     loop->Post([&p, from, chunk = std::move(chunk)]() mutable {
       p.host->OnChunk(from, std::move(chunk));
     });
+  };
+  endpoint.on_unreachable = [loop, &p](StoreId store) {
+    loop->Post([&p, store] { p.host->OnUnreachable(store); });
   };
   endpoint.on_ack = [loop, &p](raft::SnapshotAck ack) {
     loop->Post([&p, ack] { p.host->OnAck(ack); });
@@ -205,6 +211,7 @@ void SimStore::Crash() {
   lost_state_ = !has_state();
   rebuilding_ = rebuilding();
   network_->endpoints.erase(id_.value());
+  network_->RefuseConnections(id_.value());
   process_->log_store->Crash(scheduler_->random());
   process_.reset();
   engine_.Crash();

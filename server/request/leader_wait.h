@@ -1,0 +1,45 @@
+// Requests that wait for the new leader of their group, so that clients need not back off and
+// retry. Lives on one loop.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <vector>
+
+#include "proto/util/ids.h"
+#include "raft/runtime/loop.h"
+
+namespace kvd::service {
+
+class LeaderWait {
+ public:
+  LeaderWait(Loop* loop, size_t requests_max, size_t bytes_max)
+      : loop_(loop), requests_max_(requests_max), bytes_max_(bytes_max) {}
+
+  // Runs `resume` after Wake, or at `until` at the latest. False if too many requests wait.
+  bool Add(GroupId group, MonotonicTime until, size_t bytes, Task resume);
+  // Resumes the group's requests, after the current task of the loop.
+  void Wake(GroupId group);
+  // Resumes all requests immediately.
+  void ResumeAll();
+
+ private:
+  struct Queue {
+    std::vector<Task> requests;
+    size_t bytes = 0;
+    MonotonicTime until = MonotonicTime::max();
+    std::unique_ptr<Timer> timer;
+  };
+
+  void Resume(GroupId group);
+
+  Loop* const loop_;
+  const size_t requests_max_;
+  const size_t bytes_max_;
+  std::map<GroupId, Queue> queues_;
+  size_t requests_ = 0;
+  size_t bytes_ = 0;
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace kvd::service

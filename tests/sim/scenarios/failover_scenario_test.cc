@@ -1,0 +1,83 @@
+// Failover and follower reads in a whole cluster, in simulated time.
+#include "gtest/gtest.h"
+#include "tests/sim/scenarios/scenario_world.h"
+
+namespace kvd::sim {
+namespace {
+
+class FailoverScenario : public testing::TestWithParam<uint64_t> {
+ protected:
+  static constexpr GroupId kData{2};
+
+  FailoverScenario() : world_(Layout{.seed = GetParam(), .groups = {{1, 2, 3}}, .cuts = {}}) {
+    world_.Elapse(std::chrono::seconds(5));
+    EXPECT_TRUE(world_.asker().Put("k", "v").ok());
+    leader_ = Host(1).LeaderStore(kData).value();
+    follower_ = leader_ % 3 + 1;
+  }
+
+  raft::HostSet& Host(uint64_t store) { return *world_.store(store).process().host; }
+
+  // One attempt, as by a client that does not retry.
+  service::ResponseItem AskOnce(uint64_t store, const service::RequestItem& item) {
+    NodeProcess& process = world_.store(store).process();
+    auto response = std::make_shared<std::optional<service::ResponseItem>>();
+    size_t lane = process.host->IndexOf(kData);
+    process.host->loop(lane)->Post([&process, lane, item, response] {
+      process.node->lane(lane).dispatcher().Execute(
+          item, [response](const auto& out) { *response = out; });
+    });
+    EXPECT_TRUE(world_.Await([&] { return response->has_value(); }, std::chrono::seconds(30)));
+    return response->value_or(service::ResponseItem());
+  }
+
+  ScenarioWorld world_;
+  uint64_t leader_ = 0;
+  uint64_t follower_ = 0;
+};
+
+TEST_P(FailoverScenario, PutWaitsForTheNewLeaderOfACrashedOne) {
+  world_.Crash({leader_});
+  MonotonicTime crashed = world_.scheduler().now();
+  service::RequestItem put;
+  put.mutable_put()->set_key("k");
+  EXPECT_EQ(service::ErrorOf(AskOnce(follower_, put)), absl::OkStatus());
+  EXPECT_LT(world_.scheduler().now() - crashed, raft::CoreOptions().election_timeout_min);
+}
+
+TEST_P(FailoverScenario, CrashedStoreIsNotReadyToLead) {
+  const raft::Core& core = Host(leader_).core(kData);
+  auto ready = [&] {
+    return core.IsReadyToLead(world_.store(leader_).process().loop->Now(),
+                              core.configuration().ReplicaOn(StoreId(follower_)));
+  };
+  EXPECT_TRUE(ready());
+  world_.Crash({follower_});
+  world_.Elapse(milliseconds(400));
+  EXPECT_FALSE(ready());
+}
+
+TEST_P(FailoverScenario, FollowerServesAGet) {
+  world_.Elapse(std::chrono::seconds(1));
+  service::RequestItem get;
+  get.mutable_get()->set_key("k");
+  service::ResponseItem response = AskOnce(follower_, get);
+  EXPECT_EQ(response.get().version().value(), "v");
+  EXPECT_EQ(response.get().header().store_id(), follower_);
+}
+
+TEST_P(FailoverScenario, RoundTripOf300MsCausesNoElectionAndKeepsTheLease) {
+  Term term = Host(leader_).core(kData).term();
+  world_.network().faults.delay_min = milliseconds(145);
+  world_.network().faults.delay_max = milliseconds(155);
+  service::RequestItem put;
+  put.mutable_put()->set_key("k");
+  for (int i = 0; i < 30; ++i) ASSERT_EQ(service::ErrorOf(AskOnce(leader_, put)), absl::OkStatus());
+  EXPECT_EQ(Host(leader_).core(kData).term(), term);
+  EXPECT_TRUE(Host(leader_).core(kData).HoldsLease(world_.store(leader_).process().loop->Now()));
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, FailoverScenario, testing::Range<uint64_t>(1, 6));
+
+}  // namespace
+}  // namespace kvd::sim
