@@ -86,14 +86,15 @@ template <class Operation, class Accept>
 void KvService::ServeUnary(Accept accept) {
   using Request = typename Operation::Request;
   using Response = typename Operation::Response;
-  auto handle = [this](Request* request, auto answer) {
+  auto handle = [this](const Peer& peer, Request* request, auto answer) {
     RequestItem item;
     Operation::MutableRequestOf(&item)->Swap(request);
-    Execute(std::move(item), [answer = std::move(answer)](ResponseItem out) {
+    Execute(std::move(item), [this, &peer, answer = std::move(answer)](ResponseItem out) {
       absl::Status status = ErrorOf(out);
       // Else the client would get an empty response, as if the key were missing.
       if (status.ok() && !Operation::HasResponse(out))
         status = OutcomeUnknownError("the response type does not match the request");
+      if (!stopped_) batch_->NoteWrite(peer.address);
       answer(status, Operation::MutableResponseOf(&out));
     });
   };
@@ -135,6 +136,7 @@ void KvService::Start(grpc::ServerCompletionQueue* queue, Gate* gate) {
   AcceptPipeline();
   AcceptScan();
   AcceptWatch();
+  AcceptMultiWatch();
 }
 
 }  // namespace kvd::service

@@ -10,8 +10,10 @@
 #include "kvd/v1/kv.grpc.pb.h"
 #include "server/grpc/auth/gate.h"
 #include "server/grpc/transport/answer_budget.h"
+#include "server/grpc/transport/response_batch.h"
 #include "server/http/metrics.h"
 #include "server/request/dispatcher.h"
+#include "server/request/subscription.h"
 
 namespace kvd::service {
 
@@ -50,7 +52,8 @@ class KvService {
         metrics_(s.metrics),
         slow_after_(s.slow_after),
         service_(*s.service),
-        budget_(std::make_shared<AnswerBudget>(s.answer_bytes_max)) {}
+        budget_(std::make_shared<AnswerBudget>(s.answer_bytes_max)),
+        batch_(std::make_shared<ResponseBatch>(s.loop)) {}
 
   // How long each other store takes to answer a Raft message: the longer, the more requests may be
   // under way at a time. Call it before Start.
@@ -68,6 +71,7 @@ class KvService {
   class PipelineStream;
   class ScanStream;
   class WatchStream;
+  class MultiWatchStream;
 
   // Has the dispatcher execute the request, and counts it in the metrics.
   void Execute(RequestItem item, ItemCallback done);
@@ -81,10 +85,11 @@ class KvService {
   void StartUnary();
   // Once a second: sets how many requests may be under way, by the other stores' round trips.
   void Duty();
-  // In pipeline_stream.cc, scan_stream.cc and watch_stream.cc: accept streams from now on.
+  // In the files *_stream.cc: accept streams from now on.
   void AcceptPipeline();
   void AcceptScan();
   void AcceptWatch();
+  void AcceptMultiWatch();
 
   CqLoop* const loop_;
   Dispatcher* const dispatcher_;
@@ -96,6 +101,8 @@ class KvService {
   Gate* gate_ = nullptr;  // null: nothing is checked or audited
   // Calls may outlive the service.
   const std::shared_ptr<AnswerBudget> budget_;
+  const std::shared_ptr<ResponseBatch> batch_;
+  const std::shared_ptr<watch::WatchDirectory> watches_ = std::make_shared<watch::WatchDirectory>();
   std::function<std::map<StoreId, Duration>()> round_trips_;
   std::unique_ptr<Timer> duty_;
   bool stopped_ = false;

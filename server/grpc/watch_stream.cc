@@ -3,7 +3,6 @@
 #include "server/grpc/auth/stream_pass.h"
 #include "server/grpc/kv_service.h"
 #include "server/grpc/transport/unary.h"
-#include "server/request/watch_reader.h"
 
 namespace kvd::service {
 
@@ -25,9 +24,10 @@ class KvService::WatchStream : public std::enable_shared_from_this<WatchStream> 
           if (!allowed.ok()) return Finish(allowed);
           absl::Status valid = watch::CheckWatch(request_);
           if (!valid.ok()) return Finish(valid);
-          connection_ = owner_->loop_->requests()->Of(context_.peer());
-          reader_ =
-              std::make_shared<watch::WatchReader>(owner_->loop_, owner_->dispatcher_, request_);
+          peer_ = context_.peer();
+          connection_ = owner_->loop_->requests()->Of(peer_);
+          subscription_ = std::make_shared<watch::Subscription>(owner_->loop_, owner_->dispatcher_,
+                                                                owner_->watches_, request_);
           Next();
         }));
   }
@@ -43,22 +43,18 @@ class KvService::WatchStream : public std::enable_shared_from_this<WatchStream> 
 
   void Await() {
     if (owner_->stopped_) return Finish(absl::UnavailableError("the store is stopping"));
-    reader_->Next([self = shared_from_this()](absl::StatusOr<v1::WatchResponse> page) {
+    subscription_->Next([self = shared_from_this()](const auto& page) {
       if (!page.ok()) return self->Finish(page.status());
-      self->response_ = *std::move(page);
-      self->Write();
+      self->owner_->loop_->requests()->Add(self->connection_,
+                                           [self, next = *page] { self->Write(*next); });
     });
   }
 
-  void Write() {
-    absl::Status allowed = pass_.Next(response_);
+  void Write(const watch::WatchPage& page) {
+    if (owner_->stopped_) return Finish(absl::UnavailableError("the store is stopping"));
+    absl::Status allowed = pass_.Next(page.response);
     if (!allowed.ok()) return Finish(allowed);
-    const Identity& identity = owner_->dispatcher_->identity();
-    v1::ResponseHeader* header = response_.mutable_header();
-    header->set_cluster_id(identity.cluster.value());
-    header->set_store_id(identity.store.value());
-    header->set_token(response_.resolved());
-    size_t bytes = response_.ByteSizeLong();
+    size_t bytes = page.bytes;
     if (bytes >= AnswerBudget::kCountedBytesMin) {
       absl::Status room = budget_->Check(bytes);
       // The client goes on later, from the message before.
@@ -66,7 +62,8 @@ class KvService::WatchStream : public std::enable_shared_from_this<WatchStream> 
       budget_->Take(bytes);
       counted_ = bytes;
     }
-    writer_.Write(response_, Tag([this](bool ok) {
+    owner_->batch_->NoteWrite(peer_);
+    writer_.Write(page.response, Tag([this](bool ok) {
                     budget_->Return(counted_);
                     counted_ = 0;
                     if (!ok) return Finish(absl::CancelledError("the client disconnected"));
@@ -86,8 +83,8 @@ class KvService::WatchStream : public std::enable_shared_from_this<WatchStream> 
   StreamPass pass_;
   v1::WatchRequest request_;
   grpc::ServerAsyncWriter<v1::WatchResponse> writer_;
-  v1::WatchResponse response_;
-  std::shared_ptr<watch::WatchReader> reader_;
+  std::string peer_;
+  std::shared_ptr<watch::Subscription> subscription_;
   RequestQueue::ConnectionPtr connection_;
   size_t counted_ = 0;  // bytes taken from the budget
   MonotonicTime start_;

@@ -57,7 +57,7 @@ class Caller:
             answer = self.call(method, **fields)
         except grpc.RpcError as error:
             return error.code().name
-        number = answer.items[0].error.code if method == "Kv.Pipeline" else 0
+        number = answer.items[0].error.code if method in ("Kv.Pipeline", "Kv.MultiWatch") else 0
         return next(code.name for code in grpc.StatusCode if code.value[0] == number)
 
 

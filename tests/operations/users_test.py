@@ -117,6 +117,15 @@ class Users(unittest.TestCase):
         with self.assertRaisesRegex(grpc.RpcError, "limited to 1000 bytes per second"):
             caller.call("Kv.Get", key=b"greedy/k")
 
+    def test_an_idle_watch_does_not_use_up_the_request_limit(self):
+        self.add("slow")
+        self.change("user", "set", "slow", "--requests-per-second", 2)
+        watch = as_user(self.cluster, "slow").stream(
+            "Kv.Watch", [{"range": {"start": b"slow/", "end": b"slow0"}, "progress_ms": 100}])
+        for _ in range(10):
+            self.assertFalse(next(watch).events)
+        watch.cancel()
+
     def test_a_store_without_the_controller_refuses(self):
         cluster = self.enterContext(Cluster(3, tls=True))
         cluster.ctl("auth", "enable")

@@ -46,7 +46,16 @@ void ResponseBatch::Add(const std::string& peer, Task send) {
   waiting_[peer].push_back(std::move(send));
 }
 
+void ResponseBatch::NoteWrite(const std::string& peer) {
+  if (writes_.empty()) loop_->Post([self = shared_from_this()] { self->Flush(); });
+  int fd = SocketOf(peer);
+  if (++writes_[fd] == 2) SetCork(fd, 1);
+}
+
 void ResponseBatch::Flush() {
+  for (auto [fd, writes] : std::exchange(writes_, {})) {
+    if (writes > 1) SetCork(fd, 0);
+  }
   for (auto& [peer, sends] : std::exchange(waiting_, {})) {
     int fd = sends.size() > 1 ? SocketOf(peer) : 0;
     SetCork(fd, 1);

@@ -25,12 +25,16 @@ class ResponseBatch : public std::enable_shared_from_this<ResponseBatch> {
   // `send` writes one response, in a later task of the loop. `peer` is gRPC's name of the client,
   // which ends with ":PORT".
   void Add(const std::string& peer, Task send);
+  // The caller is about to write a response itself. The first one of a turn leaves immediately,
+  // and the others together.
+  void NoteWrite(const std::string& peer);
   // Sends all now.
   void Flush();
 
  private:
   Loop* const loop_;
   std::map<std::string, std::vector<Task>> waiting_;  // by peer
+  std::map<int, size_t> writes_;                      // of this turn, by socket
 };
 
 }  // namespace kvd::service

@@ -39,7 +39,9 @@ void UnaryCall::Proceed(bool ok) {
 void UnaryCall::Enqueue() {
   if (method_->caller == Caller::kStore) return Handle();
   queue_ = CqLoop::Current()->requests();
-  connection_ = queue_->Of(context_.peer());
+  std::string address = context_.peer();
+  connection_ = queue_->Of(address);
+  if (method_->gate == nullptr) peer_.address = std::move(address);
   queue_->Add(connection_, [this] { Handle(); });
 }
 

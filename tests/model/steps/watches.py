@@ -4,7 +4,7 @@ from shell import require, require_equal
 from watchers import changes_of
 
 
-@step("watch, Kv.Watch", 2, number=ANY)
+@step("watch, Kv.Watch, Kv.MultiWatch", 2, number=ANY)
 def watch_history(world, number):
     """A watch from any earlier timestamp reports the changes that the open watch has seen since."""
     history = world.watchers.history()

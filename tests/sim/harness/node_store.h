@@ -9,7 +9,7 @@
 #include "server/group/maintenance/disk_watch.h"
 #include "server/node/node.h"
 #include "server/request/scan_reader.h"
-#include "server/request/watch_reader.h"
+#include "server/request/subscription.h"
 #include "server/storage/memory/memory_engine.h"
 #include "tests/sim/harness/sim_jobs.h"
 #include "tests/sim/harness/sim_store.h"
@@ -50,6 +50,9 @@ struct NodeProcess {
   // Those that were begun here: one that is never answered ends with the process.
   std::vector<std::shared_ptr<service::ScanReader>> scans;
   std::vector<std::shared_ptr<watch::WatchReader>> watches;
+  std::shared_ptr<watch::WatchDirectory> watch_directory =
+      std::make_shared<watch::WatchDirectory>();
+  std::vector<std::shared_ptr<watch::Subscription>> subscriptions;
   // A part of the daemon that a test has added. It ends first.
   std::shared_ptr<void> guest;
 

@@ -41,6 +41,8 @@ Watches::Watches(World* world, WorldReport* report, uint64_t seed, const std::st
     watch->request.set_previous(random_.Chance(0.3));
     watches_.push_back(std::move(watch));
   }
+  // Equal watches share a reader whenever they are at the same store.
+  watches_.push_back(std::make_unique<Watch>(*watches_[random_.Below(ranges.size())]));
 }
 
 void Watches::Start() { Tick(); }
@@ -121,21 +123,21 @@ void Watches::Connect(Watch* watch) {
   NodeProcess& process = store.process();
   process.loop->Post([this, watch, &process, number = watch->number] {
     if (watch->number != number) return;
-    process.watches.push_back(std::make_shared<watch::WatchReader>(
-        process.loop.get(), &process.node->dispatcher(), watch->request));
-    watch->reader = process.watches.back();
+    process.subscriptions.push_back(std::make_shared<watch::Subscription>(
+        process.loop.get(), &process.node->dispatcher(), process.watch_directory, watch->request));
+    watch->reader = process.subscriptions.back();
     Next(watch);
   });
 }
 
 void Watches::Next(Watch* watch) {
   // The process, and with it the reader, may end before there is an answer.
-  std::shared_ptr<watch::WatchReader> reader = std::exchange(watch->reader, nullptr);
-  reader->Next([this, watch, weak = std::weak_ptr<watch::WatchReader>(reader),
-                number = watch->number](auto page) {
+  std::shared_ptr<watch::Subscription> reader = std::exchange(watch->reader, nullptr);
+  reader->Next([this, watch, weak = std::weak_ptr<watch::Subscription>(reader),
+                number = watch->number](const auto& page) {
     if (stopped_ || watch->number != number) return;
     watch->reader = weak.lock();
-    Take(watch, std::move(page));
+    page.ok() ? Take(watch, (*page)->response) : Take(watch, page.status());
   });
 }
 

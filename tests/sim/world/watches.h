@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "server/request/watch_reader.h"
+#include "server/request/subscription.h"
 #include "tests/sim/harness/node_store.h"
 #include "tests/sim/world/world_report.h"
 
@@ -57,7 +57,7 @@ class Watches {
     // The reader that it has now.
     StoreId store;
     uint64_t starts = 0;  // of that store
-    std::shared_ptr<watch::WatchReader> reader;
+    std::shared_ptr<watch::Subscription> reader;
     uint64_t number = 0;
     MonotonicTime heard = kLongAgo;
   };

@@ -1,0 +1,60 @@
+#include "server/request/subscription.h"
+
+#include <utility>
+
+namespace kvd::watch {
+
+Subscription::Subscription(Loop* loop, service::Dispatcher* dispatcher,
+                           std::shared_ptr<WatchDirectory> directory, v1::WatchRequest request)
+    : loop_(loop),
+      dispatcher_(dispatcher),
+      directory_(std::move(directory)),
+      request_(std::move(request)) {
+  Use(std::make_shared<SharedWatch>(loop_, dispatcher_, request_));
+  request_.clear_after();
+  request_.clear_resume();
+  key_ = request_.SerializeAsString();
+}
+
+Subscription::~Subscription() { Use(nullptr); }
+
+void Subscription::Use(std::shared_ptr<SharedWatch> reader) {
+  if (reader != nullptr) reader->AddWatcher();
+  std::shared_ptr<SharedWatch> previous = std::exchange(reader_, std::move(reader));
+  if (previous == nullptr || previous->RemoveWatcher() != 0) return;
+  auto listed = directory_->find(key_);
+  if (listed != directory_->end() && listed->second.lock() == previous) directory_->erase(listed);
+}
+
+void Subscription::ChooseReader() {
+  auto entry = directory_->find(key_);
+  std::shared_ptr<SharedWatch> listed = entry != directory_->end() ? entry->second.lock() : nullptr;
+  if (listed != nullptr && listed->Suits(position_)) return Use(std::move(listed));
+  if (!reader_->Suits(position_)) {
+    request_.set_resume(Encode(position_));
+    return Use(std::make_shared<SharedWatch>(loop_, dispatcher_, request_));
+  }
+  if (listed == nullptr || listed->failed() || listed->position() < reader_->position())
+    (*directory_)[key_] = reader_;
+}
+
+void Subscription::Next(SharedWatch::Callback callback) {
+  if (position_.at) ChooseReader();
+  if (position_ < reader_->position()) {
+    WatchPagePtr page = reader_->Retained(position_);
+    position_ = page->end;
+    return callback(page);
+  }
+  reader_->Await(position_, [weak = weak_from_this(), callback = std::move(callback)](
+                                const absl::StatusOr<WatchPagePtr>& page) {
+    auto self = weak.lock();
+    if (self == nullptr) return;
+    if (page.ok()) self->position_ = (*page)->end;
+    // The reader may lack history that this watcher does not need.
+    const ChangePoint& read = self->reader_->position();
+    bool ahead = read.at && read < self->position_;
+    ahead&& absl::IsOutOfRange(page.status()) ? self->Next(callback) : callback(page);
+  });
+}
+
+}  // namespace kvd::watch

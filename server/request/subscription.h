@@ -1,0 +1,41 @@
+// One client's watch. It starts with a reader of its own, changes to a shared one when it has
+// caught up with that, and gets its own again if it falls behind. Lives on one loop, in a
+// shared_ptr.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+
+#include "server/request/shared_watch.h"
+
+namespace kvd::watch {
+
+// For each request without its position, the reader that other watchers may join.
+using WatchDirectory = std::map<std::string, std::weak_ptr<SharedWatch>>;
+
+class Subscription : public std::enable_shared_from_this<Subscription> {
+ public:
+  // `directory` is common to the loop's watches. The other arguments are as for WatchReader.
+  Subscription(Loop* loop, service::Dispatcher* dispatcher,
+               std::shared_ptr<WatchDirectory> directory, v1::WatchRequest request);
+  ~Subscription();
+
+  // As WatchReader::Next, but does not call back after the subscription is destroyed. One task may
+  // run the callbacks of thousands of watchers, so they must be short.
+  void Next(SharedWatch::Callback callback);
+
+ private:
+  void ChooseReader();
+  void Use(std::shared_ptr<SharedWatch> reader);
+
+  Loop* const loop_;
+  service::Dispatcher* const dispatcher_;
+  const std::shared_ptr<WatchDirectory> directory_;
+  v1::WatchRequest request_;
+  std::string key_;  // in the directory
+  std::shared_ptr<SharedWatch> reader_;
+  ChangePoint position_;  // zero before the first response
+};
+
+}  // namespace kvd::watch
