@@ -1,5 +1,6 @@
 #include "client/lib/connection/grpc_network.h"
 
+#include <algorithm>
 #include <cstdlib>
 #include <iostream>
 
@@ -15,6 +16,9 @@ namespace {
 // What leaves in one message; a request at its limit still fits.
 constexpr size_t kMessageBytesTarget = 1 << 20;
 constexpr size_t kMessageItemsMax = 1024;
+// So many are worth a message before the end of the turn. Writes also share a sync.
+constexpr size_t kEarlyGetsMin = 32;
+constexpr size_t kEarlyRequestsMin = 128;
 static_assert(kMessageItemsMax <= kPipelineItemsMax);
 
 // The message of `status`. Of gRPC's long text for a failed connect(), only the cause is kept.
@@ -69,13 +73,16 @@ class GrpcNetwork::Stream : public std::enable_shared_from_this<Stream> {
     pending.caller_id = item.id();
     pending.done = std::move(done);
     item.set_id(id);
+    size_t early_min = item.has_get() ? kEarlyGetsMin : kEarlyRequestsMin;
     if (sealed_) Seal(&item);
     pending.end = loop_->Now() + timeout;
     // Another store may answer while this one is connected.
     Duration first = established_ ? timeout : std::min<Duration>(timeout, kConnectPatience);
     pending.timer = loop_->After(first, [this, id] { Expire(id); });
     waiting_.push_back(std::move(item));
-    WriteSoon();
+    // If all requests travelled in one message, the client and the store would work only in turns.
+    bool half = waiting_.size() >= std::max(early_min, pending_.size() / 2);
+    half&& established_ && !writing_ && !closed_ ? Write() : WriteSoon();
   }
 
   void Stop() { context_.TryCancel(); }
