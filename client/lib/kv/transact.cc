@@ -20,6 +20,13 @@ using Clock = std::chrono::steady_clock;
 constexpr milliseconds kPauseMax{100};
 constexpr uint64_t kScannedRowsMax = 10'000;
 
+// The key that this thread's previous transaction wrote in its turn. If the next one reads the key
+// too, it waits for its turn at once, instead of after a failed commit.
+std::string& ContendedKey() {
+  thread_local std::string key;
+  return key;
+}
+
 }  // namespace
 
 absl::Status ClientImpl::Transact(const std::function<absl::Status(Transaction&)>& body,
@@ -29,6 +36,7 @@ absl::Status ClientImpl::Transact(const std::function<absl::Status(Transaction&)
   Attempts attempts;
   attempts.began = Clock::now();
   attempts.end = attempts.began + *time;
+  attempts.changed = std::exchange(ContendedKey(), "");
   for (int attempt = 1;; ++attempt) {
     absl::Status done = TryToTransact(body, &attempts);
     if (InfoOf(done).kind != ErrorKind::kConflict) return done;
@@ -61,6 +69,7 @@ absl::Status ClientImpl::TryToTransact(const std::function<absl::Status(Transact
                     std::chrono::duration_cast<milliseconds>(attempts->end - Clock::now()));
   };
   std::string turn = std::exchange(attempts->changed, "");
+  const std::string turn_key = turn;
   attempts->in_turn = false;
   uint64_t snapshot = attempts->locked.timestamp();
   SteadyReads steady;
@@ -108,7 +117,10 @@ absl::Status ClientImpl::TryToTransact(const std::function<absl::Status(Transact
   absl::Status told = body(keys);
   if (!keys.failure().ok()) return keys.failure();
   if (!told.ok()) return told;
-  return Commit(keys, steady.AtOneInstant(), left(), attempts);
+  absl::Status committed = Commit(keys, steady.AtOneInstant(), left(), attempts);
+  // A turn without a write delays the next one.
+  if (committed.ok() && attempts->in_turn && keys.Writes(turn_key)) ContendedKey() = turn_key;
+  return committed;
 }
 
 absl::Status ClientImpl::Commit(const TransactionKeys& keys, bool read_at_one_instant,

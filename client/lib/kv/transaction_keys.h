@@ -42,6 +42,7 @@ class TransactionKeys : public Transaction {
   // That every key, and every range, still is as it was read.
   std::vector<Condition> Conditions() const;
   std::vector<Operation> Operations() const;
+  bool Writes(const std::string& key) const { return keys_.contains(key) && keys_.at(key).write; }
   // The lease that the key is put with; 0: none.
   uint64_t LeaseOf(const std::string& key) const { return keys_.at(key).lease; }
   // Whether the key's put stands for modifications, and so must keep its TTL and lease.
