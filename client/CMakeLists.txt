@@ -14,8 +14,12 @@ kvd_folder(lib/connection
   DEPS kvd_client_lib_network kvd_grpc kvd_raft_runtime_grpc
   PRIVATE_DEPS kvd_proto_items kvd_proto_types)
 
+# All watches of a client, on one stream.
+kvd_folder(lib/watch DEPS kvd_client_headers kvd_client_lib_connection kvd_proto_types)
+
 # The Client class: keys, transactions, leases and watches.
-kvd_folder(lib/kv DEPS kvd_client_headers kvd_client_lib_connection kvd_client_lib_session PRIVATE_DEPS kvd_raft_tls)
+kvd_folder(lib/kv DEPS kvd_client_headers kvd_client_lib_connection kvd_client_lib_session
+  PRIVATE_DEPS kvd_client_lib_watch kvd_raft_tls)
 
 # The Jobs class.
 kvd_folder(lib/jobs DEPS kvd_client_headers kvd_proto PRIVATE_DEPS kvd_client_lib_kv)

@@ -16,6 +16,7 @@ kvd_test(membership_test SRCS stores/membership_test.cc DEPS kvd_tests_cluster_h
 kvd_test(routing_test SRCS stores/routing_test.cc DEPS kvd_tests_cluster_harness)
 kvd_test(service_test SRCS kv/service_test.cc DEPS kvd_tests_cluster_harness)
 kvd_test(watch_test SRCS kv/watch_test.cc DEPS kvd_tests_cluster_harness)
+kvd_test(many_watches_test SRCS kv/many_watches_test.cc DEPS kvd_tests_cluster_harness)
 kvd_test(plain_client_test SRCS kv/plain_client_test.cc DEPS kvd_tests_cluster_harness kvd_grpc GTest::gmock)
 kvd_test(lease_test SRCS kv/lease_test.cc DEPS kvd_tests_cluster_harness)
 add_executable(recipe_user programs/recipe_user.cc)

@@ -256,8 +256,9 @@ class Client {
   // A watch from now on covers everything that this client writes after the call. For that, the
   // call waits for a store, at most ClientOptions::deadline.
   //
-  // With `seen` a thread of the watcher's calls that with each answer instead, until it is
-  // destroyed; an error is the last one. A class derived from Client need not have it: null.
+  // With `seen`, threads of the client call that with one response at a time instead, until the
+  // watcher is destroyed; an error is the last one. A callback may block. A class derived from
+  // Client need not have it: null.
   virtual std::unique_ptr<Watcher> Watch(const WatchOptions& /*options*/,
                                          Watcher::Seen /*seen*/ = nullptr) {
     return nullptr;

@@ -82,6 +82,9 @@ ClientImpl::ClientImpl(const ClientOptions& options, const Security& security)
       thread_(SessionThread::Start(SessionOptionsOf(options), security)) {}
 
 ClientImpl::~ClientImpl() {
+  // The parent's thread cannot be stopped from here.
+  // NOLINTNEXTLINE(bugprone-unhandled-exception-at-new)
+  if (thread_->process().forked()) new std::shared_ptr<WatchThread>(std::move(watches_));
   if (leases_ != nullptr && thread_->process().forked()) {
     // Its thread is the parent's, and may have held what it has.
     // NOLINTNEXTLINE(bugprone-unhandled-exception-at-new)

@@ -14,6 +14,7 @@
 namespace kvd::client {
 
 class TransactionKeys;
+class WatchThread;
 
 class ClientImpl : public Client {
  public:
@@ -122,6 +123,8 @@ class ClientImpl : public Client {
   std::shared_ptr<LeaseKeeping> leases_;
   int revoking_ = 0;  // leases whose objects are gone
   std::condition_variable revoked_;
+  std::once_flag watches_started_;
+  std::shared_ptr<WatchThread> watches_;  // made by the first Watch
   std::atomic<size_t> unanswered_bytes_{0};
   const std::shared_ptr<SessionThread> thread_;
 };

@@ -1,0 +1,38 @@
+// The stores at which a client can watch: the configured ones, and those that the cluster reports.
+// Lives on its loop.
+#pragma once
+
+#include <grpcpp/client_context.h>
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "raft/runtime/grpc/cq_loop.h"
+
+namespace kvd::client {
+
+class StoreList {
+ public:
+  // Requires: there is an address. `cluster_id` is 0 for any cluster.
+  StoreList(std::vector<std::string> addresses, uint64_t cluster_id)
+      : addresses_(std::move(addresses)), cluster_id_(cluster_id) {}
+  ~StoreList();
+
+  const std::string& current() const { return addresses_[current_]; }
+  void Advance() { current_ = (current_ + 1) % addresses_.size(); }
+  // Asks the store for the cluster's members in the background, unless the list is recent.
+  void Refresh(const std::shared_ptr<CqLoop>& loop, const std::shared_ptr<grpc::Channel>& channel);
+
+ private:
+  struct Call;
+  void CancelCall();
+
+  std::vector<std::string> addresses_;
+  const uint64_t cluster_id_;
+  size_t current_ = 0;
+  MonotonicTime next_refresh_ = kLongAgo;
+  std::shared_ptr<Call> call_;  // the latest one
+};
+
+}  // namespace kvd::client
