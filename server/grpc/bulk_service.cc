@@ -3,6 +3,8 @@
 #include <map>
 #include <string>
 
+#include "absl/strings/str_cat.h"
+#include "proto/types/error.h"
 #include "raft/runtime/thread_worker.h"
 #include "server/auth/rules.h"
 #include "server/cluster/bulk/block_stager.h"
@@ -21,6 +23,17 @@ BulkRequest BulkRequestOf(const Peer& peer) {
   request.set_user(peer.rights->name());
   request.set_restricted(!peer.rights->admin());
   return request;
+}
+
+// A group refuses rows slightly before its disk counts as low, which would end the undo window.
+absl::Status WithSpaceAdvice(const absl::Status& status) {
+  if (InfoOf(status).kind != ErrorKind::kDiskFull) return status;
+  absl::Status advised(status.code(), absl::StrCat(status.message(),
+                                                   " (deleted ranges keep their space during the "
+                                                   "undo window: see the setting undo-window-s)"));
+  status.ForEachPayload(
+      [&](auto url, const absl::Cord& payload) { advised.SetPayload(url, payload); });
+  return advised;
 }
 
 }  // namespace
@@ -51,7 +64,10 @@ class BulkService::Handlers {
       worker_ = std::make_unique<ThreadWorker>();
       stager_ = std::make_unique<node::BlockStager>(loop_, caller_, worker_.get());
     }
-    stager_->Stage(BulkRequestOf(peer), std::move(*stage), Counted("stage", answer));
+    auto advised = [answer](const absl::Status& status, v1::ChangeResponse* response) {
+      answer(WithSpaceAdvice(status), response);
+    };
+    stager_->Stage(BulkRequestOf(peer), std::move(*stage), Counted("stage", advised));
   }
 
   void Handle(const Peer& peer, v1::CommitChangeRequest* commit, const Answer& answer) {

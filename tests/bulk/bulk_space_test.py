@@ -2,6 +2,7 @@
 import base64
 import os
 import random
+import shutil
 import unittest
 
 from large_values_test import metric
@@ -60,6 +61,14 @@ class Space(unittest.TestCase):
         self.assertEqual(int(cluster.ctl("scan", "--count")), imports * 16 * 1024)
 
         cluster.ctl("delete", "--prefix", "a/", "--no-count")
+        # A refused import can leave the disk just above its low-water mark of 64 MiB.
+        with open(disk / "ballast", "wb", buffering=0) as ballast:
+            def is_purged_on_a_low_disk():
+                if metric(cluster, 1, "kvd_disk_state") == 0:
+                    ballast.write(bytes(MIB if shutil.disk_usage(disk).free > 56 * MIB else 0))
+                return metric(cluster, 1, "kvd_range_tombstones") == 0
+            until(is_purged_on_a_low_disk)
+            ballast.truncate(0)
         text = rows("b/", 32)
         until(lambda: "no record is stored" not in load(cluster, text, code=None))
         self.assertTrue(cluster.ctl("scan") == text)

@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "raft/rocks/spare_time.h"
-#include "server/daemon/disk/deleted_files.h"
 #include "server/storage/engine/compaction_plan.h"
 #include "server/storage/rocks/blob_gc.h"
+#include "server/storage/rocks/deleted_files.h"
 
 namespace kvd::server {
 namespace {
@@ -94,7 +94,7 @@ class ReclaimJob : public Job {
         SetAutomatic(engine_->db(), false);
         SetAutomatic(log_->db(), false);
       }
-      DeletedFiles deleted(engine_->db());
+      storage::DeletedFiles deleted(engine_->db());
       if (Flush(engine_->db(), engine_->load())) deleted.Remove();
       Flush(log_->db(), log_->load());
       log_->DropCutFiles();

@@ -21,6 +21,7 @@
 #include "raft/rocks/watched_files.h"
 #include "raft/runtime/running_loop.h"
 #include "server/storage/rocks/blob_note.h"
+#include "server/storage/rocks/deleted_files.h"
 #include "server/storage/rocks/file_cuts.h"
 #include "server/storage/rocks/garbage_notes.h"
 #include "server/storage/rocks/memtable/tree_memtable.h"
@@ -346,6 +347,11 @@ absl::Status RocksEngine::Compact(std::string_view begin, std::string_view end) 
   rocksdb::Slice last = S(end);
   rocksdb::CompactRangeOptions options;
   options.exclusive_manual_compaction = false;
+  rocksdb::Status compacted = db_->CompactRange(options, &first, &last);
+  if (compacted.ok()) return absl::OkStatus();
+  // The disk may have no room for the compaction's input.
+  DeletedFiles deleted(db_.get());
+  if (db_->Flush(rocksdb::FlushOptions()).ok()) deleted.Remove();
   return Convert(db_->CompactRange(options, &first, &last));
 }
 

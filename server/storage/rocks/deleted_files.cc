@@ -1,8 +1,8 @@
-#include "server/daemon/disk/deleted_files.h"
+#include "server/storage/rocks/deleted_files.h"
 
 #include <memory>
 
-namespace kvd::server {
+namespace kvd::storage {
 namespace {
 
 bool HasNoLiveKey(rocksdb::DB* db, const rocksdb::LiveFileMetaData& file) {
@@ -43,4 +43,4 @@ void DeletedFiles::Remove() const {
   for (const std::string& name : names_) DeleteIfSupported(db_, name);
 }
 
-}  // namespace kvd::server
+}  // namespace kvd::storage

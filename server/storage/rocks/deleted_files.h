@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-namespace kvd::server {
+namespace kvd::storage {
 
 class DeletedFiles {
  public:
@@ -24,4 +24,4 @@ class DeletedFiles {
   rocksdb::SequenceNumber searched_at_ = 0;
 };
 
-}  // namespace kvd::server
+}  // namespace kvd::storage
