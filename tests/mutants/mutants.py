@@ -34,7 +34,7 @@ SLOWDOWN_MAX = 20
 MAY_HANG = set()
 
 # The simulators, the quickest first, and what builds each.
-TARGETS = {"transfers": "raft_tests", "groups": "server_tests", "outputs": "sim_tests",
+TARGETS = {"transfers": "raft_tests", "failover": "raft_tests", "groups": "server_tests", "outputs": "sim_tests",
            "disks": "sim_tests", "leases": "sim_tests",
            "transactions": "sim_tests", "watches": "sim_tests",
            "cores": "core_chaos", "scenarios": "sim_tests", "jobs": "jobs_soak", "cluster": "soak",
@@ -421,6 +421,7 @@ def failing_seed(output):
 def simulators(directory, core_seeds, seeds, chosen):
     """Name, command and number of seeds of each that is chosen."""
     found = [("transfers", [directory / "tests/raft/raft_tests", "transfer_test.cc", "--gtest_brief=1"], 1),
+             ("failover", [directory / "tests/raft/raft_tests", "failover_test.cc", "--gtest_brief=1"], 1),
              ("groups", [directory / "tests/server/server_tests", "server/shard/", "--gtest_brief=1"], 1),
              ("outputs", [directory / "tests/sim/sim_tests", "output_scenario_test.cc", "--gtest_brief=1"], 1),
              ("disks", [directory / "tests/sim/sim_tests", "slow_disk_scenario_test.cc", "--gtest_brief=1"], 1),

@@ -95,5 +95,22 @@ TEST_F(Failover, FollowerWithASlowDiskLeavesReadsToTheLeader) {
   EXPECT_FALSE(Read(2));
 }
 
+TEST(FollowerRead, IsRefusedByALeaderThatWasReplaced) {
+  Harness h(5);
+  for (uint64_t id = 1; id <= 5; ++id) h.core(id).EnableShortLeases();
+  h.Campaign(1);
+  h.Stabilize();
+  h.Elapse(milliseconds(500));
+  h.drop = [](const Message& m) { return (m.from.value() <= 2) != (m.to.value() <= 2); };
+  for (uint64_t id : {3, 4, 5}) h.core(id).OnLeaderUnreachable(h.now());
+  h.Elapse(milliseconds(300));
+  ASSERT_TRUE(h.core(1).IsLeader() && h.Propose(3, "new").ok());
+  h.Stabilize();
+  ASSERT_TRUE(h.core(2).FollowerRead(h.now(), 1).ok());
+  h.Elapse(milliseconds(20));
+  EXPECT_TRUE(h.node(2).reads.empty());
+  EXPECT_EQ(h.node(2).failed_reads, std::vector<uint64_t>{1});
+}
+
 }  // namespace
 }  // namespace kvd::raft
