@@ -29,7 +29,7 @@ class MixedStores(Stores):
         self.stop(n)
         (self.upgraded.add if upgraded else self.upgraded.discard)(n)
         self.start(n)
-        until(lambda: "healthy" in self.ctl("health", code=None).split("\n")[0].split())
+        until(lambda: self.ctl("health", code=None).startswith("healthy"))
 
     def lead(self, n):
         for one in self.json("group", "list")[0]["groups"]:
