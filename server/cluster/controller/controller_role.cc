@@ -75,7 +75,10 @@ void ControllerRole::Lead() {
   raising_ = false;
 }
 
+bool ControllerRole::TermHasBegun() const { return leads_ && term_ == group_->applied().term; }
+
 Duration ControllerRole::SilenceOf(StoreId store) const {
+  if (!TermHasBegun()) return Duration::zero();
   auto it = heard_.find(store);
   return loop_->Now() - (it == heard_.end() ? led_since_ : it->second.at);
 }

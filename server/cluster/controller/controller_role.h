@@ -53,7 +53,7 @@ class ControllerRole {
   // For how long a store was not heard of, as far as this leader can tell.
   Duration SilenceOf(StoreId store) const;
   // Whether the store has reported to this leader.
-  bool HasHeardOf(StoreId store) const { return heard_.contains(store); }
+  bool HasHeardOf(StoreId store) const { return TermHasBegun() && heard_.contains(store); }
   // The CAs in the store's last report. Null if it had none.
   const internal::v1::Authorities* AuthoritiesOf(StoreId store) const;
   // By which operators' commands come to the log. Requires: ready().
@@ -113,6 +113,9 @@ class ControllerRole {
   // Whether this replica leads now, and since when.
   void NoteRole();
   void Lead();
+  // False between an election and the next NoteRole. Until then, the reports and `led_since_` are
+  // from an earlier term.
+  bool TermHasBegun() const;
   void Begin();
   void NoteEnd(const shardctrler::Command& command);
   absl::Status CheckPlace(const shardctrler::JoiningStore& joining) const;

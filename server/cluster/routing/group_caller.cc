@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "raft/runtime/running_loop.h"
+#include "shardctrler/state/types.h"
 
 namespace kvd::node {
 
@@ -52,7 +53,20 @@ void GroupCaller::ToLeader(GroupId group, wire::StoreRequest request, Duration t
   search->once = once;
   search->last = absl::UnavailableError(
       absl::StrCat("the location of group ", group.value(), " is not known"));
+  if (once && group == shardctrler::kControllerGroup) return ProbeController(search);
   Try(search);
+}
+
+// A request that is sent to a leader that has just died has an unknown outcome. A read can be
+// repeated, so it finds the live leader first.
+void GroupCaller::ProbeController(const std::shared_ptr<Search>& search) {
+  wire::StoreRequest read;
+  read.mutable_list_settings();
+  ToLeader(search->group, std::move(read), search->timeout, [this, search](const auto& response) {
+    if (!response.ok()) return search->done(NotLeaderError(search->group, StoreId(), ""));
+    search->hint = routing_->LeaderOf(search->group);
+    Try(search);
+  });
 }
 
 // Each store once: where it was said to be, where it is believed to be, whoever has a replica; and

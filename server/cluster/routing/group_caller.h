@@ -56,6 +56,7 @@ class GroupCaller {
     int unreachable = 0;  // of those asked
     absl::Status last;
   };
+  void ProbeController(const std::shared_ptr<Search>& search);
   void Try(const std::shared_ptr<Search>& search);
   // `done`, unless this is gone by then.
   StoreDone Guard(StoreDone done) const;

@@ -1,5 +1,6 @@
 // Failover and follower reads in a whole cluster, in simulated time.
 #include "gtest/gtest.h"
+#include "server/cluster/controller/controller_health.h"
 #include "tests/sim/scenarios/scenario_world.h"
 
 namespace kvd::sim {
@@ -75,6 +76,30 @@ TEST_P(FailoverScenario, RoundTripOf300MsCausesNoElectionAndKeepsTheLease) {
   for (int i = 0; i < 30; ++i) ASSERT_EQ(service::ErrorOf(AskOnce(leader_, put)), absl::OkStatus());
   EXPECT_EQ(Host(leader_).core(kData).term(), term);
   EXPECT_TRUE(Host(leader_).core(kData).HoldsLease(world_.store(leader_).process().loop->Now()));
+}
+
+TEST_P(FailoverScenario, NewControllerLeaderReportsNoStoreAsDown) {
+  world_.Crash({Host(1).LeaderStore(shardctrler::kControllerGroup).value()});
+  ASSERT_TRUE(world_.Await([&] { return world_.state() != nullptr; }));
+  health::ClusterView view = node::HealthOf(*world_.Leader()->node().controller());
+  EXPECT_TRUE(view.silent.empty());
+  EXPECT_FALSE(view.knows_leaders);
+}
+
+TEST_P(FailoverScenario, CommandIsNotSentToACrashedControllerLeader) {
+  uint64_t crashed = Host(1).LeaderStore(shardctrler::kControllerGroup).value();
+  world_.Crash({crashed});
+  NodeStore& store = world_.store(crashed % 3 + 1);
+  std::optional<absl::Status> status;
+  store.process().loop->Post([&] {
+    internal::v1::StoreRequest request;
+    request.mutable_list_stores();
+    store.node().caller().ToLeader(
+        shardctrler::kControllerGroup, request, std::chrono::seconds(3),
+        [&](const auto& response) { status = response.status(); }, /*once=*/true);
+  });
+  ASSERT_TRUE(world_.Await([&] { return status.has_value(); }));
+  EXPECT_TRUE(status->ok() || InfoOf(*status).kind == ErrorKind::kNotLeader) << *status;
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, FailoverScenario, testing::Range<uint64_t>(1, 6));
