@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/daemon/config/machine_limits.h"
 #include "server/daemon/disk/file_check.h"
 
 namespace kvd::server {
@@ -42,6 +43,7 @@ node::NodeOptions NodeOptionsOf(const Store::Environment& e, const DiskRoom* dis
   node.seeds = e.options.join;
   node.invited_only = RequiresTls(e.options) && !e.options.join_by_certificate;
   node.cores = CoresOf(e.options);
+  node.quota_period_us = OwnLimits().quota_period_us;
   node.labels = LabelsOf(e.options);
   node.disk_space = [disk] { return disk->Space(); };
   node.controller.silence_min = GoneAfter(e.options);

@@ -199,6 +199,7 @@ void Node::Report() {
   FillReport(request.mutable_report());
   load_report_.Fill(options_.disk_space ? options_.disk_space() : DiskSpace(),
                     request.mutable_report());
+  request.mutable_report()->mutable_store_load()->set_quota_period_us(options_.quota_period_us);
   FillMembers(request.mutable_report());
   request.mutable_report()->set_wanted_safe_point(WantedSafePoint().value());
   request.mutable_report()->set_issued(issued_->Highest().value());

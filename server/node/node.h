@@ -49,6 +49,7 @@ struct NodeOptions {
   // While this store leads the controller, a new store needs an invitation to join.
   bool invited_only = false;
   uint32_t cores = 1;
+  uint64_t quota_period_us = 0;  // of the CPU quota; 0: there is none
   std::map<std::string, std::string> labels;
   Duration report_interval = milliseconds(1000);
   std::function<DiskSpace()> disk_space;  // may be empty

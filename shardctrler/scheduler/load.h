@@ -49,6 +49,9 @@ struct StoreReport {
   uint64_t disk_free = 0;                   // bytes
   uint64_t disk_size = 0;
   bool disk_low = false;  // it takes in no data
+  // A busy store with a CPU quota is paused for up to this long. That is not slowness: moving its
+  // leaders would only overload the next store.
+  double quota_period_ms = 0;
 };
 
 class ClusterLoad {

@@ -79,7 +79,7 @@ std::string ClusterLoad::Judge(StoreId id) const {
   const StoreReport& own = stores_.at(id).report;
   std::vector<double> syncs;
   // What is quick by itself is compared with nobody.
-  if (own.syncs > 0 && own.sync_ms > kSlowSyncMs) {
+  if (own.syncs > 0 && own.sync_ms > kSlowSyncMs + own.quota_period_ms) {
     for (const auto& [other, entry] : stores_) {
       if (other != id && entry.report.syncs > 0) syncs.push_back(entry.report.sync_ms);
     }
@@ -96,7 +96,7 @@ std::string ClusterLoad::JudgeWay(StoreId id) const {
   auto ways = ways_.find(id);
   if (ways == ways_.end()) return "";
   for (const auto& [from, ms] : ways->second) to_it.push_back(ms);
-  if (Median(to_it) <= kSlowRoundTripMs) return "";
+  if (Median(to_it) <= kSlowRoundTripMs + stores_.at(id).report.quota_period_ms) return "";
   for (const auto& [other, entry] : stores_) {
     if (other == id) continue;
     for (const auto& [peer, ms] : entry.report.round_trip_ms) {

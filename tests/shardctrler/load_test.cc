@@ -110,11 +110,12 @@ TEST_F(LoadTest, LeadersAreWhoSaysSo) {
 
 class SlowTest : public testing::Test {
  protected:
-  void Tell(double sync_ms, double to_third_ms = 1) {
+  void Tell(double sync_ms, double to_third_ms = 1, double quota_period_ms = 0) {
     for (uint64_t id = 1; id <= 3; ++id) {
       StoreReport report;
       report.sync_ms = id == 3 ? sync_ms : 3;
       report.syncs = 20;
+      report.quota_period_ms = quota_period_ms;
       for (uint64_t peer = 1; peer <= 3; ++peer) {
         if (peer != id) report.round_trip_ms[StoreId(peer)] = peer == 3 ? to_third_ms : 1;
       }
@@ -141,6 +142,13 @@ TEST_F(SlowTest, ADiskThatIsSlowForSeconds) {
   Tell(3);
   EXPECT_FALSE(IsSlow());
   EXPECT_EQ(load_.WhySlow(StoreId(3)), "");
+}
+
+TEST_F(SlowTest, PausesOfACpuQuotaDoNotCount) {
+  for (int i = 0; i < 10; ++i) Tell(90, 90, 100);
+  EXPECT_FALSE(IsSlow());
+  for (int i = 0; i < 4; ++i) Tell(200, 90, 100);
+  EXPECT_TRUE(IsSlow());
 }
 
 TEST_F(SlowTest, TheWayToIt) {

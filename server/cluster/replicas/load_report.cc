@@ -213,6 +213,7 @@ void TakeLoad(const wire::ReportRequest& report, shardctrler::ClusterLoad* load)
   }
   if (!report.has_store_load()) return;
   shardctrler::StoreReport of_store;
+  of_store.quota_period_ms = static_cast<double>(report.store_load().quota_period_us()) / 1e3;
   of_store.sync_ms = static_cast<double>(report.store_load().sync_us()) / 1e3;
   of_store.syncs = report.store_load().syncs();
   for (const auto& peer : report.store_load().peers()) {

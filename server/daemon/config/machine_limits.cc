@@ -21,9 +21,11 @@ void LowerBy(const std::filesystem::path& group, MachineLimits* limits) {
   std::ifstream(group / "cpu.cfs_period_us") >> period;
   std::ifstream(group / "memory.max") >> memory;
   std::ifstream(group / "memory.limit_in_bytes") >> memory;
-  if (quota > 0 && period > 0)
+  if (quota > 0 && period > 0) {
+    limits->quota_period_us = std::max(limits->quota_period_us, static_cast<uint64_t>(period));
     limits->cores =
         static_cast<uint32_t>(std::min<int64_t>(limits->cores, (quota - 1) / period + 1));
+  }
   if (memory > 0)
     limits->memory_bytes = std::min(limits->memory_bytes, static_cast<uint64_t>(memory));
 }

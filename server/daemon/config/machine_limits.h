@@ -9,6 +9,7 @@ namespace kvd::server {
 struct MachineLimits {
   uint32_t cores = 1;  // rounded up
   uint64_t memory_bytes = UINT64_MAX;
+  uint64_t quota_period_us = 0;  // of the CPU quota; 0: there is none
 };
 
 // The lowest limits of the process's cgroup and those above it, and at most `cores`. /proc and /sys
