@@ -17,6 +17,9 @@ namespace {
 
 // What differs by less than this part of the mean is left: loads are never quite the same.
 constexpr double kSlack = 0.1;
+// During and after moves, the same for the mean request rate. A move disturbs the rates, so a small
+// slack would let each move cause the next one.
+constexpr double kSettlingSlack = 0.5;
 
 class Balance {
  public:
@@ -38,7 +41,10 @@ class Balance {
     if (weights.size() < 2) return;
     if (load_ != nullptr) {
       double total = WeightOf(load_->total()) - WeightOf(load_->Of(state.etcd_group()));
-      slack_ = kSlack * total / static_cast<double>(weights.size());
+      bool settling = view.dwelling != nullptr && (view.dwelling->settling() || !shifts.empty());
+      double rates = WeightOf(Amounts{0, load_->total().load - load_->Of(state.etcd_group()).load});
+      slack_ = std::max(kSlack * total, settling ? kSettlingSlack * rates : 0) /
+               static_cast<double>(weights.size());
     }
     // Mostly there is nothing to do: then they need not be put in order.
     auto [least, most] = std::minmax_element(weights.begin(), weights.end());

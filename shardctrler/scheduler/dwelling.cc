@@ -18,6 +18,10 @@ void Dwelling::Follow(const State& state, MonotonicTime now) {
     until_.erase(ends_.begin()->second);
     ends_.erase(ends_.begin());
   }
+  if (settling() && settled_at_ <= now) {
+    settled_at_ = kLongAgo;
+    ++version_;
+  }
   if (followed_ == state.version()) return;
   followed_ = state.version();
   Duration dwell = std::chrono::seconds(state.settings()[Setting::kShardDwellSeconds]);
@@ -28,6 +32,7 @@ void Dwelling::Follow(const State& state, MonotonicTime now) {
     last = std::max(last, o.changed);
     Duration stays = o.by_hand ? std::max(dwell, kDwellByHand) : dwell;
     if (stays > Duration::zero()) Note(o.shard, now + stays);
+    if (dwell > Duration::zero()) settled_at_ = now + dwell;
   }
   upto_ = last;
 }

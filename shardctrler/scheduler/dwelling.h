@@ -22,6 +22,8 @@ class Dwelling {
   void Follow(const State& state, MonotonicTime now);
   // Whether the scheduler leaves the shard where it is.
   bool Has(ShardId id) const { return until_.contains(id); }
+  // Whether a move has ended so recently that the reported loads are not yet reliable.
+  bool settling() const { return settled_at_ != kLongAgo; }
   size_t size() const { return until_.size(); }
   // Rises with each change.
   uint64_t version() const { return version_; }
@@ -34,6 +36,7 @@ class Dwelling {
   std::set<std::pair<MonotonicTime, ShardId>> ends_;  // the same, by time
   Timestamp upto_;                                    // ends of operations up to here were taken in
   uint64_t followed_ = 0;                             // version of the state
+  MonotonicTime settled_at_ = kLongAgo;
   uint64_t version_ = 1;
 };
 

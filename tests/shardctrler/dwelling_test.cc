@@ -152,6 +152,19 @@ TEST_F(DwellingTest, LoadsThatWereToldLateTakeNothingBack) {
   for (const auto& [id, times] : moved) EXPECT_EQ(times, 1) << id.value();
 }
 
+TEST_F(DwellingTest, AModerateDifferenceOfRatesWaitsForTheCooldown) {
+  Join({StoreNumber(2)});
+  SplitInto(24);
+  Rest();
+  for (const auto& [start, shard] : state().shards().shards())
+    Tell(shard.id, 64, shard.group == GroupId(2) ? 3'000 : 2'000);
+  load_.Follow(state());
+  Elapse(Duration::zero());
+  EXPECT_TRUE(Schedule(state(), view_).empty());
+  Elapse(seconds(30));
+  EXPECT_FALSE(Schedule(state(), view_).empty());
+}
+
 // Balance makes up for it with other shards, and leaves those that were scattered.
 TEST_F(DwellingTest, WhatWasScatteredStays) {
   for (uint64_t n = 2; n <= 4; ++n) Join({StoreNumber(n)});
