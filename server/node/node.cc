@@ -143,6 +143,7 @@ void Node::Tick() {
   if (loop_->Now() >= next_removal_) {
     next_removal_ = loop_->Now() + kRemovalInterval;
     groups_->RemoveWhoLeft();
+    groups_->ShareRowCache();
   }
   TellLanes();
   if (controller_ != nullptr) controller_->Tick();

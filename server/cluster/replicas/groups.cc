@@ -253,12 +253,23 @@ void Groups::Remove(GroupId id, ReplicaId replica, Done done) {
 void Groups::ShareRowCache() {
   constexpr size_t kControllerPart = 32;
   size_t all = options_.row_cache_bytes;
-  size_t controllers = groups_.contains(shardctrler::kControllerGroup) ? 1 : 0;
-  size_t rest = all - controllers * (all / kControllerPart);
+  // Client libraries read at the leader, so a follower needs a much smaller share.
+  constexpr size_t kLeaderWeight = 8;
+  auto weight = [](const LocalGroup& local) { return local.group->leads() ? kLeaderWeight : 1; };
+  size_t rest = all;
+  size_t weights = 0;
+  for (const auto& [id, local] : groups_) {
+    if (id == shardctrler::kControllerGroup) {
+      rest -= all / kControllerPart;
+    } else {
+      weights += weight(local);
+    }
+  }
   for (auto& [id, local] : groups_) {
     bool controller = id == shardctrler::kControllerGroup;
-    local.group->ResizeRowCache(controller ? all / kControllerPart
-                                           : rest / (groups_.size() - controllers));
+    local.group->ResizeRowCache(controller
+                                    ? all / kControllerPart
+                                    : rest * weight(local) / std::max(weights, kLeaderWeight));
   }
 }
 

@@ -97,6 +97,8 @@ class Groups {
   // Removes those that the log says have left their groups, and those that were set aside for long
   // enough.
   void RemoveWhoLeft();
+  // Divides the row cache among the groups. Call it regularly, because leaders change.
+  void ShareRowCache();
 
   // Called when a group has come, or is about to go.
   std::function<void(GroupId)> on_created;
@@ -114,8 +116,6 @@ class Groups {
   absl::Status NoLongerAside(GroupId id);
 
   storage::Engine* const engine_;
-  // The memory for rows is the store's: its groups share it.
-  void ShareRowCache();
 
   const shard::DataGroupOptions options_;
   const std::function<void(shard::DataGroup*)> set_up_;

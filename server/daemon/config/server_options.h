@@ -38,7 +38,7 @@ struct ServerOptions {
   std::string read_mode = "lease";
   uint64_t memory_mb = 0;  // 0: none; see ParseFlags
   uint64_t block_cache_mb = 256;
-  uint64_t row_cache_mb = 32;  // 0: none
+  uint64_t row_cache_mb = 64;  // 0: none
   uint64_t write_buffer_mb = 16;
   uint64_t log_keep_mb = 128;
   uint64_t disk_reads = 64;         // of table files, at a time
