@@ -62,6 +62,8 @@ def measure(cluster, seconds):
     print(f"{len(cluster.processes)} stores; data groups led: {cluster.led_data_groups()}")
     rates = {}
     for workload in ("put", "get"):
+        # The first load splits and moves shards, and fills the caches.
+        result_of(cluster.start_load(workload, 1024, seconds, sdk=True))
         version = cluster.map_version()
         before, began = cluster.cpu_seconds(), time.monotonic()
         result = result_of(cluster.start_load(workload, 1024, seconds, sdk=True))
@@ -82,7 +84,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--programs", type=pathlib.Path, default=BIN, help="the directory of kvd")
     parser.add_argument("--share", type=float, default=0.2, help="of a core, for each store")
-    parser.add_argument("--seconds", type=float, default=10)
+    parser.add_argument("--seconds", type=float, default=20)
     parser.add_argument("--text-mb", type=int, default=30)
     options = parser.parse_args()
     with LimitedKvd(options.programs, options.share) as cluster:
