@@ -20,13 +20,16 @@ namespace kvd {
 //   7  etcd's keyspace
 //   8  modifications keep TTLs and leases, bounded range deletes, table descriptors in job outputs
 //   9  bulk changes, range tombstones and blob files
-//  10  leases that are shorter than the election timeout, follower reads
+//  10  leases that are shorter than the election timeout, follower reads; large transactions, jobs
+//      in Python
 inline constexpr uint32_t kFirstClusterVersion = 1;
 inline constexpr uint32_t kAccessClusterVersion = 6;
 inline constexpr uint32_t kEtcdClusterVersion = 7;
 inline constexpr uint32_t kClusterVersion8 = 8;
 inline constexpr uint32_t kBulkClusterVersion = 9;
 inline constexpr uint32_t kShortLeaseClusterVersion = 10;
+inline constexpr uint32_t kLargeBatchClusterVersion = 10;
+inline constexpr uint32_t kPythonJobClusterVersion = 10;
 inline constexpr uint32_t kProgramClusterVersion = 10;
 
 struct ClusterIdentity {

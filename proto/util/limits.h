@@ -14,8 +14,13 @@ inline constexpr size_t kMessageBytesMax = kRequestBytesMax + (1 << 20);
 // What a store accepts in one message. A pipeline's message may carry a request at its limit, a
 // Raft message an entry with the envelope that makes it one.
 inline constexpr size_t kStoreReceiveBytesMax = kMessageBytesMax + (8 << 20);
-inline constexpr size_t kBatchOperationsMax = 1024;
-inline constexpr size_t kConditionsMax = 128;
+inline constexpr size_t kBatchOperationsMax = 25'000;
+inline constexpr size_t kConditionsMax = 25'000;
+inline constexpr size_t kRangeConditionsMax = 128;
+// The limits of a write before cluster version 10.
+inline constexpr size_t kSmallBatchOperationsMax = 1024;
+inline constexpr size_t kSmallBatchConditionsMax = 128;
+inline constexpr size_t kAtomicDeleteKeysMax = 1024;
 inline constexpr size_t kLocateShardsMax = 1'000;
 inline constexpr size_t kLocateStoresMax = 64;
 inline constexpr size_t kMultiGetKeysMax = 4096;

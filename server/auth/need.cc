@@ -33,9 +33,7 @@ void Add(const RepeatedPtrField<v1::Condition>& conditions, Need* need) {
 }
 
 void AddAttached(uint64_t lease, Need* need) {
-  if (lease != 0 &&
-      std::find(need->leases.begin(), need->leases.end(), lease) == need->leases.end())
-    need->leases.push_back(lease);
+  if (lease != 0) need->leases.push_back(lease);
 }
 
 void Add(const v1::PutRequest& request, Need* need) { AddAttached(request.lease_id(), need); }
@@ -45,9 +43,10 @@ void Add(const RepeatedPtrField<v1::BatchOperation>& operations, Need* need) {
   for (const v1::BatchOperation& operation : operations) {
     AddKey(Right::kWrite, operation.key(), need);
     if (operation.has_increment()) AddKey(Right::kRead, operation.key(), need);
-    // A longer list is refused later; the bound keeps the search for duplicates cheap.
-    if (need->leases.size() <= kBatchOperationsMax) AddAttached(operation.put().lease_id(), need);
+    AddAttached(operation.put().lease_id(), need);
   }
+  std::sort(need->leases.begin(), need->leases.end());
+  need->leases.erase(std::unique(need->leases.begin(), need->leases.end()), need->leases.end());
 }
 
 void Add(const v1::GetRequest& request, Need* need) {

@@ -20,12 +20,25 @@ Timestamp FirstToken(Timestamp floor, uint64_t physical_millis, Duration retenti
   return std::max(floor, TimestampFromMillis(physical_millis - std::min(physical_millis, half)));
 }
 
+// An older replica could not decode a larger command.
+absl::Status CheckSmallBatch(const Command& command) {
+  size_t operations = std::max(command.operations.size(), command.otherwise.size());
+  if (operations > kSmallBatchOperationsMax)
+    return LimitError("operations before cluster version 10", kSmallBatchOperationsMax, operations,
+                      "operations");
+  if (command.conditions.size() > kSmallBatchConditionsMax)
+    return LimitError("conditions before cluster version 10", kSmallBatchConditionsMax,
+                      command.conditions.size(), "conditions");
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 void Proposer::Submit(Command command, CommandCallback callback) {
   KVD_CHECK_LOOP(replica_.loop);
   callback = ComesHome<absl::StatusOr<CommandResult>>(replica_.loop, std::move(callback));
   absl::Status valid = Validate(command);
+  if (replica_.cluster_version < kLargeBatchClusterVersion) valid.Update(CheckSmallBatch(command));
   if (!valid.ok()) return callback(std::move(valid));
   bool on_ranges = std::any_of(command.conditions.begin(), command.conditions.end(),
                                [](const Condition& c) { return c.on_range(); });

@@ -14,7 +14,7 @@ namespace {
 struct Deletion {
   RequestItem asked;
   ItemCallback done;
-  size_t keys_max = kBatchOperationsMax;
+  size_t keys_max = kAtomicDeleteKeysMax;
   std::vector<std::string> keys;
   uint64_t read_at = 0;
 
@@ -84,7 +84,7 @@ void DeleteAtomically(Loop* loop, Dispatcher* dispatcher, const RequestItem& ite
   deletion->asked = item;
   deletion->done = std::move(done);
   size_t limit = item.delete_range().limit();
-  if (limit != 0) deletion->keys_max = std::min(limit, kBatchOperationsMax);
+  if (limit != 0) deletion->keys_max = std::min(limit, kAtomicDeleteKeysMax);
   v1::ScanRequest scan;
   scan.mutable_header()->set_cluster_id(item.delete_range().header().cluster_id());
   *scan.mutable_range() = item.delete_range().range();

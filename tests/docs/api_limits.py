@@ -26,9 +26,10 @@ LIMITS = {
         ("Operations of a batch, or of one branch of a transaction",
          "{limits.h:kBatchOperationsMax}"),
         ("Conditions of one request", "{limits.h:kConditionsMax}"),
+        ("Conditions on ranges among them", "{limits.h:kRangeConditionsMax}"),
         ("Keys deleted by one step of a range delete",
          "{limits.h:kDeleteRangeKeysMax}; default {limits.h:kDeleteRangeKeysDefault}"),
-        ("Keys deleted by a range delete in a transaction", "{limits.h:kBatchOperationsMax}"),
+        ("Keys deleted by `DeleteRange` with `atomic`", "{limits.h:kAtomicDeleteKeysMax}"),
         ("Rows scanned by one transaction of the C++ client", "{transact.cc:kScannedRowsMax}")],
     "Reads and watches": [
         ("Keys of a multi-get, or gets of a transaction", "{limits.h:kMultiGetKeysMax}"),

@@ -8,6 +8,8 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <set>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -31,8 +33,16 @@ class LockedReads {
 
   // Whether reads at timestamp() with these conditions need no commit.
   bool Cover(const std::vector<Condition>& conditions) const {
-    return timestamp_ != 0 && std::all_of(conditions.begin(), conditions.end(),
-                                          [this](const auto& c) { return Has(locked_, c); });
+    if (timestamp_ == 0) return false;
+    std::set<std::string_view> keys;
+    std::vector<Condition> ranges;
+    for (const Condition& c : locked_) {
+      keys.insert(c.key);
+      if (c.test == Condition::Test::kUnchanged) ranges.push_back(c);
+    }
+    return std::all_of(conditions.begin(), conditions.end(), [&](const Condition& c) {
+      return (RangeOf(c).end == c.key + '\0' && keys.contains(c.key)) || Has(ranges, c);
+    });
   }
 
   // For an attempt whose reads were not covered. The next one may differ again, so this adds
@@ -42,7 +52,7 @@ class LockedReads {
     if (timestamp_ == 0) return;
     for (const auto* others : {&scanned, &locked_}) {
       for (const Condition& other : *others) {
-        if (conditions->size() >= kConditionsMax || Has(*conditions, other)) continue;
+        if (conditions->size() >= kRangeConditionsMax || Has(*conditions, other)) continue;
         KeyRange range = RangeOf(other);
         conditions->push_back(
             Condition::Unchanged(range.start, range.end, kTimestampMax.value() - 1));
@@ -55,6 +65,7 @@ class LockedReads {
   // Prefixes only get shorter, so the attempts end. Returns whether it has added any.
   bool WidenToPrefixes(std::vector<Condition>* conditions) const {
     const size_t reads = conditions->size();
+    if (reads >= kRangeConditionsMax) return false;
     for (size_t i = 0; i < reads && timestamp_ != 0; ++i) {
       const Condition read = (*conditions)[i];
       if (Has(locked_, read)) continue;
@@ -65,7 +76,7 @@ class LockedReads {
       }
       std::string prefix = read.key.substr(0, shared);
       Condition range = Condition::Unchanged(prefix, PrefixEnd(prefix), kTimestampMax.value() - 1);
-      if (conditions->size() < kConditionsMax && !Has(*conditions, range))
+      if (conditions->size() < kRangeConditionsMax && !Has(*conditions, range))
         conditions->push_back(std::move(range));
     }
     return conditions->size() > reads;

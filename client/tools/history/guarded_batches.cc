@@ -8,7 +8,7 @@ absl::Status GuardedBatches::Add(const BulkRow& row) {
   constexpr size_t kBatchBytesMax = 4 << 20;
   std::string key(row.key);
   size_t bytes = key.size() + row.value.size();
-  if (batch_.size() == kBatchOperationsMax || batch_bytes_ + bytes > kBatchBytesMax) {
+  if (batch_.size() == kSmallBatchOperationsMax || batch_bytes_ + bytes > kBatchBytesMax) {
     absl::Status sent = Send(key);
     if (!sent.ok()) return sent;
   }

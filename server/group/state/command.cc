@@ -376,6 +376,9 @@ absl::Status Validate(const Command& c) {
   if (c.conditions.size() > kConditionsMax) {
     return LimitError("conditions", kConditionsMax, c.conditions.size(), "conditions");
   }
+  auto ranges = static_cast<size_t>(std::ranges::count_if(c.conditions, &Condition::on_range));
+  if (ranges > kRangeConditionsMax)
+    return LimitError("conditions.unchanged", kRangeConditionsMax, ranges, "ranges");
   size_t bytes = 0;
   for (const Condition& condition : c.conditions) {
     absl::Status key = CheckKey("conditions", condition.key);

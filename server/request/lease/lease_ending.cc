@@ -7,7 +7,7 @@
 namespace kvd::lease {
 namespace {
 
-// Each key has a condition, and a write has at most 128.
+// Each key has a condition, and a write has at most 128 before cluster version 10.
 constexpr uint64_t kKeysAtOnceMax = 100;
 
 void AddDelete(const std::string& key, v1::BatchRequest* batch) {

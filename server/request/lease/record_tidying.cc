@@ -7,7 +7,7 @@
 namespace kvd::lease {
 namespace {
 
-// Each has a condition, and a write has at most 128.
+// Each has a condition, and a write has at most 128 before cluster version 10.
 constexpr uint64_t kRecordsAtOnce = 100;
 constexpr Duration kRest = std::chrono::seconds(3);
 // Where most records are of no use any more.

@@ -25,7 +25,8 @@ size_t ExtraCostOf(const Request&) {
 }
 
 inline size_t ExtraCostOf(const v1::BatchRequest& request) {
-  int operations = std::max(request.operations_size(), request.otherwise_size());
+  int operations =
+      std::max({request.operations_size(), request.otherwise_size(), request.conditions_size()});
   return static_cast<size_t>(operations) / kOperationsPerRequest;
 }
 
