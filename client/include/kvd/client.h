@@ -235,10 +235,10 @@ class Client {
   //
   // `body` is called again when another client has changed what it read, so it should do nothing
   // but read and write through the transaction. If it returns an error nothing is written, and
-  // Transact returns that. A transaction reads at most 128 keys and ranges, 10,000 rows of these,
-  // and writes at most 1,024 keys, 16 MiB in all. DEADLINE_EXCEEDED if every attempt met a change;
-  // after an error for which IsOutcomeUnknown holds, the writes may have been applied. A class
-  // derived from Client need not have it: then it is UNIMPLEMENTED.
+  // Transact returns that. A transaction reads at most 25,000 keys, and 10,000 rows in 128
+  // ranges, and writes at most 25,000 keys, 16 MiB in all. DEADLINE_EXCEEDED if every attempt met a
+  // change; after an error for which IsOutcomeUnknown holds, the writes may have been applied. A
+  // class derived from Client need not have it: then it is UNIMPLEMENTED.
   virtual absl::Status Transact(const std::function<absl::Status(Transaction&)>& /*body*/,
                                 const TransactOptions& /*options*/ = {}) {
     return absl::UnimplementedError("this client has no transactions");

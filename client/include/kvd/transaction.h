@@ -1,7 +1,9 @@
 // What a transaction can do: see Client::Transact in client.h.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -12,6 +14,8 @@
 #include "absl/status/statusor.h"
 
 namespace kvd {
+
+struct Condition;
 
 // One thread at a time. Good until the function that it was given to returns.
 class Transaction {
@@ -48,8 +52,24 @@ class Transaction {
     return absl::UnimplementedError("this transaction has no leases");
   }
   // Deletes the keys of [start, end), all at the instant of the transaction; an empty end: to the
-  // last key. Returns how many there were: at most 1,024 can be deleted so.
+  // last key. Returns how many there were: the limit on scanned rows applies.
   absl::StatusOr<uint64_t> DeleteRange(std::string_view start, std::string_view end);
+
+  // As Put; the key expires `ttl` after the commit.
+  virtual absl::Status PutWithTtl(std::string_view /*key*/, std::string_view /*value*/,
+                                  std::chrono::milliseconds /*ttl*/) {
+    return absl::UnimplementedError("this transaction has no TTLs");
+  }
+  // Commits only if the condition holds, such as Held::StillHeld. Otherwise Transact returns
+  // FAILED_PRECONDITION and does not retry. The condition does not see this transaction's writes.
+  virtual absl::Status Require(const Condition& /*condition*/) {
+    return absl::UnimplementedError("this transaction has no conditions");
+  }
+  // If this attempt commits, Transact calls `committed` with the commit timestamp before it
+  // returns. That is the version of all written keys; without writes, the timestamp of the reads.
+  virtual absl::Status OnCommit(const std::function<void(uint64_t)>& /*committed*/) {
+    return absl::UnimplementedError("this transaction has no commit timestamp");
+  }
 };
 
 }  // namespace kvd

@@ -98,9 +98,10 @@ class ClientImpl : public Client {
   };
   absl::Status TryToTransact(const std::function<absl::Status(Transaction&)>& body,
                              Attempts* attempts);
-  // Writes what the transaction has written, if nothing of what it read has changed.
-  absl::Status Commit(const TransactionKeys& keys, bool read_at_one_instant,
-                      std::chrono::milliseconds deadline, Attempts* attempts);
+  // Writes what the transaction has written, if nothing of what it read has changed. Returns the
+  // commit timestamp; 0 if no commit was needed.
+  absl::StatusOr<uint64_t> Commit(const TransactionKeys& keys, bool read_at_one_instant,
+                                  std::chrono::milliseconds deadline, Attempts* attempts);
   std::chrono::milliseconds RandomPause(std::chrono::milliseconds longest);
 
   void RevokeLater(uint64_t lease);

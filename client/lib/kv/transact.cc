@@ -9,6 +9,7 @@
 #include "client/lib/kv/transaction_keys.h"
 #include "client/lib/session/steady_reads.h"
 #include "proto/types/error.h"
+#include "proto/util/bytes.h"
 #include "proto/util/limits.h"
 
 namespace kvd::client {
@@ -25,6 +26,32 @@ constexpr uint64_t kScannedRowsMax = 10'000;
 std::string& ContendedKey() {
   thread_local std::string key;
   return key;
+}
+
+RequestItem CommitItem(const TransactionKeys& keys, const std::vector<Operation>& operations,
+                       const WriteOptions& commit) {
+  // A single put costs less than a batch of one.
+  if (operations.size() == 1 && operations[0].type == Operation::Type::kPut &&
+      !keys.KeepsLifetime(operations[0].key)) {
+    RequestItem item = PutItem(operations[0].key, operations[0].value, commit);
+    item.mutable_put()->set_lease_id(keys.LeaseOf(operations[0].key));
+    item.mutable_put()->set_ttl_ms(keys.TtlOf(operations[0].key));
+    return item;
+  }
+  RequestItem item = BatchItem(operations, commit, {});
+  for (v1::BatchOperation& op : *item.mutable_batch()->mutable_operations()) {
+    if (!op.has_put()) continue;
+    op.mutable_put()->set_lease_id(keys.LeaseOf(op.key()));
+    op.mutable_put()->set_ttl_ms(keys.TtlOf(op.key()));
+    op.mutable_put()->set_keep_lifetime(keys.KeepsLifetime(op.key()));
+  }
+  return item;
+}
+
+uint64_t CommitTimestamp(const ResponseItem& response) {
+  if (response.has_write()) return response.write().version();
+  const v1::BatchResponse& batch = response.batch();
+  return batch.version() != 0 ? batch.version() : batch.header().token();
 }
 
 }  // namespace
@@ -117,14 +144,16 @@ absl::Status ClientImpl::TryToTransact(const std::function<absl::Status(Transact
   absl::Status told = body(keys);
   if (!keys.failure().ok()) return keys.failure();
   if (!told.ok()) return told;
-  absl::Status committed = Commit(keys, steady.AtOneInstant(), left(), attempts);
+  auto committed = Commit(keys, steady.AtOneInstant(), left(), attempts);
+  if (!committed.ok()) return committed.status();
   // A turn without a write delays the next one.
-  if (committed.ok() && attempts->in_turn && keys.Writes(turn_key)) ContendedKey() = turn_key;
-  return committed;
+  if (attempts->in_turn && keys.Writes(turn_key)) ContendedKey() = turn_key;
+  keys.NoteCommitted(*committed != 0 ? *committed : snapshot);
+  return absl::OkStatus();
 }
 
-absl::Status ClientImpl::Commit(const TransactionKeys& keys, bool read_at_one_instant,
-                                milliseconds deadline, Attempts* attempts) {
+absl::StatusOr<uint64_t> ClientImpl::Commit(const TransactionKeys& keys, bool read_at_one_instant,
+                                            milliseconds deadline, Attempts* attempts) {
   WriteOptions commit;
   commit.deadline = deadline;
   commit.conditions = keys.Conditions();
@@ -141,25 +170,16 @@ absl::Status ClientImpl::Commit(const TransactionKeys& keys, bool read_at_one_in
   size_t current_max = locked.timestamp() == 0 ? 1 : 0;
   bool steady = !scanned && (commit.conditions.size() <= current_max || read_at_one_instant);
   bool prefixes = false;
-  if (operations.empty()) {
-    if (steady || locked.Cover(commit.conditions)) return absl::OkStatus();
+  const bool read_only = operations.empty() && keys.required().empty();
+  if (read_only) {
+    if (steady || locked.Cover(commit.conditions)) return 0;
     prefixes = attempts->may_lock_prefixes && locked.WidenToPrefixes(&commit.conditions);
     locked.Widen(keys.scanned(), &commit.conditions);
   }
-  // A single put costs less than a batch of one.
-  bool put = operations.size() == 1 && operations[0].type == Operation::Type::kPut &&
-             !keys.KeepsLifetime(operations[0].key);
-  RequestItem item = put ? PutItem(operations[0].key, operations[0].value, commit)
-                         : BatchItem(operations, commit, {});
-  if (put) {
-    item.mutable_put()->set_lease_id(keys.LeaseOf(operations[0].key));
-  } else {
-    for (v1::BatchOperation& op : *item.mutable_batch()->mutable_operations()) {
-      if (!op.has_put()) continue;
-      op.mutable_put()->set_lease_id(keys.LeaseOf(op.key()));
-      op.mutable_put()->set_keep_lifetime(keys.KeepsLifetime(op.key()));
-    }
-  }
+  const size_t reads = commit.conditions.size();
+  commit.conditions.insert(commit.conditions.end(), keys.required().begin(), keys.required().end());
+  RequestItem item = CommitItem(keys, operations, commit);
+  const bool put = item.has_put();
   auto answer = Call({"Transact", absl::OkStatus(), commit.deadline}, std::move(item));
   // A prefix may exceed the user's permissions, or span too many groups.
   if (!answer.ok() && prefixes) {
@@ -167,11 +187,17 @@ absl::Status ClientImpl::Commit(const TransactionKeys& keys, bool read_at_one_in
     return ConflictError("", std::string(answer.status().message()));
   }
   if (!answer.ok()) return answer.status();
-  if (put ? answer->write().applied() : answer->batch().conditions_held()) return absl::OkStatus();
+  if (put ? answer->write().applied() : answer->batch().conditions_held())
+    return CommitTimestamp(*answer);
   uint32_t failed = put ? answer->write().failed_condition() : answer->batch().failed_condition();
+  if (failed >= reads && failed < commit.conditions.size()) {
+    return absl::FailedPreconditionError(absl::StrCat("the required condition on key ",
+                                                      Printable(commit.conditions[failed].key),
+                                                      " does not hold; nothing was written"));
+  }
   bool known = failed < commit.conditions.size() &&
                commit.conditions[failed].test != Condition::Test::kUnchanged;
-  if (operations.empty()) {
+  if (read_only) {
     attempts->locked.NoteFailure(std::move(commit.conditions), answer->batch().header().token());
   } else if (known) {
     attempts->changed = commit.conditions[failed].key;

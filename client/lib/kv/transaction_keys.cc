@@ -43,7 +43,13 @@ absl::Status TransactionKeys::Fetch(const std::vector<std::string>& keys) {
   for (const std::string& name : keys) {
     auto known = keys_.find(name);
     if (known == keys_.end() || !IsKnown(known->second)) missing.push_back(name);
+    if (missing.size() < kMultiGetKeysMax) continue;
+    if (absl::Status read = FetchUnknown(std::exchange(missing, {})); !read.ok()) return read;
   }
+  return FetchUnknown(missing);
+}
+
+absl::Status TransactionKeys::FetchUnknown(const std::vector<std::string>& missing) {
   if (!failure_.ok() || missing.empty()) return failure_;
   auto values = read_(missing);
   if (!values.ok()) return failure_ = values.status();
@@ -125,9 +131,34 @@ absl::Status TransactionKeys::PutWithLease(std::string_view key, std::string_vie
   return absl::OkStatus();
 }
 
+absl::Status TransactionKeys::PutWithTtl(std::string_view key, std::string_view value,
+                                         std::chrono::milliseconds ttl) {
+  if (ttl.count() < 0)
+    return failure_ =
+               absl::InvalidArgumentError(absl::StrCat("ttl is negative: ", ttl.count(), " ms"));
+  Put(key, value);
+  if (ttl != std::chrono::milliseconds::max())
+    keys_.find(key)->second.ttl_ms = static_cast<uint64_t>(ttl.count());
+  return absl::OkStatus();
+}
+
+absl::Status TransactionKeys::Require(const Condition& condition) {
+  required_.push_back(condition);
+  return absl::OkStatus();
+}
+
+absl::Status TransactionKeys::OnCommit(const std::function<void(uint64_t)>& committed) {
+  on_commit_.push_back(committed);
+  return absl::OkStatus();
+}
+
+void TransactionKeys::NoteCommitted(uint64_t timestamp) const {
+  for (const auto& committed : on_commit_) committed(timestamp);
+}
+
 void TransactionKeys::Put(std::string_view key, std::string_view value) {
   Key& k = keys_[std::string(key)];
-  k.lease = 0;
+  k.lease = k.ttl_ms = 0;
   k.keeps_lifetime = false;
   k.value = std::string(value);
   k.write = Operation::Put(std::string(key), std::string(value));
@@ -135,7 +166,7 @@ void TransactionKeys::Put(std::string_view key, std::string_view value) {
 
 void TransactionKeys::Delete(std::string_view key) {
   Key& k = keys_[std::string(key)];
-  k.lease = 0;
+  k.lease = k.ttl_ms = 0;
   k.keeps_lifetime = false;
   k.value.reset();
   k.write = Operation::Delete(std::string(key));
@@ -231,11 +262,8 @@ std::vector<Operation> TransactionKeys::Operations() const {
 namespace kvd {
 
 absl::StatusOr<uint64_t> Transaction::DeleteRange(std::string_view start, std::string_view end) {
-  auto rows = Scan(start, end, kBatchOperationsMax + 1);
+  auto rows = Scan(start, end);
   if (!rows.ok()) return rows.status();
-  if (rows->size() > kBatchOperationsMax)
-    return LimitError("transaction: keys of a range to delete", kBatchOperationsMax, rows->size(),
-                      "keys or more");
   for (const auto& [key, value] : *rows) Delete(key);
   return rows->size();
 }

@@ -38,6 +38,16 @@ class TransactionKeys : public Transaction {
   absl::Status Append(std::string_view key, std::string_view suffix) override;
   absl::Status Increment(std::string_view key, int64_t delta) override;
   absl::Status PutWithLease(std::string_view key, std::string_view value, uint64_t lease) override;
+  absl::Status PutWithTtl(std::string_view key, std::string_view value,
+                          std::chrono::milliseconds ttl) override;
+  absl::Status Require(const Condition& condition) override;
+  absl::Status OnCommit(const std::function<void(uint64_t)>& committed) override;
+
+  // Runs the callbacks of OnCommit.
+  void NoteCommitted(uint64_t timestamp) const;
+  const std::vector<Condition>& required() const { return required_; }
+  // In milliseconds; 0: none.
+  uint64_t TtlOf(const std::string& key) const { return keys_.at(key).ttl_ms; }
 
   // That every key, and every range, still is as it was read.
   std::vector<Condition> Conditions() const;
@@ -60,10 +70,12 @@ class TransactionKeys : public Transaction {
     // What becomes of it. If the key IsKnown, `value` is the result.
     std::optional<Operation> write;
     uint64_t lease = 0;
+    uint64_t ttl_ms = 0;
     bool keeps_lifetime = false;
   };
 
   absl::Status Fetch(const std::vector<std::string>& keys);
+  absl::Status FetchUnknown(const std::vector<std::string>& missing);
   // Whether the key's value is known without reading it.
   static bool IsKnown(const Key& key);
   absl::Status Know(std::string_view name);
@@ -75,6 +87,8 @@ class TransactionKeys : public Transaction {
   std::map<std::string, Key, std::less<>> keys_;
   std::vector<Condition> ranges_;
   std::vector<Condition> scanned_;
+  std::vector<Condition> required_;
+  std::vector<std::function<void(uint64_t)>> on_commit_;
   absl::Status failure_;
 };
 
