@@ -72,7 +72,7 @@ install(TARGETS kvd_client_static EXPORT kvdStaticTargets)
 install(FILES ${PROJECT_SOURCE_DIR}/client/include/kvd/client.h ${PROJECT_SOURCE_DIR}/client/include/kvd/jobs.h
   ${PROJECT_SOURCE_DIR}/client/include/kvd/lease.h ${PROJECT_SOURCE_DIR}/client/include/kvd/recipes.h
   ${PROJECT_SOURCE_DIR}/client/include/kvd/transaction.h ${PROJECT_SOURCE_DIR}/client/include/kvd/watch.h
-  ${PROJECT_SOURCE_DIR}/client/include/kvd/bulk.h
+  ${PROJECT_SOURCE_DIR}/client/include/kvd/bulk.h ${PROJECT_SOURCE_DIR}/client/include/kvd/queue.h
   DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/kvd)
 install(EXPORT kvdTargets NAMESPACE kvd:: DESTINATION ${PACKAGE})
 install(EXPORT kvdStaticTargets NAMESPACE kvd:: DESTINATION ${PACKAGE})

@@ -4,6 +4,9 @@
 //   name '/' number  a holder or waiter: its kind (1 B) and its owner. In a queue: a work item
 //   name '!' number  the claim of a work item
 //   name '!'         the number of the last party that has passed a barrier
+//   name "!#" number the attempts of a work item, in decimal, followed by '!' once it is taken
+//   name "/@" number a delayed work item: its attempts, ':' and its value. The number is the Unix
+//                    time in microseconds at which it is due
 //
 // A number has exactly 16 digits. So each key belongs to one name, although the keys of `a/b` lie
 // among those of `a`.
