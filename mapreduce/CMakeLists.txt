@@ -52,8 +52,12 @@ kvd_folder(messages DEPS kvd_mapreduce_coordinator kvd_mapreduce_functions kvd_p
 # The protocol between a store and a worker process. It needs only the C++ library.
 kvd_folder(worker/protocol DEPS kvd_proto_util)
 
+include(worker/python/embed.cmake)
+
 # The store's side of worker processes.
-kvd_folder(worker/host DEPS kvd_mapreduce_interface kvd_mapreduce_worker_protocol kvd_raft_runtime)
+kvd_folder(worker/host
+  DEPS kvd_mapreduce_interface kvd_mapreduce_worker_protocol kvd_raft_runtime
+  PRIVATE_DEPS kvd_mapreduce_worker_python)
 
 # The threads, files, memory and CPU time of attempts.
 kvd_folder(runner/resources

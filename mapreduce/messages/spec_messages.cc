@@ -29,6 +29,10 @@ Code FromCode(const v1::Code& message) {
       code.kind = CodeKind::kNative;
       code.text = message.native();
       break;
+    case v1::Code::kPython:
+      code.kind = CodeKind::kPython;
+      code.text = message.python();
+      break;
     case v1::Code::kPipe:
       code.kind = CodeKind::kPipe;
       code.text = message.pipe();
@@ -124,6 +128,7 @@ void WriteCode(const Code& code, v1::Code* out) {
   if (code.kind == CodeKind::kLua) out->set_lua(code.text);
   if (code.kind == CodeKind::kNative) out->set_native(code.text);
   if (code.kind == CodeKind::kPipe) out->set_pipe(code.text);
+  if (code.kind == CodeKind::kPython) out->set_python(code.text);
   out->mutable_parameters()->insert(code.parameters.begin(), code.parameters.end());
 }
 

@@ -1,6 +1,7 @@
 // What is told of a job, and what an operator may set, to messages.
 #include "mapreduce/messages/messages.h"
 #include "mapreduce/tables/input_tables.h"
+#include "mapreduce/tables/output_tables.h"
 #include "proto/util/utf8.h"
 
 namespace kvd::jobs {
@@ -8,6 +9,7 @@ namespace {
 
 void Shorten(v1::Code* code) {
   if (code->has_lua()) code->set_lua("");
+  if (code->has_python()) code->set_python("");
   if (code->has_pipe()) code->set_pipe("");
   code->clear_parameters();
 }
@@ -76,6 +78,10 @@ v1::JobStatus ToMessage(const JobStatus& status, bool brief) {
   out.set_output_bytes(job.output_bytes);
   if (job.standing.runs > 0) WriteStanding(job, out.mutable_standing());
   if (!brief) WriteDetails(job, &out);
+  if (!brief && status.spec != nullptr) {
+    for (const std::string& name : OutputColumns(*status.spec))
+      out.add_output_columns(ToUtf8(name));
+  }
   return out;
 }
 

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "mapreduce/functions/registry.h"
+#include "mapreduce/runner/guest_code.h"
 #include "mapreduce/worker/host/pipe_command.h"
 #include "proto/util/bytes.h"
 
@@ -52,8 +53,7 @@ absl::Status CodeCatalog::CheckGuest(Role role, const Code& code) const {
   spec.job = "check";
   spec.task = NameOf(role);
   spec.role = RoleOf(role);
-  (code.kind == CodeKind::kLua ? spec.lua : spec.native) = code.text;
-  spec.parameters.assign(code.parameters.begin(), code.parameters.end());
+  SetGuestCode(code, &spec);
   if (code.kind == CodeKind::kPipe)
     return mapreduce::FindPipeCommand(guests_, code.text, spec.parameters).status();
   absl::Status status = mapreduce::CheckCode(guests_, std::move(spec));

@@ -60,7 +60,8 @@ class DryRunner {
               {.guests = &guests,
                .task = "dry-run",
                .log = [this](std::string_view line) { Log(line); },
-               .cancelled = &over.flag()}),
+               .cancelled = &over.flag(),
+               .dry_run = true}),
         // A partition function is called only if there are two partitions or more.
         partitions_(spec.partition ? std::max(spec.reducers, 2U) : 1) {}
 

@@ -7,11 +7,13 @@
 #include "mapreduce/dataflow/partitioners.h"
 #include "mapreduce/functions/registry.h"
 #include "mapreduce/runner/guarded_map.h"
+#include "mapreduce/runner/guest_code.h"
 #include "mapreduce/runner/resources/worker_memory.h"
 #include "mapreduce/tables/input_tables.h"
 #include "mapreduce/tables/table_map.h"
 #include "mapreduce/worker/host/guest_functions.h"
-#include "mapreduce/worker/host/pipe_map.h"
+#include "mapreduce/worker/host/pipe_functions.h"
+#include "mapreduce/worker/host/python_worker.h"
 #include "proto/util/bytes.h"
 
 namespace kvd::jobs {
@@ -71,14 +73,20 @@ mapreduce::GuestSpec JobCode::GuestSpecOf(const Code& code) const {
   mapreduce::GuestSpec guest;
   guest.job = spec_->name;
   guest.task = place_.task;
-  (code.kind == CodeKind::kLua ? guest.lua : guest.native) = code.text;
-  guest.parameters.assign(code.parameters.begin(), code.parameters.end());
+  SetGuestCode(code, &guest);
+  if (&code == &spec_->map) guest.tables = GuestTablesOf(*spec_);
   guest.limits.memory_bytes = ShareOf(*spec_, limits_, place_.guests->memory_bytes).limit_bytes;
   guest.limits.memory_lowered = guest.limits.memory_bytes < limits_.memory_bytes;
   guest.limits.cpu_ms = limits_.cpu_ms;
   guest.limits.output_bytes = limits_.output_bytes;
   guest.limits.log_bytes = place_.log_bytes;
   guest.limits.answer = place_.answer;
+  if (code.kind == CodeKind::kPython) {
+    // A batch has thousands of records, and library calls of a millisecond are common.
+    constexpr int kPythonSlowdown = 12;
+    if (!place_.dry_run) guest.limits.answer *= kPythonSlowdown;
+    guest.python_options = PythonOptions(*spec_, place_.dry_run, limits_.bad_records > 0);
+  }
   guest.log = place_.log;
   guest.started = place_.started;
   guest.cancelled = place_.cancelled;
@@ -87,6 +95,10 @@ mapreduce::GuestSpec JobCode::GuestSpecOf(const Code& code) const {
 
 // UNAVAILABLE if the worker program is missing: another store may have it.
 absl::Status JobCode::CheckHere(const Code& code) const {
+  if (code.kind == CodeKind::kPython) {
+    absl::Status found = mapreduce::FindPython(*place_.guests).status();
+    return found.ok() ? found : absl::UnavailableError(found.message());
+  }
   if (code.kind != CodeKind::kNative) return absl::OkStatus();
   auto program = place_.guests->native.Open(code.text);
   if (program.ok()) return absl::OkStatus();
@@ -112,6 +124,8 @@ absl::StatusOr<std::unique_ptr<mapreduce::ReduceFunction>> JobCode::MakeReduce(
     const Code& code, wire::Role role) const {
   if (!code) return nullptr;
   if (code.kind == CodeKind::kBuiltin) return mapreduce::MakeReduce(code.text, code.parameters);
+  if (code.kind == CodeKind::kPipe)
+    return mapreduce::MakePipeReduce(place_.guests, role, code.text, GuestSpecOf(code));
   if (absl::Status status = CheckHere(code); !status.ok()) return status;
   return GuestReduce::Start(*place_.guests, role, GuestSpecOf(code));
 }

@@ -30,6 +30,7 @@ struct CodePlace {
   const std::atomic<bool>* cancelled = nullptr;
   uint64_t log_bytes = 64 << 10;
   std::chrono::milliseconds answer{5'000};
+  bool dry_run = false;
 };
 
 // The functions are used by the thread that makes them and have an end before it does. Errors that

@@ -79,7 +79,7 @@ absl::Status PassingMap::Kept::Give() {
 bool PassingMap::Suits(const JobCode& code) {
   const Code& map = code.spec().map;
   bool forgets = map.kind == CodeKind::kBuiltin ||
-                 (map.kind == CodeKind::kLua && map.text.find("map_finish") == std::string::npos);
+                 (map.IsScript() && map.text.find("map_finish") == std::string::npos);
   return forgets && code.spec().version_2 && code.limits().bad_records > 0;
 }
 

@@ -104,7 +104,8 @@ absl::Status CheckOneLayoutPerSide(const JobSpec& spec,
 }  // namespace
 
 bool ReadsByDescriptor(const JobSpec& spec) {
-  if (HasSides(spec)) return true;
+  if (HasSides(spec) || spec.map.kind == CodeKind::kPython) return true;
+  if (spec.map.kind == CodeKind::kLua) return spec.map.text.find("map_row") != std::string::npos;
   return (MapsWith(spec, "fields") || MapsWith(spec, "select")) && !NamesFormat(spec, "");
 }
 
@@ -179,7 +180,7 @@ JobSpec BindTables(const JobSpec& spec, const InputTable* table) {
         DecodeDescriptor((table != nullptr ? *table : spec.tables[0]).descriptor).layout.format;
     if (format == "csv" || format == "json") bound.map.parameters.emplace("format", format);
   }
-  if (!ReadsByDescriptor(spec)) return bound;
+  if (!ReadsByDescriptor(spec) || spec.map.IsScript()) return bound;
   std::map<std::string, const InputTable*> sides;
   if (table != nullptr) sides[SideOfKey(spec, table->start)] = table;
   for (const InputTable& first : spec.tables) sides.emplace(SideOfKey(spec, first.start), &first);

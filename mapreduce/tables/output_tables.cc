@@ -9,9 +9,7 @@
 #include "proto/util/limits.h"
 
 namespace kvd::jobs {
-namespace {
 
-// Empty unless the result is that of a query or of a join of tables.
 std::vector<std::string> OutputColumns(const JobSpec& spec) {
   if (spec.reduce.kind != CodeKind::kBuiltin ||
       (spec.reduce.text != "totals" && spec.reduce.text != "table-pairs"))
@@ -26,6 +24,8 @@ std::vector<std::string> OutputColumns(const JobSpec& spec) {
   }
   return mapreduce::ColumnNames(all);
 }
+
+namespace {
 
 TableCatalog WrittenTables(const JobSpec& spec) {
   TableCatalog written;

@@ -10,6 +10,9 @@
 
 namespace kvd::jobs {
 
+// Empty unless the result is that of a query or of a join of tables.
+std::vector<std::string> OutputColumns(const JobSpec& spec);
+
 // The keys of the descriptors at and below the output prefix. Nothing if the output is not in keys,
 // overlaps the descriptors' own keys, or has a prefix too long for a descriptor.
 std::optional<KeyRange> OutputDescriptorKeys(const JobSpec& spec);

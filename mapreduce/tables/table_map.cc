@@ -79,7 +79,7 @@ absl::StatusOr<std::unique_ptr<mapreduce::MapFunction>> MakeTableMap(const JobSp
 absl::Status TableFunctionCatalog::Check(Role role, const Code& code) const {
   if (spec_->tables.empty()) return functions_->Check(role, code);
   if (role == Role::kReduce) return functions_->Check(role, BindTables(*spec_).reduce);
-  if (role != Role::kMap) return functions_->Check(role, code);
+  if (role != Role::kMap || code.IsScript()) return functions_->Check(role, code);
   absl::Status status = MakeTableMap(*spec_).status();
   return {status.code(), absl::StrCat("map: ", status.message())};
 }

@@ -97,11 +97,11 @@ absl::StatusOr<std::string> DemoCluster::Kvctl(std::vector<std::string> argument
 absl::Status DemoCluster::StartStore(size_t index) {
   Store& store = stores_[index];
   // One data group on any machine, and a small disk reserve: the folder may be in memory.
-  auto process =
-      ChildProcess::Start({programs_ / "kvd", "--data-dir", PathOf(index), "--listen",
-                           store.address, "--http-listen", store.http_address, "--join",
-                           addresses(), "--cores=2", "--write-buffer-mb=4", "--disk-reserve-mb=96"},
-                          {.log = PathOf(index, ".log")});
+  auto process = ChildProcess::Start(
+      {programs_ / "kvd", "--data-dir", PathOf(index), "--listen", store.address, "--http-listen",
+       store.http_address, "--join", addresses(), "--cores=2", "--write-buffer-mb=4",
+       "--disk-reserve-mb=96", "--pipe-program=python3=/usr/bin/python3"},
+      {.log = PathOf(index, ".log")});
   if (!process.ok()) return process.status();
   store.process = *std::move(process);
   store.exited.reset();

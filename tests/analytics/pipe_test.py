@@ -47,7 +47,7 @@ class Pipe(unittest.TestCase):
                 ("exit code 1", "grep nowhere"), ("ZeroDivisionError", "python3 -c 1/0"),
                 ("as KEY TAB VALUE", "cat", "--aggregator", "sum"),
                 ("not true or false", "cat", "-p", "keys=maybe"),
-                ("only for map", "cat", "--reduce", "pipe:cat"),
+                ("cannot be a pipe", "cat", "--partition", "pipe:cat"),
                 ("CPU time", "awk 'BEGIN {while (1);}'", "--cpu-s", 1),
                 ("MemoryError", "python3 -c 'bytearray(1 << 30)'"),
                 ("a line of more than", "python3 -c 'print(chr(97) * (9 << 20))'"),

@@ -41,10 +41,12 @@ struct JobCode {
   static JobCode Lua(std::string source, Parameters parameters = {});
   // A worker program by its name in the stores' lists: see kvd/mapreduce.h.
   static JobCode Native(std::string name, Parameters parameters = {});
-  // As map: a program of the stores' lists with its arguments. Lines in, KEY TAB VALUE lines out.
+  // The source of a Python file.
+  static JobCode Python(std::string source, Parameters parameters = {});
+  // A program of the stores' lists with its arguments. Lines in, KEY TAB VALUE lines out.
   static JobCode Pipe(std::string command_line, Parameters parameters = {});
 
-  enum class Kind { kNone, kBuiltin, kLua, kNative, kPipe };
+  enum class Kind { kNone, kBuiltin, kLua, kNative, kPipe, kPython };
   Kind kind = Kind::kNone;  // kNone: the recipe's function, with these parameters
   std::string text;
   Parameters parameters;

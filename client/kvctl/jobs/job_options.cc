@@ -57,7 +57,8 @@ std::vector<std::string> Names(const std::map<std::string, Value>& values) {
 
 // The name that the script of a flag gives the job.
 std::string ScriptOf(const std::string& code) {
-  return absl::StartsWith(code, "lua:") ? code.substr(4) : "";
+  return code.starts_with("lua:") || code.starts_with("python:") ? code.substr(code.find(':') + 1)
+                                                                 : "";
 }
 
 }  // namespace
@@ -112,11 +113,13 @@ void JobOptions::AddCode(CLI::App* command) {
   auto add = [&](const char* name, auto* value, const char* help) {
     return command->add_option(name, *value, help)->group(kGroup);
   };
+  add("--python", &python_,
+      "Python file that defines map, and optionally combine, reduce and partition");
   add("--map", &map_,
-      "Map function: builtin:NAME, lua:FILE, native:NAME or 'pipe:PROGRAM ARGUMENT...'");
-  add("--combine", &combine_,
-      "Combines one map task's values for each key; as --map, without pipe:");
-  add("--reduce", &reduce_, "Receives each key with all its values; as --map, without pipe:");
+      "Map function: builtin:NAME, lua:FILE, python:FILE, native:NAME or 'pipe:PROGRAM "
+      "ARGUMENT...'");
+  add("--combine", &combine_, "Combines one map task's values for each key; as --map");
+  add("--reduce", &reduce_, "Receives each key with all its values; as --map");
   add("--partition", &partition_, "Assigns each key to a reducer; as --map, without pipe:");
   add("--aggregator", &aggregator_, "Built-in aggregation of each key's values")
       ->check(CLI::IsMember(Names(kAggregators)));
@@ -152,6 +155,7 @@ void JobOptions::SetCode(v1::JobSpec* spec) const {
           absl::Status(status.code(), absl::StrCat(flag, ": ", std::string(status.message())))};
     }
   };
+  if (!python_.empty()) OrFail(SetPythonFile(python_, ReadWhole, spec));
   set("--map", map_, [spec] { return spec->mutable_map(); });
   set("--combine", combine_, [spec] { return spec->mutable_combine(); });
   set("--reduce", reduce_, [spec] { return spec->mutable_reduce(); });
@@ -174,6 +178,7 @@ void JobOptions::SetRecipe(v1::JobSpec* spec) const {
 void JobOptions::CheckTexts() const {
   for (const auto& [flag, text] : {std::pair{"the job template", &recipe_},
                                    {"--name", &name_},
+                                   {"--python", &python_},
                                    {"--map", &map_},
                                    {"--combine", &combine_},
                                    {"--reduce", &reduce_},
@@ -222,11 +227,12 @@ v1::JobSpec JobOptions::WithOptions(const Context& context, v1::JobSpec spec) co
   }
   if (!name_.empty()) spec.set_name(name_);
   if (spec.name().empty() && spec.recipe().empty()) {
-    spec.set_name(DefaultName(spec, ScriptOf(map_)));
+    spec.set_name(DefaultName(spec, map_.empty() ? python_ : ScriptOf(map_)));
   }
   if (spec.recipe().empty() && !spec.has_map()) {
-    throw Failure{absl::InvalidArgumentError(
-        "no job given: specify a job template (kvctl job templates lists them), --map or --file")};
+    throw Failure{
+        absl::InvalidArgumentError("no job given: specify a job template (kvctl job templates "
+                                   "lists them), --python, --map or --file")};
   }
   if (spec.inputs().empty())
     throw Failure{absl::InvalidArgumentError(

@@ -39,7 +39,7 @@ class JobOptions {
   std::string recipe_, file_, name_, output_, aggregator_, order_;
   std::vector<std::string> inputs_, parameters_;
   std::optional<std::string> select_, where_;
-  std::string map_, combine_, reduce_, partition_;
+  std::string python_, map_, combine_, reduce_, partition_;
   bool merge_ = false;
   bool replace_ = false;
   bool allow_empty_ = false;

@@ -12,6 +12,7 @@
 #include "client/kvctl/text/message_json.h"
 #include "proto/util/bytes.h"
 #include "proto/util/utf8.h"
+#include "re2/re2.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -40,13 +41,13 @@ absl::Status ReadTextFormat(const std::string& text, v1::JobSpec* spec) {
   return error.status.ok() ? absl::InvalidArgumentError("not a valid job spec") : error.status;
 }
 
-absl::Status SetScript(const std::string& path, const FileReader& read, v1::Code* code) {
+absl::Status SetScript(const std::string& path, const FileReader& read, std::string* script) {
   auto source = read(path);
   if (!source.ok()) return source.status();
   if (!IsUtf8(*source)) {
     return absl::InvalidArgumentError(path + " is not valid UTF-8: write such bytes as \"\\xff\"");
   }
-  code->set_lua(*std::move(source));
+  *script = *std::move(source);
   return absl::OkStatus();
 }
 
@@ -64,8 +65,9 @@ absl::StatusOr<v1::JobSpec> ParseSpec(const std::string& text, const FileReader&
   absl::Status status = json ? FromPlainJson(text, &spec) : ReadTextFormat(text, &spec);
   if (!status.ok()) return status;
   auto resolve = [&](bool there, v1::Code* code) {
-    if (!there || !status.ok() || !absl::StartsWith(code->lua(), "@")) return;
-    status = SetScript(code->lua().substr(1), read, code);
+    if (!there || !status.ok() || !(code->has_lua() || code->has_python())) return;
+    std::string* script = code->has_lua() ? code->mutable_lua() : code->mutable_python();
+    if (script->starts_with('@')) status = SetScript(script->substr(1), read, script);
   };
   // Those that are not there are not to be made.
   resolve(spec.has_map(), spec.has_map() ? spec.mutable_map() : nullptr);
@@ -129,7 +131,10 @@ absl::StatusOr<v1::JobOutput> ParseOutput(const std::string& text, bool merge,
 
 absl::Status ParseCode(const std::string& text, const FileReader& read, v1::Code* code) {
   absl::string_view rest = text;
-  if (absl::ConsumePrefix(&rest, "lua:")) return SetScript(std::string(rest), read, code);
+  if (absl::ConsumePrefix(&rest, "lua:"))
+    return SetScript(std::string(rest), read, code->mutable_lua());
+  if (absl::ConsumePrefix(&rest, "python:"))
+    return SetScript(std::string(rest), read, code->mutable_python());
   if (absl::ConsumePrefix(&rest, "builtin:")) {
     code->set_builtin(std::string(rest));
   } else if (absl::ConsumePrefix(&rest, "native:")) {
@@ -139,9 +144,24 @@ absl::Status ParseCode(const std::string& text, const FileReader& read, v1::Code
   } else {
     return absl::InvalidArgumentError(
         absl::StrCat(text,
-                     " is not a valid function: it must be builtin:NAME, lua:FILE or native:NAME, "
-                     "for map also pipe:COMMAND"));
+                     " is not a valid function: it must be builtin:NAME, lua:FILE, python:FILE, "
+                     "native:NAME or pipe:COMMAND"));
   }
+  return absl::OkStatus();
+}
+
+absl::Status SetPythonFile(const std::string& path, const FileReader& read, v1::JobSpec* spec) {
+  std::string source;
+  if (absl::Status status = SetScript(path, read, &source); !status.ok()) return status;
+  // The same rule as `defines` in kvd.job.
+  auto defines = [&source](const char* name) {
+    return RE2::PartialMatch(source, absl::StrCat(R"((?m)^\x{feff}?(def\s+)", name,
+                                                  R"(\s*\(|(\w+ *= *)*)", name, " *=[^=])"));
+  };
+  spec->mutable_map()->set_python(source);
+  if (defines("combine")) spec->mutable_combine()->set_python(source);
+  if (defines("reduce")) spec->mutable_reduce()->set_python(source);
+  if (defines("partition")) spec->mutable_partition()->set_python(source);
   return absl::OkStatus();
 }
 

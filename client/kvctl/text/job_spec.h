@@ -28,6 +28,8 @@ absl::StatusOr<v1::JobOutput> ParseOutput(const std::string& text, bool merge,
                                           const BytesOf& bytes);
 // builtin:NAME, lua:FILE or native:NAME, into `code`, whose parameters stay.
 absl::Status ParseCode(const std::string& text, const FileReader& read, v1::Code* code);
+// Uses all job functions that a Python file defines.
+absl::Status SetPythonFile(const std::string& path, const FileReader& read, v1::JobSpec* spec);
 // INVALID_ARGUMENT naming the flag, if the text is not UTF-8, as names must be.
 absl::Status CheckUtf8(const std::string& flag, const std::string& text);
 // NAME=VALUE, for all of the job's code.

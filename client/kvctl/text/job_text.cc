@@ -76,6 +76,7 @@ std::string CodeText(const v1::Code& code) {
   std::string out = code.has_builtin()  ? "builtin:" + Escape(code.builtin())
                     : code.has_native() ? "native:" + Escape(code.native())
                     : code.has_pipe()   ? "pipe:" + Escape(code.pipe())
+                    : code.has_python() ? absl::StrCat("python, ", code.python().size(), " B")
                                         : absl::StrCat("lua, ", code.lua().size(), " B");
   std::map<std::string, std::string> sorted(code.parameters().begin(), code.parameters().end());
   for (const auto& [name, value] : sorted) {

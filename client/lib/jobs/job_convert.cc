@@ -36,6 +36,7 @@ absl::Status WriteCode(std::string_view field, const JobCode& code, const Add& a
   if (code.kind == JobCode::Kind::kLua) out->set_lua(code.text);
   if (code.kind == JobCode::Kind::kNative) out->set_native(code.text);
   if (code.kind == JobCode::Kind::kPipe) out->set_pipe(code.text);
+  if (code.kind == JobCode::Kind::kPython) out->set_python(code.text);
   absl::Status status = CheckText(field, code.text);
   status.Update(WriteParameters(field, code.parameters, out->mutable_parameters()));
   return status;
@@ -52,6 +53,10 @@ JobCode FromCode(const v1::Code& message) {
     case v1::Code::kLua:
       code.kind = JobCode::Kind::kLua;
       code.text = message.lua();
+      break;
+    case v1::Code::kPython:
+      code.kind = JobCode::Kind::kPython;
+      code.text = message.python();
       break;
     case v1::Code::kPipe:
       code.kind = JobCode::Kind::kPipe;

@@ -162,6 +162,9 @@ JobCode JobCode::Builtin(std::string name, Parameters parameters) {
 JobCode JobCode::Lua(std::string source, Parameters parameters) {
   return {Kind::kLua, std::move(source), std::move(parameters)};
 }
+JobCode JobCode::Python(std::string source, Parameters parameters) {
+  return {Kind::kPython, std::move(source), std::move(parameters)};
+}
 JobCode JobCode::Pipe(std::string command_line, Parameters parameters) {
   return {Kind::kPipe, std::move(command_line), std::move(parameters)};
 }

@@ -29,9 +29,9 @@ absl::Status Invalid(std::string_view field, std::string_view why) {
 absl::Status CheckCode(std::string_view field, Role role, const Code& code,
                        const FunctionCatalog* catalog) {
   std::string name(field);
-  size_t most = code.kind == CodeKind::kLua ? kScriptBytesMax : kFunctionNameBytesMax;
+  size_t most = code.IsScript() ? kScriptBytesMax : kFunctionNameBytesMax;
   if (code.kind == CodeKind::kPipe) {
-    if (role != Role::kMap) return Invalid(field, "is a pipe, which is allowed only for map");
+    if (role == Role::kPartition) return Invalid(field, "cannot be a pipe");
     most = kCommandLineBytesMax;
   }
   absl::Status status = CheckSize(name, 1, most, code.text.size());
@@ -58,7 +58,7 @@ absl::Status CheckCodes(const JobSpec& spec, const FunctionCatalog* catalog) {
   check("partition", Role::kPartition, spec.partition);
   size_t scripts = 0;
   for (const Code* code : {&spec.map, &spec.combine, &spec.reduce, &spec.partition}) {
-    if (code->kind == CodeKind::kLua) scripts += code->text.size();
+    if (code->IsScript()) scripts += code->text.size();
   }
   status.Update(CheckAtMost("the job's scripts", kScriptBytesMax, scripts, "bytes"));
   return status;
@@ -118,6 +118,9 @@ absl::Status CheckShape(const JobSpec& spec) {
   if (spec.combine && IsDirect(spec)) {
     return Invalid("combine", "is given, but nothing is grouped: there is no reduce and no order");
   }
+  bool in_python = spec.map.kind == CodeKind::kPython && spec.reduce.kind == CodeKind::kPython;
+  if (spec.combine && in_python != (spec.combine.kind == CodeKind::kPython))
+    return Invalid("combine", "must be in Python if, and only if, both map and reduce are");
   bool top = spec.aggregator == Aggregator::kTopK;
   if (!top && spec.top != 0) return Invalid("top", "is given, but aggregator is not TOPK");
   if (top && (spec.top == 0 || spec.top > kTopMax)) {

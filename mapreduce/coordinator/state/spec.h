@@ -16,7 +16,14 @@
 
 namespace kvd::jobs {
 
-enum class CodeKind : uint8_t { kNone = 0, kBuiltin = 1, kLua = 2, kNative = 3, kPipe = 4 };
+enum class CodeKind : uint8_t {
+  kNone = 0,
+  kBuiltin = 1,
+  kLua = 2,
+  kNative = 3,
+  kPipe = 4,
+  kPython = 5,
+};
 
 struct Code {
   CodeKind kind = CodeKind::kNone;
@@ -24,6 +31,7 @@ struct Code {
   std::map<std::string, std::string> parameters;
 
   explicit operator bool() const { return kind != CodeKind::kNone; }
+  bool IsScript() const { return kind == CodeKind::kLua || kind == CodeKind::kPython; }
   bool operator==(const Code&) const = default;
 };
 

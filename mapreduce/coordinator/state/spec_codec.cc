@@ -54,7 +54,7 @@ void EncodeCode(Writer& w, const Code& code) {
 }
 
 bool DecodeCode(Reader& r, Code* code) {
-  if (!DecodeEnum(r, CodeKind::kNone, CodeKind::kPipe, &code->kind)) return false;
+  if (!DecodeEnum(r, CodeKind::kNone, CodeKind::kPython, &code->kind)) return false;
   code->text = r.Bytes();
   for (uint64_t n = r.Count(); n > 0; --n) {
     std::string name(r.Bytes());

@@ -56,6 +56,10 @@ wire::Failure Handle(Guest* guest, GuestPort* port, FrameType type, std::string_
   } else if (type == FrameType::kGroups) {
     GroupStream groups(payload, port);
     failure = guest->Reduce(&groups);
+  } else if (type == FrameType::kTable) {
+    wire::Table table;
+    if (!table.Decode(payload)) BadRequest();
+    guest->SetTable(table);
   } else if (type == FrameType::kFinish) {
     failure = guest->Finish();
   } else {

@@ -57,6 +57,7 @@ class Guest {
   virtual wire::Failure Reduce(GroupStream* groups) = 0;
   virtual wire::Failure PartitionOf(std::string_view key, uint32_t partitions, uint32_t* to) = 0;
   virtual wire::Failure Finish() = 0;
+  virtual void SetTable(const wire::Table& /*table*/) {}
 };
 
 // Makes the process a worker: greets the store, enters the sandbox (sandbox.h) and answers requests

@@ -50,6 +50,31 @@ absl::StatusOr<std::unique_ptr<GuestMap>> GuestMap::Start(const GuestHost& host,
 }
 
 absl::Status GuestMap::Map(std::span<const Record> batch, Emitter* out) {
+  const GuestTables& tables = session_->tables();
+  if (tables.empty()) return MapRecords(batch, out);
+  while (!batch.empty()) {
+    auto next = tables.upper_bound(batch.front().key);
+    size_t rows = 0;
+    while (rows < batch.size() && (next == tables.end() || batch[rows].key < next->first)) ++rows;
+    absl::Status status = SetTable(std::prev(next)->second);
+    if (status.ok()) status = MapRecords(batch.first(rows), out);
+    if (!status.ok()) return status;
+    batch = batch.subspan(rows);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status GuestMap::SetTable(const wire::Table& table) {
+  if (std::exchange(table_, &table) == &table) return absl::OkStatus();
+  request_.clear();
+  wire::BeginFrame(FrameType::kTable, &request_);
+  table.Encode(&request_);
+  wire::EndFrame(0, &request_);
+  return AskForDone(
+      session_.get(), request_, [](uint64_t) { return std::nullopt; }, nullptr);
+}
+
+absl::Status GuestMap::MapRecords(std::span<const Record> batch, Emitter* out) {
   while (!batch.empty()) {
     request_.clear();
     size_t start = wire::BeginFrame(FrameType::kRecords, &request_);

@@ -31,8 +31,12 @@ class GuestMap : public MapFunction {
  private:
   explicit GuestMap(std::unique_ptr<GuestSession> session) : session_(std::move(session)) {}
 
+  absl::Status MapRecords(std::span<const Record> batch, Emitter* out);
+  absl::Status SetTable(const wire::Table& table);
+
   std::unique_ptr<GuestSession> session_;
   std::string request_;
+  const wire::Table* table_ = nullptr;  // as last sent to the worker
 };
 
 // Combines or reduces. A key with few values is held back until it fills a batch with others: what

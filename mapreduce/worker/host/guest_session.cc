@@ -6,6 +6,7 @@
 #include <cstring>
 
 #include "absl/strings/str_cat.h"
+#include "mapreduce/worker/host/python_worker.h"
 #include "proto/util/bytes.h"
 
 namespace kvd::mapreduce {
@@ -24,7 +25,7 @@ uint64_t DataOf(const GuestSpec& spec) {
 
 absl::Status CheckSpec(const GuestSpec& spec) {
   auto refuse = [](const std::string& why) { return absl::FailedPreconditionError(why); };
-  if (spec.lua.empty() == spec.native.empty())
+  if ((spec.lua.empty() && spec.python.empty()) == spec.native.empty())
     return refuse("the code must be either a script or the name of a native worker");
   if (spec.lua.size() > wire::kScriptBytesMax)
     return refuse(absl::StrCat("the script has ", spec.lua.size(), " B, the limit is ",
@@ -63,6 +64,23 @@ absl::StatusOr<OwnedFd> OpenOurs(const std::string& path) {
   return program;
 }
 
+absl::StatusOr<std::unique_ptr<WorkerProcess>> StartWorker(const GuestHost& host,
+                                                           const GuestSpec& spec,
+                                                           const std::string& name) {
+  auto program =
+      spec.native.empty() ? OpenOurs(host.worker_program) : host.native.Open(spec.native);
+  if (!program.ok()) return program.status();
+  ProcessOptions options;
+  options.program_fd = program->get();
+  options.name = name;
+  options.directory = host.directory;
+  options.user = host.user;
+  options.data_bytes = DataOf(spec);
+  options.address_space_bytes = options.data_bytes + kProgramBytes;
+  options.cpu_ms = spec.limits.cpu_ms;
+  return WorkerProcess::Start(options);
+}
+
 }  // namespace
 
 GuestSession::GuestSession(GuestSpec spec, std::unique_ptr<WorkerProcess> process)
@@ -75,22 +93,12 @@ GuestSession::GuestSession(GuestSpec spec, std::unique_ptr<WorkerProcess> proces
 absl::StatusOr<std::unique_ptr<GuestSession>> GuestSession::Start(const GuestHost& host,
                                                                   GuestSpec spec) {
   if (absl::Status status = CheckSpec(spec); !status.ok()) return status;
-  auto program =
-      spec.native.empty() ? OpenOurs(host.worker_program) : host.native.Open(spec.native);
-  if (!program.ok()) return program.status();
-  ProcessOptions options;
-  options.program_fd = program->get();
-  options.name = spec.native.empty() ? "kvd-worker" : spec.native;
-  options.directory = host.directory;
-  options.user = host.user;
-  options.data_bytes = DataOf(spec);
-  options.address_space_bytes = options.data_bytes + kProgramBytes;
-  options.cpu_ms = spec.limits.cpu_ms;
-  auto process = WorkerProcess::Start(options);
+  std::string name = spec.native.empty() ? "kvd-worker" : spec.native;
+  auto process = spec.python.empty() ? StartWorker(host, spec, name) : StartPython(host, spec);
   if (!process.ok()) return process.status();
   std::unique_ptr<GuestSession> session(new GuestSession(std::move(spec), std::move(*process)));
   if (session->spec_.started) session->spec_.started(session->pid());
-  if (absl::Status status = session->Load(options.name); !status.ok()) return status;
+  if (absl::Status status = session->Load(name); !status.ok()) return status;
   return session;
 }
 
@@ -119,7 +127,7 @@ absl::Status GuestSession::Load(const std::string& program) {
   load.role = spec_.role;
   load.job = spec_.job.substr(0, wire::kReasonBytesMax);
   load.task = spec_.task.substr(0, wire::kReasonBytesMax);
-  load.source = spec_.lua;
+  load.source = spec_.python.empty() ? spec_.lua : spec_.python;
   load.parameters = spec_.parameters;
   load.memory_bytes = spec_.limits.memory_bytes;
   std::string payload;

@@ -20,6 +20,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -75,6 +76,9 @@ struct GuestLimits {
   uint64_t log_bytes = 64 << 10;
 };
 
+// Layouts by their first key. If there are any, the first one starts at the empty key.
+using GuestTables = std::map<std::string, wire::Table, std::less<>>;
+
 struct GuestSpec {
   // For messages: the job's name, and the task with its attempt (map-3.1).
   std::string job;
@@ -82,7 +86,10 @@ struct GuestSpec {
   wire::Role role = wire::Role::kMap;
   // One of them: source of a script, or the name of a native worker.
   std::string lua;
+  std::string python;
   std::string native;
+  std::vector<std::string> python_options;
+  GuestTables tables;
   wire::Parameters parameters;
   GuestLimits limits;
   // Gets each line that the code logs; may be empty. Called from the thread that asks.
@@ -109,6 +116,7 @@ class GuestSession {
 
   // `job "sales", task map-3.1`.
   const std::string& where() const { return where_; }
+  const GuestTables& tables() const { return spec_.tables; }
   pid_t pid() const { return process_->pid(); }
   // INTERNAL: the worker answered something that makes no sense; it is killed.
   absl::Status Nonsense(const std::string& what);

@@ -52,11 +52,12 @@ int PlaceFiles(LaunchPlan* plan) {
   return program;
 }
 
-// Gives a program behind a pipe its three streams, and limits which files it may open.
+// Gives a program of the operator's list its descriptors, and limits which files it may open.
 void ConfineProgram(LaunchPlan* plan) {
   if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0 ||
       syscall(SYS_landlock_restrict_self, plan->file_rules, 0) != 0)
     GiveUp(plan, "landlock");
+  if (plan->errors < 0) return (void)PlaceFiles(plan);
   if (dup2(plan->socket, 0) < 0 || dup2(plan->socket, 1) < 0 || dup2(plan->errors, 2) < 0)
     GiveUp(plan, "dup2");
   if (syscall(SYS_close_range, 3, ~0U, 0) != 0) GiveUp(plan, "close_range");

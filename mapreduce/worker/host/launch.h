@@ -30,7 +30,7 @@ struct LaunchPlan {
   const Limit* limits = nullptr;
   size_t limit_count = 0;
   SystemCallFilter* filter = nullptr;
-  // Only for a program behind a pipe, which has the socket as standard input and output.
+  // Only for a program of the operator's list: see ProcessOptions.
   char* const* arguments = nullptr;  // the first is its path
   int errors = -1;                   // its standard error
   int file_rules = -1;               // a Landlock ruleset

@@ -45,4 +45,21 @@ absl::StatusOr<PipeCommand> FindPipeCommand(const GuestHost& host, const std::st
   return command;
 }
 
+absl::StatusOr<std::unique_ptr<WorkerProcess>> StartProgram(const GuestHost& host,
+                                                            const PipeCommand& command,
+                                                            const GuestLimits& limits, int errors) {
+  // Address space for the libraries of an interpreter.
+  constexpr uint64_t kLibrariesBytes = 256 << 20;
+  uint64_t data_bytes = limits.memory_bytes + kFramesBytes;
+  return WorkerProcess::Start({.program_fd = command.program.get(),
+                               .name = command.name,
+                               .directory = host.directory,
+                               .user = host.user,
+                               .data_bytes = data_bytes,
+                               .address_space_bytes = data_bytes + kLibrariesBytes,
+                               .cpu_ms = limits.cpu_ms,
+                               .command = command.words,
+                               .errors = errors});
+}
+
 }  // namespace kvd::mapreduce

@@ -20,4 +20,9 @@ struct PipeCommand {
 absl::StatusOr<PipeCommand> FindPipeCommand(const GuestHost& host, const std::string& line,
                                             const wire::Parameters& parameters);
 
+// Starts the program in the sandbox. `errors` is as in ProcessOptions.
+absl::StatusOr<std::unique_ptr<WorkerProcess>> StartProgram(const GuestHost& host,
+                                                            const PipeCommand& command,
+                                                            const GuestLimits& limits, int errors);
+
 }  // namespace kvd::mapreduce

@@ -1,4 +1,4 @@
-#include "mapreduce/worker/host/pipe_map.h"
+#include "mapreduce/worker/host/pipe_process.h"
 
 #include <fcntl.h>
 #include <poll.h>
@@ -16,25 +16,18 @@
 namespace kvd::mapreduce {
 namespace {
 
-class PipeMap final : public MapFunction {
+class RunningPipe final : public PipeProcess {
  public:
-  PipeMap(PipeCommand command, GuestSpec spec, std::unique_ptr<WorkerProcess> process,
-          OwnedFd errors)
+  RunningPipe(PipeCommand command, GuestSpec spec, std::unique_ptr<WorkerProcess> process,
+              OwnedFd errors)
       : command_(std::move(command)),
         spec_(std::move(spec)),
         process_(std::move(process)),
         errors_(std::move(errors)) {}
 
-  absl::Status Map(std::span<const Record> batch, Emitter* out) override {
-    std::string lines;
-    for (const Record& record : batch) {
-      if (command_.keys && record.key.find_first_of("\t\n") != record.key.npos)
-        return Fault("cannot receive the key " + Printable(record.key) +
-                     ": it contains a tab or a line break");
-      if (command_.keys) lines.append(record.key) += '\t';
-      lines += record.value;
-      if (!record.value.ends_with('\n')) lines += '\n';
-    }
+  const PipeCommand& command() const override { return command_; }
+
+  absl::Status Write(std::string_view lines, Emitter* out) override {
     return Exchange(lines, /*to_end=*/false, out);
   }
 
@@ -156,11 +149,9 @@ class PipeMap final : public MapFunction {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<MapFunction>> StartPipeMap(const GuestHost& host,
-                                                          const std::string& command_line,
-                                                          GuestSpec spec) {
-  // Room for an interpreter's own data, and for its libraries.
-  constexpr uint64_t kLibrariesBytes = 256 << 20;
+absl::StatusOr<std::unique_ptr<PipeProcess>> PipeProcess::Start(const GuestHost& host,
+                                                                const std::string& command_line,
+                                                                GuestSpec spec) {
   auto command = FindPipeCommand(host, command_line, spec.parameters);
   // Another store may have the program.
   if (!command.ok()) return absl::UnavailableError(command.status().message());
@@ -169,20 +160,11 @@ absl::StatusOr<std::unique_ptr<MapFunction>> StartPipeMap(const GuestHost& host,
     return absl::UnavailableError(absl::StrCat("pipe: ", strerrordesc_np(errno)));
   OwnedFd errors(ends[0]);
   OwnedFd their_errors(ends[1]);
-  uint64_t data_bytes = spec.limits.memory_bytes + kFramesBytes;
-  auto process = WorkerProcess::Start({.program_fd = command->program.get(),
-                                       .name = command->name,
-                                       .directory = host.directory,
-                                       .user = host.user,
-                                       .data_bytes = data_bytes,
-                                       .address_space_bytes = data_bytes + kLibrariesBytes,
-                                       .cpu_ms = spec.limits.cpu_ms,
-                                       .command = command->words,
-                                       .errors = their_errors.get()});
+  auto process = StartProgram(host, *command, spec.limits, their_errors.get());
   if (!process.ok()) return process.status();
   if (spec.started) spec.started((*process)->pid());
-  return std::make_unique<PipeMap>(*std::move(command), std::move(spec), *std::move(process),
-                                   std::move(errors));
+  return std::make_unique<RunningPipe>(*std::move(command), std::move(spec), *std::move(process),
+                                       std::move(errors));
 }
 
 }  // namespace kvd::mapreduce

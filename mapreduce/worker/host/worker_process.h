@@ -57,8 +57,10 @@ struct ProcessOptions {
   uint64_t address_space_bytes = 0;
   // Rounded up to seconds.
   uint64_t cpu_ms = 0;
-  // Only for a program behind a pipe (pipe_map.h): its path and arguments, and its standard error.
+  // Only for a program of the operator's list: its path and arguments.
   std::vector<std::string> command;
+  // The program's standard error; the socket is then its standard input and output. -1: it has a
+  // worker's descriptors.
   int errors = -1;
 };
 

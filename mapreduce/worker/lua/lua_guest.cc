@@ -104,7 +104,9 @@ wire::Failure LuaGuest::Start(const wire::Load& load, GuestPort* port) {
   function_ = Find(role);
   if (function_ == LUA_NOREF && load.role == wire::Role::kMap) {
     function_ = Find("map_batch");
-    by_batch_ = true;
+    by_batch_ = function_ != LUA_NOREF;
+    by_row_ = !by_batch_;
+    if (by_row_) function_ = Find("map_row");
   }
   if (function_ == LUA_NOREF)
     return {wire::FailureKind::kCode, "the script defines no function " + role};
@@ -157,6 +159,7 @@ int LuaGuest::RunMap(lua_State* state) {
     lua_pushvalue(state, 1);
     Push(state, key);
     Push(state, value);
+    if (guest->by_row_) DecodeRow(state, guest->table_);
     lua_call(state, 2, 0);
   }
   return 0;

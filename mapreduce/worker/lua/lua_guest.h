@@ -1,6 +1,7 @@
 // A Lua script as a worker's user code. One instance a process.
 //
 //   map(key, value)            or map_batch(records): for key, value in records do ... end
+//   map_row(key, row)          instead of map, for the rows of a table
 //   combine(key, values)       for value in values do ... end
 //   reduce(key, values)
 //   partition(key, n)          gives an integer from 0 to n - 1
@@ -32,6 +33,7 @@ class LuaGuest : public Guest {
   wire::Failure Reduce(GroupStream* groups) override;
   wire::Failure PartitionOf(std::string_view key, uint32_t partitions, uint32_t* to) override;
   wire::Failure Finish() override;
+  void SetTable(const wire::Table& table) override { table_ = table; }
 
  private:
   static int Prepare(lua_State* state);
@@ -63,6 +65,8 @@ class LuaGuest : public Guest {
   int function_ = LUA_NOREF;
   int finish_ = LUA_NOREF;
   bool by_batch_ = false;
+  bool by_row_ = false;
+  wire::Table table_;
   bool may_emit_ = false;
   const char* over_limit_ = nullptr;  // the last limit that emit or count has refused something for
   // What the function that runs was given. An iterator that a script has kept gives nothing later:

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "mapreduce/worker/lua/lua_to_json.h"
 #include "proto/util/csv.h"
 
 namespace kvd::mapreduce {
@@ -128,6 +129,15 @@ int DecodeJson(lua_State* state) {
   return 1;
 }
 
+int EncodeJson(lua_State* state) {
+  luaL_checkany(state, 1);
+  lua_settop(state, 1);
+  if (!LuaToJson(state, &scratch.text))
+    return luaL_error(state, "json.encode: %s", scratch.text.c_str());
+  PushText(state, scratch.text);
+  return 1;
+}
+
 char DelimiterArgument(lua_State* state) {
   size_t size = 0;
   const char* delimiter = luaL_optlstring(state, 2, ",", &size);
@@ -162,8 +172,33 @@ int EncodeCsv(lua_State* state) {
 
 }  // namespace
 
+void DecodeRow(lua_State* state, const wire::Table& table) {
+  bool json = table.format == "json";
+  if (!json && table.format != "csv")
+    luaL_error(state, "map_row needs a CSV or JSON table; define map for other records");
+  lua_pushcfunction(state, json ? WithScratch<DecodeJson> : WithScratch<DecodeCsv>);
+  lua_insert(state, -2);
+  lua_pushlstring(state, &table.delimiter, 1);
+  lua_call(state, 2, 1);
+  if (json) return;
+  auto fields = static_cast<int>(lua_rawlen(state, -1));
+  auto columns = static_cast<int>(table.columns.size());
+  if (columns == 0) return;
+  if (fields > columns)
+    luaL_error(state, "the row has %d fields, but its table has %d columns", fields, columns);
+  lua_createtable(state, 0, columns);
+  lua_Integer index = 0;
+  for (const std::string& name : table.columns) {
+    PushText(state, name);
+    lua_rawgeti(state, -3, ++index);
+    lua_rawset(state, -3);
+  }
+  lua_remove(state, -2);
+}
+
 void OpenParsers(lua_State* state) {
-  constexpr luaL_Reg kJson[] = {{"decode", WithScratch<DecodeJson>}, {}};
+  constexpr luaL_Reg kJson[] = {
+      {"decode", WithScratch<DecodeJson>}, {"encode", WithScratch<EncodeJson>}, {}};
   constexpr luaL_Reg kCsv[] = {
       {"decode", WithScratch<DecodeCsv>}, {"encode", WithScratch<EncodeCsv>}, {}};
   for (auto [name, functions] : {std::pair{"json", +kJson}, {"csv", +kCsv}}) {

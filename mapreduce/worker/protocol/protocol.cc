@@ -47,6 +47,22 @@ bool Load::Decode(std::string_view in) {
   return r.Done();
 }
 
+void Table::Encode(std::string* out) const {
+  Writer w(out);
+  w.Bytes(format);
+  w.Byte(static_cast<uint8_t>(delimiter));
+  for (const std::string& column : columns) w.Bytes(column);
+}
+
+bool Table::Decode(std::string_view in) {
+  Reader r(in);
+  format = r.Bytes();
+  delimiter = static_cast<char>(r.Byte());
+  columns.clear();
+  while (r.ok() && !r.rest().empty()) columns.emplace_back(r.Bytes());
+  return r.Done();
+}
+
 void Failure::Encode(std::string* out) const {
   Writer w(out);
   w.Byte(static_cast<uint8_t>(kind));

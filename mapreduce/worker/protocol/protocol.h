@@ -59,6 +59,7 @@ enum class FrameType : uint8_t {
   kGroups = 4,   // Group items, below; ends with kDone, or kMore if the last group goes on
   kKeys = 5,     // partitions, key*; ends with kPartitions
   kFinish = 6,   // no more input; ends with kDone
+  kTable = 7,    // Table, below; only to scripts; ends with kDone
   // From the worker.
   kWelcome = 32,     // magic, version, roles: a bit each
   kLoaded = 33,      // empty
@@ -86,13 +87,23 @@ struct Load {
   Role role = Role::kMap;
   std::string job;
   std::string task;
-  // Of a Lua script; empty for a native worker.
+  // Of a script; empty for a native worker.
   std::string source;
   Parameters parameters;
   uint64_t memory_bytes = 0;
 
   void Encode(std::string* out) const;
   // False: the bytes are none, or a limit is exceeded.
+  bool Decode(std::string_view in);
+};
+
+// The layout of the records that follow.
+struct Table {
+  std::string format;  // csv, json or text; empty: they are not rows of a table
+  char delimiter = ',';
+  std::vector<std::string> columns;
+
+  void Encode(std::string* out) const;
   bool Decode(std::string_view in);
 };
 

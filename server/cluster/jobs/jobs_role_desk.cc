@@ -77,6 +77,14 @@ void JobsRole::Submit(const v1::SubmitJobRequest& request, const StoreDone& done
           "continuous jobs and pipes need cluster version ", kAccessClusterVersion,
           ", and the cluster has version ", cluster_->identity().version, ": upgrade all stores")));
   }
+  for (const jobs::Code* code : {&spec->map, &spec->combine, &spec->reduce, &spec->partition}) {
+    bool recent = code->kind == jobs::CodeKind::kPython ||
+                  (code->kind == jobs::CodeKind::kPipe && code != &spec->map);
+    if (!recent || cluster_->identity().version >= kPythonJobClusterVersion) continue;
+    return done(absl::FailedPreconditionError(absl::StrCat(
+        "Python, and pipes for combine and reduce, need cluster version ", kPythonJobClusterVersion,
+        ", and the cluster has version ", cluster_->identity().version, ": upgrade all stores")));
+  }
   const std::string& prefix = spec->output.prefix;
   if (cluster_->settings()[shardctrler::Setting::kEtcdKeyspace] != 0 && spec->output.IsKeys() &&
       EtcdRange().Overlaps({prefix, PrefixEnd(prefix)})) {

@@ -112,7 +112,8 @@ void AddResourceFlags(CLI::App& app, ServerOptions& o) {
   app.add_option("--native-worker", o.native_workers,
                  "NAME=PATH of a worker program that jobs may use; may be repeated");
   app.add_option("--pipe-program", o.pipe_programs,
-                 "NAME=PATH of a program that jobs may run as --map pipe:NAME; may be repeated");
+                 "NAME=PATH of a program that jobs may run as pipe:NAME; may be repeated. The name "
+                 "python3 also enables Python jobs");
   app.add_option("--label", o.labels,
                  "NAME=VALUE of a store label; may be repeated. If there are several zones, a "
                  "group's replicas are never all in one");
