@@ -25,8 +25,9 @@ release=(dpkg-dev file patchelf)
 # libhttp-parser2.9 is for the programs of released versions.
 tests=(libhttp-parser2.9 libgtest-dev libgmock-dev libbenchmark-dev python3 python3-grpcio python3-protobuf git prometheus
   xz-utils zstd iproute2 nftables iptables strace e2fsprogs mount util-linux openssl jq tzdata
-  etcd-server etcd-client golang-go golang-etcd-server-dev python3-etcd3)
-lint=(git clang-format clang-tidy shellcheck flake8 golang-go)
+  etcd-server etcd-client golang-go golang-etcd-server-dev python3-etcd3
+  python3-pytest python3-build python3-setuptools python3-wheel python3-venv python3-pandas)
+lint=(git clang-format clang-tidy shellcheck flake8 mypy python3-pytest golang-go)
 bench=(redis-server redis-tools)
 mrmpi=(g++ libmrmpi-dev libopenmpi-dev openmpi-bin)
 postgres=(postgresql)

@@ -1,0 +1,1 @@
+"""The blocking API. Each class wraps the asyncio class of the same name."""

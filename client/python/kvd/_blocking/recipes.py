@@ -1,0 +1,41 @@
+"""Locks and queues of the blocking client."""
+from kvd import aio
+from kvd._blocking.facade import Attribute, Context, Facade, blocking, returning
+from kvd._blocking.handles import Transaction
+from kvd._core.arguments import Data, Duration
+from kvd._io.blocking import run
+from kvd.model import Condition
+
+
+class Lock(Context[aio.Lock]):
+    __doc__ = aio.Lock.__doc__
+    held = Attribute[bool]()
+    still_held = Attribute[Condition]()
+    number = Attribute[int]()
+    acquire = blocking(aio.Lock.acquire)
+    release = blocking(aio.Lock.release)
+
+
+class Work(Context[aio.Work]):
+    __doc__ = aio.Work.__doc__
+    value = Attribute[bytes]()
+    attempt = Attribute[int]()
+    held = Attribute[bool]()
+    still_held = Attribute[Condition]()
+    number = Attribute[int]()
+    done = blocking(aio.Work.done)
+    retry = blocking(aio.Work.retry)
+
+    def done_in(self, txn: Transaction) -> None:
+        """Removes the item when the transaction commits. It commits only while the item is held."""
+        self._core.done_in(txn._core)
+
+
+class Queue(Facade[aio.Queue]):
+    __doc__ = aio.Queue.__doc__
+    push = blocking(aio.Queue.push)
+    take = returning(Work, blocking(aio.Queue.take))
+
+    def push_in(self, txn: Transaction, value: Data, *, delay: Duration = 0) -> None:
+        """Adds an item when the transaction commits."""
+        run(self._core.push_in(txn._core, value, delay=delay))

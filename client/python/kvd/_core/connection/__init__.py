@@ -1,0 +1,1 @@
+"""Routing, retries and authentication."""

@@ -1,0 +1,58 @@
+"""A failed attempt, and its translation to a public exception."""
+from __future__ import annotations
+
+from kvd import errors
+from kvd._core.protocol import Message, v1
+
+CANCELLED, UNKNOWN, INVALID_ARGUMENT, DEADLINE_EXCEEDED, NOT_FOUND = 1, 2, 3, 4, 5
+PERMISSION_DENIED, RESOURCE_EXHAUSTED, FAILED_PRECONDITION, ABORTED, OUT_OF_RANGE = 7, 8, 9, 10, 11
+UNIMPLEMENTED, INTERNAL, UNAVAILABLE, DATA_LOSS, UNAUTHENTICATED = 12, 13, 14, 15, 16
+
+CLASSES: dict[int, type[errors.Error]] = {
+    INVALID_ARGUMENT: errors.InvalidArgument, DEADLINE_EXCEEDED: errors.Timeout,
+    NOT_FOUND: errors.NotFound, PERMISSION_DENIED: errors.PermissionDenied,
+    FAILED_PRECONDITION: errors.FailedPrecondition, ABORTED: errors.Aborted,
+    OUT_OF_RANGE: errors.FailedPrecondition, DATA_LOSS: errors.Corruption,
+    UNAUTHENTICATED: errors.Unauthenticated}
+
+
+class Failure(Exception):
+    def __init__(self, code: int, text: str, detail: Message = None, *, lost: bool = False,
+                 sent: bool = True) -> None:
+        """`lost`: no store has responded. `sent`: the request may have reached one."""
+        super().__init__(text)
+        self.code, self.lost, self.sent = code, lost, sent
+        self.kind: str | None = detail.WhichOneof("detail") if detail else None
+        self.detail: Message = getattr(detail, self.kind) if self.kind else None
+
+    @staticmethod
+    def of(status: Message) -> Failure:
+        detail = v1.ErrorDetail.FromString(status.details[0].value) if status.details else None
+        return Failure(status.code, status.message, detail)
+
+    @property
+    def ambiguous(self) -> bool:
+        """Whether this attempt of a write may have been applied."""
+        return self.lost and self.sent or self.kind == "outcome_unknown"
+
+    @property
+    def transient(self) -> bool:
+        return (self.lost or self.code in (UNAVAILABLE, DEADLINE_EXCEEDED)
+                or self.kind in ("busy", "outcome_unknown"))
+
+    @property
+    def recorded(self) -> bool:
+        """Whether the group has stored this error as the result of all attempts of the write."""
+        return not self.kind and self.code in (INVALID_ARGUMENT, FAILED_PRECONDITION, OUT_OF_RANGE)
+
+    def to_error(self) -> errors.Error:
+        if self.kind == "limit_exceeded":
+            old = self.code == OUT_OF_RANGE
+            return errors.HistoryDiscarded(str(self)) if old else errors.LimitExceeded(str(self))
+        if self.kind == "disk_full":
+            return errors.DiskFull(str(self))
+        if self.code == UNIMPLEMENTED:
+            return errors.FailedPrecondition(
+                "the server does not support this call: it is an older version of kvd, or the "
+                "address is not that of kvd's --listen")
+        return CLASSES.get(self.code, errors.Error)(str(self))

@@ -1,0 +1,61 @@
+"""The client's map of the cluster. It is only a hint, because any store forwards requests.
+
+Threads share it without a lock: each update replaces one value."""
+import bisect
+import math
+
+from kvd._core.arguments import in_range
+from kvd._core.protocol import Message
+
+AVOID_SECONDS = 3.0
+
+
+class Routing:
+    def __init__(self, addresses: list[str], offset: int) -> None:
+        offset %= len(addresses)
+        self._configured = self._addresses = addresses[offset:] + addresses[:offset]
+        self._shards: tuple[list[bytes], list[tuple[bytes, bytes, int]]] = [], []
+        self._leaders: dict[int, str] = {}
+        self._failed_at: dict[str, float] = {}
+
+    def group_of(self, key: bytes) -> int:
+        """0 if unknown."""
+        starts, shards = self._shards
+        index = bisect.bisect(starts, key)
+        if not index:
+            return 0
+        _, end, group = shards[index - 1]
+        return group if not end or key < end else 0
+
+    def address_for(self, group: int, now: float) -> str:
+        leader = self._leaders.get(group)
+        if leader and self._failed_at.get(leader, -math.inf) + AVOID_SECONDS < now:
+            return leader
+        return min(self._addresses, key=lambda address: self._failed_at.get(address, -math.inf))
+
+    def note_leader(self, group: int, address: str) -> None:
+        if group:
+            self._leaders[group] = address
+
+    def note_failure(self, address: str, now: float) -> None:
+        self._failed_at[address] = now
+
+    def forget(self, key: bytes) -> None:
+        if self.group_of(key):
+            self._set([shard for shard in self._shards[1] if not in_range(key, *shard[:2])])
+
+    def note_located(self, located: Message) -> None:
+        if located.store_addresses:
+            self._addresses = list(dict.fromkeys([*self._configured, *located.store_addresses]))
+        if not located.shards:
+            return
+        start, end = located.shards[0].start, located.shards[-1].end
+        kept = [shard for shard in self._shards[1]
+                if shard[1] and shard[1] <= start or end and end <= shard[0]]
+        self._set(sorted(kept + [(one.start, one.end, one.group_id) for one in located.shards]))
+        for one in located.shards:
+            if not self._leaders.get(one.group_id):
+                self.note_leader(one.group_id, one.leader_address)
+
+    def _set(self, shards: list[tuple[bytes, bytes, int]]) -> None:
+        self._shards = [shard[0] for shard in shards], shards

@@ -1,0 +1,86 @@
+"""Calls that any store can serve, and the retry policy of all calls."""
+import logging
+import math
+
+from kvd import errors
+from kvd._core.arguments import Duration, seconds
+from kvd._core.connection.failure import Failure
+from kvd._core.connection.login import Login
+from kvd._core.connection.routing import Routing
+from kvd._core.io import IO, Settings
+from kvd._core.protocol import Message, RequestItem
+
+log = logging.getLogger("kvd")
+
+ATTEMPT_SECONDS = 2.0
+BACKOFF_SECONDS_MAX = 0.5
+REFRESH_SECONDS = 10.0
+LOCATE_PAUSE_SECONDS = 0.1
+
+
+class Stores:
+    def __init__(self, io: IO, settings: Settings) -> None:
+        self.io, self.settings = io, settings
+        self.routing = Routing(settings.addresses, io.random())
+        self.login = Login(io, settings)
+        self.cluster_id = settings.cluster_id
+        self._located_at = -math.inf
+
+    def timeout(self, timeout: Duration | None) -> float:
+        return self.settings.timeout if timeout is None else seconds(timeout, "timeout")
+
+    async def locate(self, key: bytes, deadline: float) -> int:
+        """Returns the group of the key, or 0. Refreshes the map if it is old or lacks the key."""
+        group, now = self.routing.group_of(key), self.io.now()
+        if now < self._located_at + (REFRESH_SECONDS if group else LOCATE_PAUSE_SECONDS):
+            return group
+        timeout = min(ATTEMPT_SECONDS, (deadline - now) / 2)
+        self._located_at = now + timeout
+        address = self.routing.address_for(group, now)
+        item = RequestItem(locate={"start": key, "limit": 1000, "stores": True,
+                                   "header": {"cluster_id": self.cluster_id}})
+        try:
+            target = await self.login.target(address, timeout)
+            self.routing.note_located((await self.io.exchange(target, item, timeout)).locate)
+        except Failure:
+            self.routing.note_failure(address, self.io.now())
+        self._located_at = self.io.now()
+        return self.routing.group_of(key)
+
+    async def pause(self, failure: Failure, address: str, attempt: int, deadline: float) -> None:
+        """Waits before the next attempt, or raises the error of the call."""
+        if not failure.transient and not (attempt < 4 and self.login.discard_token(failure)):
+            raise failure.to_error() from None
+        log.debug("attempt %d at %s has failed: %s", attempt, address, failure)
+        if failure.kind != "busy":
+            self.routing.note_failure(address, self.io.now())
+        ceiling = min(0.005 * 2 ** min(attempt, 16), BACKOFF_SECONDS_MAX)
+        delay = max(ceiling * (1 + self.io.random() / 2**64) / 2,
+                    getattr(failure.detail, "retry_after_ms", 0) / 1000)
+        remaining = deadline - self.io.now()
+        await self.io.sleep(max(0, min(delay, remaining)))
+        if delay >= remaining or self.io.now() >= deadline:
+            raise errors.Timeout(f"timed out in attempt {attempt}: {address}: {failure}") from None
+
+    async def call(self, method: str, request: Message, *, takes: float = 2.0,
+                   timeout: Duration | None = None, changes: bool = False) -> Message:
+        """Makes an idempotent call, for which a store may need `takes` seconds. If it `changes`
+        anything, an unanswered attempt leads to OutcomeUnknown."""
+        deadline, attempt, ambiguous = self.io.now() + self.timeout(timeout), 0, False
+        await self.locate(b"", deadline)
+        while True:
+            attempt += 1
+            address = self.routing.address_for(0, self.io.now())
+            limit = min(ATTEMPT_SECONDS, deadline - self.io.now())
+            try:
+                target = await self.login.target(address, limit)
+                return await self.io.call(target, method, request, limit + takes)
+            except Failure as caught:
+                failure = caught
+            ambiguous |= failure.ambiguous
+            try:
+                await self.pause(failure, address, attempt, deadline)
+            except errors.Timeout as error:
+                if changes and ambiguous:
+                    raise errors.OutcomeUnknown(f"{method} may have succeeded: {error}") from None
+                raise

@@ -1,0 +1,65 @@
+"""The core's only access to the network, the clock and randomness."""
+from collections.abc import Coroutine, Sequence
+from dataclasses import dataclass, field
+from typing import Any, Protocol, TypeVar
+
+from kvd._core.protocol import Message
+
+T = TypeVar("T")
+Metadata = tuple[tuple[str, str], ...]
+Target = tuple[str, Metadata]
+"""The address of a store, and the metadata of calls to it."""
+
+
+@dataclass(frozen=True)
+class Settings:
+    addresses: list[str]
+    timeout: float = 10.0
+    cluster_id: int = 0
+    tls_dir: str = ""
+    user: str = ""
+    password: bytes = field(default=b"", repr=False)
+
+
+class Stream(Protocol):
+    async def read(self, timeout: float) -> Message | None:
+        """None at the end. After a TimeoutError, the stream can be read again."""
+
+    def close(self) -> None: ...
+
+
+class IO(Protocol):
+    """Calls that fail raise `connection.failure.Failure`."""
+
+    def now(self) -> float: ...
+
+    def wall_time(self) -> float: ...
+
+    def random(self) -> int:
+        """64 bits."""
+
+    async def sleep(self, seconds: float) -> None: ...
+
+    async def exchange(self, target: Target, item: Message, timeout: float) -> Message:
+        """Sends an item of Kv.Pipeline, in one message with concurrent ones."""
+
+    async def call(self, target: Target, method: str, request: Message,
+                   timeout: float) -> Message: ...
+
+    def stream(self, target: Target, method: str, request: Message) -> Stream: ...
+
+    async def admit(self, size: int) -> None:
+        """Waits until a request of `size` bytes may be in flight."""
+
+    def release(self, size: int) -> None: ...
+
+    def spawn(self, task: Coroutine[Any, Any, None]) -> None:
+        """Runs the task in the background."""
+
+    async def close(self) -> None: ...
+
+    def after_fork(self) -> None: ...
+
+
+def slices(items: Sequence[T], size: int) -> list[Sequence[T]]:
+    return [items[start:start + size] for start in range(0, len(items), size)]

@@ -1,0 +1,1 @@
+"""Keys, scans, watches, leases and transactions."""

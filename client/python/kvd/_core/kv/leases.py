@@ -1,0 +1,171 @@
+"""Grants leases and keeps them alive."""
+from __future__ import annotations
+
+import contextlib
+import math
+import threading
+from collections.abc import Callable, Sequence
+
+from kvd import errors
+from kvd._core.arguments import Duration, millis
+from kvd._core.connection.session import Session
+from kvd._core.connection.stores import log
+from kvd._core.io import slices
+from kvd._core.protocol import Message, RequestItem
+from kvd.model import Condition
+
+OnLost = Callable[[], object]
+
+TICK_SECONDS = 0.05
+CHECK_KEYS_SECONDS = 0.5
+CLEANUP_SECONDS = 2.0
+CERTAIN_SHARE = 0.95  # of a TTL: the store's clock may be faster
+
+
+class Lease:
+    """Keys that are put with a lease are deleted when it ends. As a context manager, it is revoked
+    on exit."""
+
+    def __init__(self, keeper: LeaseKeeper, id: int, ttl: float, on_lost: OnLost | None) -> None:
+        self.id, self.ttl = id, ttl
+        self._keeper, self._on_lost = keeper, on_lost
+        self._renewed_at = -math.inf
+        self._depends_on: Condition | None = None
+        self._ended = False
+
+    @property
+    def alive(self) -> bool:
+        """Whether the lease certainly has not ended, by this machine's clock."""
+        return not self._ended and (
+            self._keeper.io.now() < self._renewed_at + self.ttl * CERTAIN_SHARE)
+
+    async def revoke(self) -> None:
+        """Ends the lease and deletes its keys."""
+        await self._keeper.revoke(self.id)
+        self._ended = True
+
+    async def __aenter__(self) -> Lease:
+        return self
+
+    async def __aexit__(self, *exception: object) -> None:
+        await self._keeper.abandon(self)
+
+
+class LeaseKeeper:
+    """One background task renews all leases of a client."""
+
+    def __init__(self, session: Session) -> None:
+        self._session, self.io = session, session.io
+        self._leases: dict[int, Lease] = {}
+        self._inherited: set[int] = set()
+        self._mutex, self._running = threading.Lock(), False
+
+    def after_fork(self) -> None:
+        """The leases remain the parent's."""
+        self._inherited.update(self._leases)
+        self._leases, self._mutex, self._running = {}, threading.Lock(), False
+
+    async def request(self, timeout: float | None = None, **fields: object) -> Message:
+        deadline = self.io.now() + self._session.timeout(timeout)
+        return await self._session.execute_now(RequestItem(lease=fields), b"", deadline)
+
+    async def grant(self, ttl: Duration, on_lost: OnLost | None, id: int = 0,
+                    keep_alive: bool = True) -> Lease:
+        ttl_ms = millis(ttl, "ttl")
+        # The client chooses the ID, so that a retry grants no second lease.
+        lease = Lease(self, id or self.io.random() >> 1 | 1, ttl_ms / 1000, on_lost)
+        lease._renewed_at = self.io.now()
+        await self.request(action="GRANT", lease_ids=[lease.id], ttl_ms=ttl_ms)
+        with self._mutex:
+            if keep_alive:
+                self._leases[lease.id] = lease
+            if not self._running:
+                self._running = True
+                self.io.spawn(self._run())
+        return lease
+
+    async def revoke(self, id: int, timeout: float | None = None) -> None:
+        if lease := self._leases.pop(id, None):
+            lease._ended = True
+        await self.request(timeout, action="REVOKE", lease_ids=[id])
+
+    def forget(self, lease: Lease) -> None:
+        """Lets the lease expire."""
+        self._leases.pop(lease.id, None)
+
+    async def abandon(self, lease: Lease) -> bool:
+        """Tries to revoke the lease. If that fails, it expires."""
+        lease._ended = True
+        try:
+            if lease.id not in self._inherited:
+                await self.revoke(lease.id, CLEANUP_SECONDS)
+            return True
+        except errors.Error as error:
+            log.info("lease %d was not revoked and will expire: %s", lease.id, error)
+            return False
+
+    async def close(self) -> None:
+        leases, self._leases = self._leases, {}
+        reachable = True
+        for lease in list(leases.values()):
+            lease._ended = True
+            reachable = reachable and await self.abandon(lease)
+
+    async def _run(self) -> None:
+        checked_at = self.io.now()
+        try:
+            while leases := self._kept():
+                timeout, now = min(lease.ttl for lease in leases) / 4, self.io.now()
+                due = [lease for lease in leases if now >= lease._renewed_at + lease.ttl / 4]
+                for part in slices(due, 10_000):
+                    await self._renew(part, timeout)
+                if not due and now >= checked_at + CHECK_KEYS_SECONDS or now >= checked_at + 1:
+                    await self._check_keys(leases, min(timeout, CHECK_KEYS_SECONDS))
+                    checked_at = self.io.now()
+                for lease in leases:
+                    if not lease.alive and self._leases.pop(lease.id, None) is not None:
+                        self._report_loss(lease)
+                await self.io.sleep(TICK_SECONDS)
+        except BaseException:
+            self._running = False
+            raise
+
+    def _kept(self) -> list[Lease]:
+        with self._mutex:
+            leases = list(self._leases.values())
+            self._running = bool(leases)
+            return leases
+
+    async def _renew(self, leases: Sequence[Lease], timeout: float) -> None:
+        asked = self.io.now()
+        try:
+            response = await self.request(timeout, action="KEEP_ALIVE",
+                                          lease_ids=[lease.id for lease in leases])
+        except errors.Error as error:
+            # One lease that the user may no longer renew must not make the others expire.
+            if isinstance(error, errors.PermissionDenied) and len(leases) > 1:
+                for half in slices(leases, len(leases) // 2):
+                    await self._renew(half, timeout)
+            return
+        for lease, state in zip(leases, response.leases):
+            lease._renewed_at = asked if state.ttl_ms else -math.inf
+
+    async def _check_keys(self, leases: list[Lease], timeout: float) -> None:
+        """A lock is also lost if its key is deleted, for example by a restore."""
+        deadline = self.io.now() + timeout
+        for part in slices([(lease, key) for lease in leases if (key := lease._depends_on)], 256):
+            item = RequestItem(multi_get={"keys": [held.key for _, held in part]})
+            with contextlib.suppress(errors.Error):
+                response = await self._session.execute_now(item, part[0][1].key, deadline)
+                for (lease, held), read in zip(part, response.items):
+                    if lease._depends_on is held and read.version.version != held.operand:
+                        lease._ended = True
+
+    def _report_loss(self, lease: Lease) -> None:
+        lease._ended = True
+        log.warning("lease %d is lost: it has expired, or it or its key was removed", lease.id)
+        try:
+            if lease._on_lost:
+                lease._on_lost()
+        except Exception:
+            log.exception("on_lost of lease %d has failed", lease.id)

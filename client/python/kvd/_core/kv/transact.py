@@ -1,0 +1,87 @@
+"""Runs a transaction's function until an attempt commits."""
+from collections.abc import Awaitable, Callable
+
+from kvd import errors
+from kvd._core.arguments import Duration
+from kvd._core.connection.session import Session
+from kvd._core.io import T
+from kvd._core.kv.locked_reads import LockedReads
+from kvd._core.kv.messages import batch_item, condition_error
+from kvd._core.kv.snapshot import Snapshot
+from kvd._core.kv.transaction import Transaction
+from kvd.model import Operation
+
+PAUSE_SECONDS_MAX = 0.1
+
+
+class Committer:
+    """Commits attempts, and remembers the cause of the last conflict."""
+
+    def __init__(self, session: Session) -> None:
+        self._session, self._may_lock_prefixes = session, True
+        self.locked, self.turn_key, self.conflict = LockedReads(), b"", ""
+
+    async def commit(self, txn: Transaction, operations: list[Operation]) -> int | None:
+        """Returns the commit timestamp, or None after a conflict."""
+        snapshot, locked = txn._snapshot, self.locked
+        self.locked, self.turn_key = LockedReads(), b""
+        reads, added = snapshot.conditions(), []
+        read_only = not operations and not txn._required
+        if read_only:
+            if snapshot.was_current() or locked.cover(reads):
+                return snapshot.timestamp
+            added = locked.widen(reads, snapshot.requested_ranges, self._may_lock_prefixes)
+        conditions = reads + added + txn._required
+        try:
+            response = await self._session.execute(*batch_item(conditions, operations),
+                                                   snapshot.remaining())
+        except errors.Error as error:
+            self.conflict = str(error)
+            # A prefix may exceed the user's permissions.
+            if added and self._may_lock_prefixes:
+                self._may_lock_prefixes = False
+            elif not operations and isinstance(error, errors.OutcomeUnknown):
+                raise errors.Timeout("the transaction's reads were not validated") from error
+            elif not isinstance(error, errors.Aborted):
+                raise
+            return None
+        if response.conditions_held:
+            return int(response.version or response.header.token)
+        if response.failed_condition >= len(reads + added):
+            raise condition_error(conditions, response)
+        failed = conditions[response.failed_condition]
+        self.conflict = f"another client has changed the key or range at {failed.key!r}"
+        if read_only:
+            self.locked = LockedReads(conditions, response.header.token)
+        elif failed.test != "unchanged":
+            self.turn_key = failed.key
+        return None
+
+
+async def transact(session: Session, function: Callable[[Transaction], Awaitable[T]],
+                   timeout: Duration | None = None) -> T:
+    io, committer = session.io, Committer(session)
+    began, attempt = io.now(), 0
+    deadline = began + session.timeout(timeout)
+    while True:
+        attempt += 1
+        snapshot = Snapshot(session, began, deadline, committer.locked.timestamp,
+                            committer.turn_key)
+        txn = Transaction(snapshot)
+        try:
+            result = await function(txn)
+            operations = await txn._operations()
+        finally:
+            txn._open = False
+        # The function may have caught the error of a read.
+        if snapshot.failure:
+            raise snapshot.failure
+        timestamp = await committer.commit(txn, operations)
+        if timestamp is not None:
+            for callback in txn._on_commit:
+                callback(timestamp)
+            return result
+        longest = 0 if snapshot.in_turn else min(PAUSE_SECONDS_MAX, 2 ** min(attempt, 10) / 1000)
+        if longest >= snapshot.remaining():
+            raise errors.Timeout(f"not committed after {attempt} attempts: {committer.conflict}")
+        await io.sleep(longest * io.random() / 2**64)

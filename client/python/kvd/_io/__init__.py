@@ -1,0 +1,1 @@
+"""The implementations of `_core.io.IO` on gRPC."""

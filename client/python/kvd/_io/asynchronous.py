@@ -1,0 +1,165 @@
+"""I/O on an asyncio event loop."""
+import asyncio
+import contextlib
+import math
+import weakref
+from collections.abc import Coroutine
+from typing import Any
+
+import grpc
+
+from kvd._core.connection.failure import UNAVAILABLE, Failure
+from kvd._core.io import Settings, Target
+from kvd._core.protocol import Message, v1
+from kvd._io.channels import Channel, Channels
+from kvd._io.system import MESSAGE_BYTES_MAX, MESSAGE_ITEMS_MAX, System
+from kvd._io.window import Window
+from kvd.errors import ClientClosed
+
+
+class AsyncStream:
+    def __init__(self, channels: Channels, address: str, call: Any) -> None:
+        self._channels, self._address, self._call = channels, address, call
+        self._reading: asyncio.Task[Any] | None = None
+        self._loop = asyncio.get_running_loop()
+
+    async def _receive(self) -> Any:
+        try:
+            return await self._call.read()
+        except grpc.RpcError as error:
+            return self._channels.to_failure(self._address, error)
+        except asyncio.CancelledError:
+            return Failure(UNAVAILABLE, "the stream was closed", lost=True)
+
+    async def read(self, timeout: float) -> Message | None:
+        # Cancelling a read would cancel the call, so the read is a task that outlives a timeout.
+        self._reading = self._reading or asyncio.create_task(self._receive())
+        if not (await asyncio.wait([self._reading], timeout=timeout))[0]:
+            raise TimeoutError
+        message, self._reading = self._reading.result(), None
+        if isinstance(message, Failure):
+            raise message
+        return None if message is grpc.aio.EOF else message
+
+    def close(self) -> None:
+        with contextlib.suppress(RuntimeError):  # the loop is closed
+            self._loop.call_soon_threadsafe(self._call.cancel)
+
+
+class Outgoing:
+    """The requests of one message."""
+
+    def __init__(self, channel: Channel) -> None:
+        self.channel, self.request, self.size = channel, v1.PipelineRequest(), 0
+        self.responses: list[asyncio.Future[Message]] = []
+
+    def resolve(self, response: Message) -> None:
+        for item in response.items:
+            if not (future := self.responses[item.id]).done():
+                future.set_result(item)
+
+
+class AsyncIO(System, Window):
+    def __init__(self, settings: Settings) -> None:
+        super().__init__()
+        self._settings, self._channels = settings, Channels(settings, grpc.aio)
+        self._loop: asyncio.AbstractEventLoop | None = None
+        self._outgoing: dict[tuple[Target, float], Outgoing] = {}
+        self._tasks: set[asyncio.Task[None]] = set()
+        self._streams: weakref.WeakSet[AsyncStream] = weakref.WeakSet()
+        self._closed = False
+
+    def _bind(self) -> asyncio.AbstractEventLoop:
+        """Channels belong to one loop. A client may move on once that loop is closed."""
+        loop = asyncio.get_running_loop()
+        if self._closed:
+            raise ClientClosed("the client is closed")
+        if loop is not self._loop and self._loop:
+            if not self._loop.is_closed():
+                raise RuntimeError("the client belongs to another event loop")
+            self._channels, self._outgoing = Channels(self._settings, grpc.aio), {}
+        self._loop = loop
+        return loop
+
+    async def sleep(self, seconds: float) -> None:
+        await asyncio.sleep(seconds)
+
+    async def exchange(self, target: Target, item: Message, timeout: float) -> Message:
+        # The requests of one iteration of the loop share a message, if their timeouts are similar.
+        response, key = self._bind().create_future(), (target, math.ceil(timeout * 50) / 50)
+        message = self._outgoing.get(key)
+        if message is None:
+            message = self._outgoing[key] = Outgoing(self._channels.to(target[0]))
+            self.spawn(self._send(key, message))
+        item.id = len(message.responses)
+        message.request.items.append(item)
+        message.responses.append(response)
+        message.size += item.ByteSize()
+        if message.size >= MESSAGE_BYTES_MAX or len(message.responses) == MESSAGE_ITEMS_MAX:
+            del self._outgoing[key]
+        result = await response
+        if isinstance(result, Failure):
+            raise result.with_traceback(None)
+        return result
+
+    async def _send(self, key: tuple[Target, float], message: Outgoing) -> None:
+        if self._outgoing.get(key) is message:
+            del self._outgoing[key]
+        (address, metadata), timeout = key
+        single, failure = len(message.responses) == 1, None
+        try:
+            invoke = message.channel.method("unary_unary" if single else "unary_stream",
+                                            "Kv/Pipeline")
+            call = invoke(message.request.SerializeToString(), timeout=timeout, metadata=metadata)
+            if single:
+                message.resolve(await call or v1.PipelineResponse())
+            else:
+                async for response in call:
+                    message.resolve(response)
+        except grpc.RpcError as error:
+            failure = self._channels.to_failure(address, error)
+        finally:
+            for future in message.responses:
+                if not future.done():
+                    future.set_result(
+                        failure or Failure(UNAVAILABLE, "the call has ended early", lost=True))
+
+    async def call(self, target: Target, method: str, request: Message, timeout: float) -> Message:
+        self._bind()
+        address, metadata = target
+        invoke = self._channels.to(address).method("unary_unary", method)
+        try:
+            return await invoke(request.SerializeToString(), timeout=timeout, metadata=metadata)
+        except grpc.RpcError as error:
+            raise self._channels.to_failure(address, error) from None
+
+    def stream(self, target: Target, method: str, request: Message) -> AsyncStream:
+        self._bind()
+        address, metadata = target
+        channel = self._channels.to(address)
+        stream = AsyncStream(self._channels, address, channel.method("unary_stream", method)(
+            request.SerializeToString(), metadata=metadata))
+        channel.streams.add(stream)
+        self._streams.add(stream)
+        return stream
+
+    def spawn(self, task: Coroutine[Any, Any, None]) -> None:
+        running = asyncio.create_task(task)
+        self._tasks.add(running)
+        running.add_done_callback(self._tasks.discard)
+
+    async def close(self) -> None:
+        self._closed = True
+        # A task that is cancelled before its start would leave its requests unanswered.
+        await asyncio.sleep(0)
+        for stream in self._streams:
+            stream.close()
+        for task in self._tasks:
+            task.cancel()
+        await asyncio.gather(*self._tasks, return_exceptions=True)
+        for channel in self._channels.close():
+            await channel.close()
+
+    def after_fork(self) -> None:
+        self._channels.after_fork()
+        self._loop, self._outgoing = None, {}

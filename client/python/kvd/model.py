@@ -1,0 +1,160 @@
+"""Arguments and results. Versions and timestamps are Unix milliseconds << 18, plus a counter."""
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from typing import Any
+
+from kvd._core.arguments import Data, Duration, LeaseRef, lease_id, millis, to_bytes, to_key
+
+
+@dataclass(frozen=True, slots=True)
+class Entry:
+    """A stored key. Unpacks as `key, value`."""
+
+    key: bytes
+    value: bytes
+    version: int
+    expires_at: int | None = None
+
+    def __iter__(self) -> Iterator[bytes]:
+        return iter((self.key, self.value))
+
+
+@dataclass(frozen=True, slots=True)
+class Condition:
+    """A test of the stored data. Create one with the static methods."""
+
+    key: bytes
+    test: str
+    operand: Any
+
+    @staticmethod
+    def value_equals(key: Data, value: Data) -> Condition:
+        return Condition(to_key(key), "value_equals", to_bytes(value, "value"))
+
+    @staticmethod
+    def version_equals(key: Data, version: int) -> Condition:
+        return Condition(to_key(key), "version_equals", version)
+
+    @staticmethod
+    def absent(key: Data) -> Condition:
+        return Condition(to_key(key), "absent", True)
+
+    @staticmethod
+    def present(key: Data) -> Condition:
+        return Condition(to_key(key), "absent", False)
+
+    @staticmethod
+    def unchanged(start: Data, end: Data, since: int) -> Condition:
+        """No key of [start, end) was written or deleted after the timestamp `since`."""
+        return Condition(to_bytes(start, "start") or b"\0", "unchanged",
+                         {"end": to_bytes(end, "end"), "since": since})
+
+
+@dataclass(frozen=True, slots=True)
+class Operation:
+    """One write of a batch. Create one with the static methods."""
+
+    kind: str
+    key: bytes
+    value: bytes = b""
+    delta: int = 0
+    ttl_ms: int = 0
+    lease: int = 0
+    keep_lifetime: bool = False
+
+    @staticmethod
+    def put(key: Data, value: Data, *, ttl: Duration | None = None,
+            lease: LeaseRef | None = None) -> Operation:
+        return Operation("put", to_key(key), to_bytes(value, "value"), 0, millis(ttl, "ttl"),
+                         lease_id(lease))
+
+    @staticmethod
+    def append(key: Data, suffix: Data) -> Operation:
+        return Operation("append", to_key(key), to_bytes(suffix, "suffix"))
+
+    @staticmethod
+    def delete(key: Data) -> Operation:
+        return Operation("delete", to_key(key))
+
+    @staticmethod
+    def increment(key: Data, delta: int = 1) -> Operation:
+        if not isinstance(delta, int):
+            raise TypeError(f"delta must be an int, not {delta!r}")
+        return Operation("increment", to_key(key), delta=delta)
+
+
+@dataclass(frozen=True)
+class BatchResult:
+    conditions_held: bool
+    version: int
+    results: list[int]
+    """For each applied operation, the result of the client's method of the same name."""
+
+
+@dataclass(frozen=True, slots=True)
+class Change:
+    key: bytes
+    value: bytes | None
+    """None if the key was deleted or has expired."""
+    version: int
+    previous: bytes | None = None
+    expires_at: int | None = None
+
+    @property
+    def deleted(self) -> bool:
+        return self.value is None
+
+
+@dataclass(frozen=True)
+class Changes:
+    changes: list[Change]
+    resolved: int
+    """All changes up to this timestamp have been delivered."""
+    resume: bytes
+    """For `watch(resume=...)`, to continue after these changes."""
+
+
+@dataclass(frozen=True)
+class LeaseInfo:
+    id: int
+    ttl: float
+    remaining: float
+    keys: list[bytes]
+
+
+@dataclass(frozen=True)
+class Leader:
+    number: int
+    owner: bytes
+
+
+@dataclass(frozen=True)
+class BulkResult:
+    timestamp: int
+    rows: int
+    undo_seconds: int
+
+
+@dataclass(frozen=True)
+class JobStatus:
+    id: int
+    name: str
+    state: str
+    """pending, running, publishing, done, failed or cancelled"""
+    reason: str
+    counters: dict[str, int]
+    details: dict[str, Any]
+    """The other fields of the message kvd.v1.JobStatus."""
+
+
+@dataclass(frozen=True)
+class Health:
+    """True if the cluster has no warning and no critical problem."""
+
+    healthy: bool
+    problems: list[dict[str, Any]]
+
+    def __bool__(self) -> bool:
+        return self.healthy
