@@ -3,7 +3,7 @@
 # step that fails is named, and the others run on. About seven hours on two cores.
 #
 #   tests/long.sh [seeds] [worlds] [jobs] [cores] [mutants] [nemesis] [kills] [places] [fuzz] [scale] [manual] [fetch]
-#                 [model] [release] [debian13] [current] [mixed] [arm64]
+#                 [model] [python] [release] [debian13] [current] [mixed] [arm64]
 #                 [differential] [robustness] [clients] [patroni] [kubernetes]
 #
 #   seeds     20,000 seeds of the simulated cluster, with the coverage that they must have
@@ -19,6 +19,7 @@
 #   manual    docs/operations, with the packages, on minimal Debian machines
 #   fetch     a program that takes the SDK from this repository with FetchContent, and runs on a store
 #   model     an hour of random operations of all features, compared with a reference model
+#   python    the tests of the Python client with conda-forge's current packages, and more faults
 #
 # of other builds:
 #
@@ -46,6 +47,7 @@ step_jobs() {
   $bin/mapreduce/coordinator/jobs_soak --seeds 5000 &&
     $bin/mapreduce/coordinator/jobs_soak --seeds 5000 --first 1000000000 && $bin/cluster/job_chaos --runs 100
 }
+step_python() { KVD_FAULT_ROUNDS=10 tests/python/current_packages.sh; }
 step_cores() { $bin/raft/core_chaos --seeds 100000; }
 step_mutants() { tests/mutants/mutants.py; }
 step_nemesis() { $bin/cluster/nemesis --runs 50 --seconds 60; }
@@ -95,7 +97,7 @@ step_kubernetes() {
   deploy/install-packages.sh machines && tests/etcd/run.sh kubernetes && tests/etcd/run.sh scheduler
 }
 
-[ $# -gt 0 ] || set -- seeds worlds jobs cores mutants nemesis kills places fuzz scale manual fetch model \
+[ $# -gt 0 ] || set -- seeds worlds jobs cores mutants nemesis kills places fuzz scale manual fetch model python \
   release debian13 current mixed arm64 differential robustness clients patroni kubernetes
 failed=()
 for step in "$@"; do

@@ -47,7 +47,7 @@ start_store() {
   spawn "store$1" kvd --data-dir "store$1" --listen "127.0.0.1:${port[$1 - 1]}" --join "$KVCTL_CONNECT" \
     --etcd-listen "127.0.0.1:${port[$1 + 2]}" --tls-dir certs/store-127.0.0.1 --join-by-certificate \
     --cores 4 --loops 1 --write-buffer-mb 1 --block-cache-mb 1 --row-cache-mb 1 --log-keep-mb 1 \
-    --disk-reserve-mb 96
+    --disk-reserve-mb 96 --pipe-program python3=/usr/bin/python3
 }
 await_store() {
   await "KVCTL_CONNECT=127.0.0.1:${port[$1 - 1]} kvctl auth status &>/dev/null"

@@ -1,3 +1,3 @@
 """The kinds of steps, one module for each feature."""
 from steps import (access, backups, bulk, cluster, etcd, history, jobs, keys,  # noqa: F401
-                   leases, recipes, tables, watches)
+                   leases, python, recipes, tables, watches)

@@ -1,0 +1,46 @@
+"""The Python client, and jobs in Python."""
+import json
+import textwrap
+
+from model import DATA, Entry, under
+from registry import KEYS, VALUES, step
+from shell import line, require_equal
+from stores import SOURCE
+
+JOB = "BINARY = True\ndef map(k, v): yield k, len(v)\ndef reduce(k, v): yield k, sum(v)"
+
+
+def python(world, program):
+    """Runs a program that has a client `db`, and returns its variable `result`."""
+    text = (f"import json, kvd\ndb = kvd.connect(timeout=30)\n{textwrap.dedent(program)}\n"
+            "print(json.dumps(result, default=bytes.decode))")
+    return json.loads(world.shell.run(line(
+        "env", f"PYTHONPATH={SOURCE}/client/python", "/usr/bin/python3", "-B", "-c", text)).out)
+
+
+@step("Kv.Scan, Jobs.SubmitJob", prefix=DATA)
+def python_scan_and_job(world, prefix):
+    expected = {key: entry.value for key, entry in under(world.data.keys, prefix).items()}
+    rows, sizes = python(world, f"""
+        code = kvd.Code("python", {JOB!r})
+        job = db.jobs.run(map=code, reduce=code, input={prefix!r}, allow_empty=True)
+        result = [*map(list, db.scan({prefix!r}))], list(job)""")
+    require_equal(dict(rows), expected, "a scan in Python")
+    require_equal(dict(sizes), {key: str(len(value.encode())) for key, value in expected.items()},
+                  "the result of a job in Python")
+
+
+@step("Kv.Pipeline", key=KEYS, value=VALUES)
+def python_retried_work(world, key, value):
+    """The second attempt of a work item writes a key, in a transaction with many reads."""
+    attempt = python(world, f"""
+        queue = db.queue("python-queue")
+        queue.push({value!r})
+        queue.take(ttl=60).retry(0.01)
+        with queue.take(ttl=60) as work:
+            db.transact(lambda txn: (
+                txn.get_many(prefix + str(n) for prefix in {DATA!r} for n in range(200)),
+                txn.put({key!r}, work.value), txn.delete("python-queue#"), work.done_in(txn)))
+        result = work.attempt""")
+    require_equal(attempt, 2, "the attempt count of a work item")
+    world.data.keys[key] = Entry(value)

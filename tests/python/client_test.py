@@ -1,0 +1,202 @@
+"""The behaviour that is specific to Python."""
+import asyncio
+import concurrent.futures
+import datetime
+import random
+import threading
+
+import pytest
+
+import kvd
+import ports
+from stores import until
+
+
+@pytest.mark.parametrize("name", set(kvd.aio.__all__) - {"connect"})
+def test_the_blocking_api_has_all_members_of_the_asyncio_one(name):
+    missing = set(dir(getattr(kvd.aio, name))) - set(dir(getattr(kvd, name)))
+    assert not [member for member in missing if member[0] != "_"]
+
+
+@pytest.mark.parametrize("slip, message", [
+    (lambda db: db.put("k", 1), "value must be bytes or str, not int"),
+    (lambda db: db.put("k", "v", ttl=0), "ttl is 0 s"),
+    (lambda db: db.put("k", "v", ttl="30"), "seconds or a timedelta"),
+    (lambda db: db.put("k", "v", when=False), "kvd.Condition"),
+    (lambda db: db.put("k", bytes(9 << 20)), "9437184 bytes, the limit is 8388608"),
+    (lambda db: db.get_many("key"), "must be a list"),
+    (lambda db: db.delete_range(), "give prefix"),
+    (lambda db: db.clear(""), "prefix is empty"),
+    (lambda db: db.transact(asyncio.sleep), "kvd.aio"),
+    (lambda db: kvd.connect("localhost"), "HOST:PORT")])
+def test_a_slip_is_named(db, slip, message):
+    with pytest.raises((TypeError, ValueError), match=message):
+        slip(db)
+    assert db.count() == 0
+
+
+def test_a_write_to_a_closed_port_fails_definitely():
+    with ports.pair() as port, kvd.connect(f"127.0.0.1:{port}", timeout=1) as db:
+        with pytest.raises(kvd.Timeout, match=str(port)):
+            db.put("k", "v")
+
+
+def test_large_values_and_many_pages(db):
+    rows = {b"\xff%d" % n: random.Random(n).randbytes(n << 20) for n in (0, 1, 2, 8)}
+    for key, value in rows.items():
+        db.put(key, memoryview(value), ttl=datetime.timedelta(hours=1))
+    assert dict(db.scan(b"\xff")) == rows
+    assert [row.key for row in db.scan(reverse=True, limit=3)] == sorted(rows)[:0:-1]
+
+
+def test_a_pipeline_keeps_the_order_of_each_key(db):
+    with db.pipeline() as pipeline:
+        for n in range(6000):
+            pipeline.append(f"k{n % 3000}", "ab"[n // 3000])
+        pipeline.get("k7")
+    assert pipeline.results == [1] * 3000 + [2] * 3000 + [b"ab"]
+    pipeline.increment("k1")
+    pipeline.delete("k2")
+    with pytest.raises(kvd.FailedPrecondition):
+        pipeline.execute()
+    assert pipeline.results[1] is True and db.count("k") == 2999
+
+
+def test_threads_share_a_client(db):
+    @db.transactional
+    def add(txn, _):
+        txn.put("n", str(int(txn.get("n") or 0) + 1))
+
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        list(pool.map(add, range(100)))
+    db.transact(lambda txn: (add(txn, 0), add(txn, 0)))
+    assert db.get("n") == b"102"
+
+
+def test_a_read_only_transaction_finishes_although_each_attempt_conflicts(db):
+    def follow(txn):
+        head = int(txn.get("log/head"))
+        rows = txn.scan(f"log/{head}")
+        db.put(f"log/{db.increment('log/head')}", "entry")
+        return rows
+
+    db.put(f"log/{db.increment('log/head')}", "entry")
+    assert [value for _, value in db.transact(follow)] == [b"entry"]
+
+
+def test_a_watch_resumes_and_another_thread_closes_it(db):
+    with db.watch("k", previous=True) as watch:
+        assert watch.poll(0).changes == []
+        db.put("k", "1")
+        token = watch.poll().resume
+    db.delete("k")
+    watch = db.watch("k", resume=token, previous=True)
+    assert next(watch).previous == b"1"
+    threading.Timer(0.1, watch.close).start()
+    assert list(watch) == []
+    until(lambda: "kvd-stream" not in {thread.name for thread in threading.enumerate()})
+
+
+def test_a_lease_outlives_its_ttl_only_if_it_is_kept(db):
+    with db.lease(4) as kept:
+        db.put("kept", "", lease=kept)
+        db.put("dropped", "", lease=db.lease(5, keep_alive=False))
+        until(lambda: db.get("dropped") is None)
+        assert kept.alive and db.lease_info(kept).keys == [b"kept"]
+    assert db.get("kept") is None and db.lease_info(kept) is None
+
+
+def test_a_deleted_lock_is_reported_as_lost(db):
+    lost = threading.Event()
+    with pytest.raises(kvd.LeaseLost), db.lock("lock", on_lost=lost.set) as first:
+        db.clear("lock")
+        assert lost.wait(60)
+    with db.lock("lock") as second:
+        assert second.number > first.number
+
+
+def test_work_is_retried_after_an_exception(db):
+    queue = db.queue("q")
+    queue.push("item")
+    with pytest.raises(ZeroDivisionError), queue.take():
+        raise ZeroDivisionError
+    with queue.take(wait=0) as work:
+        assert work.attempt == 2
+    assert db.count("q/") == 0 and not db.leases()
+
+
+def test_bulk_changes(db):
+    with db.bulk(["a/", "b/"]) as writer:
+        for n in range(30_000):
+            writer.put(f"a/{n}", "v" * 50)
+        writer.put("b/temporary", "", ttl=3600)
+    assert writer.result.rows == db.count() == 30_001 and db.get_entry("b/temporary").expires_at
+    with pytest.raises(kvd.InvalidArgument), db.bulk("a/", replace=True, exclusive=True) as writer:
+        writer.put("outside", "")
+    with db.bulk("a/", exclusive=True) as writer:
+        for row in db.scan("a/", at=writer.opened, limit=5):
+            writer.delete(row.key)
+    assert db.count("a/", at=db.clear("a/").timestamp - 1) == 29_995 and db.count("a/") == 0
+
+
+def test_status_and_health(db, kvd_store):
+    assert [store["address"] for store in db.status()["stores"]] == [kvd_store.address]
+    assert not [one for one in db.health().problems if one["severity"] == "critical"]
+
+
+def test_a_burst_of_tasks_beside_more_watches_than_a_connection_carries(db, kvd_store):
+    async def main():
+        async with kvd.aio.connect(kvd_store.address, timeout=60) as client:
+            watches = [await client.watch(key="signal") for _ in range(1100)]
+            sums = await asyncio.gather(*(client.increment("n") for _ in range(5000)))
+            assert sorted(sums) == list(range(1, 5001))
+            version = await client.put("signal", "")
+            assert {(await anext(watch)).version for watch in watches} == {version}
+        with pytest.raises(kvd.ClientClosed):
+            await client.get("n")
+
+    asyncio.run(main())
+
+
+def test_cancellation_at_any_step_leaves_no_place_in_the_line(db, kvd_store):
+    async def main():
+        async with kvd.aio.connect(kvd_store.address) as client:
+            for delay in (0, 0.001, 0.002, 0.004, 0.008, 0.016, 0.3):
+                with pytest.raises(asyncio.TimeoutError):
+                    await asyncio.wait_for(client.lock("lock", ttl=600).acquire(), delay)
+                assert await client.count("lock/") == 1
+
+    with db.lock("lock"):
+        asyncio.run(main())
+
+
+def test_an_asyncio_client_moves_to_the_next_loop(db, kvd_store):
+    client = kvd.aio.connect(kvd_store.address)
+    assert [asyncio.run(client.increment("n")) for _ in range(2)] == [1, 2]
+
+
+def test_ctrl_c_ends_a_wait_for_a_lock(db, python):
+    with db.lock("lock"):
+        assert "KeyboardInterrupt" in python("-c", """if True:
+            import kvd, signal
+            signal.signal(signal.SIGALRM, signal.default_int_handler)
+            signal.alarm(1)
+            kvd.connect().lock("lock", ttl=600).acquire()""", code=None)
+        assert db.count("lock/") == 1
+
+
+def test_forked_children_have_their_own_identity_or_a_clear_error(db, python):
+    output = python("-c", """if True:
+        import kvd, multiprocessing
+        db = kvd.connect()
+        def add(_):
+            return db.increment("n")
+        for _ in range(2):
+            with multiprocessing.get_context("fork").Pool(3) as pool:
+                try:
+                    print(*sorted(pool.map(add, range(30), 1)))
+                except kvd.ForkError as error:
+                    print(error)
+            print(add(0))""").split()
+    assert output[:31] == list(map(str, range(1, 32)))
+    assert "fork:" in output and output[-1] == "32"

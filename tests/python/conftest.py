@@ -1,0 +1,35 @@
+import os
+import sys
+
+import pytest
+
+from stores import BIN, SOURCE, Cluster, run
+
+pytest_plugins = ["kvd.testing.fixtures"]
+
+
+@pytest.fixture(scope="module")
+def two_groups():
+    """One store, on which the keys from "m" on are in a second group."""
+    with Cluster(1, "--cores", 8, "--pipe-program", "python3=/usr/bin/python3") as cluster:
+        cluster.spread("m")
+        yield cluster
+
+
+@pytest.fixture
+def db(kvd_client):
+    return kvd_client
+
+
+@pytest.fixture
+def kvctl(kvd_store):
+    return lambda *words, **options: run(BIN / "kvctl", "--connect", kvd_store.address, *words,
+                                         **options)
+
+
+@pytest.fixture
+def python(kvd_store):
+    """Runs another interpreter, which finds the package and the store."""
+    environment = {**os.environ, "PYTHONPATH": SOURCE / "client/python",
+                   "KVCTL_CONNECT": kvd_store.address}
+    return lambda *words, **options: run(sys.executable, "-B", *words, env=environment, **options)

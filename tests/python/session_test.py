@@ -1,0 +1,114 @@
+"""The core's retry decisions, with scripted responses and simulated time."""
+import copy
+import random
+
+import pytest
+
+import kvd
+from kvd._core.connection import failure
+from kvd._core.connection.failure import Failure
+from kvd._core.crc32c import crc32c
+from kvd._core.io import Settings
+from kvd._core.protocol import v1
+from kvd._io.blocking import run
+
+
+def refusal(code, **detail):
+    return Failure(code, "refused", v1.ErrorDetail(**detail))
+
+
+LOST = Failure(failure.UNAVAILABLE, "reset", lost=True)
+UNSENT = Failure(failure.UNAVAILABLE, "no connection", lost=True, sent=False)
+BUSY = refusal(failure.RESOURCE_EXHAUSTED, busy={"retry_after_ms": 50})
+REDIRECT = refusal(failure.UNAVAILABLE, not_leader={"leader_address": "c:1"})
+EXPIRED = refusal(failure.FAILED_PRECONDITION, session_expired={"fresh_token": 99})
+FULL = refusal(failure.RESOURCE_EXHAUSTED, disk_full={"store_id": 1})
+APPLIED = {"write": {"applied": True, "counter": 1}}
+
+
+class ScriptedIO:
+    """Gives the outcomes in order, and then repeats the last one."""
+
+    def __init__(self, *outcomes):
+        self.outcomes, self.time, self.attempts = outcomes, 0, []
+        self.chance = random.Random(1)
+        self.db = kvd.aio.Client(self, Settings(["a:1", "b:1"]))
+
+    def now(self):
+        return self.time
+
+    def random(self):
+        return self.chance.getrandbits(64)
+
+    async def sleep(self, seconds):
+        self.time += seconds
+
+    async def admit(self, size):
+        pass
+
+    def release(self, size):
+        pass
+
+    async def exchange(self, target, item, timeout):
+        outcome = {"get": {"header": {"token": 7, "group_id": 2, "leader_address": "a:1"}}}
+        if item.HasField("locate"):
+            outcome = {"locate": {"shards": [{"group_id": 2}]}}
+        elif not item.get.token_only:
+            outcome = self.outcomes[min(len(self.attempts), len(self.outcomes) - 1)]
+            self.attempts.append((target[0], copy.deepcopy(item.increment.header.writer)))
+        if isinstance(outcome, Failure):
+            raise outcome
+        return v1.PipelineResponse(items=[outcome]).items[0]
+
+
+@pytest.mark.parametrize("outcomes, error", [
+    ([UNSENT], kvd.Timeout), ([BUSY], kvd.Timeout), ([REDIRECT], kvd.Timeout),
+    ([FULL], kvd.DiskFull), ([LOST, UNSENT], kvd.OutcomeUnknown),
+    ([LOST, FULL], kvd.OutcomeUnknown), ([LOST, EXPIRED], kvd.OutcomeUnknown),
+    ([LOST, refusal(failure.PERMISSION_DENIED)], kvd.OutcomeUnknown),
+    ([LOST, refusal(failure.FAILED_PRECONDITION)], kvd.FailedPrecondition)])
+def test_a_write_fails_definitely_only_if_no_attempt_can_be_applied(outcomes, error):
+    io = ScriptedIO(*outcomes)
+    with pytest.raises(error):
+        run(io.db.increment("k"))
+    assert io.time <= 10 and len(io.attempts) < 100
+
+
+def test_retries_have_the_identity_of_the_first_attempt():
+    io = ScriptedIO(REDIRECT, LOST, BUSY, APPLIED)
+    assert run(io.db.increment("k")) == 1
+    addresses, writers = zip(*io.attempts)
+    assert addresses[:2] == ("a:1", "c:1") and addresses[2] != "c:1"
+    assert {(one.sequence, one.token) for one in writers} == {(1, 7)}
+    assert [one.attempt for one in writers] == [1, 2, 3, 4]
+    run(io.db.increment("k"))
+    assert io.attempts[-1][1].sequence == 2
+
+
+def test_an_expired_token_is_replaced_if_nothing_was_sent():
+    io = ScriptedIO(UNSENT, EXPIRED, APPLIED)
+    run(io.db.increment("k"))
+    assert io.attempts[-1][1].token == 99
+
+
+def test_a_read_has_no_unknown_outcome():
+    with pytest.raises(kvd.Timeout, match="reset"):
+        run(ScriptedIO(LOST).db.get("k"))
+
+
+def test_a_corrupt_value_is_not_returned():
+    io = ScriptedIO({"get": {"found": True, "version": {"value": b"w", "crc32c": crc32c(b"kv")}}})
+    with pytest.raises(kvd.Corruption):
+        run(io.db.get("k"))
+
+
+def test_crc32c_matches_its_definition():
+    assert crc32c(b"123456789") == 0xE3069283
+    for data in (random.Random(1).randbytes(70_000), b"\xff" * 4 + bytes(2000)):
+        crc = 0xFFFFFFFF
+        for size, byte in enumerate(data):
+            if size < 2000 or size % 997 == 0:
+                assert crc32c(data[:size]) == crc ^ 0xFFFFFFFF, size
+            crc ^= byte
+            for _ in range(8):
+                crc = crc >> 1 ^ 0x82F63B78 * (crc & 1)
