@@ -78,7 +78,8 @@ kvd_folder(auth
 kvd_folder(health DEPS kvd_proto kvd_raft_host kvd_shardctrler_scheduler PRIVATE_DEPS absl::time)
 
 # The map of shards, and calls to other stores.
-kvd_folder(cluster/routing DEPS kvd_proto kvd_proto_types kvd_raft_runtime)
+kvd_folder(cluster/routing DEPS kvd_proto kvd_proto_types kvd_raft_runtime
+  PRIVATE_DEPS kvd_shardctrler_state)
 
 # Connects the job coordinator to the cluster's groups.
 kvd_folder(cluster/jobs
