@@ -2,7 +2,8 @@
 from kvd._core.arguments import millis
 from kvd._core.io import IO
 from kvd._core.kv.transaction import Transaction
-from kvd._core.recipes.entries import numbered, parse_counter
+from kvd._core.recipes.entries import NUMBER_MAX, numbered, parse_counter
+from kvd.errors import LimitExceeded
 
 TAKEN_MARK = b"!"
 
@@ -10,7 +11,13 @@ TAKEN_MARK = b"!"
 async def _put_at_free_number(txn: Transaction, prefix: bytes, number: int, value: bytes) -> int:
     step = 1
     while await txn.get(numbered(prefix, number)) is not None:
-        number, step = number + step, step * 2
+        # Keys that concurrent tasks of this transaction have taken must not widen the search.
+        if numbered(prefix, number) in txn._buffer.writes:
+            number += 1
+        else:
+            number, step = number + step, step * 2
+    if number > NUMBER_MAX:
+        raise LimitExceeded(f"a work item has the number {number}, the limit is {NUMBER_MAX}")
     txn.put(numbered(prefix, number), value)
     return number
 
