@@ -5,6 +5,7 @@
 
 #include "proto/types/error.h"
 #include "proto/util/fault_point.h"
+#include "proto/util/limits.h"
 #include "raft/runtime/running_loop.h"
 #include "server/group/command_proposal.h"
 
