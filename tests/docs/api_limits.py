@@ -27,6 +27,8 @@ LIMITS = {
          "{limits.h:kBatchOperationsMax}"),
         ("Conditions of one request", "{limits.h:kConditionsMax}"),
         ("Conditions on ranges among them", "{limits.h:kRangeConditionsMax}"),
+        ("Operations and conditions before cluster version 10",
+         "{limits.h:kSmallBatchOperationsMax} and {limits.h:kSmallBatchConditionsMax}"),
         ("Keys deleted by one step of a range delete",
          "{limits.h:kDeleteRangeKeysMax}; default {limits.h:kDeleteRangeKeysDefault}"),
         ("Keys deleted by `DeleteRange` with `atomic`", "{limits.h:kAtomicDeleteKeysMax}"),
