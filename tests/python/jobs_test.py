@@ -166,6 +166,8 @@ def test_a_bad_record_fails_the_job_with_a_traceback_or_is_skipped(db, kvctl, sc
     ("def map(k, v)", "SyntaxError.*line 1"),
     ("def mapper(k, v): pass", "no function map"),
     ("def map(k, v): return 'ab', 'cd'", "yield key, value"),
+    ("def map(k, v): yield 'DE'", "yield key, value"),
+    ("def map(k, v): yield k, [float('nan')]", "JSON"),
     ("def map(k, v): yield None, 1", "in/1.*a key must be"),
     ("def map(k, v): pass\nif 1:\n def reduce(k, v): pass", "does not use it"),
     ("def map(k, v): yield k, 1\ndef reduce(k, v): yield sum(v), sum(v)", "only once"),

@@ -69,7 +69,15 @@ def encode_value(value: Any) -> bytes:
     if type(value) in (int, float) or type(value).__name__ == "Decimal":
         return str(value).encode()
     import json
-    return encode_value(json.dumps(value, ensure_ascii=False, separators=(",", ":")))
+    return encode_value(
+        json.dumps(value, ensure_ascii=False, allow_nan=False, separators=(",", ":")))
+
+
+def to_pair(yielded: Any) -> Sequence[Any]:
+    """A string or a dict of two elements must not pass as a key and a value."""
+    if not isinstance(yielded, (tuple, list)):
+        raise TypeError(f"the function yielded {yielded!r:.60}: use `yield key, value`")
+    return yielded
 
 
 class Values:

@@ -38,7 +38,7 @@ class Result:
 def _call(where: str, function: Callable[[], Iterable[Any]], final: bool) -> Pairs:
     try:
         return [(job.encode_key(key), job.encode_value(value) if final else copy.deepcopy(value))
-                for key, value in function()]
+                for key, value in map(job.to_pair, function())]
     except Exception as error:
         raise JobFailed(f"{where}: {type(error).__name__}: {error}") from error
 

@@ -120,7 +120,9 @@ absl::Status CheckShape(const JobSpec& spec) {
   }
   bool in_python = spec.map.kind == CodeKind::kPython && spec.reduce.kind == CodeKind::kPython;
   if (spec.combine && in_python != (spec.combine.kind == CodeKind::kPython))
-    return Invalid("combine", "must be in Python if, and only if, both map and reduce are");
+    return Invalid("combine", in_python
+                                  ? "must be in Python, as map and reduce are"
+                                  : "is in Python, so it needs both map and reduce in Python");
   bool top = spec.aggregator == Aggregator::kTopK;
   if (!top && spec.top != 0) return Invalid("top", "is given, but aggregator is not TOPK");
   if (top && (spec.top == 0 || spec.top > kTopMax)) {

@@ -8,9 +8,9 @@
 """
 from __future__ import annotations
 
-import _signal  # type: ignore[import]  # `signal` would also import `enum`, in every task
 import gc
 import itertools
+import signal
 import sys
 
 import worker_port as wire
@@ -118,7 +118,7 @@ def main() -> None:
             frame = frame.f_back
         port.fail(STOPPED, f"at line {frame.f_lineno}" if frame else "outside of the file")
 
-    _signal.signal(_signal.SIGUSR1, report_line)
+    signal.signal(signal.SIGUSR1, report_line)
     port.read()
     port.send(wire.WELCOME, b"kvdw" + bytes([1, (1 << len(ROLES)) - 1]))
     _, load = port.read()

@@ -1,10 +1,10 @@
 """Encodes the pairs that a Python function yields, for the next stage of its job."""
 from __future__ import annotations
 
-import _pickle  # type: ignore[import]  # `pickle` would also import `re`, in every task
 import marshal
+import pickle
 
-from kvd.job import encode_key, encode_value
+from kvd.job import encode_key, encode_value, to_pair
 from worker_port import Port
 
 TYPE_CHECKING = False
@@ -26,7 +26,8 @@ class TextOutput:
 
     def add(self, pairs: Iterable[Any]) -> None:
         emit = self.port.emit
-        for key, value in pairs:
+        for pair in pairs:
+            key, value = pair if type(pair) is tuple else to_pair(pair)
             emit(encode_key(key), encode_value(value))
 
     def flush(self) -> None:
@@ -37,17 +38,18 @@ class LiteralOutput(TextOutput):
     """For dry runs, which display the values."""
 
     def add(self, pairs: Iterable[Any]) -> None:
-        for key, value in pairs:
+        for pair in pairs:
+            key, value = pair if type(pair) is tuple else to_pair(pair)
             try:
                 marshal.dumps(value)
                 literal = repr(value)
             except ValueError:
-                literal = f"unpickle({_pickle.dumps(value)!r})"
+                literal = f"unpickle({pickle.dumps(value)!r})"
             self.port.emit(encode_key(key), literal.encode())
 
     @staticmethod
     def values(data: bytes) -> Iterable[Any]:
-        return [eval(data, {"inf": float("inf"), "nan": float("nan"), "unpickle": _pickle.loads})]
+        return [eval(data, {"inf": float("inf"), "nan": float("nan"), "unpickle": pickle.loads})]
 
 
 class SumOutput(TextOutput):
@@ -59,7 +61,8 @@ class SumOutput(TextOutput):
 
     def add(self, pairs: Iterable[Any]) -> None:
         sums = self._sums
-        for key, value in pairs:
+        for pair in pairs:
+            key, value = pair if type(pair) is tuple else to_pair(pair)
             if type(value) is not int or type(key) is not str:
                 self.port.emit(encode_key(key), encode_value(value))
                 continue
@@ -88,7 +91,8 @@ class ObjectOutput(TextOutput):
 
     def add(self, pairs: Iterable[Any]) -> None:
         groups, free = self._groups, self.held_max - self.held
-        for key, value in pairs:
+        for pair in pairs:
+            key, value = pair if type(pair) is tuple else to_pair(pair)
             # 1, 1.0 and True are equal keys of a dict, but not of a job.
             if type(key) is not str:
                 key = encode_key(key)
@@ -98,7 +102,7 @@ class ObjectOutput(TextOutput):
                 free -= VALUE_OVERHEAD_BYTES
             else:
                 # Also a copy: the function may modify the value later.
-                value, self._has_pickles = _pickle.dumps(value, 4), True
+                value, self._has_pickles = pickle.dumps(value, 4), True
                 free -= len(value) + VALUE_OVERHEAD_BYTES
             try:
                 groups[key].append(value)
@@ -130,5 +134,5 @@ class ObjectOutput(TextOutput):
         values: list[Any]
         has_pickles, values = marshal.loads(data)
         if has_pickles:
-            return (_pickle.loads(value) if type(value) is bytes else value for value in values)
+            return (pickle.loads(value) if type(value) is bytes else value for value in values)
         return values
