@@ -28,6 +28,12 @@ def test_the_blocking_api_has_all_members_of_the_asyncio_one(name):
     (lambda db: db.delete_range(), "give prefix"),
     (lambda db: db.clear(""), "prefix is empty"),
     (lambda db: db.transact(asyncio.sleep), "kvd.aio"),
+    (lambda db: db.lock("l", on_lost=asyncio.sleep), "async def"),
+    (lambda db: db.transact(lambda txn: txn.on_commit(asyncio.sleep)), "async def"),
+    (lambda db: db.watch(after=0), "after is 0"),
+    (lambda db: db.jobs.run(input="", map=print), "kvd.Code"),
+    (lambda db: db.jobs.run("copy", input="", params={"n": None}), "parameter n"),
+    (lambda db: db.jobs.run("copy", input="", limits={"memory_mb": 1}), "memory_bytes"),
     (lambda db: kvd.connect("localhost"), "HOST:PORT")])
 def test_a_slip_is_named(db, slip, message):
     with pytest.raises((TypeError, ValueError), match=message):
@@ -111,7 +117,8 @@ def test_a_deleted_lock_is_reported_as_lost(db):
     with pytest.raises(kvd.LeaseLost), db.lock("lock", on_lost=lost.set) as first:
         db.clear("lock")
         assert lost.wait(60)
-    with db.lock("lock") as second:
+    with pytest.raises(kvd.LeaseLost), db.lock("lock") as second:
+        db.delete(second.still_held.key)
         assert second.number > first.number
 
 
@@ -120,8 +127,10 @@ def test_work_is_retried_after_an_exception(db):
     queue.push("item")
     with pytest.raises(ZeroDivisionError), queue.take():
         raise ZeroDivisionError
+    with queue.take(wait=0) as work, pytest.raises(ZeroDivisionError):
+        db.transact(lambda txn: (work.done_in(txn), 1 / 0))
     with queue.take(wait=0) as work:
-        assert work.attempt == 2
+        assert work.attempt == 3
     assert db.count("q/") == 0 and not db.leases()
 
 
@@ -148,6 +157,22 @@ def test_bulk_changes(db):
         for row in db.scan("a/", at=writer.opened, limit=5):
             writer.delete(row.key)
     assert db.count("a/", at=db.clear("a/").timestamp - 1) == 29_995 and db.count("a/") == 0
+
+
+def test_a_bulk_change_refuses_another_cluster(db, kvd_store):
+    db.put("k", "v")
+    with kvd.connect(kvd_store.address, cluster_id=1) as other:
+        with pytest.raises(kvd.FailedPrecondition, match="cluster"):
+            other.clear("k")
+    assert db.get("k") == b"v"
+
+
+def test_a_queue_that_outlives_its_client_gets_a_new_identity_after_a_fork(python):
+    assert len(set(python("-c", """if True:
+        import kvd, os
+        queue = kvd.connect().queue("q")
+        os.fork() and os.wait()
+        print(queue._core._session._client_id)""").split())) == 2
 
 
 def test_status_and_health(db, kvd_store):

@@ -1,4 +1,5 @@
 """Validates and converts the arguments of public methods."""
+import inspect
 import math
 from datetime import timedelta
 from typing import Protocol, Union
@@ -41,6 +42,11 @@ def to_key(data: Data) -> bytes:
 def check_collection(items: object, name: str) -> None:
     if isinstance(items, (str, bytes)):
         raise TypeError(f"{name} must be a list, not a single {type(items).__name__}")
+
+
+def check_callback(callback: object, name: str) -> None:
+    if inspect.iscoroutinefunction(callback):
+        raise TypeError(f"{name} must not be an `async def` function: it may create a task instead")
 
 
 def seconds(duration: Duration | None, name: str) -> float:

@@ -3,17 +3,16 @@ from __future__ import annotations
 
 import functools
 import inspect
-import os
-import weakref
 from collections.abc import Awaitable, Callable, Coroutine
 from typing import Any, Concatenate, Literal, ParamSpec
 
 from kvd import errors
 from kvd._core.arguments import (
-    Data, Duration, LeaseRef, key_range, lease_id, seconds, to_bytes, to_key)
+    Data, Duration, LeaseRef, check_callback, key_range, lease_id, seconds, to_bytes, to_key)
 from kvd._core.batch.bulk import BulkWriter
 from kvd._core.batch.jobs import Jobs
 from kvd._core.connection.session import Session
+from kvd._core.forks import renew_after_fork
 from kvd._core.io import IO, Settings, T
 from kvd._core.kv.keys import Keys
 from kvd._core.kv.leases import Lease, LeaseKeeper, OnLost
@@ -27,20 +26,6 @@ from kvd.model import BulkResult, Health, Leader, LeaseInfo
 
 P = ParamSpec("P")
 
-_clients: weakref.WeakSet[Client] = weakref.WeakSet()
-
-
-def _after_fork() -> None:
-    for client in _clients:
-        client._session.io.after_fork()
-        # With the parent's identity, new writes would be taken for retries.
-        client._session.renew_identity()
-        client._keeper.after_fork()
-
-
-if hasattr(os, "register_at_fork"):
-    os.register_at_fork(after_in_child=_after_fork)
-
 
 def _lease_info(lease: Message) -> LeaseInfo:
     return LeaseInfo(lease.lease_id, lease.ttl_ms / 1000, lease.left_ms / 1000, list(lease.keys))
@@ -53,7 +38,7 @@ class Client(Keys):
         super().__init__(Session(io, settings))
         self._keeper = LeaseKeeper(self._session)
         self.jobs = Jobs(self._session)
-        _clients.add(self)
+        renew_after_fork(self._session, self._keeper)
 
     async def close(self) -> None:
         """Releases the client's locks and leases, and closes its connections."""
@@ -97,6 +82,8 @@ class Client(Keys):
             if (prefix, start, end) != (None, None, None):
                 raise errors.InvalidArgument("give either key, or prefix, or start and end")
             start, end = key, to_key(key) + b"\0"
+        if after == 0:
+            raise errors.InvalidArgument("after is 0, it must be the timestamp of a read or write")
         if only not in (None, "puts", "deletes"):
             raise errors.InvalidArgument(f'only is {only!r}, it must be "puts" or "deletes"')
         request = v1.WatchRequest(after=after, resume=resume, previous=previous,
@@ -129,6 +116,7 @@ class Client(Keys):
              on_lost: OnLost | None = None) -> locks.Lock:
         """A fair lock, which is released `ttl` after its holder has died. A `shared` holder
         excludes only unshared ones. With `permits`, it is a semaphore."""
+        check_callback(on_lost, "on_lost")
         if permits < 1 or shared and permits > 1:
             raise errors.InvalidArgument(
                 f"permits is {permits}, it must be at least 1, and 1 for a shared lock")

@@ -2,16 +2,13 @@
 from __future__ import annotations
 
 import contextlib
-import logging
 
 from kvd import errors
 from kvd._core.arguments import Data, Duration, in_range, millis, to_bytes, to_key
 from kvd._core.batch.sorted_rows import BLOCK_BYTES, SortedRows
-from kvd._core.connection.stores import Stores
+from kvd._core.connection.stores import Stores, log
 from kvd._core.protocol import Message, v1
 from kvd.model import BulkResult
-
-log = logging.getLogger("kvd")
 
 STAGING, COMMITTING, COMMITTED, CANCELLED = 1, 2, 3, 4
 REQUEST_BYTES = 1 << 20

@@ -34,6 +34,9 @@ def read_source(path: str | os.PathLike[str]) -> str:
 
 
 def to_parameters(params: Mapping[str, object] | None) -> dict[str, str]:
+    for name, value in (params or {}).items():
+        if value is None or isinstance(value, (list, tuple, set, dict)):
+            raise TypeError(f"parameter {name} must be text or a number, not {value!r:.60}")
     return {name: str(value).lower() if isinstance(value, bool)
             else value.decode() if isinstance(value, bytes) else str(value)
             for name, value in (params or {}).items()}
@@ -56,6 +59,8 @@ def job_spec(job: str | os.PathLike[str] | None = None, *, input: Input | list[I
     """`job` is a .py file or the name of a template. `input` is a prefix, a pair (start, end), or a
     list of these. `output` is a prefix; without it, the stores keep the rows as files. `limits` has
     fields of kvd.v1.JobLimits. The other arguments match the options of `kvctl job run`."""
+    for limit in limits or {}:
+        _choice("a limit's name", limit, dict.fromkeys(v1.JobLimits.DESCRIPTOR.fields_by_name, ""))
     spec = v1.JobSpec(
         name=name, parameters=to_parameters(params), top=top, reducers=reducers, timestamp=at,
         aggregator=_choice("aggregator", aggregator, AGGREGATORS), priority=priority,
@@ -78,7 +83,7 @@ def job_spec(job: str | os.PathLike[str] | None = None, *, input: Input | list[I
             if not codes[role] and (role == "map" or defines(source, role)):
                 codes[role] = Code("python", source)
     elif not name:
-        spec.name = map.kind if map else "job"
+        spec.name = map.kind if isinstance(map, Code) else "job"
     for role, code in codes.items():
         if code is None:
             continue

@@ -22,9 +22,14 @@ class Session(Stores):
         self._sequence = itertools.count(1)
         self._token = 0
         self._token_at = self._responded_at = -math.inf
-        self.renew_identity()
+        self._draw_identity()
 
-    def renew_identity(self) -> None:
+    def after_fork(self) -> None:
+        self.io.after_fork()
+        # With the parent's identity, new writes would be taken for retries.
+        self._draw_identity()
+
+    def _draw_identity(self) -> None:
         # Jobs write under their timestamps, which lack the highest bit.
         self._client_id = self.io.random() | 1 << 63
 

@@ -7,7 +7,7 @@ from kvd._core.arguments import Duration, seconds
 from kvd._core.connection.failure import Failure
 from kvd._core.connection.login import Login
 from kvd._core.connection.routing import Routing
-from kvd._core.io import IO, Settings
+from kvd._core.io import IO, Settings, Target
 from kvd._core.protocol import Message, RequestItem
 
 log = logging.getLogger("kvd")
@@ -62,18 +62,30 @@ class Stores:
         if delay >= remaining or self.io.now() >= deadline:
             raise errors.Timeout(f"timed out in attempt {attempt}: {address}: {failure}") from None
 
+    async def _check_store(self, target: Target, probe: Message, timeout: float) -> None:
+        try:
+            refusal = Failure.of((await self.io.exchange(target, probe, timeout)).error)
+        except Failure as failure:
+            raise Failure(failure.code, str(failure), lost=failure.lost,
+                          sent=not failure.lost) from None
+        if refusal.kind == "wrong_cluster":
+            raise refusal
+
     async def call(self, method: str, request: Message, *, takes: float = 2.0,
                    timeout: Duration | None = None, changes: bool = False) -> Message:
         """Makes an idempotent call, for which a store may need `takes` seconds. If it `changes`
         anything, an unanswered attempt leads to OutcomeUnknown."""
         deadline, attempt, ambiguous = self.io.now() + self.timeout(timeout), 0, False
         await self.locate(b"", deadline)
+        # These requests do not name their cluster, and a frozen store would block them for long.
+        probe = RequestItem(locate={"limit": 1, "header": {"cluster_id": self.cluster_id}})
         while True:
             attempt += 1
             address = self.routing.address_for(0, self.io.now())
             limit = min(ATTEMPT_SECONDS, deadline - self.io.now())
             try:
                 target = await self.login.target(address, limit)
+                await self._check_store(target, probe, limit)
                 return await self.io.call(target, method, request, limit + takes)
             except Failure as caught:
                 failure = caught

@@ -7,7 +7,7 @@ import threading
 from collections.abc import Callable, Sequence
 
 from kvd import errors
-from kvd._core.arguments import Duration, millis
+from kvd._core.arguments import Duration, check_callback, millis
 from kvd._core.connection.session import Session
 from kvd._core.connection.stores import log
 from kvd._core.io import slices
@@ -71,6 +71,7 @@ class LeaseKeeper:
 
     async def grant(self, ttl: Duration, on_lost: OnLost | None, id: int = 0,
                     keep_alive: bool = True) -> Lease:
+        check_callback(on_lost, "on_lost")
         ttl_ms = millis(ttl, "ttl")
         # The client chooses the ID, so that a retry grants no second lease.
         lease = Lease(self, id or self.io.random() >> 1 | 1, ttl_ms / 1000, on_lost)
@@ -120,7 +121,7 @@ class LeaseKeeper:
                 for part in slices(due, 10_000):
                     await self._renew(part, timeout)
                 if not due and now >= checked_at + CHECK_KEYS_SECONDS or now >= checked_at + 1:
-                    await self._check_keys(leases, min(timeout, CHECK_KEYS_SECONDS))
+                    await self.check_keys(leases, min(timeout, CHECK_KEYS_SECONDS))
                     checked_at = self.io.now()
                 for lease in leases:
                     if not lease.alive and self._leases.pop(lease.id, None) is not None:
@@ -150,7 +151,7 @@ class LeaseKeeper:
         for lease, state in zip(leases, response.leases):
             lease._renewed_at = asked if state.ttl_ms else -math.inf
 
-    async def _check_keys(self, leases: list[Lease], timeout: float) -> None:
+    async def check_keys(self, leases: list[Lease], timeout: float) -> None:
         """A lock is also lost if its key is deleted, for example by a restore."""
         deadline = self.io.now() + timeout
         for part in slices([(lease, key) for lease in leases if (key := lease._depends_on)], 256):

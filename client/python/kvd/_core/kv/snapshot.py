@@ -83,7 +83,7 @@ class Snapshot:
         return rows, covered
 
     def was_current(self) -> bool:
-        """Whether the stores have shown that all reads were current at one instant."""
+        """Whether the stores have shown that all reads were current at one timestamp."""
         return not self.ranges and (self._one_instant or self._unchanged)
 
     def conditions(self) -> list[Condition]:

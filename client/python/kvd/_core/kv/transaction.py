@@ -2,7 +2,7 @@
 from collections.abc import Callable, Iterable
 
 from kvd._core.arguments import (
-    Data, Duration, LeaseRef, check_collection, in_range, key_range, to_key)
+    Data, Duration, LeaseRef, check_callback, check_collection, in_range, key_range, to_key)
 from kvd._core.kv.messages import When, to_conditions
 from kvd._core.kv.snapshot import Snapshot
 from kvd._core.kv.write_buffer import WriteBuffer
@@ -92,6 +92,7 @@ class Transaction:
     def on_commit(self, callback: Callable[[int], object]) -> None:
         """If this attempt commits, calls back with the commit timestamp."""
         self._check_open()
+        check_callback(callback, "the callback of on_commit")
         self._on_commit.append(callback)
 
     async def _operations(self) -> list[Operation]:

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from kvd import errors
 from kvd._core.arguments import Duration
 from kvd._core.connection.session import Session
-from kvd._core.kv.leases import Lease, LeaseKeeper, OnLost
+from kvd._core.kv.leases import CLEANUP_SECONDS, Lease, LeaseKeeper, OnLost
 from kvd._core.recipes.entries import DIGITS, await_change, number_of, read_entries
 from kvd._core.recipes.place import EXCLUSIVE, SHARED, take_place
 from kvd.model import Condition, Entry, Leader
@@ -102,8 +102,12 @@ class Lock:
         return self
 
     async def __aexit__(self, kind: object, *exception: object) -> None:
-        lost = self._lease is not None and not self.held
-        await self.release()
+        try:
+            if self._lease and kind is None:
+                await self._keeper.check_keys([self._lease], CLEANUP_SECONDS)
+            lost = self._lease is not None and not self.held
+        finally:
+            await self.release()
         if lost and kind is None:
             raise errors.LeaseLost(f"lock {self._options.name!r} was lost before its release")
 

@@ -21,11 +21,13 @@ LOOKAHEAD = 8
 
 
 class Work:
-    """A taken item. As a context manager, it is done on exit, or retried after an exception."""
+    """A taken item. As a context manager, it is done on exit, or retried after an exception or
+    after a `done_in` that has not committed."""
 
     def __init__(self, queue: Queue, item: Entry, attempt: int, claim: Condition,
                  lease: Lease) -> None:
         self._queue, self._item, self._lease, self._settled = queue, item, lease, False
+        self._joined_transaction = False
         self.value, self.attempt = item.value, attempt
         self.still_held = lease._depends_on = claim
         self.number: int = claim.operand
@@ -36,7 +38,7 @@ class Work:
 
     def done_in(self, txn: Transaction) -> None:
         """Removes the item when the transaction commits. It commits only while the item is held."""
-        self._lease._depends_on = None
+        self._lease._depends_on, self._joined_transaction = None, True
         txn.require(self.still_held)
         self._queue._keys.remove(txn, number_of(self._item))
         txn.on_commit(self._note_settled)
@@ -75,7 +77,7 @@ class Work:
     async def __aexit__(self, kind: object, *exception: object) -> None:
         if self._settled:
             await self._queue._keeper.abandon(self._lease)
-        elif kind is None:
+        elif kind is None and not self._joined_transaction:
             await self.done()
         else:
             # If this fails, the next worker finds the item without a claim and retries it.
