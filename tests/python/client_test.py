@@ -194,6 +194,20 @@ def test_a_burst_of_tasks_beside_more_watches_than_a_connection_carries(db, kvd_
     asyncio.run(main())
 
 
+def test_loops_end_although_many_calls_were_cancelled(python):
+    assert python("-c", """if True:
+        import asyncio, gc, kvd, signal, threading
+        signal.alarm(120)
+        async def main():
+            async with kvd.aio.connect(timeout=60) as db:
+                watches = [await db.watch(key="k") for _ in range(600)]
+                return set(threading.enumerate())
+        threads = asyncio.run(main())
+        for _ in range(3):
+            gc.collect()
+            print(asyncio.run(main()) == threads)""").split() == ["True"] * 3
+
+
 def test_cancellation_at_any_step_leaves_no_place_in_the_line(db, kvd_store):
     async def main():
         async with kvd.aio.connect(kvd_store.address) as client:

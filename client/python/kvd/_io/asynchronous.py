@@ -1,6 +1,7 @@
 """I/O on an asyncio event loop."""
 import asyncio
 import contextlib
+import functools
 import math
 import weakref
 from collections.abc import Coroutine
@@ -15,6 +16,13 @@ from kvd._io.channels import Channel, Channels
 from kvd._io.system import MESSAGE_BYTES_MAX, MESSAGE_ITEMS_MAX, System
 from kvd._io.window import Window
 from kvd.errors import ClientClosed
+
+
+@functools.cache
+def _retain_poller() -> None:
+    """grpc.aio joins its poller thread when its last object is freed, which deadlocks if hundreds
+    of completions are unread. This reference keeps the thread until the process exits."""
+    grpc.aio.init_grpc_aio()
 
 
 class AsyncStream:
@@ -79,6 +87,7 @@ class AsyncIO(System, Window):
                 raise RuntimeError("the client belongs to another event loop")
             self._channels, self._outgoing = Channels(self._settings, grpc.aio), {}
         self._loop = loop
+        _retain_poller()
         return loop
 
     async def sleep(self, seconds: float) -> None:
@@ -157,7 +166,13 @@ class AsyncIO(System, Window):
         for task in self._tasks:
             task.cancel()
         await asyncio.gather(*self._tasks, return_exceptions=True)
+        await asyncio.sleep(0)  # runs the cancellations of the streams
         for channel in self._channels.close():
+            # An expired call completes after the cancelled ones. gRPC logs an error for each
+            # completion that arrives after the end of its loop.
+            if self._loop is asyncio.get_running_loop():
+                with contextlib.suppress(grpc.RpcError, grpc.aio.UsageError):
+                    await channel.unary_unary("/kvd.v1.Kv/Pipeline")(b"", timeout=0)
             await channel.close()
 
     def after_fork(self) -> None:
