@@ -120,7 +120,7 @@ class Steps:
         return committed[0] if timestamp else reads
 
     async def watch(self, name, after):
-        self.handles[name] = await result(self.db.watch(start="a", after=after))
+        self.handles[name] = await result(self.db.watch(start="a", after=after or None))
 
     async def next(self, name, count):
         advance = next if isinstance(self.db, kvd.Client) else anext
