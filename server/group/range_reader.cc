@@ -156,9 +156,14 @@ absl::Status RangeReader::SearchAttempt(RangeRead* read) const {
   const std::string& key = command.PrimaryKey();
   if (!read->attempt_upto)
     read->attempt_upto = read->attempt_settled = SettledIn({key, key + '\0'});
-  auto page =
-      storage::MvccReader(replica_.engine, replica_.group)
-          .SearchWriter(key, command.token, read->attempt_upto, command.writer, RangePageBytes());
+  auto search = [&](Timestamp after, Timestamp upto) {
+    return storage::MvccReader(replica_.engine, replica_.group)
+        .SearchWriter(key, after, upto, command.writer, RangePageBytes());
+  };
+  absl::StatusOr<storage::MvccReader::WriterPage> page = storage::MvccReader::WriterPage();
+  if (Timestamp applied = replica_.writers.AppliedAt(command.writer); applied > command.token)
+    page = search(applied - 1, applied);
+  if (page.ok() && !page->found) page = search(command.token, read->attempt_upto);
   if (Attempt::HasMissed()) return absl::OkStatus();
   if (!page.ok()) return page.status();
   read->attempt_upto = page->resume;

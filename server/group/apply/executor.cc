@@ -155,7 +155,14 @@ absl::StatusOr<std::optional<CommandResult>> Executor::FindDuplicate(const Comma
     return std::optional(std::move(refused));
   }
   if (writers_->IsNew(command.writer, command.token)) return std::nullopt;
-  auto found = reader_.FindWriter(command.PrimaryKey(), command.token, command.writer);
+  auto found = [&] {
+    if (Timestamp applied = writers_->AppliedAt(command.writer); applied > command.token) {
+      auto listed = reader_.FindWriter(command.PrimaryKey(), applied - 1, command.writer);
+      // The listed attempt may have left no version on this key.
+      if (!listed.ok() || listed->has_value()) return listed;
+    }
+    return reader_.FindWriter(command.PrimaryKey(), command.token, command.writer);
+  }();
   if (!found.ok()) return found.status();
   if (!found->has_value()) return std::nullopt;
   auto result = ResultOf(command, **found);

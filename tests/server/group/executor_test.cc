@@ -307,6 +307,22 @@ TEST_P(ExecutorTest, AHundredThousandClientsAreRemembered) {
   EXPECT_TRUE(table.IsNew({ClientId(99'999), Sequence(2)}, Timestamp(100'000)));
 }
 
+TEST(WriterTable, RecognisesReorderedWritesAndNeverAnAppliedOneAsNew) {
+  WriterTable table(10, 100);
+  Random random(1);
+  std::vector<storage::WriterId> applied;
+  for (uint64_t i = 0; i < 3000; ++i) {
+    // Each run of 16 sequences arrives in reverse.
+    storage::WriterId writer{ClientId(1 + i % 3), Sequence(1 + (i ^ 15))};
+    ASSERT_TRUE(table.IsNew(writer, Timestamp())) << i;
+    table.Note(writer, Timestamp(i + 1));
+    applied.push_back(writer);
+    uint64_t earlier = random.Below(i + 1);
+    ASSERT_FALSE(table.IsNew(applied[earlier], Timestamp())) << i;
+    ASSERT_EQ(table.AppliedAt(applied[earlier]), Timestamp(earlier + 100 > i ? earlier + 1 : 0));
+  }
+}
+
 TEST(Command, MalformedBytesAreRefused) {
   Command command;
   command.operations.push_back(Operation{});
