@@ -86,11 +86,30 @@ void PushText(lua_State* state, const std::string& text) {
   lua_pushlstring(state, text.data(), text.size());
 }
 
+// Records the parts of `json` that the table on top of the stack cannot hold: see kJsonNulls.
+void NoteNulls(lua_State* state, const nlohmann::json& json) {
+  auto is_null = [](const nlohmann::json& value) { return value.is_null(); };
+  if (json.empty() ? json.is_array() : std::none_of(json.begin(), json.end(), is_null)) return;
+  lua_rawgetp(state, LUA_REGISTRYINDEX, &kJsonNulls);
+  lua_pushvalue(state, -2);
+  lua_newtable(state);
+  lua_Integer index = 1;
+  for (auto it = json.begin(); it != json.end(); ++it, ++index) {
+    if (!it->is_null()) continue;
+    json.is_array() ? lua_pushinteger(state, index) : PushText(state, it.key());
+    lua_pushboolean(state, 1);
+    lua_rawset(state, -3);
+  }
+  lua_rawset(state, -3);
+  lua_pop(state, 1);
+}
+
 void PushJson(lua_State* state, const nlohmann::json& json, int depth) {
   if (depth > kDepthMax) luaL_error(state, "the JSON has more than %d levels", kDepthMax);
-  luaL_checkstack(state, 3, nullptr);
+  luaL_checkstack(state, 6, nullptr);
   if (json.is_structured()) {
     lua_newtable(state);
+    NoteNulls(state, json);
     lua_Integer index = 0;
     for (auto it = json.begin(); it != json.end(); ++it) {
       json.is_array() ? lua_pushinteger(state, ++index) : PushText(state, it.key());
@@ -197,6 +216,12 @@ void DecodeRow(lua_State* state, const wire::Table& table) {
 }
 
 void OpenParsers(lua_State* state) {
+  lua_newtable(state);
+  lua_newtable(state);
+  lua_pushliteral(state, "k");
+  lua_setfield(state, -2, "__mode");
+  lua_setmetatable(state, -2);
+  lua_rawsetp(state, LUA_REGISTRYINDEX, &kJsonNulls);
   constexpr luaL_Reg kJson[] = {
       {"decode", WithScratch<DecodeJson>}, {"encode", WithScratch<EncodeJson>}, {}};
   constexpr luaL_Reg kCsv[] = {

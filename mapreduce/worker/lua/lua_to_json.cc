@@ -19,33 +19,52 @@ std::string JsonString(lua_State* state, int index) {
   return {text, size};
 }
 
-bool TopIsSequence(lua_State* state) {
+// Visits the entries of `table`, and then its keys in `nulls` that are still nil. The key and the
+// value are on top of the stack.
+template <typename Visitor>
+void ForEachEntry(lua_State* state, int table, int nulls, Visitor visit) {
+  for (lua_pushnil(state); lua_next(state, table) != 0; lua_pop(state, 1)) visit();
+  if (lua_isnil(state, nulls)) return;
+  for (lua_pushnil(state); lua_next(state, nulls) != 0; lua_pop(state, 1)) {
+    lua_copy(state, -2, -1);
+    if (lua_rawget(state, table) == LUA_TNIL) visit();
+  }
+}
+
+bool IsArray(lua_State* state, int table, int nulls) {
   lua_Integer count = 0;
   lua_Integer highest = 0;
   bool positive = true;
-  for (lua_pushnil(state); lua_next(state, -2) != 0; lua_pop(state, 1), ++count) {
+  ForEachEntry(state, table, nulls, [&] {
     lua_Integer key = lua_isinteger(state, -2) != 0 ? lua_tointeger(state, -2) : 0;
     positive = positive && key > 0;
     highest = std::max(highest, key);
-  }
-  return positive && highest == count;
+    ++count;
+  });
+  return positive && highest == count && (count > 0 || lua_isnil(state, nulls));
 }
 
 nlohmann::json JsonOfTable(lua_State* state, int depth) {
-  if (depth > kEncodedDepthMax || lua_checkstack(state, 3) == 0)
+  if (depth > kEncodedDepthMax || lua_checkstack(state, 5) == 0)
     throw std::invalid_argument("the table contains itself, or has more than 200 levels");
-  auto json = TopIsSequence(state) ? nlohmann::json::array() : nlohmann::json::object();
-  for (lua_pushnil(state); lua_next(state, -2) != 0; lua_pop(state, 1)) {
+  const int table = lua_gettop(state);
+  lua_rawgetp(state, LUA_REGISTRYINDEX, &kJsonNulls);
+  lua_pushvalue(state, table);
+  lua_rawget(state, -2);
+  const int nulls = lua_gettop(state);
+  auto json = IsArray(state, table, nulls) ? nlohmann::json::array() : nlohmann::json::object();
+  ForEachEntry(state, table, nulls, [&] {
     if (json.is_array()) {
       json[static_cast<size_t>(lua_tointeger(state, -2) - 1)] = JsonOfTop(state, depth + 1);
-      continue;
+      return;
     }
     if (lua_type(state, -2) != LUA_TSTRING && lua_isinteger(state, -2) == 0)
       throw std::invalid_argument("a key is neither a string nor an integer");
     std::string key = JsonString(state, -2);
     if (!json.emplace(key, JsonOfTop(state, depth + 1)).second)
       throw std::invalid_argument("the key " + key + " occurs as a string and as an integer");
-  }
+  });
+  lua_settop(state, table);
   return json;
 }
 
