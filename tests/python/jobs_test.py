@@ -130,7 +130,8 @@ def test_data_frames(db, tables, script):
 
 
 def test_lua_encodes_json(db):
-    document = b'{"a":[1,2.5,{"b":true}],"id":9007199254740993,"s":"\\"\xc3\xab\\n"}'
+    document = (b'{"a":[1,null,2.5,{"b":true,"c":null},{},[],null],"id":9007199254740993,'
+                b'"s":"\\"\xc3\xab\\n"}')
     db.put("in/1", document)
     assert dict(db.jobs.run(input="in/", map=kvd.Code("lua", """function map(key, value)
         local cycle = {}
@@ -217,3 +218,28 @@ def test_a_file_from_windows_in_kvctl_and_the_local_runner(db, kvctl, python, tm
     kvctl("import", table, "--prefix", "in/")
     assert kvctl("job", "run", "--python", file, "--input", "prefix:in/") == "x\t3\n"
     assert python("-m", "kvd.local", file, table) == "x\t3\n"
+
+
+@pytest.mark.parametrize("table", ["id, shop\n1, x\n2, y\n", "sep=;\r\nid ;;id\r\n1;2;3\r\n",
+                                   'id,shop\n1,"a\nb"\n\n2,c\n'])
+def test_the_local_runner_reads_a_table_as_an_import(db, kvctl, python, script, tmp_path, table):
+    file = script('''
+        """An example, which isn't code:
+        def reduce(key, values): ..."""
+        def map(key, row):
+            yield key.removeprefix("in/"), row
+    ''')
+    (tmp_path / "t.csv").write_text(table)
+    kvctl("import", tmp_path / "t.csv", "--prefix", "in/")
+    kvctl("job", "run", "--python", file, "--input", "prefix:in/", "--output", "prefix:out/")
+    stored = b"".join(b"%b\t%b\n" % (key[4:], value) for key, value in db.scan("out/"))
+    assert python("-m", "kvd.local", file, tmp_path / "t.csv") == stored.decode()
+
+
+def test_numpy_values_are_encoded_as_python_values(script):
+    file = script("""
+        import numpy
+        def map(key, value):
+            yield numpy.int64(7), {"sum": numpy.arange(3).sum(), "all": numpy.arange(2)}
+    """)
+    assert kvd.local.run(file, {"k": ""}).rows == [(b"7", b'{"sum":3,"all":[0,1]}')]

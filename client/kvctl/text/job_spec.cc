@@ -154,9 +154,14 @@ absl::Status SetPythonFile(const std::string& path, const FileReader& read, v1::
   std::string source;
   if (absl::Status status = SetScript(path, read, &source); !status.ok()) return status;
   // The same rule as `defines` in kvd.job.
-  auto defines = [&source](const char* name) {
-    return RE2::PartialMatch(source, absl::StrCat(R"((?m)^\x{feff}?(def\s+)", name,
-                                                  R"(\s*\(|(\w+ *= *)*)", name, " *=[^=])"));
+  std::string code = source;
+  RE2::GlobalReplace(&code,
+                     R"re((?s)#[^\n]*|"{3}(\\.|[^\\])*?"{3}|'{3}(\\.|[^\\])*?'{3}|)re"
+                     R"re("(\\.|[^"\\\n])*"|'(\\.|[^'\\\n])*')re",
+                     " ");
+  auto defines = [&code](const char* name) {
+    return RE2::PartialMatch(code, absl::StrCat(R"((?m)^\x{feff}?(def\s+)", name,
+                                                R"(\s*\(|(\w+ *= *)*)", name, " *=[^=])"));
   };
   spec->mutable_map()->set_python(source);
   if (defines("combine")) spec->mutable_combine()->set_python(source);

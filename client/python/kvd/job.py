@@ -26,17 +26,19 @@ counters: dict[str, int] = {}
 
 def count(name: str, delta: int = 1) -> None:
     """Adds to a counter of the job."""
-    if not isinstance(delta, int):
+    if not hasattr(delta, "__index__"):
         raise TypeError(f"counter {name!r}: the delta {delta!r} is not an int")
     if name not in counters and (not 0 < len(name.encode()) <= 64 or len(counters) >= 256):
         raise ValueError(f"counter {name!r}: a name has 1 to 64 B, and a task has at most 256")
-    counters[name] = counters.get(name, 0) + delta
+    counters[name] = counters.get(name, 0) + int(delta)
 
 
 def defines(source: str, name: str) -> bool:
     """Whether the file defines a function at its top level. Does not run the file."""
     import re
-    return bool(re.search(rf"(?m)^\ufeff?(def\s+{name}\s*\(|(\w+ *= *)*{name} *=[^=])", source))
+    code = re.sub(r"""(?s)#[^\n]*|"{3}(\\.|[^\\])*?"{3}|'{3}(\\.|[^\\])*?'{3}|"""
+                  r"""\"(\\.|[^"\\\n])*"|'(\\.|[^'\\\n])*'""", " ", source)
+    return bool(re.search(rf"(?m)^\ufeff?(def\s+{name}\s*\(|(\w+ *= *)*{name} *=[^=])", code))
 
 
 def text(data: bytes) -> str:
@@ -51,7 +53,7 @@ def encode_key(key: Any) -> bytes:
         fields = (encode_key(field).replace(b'"', b'""') for field in key)
         data = b",".join(b'"%b"' % field if field.translate(None, b',"\r\n') != field else field
                          for field in fields)
-    elif isinstance(key, (bytes, int, float)):
+    elif isinstance(key, (bytes, int, float)) or getattr(key, "ndim", None) == 0:
         data = encode_value(key)
     else:
         raise TypeError(f"a key must be a str, bytes, a number or a tuple of these, not {key!r}")
@@ -69,8 +71,14 @@ def encode_value(value: Any) -> bytes:
     if type(value) in (int, float) or type(value).__name__ == "Decimal":
         return str(value).encode()
     import json
-    return encode_value(
-        json.dumps(value, ensure_ascii=False, allow_nan=False, separators=(",", ":")))
+    return encode_value(json.dumps(value, ensure_ascii=False, allow_nan=False,
+                                   separators=(",", ":"), default=_from_numpy))
+
+
+def _from_numpy(value: Any) -> Any:
+    if not hasattr(value, "tolist"):
+        raise TypeError(f"JSON has no {type(value).__name__}: {value!r:.60}")
+    return value.tolist()
 
 
 def to_pair(yielded: Any) -> Sequence[Any]:

@@ -96,17 +96,47 @@ def run(path: str | os.PathLike[str], records: Mapping[Any, Any] | Iterable[Any]
     return Result(sorted(pairs, key=lambda pair: pair[0]), dict(job.counters))
 
 
-def _read(path: str) -> Iterator[Any]:
+def _column_names(header: list[str]) -> list[str]:
+    """The names that `kvctl import` gives."""
+    names: list[str] = []
+    for position, cell in enumerate(header, 1):
+        name = cell.strip() or f"column_{position}"
+        while name in names:
+            name += f"_{position}"
+        names.append(name)
+    return names
+
+
+def _read_table(lines: list[str]) -> Iterator[tuple[int, Any]]:
+    first = lines[0] if lines else ""
+    delimiter = max(",;\t|", key=first.count)
+    padded = 0 < first.count(delimiter) == first.count(delimiter + " ")
+    csv.field_size_limit(job.VALUE_BYTES_MAX)
+    reader = csv.reader(lines, delimiter=delimiter, skipinitialspace=padded)
+    if first.strip("\r\n") == f"sep={delimiter}":
+        next(reader)
+    names = _column_names(next(filter(None, reader), []))
+    line = reader.line_num + 1
+    for cells in reader:
+        if cells and len(cells) != len(names):
+            raise csv.Error(f"line {line} has {len(cells)} fields, the header has {len(names)}")
+        if cells:
+            yield line, dict(zip(names, map(str.strip, cells) if padded else cells))
+        line = reader.line_num + 1
+
+
+def _read(path: str) -> Iterator[tuple[str, Any]]:
+    """The keys are those of `kvctl import`, without a prefix."""
     suffix = os.path.splitext(path)[1].lower()
     with open(path, newline="", encoding="utf-8-sig") as file:
-        if suffix in (".csv", ".tsv"):
-            delimiter = max(",;\t|", key=file.readline().count)
-            file.seek(0)
-            yield from csv.DictReader(file, delimiter=delimiter)
-        elif suffix in (".jsonl", ".ndjson"):
-            yield from (json.loads(line) for line in file if line.strip())
-        else:
-            yield from (line.rstrip("\r\n") for line in file)
+        lines = list(file)
+    if suffix in (".csv", ".tsv"):
+        records = _read_table(lines)
+    elif suffix in (".jsonl", ".ndjson"):
+        records = ((n, json.loads(line)) for n, line in enumerate(lines, 1) if line.strip())
+    else:
+        records = ((n, line.rstrip("\r\n")) for n, line in enumerate(lines, 1))
+    return ((f"{os.path.basename(path)}/{n:010}", value) for n, value in records)
 
 
 def main() -> None:
@@ -120,10 +150,12 @@ def main() -> None:
         if "=" not in word:
             parser.error(f"-p {word} is not NAME=VALUE")
     try:
-        result = run(options.job, enumerate(_read(options.input), 1),
+        result = run(options.job, _read(options.input),
                      params=dict(word.split("=", 1) for word in options.p))
     except OSError as error:
         parser.error(str(error))
+    except (csv.Error, json.JSONDecodeError) as error:
+        parser.error(f"{options.input}: {error}")
     except UnicodeDecodeError as error:
         parser.error(f"{options.input} is not UTF-8: {error}")
     sys.stdout.buffer.writelines(b"%b\t%b\n" % row for row in result)

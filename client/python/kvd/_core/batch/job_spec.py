@@ -59,6 +59,11 @@ def job_spec(job: str | os.PathLike[str] | None = None, *, input: Input | list[I
     """`job` is a .py file or the name of a template. `input` is a prefix, a pair (start, end), or a
     list of these. `output` is a prefix; without it, the stores keep the rows as files. `limits` has
     fields of kvd.v1.JobLimits. The other arguments match the options of `kvctl job run`."""
+    for argument, value in (("input", input), ("output", output)):
+        if isinstance(value, str) and (value.startswith("prefix:") or argument == "output"
+                                       and value in ("csv", "json", "inline")):
+            raise InvalidArgument(f"{argument} is {value!r}, which is kvctl's notation: give a key "
+                                  'prefix such as "results/", or bytes for exactly this prefix')
     for limit in limits or {}:
         _choice("a limit's name", limit, dict.fromkeys(v1.JobLimits.DESCRIPTOR.fields_by_name, ""))
     spec = v1.JobSpec(
