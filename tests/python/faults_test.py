@@ -154,3 +154,17 @@ def test_a_scan_continues_at_a_store_that_the_client_has_discovered(cluster):
             db.delete_range("big/")
             cluster.start(n)
         assert [tuple(row) for row in (*seen, *scan)] == list(rows.items())
+
+
+@pytest.mark.parametrize("frozen", [1, 2, 3])
+def test_a_release_and_a_job_bypass_a_frozen_store(cluster, frozen):
+    with kvd.connect(cluster.address(frozen), timeout=60) as db, \
+            kvd.connect(cluster.address(frozen), timeout=60) as analyst:
+        analyst.put("words/1", "one")
+        with contextlib.ExitStack() as stack:
+            stack.callback(cluster.processes[frozen].send_signal, signal.SIGCONT)
+            with db.lock("handover", ttl=3600):
+                cluster.processes[frozen].send_signal(signal.SIGSTOP)
+            with db.lock("handover", wait=60):
+                job = analyst.jobs.submit("word-count", input="words/")
+        assert dict(job) == {b"one": b"1"}

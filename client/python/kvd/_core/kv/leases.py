@@ -48,7 +48,7 @@ class Lease:
         return self
 
     async def __aexit__(self, *exception: object) -> None:
-        await self._keeper.abandon(self)
+        await self._keeper.abandon(self, quickly=False)
 
 
 class LeaseKeeper:
@@ -94,12 +94,14 @@ class LeaseKeeper:
         """Lets the lease expire."""
         self._leases.pop(lease.id, None)
 
-    async def abandon(self, lease: Lease) -> bool:
-        """Tries to revoke the lease. If that fails, it expires."""
+    async def abandon(self, lease: Lease, quickly: bool = True) -> bool:
+        """Tries to revoke the lease. If that fails, it expires. `quickly` leaves no time for a
+        second attempt after a frozen store."""
+        timeout = CLEANUP_SECONDS if quickly else min(lease.ttl, self._session.timeout(None))
         lease._ended = True
         try:
             if lease.id not in self._inherited:
-                await self.revoke(lease.id, CLEANUP_SECONDS)
+                await self.revoke(lease.id, timeout)
             return True
         except errors.Error as error:
             log.info("lease %d was not revoked and will expire: %s", lease.id, error)

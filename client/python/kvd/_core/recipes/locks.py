@@ -95,7 +95,7 @@ class Lock:
         lease, self._lease = self._lease, None
         if lease:
             self._in_use.release()
-            await self._keeper.abandon(lease)
+            await self._keeper.abandon(lease, quickly=False)
 
     async def __aenter__(self) -> Lock:
         await self.acquire()
