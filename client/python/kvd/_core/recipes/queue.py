@@ -9,7 +9,7 @@ from kvd import errors
 from kvd._core.arguments import Data, Duration, seconds, to_bytes
 from kvd._core.connection.session import Session
 from kvd._core.kv.keys import Keys
-from kvd._core.kv.leases import Lease, LeaseKeeper, OnLost
+from kvd._core.kv.leases import CLEANUP_SECONDS, Lease, LeaseKeeper, OnLost
 from kvd._core.kv.transact import transact
 from kvd._core.kv.transaction import Transaction
 from kvd._core.recipes.entries import (
@@ -71,6 +71,14 @@ class Work:
         finally:
             await self._queue._keeper.abandon(self._lease)
 
+    async def _unclaim(self, txn: Transaction) -> None:
+        """An item that the caller never received keeps its position and its attempt count."""
+        _, claim_key, count_key = self._queue._keys.of(number_of(self._item))
+        self._lease._depends_on = None
+        txn.require(self.still_held)
+        txn.delete(claim_key)
+        txn.put(count_key, b"%d" % (self.attempt - 1))
+
     async def __aenter__(self) -> Work:
         return self
 
@@ -127,11 +135,17 @@ class Queue:
             claimed: list[Work] = []
             try:
                 for item in items:
-                    await transact(self._session, partial(self._claim, item, lease, name, claimed))
+                    claim = partial(self._claim, item, lease, name, claimed)
+                    await self._session.io.shield(transact(self._session, claim), CLEANUP_SECONDS)
                     if claimed:
                         return claimed[0]
             except errors.NotFound:
                 pass  # the lease has expired
+            except BaseException:
+                if claimed:
+                    with contextlib.suppress(errors.Error):
+                        await transact(self._session, claimed.pop()._unclaim, CLEANUP_SECONDS)
+                raise
             finally:
                 if not claimed:
                     await self._keeper.abandon(lease)
