@@ -19,6 +19,7 @@ def test_the_blocking_api_has_all_members_of_the_asyncio_one(name):
 
 
 @pytest.mark.parametrize("slip, message", [
+    (lambda db: db.jobs.run("grep", input="in/", output="csv"), "kvctl's notation"),
     (lambda db: db.put("k", 1), "value must be bytes or str, not int"),
     (lambda db: db.put("k", "v", ttl=0), "ttl is 0 s"),
     (lambda db: db.put("k", "v", ttl="30"), "seconds or a timedelta"),
@@ -250,3 +251,38 @@ def test_forked_children_have_their_own_identity_or_a_clear_error(db, python):
             print(add(0))""").split()
     assert output[:31] == list(map(str, range(1, 32)))
     assert "fork:" in output and output[-1] == "32"
+
+
+def test_a_transactional_method_starts_or_joins_a_transaction(db):
+    class Shop:
+        @db.transactional
+        def sell(self, txn, key):
+            txn.put(key, type(self).__name__)
+
+    Shop().sell("a")
+    db.transact(lambda txn: Shop().sell(txn, "b"))
+    assert dict(db.scan()) == {b"a": b"Shop", b"b": b"Shop"}
+
+
+def test_a_take_that_is_cancelled_in_its_commit_uses_no_attempt(db, kvd_store):
+    async def main():
+        async with kvd.aio.connect(kvd_store.address) as client:
+            queue, io = client.queue("q", max_attempts=1), client._session.io
+            await queue.push("first")
+            await queue.push("second")
+            exchange = io.exchange
+
+            async def cancelling(target, item, timeout):
+                response = await exchange(target, item, timeout)
+                if item.HasField("batch"):
+                    io.exchange = exchange
+                    taking.cancel()
+                    await asyncio.sleep(0)
+                return response
+
+            io.exchange, taking = cancelling, asyncio.create_task(queue.take())
+            with pytest.raises(asyncio.CancelledError):
+                await taking
+            work = await queue.take(wait=10)
+            assert (work.value, work.attempt) == (b"first", 1)
+    asyncio.run(main())

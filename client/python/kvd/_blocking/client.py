@@ -2,7 +2,7 @@
 import functools
 import inspect
 from collections.abc import Callable
-from typing import Any, Concatenate
+from typing import Concatenate
 
 from kvd import aio
 from kvd._blocking.facade import Context, P, blocking, plain, returning
@@ -11,6 +11,7 @@ from kvd._blocking.pipeline import Pipeline
 from kvd._blocking.recipes import Lock, Queue
 from kvd._core.arguments import Duration
 from kvd._core.io import Settings, T
+from kvd._core.kv.transactional import Transactional, in_transaction
 from kvd._io.blocking import BlockingIO, run
 from kvd._io.settings import connector, read_settings
 
@@ -66,13 +67,9 @@ class Client(Context[aio.Client]):
             return result
         return run(self._core.transact(attempt, timeout=timeout))
 
-    def transactional(self, function: Callable[Concatenate[Transaction, P], T]) -> Callable[P, T]:
-        @functools.wraps(function)
-        def call(*args: Any, **kwargs: Any) -> T:
-            if args and isinstance(args[0], Transaction):
-                return function(*args, **kwargs)
-            return self.transact(lambda txn: function(txn, *args, **kwargs))
-        return call
+    def transactional(self, function: Callable[Concatenate[Transaction, P], T],
+                      ) -> Transactional[Transaction, P, T]:
+        return functools.wraps(function)(in_transaction(function, Transaction, self.transact))
 
     transact.__doc__ = aio.Client.transact.__doc__
     transactional.__doc__ = aio.Client.transactional.__doc__

@@ -18,6 +18,7 @@ from kvd._core.kv.keys import Keys
 from kvd._core.kv.leases import Lease, LeaseKeeper, OnLost
 from kvd._core.kv.transact import transact
 from kvd._core.kv.transaction import Transaction
+from kvd._core.kv.transactional import Transactional, in_transaction
 from kvd._core.kv.watch import Watcher, open_watch
 from kvd._core.protocol import Message, to_dict, v1
 from kvd._core.recipes import barrier, locks
@@ -58,17 +59,16 @@ class Client(Keys):
         return await transact(self._session, function, timeout)
 
     def transactional(self, function: Callable[Concatenate[Transaction, P], Awaitable[T]],
-                      ) -> Callable[P, Coroutine[Any, Any, T]]:
+                      ) -> Transactional[Transaction, P, Coroutine[Any, Any, T]]:
         """Decorates a function whose first parameter is a transaction. Callers omit that argument,
         or pass their own transaction to join it."""
         if not inspect.iscoroutinefunction(function):
             raise TypeError("the asyncio client needs an `async def` function")
+        run = in_transaction(function, Transaction, self.transact)
 
         @functools.wraps(function)
         async def call(*args: Any, **kwargs: Any) -> Any:
-            if args and isinstance(args[0], Transaction):
-                return await function(*args, **kwargs)
-            return await self.transact(lambda txn: function(txn, *args, **kwargs))
+            return await run(*args, **kwargs)
         return call
 
     async def watch(self, prefix: Data | None = None, *, key: Data | None = None,
