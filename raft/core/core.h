@@ -179,6 +179,8 @@ class Core {
 
   // Whether nothing is due before the next heartbeat, or soon: two ticks for each will do.
   bool IsCalm(MonotonicTime now) const;
+  // Replaces RoundOptions::interval, from the next round on.
+  void set_round_interval(Duration interval) { rounds_.set_interval(interval); }
   // Whether TakeOutput may give something that time has brought; what events bring is not looked
   // for.
   bool HasOutput() const;

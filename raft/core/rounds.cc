@@ -8,7 +8,7 @@ void Rounds::Restart(Index last) {
   released_ = last;
   held_bytes_ = 0;
   commands_ = 0;
-  gather_end_ = kLongAgo;
+  gather_end_ = next_round_ = kLongAgo;
 }
 
 void Rounds::Appended(size_t bytes, bool command) {
@@ -28,7 +28,7 @@ void Rounds::Committed(Index commit, Index last, MonotonicTime now) {
 
 bool Rounds::Hold(Index last, Index stable, Index commit, MonotonicTime now) const {
   if (held_bytes_ >= options_.bytes_max) return false;
-  if (stable < released_) return true;
+  if (stable < released_ || now < next_round_) return true;
   if (commit < released_) {
     // A round of many commands takes longer on busy replicas, and a second one would slow it more.
     int64_t waits = std::clamp<int64_t>(static_cast<int64_t>(commands_) / 4, 1, 4);
@@ -41,7 +41,9 @@ void Rounds::Release(Index last, MonotonicTime now) {
   if (released_ != last) {
     commands_ = last - released_;
     released_at_ = now;
-    gather_end_ = kLongAgo;
+    gather_end_ = next_round_ = kLongAgo;
+    if (options_.interval > Duration::zero() && commands_ >= options_.gather_commands_min)
+      next_round_ = now + std::min<Duration>(options_.interval, milliseconds(commands_));
   }
   released_ = last;
   held_bytes_ = 0;

@@ -8,10 +8,12 @@
 //   commands that wait give these callers a short time to join them. Else two crowds of callers
 //   alternate for ever, each with its own syncs (group commit's delay; DeWitt et al. 1984,
 //   section 3).
+// - A store that is short of CPU time spaces its rounds out, so that they are larger.
 //
 // Pure bookkeeping of the core's leader: not thread-safe.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 
 #include "proto/util/ids.h"
@@ -26,11 +28,16 @@ struct RoundOptions {
   Duration gather_max = milliseconds(1);  // for those just answered; 0: they are not waited for
   size_t gather_commands_min = 4;         // behind a round of fewer commands nobody waits,
   size_t gather_commands_max = 64;        // nor behind one of so many, which is cheap as it is
+  // From the start of a round of at least gather_commands_min commands to the next one, but at
+  // most 1 ms for each of its commands.
+  Duration interval{};
 };
 
 class Rounds {
  public:
   explicit Rounds(const RoundOptions& options) : options_(options) {}
+
+  void set_interval(Duration interval) { options_.interval = interval; }
 
   // An office begins: all of the log up to `last` may leave.
   void Restart(Index last);
@@ -45,7 +52,7 @@ class Rounds {
   bool Hold(Index last, Index stable, Index commit, MonotonicTime now) const;
 
   // When it stops waiting for others at the latest; the far past if it does not wait for them.
-  MonotonicTime gather_end() const { return gather_end_; }
+  MonotonicTime gather_end() const { return std::max(gather_end_, next_round_); }
 
   // Everything up to `last` leaves.
   void Release(Index last, MonotonicTime now);
@@ -60,7 +67,8 @@ class Rounds {
   size_t held_bytes_ = 0;  // appended since
   uint64_t commands_ = 0;  // of the last round
   MonotonicTime gather_end_ = kLongAgo;
-  Index gather_until_;  // the log's end that is waited for until then
+  MonotonicTime next_round_ = kLongAgo;  // by RoundOptions::interval
+  Index gather_until_;                   // the log's end that is waited for until then
 };
 
 }  // namespace kvd::raft

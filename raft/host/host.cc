@@ -216,6 +216,10 @@ LogWrite Host::Collect(Group& group, Output& output, InFlightWrite& flight) {
   return write;
 }
 
+void Host::SetRoundInterval(Duration interval) {
+  for (auto& [id, group] : groups_) group->core->set_round_interval(interval);
+}
+
 void Host::AwaitGathering(Group& group) {
   auto now = loop_->Now();
   if (group.gather_timer != nullptr || group.core->GatherEnd() <= now) return;

@@ -170,6 +170,8 @@ class Host : public TransportHandler {
   // How long heartbeats of groups that are led here take to the stores of their other replicas and
   // back; the quickest of each.
   std::map<StoreId, Duration> RoundTrips() const;
+  // Replaces RoundOptions::interval of the current groups.
+  void SetRoundInterval(Duration interval);
   // Proposals that wait to be applied.
   size_t pending_proposals(GroupId group) const;
   const HostCounters& counters() const { return counters_; }

@@ -95,6 +95,7 @@ absl::Status Store::Start() {
       *std::move(logs));
   if (started.ok()) started = membership_.NoteStarted();
   if (started.ok()) node_.Start();
+  if (started.ok()) pacer_.Start();
   return started;
 }
 
@@ -124,6 +125,7 @@ void Store::Watch() {
 
 void Store::HandOver() {
   timer_.reset();
+  pacer_.Stop();
   identity_watch_.Stop();
   membership_.Stop();
   HandOverAll(&hosts_);

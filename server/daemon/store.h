@@ -18,6 +18,7 @@
 #include "server/daemon/identity/log_counts.h"
 #include "server/daemon/identity/store_membership.h"
 #include "server/daemon/monitoring/status_log.h"
+#include "server/daemon/quota_pacer.h"
 #include "server/daemon/store_network.h"
 #include "server/group/maintenance/verifier.h"
 #include "server/node/node.h"
@@ -76,6 +77,7 @@ class Store {
   IdentityWatch identity_watch_;
   LogCounts log_counts_;
   StatusLog status_log_;
+  QuotaPacer pacer_{environment_.loop, &hosts_};
   std::unique_ptr<Timer> timer_;
   std::atomic<bool> serves_{false};
 };

@@ -22,6 +22,8 @@ void LowerBy(const std::filesystem::path& group, MachineLimits* limits) {
   std::ifstream(group / "memory.max") >> memory;
   std::ifstream(group / "memory.limit_in_bytes") >> memory;
   if (quota > 0 && period > 0) {
+    limits->quota_cores =
+        std::min(limits->quota_cores, static_cast<double>(quota) / static_cast<double>(period));
     limits->quota_period_us = std::max(limits->quota_period_us, static_cast<uint64_t>(period));
     limits->cores =
         static_cast<uint32_t>(std::min<int64_t>(limits->cores, (quota - 1) / period + 1));

@@ -10,6 +10,7 @@ struct MachineLimits {
   uint32_t cores = 1;  // rounded up
   uint64_t memory_bytes = UINT64_MAX;
   uint64_t quota_period_us = 0;  // of the CPU quota; 0: there is none
+  double quota_cores = 1e9;      // that quota
 };
 
 // The lowest limits of the process's cgroup and those above it, and at most `cores`. /proc and /sys

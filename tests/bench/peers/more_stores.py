@@ -20,7 +20,7 @@ class LimitedKvd(Kvd):
     def kvd(self, n):
         root = pathlib.Path("/sys/fs/cgroup")
         unified = (root / "cgroup.controllers").exists()
-        group = (root if unified else root / "cpu") / f"kvd-stores-{os.getpid()}-{n}"
+        group = (root if unified else root / "cpu") / f"kvd-stores-{self.port(n)}"
         group.mkdir()
         self.callback(group.rmdir)
         quota = group / ("cpu.max" if unified else "cpu.cfs_quota_us")

@@ -106,6 +106,19 @@ TEST_F(RoundsTest, NobodyWaitsBehindALargeRoundOrWithoutOthers) {
   EXPECT_FALSE(Holds()) << "it was of many";
 }
 
+TEST_F(RoundsTest, AnIntervalSpacesOutOnlyRoundsOfSeveralCommands) {
+  rounds_.set_interval(milliseconds(20));
+  for (auto [commands, wait_ms] : {std::pair(3, 0), {8, 8}, {70, 20}}) {
+    Append(commands);
+    Release();
+    Commit();
+    EXPECT_EQ(Holds(), wait_ms > 0);
+    now_ += milliseconds(wait_ms);
+    EXPECT_EQ(rounds_.gather_end(), wait_ms > 0 ? now_ : kLongAgo);
+    EXPECT_FALSE(Holds());
+  }
+}
+
 TEST_F(RoundsTest, ManyBytesAndWhatTheProtocolAwaitsDoNotWait) {
   Append(8);
   Release();

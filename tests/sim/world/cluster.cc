@@ -57,6 +57,7 @@ void Cluster::DrawOptions() {
   auto& rounds = host.core.rounds;
   if (options_.seed % 2 == 0) rounds.bytes_max = options_.seed % 4 == 0 ? 1000 : 256 << 10;
   if (options_.seed % 3 == 0) rounds.gather_commands_min = 1;
+  if (options_.seed % 5 == 0) rounds.interval = milliseconds(25);
   host.snapshot.give_up_after = milliseconds(3000);
   host.snapshot.resend_after = milliseconds(300);
   store_options_.group.retention =
