@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/kvctl/common/input_files.h"
 #include "client/kvctl/text/format.h"
+#include "client/lib/kv/client_impl.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -35,7 +36,7 @@ void AddPut(CLI::App& app, Context& context, int* exit_code) {
     std::string key;
     ValueSource value;
     uint64_t ttl_ms = 0;
-    bool if_absent = false;
+    bool if_absent = false, keep_lifetime = false;
     uint64_t if_version = 0, lease = 0;
   };
   auto args = std::make_shared<Args>();
@@ -46,6 +47,8 @@ void AddPut(CLI::App& app, Context& context, int* exit_code) {
   command->add_flag("--if-absent", args->if_absent, "Only if the key does not exist");
   command->add_option("--lease", args->lease,
                       "Delete the key when this lease expires or is revoked");
+  command->add_flag("--keep-lifetime", args->keep_lifetime, "Keep the key's TTL and lease")
+      ->excludes("--ttl-ms", "--lease");
   const CLI::Option* if_version = command->add_option(
       "--if-version", args->if_version,
       "Only if the key has this version (see get --version); 0: same as --if-absent");
@@ -65,8 +68,11 @@ void AddPut(CLI::App& app, Context& context, int* exit_code) {
     }
     Client* client = OrFail(context.client());
     std::string value = args->value.Read(context);
-    auto result = OrFail(args->lease == 0 ? client->Put(key, value, options)
-                                          : client->PutWithLease(key, value, args->lease, options));
+    auto result =
+        OrFail(args->keep_lifetime ? dynamic_cast<client::ClientImpl&>(*client).PutKeepingLifetime(
+                                         key, value, options)
+               : args->lease == 0 ? client->Put(key, value, options)
+                                  : client->PutWithLease(key, value, args->lease, options));
     *exit_code = ShowWrite(context, result, "", absl::StrCat("OK version ", result.version));
   });
 }

@@ -17,6 +17,7 @@ struct DeleteArgs {
   bool atomic = false;
   bool no_atomic = false;
   bool no_count = false;
+  std::optional<uint64_t> if_version;
   // Whether they were given: each may be empty.
   const CLI::Option* has_key = nullptr;
   const CLI::Option* has_prefix = nullptr;
@@ -84,7 +85,11 @@ void RunDelete(Context& context, const DeleteArgs& args, int* exit_code) {
     throw Failure{
         absl::InvalidArgumentError("specify exactly one of: a key, --prefix, --range, --all")};
   if (!with_key) return RunDeleteRange(context, args);
-  auto result = OrFail(OrFail(context.client())->Delete(OrFail(context.Bytes(args.key))));
+  std::string key = OrFail(context.Bytes(args.key));
+  WriteOptions options;
+  if (args.if_version)
+    options.conditions.push_back(Condition::VersionEquals(key, *args.if_version));
+  auto result = OrFail(OrFail(context.client())->Delete(key, options));
   ShowWrite(context, result, absl::StrCat(", \"existed\": ", result.existed ? "true" : "false"),
             result.existed ? "OK" : "OK (there was no such key)");
   *exit_code = result.existed ? 0 : kNothing;
@@ -104,6 +109,10 @@ void AddDeleteCommand(CLI::App& app, Context& context, int* exit_code) {
                        "START END: keys from START up to, but not including, END; one may be empty")
           ->expected(2)
           ->allow_extra_args(false);
+  command
+      ->add_option("--if-version", args->if_version,
+                   "Only if the key has this version (see get --version)")
+      ->needs("key");
   command->add_flag("--all", args->all, "Delete all keys");
   auto* atomic = command->add_flag(
       "--atomic", args->atomic,

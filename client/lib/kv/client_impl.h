@@ -61,6 +61,9 @@ class ClientImpl : public Client {
   absl::StatusOr<std::unique_ptr<Lease>> Grant(const LeaseOptions& options) override;
   absl::StatusOr<WriteResult> PutWithLease(std::string_view key, std::string_view value,
                                            uint64_t lease, const WriteOptions& options) override;
+  // An existing key keeps its TTL and its lease. For kvctl.
+  absl::StatusOr<WriteResult> PutKeepingLifetime(const std::string& key, const std::string& value,
+                                                 const WriteOptions& options);
   absl::StatusOr<std::vector<LeaseInfo>> Leases(uint64_t id) override;
   absl::Status Revoke(uint64_t lease) override;
 

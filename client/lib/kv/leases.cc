@@ -164,6 +164,20 @@ absl::StatusOr<WriteResult> ClientImpl::PutWithLease(std::string_view key, std::
   return WriteAnswer(Call({"PutWithLease", CheckTtl(options), options.deadline}, std::move(item)));
 }
 
+absl::StatusOr<WriteResult> ClientImpl::PutKeepingLifetime(const std::string& key,
+                                                           const std::string& value,
+                                                           const WriteOptions& options) {
+  RequestItem item = BatchItem({Operation::Put(key, value)}, options, {});
+  item.mutable_batch()->mutable_operations(0)->mutable_put()->set_keep_lifetime(true);
+  auto response = Call({"Put", absl::OkStatus(), options.deadline}, std::move(item));
+  if (!response.ok()) return response.status();
+  WriteResult result;
+  result.applied = response->batch().conditions_held();
+  result.version = response->batch().version();
+  result.current_version = response->batch().current_version();
+  return result;
+}
+
 absl::StatusOr<std::vector<LeaseInfo>> ClientImpl::Leases(uint64_t id) {
   v1::LeaseRequest request;
   if (id != 0) request.add_lease_ids(id);
