@@ -97,6 +97,7 @@ void Coordinator::Remove(std::map<AttemptId, Attempt>::iterator it) {
     }
     run->second.tasks[it->first.task].waits_since = now_;
   }
+  attempt_log_.End(it->first, JobState::kCancelled, now_);
   attempts_.erase(it);
 }
 

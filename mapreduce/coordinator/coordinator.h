@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "mapreduce/coordinator/attempt_log.h"
 #include "mapreduce/coordinator/job_run.h"
 #include "mapreduce/coordinator/port.h"
 #include "mapreduce/coordinator/protocol.h"
@@ -86,6 +87,7 @@ class Coordinator {
     return now < began_ + options_.lease && inherited_.count(job) != 0;
   }
   const std::map<AttemptId, Attempt>& attempts() const { return attempts_; }
+  const AttemptLog& attempt_log() const { return attempt_log_; }
 
  private:
   struct Worker {
@@ -204,6 +206,7 @@ class Coordinator {
   };
   std::map<StoreId, Silenced> silenced_;
   std::map<AttemptId, Attempt> attempts_;
+  AttemptLog attempt_log_;
   std::map<JobId, JobRun> runs_;
   std::set<AttemptId> proposed_;  // kComplete and kCrashed commands without an answer
   bool starting_ = false;

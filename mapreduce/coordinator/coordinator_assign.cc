@@ -201,11 +201,10 @@ Assignment Coordinator::Begin(JobId id, const Entry& entry, const TaskId& task, 
   run.waiting.erase(task.number);
   PhaseRun& phase = run.phases[task.phase];
   TaskRun& seen = run.tasks[task];
-  if (backup) {
-    ++phase.repeats.backups;
-  } else if (seen.attempts != 0 || known.output) {
-    ++phase.repeats.reruns;
-  }
+  bool retry = !backup && (seen.attempts != 0 || known.output);
+  if (backup) ++phase.repeats.backups;
+  if (retry) ++phase.repeats.reruns;
+  attempt_log_.Start({a.id, store, now_, retry, backup});
   ++seen.attempts;
   return a;
 }

@@ -115,6 +115,9 @@ void Coordinator::TakeResult(StoreId store, const AttemptResult& result, PollAns
   bool runs = entry != nullptr && entry->job.state == JobState::kRunning && entry->job.planned &&
               entry->Find(result.id.task) != nullptr;
   auto it = attempts_.find(result.id);
+  attempt_log_.End(result.id,
+                   result.outcome == Outcome::kDone ? JobState::kDone : JobState::kFailed, now_,
+                   result.reason.empty() ? result.bad.reason : result.reason);
   if (runs && IsCrash(result.outcome)) {
     if (!TakeCrash(store, *entry, result)) return;
   } else if (runs && result.outcome == Outcome::kDone) {

@@ -3,6 +3,7 @@
 
 #include "absl/status/statusor.h"
 #include "kvd/v1/jobs.pb.h"
+#include "mapreduce/coordinator/attempt_log.h"
 #include "mapreduce/coordinator/state/spec.h"
 #include "mapreduce/coordinator/status.h"
 
@@ -17,6 +18,9 @@ v1::JobSpec ToMessage(const JobSpec& spec);
 // `brief`: without sources and parameters of code, counters and bad records.
 v1::JobStatus ToMessage(const JobStatus& status, bool brief);
 
+// `now_ms` is the wall clock at `now`.
+v1::GetJobResponse::Attempt ToMessage(const AttemptLog::Record& record, MonotonicTime now,
+                                      uint64_t now_ms);
 v1::ListJobSettingsResponse ToMessage(const Settings& settings);
 
 // Built-in functions and recipes. The worker programs of a store are for the caller to add.

@@ -69,6 +69,7 @@ v1::JobStatus ToMessage(const JobStatus& status, bool brief) {
   out.set_submitted(job.submitted.value());
   out.set_started(job.started.value());
   out.set_ended(job.ended.value());
+  out.set_output_timestamp(job.shown.value());
   out.set_input_timestamp(job.pin.value());
   for (const PhaseStatus& phase : status.phases) WritePhase(phase, out.add_phases());
   out.set_left_ms(status.left_ms);
@@ -82,6 +83,24 @@ v1::JobStatus ToMessage(const JobStatus& status, bool brief) {
     for (const std::string& name : OutputColumns(*status.spec))
       out.add_output_columns(ToUtf8(name));
   }
+  return out;
+}
+
+v1::GetJobResponse::Attempt ToMessage(const AttemptLog::Record& record, MonotonicTime now,
+                                      uint64_t now_ms) {
+  auto millis = [&](MonotonicTime time) {
+    return now_ms - static_cast<uint64_t>((now - time) / milliseconds(1));
+  };
+  v1::GetJobResponse::Attempt out;
+  out.set_phase(static_cast<v1::JobStatus::Phase::Name>(record.id.task.phase));
+  out.set_task(record.id.task.number);
+  out.set_store_id(record.store.value());
+  out.set_start_ms(millis(record.start));
+  out.set_end_ms(record.state == JobState::kRunning ? now_ms : millis(record.end));
+  out.set_state(static_cast<v1::JobStatus::State>(record.state));
+  out.set_retry(record.retry);
+  out.set_speculative(record.speculative);
+  out.set_error(ToUtf8(record.error));
   return out;
 }
 

@@ -243,3 +243,11 @@ def test_numpy_values_are_encoded_as_python_values(script):
             yield numpy.int64(7), {"sum": numpy.arange(3).sum(), "all": numpy.arange(2)}
     """)
     assert kvd.local.run(file, {"k": ""}).rows == [(b"7", b'{"sum":3,"all":[0,1]}')]
+
+
+def test_a_job_keeps_its_output_after_a_later_job_has_replaced_it(db):
+    jobs = []
+    for word in ("first", "second"):
+        db.put("in/1", word)
+        jobs.append(db.jobs.run("word-count", input="in/", output="out/"))
+    assert [dict(job) for job in jobs] == [{b"first": b"1"}, {b"second": b"1"}]

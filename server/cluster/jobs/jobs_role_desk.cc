@@ -105,6 +105,13 @@ void JobsRole::Get(const v1::GetJobRequest& request, const StoreDone& done) {
   if (!status.ok()) return done(status.status());
   wire::StoreResponse response;
   *response.mutable_get_job()->mutable_job() = ToMessage(*status, /*brief=*/false);
+  if (request.attempts()) {
+    for (const auto& [number, record] : coordinator_->attempt_log().records()) {
+      if (record.id.job == status->id)
+        *response.mutable_get_job()->add_attempts() =
+            ToMessage(record, loop_->Now(), loop_->WallMillis());
+    }
+  }
   done(std::move(response));
 }
 

@@ -63,10 +63,17 @@ class Job:
         return [f"{line.task}: {line.text}" for line in log.lines]
 
     async def __aiter__(self) -> AsyncIterator[tuple[bytes, bytes]]:
-        prefix = (await self.wait()).details["spec"]["output"]["prefix"]
-        if prefix:
-            async for row in Keys(self._session).scan(prefix):
-                yield row.key[len(prefix):], row.value
+        status = await self.wait()
+        if prefix := status.details["spec"]["output"]["prefix"]:
+            # A later job may have replaced the keys.
+            at = status.details["output_timestamp"] if status.state == "done" else 0
+            try:
+                async for row in Keys(self._session).scan(prefix, at=at or None):
+                    yield row.key[len(prefix):], row.value
+            except errors.HistoryDiscarded as error:
+                error.args = (f"the output of job {self.id} is older than the retained history; "
+                              f"scan({prefix!r}) returns the current keys",)
+                raise
             return
         partition, partitions = 0, 1
         while partition < partitions:
