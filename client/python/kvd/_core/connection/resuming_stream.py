@@ -27,6 +27,7 @@ class ResumingStream:
         of a stream that `may_end`."""
         io = self._stores.io
         deadline, until = io.now() + timeout, io.now() + wait
+        cause = ""
         while not self.closed:
             try:
                 response = await self._read_once(deadline, until)
@@ -37,9 +38,9 @@ class ResumingStream:
             except TimeoutError:
                 if io.now() >= until and self._silent_for < self._silence:
                     return None
-                failure = Failure(UNAVAILABLE, "no response")
+                failure = Failure(UNAVAILABLE, f"no response{cause}")
             except Failure as caught:
-                failure = caught
+                failure, cause = caught, f"; before that, {self._address}: {caught}"
             except ClientClosed:
                 self.close()
                 raise
