@@ -15,7 +15,7 @@ HOUR_MS = 3_600_000
 
 class MixedStores(Stores):
     def __init__(self, released):
-        super().__init__(3, "--cores", 4, tls=True)
+        super().__init__(3, "--cores", 4, "--pipe-program", "python3=/usr/bin/python3", tls=True)
         self.released, self.upgraded = released, set()
 
     def kvd(self, n):
@@ -92,10 +92,22 @@ class Upgrade(unittest.TestCase):
         self.use_features(self.cluster.old_ctl)
         self.cluster.ctl("verify")
 
+    def check_newer_features_are_refused(self):
+        """By a new leader, because its old followers could not apply them."""
+        kvctl = [*self.cluster.kvctl()[:-1], self.cluster.address(1)]
+        job = self.cluster.home / "job.py"
+        large = "".join(f"if big/{n} missing\n" for n in range(129)) + "put big/0 v"
+        self.assertIn("cluster version 10", run(*kvctl, "txn", large, code=2))
+        run(*kvctl, "get", "big/0", code=1)
+        job.write_text("def map(key, value): yield key, value\n")
+        self.assertIn("cluster version 10", run(*kvctl, "job", "submit", "--python", job,
+                                                "--input", "prefix:sales/", code=5))
+
     def test_store_by_store(self):
         cluster = self.cluster
         cluster.restart(1, upgraded=True)
         self.use_both_versions(leader=1)
+        self.check_newer_features_are_refused()
         cluster.restart(1, upgraded=False)
         cluster.restart(1, upgraded=True)
         cluster.restart(2, upgraded=True)
