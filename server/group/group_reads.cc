@@ -27,7 +27,11 @@ void GroupReads::Prepare(const ReadSpec& spec, ReadPointCallback callback) {
     if (!ticket.ok()) return callback(ticket.status());
     callback(PointFor(replica_.meta.clock, *ticket));
   };
-  if (!replica_.leads && spec.on_follower && mode == raft::ReadMode::kLease)
+  // Beside many writes, a forwarded read returns sooner than this replica applies them.
+  constexpr uint64_t kUnappliedMax = 2;
+  const raft::Core& core = replica_.host->core(replica_.group);
+  const bool current = core.log().last_index() <= core.applied_index() + kUnappliedMax;
+  if (!replica_.leads && spec.on_follower && current && mode == raft::ReadMode::kLease)
     return replica_.host->FollowerRead(replica_.group, std::move(read));
   replica_.host->Read(replica_.group, mode, std::move(read));
 }
