@@ -85,7 +85,9 @@ void HttpConnection::Dispatch(HttpRequest request) {
 }
 
 void HttpConnection::Respond(const HttpResponse& response) {
-  output_ += FormatHttpHeader(response.code, response.content_type, response.body.size(), framing_);
+  if (response.close) framing_.keep_alive = false;
+  output_ += FormatHttpHeader(response.code, response.content_type, response.body.size(), framing_,
+                              response.fields);
   if (!framing_.header_only) output_ += response.body;
   Enter(State::kResponded);
 }

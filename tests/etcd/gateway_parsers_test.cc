@@ -8,6 +8,7 @@
 #include "server/etcd/gateway/json.h"
 #include "server/etcd/gateway/routes.h"
 #include "server/grpc/transport/first_bytes.h"
+#include "server/http/json_objects.h"
 
 namespace kvd::etcd {
 namespace {
@@ -80,11 +81,11 @@ TEST(Json, ObjectsAreSplitWhateverTheirStringsHold) {
       ASSERT_TRUE(ParseRequest(etcdserverpb::PutRequest::descriptor(), object).ok()) << object;
       body += std::string(random() % 2, '\n') + object;
     }
-    JsonObjects split = SplitObjects(body);
+    service::JsonObjects split = service::SplitObjects(body);
     ASSERT_TRUE(split.rest.ok()) << body;
     ASSERT_EQ(split.objects, std::vector<std::string_view>(objects.begin(), objects.end()));
     body.resize(body.size() - 1 - random() % (objects.back().size() - 1));
-    ASSERT_FALSE(SplitObjects(body).rest.ok()) << body;
+    ASSERT_FALSE(service::SplitObjects(body).rest.ok()) << body;
   }
 }
 
@@ -100,7 +101,7 @@ TEST(Json, DamagedRequestsAreParsedOrRefused) {
   std::mt19937 random(1);
   for (int i = 0; i < 5'000; ++i) {
     std::string body = Damage(txn, random);
-    for (std::string_view object : SplitObjects(body).objects) {
+    for (std::string_view object : service::SplitObjects(body).objects) {
       absl::Status status = ParseRequest(type, object).status();
       ASSERT_TRUE(status.ok() || absl::IsInvalidArgument(status)) << object;
     }
@@ -108,11 +109,12 @@ TEST(Json, DamagedRequestsAreParsedOrRefused) {
 }
 
 TEST(Json, DeepNestingIsRefused) {
-  for (size_t arrays : {kJsonDepthMax - 1, kJsonDepthMax}) {
+  for (size_t arrays : {service::kJsonDepthMax - 1, service::kJsonDepthMax}) {
     std::string deep = "{\"x\":" + std::string(arrays, '[') + std::string(arrays, ']') + "}";
-    EXPECT_EQ(absl::IsResourceExhausted(SplitObjects(deep).rest), arrays == kJsonDepthMax);
+    EXPECT_EQ(absl::IsResourceExhausted(service::SplitObjects(deep).rest),
+              arrays == service::kJsonDepthMax);
   }
-  EXPECT_FALSE(SplitObjects(R"({"a":'"',"b":[[]],"c":'"'})").rest.ok());
+  EXPECT_FALSE(service::SplitObjects(R"({"a":'"',"b":[[]],"c":'"'})").rest.ok());
 }
 
 }  // namespace

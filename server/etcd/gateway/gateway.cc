@@ -12,6 +12,7 @@
 #include "server/etcd/gateway/responses.h"
 #include "server/etcd/gateway/routes.h"
 #include "server/http/http_pages.h"
+#include "server/http/json_objects.h"
 
 namespace kvd::etcd {
 namespace {
@@ -22,7 +23,7 @@ using service::kHttpTextType;
 
 // As in etcd, an empty body is an empty request, and text after the last valid request is ignored.
 absl::StatusOr<std::vector<MessagePtr>> RequestsOf(Method method, std::string_view body) {
-  JsonObjects split = SplitObjects(body);
+  service::JsonObjects split = service::SplitObjects(body);
   if (split.objects.empty() && !split.rest.ok()) return split.rest;
   if (!method->client_streaming()) split.objects.resize(1, "{}");
   std::vector<MessagePtr> requests;

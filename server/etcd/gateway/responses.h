@@ -1,4 +1,4 @@
-// etcd's HTTP status codes and error bodies. Pure.
+// etcd's error bodies. Pure.
 #pragma once
 
 #include <string>
@@ -8,9 +8,8 @@
 
 namespace kvd::etcd {
 
-inline constexpr char kJsonType[] = "application/json";
-
-int HttpCodeOf(absl::StatusCode code);
+using service::HttpCodeOf;
+using service::kJsonType;
 
 // The response to a call that has failed.
 service::HttpResponse ErrorResponse(const absl::Status& status);
