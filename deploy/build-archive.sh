@@ -36,6 +36,8 @@ for program in kvd kvctl; do
   patchelf --force-rpath --set-rpath "\$ORIGIN/../lib" "$root/bin/$program"
 done
 
+# Bundled into the web console.
+packages+=(node-react node-react-dom node-scheduler node-chart.js node-d3-dsv node-diff)
 for package in "${packages[@]}"; do
   install -D -m 644 "/usr/share/doc/$package/copyright" "$root/licences/$package"
 done

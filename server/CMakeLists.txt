@@ -130,6 +130,16 @@ kvd_folder(grpc
   DEPS kvd_client_lib_connection kvd_server_grpc_transport kvd_server_node
   PRIVATE_DEPS kvd_mapreduce_messages kvd_mapreduce_tables kvd_server_cluster_bulk kvd_server_cluster_records)
 
+# The load history in memory.
+kvd_folder(monitor/history DEPS kvd_proto kvd_raft_runtime)
+
+# The Monitor service, and the recording of the load history.
+kvd_folder(monitor DEPS kvd_server_grpc kvd_server_monitor_history)
+
+# The web console, and the public API as JSON on HTTP/1.1.
+include(console/bundle.cmake)
+kvd_folder(console DEPS kvd_client_lib_connection kvd_server_grpc_auth kvd_server_http PRIVATE_DEPS kvd_console_assets)
+
 # etcd's services, independent of a transport.
 kvd_folder(etcd/api DEPS kvd_server_auth kvd_server_request_watch PRIVATE_DEPS OpenSSL::Crypto)
 
@@ -167,8 +177,8 @@ kvd_folder(daemon/job_host DEPS kvd_mapreduce_runner kvd_server_node PRIVATE_DEP
 
 # Puts a store together.
 kvd_folder(daemon MAIN main.cc
-  DEPS kvd_server_cluster_records kvd_server_daemon_disk kvd_server_daemon_job_host
-  PRIVATE_DEPS kvd_proto_version kvd_server_demo kvd_server_etcd_gateway kvd_server_etcd_grpc absl::time)
+  DEPS kvd_server_cluster_records kvd_server_daemon_disk kvd_server_daemon_job_host kvd_server_monitor
+  PRIVATE_DEPS kvd_proto_version kvd_server_console kvd_server_demo kvd_server_etcd_gateway kvd_server_etcd_grpc absl::time)
 
 add_executable(kvd daemon/main.cc)
 target_link_libraries(kvd PRIVATE kvd_server_daemon kvd_server_demo kvd_steady_wait absl::synchronization kvd_options)

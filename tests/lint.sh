@@ -5,7 +5,7 @@
 #
 #   format    clang-format and gofmt over the whole tree, in seconds
 #   scripts   shellcheck and flake8 over scripts that are new since the released version; mypy over the Python sources;
-#             whether the code that mutants replace is still there
+#             tsc and Biome over the web console; whether the code that mutants replace is still there
 #   tidy      clang-tidy over C++ files that are new since then, several of a library at a time. Uses the
 #             compile commands and generated headers of tests/run.sh. A file that has passed, on this machine or
 #             in the commit $tidied, is looked at again when it, its header or the rules have changed
@@ -44,7 +44,8 @@ step_scripts() {
   [ ${#shell[@]} = 0 ] || shellcheck "${shell[@]}" || return
   [ ${#python[@]} = 0 ] || flake8 --max-line-length 100 "${python[@]}" || return
   mypy --config-file client/python/pyproject.toml --cache-dir .build/mypy client/python/kvd mapreduce/worker/python \
-    mapreduce/examples/python || return
+    mapreduce/examples/python server/console/web/protocol_types.py || return
+  server/console/web/check.sh || return
   tests/mutants/mutants.py --check
 }
 

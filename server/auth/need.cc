@@ -9,6 +9,7 @@
 #include "kvd/v1/controller.pb.h"
 #include "kvd/v1/jobs.pb.h"
 #include "kvd/v1/kv.pb.h"
+#include "kvd/v1/monitor.pb.h"
 #include "proto/util/limits.h"
 
 namespace kvd::acl {
@@ -101,6 +102,15 @@ void Add(const v1::PinRequest& request, Need* need) {
                   request.backup().state() == v1::BackupReport::DISMISSED;
 }
 
+// Stores collect shares every few seconds, which must not fill the audit log.
+void Add(const v1::GetLoadRequest& request, Need* need) {
+  if (request.source() != v1::GetLoadRequest::CLUSTER) need->level = Level::kStore;
+}
+
+void Add(const v1::ListReplicasRequest& request, Need* need) {
+  if (request.own()) need->level = Level::kStore;
+}
+
 // The controller restricts the later calls of a change to the user who began it.
 void Add(const v1::BeginChangeRequest& request, Need* need) {
   for (const v1::ChangeRange& range : request.ranges())
@@ -174,13 +184,14 @@ Table* MakeTable() {
   AddRows<PutRequest, AppendRequest, DeleteRequest, IncrementRequest, DeleteRangeRequest,
           BatchRequest, TxnRequest, SubmitJobRequest, CancelJobRequest>(Level::kUser, kChanges,
                                                                         table);
-  AddRows<KeepChangeRequest>(Level::kUser, kReads, table);
+  AddRows<KeepChangeRequest, GetCallerRequest>(Level::kUser, kReads, table);
   AddRows<BeginChangeRequest, StageBlocksRequest, CommitChangeRequest, CancelChangeRequest>(
       Level::kUser, kChanges, table);
   AddRows<StatusRequest, StartVerificationRequest, GetVerificationRequest, ListTroublesRequest,
           ListStoresRequest, ListGroupsRequest, QueryRequest, DescribeShardRequest,
           ListConfigsRequest, ListOperationsRequest, ListSettingsRequest, ExplainRequest,
-          PinRequest, ShowAccessRequest>(Level::kAdmin, kReads, table);
+          PinRequest, ShowAccessRequest, ListReplicasRequest, GetLoadRequest>(Level::kAdmin, kReads,
+                                                                              table);
   AddRows<TransferLeadershipRequest, ChangeMembershipRequest, RecoverGroupRequest, BeginRequest,
           CancelRequest, SetStoreStateRequest, SetSettingRequest, ScatterRequest,
           SetStoreLabelRequest, SetJobSettingRequest, ChangeAccessRequest>(Level::kAdmin, kChanges,

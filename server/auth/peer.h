@@ -18,9 +18,10 @@ namespace kvd::service {
 struct Peer {
   std::string address;
   bool tls = false;
-  std::string certified;  // common name of its verified certificate; empty: it showed none
-  std::string token;      // decides in place of the certificate
-  MonotonicTime began;    // the token must have been valid then
+  std::string certified;    // common name of its verified certificate; empty: it showed none
+  std::string token;        // decides in place of the certificate
+  MonotonicTime began;      // the token must have been valid then
+  bool needs_name = false;  // refused if anonymous, even with --tls-anonymous
 
   // What the rules of one generation make of the above.
   uint64_t generation = 0;

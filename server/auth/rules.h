@@ -35,6 +35,9 @@ class Rights {
   const std::string& name() const { return name_; }
   const std::string& password_hash() const { return password_hash_; }
   bool admin() const { return admin_; }
+  const std::vector<KeyRange>& ranges(Right right) const {
+    return ranges_[static_cast<size_t>(right)];
+  }
 
  private:
   static constexpr uint64_t kKeepAlivesPerSecond = 1'000;

@@ -59,6 +59,12 @@ absl::Status GrpcPort::Serve(const std::vector<grpc::Service*>& services,
   return absl::OkStatus();
 }
 
+std::shared_ptr<grpc::Channel> GrpcPort::InProcessChannel() {
+  grpc::ChannelArguments arguments;
+  arguments.SetMaxReceiveMessageSize(-1);
+  return server_->InProcessChannel(arguments);
+}
+
 void GrpcPort::Stop() {
   listener_->Stop();
   if (etcd_listener_ != nullptr) etcd_listener_->Stop();

@@ -32,6 +32,8 @@ class GrpcPort {
   // Serves from now on. The services outlive this; the loops of all queues run until after Stop.
   absl::Status Serve(const std::vector<grpc::Service*>& services,
                      const service::PortSecurity& security);
+  // A channel to the services that bypasses the port. Requires: Serve gave OK.
+  std::shared_ptr<grpc::Channel> InProcessChannel();
   // Accepts no more connections; calls under way have 300 ms to end. Requires: Serve gave OK.
   void Stop();
 

@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "server/http/http_pages.h"
+#include "server/console/console_handler.h"
 #include "server/http/listening_sockets.h"
 
 namespace kvd::server {
@@ -46,8 +46,9 @@ absl::StatusOr<std::unique_ptr<service::HttpServer>> StorePages::TakePort(
   std::string address = HttpAddressOf(options);
   if (address.empty()) return std::unique_ptr<service::HttpServer>();
   auto sockets = service::ListenOn(address);
-  auto bound = sockets.ok() ? service::HttpServer::Start("http", security,
-                                                         service::HttpPages::kLimits, *sockets)
+  const auto& limits =
+      options.console == "off" ? service::HttpPages::kLimits : console::ConsoleHandler::kLimits;
+  auto bound = sockets.ok() ? service::HttpServer::Start("http", security, limits, *sockets)
                             : sockets.status();
   if (bound.ok()) return bound;
   return absl::UnavailableError(
@@ -63,7 +64,12 @@ StorePages::StorePages(std::unique_ptr<service::HttpServer> port, Sources source
   service::HttpPages::Pages pages;
   pages["/metrics"] = [this] { return Page{200, "text/plain; version=0.0.4", RenderMetrics()}; };
   pages["/healthz"] = [this] { return HealthPage(); };
-  port_->Serve(std::make_unique<service::HttpPages>(std::move(pages)));
+  if (sources_.api == nullptr) {
+    port_->Serve(std::make_unique<service::HttpPages>(std::move(pages)));
+    return;
+  }
+  port_->Serve(std::make_unique<console::ConsoleHandler>(sources_.loop, sources_.api,
+                                                         sources_.read_only, std::move(pages)));
 }
 
 // The loop owns the values. While it is busy for over 2 s the last ones are rendered, with their

@@ -1,4 +1,4 @@
-// The store's HTTP port, with its pages for people and Prometheus: /metrics and /healthz.
+// The store's HTTP port, with /metrics, /healthz, the web console and the HTTP API.
 #pragma once
 
 #include <atomic>
@@ -26,7 +26,9 @@ class StorePages {
     service::Metrics* metrics;
     const service::ClusterService* cluster;
     std::function<bool()> serves;  // whether the store knows leaders of all its groups; thread-safe
-    std::function<void()> collect;  // sets the metrics of all parts; on the loop
+    std::function<void()> collect;       // sets the metrics of all parts; on the loop
+    std::shared_ptr<grpc::Channel> api;  // for the console; null: it is off
+    bool read_only;
   };
 
   // Takes the port that the options name, without an answer until it is served; null if they name

@@ -49,6 +49,12 @@ service::ClusterService::Options ClusterOptionsOf(const StoreServices::Sources& 
   return options;
 }
 
+monitor::LoadSampler LoadSamplerOf(const StoreServices::Sources& sources) {
+  return {sources.loop, &sources.node->groups(), sources.metrics, [directory = sources.directory] {
+            return DirectoryBytes(directory->data_path()) + DirectoryBytes(directory->raft_path());
+          }};
+}
+
 }  // namespace
 
 StoreServices::StoreServices(const Sources& s)
@@ -60,15 +66,16 @@ StoreServices::StoreServices(const Sources& s)
       controller_(s.node),
       bulk_(s.loop, &s.node->caller(), s.metrics),
       jobs_(s.loop, s.node, s.jobs),
+      monitor_(s.loop, s.hosts, s.node, s.network->requests(), LoadSamplerOf(s)),
       stores_(s.node),
       raft_(s.network->transport_loop(), s.network->transport(), s.hosts,
             [node = s.node](StoreId store, const std::string& address) {
               node->NoteAddress(store, address);
             }),
       health_({"kvd.v1.Kv", "kvd.v1.Cluster", "kvd.v1.Controller", "kvd.v1.Jobs", "kvd.v1.Access",
-               "kvd.v1.Bulk"}),
+               "kvd.v1.Bulk", "kvd.v1.Monitor"}),
       reflection_({"kvd.v1.Kv", "kvd.v1.Cluster", "kvd.v1.Controller", "kvd.v1.Jobs",
-                   "kvd.v1.Access", "kvd.v1.Bulk", "grpc.health.v1.Health",
+                   "kvd.v1.Access", "kvd.v1.Bulk", "kvd.v1.Monitor", "grpc.health.v1.Health",
                    "grpc.reflection.v1alpha.ServerReflection"}) {
   for (size_t i = 0; i < loops_->size(); ++i) {
     kv_.push_back(std::make_unique<service::KvService>(service::KvService::Surroundings{
@@ -86,13 +93,14 @@ StoreServices::StoreServices(const Sources& s)
 std::vector<grpc::Service*> StoreServices::all() {
   return {&kv_methods_,      jobs_.service(), cluster_.service(), controller_.service(),
           stores_.service(), raft_.service(), health_.service(),  reflection_.service(),
-          access_.service(), bulk_.service()};
+          access_.service(), bulk_.service(), monitor_.service()};
 }
 
 void StoreServices::Start(grpc::ServerCompletionQueue* queue) {
   controller_.Start(queue, &gate_);
   bulk_.Start(queue, &gate_);
   jobs_.Start(queue, &gate_);
+  monitor_.Start(queue, &gate_);
   stores_.Start(queue, &gate_);
   access_.Start(queue, &gate_);
   for (size_t i = 0; i < kv_.size(); ++i) kv_[i]->Start(loops_->at(i).queue(), gate_of(i));
@@ -109,6 +117,7 @@ void StoreServices::Stop() {
   controller_.Stop();
   bulk_.Stop();
   jobs_.Stop();
+  monitor_.Stop();
   stores_.Stop();
   raft_.Stop();
   health_.Stop();

@@ -26,6 +26,7 @@
 #include "server/grpc/reflection_service.h"
 #include "server/grpc/store_service.h"
 #include "server/http/metrics.h"
+#include "server/monitor/monitor_service.h"
 
 namespace kvd::server {
 
@@ -79,6 +80,7 @@ class StoreServices {
   service::ControllerService controller_;
   service::BulkService bulk_;
   service::JobsService jobs_;
+  monitor::MonitorService monitor_;
   service::StoreService stores_;
   raft::GrpcTransportService raft_;
   service::HealthService health_;

@@ -55,6 +55,7 @@ void SetEnvironment(const DemoCluster& cluster, std::filesystem::path programs) 
   const char* path = std::getenv("PATH");
   setenv("PATH",
          absl::StrCat(programs.string(), ":", path != nullptr ? path : "/usr/bin:/bin").c_str(), 1);
+  setenv("KVD_HTTP", ("http://" + cluster.http_address()).c_str(), 1);
   setenv("KVCTL_CONNECT", cluster.addresses().c_str(), 1);
   setenv("KVD_DEMO", cluster.folder().c_str(), 1);
   setenv("HISTFILE", (cluster.folder() / "history").c_str(), 1);
@@ -75,7 +76,8 @@ absl::Status ImportSamples(DemoCluster* cluster) {
 void PrintWelcome(const DemoCluster& cluster, bool load) {
   std::cout << "Three stores run at " << cluster.addresses() << ".\n"
             << "Data: the table sales/ and the text reviews/. Files and logs: "
-            << cluster.folder().string() << "\nMetrics: http://" << cluster.metrics_address()
+            << cluster.folder().string() << "\nConsole: http://" << cluster.http_address()
+            << "/\nMetrics: http://" << cluster.http_address()
             << "/metrics\n\nFive things to try:\n"
             << kSuggestions << "\nA killed store is restarted after " << kRestartDelay.count()
             << " s." << (load ? " `kvctl watch load/` and `kvctl top` show the load." : "")

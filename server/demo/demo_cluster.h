@@ -36,7 +36,7 @@ class DemoCluster {
   const std::filesystem::path& folder() const { return folder_; }
   // HOST:PORT of all stores, with commas between.
   std::string addresses() const;
-  std::string metrics_address() const { return stores_[0].http_address; }
+  std::string http_address() const { return stores_[0].http_address; }
 
  private:
   struct Store {

@@ -98,7 +98,9 @@ class DataGroup : public raft::StateMachine, public GroupEvents {
 
   // The shards' sizes and request rates since this replica became the leader.
   const ShardLoad& load() const { return state_.load; }
+  ShardLoad& load() { return state_.load; }
   void NoteRead(const ShardDescriptor& shard, std::string_view key) {
+    state_.load.read_keys().Note(key);
     if (state_.leads) state_.load.NoteRead(shard.id, key);
   }
 

@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
 #include "server/grpc/cluster_forward.h"
+#include "server/grpc/replica_role.h"
 #include "server/grpc/transport/unary.h"
 
 namespace kvd::service {
@@ -59,11 +60,7 @@ void ClusterService::FillGroup(GroupId group, v1::GroupStatus* out) const {
   const raft::Core& core = host_->core(group);
   const shard::GroupMeta& meta = local->group->meta();
   out->set_replica_id(core.id().value());
-  bool learner = core.configuration().IsLearner(core.id());
-  out->set_role(core.IsLeader()                        ? v1::GroupStatus::LEADER
-                : learner                              ? v1::GroupStatus::LEARNER
-                : core.role() == raft::Role::kFollower ? v1::GroupStatus::FOLLOWER
-                                                       : v1::GroupStatus::CANDIDATE);
+  out->set_role(ReplicaRoleOf(core));
   out->set_term(core.term().value());
   out->set_leader_replica_id(core.leader().value());
   out->set_leader_store_id(host_->LeaderStore(group).value());

@@ -33,11 +33,12 @@ void KvService::Execute(RequestItem item, ItemCallback done) {
                   writer.attempt(),
                   kKvOperations[operation].name != nullptr ? kKvOperations[operation].name : "-");
   }
-  dispatcher_->Execute(std::move(item), [this, operation, token_only, start, id,
+  bool forwarded = header != nullptr && header->forwarded();
+  dispatcher_->Execute(std::move(item), [this, operation, token_only, forwarded, start, id,
                                          done = std::move(done)](ResponseItem out) {
     Duration took = loop_->Now() - start;
     metrics_->Observe(operation, out.has_error() ? out.error().code() : 0,
-                      std::chrono::duration<double>(took).count());
+                      std::chrono::duration<double>(took).count(), forwarded);
     if (took > slow_after_ && slow_after_ > Duration::zero()) LogSlow(operation, id, took, out);
     if (token_only && out.has_get()) {
       out.mutable_get()->clear_found();

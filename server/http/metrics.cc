@@ -5,6 +5,8 @@
 #include <prometheus/histogram.h>
 #include <prometheus/text_serializer.h>
 
+#include <algorithm>
+
 namespace kvd::service {
 namespace {
 
@@ -13,6 +15,11 @@ constexpr const char* kCodes[17] = {
     "NOT_FOUND", "ALREADY_EXISTS", "PERMISSION_DENIED", "RESOURCE_EXHAUSTED", "FAILED_PRECONDITION",
     "ABORTED",   "OUT_OF_RANGE",   "UNIMPLEMENTED",     "INTERNAL",           "UNAVAILABLE",
     "DATA_LOSS", "UNAUTHENTICATED"};
+
+bool UsesKeys(RequestItem::RequestCase operation) {
+  return operation != RequestItem::kChanges && operation != RequestItem::kLease &&
+         operation != RequestItem::kLocate && operation != RequestItem::kTransactionStep;
+}
 
 }  // namespace
 
@@ -25,8 +32,8 @@ Metrics::Metrics() {
                       .Name("kvd_request_seconds")
                       .Help("Time from arrival to answer, by operation")
                       .Register(registry_);
-  const prometheus::Histogram::BucketBoundaries bounds = {
-      0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 10};
+  const prometheus::Histogram::BucketBoundaries bounds(kLatencyBounds.begin(),
+                                                       kLatencyBounds.end());
   for (size_t i = 0; i < kRequestCases; ++i) {
     // What asks for no operation is counted as a get.
     const char* known = kKvOperations[i].name;
@@ -40,15 +47,29 @@ Metrics::Metrics() {
 
 Metrics::~Metrics() = default;
 
-void Metrics::Observe(RequestItem::RequestCase operation, int code, double seconds) {
+void Metrics::Observe(RequestItem::RequestCase operation, int code, double seconds,
+                      bool forwarded) {
   const Operation& counted = operations_[operation];
   counted.codes[static_cast<size_t>(code) % 17]->Increment();
   counted.latency->Observe(seconds);
+  if (!forwarded && UsesKeys(operation)) {
+    auto bucket = std::ranges::lower_bound(kLatencyBounds, seconds) - kLatencyBounds.begin();
+    client_requests_[bucket].fetch_add(1, std::memory_order_relaxed);
+    constexpr int kCancelled = 1;
+    if (code > kCancelled) client_errors_.fetch_add(1, std::memory_order_relaxed);
+  }
   KvKind kind = kKvOperations[operation].kind;
   if (kind == KvKind::kReadsRange || kind == KvKind::kWritesRange) return;
   requests_.fetch_add(1, std::memory_order_relaxed);
   if (seconds > late_after_.load(std::memory_order_relaxed))
     late_.fetch_add(1, std::memory_order_relaxed);
+}
+
+Metrics::Totals Metrics::RequestTotals() const {
+  Totals totals;
+  std::copy(client_requests_.begin(), client_requests_.end(), totals.requests.begin());
+  totals.errors = static_cast<double>(client_errors_);
+  return totals;
 }
 
 void Metrics::Set(const std::string& name, const std::string& help, double value,

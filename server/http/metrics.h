@@ -29,7 +29,8 @@ class Metrics {
 
   // A request has ended after `seconds` with a gRPC status code. One without an operation counts as
   // a get. Thread-safe.
-  void Observe(RequestItem::RequestCase operation, int code, double seconds);
+  void Observe(RequestItem::RequestCase operation, int code, double seconds,
+               bool forwarded = false);
   // Since the last call: how many requests ended, and how many of them took longer than
   // SetLateAfter says. Without those that read or delete a range, which may take long by
   // themselves.
@@ -39,6 +40,15 @@ class Metrics {
   };
   Lateness TakeLateness() { return {requests_.exchange(0), late_.exchange(0)}; }
   void SetLateAfter(double seconds) { late_after_ = seconds; }
+
+  static constexpr std::array<double, 15> kLatencyBounds = {
+      0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 10};
+  // Clients' reads and writes since the process began, without forwarded copies. Thread-safe.
+  struct Totals {
+    std::array<double, kLatencyBounds.size() + 1> requests{};  // by latency
+    double errors = 0;
+  };
+  Totals RequestTotals() const;
 
   // Sets a gauge, which is made at the first call. `labels` are name-value pairs. EndRound removes
   // gauges with labels that were not set since BeginRound: their subject is gone. One thread.
@@ -67,6 +77,8 @@ class Metrics {
     std::array<prometheus::Counter*, 17> codes{};  // by gRPC status code
   };
   std::array<Operation, kRequestCases> operations_;  // by RequestItem::request_case()
+  std::array<std::atomic<uint64_t>, kLatencyBounds.size() + 1> client_requests_{};
+  std::atomic<uint64_t> client_errors_{0};
   std::atomic<uint64_t> requests_{0};
   std::atomic<uint64_t> late_{0};
   std::atomic<double> late_after_{1e9};

@@ -53,6 +53,11 @@ await_store() {
   await "KVCTL_CONNECT=127.0.0.1:${port[$1 - 1]} kvctl auth status &>/dev/null"
   await "etcd $1 get probe &>/dev/null"
 }
+# http_api USER STORE METHOD JSON
+http_api() {
+  curl -sS --max-time 30 --cacert "certs/user-$1/ca.crt" --cert "certs/user-$1/tls.crt" --key "certs/user-$1/tls.key" \
+    "https://127.0.0.1:$((port[$2 - 1] + 1))/api/v1/$3" -d "$4"
+}
 # The id of the shard that begins at a key.
 shard_at() {
   kvctl -o json shard list | jq -er --arg key "$1" '.shards[] | select(.start == ($key | @base64)) | .shard_id'

@@ -37,7 +37,10 @@ void AddClusterFlags(CLI::App& app, ServerOptions& o) {
       "--advertise", o.advertise,
       "HOST:PORT at which clients and other stores reach this store (default: --listen)");
   app.add_option("--http-listen", o.http_listen,
-                 "HOST:PORT for /metrics and /healthz, or none (default: the port after --listen)");
+                 "HOST:PORT for the web console, /metrics and /healthz, or none (default: the port "
+                 "after --listen)");
+  app.add_option("--console", o.console, "The web console and the HTTP API: on, read-only or off")
+      ->capture_default_str();
   app.add_option("--join", o.join, "HOST:PORT of any store of the cluster to join; may be repeated")
       ->delimiter(',');
   app.add_flag("--bootstrap", o.bootstrap,

@@ -135,6 +135,8 @@ std::string Validate(const ServerOptions& o) {
   };
   for (const std::string& label : o.labels) problems.push_back(CheckLabel(label));
   for (const std::string& seed : o.join) problems.push_back(CheckAddress("--join", seed));
+  if (o.console != "on" && o.console != "read-only" && o.console != "off")
+    problems.push_back(absl::StrCat("--console ", o.console, " is not one of: on, read-only, off"));
   if (o.read_mode != "lease" && o.read_mode != "read-index") {
     problems.push_back(
         absl::StrCat("--read-mode ", o.read_mode, " is not one of: lease, read-index"));

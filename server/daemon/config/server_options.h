@@ -35,6 +35,7 @@ struct ServerOptions {
   uint64_t election_timeout_ms = 600;
   uint64_t heartbeat_ms = 100;
   uint64_t retention_s = 600;
+  std::string console = "on";
   std::string read_mode = "lease";
   uint64_t memory_mb = 0;  // 0: none; see ParseFlags
   uint64_t block_cache_mb = 256;

@@ -15,6 +15,7 @@
 #include "proto/util/ids.h"
 #include "raft/runtime/random.h"
 #include "raft/runtime/time.h"
+#include "server/group/apply/key_reservoir.h"
 
 namespace kvd::shard {
 
@@ -38,12 +39,15 @@ LoadSplit SplitByLoad(std::vector<std::string> samples);
 
 class ShardLoad {
  public:
-  explicit ShardLoad(uint64_t seed) : random_(seed) {}
+  explicit ShardLoad(uint64_t seed) : random_(seed), read_keys_(seed), written_keys_(seed) {}
 
   void NoteRead(ShardId shard, std::string_view key) { Note(shard, key, 0, /*write=*/false); }
   void NoteWrite(ShardId shard, std::string_view key, size_t bytes) {
     Note(shard, key, bytes, /*write=*/true);
+    written_keys_.Note(key);
   }
+  KeyReservoir& read_keys() { return read_keys_; }
+  KeyReservoir& written_keys() { return written_keys_; }
   // About once a second: what was counted since becomes rates.
   void Roll(MonotonicTime now);
 
@@ -79,6 +83,8 @@ class ShardLoad {
   void Note(ShardId shard, std::string_view key, size_t bytes, bool write);
 
   Random random_;
+  KeyReservoir read_keys_;
+  KeyReservoir written_keys_;
   absl::flat_hash_map<ShardId, Entry> shards_;
   MonotonicTime rolled_at_ = kLongAgo;
 };

@@ -14,6 +14,7 @@
 #include "proto/types/user_names.h"
 #include "server/cluster/records/rules_copy.h"
 #include "server/grpc/auth/audit_log.h"
+#include "server/grpc/auth/relayed_peer.h"
 
 namespace kvd::service {
 namespace {
@@ -85,6 +86,10 @@ void NameLeaseUser(const Peer& peer, const acl::Need& need, Gate::Message* reque
 
 Peer Gate::Identify(const grpc::ServerContext& context) const {
   constexpr absl::string_view kScheme = "Bearer ";
+  if (std::optional<Peer> relayed = RelayedPeer(context)) {
+    relayed->began = loop_->Now();
+    return *std::move(relayed);
+  }
   Peer peer;
   peer.address = absl::StrReplaceAll(context.peer(),
                                      {{"ipv4:", ""}, {"ipv6:", ""}, {"%5B", "["}, {"%5D", "]"}});
@@ -116,7 +121,8 @@ void Gate::Resolve(Peer* peer) const {
   bool off = rules == nullptr || !rules->enabled();
   if (peer->name == kStoreUser || (off && !peer->tls && policy_.plain)) {
     peer->level = Level::kStore;
-  } else if (off && peer->tls && (!peer->name.empty() || policy_.anonymous)) {
+  } else if (off && peer->tls &&
+             (!peer->name.empty() || (policy_.anonymous && !peer->needs_name))) {
     peer->level = Level::kAdmin;
     peer->refusal = absl::PermissionDeniedError("this call needs a store's certificate");
   } else if (user != nullptr) {

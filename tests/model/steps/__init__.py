@@ -1,3 +1,3 @@
 """The kinds of steps, one module for each feature."""
-from steps import (access, backups, bulk, cluster, etcd, history, jobs, keys,  # noqa: F401
-                   leases, python, recipes, tables, watches)
+from steps import (access, backups, bulk, cluster, console, etcd, history, jobs,  # noqa: F401
+                   keys, leases, python, recipes, tables, watches)

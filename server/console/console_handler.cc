@@ -1,0 +1,81 @@
+#include "server/console/console_handler.h"
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "proto/types/error.h"
+#include "server/console/api_task.h"
+#include "server/console/assets.h"
+#include "server/console/request_guard.h"
+
+namespace kvd::console {
+namespace {
+
+using service::HttpResponse;
+
+// The other connections remain for probes and metrics.
+constexpr size_t kOpenCallsMax = ConsoleHandler::kLimits.connections_max / 2;
+
+HttpResponse AssetResponse(const char* content_type, std::string_view body) {
+  return {200,
+          absl::StrCat(content_type, "; charset=utf-8"),
+          std::string(body),
+          {{"Content-Security-Policy",
+            "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src "
+            "'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
+            "require-trusted-types-for 'script'"},
+           {"Cross-Origin-Opener-Policy", "same-origin"},
+           {"Cross-Origin-Resource-Policy", "same-origin"},
+           {"X-Content-Type-Options", "nosniff"},
+           {"Cache-Control", "no-cache"}}};
+}
+
+}  // namespace
+
+ConsoleHandler::Result ConsoleHandler::Handle(const service::HttpRequest& request,
+                                              const Wake& wake) {
+  constexpr std::string_view kApi = "/api/v1/";
+  const std::string& path = request.path;
+  if (path.starts_with(kApi)) return StartCall(path.substr(kApi.size()), request, wake);
+  if (path == "/") {
+    return AssetResponse("text/html",
+                         absl::StrReplaceAll(std::string(FindAsset("index.html")),
+                                             {{"{mode}", read_only_ ? "read-only" : "on"}}));
+  }
+  if (path == "/console.js") return AssetResponse("text/javascript", FindAsset("console.js"));
+  if (path == "/console.css") return AssetResponse("text/css", FindAsset("console.css"));
+  if (path == "/icon.svg") return AssetResponse("image/svg+xml", FindAsset("icon.svg"));
+  // Probes may read until the end of the connection.
+  HttpResponse page = std::get<HttpResponse>(pages_.Handle(request, wake));
+  page.close = true;
+  return page;
+}
+
+ConsoleHandler::Result ConsoleHandler::StartCall(const std::string& route,
+                                                 const service::HttpRequest& request,
+                                                 const Wake& wake) {
+  absl::StatusOr<service::Peer> peer = AdmitRequest(request);
+  if (!peer.ok()) return ErrorResponse(peer.status());
+  absl::StatusOr<Method> method = FindMethod(route);
+  if (!method.ok()) return ErrorResponse(method.status());
+  if (request.method != "POST") {
+    return HttpResponse{405,
+                        service::kJsonType,
+                        FormatError(absl::InvalidArgumentError("the API takes only POST requests")),
+                        {{"Allow", "POST"}}};
+  }
+  if (open_calls_ >= kOpenCallsMax)
+    return ErrorResponse(BusyError(
+        absl::StrCat("the limit of ", kOpenCallsMax, " open HTTP calls is reached"), 1000));
+  auto message = ParseRequest(*method, request.body);
+  if (!message.ok()) return ErrorResponse(message.status());
+  if (read_only_ && HasEffect(**message))
+    return ErrorResponse(absl::PermissionDeniedError(
+        route + " is refused: this store runs with --console read-only"));
+  auto call = std::make_shared<LocalCall>(loop_, wake);
+  call->Start(channel_,
+              absl::StrCat("/", (*method)->service()->full_name(), "/", (*method)->name()), *peer,
+              (*message)->SerializeAsString());
+  return std::make_unique<ApiTask>(*method, std::move(call), &open_calls_);
+}
+
+}  // namespace kvd::console

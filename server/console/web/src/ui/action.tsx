@@ -1,0 +1,103 @@
+// Every change is confirmed in a dialog, which shows its kvctl command and the store's refusal.
+import {
+  type FormEvent,
+  type ReactNode,
+  createContext,
+  useContext,
+  useEffect,
+  useRef,
+  useState,
+} from "react";
+import { Code, hasCode } from "../api/client";
+import { readOnly } from "../api/session";
+import { reload } from "../state/query";
+import { Alert } from "./blocks";
+import { Command } from "./command";
+
+const ShowDialog = createContext<(dialog: ReactNode) => void>(() => undefined);
+
+/** Holds the dialog outside of the page, so that live updates change neither its input nor its target. */
+export function DialogHost(props: { children: ReactNode }): ReactNode {
+  const [dialog, show] = useState<ReactNode>(null);
+  return (
+    <ShowDialog.Provider value={show}>
+      {props.children}
+      {dialog}
+    </ShowDialog.Provider>
+  );
+}
+
+/** A button that opens its child, an ActionDialog. */
+export function Action(props: {
+  label: string;
+  primary?: boolean;
+  children: ReactNode;
+}): ReactNode {
+  const show = useContext(ShowDialog);
+  if (readOnly) return null;
+  return (
+    <button
+      type="button"
+      className={props.primary ? "primary" : undefined}
+      onClick={() => show(props.children)}
+    >
+      {props.label}
+    </button>
+  );
+}
+
+export function ActionDialog(props: {
+  title: string;
+  verb: string;
+  command: string;
+  danger?: boolean;
+  run: () => Promise<unknown>;
+  children?: ReactNode;
+}): ReactNode {
+  const show = useContext(ShowDialog);
+  const dialog = useRef<HTMLDialogElement>(null);
+  const [busy, setBusy] = useState(false);
+  const [failure, setFailure] = useState("");
+  useEffect(() => dialog.current?.showModal(), []);
+  const submit = async (event: FormEvent): Promise<void> => {
+    event.preventDefault();
+    setBusy(true);
+    setFailure("");
+    try {
+      await props.run();
+      dialog.current?.close();
+    } catch (error) {
+      const unknown = hasCode(error, Code.noResponse, Code.unknown, Code.deadlineExceeded);
+      setFailure((unknown ? "The change may have been applied: " : "") + (error as Error).message);
+    }
+    setBusy(false);
+    reload();
+  };
+  return (
+    <dialog
+      ref={dialog}
+      aria-label={props.title}
+      onClose={() => show(null)}
+      onCancel={(event) => busy && event.preventDefault()}
+    >
+      <form className="stack" onSubmit={submit}>
+        <h2>{props.title}</h2>
+        {props.children}
+        <Command>{props.command}</Command>
+        {failure && <Alert>{failure}</Alert>}
+        <footer className="tools">
+          <button type="button" disabled={busy} onClick={() => dialog.current?.close()}>
+            Close
+          </button>
+          <button
+            type="submit"
+            disabled={busy}
+            className={props.danger ? "primary danger" : "primary"}
+          >
+            {busy ? "Working…" : props.verb}
+          </button>
+        </footer>
+      </form>
+    </dialog>
+  );
+}

@@ -1,0 +1,120 @@
+#include "server/monitor/monitor_service.h"
+
+#include "proto/util/utf8.h"
+#include "server/auth/rules.h"
+#include "server/grpc/replica_role.h"
+#include "server/grpc/transport/unary.h"
+
+namespace kvd::monitor {
+
+void MonitorService::Start(grpc::ServerCompletionQueue* queue, service::Gate* gate) {
+  auto accept = [this, queue](auto method) {
+    return [this, queue, method](auto* context, auto* request, auto* responder, void* tag) {
+      (service_.*method)(context, request, responder, queue, queue, tag);
+    };
+  };
+  using Service = v1::Monitor::AsyncService;
+  service::Serve<v1::GetCallerRequest, v1::GetCallerResponse>(
+      2, &stopped_, gate, accept(&Service::RequestGetCaller),
+      [this](const service::Peer& peer, auto* /*request*/, const auto& respond) {
+        v1::GetCallerResponse response = Describe(peer);
+        respond(absl::OkStatus(), &response);
+      });
+  service::Serve<v1::ListReplicasRequest, v1::ListReplicasResponse>(
+      2, &stopped_, gate, accept(&Service::RequestListReplicas),
+      [this](auto* request, const auto& respond) {
+        std::set<StoreId> stores = request->own() ? std::set<StoreId>() : peers_.AllStores();
+        request->set_own(true);
+        peers_.Call<v1::ListReplicasResponse>(
+            std::move(stores), &v1::Monitor::Stub::AsyncListReplicas, *request,
+            [this, respond](auto results) {
+              if (stopped_)
+                return respond(absl::UnavailableError("the store is stopping"), nullptr);
+              v1::ListReplicasResponse response = AllReplicas(std::move(results));
+              respond(absl::OkStatus(), &response);
+            });
+      },
+      nullptr, service::Caller::kStore);
+  service::Serve<v1::GetLoadRequest, v1::GetLoadResponse>(
+      2, &stopped_, gate, accept(&Service::RequestGetLoad),
+      [this](auto* request, const auto& respond) {
+        recorder_.Read(*request, [respond](v1::GetLoadResponse response) {
+          for (double bound : service::Metrics::kLatencyBounds) response.add_latency_bounds(bound);
+          respond(absl::OkStatus(), &response);
+        });
+      },
+      nullptr, service::Caller::kStore);
+  recorder_.Start();
+}
+
+void MonitorService::Stop() {
+  stopped_ = true;
+  recorder_.Stop();
+  peers_.Stop();
+}
+
+v1::GetCallerResponse MonitorService::Describe(const service::Peer& peer) const {
+  v1::GetCallerResponse response;
+  response.set_user(ToUtf8(peer.name));
+  response.set_admin(peer.rights == nullptr || peer.rights->admin());
+  response.set_store_id(node_->options().store.value());
+  response.set_address(node_->options().address);
+  response.set_now_ms(loop_->WallMillis());
+  if (response.admin()) return response;
+  for (acl::Right right : {acl::Right::kRead, acl::Right::kWrite}) {
+    for (const KeyRange& range : peer.rights->ranges(right)) {
+      auto* granted =
+          right == acl::Right::kRead ? response.add_readable() : response.add_writable();
+      granted->set_start(range.start);
+      granted->set_end(range.end);
+    }
+  }
+  return response;
+}
+
+v1::ListReplicasResponse MonitorService::OwnReplicas() const {
+  v1::ListReplicasResponse response;
+  auto* store = response.add_stores();
+  store->set_store_id(node_->options().store.value());
+  for (const auto& [group, local] : node_->groups().all()) {
+    const raft::Core& core = hosts_->core(group);
+    auto* replica = store->add_replicas();
+    replica->set_group_id(group.value());
+    replica->set_role(service::ReplicaRoleOf(core));
+    replica->set_commit_index(core.commit_index().value());
+    replica->set_applied_index(core.applied_index().value());
+    replica->set_rebuilding(core.NeedsState());
+  }
+  return response;
+}
+
+v1::ListReplicasResponse MonitorService::AllReplicas(
+    PeerCalls::Results<v1::ListReplicasResponse> results) const {
+  results.emplace(peers_.self(), OwnReplicas());
+  v1::ListReplicasResponse response;
+  std::map<StoreId, v1::ListReplicasResponse::Store*> failed;
+  for (auto& [id, result] : results) {
+    auto* store = response.add_stores();
+    if (result.ok() && result->stores_size() == 1 && result->stores(0).store_id() == id.value()) {
+      store->Swap(result->mutable_stores(0));
+    } else {
+      store->set_store_id(id.value());
+      store->set_error(result.ok()
+                           ? "another store has its address"
+                           : result.status().ToString(absl::StatusToStringMode::kWithNoExtraData));
+      store->set_older_release(absl::IsUnimplemented(result.status()));
+      failed[id] = store;
+    }
+    store->set_address(node_->routing().AddressOf(id));
+  }
+  if (failed.empty()) return response;
+  for (const auto& [group, members] : node_->routing().groups()) {
+    for (const client::Routing::Member& member : members) {
+      if (failed.contains(member.store))
+        failed[member.store]->add_replicas()->set_group_id(group.value());
+    }
+  }
+  return response;
+}
+
+}  // namespace kvd::monitor

@@ -1,0 +1,38 @@
+// The public Monitor service. Lives on the store's loop.
+#pragma once
+
+#include "server/grpc/auth/gate.h"
+#include "server/monitor/load_recorder.h"
+
+namespace kvd::monitor {
+
+class MonitorService {
+ public:
+  // The pointers outlive it.
+  MonitorService(CqLoop* loop, const raft::HostSet* hosts, node::Node* node,
+                 client::GrpcNetwork* network, LoadSampler sampler)
+      : loop_(loop),
+        hosts_(hosts),
+        node_(node),
+        peers_(loop, node, network),
+        recorder_(loop, &peers_, std::move(sampler)) {}
+
+  grpc::Service* service() { return &service_; }
+  void Start(grpc::ServerCompletionQueue* queue, service::Gate* gate);
+  void Stop();
+
+ private:
+  v1::GetCallerResponse Describe(const service::Peer& peer) const;
+  v1::ListReplicasResponse OwnReplicas() const;
+  v1::ListReplicasResponse AllReplicas(PeerCalls::Results<v1::ListReplicasResponse> results) const;
+
+  Loop* const loop_;
+  const raft::HostSet* const hosts_;
+  node::Node* const node_;
+  PeerCalls peers_;
+  LoadRecorder recorder_;
+  v1::Monitor::AsyncService service_;
+  bool stopped_ = false;
+};
+
+}  // namespace kvd::monitor
