@@ -1,0 +1,105 @@
+"""The console and its API with TLS and users."""
+import json
+
+import pytest
+
+import rpc
+from http_api import Api, b64
+from stores import Cluster, until
+
+SECRET = b64("secret/k")
+RANGE = {"start": b64("app/"), "end": b64("z")}
+SPEC = {"recipe": "word-count", "inputs": [{"prefix": b64("secret/")}]}
+# A request for each method that takes keys or a job. All other methods receive an empty one.
+REQUESTS = {
+    **dict.fromkeys(["Get", "Put", "Append", "Delete", "Increment"], {"key": SECRET}),
+    **dict.fromkeys(["Scan", "Watch", "DeleteRange"], {"range": RANGE}),
+    **dict.fromkeys(["GetJob", "WatchJob", "CancelJob", "FetchResult", "FetchLog"], {"job_id": 1}),
+    "MultiGet": {"keys": [SECRET]}, "Txn": {"gets": [SECRET]},
+    "Batch": {"conditions": [{"key": SECRET, "absent": True}]},
+    "SubmitJob": {"spec": SPEC}, "DryRun": {"spec": SPEC},
+    "BeginChange": {"ranges": [{"range": RANGE}]},
+}
+# They return no data of other users, or act only on the user's own bulk change.
+FOR_ALL_USERS = {"Login", "GetCaller", "Locate", "Members", "Health", "ListJobs", "ListFunctions",
+                 "ListJobSettings", "StageBlocks", "KeepChange", "CommitChange", "CancelChange"}
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with Cluster(3, "--audit-log", "{store}.audit", tls=True) as cluster:
+        (cluster.home / "password").write_text("long enough é")
+        cluster.ctl("auth", "enable")
+        cluster.ctl("role", "grant", "app", "read,write,job", "app/")
+        for user, role in (("app", "app"), ("root", "admin")):
+            cluster.ctl("user", "add", user, "--roles", role,
+                        "--new-password-file", cluster.home / "password")
+        cluster.ctl("put", "secret/k", "classified")
+        cluster.ctl("put", "app/k", "permitted")
+        cluster.ctl("job", "run", "word-count", "--input", "prefix:secret/")
+        yield cluster
+
+
+@pytest.fixture(scope="module")
+def app(cluster):
+    token = Api(cluster).call("Access/Login", user="app", password=b64("long enough é"))["token"]
+    return Api(cluster, headers={"Authorization": f"Bearer {token}"})
+
+
+def log_in(page, user, password="long enough é"):
+    page.fill("user", user)
+    page.fill("password", password + "\n")
+
+
+@pytest.mark.parametrize("method", sorted(set(rpc.METHODS) - {"Kv.Pipeline", "Kv.MultiWatch"}))
+def test_no_route_leads_to_another_prefix(cluster, app, method):
+    route, name = method.replace(".", "/"), method.split(".")[1]
+    if not rpc.METHODS[method][0].startswith("/kvd.v1."):
+        assert app.post(route)[0] == 404
+        return
+    assert Api(cluster).post(route, **REQUESTS.get(name, {}))[0] == 401
+    status, response = app.post(route, **REQUESTS.get(name, {}))
+    assert status == 403 or name in FOR_ALL_USERS, response
+    assert b64("secret") not in json.dumps(response)
+
+
+def test_a_user_cannot_pose_as_a_store(app):
+    assert app.post("Kv/Get", key=SECRET, header={"forwarded": True})[0] == 403
+
+
+def test_the_audit_log_names_the_http_client(cluster, app):
+    app.call("Kv/Put", key=b64("app/audited"))
+    Api(cluster, user="admin").call("Kv/Put", key=b64("admin/audited"))
+    for user in ("app", "admin"):
+        line, = until(lambda: [line for line in (cluster.home / "1.audit").read_text().splitlines()
+                               if f"{user}/audited" in line])
+        assert json.loads(line)["user"] == user and "127.0.0.1:" in line
+
+
+def test_anonymous_tls_reaches_no_data_beyond_loopback():
+    with Cluster(1, "--tls-anonymous", tls=True) as cluster:
+        remote = {"Host": "kvd.example"}
+        until(lambda: Api(cluster).post("Kv/Get", key=SECRET)[0] == 200)
+        assert Api(cluster, user="admin", headers=remote).post("Kv/Get", key=SECRET)[0] == 200
+        for headers in (remote, {**remote, "Authorization": "Bearer invented"}):
+            assert Api(cluster, headers=headers).post("Kv/Get", key=SECRET)[0] == 401
+
+
+def test_users_see_only_what_their_roles_allow(page):
+    page.visit("")
+    log_in(page, "app", "mistyped")
+    page.shows("Wrong user or password")
+    log_in(page, "app")
+    page.press("app/")
+    page.shows("permitted")
+    assert page.texts("aside a") == ["Keys", "Jobs", "Access"]
+    for name, params, text in (("keys", {"key": "secret/k"}, "app"), ("jobs", {"id": 1}, "job 1"),
+                               ("keys", {"prefix": "secret/"}, "administrator"),
+                               ("key-space", {}, "role admin")):
+        page.visit(name, **params)
+        page.wait(lambda: text in page.text("[role=alert], .empty") or page.texts(".chips"))
+        assert "classified" not in page.text()
+    page.press("Log out")
+    log_in(page, "root")
+    page.press("Access")
+    page.shows("app\tapp/\tread, write, job", "root\tadmin\tSet")

@@ -1,0 +1,243 @@
+"""Every page in a browser, against three stores."""
+import http.server
+import os
+import threading
+import time
+
+import pytest
+from selenium.webdriver import ActionChains
+from selenium.webdriver.support.select import Select
+
+import kvd
+from http_api import Api, b64
+from stores import BIN, Cluster, run, until
+
+MARKUP = "<img src=x onerror=alert(1)><b id=injected>"
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with Cluster(3, "--cores", 4) as cluster:
+        cluster.ctl("setting", "set", "auto-balance", 0)
+        cluster.ctl("setting", "set", "auto-split", 0)
+        (cluster.home / "s.csv").write_text("shop;qty\n" + '"Lima; Peru";2\nŌsaka;3\n' * 60)
+        cluster.ctl("import", cluster.home / "s.csv", "--prefix", "sales/")
+        yield cluster
+
+
+@pytest.fixture
+def db(cluster):
+    with kvd.connect(cluster.address(), timeout=60) as client:
+        yield client
+
+
+def shell(command, **options):
+    return run("sh", "-c", command, env={"PATH": f"{BIN}:{os.environ['PATH']}"}, **options)
+
+
+def test_the_overview_shows_health_zones_charts_and_the_backup(page, cluster):
+    cluster.ctl("store", "label", 2, "zone=north")
+    cluster.ctl("backup", "create", cluster.home / "saved")
+    page.visit("")
+    page.shows("Healthy", "Zone north", f"ago, in {cluster.home}/saved", "p99")
+    assert len(page.texts(".chart canvas")) == 4
+
+
+def test_a_split_a_move_and_a_refused_drain(page, cluster):
+    page.visit("cluster")
+    page.press("Drain", within="Store 2")
+    assert page.submit()[1:] in shell(page.text("dialog code"), code=5)
+    page.press("Close")
+    page.press("Split a shard")
+    page.fill("Key", "m")
+    assert page.submit() == ""
+    page.wait(lambda: len(page.texts('[aria-label="Shards"] tbody tr')) == 2)
+    until(lambda: not cluster.json("op", "list")[0].get("operations"))
+    page.visit("cluster", shard="sales/")
+    page.press("Move")
+    page.find('option[value="3"]').click()
+    assert page.submit() == ""
+    page.shows("Move shard 2 from group 2 to 3", "2\tm\t3")
+
+
+def test_a_skewed_load_appears_at_its_place(page, db):
+    def hottest_is(label):
+        for n in range(20):
+            db.get_many([f"heat/{n % 10}/{k}" for k in "ab"] + ["heat/7/hot"] * 20)
+            db.put("heat/2/written", "")
+        return label in page.text('[aria-label="Range"] dl')
+
+    page.visit("key-space")
+    page.wait(lambda: hottest_is("heat/7/hot"))
+    page.shows("explain shard 1", within="Shard")
+    brightest = page.execute_script("""
+        const canvas = document.querySelector(".cells canvas"), {width, height} = canvas;
+        const greens = canvas.getContext("2d").getImageData(0, 0, width, height).data
+            .filter((_, index) => index % 4 == 1);
+        const row = Math.floor(greens.indexOf(Math.max(...greens)) / width);
+        return document.querySelectorAll(".heat a")[row].ariaCurrent""")
+    assert brightest == "true"
+    page.press("Zoom in")
+    page.wait(lambda: all(row.startswith("heat/") for row in page.texts(".heat a")))
+    page.press("Reset zoom")
+    page.press("Writes")
+    page.wait(lambda: hottest_is("heat/2/written"))
+    ActionChains(page).drag_and_drop_by_offset(page.find(".cells"), 200, 100).perform()
+    assert "from=" in page.current_url and "start=" in page.current_url
+
+
+def test_tables_are_paged_and_live(page, db, cluster):
+    page.visit("keys")
+    page.press("sales/", within="Prefixes")
+    page.shows("Key\tshop\tqty", "0000000002\tLima; Peru\t2", "Ōsaka")
+    page.press("Next")
+    page.shows("0000000052", "0000000101")
+    db.put("sales/s.csv/0000000060", "Quito;2")
+    page.shows("Quito")
+    assert shell(page.text(".command code")).count("\n") == 50
+    (cluster.home / "e.jsonl").write_text('{"id": 9007199254740993, "tags": ["a", {}]}\n')
+    cluster.ctl("import", cluster.home / "e.jsonl", "--prefix", "events/")
+    page.visit("keys", prefix="events/")
+    page.shows('9007199254740993\t["a",{}]')
+
+
+def test_a_conflicting_edit_is_refused_and_an_edit_keeps_the_lease(page, db):
+    with db.lease(600) as lease:
+        db.put("edited", "first", lease=lease)
+        page.visit("keys", key="edited")
+        page.press("Edit")
+        page.fill("Value", "mine")
+        db.put("edited", "theirs", lease=lease)
+        page.wait(lambda: page.text(".value") == "theirs")
+        assert "Nothing was written" in page.submit()
+        assert db.get("edited") == b"theirs"
+        page.press("Close")
+        page.press("Edit")
+        page.fill("Value", "mine")
+        assert page.submit() == ""
+        assert db.get("edited") == b"mine"
+    page.shows("The key does not exist", "deleted", "- mine")
+
+
+@pytest.mark.parametrize("key, shown, value", [
+    (b"it's $(a) key", "it's $(a) key", b"two\nlines `x`"), (b"-k", "-k", b"-"),
+    (b"b\xff\\\0", r"b\xff\\\x00", b"\xef\xbb\xbfa\r\n")])
+def test_the_dialogs_and_their_commands_preserve_all_bytes(page, db, key, shown, value):
+    db.put(key, value, ttl=3600)
+    for confirm in (page.submit, lambda: shell(page.text("dialog code"))):
+        before = next(db.scan(key))
+        page.visit("keys", key=shown)
+        page.press("Edit")
+        confirm()
+        after = next(db.scan(key))
+        assert after.value == value and after.version > before.version and after.expires_at
+    page.visit("keys", key=shown)
+    page.press("Delete")
+    command = page.text("dialog code")
+    shell(command)
+    db.put(key, "later")
+    shell(command, code=1)
+    assert "Nothing was written" in page.submit() and db.get(key) == b"later"
+
+
+def test_versions_continue_across_a_delete(page, db):
+    db.put("doc", '{"id":9007199254740993,"n":1}')
+    second = db.put("doc", '{"id":9007199254740993,"n":2}')
+    db.delete("doc")
+    db.put("doc", "{}")
+    page.visit("keys", key="doc", version=second)
+    page.shows('"id": 9007199254740993,', within="Retained versions")
+    assert len(page.texts('[aria-label="Versions"] a')) == 4
+    assert (page.text("del"), page.text("ins")) == ('-   "n": 1\n', '+   "n": 2\n')
+    page.press("Hex")
+    page.shows("7b 7d")
+
+
+def test_a_job_is_run_and_its_result_read(page, db):
+    page.visit("jobs")
+    page.press("Run a job")
+    page.fill("Input prefix", "sales/")
+    page.fill("select", "shop, sum(")
+    assert page.submit() != ""
+    page.fill("select", "shop, sum(qty)")
+    assert "Ōsaka\t180" in shell(page.text("dialog code"))
+    assert page.submit() == ""
+    page.shows("Ōsaka\t180", within="Result")
+    page.find(".lane .map.done")
+    db.put("words/1", "one")
+    page.visit("jobs")
+    page.press("Run a job")
+    page.fill("select", "unused")
+    Select(page.find("select")).select_by_visible_text("word-count")
+    page.fill("Input prefix", "words/")
+    page.fill("Output prefix", "counts/")
+    page.find("[type=checkbox]").click()
+    assert page.submit() == ""
+    page.shows("counts/one\t1")
+    db.put("words/2", "one")
+    page.shows("counts/one\t2")
+    page.visit("jobs")
+    page.shows("Up to date", within="Continuous jobs")
+
+
+def test_markup_stays_text(page, db):
+    db.put(MARKUP, MARKUP)
+    job = db.jobs.submit(input="<", name=MARKUP, map=kvd.Code(
+        "lua", "function map(key, value) print(value) error(value) end"))
+    with db.lock("markup", owner=MARKUP):
+        for name, params, within in (("keys", {}, "Keys"), ("keys", {"key": MARKUP}, "Value"),
+                                     ("access", {}, "Locks"), ("jobs", {}, "All jobs"),
+                                     ("jobs", {"id": job.id}, "Log")):
+            page.visit(name, **params)
+            page.shows(MARKUP, within=within)
+            assert page.texts("#injected, main img") == []
+    page.find(".lane .failed")
+
+
+def test_revoking_a_lease_releases_its_lock(page, db):
+    db.lock("nightly", owner="worker-7", ttl=600).acquire()
+    page.visit("access")
+    page.shows("nightly\tholder\tworker-7")
+    page.press("Revoke")
+    assert page.submit() == ""
+    page.shows("No lock is held", "No leases")
+
+
+def test_another_web_page_cannot_write(page, db):
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0),
+                                         http.server.BaseHTTPRequestHandler) as other:
+        threading.Thread(target=other.serve_forever, daemon=True).start()
+        page.get(f"http://127.0.0.1:{other.server_port}/")
+        assert page.execute_script(
+            "return fetch(arguments[0], {method: 'POST', mode: 'no-cors', body: arguments[1]})"
+            ".then(response => response.type)",
+            f"{page.url}/api/v1/Kv/Put", f'{{"key": "{b64("forged")}"}}') == "opaque"
+        other.shutdown()
+    assert db.get("forged") is None
+
+
+def test_lost_stores_appear_and_the_history_survives(page, cluster):
+    def complete_steps(store):
+        steps = Api(cluster, store).call("Monitor/GetLoad")["steps"]
+        return {step["end_ms"] for step in steps if step["stores"] == 3}
+
+    recorded = until(lambda: complete_steps(1))
+    page.visit("overview")
+    page.shows("serving", within="Store 3")
+    cluster.kill(3)
+    killed = time.monotonic()
+    page.shows("unreachable", within="Store 3")
+    page.shows("store-", within="Health")
+    print(f"a killed store appeared after {time.monotonic() - killed:.1f} s")
+    cluster.start(3)
+    until(lambda: complete_steps(3) >= recorded)
+    cluster.kill(2)
+    cluster.kill(3)
+    page.visit("overview")
+    page.shows("Critical", "kvctl", "p99", "unreachable")
+    page.press("Key space")
+    page.find(".cells")
+    page.press("Cluster")
+    page.shows("no leader", within="Replicas")
+    cluster.kill(1)
+    page.shows("Not up to date", within="Replicas")
