@@ -1,4 +1,6 @@
 // The dispatcher's reads.
+#include <set>
+
 #include "absl/strings/str_cat.h"
 #include "proto/types/history_error.h"
 #include "proto/util/bytes.h"
@@ -96,9 +98,10 @@ bool Dispatcher::AwaitTurn(const RequestPtr& request, const Route& route) {
 
 std::function<void()> Dispatcher::EndOfTurns(const RequestItem& write) {
   if (turns_.empty()) return nullptr;
-  std::vector<std::string> keys;
+  // A key occurs in a condition and in an operation, but ends only one turn.
+  std::set<std::string> keys;
   ForEachKey(write, [&](const std::string& key) {
-    if (turns_.Has(key)) keys.push_back(key);
+    if (turns_.Has(key)) keys.insert(key);
   });
   if (keys.empty()) return nullptr;
   return [this, keys = std::move(keys)] {
@@ -191,7 +194,7 @@ absl::Status Dispatcher::ReadGet(const RequestItem& item, const Route& route, Ti
   auto found = route.here->reads().Get(key, at);
   if (!found.ok()) return route.here->Unreadable(found.status());
   // Count the load once: in the attempt that had all of its blocks in memory.
-  if (!Attempt::HasMissed()) route.here->NoteRead(*shard, key);
+  if (!Attempt::HasMissed() && !item.get().token_only()) route.here->NoteRead(*shard, key);
   v1::GetResponse* response = out->mutable_get();
   response->set_read_timestamp(at.value());
   if (!found->has_value()) return absl::OkStatus();

@@ -33,6 +33,32 @@ void Write(
   });
 }
 
+// If two readers got their turns together, one of their commits would fail.
+TEST(Turns, AConditionalWriteEndsOneTurn) {
+  ScenarioWorld world(Layout{});
+  Read(world, "a", 0);
+  client::RequestItem read, write;
+  read.mutable_multi_get()->add_keys("a");
+  read.mutable_multi_get()->set_turn_key("a");
+  write.mutable_put()->set_key("a");
+  write.mutable_put()->add_conditions()->set_key("a");
+  write.mutable_put()->mutable_conditions(0)->set_absent(true);
+  std::vector<MonotonicTime> after_write;
+  NodeStore* store = world.Leader(world.OwnerOf("a"));
+  store->process().loop->Post([&] {
+    for (int i = 0; i < 50; ++i) {
+      store->node().dispatcher().Execute(read, [&](const auto& response) {
+        if (response.multi_get().items(0).found()) after_write.push_back(world.scheduler().now());
+      });
+    }
+    store->node().dispatcher().Execute(write, [](const auto&) {});
+  });
+  world.Elapse(seconds(2));
+  ASSERT_GE(after_write.size(), 2U);
+  EXPECT_GT(after_write[1] - after_write[0], milliseconds(5));
+  world.Finish();
+}
+
 // It may have been written at a time that has passed: the decision is another group's.
 TEST(WriteOverGroups, AKeyThatItLocksIsNotToldToBeUnchanged) {
   for (uint64_t seed = 1; seed <= 5; ++seed) {
