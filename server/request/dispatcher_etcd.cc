@@ -53,7 +53,8 @@ absl::Status Dispatcher::ReadEtcd(const RequestItem& item, const Route& route,
   if (!status.ok()) return route.here->Unreadable(status);
   if (Attempt::HasMissed()) return status;
   const shard::ShardDescriptor* shard = route.here->meta().shards.Serving(RoutingKey(item));
-  if (shard != nullptr) route.here->NoteRead(*shard, shard->range.start);
+  if (shard != nullptr && (query.has_page() || query.has_txn()))
+    route.here->NoteRead(*shard, shard->range.start);
   out->mutable_etcd()->set_answer(answer.SerializeAsString());
   return status;
 }
