@@ -117,6 +117,15 @@ void GroupCaller::Try(const std::shared_ptr<Search>& search) {
                                                    absl::IsDeadlineExceeded(answer.status())));
             if (!elsewhere && (!lost || search->once)) return search->done(std::move(answer));
             search->last = answer.status();
+            // A bare connection error would seem to be about the store that the client has asked.
+            if (info.kind == ErrorKind::kNone) {
+              search->last = absl::Status(
+                  answer.status().code(),
+                  absl::StrCat(
+                      "no leader of group ", search->group.value(),
+                      search->group == shardctrler::kControllerGroup ? " (the controller)" : "",
+                      " has responded; store ", store.value(), ": ", answer.status().message()));
+            }
             search->hint = info.leader;
             if (lost) ++search->unreachable;
             if (info.leader) routing_->NoteAddress(info.leader, info.leader_address);
