@@ -172,6 +172,15 @@ absl::Status CheckNumbers(const JobSpec& spec) {
       "their bytes");
 }
 
+absl::Status CheckDistinctValue(const JobSpec& spec) {
+  auto value = spec.map.parameters.find("value");
+  bool constant = spec.map.kind == CodeKind::kBuiltin && spec.map.text == "fields" &&
+                  (value == spec.map.parameters.end() || value->second.empty());
+  if (!constant || spec.aggregator != Aggregator::kHll) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      "parameters: value is missing: it names the field whose distinct values are counted");
+}
+
 bool IsPrefix(const KeyRange& range) { return range.end == PrefixEnd(range.start); }
 
 }  // namespace kvd::jobs

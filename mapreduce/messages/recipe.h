@@ -41,6 +41,8 @@ bool IsJoinPrefix(const JobSpec& spec, std::string_view parameter);
 // INVALID_ARGUMENT if values are to be sorted as numbers, and then written to keys, which are
 // sorted by their bytes.
 absl::Status CheckNumbers(const JobSpec& spec);
+// INVALID_ARGUMENT if the job would count the distinct values of a constant.
+absl::Status CheckDistinctValue(const JobSpec& spec);
 
 // What the built-in functions of the spec take, each name once.
 std::vector<mapreduce::ParameterInfo> ParametersOf(const JobSpec& spec);

@@ -195,6 +195,7 @@ absl::StatusOr<JobSpec> FromMessage(const v1::JobSpec& message) {
   }
   if (status.ok()) status = GiveJoinPrefixes(&spec);
   if (status.ok()) status = CheckNumbers(spec);
+  if (status.ok()) status = CheckDistinctValue(spec);
   if (!status.ok()) return status;
   return spec;
 }

@@ -123,6 +123,8 @@ TEST(JobSpecMessage, ErrorsSayWhatThereIs) {
             "recipe: there is no job template \"words\"; available: copy, count-distinct, grep, "
             "group-by, "
             "inverted-index, join, join-tables, query, sample, sizes, sort-by-value, word-count");
+  EXPECT_EQ(ErrorOf("recipe: 'count-distinct' parameters {key: 'key' value: '1'}"),
+            "parameters: value is missing: it names the field whose distinct values are counted");
   EXPECT_EQ(ErrorOf("recipe: 'grep' parameters {key: 'patern' value: 'x'}"),
             "parameters: none of the job's functions accepts \"patern\"; available: pattern, emit, "
             "ignore-case, invert, format");
