@@ -61,10 +61,11 @@ v1::GetCallerResponse MonitorService::Describe(const service::Peer& peer) const 
   response.set_address(node_->options().address);
   response.set_now_ms(loop_->WallMillis());
   if (response.admin()) return response;
-  for (acl::Right right : {acl::Right::kRead, acl::Right::kWrite}) {
+  for (auto [right, ranges] : {std::pair(acl::Right::kRead, response.mutable_readable()),
+                               {acl::Right::kWrite, response.mutable_writable()},
+                               {acl::Right::kJob, response.mutable_jobs()}}) {
     for (const KeyRange& range : peer.rights->ranges(right)) {
-      auto* granted =
-          right == acl::Right::kRead ? response.add_readable() : response.add_writable();
+      v1::KeyRange* granted = ranges->Add();
       granted->set_start(range.start);
       granted->set_end(range.end);
     }

@@ -103,3 +103,22 @@ def test_users_see_only_what_their_roles_allow(page):
     log_in(page, "root")
     page.press("Access")
     page.shows("app\tapp/\tread, write, job", "root\tadmin\tSet")
+
+
+def test_an_edit_survives_a_password_change_and_a_rate_limit(page, cluster):
+    password = cluster.home / "password"
+    cluster.ctl("user", "add", "slow", "--roles", "app", "--new-password-file", password,
+                "--requests-per-second", 2)
+    page.visit("")
+    page.execute_script("sessionStorage.clear()")
+    page.visit("keys", key="app/k")
+    log_in(page, "slow")
+    page.shows("+ permitted")
+    page.press("Edit")
+    page.fill("Value", "draft")
+    password.write_text("another password")
+    cluster.ctl("user", "set", "slow", "--new-password-file", password)
+    log_in(page, "slow", "another password")
+    page.wait(lambda: len(page.texts("dialog")) == 1)
+    assert page.submit() == ""
+    assert cluster.ctl("get", "app/k").strip() == "draft"

@@ -94,7 +94,7 @@ def test_tables_are_paged_and_live(page, db, cluster):
     page.shows("0000000052", "0000000101")
     db.put("sales/s.csv/0000000060", "Quito;2")
     page.shows("Quito")
-    assert shell(page.text(".command code")).count("\n") == 50
+    assert shell(page.text(".command code")).count("\n") == 1 + 50
     (cluster.home / "e.jsonl").write_text('{"id": 9007199254740993, "tags": ["a", {}]}\n')
     cluster.ctl("import", cluster.home / "e.jsonl", "--prefix", "events/")
     page.visit("keys", prefix="events/")
@@ -156,6 +156,7 @@ def test_versions_continue_across_a_delete(page, db):
 def test_a_job_is_run_and_its_result_read(page, db):
     page.visit("jobs")
     page.press("Run a job")
+    assert page.submit() == "Enter an input prefix"
     page.fill("Input prefix", "sales/")
     page.fill("select", "shop, sum(")
     assert page.submit() != ""
@@ -178,6 +179,11 @@ def test_a_job_is_run_and_its_result_read(page, db):
     page.shows("counts/one\t2")
     page.visit("jobs")
     page.shows("Up to date", within="Continuous jobs")
+    page.press("word-count")
+    page.press("Cancel job")
+    assert page.submit() == ""
+    page.shows("cancelled", within="Status")
+    assert page.texts('[aria-label="Result"]') == []
 
 
 def test_markup_stays_text(page, db):
@@ -201,6 +207,20 @@ def test_revoking_a_lease_releases_its_lock(page, db):
     page.press("Revoke")
     assert page.submit() == ""
     page.shows("No lock is held", "No leases")
+
+
+def test_more_windows_than_connections_stay_live(page, db):
+    first = page.current_window_handle
+    for n in range(7):
+        page.switch_to.new_window("window")
+        page.visit("keys", key="windows")
+        db.put("windows", f"window {n}")
+        page.shows(f"window {n}", within="Value")
+    for window in set(page.window_handles) - {first}:
+        page.switch_to.window(window)
+        page.shows("window 6", within="Value")
+        page.close()
+    page.switch_to.window(first)
 
 
 def test_another_web_page_cannot_write(page, db):
@@ -234,10 +254,11 @@ def test_lost_stores_appear_and_the_history_survives(page, cluster):
     cluster.kill(2)
     cluster.kill(3)
     page.visit("overview")
-    page.shows("Critical", "kvctl", "p99", "unreachable")
+    page.shows("Critical", "kvctl", "p99", "Unreachable stores\n2, 3")
     page.press("Key space")
     page.find(".cells")
     page.press("Cluster")
     page.shows("no leader", within="Replicas")
+    page.shows("group 1", within="Shards")
     cluster.kill(1)
     page.shows("Not up to date", within="Replicas")

@@ -78,11 +78,12 @@ def core_share(pid, seconds):
 
 
 def print_costs(browser, pid):
-    time.sleep(20)  # the import's compaction
-    print(f"closed: {core_share(pid, 10):.2%} of a core")
+    time.sleep(40)  # compactions and moves follow the import
     for name, (page, params) in VIEWS.items():
         browser.visit(page, **params)
         print(f"{name}: {core_share(pid, 10):.2%}")
+    browser.get("about:blank")
+    print(f"closed: {core_share(pid, 10):.2%} of a core")
 
 
 def main():

@@ -1,4 +1,5 @@
 // Calls the store's HTTP API. The namespace v1 is generated from the .proto files by check.sh.
+import { sleep } from "./sleep";
 
 export type Request<T> = T extends (infer Item)[]
   ? Request<Item>[]
@@ -15,6 +16,7 @@ export const Code = {
   unauthenticated: 16,
 };
 export const TOKEN_ITEM = "kvd-token";
+const BUSY_ATTEMPTS_MAX = 8;
 const TIMEOUT_MS = 20_000;
 
 export class ApiError extends Error {
@@ -40,7 +42,12 @@ function noResponse(): never {
   });
 }
 
-async function post(method: string, request: unknown, signal: AbortSignal): Promise<Response> {
+async function post(
+  method: string,
+  request: unknown,
+  signal: AbortSignal,
+  attempt = 1,
+): Promise<Response> {
   const token = sessionStorage.getItem(TOKEN_ITEM);
   const response = await fetch(`api/v1/${method}`, {
     method: "POST",
@@ -54,7 +61,12 @@ async function post(method: string, request: unknown, signal: AbortSignal): Prom
   if (response.ok) return response;
   if (response.headers.get("Content-Type") !== "application/json")
     throw new Error(await response.text());
-  throw new ApiError(await response.json());
+  const error = new ApiError(await response.json());
+  // A request above the user's rate limit was not executed.
+  const busy = error.detail?.busy;
+  if (!busy || attempt === BUSY_ATTEMPTS_MAX) throw error;
+  await sleep(Math.min(Number(busy.retry_after_ms), 1000) + 500 * Math.random(), signal);
+  return post(method, request, signal, attempt + 1);
 }
 
 export async function call<Method extends keyof v1.Calls>(

@@ -2,6 +2,7 @@
 import { csvParseRows } from "d3-dsv";
 import { type Bytes, prefixEnd, toText } from "../text/bytes";
 import { stream, type Request, call } from "./client";
+import { sleep } from "./sleep";
 
 export interface Row {
   key: Bytes;
@@ -119,14 +120,24 @@ export async function layoutOf(
   return { prefix, format, delimiter, columns };
 }
 
-/** Returns once the range has changed after the timestamp. */
+/**
+ * Returns once the range has changed after the timestamp. All windows of a browser share six
+ * connections to a store, so the watch pauses between short turns.
+ */
 export async function awaitChange(
   keys: v1.KeyRange,
   after: string,
   signal: AbortSignal,
 ): Promise<void> {
-  const request = { range: keys, after, keys_only: true, page_bytes: "1024" };
-  for await (const response of stream("Kv/Watch", request, signal)) {
-    if (response.events.length > 0) return;
+  const request = { range: keys, keys_only: true, page_bytes: "1024", progress_ms: "200" };
+  let position: Request<v1.WatchRequest> = { after };
+  for (;;) {
+    const turnEnd = Date.now() + (document.hasFocus() ? 3000 : 200);
+    for await (const response of stream("Kv/Watch", { ...request, ...position }, signal)) {
+      if (response.events.length > 0) return;
+      position = { resume: response.resume };
+      if (Date.now() > turnEnd && !response.searching) break;
+    }
+    await sleep(1000, signal);
   }
 }

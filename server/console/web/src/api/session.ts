@@ -1,6 +1,6 @@
 // The user's identity, and the store's clock.
 import { createContext, useContext } from "react";
-import { type Bytes, fromText } from "../text/bytes";
+import { type Bytes, fromText, prefixEnd } from "../text/bytes";
 import { TOKEN_ITEM, call } from "./client";
 
 export const readOnly = document.documentElement.dataset.mode === "read-only";
@@ -28,6 +28,19 @@ export function useCaller(): v1.GetCallerResponse {
 
 export function covers(ranges: v1.KeyRange[], key: Bytes): boolean {
   return ranges.some(({ start, end }) => atob(start) <= key && (!end || key < atob(end)));
+}
+
+/** The store merges the ranges of adjacent prefixes. */
+export function prefixesOf(range: v1.KeyRange): Bytes[] {
+  const end = atob(range.end);
+  const prefixes = [atob(range.start)];
+  for (
+    let next = prefixEnd(atob(range.start));
+    next && (!end || next < end);
+    next = prefixEnd(next)
+  )
+    prefixes.push(next);
+  return prefixes;
 }
 
 /** The password stays in memory to renew the token, until the page is reloaded. */

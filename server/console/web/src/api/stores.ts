@@ -20,6 +20,8 @@ export function useStores(): Query<Store[]> {
     if (store.error && !store.older_release)
       return { ...known, condition: "unreachable", tone: "bad" };
     if (!details || listed.error) return { ...known, condition: "reachable", tone: "neutral" };
+    if (details.condition === "draining" && details.replicas === 0)
+      return { ...known, condition: "drained", tone: "info" };
     return {
       ...known,
       condition: details.condition,

@@ -14,7 +14,7 @@ import { toggleTheme, useTheme } from "../state/theme";
 import { DialogHost } from "../ui/action";
 import { Badge, Empty, Loaded } from "../ui/blocks";
 import { Boundary } from "./boundary";
-import { Login } from "./login";
+import { Login, LoginAgain } from "./login";
 
 const PAGES = [
   {
@@ -124,10 +124,11 @@ function Frame(): ReactNode {
 export function App(): ReactNode {
   const caller = useQuery([], fetchCaller, 5000);
   const anonymous = hasCode(caller.error, Code.unauthenticated);
-  if (caller.data && !anonymous)
+  if (caller.data)
     return (
       <CallerContext.Provider value={caller.data}>
-        <Frame />
+        <Frame key={caller.data.user} />
+        {anonymous && <LoginAgain />}
       </CallerContext.Provider>
     );
   return (

@@ -1,4 +1,4 @@
-import { type FormEvent, type ReactNode, useState } from "react";
+import { type FormEvent, type ReactNode, useEffect, useRef, useState } from "react";
 import { logIn } from "../api/session";
 import { reload } from "../state/query";
 import { Alert } from "../ui/blocks";
@@ -26,5 +26,22 @@ export function Login(): ReactNode {
       </button>
       <small>A client certificate in the browser works without a password.</small>
     </form>
+  );
+}
+
+/** Covers the page instead of replacing it, so that an open edit is kept. */
+export function LoginAgain(): ReactNode {
+  const dialog = useRef<HTMLDialogElement>(null);
+  useEffect(() => dialog.current?.showModal(), []);
+  return (
+    <dialog
+      ref={dialog}
+      className="card entrance"
+      aria-label="Log in"
+      onClose={() => dialog.current?.showModal()}
+    >
+      <h2>Your login has expired, or your password has changed</h2>
+      <Login />
+    </dialog>
   );
 }

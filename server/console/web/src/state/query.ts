@@ -1,6 +1,7 @@
 // Loads data for a view, and keeps it current while the page is visible.
 import { useEffect, useRef, useState } from "react";
 import { type Request, call } from "../api/client";
+import { sleep } from "../api/sleep";
 
 /** After an error, `data` is the last result. */
 export interface Query<T> {
@@ -19,18 +20,6 @@ const RELOAD_EVENTS = ["kvd-changed", "visibilitychange"];
 /** Reloads all queries. */
 export function reload(): void {
   document.dispatchEvent(new Event("kvd-changed"));
-}
-
-export function sleep(ms: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const wake = (): void => {
-      clearTimeout(timer);
-      signal.removeEventListener("abort", wake);
-      resolve();
-    };
-    const timer = setTimeout(wake, signal.aborted ? 0 : ms);
-    signal.addEventListener("abort", wake);
-  });
 }
 
 /** Starts again without data when `inputs` change, and reloads when `revision` changes. */

@@ -23,7 +23,8 @@ export function toCells(
 ): Cells | undefined {
   if (layout.format === "csv") {
     const rows = values.flatMap((value) => csvRows(value, layout.delimiter));
-    return rows.length === values.length ? { columns: layout.columns, rows } : undefined;
+    const fit = rows.every((cells) => cells.length <= layout.columns.length);
+    return fit && rows.length === values.length ? { columns: layout.columns, rows } : undefined;
   }
   if (layout.format !== "json") return undefined;
   const objects = values.flatMap((value) => jsonFields(showValue(value, "\r\n\t")) ?? []);

@@ -19,6 +19,11 @@ const ShowDialog = createContext<(dialog: ReactNode) => void>(() => undefined);
 /** Holds the dialog outside of the page, so that live updates change neither its input nor its target. */
 export function DialogHost(props: { children: ReactNode }): ReactNode {
   const [dialog, show] = useState<ReactNode>(null);
+  useEffect(() => {
+    const close = (): void => show(null);
+    addEventListener("hashchange", close);
+    return () => removeEventListener("hashchange", close);
+  }, []);
   return (
     <ShowDialog.Provider value={show}>
       {props.children}
@@ -56,6 +61,7 @@ export function ActionDialog(props: {
 }): ReactNode {
   const show = useContext(ShowDialog);
   const dialog = useRef<HTMLDialogElement>(null);
+  const uncertain = useRef(false);
   const [busy, setBusy] = useState(false);
   const [failure, setFailure] = useState("");
   useEffect(() => dialog.current?.showModal(), []);
@@ -68,7 +74,12 @@ export function ActionDialog(props: {
       dialog.current?.close();
     } catch (error) {
       const unknown = hasCode(error, Code.noResponse, Code.unknown, Code.deadlineExceeded);
-      setFailure((unknown ? "The change may have been applied: " : "") + (error as Error).message);
+      const { message } = error as Error;
+      const caveat = uncertain.current
+        ? "Your earlier attempt may have been applied. This one has failed: "
+        : "";
+      setFailure((unknown ? "The change may have been applied: " : caveat) + message);
+      uncertain.current ||= unknown;
     }
     setBusy(false);
     reload();

@@ -1,8 +1,8 @@
 import type { ReactNode } from "react";
-import { useCaller } from "../../api/session";
+import { prefixesOf, useCaller } from "../../api/session";
 import { useCall } from "../../state/query";
 import { linkWith, useRoute } from "../../state/route";
-import { parseKey, showKey } from "../../text/bytes";
+import { parseKey } from "../../text/bytes";
 import { count, size } from "../../text/format";
 import { Badge, Card, Heading, Loaded, PrefixLink, Search } from "../../ui/blocks";
 import { Paged, Table } from "../../ui/table";
@@ -69,18 +69,14 @@ function UsersAndRoles(): ReactNode {
 }
 
 function OwnPermissions(): ReactNode {
-  const { readable, writable } = useCaller();
+  const { readable, writable, jobs } = useCaller();
   const rows = (right: string, ranges: v1.KeyRange[]): ReactNode[][] =>
-    ranges.map(({ start, end }) => [
-      right,
-      showKey(atob(start)) || "(first key)",
-      showKey(atob(end)) || "(no end)",
-    ]);
+    ranges.flatMap(prefixesOf).map((prefix) => [right, <PrefixLink of={prefix} />]);
   return (
     <Card title="Your permissions">
       <Table
-        columns={["Permission", "From key", "Up to, not including"]}
-        rows={[...rows("read", readable), ...rows("write", writable)]}
+        columns={["Permission", "Prefix"]}
+        rows={[...rows("read", readable), ...rows("write", writable), ...rows("job", jobs)]}
         empty="None."
       />
       <small>The lists of users, roles and leases need the role admin.</small>

@@ -1,7 +1,8 @@
 // A page of leases with their keys, and the locks among those keys.
 import type { ReactNode } from "react";
 import { call } from "../../api/client";
-import { sleep, useQuery } from "../../state/query";
+import { sleep } from "../../api/sleep";
+import { useQuery } from "../../state/query";
 import { useRoute } from "../../state/route";
 import { duration, plural } from "../../text/format";
 import { kvctl } from "../../text/kvctl";
@@ -59,7 +60,10 @@ function cellsOf({ lease_id, owner, ttl_ms, left_ms, keys, more_keys }: Lease): 
         command={kvctl("lease", "revoke", lease_id)}
         run={() => call("Kv/Lease", { action: "REVOKE", lease_ids: [lease_id] })}
       >
-        <p>This deletes {total}, and releases a lock that the lease holds.</p>
+        <p>
+          This deletes {total}
+          {lockOf(atob(keys[0] ?? "")) && ", which ends its claim on a lock"}.
+        </p>
       </ActionDialog>
     </Action>,
   ];

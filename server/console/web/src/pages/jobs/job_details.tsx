@@ -1,7 +1,8 @@
 // One job.
 import type { ReactNode } from "react";
 import { call } from "../../api/client";
-import { ONCE, sleep, useCall, useQuery } from "../../state/query";
+import { sleep } from "../../api/sleep";
+import { ONCE, useCall, useQuery } from "../../state/query";
 import { link } from "../../state/route";
 import { clock, count, dateTime, duration, plural, sentence } from "../../text/format";
 import { kvctl } from "../../text/kvctl";
@@ -104,7 +105,8 @@ export function JobDetails({ job_id }: { job_id: string }): ReactNode {
           </>
         }
       >
-        {job && !isOver(job) && (
+        {/* Cancelling a failed continuous job removes its health problem. */}
+        {job && (!isOver(job) || (job.state === "FAILED" && job.spec?.standing)) && (
           <Action label="Cancel job">
             <ActionDialog
               title={`Cancel job ${job_id}`}
@@ -122,7 +124,7 @@ export function JobDetails({ job_id }: { job_id: string }): ReactNode {
             <>
               <Summary job={job} />
               <Timeline job={job} attempts={attempts} />
-              {(job.state === "DONE" || job.standing) && <Result job={job} />}
+              {(job.state === "DONE" || (job.standing && !isOver(job))) && <Result job={job} />}
               {job.bad_records.length > 0 && (
                 <Card title={plural(job.bad_count, "skipped record")}>
                   <Table

@@ -3,7 +3,7 @@ import { useCall } from "../../state/query";
 import { link, useRoute } from "../../state/route";
 import { count, dateTime } from "../../text/format";
 import { Action } from "../../ui/action";
-import { Card, Heading, Loaded, PrefixLink } from "../../ui/blocks";
+import { Card, Empty, Heading, Loaded, PrefixLink } from "../../ui/blocks";
 import { Pager, Table } from "../../ui/table";
 import { JobDetails } from "./job_details";
 import { RunDialog } from "./run_dialog";
@@ -89,6 +89,7 @@ function AllJobs(): ReactNode {
 
 export function Jobs(): ReactNode {
   const { id } = useRoute().params;
+  if (id && !/^\d{1,18}$/.test(id)) return <Empty>There is no job {id}.</Empty>;
   if (id) return <JobDetails job_id={id} />;
   return (
     <>

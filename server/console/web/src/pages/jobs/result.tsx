@@ -71,7 +71,10 @@ export function Result({ job }: { job: v1.JobStatus }): ReactNode {
     ? `Only the first ${count(cells.rows.length)} rows`
     : plural(cells.rows.length, "row");
   return (
-    <Card title="Result" tools={query.data && <small>{extent}</small>}>
+    <Card
+      title={job.spec?.output?.kind === "MERGE" ? "Output prefix after the merge" : "Result"}
+      tools={query.data && <small>{extent}</small>}
+    >
       <Loaded query={query}>
         {() => (
           <Paged param="rows" items={cells.rows}>

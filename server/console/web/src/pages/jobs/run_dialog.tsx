@@ -9,6 +9,8 @@ import { type Word, kvctl } from "../../text/kvctl";
 import { ActionDialog } from "../../ui/action";
 import { Alert, Check, Field } from "../../ui/blocks";
 
+const MAIN_PARAMETERS = ["select", "where", "value"];
+
 interface Form {
   recipe: string;
   inputs: string[];
@@ -31,6 +33,7 @@ function commandOf(form: Form): string {
 }
 
 async function submit(form: Form): Promise<void> {
+  if (form.inputs.includes("")) throw new Error("enter an input prefix");
   if ([...form.inputs, form.output].some((text) => text.startsWith("prefix:")))
     throw new Error('enter a prefix without "prefix:", such as sales/');
   const spec: Request<v1.JobSpec> = {
@@ -68,13 +71,12 @@ export function RunDialog(): ReactNode {
   };
   const fields = (main: boolean): ReactNode[] =>
     parameters
-      .filter(({ name, required }) => (required || name === "select" || name === "where") === main)
-      .map(({ name, help, required, fallback }) => (
+      .filter(({ name, required }) => (required || MAIN_PARAMETERS.includes(name)) === main)
+      .map(({ name, help, fallback }) => (
         <Field
           key={name}
           label={name}
           help={help}
-          required={required}
           placeholder={fallback}
           value={values[name] ?? ""}
           onChange={(value) => setValues({ ...values, [name]: value })}
@@ -92,8 +94,8 @@ export function RunDialog(): ReactNode {
         </select>
         <small>{sentence(template?.help ?? "")}</small>
       </label>
-      <Field label="Input prefix" required value={input} onChange={setInput} />
-      {joins && <Field label="Right input prefix" required value={second} onChange={setSecond} />}
+      <Field label="Input prefix" value={input} onChange={setInput} />
+      {joins && <Field label="Right input prefix" value={second} onChange={setSecond} />}
       {fields(true)}
       {fields(false).length > 0 && (
         <details>

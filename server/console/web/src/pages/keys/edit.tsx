@@ -64,12 +64,14 @@ export function EditDialog({ name, base }: { name: Bytes; base?: v1.Version }): 
     ...(base ? ["--if-version", base.version] : ["--if-absent"]),
     keep_lifetime && "--keep-lifetime",
   );
-  if (ttl_ms) words.push("--ttl-ms", ttl_ms);
+  if (ttl) words.push("--ttl-ms", ttl_ms ?? "MILLISECONDS");
   const save = async (): Promise<void> => {
     if (value === undefined)
       throw new Error("the value must consist of pairs of hexadecimal digits");
     if (ttl && !ttl_ms)
-      throw new Error(`the TTL is ${ttl}, it must be a number of seconds above 0`);
+      throw new Error(
+        `the TTL is ${ttl}, it must be a number of seconds, above 0 and at most 10 years`,
+      );
     await compareAndSet(key, base?.version, { put: { value: btoa(value), ttl_ms, keep_lifetime } });
     if (!base) location.assign(link("keys", { key: showKey(key) }));
   };

@@ -114,7 +114,15 @@ export function KeyList({ prefix, from }: { prefix: Bytes; from: Bytes }): React
           </>
         )}
       </Loaded>
-      <Command>{kvctl("scan", ...bounds, "--limit", String(PAGE_ROWS))}</Command>
+      <Command>
+        {kvctl(
+          "scan",
+          ...bounds,
+          "--limit",
+          String(PAGE_ROWS),
+          Boolean(asTable) && layout?.format === "csv" && "--table",
+        )}
+      </Command>
     </Card>
   );
 }

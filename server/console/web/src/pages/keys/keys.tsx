@@ -1,9 +1,9 @@
 import { Fragment, type ReactNode } from "react";
 import { listPrefixes } from "../../api/keys";
-import { covers, useCaller } from "../../api/session";
+import { covers, prefixesOf, useCaller } from "../../api/session";
 import { useQuery } from "../../state/query";
 import { link, useRoute } from "../../state/route";
-import { type Bytes, parseKey, prefixEnd, showKey } from "../../text/bytes";
+import { type Bytes, parseKey, showKey } from "../../text/bytes";
 import { Action } from "../../ui/action";
 import { Card, Empty, Heading, Search } from "../../ui/blocks";
 import { EditDialog } from "./edit";
@@ -57,15 +57,6 @@ function Prefixes({ prefix, from }: { prefix: Bytes; from: Bytes }): ReactNode {
       )}
     </Chips>
   );
-}
-
-/** The store merges the ranges of adjacent prefixes. */
-function prefixesOf(range: v1.KeyRange): Bytes[] {
-  const end = atob(range.end);
-  const prefixes: Bytes[] = [];
-  for (let next = atob(range.start); next && (!end || next < end); next = prefixEnd(next))
-    prefixes.push(next);
-  return prefixes;
 }
 
 function Browser({ prefix, from }: { prefix: Bytes; from: Bytes }): ReactNode {

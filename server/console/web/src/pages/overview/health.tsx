@@ -1,6 +1,6 @@
 // The health verdict, and each problem with its remedy.
 import type { ReactNode } from "react";
-import type { Tone } from "../../api/stores";
+import type { Store, Tone } from "../../api/stores";
 import { useCall } from "../../state/query";
 import { duration, plural, sentence } from "../../text/format";
 import { Badge, Facts, Loaded } from "../../ui/blocks";
@@ -39,7 +39,8 @@ function ProblemRow({ problem }: { problem: Problem }): ReactNode {
 function Verdict({
   health,
   stale,
-}: { health: v1.ListTroublesResponse; stale: boolean }): ReactNode {
+  stores,
+}: { health: v1.ListTroublesResponse; stale: boolean; stores: Store[] }): ReactNode {
   const [verdict, tone] = stale ? ["Unknown", "neutral"] : verdictOf(health);
   const { troubles, whole, last_backup: backup } = health;
   const noBackup = whole ? "None" : "Unknown";
@@ -53,6 +54,9 @@ function Verdict({
         </output>
         <Facts
           facts={{
+            "Unreachable stores": stores
+              .flatMap(({ tone, store_id }) => (tone === "bad" ? store_id : []))
+              .join(", "),
             "Last backup": backup
               ? `${duration(Number(backup.seconds) * 1000)} ago, in ${backup.name}`
               : noBackup,
@@ -68,12 +72,12 @@ function Verdict({
   );
 }
 
-export function Health(): ReactNode {
+export function Health({ stores = [] }: { stores?: Store[] }): ReactNode {
   const query = useCall("Cluster/ListTroubles", {});
   return (
     <section className="card" aria-label="Health">
       <Loaded query={query}>
-        {(health) => <Verdict health={health} stale={Boolean(query.error)} />}
+        {(health) => <Verdict health={health} stores={stores} stale={Boolean(query.error)} />}
       </Loaded>
     </section>
   );

@@ -1,5 +1,6 @@
 import type { ReactNode } from "react";
 import { type Load, SPANS, quantile, sum, useLoad } from "../../api/load";
+import { useStores } from "../../api/stores";
 import { useRoute } from "../../state/route";
 import { duration, rate, size } from "../../text/format";
 import { Empty, Heading, Loaded, Tabs } from "../../ui/blocks";
@@ -54,14 +55,15 @@ function Charts({ load }: { load: Load }): ReactNode {
 }
 
 export function Overview(): ReactNode {
+  const stores = useStores();
   return (
     <>
       <Heading title="Overview">
         <Tabs param="span" current={useRoute().params.span} options={SPANS} />
       </Heading>
-      <Health />
+      <Health stores={stores.data} />
       <Loaded query={useLoad(false)}>{(load) => <Charts load={load} />}</Loaded>
-      <Zones />
+      <Zones query={stores} />
     </>
   );
 }

@@ -1,6 +1,7 @@
 // The stores by zone.
 import type { ReactNode } from "react";
-import { type Store, useStores } from "../../api/stores";
+import type { Store } from "../../api/stores";
+import type { Query } from "../../state/query";
 import { plural, size } from "../../text/format";
 import { Badge, Card, Loaded } from "../../ui/blocks";
 
@@ -25,10 +26,10 @@ function Tile({ store }: { store: Store }): ReactNode {
   );
 }
 
-export function Zones(): ReactNode {
+export function Zones({ query }: { query: Query<Store[]> }): ReactNode {
   return (
     <Card title="Stores">
-      <Loaded query={useStores()}>
+      <Loaded query={query}>
         {(stores) => {
           const zones = [...new Set(stores.map(({ zone }) => zone))].sort();
           return (
