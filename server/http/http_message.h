@@ -29,6 +29,7 @@ struct HttpRequest {
   HttpFields fields;  // names are in lower case
   std::string body;
   HttpPeer peer;
+  std::string query;  // not decoded
 
   // The first field of this name.
   std::optional<std::string> Field(std::string_view name) const;

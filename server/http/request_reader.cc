@@ -124,6 +124,8 @@ HttpRequest HttpRequestReader::Take() {
   HttpRequest request{.method = std::string(header.method_string()),
                       .path = PathOf(header.target()),
                       .body = std::move(message->body)};
+  if (size_t mark = header.target().find('?'); mark != beast::string_view::npos)
+    request.query = std::string(header.target().substr(mark + 1));
   for (const auto& field : header) {
     request.fields.emplace_back(absl::AsciiStrToLower(std::string(field.name_string())),
                                 std::string(field.value()));

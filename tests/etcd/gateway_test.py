@@ -202,9 +202,14 @@ class Quorum(unittest.TestCase):
     def test_a_store_without_quorum_is_unhealthy(self):
         cluster = self.enterContext(EtcdStores(3))
         kvd = cluster.endpoint()
+        until(lambda: kvd.request("GET", "/readyz") == (200, "ok\n"))
         cluster.kill(2)
         cluster.kill(3)
         until(lambda: kvd.request("GET", "/health") == (503, '{"health":"false"}\n'))
+        self.assertEqual(kvd.request("GET", "/readyz")[0], 503)
+        for path in ("/livez", "/health?exclude=NOSPACE&serializable=true",
+                     "/readyz?exclude=linearizable_read"):
+            self.assertEqual(kvd.request("GET", path)[0], 200, path)
         code, body = kvd.request("POST", "/v3/watch", json.dumps({"create_request": KEY}),
                                  **{"Grpc-Metadata-hasleader": "true"})
         self.assertIn(code, (200, 503))

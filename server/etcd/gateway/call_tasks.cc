@@ -12,8 +12,6 @@ namespace {
 using service::HttpClock;
 using service::HttpWriter;
 
-constexpr std::chrono::seconds kHealthCheckTimeout(2);
-
 class CallTask : public service::HttpTask {
  public:
   explicit CallTask(std::shared_ptr<CallBridge> call) : call_(std::move(call)) {}
@@ -89,20 +87,22 @@ class StreamTask final : public CallTask {
 
 class HealthTask final : public CallTask {
  public:
-  using CallTask::CallTask;
+  HealthTask(std::shared_ptr<CallBridge> call, Probe probe)
+      : CallTask(std::move(call)), probe_(std::move(probe)) {}
 
   void Resume(HttpWriter* writer) override {
     std::optional<absl::Status> end = TakeOutput().end;
     if (end && end->ok()) {
-      writer->Respond({200, service::kHttpTextType, R"({"health":"true"})"});
+      writer->Respond(probe_.passed);
     } else if (end || HttpClock::now() >= deadline_) {
-      writer->Respond({503, service::kHttpTextType, "{\"health\":\"false\"}\n"});
+      writer->Respond(probe_.failed);
     }
   }
   HttpClock::time_point deadline() const override { return deadline_; }
 
  private:
-  const HttpClock::time_point deadline_ = HttpClock::now() + kHealthCheckTimeout;
+  const HttpClock::time_point deadline_ = HttpClock::now() + Probe::kTimeout;
+  const Probe probe_;
 };
 
 }  // namespace
@@ -112,8 +112,8 @@ std::unique_ptr<service::HttpTask> MakeCallTask(std::shared_ptr<CallBridge> call
   return std::make_unique<UnaryTask>(std::move(call), method);
 }
 
-std::unique_ptr<service::HttpTask> MakeHealthTask(std::shared_ptr<CallBridge> call) {
-  return std::make_unique<HealthTask>(std::move(call));
+std::unique_ptr<service::HttpTask> MakeHealthTask(std::shared_ptr<CallBridge> call, Probe probe) {
+  return std::make_unique<HealthTask>(std::move(call), std::move(probe));
 }
 
 }  // namespace kvd::etcd

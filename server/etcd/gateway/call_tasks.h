@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "server/etcd/gateway/call_bridge.h"
+#include "server/etcd/gateway/probes.h"
 #include "server/http/http_handler.h"
 
 namespace kvd::etcd {
@@ -12,7 +13,7 @@ namespace kvd::etcd {
 
 // Responds with the call's result as JSON: one object, or a stream of objects.
 std::unique_ptr<service::HttpTask> MakeCallTask(std::shared_ptr<CallBridge> call, Method method);
-// Responds as etcd's /health does. The store is healthy if the call succeeds within 2 s.
-std::unique_ptr<service::HttpTask> MakeHealthTask(std::shared_ptr<CallBridge> call);
+// The probe passes if the call succeeds in time.
+std::unique_ptr<service::HttpTask> MakeHealthTask(std::shared_ptr<CallBridge> call, Probe probe);
 
 }  // namespace kvd::etcd

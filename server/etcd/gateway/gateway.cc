@@ -64,12 +64,13 @@ Gateway::Result Gateway::Handle(const HttpRequest& request, const Wake& wake) {
   const std::string& path = request.path;
   std::optional<std::string_view> route = WithoutVersion(path);
   Method method = route ? MethodAt(*route) : nullptr;
-  if (method == nullptr && path != "/health" && path != "/version" && path != "/metrics")
+  std::optional<Probe> probe = ProbeOf(request);
+  if (method == nullptr && !probe && path != "/version" && path != "/metrics")
     return HttpResponse{404, kHttpTextType, route ? "Not Found\n" : "404 page not found\n"};
   if (request.method != (method != nullptr ? "POST" : "GET"))
     return HttpResponse{405, kHttpTextType, "Method Not Allowed\n"};
   if (method != nullptr) return StartCall(method, request, wake);
-  if (path == "/health") return StartHealthCheck(request.peer, wake);
+  if (probe) return StartProbe(*probe, request.peer, wake);
   if (path == "/metrics") {
     if (auto forbidden = service::CheckClientCertificate(request.peer)) return *forbidden;
     return HttpResponse{200, "text/plain; version=0.0.4", metrics_()};
@@ -93,7 +94,9 @@ Gateway::Result Gateway::StartCall(Method method, const HttpRequest& request, co
   return MakeCallTask(std::move(call), method);
 }
 
-Gateway::Result Gateway::StartHealthCheck(const service::HttpPeer& peer, const Wake& wake) {
+Gateway::Result Gateway::StartProbe(const Probe& probe, const service::HttpPeer& peer,
+                                    const Wake& wake) {
+  if (!probe.needs_quorum) return MakeLivenessTask(loop_, probe, wake);
   // Probes have no identity, and a permission error would say nothing about the quorum. The store
   // reads with its own identity; the client learns only whether the read succeeded.
   Caller caller;
@@ -108,7 +111,7 @@ Gateway::Result Gateway::StartHealthCheck(const service::HttpPeer& peer, const W
   requests.push_back(std::move(range));
   auto call = std::make_shared<CallBridge>(loop_, wake);
   call->Start(server_, MethodAt("kv/range"), std::move(caller), std::move(requests));
-  return MakeHealthTask(std::move(call));
+  return MakeHealthTask(std::move(call), probe);
 }
 
 }  // namespace kvd::etcd

@@ -7,6 +7,7 @@
 #include "proto/util/limits.h"
 #include "raft/runtime/loop.h"
 #include "server/etcd/api/call.h"
+#include "server/etcd/gateway/probes.h"
 #include "server/http/http_handler.h"
 #include "server/http/http_limits.h"
 
@@ -34,7 +35,7 @@ class Gateway final : public service::HttpHandler {
 
  private:
   Result StartCall(Method method, const service::HttpRequest& request, const Wake& wake);
-  Result StartHealthCheck(const service::HttpPeer& peer, const Wake& wake);
+  Result StartProbe(const Probe& probe, const service::HttpPeer& peer, const Wake& wake);
 
   Loop* const loop_;
   CallServer* const server_;
