@@ -8,9 +8,10 @@ import unittest
 
 import rpc
 from json_endpoints import ALL, EtcdStores, b64, start_etcd
-from stores import until
+from stores import SOURCE, run, until
 
 os.environ["KVD_SMALL_BUDGETS"] = "1"  # an import has many batches
+ETCDUTL = shutil.which("etcdutl", path=f"{os.environ['PATH']}:{SOURCE}/.build/etcd35/usr/bin")
 
 
 def put_many(endpoint, prefix, count):
@@ -193,6 +194,16 @@ class Members(Base):
                          "(?s)imported .*warning: .* may lack acknowledged writes")
         self.load(self.stop(start_etcd(self.cluster, port=etcd.port)), "--replace")
         self.assertEqual(self.kvd.contents()[1:], source[1:])
+
+    @unittest.skipUnless(ETCDUTL, "needs etcd 3.5: tests/bench/peers/etcd35.sh")
+    def test_a_database_whose_revision_was_bumped(self):
+        etcd, restored = start_etcd(self.cluster), self.cluster.home / "restored"
+        etcd.put("k", "v")
+        run(ETCDUTL, "snapshot", "restore", self.save(etcd), "--data-dir", restored,
+            "--bump-revision", 10**6, "--mark-compacted")
+        self.load(restored / "member/snap/db", "--replace")
+        self.assertEqual(self.kvd.get("k"), etcd.get("k"))
+        self.assertGreater(revision_of(self.kvd), 10**6)
 
     def test_each_kind_of_write_that_only_the_wal_has(self):
         etcd = start_etcd(self.cluster)

@@ -48,7 +48,7 @@ absl::Status ReadChanges(const InputFile& file, const BoltReader& bolt, Contents
     bool deletes = key.size() == kChangeKeyBytes + 1 && key.back() == 't';
     size_t change = contents->current.size();
     if ((!deletes && key.size() != kChangeKeyBytes) || !Parse(value, &pair) ||
-        (!deletes && pair.mod_revision() != RevisionOf(key)))
+        (!deletes && !value.empty() && pair.mod_revision() != RevisionOf(key)))
       return file.Damaged(absl::StrCat("entry ", change, " of the bucket key is malformed"));
     contents->revision = std::max(contents->revision, RevisionOf(key));
     contents->current.push_back(!deletes);
