@@ -16,6 +16,8 @@ import chart
 from cells import CELLS
 from systems import Etcd, Kvd
 
+RATE_TURNS = 3
+
 
 def run_round(systems, cells, seconds, figures):
     with contextlib.ExitStack() as stack:
@@ -28,27 +30,34 @@ def run_round(systems, cells, seconds, figures):
             etcd.start(n)
             etcd.settle()
         for cell in cells:
-            for name, system in systems.items():
+            # Rates follow the machine's speed, which changes within seconds.
+            for name, system in [*systems.items()] * (RATE_TURNS if cell.higher_is_better else 1):
                 figure = cell.measure(system, seconds)
                 if figure is not None:
                     figures[cell][name].append(figure)
                     print(f"{cell.name}: {name} {figure:,.0f}", file=sys.stderr, flush=True)
 
 
-def print_table(medians):
+def ratio(runs, peer):
+    """The median over pairs of adjacent runs."""
+    return statistics.median(ours / theirs for ours, theirs in zip(runs["kvd"], runs[peer]))
+
+
+def print_table(results):
     print("| Measurement | kvd | Release | etcd | kvd / release | kvd / etcd |")
     print("|---" * 6 + "|")
-    for cell, of in medians.items():
-        figures = [f"{of[name]:,.0f}" if name in of else "" for name in ("kvd", "release", "etcd")]
-        ratios = [f"{of['kvd'] / of[name]:.2f}" if name in of else ""
+    for cell, of in results.items():
+        figures = [f"{statistics.median(of[name]):,.0f}" if name in of else ""
+                   for name in ("kvd", "release", "etcd")]
+        ratios = [f"{ratio(of, name):.2f}" if name in of else ""
                   for name in ("release", "etcd")]
         print("|", " | ".join([cell.name, *figures, *ratios]), "|")
 
 
-def advantages(medians, peer):
+def advantages(results, peer):
     """How many times better kvd is than the peer."""
-    return {cell.name: (of["kvd"] / of[peer]) ** (1 if cell.higher_is_better else -1)
-            for cell, of in medians.items() if peer in of}
+    return {cell.name: ratio(of, peer) ** (1 if cell.higher_is_better else -1)
+            for cell, of in results.items() if peer in of}
 
 
 def main():
@@ -68,13 +77,11 @@ def main():
         systems = [("kvd", Kvd()), ("release", Kvd(options.release)), ("etcd", Etcd(etcd))]
         first = number % len(systems)
         run_round(dict(systems[first:] + systems[:first]), cells, options.seconds, figures)
-    medians = {cell: {name: statistics.median(runs) for name, runs in of.items()}
-               for cell, of in figures.items()}
-    print_table(medians)
+    print_table(figures)
     if options.chart:
         options.chart.write_text(chart.draw(
-            "kvd's advantage over etcd 3.5 (logarithmic scale)", advantages(medians, "etcd")))
-    worse = [name for name, ratio in advantages(medians, "release").items() if ratio < 0.95]
+            "kvd's advantage over etcd 3.5 (logarithmic scale)", advantages(figures, "etcd")))
+    worse = [name for name, times in advantages(figures, "release").items() if times < 0.95]
     if worse:
         sys.exit("over 5 % worse than the release: " + "; ".join(worse))
 
