@@ -365,7 +365,7 @@ MUTANTS = [
      "  if (route.here->MustWait(key, at)) return Undecided(key);\n  auto found",
      "  if (shard == nullptr && !Attempt::IsAgain()) return Elsewhere(key);\n"
      "  if (route.here->MustWait(key, at)) return Undecided(key);\n  auto found",
-     "if (!Attempt::HasMissed()) route", "if (shard != nullptr && !Attempt::HasMissed()) route"),
+     "!item.get().token_only()) route", "!item.get().token_only() && shard != nullptr) route"),
     ("rows fetched from disk for the store's loop are handled on the group's", "server/node/node_handle.cc",
      "ComesHome<>(host_->LoopOf(group.group()), std::move(fetched))", "std::move(fetched)"),
     ("a condition goes by a value that was fetched before others changed it", "server/group/apply/executor.cc",
