@@ -10,7 +10,8 @@ namespace kvd::server {
 
 void EndProcess(int exit_code, const std::string& why) {
   spdlog::critical("{}", why);
-  spdlog::shutdown();
+  // Not spdlog::shutdown(), which destroys the logger while other threads use it.
+  spdlog::default_logger()->flush();
   _exit(exit_code);
 }
 
