@@ -161,6 +161,7 @@ TEST(JobSpecMessage, EveryRecipeIsAWholeJob) {
   for (const mapreduce::Recipe& recipe : mapreduce::Recipes()) {
     v1::JobSpec message = Parse("inputs {prefix: 'a'} inputs {prefix: 'b'}");
     message.set_recipe(recipe.name);
+    if (message.recipe() == "count-distinct") (*message.mutable_parameters())["value"] = "2";
     auto spec = FromMessage(message);
     ASSERT_TRUE(spec.ok()) << spec.status();
     absl::Status valid = Validate(*spec, Settings());
