@@ -48,7 +48,7 @@ void LoadRecorder::Read(const v1::GetLoadRequest& request,
   if (request.source() == v1::GetLoadRequest::OWN_RECORDS) return done(history_.Read(request));
   v1::GetLoadRequest own = request;
   own.set_source(v1::GetLoadRequest::OWN_RECORDS);
-  auto merge = [this, request, done](PeerCalls::Results<v1::GetLoadResponse> results) {
+  auto merge = [this, request, done](PeerCalls::Results<v1::GetLoadResponse>&& results) {
     v1::GetLoadResponse merged = history_.Read(request);
     for (auto& [store, response] : results) {
       if (response.ok()) MergeRecords(request, *std::move(response), &merged);
