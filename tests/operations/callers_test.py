@@ -29,6 +29,10 @@ TABLE = [
     ("Access.Login", {"user": "owner", "password": b"open sesame"}, ANYBODY),
     ("Kv.Locate Cluster.Members Cluster.Health Jobs.ListJobs Jobs.ListFunctions "
      "Jobs.ListJobSettings", {}, USER),
+    ("Monitor.GetCaller", {}, USER),
+    ("Monitor.ListReplicas Monitor.GetLoad", {}, ADMIN),
+    ("Monitor.ListReplicas", {"own": True}, STORE),
+    ("Monitor.GetLoad", {"source": "OWN_SHARE"}, STORE),
     ("Kv.Get", KEY, READ),
     ("Kv.Get", {**KEY, "token_only": True}, USER),
     ("Kv.Get", {**KEY, "header": {"forwarded": True}}, STORE),
