@@ -63,10 +63,11 @@ Dispatcher::Dispatcher(Loop* loop, Router* router, Forwarder* forwarder, Identit
 Dispatcher::~Dispatcher() {
   alive_.reset();
   turns_.EndAll();
-  leader_wait_.ResumeAll();
   transactions_.reset();
   watches_.reset();
   leases_.reset();
+  // Only now: those would react to a refused request with another one, which cannot be routed.
+  leader_wait_.ResumeAll();
   std::deque<Held> held;
   held.swap(held_);
   for (auto& [id, awaiting] : std::exchange(awaiting_, {})) held.push_back({awaiting.request});
