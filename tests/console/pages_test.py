@@ -197,7 +197,7 @@ def test_markup_stays_text(page, db):
             page.visit(name, **params)
             page.shows(MARKUP, within=within)
             assert page.texts("#injected, main img") == []
-    page.find(".lane .failed")
+    page.find(".lane .failed.retry")
 
 
 def test_revoking_a_lease_releases_its_lock(page, db):
