@@ -27,11 +27,15 @@ void GroupReads::Prepare(const ReadSpec& spec, ReadPointCallback callback) {
     if (!ticket.ok()) return callback(ticket.status());
     callback(PointFor(replica_.meta.clock, *ticket));
   };
-  // Beside many writes, a forwarded read returns sooner than this replica applies them.
-  constexpr uint64_t kUnappliedMax = 2;
-  const raft::Core& core = replica_.host->core(replica_.group);
-  const bool current = core.log().last_index() <= core.applied_index() + kUnappliedMax;
-  if (!replica_.leads && spec.on_follower && current && mode == raft::ReadMode::kLease)
+  // If many entries are unapplied, forwarding the read is faster than waiting for them.
+  auto lags = [this] {
+    constexpr uint64_t kUnappliedMax = 2;
+    // A removed replica has neither a leader nor a core.
+    if (!replica_.host->LeaderStore(replica_.group)) return false;
+    const raft::Core& core = replica_.host->core(replica_.group);
+    return core.log().last_index() > core.applied_index() + kUnappliedMax;
+  };
+  if (!replica_.leads && spec.on_follower && mode == raft::ReadMode::kLease && !lags())
     return replica_.host->FollowerRead(replica_.group, std::move(read));
   replica_.host->Read(replica_.group, mode, std::move(read));
 }

@@ -66,7 +66,7 @@ Dispatcher::~Dispatcher() {
   transactions_.reset();
   watches_.reset();
   leases_.reset();
-  // Only now: those would react to a refused request with another one, which cannot be routed.
+  // A live transaction would follow a refused step with another one, which cannot be routed now.
   leader_wait_.ResumeAll();
   std::deque<Held> held;
   held.swap(held_);
