@@ -72,7 +72,7 @@ add_dependencies(kvd_proto_version kvd_commit)
 # Encodings, checksums, identifiers and limits.
 kvd_folder(util
   DEPS absl::status absl::statusor absl::strings absl::str_format absl::hash absl::cleanup absl::function_ref
-       absl::inlined_vector absl::span
+       absl::btree absl::inlined_vector absl::span
   PRIVATE_DEPS ${KVD_ISAL})
 
 # The values that all modules share. No Protobuf header is visible to their users.

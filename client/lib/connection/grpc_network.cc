@@ -69,16 +69,16 @@ class GrpcNetwork::Stream : public std::enable_shared_from_this<Stream> {
   void Call(RequestItem item, Duration timeout,
             std::function<void(absl::StatusOr<ResponseItem>)> done) {
     uint64_t id = next_id_++;
-    Pending& pending = pending_[id];
+    Pending& pending = pending_.try_emplace(pending_.end(), id)->second;
     pending.caller_id = item.id();
     pending.done = std::move(done);
     item.set_id(id);
     size_t early_min = item.has_get() ? kEarlyGetsMin : kEarlyRequestsMin;
     if (sealed_) Seal(&item);
-    pending.end = loop_->Now() + timeout;
-    // Another store may answer while this one is connected.
-    Duration first = established_ ? timeout : std::min<Duration>(timeout, kConnectPatience);
-    pending.timer = loop_->After(first, [this, id] { Expire(id); });
+    MonotonicTime now = loop_->Now();
+    pending.end = now + timeout;
+    pending.connect_end = std::min<MonotonicTime>(pending.end, now + kConnectPatience);
+    ExpireAt(EndOf(pending));
     waiting_.push_back(std::move(item));
     // If all requests travelled in one message, the client and the store would work only in turns.
     bool half = waiting_.size() >= std::max(early_min, pending_.size() / 2);
@@ -92,29 +92,45 @@ class GrpcNetwork::Stream : public std::enable_shared_from_this<Stream> {
     uint64_t caller_id = 0;
     bool sent = false;
     MonotonicTime end;
+    MonotonicTime connect_end;
     std::function<void(absl::StatusOr<ResponseItem>)> done;
-    std::unique_ptr<Timer> timer;
   };
 
   CqTag* Tag(std::function<void(bool)> f) {
     return CqOnce::Make([self = shared_from_this(), f = std::move(f)](bool ok) { f(ok); });
   }
 
-  void Expire(uint64_t id) {
-    // A timer that has come due is not stopped by the answer that came in the same turn.
-    auto it = pending_.find(id);
-    if (it == pending_.end()) return;
-    bool sent = it->second.sent;
-    Duration left = it->second.end - loop_->Now();
-    // Only for a connection it is not waited that long.
-    if ((sent || established_) && left > Duration::zero()) {
-      it->second.timer = loop_->After(left, [this, id] { Expire(id); });
-      return;
+  // Another store may respond while this connection is still being established.
+  MonotonicTime EndOf(const Pending& call) const {
+    return established_ ? call.end : call.connect_end;
+  }
+
+  // One timer serves all calls. Timeouts are rare, so it is not reset when a call completes.
+  void ExpireAt(MonotonicTime when) {
+    if (timer_ != nullptr && timer_due_ <= when) return;
+    timer_due_ = when;
+    timer_ = loop_->After(when - loop_->Now(), [this] { shared_from_this()->Expire(); });
+  }
+
+  void Expire() {
+    constexpr Duration kScanIntervalMin = milliseconds(5);
+    timer_.reset();
+    MonotonicTime now = loop_->Now(), next = MonotonicTime::max();
+    std::vector<Pending> expired;
+    for (auto it = pending_.begin(); it != pending_.end();) {
+      if (EndOf(it->second) <= now) {
+        expired.push_back(std::move(pending_.extract(it++).mapped()));
+      } else {
+        next = std::min(next, EndOf((it++)->second));
+      }
     }
-    // Retries to a peer that takes nothing would heap up copies of it.
-    if (!sent) std::erase_if(waiting_, [id](const RequestItem& item) { return item.id() == id; });
-    Finish(id, sent ? OutcomeUnknownError("did not respond in time")
-                    : absl::UnavailableError("is unreachable"));
+    if (!pending_.empty()) ExpireAt(std::max(next, now + kScanIntervalMin));
+    // Retries to a peer that reads nothing would accumulate.
+    std::erase_if(waiting_, [this](const auto& item) { return !pending_.contains(item.id()); });
+    for (const Pending& call : expired) {
+      call.done(call.sent ? OutcomeUnknownError("did not respond in time")
+                          : absl::UnavailableError("is unreachable"));
+    }
   }
 
   // Requests that are made in the same turn leave together.
@@ -135,12 +151,13 @@ class GrpcNetwork::Stream : public std::enable_shared_from_this<Stream> {
       RequestItem& item = waiting_[taken++];
       auto it = pending_.find(item.id());
       if (it == pending_.end()) continue;  // timed out before it left
-      if (bytes != 0 && bytes + item.ByteSizeLong() > kRequestBytesMax) {
+      size_t item_bytes = item.ByteSizeLong();
+      if (bytes != 0 && bytes + item_bytes > kRequestBytesMax) {
         --taken;
         break;
       }
       it->second.sent = true;
-      bytes += item.ByteSizeLong();
+      bytes += item_bytes;
       *request_.add_items() = std::move(item);
     }
     waiting_.erase(waiting_.begin(), waiting_.begin() + static_cast<ptrdiff_t>(taken));
@@ -163,19 +180,12 @@ class GrpcNetwork::Stream : public std::enable_shared_from_this<Stream> {
         if (it == pending_.end()) continue;
         item.set_id(it->second.caller_id);
         rejected_ = rejected_ || item.error().code() == grpc::StatusCode::UNAUTHENTICATED;
-        Finish(it->first, std::move(item));
+        pending_.extract(it).mapped().done(std::move(item));
       }
       if (rejected_ && pending_.empty()) return Close();
       if (!closed_) Read();
     }));
     reading_ = true;
-  }
-
-  void Finish(uint64_t id, absl::StatusOr<ResponseItem> answer) {
-    auto node = pending_.extract(id);
-    auto timer = std::make_shared<std::unique_ptr<Timer>>(std::move(node.mapped().timer));
-    loop_->Post([timer] {});  // it may be the one that calls
-    node.mapped().done(std::move(answer));
   }
 
   void Close() {
@@ -186,14 +196,11 @@ class GrpcNetwork::Stream : public std::enable_shared_from_this<Stream> {
   }
 
   void FailAll() {
-    std::vector<uint64_t> ids;
-    for (const auto& [id, pending] : pending_) ids.push_back(id);
+    timer_.reset();
     std::string why = MessageOf(status_);
     if (why.empty()) why = "the connection was closed";
-    for (uint64_t id : ids) {
-      if (!pending_.contains(id)) continue;
-      Finish(id, pending_.at(id).sent ? OutcomeUnknownError(why) : absl::UnavailableError(why));
-    }
+    for (const auto& [id, call] : std::exchange(pending_, {}))
+      call.done(call.sent ? OutcomeUnknownError(why) : absl::UnavailableError(why));
   }
 
   CqLoop* const loop_;
@@ -211,6 +218,8 @@ class GrpcNetwork::Stream : public std::enable_shared_from_this<Stream> {
   bool rejected_ = false;
   uint64_t next_id_ = 1;
   std::map<uint64_t, Pending> pending_;
+  std::unique_ptr<Timer> timer_;
+  MonotonicTime timer_due_;
   std::vector<RequestItem> waiting_;
   v1::PipelineRequest request_;
   v1::PipelineResponse response_;

@@ -50,10 +50,9 @@ void Session::Submit(RequestItem item, MonotonicTime deadline, Callback callback
   call->deadline = deadline;
   call->callback = std::move(callback);
   SetDeadlineTimer(id, *call);
-  bool fresh = loop_->Now() - token_at_ < options_.token_age_max;
-  bool write = !call->read;
+  bool needs_token = !call->read && loop_->Now() - token_at_ >= options_.token_age_max;
   calls_.emplace(id, std::move(call));
-  if (write && !fresh) {
+  if (needs_token) {
     wait_for_token_.push_back(id);
     return FetchTokenFor(id);
   }
@@ -209,12 +208,8 @@ void Session::OnDeadline(uint64_t id) {
   if (it == calls_.end()) return;
   Call& call = *it->second;
   if (EndOf(call) <= loop_->Now()) return Finish(id, Unanswered(call));
-  // The deadline moved while the call waited for room. A timer can't be replaced while it runs.
-  loop_->Post([this, id, alive = std::weak_ptr<bool>(alive_)] {
-    if (alive.expired()) return;
-    auto it = calls_.find(id);
-    if (it != calls_.end()) SetDeadlineTimer(id, *it->second);
-  });
+  // The deadline moved while the call was queued.
+  SetDeadlineTimer(id, call);
 }
 
 void Session::FailAll() {
@@ -233,11 +228,8 @@ absl::Status Session::Unanswered(const Call& call) const {
 }
 
 void Session::Finish(uint64_t id, absl::StatusOr<ResponseItem> result) {
-  auto node = calls_.extract(id);
-  // One of the call's timers may be running: destroy them later.
-  std::shared_ptr<Call> call(std::move(node.mapped()));
+  std::unique_ptr<Call> call = std::move(calls_.extract(id).mapped());
   LeaveWindow(*call);
-  loop_->Post([call] {});
   call->callback(std::move(result));
 }
 

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/container/btree_map.h"
 #include "absl/status/statusor.h"
 #include "client/lib/network/network.h"
 #include "client/lib/session/range_cache.h"
@@ -134,7 +135,7 @@ class Session {
   std::vector<std::string> addresses_;  // those of the options, then those that stores told
   MonotonicTime stores_at_ = kLongAgo;  // when addresses were asked for
   size_t next_address_ = 0;
-  std::map<uint64_t, std::unique_ptr<Call>> calls_;
+  absl::btree_map<uint64_t, std::unique_ptr<Call>> calls_;
   std::map<std::string, SendWindow> windows_;  // by address
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

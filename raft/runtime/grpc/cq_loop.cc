@@ -43,16 +43,22 @@ constexpr Duration kLookFor = std::chrono::microseconds(500);
 
 class CqLoop::CqTimer : public Timer {
  public:
-  CqTimer(CqLoop* loop, MonotonicTime when, uint64_t id) : loop_(loop), when_(when), id_(id) {}
+  CqTimer(CqLoop* loop, MonotonicTime when, uint64_t id, Task task)
+      : loop_(loop), when_(when), id_(id), task_(std::move(task)) {
+    loop_->timers_.insert({{when_, id_}, this});
+  }
   ~CqTimer() override {
     KVD_CHECK_LOOP(loop_);
     loop_->timers_.erase({when_, id_});
   }
 
+  Task TakeTask() { return std::move(task_); }
+
  private:
   CqLoop* const loop_;
   const MonotonicTime when_;
   const uint64_t id_;
+  Task task_;
 };
 
 thread_local CqLoop* CqLoop::current_ = nullptr;
@@ -76,12 +82,10 @@ uint64_t CqLoop::WallMillis() const {
 
 std::unique_ptr<Timer> CqLoop::After(Duration delay, Task task) {
   KVD_CHECK_LOOP(this);
-  auto when = Now() + delay;
-  uint64_t id = next_timer_++;
-  timers_.emplace(std::pair(when, id), std::move(task));
+  auto timer = std::make_unique<CqTimer>(this, Now() + delay, next_timer_++, std::move(task));
   // Another loop's turn (loop_gate.h): this one may sleep for longer.
   if (gate_ != nullptr && !OnLoop()) Post([] {});
-  return std::make_unique<CqTimer>(this, when, id);
+  return timer;
 }
 
 void CqLoop::Post(Task task) {
@@ -128,11 +132,16 @@ void CqLoop::GiveWay() {
   gate_->Enter();
 }
 
+Task CqLoop::TakeFirstTimer() {
+  CqTimer* timer = timers_.begin()->second;
+  timers_.erase(timers_.begin());
+  return timer->TakeTask();
+}
+
 void CqLoop::RunDueTimers() {
   auto now = Now();
   while (!timers_.empty() && timers_.begin()->first.first <= now) {
-    Task task = std::move(timers_.begin()->second);
-    timers_.erase(timers_.begin());
+    Task task = TakeFirstTimer();
     task();
     GiveWay();
   }
@@ -271,10 +280,8 @@ void CqLoop::Drain(Duration quiet) {
     if (tag == static_cast<CqTag*>(&wakeup_)) continue;
     static_cast<CqTag*>(tag)->Proceed(ok);
   }
-  // What a task owns may cancel timers of its own while it goes.
-  auto timers = std::move(timers_);
-  timers_.clear();
-  timers.clear();
+  // Destroying a task can cancel other timers.
+  while (!timers_.empty()) TakeFirstTimer();
   requests_.Clear();
   running_.clear();
   local_.clear();

@@ -11,10 +11,10 @@
 
 #include <atomic>
 #include <deque>
-#include <map>
 #include <memory>
 #include <thread>
 
+#include "absl/container/btree_map.h"
 #include "raft/runtime/loop.h"
 #include "raft/runtime/loop_gate.h"
 #include "raft/runtime/mutex.h"
@@ -94,13 +94,10 @@ class CqLoop : public Loop {
    public:
     void Proceed(bool) override {}
   };
-  struct TimerEntry {
-    MonotonicTime when;
-    Task task;
-  };
 
   // Between two tasks: lets another loop have its turn.
   void GiveWay();
+  Task TakeFirstTimer();
   void RunDueTimers();
   void RunPosted();
   // Takes events, waiting up to `wait` for the first one.
@@ -130,7 +127,7 @@ class CqLoop : public Loop {
 
   // Owned by the loop.
   uint64_t next_timer_ = 1;
-  std::map<std::pair<MonotonicTime, uint64_t>, Task> timers_;
+  absl::btree_map<std::pair<MonotonicTime, uint64_t>, CqTimer*> timers_;
   std::deque<Task> local_;
   std::deque<Task> running_;  // posted tasks whose turn it is
   RequestQueue requests_{this};
