@@ -82,6 +82,9 @@ void KvService::LogSlow(RequestItem::RequestCase operation, storage::WriterId id
                id ? RequestId(id.client, id.sequence) : "-");
 }
 
+// Further calls wait in gRPC. Debian's gRPC searches all acceptors of a queue at each event.
+constexpr int kAcceptedAhead = 4;
+
 // A unary call is a pipeline of one item.
 template <class Operation, class Accept>
 void KvService::ServeUnary(Accept accept) {
@@ -100,7 +103,7 @@ void KvService::ServeUnary(Accept accept) {
     });
   };
   bool large = Operation::kKind == KvKind::kReadsValues;
-  Serve<Request, Response>(32, &stopped_, gate_, std::move(accept), std::move(handle),
+  Serve<Request, Response>(kAcceptedAhead, &stopped_, gate_, std::move(accept), std::move(handle),
                            large ? budget_ : nullptr);
 }
 
@@ -112,7 +115,7 @@ void KvService::StartUnary() {
   KVD_UNARY_OPERATIONS(KVD_ACCEPT)
 #undef KVD_ACCEPT
   Serve<v1::TxnRequest, v1::TxnResponse>(
-      32, &stopped_, gate_,
+      kAcceptedAhead, &stopped_, gate_,
       [this](auto* context, auto* in, auto* responder, void* tag) {
         service_.RequestTxn(context, in, responder, queue_, queue_, tag);
       },

@@ -113,7 +113,6 @@ class KvService::PipelineStream : public std::enable_shared_from_this<PipelineSt
       owner_->ExecuteFor(&peer_, std::move(item),
                          [self = shared_from_this(), id, cost, sealed, read](ResponseItem out) {
                            out.set_id(id);
-                           if (read) self->NoteRead(out.ByteSizeLong());
                            self->requests_->End(self->connection_, cost);
                            self->Answer(std::move(out), read, sealed);
                          });
@@ -144,6 +143,7 @@ class KvService::PipelineStream : public std::enable_shared_from_this<PipelineSt
     --in_flight_;
     if (peer_.rights != nullptr) owner_->gate_->CountBytes(peer_, out);
     size_t bytes = out.ByteSizeLong();
+    if (read) NoteRead(bytes);
     if (read && bytes >= AnswerBudget::kCountedBytesMin && !budget_->HasRoom(bytes)) {
       uint64_t id = out.id();
       absl::Status status = budget_->Check(bytes);
@@ -157,7 +157,7 @@ class KvService::PipelineStream : public std::enable_shared_from_this<PipelineSt
       bytes = out.ByteSizeLong();
     }
     Waits(bytes);
-    unsent_.push_back(std::move(out));
+    unsent_.emplace_back(std::move(out), bytes);
     if (write_posted_) return;
     // Answers that come in the same turn leave together.
     write_posted_ = true;
@@ -174,8 +174,8 @@ class KvService::PipelineStream : public std::enable_shared_from_this<PipelineSt
     size_t bytes = 0;
     size_t taken = 0;
     while (taken < unsent_.size() && bytes < kMessageBytesTarget) {
-      bytes += unsent_[taken].ByteSizeLong();
-      *response_.add_items() = std::move(unsent_[taken++]);
+      bytes += unsent_[taken].second;
+      *response_.add_items() = std::move(unsent_[taken++].first);
     }
     unsent_.erase(unsent_.begin(), unsent_.begin() + static_cast<ptrdiff_t>(taken));
     writing_ = true;
@@ -231,9 +231,9 @@ class KvService::PipelineStream : public std::enable_shared_from_this<PipelineSt
   absl::Status end_;   // what the client is told
   int next_item_ = 0;  // of the request read last
   size_t in_flight_ = 0;
-  size_t reads_ = 0;                           // of those, requests that read values
-  size_t answer_bytes_ = kAnswerBytesAtFirst;  // about, of a read's answer
-  std::vector<ResponseItem> unsent_;
+  size_t reads_ = 0;                                     // of those, requests that read values
+  size_t answer_bytes_ = kAnswerBytesAtFirst;            // about, of a read's answer
+  std::vector<std::pair<ResponseItem, size_t>> unsent_;  // with their sizes
   size_t unsent_bytes_ = 0;  // of those, and of what is being written; taken from the budget
 };
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <utility>
 
 #include "absl/hash/hash.h"
 #include "proto/util/bytes.h"
@@ -37,8 +38,8 @@ const RowCache::Row* RowCache::Find(std::string_view key, Timestamp at, bool cou
     return nullptr;
   }
   hits_ += counts ? 1 : 0;
-  rows_.splice(rows_.begin(), rows_, *found);
-  return &rows_.front();
+  (*found)->referenced = true;
+  return &**found;
 }
 
 void RowCache::Insert(std::string_view key, Timestamp timestamp, std::string_view version) {
@@ -62,10 +63,11 @@ void RowCache::Replace(std::string_view key, Timestamp timestamp, std::string_vi
   Row& row = **found;
   row_bytes_ -= Cost(row);
   row.timestamp = timestamp;
-  row.bytes = std::string(version);
+  row.bytes.assign(version);
+  if (row.bytes.capacity() > version.size() + version.size() / 8) row.bytes.shrink_to_fit();
   row_bytes_ += Cost(row);
   if (Cost(row) > row_bytes_max_) return Erase(*found);
-  while (bytes() > bytes_max_) Erase(std::prev(rows_.end()));
+  while (bytes() > bytes_max_) Evict();
 }
 
 void RowCache::Clear() {
@@ -93,12 +95,20 @@ void RowCache::Erase(Position row) {
   rows_.erase(row);
 }
 
+void RowCache::Evict() {
+  // Bounds the pause when all rows are referenced.
+  constexpr int kSkippedMax = 32;
+  for (int i = 0; i < kSkippedMax && std::exchange(rows_.back().referenced, false); ++i)
+    rows_.splice(rows_.begin(), rows_, std::prev(rows_.end()));
+  Erase(std::prev(rows_.end()));
+}
+
 bool RowCache::MakeRoom(size_t row_bytes) {
   auto fits = [&] {
     size_t rows = std::max(rows_most_, rows_.size() + 1);
     return row_bytes_ + row_bytes + kIndexBytes * rows <= bytes_max_;
   };
-  while (!rows_.empty() && !fits()) Erase(std::prev(rows_.end()));
+  while (!rows_.empty() && !fits()) Evict();
   return fits();
 }
 

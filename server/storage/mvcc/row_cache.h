@@ -1,6 +1,6 @@
 // The newest versions of keys that were read lately, so that reading them again needs no engine,
-// and ranges without live keys, so that scans go around them. Bounded in bytes; the row that was
-// read longest ago goes first. It knows nothing of the state: that a row is its key's newest
+// and ranges without live keys, so that scans go around them. Bounded in bytes, with
+// second-chance eviction. It knows nothing of the state: that a row is its key's newest
 // version is up to whoever fills it and tells it of writes.
 //
 // Lives on the group's loop. Deterministic.
@@ -23,7 +23,8 @@ class RowCache {
   struct Row {
     std::string key;
     Timestamp timestamp;
-    std::string bytes;  // an encoded version
+    std::string bytes;        // an encoded version
+    bool referenced = false;  // found since it was inserted, or last passed over for eviction
   };
 
   // Holds at most so many bytes, what keeping them costs included; 0: nothing. A row that takes
@@ -32,7 +33,7 @@ class RowCache {
       : bytes_max_(bytes_max), row_bytes_max_(row_bytes_max) {}
 
   // The key's row, if it is not newer than `at`; else null. Valid until the next call that is not
-  // const. A row that is found is the last one to go. `counts`: as a hit or a miss.
+  // const. `counts`: as a hit or a miss.
   const Row* Find(std::string_view key, Timestamp at, bool counts = true);
 
   // Takes in what a read found to be the key's newest version.
@@ -53,7 +54,7 @@ class RowCache {
 
   // Of memory for rows, an upper bound.
   size_t bytes() const { return row_bytes_ + kIndexBytes * rows_most_; }
-  // The last one read first.
+  // Eviction begins at the back.
   const std::list<Row>& rows() const { return rows_; }
   // Calls of Find that found a row, and that did not, while there is a cache at all.
   uint64_t hits() const { return hits_; }
@@ -87,6 +88,7 @@ class RowCache {
 
   void ClearRows();
   void Erase(Position row);
+  void Evict();
   // Whether one more row of so many bytes fits now.
   bool MakeRoom(size_t row_bytes);
 
