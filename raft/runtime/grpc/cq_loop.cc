@@ -171,9 +171,11 @@ void CqLoop::RunPosted() {
 
 void CqLoop::RunRequests() {
   if (!requests_.ready()) return;
-  auto end = Now() + kRequestsFor;
+  auto began = Now();
+  auto end = began + kRequestsFor;
   do {
     requests_.RunOne();
+    if (requests_.ready()) concurrent_at_ = began;
     GiveWay();
   } while (requests_.ready() && Now() < end);
 }
@@ -193,6 +195,24 @@ bool CqLoop::Next(Duration wait, void** tag, bool* ok) {
   return event;
 }
 
+// A sleeping loop is woken by each request. On a shared core it then preempts the sender and
+// handles that request alone, at more than twice the cost of one in a batch. So under concurrent
+// requests the loop yields instead, unless that has recently lost the core for a whole time slice.
+bool CqLoop::YieldForBatch(MonotonicTime began, void** tag, bool* ok) {
+  constexpr int kYieldsMax = 3;
+  constexpr Duration kConcurrentFor = milliseconds(5);
+  constexpr Duration kDelayMax = milliseconds(2);
+  if (began > concurrent_at_ + kConcurrentFor || !yield_backoff_.Try()) return false;
+  bool event = false;
+  for (int i = 0; i < kYieldsMax && !event; ++i) {
+    sched_yield();
+    event =
+        queue_->AsyncNext(tag, ok, FromNow(Duration::zero())) == grpc::CompletionQueue::GOT_EVENT;
+  }
+  yield_backoff_.Found(Now() - began < kDelayMax);
+  return event;
+}
+
 bool CqLoop::NextOutside(Duration wait, void** tag, bool* ok) {
   if (expected_ && wait > Duration::zero() && patience_.Try()) {
     auto began = Now();
@@ -209,6 +229,11 @@ bool CqLoop::NextOutside(Duration wait, void** tag, bool* ok) {
     }
     patience_.Found(false);
     wait -= now - began;
+  }
+  if (wait > Duration::zero()) {
+    auto began = Now();
+    if (YieldForBatch(began, tag, ok)) return true;
+    wait -= Now() - began;
   }
   return queue_->AsyncNext(tag, ok, FromNow(wait)) == grpc::CompletionQueue::GOT_EVENT;
 }

@@ -111,6 +111,8 @@ class CqLoop : public Loop {
   bool Next(Duration wait, void** tag, bool* ok);
   // The same, while other loops may have their turn.
   bool NextOutside(Duration wait, void** tag, bool* ok);
+  // Returns whether an event has arrived.
+  bool YieldForBatch(MonotonicTime began, void** tag, bool* ok);
   // Whether the caller must now Wake: nobody else has.
   bool MustWake() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Wake() ABSL_LOCKS_EXCLUDED(mutex_);
@@ -134,6 +136,8 @@ class CqLoop : public Loop {
   MonotonicTime woken_;  // when the turn began
   bool expected_ = false;
   Patience patience_;
+  MonotonicTime concurrent_at_ = kLongAgo;  // when a turn last had several requests
+  Patience yield_backoff_;
 
   // From other threads.
   Mutex mutex_;
