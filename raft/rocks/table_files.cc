@@ -40,6 +40,7 @@ class OpenFile : public PieceSource {
     size_t read = 0;
     int error = ReadInto(offset, bytes, out->data(), &read);
     out->resize(read);
+    ReadAheadOf(offset, bytes);
     return error;
   }
 
@@ -64,8 +65,19 @@ class OpenFile : public PieceSource {
   }
 
  private:
+  // RocksDB disables the kernel's readahead. A large piece that continues the previous one belongs
+  // to a long scan, so the disk reads on while the loop processes it.
+  void ReadAheadOf(uint64_t offset, size_t bytes) const {
+    constexpr uint64_t kLargeBytes = 256 << 10, kAheadBytes = 2 << 20;
+    if (bytes < kLargeBytes) return;
+    uint64_t before = last_large_offset_.exchange(offset);
+    if (before >= offset || offset - before > 2 * kAheadBytes) return;
+    (void)posix_fadvise(fd_, static_cast<off_t>(offset + bytes), kAheadBytes, POSIX_FADV_WILLNEED);
+  }
+
   const int fd_;
   const std::string name_;
+  mutable std::atomic<uint64_t> last_large_offset_ = UINT64_MAX;
 };
 
 class TableFile : public rocksdb::FSRandomAccessFile {
