@@ -2,6 +2,7 @@
 
 #include <grpcpp/security/credentials.h>
 #include <openssl/err.h>
+#include <openssl/pem.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -81,6 +82,24 @@ std::string UseCertificate(Material* material) {
   return VerifyChain(X509_PURPOSE_SSL_CLIENT, material);
 }
 
+// OpenSSL ends a chain at an intermediate CA only if that has explicit trust settings, and gRPC has
+// no option for partial chains. Returns the certificate as PEM.
+std::string MakeAnchor(X509* ca, const std::vector<Certificate>& all) {
+  Bio out(BIO_new(BIO_s_mem()));
+  auto issued = [ca](const Certificate& other) {
+    return X509_check_issued(other.get(), ca) == X509_V_OK;
+  };
+  if (std::any_of(all.begin(), all.end(), issued)) {
+    PEM_write_bio_X509(out.get(), ca);
+  } else {
+    for (int use : {NID_server_auth, NID_client_auth}) X509_add1_trust_object(ca, OBJ_nid2obj(use));
+    PEM_write_bio_X509_AUX(out.get(), ca);
+  }
+  char* text = nullptr;
+  auto bytes = static_cast<size_t>(BIO_get_mem_data(out.get(), &text));
+  return {text, bytes};
+}
+
 std::string MakeContext(Material* material) {
   SSL_CTX* context = SSL_CTX_new(TLS_method());
   if (context == nullptr) return "ca.crt cannot be used: OpenSSL failed to initialise";
@@ -94,6 +113,7 @@ std::string MakeContext(Material* material) {
   SSL_CTX_set_num_tickets(context, 0);
   std::vector<Certificate> authorities = ParseCertificates(material->ca);
   for (const Certificate& ca : authorities) {
+    material->anchors += MakeAnchor(ca.get(), authorities);
     X509_STORE_add_cert(SSL_CTX_get_cert_store(context), ca.get());
     material->trusted_keys.push_back(KeyHashOf(ca.get()));
   }
@@ -155,7 +175,7 @@ std::shared_ptr<grpc::ChannelCredentials> TlsFiles::CredentialsFor(const std::st
   // A store's loops must not wait for the disk: its main thread reloads.
   if (store_host_.empty()) Reload();
   auto material = current();
-  return grpc::SslCredentials({material->ca, material->key, material->certificate});
+  return grpc::SslCredentials({material->anchors, material->key, material->certificate});
 }
 
 }  // namespace kvd::tls

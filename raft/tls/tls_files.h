@@ -24,6 +24,7 @@ struct Material {
   std::vector<uint64_t> chain_keys, trusted_keys;
   // For connections outside of gRPC, as client or server. Verifies certificates that peers show.
   std::shared_ptr<SSL_CTX> context;
+  std::string anchors;  // `ca` for gRPC, with intermediate CAs marked as trusted
 };
 
 class TlsFiles : public ChannelSecurity {

@@ -44,7 +44,7 @@ class FetchedCredentials : public grpc::ServerCredentials {
     if (now == self->given_) return GRPC_SSL_CERTIFICATE_CONFIG_RELOAD_UNCHANGED;
     self->given_ = now;
     grpc_ssl_pem_key_cert_pair pair = {now->key.c_str(), now->certificate.c_str()};
-    *config = grpc_ssl_server_certificate_config_create(now->ca.c_str(), &pair, 1);
+    *config = grpc_ssl_server_certificate_config_create(now->anchors.c_str(), &pair, 1);
     return GRPC_SSL_CERTIFICATE_CONFIG_RELOAD_NEW;
   }
 
