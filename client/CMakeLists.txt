@@ -80,7 +80,7 @@ kvd_folder(kvctl/common
   PRIVATE_DEPS kvd_client_lib_kv)
 
 # Commands for users, roles and certificates.
-kvd_folder(kvctl/auth PRIVATE_DEPS kvd_client_kvctl_common kvd_client_kvctl_text)
+kvd_folder(kvctl/auth PRIVATE_DEPS kvd_client_kvctl_common kvd_client_kvctl_text kvd_client_tools_etcd_import)
 
 # Commands for stores, groups, shards and repairs.
 kvd_folder(kvctl/cluster DEPS kvd_client_kvctl_common PRIVATE_DEPS kvd_client_kvctl_text)

@@ -299,3 +299,21 @@ groups:
           summary: "The stores retain every version since the pin's timestamp, so deletes and overwrites free no disk space. Release the pin with kvctl backup pins --release, or cancel the job that holds it."
           command: "kvctl backup pins"
           runbook: "runbook.md#pinholdshistory"
+      - alert: KeyspaceQuota
+        expr: max by (job) (kvd_trouble{trouble="keyspace-quota"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "An etcd keyspace uses at least 90 % of its quota. At the quota it accepts only reads, deletes and compactions. Compact it with etcdctl compact, or raise the quota."
+          command: "kvctl etcd keyspace list"
+          runbook: "runbook.md#keyspacequota"
+      - alert: KeyspacePort
+        expr: max by (job) (kvd_trouble{trouble="keyspace-port"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A store cannot listen on the port of an etcd keyspace. Free the port, or choose another one with kvctl etcd keyspace set."
+          command: "kvctl etcd keyspace list"
+          runbook: "runbook.md#keyspaceport"

@@ -27,8 +27,12 @@ const std::string& FirstKey(const v1::BatchRequest& request) {
 // Their records are together, in the stores' own keys.
 const std::string& FirstKey(const v1::LeaseRequest&) { return OwnKeysStart(); }
 
-const std::string& FirstKey(const v1::EtcdWriteRequest&) { return EtcdRange().start; }
-const std::string& FirstKey(const v1::EtcdReadRequest&) { return EtcdRange().start; }
+const std::string& OrDefaultKeyspace(const std::string& prefix) {
+  static const std::string default_prefix(kEtcdPrefix);
+  return prefix.empty() ? default_prefix : prefix;
+}
+const std::string& FirstKey(const v1::EtcdWriteRequest& r) { return OrDefaultKeyspace(r.prefix()); }
+const std::string& FirstKey(const v1::EtcdReadRequest& r) { return OrDefaultKeyspace(r.prefix()); }
 
 // Any other request has one key, a range, or a start.
 template <class Request>

@@ -22,6 +22,7 @@ namespace kvd {
 //   9  bulk changes, range tombstones and blob files
 //  10  leases that are shorter than the election timeout, follower reads; large transactions, jobs
 //      in Python
+//  11  named etcd keyspaces, the index of etcd's keys, user names with any characters
 inline constexpr uint32_t kFirstClusterVersion = 1;
 inline constexpr uint32_t kAccessClusterVersion = 6;
 inline constexpr uint32_t kEtcdClusterVersion = 7;
@@ -30,7 +31,8 @@ inline constexpr uint32_t kBulkClusterVersion = 9;
 inline constexpr uint32_t kShortLeaseClusterVersion = 10;
 inline constexpr uint32_t kLargeBatchClusterVersion = 10;
 inline constexpr uint32_t kPythonJobClusterVersion = 10;
-inline constexpr uint32_t kProgramClusterVersion = 10;
+inline constexpr uint32_t kKeyspacesClusterVersion = 11;
+inline constexpr uint32_t kProgramClusterVersion = 11;
 
 struct ClusterIdentity {
   uint32_t version = kFirstClusterVersion;  // in force

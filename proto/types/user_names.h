@@ -8,6 +8,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "proto/util/bytes.h"
+#include "proto/util/utf8.h"
 
 namespace kvd {
 
@@ -15,21 +16,32 @@ namespace kvd {
 inline constexpr char kStoreUser[] = "kvd-store";
 // The built-in role with all rights.
 inline constexpr char kAdminRole[] = "admin";
-inline constexpr size_t kUserNameBytesMax = 64;
+inline constexpr size_t kUserNameBytesMax = 256;
 
-// INVALID_ARGUMENT, beginning with `field`, unless a user or a role may have this name.
-inline absl::Status CheckUserName(const char* field, const std::string& name) {
+// Whether the name is valid before cluster version 11, and as part of a file name or a token.
+inline bool IsPlainUserName(const std::string& name) {
   auto allowed = [](unsigned char c) {
     return absl::ascii_isalnum(c) || c == '.' || c == '_' || c == '-' || c == '@';
   };
+  return name.size() <= 64 && std::all_of(name.begin(), name.end(), allowed);
+}
+
+// INVALID_ARGUMENT, beginning with `field`, unless a user or a role may have this name.
+inline absl::Status CheckUserName(const char* field, const std::string& name) {
   if (name == kStoreUser)
     return absl::InvalidArgumentError(absl::StrCat(field, " ", name, " is reserved for stores"));
-  if (!name.empty() && name.size() <= kUserNameBytesMax &&
-      std::all_of(name.begin(), name.end(), allowed))
+  if (!name.empty() && name.size() <= kUserNameBytesMax && IsUtf8(name) &&
+      std::none_of(name.begin(), name.end(), absl::ascii_iscntrl))
     return absl::OkStatus();
   return absl::InvalidArgumentError(absl::StrCat(field, " ", Printable(name), " must have 1 to ",
                                                  kUserNameBytesMax,
-                                                 " letters, digits and . _ - @"));
+                                                 " bytes of UTF-8 without control characters"));
+}
+
+inline absl::Status CheckPlainUserName(const char* field, const std::string& name) {
+  if (!name.empty() && IsPlainUserName(name)) return CheckUserName(field, name);
+  return absl::InvalidArgumentError(
+      absl::StrCat(field, " ", Printable(name), " must have 1 to 64 letters, digits and . _ - @"));
 }
 
 }  // namespace kvd

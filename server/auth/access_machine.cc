@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "proto/types/error.h"
+#include "proto/types/user_names.h"
 #include "server/auth/change.h"
 #include "server/storage/records/message_record.h"
 
@@ -39,6 +40,15 @@ absl::Status Redeem(const Invitation& shown, AccessRecord* record) {
       "store join-token");
 }
 
+absl::Status CheckBeforeVersion11(const v1::ChangeAccessRequest& change) {
+  for (const auto* name :
+       {&change.set_user().name(), &change.grant().name(), &change.revoke().name()}) {
+    if (!IsPlainUserName(*name))
+      return CheckPlainUserName("before cluster version 11, name", *name);
+  }
+  return absl::OkStatus();
+}
+
 absl::Status Execute(const AccessCommand& command, Timestamp now, AccessRecord* record) {
   auto* all = record->mutable_invitations();
   auto expired = [now](const Invitation& one) { return Timestamp(one.ends()) <= now; };
@@ -47,7 +57,12 @@ absl::Status Execute(const AccessCommand& command, Timestamp now, AccessRecord* 
   record->set_revision(now.value());
   if (!command.has_change()) return Redeem(command.invitation(), record);
   if (command.change().has_invite_seconds()) return Invite(command, now, record);
-  return ApplyChange(command.change(), record->mutable_rules());
+  v1::ChangeAccessRequest change = command.change();
+  if (!command.version_11()) {
+    if (absl::Status valid = CheckBeforeVersion11(change); !valid.ok()) return valid;
+    if (change.has_set_user()) change.mutable_set_user()->clear_etcd_keyspace();
+  }
+  return ApplyChange(change, record->mutable_rules());
 }
 
 }  // namespace

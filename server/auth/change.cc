@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
+#include "proto/types/etcd_keyspace.h"
 #include "proto/types/user_names.h"
 #include "proto/util/limits.h"
 #include "server/auth/secrets.h"
@@ -85,7 +86,8 @@ absl::Status SetUser(const Change::SetUser& set, All* all) {
   }
   if (set.has_requests_per_second()) user->set_requests_per_second(set.requests_per_second());
   if (set.has_bytes_per_second()) user->set_bytes_per_second(set.bytes_per_second());
-  return absl::OkStatus();
+  if (set.has_etcd_keyspace()) user->set_etcd_keyspace(set.etcd_keyspace());
+  return set.etcd_keyspace().empty() ? absl::OkStatus() : CheckKeyspaceName(set.etcd_keyspace());
 }
 
 // Gives the rights that `named` has, or takes them.
@@ -116,6 +118,13 @@ absl::Status SetRights(const v1::Role& named, bool give, All* all) {
 }
 
 absl::Status Enable(bool on, All* all) {
+  for (const v1::User& user : all->users()) {
+    if (on || !all->enabled() || user.etcd_keyspace().empty()) continue;
+    return absl::FailedPreconditionError(
+        absl::StrCat("without authentication, the clients of user ", user.name(),
+                     " would reach the default etcd keyspace instead of ", user.etcd_keyspace(),
+                     ": first clear the user's keyspace with kvctl user set --etcd-keyspace ''"));
+  }
   all->set_enabled(on);
   if (!on || HasAdmin(*all) || Has(all->users(), kAdminRole)) return absl::OkStatus();
   Change::SetUser admin;

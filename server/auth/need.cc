@@ -190,12 +190,12 @@ Table* MakeTable() {
   AddRows<StatusRequest, StartVerificationRequest, GetVerificationRequest, ListTroublesRequest,
           ListStoresRequest, ListGroupsRequest, QueryRequest, DescribeShardRequest,
           ListConfigsRequest, ListOperationsRequest, ListSettingsRequest, ExplainRequest,
-          PinRequest, ShowAccessRequest, ListReplicasRequest, GetLoadRequest>(Level::kAdmin, kReads,
-                                                                              table);
+          PinRequest, ShowAccessRequest, ListReplicasRequest, GetLoadRequest,
+          ListEtcdKeyspacesRequest>(Level::kAdmin, kReads, table);
   AddRows<TransferLeadershipRequest, ChangeMembershipRequest, RecoverGroupRequest, BeginRequest,
           CancelRequest, SetStoreStateRequest, SetSettingRequest, ScatterRequest,
-          SetStoreLabelRequest, SetJobSettingRequest, ChangeAccessRequest>(Level::kAdmin, kChanges,
-                                                                           table);
+          SetStoreLabelRequest, SetJobSettingRequest, ChangeAccessRequest,
+          ChangeEtcdKeyspaceRequest>(Level::kAdmin, kChanges, table);
   AddRows<JoinRequest>(Level::kStore, kChanges, table);
   return table;
 }

@@ -18,10 +18,11 @@ namespace kvd::service {
 struct Peer {
   std::string address;
   bool tls = false;
-  std::string certified;    // common name of its verified certificate; empty: it showed none
-  std::string token;        // decides in place of the certificate
-  MonotonicTime began;      // the token must have been valid then
-  bool needs_name = false;  // refused if anonymous, even with --tls-anonymous
+  bool has_certificate = false;  // a verified one, even without a common name
+  std::string certified;         // common name of its verified certificate; empty: it showed none
+  std::string token;             // decides in place of the certificate
+  MonotonicTime began;           // the token must have been valid then
+  bool needs_name = false;       // refused if anonymous, even with --tls-anonymous
 
   // What the rules of one generation make of the above.
   uint64_t generation = 0;
@@ -29,6 +30,7 @@ struct Peer {
   acl::Level level = acl::Level::kAnybody;    // calls up to this level need no further check
   std::shared_ptr<const acl::Rights> rights;  // null unless it is a user, and users are on
   absl::Status refusal;                       // of other calls, without `rights`
+  std::string etcd_keyspace;                  // of its user; empty: any
   std::string audit_fields;
 };
 

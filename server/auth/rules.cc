@@ -41,6 +41,7 @@ std::string KeysOf(const Use& use) {
 Rights::Rights(const v1::User& user, const std::map<std::string, const v1::Role*>& roles)
     : name_(user.name()),
       password_hash_(user.password_hash()),
+      etcd_keyspace_(user.etcd_keyspace()),
       requests_(user.requests_per_second()),
       bytes_(user.bytes_per_second()) {
   for (const std::string& name : user.roles()) {
@@ -150,7 +151,9 @@ const Rights* Rules::Find(const std::string& user) const {
 }
 
 std::string Rules::MakeToken(const Rights& user, uint64_t end_ms) const {
-  std::string claim = absl::StrCat(user.name(), ":", end_ms, ":");
+  std::string name =
+      IsPlainUserName(user.name()) ? user.name() : "%" + absl::WebSafeBase64Escape(user.name());
+  std::string claim = absl::StrCat(name, ":", end_ms, ":");
   return claim + absl::BytesToHexString(Sign(token_key_, claim + user.password_hash()));
 }
 
@@ -158,7 +161,10 @@ const Rights* Rules::FindByToken(const std::string& token, uint64_t now_ms) cons
   std::vector<std::string> parts = absl::StrSplit(token, absl::MaxSplits(':', 2));
   uint64_t end_ms = 0;
   if (parts.size() != 3 || !absl::SimpleAtoi(parts[1], &end_ms) || end_ms <= now_ms) return nullptr;
-  const Rights* user = Find(parts[0]);
+  std::string name = parts[0];
+  if (name.starts_with('%') && !absl::WebSafeBase64Unescape(parts[0].substr(1), &name))
+    return nullptr;
+  const Rights* user = Find(name);
   if (user == nullptr || user->password_hash().empty()) return nullptr;
   return SameSecret(token, MakeToken(*user, end_ms)) ? user : nullptr;
 }

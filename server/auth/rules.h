@@ -3,6 +3,7 @@
 //
 //   token = user ":" end (decimal milliseconds) ":" hexadecimal signature of both and of the
 //           user's password hash
+//   user  = a plain name, or "%" and the name in base64url
 #pragma once
 
 #include <array>
@@ -34,6 +35,7 @@ class Rights {
 
   const std::string& name() const { return name_; }
   const std::string& password_hash() const { return password_hash_; }
+  const std::string& etcd_keyspace() const { return etcd_keyspace_; }
   bool admin() const { return admin_; }
   const std::vector<KeyRange>& ranges(Right right) const {
     return ranges_[static_cast<size_t>(right)];
@@ -49,6 +51,7 @@ class Rights {
 
   const std::string name_;
   const std::string password_hash_;
+  const std::string etcd_keyspace_;
   bool admin_ = false;
   std::array<std::vector<KeyRange>, 3> ranges_;  // by Right; in order, with gaps between them
   mutable RateLimit requests_;

@@ -22,6 +22,7 @@ class GateGuard : public etcd::Guard {
   absl::Status Recheck(service::Peer* peer, const acl::Need& need) override {
     return gate_->Recheck(peer, need);
   }
+  void Resolve(service::Peer* peer) const override { gate_->Resolve(peer); }
   bool Outdated(const service::Peer& peer) const override { return gate_->Outdated(peer); }
   void CountBytes(const service::Peer& peer, const etcd::Message& message) const override {
     gate_->CountBytes(peer, message);
@@ -41,15 +42,20 @@ class OwnStore : public etcd::StorePort {
                                      milliseconds(1500), std::move(done));
   }
   const client::Routing& routing() const override { return sources_.node->routing(); }
-  void MoveLeader(StoreId to, std::function<void(const absl::Status&)> done) override {
+  void MoveLeader(const std::string& prefix, StoreId to,
+                  std::function<void(const absl::Status&)> done) override {
     auto request = std::make_shared<v1::TransferLeadershipRequest>();
-    request->set_group_id(sources_.node->router().Find(kEtcdPrefix).group.value());
+    request->set_group_id(sources_.node->router().Find(prefix).group.value());
     request->set_store_id(to.value());
     services_->cluster().Transfer(request.get(),
                                   [request, done](const auto& status, auto*) { done(status); });
   }
   bool LacksRoom() const override { return sources_.disk->guard().state() != DiskState::kOk; }
 
+  std::shared_ptr<const acl::Rules> rules() const override {
+    const node::RulesCopy* copy = sources_.security->policy().rules;
+    return copy != nullptr ? copy->rules() : nullptr;
+  }
   bool UsersAreOn() const override {
     const node::RulesCopy* copy = sources_.security->policy().rules;
     return copy != nullptr && (copy->rules()->enabled() || !copy->Trusted(sources_.loop->Now()));

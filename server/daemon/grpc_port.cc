@@ -24,7 +24,6 @@ GrpcPort::GrpcPort(std::unique_ptr<Listener> listener) : listener_(std::move(lis
   // gRPC's own service has threads that would poll the loops' connections; ours runs on the loop.
   grpc::EnableDefaultHealthCheckService(false);
   builder_ = std::make_unique<grpc::ServerBuilder>();
-  ApplyLimits(*builder_);
 }
 
 absl::Status GrpcPort::TakeEtcd(const std::string& listen) {
@@ -34,12 +33,9 @@ absl::Status GrpcPort::TakeEtcd(const std::string& listen) {
         "--etcd-listen ", listen, " cannot be used: ", std::string(bound.status().message())));
   }
   etcd_listener_ = *std::move(bound);
+  etcd_listener_->set_keyspaces(&keyspaces_);
+  listener_->set_keyspaces(&keyspaces_);
   return absl::OkStatus();
-}
-
-void GrpcPort::set_etcd_http(std::function<void(int fd)> take) {
-  KVD_CHECK(etcd_listener_ != nullptr);
-  etcd_listener_->set_http(std::move(take));
 }
 
 std::unique_ptr<grpc::ServerCompletionQueue> GrpcPort::AddQueue() {
@@ -49,6 +45,8 @@ std::unique_ptr<grpc::ServerCompletionQueue> GrpcPort::AddQueue() {
 absl::Status GrpcPort::Serve(const std::vector<grpc::Service*>& services,
                              const service::PortSecurity& security) {
   for (grpc::Service* service : services) builder_->RegisterService(service);
+  ApplyLimits(*builder_, {.streams_max = etcd_listener_ != nullptr ? ListenerLimits::kEtcdStreamsMax
+                                                                   : ListenerLimits::kStreamsMax});
   listener_->AddTo(*builder_, security);
   if (etcd_listener_ != nullptr) etcd_listener_->AddTo(*builder_, security);
   server_ = builder_->BuildAndStart();

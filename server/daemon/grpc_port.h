@@ -23,9 +23,9 @@ class GrpcPort {
   // Takes a second port, for clients of etcd's API; the same server answers on it. Before Serve.
   // The error names the flag.
   absl::Status TakeEtcd(const std::string& listen);
-  // `take` gets the HTTP/1 connections of that port, on its listener's thread and until Stop, and
-  // owns their descriptors. Before Serve. Requires: TakeEtcd gave OK.
-  void set_etcd_http(std::function<void(int fd)> take);
+  // Null until TakeEtcd has succeeded.
+  Listener* etcd_listener() const { return etcd_listener_.get(); }
+  const service::ConnectionKeyspaces* keyspaces() const { return &keyspaces_; }
 
   // Where a loop gets its calls from: one for each loop that answers any. Before Serve.
   std::unique_ptr<grpc::ServerCompletionQueue> AddQueue();
@@ -40,6 +40,7 @@ class GrpcPort {
  private:
   explicit GrpcPort(std::unique_ptr<Listener> listener);
 
+  service::ConnectionKeyspaces keyspaces_;
   std::unique_ptr<grpc::ServerBuilder> builder_;  // null once it has built
   std::unique_ptr<grpc::Server> server_;
   const std::unique_ptr<Listener> listener_;

@@ -101,7 +101,10 @@ absl::Status Server::Parts::Serve(std::unique_ptr<service::HttpServer> http) {
   jobs = *std::move(created);
   absl::Status connected = security->Connect(on, &store->node()->caller(), files.get());
   if (!connected.ok()) return connected;
-  store->node()->on_report = [this](auto* report) { security->FillReport(report); };
+  store->node()->on_report = [this](auto* report) {
+    security->FillReport(report);
+    if (etcd != nullptr) etcd->FillReport(report);
+  };
   StoreServices::Sources sources{on,
                                  loops.get(),
                                  store->node(),
@@ -119,7 +122,7 @@ absl::Status Server::Parts::Serve(std::unique_ptr<service::HttpServer> http) {
   store->on_serves = [this](bool serves) { services->SetServing(serves); };
   std::vector<grpc::Service*> all = services->all();
   if (!options.etcd.listen.empty()) {
-    etcd = std::make_unique<StoreEtcd>(options, sources, services.get());
+    etcd = std::make_unique<StoreEtcd>(options, sources, services.get(), port.get());
     all.push_back(etcd->service());
     absl::Status opened =
         etcd->OpenGateway(port.get(), security->ports(), [this] { return pages->RenderMetrics(); });
@@ -161,6 +164,7 @@ void Server::Parts::CollectMetrics() {
   CollectCluster(store->node(), services->cluster(), &metrics);
   jobs->Collect(&metrics);
   security->Collect(&metrics);
+  if (etcd != nullptr) etcd->Collect(&metrics);
 }
 
 // After a start that failed: what is under way ends while everything is still there.

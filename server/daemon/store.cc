@@ -86,6 +86,7 @@ Store::Store(const Environment& e)
 }
 
 absl::Status Store::Start() {
+  node_.groups().on_keyspace_erased = [this](GroupId group) { disk_.CompactErased(group); };
   auto logs = environment_.databases->TakeLogs();
   if (!logs.ok()) return logs.status();
   disk_.Start(&hosts_, environment_.group_loops);

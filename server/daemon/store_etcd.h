@@ -17,7 +17,7 @@ class StoreEtcd {
  public:
   // All given outlive it.
   StoreEtcd(const ServerOptions& options, const StoreServices::Sources& sources,
-            StoreServices* services);
+            StoreServices* services, GrpcPort* port);
   ~StoreEtcd();
 
   // For the server, which runs before Start.
@@ -32,6 +32,10 @@ class StoreEtcd {
   void Start(grpc::ServerCompletionQueue* queue);
   // Ends all calls. On the store's loop, before the other services and the node stop.
   void Stop();
+
+  // Both on the store's loop.
+  void FillReport(internal::v1::ReportRequest* report) const;
+  void Collect(service::Metrics* metrics);
 
  private:
   struct Parts;

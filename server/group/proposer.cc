@@ -8,6 +8,7 @@
 #include "proto/util/limits.h"
 #include "raft/runtime/running_loop.h"
 #include "server/group/command_proposal.h"
+#include "server/group/handlers/etcd_handler.h"
 
 namespace kvd::shard {
 namespace {
@@ -98,6 +99,7 @@ void Proposer::Propose(Command&& command, CommandCallback callback) {
   size_t written = encoded.size() * (command.kind == CommandKind::kOutput ? 2 : 1);
   for (const CheckedBlock& block : std::as_const(command).output->blocks) written += block.bytes;
   absl::Status space = CheckDisk(command, written);
+  space.Update(EtcdHandler::CheckAdmitted(replica_.meta.etcd, command));
   if (!space.ok()) return callback(std::move(space));
   std::unique_ptr<raft::Proposal> proposal = std::make_unique<CommandProposal>(std::move(callback));
   absl::Status accepted = replica_.host->Propose(replica_.group, std::move(encoded), &proposal);

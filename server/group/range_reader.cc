@@ -178,12 +178,11 @@ absl::Status RangeReader::SearchAttempt(RangeRead* read) const {
 absl::StatusOr<bool> RangeReader::ListEtcdRanges(RangeRead* read) const {
   Command& command = read->command;
   if (!read->lister) {
-    read->lister.emplace(command.etcd->operation(),
-                         (kRequestBytesMax - command.payload.size()) / 2);
+    read->lister.emplace(*command.etcd, (kRequestBytesMax - command.payload.size()) / 2);
   }
   if (!read->lister->done()) {
     etcd::KeyspaceReader reader(replica_.engine, replica_.group, &replica_.meta.etcd, nullptr,
-                                SettledIn(EtcdRange()));
+                                SettledIn(EtcdRegion()));
     absl::Status listed = read->lister->ReadPage(reader);
     if (!listed.ok()) return listed;
   }

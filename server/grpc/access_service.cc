@@ -64,12 +64,18 @@ void AccessService::Stop() {
 }
 
 void AccessService::Hash(std::function<absl::Status()> work, const Gate::Done& done) {
-  constexpr size_t kHashingMax = 16;
-  if (hashing_ >= kHashingMax) return done(BusyError("too many password checks are pending", 500));
+  constexpr size_t kHashingMax = 4'096;
+  constexpr Duration kWaitMax = std::chrono::seconds(5);
+  absl::Status busy = BusyError("too many password checks are pending", 500);
+  if (hashing_ >= kHashingMax) return done(busy);
+  auto unless_late = [work = std::move(work), busy,
+                      end = std::chrono::steady_clock::now() + kWaitMax] {
+    return std::chrono::steady_clock::now() < end ? work() : busy;
+  };
   if (worker_ == nullptr) worker_ = std::make_unique<ThreadWorker>();
   ++hashing_;
-  worker_->Run(
-      std::make_unique<HashJob>(loop_, std::move(work), [this, done](const absl::Status& status) {
+  worker_->Run(std::make_unique<HashJob>(
+      loop_, std::move(unless_late), [this, done](const absl::Status& status) {
         --hashing_;
         done(stopped_ ? absl::UnavailableError("the store is stopping") : status);
       }));
@@ -84,9 +90,9 @@ void AccessService::Login(const Peer& peer, const v1::LoginRequest& request,
         nullptr);
   auto rules = policy_.rules->rules();
   const acl::Rights* user = rules->Find(request.user());
-  auto check = [hash = user != nullptr ? user->password_hash() : "",
+  auto check = [this, now = loop_->Now(), hash = user != nullptr ? user->password_hash() : "",
                 password = request.password()] {
-    return acl::MatchesPassword(hash, password)
+    return passwords_.Matches(hash, password, now)
                ? absl::OkStatus()
                : absl::UnauthenticatedError("wrong user or password");
   };

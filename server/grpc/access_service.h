@@ -8,6 +8,7 @@
 #include "kvd/internal/v1/rules.pb.h"
 #include "kvd/v1/access.grpc.pb.h"
 #include "raft/runtime/thread_worker.h"
+#include "server/auth/password_cache.h"
 #include "server/grpc/auth/gate.h"
 
 namespace kvd::service {
@@ -42,6 +43,7 @@ class AccessService {
   v1::Access::AsyncService service_;
   bool stopped_ = false;
   size_t hashing_ = 0;
+  acl::PasswordCache passwords_;          // the worker's
   std::unique_ptr<ThreadWorker> worker_;  // made for the first password
 };
 

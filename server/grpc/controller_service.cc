@@ -21,7 +21,8 @@ namespace kvd::service {
               if (!told.ok()) return answer(told.status(), nullptr);                         \
               answer(absl::OkStatus(), told->mutable_##field());                             \
             },                                                                               \
-            std::is_same_v<v1::Method##Request, v1::BeginRequest>);                          \
+            std::is_same_v<v1::Method##Request, v1::BeginRequest> ||                         \
+                std::is_same_v<v1::Method##Request, v1::ChangeEtcdKeyspaceRequest>);         \
       })
 
 void ControllerService::Start(grpc::ServerCompletionQueue* queue, Gate* gate) {
@@ -42,6 +43,8 @@ void ControllerService::Start(grpc::ServerCompletionQueue* queue, Gate* gate) {
   KVD_UNARY(Explain, explain);
   KVD_UNARY(SetStoreLabel, set_store_label);
   KVD_UNARY(Pin, pin);
+  KVD_UNARY(ListEtcdKeyspaces, list_keyspaces);
+  KVD_UNARY(ChangeEtcdKeyspace, change_keyspace);
 }
 
 #undef KVD_UNARY

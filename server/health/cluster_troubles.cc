@@ -236,6 +236,22 @@ void AddOperation(const ClusterView& view, OperationId id, const Operation& o,
                    obstacle == view.obstacles.end() ? "" : obstacle->second)));
 }
 
+void AddKeyspace(const v1::ListEtcdKeyspacesResponse::Entry& entry, std::vector<Trouble>* out) {
+  const std::string& name = entry.keyspace().name();
+  uint64_t quota = entry.keyspace().quota_bytes();
+  if (entry.keyspace().deleted()) return;
+  if (quota != 0 && entry.bytes() >= quota - quota / 10) {
+    out->push_back(MakeTrouble(TroubleKind::kKeyspaceQuota, {.name = name},
+                               absl::StrCat("keyspace ", name, " has ", entry.bytes(),
+                                            " bytes, and its quota is ", quota)));
+  }
+  if (!entry.port_errors().empty()) {
+    out->push_back(MakeTrouble(
+        TroubleKind::kKeyspacePort, {.name = name},
+        absl::StrCat("keyspace ", name, ": ", absl::StrJoin(entry.port_errors(), "; "))));
+  }
+}
+
 }  // namespace
 
 std::string ConditionOf(const ClusterView& view, StoreId id) {
@@ -279,6 +295,7 @@ std::vector<Trouble> TroublesOf(const ClusterView& view) {
     if (shardctrler::IsOpen(o.phase)) AddOperation(view, id, o, &out);
   }
   AddCertificates(view, &out);
+  for (const auto& entry : view.keyspaces.keyspaces()) AddKeyspace(entry, &out);
   if (state.identity().version < view.program_version) {
     out.push_back(
         MakeTrouble(TroubleKind::kUpgradeUnfinished, {},

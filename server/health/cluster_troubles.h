@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "kvd/v1/controller.pb.h"
 #include "server/health/trouble_table.h"
 #include "shardctrler/scheduler/scheduler.h"
 
@@ -35,6 +36,7 @@ struct ClusterView {
   std::map<OperationId, std::string> obstacles;
   // Of the stores that report a certificate and are not silent.
   std::map<StoreId, Authorities> authorities;
+  v1::ListEtcdKeyspacesResponse keyspaces;
   uint64_t now_ms = 0;  // since the Unix epoch, by the clock that operations are dated with
   uint32_t program_version = 0;  // cluster version that the leader's program serves
 };

@@ -158,6 +158,14 @@ constexpr std::array<TroubleInfo, kTroubleKinds> kTable = {{
      "disk space. Release the pin with kvctl backup pins --release, or cancel the job that holds "
      "it.",
      "kvctl backup pins", "1m", ""},
+    {Kind::kKeyspaceQuota, "keyspace-quota", kWarning, Scope::kCluster,
+     "An etcd keyspace uses at least 90 % of its quota. At the quota it accepts only reads, "
+     "deletes and compactions. Compact it with etcdctl compact, or raise the quota.",
+     "kvctl etcd keyspace list", "1m", ""},
+    {Kind::kKeyspacePort, "keyspace-port", kWarning, Scope::kCluster,
+     "A store cannot listen on the port of an etcd keyspace. Free the port, or choose another one "
+     "with kvctl etcd keyspace set.",
+     "kvctl etcd keyspace list", "1m", ""},
 }};
 
 constexpr bool InOrder() {

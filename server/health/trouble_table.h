@@ -51,8 +51,10 @@ enum class TroubleKind : uint8_t {
   kBackupStalled,
   kBackupOverdue,
   kPinHoldsHistory,
+  kKeyspaceQuota,
+  kKeyspacePort,
 };
-inline constexpr size_t kTroubleKinds = 33;
+inline constexpr size_t kTroubleKinds = 35;
 
 // What a trouble is about. The series of kvd_trouble, and so its alert, have a label for each part.
 enum class Scope : uint8_t {

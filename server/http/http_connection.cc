@@ -66,6 +66,7 @@ void HttpConnection::ParseRequest() {
 
 void HttpConnection::Dispatch(HttpRequest request) {
   request.peer = socket_->Peer();
+  request.peer.label = label_;
   const PortSecurity& security = context_->security;
   request.peer.lacks_certificate =
       !security.plain && !security.anonymous && !request.peer.certified_name;

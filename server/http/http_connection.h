@@ -26,8 +26,11 @@ class HttpConnection final : public std::enable_shared_from_this<HttpConnection>
     std::function<void(HttpConnection*)> on_change;
   };
 
-  HttpConnection(std::unique_ptr<HttpSocket> socket, const Context* context)
-      : context_(context), socket_(std::move(socket)), reader_(context->limits.body_bytes_max) {}
+  HttpConnection(std::unique_ptr<HttpSocket> socket, const Context* context, std::string label)
+      : context_(context),
+        label_(std::move(label)),
+        socket_(std::move(socket)),
+        reader_(context->limits.body_bytes_max) {}
 
   // Makes all progress that is possible now, and starts the I/O that is needed next. The pending
   // operations keep the connection alive until it closes.
@@ -67,6 +70,7 @@ class HttpConnection final : public std::enable_shared_from_this<HttpConnection>
   void Enter(State state);
 
   const Context* const context_;
+  const std::string label_;
   const std::unique_ptr<HttpSocket> socket_;
   HttpRequestReader reader_;
   State state_ = State::kReading;

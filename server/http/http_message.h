@@ -21,6 +21,7 @@ struct HttpPeer {
   // The port admits only clients with a certificate, and this client has none. Handlers decide
   // which paths such a client may use.
   bool lacks_certificate = false;
+  std::string label;  // of the connection: see HttpServer::Take
 };
 
 struct HttpRequest {

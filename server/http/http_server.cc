@@ -19,7 +19,7 @@ absl::StatusOr<std::unique_ptr<HttpServer>> HttpServer::Start(const char* thread
   }
   std::unique_ptr<HttpServer> server(new HttpServer(*loop, std::move(security), limits));
   (*loop)->Post([self = server.get(), sockets] {
-    self->context_.loop->Listen(sockets, [self](int fd) { self->Add(fd); });
+    self->context_.loop->Listen(sockets, [self](int fd) { self->Add(fd, ""); });
   });
   return server;
 }
@@ -38,13 +38,13 @@ void HttpServer::Serve(std::unique_ptr<HttpHandler> handler) {
   context_.loop->Post([this, shared] { context_.handler = std::move(*shared); });
 }
 
-void HttpServer::Take(int fd) {
+void HttpServer::Take(int fd, const std::string& label) {
   // Closes the descriptor if the server has stopped and the task never runs.
   std::shared_ptr<int> owner(new int(fd), [](const int* owned) {
     if (*owned >= 0) close(*owned);
     delete owned;
   });
-  context_.loop->Post([this, owner] { Add(std::exchange(*owner, -1)); });
+  context_.loop->Post([this, owner, label] { Add(std::exchange(*owner, -1), label); });
 }
 
 void HttpServer::Stop() {
@@ -56,11 +56,11 @@ void HttpServer::Stop() {
   context_.loop->Join();
 }
 
-void HttpServer::Add(int fd) {
+void HttpServer::Add(int fd, const std::string& label) {
   if (context_.handler == nullptr) return TurnAway(fd);
   std::unique_ptr<HttpSocket> socket = context_.loop->Adopt(fd, &context_.security);
   if (socket == nullptr) return;
-  auto connection = std::make_shared<HttpConnection>(std::move(socket), &context_);
+  auto connection = std::make_shared<HttpConnection>(std::move(socket), &context_, label);
   entries_[connection.get()] = {connection};
   connection->Advance();
 }

@@ -26,7 +26,8 @@ class HttpServer {
   void Serve(std::unique_ptr<HttpHandler> handler);
   // Takes ownership of a non-blocking connection that another listener has accepted and not read
   // from. That listener is responsible for limiting their number. Thread-safe.
-  void Take(int fd);
+  // Its requests carry `label`.
+  void Take(int fd, const std::string& label = "");
   // Closes all sockets, destroys all tasks and waits for the thread. From one thread only.
   void Stop();
 
@@ -37,7 +38,7 @@ class HttpServer {
   };
 
   HttpServer(std::shared_ptr<HttpLoop> loop, PortSecurity security, const HttpLimits& limits);
-  void Add(int fd);
+  void Add(int fd, const std::string& label);
   void OnChange(HttpConnection* connection);
   void ShedLoad(const HttpConnection* spared);
 

@@ -53,8 +53,8 @@ Node::Node(Loop* loop, raft::HostSet* host, Groups* groups, StoreCaller* caller,
     local->group->on_shards_changed = [dispatcher] { dispatcher->OnShardsChanged(); };
     local->group->on_leader_known = [dispatcher, id] { dispatcher->OnLeaderKnown(id); };
     local->group->on_changes = [dispatcher, id] { dispatcher->OnChanges(id); };
-    local->group->on_revision = [dispatcher](int64_t revision) {
-      dispatcher->OnRevision(revision);
+    local->group->on_revision = [dispatcher, id](int64_t revision) {
+      dispatcher->OnRevision(id, revision);
     };
     local->group->on_transactions = [dispatcher, id] { dispatcher->TendTransactions(id); };
     if (local->machine != nullptr) {
@@ -153,6 +153,7 @@ void Node::Tick() {
   if (background_ != nullptr) background_->Tick();
   if (bulk_ != nullptr) bulk_->Tick();
   if (station_ != nullptr) station_->Tick();
+  if (keyspace_sync_.Tick(loop_->Now())) next_report_ = kLongAgo;
   if (loop_->Now() >= next_report_) Report();
   // The controller may be away, or be this store's own idea.
   if (loop_->Now() < next_standing_) return;
@@ -202,6 +203,7 @@ void Node::Report() {
                     request.mutable_report());
   request.mutable_report()->mutable_store_load()->set_quota_period_us(options_.quota_period_us);
   FillMembers(request.mutable_report());
+  keyspace_sync_.Fill(request.mutable_report()->mutable_keyspaces());
   request.mutable_report()->set_wanted_safe_point(WantedSafePoint().value());
   request.mutable_report()->set_issued(issued_->Highest().value());
   if (on_report) on_report(request.mutable_report());

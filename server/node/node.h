@@ -19,6 +19,7 @@
 #include "server/cluster/jobs/jobs_role.h"
 #include "server/cluster/replicas/groups.h"
 #include "server/cluster/replicas/importer.h"
+#include "server/cluster/replicas/keyspace_sync.h"
 #include "server/cluster/replicas/load_report.h"
 #include "server/cluster/routing/group_caller.h"
 #include "server/cluster/routing/routing.h"
@@ -226,6 +227,7 @@ class Node {
   std::unique_ptr<Importer> importer_;
   std::unique_ptr<IssuedTimestamps> issued_;
   LoadReport load_report_;
+  KeyspaceSync keyspace_sync_{groups_, &routing_};
   std::unique_ptr<NodeRouter> router_;
   std::vector<std::unique_ptr<Lane>> lanes_;
   std::unique_ptr<ControllerRole> controller_;

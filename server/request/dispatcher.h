@@ -84,7 +84,7 @@ class Dispatcher {
   // The same for a request of this store's to etcd's keyspace, which no client may send.
   void ExecuteEtcd(RequestItem item, ItemCallback done);
   // Reads that wait for a revision up to this one go on: DataGroup::on_revision.
-  void OnRevision(int64_t revision);
+  void OnRevision(GroupId group, int64_t revision);
 
   // The shards of a group here have changed, or an output is published: what was held may go on.
   void OnShardsChanged();
@@ -126,6 +126,7 @@ class Dispatcher {
     absl::Status late;  // what to say if it has waited in vain
   };
 
+  using AwaitingId = std::pair<GroupId, uint64_t>;
   struct Awaiting {
     RequestPtr request;
     int64_t revision = 0;
@@ -174,7 +175,7 @@ class Dispatcher {
   // dispatcher_etcd.cc
   // Whether the read waits for a revision.
   bool AwaitRevision(const RequestPtr& request, const Route& route);
-  void EndAwaiting(uint64_t id);
+  void EndAwaiting(AwaitingId id);
   absl::Status ReadEtcd(const RequestItem& item, const Route& route, ResponseItem* out) const;
 
   // dispatcher_read.cc
@@ -224,7 +225,7 @@ class Dispatcher {
   std::unique_ptr<lease::LeaseKeeper> leases_;
   std::deque<Held> held_;
   size_t held_bytes_ = 0;
-  std::map<uint64_t, Awaiting> awaiting_;
+  std::map<AwaitingId, Awaiting> awaiting_;
   uint64_t next_held_ = 1;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

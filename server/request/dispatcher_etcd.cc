@@ -22,13 +22,13 @@ bool Dispatcher::AwaitRevision(const RequestPtr& request, const Route& route) {
   const etcd::Keyspace& keyspace = route.here->meta().etcd;
   if (!keyspace.open() || revision <= keyspace.revision) return false;
   request->item.mutable_etcd_read()->clear_await_revision();
-  uint64_t id = next_held_++;
+  AwaitingId id{route.group, next_held_++};
   awaiting_[id] = {request, revision, loop_->After(kAwaitMax, [this, id] { EndAwaiting(id); })};
   return true;
 }
 
 // Not within the turn that applies the change, nor within the timer's own call.
-void Dispatcher::EndAwaiting(uint64_t id) {
+void Dispatcher::EndAwaiting(AwaitingId id) {
   auto awaiting = awaiting_.find(id);
   if (awaiting == awaiting_.end() || awaiting->second.revision == 0) return;
   awaiting->second.revision = 0;
@@ -37,9 +37,10 @@ void Dispatcher::EndAwaiting(uint64_t id) {
   });
 }
 
-void Dispatcher::OnRevision(int64_t revision) {
-  for (const auto& [id, awaiting] : awaiting_) {
-    if (awaiting.revision <= revision) EndAwaiting(id);
+void Dispatcher::OnRevision(GroupId group, int64_t revision) {
+  for (auto it = awaiting_.lower_bound({group, 0});
+       it != awaiting_.end() && it->first.first == group; ++it) {
+    if (it->second.revision <= revision) EndAwaiting(it->first);
   }
 }
 

@@ -17,7 +17,7 @@ namespace {
 // How much of a file a scan reads from the disk at a time.
 constexpr size_t kScanReadBytes = 32 << 10;
 
-// The same for a range of etcd's keyspace, which is read whole, for its count.
+// The same for a range of etcd's keyspace, which is usually long.
 constexpr size_t kEtcdRangeReadBytes = 512 << 10;
 
 // Clients that have tried for longer get their turn at a key earlier, up to this age.
@@ -121,6 +121,7 @@ void Dispatcher::ExecuteRead(const RequestPtr& request, const Route& route, bool
   auto spec = ToReadSpec(ReadOptionsOf(request->item));
   if (!spec.ok()) return Refuse(request->item, route, spec.status(), request->done);
   if (read_index) spec->mode = raft::ReadMode::kReadIndex;
+  if (request->item.etcd_read().any_staleness()) spec->staleness_max = Duration::max();
   spec->of_leader = request->item.multi_get().tell_unchanged();
   spec->on_follower = FollowerMayServe(*request, route);
   route.here->reads().Prepare(

@@ -9,6 +9,7 @@
 #include "absl/container/btree_set.h"
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/str_format.h"
+#include "shardctrler/scheduler/etcd_group.h"
 #include "shardctrler/scheduler/load.h"
 #include "shardctrler/scheduler/standing.h"
 
@@ -29,7 +30,8 @@ class Balance {
     std::vector<std::pair<double, GroupId>> weights;
     weights.reserve(state.groups().size());
     for (const auto& [id, group] : state.groups()) {
-      if (id == kControllerGroup || id == state.etcd_group() || group.state != GroupState::kServing)
+      if (id == kControllerGroup || state.etcd_groups().contains(id) ||
+          group.state != GroupState::kServing)
         continue;
       // It can neither give shards nor take them in.
       if (!standing_.HasMajority(id)) continue;
@@ -40,9 +42,10 @@ class Balance {
     }
     if (weights.size() < 2) return;
     if (load_ != nullptr) {
-      double total = WeightOf(load_->total()) - WeightOf(load_->Of(state.etcd_group()));
+      Amounts ordinary = OrdinaryAmounts(state, *load_);
+      double total = WeightOf(ordinary);
       bool settling = view.dwelling != nullptr && (view.dwelling->settling() || !shifts.empty());
-      double rates = WeightOf(Amounts{0, load_->total().load - load_->Of(state.etcd_group()).load});
+      double rates = WeightOf(Amounts{0, ordinary.load});
       slack_ = std::max(kSlack * total, settling ? kSettlingSlack * rates : 0) /
                static_cast<double>(weights.size());
     }

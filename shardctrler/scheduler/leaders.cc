@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "absl/container/flat_hash_map.h"
+#include "shardctrler/scheduler/busy_keyspaces.h"
 #include "shardctrler/scheduler/load.h"
 
 namespace kvd::shardctrler {
@@ -20,11 +21,23 @@ constexpr size_t kControllerWeight = 1;
 
 class Spreading {
  public:
-  Spreading(const State& state, const View& view)
-      : view_(view), balances_(state.settings()[Setting::kAutoBalance] != 0) {
+  // With `only_busy` it counts and moves only the `busy` groups. Otherwise it counts all groups,
+  // and moves the others.
+  Spreading(const State& state, const View& view, const std::set<GroupId>& busy, bool only_busy)
+      : view_(view),
+        balances_(state.settings()[Setting::kAutoBalance] != 0),
+        busy_(busy),
+        only_busy_(only_busy) {
     for (const auto& [id, store] : state.stores())
-      places_[id] = {kDataGroupWeight * view.load->LeadsOf(id), MayLead(id, store),
+      places_[id] = {only_busy ? 0 : kDataGroupWeight * view.load->LeadsOf(id), MayLead(id, store),
                      MayLead(id, store) && IsWell(id)};
+    if (only_busy) {
+      for (GroupId id : busy) {
+        auto place = places_.find(view.load->LeaderOf(id));
+        if (place != places_.end()) place->second.leads += kDataGroupWeight;
+      }
+      return;
+    }
     auto controller = view.load->leaders().find(kControllerGroup);
     if (controller != view.load->leaders().end() && places_.contains(controller->second))
       places_.at(controller->second).leads -= kDataGroupWeight - kControllerWeight;
@@ -43,7 +56,7 @@ class Spreading {
 
   // Where the group should rather be led.
   std::optional<Transfer> For(GroupId id, const Group& group, StoreId leader) {
-    if (group.state != GroupState::kServing || group.operation) return std::nullopt;
+    if (group.state != GroupState::kServing || group.operation || !Moves(id)) return std::nullopt;
     auto here = places_.find(leader);
     if (here == places_.end()) return std::nullopt;
     bool leaves = !here->second.may_keep;
@@ -105,8 +118,9 @@ class Spreading {
     if (!balances_) return possible;
     for (const auto& [id, leader] : view_.load->leaders()) {
       auto group = state.groups().find(id);
-      if (id == kControllerGroup || group == state.groups().end() || !places_.contains(leader) ||
-          group->second.state != GroupState::kServing || group->second.operation)
+      if (id == kControllerGroup || !Moves(id) || group == state.groups().end() ||
+          !places_.contains(leader) || group->second.state != GroupState::kServing ||
+          group->second.operation)
         continue;
       for (const Replica& replica : group->second.replicas) {
         if (replica.store != leader && places_.at(replica.store).may_get)
@@ -116,6 +130,7 @@ class Spreading {
     return possible;
   }
 
+  bool Moves(GroupId id) const { return busy_.contains(id) == only_busy_; }
   bool MayLead(StoreId id, const Store& store) const {
     return store.state == StoreState::kServing && !view_.load->IsSlow(id);
   }
@@ -129,15 +144,14 @@ class Spreading {
 
   const View& view_;
   const bool balances_;
+  const std::set<GroupId>& busy_;
+  const bool only_busy_;
   absl::flat_hash_map<StoreId, Place> places_;
 };
 
-}  // namespace
-
-std::vector<Transfer> SpreadLeaders(const State& state, const View& view, size_t most) {
+std::vector<Transfer> TransfersOf(Spreading spreading, const State& state, const View& view,
+                                  size_t most) {
   std::vector<Transfer> out;
-  if (view.load == nullptr) return out;
-  Spreading spreading(state, view);
   if (spreading.Rests()) return out;
   auto leader = view.load->leaders().begin(), end = view.load->leaders().end();
   for (const auto& [id, group] : state.groups()) {
@@ -149,6 +163,19 @@ std::vector<Transfer> SpreadLeaders(const State& state, const View& view, size_t
   if (!out.empty()) return out;
   std::vector<Transfer> chain = spreading.Chain(state);
   return chain.size() <= most ? chain : out;
+}
+
+}  // namespace
+
+std::vector<Transfer> SpreadLeaders(const State& state, const View& view, size_t most) {
+  if (view.load == nullptr) return {};
+  std::set<GroupId> busy = BusyKeyspaces(state, view);
+  std::vector<Transfer> out;
+  if (!busy.empty()) out = TransfersOf({state, view, busy, /*only_busy=*/true}, state, view, most);
+  for (const Transfer& other :
+       TransfersOf({state, view, busy, /*only_busy=*/false}, state, view, most - out.size()))
+    out.push_back(other);
+  return out;
 }
 
 }  // namespace kvd::shardctrler

@@ -25,7 +25,7 @@ void Replicas::BalanceStores() {
 bool Replicas::BalanceOne(StoreId from) {
   for (GroupId id : state_.group_table().On(from)) {
     const Group& group = *state_.FindGroup(id);
-    if (!IsFree(id, group) || !placement_.HasQuorum(group)) continue;
+    if (busy_.contains(id) || !IsFree(id, group) || !placement_.HasQuorum(group)) continue;
     auto here = std::find_if(group.replicas.begin(), group.replicas.end(),
                              [from](const Replica& r) { return r.store == from; });
     std::vector<StoreId> others = StoresOf(group);

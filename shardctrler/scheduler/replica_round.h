@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "shardctrler/scheduler/busy_keyspaces.h"
 #include "shardctrler/scheduler/placement.h"
 
 namespace kvd::shardctrler {
@@ -19,7 +20,11 @@ inline std::vector<StoreId> StoresOf(const Group& group) {
 class Replicas {
  public:
   Replicas(const State& state, const View& view, size_t most)
-      : state_(state), load_(view.load), placement_(state, view), left_(most) {}
+      : state_(state),
+        load_(view.load),
+        busy_(BusyKeyspaces(state, view)),
+        placement_(state, view),
+        left_(most) {}
 
   std::vector<Operation> Run();
 
@@ -52,10 +57,14 @@ class Replicas {
 
   const State& state_;
   const ClusterLoad* const load_;  // null: nothing is known
+  const std::set<GroupId> busy_;   // BusyReplicaBalancer balances these
   Placement placement_;
   size_t left_;  // changes that may still be begun
   std::set<GroupId> changing_;
   std::vector<Operation> operations_;
 };
+
+// Changes of replicas and new groups, at most `most`, the most urgent first.
+std::vector<Operation> PlaceReplicas(const State& state, const View& view, size_t most);
 
 }  // namespace kvd::shardctrler

@@ -1,5 +1,3 @@
-#include "shardctrler/scheduler/replicas.h"
-
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
@@ -50,8 +48,8 @@ void Replicas::CreateGroups() {
   uint64_t wanted =
       std::min(std::max<uint64_t>(cores / state_.settings()[Setting::kCoresPerGroup], 1),
                state_.settings()[Setting::kGroupsMax]);
-  // Without the controller's, and that of etcd's keyspace.
-  uint64_t there = state_.groups().size() - (state_.etcd_group() ? 2 : 1);
+  // Without the controller's, and those of etcd keyspaces.
+  uint64_t there = state_.groups().size() - 1 - state_.etcd_groups().size();
   size_t replicas = VotersFor(asked, placement_.usable().size());
   for (; there < wanted && left_ > 0 && replicas > 0; ++there) {
     Operation o;

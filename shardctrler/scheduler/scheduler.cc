@@ -6,7 +6,7 @@
 
 #include "shardctrler/scheduler/balance.h"
 #include "shardctrler/scheduler/etcd_group.h"
-#include "shardctrler/scheduler/replicas.h"
+#include "shardctrler/scheduler/replica_round.h"
 #include "shardctrler/scheduler/sizing.h"
 #include "shardctrler/scheduler/standing.h"
 
@@ -56,10 +56,12 @@ ShardPlan ScheduleShards(const State& state, const View& view) {
   ShardPlan plan;
   plan.merges_from = view.merges_from;
   // Balance would fill the group that is being set apart, and merges would undo the splits.
-  if (state.lacks_etcd_group()) {
-    if (auto next = NextForEtcdGroup(state, view)) plan.operations.push_back(*std::move(next));
+  if (std::optional<KeyRange> range = NextKeyspaceRange(state, view)) {
+    if (auto next = NextForEtcdGroup(state, view, *range))
+      plan.operations.push_back(*std::move(next));
     return plan;
   }
+  plan.operations = RetireEtcdGroups(state, view);
   std::set<ShardId> taken;
   auto take = [&](std::vector<Operation>& operations) {
     for (Operation& o : operations) {

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "proto/util/bytes.h"
+#include "shardctrler/scheduler/etcd_group.h"
 #include "shardctrler/scheduler/standing.h"
 
 namespace kvd::shardctrler {
@@ -24,7 +25,10 @@ std::string Of(const ShardReport& report) {
 
 // Groups over which shards spread.
 uint64_t OrdinaryGroups(const State& state) {
-  return state.group_table().serving() - (state.etcd_group() ? 1 : 0);
+  uint64_t groups = state.group_table().serving();
+  for (GroupId id : state.etcd_groups())
+    groups -= state.FindGroup(id)->state == GroupState::kServing ? 1 : 0;
+  return groups;
 }
 
 class Merging {
@@ -79,7 +83,8 @@ class Merging {
   // Whether the two would be one shard that is far from being split, and nothing keeps them apart.
   bool Fits(const Shard& left, const Shard& right) const {
     if (left.operation || right.operation || right.keep) return false;
-    if (left.group == state_.etcd_group() || right.group == state_.etcd_group()) return false;
+    if (state_.etcd_groups().contains(left.group) || state_.etcd_groups().contains(right.group))
+      return false;
     if (taken_.contains(left.id) || taken_.contains(right.id)) return false;
     const ShardReport* a = view_.load->Find(left.id);
     const ShardReport* b = a == nullptr ? nullptr : view_.load->Find(right.id);
@@ -157,7 +162,7 @@ SizeLimits LimitsFor(const State& state, const ClusterLoad& load) {
   limits.bytes = state.settings()[Setting::kShardMegabytesMax] * kMiB;
   uint64_t groups = OrdinaryGroups(state);
   if (groups < 2) return limits;
-  uint64_t bytes = load.total().bytes - load.Of(state.etcd_group()).bytes;
+  uint64_t bytes = OrdinaryAmounts(state, load).bytes;
   limits.bytes = std::clamp(bytes / (kShardsPerGroup * groups), kMiB, limits.bytes);
   limits.load = static_cast<double>(state.settings()[Setting::kShardLoadMax]);
   return limits;
@@ -173,7 +178,7 @@ std::vector<Operation> SplitShards(const State& state, const View& view, size_t 
     const ShardReport& report = *load.Find(id);
     auto shard = state.shards().Find(id);
     if (shard == state.shards().end() || shard->second.operation) continue;
-    if (shard->second.group == state.etcd_group()) continue;
+    if (state.etcd_groups().contains(shard->second.group)) continue;
     if (!standing.HasMajority(shard->second.group)) continue;
     // It has changed since.
     if (report.epoch != shard->second.epoch) continue;

@@ -40,7 +40,7 @@ bool Standing::HasMajority(GroupId id) const {
 
 bool Standing::TakesShards(GroupId id) const {
   const Group* group = state_.FindGroup(id);
-  if (group == nullptr || IsRestarting(*group) || id == state_.etcd_group()) return false;
+  if (group == nullptr || IsRestarting(*group) || state_.etcd_groups().contains(id)) return false;
   return (away_.empty() && full_.empty()) || Most(*group, [this](StoreId s) { return HasRoom(s); });
 }
 

@@ -41,6 +41,7 @@ bool DecodeFields(Reader& r, Command* c) {
     case CommandKind::kBootstrap:
       c->cluster = ClusterId(r.Fixed64());
       return DecodeJoining(r, &c->joining) && c->joining.size() == 1;
+    case CommandKind::kKeyspace: return DecodeFields(r, &c->keyspace);
     case CommandKind::kJoin: return DecodeJoining(r, &c->joining);
     case CommandKind::kUpdateStore:
       c->store = r.Id<StoreId>();
@@ -144,6 +145,7 @@ absl::Status Validate(const Command& c) {
     case CommandKind::kRecover:
       if (c.stores.size() <= kStoresLostMax) return absl::OkStatus();
       return LimitError("stores", kStoresLostMax, c.stores.size(), "stores");
+    case CommandKind::kKeyspace: return Validate(c.keyspace);
     case CommandKind::kSet: return Settings::Check(c.name, c.value);
     case CommandKind::kSetLabel: return CheckLabel(c.name, c.text);
     case CommandKind::kSetStoreState:
@@ -171,6 +173,7 @@ std::string Encode(const Command& c) {
       break;
     case CommandKind::kOpen:
     case CommandKind::kAdoptMembers: EncodeFields(w, c.operation); break;
+    case CommandKind::kKeyspace: EncodeFields(w, c.keyspace); break;
     case CommandKind::kRaiseVersion:
       w.Varint(c.identity.version);
       w.Fixed64(c.identity.birth);

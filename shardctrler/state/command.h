@@ -9,6 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "proto/types/cluster_identity.h"
+#include "shardctrler/state/keyspaces.h"
 #include "shardctrler/state/types.h"
 
 namespace kvd::shardctrler {
@@ -29,6 +30,7 @@ enum class CommandKind : uint8_t {
   kAdoptMembers = 10,  // a group's leader says that it has the replicas `operation.added`, and that
                        // `operation.removed` are none of its any more
   kRaiseVersion = 11,  // the cluster has `identity` from now on, if all its stores are in `stores`
+  kKeyspace = 12,      // changes an etcd keyspace; from cluster version 11 on
 };
 
 struct JoiningStore {
@@ -59,7 +61,8 @@ struct Command {
   Phase next = Phase::kRunning;
   std::string name;  // kSet, kSetLabel
   uint64_t value = 0;
-  std::string text;  // kSetLabel; empty: it has no such label
+  std::string text;         // kSetLabel; empty: it has no such label
+  KeyspaceChange keyspace;  // kKeyspace
 
   bool operator==(const Command&) const = default;
 };

@@ -48,7 +48,7 @@ absl::StatusOr<std::string> Machine::Apply(std::string_view command, const Posit
   Result result;
   absl::Status handled = Handle(*decoded, {position, &changes}, &result);
   if (!handled.ok()) return handled;
-  ChooseEtcdGroup({position, &changes});
+  FollowEtcdGroups({position, &changes});
   changes.GiveTo(records, position.timestamp, &changes_);
   changes_.Reach(position.timestamp);
   result.config = state_.ids().config;
@@ -71,6 +71,7 @@ absl::Status Machine::Handle(const Command& command, const Context& context, Res
     case CommandKind::kRecover: Recover(command, context); return absl::OkStatus();
     case CommandKind::kRaiseVersion: return RaiseVersion(command, context);
     case CommandKind::kAdoptMembers: return AdoptMembers(command, context);
+    case CommandKind::kKeyspace: return ChangeKeyspace(command.keyspace, context);
     case CommandKind::kSet:
       // Programs of version 1 refuse it: replicas would differ.
       if (command.name == kClientAheadSetting && state_.identity().version < 2) {

@@ -43,10 +43,11 @@ class Machine : public RecordMachine {
 
   // machine_etcd.cc
   absl::Status CheckEtcdSetting(const Command& command) const;
-  // FAILED_PRECONDITION for the group of etcd's keyspace.
+  // FAILED_PRECONDITION for the group of a keyspace that is not released.
   absl::Status CheckOrdinary(GroupId group) const;
-  // Names that group once it has the keyspace's shard alone.
-  void ChooseEtcdGroup(const Context& context);
+  absl::Status ChangeKeyspace(const KeyspaceChange& change, const Context& context);
+  // Assigns a group once it has only a keyspace's shard, and removes keyspaces of retired groups.
+  void FollowEtcdGroups(const Context& context);
 
   // machine_version.cc
   absl::Status RaiseVersion(const Command& command, const Context& context);

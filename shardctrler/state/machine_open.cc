@@ -107,6 +107,8 @@ absl::Status Machine::OpenMove(Operation* o) const {
   o->epoch = known.epoch;
   o->group = known.group;
   absl::Status ordinary = CheckOrdinary(o->to);
+  if (state_.etcd_groups().contains(o->to))
+    ordinary.Update(NotServing(o->to, GroupState::kRetiring));
   return ordinary.ok() ? CheckNotRestarting(o->to) : ordinary;
 }
 

@@ -1,6 +1,7 @@
 // How the controller's records lie in its group, as keys and values of the versions space:
 //
 //   "c" number (8 B big-endian)    config: timestamp since when it holds (8 B)
+//   "e" name                       named etcd keyspace
 //   "g" group (8 B)                group
 //   "i"                            cluster, newest config, next ids, skipped ids, last recovery
 //   "o" operation (8 B)            operation
@@ -46,6 +47,7 @@ struct Ids {
 
 enum class Table : char {
   kConfigs = 'c',
+  kKeyspaces = 'e',
   kGroups = 'g',
   kIds = 'i',
   kOperations = 'o',
@@ -56,7 +58,7 @@ enum class Table : char {
 };
 
 // With these the keys of all records begin: others in the group are not the controller's.
-inline constexpr std::string_view kRecordBytes = "cgiostvw";
+inline constexpr std::string_view kRecordBytes = "cegiostvw";
 
 // The table's records are those whose keys begin with this.
 inline std::string Prefix(Table table) { return std::string(1, static_cast<char>(table)); }

@@ -30,6 +30,20 @@ const Store* State::FindStore(StoreId id) const { return Lookup(stores_, id); }
 const Group* State::FindGroup(GroupId id) const { return groups_.Find(id); }
 const Operation* State::FindOperation(OperationId id) const { return Lookup(operations_, id); }
 
+const KeyspaceRecord* State::FindKeyspace(const std::string& name) const {
+  return Lookup(keyspaces_, name);
+}
+
+std::string State::KeyspacePrefixIn(const KeyRange& range) const {
+  if (!range.Overlaps(EtcdRegion())) return "";
+  if (settings_[Setting::kEtcdKeyspace] != 0 && range.Overlaps(EtcdRangeOf(kDefaultKeyspace)))
+    return std::string(kEtcdPrefix);
+  for (const auto& [name, keyspace] : keyspaces_) {
+    if (range.Overlaps(EtcdRangeOf(name))) return EtcdPrefixOf(name);
+  }
+  return "";
+}
+
 bool State::AwaitsShard(GroupId group) const {
   for (const auto& [id, o] : operations_) {
     if (IsOpen(o.phase) && o.kind == OperationKind::kMove && o.to == group) return true;
@@ -134,9 +148,23 @@ void State::Mark(const Operation& o, OperationId with) {
   }
 }
 
+void State::Put(const KeyspaceRecord& keyspace, RecordSink* records) {
+  NotePlacement();
+  keyspaces_[keyspace.spec.name] = keyspace;
+  if (keyspace.group) etcd_groups_.insert(keyspace.group);
+  records->Put(RecordKey(Table::kKeyspaces, keyspace.spec.name), Encode(keyspace));
+}
+
+void State::EraseKeyspace(const std::string& name, RecordSink* records) {
+  NotePlacement();
+  records->Delete(RecordKey(Table::kKeyspaces, name));
+  etcd_groups_.erase(keyspaces_.extract(name).mapped().group);
+}
+
 void State::PutSetting(std::string_view name, uint64_t value, RecordSink* records) {
   NotePlacement();
   settings_.Set(name, value);
+  if (etcd_group()) etcd_groups_.insert(etcd_group());
   records->Put(RecordKey(Table::kSettings, name), EncodeNumber(value));
 }
 
@@ -160,6 +188,13 @@ bool State::Take(std::string_view key, std::string_view value) {
       auto identity = DecodeIdentity(value);
       if (identity) identity_ = *identity;
       return identity.has_value();
+    }
+    case Table::kKeyspaces: {
+      auto keyspace = DecodeKeyspace(value);
+      if (!keyspace) return false;
+      if (keyspace->group) etcd_groups_.insert(keyspace->group);
+      keyspaces_[keyspace->spec.name] = *keyspace;
+      return true;
     }
     case Table::kStores: return Insert(&stores_, key, DecodeStore(value));
     case Table::kGroups: {
@@ -205,6 +240,7 @@ absl::Status State::Load(const RecordReader& reader, Timestamp at) {
           absl::StrCat("the controller's record ", Printable(bad), " is malformed"));
     }
   }
+  if (etcd_group()) etcd_groups_.insert(etcd_group());
   for (const auto& [id, operation] : operations_) {
     if (IsOpen(operation.phase)) {
       Mark(operation, id);
@@ -225,6 +261,7 @@ void State::CheckState() const {
     KVD_CHECK(!shard.operation || FindOperation(shard.operation) != nullptr);
   }
   groups_.CheckState();
+  for (GroupId id : etcd_groups_) KVD_CHECK(FindGroup(id) != nullptr);
   for (const auto& [id, group] : groups_.all()) {
     KVD_CHECK(id < ids_.next_group && !group.replicas.empty());
     std::set<StoreId> stores;

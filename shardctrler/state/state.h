@@ -3,12 +3,14 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "proto/types/record_machine.h"
 #include "shardctrler/state/group_table.h"
+#include "shardctrler/state/keyspaces.h"
 #include "shardctrler/state/records.h"
 #include "shardctrler/state/settings.h"
 #include "shardctrler/state/shard_map.h"
@@ -31,10 +33,16 @@ class State {
   const std::map<OperationId, Operation>& operations() const { return operations_; }
   size_t open_operations() const { return operations_.size() - closed_; }
   const Settings& settings() const { return settings_; }
-  // The group that has etcd's keyspace, in one shard, and nothing else; 0: none.
+  // The group that has the default etcd keyspace, in one shard, and nothing else; 0: none.
   GroupId etcd_group() const { return GroupId(settings_[Setting::kEtcdGroup]); }
   // Whether that group is asked for, and not there yet.
   bool lacks_etcd_group() const { return settings_[Setting::kEtcdKeyspace] != 0 && !etcd_group(); }
+  // The named etcd keyspaces, including deleted ones that still have a group.
+  const std::map<std::string, KeyspaceRecord>& keyspaces() const { return keyspaces_; }
+  // The groups of all keyspaces.
+  const std::set<GroupId>& etcd_groups() const { return etcd_groups_; }
+  // The prefix of a keyspace that overlaps the range; empty if there is none.
+  std::string KeyspacePrefixIn(const KeyRange& range) const;
   // Whether a shard is moving to the group.
   bool AwaitsShard(GroupId group) const;
 
@@ -46,6 +54,7 @@ class State {
   // Null if there is none.
   const Store* FindStore(StoreId id) const;
   const Group* FindGroup(GroupId id) const;
+  const KeyspaceRecord* FindKeyspace(const std::string& name) const;
   const Operation* FindOperation(OperationId id) const;
   // Whether a group has, or is getting, a replica on the store.
   bool HoldsReplica(StoreId store) const;
@@ -59,6 +68,8 @@ class State {
   void EraseShard(const std::string& start, RecordSink* records);
   // Marks what it is open on, or no longer.
   void Put(OperationId id, const Operation& operation, RecordSink* records);
+  void Put(const KeyspaceRecord& keyspace, RecordSink* records);
+  void EraseKeyspace(const std::string& name, RecordSink* records);
   void PutSetting(std::string_view name, uint64_t value, RecordSink* records);
   // The shard map as it is now is the next config.
   void PutConfig(Timestamp since, RecordSink* records);
@@ -83,6 +94,8 @@ class State {
   std::map<OperationId, Operation> operations_;
   size_t closed_ = 0;  // of operations_
   Settings settings_;
+  std::map<std::string, KeyspaceRecord> keyspaces_;
+  std::set<GroupId> etcd_groups_;
   uint64_t version_ = 1;
   uint64_t placement_version_ = 1;
 };

@@ -74,7 +74,10 @@ LIMITS = {
         ("Reducers", "{spec.h:kReducersMax}"),
         ("Entries of the aggregator `topk`", "{spec.h:kTopMax}")],
     "etcd API": [
-        ("Key", "{check_request.cc:kBytesMax}"),
+        ("Key, including the keyspace's prefix", "{limits.h:kKeyBytesMax}"),
+        ("Named keyspaces", "{etcd_keyspace.h:kKeyspacesMax}"),
+        ("Concurrent calls on one connection to a store that serves the API",
+         "{listener.h:kEtcdStreamsMax}"),
         ("Keys covered by one delete or transaction",
          "{transaction.h:kVisitedKeysMax}, with {transaction.h:kVisitedBytesMax} of values"),
         ("Data returned by one write or transaction", "{transaction.h:kReturnedBytesMax}"),
@@ -108,8 +111,6 @@ def constant(file, name):
     expressions = [expression for expression in found if expression]
     assert len(expressions) == 1, f"{len(expressions)} files named {file} define {name}"
     expression = re.sub(r"\w+\{(\d+)\}", r"\1", expressions[0].replace("'", ""))
-    etcd_prefix = re.search(r'kEtcdPrefix = "(.*)"', "".join(sources("etcd_keyspace.h")))[1]
-    expression = expression.replace("kEtcdPrefix.size()", str(len(etcd_prefix)))
     expression = re.sub(r"k\w+", lambda other: str(
         constant(IMPORTED.get(other[0], file), other[0])), expression)
     assert re.fullmatch(r"[\d\s()*+<-]+", expression), f"{file}: {name} = {expression}"

@@ -122,7 +122,7 @@ def metrics(cluster):
     own = cluster.store_tls
     pages = run("curl", "-s", "--noproxy", "*", "--cacert", own / "ca.crt", "--cert",
                 own / "tls.crt", "--key", own / "tls.key",
-                *(f"https://127.0.0.1:{port + 1}/metrics" for port in cluster.ports.values()))
+                *(f"https://127.0.0.1:{cluster.port(n) + 1}/metrics" for n in cluster.processes))
     found = set(re.findall(r"^# HELP (\S+) (.*)\n# TYPE \S+ (\S+)", pages, re.MULTILINE))
     return heading("All metrics") + table(["Name", "Type", "Meaning"], (
         [code(name), kind, escape(meaning)] for name, meaning, kind in sorted(found)))

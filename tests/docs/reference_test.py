@@ -48,6 +48,8 @@ class Reference(unittest.TestCase):
 
     def test_settings_and_metrics(self):
         cluster = self.enterContext(Cluster(3, "--audit-log", "{store}.audit", tls=True))
+        cluster.stop(3)
+        cluster.start(3, "--etcd-listen", cluster.address("etcd"))
         cluster.ctl("put", "k", "v")
         self.check("settings", reference_pages.settings(cluster))
         # Some metrics appear only after a leader has collected them.

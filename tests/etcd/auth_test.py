@@ -28,6 +28,8 @@ CALLS = [
     ("KV.Range", KEY, READERS),
     ("KV.Range", {"key": b"a/", "range_end": b"b0"}, NOBODY),
     ("KV.Range", {"key": b"b/", "range_end": b"\0", "serializable": True}, NOBODY),
+    ("KV.RangeStream", PREFIX, READERS),
+    ("KV.RangeStream", {"key": b"a/", "range_end": b"\0"}, NOBODY),
     ("KV.Put", KEY, NOBODY),
     ("KV.Put", {"key": b"b/k", "lease": LEASE}, NOBODY),
     ("KV.DeleteRange", KEY, NOBODY),
@@ -63,6 +65,7 @@ CALLS = [
     ("Auth.Authenticate", {"name": "reader", "password": "reader-password"}, ANYBODY),
     *((f"Auth.{name}", {}, NOBODY)
       for name in ("AuthEnable", "AuthDisable", "UserList", "RoleList")),
+    ("Auth.AuthStatus", {}, USERS),
     ("Auth.UserAdd", {"name": "new", "password": "new-password"}, NOBODY),
     ("Auth.UserGet", {"name": "reader"}, READERS),
     ("Auth.UserDelete", {"name": "reader"}, NOBODY),
@@ -175,8 +178,10 @@ class Auth(SideBySide):
                         self.compare_call(reference, tested, method, request, user in allowed)
 
     def compare_call(self, reference, tested, method, request, allowed):
-        """etcd 3.4.23 lets anybody make several calls that kvd refuses."""
+        """etcd 3.4.23 lets anybody make several calls that kvd refuses, and lacks newer ones."""
         want, got = (outcome(one, method, request) for one in (reference, tested))
+        if "unknown method" in want:
+            want = "OK"
         if allowed or is_refusal(want):
             self.assertEqual(with_code(want), got)
         if not ON_ETCD:

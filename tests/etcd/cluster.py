@@ -26,8 +26,15 @@ KVD_FLAGS = {"--auto-compaction-mode": "--etcd-compaction-mode",
 
 @functools.cache
 def etcd_is_3_4():
-    """Whether the installed etcd is 3.4, which kvd imitates. Debian 13 has 3.5."""
+    """Whether the installed etcd is 3.4. Debian 13 has 3.5."""
     return "etcd Version: 3.4." in run("etcd", "--version", env=ENVIRONMENT)
+
+
+def etcd_3_5():
+    """The program of etcd 3.5, which Debian 12 gets from Debian 13."""
+    if not etcd_is_3_4():
+        return "etcd"
+    return run(stores.SOURCE / "tests/bench/peers/etcd35.sh").strip()
 
 
 class Server:
@@ -90,11 +97,33 @@ class Stores(Server, stores.Cluster):
         self.await_health()
 
 
+class Keyspace(Server):
+    """A new keyspace of running stores, on free ports."""
+
+    def __init__(self, owner, name, *flags):
+        self.stores = owner
+        self.offset = next(filter(self.claim_ports, range(100, 9000, 2)))
+        owner.ctl("etcd", "keyspace", "create", name, "--port-offset", self.offset, *flags)
+
+    def __getattr__(self, name):
+        return getattr(self.stores, name)
+
+    def claim_ports(self, offset):
+        claims = [ports.claim(self.port(("etcd", n)) + offset) for n in self.nodes()]
+        for claim in filter(None, claims):
+            self.enter_context(claim) if all(claims) else claim.close()
+        return all(claims)
+
+    def endpoint(self, n=1):
+        return f"127.0.0.1:{self.port(('etcd', n)) + self.offset}"
+
+
 class Members(Server, contextlib.ExitStack):
     """etcd members. Unless `measured`, they save time: no syncs, one thread, few collections."""
 
-    def __init__(self, size=3, *flags, tls=False, progress_ms=None, measured=False):
+    def __init__(self, size=3, *flags, tls=False, progress_ms=None, measured=False, program="etcd"):
         super().__init__()
+        self.program = program
         self.home = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory(prefix="etcd-")))
         self.certs = self.home / "certs"
         self.size, self.tls, self.processes = size, tls, {}
@@ -129,8 +158,8 @@ class Members(Server, contextlib.ExitStack):
         peers = {m: f"http://127.0.0.1:{self.peer_port(m)}" for m in self.nodes()}
         with open(self.home / f"{n}.log", "w") as log:
             self.processes[n] = self.spawn(
-                *links.as_node(n), "etcd", "--name", f"m{n}", "--data-dir", self.home / str(n),
-                "--logger=zap", "--log-level=error",
+                *links.as_node(n), self.program, "--name", f"m{n}",
+                "--data-dir", self.home / str(n), "--logger=zap", "--log-level=error",
                 "--listen-client-urls", url, "--advertise-client-urls", url,
                 "--listen-peer-urls", peers[n], "--initial-advertise-peer-urls", peers[n],
                 "--initial-cluster", ",".join(f"m{m}={peer}" for m, peer in peers.items()),
@@ -142,3 +171,8 @@ class Members(Server, contextlib.ExitStack):
 def tested(*arguments, **options):
     """The cluster under test, not yet started."""
     return (Members if ON_ETCD else Stores)(*arguments, **options)
+
+
+def keyspaces_of(server, count):
+    """The default keyspace and new ones. etcd has only one."""
+    return [server, *(Keyspace(server, f"k{n}") for n in range(1, 1 if ON_ETCD else count))]

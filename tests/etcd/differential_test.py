@@ -1,8 +1,8 @@
-"""The same random requests go to one etcd member and to three stores, which must answer alike.
+"""The same random requests go to etcd 3.5 and to three stores, which must respond alike.
 
   differential_test.py [--requests N] [--seeds N] [--first SEED] [--parallel N]
 
-Each seed has new servers and sends --requests requests.
+Each seed has new servers. Its --requests are divided among --keyspaces, which run at the same time.
 """
 import argparse
 import concurrent.futures
@@ -15,18 +15,25 @@ import go_programs
 def run_seed(program, seed, options):
     # Several members of etcd 3.4.23 diverge: a transaction that one member refuses for the revision
     # of a read is applied by the others, which skip the reads.
-    reference, tested = cluster.Members(1), cluster.tested(1 if cluster.ON_ETCD else 3)
-    with reference, tested:
-        go_programs.run_on(tested, program, "-reference", reference.endpoint(), "-seed", seed,
-                           "-requests", options.requests, "-differences", options.differences,
-                           f"-reference-is-3.4={cluster.etcd_is_3_4()}")
+    def compare(number, keyspace):
+        with cluster.Members(1, program=options.etcd) as reference:
+            go_programs.run_on(keyspace, program, "-reference", reference.endpoint(),
+                               "-seed", seed + (number << 32), "-differences", options.differences,
+                               "-key-bytes", 4090 - len(f"k{number}:" if number else ""),
+                               "-requests", options.requests // len(keyspaces))
+    tested = cluster.Members(1, program=options.etcd) if cluster.ON_ETCD else cluster.Stores(3)
+    with tested, concurrent.futures.ThreadPoolExecutor(options.keyspaces) as pool:
+        keyspaces = cluster.keyspaces_of(tested, options.keyspaces)
+        list(pool.map(compare, range(len(keyspaces)), keyspaces))
 
 
 def main():
     parser = argparse.ArgumentParser(usage=__doc__)
-    for name, default in dict(requests=8000, seeds=1, first=1, parallel=1, differences=1).items():
+    for name, default in dict(requests=8000, seeds=1, first=1, parallel=1, differences=1,
+                              keyspaces=2).items():
         parser.add_argument(f"--{name}", type=int, default=default)
     options = parser.parse_args()
+    options.etcd = cluster.etcd_3_5()
     with tempfile.TemporaryDirectory() as directory, \
             concurrent.futures.ThreadPoolExecutor(options.parallel) as pool:
         program = go_programs.build("differential", directory)

@@ -5,6 +5,7 @@
 
 #include "etcd/kv.pb.h"
 #include "raft/tls/pem.h"
+#include "server/etcd/api/token_uses.h"
 #include "server/etcd/gateway/json.h"
 #include "server/etcd/gateway/routes.h"
 #include "server/grpc/transport/first_bytes.h"
@@ -14,7 +15,8 @@ namespace kvd::etcd {
 namespace {
 
 using server::Protocol;
-using server::ProtocolOf;
+
+Protocol ProtocolOf(std::string_view bytes) { return server::GreetingOf(bytes).protocol; }
 
 std::string Damage(std::string bytes, std::mt19937& random) {
   for (int i = 0; i < 3; ++i) {
@@ -115,6 +117,19 @@ TEST(Json, DeepNestingIsRefused) {
               arrays == service::kJsonDepthMax);
   }
   EXPECT_FALSE(service::SplitObjects(R"({"a":'"',"b":[[]],"c":'"'})").rest.ok());
+}
+
+TEST(TokenUses, EachUseRenewsATokenUntilItIsIdle) {
+  etcd::TokenUses uses;
+  const MonotonicTime login;
+  MonotonicTime now = login;
+  for (int use = 0; use < 10; ++use, now += std::chrono::minutes(14)) {
+    EXPECT_EQ(uses.CheckedAt("token", now), login);
+    uses.Renew("token", now);
+  }
+  EXPECT_EQ(uses.CheckedAt("other", now), now);
+  now += std::chrono::minutes(1);
+  EXPECT_EQ(uses.CheckedAt("token", now), now);
 }
 
 }  // namespace

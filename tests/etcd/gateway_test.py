@@ -107,7 +107,7 @@ class Plain(unittest.TestCase):
             for endpoint in (self.kvd, etcd) if rejected_by_etcd else (self.kvd,):
                 code, text = endpoint.request("POST", "/v3/kv/range", body)
                 self.assertEqual((code, json.loads(text)["code"]), (400, 3), body)
-        self.assertEqual(json.loads(self.kvd.request("GET", "/version")[1])["etcdcluster"], "3.4.0")
+        self.assertEqual(json.loads(self.kvd.request("GET", "/version")[1])["etcdcluster"], "3.5.0")
         self.assertIn("process_resident_memory_bytes", self.kvd.request("GET", "/metrics")[1])
 
     def test_streams(self):

@@ -60,6 +60,8 @@ def obey(cluster, command, n):
     """Carries out a command of harness/cluster.go."""
     if command in ("kill", "start"):
         getattr(cluster, command)(n)
+    elif command == "await":
+        cluster.faults_over.wait()
     elif command == "cut":
         links.cut(cluster, n)
     elif command == "heal":

@@ -2,14 +2,33 @@
 
   robustness_test.py [--rounds N] [--seeds N] [--first SEED]
 
-Each seed has new stores. A round has eight faults and takes about 30 s.
+Each seed has new stores with three keyspaces. A round has eight faults and takes about 30 s.
 """
 import argparse
+import concurrent.futures
 import tempfile
+import threading
 
 import cluster
 import go_programs
 import links
+
+
+def run_seed(tested, program, seed, rounds):
+    """The program of one keyspace causes the faults."""
+    others = cluster.keyspaces_of(tested, 3)
+    target = others.pop(seed % len(others))
+    tested.faults_over = threading.Event()
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        runs = [pool.submit(go_programs.run_on, other, program, "-test.v", "-test.run=UnderFaults",
+                            "-seed", seed + (n << 32), "-rounds", 0)
+                for n, other in enumerate(others, 1)]
+        try:
+            go_programs.run_on(target, program, "-test.v", "-seed", seed, "-rounds", rounds)
+        finally:
+            tested.faults_over.set()
+        for run in runs:
+            run.result()
 
 
 def main():
@@ -23,8 +42,7 @@ def main():
         for seed in range(options.first, options.first + options.seeds):
             with cluster.tested(3, progress_ms=200) as tested:
                 links.prepare(tested)
-                go_programs.run_on(tested, program, "-test.v", "-seed", seed,
-                                   "-rounds", options.rounds)
+                run_seed(tested, program, seed, options.rounds)
 
 
 if __name__ == "__main__":

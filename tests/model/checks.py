@@ -1,5 +1,5 @@
 """The comparison of the cluster with the model that follows every step."""
-from model import DATA, ETCD, EXACT, under
+from model import DATA, ETCD, EXACT, TENANT, under
 from shell import eventually, require, require_equal
 from watchers import values
 
@@ -46,6 +46,17 @@ def check_etcd(world):
     model.etcd_revision, model.etcd_keys = listed.header.revision, keys
 
 
+def check_tenant(world):
+    everything = {"key": b"\0", "range_end": b"\0"}
+    keys = {TENANT + pair.key.decode(): pair.value.decode()
+            for part in world.stream("KV.RangeStream", "carol", **everything)
+            for pair in part.range_response.kvs}
+    require_equal(keys, {key: entry.value for key, entry in under(world.data.keys, TENANT).items()},
+                  "keys of a named keyspace")
+    require_equal(world.call("KV.Range", "carol", **everything, count_only=True).count, len(keys),
+                  "count of a named keyspace")
+
+
 def check_permissions(world):
     for user in world.model.roles:
         for prefix in (*DATA, ETCD + "e/"):
@@ -75,6 +86,7 @@ def check_all(world):
     check_keys(world)
     check_leases(world)
     check_etcd(world)
+    check_tenant(world)
     check_permissions(world)
     if world.model.standing:
         eventually(lambda: check_standing_job(world), 45)

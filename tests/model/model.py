@@ -3,8 +3,9 @@ import dataclasses
 import re
 
 ETCD = ".etcd:"
+TENANT = ".etcd/tenant:"  # the keyspace of the user carol
 DATA = ("a/", "b/", "c/")  # prefixes of ordinary keys, each in another shard at first
-EXACT = (*DATA, ETCD)  # prefixes whose keys the model knows byte for byte
+EXACT = (*DATA, ETCD, TENANT)  # prefixes whose keys the model knows byte for byte
 
 
 @dataclasses.dataclass(frozen=True)

@@ -65,9 +65,9 @@ shard_at() {
 # data_group N: the id of one of the groups that may own any shard.
 data_group() {
   local etcd
-  etcd=$(kvctl -o json setting list | jq -r '.settings[] | select(.name == "etcd-group") | .value')
-  kvctl -o json group list | jq -r --arg etcd "$etcd" --argjson n "$1" \
-    '[.groups[].group.group_id | select(. != "1" and . != $etcd)] | .[$n % length]'
+  etcd=$(kvctl -o json etcd keyspace list | jq -c '[.keyspaces[].keyspace.group_id]')
+  kvctl -o json group list | jq -r --argjson etcd "$etcd" --argjson n "$1" \
+    '[.groups[].group.group_id] - ["1"] - $etcd | .[$n % length]'
 }
 at_rest() { kvctl -o json op list | jq -e '(.operations // []) == []' >/dev/null; }
 replicated() { [ "$(kvctl group list | grep -c 'serving  *[123],[123],[123]')" -ge 5 ]; }
@@ -76,7 +76,7 @@ has_state() { kvctl -o json job show "$1" | jq -e --arg state "$2" '.state == $s
 start_cluster() {
   local n key
   KVD_TLS_DIR='' kvctl cert ca certs &&
-    KVD_TLS_DIR='' kvctl cert issue certs --stores 127.0.0.1 --users admin,alice,bob &&
+    KVD_TLS_DIR='' kvctl cert issue certs --stores 127.0.0.1 --users admin,alice,bob,carol &&
     kvd --found --data-dir store1 --tls-dir certs/store-127.0.0.1 || return
   for n in 1 2 3; do start_store $n; done
   for n in 1 2 3; do await_store $n; done
@@ -87,5 +87,7 @@ start_cluster() {
     await "kvctl shard split $key || shard_at $key"
     await "kvctl shard move \$(shard_at $key) $(data_group $((n++))) 2>&1 | grep -qE 'done|already'"
   done
+  kvctl etcd keyspace create tenant && kvctl role grant tenant read,write .etcd/tenant: &&
+    kvctl user add carol --roles tenant --etcd-keyspace tenant || return
   kvctl user add alice && kvctl user add bob && start_sdk
 }

@@ -81,7 +81,8 @@ TABLE = [
      "Controller.ListGroups Controller.Query Controller.DescribeShard Controller.ListConfigs "
      "Controller.ListOperations Controller.ListSettings Controller.Begin Controller.Cancel "
      "Controller.SetStoreState Controller.SetSetting Controller.Scatter Controller.Explain "
-     "Controller.SetStoreLabel Controller.Pin", {}, ADMIN),
+     "Controller.SetStoreLabel Controller.Pin Controller.ListEtcdKeyspaces "
+     "Controller.ChangeEtcdKeyspace", {}, ADMIN),
     ("Stores.Call RaftTransport.Messages RaftTransport.Snapshots", {}, STORE),
     ("Cluster.Join", {"cluster_id": 1}, STORE),
 ]

@@ -29,8 +29,10 @@ METHODS = dict(load_methods())
 class Caller:
     """With TLS if it has `ca`, a directory with ca.crt; `own` has tls.crt and tls.key."""
 
-    def __init__(self, address, ca=None, own=None, token=None):
+    def __init__(self, address, ca=None, own=None, token=None, server_name=None):
         options = [("grpc.enable_http_proxy", 0), ("grpc.use_local_subchannel_pool", 1)]
+        if server_name:
+            options.append(("grpc.ssl_target_name_override", server_name))
         self.metadata = [("authorization", f"Bearer {token}")] if token else []
         if not ca:
             self.channel = grpc.insecure_channel(address, options)

@@ -114,7 +114,7 @@ class Upgrade(unittest.TestCase):
         self.use_both_versions(leader=3)
         self.assertEqual(cluster.version(1), 7)
         cluster.restart(3, upgraded=True)
-        until(lambda: all(cluster.version(n) == 10 for n in cluster.nodes()))
+        until(lambda: all(cluster.version(n) == 11 for n in cluster.nodes()))
         self.use_both_versions(leader=2)
 
         # The chain has links of both versions.

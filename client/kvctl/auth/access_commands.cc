@@ -6,6 +6,7 @@
 #include "client/kvctl/common/password.h"
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/text/message_json.h"
+#include "client/tools/etcd_import/keyspaces.h"
 #include "kvd/v1/access.grpc.pb.h"
 #include "proto/types/user_names.h"
 
@@ -44,6 +45,13 @@ std::string UsersText(const AccessRules& rules) {
     rows.push_back({user.name(), user.roles().empty() ? "-" : absl::StrJoin(user.roles(), ","),
                     user.has_password() ? "yes" : "no", limit(user.requests_per_second()),
                     limit(user.bytes_per_second())});
+  auto has_keyspace = [](const v1::User& user) { return !user.etcd_keyspace().empty(); };
+  if (std::any_of(rules.users().begin(), rules.users().end(), has_keyspace)) {
+    auto row = rows.begin();
+    row->push_back("ETCD-KEYSPACE");
+    for (const v1::User& user : rules.users())
+      (++row)->push_back(has_keyspace(user) ? user.etcd_keyspace() : "-");
+  }
   return Table(rows) +
          (rules.enabled() ? "" : "authentication is disabled; to enable it: kvctl auth enable\n");
 }
@@ -83,6 +91,9 @@ void AddSetUser(CLI::App* command, const Context& context, bool create) {
   command->add_option_function<uint64_t>(
       "--bytes-per-second", [user](uint64_t n) { user->set_bytes_per_second(n); },
       "Rate limit per store (0: unlimited)");
+  command->add_option_function<std::string>(
+      "--etcd-keyspace", [user](const std::string& name) { user->set_etcd_keyspace(name); },
+      "The only keyspace that the user reaches through etcd's API ('': any)");
   auto path = std::make_shared<std::string>();
   auto* file = command->add_option("--new-password-file", *path,
                                    "File with the user's password; -: standard input");
@@ -98,6 +109,10 @@ void AddSetUser(CLI::App* command, const Context& context, bool create) {
   }
   command->callback([&context, change, user, path, file, ask] {
     OrFail(CheckUserName("user", user->name()));
+    if (!user->etcd_keyspace().empty()) {
+      client::AnyStore stores = context.stores();
+      OrFail(etcd_import::CheckKeyspaceExists(&stores, user->etcd_keyspace()));
+    }
     auto read = [&](const char* prompt) {
       return OrFail(ReadPassword("--new-password-file", *path, prompt));
     };

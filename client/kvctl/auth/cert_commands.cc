@@ -53,7 +53,7 @@ void IssueCertificates(const CertOptions& options) {
     subjects["/store-" + absl::StrReplaceAll(host, {{"*", "all"}})] = subject;
   }
   for (const std::string& user : options.users) {
-    OrFail(CheckUserName("--users", user));
+    OrFail(CheckPlainUserName("--users", user));
     subjects["/user-" + user] = {user, {}, options.days};
   }
   if (subjects.empty())

@@ -109,6 +109,7 @@ void AddBackupCommands(CLI::App& app, Context& context);
 void AddBackupStatusCommand(CLI::App* group, const Context& context);
 void AddRestoreCommand(CLI::App& app, Context& context);
 void AddEtcdCommands(CLI::App& app, Context& context);
+void AddKeyspaceCommands(CLI::App* etcd, const Context& context);
 void AddDoctorCommand(CLI::App& app, Context& context, int* exit_code);
 void AddDebugCommand(CLI::App& app, Context& context);
 void AddShellCommand(CLI::App& app, Context& context, int* exit_code);

@@ -62,7 +62,7 @@ uint64_t DeleteByOrdinaryWrites(Client* client, const KeyRange& range, bool atom
 void RunDeleteRange(Context& context, const DeleteArgs& args) {
   KeyRange range = RangeOf(context, args);
   // Only a transaction covers etcd's keyspace and other keys atomically.
-  bool ordinary = args.no_atomic || (args.atomic && range.Overlaps(EtcdRange()));
+  bool ordinary = args.no_atomic || (args.atomic && range.Overlaps(EtcdRegion()));
   std::optional<DeletedRange> deleted;
   if (!ordinary) deleted = DeleteAtomically(context, range, !args.no_count);
   if (!deleted) deleted = {DeleteByOrdinaryWrites(OrFail(context.client()), range, args.atomic)};

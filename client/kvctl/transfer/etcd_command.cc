@@ -10,8 +10,10 @@
 #include "client/kvctl/common/context.h"
 #include "client/kvctl/common/password.h"
 #include "client/kvctl/text/format.h"
+#include "client/tools/etcd_import/keyspaces.h"
 #include "client/tools/etcd_import/live_copy.h"
 #include "client/tools/etcd_import/snapshots.h"
+#include "proto/types/etcd_keyspace.h"
 #include "proto/util/host_port.h"
 
 namespace kvd::kvctl {
@@ -142,6 +144,10 @@ bool BeginsWithEndpoint(const std::string& source) {
 }
 
 void RunEtcdImport(const Context& context, const EtcdImportWords& words) {
+  if (words.target.metadata.contains(kKeyspaceMetadata)) {
+    client::AnyStore stores = context.stores();
+    OrFail(etcd_import::CheckKeyspaceExists(&stores, words.target.metadata.at(kKeyspaceMetadata)));
+  }
   std::optional<EtcdProgressLine> line(std::in_place);
   etcd_import::Target target(context.addresses, std::chrono::milliseconds(context.timeout_ms),
                              context.security(), words.target,
@@ -187,15 +193,21 @@ void RunEtcdImport(const Context& context, const EtcdImportWords& words) {
 
 void AddEtcdCommands(CLI::App& app, Context& context) {
   auto words = std::make_shared<EtcdImportWords>();
-  CLI::App* group = app.add_subcommand("etcd", "Migrate from etcd to kvd")->require_subcommand(1);
-  CLI::App* command = group->add_subcommand(
-      "import", "Copy a live etcd or a snapshot file into the keyspace of etcd's API");
+  CLI::App* group = app.add_subcommand("etcd", "Manage etcd keyspaces, and migrate from etcd")
+                        ->require_subcommand(1);
+  AddKeyspaceCommands(group, context);
+  CLI::App* command =
+      group->add_subcommand("import", "Copy a live etcd or a snapshot file into a keyspace");
   command->footer(kEtcdImportFooter);
   command
       ->add_option("source", words->source.endpoints,
                    "Endpoints of an etcd, separated by commas; a file of `etcdctl snapshot save`, "
                    "from etcd or from kvd; or a stopped member's member/snap/db")
       ->required();
+  command->add_option_function<std::string>(
+      "--keyspace",
+      [words](const std::string& name) { words->target.metadata[kKeyspaceMetadata] = name; },
+      "Target keyspace (default: that of the user or the port, otherwise default)");
   command->add_flag("--follow", words->follow, "Continue copying changes until interrupted");
   command->add_flag("--replace", words->target.replace,
                     "First delete the existing keys and leases");

@@ -11,6 +11,7 @@
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/transfer/presplit.h"
 #include "client/kvctl/transfer/restore_checks.h"
+#include "client/kvctl/transfer/restore_keyspaces.h"
 #include "client/kvctl/transfer/restore_summary.h"
 #include "client/kvctl/transfer/transfer_progress.h"
 #include "client/tools/atomic/atomic_change.h"
@@ -197,6 +198,9 @@ void RunRestore(Context& context, const RestoreWords& words) {
       PrintRestoreNote(warning);
   }
   backup::Contents contents = CheckKeys(context, words, links, chain, options);
+  // A restore that will be refused must create nothing.
+  bool refused = !words.replace && OrFail(FirstKeyIn(OrFail(context.client()), options.range));
+  bool new_keyspaces = !refused && RestoreKeyspaces(chain, contents, options, &stores);
   std::unique_ptr<Bulk> bulk = BulkForRestore(context, words, options.range);
   options.bulk = bulk.get();
   options.metadata = contents.metadata;
@@ -234,7 +238,7 @@ void RunRestore(Context& context, const RestoreWords& words) {
   if (records && manifest.access().enabled())
     std::cerr << "kvctl: the backup's cluster had authentication enabled; a restore does not "
                  "enable it. Unless it is enabled already: kvctl auth enable\n";
-  if (other && options.range.Overlaps(EtcdRange()) &&
+  if ((other || new_keyspaces) && options.range.Overlaps(EtcdRegion()) &&
       manifest.settings().contains(std::string(kEtcdKeyspaceSetting)))
     std::cerr << "kvctl: etcd's keys have new revisions, which may be lower than before: restart "
                  "the clients of etcd's API\n";

@@ -70,11 +70,11 @@ absl::Status CheckNotCancelled(const std::atomic<bool>* cancel) {
 
 std::vector<KeyRange> BulkPartsOf(const KeyRange& range) {
   if (range.Empty() || IsOwnKey(range.start)) return {};
-  return Without(range, EtcdRange());
+  return Without(range, EtcdRegion());
 }
 
 std::optional<KeyRange> EtcdPartOf(const KeyRange& range) {
-  const KeyRange& etcd = EtcdRange();
+  const KeyRange& etcd = EtcdRegion();
   if (!range.Overlaps(etcd)) return std::nullopt;
   return KeyRange{std::max(range.start, etcd.start),
                   range.end.empty() ? etcd.end : std::min(range.end, etcd.end)};

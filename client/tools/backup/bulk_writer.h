@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "kvd/client.h"
+#include "proto/types/etcd_keyspace.h"
 #include "proto/util/budget.h"
 
 namespace kvd::backup {
@@ -23,6 +24,9 @@ class BulkWriter {
       client_->AsyncPut(operation.key, operation.value, {.ttl = ttl, .deadline = kDeadline},
                         Expect<WriteResult>(weight));
     } else {
+      // A batch can change only one etcd keyspace.
+      if (!batch_.empty() && KeyspaceOfKey(operation.key) != KeyspaceOfKey(batch_.back().key))
+        Send();
       batch_.push_back(std::move(operation));
       if ((batch_weight_ += weight) >= batch_weight_max_) Send();
     }

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "client/tools/etcd_import/keyspaces.h"
 #include "kvd/v1/access.grpc.pb.h"
 #include "kvd/v1/controller.grpc.pb.h"
 #include "kvd/v1/jobs.grpc.pb.h"
@@ -129,6 +130,7 @@ std::vector<v1::ChangeAccessRequest> ChangesFor(const v1::ShowAccessResponse& wa
     set->set_password_hash(user.password_hash());
     set->set_requests_per_second(user.requests_per_second());
     set->set_bytes_per_second(user.bytes_per_second());
+    set->set_etcd_keyspace(user.etcd_keyspace());
   }
   return changes;
 }
@@ -139,6 +141,11 @@ absl::Status FetchRecords(client::AnyStore* stores, Manifest* manifest) {
   auto access = FetchAccess(stores);
   if (!access.ok()) return access.status();
   *manifest->mutable_access() = *std::move(access);
+  auto keyspaces = etcd_import::ListKeyspaces(stores);
+  if (!keyspaces.ok()) return keyspaces.status();
+  keyspaces->erase(kDefaultKeyspace);
+  manifest->clear_etcd_keyspaces();
+  for (const auto& [name, entry] : *keyspaces) *manifest->add_etcd_keyspaces() = entry.keyspace();
   absl::Status status = KeepChanged(stores->Call(&v1::Controller::Stub::ListSettings, {}),
                                     manifest->mutable_settings());
   if (!status.ok()) return status;

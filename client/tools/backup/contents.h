@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <vector>
 
 #include "client/lib/bulk/key_sample.h"
@@ -16,6 +17,8 @@ struct Contents {
   uint64_t bytes = 0;        // of keys and values, uncompressed
   bool etcd_keys = false;    // a row, live or not, is in etcd's keyspace
   client::KeySample sample;  // of the full backup's rows outside of etcd's keyspace
+  // The quota that the live keys need in each named etcd keyspace.
+  std::map<std::string, uint64_t> keyspaces;
   // The rows of the stores' own keys and of table descriptors up to the timestamp, whatever the
   // range, in the order of the chain.
   std::vector<Row> metadata;

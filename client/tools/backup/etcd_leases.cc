@@ -16,6 +16,11 @@ using etcd_import::CallUnary;
 using etcd_import::Channel;
 using Time = client::AnyStore::Time;
 
+// Lease IDs are unique only within a keyspace.
+std::pair<std::string_view, int64_t> LeaseOf(const std::pair<const std::string, v1::Version>* row) {
+  return {KeyspaceOfKey(row->first), row->second.etcd_lease().id()};
+}
+
 // A store without --etcd-listen answers UNIMPLEMENTED.
 absl::Status EtcdLeases::Check() const {
   etcdserverpb::RangeRequest request;
@@ -32,13 +37,14 @@ absl::Status EtcdLeases::Check() const {
   }
   return absl::FailedPreconditionError(
       "the backup has keys with leases of etcd's API, and no store at --connect serves that API: "
-      "start one with --etcd-listen, or restore a --range without the prefix .etcd:");
+      "start one with --etcd-listen, or restore a --range without the prefix .etcd");
 }
 
-absl::Status EtcdLeases::Call(const std::string& method, const Message& request,
-                              Message* response) const {
+absl::Status EtcdLeases::Call(std::string_view keyspace, const std::string& method,
+                              const Message& request, Message* response) const {
   auto attempt = [&](const Channel& channel, Time until) {
-    grpc::Status status = CallUnary(channel, method, {}, until, request, response);
+    grpc::Status status = CallUnary(channel, method, {{kKeyspaceMetadata, std::string(keyspace)}},
+                                    until, request, response);
     if (status.error_code() != grpc::StatusCode::UNIMPLEMENTED) return status;
     return grpc::Status(grpc::StatusCode::UNAVAILABLE, "it runs without --etcd-listen");
   };
@@ -63,22 +69,22 @@ std::vector<std::string> EtcdLeases::KeysWithoutLease() const {
   return keys;
 }
 
-absl::Status EtcdLeases::Grant(const v1::EtcdLease& lease) const {
+absl::Status EtcdLeases::Grant(std::string_view keyspace, const v1::EtcdLease& lease) const {
   etcdserverpb::LeaseGrantRequest request;
   request.set_id(lease.id());
   request.set_ttl(lease.ttl_s());
   etcdserverpb::LeaseGrantResponse response;
-  absl::Status status = Call("/etcdserverpb.Lease/LeaseGrant", request, &response);
+  absl::Status status = Call(keyspace, "/etcdserverpb.Lease/LeaseGrant", request, &response);
   return status.message() == "etcdserver: lease already exists" ? absl::OkStatus() : status;
 }
 
 absl::Status EtcdLeases::Put(const std::string& key, const v1::Version& version) const {
   etcdserverpb::PutRequest request;
-  request.set_key(key.substr(kEtcdPrefix.size()));
+  request.set_key(std::string(WithoutEtcdPrefix(key)));
   request.set_value(version.value());
   request.set_lease(version.etcd_lease().id());
   etcdserverpb::PutResponse response;
-  return Call("/etcdserverpb.KV/Put", request, &response);
+  return Call(KeyspaceOfKey(key), "/etcdserverpb.KV/Put", request, &response);
 }
 
 absl::StatusOr<uint64_t> EtcdLeases::WriteShare(const std::vector<const Held::value_type*>& keys,
@@ -87,15 +93,15 @@ absl::StatusOr<uint64_t> EtcdLeases::WriteShare(const std::vector<const Held::va
   constexpr size_t kDrawn = 16;
   auto after = [next](size_t i) { return (i + 1) % kDrawn == 0 ? next->fetch_add(kDrawn) : i + 1; };
   uint64_t ended = 0;
-  int64_t granted = 0;
+  std::pair<std::string_view, int64_t> granted;
   for (size_t i = next->fetch_add(kDrawn); i < keys.size(); i = after(i)) {
     const auto& [key, version] = *keys[i];
     const v1::EtcdLease& lease = version.etcd_lease();
     absl::Status status;
     if (lease.ttl_s() == 0) {
       status = absl::NotFoundError("the lease had expired when the backup read the key");
-    } else if (std::exchange(granted, lease.id()) != lease.id()) {
-      status = Grant(lease);
+    } else if (std::exchange(granted, LeaseOf(keys[i])) != LeaseOf(keys[i])) {
+      status = Grant(granted.first, lease);
     }
     if (status.ok()) status = Put(key, version);
     if (absl::IsNotFound(status)) {
@@ -114,9 +120,8 @@ absl::StatusOr<uint64_t> EtcdLeases::Write() const {
   std::vector<const Held::value_type*> keys;
   keys.reserve(held_.size());
   for (const auto& pair : held_) keys.push_back(&pair);
-  std::sort(keys.begin(), keys.end(), [](const auto* a, const auto* b) {
-    return a->second.etcd_lease().id() < b->second.etcd_lease().id();
-  });
+  std::sort(keys.begin(), keys.end(),
+            [](const auto* a, const auto* b) { return LeaseOf(a) < LeaseOf(b); });
   std::atomic<size_t> next = 0;
   std::vector<std::future<absl::StatusOr<uint64_t>>> shares(std::min(keys.size(), kCallsUnderWay));
   for (auto& share : shares)

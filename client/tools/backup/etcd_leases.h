@@ -35,9 +35,10 @@ class EtcdLeases {
   // Writes the keys whose indexes it draws from `next`, until none is left.
   absl::StatusOr<uint64_t> WriteShare(const std::vector<const Held::value_type*>& keys,
                                       std::atomic<size_t>* next) const;
-  absl::Status Grant(const v1::EtcdLease& lease) const;
+  absl::Status Grant(std::string_view keyspace, const v1::EtcdLease& lease) const;
   absl::Status Put(const std::string& key, const v1::Version& version) const;
-  absl::Status Call(const std::string& method, const Message& request, Message* response) const;
+  absl::Status Call(std::string_view keyspace, const std::string& method, const Message& request,
+                    Message* response) const;
 
   client::AnyStore* const stores_;
   const size_t store_count_;

@@ -112,7 +112,7 @@ class Restoration {
   }
 
   bool NeedsEtcdApi(const std::vector<Link>& chain) const {
-    return options_.range.Overlaps(EtcdRange()) &&
+    return options_.range.Overlaps(EtcdRegion()) &&
            std::any_of(chain.begin(), chain.end(),
                        [](const Link& link) { return link.manifest.etcd_leases(); });
   }
@@ -174,7 +174,9 @@ class Restoration {
         "; --replace replaces them with the keys of the backup"));
   }
 
-  bool Omits(const std::string& key) const { return options_.bulk != nullptr && IsEtcdKey(key); }
+  bool Omits(const std::string& key) const {
+    return options_.bulk != nullptr && IsInEtcdRegion(key);
+  }
 
   // Counts a row of the chain, and returns whether it is restored as an ordinary key.
   bool Select(const Row& row) {

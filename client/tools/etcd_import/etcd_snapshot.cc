@@ -154,7 +154,13 @@ absl::Status CheckMember(const InputFile& file, const BoltReader& bolt, const Co
 
 absl::Status WriteContents(const InputFile& file, const BoltReader& bolt, const Contents& contents,
                            Target* target) {
-  absl::Status status = target->Begin(contents.revision, contents.keys);
+  uint64_t bytes = 0;
+  absl::Status status = ForEachCurrentKey(file, bolt, contents, [&bytes](mvccpb::KeyValue* pair) {
+    bytes += pair->key().size() + pair->value().size();
+    return absl::OkStatus();
+  });
+  if (status.ok()) status = target->CheckQuota(contents.keys, bytes);
+  if (status.ok()) status = target->Begin(contents.revision, contents.keys);
   for (const auto& [id, ttl_s] : contents.lease_ttls_s) {
     if (status.ok()) status = target->AddLease(id, ttl_s);
   }

@@ -51,13 +51,14 @@ bool IsKvdSnapshot(const InputFile& file) {
 
 absl::Status CopyKvdSnapshot(const InputFile& file, Target* target) {
   int64_t revision = 0;
-  uint64_t keys = 0;
+  uint64_t keys = 0, bytes = 0;
   std::set<int64_t> leases = {0};
   auto check = [&](Frame* frame) {
     revision = frame->revision();
     keys += frame->events_size();
     for (const auto& lease : frame->leases()) leases.insert(lease.id());
     for (const mvccpb::Event& event : frame->events()) {
+      bytes += event.kv().key().size() + event.kv().value().size();
       if (!leases.contains(event.kv().lease()))
         return file.Damaged(absl::StrCat("it lacks the lease ", absl::Hex(event.kv().lease())));
       if (absl::Status status = CheckLimits(event.kv()); !status.ok()) return status;
@@ -67,6 +68,7 @@ absl::Status CopyKvdSnapshot(const InputFile& file, Target* target) {
   absl::Status status = file.VerifyChecksum();
   if (status.ok()) status = ForEachFrame(file, check);
   if (status.ok() && revision <= 0) return file.Damaged("it has no revision");
+  if (status.ok()) status = target->CheckQuota(keys, bytes);
   if (status.ok()) status = target->Begin(revision, keys);
   if (status.ok())
     status = ForEachFrame(file, [target](Frame* frame) { return WriteFrame(frame, target); });

@@ -15,8 +15,9 @@ constexpr size_t kRenewalsInFlightMax = 500;
 
 }  // namespace
 
-LeaseRenewer::LeaseRenewer(std::vector<std::string> addresses, Security security)
-    : stores_(std::move(addresses), kRenewalTryMax, std::move(security)),
+LeaseRenewer::LeaseRenewer(std::vector<std::string> addresses, Security security, Metadata metadata)
+    : metadata_(std::move(metadata)),
+      stores_(std::move(addresses), kRenewalTryMax, std::move(security)),
       thread_([this] { Run(); }) {}
 
 LeaseRenewer::~LeaseRenewer() {
@@ -75,7 +76,7 @@ absl::Status LeaseRenewer::Renew(const std::vector<int64_t>& ids, Clock::time_po
   for (size_t begin = 0; begin < ids.size(); begin += kRenewalsInFlightMax) {
     size_t end = std::min(ids.size(), begin + kRenewalsInFlightMax);
     auto attempt = [&](const Channel& channel, Clock::time_point until) {
-      GenericCall call(channel, "/etcdserverpb.Lease/LeaseKeepAlive", {}, until);
+      GenericCall call(channel, "/etcdserverpb.Lease/LeaseKeepAlive", metadata_, until);
       etcdserverpb::LeaseKeepAliveRequest request;
       for (size_t i = begin; i < end; ++i) {
         request.set_id(ids[i]);

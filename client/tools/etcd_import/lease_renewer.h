@@ -13,7 +13,7 @@ namespace kvd::etcd_import {
 
 class LeaseRenewer {
  public:
-  LeaseRenewer(std::vector<std::string> addresses, Security security);
+  LeaseRenewer(std::vector<std::string> addresses, Security security, Metadata metadata);
   // Stops.
   ~LeaseRenewer();
 
@@ -36,6 +36,7 @@ class LeaseRenewer {
   absl::Status Renew(const std::vector<int64_t>& ids, Clock::time_point deadline);
   void OnRenewed(int64_t id, int64_t ttl_s);
 
+  const Metadata metadata_;
   client::AnyStore stores_;
   mutable Mutex mutex_;
   ConditionVariable changed_;

@@ -4,7 +4,9 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "etcd/cluster.pb.h"
 #include "proto/types/etcd_keyspace.h"
+#include "proto/types/etcd_quota.h"
 #include "proto/util/budget.h"
 #include "proto/util/limits.h"
 
@@ -53,11 +55,11 @@ Target::Target(const std::vector<std::string>& addresses, std::chrono::milliseco
       options_(options),
       on_progress_(std::move(on_progress)),
       stores_(addresses, timeout, security),
-      renewer_(addresses, security) {}
+      renewer_(addresses, security, options.metadata) {}
 
 absl::Status Target::Call(const std::string& method, const Message& request, Message* response) {
   auto attempt = [&](const Channel& channel, Clock::time_point until) {
-    return CallUnary(channel, method, {}, until, request, response);
+    return CallUnary(channel, method, options_.metadata, until, request, response);
   };
   Clock::time_point end = stores_.Deadline();
   if (begun_) end = std::max(end, Clock::now() + kOutageMax);
@@ -82,6 +84,8 @@ absl::Status Target::Load(etcd::v1::LoadRequest* request) {
     etcd::v1::LoadResponse response;
     absl::Status status = Call("/kvd.etcd.v1.Import/Load", *request, &response);
     if (!status.ok()) return status;
+    if (response.header().cluster_id() != cluster_id_)
+      return absl::AbortedError("the target keyspace was deleted during the import");
     token_ = response.token();
     progress_.target_revision = response.header().revision();
     in_use_ = in_use_ || (response.applied() && progress_.target_revision > request->revision());
@@ -117,7 +121,20 @@ absl::StatusOr<uint64_t> Target::Check() {
         found.count() == 1 ? " key" : " keys", "; --replace removes its keys and leases first"));
   }
   in_use_ = found.count() > 0 || options_.bump_revision > 0;
-  return found.header().cluster_id();
+  cluster_id_ = found.header().cluster_id();
+  return cluster_id_;
+}
+
+absl::Status Target::CheckQuota(uint64_t keys, uint64_t bytes) {
+  etcdserverpb::StatusResponse found;
+  absl::Status status =
+      Call("/etcdserverpb.Maintenance/Status", etcdserverpb::StatusRequest(), &found);
+  uint64_t needed = bytes + keys * kQuotaBytesPerVersion;
+  auto quota = static_cast<uint64_t>(found.dbsizequota());
+  if (quota == 0 || needed < quota) return status;
+  return absl::FailedPreconditionError(absl::StrCat("the snapshot needs ", needed,
+                                                    " bytes, and the keyspace's quota is ", quota,
+                                                    ": raise it with kvctl etcd keyspace set"));
 }
 
 absl::Status Target::Begin(int64_t revision, uint64_t keys_total) {

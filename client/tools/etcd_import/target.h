@@ -50,6 +50,7 @@ etcdserverpb::RangeRequest RangeFrom(const std::string& key);
 inline const std::string kFirstKey(1, '\0');
 
 struct TargetOptions {
+  Metadata metadata;     // of every call; selects the keyspace
   bool replace = false;  // remove the keys and leases of the keyspace first
   // Not 0: the keyspace continues at least this far above the source's revision.
   int64_t bump_revision = 0;
@@ -66,6 +67,9 @@ class Target {
   // First of all; writes nothing. Gives the id of the cluster. FAILED_PRECONDITION: the keyspace
   // has keys and they are not to be replaced, or no store serves it.
   absl::StatusOr<uint64_t> Check();
+  // FAILED_PRECONDITION if the quota is too small for these keys, whose keys and values have
+  // `bytes`.
+  absl::Status CheckQuota(uint64_t keys, uint64_t bytes);
   // Removes the keys and leases that are to be replaced. The copy has this revision of the source.
   absl::Status Begin(int64_t revision, uint64_t keys_total);
 
@@ -116,6 +120,7 @@ class Target {
   const OnProgress on_progress_;
   client::AnyStore stores_;
   LeaseRenewer renewer_;
+  uint64_t cluster_id_ = 0;  // identifies the keyspace
   bool begun_ = false;
   bool in_use_ = false;  // clients may know revisions of another history
   int64_t revision_min_ = 0;

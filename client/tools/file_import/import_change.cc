@@ -19,7 +19,7 @@ std::string KeyAfter(const std::string& key) {
 }  // namespace
 
 bool OverlapsReservedKeys(const KeyRange& range) {
-  return range.Overlaps(EtcdRange()) || range.Overlaps(PrefixRange(std::string(kSystemKeyPrefix)));
+  return range.Overlaps(EtcdRegion()) || range.Overlaps(PrefixRange(std::string(kSystemKeyPrefix)));
 }
 
 absl::StatusOr<std::unique_ptr<ImportChange>> ImportChange::Open(Client* client, Bulk* bulk,
@@ -47,7 +47,7 @@ absl::Status ImportChange::Add(const BulkRow& row) {
   if (static_cast<unsigned char>(key.front()) <= '.') {
     if (key.starts_with(kDescriptorPrefix)) {
       region = kDescriptors;
-    } else if (IsEtcdKey(key) || key.starts_with(kSystemKeyPrefix)) {
+    } else if (IsInEtcdRegion(key) || key.starts_with(kSystemKeyPrefix)) {
       has_reserved_keys_ = true;
     } else if (key < kSystemKeyPrefix) {
       region = key < kEtcdPrefix ? kBeforeEtcd : kBeforeSystem;

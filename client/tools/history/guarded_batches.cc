@@ -1,5 +1,6 @@
 #include "client/tools/history/guarded_batches.h"
 
+#include "proto/types/etcd_keyspace.h"
 #include "proto/util/limits.h"
 
 namespace kvd::history {
@@ -8,7 +9,9 @@ absl::Status GuardedBatches::Add(const BulkRow& row) {
   constexpr size_t kBatchBytesMax = 4 << 20;
   std::string key(row.key);
   size_t bytes = key.size() + row.value.size();
-  if (batch_.size() == kSmallBatchOperationsMax || batch_bytes_ + bytes > kBatchBytesMax) {
+  bool next_keyspace = !batch_.empty() && KeyspaceOfKey(key) != KeyspaceOfKey(batch_.back().key);
+  if (next_keyspace || batch_.size() == kSmallBatchOperationsMax ||
+      batch_bytes_ + bytes > kBatchBytesMax) {
     absl::Status sent = Send(key);
     if (!sent.ok()) return sent;
   }

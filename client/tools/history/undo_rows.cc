@@ -34,7 +34,7 @@ absl::Status UndoRows::RevertLeased(const ChangedKey& changed) {
   } else if (holder->lease) {
     counts_.Skip(changed.key, "its lease has ended");
   } else {
-    counts_.Skip(changed.key, IsEtcdKey(changed.key)
+    counts_.Skip(changed.key, IsInEtcdRegion(changed.key)
                                   ? "it had a lease of etcd's API"
                                   : "it had a lease, which only the role admin can look up");
   }
@@ -58,7 +58,7 @@ absl::Status UndoRows::Revert(const ChangedKey& changed, uint64_t now, const bac
     case UndoAction::kDelete: ++counts_.deleted; return add({.key = changed.key, .deletes = true});
     case UndoAction::kPut:
       // etcd's keyspace is written in batches, which have no TTLs.
-      if (changed.before->expires_at != 0 && IsEtcdKey(changed.key)) {
+      if (changed.before->expires_at != 0 && IsInEtcdRegion(changed.key)) {
         AddSinglePut(changed, 0);
         break;
       }

@@ -117,11 +117,10 @@ absl::Status CheckBeginFits(const v1::BeginChangeRequest& request,
   std::vector<KeyRange> ranges;
   for (const v1::ChangeRange& range : request.ranges()) {
     ranges.push_back(ToKeyRange(range.range()));
-    if (cluster.settings()[shardctrler::Setting::kEtcdKeyspace] != 0 &&
-        ranges.back().Overlaps(EtcdRange())) {
+    if (std::string prefix = cluster.KeyspacePrefixIn(ranges.back()); !prefix.empty()) {
       return absl::FailedPreconditionError(absl::StrCat(
           "ranges: a bulk change cannot include etcd's keyspace, the keys with the prefix ",
-          Printable(kEtcdPrefix)));
+          Printable(prefix)));
     }
   }
   return CheckDiskSpace(request.expected_bytes(), GroupsServing(cluster, ranges), cluster, load);

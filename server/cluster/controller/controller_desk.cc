@@ -25,6 +25,8 @@ bool ControllerDesk::Takes(const wire::StoreRequest& request) {
     case Case::kListConfigs:
     case Case::kListOperations:
     case Case::kListSettings:
+    case Case::kListKeyspaces:
+    case Case::kChangeKeyspace:
     case Case::kBegin:
     case Case::kCancel:
     case Case::kSetStoreState:
@@ -53,6 +55,7 @@ void ControllerDesk::Handle(const wire::StoreRequest& request, const Done& done)
       status = ListOperations(request.list_operations(), out.mutable_list_operations());
       break;
     case Case::kListSettings: ListSettings(out.mutable_list_settings()); break;
+    case Case::kListKeyspaces: *out.mutable_list_keyspaces() = role_->ListKeyspaces(); break;
     case Case::kExplain: status = Explain(request.explain(), out.mutable_explain()); break;
     case Case::kScatter: return Scatter(request.scatter(), done);
     default: {
@@ -67,6 +70,7 @@ void ControllerDesk::Handle(const wire::StoreRequest& request, const Done& done)
           case Case::kBegin:
             out.mutable_begin()->set_operation_id(result->operation.value());
             break;
+          case Case::kChangeKeyspace: out.mutable_change_keyspace(); break;
           case Case::kCancel: out.mutable_cancel(); break;
           case Case::kSetStoreState: out.mutable_set_store_state(); break;
           case Case::kSetStoreLabel: out.mutable_set_store_label(); break;

@@ -38,6 +38,9 @@ class ControllerDesk {
   absl::Status ListConfigs(const v1::ListConfigsRequest& request,
                            v1::ListConfigsResponse* out) const;
 
+  // controller_keyspaces.cc
+  absl::StatusOr<shardctrler::Command> ChangeKeyspace(
+      const v1::ChangeEtcdKeyspaceRequest& request) const;
   // controller_explain.cc
   absl::Status Explain(const v1::ExplainRequest& request, v1::ExplainResponse* out) const;
 

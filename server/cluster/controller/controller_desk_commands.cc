@@ -26,6 +26,7 @@ absl::StatusOr<Command> ControllerDesk::CommandOf(const internal::v1::StoreReque
   Command command;
   switch (request.request_case()) {
     case Case::kBegin: return Begin(request.begin());
+    case Case::kChangeKeyspace: return ChangeKeyspace(request.change_keyspace());
     case Case::kCancel: return Cancel(request.cancel());
     case Case::kSetStoreState: {
       using Store = v1::RoutingResponse::Store;

@@ -39,6 +39,7 @@ health::ClusterView HealthOf(const ControllerRole& role) {
   view.state = &role.state();
   view.load = &role.load();
   view.program_version = kProgramClusterVersion;
+  view.keyspaces = role.ListKeyspaces();
   view.knows_leaders = KnowsStores(role);
   for (const auto& [id, store] : role.state().stores()) {
     if (store.state == shardctrler::StoreState::kGone || !IsSilent(role, id)) continue;

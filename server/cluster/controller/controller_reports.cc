@@ -148,6 +148,7 @@ absl::StatusOr<wire::ReportResponse> ControllerRole::Report(const wire::ReportRe
   heard.serves = std::max(report.version(), kFirstClusterVersion);
   heard.marked = std::max(report.noted_version(), kFirstClusterVersion);
   heard.authorities = report.authorities();
+  TakeKeyspaces(report, &heard);
   bool taken = Take(report, &heard);
   FindOrphans(id, &out);
   Transfers(id, &out);

@@ -48,7 +48,15 @@ void ControllerRole::Tick() {
   if (!leads_) return;
   RaiseVersion();
   driver_.Look();
-  if (!options_.by_hand && loop_->Now() >= next_schedule_) Begin();
+  if (!options_.by_hand && IsScheduleDue()) Begin();
+}
+
+// An operator waits for a new keyspace, so its operations follow each other without a pause.
+bool ControllerRole::IsScheduleDue() const {
+  if (loop_->Now() >= next_schedule_) return true;
+  return state().version() != scheduled_version_ &&
+         std::any_of(state().keyspaces().begin(), state().keyspaces().end(),
+                     [](const auto& keyspace) { return !keyspace.second.group; });
 }
 
 void ControllerRole::NoteRole() {
@@ -70,6 +78,7 @@ void ControllerRole::Lead() {
   handovers_.clear();
   dwelling_.Clear();
   planner_.Clear();
+  busy_balancer_ = {};
   limits_ = shardctrler::LimitsFor(state(), load_);
   beginning_ = 0;
   raising_ = false;
@@ -94,6 +103,7 @@ void ControllerRole::Begin() {
   auto began = loop_->Now();
   next_schedule_ = loop_->Now() + options_.schedule_interval;
   if (beginning_ > 0) return;
+  scheduled_version_ = state().version();
   NoteSilent();
   load_.Follow(state());
   dwelling_.Follow(state(), began);
@@ -112,6 +122,8 @@ void ControllerRole::Begin() {
     command.kind = CommandKind::kOpen;
     command.operation = operation;
   }
+  if (auto change = busy_balancer_.Next(state(), view, began); change && commands.empty())
+    commands.push_back({.kind = CommandKind::kOpen, .operation = *std::move(change)});
   // However large the cluster is, the store has other things to do.
   constexpr int kPart = 20;
   auto now = loop_->Now();

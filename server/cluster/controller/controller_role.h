@@ -11,6 +11,7 @@
 #include "kvd/internal/v1/store.pb.h"
 #include "server/group/data_group.h"
 #include "shardctrler/driver/driver.h"
+#include "shardctrler/scheduler/busy_keyspaces.h"
 #include "shardctrler/scheduler/leaders.h"
 #include "shardctrler/scheduler/planner.h"
 #include "shardctrler/scheduler/sizing.h"
@@ -98,6 +99,8 @@ class ControllerRole {
   // Why an operation does not get on; empty if nothing is in its way.
   std::string Trouble(OperationId id) const { return driver_.Trouble(id); }
 
+  v1::ListEtcdKeyspacesResponse ListKeyspaces() const;
+
  private:
   // What a store has told this leader.
   struct Heard {
@@ -107,6 +110,8 @@ class ControllerRole {
     uint32_t marked = kFirstClusterVersion;  // the store's data directory
     std::vector<internal::v1::ReportRequest::Held> held;
     internal::v1::Authorities authorities;
+    uint64_t routing_version = 0;
+    internal::v1::KeyspacesReport keyspaces;
     Timestamp checked;  // for orphans, with what was known up to here
   };
 
@@ -116,6 +121,7 @@ class ControllerRole {
   // False between an election and the next NoteRole. Until then, the reports and `led_since_` are
   // from an earlier term.
   bool TermHasBegun() const;
+  bool IsScheduleDue() const;
   void Begin();
   void NoteEnd(const shardctrler::Command& command);
   absl::Status CheckPlace(const shardctrler::JoiningStore& joining) const;
@@ -125,6 +131,10 @@ class ControllerRole {
   uint32_t VersionServed() const;
   void RaiseVersion();
   void TellIdentity(internal::v1::ReportResponse* out) const;
+
+  // controller_keyspaces.cc
+  void TakeKeyspaces(const internal::v1::ReportRequest& report, Heard* heard);
+  v1::ListEtcdKeyspacesResponse::Entry Describe(const shardctrler::KeyspaceRecord& record) const;
 
   // controller_reports.cc
   bool Take(const internal::v1::ReportRequest& report, Heard* heard);
@@ -151,6 +161,8 @@ class ControllerRole {
   shardctrler::SizeLimits limits_;  // as of the last look at what to begin
   shardctrler::Dwelling dwelling_;
   shardctrler::Planner planner_;
+  shardctrler::BusyReplicaBalancer busy_balancer_;
+  uint64_t scheduled_version_ = 0;  // of the state
   Ended ended_;
   Duration schedule_time_ = Duration::zero();
   // Leaderships that are to go elsewhere, and until when nothing more is asked of their groups.

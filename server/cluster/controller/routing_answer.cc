@@ -26,6 +26,13 @@ void AddChange(const shardctrler::State& state, const std::string& key, v1::Rout
       *out->add_shards() = ShardMessage(start, shard->second);
       return;
     }
+    case Table::kKeyspaces: {
+      std::string name(shardctrler::NameOf(key));
+      const shardctrler::KeyspaceRecord* keyspace = state.FindKeyspace(name);
+      if (keyspace == nullptr) return out->add_removed_etcd_keyspaces(name);
+      *out->add_etcd_keyspaces() = KeyspaceMessage(*keyspace);
+      return;
+    }
     default: return;
   }
 }
@@ -77,6 +84,19 @@ v1::RoutingResponse::Shard ShardMessage(const std::string& start, const shardctr
   return out;
 }
 
+v1::EtcdKeyspace KeyspaceMessage(const shardctrler::KeyspaceRecord& record) {
+  v1::EtcdKeyspace out;
+  out.set_name(record.spec.name);
+  out.set_id(record.spec.id);
+  out.set_version(record.spec.version);
+  out.set_quota_bytes(record.spec.quota_bytes);
+  out.set_port(record.spec.port);
+  out.set_port_offset(record.spec.port_offset);
+  out.set_deleted(record.spec.deleted);
+  out.set_group_id(record.group.value());
+  return out;
+}
+
 v1::RoutingResponse AnswerRouting(const shardctrler::Machine& machine,
                                   const v1::RoutingRequest& request) {
   const shardctrler::State& state = machine.state();
@@ -99,6 +119,8 @@ v1::RoutingResponse AnswerRouting(const shardctrler::Machine& machine,
   }
   for (const auto& [id, store] : state.stores()) *out.add_stores() = StoreMessage(id, store);
   for (const auto& [id, group] : state.groups()) *out.add_groups() = GroupMessage(id, group);
+  for (const auto& [name, record] : state.keyspaces())
+    *out.add_etcd_keyspaces() = KeyspaceMessage(record);
   AddPage(state, "", &out);
   return out;
 }

@@ -11,6 +11,7 @@ inline constexpr size_t kRoutingShardsMax = 20'000;
 
 v1::RoutingResponse::Store StoreMessage(StoreId id, const shardctrler::Store& store);
 v1::RoutingResponse::Group GroupMessage(GroupId id, const shardctrler::Group& group);
+v1::EtcdKeyspace KeyspaceMessage(const shardctrler::KeyspaceRecord& record);
 v1::RoutingResponse::Shard ShardMessage(const std::string& start, const shardctrler::Shard& shard);
 
 // What has changed since the request's version, or the next page of everything.

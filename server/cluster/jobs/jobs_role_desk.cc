@@ -86,11 +86,11 @@ void JobsRole::Submit(const v1::SubmitJobRequest& request, const StoreDone& done
         ", and the cluster has version ", cluster_->identity().version, ": upgrade all stores")));
   }
   const std::string& prefix = spec->output.prefix;
-  if (cluster_->settings()[shardctrler::Setting::kEtcdKeyspace] != 0 && spec->output.IsKeys() &&
-      EtcdRange().Overlaps({prefix, PrefixEnd(prefix)})) {
+  std::string keyspace = cluster_->KeyspacePrefixIn({prefix, PrefixEnd(prefix)});
+  if (spec->output.IsKeys() && !keyspace.empty()) {
     return done(absl::FailedPreconditionError(
         absl::StrCat("output.prefix ", Printable(prefix), " overlaps etcd's keyspace ",
-                     Printable(kEtcdPrefix), ": jobs can read it, but cannot write to it")));
+                     Printable(keyspace), ": jobs can read it, but cannot write to it")));
   }
   coordinator_->Submit(*spec, request.nonce(), [done](const absl::StatusOr<jobs::JobId>& id) {
     if (!id.ok()) return done(id.status());

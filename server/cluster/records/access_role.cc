@@ -36,7 +36,14 @@ void AccessRole::Handle(const std::string& request, const StoreDone& done) {
   wire::AccessRequest parsed;
   if (!parsed.ParseFromString(request))
     return done(absl::InvalidArgumentError("access: malformed"));
-  parsed.has_command() ? Change(parsed.command(), done) : Read(parsed, done);
+  if (!parsed.has_command()) return Read(parsed, done);
+  parsed.mutable_command()->set_version_11(cluster_->identity().version >=
+                                           kKeyspacesClusterVersion);
+  if (!parsed.command().version_11() &&
+      !parsed.command().change().set_user().etcd_keyspace().empty())
+    return done(absl::FailedPreconditionError(
+        "etcd_keyspace needs cluster version 11: upgrade all stores"));
+  Change(parsed.command(), done);
 }
 
 void AccessRole::Read(const wire::AccessRequest& request, const StoreDone& done) {

@@ -203,8 +203,9 @@ void Groups::Disown(GroupId id, ReplicaId replica, Done done) {
   if (ReplicaOf(id) != replica || !keep_aside) return Remove(id, replica, std::move(done));
   const raft::Core& core = environment_.host->core(id);
   bool left = core.removed() || !core.configuration().Contains(replica);
-  bool empty =
-      id != shardctrler::kControllerGroup && Find(id)->group->meta().shards.shards().empty();
+  const shard::GroupMeta& meta = Find(id)->group->meta();
+  bool empty = (id != shardctrler::kControllerGroup && meta.shards.shards().empty()) ||
+               meta.etcd.spec.deleted;
   if (left || empty) return Remove(id, replica, std::move(done));
   SetAsideReplicas next = aside_;
   next[id] = {replica, environment_.loop->WallMillis() + kAsideMillis};
@@ -234,12 +235,15 @@ void Groups::Remove(GroupId id, ReplicaId replica, Done done) {
   }
   removed_[id] = replica;
   creating_.erase(id);
+  bool had_keyspace = here && Find(id)->group->meta().etcd.spec.deleted;
   Retire(id);
   environment_.host->RemoveGroup(
-      id, replica, [this, id, alive = std::weak_ptr<bool>(alive_), done = std::move(done)] {
+      id, replica,
+      [this, id, had_keyspace, alive = std::weak_ptr<bool>(alive_), done = std::move(done)] {
         if (alive.expired()) return;
         KVD_FAULT_POINT(kBeforeErase);
         Erase(id);
+        if (had_keyspace && on_keyspace_erased) on_keyspace_erased(id);
         done(absl::OkStatus());
       });
   if (LocalGroup* local = Find(id)) {

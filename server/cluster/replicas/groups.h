@@ -103,6 +103,8 @@ class Groups {
   // Called when a group has come, or is about to go.
   std::function<void(GroupId)> on_created;
   std::function<void(GroupId)> on_removing;
+  // Called after the replica of a deleted etcd keyspace has been erased.
+  std::function<void(GroupId)> on_keyspace_erased;
   // Keeps for the next start, durably, what is set aside. Without it nothing is.
   std::function<absl::Status(const SetAsideReplicas&)> keep_aside;
 

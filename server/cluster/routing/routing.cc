@@ -55,7 +55,18 @@ void Routing::Take(const v1::RoutingResponse& answer) {
     if (leader != leaders_.end() && !led) leaders_.erase(leader);
   }
   config_ = ConfigNumber(answer.config());
+  TakeKeyspaces(answer);
   TakeShards(answer);
+}
+
+void Routing::TakeKeyspaces(const v1::RoutingResponse& answer) {
+  if (answer.whole() && !answer.groups().empty()) keyspaces_.clear();
+  for (const std::string& name : answer.removed_etcd_keyspaces()) keyspaces_.erase(name);
+  for (const v1::EtcdKeyspace& k : answer.etcd_keyspaces()) {
+    keyspaces_[k.name()] = {
+        {k.name(), k.id(), k.version(), k.quota_bytes(), k.port(), k.port_offset(), k.deleted()},
+        GroupId(k.group_id())};
+  }
 }
 
 // A store that has moved may tell its address before the controller has it recorded: that stands

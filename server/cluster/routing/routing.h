@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "kvd/v1/routing.pb.h"
+#include "proto/types/etcd_keyspace.h"
 #include "proto/types/key_range.h"
 #include "proto/types/timestamp.h"
 #include "proto/util/ids.h"
@@ -34,6 +35,10 @@ class Routing {
     Epoch epoch;
     GroupId group;
   };
+  struct Keyspace {
+    KeyspaceSpec spec;
+    GroupId group;
+  };
   using Shards = std::map<std::string, Shard, std::less<>>;
 
   // What to ask the controller with, to learn the rest.
@@ -47,6 +52,8 @@ class Routing {
   ConfigNumber config() const { return config_; }
   const std::map<StoreId, Store>& stores() const { return stores_; }
   const std::map<GroupId, std::vector<Member>>& groups() const { return groups_; }
+  // The named etcd keyspaces.
+  const std::map<std::string, Keyspace>& keyspaces() const { return keyspaces_; }
   // By start key.
   const Shards& shards() const { return shards_; }
 
@@ -74,6 +81,7 @@ class Routing {
 
  private:
   void TakeStore(const v1::RoutingResponse::Store& told, Timestamp version);
+  void TakeKeyspaces(const v1::RoutingResponse& answer);
   void TakeShards(const v1::RoutingResponse& answer);
 
   Timestamp version_;
@@ -81,6 +89,7 @@ class Routing {
   std::map<StoreId, Store> stores_;
   std::map<GroupId, std::vector<Member>> groups_;
   Shards shards_;
+  std::map<std::string, Keyspace> keyspaces_;
   std::map<GroupId, StoreId> leaders_;
   // Of a whole map that is still coming.
   std::string next_key_;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "server/daemon/disk/erased_group.h"
+
 namespace kvd::server {
 
 DiskRoom::DiskRoom(Loop* loop, Databases* databases) : loop_(loop), databases_(databases) {}
@@ -64,6 +66,12 @@ void DiskRoom::Collect(service::Metrics* metrics) const {
       guard().promised_bytes());
   set("kvd_disk_reserve_bytes", "Bytes held by the file RESERVE",
       databases_->disk()->ReserveBytes());
+}
+
+void DiskRoom::CompactErased(GroupId group) {
+  // With little free space the reclaimer decides which compactions fit.
+  if (large_values_ != nullptr && guard().state() == DiskState::kOk)
+    worker_.Run(std::make_unique<CompactErasedGroup>(databases_, group));
 }
 
 }  // namespace kvd::server

@@ -45,6 +45,9 @@ class DiskRoom {
   void Fill(v1::StatusResponse* out) const;
   void Collect(service::Metrics* metrics) const;
 
+  // Returns the space of an erased replica in the background.
+  void CompactErased(GroupId group);
+
  private:
   Loop* const loop_;
   Databases* const databases_;

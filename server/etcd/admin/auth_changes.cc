@@ -36,6 +36,10 @@ absl::Status CheckRole(const AccessRules& rules, const std::string& name) {
   return there ? absl::OkStatus() : Unfit("role name not found");
 }
 
+absl::Status ClusterWide() {
+  return Unfit("authentication is a setting of the whole cluster: change it with kvctl auth");
+}
+absl::Status NoHashes() { return Invalid("hashedPassword is not supported: send the password"); }
 absl::Status KeepsRoot() { return Invalid("invalid auth management"); }
 
 ChangeAccessRequest::SetUser* SetUser(const std::string& name, AccessChanges* changes) {
@@ -45,12 +49,12 @@ ChangeAccessRequest::SetUser* SetUser(const std::string& name, AccessChanges* ch
 }
 
 // kvd's prefix for a permission's keys.
-absl::StatusOr<std::string> PrefixOf(const std::string& key, const std::string& range_end) {
+absl::StatusOr<std::string> PrefixOf(const std::string& keyspace_prefix, const std::string& key,
+                                     const std::string& range_end) {
   const std::string zero(1, '\0');
-  if (range_end == zero && (key.empty() || key == zero)) return std::string(kEtcdPrefix);
+  if (range_end == zero && (key.empty() || key == zero)) return keyspace_prefix;
   std::string end = PrefixEnd(key);
-  if (!key.empty() && range_end == (end.empty() ? zero : end))
-    return std::string(kEtcdPrefix) + key;
+  if (!key.empty() && range_end == (end.empty() ? zero : end)) return keyspace_prefix + key;
   return Invalid("kvd's permissions are on prefixes, not on single keys or other ranges");
 }
 
@@ -80,16 +84,20 @@ std::string KvdRole(const std::string& etcd_name) {
   return etcd_name == kAdminRole ? kRoot : etcd_name;
 }
 
-absl::Status Translate(const pb::AuthEnableRequest&, const AccessRules& rules, AccessChanges* out) {
+absl::Status Translate(const pb::AuthEnableRequest&, const AccessRules& rules,
+                       const std::string& keyspace_prefix, AccessChanges* out) {
   const kvd::v1::User* root = Named(rules.users(), kRoot);
   if (rules.enabled()) return absl::OkStatus();
+  if (keyspace_prefix != kEtcdPrefix) return ClusterWide();
   if (root == nullptr) return Unfit("root user does not exist");
   if (!HasRole(*root, kRoot)) return Unfit("root user does not have root role");
   out->emplace_back().set_enable(true);
   return absl::OkStatus();
 }
 
-absl::Status Translate(const pb::AuthDisableRequest&, const AccessRules&, AccessChanges* out) {
+absl::Status Translate(const pb::AuthDisableRequest&, const AccessRules&,
+                       const std::string& keyspace_prefix, AccessChanges* out) {
+  if (keyspace_prefix != kEtcdPrefix) return ClusterWide();
   out->emplace_back().set_enable(false);
   return absl::OkStatus();
 }
@@ -97,6 +105,7 @@ absl::Status Translate(const pb::AuthDisableRequest&, const AccessRules&, Access
 absl::Status Translate(const pb::AuthUserAddRequest& r, const AccessRules& rules,
                        AccessChanges* out) {
   if (r.name().empty()) return Invalid("user name is empty");
+  if (!r.hashedpassword().empty()) return NoHashes();
   if (CheckUser(rules, r.name()).ok()) return Unfit("user name already exists");
   ChangeAccessRequest::SetUser* set = SetUser(r.name(), out);
   set->set_create(true);
@@ -113,6 +122,7 @@ absl::Status Translate(const pb::AuthUserDeleteRequest& r, const AccessRules& ru
 
 absl::Status Translate(const pb::AuthUserChangePasswordRequest& r, const AccessRules& rules,
                        AccessChanges* out) {
+  if (!r.hashedpassword().empty()) return NoHashes();
   SetUser(r.name(), out)->set_password(r.password());
   return CheckUser(rules, r.name());
 }
@@ -153,14 +163,14 @@ absl::Status Translate(const pb::AuthRoleDeleteRequest& r, const AccessRules& ru
 
 // A permission replaces the one on the same keys.
 absl::Status Translate(const pb::AuthRoleGrantPermissionRequest& r, const AccessRules& rules,
-                       AccessChanges* out) {
+                       const std::string& keyspace_prefix, AccessChanges* out) {
   absl::Status there = CheckRole(rules, r.name());
   if (!there.ok() || r.name() == kRoot) return there;
   if (!Permission::Type_IsValid(r.perm().permtype())) {
     return Invalid(absl::StrCat("permType ", r.perm().permtype(),
                                 " is not valid: use READ, WRITE or READWRITE"));
   }
-  auto prefix = PrefixOf(r.perm().key(), r.perm().range_end());
+  auto prefix = PrefixOf(keyspace_prefix, r.perm().key(), r.perm().range_end());
   if (!prefix.ok()) return prefix.status();
   bool read = r.perm().permtype() != Permission::WRITE;
   bool write = r.perm().permtype() != Permission::READ;
@@ -172,10 +182,10 @@ absl::Status Translate(const pb::AuthRoleGrantPermissionRequest& r, const Access
 }
 
 absl::Status Translate(const pb::AuthRoleRevokePermissionRequest& r, const AccessRules& rules,
-                       AccessChanges* out) {
+                       const std::string& keyspace_prefix, AccessChanges* out) {
   absl::Status there = CheckRole(rules, r.role());
   if (!there.ok()) return there;
-  auto prefix = PrefixOf(r.key(), r.range_end());
+  auto prefix = PrefixOf(keyspace_prefix, r.key(), r.range_end());
   if (!prefix.ok() || GrantOn(Named(rules.roles(), KvdRole(r.role())), *prefix) == nullptr)
     return Unfit("permission is not granted to the role");
   SetRights(r.role(), *prefix, true, true, out->emplace_back().mutable_revoke());
@@ -199,17 +209,19 @@ absl::Status Translate(const pb::AuthUserListRequest&, const AccessRules& rules,
 
 // Lists the grants that reach into etcd's keyspace.
 absl::Status Translate(const pb::AuthRoleGetRequest& r, const AccessRules& rules,
-                       pb::AuthRoleGetResponse* out) {
+                       const std::string& keyspace_prefix, pb::AuthRoleGetResponse* out) {
   const kvd::v1::Role* role = Named(rules.roles(), KvdRole(r.role()));
   if (role == nullptr) return CheckRole(rules, r.role());
   for (const kvd::v1::Grant& grant : role->grants()) {
-    bool whole = kEtcdPrefix.starts_with(grant.prefix());
-    if ((!whole && !IsEtcdKey(grant.prefix())) || (!grant.read() && !grant.write())) continue;
+    bool whole = keyspace_prefix.starts_with(grant.prefix());
+    if ((!whole && !grant.prefix().starts_with(keyspace_prefix)) ||
+        (!grant.read() && !grant.write()))
+      continue;
     Permission* permission = out->add_perm();
     permission->set_permtype(!grant.write() ? Permission::READ
                              : grant.read() ? Permission::READWRITE
                                             : Permission::WRITE);
-    std::string key = whole ? "" : grant.prefix().substr(kEtcdPrefix.size());
+    std::string key = whole ? "" : grant.prefix().substr(keyspace_prefix.size());
     std::string end = PrefixEnd(key);
     permission->set_key(whole ? std::string(1, '\0') : key);
     permission->set_range_end(end.empty() ? std::string(1, '\0') : end);

@@ -18,8 +18,10 @@ using AccessChanges = std::vector<kvd::v1::ChangeAccessRequest>;
 std::string KvdRole(const std::string& etcd_name);
 
 // Each gives the changes to make in order, or fills in the response; or etcd's error.
-absl::Status Translate(const etcdserverpb::AuthEnableRequest&, const AccessRules&, AccessChanges*);
-absl::Status Translate(const etcdserverpb::AuthDisableRequest&, const AccessRules&, AccessChanges*);
+absl::Status Translate(const etcdserverpb::AuthEnableRequest&, const AccessRules&,
+                       const std::string& keyspace_prefix, AccessChanges*);
+absl::Status Translate(const etcdserverpb::AuthDisableRequest&, const AccessRules&,
+                       const std::string& keyspace_prefix, AccessChanges*);
 absl::Status Translate(const etcdserverpb::AuthUserAddRequest&, const AccessRules&, AccessChanges*);
 absl::Status Translate(const etcdserverpb::AuthUserDeleteRequest&, const AccessRules&,
                        AccessChanges*);
@@ -33,16 +35,16 @@ absl::Status Translate(const etcdserverpb::AuthRoleAddRequest&, const AccessRule
 absl::Status Translate(const etcdserverpb::AuthRoleDeleteRequest&, const AccessRules&,
                        AccessChanges*);
 absl::Status Translate(const etcdserverpb::AuthRoleGrantPermissionRequest&, const AccessRules&,
-                       AccessChanges*);
+                       const std::string& keyspace_prefix, AccessChanges*);
 absl::Status Translate(const etcdserverpb::AuthRoleRevokePermissionRequest&, const AccessRules&,
-                       AccessChanges*);
+                       const std::string& keyspace_prefix, AccessChanges*);
 
 absl::Status Translate(const etcdserverpb::AuthUserGetRequest&, const AccessRules&,
                        etcdserverpb::AuthUserGetResponse*);
 absl::Status Translate(const etcdserverpb::AuthUserListRequest&, const AccessRules&,
                        etcdserverpb::AuthUserListResponse*);
 absl::Status Translate(const etcdserverpb::AuthRoleGetRequest&, const AccessRules&,
-                       etcdserverpb::AuthRoleGetResponse*);
+                       const std::string& keyspace_prefix, etcdserverpb::AuthRoleGetResponse*);
 absl::Status Translate(const etcdserverpb::AuthRoleListRequest&, const AccessRules&,
                        etcdserverpb::AuthRoleListResponse*);
 

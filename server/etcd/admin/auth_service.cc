@@ -22,6 +22,14 @@ bool IsAbout(const std::string& name, const Request& request, const AccessRules&
   return false;
 }
 
+// Most requests mean the same in every keyspace.
+template <class Request, class Out>
+auto Translate(const Request& request, const AccessRules& rules, const std::string& /*prefix*/,
+               Out* out) -> decltype(etcd::Translate(request, rules, out)) {
+  return etcd::Translate(request, rules, out);
+}
+using etcd::Translate;
+
 // Makes the changes from `next` on, one after the other.
 void MakeChanges(StorePort* store, const std::shared_ptr<AccessChanges>& changes, size_t next,
                  const std::function<void(const absl::Status&)>& done) {
@@ -38,14 +46,14 @@ void Carry(StorePort* store, const Request& request, const AccessRules& rules,
   auto answer = [x, response](const absl::Status& status) {
     status.ok() ? x->Answer(response.get()) : x->End(status);
   };
-  if constexpr (requires { Translate(request, rules, response.get()); }) {
+  const std::string& prefix = x->api().view().prefix;
+  if constexpr (requires { Translate(request, rules, prefix, response.get()); }) {
     const service::Peer& peer = x->caller().peer;
     bool may = peer.rights == nullptr || peer.rights->admin() || IsAbout(peer.name, request, rules);
-    answer(may ? Translate(request, rules, response.get())
-               : Refusal(absl::StatusCode::kPermissionDenied, "permission denied"));
+    answer(may ? Translate(request, rules, prefix, response.get()) : PermissionDenied());
   } else {
     auto changes = std::make_shared<AccessChanges>();
-    absl::Status fits = Translate(request, rules, changes.get());
+    absl::Status fits = Translate(request, rules, prefix, changes.get());
     fits.ok() ? MakeChanges(store, changes, 0, answer) : answer(fits);
   }
 }
@@ -63,13 +71,23 @@ void ServeAuthMethod(const char* name, Api* api, StorePort* store) {
 
 // Clients that have a password go on without a token if users are off.
 void Authenticate(StorePort* store, const pb::AuthenticateRequest& request, const ExchangePtr& x) {
-  if (!store->UsersAreOn()) return x->End(Unfit("authentication is not enabled"));
+  if (!store->UsersAreOn()) {
+    std::shared_ptr<const acl::Rules> rules = store->rules();
+    const acl::Rights* user = rules != nullptr ? rules->Find(request.name()) : nullptr;
+    bool elsewhere = user != nullptr && !user->etcd_keyspace().empty() &&
+                     user->etcd_keyspace() != x->api().view().spec.name;
+    return x->End(Unfit(elsewhere
+                            ? "a login selects the user's keyspace only after kvctl auth enable"
+                            : "authentication is not enabled"));
+  }
   kvd::v1::LoginRequest login;
   login.set_user(request.name());
   login.set_password(request.password());
   store->Login(x->caller().peer, login, [x](const absl::Status& status, auto* told) {
     if (absl::IsUnauthenticated(status))
       return x->End(Invalid("authentication failed, invalid user ID or password"));
+    // Clients end their watches after any other error.
+    if (absl::IsResourceExhausted(status)) return x->End(Unavailable(status.message()));
     if (!status.ok()) return x->End(ToAuthError(status, x->caller().peer));
     pb::AuthenticateResponse response;
     response.set_token(told->token());
@@ -83,6 +101,13 @@ void ServeAuth(Api* api, StorePort* store) {
   api->Serve<pb::AuthenticateRequest>(
       "etcdserverpb.Auth.Authenticate",
       [store](const auto& request, const auto& x) { Authenticate(store, request, x); });
+  api->Serve<Message>("etcdserverpb.Auth.AuthStatus", [store](const auto&, const ExchangePtr& x) {
+    std::shared_ptr<const acl::Rules> rules = store->rules();
+    pb::AuthStatusResponse response;
+    response.set_enabled(rules != nullptr && rules->enabled());
+    response.set_authrevision(std::max<uint64_t>(rules != nullptr ? rules->revision() : 0, 1));
+    x->Answer(&response);
+  });
   ServeAuthMethod<pb::AuthEnableRequest, pb::AuthEnableResponse>("AuthEnable", api, store);
   ServeAuthMethod<pb::AuthDisableRequest, pb::AuthDisableResponse>("AuthDisable", api, store);
 #define KVD_SERVE(Name) \

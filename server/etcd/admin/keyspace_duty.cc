@@ -26,9 +26,13 @@ void KeyspaceDuty::Start() {
 void KeyspaceDuty::Tick() {
   // A group that was given up and served anew has lost the keyspace, too.
   bool answers = open_at_ != kLongAgo && client_->loop()->Now() < open_at_ + 4 * kLookInterval;
-  timer_ = client_->loop()->After(answers ? kLookInterval : kPrepareInterval, [this] { Tick(); });
+  // The leader of its group opens a named keyspace. Aligned timers share one wake-up.
+  bool prepares = !answers && !client_->view().spec.named();
+  Loop* loop = client_->loop();
+  timer_ = loop->After(UntilNext(loop->Now(), prepares ? kPrepareInterval : kLookInterval),
+                       [this] { Tick(); });
   if (!looking_) Look();
-  if (!answers && !preparing_) Prepare();
+  if (prepares && !preparing_) Prepare();
 }
 
 void KeyspaceDuty::Look() {
@@ -37,14 +41,16 @@ void KeyspaceDuty::Look() {
     looking_ = false;
     if (!answer.ok()) return;
     if (open_at_ == kLongAgo)
-      spdlog::info("serving etcd's keyspace revision={}", answer->revision());
+      spdlog::info("serving etcd's keyspace revision={} name={}", answer->revision(),
+                   client_->view().spec.name);
+    status_ = answer->status();
     open_at_ = client_->loop()->Now();
     int64_t due = compaction_.Due(answer->revision(), open_at_);
     if (due <= std::max<int64_t>(answer->status().compact_revision(), 1)) return;
     wire::EtcdCommand command;
     command.mutable_compact()->set_revision(due);
-    client_->Write(command, [due](auto& compacted) {
-      if (compacted.ok()) spdlog::info("compacted etcd's keyspace revision={}", due);
+    client_->Write(command, [due, name = client_->view().spec.name](auto& compacted) {
+      if (compacted.ok()) spdlog::info("compacted etcd's keyspace revision={} name={}", due, name);
     });
   });
 }

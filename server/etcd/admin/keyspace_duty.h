@@ -17,6 +17,8 @@ class KeyspaceDuty {
 
   void Start();
   void Stop() { timer_.reset(); }
+  // From the last successful poll.
+  const wire::EtcdAnswer::Status& status() const { return status_; }
 
  private:
   void Tick();
@@ -29,6 +31,7 @@ class KeyspaceDuty {
   StorePort* const store_;
   CompactionSchedule compaction_;
   std::unique_ptr<Timer> timer_;
+  wire::EtcdAnswer::Status status_;
   bool looking_ = false;
   bool preparing_ = false;
   MonotonicTime open_at_ = kLongAgo;  // when the keyspace last answered

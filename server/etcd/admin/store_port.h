@@ -8,6 +8,7 @@
 #include "absl/status/statusor.h"
 #include "kvd/internal/v1/store.pb.h"
 #include "kvd/v1/access.pb.h"
+#include "server/auth/rules.h"
 #include "server/cluster/routing/routing.h"
 #include "server/etcd/api/api.h"
 
@@ -25,10 +26,13 @@ class StorePort {
   // What the store knows of the cluster.
   virtual const client::Routing& routing() const = 0;
   // Has a store lead the group of the keyspace.
-  virtual void MoveLeader(StoreId to, std::function<void(const absl::Status&)> done) = 0;
+  virtual void MoveLeader(const std::string& prefix, StoreId to,
+                          std::function<void(const absl::Status&)> done) = 0;
   // Whether this store's disk is too full to add data.
   virtual bool LacksRoom() const = 0;
 
+  // The store's copy of the users; null without TLS.
+  virtual std::shared_ptr<const acl::Rules> rules() const = 0;
   // The methods of kvd.v1.Access. The request of a change lives until the answer.
   virtual bool UsersAreOn() const = 0;
   virtual void Login(const service::Peer& peer, const kvd::v1::LoginRequest& request,

@@ -15,7 +15,7 @@ void Exchange::Receive(MessagePtr request) {
   request_ = std::move(request);
   absl::Status allowed;
   if (api().guard_ != nullptr) {
-    Needed needed(*request_);
+    Needed needed(api().view().prefix, *request_);
     allowed = Admit(needed, *request_);
   }
   allowed.ok() ? Handle() : End(allowed);
@@ -23,18 +23,30 @@ void Exchange::Receive(MessagePtr request) {
 
 absl::Status Exchange::Admit(Needed& needed, const Message& request) {
   if (api().guard_ == nullptr) return absl::OkStatus();
-  return ToAuthError(api().guard_->CheckNeed(&caller().peer, needed.need(), request),
-                     caller().peer);
+  absl::Status verdict = api().guard_->CheckNeed(&caller().peer, needed.need(), request);
+  return verdict.ok() ? CheckKeyspace(needed.need()) : ToAuthError(verdict, caller().peer);
+}
+
+// Leases and revisions belong to no key, so permissions on keys do not protect them.
+absl::Status Exchange::CheckKeyspace(const acl::Need& need) {
+  const service::Peer& peer = caller().peer;
+  const KeyspaceSpec& spec = api().view().spec;
+  if (!peer.etcd_keyspace.empty() && peer.etcd_keyspace != spec.name)
+    return Unavailable("the user's keyspace has changed");
+  bool allowed = !spec.named() || need.level == acl::Level::kAnybody ||
+                 MayUseSomeKeys(peer, api().view().prefix);
+  return allowed ? absl::OkStatus() : PermissionDenied();
 }
 
 absl::Status Exchange::Readmit(const Message& request) {
-  Needed needed(request);
+  Needed needed(api().view().prefix, request);
   return Readmit(needed);
 }
 
 absl::Status Exchange::Readmit(Needed& needed) {
   if (api().guard_ == nullptr) return absl::OkStatus();
-  return ToAuthError(api().guard_->Recheck(&caller().peer, needed.need()), caller().peer);
+  absl::Status verdict = api().guard_->Recheck(&caller().peer, needed.need());
+  return verdict.ok() ? CheckKeyspace(needed.need()) : ToAuthError(verdict, caller().peer);
 }
 
 bool Exchange::RightsAreOutdated() const {
@@ -51,6 +63,8 @@ void Exchange::End(const absl::Status& status) {
   if (std::exchange(ended_, true)) return;
   ExchangePtr self = shared_from_this();
   if (handler_ == nullptr) api().streams_.erase(this);
+  ++api().client().view().calls;
+  if (!status.ok() && !absl::IsCancelled(status)) ++api().client().view().failed_calls;
   std::exchange(ends_.reply, nullptr)->Finish(status);
   OnEnd(status);
 }
@@ -61,7 +75,8 @@ bool Exchange::HasRoom() const {
 
 Api::Api(Loop* loop, KeyspacePort port, KeyspaceView* view, Guard* guard, const ApiOptions& options)
     : options_(options), guard_(guard), client_(loop, std::move(port), view) {
-  for (auto serve : {ServeKv, ServeWatch, ServeLease, ServeRecipes, ServeCopies}) serve(this);
+  for (auto serve : {ServeKv, ServeRangeStream, ServeWatch, ServeLease, ServeRecipes, ServeCopies})
+    serve(this);
 }
 
 Api::Entry& Api::EntryOf(const std::string& name) {
@@ -74,7 +89,7 @@ Api::Entry& Api::EntryOf(const std::string& name) {
 std::shared_ptr<Call> Api::Begin(Method method, Caller caller, std::shared_ptr<Reply> reply) {
   const Entry& entry = entries_.at(method);
   bool lacks_leader = caller.requires_leader && client_.leaderless();
-  Exchange::Ends ends{this, std::move(caller), std::move(reply)};
+  Exchange::Ends ends{this, std::move(caller), std::move(reply), call_counter_};
   ExchangePtr exchange = entry.make ? entry.make(std::move(ends))
                                     : std::make_shared<Exchange>(std::move(ends), &entry.handler);
   if (client_.stopped() || lacks_leader) {
@@ -97,9 +112,9 @@ void Api::WatchLeader() {
   });
 }
 
-void Api::Stop() {
-  client_.Stop();
-  while (!streams_.empty()) streams_.begin()->second->End(Stopped());
+void Api::Stop(const absl::Status& reason) {
+  client_.Stop(reason);
+  while (!streams_.empty()) streams_.begin()->second->End(reason);
   hub_.Stop();
   leader_watch_.reset();
 }

@@ -1,5 +1,5 @@
-// etcd's services on one of a store's loops: the table of their methods, and what they share. Uses
-// no gRPC, so the simulator runs the same code.
+// etcd's services for one keyspace on one of a store's loops: the table of their methods, and what
+// they share. Uses no gRPC, so the simulator runs the same code.
 #pragma once
 
 #include <functional>
@@ -9,6 +9,7 @@
 
 #include "server/etcd/api/call.h"
 #include "server/etcd/api/keyspace_client.h"
+#include "server/etcd/api/list_prefetcher.h"
 #include "server/etcd/api/ranges.h"
 #include "server/etcd/api/rights.h"
 #include "server/etcd/api/watch_hub.h"
@@ -32,6 +33,7 @@ class Exchange : public Call, public std::enable_shared_from_this<Exchange> {
     Api* api = nullptr;
     Caller caller;
     std::shared_ptr<Reply> reply;
+    std::shared_ptr<void> counted;  // see Api::has_calls
   };
 
   // `handler` outlives it.
@@ -71,6 +73,7 @@ class Exchange : public Call, public std::enable_shared_from_this<Exchange> {
  protected:
   virtual void Handle() { (*handler_)(shared_from_this()); }
   virtual void OnEnd(const absl::Status&) {}
+  void SendFilled(const Message& response);
   // Whether the client has taken enough of the responses for more to be made.
   bool HasRoom() const;
   template <class Self>
@@ -79,7 +82,7 @@ class Exchange : public Call, public std::enable_shared_from_this<Exchange> {
   }
 
  private:
-  void SendFilled(const Message& response);
+  absl::Status CheckKeyspace(const acl::Need& need);
 
   Ends ends_;
   const Handler* const handler_;
@@ -112,10 +115,14 @@ class Api : public CallServer {
   // Requires: Serves(method).
   std::shared_ptr<Call> Begin(Method method, Caller caller, std::shared_ptr<Reply> reply) override;
   // Ends all calls, and refuses further ones.
-  void Stop();
+  void Stop(const absl::Status& reason);
+  // Whether a call refers to it, even one that has ended.
+  bool has_calls() const { return call_counter_.use_count() > 1; }
+  const KeyspaceView& view() const { return client_.view(); }
 
   KeyspaceClient& client() { return client_; }
   Ranges& ranges() { return ranges_; }
+  ListPrefetcher& lists() { return lists_; }
   WatchHub& hub() { return hub_; }
   const ApiOptions& options() const { return options_; }
 
@@ -133,10 +140,12 @@ class Api : public CallServer {
   Guard* const guard_;
   KeyspaceClient client_;
   Ranges ranges_{&client_};
+  ListPrefetcher lists_{&client_, &ranges_};
   WatchHub hub_{&client_};
   std::map<Method, Entry> entries_;
   std::map<const Exchange*, ExchangePtr> streams_;
   std::unique_ptr<Timer> leader_watch_;
+  const std::shared_ptr<void> call_counter_ = std::make_shared<bool>();
 };
 
 template <class Response>

@@ -20,6 +20,15 @@ struct Caller {
   service::Peer peer;
   // The metadata "hasleader": the call fails early, and a stream ends, while there is no leader.
   bool requires_leader = false;
+  std::string keyspace;  // that the connection or the call selects; empty: none
+  absl::Status refusal;  // if the transport cannot determine that
+
+  // For the metadata kKeyspaceMetadata.
+  void SelectKeyspace(const std::string& name) {
+    if (keyspace.empty()) keyspace = name;
+    if (keyspace != name)
+      refusal = absl::PermissionDeniedError("this endpoint serves another keyspace");
+  }
 };
 
 // The transport's end of a call. No function of it calls into the Call before it returns.

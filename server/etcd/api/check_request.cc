@@ -20,10 +20,11 @@ absl::Status CheckGiven(const std::string& key) {
   return key.empty() ? Invalid("key is not provided") : absl::OkStatus();
 }
 
-absl::Status CheckStorable(const std::string& key, const std::string& value) {
-  constexpr size_t kBytesMax = kKeyBytesMax - kEtcdPrefix.size();
-  if (key.size() > kBytesMax)
-    return Invalid(absl::StrCat("key has ", key.size(), " bytes, the limit is ", kBytesMax));
+absl::Status CheckStorable(std::string_view prefix, const std::string& key,
+                           const std::string& value) {
+  const size_t bytes_max = kKeyBytesMax - prefix.size();
+  if (key.size() > bytes_max)
+    return Invalid(absl::StrCat("key has ", key.size(), " bytes, the limit is ", bytes_max));
   if (value.size() > kValueBytesMax) {
     return Invalid(absl::StrCat("the value of key ", Printable(key), " has ", value.size(),
                                 " bytes, the limit is ", kValueBytesMax));
@@ -31,27 +32,29 @@ absl::Status CheckStorable(const std::string& key, const std::string& value) {
   return CheckGiven(key);
 }
 
-absl::Status CheckFields(const RequestOp& op, size_t operations_max);
+absl::Status CheckFields(const RequestOp& op, std::string_view prefix, size_t operations_max);
 
-absl::Status CheckTxn(const etcdserverpb::TxnRequest& txn, size_t operations_max) {
+absl::Status CheckTxn(const etcdserverpb::TxnRequest& txn, std::string_view prefix,
+                      size_t operations_max) {
   auto count =
       static_cast<size_t>(std::max({txn.compare_size(), txn.success_size(), txn.failure_size()}));
   if (count > operations_max) return Invalid("too many operations in txn request");
   absl::Status status;
   for (const auto& compare : txn.compare()) status.Update(CheckGiven(compare.key()));
   for (const Branch* branch : {&txn.success(), &txn.failure()}) {
-    for (const RequestOp& op : *branch) status.Update(CheckFields(op, operations_max - count));
+    for (const RequestOp& op : *branch)
+      status.Update(CheckFields(op, prefix, operations_max - count));
   }
   return status;
 }
 
-absl::Status CheckFields(const RequestOp& op, size_t operations_max) {
+absl::Status CheckFields(const RequestOp& op, std::string_view prefix, size_t operations_max) {
   if (op.has_request_range()) return CheckRangeRequest(op.request_range());
   if (op.has_request_delete_range()) return CheckGiven(op.request_delete_range().key());
-  if (op.has_request_txn()) return CheckTxn(op.request_txn(), operations_max);
+  if (op.has_request_txn()) return CheckTxn(op.request_txn(), prefix, operations_max);
   if (!op.has_request_put()) return KeyNotFound();
   const etcdserverpb::PutRequest& put = op.request_put();
-  absl::Status status = CheckStorable(put.key(), put.value());
+  absl::Status status = CheckStorable(prefix, put.key(), put.value());
   if (put.ignore_value() && !put.value().empty()) status.Update(Invalid("value is provided"));
   if (put.ignore_lease() && put.lease() != 0) status.Update(Invalid("lease is provided"));
   return status;
@@ -110,8 +113,9 @@ absl::Status CheckRangeRequest(const etcdserverpb::RangeRequest& request) {
   return status;
 }
 
-absl::Status CheckOperation(const RequestOp& operation, size_t operations_max) {
-  absl::Status status = CheckFields(operation, operations_max);
+absl::Status CheckOperation(const RequestOp& operation, std::string_view prefix,
+                            size_t operations_max) {
+  absl::Status status = CheckFields(operation, prefix, operations_max);
   if (!status.ok() || !operation.has_request_txn()) return status;
   Writes success, failure;
   bool distinct = Collect(operation.request_txn().success(), &success) &&
@@ -119,7 +123,7 @@ absl::Status CheckOperation(const RequestOp& operation, size_t operations_max) {
   return distinct ? status : Invalid("duplicate key given in txn request");
 }
 
-absl::Status CheckLoad(const v1::LoadRequest& request) {
+absl::Status CheckLoad(const v1::LoadRequest& request, std::string_view prefix) {
   constexpr int kItemsMax = 10'000;
   constexpr size_t kBytesMax = 12 << 20;
   constexpr int64_t kRevisionMax = int64_t{1} << 62;
@@ -140,7 +144,7 @@ absl::Status CheckLoad(const v1::LoadRequest& request) {
   }
   for (const mvccpb::Event& event : request.events()) {
     const mvccpb::KeyValue& kv = event.kv();
-    absl::Status storable = CheckStorable(kv.key(), kv.value());
+    absl::Status storable = CheckStorable(prefix, kv.key(), kv.value());
     if (!storable.ok()) return storable;
     bool fits = kv.version() > 0 && kv.version() <= kRevisionMax && kv.create_revision() > 0 &&
                 kv.create_revision() <= kv.mod_revision() &&

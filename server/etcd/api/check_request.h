@@ -12,9 +12,10 @@ namespace kvd::etcd {
 
 // `operations_max`: of a transaction's comparisons, and of each branch; a nested one has what is
 // left.
-absl::Status CheckOperation(const etcdserverpb::RequestOp& operation, size_t operations_max);
+absl::Status CheckOperation(const etcdserverpb::RequestOp& operation, std::string_view prefix,
+                            size_t operations_max);
 absl::Status CheckRangeRequest(const etcdserverpb::RangeRequest& request);
-absl::Status CheckLoad(const v1::LoadRequest& request);
+absl::Status CheckLoad(const v1::LoadRequest& request, std::string_view prefix);
 
 // A lease has at least and at most so many seconds.
 inline constexpr int64_t kLeaseSecondsMin = 2;

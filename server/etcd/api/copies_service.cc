@@ -27,10 +27,10 @@ class SnapshotStream : public Exchange {
   // The leases are listed after the first page has fixed the revision, so that none is too young.
   void Handle() override {
     EVP_DigestInit_ex(sha256_.get(), EVP_sha256(), nullptr);
-    pages_ = std::make_shared<Pages>(&api().client(), AllKeys(0), Freshness::kLinearizable);
+    pages_ = std::make_shared<Pages>(&api().client(), AllKeys(0), Freshness::kBestAvailable);
     pages_->Next(kCopiedRowsMax, OrEnd(shared_from_this(), [this](wire::EtcdAnswer& answer) {
                    auto first = std::make_shared<wire::EtcdAnswer>(std::move(answer));
-                   ListLeases(&api().client(),
+                   ListLeases(&api().client(), Freshness::kBestAvailable,
                               [self = Share(this), first](const auto& status, const auto& leases) {
                                 if (!status.ok()) return self->End(status);
                                 self->SendLeases(leases);
@@ -167,6 +167,8 @@ void OnHashKv(const pb::HashKVRequest& request, const ExchangePtr& x) {
       pb::HashKVResponse response;
       response.set_hash(hash);
       response.set_compact_revision(compacted);
+      int64_t requested = x->request<pb::HashKVRequest>().revision();
+      response.set_hash_revision(requested > 0 ? requested : pages->revision());
       x->Answer(&response, pages->revision());
     });
   };

@@ -21,6 +21,13 @@ void Raise(std::atomic<Number>* known, Number seen) {
   }
 }
 
+template <class Request>
+void NameKeyspace(const KeyspaceSpec& spec, Request* request) {
+  if (!spec.named()) return;
+  request->set_keyspace(spec.name);
+  request->set_keyspace_id(spec.id);
+}
+
 // Whether nothing was executed, and another attempt may succeed.
 bool MayPassLater(const absl::Status& status) {
   ErrorKind kind = InfoOf(status).kind;
@@ -37,7 +44,7 @@ absl::Status AfterTimeout(const absl::Status& status) {
 
 absl::Status ToEtcdError(const absl::Status& status) {
   switch (InfoOf(status).kind) {
-    case ErrorKind::kDiskFull: return Exhausted("mvcc: database space exceeded");
+    case ErrorKind::kDiskFull: return NoSpace();
     case ErrorKind::kOutcomeUnknown:
       return Unavailable("request timed out, possibly due to previous leader failure");
     default: return {status.code(), status.message()};
@@ -56,17 +63,28 @@ bool ReadsBelow(const wire::EtcdQuery& query, int64_t compacted) {
 }  // namespace
 
 void KeyspaceClient::Write(const wire::EtcdCommand& command, Done done) {
-  Begin({.done = std::move(done), .command = command.SerializeAsString()});
+  std::string bytes = command.SerializeAsString();
+  // Concatenation merges the messages without a copy of the values.
+  wire::EtcdCommand target;
+  NameKeyspace(view_->spec, &target);
+  bytes += target.SerializeAsString();
+  Begin({.done = std::move(done), .command = std::move(bytes)});
 }
 
 void KeyspaceClient::Read(wire::EtcdQuery query, Freshness freshness, Done done,
                           int64_t await_revision) {
   // A replica that lags would serve a compacted revision. The leader refuses it.
   if (ReadsBelow(query, view_->compacted)) freshness = Freshness::kLinearizable;
-  // A read that waits for a revision follows a replica, however far behind that is.
+  // A read that waits for a revision follows a replica, however far behind that is. A later page
+  // needs only its timestamp.
+  bool any_revision = await_revision != 0 || query.page().timestamp() != 0;
+  NameKeyspace(view_->spec, &query);
   if (freshness == Freshness::kStale)
-    query.set_stale_from(await_revision != 0 ? 1 : view_->revision.load());
-  Begin({.done = std::move(done), .query = std::move(query), .await_revision = await_revision});
+    query.set_stale_from(any_revision ? 1 : view_->revision.load());
+  Begin({.done = std::move(done),
+         .query = std::move(query),
+         .await_revision = await_revision,
+         .freshness = freshness});
 }
 
 void KeyspaceClient::NoteCompacted(int64_t revision) { Raise(&view_->compacted, revision); }
@@ -75,7 +93,7 @@ void KeyspaceClient::Begin(Pending pending) {
   uint64_t id = next_id_++;
   pending.deadline = loop_->Now() + kRequestTimeout;
   pending_.emplace_hint(pending_.end(), id, std::move(pending));
-  stopped_ ? Finish(id, Stopped()) : Send(id);
+  stopped() ? Finish(id, stop_reason_) : Send(id);
 }
 
 void KeyspaceClient::Send(uint64_t id) {
@@ -83,6 +101,11 @@ void KeyspaceClient::Send(uint64_t id) {
   RequestItem item;
   if (pending.command.empty()) {
     kvd::v1::EtcdReadRequest* read = item.mutable_etcd_read();
+    if (view_->spec.named()) read->set_prefix(view_->prefix);
+    if (pending.freshness != Freshness::kLinearizable && leaderless()) {
+      read->set_any_staleness(true);
+      if (pending.freshness == Freshness::kBestAvailable) pending.query.set_stale_from(1);
+    }
     read->set_query(pending.query.SerializeAsString());
     read->set_await_revision(pending.await_revision);
     if (pending.query.stale_from() != 0) {
@@ -91,6 +114,7 @@ void KeyspaceClient::Send(uint64_t id) {
     }
   } else {
     item.mutable_etcd_write()->set_command(pending.command);
+    if (view_->spec.named()) item.mutable_etcd_write()->set_prefix(view_->prefix);
   }
   pending.refusal = absl::OkStatus();
   port_.execute(std::move(item),
@@ -99,7 +123,7 @@ void KeyspaceClient::Send(uint64_t id) {
                 });
   auto open = pending_.find(id);
   if (open == pending_.end() || !open->second.refusal.ok()) return;
-  open->second.leader = port_.leader();
+  open->second.leader = port_.leader(view_->prefix);
   open->second.timer = loop_->After(kLeaderCheck, [this, id] { OnTimer(id); });
 }
 
@@ -119,6 +143,7 @@ void KeyspaceClient::OnFailure(uint64_t id, const absl::Status& status) {
   Pending& pending = pending_.at(id);
   if (status == ReplicaBehind() && pending.query.stale_from() != 0) {
     pending.query.clear_stale_from();
+    pending.freshness = Freshness::kLinearizable;
     return Send(id);
   }
   if (!MayPassLater(status)) return Finish(id, ToEtcdError(status));
@@ -129,7 +154,7 @@ void KeyspaceClient::OnFailure(uint64_t id, const absl::Status& status) {
 void KeyspaceClient::OnTimer(uint64_t id) {
   Pending& pending = pending_.at(id);
   if (loop_->Now() >= pending.deadline) return Finish(id, AfterTimeout(pending.refusal));
-  bool stranded = pending.command.empty() && port_.leader() != pending.leader;
+  bool stranded = pending.command.empty() && port_.leader(view_->prefix) != pending.leader;
   if (stranded || !pending.refusal.ok()) return Send(id);
   pending.timer = loop_->After(kLeaderCheck, [this, id] { OnTimer(id); });
 }
@@ -139,9 +164,9 @@ void KeyspaceClient::Finish(uint64_t id, absl::StatusOr<wire::EtcdAnswer> answer
   done(answer);
 }
 
-void KeyspaceClient::Stop() {
-  stopped_ = true;
-  while (!pending_.empty()) Finish(pending_.begin()->first, Stopped());
+void KeyspaceClient::Stop(const absl::Status& reason) {
+  stop_reason_ = reason;
+  while (!pending_.empty()) Finish(pending_.begin()->first, reason);
 }
 
 void KeyspaceClient::FillHeader(int64_t revision, pb::ResponseHeader* header) const {

@@ -11,6 +11,7 @@
 #include "absl/status/statusor.h"
 #include "kvd/internal/v1/etcd.pb.h"
 #include "proto/items/kv_operations.h"
+#include "proto/types/etcd_keyspace.h"
 #include "proto/util/ids.h"
 #include "raft/runtime/loop.h"
 
@@ -23,6 +24,11 @@ namespace wire = internal::v1;
 struct KeyspaceView {
   ClusterId cluster;
   StoreId store;
+  // The store's loop updates it while the other loops are paused. The name and ID are constant.
+  KeyspaceSpec spec;
+  std::string prefix{kEtcdPrefix};
+  // Since the metrics were last collected.
+  std::atomic<uint64_t> calls{0}, failed_calls{0};
   // The highest revision that the store has told to anybody. No later answer is older.
   std::atomic<int64_t> revision{1};
   // The revision of the latest compaction that the store has acknowledged. As in etcd, the store
@@ -37,12 +43,13 @@ struct KeyspaceView {
 struct KeyspacePort {
   std::function<void(RequestItem, std::function<void(ResponseItem)>)> execute;
   // The store that is believed to lead the group; 0: none.
-  std::function<StoreId()> leader;
+  std::function<StoreId(const std::string& prefix)> leader;
 };
 
 enum class Freshness : uint8_t {
   kLinearizable,
-  kStale,  // any replica that has reached KeyspaceView::revision
+  kStale,          // any replica that has reached KeyspaceView::revision
+  kBestAvailable,  // linearizable, but any replica if the group has no leader
 };
 
 class KeyspaceClient {
@@ -64,13 +71,13 @@ class KeyspaceClient {
   // Raises KeyspaceView::compacted. Call it before a compaction is acknowledged.
   void NoteCompacted(int64_t revision);
   // Fails all that is under way, and all that comes.
-  void Stop();
+  void Stop(const absl::Status& reason);
 
   // `revision` 0: the highest that is known; negative: none.
   void FillHeader(int64_t revision, pb::ResponseHeader* header) const;
   // Whether no leader has been seen for several election timeouts.
   bool leaderless() const;
-  bool stopped() const { return stopped_; }
+  bool stopped() const { return !stop_reason_.ok(); }
   Loop* loop() const { return loop_; }
   KeyspaceView& view() const { return *view_; }
 
@@ -80,6 +87,7 @@ class KeyspaceClient {
     std::string command;  // empty: it is a read
     wire::EtcdQuery query;
     int64_t await_revision = 0;
+    Freshness freshness = Freshness::kLinearizable;
     MonotonicTime deadline;
     StoreId leader;        // when it was sent last
     absl::Status refusal;  // of the last attempt; OK while that is under way
@@ -98,7 +106,7 @@ class KeyspaceClient {
   KeyspaceView* const view_;
   std::map<uint64_t, Pending> pending_;
   uint64_t next_id_ = 1;
-  bool stopped_ = false;
+  absl::Status stop_reason_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -47,7 +47,7 @@ absl::Status CheckSize(const pb::RequestOp& op, size_t bytes_max) {
 void OnRange(const pb::RangeRequest& request, const ExchangePtr& x) {
   absl::Status valid = CheckRangeRequest(request);
   if (!valid.ok()) return x->End(valid);
-  x->api().ranges().Read(&request, [x](const absl::Status& status, pb::RangeResponse* response) {
+  x->api().lists().Read(&request, [x](const absl::Status& status, pb::RangeResponse* response) {
     status.ok() ? x->Answer(response, response->header().revision()) : x->End(status);
   });
 }
@@ -88,7 +88,7 @@ void OnCompact(const pb::CompactionRequest& request, const ExchangePtr& x) {
 }
 
 void OnLoad(v1::LoadRequest& request, const ExchangePtr& x) {
-  absl::Status valid = CheckLoad(request);
+  absl::Status valid = CheckLoad(request, x->api().view().prefix);
   if (!valid.ok()) return x->End(valid);
   wire::EtcdCommand command;
   command.mutable_load()->Swap(&request);
@@ -102,7 +102,8 @@ void OnLoad(v1::LoadRequest& request, const ExchangePtr& x) {
 void Execute(pb::RequestOp operation, const ExchangePtr& exchange,
              std::function<void(pb::ResponseOp*, int64_t)> done) {
   Api& api = exchange->api();
-  absl::Status valid = CheckOperation(operation, api.options().txn_operations_max);
+  absl::Status valid =
+      CheckOperation(operation, api.view().prefix, api.options().txn_operations_max);
   valid.Update(CheckSize(operation, api.options().request_bytes_max));
   if (!valid.ok()) return exchange->End(valid);
   KeyspaceClient::Done answered = OrEnd(exchange, [done = std::move(done)](auto& answer) {
@@ -122,7 +123,7 @@ void Execute(pb::RequestOp operation, const ExchangePtr& exchange,
     return api.client().Read(std::move(query), freshness, std::move(read));
   }
   std::set<int64_t> leases;
-  if (!MayUseAllKeys(exchange->caller().peer, acl::Right::kWrite))
+  if (!MayUseAllKeys(exchange->caller().peer, exchange->api().view().prefix, acl::Right::kWrite))
     CollectLeases(operation, &leases);
   wire::EtcdCommand command;
   command.mutable_operation()->Swap(&operation);

@@ -49,7 +49,7 @@ struct LeaseCheck : std::enable_shared_from_this<LeaseCheck> {
 
 absl::Status CheckListedKeys(const pb::LeaseTimeToLiveResponse& lease, acl::Right right,
                              const google::protobuf::Descriptor* request, Exchange* exchange) {
-  Needed needed(request);
+  Needed needed(exchange->api().view().prefix, request);
   for (const std::string& key : lease.keys()) needed.Add(right, key);
   return exchange->Readmit(needed);
 }
@@ -57,7 +57,8 @@ absl::Status CheckListedKeys(const pb::LeaseTimeToLiveResponse& lease, acl::Righ
 void CheckLeases(std::vector<int64_t> ids, acl::Right right,
                  const google::protobuf::Descriptor* request, const ExchangePtr& exchange,
                  std::function<void(const absl::Status&)> done) {
-  if (ids.empty() || MayUseAllKeys(exchange->caller().peer, right)) return done(absl::OkStatus());
+  if (ids.empty() || MayUseAllKeys(exchange->caller().peer, exchange->api().view().prefix, right))
+    return done(absl::OkStatus());
   auto check = std::make_shared<LeaseCheck>();
   check->ids = std::move(ids);
   check->right = right;

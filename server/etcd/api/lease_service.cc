@@ -49,31 +49,32 @@ void OnTimeToLive(const pb::LeaseTimeToLiveRequest& request, const ExchangePtr& 
 // The list is complete or refused: a filtered one would show other users' leases that have no keys
 // yet, which anybody may revoke.
 void OnLeases(const pb::LeaseLeasesRequest&, const ExchangePtr& x) {
-  ListLeases(&x->api().client(), [x](const absl::Status& status, const LeaseList& leases) {
-    if (!status.ok()) return x->End(status);
-    auto response = std::make_shared<pb::LeaseLeasesResponse>();
-    std::vector<int64_t> ids;
-    ids.reserve(leases.size());
-    for (const auto& [id, ttl_s] : leases) {
-      response->add_leases()->set_id(id);
-      ids.push_back(id);
-    }
-    RequireLeases(std::move(ids), acl::Right::kRead, x,
-                  [x, response] { x->Answer(response.get()); });
-  });
+  ListLeases(&x->api().client(), Freshness::kLinearizable,
+             [x](const absl::Status& status, const LeaseList& leases) {
+               if (!status.ok()) return x->End(status);
+               auto response = std::make_shared<pb::LeaseLeasesResponse>();
+               std::vector<int64_t> ids;
+               ids.reserve(leases.size());
+               for (const auto& [id, ttl_s] : leases) {
+                 response->add_leases()->set_id(id);
+                 ids.push_back(id);
+               }
+               RequireLeases(std::move(ids), acl::Right::kRead, x,
+                             [x, response] { x->Answer(response.get()); });
+             });
 }
 
 void ListLeasesFrom(int64_t id, const std::shared_ptr<LeaseList>& leases, KeyspaceClient* client,
+                    Freshness freshness,
                     const std::function<void(const absl::Status&, const LeaseList&)>& done) {
   wire::EtcdQuery query;
   query.set_leases_from(id);
-  client->Read(std::move(query), Freshness::kLinearizable, [leases, client, done](auto& answer) {
+  client->Read(std::move(query), freshness, [=](auto& answer) {
     if (!answer.ok()) return done(answer.status(), *leases);
     for (const auto& lease : answer->leases().leases()) (*leases)[lease.id()] = lease.ttl();
     if (!answer->leases().more()) return done(absl::OkStatus(), *leases);
-    client->loop()->Post([leases, client, done] {
-      ListLeasesFrom(leases->rbegin()->first + 1, leases, client, done);
-    });
+    client->loop()->Post(
+        [=] { ListLeasesFrom(leases->rbegin()->first + 1, leases, client, freshness, done); });
   });
 }
 
@@ -86,7 +87,7 @@ class KeepAliveStream : public Exchange {
   void Receive(MessagePtr request) override {
     constexpr size_t kUnderWayMax = 100'000;
     if (ended()) return;
-    Needed needed(*request);
+    Needed needed(api().view().prefix, *request);
     absl::Status allowed = Admit(needed, *request);
     if (answers_.size() >= kUnderWayMax) allowed.Update(Exhausted("too many requests"));
     if (!allowed.ok()) return End(allowed);
@@ -149,9 +150,10 @@ void GrantLease(pb::LeaseGrantRequest request, KeyspaceClient* client, KeyspaceC
   client->Write(command, std::move(done));
 }
 
-void ListLeases(KeyspaceClient* client,
+void ListLeases(KeyspaceClient* client, Freshness freshness,
                 const std::function<void(const absl::Status&, const LeaseList&)>& done) {
-  ListLeasesFrom(std::numeric_limits<int64_t>::min(), std::make_shared<LeaseList>(), client, done);
+  ListLeasesFrom(std::numeric_limits<int64_t>::min(), std::make_shared<LeaseList>(), client,
+                 freshness, done);
 }
 
 void ServeLease(Api* api) {

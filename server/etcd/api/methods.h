@@ -7,10 +7,9 @@
 
 namespace kvd::etcd {
 
-// The release of etcd whose behaviour clients may expect. Kubernetes sends progress requests on
-// watches only from this release on.
-inline constexpr char kEtcdVersion[] = "3.4.31";
-inline constexpr char kEtcdClusterVersion[] = "3.4.0";
+// The release of etcd whose behaviour clients may expect. kubeadm 1.34 accepts no earlier one.
+inline constexpr char kEtcdVersion[] = "3.5.24";
+inline constexpr char kEtcdClusterVersion[] = "3.5.0";
 
 // All methods of the services in proto/etcd.
 const std::vector<Method>& Methods();

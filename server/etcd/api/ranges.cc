@@ -38,6 +38,15 @@ wire::EtcdQuery::Page AllKeys(int64_t revision) {
   return page;
 }
 
+wire::EtcdQuery::Page FirstPageOf(const pb::RangeRequest& request) {
+  wire::EtcdQuery::Page page;
+  page.set_key(request.key());
+  page.set_range_end(request.range_end());
+  page.set_revision(request.revision());
+  page.set_keys_only(request.keys_only());
+  return page;
+}
+
 struct Ranges::Reading {
   Reading(const pb::RangeRequest* asked, Done then)
       : request(*asked), builder(asked), done(std::move(then)) {}
@@ -52,19 +61,14 @@ struct Ranges::Reading {
 
 void Ranges::Read(const pb::RangeRequest* request, Done done) {
   auto reading = std::make_shared<Reading>(request, std::move(done));
-  wire::EtcdQuery::Page page;
-  page.set_key(request->key());
-  page.set_range_end(request->range_end());
-  page.set_revision(request->revision());
+  wire::EtcdQuery::Page page = FirstPageOf(*request);
   page.set_keys_only(reading->builder.keys_only());
   if (request->revision() > 0 && !request->count_only() && TakesFirstKeys(*request)) {
     auto known = counts_.find({request->revision(), request->key(), request->range_end()});
     if (known != counts_.end()) reading->known_count = known->second;
   }
   page.set_uncounted(reading->known_count.has_value());
-  reading->pages = std::make_shared<Pages>(
-      client_, std::move(page),
-      request->serializable() ? Freshness::kStale : Freshness::kLinearizable);
+  reading->pages = std::make_shared<Pages>(client_, std::move(page), FreshnessOf(*request));
   Continue(reading);
 }
 

@@ -38,6 +38,10 @@ class Pages : public std::enable_shared_from_this<Pages> {
 
 // A page of all keys of the keyspace.
 wire::EtcdQuery::Page AllKeys(int64_t revision);
+wire::EtcdQuery::Page FirstPageOf(const pb::RangeRequest& request);
+inline Freshness FreshnessOf(const pb::RangeRequest& request) {
+  return request.serializable() ? Freshness::kStale : Freshness::kLinearizable;
+}
 
 class Ranges {
  public:

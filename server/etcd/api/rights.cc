@@ -5,6 +5,7 @@
 #include "etcd/auth.pb.h"
 #include "etcd/cluster.pb.h"
 #include "etcd/election.pb.h"
+#include "etcd/import.pb.h"
 #include "etcd/lease.pb.h"
 #include "etcd/lock.pb.h"
 #include "etcd/watch.pb.h"
@@ -54,8 +55,13 @@ void AddUses(const pb::TxnRequest& r, Needed* n) {
 void AddUses(const pb::CompactionRequest&, Needed* n) { n->Add(Right::kWrite, "", kToLastKey); }
 
 void AddUses(const pb::AlarmRequest& r, Needed* n) {
-  if (r.action() != pb::AlarmRequest::GET) n->need().level = Level::kAdmin;
+  if (r.action() != pb::AlarmRequest::GET) n->AddMaintenance(Right::kWrite);
 }
+void AddUses(const pb::SnapshotRequest&, Needed* n) { n->AddMaintenance(Right::kRead); }
+void AddUses(const pb::HashRequest&, Needed* n) { n->AddMaintenance(Right::kRead); }
+void AddUses(const pb::HashKVRequest&, Needed* n) { n->AddMaintenance(Right::kRead); }
+void AddUses(const pb::DefragmentRequest&, Needed* n) { n->AddMaintenance(Right::kWrite); }
+void AddUses(const v1::LoadRequest&, Needed* n) { n->AddMaintenance(Right::kWrite); }
 
 void AddLine(const std::string& name, bool joins, Needed* n) {
   n->Add(Right::kRead, name + '/', PrefixEnd(name + '/'));
@@ -103,11 +109,12 @@ const Rules* MakeRules() {
            WatchCreateRequest, WatchProgressRequest, LeaseKeepAliveRequest, LeaseTimeToLiveRequest,
            LeaseLeasesRequest, MemberListRequest, StatusRequest, AlarmRequest,
            v3lockpb::LockRequest, v3lockpb::UnlockRequest, CampaignRequest, LeaderRequest,
-           ProclaimRequest, ResignRequest, AuthUserGetRequest, AuthRoleGetRequest>(Level::kUser,
-                                                                                   kReads, rules);
+           ProclaimRequest, ResignRequest, AuthStatusRequest, AuthUserGetRequest,
+           AuthRoleGetRequest>(Level::kUser, kReads, rules);
   AddRules<LeaseGrantRequest, LeaseRevokeRequest>(Level::kUser, kChanges, rules);
   AddRules<HashRequest, HashKVRequest, SnapshotRequest, AuthUserListRequest, AuthRoleListRequest>(
       Level::kAdmin, kReads, rules);
+  AddRules<DefragmentRequest, v1::LoadRequest>(Level::kAdmin, kChanges, rules);
   return rules;
 }
 
@@ -119,7 +126,8 @@ Rule RuleOf(const google::protobuf::Descriptor* type) {
 
 }  // namespace
 
-Needed::Needed(const google::protobuf::Descriptor* type) {
+Needed::Needed(std::string_view prefix, const google::protobuf::Descriptor* type)
+    : prefix_(prefix) {
   constexpr std::string_view kSuffix = "Request";
   Rule rule = RuleOf(type);
   need_.action = type->full_name();
@@ -128,13 +136,14 @@ Needed::Needed(const google::protobuf::Descriptor* type) {
   need_.changes = rule.changes;
 }
 
-Needed::Needed(const Message& request) : Needed(request.GetDescriptor()) {
+Needed::Needed(std::string_view prefix, const Message& request)
+    : Needed(prefix, request.GetDescriptor()) {
   Rule rule = RuleOf(request.GetDescriptor());
   if (rule.add != nullptr) rule.add(request, this);
 }
 
 void Needed::Add(Right right, std::string_view key, std::string_view range_end) {
-  const KeyRange& range = ranges_.emplace_front(StoredRange(key, range_end));
+  const KeyRange& range = ranges_.emplace_front(StoredRange(prefix_, key, range_end));
   need_.changes = need_.changes || right == Right::kWrite;
   if (range_end.empty()) {
     need_.uses.push_back({right, acl::Use::Shape::kKey, range.start});
@@ -143,23 +152,33 @@ void Needed::Add(Right right, std::string_view key, std::string_view range_end) 
   }
 }
 
-bool MayUseAllKeys(const service::Peer& peer, Right right) {
+void Needed::AddMaintenance(Right right) {
+  need_.level = prefix_ == kEtcdPrefix ? Level::kAdmin : Level::kUser;
+  if (need_.level == Level::kUser) Add(right, "", kToLastKey);
+}
+
+bool MayUseSomeKeys(const service::Peer& peer, const std::string& prefix) {
+  if (peer.rights == nullptr || peer.rights->admin()) return true;
+  KeyRange keys{prefix, PrefixEnd(prefix)};
+  auto overlaps = [&keys](const KeyRange& granted) { return granted.Overlaps(keys); };
+  return std::ranges::any_of(peer.rights->ranges(Right::kRead), overlaps) ||
+         std::ranges::any_of(peer.rights->ranges(Right::kWrite), overlaps);
+}
+
+bool MayUseAllKeys(const service::Peer& peer, std::string_view prefix, Right right) {
   return peer.rights == nullptr ||
          peer.rights
-             ->Check(
-                 {.level = Level::kUser, .uses = {{right, acl::Use::Shape::kPrefix, kEtcdPrefix}}})
+             ->Check({.level = Level::kUser, .uses = {{right, acl::Use::Shape::kPrefix, prefix}}})
              .ok();
 }
 
 absl::Status ToAuthError(const absl::Status& verdict, const service::Peer& peer) {
-  if (absl::IsPermissionDenied(verdict)) return Refusal(verdict.code(), "permission denied");
+  if (absl::IsPermissionDenied(verdict)) return PermissionDenied();
   if (absl::IsResourceExhausted(verdict)) return Exhausted("too many requests");
   // Clients log in again on these two.
   if (absl::IsUnauthenticated(verdict) && peer.tls) {
     if (!peer.token.empty()) return Refusal(verdict.code(), "invalid auth token");
-    return peer.certified.empty()
-               ? Invalid("user name is empty")
-               : Refusal(absl::StatusCode::kPermissionDenied, "permission denied");
+    return peer.certified.empty() ? Invalid("user name is empty") : PermissionDenied();
   }
   return verdict;
 }

@@ -16,17 +16,21 @@ class Needed {
  public:
   // A request that this has no rule for needs the role admin. A watch's rights are those of its
   // WatchCreateRequest.
-  explicit Needed(const Message& request);
+  Needed(std::string_view prefix, const Message& request);
   // The same for a request of this type, without the keys that the request names.
-  explicit Needed(const google::protobuf::Descriptor* type);
+  Needed(std::string_view prefix, const google::protobuf::Descriptor* type);
   Needed(const Needed&) = delete;
   Needed& operator=(const Needed&) = delete;
 
   // With etcd's `key` and `range_end`.
   void Add(acl::Right right, std::string_view key, std::string_view range_end = {});
+  // For the maintenance of the keyspace: the role admin in the default one, and this permission on
+  // all keys in a named one.
+  void AddMaintenance(acl::Right right);
   acl::Need& need() { return need_; }
 
  private:
+  const std::string_view prefix_;  // of the keyspace
   acl::Need need_;
   std::forward_list<KeyRange> ranges_;
 };
@@ -38,13 +42,15 @@ class Guard {
   virtual absl::Status CheckNeed(service::Peer* peer, const acl::Need& need,
                                  const Message& request) = 0;
   virtual absl::Status Recheck(service::Peer* peer, const acl::Need& need) = 0;
+  virtual void Resolve(service::Peer* peer) const = 0;
   virtual bool Outdated(const service::Peer& peer) const = 0;
   virtual void CountBytes(const service::Peer& peer, const Message& message) const = 0;
 };
 
 // Whether the caller, which the guard has admitted, has the permission on every key of the
 // keyspace.
-bool MayUseAllKeys(const service::Peer& peer, acl::Right right);
+bool MayUseAllKeys(const service::Peer& peer, std::string_view prefix, acl::Right right);
+bool MayUseSomeKeys(const service::Peer& peer, const std::string& prefix);
 
 // A verdict of the guard as etcd tells it.
 absl::Status ToAuthError(const absl::Status& verdict, const service::Peer& peer);

@@ -10,6 +10,7 @@ namespace kvd::etcd {
 
 // KV and Import.
 void ServeKv(Api* api);
+void ServeRangeStream(Api* api);
 void ServeWatch(Api* api);
 void ServeLease(Api* api);
 // Lock and Election.
@@ -25,7 +26,7 @@ void Execute(pb::RequestOp operation, const ExchangePtr& exchange,
 void GrantLease(pb::LeaseGrantRequest request, KeyspaceClient* client, KeyspaceClient::Done done);
 // Seconds to live, by id.
 using LeaseList = std::map<int64_t, int64_t>;
-void ListLeases(KeyspaceClient* client,
+void ListLeases(KeyspaceClient* client, Freshness freshness,
                 const std::function<void(const absl::Status&, const LeaseList&)>& done);
 // A callback for the keyspace's client that ends the call on an error, and else calls `then`.
 KeyspaceClient::Done OrEnd(ExchangePtr exchange, std::function<void(wire::EtcdAnswer&)> then);

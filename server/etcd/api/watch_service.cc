@@ -79,7 +79,7 @@ class WatchStream : public Exchange {
   std::string Check(const pb::WatchCreateRequest& request) {
     // An older rule of rights must not stay in force for the other watches.
     CheckRights();
-    Needed needed(request);
+    Needed needed(api().view().prefix, request);
     absl::Status allowed = Admit(needed, request);
     if (absl::IsUnavailable(allowed)) End(allowed);
     if (!allowed.ok()) return AsGoError(allowed);
@@ -189,7 +189,7 @@ class WatchStream : public Exchange {
 
   void AskProgress(int64_t revision) {
     CheckRights();
-    Needed needed(pb::WatchProgressRequest::default_instance());
+    Needed needed(api().view().prefix, pb::WatchProgressRequest::default_instance());
     absl::Status allowed = Admit(needed, pb::WatchProgressRequest::default_instance());
     if (!allowed.ok()) return End(allowed);
     progress_wanted_ = std::max(progress_wanted_, revision);

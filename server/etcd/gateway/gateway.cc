@@ -4,7 +4,9 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "etcd/kv.pb.h"
+#include "proto/types/etcd_keyspace.h"
 #include "proto/types/user_names.h"
 #include "server/etcd/api/methods.h"
 #include "server/etcd/gateway/call_tasks.h"
@@ -36,17 +38,32 @@ absl::StatusOr<std::vector<MessagePtr>> RequestsOf(Method method, std::string_vi
   return requests;
 }
 
+// The endpoint of a keyspace shows only that keyspace's series.
+std::string MetricsOf(const std::string& keyspace, const std::string& all) {
+  if (keyspace.empty()) return all;
+  std::string label = absl::StrCat("{keyspace=\"", keyspace, "\"}"), own;
+  for (absl::string_view line : absl::StrSplit(all, '\n')) {
+    if (absl::StrContains(line, absl::StartsWith(line, "#") ? " kvd_etcd_" : label))
+      absl::StrAppend(&own, line, "\n");
+  }
+  return own;
+}
+
 Caller CallerOf(const HttpRequest& request) {
   constexpr absl::string_view kScheme = "Bearer ";
   Caller caller;
   caller.peer.address = request.peer.address;
   caller.peer.tls = request.peer.tls;
   caller.peer.certified = request.peer.certified_name.value_or("");
+  caller.peer.has_certificate = request.peer.certified_name.has_value();
+  caller.keyspace = request.peer.label;
   for (const auto& [name, value] : request.fields) {
     if (request.peer.tls && (name == "authorization" || name == "grpc-metadata-token")) {
       caller.peer.token =
           value.substr(absl::StartsWithIgnoreCase(value, kScheme) ? kScheme.size() : 0);
     }
+    if (name == kKeyspaceMetadata || name == absl::StrCat("grpc-metadata-", kKeyspaceMetadata))
+      caller.SelectKeyspace(value);
     if (name == "grpc-metadata-hasleader") caller.requires_leader = value == "true";
   }
   return caller;
@@ -73,7 +90,8 @@ Gateway::Result Gateway::Handle(const HttpRequest& request, const Wake& wake) {
   if (probe) return StartProbe(*probe, request.peer, wake);
   if (path == "/metrics") {
     if (auto forbidden = service::CheckClientCertificate(request.peer)) return *forbidden;
-    return HttpResponse{200, "text/plain; version=0.0.4", metrics_()};
+    return HttpResponse{200, "text/plain; version=0.0.4",
+                        MetricsOf(request.peer.label, metrics_())};
   }
   return HttpResponse{200, kJsonType,
                       absl::StrCat(R"({"etcdserver":")", kEtcdVersion, R"(","etcdcluster":")",
@@ -101,6 +119,7 @@ Gateway::Result Gateway::StartProbe(const Probe& probe, const service::HttpPeer&
   // reads with its own identity; the client learns only whether the read succeeded.
   Caller caller;
   caller.requires_leader = true;
+  caller.keyspace = peer.label;
   caller.peer.address = peer.address;
   caller.peer.tls = has_tls_;
   if (has_tls_) caller.peer.certified = kStoreUser;

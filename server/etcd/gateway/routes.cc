@@ -39,6 +39,7 @@ constexpr Route kRoutes[] = {
     {"maintenance/transfer-leadership", "MoveLeader"},
     {"auth/enable", "AuthEnable"},
     {"auth/disable", "AuthDisable"},
+    {"auth/status", "AuthStatus"},
     {"auth/authenticate", "Authenticate"},
     {"auth/user/add", "UserAdd"},
     {"auth/user/get", "UserGet"},

@@ -29,7 +29,7 @@ GrpcServices::~GrpcServices() = default;
 grpc::Service* GrpcServices::service() { return table_.get(); }
 
 void GrpcServices::Accept(const Lane* lane, const std::function<bool(Method)>& takes) {
-  auto responses = std::make_shared<service::ResponseBatch>(lane->api->client().loop());
+  auto responses = std::make_shared<service::ResponseBatch>(lane->router->loop());
   for (int number = 0; number < static_cast<int>(Methods().size()); ++number) {
     Method method = Methods()[static_cast<size_t>(number)];
     if (!takes(method)) continue;
@@ -52,6 +52,11 @@ Caller CallerOf(const GrpcMethod& method, const grpc::ServerContext& context) {
   const auto& metadata = context.client_metadata();
   auto required = metadata.find("hasleader");
   caller.requires_leader = required != metadata.end() && required->second == "true";
+  std::optional<std::string> selected = method.lane->connections->Find(context.peer());
+  caller.keyspace = selected.value_or("");
+  if (!selected) caller.refusal = absl::UnavailableError("the connection is closed");
+  if (auto named = metadata.find(kKeyspaceMetadata); named != metadata.end())
+    caller.SelectKeyspace({named->second.data(), named->second.size()});
   if (method.lane->gate == nullptr) return caller;
   caller.peer = method.lane->gate->Identify(context);
   auto token = metadata.find("token");

@@ -9,7 +9,8 @@
 #include <memory>
 #include <vector>
 
-#include "server/etcd/api/api.h"
+#include "server/etcd/api/keyspace_router.h"
+#include "server/grpc/transport/connection_keyspaces.h"
 
 namespace kvd::service {
 class Gate;
@@ -21,7 +22,8 @@ class GrpcServices {
  public:
   // The calls of one loop. All of it outlives them.
   struct Lane {
-    Api* api = nullptr;
+    KeyspaceRouter* router = nullptr;
+    const service::ConnectionKeyspaces* connections = nullptr;
     grpc::ServerCompletionQueue* queue = nullptr;
     const service::Gate* gate = nullptr;  // null: callers need no identity
     // Told of each call of the KV service: whether it only reads, its code, and how long it took.
@@ -35,7 +37,7 @@ class GrpcServices {
 
   // For the server's builder.
   grpc::Service* service();
-  // Takes calls of the methods that `takes` chooses from now on, until the lane's Api stops.
+  // Takes calls of the methods that `takes` chooses from now on, until the lane's router stops.
   void Accept(const Lane* lane, const std::function<bool(Method)>& takes);
 
  private:

@@ -21,9 +21,9 @@ class GrpcStream : public Reply, public std::enable_shared_from_this<GrpcStream>
         method_.number, &context_, &stream_, queue, queue, Tag([this, done](bool ok) {
           // gRPC never delivers that tag for a call that did not begin.
           if (!ok) return done->Proceed(false);
-          if (!method_.lane->api->client().stopped()) AcceptStream(method_);
-          call_ = method_.lane->api->Begin(method_.method, CallerOf(method_, context_),
-                                           shared_from_this());
+          if (!method_.lane->router->stopped()) AcceptStream(method_);
+          call_ = method_.lane->router->Begin(method_.method, CallerOf(method_, context_),
+                                              shared_from_this());
           Read();
         }));
   }
@@ -38,7 +38,7 @@ class GrpcStream : public Reply, public std::enable_shared_from_this<GrpcStream>
     status_ = status;
     // A client would reopen the stream on the same connection, where gRPC's shutdown ends it with
     // CANCELLED, which etcd's clients do not retry. Closing the connection gives UNAVAILABLE.
-    if (method_.lane->api->client().stopped()) gone_ = true;
+    if (method_.lane->router->stopped()) gone_ = true;
     if (!writing_) Write();
   }
 

@@ -1,4 +1,4 @@
-// A call with one request and one response. It waits for its connection's turn like kvd's own.
+// A call with one request and one response. It waits for its turn like kvd's own calls.
 #include <grpcpp/support/async_unary_call.h>
 
 #include "raft/runtime/grpc/cq_loop.h"
@@ -20,11 +20,12 @@ class GrpcUnary : public CqTag, public Reply {
 
   void Proceed(bool ok) override {
     if (!ok || connection_ != nullptr) return self_.reset();
-    if (!method_.lane->api->client().stopped()) AcceptUnary(method_);
+    if (!method_.lane->router->stopped()) AcceptUnary(method_);
     loop_ = CqLoop::Current();
     if (loop_ == nullptr) return self_.reset();
     peer_ = context_.peer();
-    connection_ = loop_->requests()->Of(peer_);
+    caller_ = CallerOf(method_, context_);
+    connection_ = loop_->requests()->Of(QueueName());
     loop_->requests()->Add(connection_, [this] { Begin(); });
   }
 
@@ -38,12 +39,20 @@ class GrpcUnary : public CqTag, public Reply {
     }
     method_.responses->Add(peer_, [this, status] { Respond(status); });
     // A loop that has stopped runs no more tasks.
-    if (method_.lane->api->client().stopped()) method_.responses->Flush();
+    if (method_.lane->router->stopped()) method_.responses->Flush();
   }
 
   size_t unsent_bytes() const override { return 0; }
 
  private:
+  // Keyspaces take turns, so that more connections do not give one a larger share.
+  std::string QueueName() {
+    KeyspaceRouter& router = *method_.lane->router;
+    if (!router.has_named_keyspaces()) return peer_;
+    absl::StatusOr<ViewPtr> view = router.Select(&caller_);
+    return view.ok() ? (*view)->prefix : peer_;
+  }
+
   void Respond(const absl::Status& status) {
     CqTag* tag = this;
     status.ok() ? responder_.Finish(bytes_, grpc::Status::OK, tag)
@@ -57,7 +66,7 @@ class GrpcUnary : public CqTag, public Reply {
     loop_->requests()->Begin(connection_.get(), cost_);
     MessagePtr request = Parse(method_, &bytes_);
     if (request == nullptr) return Finish(MalformedRequest());
-    method_.lane->api->Begin(method_.method, CallerOf(method_, context_), self_)
+    method_.lane->router->Begin(method_.method, std::move(caller_), self_)
         ->Receive(std::move(request));
   }
 
@@ -68,6 +77,7 @@ class GrpcUnary : public CqTag, public Reply {
   grpc::ServerAsyncResponseWriter<grpc::ByteBuffer> responder_;
   CqLoop* loop_ = nullptr;
   std::string peer_;
+  Caller caller_;
   RequestQueue::ConnectionPtr connection_;
   RequestCost cost_;
   MonotonicTime began_;

@@ -421,6 +421,7 @@ void Executor::PutVersion(const std::string& key, Timestamp timestamp,
   std::string encoded = storage::Encode(version);
   storage::AssignVersionKey(group_, key, timestamp, &version_key_);
   batch_->Put(version_key_, encoded);
+  if (Timestamp& purged_at = meta_->etcd.purged_at) purged_at = std::max(purged_at, timestamp);
   if (!recent_->empty()) recent_->Note(key, timestamp);
   const ShardDescriptor* shard = load_ != nullptr ? meta_->shards.At(key) : nullptr;
   if (shard != nullptr) load_->NoteWrite(shard->id, key, key.size() + encoded.size());

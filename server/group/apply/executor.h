@@ -126,7 +126,7 @@ class Executor {
   // In etcd's keyspace: makes the planned versions the next revision, unless the attempt has
   // missed.
   absl::Status Number(Timestamp timestamp, std::vector<Planned>* planned);
-  bool MayOpenEtcd(GroupId chosen) const;
+  bool MayOpenEtcd(const internal::v1::EtcdCommand& command) const;
   void Commit(const Command& command, Timestamp timestamp, std::vector<Planned> planned,
               const Outcome& outcome);
   static CommandResult Whole(const Command& command, CommandResult known);

@@ -9,17 +9,19 @@
 namespace kvd::shard {
 
 // The controller keeps other shards out of the group that it has chosen.
-bool Executor::MayOpenEtcd(GroupId chosen) const {
-  const ShardDescriptor* shard = meta_->shards.Serving(kEtcdPrefix);
-  return chosen == group_ && meta_->shards.shards().size() == 1 && shard != nullptr &&
-         shard->range == EtcdRange() && !shard->operation && meta_->outputs.records().empty() &&
+bool Executor::MayOpenEtcd(const internal::v1::EtcdCommand& command) const {
+  if (command.has_open() && GroupId(command.open()) != group_) return false;
+  KeyRange range = EtcdRangeOf(command.keyspace());
+  const ShardDescriptor* shard = meta_->shards.Serving(range.start);
+  return meta_->shards.shards().size() == 1 && shard != nullptr && shard->range == range &&
+         !shard->operation && meta_->outputs.records().empty() &&
          meta_->transactions.parts().empty();
 }
 
 absl::StatusOr<CommandResult> Executor::Etcd(const Command& command, Timestamp timestamp) {
   CommandResult result;
   const internal::v1::EtcdCommand& asked = *command.etcd;
-  if (asked.has_open() && !meta_->etcd.open() && !MayOpenEtcd(GroupId(asked.open()))) {
+  if ((asked.has_open() || asked.has_configure()) && !meta_->etcd.open() && !MayOpenEtcd(asked)) {
     result.status = etcd::NotOpen();
     return result;
   }
@@ -51,10 +53,12 @@ absl::StatusOr<CommandResult> Executor::Etcd(const Command& command, Timestamp t
 absl::Status Executor::Number(Timestamp timestamp, std::vector<Planned>* planned) {
   if (!meta_->etcd.open()) return absl::OkStatus();
   std::vector<etcd::Stamp> before;
+  std::vector<uint64_t> bytes_before;
   for (const Planned& p : *planned) {
     auto found = Get(p.key, timestamp);
     if (!found.ok()) return found.status();
     before.push_back(*found ? etcd::Stamp::Decode((*found)->version.stamp) : etcd::Stamp());
+    bytes_before.push_back(*found ? etcd::ChargedBytes(p.key, (*found)->version.value) : 0);
   }
   if (Attempt::HasMissed()) return absl::OkStatus();
   etcd::NextRevision revision(group_, &meta_->etcd, timestamp, batch_);
@@ -65,7 +69,10 @@ absl::Status Executor::Number(Timestamp timestamp, std::vector<Planned>* planned
       stamp = before[i].Put(revision.number(), p.amends ? before[i].lease : 0);
     p.stamp = stamp.Encode();
     etcd::Relink(group_, p.key, before[i].lease, stamp.lease, *batch_);
-    revision.Add(p.key);
+    storage::Version version{.kind = p.kind, .stamp = p.stamp};
+    version.value = p.given != nullptr ? *p.given : std::as_const(p.value);
+    version.expiry = p.expiry;
+    revision.Add(p.key, version, bytes_before[i]);
   }
   return absl::OkStatus();
 }

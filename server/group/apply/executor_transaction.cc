@@ -22,7 +22,7 @@ absl::StatusOr<CommandResult> Executor::Prepare(const Command& command, Timestam
   // A part is written as of an earlier time: revisions would not rise with timestamps.
   if (meta_->etcd.open() && !(command.operations.empty() && command.otherwise.empty()))
     result.status.Update(absl::FailedPreconditionError(
-        "a cross-group write that changes etcd's keyspace must begin with a key in that keyspace"));
+        "a write can change only one etcd keyspace, and must begin with a key in it"));
   if (!result.status.ok()) return result;
 
   Outcome outcome;

@@ -63,9 +63,10 @@ absl::StatusOr<CommandResult> Expirer::Run(const Command& command, Timestamp tim
   if (Attempt::HasMissed()) return std::move(result_);
   etcd::NextRevision revision(group_, &meta_->etcd, timestamp, batch_);
   std::string stamp = meta_->etcd.open() ? etcd::Stamp{revision.number()}.Encode() : "";
-  for (const std::string& key : due_) {
+  for (const auto& [key, bytes] : due_) {
     Delete(key, stamp);
-    if (meta_->etcd.open()) revision.Add(key);
+    if (meta_->etcd.open())
+      revision.Add(key, {.kind = storage::VersionKind::kTombstone, .stamp = stamp}, bytes);
   }
   result_.deleted = due_.size();
   meta_->StoreExpiring(*batch_, group_);
@@ -146,8 +147,10 @@ absl::Status Expirer::Take(std::string_view key) {
   bool due = version.kind == storage::VersionKind::kValue && end_ms != 0 &&
              end_ms <= meta_->expiring.millis;
   // Two records may name the same key, and etcd's watchers must get one event.
-  if (due && meta_->etcd.open()) due = std::find(due_.begin(), due_.end(), key) == due_.end();
-  if (due) due_.emplace_back(key);
+  if (due && meta_->etcd.open())
+    due =
+        std::none_of(due_.begin(), due_.end(), [key](const auto& row) { return row.first == key; });
+  if (due) due_.emplace_back(key, meta_->etcd.open() ? etcd::ChargedBytes(key, version.value) : 0);
   return absl::OkStatus();
 }
 

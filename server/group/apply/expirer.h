@@ -60,8 +60,8 @@ class Expirer {
   Timestamp timestamp_;
   uint32_t limit_ = 0;
   uint32_t looked_ = 0;
-  size_t bytes_ = 0;              // of values that were read
-  std::vector<std::string> due_;  // keys to delete
+  size_t bytes_ = 0;                                   // of values that were read
+  std::vector<std::pair<std::string, uint64_t>> due_;  // keys to delete, with etcd::ChargedBytes
   CommandResult result_;
 };
 

@@ -13,13 +13,13 @@ using KeyVisitor = absl::FunctionRef<void(std::string_view)>;
 
 template <class Request>
 bool VisitKey(const Request& request, KeyVisitor f) {
-  f(StoredKey(request.key()));
+  f(request.key());
   return request.range_end().empty();
 }
 
 bool VisitKeys(const RequestOp& op, KeyVisitor f) {
   if (op.has_request_put()) {
-    f(StoredKey(op.request_put().key()));
+    f(op.request_put().key());
     return true;
   }
   if (op.has_request_delete_range()) return VisitKey(op.request_delete_range(), f);
@@ -48,7 +48,9 @@ CommandPtr ParseCommand(std::string_view bytes) {
 }
 
 bool ForEachKey(const internal::v1::EtcdCommand& command, KeyVisitor f) {
-  return command.has_operation() ? VisitKeys(command.operation(), f) : command.has_grant();
+  if (!command.has_operation()) return command.has_grant();
+  std::string prefix = EtcdPrefixOf(command.keyspace());
+  return VisitKeys(command.operation(), [&](std::string_view key) { f(StoredKey(prefix, key)); });
 }
 
 bool ReadsRanges(const internal::v1::EtcdCommand& command) {
@@ -57,7 +59,10 @@ bool ReadsRanges(const internal::v1::EtcdCommand& command) {
 }
 
 bool AddsData(const internal::v1::EtcdCommand& command) {
-  return command.has_grant() || command.has_load() || HasPut(command.operation());
+  const auto& events = command.load().events();
+  auto is_put = [](const mvccpb::Event& event) { return event.type() != mvccpb::Event::DELETE; };
+  return command.has_grant() || !command.load().leases().empty() ||
+         std::any_of(events.begin(), events.end(), is_put) || HasPut(command.operation());
 }
 
 }  // namespace kvd::etcd

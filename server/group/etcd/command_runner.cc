@@ -5,6 +5,7 @@
 
 #include "proto/util/crc32c.h"
 #include "server/group/etcd/errors.h"
+#include "server/group/etcd/lifecycle.h"
 
 namespace kvd::etcd {
 namespace {
@@ -19,8 +20,10 @@ absl::Status CheckRoom(const Keyspace& keyspace, size_t more) {
 }  // namespace
 
 absl::Status CommandRunner::Plan() {
-  if (command_.has_open()) return absl::OkStatus();
-  if (!reader_.keyspace().open()) return NotOpen();
+  if (command_.has_open() || command_.has_configure()) return absl::OkStatus();
+  if (command_.has_pass()) return pass_.Plan(&transaction_);
+  absl::Status serves = reader_.keyspace().CheckServes(command_.keyspace(), command_.keyspace_id());
+  if (!serves.ok()) return serves;
   switch (command_.command_case()) {
     case Command::kOperation:
       return transaction_.Run(command_.operation(), answer_.mutable_operation());
@@ -33,10 +36,19 @@ absl::Status CommandRunner::Plan() {
 }
 
 absl::Status CommandRunner::PlanCompact(int64_t revision) {
-  if (revision <= reader_.keyspace().compacted) return Compacted();
+  const Keyspace& keyspace = reader_.keyspace();
+  if (revision <= keyspace.compacted) {
+    // The source of an import still had this revision, so its clients expect no error.
+    bool imported =
+        keyspace.compacted > kFirstRevision && keyspace.events_from > keyspace.compacted;
+    return imported ? absl::OkStatus() : Compacted();
+  }
   auto at = reader_.TimestampOf(std::max(revision, kFirstRevision));
-  if (at.ok()) compacted_at_ = *at;
-  return at.status();
+  if (!at.ok()) return at.status();
+  compacted_at_ = *at;
+  auto dead = reader_.DeadBytesAt(std::max(revision, kFirstRevision));
+  compacted_bytes_ = dead.value_or(0);
+  return dead.status();
 }
 
 absl::Status CommandRunner::PlanGrant(const etcdserverpb::LeaseGrantRequest& grant) {
@@ -52,10 +64,19 @@ absl::Status CommandRunner::PlanRevoke(const Command::Revoke& revoke) {
   if (lease == keyspace.leases.end()) return LeaseNotFound();
   if (revoke.granted() != 0 && revoke.granted() != lease->second.granted.value())
     return LeaseNotFound();
-  return reader_.ScanLease(revoke.id(), [&](std::string_view key) {
-    transaction_.Add({StoredKey(key), {keyspace.revision + 1}, "", revoke.id()});
+  absl::Status sized;
+  absl::Status scanned = reader_.ScanLease(revoke.id(), [&](std::string_view key) {
+    // Continues after a failure, so that one attempt finds all missing blocks.
+    auto bytes = reader_.IndexedBytesOf(key);
+    sized.Update(bytes.status());
+    transaction_.Add({StoredKey(reader_.prefix(), key),
+                      {keyspace.revision + 1},
+                      "",
+                      revoke.id(),
+                      bytes.value_or(0)});
     return true;
   });
+  return scanned.ok() ? sized : scanned;
 }
 
 absl::Status CommandRunner::PlanLoad(const v1::LoadRequest& load) {
@@ -69,17 +90,19 @@ absl::Status CommandRunner::PlanLoad(const v1::LoadRequest& load) {
   for (const auto& lease : load.leases()) granted.insert(lease.id());
   for (const mvccpb::Event& event : load.events()) {
     const mvccpb::KeyValue& kv = event.kv();
-    std::string key = StoredKey(kv.key());
-    auto before = transaction_.StampOf(key);
-    if (!before.ok()) return before.status();
+    std::string key = StoredKey(reader_.prefix(), kv.key());
+    auto change = transaction_.BeginChange(key);
+    if (!change.ok()) return change.status();
     if (event.type() == mvccpb::Event::DELETE) {
-      if (before->exists()) transaction_.Add({key, {load.revision()}, "", before->lease});
+      change->stamp = {load.revision()};
+      if (change->bytes_before != 0) transaction_.Add(*std::move(change));
       continue;
     }
     if (!granted.contains(kv.lease()) && !reader_.keyspace().leases.contains(kv.lease()))
       return LeaseNotFound();
-    Stamp stamp{kv.mod_revision(), kv.create_revision(), kv.version(), kv.lease()};
-    transaction_.Add({key, stamp, kv.value(), before->lease});
+    change->stamp = {kv.mod_revision(), kv.create_revision(), kv.version(), kv.lease()};
+    change->value = kv.value();
+    transaction_.Add(*std::move(change));
   }
   return CheckRoom(reader_.keyspace(), granted.size() - 1);
 }
@@ -103,14 +126,12 @@ void CommandRunner::DropEvents(int64_t revision, Keyspace* keyspace,
 
 void CommandRunner::CommitRecords(Keyspace* keyspace, storage::WriteBatch* batch) const {
   switch (command_.command_case()) {
-    case Command::kOpen:
-      if (keyspace->open()) return;
-      keyspace->revision = kFirstRevision;
-      keyspace->events_from = kFirstRevision + 1;
-      keyspace->oldest_at = reader_.now();
-      return;
+    case Command::kOpen: return OpenKeyspace(reader_.now(), keyspace);
+    case Command::kPass: return pass_.Commit(keyspace, batch);
     case Command::kCompact:
+      if (command_.compact().revision() <= keyspace->compacted) return;
       keyspace->compacted = command_.compact().revision();
+      keyspace->index.compacted_bytes = compacted_bytes_;
       keyspace->oldest_at = compacted_at_;
       return DropEvents(keyspace->compacted, keyspace, batch);
     case Command::kGrant: return Grant(command_.grant(), keyspace, batch);
@@ -123,6 +144,7 @@ void CommandRunner::CommitRecords(Keyspace* keyspace, storage::WriteBatch* batch
       int64_t revision = std::max(keyspace->revision, command_.load().revision());
       DropEvents(revision + 1, keyspace, batch);
       keyspace->revision = keyspace->compacted = revision;
+      keyspace->index.compacted_bytes = keyspace->index.dead_bytes;
       keyspace->oldest_at = reader_.now();
       return;
     }
@@ -133,6 +155,11 @@ void CommandRunner::CommitRecords(Keyspace* keyspace, storage::WriteBatch* batch
 bool CommandRunner::Commit(
     Keyspace* keyspace, storage::WriteBatch* batch,
     absl::FunctionRef<void(const std::string&, const storage::Version&)> put) {
+  if (command_.has_configure()) {
+    Reader r(command_.configure());
+    return !ConfigureKeyspace(KeyspaceSpec::Decode(r), reader_.group(), reader_.now(), keyspace,
+                              batch);
+  }
   NextRevision revision(reader_.group(), keyspace, reader_.now(), batch);
   bool all_events = !answer_.load().applied();
   for (const Change& change : changes()) {
@@ -144,8 +171,12 @@ bool CommandRunner::Commit(
       version.value = change.value;
     }
     Relink(reader_.group(), change.key, change.lease_before, change.stamp.lease, *batch);
-    if (!command_.has_load())
-      revision.Add(change.key, change.replaced ? storage::Encode(version) : "");
+    if (command_.has_load() || command_.has_pass()) {
+      keyspace->index.Add(reader_.group(), change.key, reader_.now(), version, change.bytes_before,
+                          batch);
+    } else {
+      revision.Add(change.key, version, change.bytes_before, change.replaced);
+    }
     if (change.replaced) {
       all_events = false;
     } else {

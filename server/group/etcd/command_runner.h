@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "kvd/internal/v1/etcd.pb.h"
+#include "server/group/etcd/key_pass.h"
 #include "server/group/etcd/transaction.h"
 
 namespace kvd::etcd {
@@ -46,8 +47,10 @@ class CommandRunner {
   const wire::EtcdCommand& command_;
   const KeyspaceReader& reader_;
   Transaction transaction_;
+  KeyPass pass_{&command_.pass(), &reader_};
   wire::EtcdAnswer answer_;
   Timestamp compacted_at_;
+  uint64_t compacted_bytes_ = 0;
 };
 
 }  // namespace kvd::etcd

@@ -4,6 +4,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "proto/util/bytes.h"
 
 namespace kvd::etcd {
 
@@ -40,13 +41,29 @@ inline absl::Status FutureRevision() {
 inline absl::Status LeaseNotFound() {
   return Refusal(absl::StatusCode::kNotFound, "requested lease not found");
 }
+inline absl::Status NoSpace() { return Exhausted("mvcc: database space exceeded"); }
+inline absl::Status PermissionDenied() {
+  return Refusal(absl::StatusCode::kPermissionDenied, "permission denied");
+}
 inline absl::Status NoLeader() { return Unavailable("no leader"); }
 inline absl::Status Stopped() { return Unavailable("server stopped"); }
+
+// Not NOT_FOUND, which clients would mistake for a missing lease.
+inline absl::Status NoKeyspace(const std::string& name) {
+  return Unfit(absl::StrCat("keyspace ", Printable(name), " does not exist"));
+}
 
 // kvd's own. Nothing was executed, and the store asks again.
 inline absl::Status NotOpen() {
   return Unavailable("the keyspace's group is not ready yet: see kvctl op list and kvctl health");
 }
 inline absl::Status ReplicaBehind() { return Unavailable("the replica is behind"); }
+
+// For a write of kvd's API that attaches one of kvd's leases.
+inline absl::Status ForeignLease(const std::string& key) {
+  return absl::InvalidArgumentError(
+      absl::StrCat("lease_id: key ", Printable(key),
+                   " is in etcd's keyspace: use a TTL, or a lease granted through etcd's API"));
+}
 
 }  // namespace kvd::etcd

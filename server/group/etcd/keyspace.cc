@@ -2,6 +2,7 @@
 
 #include "proto/types/etcd_keyspace.h"
 #include "proto/util/codec.h"
+#include "server/group/etcd/errors.h"
 #include "server/storage/mvcc/mvcc_key.h"
 
 namespace kvd::etcd {
@@ -9,6 +10,8 @@ namespace {
 
 constexpr char kLinkRecord = 'K';
 constexpr char kEventRecord = 'R';
+// No timestamp begins with this byte.
+constexpr char kDeadBytesMark = '\xff';
 
 std::string NumberedKey(GroupId group, char kind, int64_t number) {
   std::string key = storage::MetaKey(group, {&kind, 1});
@@ -17,6 +20,12 @@ std::string NumberedKey(GroupId group, char kind, int64_t number) {
 }
 
 }  // namespace
+
+absl::Status Keyspace::CheckServes(const std::string& name, uint64_t id) const {
+  // An outdated shard map can route a request to the group of another keyspace.
+  if (!open() || id > spec.id || (spec.named() && name != spec.name)) return NotOpen();
+  return id < spec.id || spec.deleted ? NoKeyspace(name) : absl::OkStatus();
+}
 
 bool Keyspace::Take(std::string_view name, std::string_view bytes) {
   Reader r(bytes);
@@ -30,6 +39,12 @@ bool Keyspace::Take(std::string_view name, std::string_view bytes) {
     compacted = r.SignedVarint();
     events_from = r.SignedVarint();
     oldest_at = Timestamp(r.Fixed64());
+    if (r.ok() && !r.Done()) {
+      spec = KeyspaceSpec::Decode(r);
+      prefix = EtcdPrefixOf(spec.name);
+      index = KeyIndex::Decode(r);
+      purged_at = Timestamp(r.Fixed64());
+    }
   }
   return r.Done() && id.Done();
 }
@@ -41,6 +56,11 @@ void Keyspace::StoreHead(storage::WriteBatch& batch, GroupId group) const {
   w.SignedVarint(compacted);
   w.SignedVarint(events_from);
   w.Fixed64(oldest_at.value());
+  if (spec.named() || index.started) {
+    spec.Encode(w);
+    index.Encode(w);
+    w.Fixed64(purged_at.value());
+  }
   batch.Put(storage::MetaKey(group, {&kHeadRecord, 1}), out);
 }
 
@@ -72,6 +92,10 @@ std::optional<EventRecord> DecodeEvent(std::string_view engine_key, std::string_
   EventRecord record;
   record.revision = static_cast<int64_t>(name.Fixed64());
   record.index = name.Fixed32();
+  if (value.starts_with(kDeadBytesMark)) {
+    r.Raw(1);
+    record.dead_bytes = r.Varint();
+  }
   record.at = Timestamp(r.Fixed64());
   record.key = r.Bytes();
   record.replaced = r.rest();
@@ -82,19 +106,25 @@ std::optional<EventRecord> DecodeEvent(std::string_view engine_key, std::string_
 void Relink(GroupId group, std::string_view key, int64_t from, int64_t to,
             storage::WriteBatch& batch) {
   if (from == to) return;
-  key.remove_prefix(kEtcdPrefix.size());
+  key = WithoutEtcdPrefix(key);
   if (from != 0) batch.Delete(LeaseLinkKey(group, from, key));
   if (to != 0) batch.Put(LeaseLinkKey(group, to, key), "");
 }
 
-void NextRevision::Add(std::string_view key, std::string_view replaced) {
+void NextRevision::Add(std::string_view key, const storage::Version& version, uint64_t bytes_before,
+                       bool replaced) {
   keyspace_->revision = number_;
   std::string out;
   Writer w(&out);
+  if (keyspace_->index.started) {
+    w.Raw({&kDeadBytesMark, 1});
+    w.Varint(keyspace_->index.dead_bytes);
+  }
   w.Fixed64(at_.value());
-  w.Bytes(key.substr(kEtcdPrefix.size()));
-  w.Raw(replaced);
+  w.Bytes(WithoutEtcdPrefix(key));
+  if (replaced) w.Raw(storage::Encode(version));
   batch_->Put(EventKey(group_, number_, changes_++), out);
+  keyspace_->index.Add(group_, key, at_, version, bytes_before, batch_);
 }
 
 }  // namespace kvd::etcd

@@ -6,7 +6,8 @@
 //   meta "K" lease (8 B) key         the key has this lease
 //   meta "R" revision (8 B) n (4 B)  the revision's n-th change: timestamp (8 B), key (length and
 //                                    bytes), and the version if a later change of the same revision
-//                                    has replaced it
+//                                    has replaced it. With a key index, 0xFF and the index's
+//                                    dead_bytes (varint) before the change come first
 #pragma once
 
 #include <cstdint>
@@ -15,8 +16,10 @@
 #include <string>
 #include <string_view>
 
+#include "proto/types/etcd_keyspace.h"
 #include "proto/types/timestamp.h"
 #include "proto/util/ids.h"
+#include "server/group/etcd/key_index.h"
 #include "server/storage/engine/engine.h"
 
 namespace kvd::etcd {
@@ -37,9 +40,23 @@ struct Keyspace {
   int64_t events_from = 0;
   std::map<int64_t, LeaseRecord> leases;
 
+  // From cluster version 11 on.
+  KeyspaceSpec spec;
+  std::string prefix{kEtcdPrefix};  // follows from the name
+  KeyIndex index;
+  // Not 0: it is deleted and has no live key, and no version is above this timestamp.
+  Timestamp purged_at;
+
   bool open() const { return revision != 0; }
+  bool purging() const { return spec.deleted && !purged_at; }
+  // Whether it is deleted, and no read can see any of its versions.
+  bool HasExpired(Timestamp safe_point) const { return purged_at && safe_point >= purged_at; }
+  // OK if it serves requests for this keyspace; otherwise etcd's error.
+  absl::Status CheckServes(const std::string& name, uint64_t id) const;
   // The history above must be kept: it has the changes of the oldest revision, too.
-  Timestamp pin() const { return open() ? Timestamp(oldest_at.value() - 1) : kTimestampMax; }
+  Timestamp pin() const {
+    return open() && !purged_at ? Timestamp(oldest_at.value() - 1) : kTimestampMax;
+  }
 
   // Takes over an "E" or "L" record. False if it is malformed.
   bool Take(std::string_view name, std::string_view bytes);
@@ -56,6 +73,7 @@ std::string EventKey(GroupId group, int64_t revision, uint32_t index);
 struct EventRecord {
   int64_t revision = 0;
   uint32_t index = 0;
+  uint64_t dead_bytes = 0;
   Timestamp at;
   std::string_view key;
   std::string_view replaced;  // an encoded version; empty: the engine has it at `at`
@@ -78,8 +96,9 @@ class NextRevision {
         number_(keyspace->revision + 1) {}
 
   int64_t number() const { return number_; }
-  // `key` has kvd's prefix.
-  void Add(std::string_view key, std::string_view replaced = {});
+  // Also calls KeyIndex::Add. `replaced`: a later change of the revision has the same key.
+  void Add(std::string_view key, const storage::Version& version, uint64_t bytes_before,
+           bool replaced = false);
 
  private:
   const GroupId group_;

@@ -37,9 +37,9 @@ absl::StatusOr<RangePage> ScanRangePage(const KeyspaceReader& reader, const KeyR
   return RangePage{*resume, resume->has_value() && 4 * live_units < ListingPageUnits()};
 }
 
-RangeLister::RangeLister(const etcdserverpb::RequestOp& operation, size_t bytes_max)
-    : bytes_left_(bytes_max) {
-  AddRanges(operation);
+RangeLister::RangeLister(const internal::v1::EtcdCommand& command, size_t bytes_max)
+    : prefix_(EtcdPrefixOf(command.keyspace())), bytes_left_(bytes_max) {
+  AddRanges(command.operation());
 }
 
 void RangeLister::AddRanges(const etcdserverpb::RequestOp& operation) {
@@ -54,7 +54,7 @@ void RangeLister::AddRanges(const etcdserverpb::RequestOp& operation) {
 
 void RangeLister::AddRange(const std::string& key, const std::string& range_end, int64_t revision) {
   if (range_end.empty()) return;
-  KeyRange range = StoredRange(key, range_end);
+  KeyRange range = StoredRange(prefix_, key, range_end);
   auto same = [&](const Listing& listing) { return IsListingOf(listing, range, revision); };
   if (range.Empty() || std::any_of(listed_.listings().begin(), listed_.listings().end(), same))
     return;

@@ -30,7 +30,7 @@ absl::StatusOr<RangePage> ScanRangePage(const KeyspaceReader& reader, const KeyR
 class RangeLister {
  public:
   // Listings beyond `bytes_max` are omitted.
-  RangeLister(const etcdserverpb::RequestOp& operation, size_t bytes_max);
+  RangeLister(const internal::v1::EtcdCommand& command, size_t bytes_max);
 
   bool done() const { return next_ == listed_.listings_size(); }
   // Reads one page. The reader's now() must be a timestamp at or below which no version can still
@@ -44,6 +44,7 @@ class RangeLister {
   void AddRange(const std::string& key, const std::string& range_end, int64_t revision);
   void NextRange();
 
+  std::string prefix_;
   internal::v1::EtcdCommand listed_;
   size_t bytes_left_;
   int next_ = 0;          // the listing being read

@@ -45,14 +45,15 @@ absl::Status Transaction::Visit(const KeyRange& range, int64_t revision, RowVisi
   return absl::OkStatus();
 }
 
-absl::StatusOr<Stamp> Transaction::StampOf(const std::string& key) {
-  Stamp stamp;
-  absl::Status read = Visit({key, key + '\0'}, 0, [&stamp](const Row& row) {
-    stamp = row.stamp;
+absl::StatusOr<Change> Transaction::BeginChange(const std::string& key) {
+  Change change{key};
+  absl::Status read = Visit({key, key + '\0'}, 0, [&change](const Row& row) {
+    change.lease_before = row.stamp.lease;
+    change.bytes_before = ChargedBytes(row.key, row.value);
     return true;
   });
   if (!read.ok()) return read;
-  return stamp;
+  return change;
 }
 
 absl::Status Transaction::CountReturned(size_t bytes) {
@@ -65,7 +66,7 @@ absl::Status Transaction::CountReturned(size_t bytes) {
 absl::Status Transaction::Range(const pb::RangeRequest& request, pb::RangeResponse* out) {
   RangeBuilder builder(&request);
   int64_t count = 0;
-  KeyRange range = StoredRange(request.key(), request.range_end());
+  KeyRange range = StoredRange(reader_.prefix(), request.key(), request.range_end());
   absl::Status read = Visit(range, request.revision(), [&](const Row& row) {
     ++count;
     if (builder.wanted() == 0) return true;
@@ -83,10 +84,11 @@ absl::Status Transaction::Range(const pb::RangeRequest& request, pb::RangeRespon
 absl::Status Transaction::Put(const pb::PutRequest& request, pb::PutResponse* out) {
   absl::Status status = CheckLease(request.lease());
   if (!status.ok()) return status;
-  Change change{StoredKey(request.key()), {}, request.value()};
+  Change change{StoredKey(reader_.prefix(), request.key()), {}, request.value()};
   Stamp before;
   status = Visit({change.key, change.key + '\0'}, 0, [&](const Row& row) {
     before = row.stamp;
+    change.bytes_before = ChargedBytes(row.key, row.value);
     if (request.ignore_value()) change.value = row.value;
     if (request.prev_kv()) row.Fill(out->mutable_prev_kv());
     return true;
@@ -106,9 +108,10 @@ absl::Status Transaction::Delete(const pb::DeleteRangeRequest& request,
   std::vector<Change> deletes;
   Stamp tombstone{reader_.keyspace().revision + 1};
   absl::Status fits;
-  absl::Status read =
-      Visit(StoredRange(request.key(), request.range_end()), 0, [&](const Row& row) {
-        deletes.push_back({std::string(row.key), tombstone, "", row.stamp.lease});
+  absl::Status read = Visit(
+      StoredRange(reader_.prefix(), request.key(), request.range_end()), 0, [&](const Row& row) {
+        deletes.push_back({std::string(row.key), tombstone, "", row.stamp.lease,
+                           ChargedBytes(row.key, row.value)});
         if (!request.prev_kv()) return true;
         mvccpb::KeyValue* kv = out->add_prev_kvs();
         row.Fill(kv);

@@ -24,7 +24,8 @@ struct Change {
   Stamp stamp;      // of a delete: !exists()
   std::string value;
   int64_t lease_before = 0;
-  bool replaced = false;  // a later change of the same request has the same key
+  uint64_t bytes_before = 0;  // ChargedBytes of the live version; 0: there is none
+  bool replaced = false;      // a later change of the same request has the same key
 };
 
 class Transaction {
@@ -37,8 +38,8 @@ class Transaction {
 
   // Adds a change. Later reads see it.
   void Add(Change change);
-  // The key's stamp after the changes so far.
-  absl::StatusOr<Stamp> StampOf(const std::string& key);
+  // A change of the key, with its `lease_before` and `bytes_before` after the changes so far.
+  absl::StatusOr<Change> BeginChange(const std::string& key);
   // In order.
   const std::deque<Change>& changes() const { return changes_; }
 

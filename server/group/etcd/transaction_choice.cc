@@ -32,7 +32,7 @@ bool HoldsFor(const Compare& compare, const Row& row) {
 
 absl::StatusOr<bool> Transaction::Holds(const Compare& compare) {
   bool holds = compare.target() != Compare::VALUE && HoldsFor(compare, Row());
-  absl::Status read = Visit(StoredRange(compare.key(), compare.range_end()), 0,
+  absl::Status read = Visit(StoredRange(reader_.prefix(), compare.key(), compare.range_end()), 0,
                             [&](const Row& row) { return holds = HoldsFor(compare, row); });
   if (!read.ok()) return read;
   return holds;
@@ -78,9 +78,9 @@ absl::Status Transaction::CheckLease(int64_t lease) const {
 
 absl::Status Transaction::CheckPut(const etcdserverpb::PutRequest& put) {
   if (put.ignore_value() || put.ignore_lease()) {
-    auto stamp = StampOf(StoredKey(put.key()));
-    if (!stamp.ok()) return stamp.status();
-    if (!stamp->exists()) return KeyNotFound();
+    auto change = BeginChange(StoredKey(reader_.prefix(), put.key()));
+    if (!change.ok()) return change.status();
+    if (change->bytes_before == 0) return KeyNotFound();
   }
   return CheckLease(put.lease());
 }

@@ -168,6 +168,8 @@ absl::StatusOr<ExportedRows> ShardHandler::Export(const ExportRequest& request) 
                                                replica_.group.value(),
                                                " has no further rows to export yet"));
   }
+  // All versions of a deleted keyspace are garbage by now. A key that was begun must be completed.
+  if (replica_.meta.etcd.HasExpired(replica_.meta.safe_point) && !request.key_after) return out;
   absl::Status taken = ExportRows(replica_.reader(), shard->range, wanted,
                                   replica_.recent.Find(request.shard), &out);
   if (!taken.ok()) return replica_.Unreadable(taken);

@@ -5,6 +5,7 @@
 #include "proto/util/codec.h"
 #include "proto/util/crc32c.h"
 #include "proto/util/crc64.h"
+#include "server/group/etcd/key_index.h"
 #include "server/group/state/group_meta.h"
 #include "server/storage/mvcc/gc_filter.h"
 #include "server/storage/mvcc/mvcc_key.h"
@@ -55,7 +56,9 @@ void StateHasher::AddVersion(std::string_view engine_key, std::string_view value
   bool visible = version.has_value() && version->kind != VersionKind::kOutcome;
   if (visible && !newest_seen_) {
     newest_seen_ = true;
-    if (!storage::IsDead(*version, clock_)) ++totals_.keys;
+    bool of_index = !version->stamp.empty() &&
+                    engine_key.substr(storage::kSpacePrefixBytes).starts_with(etcd::kIndexPrefix);
+    if (!of_index && !storage::IsDead(*version, clock_)) ++totals_.keys;
   }
   if (storage::TimestampOf(engine_key) <= safe_point_) {
     // What a compaction may drop counts no more: outcomes, what is older than the newest, and that

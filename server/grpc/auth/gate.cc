@@ -99,6 +99,8 @@ Peer Gate::Identify(const grpc::ServerContext& context) const {
   peer.tls = PropertyOf(auth.get(), GRPC_TRANSPORT_SECURITY_TYPE_PROPERTY_NAME) ==
              GRPC_SSL_TRANSPORT_SECURITY_TYPE;
   peer.certified = PropertyOf(auth.get(), GRPC_X509_CN_PROPERTY_NAME);
+  peer.has_certificate =
+      peer.tls && !auth->FindPropertyValues(GRPC_X509_PEM_CERT_PROPERTY_NAME).empty();
   auto field = context.client_metadata().find("authorization");
   if (!peer.tls || field == context.client_metadata().end()) return peer;
   peer.token.assign(field->second.data(), field->second.size());
@@ -116,13 +118,15 @@ void Gate::Resolve(Peer* peer) const {
                ? rules->Find(peer->certified)
                : rules->FindByToken(peer->token, policy_.rules->MillisAt(peer->began));
   peer->name = user != nullptr ? user->name() : peer->token.empty() ? peer->certified : "";
+  peer->etcd_keyspace = user != nullptr ? user->etcd_keyspace() : "";
   peer->level = Level::kAnybody;
   peer->rights = nullptr;
   bool off = rules == nullptr || !rules->enabled();
   if (peer->name == kStoreUser || (off && !peer->tls && policy_.plain)) {
     peer->level = Level::kStore;
   } else if (off && peer->tls &&
-             (!peer->name.empty() || (policy_.anonymous && !peer->needs_name))) {
+             (!peer->name.empty() || (peer->has_certificate && peer->token.empty()) ||
+              (policy_.anonymous && !peer->needs_name))) {
     peer->level = Level::kAdmin;
     peer->refusal = absl::PermissionDeniedError("this call needs a store's certificate");
   } else if (user != nullptr) {

@@ -44,6 +44,8 @@ class Gate {
 
   Peer Identify(const grpc::ServerContext& context) const;
 
+  // Finds the peer's user in the current rules. Each check does this too.
+  void Resolve(Peer* peer) const;
   // Whether the request may be executed. Nothing: that depends on a lease or a job, and LookUp
   // tells. Writes the user's name into requests about jobs and leases.
   std::optional<absl::Status> Check(Peer* peer, Message* request);
@@ -67,7 +69,6 @@ class Gate {
   bool Outdated(const Peer& peer) const;
 
  private:
-  void Resolve(Peer* peer) const;
   absl::Status Decide(Peer* peer, const acl::Need& need) const;
   absl::Status Count(const Peer& peer, const Message& request) const;
   void Record(const Peer& peer, const acl::Need& need, const Message* request,

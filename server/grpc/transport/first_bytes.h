@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <string>
 #include <string_view>
 
 namespace kvd::server {
@@ -14,6 +15,10 @@ inline constexpr size_t kFirstBytesMax = 32 << 10;
 // kUnknown: more bytes are needed. Plain text is gRPC if it begins as HTTP/2's preface does. TLS is
 // gRPC if the ClientHello offers the protocol h2 and not http/1.1 (ALPN): curl and browsers offer
 // both. All other bytes count as HTTP/1, whose server refuses them if they are malformed.
-Protocol ProtocolOf(std::string_view first_bytes);
+struct Greeting {
+  Protocol protocol = Protocol::kHttp1;
+  std::string server_name;  // of TLS (SNI); may be empty
+};
+Greeting GreetingOf(std::string_view first_bytes);
 
 }  // namespace kvd::server

@@ -16,6 +16,7 @@
 #include <cstring>
 #include <utility>
 
+#include "proto/types/etcd_keyspace.h"
 #include "server/grpc/transport/first_bytes.h"
 #include "server/grpc/transport/response_batch.h"
 #include "server/grpc/transport/tls_credentials.h"
@@ -53,7 +54,7 @@ void ApplyLimits(grpc::ServerBuilder& builder, const ListenerPatience& patience)
   // Between the limit above and this one, gRPC refuses calls at random.
   builder.AddChannelArgument(GRPC_ARG_ABSOLUTE_MAX_METADATA_SIZE, L::kMetadataBytesMax);
 #endif
-  builder.AddChannelArgument(GRPC_ARG_MAX_CONCURRENT_STREAMS, L::kStreamsMax);
+  builder.AddChannelArgument(GRPC_ARG_MAX_CONCURRENT_STREAMS, patience.streams_max);
   // Later versions of gRPC also count finished calls that the server has not released yet, and so
   // refuse calls of a client that keeps to the limit.
   builder.AddChannelArgument("grpc.http.overload_protection", 0);
@@ -76,27 +77,26 @@ absl::StatusOr<std::unique_ptr<Listener>> Listener::Bind(const std::string& addr
   int limit = RaiseDescriptorLimit();
   auto sockets = service::ListenOn(address);
   if (!sockets.ok()) return sockets.status();
-  int stop_event = eventfd(0, EFD_CLOEXEC);
-  if (stop_event < 0) {
+  int wake_event = eventfd(0, EFD_CLOEXEC);
+  if (wake_event < 0) {
     for (int fd : *sockets) close(fd);
     return absl::UnavailableError(std::strerror(errno));
   }
   int connection_descriptor_max = limit - std::min(limit / 2, ListenerLimits::kDescriptorsForFiles);
-  return std::unique_ptr<Listener>(
-      new Listener(*std::move(sockets), stop_event, connection_descriptor_max));
+  return std::unique_ptr<Listener>(new Listener(*sockets, wake_event, connection_descriptor_max));
 }
 
-Listener::Listener(std::vector<int> sockets, int stop_event, int connection_descriptor_max)
-    : sockets_(std::move(sockets)),
-      stop_event_(stop_event),
-      connection_descriptor_max_(connection_descriptor_max),
-      thread_([this] { AcceptLoop(); }) {}
+Listener::Listener(const std::vector<int>& sockets, int wake_event, int connection_descriptor_max)
+    : wake_event_(wake_event), connection_descriptor_max_(connection_descriptor_max) {
+  for (int fd : sockets) sockets_[fd] = "";
+  thread_ = std::thread([this] { AcceptLoop(); });
+}
 
 Listener::~Listener() {
   Stop();
-  for (int fd : sockets_) close(fd);
+  for (const auto& [fd, keyspace] : sockets_) close(fd);
   for (const Accepted& accepted : silent_) close(accepted.fd);
-  close(stop_event_);
+  close(wake_event_);
 }
 
 void Listener::AddTo(grpc::ServerBuilder& builder, const service::PortSecurity& security) {
@@ -109,38 +109,75 @@ void Listener::AddTo(grpc::ServerBuilder& builder, const service::PortSecurity& 
   if (security.tls != nullptr) tls_ = add(ReloadingCredentials(security.tls));
 }
 
+absl::Status Listener::AddKeyspacePort(const std::string& keyspace, const std::string& address) {
+  auto sockets = service::ListenOn(address);
+  if (!sockets.ok()) return sockets.status();
+  MutexLock lock(&mutex_);
+  for (int fd : *sockets) sockets_[fd] = keyspace;
+  Wake();
+  return absl::OkStatus();
+}
+
+void Listener::RemoveKeyspacePort(const std::string& keyspace) {
+  MutexLock lock(&mutex_);
+  std::erase_if(sockets_, [&keyspace](const auto& socket) {
+    if (socket.second != keyspace) return false;
+    // A socket that is being polled would keep listening after close.
+    shutdown(socket.first, SHUT_RDWR);
+    close(socket.first);
+    return true;
+  });
+  Wake();
+}
+
+void Listener::Wake() const { eventfd_write(wake_event_, 1); }
+
 void Listener::Stop() {
   if (!thread_.joinable()) return;
-  uint64_t one = 1;
-  (void)!write(stop_event_, &one, sizeof one);
+  stopping_ = true;
+  Wake();
   thread_.join();
 }
 
 void Listener::AcceptLoop() {
-  std::vector<pollfd> waiting = {{stop_event_, POLLIN, 0}};
-  for (int fd : sockets_) waiting.push_back({fd, POLLIN, 0});
   bool able = true;
-  while (true) {
-    waiting.resize(1 + sockets_.size());
-    for (const Accepted& accepted : silent_) waiting.push_back({accepted.fd, POLLIN, 0});
-    int timeout_ms = !able ? kRetryMillis : silent_.empty() ? -1 : 1000;
-    // What waits on the sockets can't be taken for now: only the order to stop is waited for.
+  while (!stopping_) {
+    std::vector<pollfd> waiting = {{wake_event_, POLLIN, 0}};
+    {
+      MutexLock lock(&mutex_);
+      for (const auto& [fd, keyspace] : sockets_) waiting.push_back({fd, POLLIN, 0});
+    }
+    const size_t first_silent = waiting.size();
+    for (const Accepted& one : silent_) waiting.push_back({one.held ? -1 : one.fd, POLLIN, 0});
+    int timeout_ms = !able ? kRetryMillis : silent_.empty() ? -1 : 250;
+    // Without free descriptors the sockets stay readable, so only the event is polled.
     if (poll(waiting.data(), able ? waiting.size() : 1, timeout_ms) < 0) continue;
-    if (waiting[0].revents != 0) return;
+    if (eventfd_t count = 0; waiting[0].revents != 0 && eventfd_read(wake_event_, &count) == 0)
+      continue;
     auto now = std::chrono::steady_clock::now();
     std::vector<Accepted> before = std::exchange(silent_, {});
     for (size_t i = 0; i < before.size(); ++i) {
-      bool due = !able || waiting[1 + sockets_.size() + i].revents != 0 || now >= before[i].end;
+      bool due =
+          !able || before[i].held || waiting[first_silent + i].revents != 0 || now >= before[i].end;
       if (!due || !HandOver(&before[i], /*readable=*/able)) silent_.push_back(before[i]);
     }
-    able = true;
-    for (int fd : sockets_) able = AcceptFrom(fd) && able;
+    bool polled = std::exchange(able, true);
+    for (size_t i = 1; i < first_silent; ++i) {
+      if (!polled || waiting[i].revents != 0) able = AcceptFrom(waiting[i].fd) && able;
+    }
   }
 }
 
 bool Listener::AcceptFrom(int socket) {
   while (true) {
-    int fd = accept4(socket, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
+    int fd = -1;
+    std::string keyspace;
+    {
+      MutexLock lock(&mutex_);
+      if (!sockets_.contains(socket)) return true;
+      keyspace = sockets_.at(socket);
+      fd = accept4(socket, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
+    }
     if (fd < 0) {
       if (errno == EINTR || errno == ECONNABORTED) continue;
       return errno == EAGAIN || errno == EWOULDBLOCK;
@@ -164,7 +201,7 @@ bool Listener::AcceptFrom(int socket) {
     int no_delay = 1;
     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &no_delay, sizeof no_delay);
     auto patience = std::chrono::milliseconds(ListenerLimits::kHandshakeMillisMax);
-    Accepted accepted{socket, fd, std::chrono::steady_clock::now() + patience};
+    Accepted accepted{socket, fd, std::chrono::steady_clock::now() + patience, keyspace};
     if (!HandOver(&accepted, /*readable=*/false)) silent_.push_back(accepted);
   }
 }
@@ -173,11 +210,17 @@ bool Listener::HandOver(Accepted* accepted, bool readable) {
   char first[kFirstBytesMax];
   first[0] = '\0';
   Protocol protocol = Protocol::kGrpc;
-  if (http_ != nullptr || (plain_ != nullptr && tls_ != nullptr)) {
-    ssize_t got = recv(accepted->fd, first, http_ != nullptr ? sizeof first : 1, MSG_PEEK);
+  bool inspects = http_ != nullptr || (keyspaces_ != nullptr && tls_ != nullptr);
+  if (inspects || (plain_ != nullptr && tls_ != nullptr)) {
+    ssize_t got = recv(accepted->fd, first, inspects ? sizeof first : 1, MSG_PEEK);
     bool ended = got == 0 || (got < 0 && errno != EAGAIN);
     size_t size = std::max<ssize_t>(got, 0);
-    if (size == 0 || http_ != nullptr) protocol = ProtocolOf({first, size});
+    if (size == 0 || inspects) {
+      Greeting greeting = GreetingOf({first, size});
+      protocol = greeting.protocol;
+      if (accepted->keyspace.empty())
+        accepted->keyspace = KeyspaceOfServerName(greeting.server_name);
+    }
     if (protocol == Protocol::kUnknown) {
       // Readable without a new byte: the client has closed its end behind the bytes seen before.
       ended = ended || (readable && size == accepted->seen_bytes);
@@ -192,15 +235,26 @@ bool Listener::HandOver(Accepted* accepted, bool readable) {
     }
   }
   if (accepted->seen_bytes > 0) WakeAt(accepted->fd, 1);
-  if (protocol == Protocol::kHttp1) {
-    http_(accepted->fd);
+  if (protocol == Protocol::kHttp1 && http_ != nullptr) {
+    http_(accepted->fd, accepted->keyspace);
     return true;
   }
+  return HandToGrpc(
+      accepted, plain_ == nullptr || (tls_ != nullptr && first[0] == service::kTlsHandshakeByte));
+}
+
+bool Listener::HandToGrpc(Accepted* accepted, bool tls) {
+  using Claim = service::ConnectionKeyspaces::Claim;
+  Claim claim = keyspaces_ == nullptr ? Claim::kGranted
+                                      : keyspaces_->Add(accepted->fd, accepted->keyspace,
+                                                        std::chrono::steady_clock::now());
+  accepted->held = claim == Claim::kWait;
+  if (claim == Claim::kRefused) close(accepted->fd);
+  if (claim != Claim::kGranted) return !accepted->held;
   service::NoteSocket(accepted->fd);
   grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters connection;
   connection.listener_fd = accepted->socket;
   connection.fd = accepted->fd;
-  bool tls = plain_ == nullptr || (tls_ != nullptr && first[0] == service::kTlsHandshakeByte);
   (tls ? tls_ : plain_)->HandleNewConnection(&connection);
   return true;
 }

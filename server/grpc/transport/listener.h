@@ -14,6 +14,7 @@
 
 #include "absl/status/statusor.h"
 #include "proto/util/limits.h"
+#include "server/grpc/transport/connection_keyspaces.h"
 #include "server/http/port_security.h"
 
 namespace kvd::server {
@@ -28,6 +29,8 @@ struct ListenerLimits {
   // Calls under way on one connection. Well-behaved clients hold further ones back; what comes all
   // the same is refused.
   static constexpr int kStreamsMax = 1024;
+  // With --etcd-listen: etcd's clients can open a stream for each watch, and etcd has no limit.
+  static constexpr int kEtcdStreamsMax = 1'000'000;
   // From accepting a connection to the client's HTTP/2 settings; then it is closed.
   static constexpr int kHandshakeMillisMax = 10'000;
   // A client may ping this often while nothing is sent to it, and sooner this many times; then it
@@ -56,6 +59,7 @@ struct ListenerPatience {
   int keepalive_timeout_millis = ListenerLimits::kKeepaliveTimeoutMillis;
   int idle_millis_max = ListenerLimits::kIdleMillisMax;
   size_t memory_bytes = ListenerLimits::kMemoryBytes;
+  int streams_max = ListenerLimits::kStreamsMax;
 };
 
 // Sets all of the above but the descriptors, which are Listener's.
@@ -77,35 +81,49 @@ class Listener {
   void AddTo(grpc::ServerBuilder& builder, const service::PortSecurity& security);
   // Connections that speak HTTP/1 (first_bytes.h) go to `take` instead, unread and non-blocking. It
   // runs on the listener's thread and owns the descriptor. Before Start.
-  void set_http(std::function<void(int fd)> take) { http_ = std::move(take); }
+  using TakeHttp = std::function<void(int fd, const std::string& keyspace)>;
+  void set_http(TakeHttp take) { http_ = std::move(take); }
+  // Records the etcd keyspace of each gRPC connection in `keyspaces`. Before Start.
+  void set_keyspaces(service::ConnectionKeyspaces* keyspaces) { keyspaces_ = keyspaces; }
+  // Also listens on HOST:PORT, for connections to this keyspace. Both are thread-safe.
+  absl::Status AddKeyspacePort(const std::string& keyspace, const std::string& address);
+  void RemoveKeyspacePort(const std::string& keyspace);
   // Hands connections to the server, which runs, from now on.
   void Start() { serves_ = true; }
   // Accepts no more; waits for the thread. Before the server ends.
   void Stop();
 
  private:
-  Listener(std::vector<int> sockets, int stop_event, int connection_descriptor_max);
+  Listener(const std::vector<int>& sockets, int wake_event, int connection_descriptor_max);
   void AcceptLoop();
   // All that wait on a socket. False if the system has nothing left to accept with.
   bool AcceptFrom(int socket);
+  void Wake() const;
   struct Accepted {
     int socket;
     int fd;
     std::chrono::steady_clock::time_point end;  // closed then, if its kind is still unknown
+    std::string keyspace;
     size_t seen_bytes = 0;
+    bool held = false;  // until its address is free: ConnectionKeyspaces::Claim::kWait
   };
   // False if the connection has to wait: where several kinds are accepted, its first bytes tell TLS
   // from plain text, and gRPC from HTTP/1. `readable`: poll has reported it.
   bool HandOver(Accepted* accepted, bool readable);
+  bool HandToGrpc(Accepted* accepted, bool tls);
 
-  const std::vector<int> sockets_;
-  const int stop_event_;
+  Mutex mutex_;
+  // The listening sockets and their keyspaces; empty for those of Bind.
+  std::map<int, std::string> sockets_ ABSL_GUARDED_BY(mutex_);
+  const int wake_event_;
+  std::atomic<bool> stopping_{false};
+  service::ConnectionKeyspaces* keyspaces_ = nullptr;
   // Descriptors are given out lowest first: a connection with a higher one is one too many.
   const int connection_descriptor_max_;
   // Null: that kind of connection is not accepted.
   std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> plain_, tls_;
-  std::function<void(int fd)> http_;  // null: all connections are gRPC
-  std::vector<Accepted> silent_;      // the thread's
+  TakeHttp http_;                 // null: all connections are gRPC
+  std::vector<Accepted> silent_;  // the thread's
   std::atomic<bool> serves_{false};
   bool full_ = false;  // the thread's
   std::thread thread_;

@@ -13,8 +13,8 @@ namespace {
 using internal::v1::EtcdAnswer;
 using internal::v1::EtcdQuery;
 
-// Of one page: about a millisecond or two of the loop.
-size_t EtcdPageBytes() { return Budget<size_t>(1 << 20, 2 << 10); }
+// Of one page: about a millisecond or two of the loop. A page is read again after each cache miss.
+size_t EtcdPageBytes() { return Budget<size_t>(256 << 10, 2 << 10); }
 size_t EtcdPageCountedBytes() { return Budget<size_t>(4 << 20, 8 << 10); }
 // At most kCopiedRowsMax (api/copies_service.cc): a snapshot needs every row of a page.
 uint64_t EtcdPageVersions() { return Budget<uint64_t>(4'000, 16); }
@@ -35,11 +35,15 @@ absl::Status ReadPage(const EtcdQuery::Page& asked, const KeyspaceReader& reader
   if (*at > reader.now()) return ReplicaBehind();
   page->set_timestamp(at->value());
   auto go_on_at = [page](std::string_view key) {
-    page->set_next_key(std::string(key.substr(kEtcdPrefix.size())));
+    page->set_next_key(std::string(WithoutEtcdPrefix(key)));
   };
+  // Rows beyond the requested ones are counted in the index, on the next page.
+  bool indexed = reader.keyspace().index.Covers(*at) && !asked.range_end().empty();
+  bool from_index = indexed && (asked.keys_only() || asked.rows_max() == 0);
   size_t returned = 0, counted = 0;
   auto visit = [&](const Row& row) {
-    if (returned >= EtcdPageBytes() || counted >= EtcdPageCountedBytes()) {
+    bool only_counts = indexed && !from_index && page->kvs_size() >= asked.rows_max();
+    if (only_counts || returned >= EtcdPageBytes() || counted >= EtcdPageCountedBytes()) {
       go_on_at(row.key);
       return false;
     }
@@ -53,8 +57,11 @@ absl::Status ReadPage(const EtcdQuery::Page& asked, const KeyspaceReader& reader
     }
     return !asked.uncounted() || page->kvs_size() < asked.rows_max();
   };
-  auto next =
-      reader.Scan(StoredRange(asked.key(), asked.range_end()), *at, visit, EtcdPageVersions());
+  // The values of a long range would only displace other data from the block cache.
+  bool fill_cache = from_index || asked.timestamp() == 0;
+  auto next = reader.Scan(
+      StoredRange(from_index ? kIndexPrefix : reader.prefix(), asked.key(), asked.range_end()), *at,
+      visit, EtcdPageVersions(), /*examined_unit_bytes=*/0, fill_cache);
   if (next.ok() && next->has_value()) go_on_at(**next);
   return next.status();
 }
@@ -124,6 +131,8 @@ void ReadStatus(bool with_bytes, const shard::DataGroup& group, EtcdAnswer::Stat
   out->set_compact_revision(group.meta().etcd.compacted);
   out->set_commit_index(group.host().core(group.group()).commit_index().value());
   out->set_applied_index(group.meta().applied.index.value());
+  out->set_charged_bytes(group.meta().etcd.index.bytes());
+  out->set_leases(group.meta().etcd.leases.size());
   if (!with_bytes) return;
   auto [begin, end] = storage::GroupBounds(group.group());
   out->set_bytes(group.engine().ApproximateBytes(begin, end));
@@ -140,7 +149,8 @@ absl::Status AnswerQuery(const EtcdQuery& query, shard::DataGroup* group, Monoto
                          EtcdAnswer* answer) {
   const shard::GroupMeta& meta = group->meta();
   if (meta.etcd.revision < query.stale_from()) return ReplicaBehind();
-  if (!meta.etcd.open()) return NotOpen();
+  absl::Status serves = meta.etcd.CheckServes(query.keyspace(), query.keyspace_id());
+  if (!serves.ok()) return serves;
   if ((query.has_keep_alive() || query.has_time_to_live()) && !group->ready())
     return absl::UnavailableError("this replica is not the leader");
   answer->set_revision(meta.etcd.revision);

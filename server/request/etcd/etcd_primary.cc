@@ -7,15 +7,10 @@
 #include "proto/types/etcd_keyspace.h"
 #include "proto/types/timestamp.h"
 #include "proto/util/bytes.h"
+#include "server/group/etcd/errors.h"
 
 namespace kvd::service {
 namespace {
-
-absl::Status RefuseLease(const std::string& key) {
-  return absl::InvalidArgumentError(
-      absl::StrCat("lease_id: key ", Printable(key),
-                   " is in etcd's keyspace: use a TTL, or a lease granted through etcd's API"));
-}
 
 template <class Request>
 absl::Status Lead(const std::string& primary, Request* request, bool* led) {
@@ -23,15 +18,17 @@ absl::Status Lead(const std::string& primary, Request* request, bool* led) {
   if constexpr (requires { request->operations(); }) {
     for (const auto* operations : {&request->operations(), &request->otherwise()}) {
       for (const v1::BatchOperation& op : *operations) {
-        if (!IsEtcdKey(op.key())) continue;
-        if (op.put().lease_id() != 0) return RefuseLease(op.key());
+        if (KeyspaceOfKey(op.key()).empty()) continue;
+        if (op.put().lease_id() != 0 && op.key().starts_with(kEtcdPrefix))
+          return etcd::ForeignLease(op.key());
         if (changed == nullptr) changed = &op.key();
       }
     }
-  } else if (IsEtcdKey(request->key())) {
+  } else if (!KeyspaceOfKey(request->key()).empty()) {
     changed = &request->key();
   }
-  if (changed == nullptr || IsEtcdKey(primary)) return absl::OkStatus();
+  if (changed == nullptr || KeyspaceOfKey(primary) == KeyspaceOfKey(*changed))
+    return absl::OkStatus();
   auto* conditions = request->mutable_conditions();
   v1::Condition* always = conditions->Add();
   always->set_key(*changed);
@@ -52,8 +49,8 @@ void CountWithoutFirst(Response* response) {
 }  // namespace
 
 absl::Status LeadWithEtcdKey(RequestItem* item, std::function<void(ResponseItem)>* done) {
-  if (item->put().lease_id() != 0 && IsEtcdKey(item->put().key()))
-    return RefuseLease(item->put().key());
+  if (item->put().lease_id() != 0 && item->put().key().starts_with(kEtcdPrefix))
+    return etcd::ForeignLease(item->put().key());
   bool led = false;
   absl::Status status = WithOperation(*item, [&](auto operation) {
     auto* request = operation.MutableRequestOf(item);

@@ -11,6 +11,7 @@ namespace kvd::service {
 
 // Puts a condition that always holds before the others if need be, and takes it out of the answer.
 // Refuses a put of such a key with one of kvd's leases: the lease's group coordinates its end.
+// For a named keyspace its group refuses that, because only the group knows that it exists.
 absl::Status LeadWithEtcdKey(RequestItem* item, std::function<void(ResponseItem)>* done);
 
 }  // namespace kvd::service

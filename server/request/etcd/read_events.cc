@@ -23,7 +23,7 @@ class EventPage {
       : asked_(asked),
         group_(group),
         reader_(reader),
-        range_(StoredRange(asked.key(), asked.range_end())),
+        range_(StoredRange(reader.prefix(), asked.key(), asked.range_end())),
         out_(out) {}
 
   // False if memory does not hold all changes from the revision on.
@@ -105,7 +105,7 @@ absl::Status EventPage::FromRecords(int64_t from) {
     auto record = DecodeEvent(it->key(), it->value());
     if (!record) return absl::DataLossError("the record of an etcd revision is malformed");
     if (EndsBefore(record->revision, record->index)) break;
-    std::string key = StoredKey(record->key);
+    std::string key = StoredKey(reader_.prefix(), record->key);
     if (!range_.Contains(key)) continue;
     auto stored = group_.reader().At(key, record->at);
     if (!stored.ok()) return stored.status();

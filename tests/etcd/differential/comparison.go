@@ -139,7 +139,7 @@ func (r *run) count(request message, err error) {
 }
 
 func shorten(value interface{}) string {
-	text := strings.ReplaceAll(fmt.Sprint(value), strings.Repeat("k", keyBytesMax-1), "k...")
+	text := strings.ReplaceAll(fmt.Sprint(value), strings.Repeat("k", *keyBytesMax-1), "k...")
 	if len(text) > 3000 {
 		return text[:3000] + "..."
 	}
@@ -156,6 +156,6 @@ func (r *run) differ(request message, want, got interface{}) {
 }
 
 func (r *run) fail() {
-	fmt.Printf("to repeat: tests/etcd/run.sh differential --first %d --requests %d\n", *seed, r.sent)
+	fmt.Printf("to repeat: tests/etcd/run.sh differential --keyspaces 1 --first %d --requests %d\n", *seed, r.sent)
 	os.Exit(1)
 }

@@ -16,8 +16,6 @@ var keys = []string{"\x00", "\x00\x00", "\x01", "/", "/a", "/a/", "/a/1", "/a/2"
 	"/b", "/b/1", "/b/2", "a", "a\x00", "a\x00\x00", "a\x00\x01", "a\x01", "a\xff", "a\xff\xff", "b",
 	"ключ", "\xfe", "\xff", "\xff\xff"}
 
-const keyBytesMax = 4090
-
 var leaseIDs = []int64{1, 2, 3, 255, 256, 1 << 40, 1<<63 - 1, -7}
 
 type generator struct {
@@ -33,7 +31,7 @@ func (g *generator) key() []byte {
 	case g.oneIn(300):
 		return nil
 	case g.oneIn(1000):
-		return []byte(strings.Repeat("k", keyBytesMax))
+		return []byte(strings.Repeat("k", *keyBytesMax))
 	}
 	return []byte(keys[g.Intn(len(keys))])
 }

@@ -23,7 +23,7 @@ var (
 	referenceAddress = flag.String("reference", "", "HOST:PORT of the etcd member")
 	seed             = flag.Int64("seed", 1, "of the requests")
 	requests         = flag.Int("requests", 10000, "how many to send")
-	referenceIs34    = flag.Bool("reference-is-3.4", true, "false: the member is etcd 3.5")
+	keyBytesMax      = flag.Int("key-bytes", 4090, "the keyspace's limit on the size of a key")
 	differencesMax   = flag.Int("differences", 1, "end after so many")
 )
 

@@ -68,8 +68,8 @@ func (r *run) progress(p *streamPair) {
 	request := &pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{
 		ProgressRequest: &pb.WatchProgressRequest{}}}
 	r.count(request.GetProgressRequest(), nil)
-	want, got := r.referenceProgress(p, request), answer{}
-	if harness.OnEtcd && !*referenceIs34 {
+	want, got := r.referenceProgress(), answer{}
+	if harness.OnEtcd {
 		return
 	}
 	// For a node that lags, a watch from the next revision would be one from the future.
@@ -92,10 +92,7 @@ func (r *run) progress(p *streamPair) {
 
 // referenceProgress returns etcd 3.4's reply to a progress request. etcd 3.5 sends none if the
 // stream has no watch, or one that lags or is compacted, so the reply is constructed instead.
-func (r *run) referenceProgress(p *streamPair, request *pb.WatchRequest) answer {
-	if *referenceIs34 {
-		return p.reference.request(request)
-	}
+func (r *run) referenceProgress() answer {
 	read := ask(r.reference, &pb.RangeRequest{Key: []byte("a"), CountOnly: true})
 	harness.Must(read.err)
 	return answer{response: &pb.WatchResponse{Header: headerOf(read.response), WatchId: -1}}

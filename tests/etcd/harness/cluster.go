@@ -128,6 +128,7 @@ var control struct {
 
 // Do begins or ends a fault of a node, and waits until that is done. The commands are "kill"
 // (SIGKILL) and "start", "pause" (SIGSTOP) and "resume", "cut" (off the other nodes) and "heal".
+// "await" waits for the end of another program's faults.
 func Do(command string, node int) {
 	control.Lock()
 	defer control.Unlock()

@@ -17,7 +17,7 @@ import (
 
 var (
 	seed   = flag.Int64("seed", 1, "of requests and faults")
-	rounds = flag.Int("rounds", 1, "each has every kind of fault once")
+	rounds = flag.Int("rounds", 1, "each has every kind of fault once; 0: another program causes them")
 )
 
 // A crew is goroutines that are stopped together.
@@ -126,6 +126,9 @@ func TestUnderFaults(t *testing.T) {
 	clients, watchers := startClients(writing, conns, random), startWatchers(watching, conns, random)
 	for i := 0; i < *rounds; i++ {
 		(&nemesis{random, conns}).round()
+	}
+	if *rounds == 0 {
+		harness.Do("await", 0)
 	}
 	writing.stop()
 	last := finish(t, clients[0], watchers)

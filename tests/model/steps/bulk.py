@@ -1,7 +1,7 @@
 """Undo of bulk changes, and bulk changes that never commit."""
 import copy
 
-from model import DATA, ETCD, Entry, under
+from model import DATA, ETCD, TENANT, Entry, under
 from registry import FLAG, VALUES, step
 from shell import line, require, require_equal
 from steps.tables import IMPORTED, LAYOUTS, check_tables_around, import_table
@@ -26,7 +26,8 @@ def revert(world, prefix, time, saved):
         world.data.keys.update({key: entry} if entry else {})
 
 
-@step("undo, Bulk.BeginChange, Bulk.StageBlocks, Bulk.CommitChange", 3, prefix=[*DATA, ETCD],
+@step("undo, Bulk.BeginChange, Bulk.StageBlocks, Bulk.CommitChange", 3,
+      prefix=[*DATA, ETCD, TENANT],
       delete=FLAG, value=VALUES, redo=FLAG)
 def undo(world, prefix, delete, value, redo):
     time, saved = mark(world, prefix), copy.deepcopy(world.data)

@@ -2,7 +2,7 @@
 import copy
 import json
 
-from model import ETCD, Entry, Lease, replace_under, under
+from model import ETCD, TENANT, Entry, Lease, replace_under, under
 from registry import ANY, FLAG, USERS, VALUES, step
 from shell import Raw, line, require, require_equal
 from watchers import decoded
@@ -116,3 +116,23 @@ def etcd_inspect(world, command):
 @step("KV.Txn", 0.5)
 def etcd_lock(world):
     require_equal(world.etcd("lock", "f/lock", "echo", "held").out, "held\n", "etcdctl lock")
+
+
+@step("KV.Put, KV.RangeStream", 4, key=KEYS, value=VALUES, own_api=FLAG)
+def tenant_put(world, key, value, own_api):
+    if own_api:
+        world.kvctl("put", "--", TENANT + key, value or "-", user="carol")
+    else:
+        world.etcd("put", "--", key, value or "-", user="carol")
+    world.data.keys[TENANT + key] = Entry(value or "-")
+
+
+@step("etcd keyspace create, etcd keyspace delete, etcd keyspace list, etcd keyspace set, "
+      "Controller.ChangeEtcdKeyspace, Controller.ListEtcdKeyspaces", 1.5, quota=["0", "1GiB"])
+def recreate_keyspace(world, quota):
+    world.kvctl("etcd", "keyspace", "delete", "tenant", "--yes")
+    world.etcd("put", "k", "refused", user="carol", codes=[1])
+    world.kvctl("etcd", "keyspace", "create", "tenant", "--inherit-history")
+    world.kvctl("etcd", "keyspace", "set", "tenant", "--quota", quota)
+    require(TENANT in world.kvctl("etcd", "keyspace", "list").out, "a keyspace is not listed")
+    world.data.delete_prefix(TENANT)

@@ -17,7 +17,9 @@ namespace {
 class LongHistoryTest : public testing::Test {
  protected:
   static constexpr GroupId kGroupId{2};
-  static std::string KeyOf(int n) { return etcd::StoredKey(absl::StrCat("k", 1'000'000 + n)); }
+  static std::string KeyOf(int n) {
+    return etcd::StoredKey(kEtcdPrefix, absl::StrCat("k", 1'000'000 + n));
+  }
 
   void Write(const std::string& key, bool live, storage::WriterId writer = {}) {
     storage::Version version{.kind = storage::VersionKind::kTombstone, .writer = writer};
@@ -42,7 +44,7 @@ class LongHistoryTest : public testing::Test {
       keys.emplace_back(row.key);
       return keys.size() < limit;
     };
-    KeyRange range = etcd::StoredRange("k", "l");
+    KeyRange range = etcd::StoredRange(kEtcdPrefix, "k", "l");
     EXPECT_TRUE(etcd::ScanListed(command, Reader(), changes, {range, 0, now_}, add).ok());
     return keys;
   }
@@ -60,7 +62,7 @@ TEST_F(LongHistoryTest, AListedEtcdRangeGivesTheSameKeysWithoutItsDeadOnes) {
   auto* range = command.mutable_operation()->mutable_request_txn()->add_compare();
   range->set_key("k");
   range->set_range_end("l");
-  etcd::RangeLister lister(command.operation(), 1 << 20);
+  etcd::RangeLister lister(command, 1 << 20);
   // Keys are created and deleted before and behind the page being listed.
   for (int page = 0; !lister.done(); ++page) {
     ASSERT_TRUE(lister.ReadPage(Reader()).ok());
@@ -83,10 +85,11 @@ TEST_F(LongHistoryTest, AListedEtcdRangeGivesTheSameKeysWithoutItsDeadOnes) {
 
 TEST_F(LongHistoryTest, AnEtcdRangeOfLiveKeysNeedsNoListing) {
   for (int i = 0; i < 40'000; ++i) Write(KeyOf(i), i % 2 == 0);
-  etcdserverpb::RequestOp operation;
+  internal::v1::EtcdCommand command;
+  etcdserverpb::RequestOp& operation = *command.mutable_operation();
   operation.mutable_request_delete_range()->set_key("k");
   operation.mutable_request_delete_range()->set_range_end("l");
-  etcd::RangeLister lister(operation, 1 << 20);
+  etcd::RangeLister lister(command, 1 << 20);
   while (!lister.done()) ASSERT_TRUE(lister.ReadPage(Reader()).ok());
   EXPECT_EQ(lister.Serialize(), "");
 }

@@ -14,21 +14,27 @@
 namespace kvd::sim {
 
 struct SimEtcd {
-  explicit SimEtcd(node::Lane* lane)
+  SimEtcd(node::Lane* lane, const KeyspaceSpec& spec)
       : api(lane->loop(),
             {[lane](RequestItem item, service::ItemCallback done) {
                lane->dispatcher().ExecuteEtcd(std::move(item), std::move(done));
              },
-             [lane] { return lane->router().Find(kEtcdPrefix).leader; }},
-            &view, nullptr, {.progress_interval = milliseconds(700)}) {}
+             [lane](const std::string& prefix) { return lane->router().Find(prefix).leader; }},
+            &view, nullptr, {.progress_interval = milliseconds(700)}) {
+    view.spec = spec;
+    view.prefix = EtcdPrefixOf(spec.name);
+  }
 
   // Runs `f` on the API's loop. Requires: the store runs.
-  static void Post(NodeStore& store, std::function<void(const std::shared_ptr<SimEtcd>&)> f) {
+  static void Post(NodeStore& store, const KeyspaceSpec& spec,
+                   std::function<void(const std::shared_ptr<SimEtcd>&)> f) {
     node::Lane* lane = &store.node().lane(0);
     NodeProcess* process = &store.process();
-    if (process->guest == nullptr) process->guest = std::make_shared<SimEtcd>(lane);
-    lane->loop()->Post(
-        [process, f = std::move(f)] { f(std::static_pointer_cast<SimEtcd>(process->guest)); });
+    using ById = std::map<uint64_t, std::shared_ptr<SimEtcd>>;
+    if (process->guest == nullptr) process->guest = std::make_shared<ById>();
+    std::shared_ptr<SimEtcd>& etcd = (*std::static_pointer_cast<ById>(process->guest))[spec.id];
+    if (etcd == nullptr) etcd = std::make_shared<SimEtcd>(lane, spec);
+    lane->loop()->Post([&etcd, f = std::move(f)] { f(etcd); });
   }
 
   std::shared_ptr<etcd::Call> Begin(const std::string& name, const etcd::Message& request,

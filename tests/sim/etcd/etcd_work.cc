@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "server/group/etcd/keyspace_reader.h"
 
 namespace kvd::sim {
 namespace {
@@ -10,20 +11,23 @@ namespace {
 namespace pb = etcdserverpb;
 
 template <class Response, class Take>
-void CallEtcd(NodeStore& store, const std::string& method, const auto& request, Take take) {
-  SimEtcd::Post(store, [=](const std::shared_ptr<SimEtcd>& etcd) {
+void CallEtcd(NodeStore& store, const KeyspaceSpec& spec, const std::string& method,
+              const auto& request, Take take) {
+  SimEtcd::Post(store, spec, [=](const std::shared_ptr<SimEtcd>& etcd) {
     etcd->Begin(method, request, std::make_shared<SimReply<Response>>(take));
   });
 }
 
 }  // namespace
 
-EtcdWork::EtcdWork(World* world, uint64_t seed) : world_(world), random_(seed), watchers_(3) {
+EtcdWork::EtcdWork(World* world, uint64_t seed, const std::string& keyspace)
+    : world_(world), random_(seed), spec_{keyspace}, watchers_(3) {
   history_.watches = {{"", true}, {"a", false}, {"b1", true}};
   Tick();
 }
 
 void EtcdWork::Tick() {
+  if (stopped_) return;
   world_->scheduler().After(milliseconds(random_.Between(1, 40)), [this] { Tick(); });
   NodeStore& store = world_->AnyStoreThere(random_);
   if (!store.running()) return;
@@ -35,6 +39,7 @@ void EtcdWork::Tick() {
 void EtcdWork::Prepare(NodeStore& store) {
   const shardctrler::State* state = world_->state();
   if (state == nullptr || !random_.Chance(0.2)) return;
+  if (spec_.name != kDefaultKeyspace) return PrepareNamed(*state, store);
   if (!state->etcd_group()) {
     shardctrler::Command set;
     set.kind = shardctrler::CommandKind::kSet;
@@ -45,8 +50,24 @@ void EtcdWork::Prepare(NodeStore& store) {
   }
   etcd::wire::EtcdCommand command;
   command.set_open(state->etcd_group().value());
-  SimEtcd::Post(store, [this, command](const auto& etcd) {
+  SimEtcd::Post(store, spec_, [this, command](const auto& etcd) {
     etcd->api.client().Write(command, [this](auto& answer) {
+      if (answer.ok()) known_ = std::max(known_, answer->revision());
+    });
+  });
+}
+
+void EtcdWork::PrepareNamed(const shardctrler::State& state, NodeStore& store) {
+  const shardctrler::KeyspaceRecord* record = state.FindKeyspace(spec_.name);
+  if (record == nullptr || record->spec.deleted) {
+    if (state.identity().version >= kKeyspacesClusterVersion)
+      world_->Control({.kind = shardctrler::CommandKind::kKeyspace, .keyspace = {.spec = spec_}});
+    return;
+  }
+  if (!record->group) return;
+  spec_ = record->spec;
+  SimEtcd::Post(store, spec_, [this](const auto& etcd) {
+    etcd->api.client().Read({}, etcd::Freshness::kLinearizable, [this](auto& answer) {
       if (answer.ok()) known_ = std::max(known_, answer->revision());
     });
   });
@@ -93,7 +114,7 @@ void EtcdWork::Begin(NodeStore& store) {
 }
 
 void EtcdWork::Transact(NodeStore& store, const pb::TxnRequest& request) {
-  CallEtcd<pb::TxnResponse>(store, "Txn", request,
+  CallEtcd<pb::TxnResponse>(store, spec_, "Txn", request,
                             [this, request, known = known_](const pb::TxnResponse& response) {
                               known_ = std::max(known_, response.header().revision());
                               history_.answered.push_back({request, response, known});
@@ -109,13 +130,14 @@ void EtcdWork::Range(NodeStore& store) {
     range.set_revision(std::max<int64_t>(known_ - static_cast<int64_t>(random_.Below(30)), 1));
   range.set_serializable(random_.Chance(0.3));
   read.known = range.serializable() ? 0 : known_;
-  CallEtcd<pb::RangeResponse>(store, "Range", range, [this, read](const auto& response) mutable {
-    known_ = std::max(known_, response.header().revision());
-    read.response.set_succeeded(true);
-    *read.response.mutable_header() = response.header();
-    *read.response.add_responses()->mutable_response_range() = response;
-    history_.answered.push_back(read);
-  });
+  CallEtcd<pb::RangeResponse>(store, spec_, "Range", range,
+                              [this, read](const auto& response) mutable {
+                                known_ = std::max(known_, response.header().revision());
+                                read.response.set_succeeded(true);
+                                *read.response.mutable_header() = response.header();
+                                *read.response.add_responses()->mutable_response_range() = response;
+                                history_.answered.push_back(read);
+                              });
 }
 
 void EtcdWork::PutWithLease(NodeStore& store) {
@@ -123,25 +145,26 @@ void EtcdWork::PutWithLease(NodeStore& store) {
   grant.set_id(static_cast<int64_t>(leases_.size()) + 1);
   grant.set_ttl(kLeaseTime.count());
   leases_[grant.id()] = world_->scheduler().now();
-  CallEtcd<pb::LeaseGrantResponse>(store, "LeaseGrant", grant, [this, &store](const auto& lease) {
-    pb::TxnRequest txn;
-    // No client writes the first key again; the second may lose its lease.
-    Put(absl::StrCat("lease", lease.id()), lease.id(), txn.add_success());
-    Put(AnyKey(), lease.id(), txn.add_success());
-    Transact(store, txn);
-  });
+  CallEtcd<pb::LeaseGrantResponse>(
+      store, spec_, "LeaseGrant", grant, [this, &store](const auto& lease) {
+        pb::TxnRequest txn;
+        // No client writes the first key again; the second may lose its lease.
+        Put(absl::StrCat("lease", lease.id()), lease.id(), txn.add_success());
+        Put(AnyKey(), lease.id(), txn.add_success());
+        Transact(store, txn);
+      });
 }
 
 // Over two groups, and with the etcd key last; or with a time to live.
 void EtcdWork::WriteAsKvd(NodeStore& store) {
   RequestItem item;
-  for (const std::string& key : {std::string("-beside"), std::string(kEtcdPrefix) + AnyKey()}) {
+  for (const std::string& key : {std::string("-beside"), EtcdPrefixOf(spec_.name) + AnyKey()}) {
     v1::BatchOperation* op = item.mutable_batch()->add_operations();
     op->set_key(key);
     op->mutable_put()->set_value(absl::StrCat("v", ++values_));
-    if (IsEtcdKey(key) && random_.Chance(0.3)) op->mutable_put()->set_ttl_ms(300);
+    if (IsInEtcdRegion(key) && random_.Chance(0.3)) op->mutable_put()->set_ttl_ms(300);
   }
-  SimEtcd::Post(store, [this, item, &store](const auto&) {
+  SimEtcd::Post(store, spec_, [this, item, &store](const auto&) {
     store.node().dispatcher().Execute(item, [this](const ResponseItem& out) {
       if (absl::IsFailedPrecondition(service::ErrorOf(out))) wrong_ = out.ShortDebugString();
     });
@@ -153,7 +176,7 @@ void EtcdWork::Compact(NodeStore& store) {
   pb::CompactionRequest request;
   request.set_revision(known_);
   for (const Watcher& w : watchers_) request.set_revision(std::min(request.revision(), w.next - 1));
-  CallEtcd<pb::CompactionResponse>(store, "Compact", request, [](const auto&) {});
+  CallEtcd<pb::CompactionResponse>(store, spec_, "Compact", request, [](const auto&) {});
 }
 
 void EtcdWork::Tend(size_t watch, NodeStore& store) {
@@ -162,7 +185,7 @@ void EtcdWork::Tend(size_t watch, NodeStore& store) {
   NodeStore& there = world_->store(w.store.value());
   if (!there.running() || there.starts() != w.starts) return Watch(watch, store);
   bool stalls = random_.Chance(0.2), asks = random_.Chance(0.3);
-  SimEtcd::Post(there, [&w, reply = w.reply, stalls, asks](const auto&) {
+  SimEtcd::Post(there, spec_, [&w, reply = w.reply, stalls, asks](const auto&) {
     std::shared_ptr<etcd::Call> call = w.call.lock();
     if (call == nullptr || w.reply != reply) return;
     reply->stalled = stalls;
@@ -179,7 +202,7 @@ void EtcdWork::Watch(size_t watch, NodeStore& store) {
     w.reply->ended = true;
     NodeStore& there = world_->store(w.store.value());
     if (there.running() && there.starts() == w.starts) {
-      SimEtcd::Post(there, [call = w.call](const auto&) {
+      SimEtcd::Post(there, spec_, [call = w.call](const auto&) {
         if (auto open = call.lock()) open->Cancel();
       });
     }
@@ -196,7 +219,7 @@ void EtcdWork::Watch(size_t watch, NodeStore& store) {
   create->set_prev_kv(history_.watches[watch].prev_kv);
   create->set_progress_notify(true);
   create->set_start_revision(w.next);
-  SimEtcd::Post(store, [&w, request, reply = w.reply](const auto& etcd) {
+  SimEtcd::Post(store, spec_, [&w, request, reply = w.reply](const auto& etcd) {
     if (w.reply == reply) w.call = etcd->Begin("Watch", request, reply);
   });
 }
@@ -218,6 +241,35 @@ void EtcdWork::Take(size_t watch, const pb::WatchResponse& response) {
   }
 }
 
+// The index must have the same keys, stamps and sizes as the keyspace.
+std::string EtcdWork::CheckIndex() {
+  const shard::DataGroup* group = nullptr;
+  bool built = world_->Await([&] {
+    if (world_->state() == nullptr) return false;
+    GroupId id = world_->state()->shards().At(EtcdPrefixOf(spec_.name))->second.group;
+    if (world_->Leader(id) == nullptr) return false;
+    group = world_->Leader(id)->node().groups().Find(id)->group.get();
+    return group->meta().etcd.index.Covers(group->meta().clock);
+  });
+  if (!built) return "the index is not built";
+  const etcd::Keyspace& keyspace = group->meta().etcd;
+  etcd::KeyspaceReader reader(&group->engine(), group->group(), &keyspace, nullptr,
+                              group->meta().clock);
+  std::map<std::string, std::pair<std::string, uint64_t>> keys, indexed;
+  uint64_t bytes = 0;
+  auto read = reader.Scan(KeyRange(), reader.now(), [&](const etcd::Row& row) {
+    bool of_index = row.key.starts_with(etcd::kIndexPrefix);
+    uint64_t size =
+        of_index ? etcd::IndexedBytes(row.value) : etcd::ChargedBytes(row.key, row.value);
+    (of_index ? indexed : keys)[std::string(WithoutEtcdPrefix(row.key))] = {row.stamp.Encode(),
+                                                                            size};
+    bytes += of_index ? 0 : size;
+    return true;
+  });
+  if (!read.ok() || keys != indexed) return "the index differs from the keys";
+  return bytes == keyspace.index.live_bytes ? "" : "the size differs from that of the keys";
+}
+
 std::string EtcdWork::Finish() {
   if (!world_->Await([this] { return open(); })) return "the keyspace is not opened";
   world_->Elapse(std::chrono::seconds(5));
@@ -235,7 +287,7 @@ std::string EtcdWork::Finish() {
   if (!all) return absl::StrCat("no last read, or a watch does not reach revision ", known_);
   if (history_.answered.back().response.responses(0).response_range().count() != 0)
     return "keys outlive their leases";
-  return history_.Check();
+  return history_.Check() + CheckIndex();
 }
 
 }  // namespace kvd::sim

@@ -20,7 +20,11 @@ class EtcdWork {
   static constexpr std::chrono::seconds kLeaseTime{2};
 
   // Has the keyspace made at once. `world` outlives it.
-  EtcdWork(World* world, uint64_t seed);
+  EtcdWork(World* world, uint64_t seed, const std::string& keyspace = kDefaultKeyspace);
+
+  // Ends all activity, before the keyspace is deleted.
+  void Stop() { stopped_ = true; }
+  const KeyspaceSpec& spec() const { return spec_; }
 
   bool open() const { return known_ != 0; }
   // Begins requests for so long.
@@ -42,6 +46,8 @@ class EtcdWork {
 
   void Tick();
   void Prepare(NodeStore& store);
+  void PrepareNamed(const shardctrler::State& state, NodeStore& store);
+  std::string CheckIndex();
   void Begin(NodeStore& store);
   std::string AnyKey();
   void Put(const std::string& key, int64_t lease, etcdserverpb::RequestOp* op);
@@ -56,6 +62,8 @@ class EtcdWork {
 
   World* const world_;
   Random random_;
+  KeyspaceSpec spec_;
+  bool stopped_ = false;
   MonotonicTime until_ = kLongAgo;
   EtcdHistory history_;
   std::deque<Watcher> watchers_;

@@ -13,6 +13,11 @@ namespace {
 
 using testing::HasSubstr;
 
+shardctrler::Command DeletionOf(const std::string& keyspace) {
+  return {.kind = shardctrler::CommandKind::kKeyspace,
+          .keyspace = {shardctrler::KeyspaceChange::Action::kDelete, {keyspace}}};
+}
+
 TEST(EtcdWorld, AnswersFitOneHistory) {
   uint64_t first = 1, last = 30;
   if (const char* seeds = std::getenv("KVD_ETCD_SEEDS")) {
@@ -25,12 +30,19 @@ TEST(EtcdWorld, AnswersFitOneHistory) {
     std::printf("seed %llu\n", static_cast<unsigned long long>(seed));
     std::fflush(stdout);
     World world({.seed = seed, .stores = 0, .duration = std::chrono::seconds(15)});
-    EtcdWork work(&world, seed);
+    EtcdWork work(&world, seed), named(&world, ~seed, "a"), deleted(&world, seed << 8, "a-b");
     // In the other worlds the keyspace is made under faults.
-    if (seed % 2 == 0) world.Await([&] { return work.open(); });
+    if (seed % 2 == 0) world.Await([&] { return work.open() && named.open() && deleted.open(); });
     work.Run(std::chrono::seconds(15));
+    named.Run(std::chrono::seconds(15));
+    deleted.Run(std::chrono::seconds(4));
+    world.scheduler().After(std::chrono::seconds(4), [&] {
+      deleted.Stop();
+      world.Control(DeletionOf("a-b"));
+    });
     WorldReport report = world.Run();
     ASSERT_EQ(work.Finish(), "") << "seed " << seed;
+    ASSERT_EQ(named.Finish(), "") << "seed " << seed;
     double fastest_clock = report.clocks_adrift != 0 ? 1.6 : 1.04;
     ASSERT_GE(work.shortest_lease() * fastest_clock, EtcdWork::kLeaseTime) << "seed " << seed;
     answers += work.history().answered.size();
@@ -59,10 +71,11 @@ TEST(EtcdWorld, TheCheckFindsALostEventAndAStaleRead) {
 // Waits for `count` responses, or for the call's end.
 template <class Response>
 std::vector<Response> Responses(ScenarioWorld* world, uint64_t store, const std::string& method,
-                                const auto& request, size_t count = 1) {
+                                const auto& request, size_t count = 1,
+                                const KeyspaceSpec& spec = {}) {
   auto told = std::make_shared<std::vector<Response>>();
   auto reply = std::make_shared<SimReply<Response>>([told](const auto& r) { told->push_back(r); });
-  SimEtcd::Post(world->store(store),
+  SimEtcd::Post(world->store(store), spec,
                 [=](const auto& etcd) { etcd->Begin(method, request, reply); });
   EXPECT_TRUE(world->Await([&] { return told->size() >= count || reply->ended; })) << method;
   return *told;
@@ -131,6 +144,25 @@ TEST(EtcdWorld, ALoadThatArrivesLateUndoesNothing) {
   EXPECT_TRUE(Ask<LoadResponse>(&world, "Load", removal).applied());
   EXPECT_FALSE(Ask<LoadResponse>(&world, "Load", put).applied());
   EXPECT_EQ(Ask<etcdserverpb::RangeResponse>(&world, "Range", get).count(), 0);
+}
+
+TEST(EtcdWorld, AKeyspaceThatIsCreatedAgainIsNewAndRefusesTheOldClients) {
+  ScenarioWorld world(/*seed=*/5, /*stores=*/3);
+  EtcdWork old(&world, 5, "a");
+  ASSERT_TRUE(world.Await([&] { return old.open(); }));
+  old.Run(std::chrono::seconds(9));
+  world.Elapse(std::chrono::seconds(2));
+  old.Stop();
+  world.Control(DeletionOf("a"));
+  ASSERT_TRUE(world.Await([&] { return world.state()->FindKeyspace("a")->spec.deleted; }));
+  EtcdWork again(&world, 6, "a");
+  ASSERT_TRUE(world.Await([&] { return again.open(); }));
+  etcdserverpb::PutRequest put;
+  put.set_key("a1");
+  EXPECT_TRUE(Responses<etcdserverpb::PutResponse>(&world, 1, "Put", put, 1, old.spec()).empty());
+  again.Run(std::chrono::seconds(8));
+  world.Elapse(std::chrono::seconds(8));
+  EXPECT_EQ(again.Finish(), "");
 }
 
 TEST(EtcdWorld, KeysInSeveralShardsBecomeOneThatStays) {

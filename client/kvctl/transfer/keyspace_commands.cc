@@ -1,0 +1,147 @@
+// etcd keyspace.
+#include <iostream>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "client/kvctl/common/context.h"
+#include "client/kvctl/text/format.h"
+#include "client/kvctl/text/message_json.h"
+#include "client/tools/etcd_import/keyspaces.h"
+#include "kvd/v1/controller.grpc.pb.h"
+#include "proto/types/etcd_keyspace.h"
+#include "proto/util/bytes.h"
+
+namespace kvd::kvctl {
+namespace {
+
+using KeyspaceChange = v1::ChangeEtcdKeyspaceRequest;
+
+// Units follow Kubernetes: G is a power of 1,000, and Gi one of 1,024.
+uint64_t ParseQuota(const std::string& text) {
+  static const std::map<std::string, double> units = {
+      {"", 1},        {"k", 1e3},     {"m", 1e6},     {"g", 1e9},    {"t", 1e12},
+      {"ki", 0x1p10}, {"mi", 0x1p20}, {"gi", 0x1p30}, {"ti", 0x1p40}};
+  size_t digits = std::min(text.find_first_not_of("0123456789. "), text.size());
+  std::string name = absl::AsciiStrToLower(text.substr(digits));
+  if (name.ends_with('b')) name.pop_back();
+  auto unit = units.find(name);
+  double number = 0;
+  if (unit == units.end() || !absl::SimpleAtod(text.substr(0, digits), &number) ||
+      number * unit->second >= 0x1p63) {
+    throw Failure{absl::InvalidArgumentError("--quota " + Printable(text) +
+                                             " is not a size such as 500MiB or 1.5GB, or 0")};
+  }
+  return static_cast<uint64_t>(std::ceil(number * unit->second));
+}
+
+void WarnOfPorts(const etcd_import::KeyspaceEntry& entry) {
+  for (const std::string& error : entry.port_errors())
+    std::cerr << "kvctl: warning: keyspace " << entry.keyspace().name() << ": " << error << "\n";
+}
+
+void ShowKeyspaces(const Context& context) {
+  auto list = OrFail(context.stores().Call(&v1::Controller::Stub::ListEtcdKeyspaces, {}));
+  auto number = [](auto value) { return value == 0 ? "-" : absl::StrCat(value); };
+  std::vector<std::vector<std::string>> rows = {
+      {"NAME", "STATE", "PORT", "SIZE", "QUOTA", "REVISION", "GROUP", "LEADER", "PREFIX"}};
+  for (const auto& entry : list.keyspaces()) {
+    const v1::EtcdKeyspace& k = entry.keyspace();
+    rows.push_back({k.name(), entry.state(),
+                    k.port_offset() != 0 ? absl::StrCat("+", k.port_offset()) : number(k.port()),
+                    entry.leader_store_id() == 0 ? "-" : HumanBytes(entry.bytes()),
+                    k.quota_bytes() == 0 ? "-" : HumanBytes(k.quota_bytes()),
+                    number(entry.revision()), number(k.group_id()), number(entry.leader_store_id()),
+                    entry.prefix()});
+    WarnOfPorts(entry);
+  }
+  std::cout << (context.json() ? ToPlainJson(list) + "\n" : Table(rows));
+}
+
+void RunKeyspaceChange(const Context& context, const KeyspaceChange& change) {
+  OrFail(CheckKeyspaceName(change.name()));
+  client::AnyStore stores = context.stores();
+  etcd_import::KeyspaceEntry entry = OrFail(etcd_import::ChangeKeyspace(&stores, change));
+  std::cout << (context.json() ? ToPlainJson(entry) : "OK") << "\n";
+  WarnOfPorts(entry);
+  if (!entry.port_errors().empty() && change.port() != 0)
+    std::cerr << "kvctl: stores that share an IP address need --port-offset instead of --port\n";
+  if (!OrFail(etcd_import::ListKeyspaces(&stores)).contains(kDefaultKeyspace))
+    std::cerr << "kvctl: warning: no store serves etcd's API: start them with --etcd-listen\n";
+}
+
+void RefuseRetainedHistory(const Context& context, const std::string& name) {
+  client::AnyStore stores = context.stores();
+  auto list = OrFail(etcd_import::ListKeyspaces(&stores));
+  if (!list.contains(name) || !list.at(name).keyspace().deleted()) return;
+  throw Failure{absl::FailedPreconditionError(
+      "the history of the deleted keyspace " + name +
+      " is still retained, and users of the new one could read it: choose another name, wait until "
+      "it is no longer listed, or add --inherit-history")};
+}
+
+void AddDefineKeyspace(CLI::App* command, const Context& context, KeyspaceChange::Action action) {
+  auto change = std::make_shared<KeyspaceChange>();
+  change->set_action(action);
+  command->add_option("name", *change->mutable_name(), "Lower-case letters, digits and hyphens")
+      ->required();
+  auto size = std::make_shared<std::string>();
+  auto* quota = command->add_option(
+      "--quota", *size,
+      "Limit on keys and uncompacted history, such as 50GiB (at least 1MiB; 0: none)");
+  auto* port = command->add_option_function<uint32_t>(
+      "--port", [change](uint32_t n) { change->set_port(n); },
+      "Its port on every store with --etcd-listen (0: none)");
+  auto* offset = command
+                     ->add_option_function<uint32_t>(
+                         "--port-offset", [change](uint32_t n) { change->set_port_offset(n); },
+                         "Its port is this much above each store's --etcd-listen port")
+                     ->excludes(port);
+  CLI::Option* inherit = nullptr;
+  if (action == KeyspaceChange::CREATE) {
+    inherit =
+        command->add_flag("--inherit-history")
+            ->description("Reuse the name of a deleted keyspace whose history is still readable");
+  }
+  command->callback([&context, change, size, quota, port, offset, inherit] {
+    if (inherit != nullptr && !*inherit) RefuseRetainedHistory(context, change->name());
+    if (*quota) change->set_quota_bytes(ParseQuota(*size));
+    if (change->action() == KeyspaceChange::UPDATE && !*quota && !*port && !*offset)
+      throw Failure{absl::InvalidArgumentError("specify --quota, --port or --port-offset")};
+    RunKeyspaceChange(context, *change);
+  });
+}
+
+void AddDeleteKeyspace(CLI::App* command, const Context& context) {
+  auto change = std::make_shared<KeyspaceChange>();
+  change->set_action(KeyspaceChange::DELETE);
+  command->add_option("name", *change->mutable_name(), "The keyspace")->required();
+  auto* yes = command->add_flag("--yes")->description("Confirm the deletion");
+  command->callback([&context, change, yes] {
+    if (!*yes) {
+      throw Failure{absl::FailedPreconditionError("this deletes all keys and leases of keyspace " +
+                                                  Printable(change->name()) +
+                                                  ": confirm with --yes")};
+    }
+    RunKeyspaceChange(context, *change);
+  });
+}
+
+}  // namespace
+
+void AddKeyspaceCommands(CLI::App* etcd, const Context& context) {
+  CLI::App* group =
+      etcd->add_subcommand("keyspace", "Manage keyspaces, each a separate etcd to its clients")
+          ->require_subcommand(1);
+  group->add_subcommand("list", "Show all keyspaces")->callback([&context] {
+    ShowKeyspaces(context);
+  });
+  AddDefineKeyspace(group->add_subcommand("create", "Create a keyspace"), context,
+                    KeyspaceChange::CREATE);
+  AddDefineKeyspace(group->add_subcommand("set", "Change a keyspace's quota or port"), context,
+                    KeyspaceChange::UPDATE);
+  AddDeleteKeyspace(group->add_subcommand("delete", "Delete a keyspace with its keys and leases"),
+                    context);
+}
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,36 @@
+#include "server/group/etcd/lifecycle.h"
+
+#include "server/group/etcd/stamp.h"
+#include "server/storage/mvcc/mvcc_key.h"
+
+namespace kvd::etcd {
+
+void OpenKeyspace(Timestamp now, Keyspace* keyspace) {
+  if (keyspace->open()) return;
+  keyspace->revision = kFirstRevision;
+  keyspace->events_from = kFirstRevision + 1;
+  keyspace->oldest_at = now;
+}
+
+bool ConfigureKeyspace(const KeyspaceSpec& spec, GroupId group, Timestamp now, Keyspace* keyspace,
+                       storage::WriteBatch* batch) {
+  if (spec.version <= keyspace->spec.version) return false;
+  bool restarts = spec.id != keyspace->spec.id;
+  if (restarts && keyspace->open()) {
+    keyspace->spec.deleted = true;
+    if (keyspace->purging()) return false;
+    std::string leases = storage::MetaKey(group, {&Keyspace::kLeaseRecord, 1});
+    batch->DeleteRange(leases, PrefixEnd(leases));
+    batch->DeleteRange(EventKey(group, 0, 0), EventKey(group, keyspace->revision + 1, 0));
+    *keyspace = {.index = {.started = true, .complete_at = now}};
+  }
+  // A recovered controller may have lost the deletion, which cannot be undone.
+  bool deleted = keyspace->spec.deleted || spec.deleted;
+  keyspace->spec = spec;
+  keyspace->spec.deleted = deleted;
+  keyspace->prefix = EtcdPrefixOf(spec.name);
+  OpenKeyspace(now, keyspace);
+  return restarts;
+}
+
+}  // namespace kvd::etcd
