@@ -3,6 +3,7 @@ import { useStores } from "../../api/stores";
 import { useCall } from "../../state/query";
 import { Card, Heading, Loaded } from "../../ui/blocks";
 import { Split } from "./actions";
+import { EtcdKeyspaces } from "./etcd_keyspaces";
 import { Operations, isOpen } from "./operations";
 import { ReplicaLegend, ReplicaMatrix } from "./replica_matrix";
 import { Shards } from "./shards";
@@ -23,6 +24,7 @@ export function Cluster(): ReactNode {
       <Card title="Operations">
         <Loaded query={operations}>{({ operations }) => <Operations all={operations} />}</Loaded>
       </Card>
+      <EtcdKeyspaces />
       <Shards />
     </>
   );
