@@ -1,7 +1,8 @@
-"""Measures etcd's API of three kvd stores beside three etcd members, and prints two tables.
+"""Measures etcd's API of three kvd stores beside three etcd members, and prints tables.
 
 speed  put, range, Kubernetes' update and watch fan-out: the systems take turns, at their leaders
 large  with --gigabytes of values, one system after the other: start after a crash, lists, memory
+cold   the first list of 10,000 objects after a restart with an empty page cache, in turns
 
 The data is under $TMPDIR: three times --gigabytes, and more for logs and compactions.
 """
@@ -20,7 +21,8 @@ from stores import until
 
 OBJECT_BYTES = 4096
 SYSTEMS = {"kvd": lambda *flags: cluster.Stores(3, "--cores", 0, *flags),
-           "etcd": lambda *flags: cluster.Members(3, *flags, measured=True)}
+           "etcd": lambda *flags: cluster.Members(3, *flags, measured=True,
+                                                  program=cluster.etcd_3_5())}
 # etcd warns of a quota above 8 GiB, and accepts it. It keeps its log in memory up to a snapshot,
 # by default 100,000 entries; here an entry has ten objects.
 LARGE_FLAGS = {"kvd": [], "etcd": ["--quota-backend-bytes", 64 << 30, "--snapshot-count", 10000]}
@@ -135,6 +137,20 @@ def large(loads, options):
                 f"{disk / 1e9:.1f}")
 
 
+def cold(loads, options):
+    def first_list(system):
+        restart(system)
+        system.await_health()
+        return loads.go(system, "list", "--seconds", 0)["latency"]["p50_ms"]
+    head("first list, ms: kvd", "etcd", "ratio")
+    with SYSTEMS["kvd"]() as kvd, SYSTEMS["etcd"]() as etcd:
+        for system in (kvd, etcd):
+            loads.go(system, "fill", "--keys", 50000, "--value-bytes", OBJECT_BYTES)
+        for _ in range(options.rounds):
+            ours, theirs = first_list(kvd), first_list(etcd)
+            row(f"{ours:.0f}", f"{theirs:.0f}", f"{ours / theirs:.2f}")
+
+
 def main():
     parser = argparse.ArgumentParser("etcd_api.sh", description=__doc__,
                                      formatter_class=argparse.RawTextHelpFormatter)
@@ -146,9 +162,9 @@ def main():
                                    ("systems", "kvd,etcd", "of large")):
         parser.add_argument(f"--{name}", type=type(default), default=default,
                             help=f"{meaning} [{default}]")
-    options, parts = parser.parse_args(), {"speed": speed, "large": large}
+    options, parts = parser.parse_args(), {"speed": speed, "large": large, "cold": cold}
     if set(options.parts.split(",")) - set(parts) or set(options.systems.split(",")) - set(SYSTEMS):
-        parser.error("the parts are speed and large, the systems kvd and etcd")
+        parser.error("the parts are speed, large and cold, the systems kvd and etcd")
     with tempfile.TemporaryDirectory() as directory:
         loads = Loads(directory)
         for part in options.parts.split(","):
