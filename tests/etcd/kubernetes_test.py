@@ -4,8 +4,10 @@ No kubelet runs, so pods are created and never started.
 """
 import contextlib
 import json
+import pathlib
 import ssl
 import subprocess
+import tempfile
 import unittest
 import urllib.error
 import urllib.request
@@ -19,10 +21,16 @@ TOKEN = "token-of-the-test"
 MAPS = "/api/v1/namespaces/default/configmaps"
 
 
+def urls(server):
+    return [f"http://{server.endpoint(n)}" for n in server.nodes()]
+
+
 class Kubernetes(contextlib.ExitStack):
-    def __init__(self, stores):
+    def __init__(self, stores, overrides=None):
         super().__init__()
-        self.stores, self.home = stores, stores.home
+        self.stores, self.home = stores, pathlib.Path(tempfile.mkdtemp(dir=stores.home))
+        self.overrides = [f"--etcd-servers-overrides={resource}#{';'.join(urls(keyspace))}"
+                          for resource, keyspace in (overrides or {}).items()]
         self.port = self.enter_context(ports.pair())
         self.url = f"https://127.0.0.1:{self.port}"
         self.key, self.certificate = self.home / "kubernetes.key", self.home / "kubernetes.crt"
@@ -47,7 +55,7 @@ class Kubernetes(contextlib.ExitStack):
             "--service-account-key-file", self.key, "--service-account-signing-key-file", self.key,
             "--service-cluster-ip-range=10.0.0.0/24", "--event-ttl=5s",
             "--etcd-compaction-interval=5s", "--etcd-servers",
-            ",".join(f"http://{self.stores.endpoint(n)}" for n in self.stores.nodes()))
+            ",".join(urls(self.stores)), *self.overrides)
         until(lambda: self.status("GET", "/readyz") == 200, SECONDS)
 
     def start_controllers(self):
@@ -94,7 +102,9 @@ class KubernetesTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.stores = cls.enterClassContext(cluster.tested(3))
-        cls.api = cls.enterClassContext(Kubernetes(cls.stores))
+        cls.overrides = dict(zip(("/events", "coordination.k8s.io/leases"),
+                                 cluster.keyspaces_of(cls.stores, 3)[1:]))
+        cls.api = cls.enterClassContext(Kubernetes(cls.stores, cls.overrides))
         cls.api.start_server()
         cls.api.start_controllers()
 
@@ -118,6 +128,52 @@ class KubernetesTest(unittest.TestCase):
         self.api.server.wait()
         self.api.start_server()
         self.assertEqual([name for name in self.api.names(MAPS) if name.startswith("many-")], names)
+
+    @unittest.skipIf(cluster.ON_ETCD, "etcd has one keyspace")
+    def test_two_control_planes_stay_separate_while_stores_are_killed(self):
+        second = self.enterContext(Kubernetes(cluster.Keyspace(self.stores, "second")))
+        second.start_server()
+        self.addCleanup(second.server.kill)
+        leases = "/apis/coordination.k8s.io/v1/namespaces/default/leases"
+        planes = {"first": self.api, "second": second}
+        watches = {name: self.enterContext(api.open("GET", leases + "?watch=1"))
+                   for name, api in planes.items()}
+        for n in range(90):
+            if n % 30 == 10:
+                self.stores.kill(n // 30 + 1)
+            if n % 30 == 29:
+                self.stores.start(n // 30 + 1)
+                self.stores.await_health()
+            for name, api in planes.items():
+                lease = {"metadata": {"name": f"{name}-{n:02}"}}
+                until(lambda: api.status("POST", leases, lease) in (201, 409), SECONDS)
+        for name, api in planes.items():
+            names = [f"{name}-{n:02}" for n in range(90)]
+            self.assertEqual([json.loads(watches[name].readline())["object"]["metadata"]["name"]
+                              for _ in names], names)
+            self.assertEqual(api.names(leases), names)
+        words = ["get", "/registry/leases/default/", "--prefix", "--keys-only"]
+        self.assertEqual(self.stores.etcdctl(*words), "")
+        self.assertIn("first-89", self.overrides["coordination.k8s.io/leases"].etcdctl(*words))
+
+    @unittest.skipIf(cluster.ON_ETCD, "Debian's etcd is too old")
+    def test_kubeadm_accepts_the_version(self):
+        """Other checks fail, because this machine is not a node."""
+        config = self.api.home / "kubeadm.yaml"
+        head = {"apiVersion": "kubeadm.k8s.io/v1beta4"}
+
+        def preflight(server):
+            config.write_text("\n---\n".join(json.dumps(head | part) for part in (
+                {"kind": "InitConfiguration", "localAPIEndpoint": {"advertiseAddress": "192.0.2.1"},
+                 "nodeRegistration": {"criSocket": f"unix://{self.api.home}/no-runtime"}},
+                {"kind": "ClusterConfiguration", "kubernetesVersion": "v1.34.0",
+                 "etcd": {"external": {"endpoints": urls(server)}}})))
+            return run("kubeadm", "init", "phase", "preflight", "--config", config, "-v=1",
+                       env=cluster.ENVIRONMENT, code=None)
+        self.assertIn("ExternalEtcdVersion", preflight(self.enterContext(cluster.Members(1))))
+        output = preflight(self.stores)
+        self.assertIn("validating the external etcd version", output)
+        self.assertNotIn("ExternalEtcd", output)
 
     def test_a_compacted_version_is_gone(self):
         version = self.create_map("compacted")["metadata"]["resourceVersion"]
