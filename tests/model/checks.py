@@ -49,11 +49,11 @@ def check_etcd(world):
 def check_tenant(world):
     everything = {"key": b"\0", "range_end": b"\0"}
     keys = {TENANT + pair.key.decode(): pair.value.decode()
-            for part in world.stream("KV.RangeStream", "carol", **everything)
+            for part in world.stream("KV.RangeStream", "dave", **everything)
             for pair in part.range_response.kvs}
     require_equal(keys, {key: entry.value for key, entry in under(world.data.keys, TENANT).items()},
                   "keys of a named keyspace")
-    require_equal(world.call("KV.Range", "carol", **everything, count_only=True).count, len(keys),
+    require_equal(world.call("KV.Range", "dave", **everything, count_only=True).count, len(keys),
                   "count of a named keyspace")
 
 

@@ -3,7 +3,7 @@ import dataclasses
 import re
 
 ETCD = ".etcd:"
-TENANT = ".etcd/tenant:"  # the keyspace of the user carol
+TENANT = ".etcd/tenant:"  # the keyspace of the user dave
 DATA = ("a/", "b/", "c/")  # prefixes of ordinary keys, each in another shard at first
 EXACT = (*DATA, ETCD, TENANT)  # prefixes whose keys the model knows byte for byte
 

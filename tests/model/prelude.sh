@@ -76,7 +76,7 @@ has_state() { kvctl -o json job show "$1" | jq -e --arg state "$2" '.state == $s
 start_cluster() {
   local n key
   KVD_TLS_DIR='' kvctl cert ca certs &&
-    KVD_TLS_DIR='' kvctl cert issue certs --stores 127.0.0.1 --users admin,alice,bob,carol &&
+    KVD_TLS_DIR='' kvctl cert issue certs --stores 127.0.0.1 --users admin,alice,bob,dave &&
     kvd --found --data-dir store1 --tls-dir certs/store-127.0.0.1 || return
   for n in 1 2 3; do start_store $n; done
   for n in 1 2 3; do await_store $n; done
@@ -88,6 +88,6 @@ start_cluster() {
     await "kvctl shard move \$(shard_at $key) $(data_group $((n++))) 2>&1 | grep -qE 'done|already'"
   done
   kvctl etcd keyspace create tenant && kvctl role grant tenant read,write .etcd/tenant: &&
-    kvctl user add carol --roles tenant --etcd-keyspace tenant || return
+    kvctl user add dave --roles tenant --etcd-keyspace tenant || return
   kvctl user add alice && kvctl user add bob && start_sdk
 }

@@ -121,9 +121,9 @@ def etcd_lock(world):
 @step("KV.Put, KV.RangeStream", 4, key=KEYS, value=VALUES, own_api=FLAG)
 def tenant_put(world, key, value, own_api):
     if own_api:
-        world.kvctl("put", "--", TENANT + key, value or "-", user="carol")
+        world.kvctl("put", "--", TENANT + key, value or "-", user="dave")
     else:
-        world.etcd("put", "--", key, value or "-", user="carol")
+        world.etcd("put", "--", key, value or "-", user="dave")
     world.data.keys[TENANT + key] = Entry(value or "-")
 
 
@@ -131,7 +131,7 @@ def tenant_put(world, key, value, own_api):
       "Controller.ChangeEtcdKeyspace, Controller.ListEtcdKeyspaces", 1.5, quota=["0", "1GiB"])
 def recreate_keyspace(world, quota):
     world.kvctl("etcd", "keyspace", "delete", "tenant", "--yes")
-    world.etcd("put", "k", "refused", user="carol", codes=[1])
+    world.etcd("put", "k", "refused", user="dave", codes=[1])
     world.kvctl("etcd", "keyspace", "create", "tenant", "--inherit-history")
     world.kvctl("etcd", "keyspace", "set", "tenant", "--quota", quota)
     require(TENANT in world.kvctl("etcd", "keyspace", "list").out, "a keyspace is not listed")
