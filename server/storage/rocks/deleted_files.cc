@@ -39,8 +39,11 @@ DeletedFiles::DeletedFiles(rocksdb::DB* db) : db_(db) {
 void DeletedFiles::Remove() const {
   uint64_t oldest = 0;  // without snapshots
   if (!db_->GetIntProperty(rocksdb::DB::Properties::kOldestSnapshotSequence, &oldest)) return;
-  if (oldest != 0 && oldest < searched_at_) return;
+  if (names_.empty() || (oldest != 0 && oldest < searched_at_)) return;
+  // RocksDB skips the inputs of a queued manual compaction, even of one that will have no room.
+  db_->DisableManualCompaction();
   for (const std::string& name : names_) DeleteIfSupported(db_, name);
+  db_->EnableManualCompaction();
 }
 
 }  // namespace kvd::storage

@@ -286,11 +286,13 @@ absl::Status RocksEngine::MakeWay(Staging* staging) {
                                                  &last, /*include_end=*/false));
   }
   if (!status.ok()) return status;
-  // What is left is what was flushed lately. If there is no room for that, the files go on top.
+  // Recently flushed files remain. If their compaction has no room or is cancelled, the new files
+  // go on top of them.
   rocksdb::CompactRangeOptions options;
   options.exclusive_manual_compaction = false;
   rocksdb::Status compacted = db_->CompactRange(options, &first, &last);
-  return compacted.IsCompactionTooLarge() ? absl::OkStatus() : Convert(compacted);
+  bool skipped = compacted.IsCompactionTooLarge() || compacted.IsManualCompactionPaused();
+  return skipped ? absl::OkStatus() : Convert(compacted);
 }
 
 absl::Status RocksEngine::Ingest(std::unique_ptr<Staging> staging) {
