@@ -287,7 +287,7 @@ absl::Status RocksEngine::MakeWay(Staging* staging) {
   }
   if (!status.ok()) return status;
   // Recently flushed files remain. If their compaction has no room or is cancelled, the new files
-  // go on top of them.
+  // are ingested into a higher level.
   rocksdb::CompactRangeOptions options;
   options.exclusive_manual_compaction = false;
   rocksdb::Status compacted = db_->CompactRange(options, &first, &last);
