@@ -82,6 +82,7 @@ void Core::Tick(MonotonicTime now) {
   if (role_ == Role::kLeader) {
     bool beats = now_ >= next_heartbeat_;
     if (judges && beats) CheckQuorum();
+    EndReadLeases();
     if (role_ != Role::kLeader) return;
     if (transfer_target_ && now_ >= transfer_deadline_) transfer_target_ = ReplicaId();
     if (beats) BroadcastHeartbeat();
@@ -132,6 +133,7 @@ void Core::BecomeFollower(Term term, ReplicaId leader) {
   leader_ = leader;
   votes_.clear();
   progress_.clear();
+  granted_read_leases_.clear();
   transfer_target_ = ReplicaId();
   uncommitted_bytes_ = 0;
   if (!keep_timer) ResetElectionTimer();

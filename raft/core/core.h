@@ -36,6 +36,8 @@ struct CoreOptions {
   Duration lease_duration = milliseconds(540);
   // Whether a leader gives followers a read index, which relies on its lease.
   bool follower_reads = true;
+  // How long a follower may reuse a read index while the log does not grow. 0: not at all.
+  Duration read_lease = milliseconds(20);
   size_t append_bytes_max = 1 << 20;        // entries of one message
   size_t inflight_bytes_max = 8 << 20;      // per follower, not yet acknowledged
   size_t inflight_messages_max = 256;       // likewise; fewer after losses
@@ -227,6 +229,8 @@ class Core {
   // the sending of the last round that a quorum answered. Never true again in a term in which
   // TimeoutNow was sent.
   bool HoldsLease(MonotonicTime now) const;
+  // On a follower: whether its applied state has all entries that are committed at `now`.
+  bool HoldsReadLease(MonotonicTime now) const;
   // While the leadership is changing: until when a new leader can be expected. Else kLongAgo.
   MonotonicTime LeaderExpectedBy() const;
   // Random, one per start; told in every reply to a leader.
@@ -323,6 +327,12 @@ class Core {
   void HandleReadIndex(const Message& m);
   void HandleReadIndexReply(const Message& m);
 
+  // core_read_lease.cc
+  // Returns the length of the lease; 0: none. Requires: HoldsLease(now_).
+  Duration GrantReadLease(const Message& request);
+  void TakeReadLease(const Message& reply);
+  void EndReadLeases();
+
   // core_repair.cc
   void TakeDamage(const InitialState& initial);
   void AskForRepair(ReplicaId to);
@@ -377,6 +387,11 @@ class Core {
   };
   std::optional<EarlyElection> early_election_;
   FollowerReads follower_reads_;
+  struct ReadLease {
+    Index index;
+    MonotonicTime end = kLongAgo;
+  };
+  ReadLease held_read_lease_;
   MonotonicTime started_at_;
   // Members of whom something was heard, and when, by which they may take part in an election.
   std::map<ReplicaId, MonotonicTime> heard_;
@@ -420,6 +435,8 @@ class Core {
   uint64_t round_ = 0;
   bool round_wanted_ = false;
   std::vector<PendingRead> reads_;
+  std::map<ReplicaId, MonotonicTime> granted_read_leases_;  // their ends
+  MonotonicTime appended_at_ = kLongAgo;
   uint64_t uncommitted_bytes_ = 0;
   ReplicaId transfer_target_;
   MonotonicTime transfer_deadline_ = kLongAgo;

@@ -156,6 +156,8 @@ absl::Status Core::TransferLeadership(MonotonicTime now, ReplicaId target) {
   }
   transfer_target_ = target;
   transfer_deadline_ = now_ + options_.election_timeout_min;
+  // An entry ends the read leases in one round trip.
+  if (!granted_read_leases_.empty()) AppendAsLeader(EntryType::kEmpty, "");
   MaybeFinishTransfer(target, it->second);
   if (transfer_target_) MaybeSendAppend(target, it->second, /*send_empty=*/true);
   return absl::OkStatus();
@@ -170,6 +172,7 @@ void Core::SendTimeoutNow(ReplicaId to, const Progress& progress) {
 
 void Core::MaybeFinishTransfer(ReplicaId to, const Progress& progress) {
   if (transfer_target_ != to || progress.match() != log_.last_index()) return;
+  if (!granted_read_leases_.empty()) return;
   // From here on the target may win at any moment, whatever the lease says. But it heeds this for a
   // timeout after it was last heard of, and then wins within another one or not at all; clocks run
   // at no more than twice each other's rate. What a voter acknowledged just before it voted counts

@@ -24,6 +24,7 @@ absl::StatusOr<Index> Core::Propose(MonotonicTime now, std::string command) {
 
 void Core::AppendAsLeader(EntryType type, std::string data) {
   NoteUse(now_);
+  appended_at_ = now_;
   auto entry = std::make_shared<Entry>();
   entry->term = term();
   entry->index = log_.last_index() + 1;
@@ -180,6 +181,7 @@ void Core::HandleAppendReply(const Message& m) {
   }
   if (m.index > log_.last_index()) return;  // can't be: the reply is damaged or of another log
   if (!progress.Acked(m.index, m.sent_at, now_)) return;
+  if (!granted_read_leases_.empty()) return EndReadLeases();
   MaybeCommit();
   // Committing a configuration can end this leader's office, or the peer's membership.
   it = progress_.find(m.from);
@@ -205,6 +207,7 @@ void Core::HandleHeartbeatReply(const Message& m) {
 }
 
 void Core::MaybeCommit() {
+  if (!granted_read_leases_.empty()) return;
   Index quorum = QuorumValue(configuration(), [&](ReplicaId id) {
     if (id == id_) return log_.stable();
     auto it = progress_.find(id);

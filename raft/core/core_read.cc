@@ -76,6 +76,9 @@ absl::Status Core::FollowerRead(MonotonicTime now, uint64_t id) {
 
 void Core::RequestReadIndex() {
   Message request = Envelope(MessageType::kReadIndex, leader_);
+  // A lease can delay a write, so it is requested only while reads are frequent.
+  if (now_ < follower_reads_.last_request() + 2 * options_.read_lease)
+    request.promise = options_.read_lease;
   request.round = follower_reads_.StartRequest(now_);
   request.follower_life = life_;
   Send(std::move(request));
@@ -91,6 +94,7 @@ void Core::HandleReadIndex(const Message& m) {
     NoteUse(now_);
     reply.commit = commit_index();
     reply.log_term = term();  // a leader with a lease has committed an entry of its term
+    reply.promise = GrantReadLease(m);
   }
   Send(std::move(reply));
 }
@@ -103,6 +107,7 @@ void Core::HandleReadIndexReply(const Message& m) {
     return follower_reads_.Suspend(now_);
   }
   CommitTo(m.commit);
+  TakeReadLease(m);
   follower_reads_.OnIndex(m.round, m.commit, now_);
   follower_reads_.TakeReady(applied_, &output_.reads);
 }

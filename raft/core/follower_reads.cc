@@ -20,7 +20,15 @@ bool FollowerReads::IsRequestDue(MonotonicTime now) const {
 
 uint64_t FollowerReads::StartRequest(MonotonicTime now) {
   batches_.push_back({++round_, std::exchange(unrequested_, {}), now, std::nullopt});
+  last_request_ = now;
   return round_;
+}
+
+std::optional<MonotonicTime> FollowerReads::RequestedAt(uint64_t round) const {
+  for (const Batch& batch : batches_) {
+    if (batch.round == round && !batch.index) return batch.since;
+  }
+  return std::nullopt;
 }
 
 void FollowerReads::OnIndex(uint64_t round, Index index, MonotonicTime now) {

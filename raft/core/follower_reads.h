@@ -22,6 +22,9 @@ class FollowerReads {
   bool IsRequestDue(MonotonicTime now) const;
   // Returns the round of a request for all new reads.
   uint64_t StartRequest(MonotonicTime now);
+  MonotonicTime last_request() const { return last_request_; }
+  // Empty unless the round awaits its response.
+  std::optional<MonotonicTime> RequestedAt(uint64_t round) const;
   // The response to a round also serves all earlier rounds.
   void OnIndex(uint64_t round, Index index, MonotonicTime now);
   // Appends the reads whose index is applied.
@@ -45,6 +48,7 @@ class FollowerReads {
   std::vector<uint64_t> unrequested_;
   std::deque<Batch> batches_;  // ascending by round
   uint64_t round_ = 0;
+  MonotonicTime last_request_ = kLongAgo;
   MonotonicTime suspended_until_ = kLongAgo;
 };
 

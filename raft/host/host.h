@@ -99,6 +99,8 @@ class Host : public TransportHandler {
   void FollowerRead(GroupId group, ReadCallback read);
   // As Read, if no waiting is needed.
   std::optional<ReadTicket> TryRead(GroupId group, ReadMode mode);
+  // As FollowerRead, if the follower holds a read lease.
+  std::optional<ReadTicket> TryFollowerRead(GroupId group) const;
   // The group's state machine can apply the entries that it has left.
   void ResumeApplying(GroupId group);
   // Whether what was just read may be answered. If not: read again with kReadIndex.

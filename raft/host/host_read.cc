@@ -12,10 +12,10 @@ std::optional<ReadTicket> Host::TryRead(GroupId id, ReadMode mode) {
   Group* group = Find(id);
   if (mode != ReadMode::kLease || group == nullptr || group->halted) return std::nullopt;
   Core& core = *group->core;
-  bool can = core.IsLeader() && core.HoldsLease(loop_->Now()) &&
-             core.applied_index() >= core.commit_index();
+  auto now = loop_->Now();
+  bool can = core.IsLeader() && core.HoldsLease(now) && core.applied_index() >= core.commit_index();
   if (!can) return std::nullopt;
-  core.NoteUse(loop_->Now());
+  core.NoteUse(now);
   KVD_FAULT_POINT(kReadByLease);
   return ReadTicket{ReadMode::kLease, core.term(), core.commit_index()};
 }
@@ -40,7 +40,18 @@ void Host::Read(GroupId id, ReadMode mode, ReadCallback read) {
   Schedule(*group);
 }
 
+// The state was current after the read had arrived, so the ticket needs no later confirmation.
+std::optional<ReadTicket> Host::TryFollowerRead(GroupId id) const {
+  const Group* group = Find(id);
+  if (group == nullptr || group->halted || group->installing || state_damaged_ ||
+      !group->core->HoldsReadLease(loop_->Now())) {
+    return std::nullopt;
+  }
+  return ReadTicket{ReadMode::kReadIndex, group->core->term(), group->core->applied_index()};
+}
+
 void Host::FollowerRead(GroupId id, ReadCallback read) {
+  if (auto ticket = TryFollowerRead(id)) return read(*ticket);
   Group* group = Find(id);
   if (group == nullptr || group->halted || group->installing || state_damaged_ ||
       !group->core->FollowerRead(loop_->Now(), group->next_read_id).ok()) {

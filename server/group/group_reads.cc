@@ -45,8 +45,10 @@ std::optional<ReadPoint> GroupReads::TryPrepare(const ReadSpec& spec) {
   bool now = spec.consistency == Consistency::kLinearizable ||
              (spec.consistency == Consistency::kSnapshot && !spec.timestamp);
   if (!now || !replica_.serves()) return std::nullopt;
-  auto ticket =
-      replica_.host->TryRead(replica_.group, spec.mode.value_or(replica_.options.read_mode));
+  raft::ReadMode mode = spec.mode.value_or(replica_.options.read_mode);
+  auto ticket = !replica_.leads && spec.on_follower && mode == raft::ReadMode::kLease
+                    ? replica_.host->TryFollowerRead(replica_.group)
+                    : replica_.host->TryRead(replica_.group, mode);
   if (!ticket) return std::nullopt;
   return PointFor(replica_.meta.clock, *ticket);
 }

@@ -55,13 +55,20 @@ bool Dispatcher::AnswerFrom(const Route& route, const RequestItem& item, Respons
                             std::shared_ptr<Pieces>* pieces) {
   auto spec = ToReadSpec(item.get().read());
   if (route.here == nullptr || !spec.ok()) return false;
+  spec->on_follower = !item.get().header().forwarded();
   auto point = route.here->reads().TryPrepare(*spec);
   if (!point) return false;
   KVD_FAULT_POINT(kReadPrepared);
+  bool served;
   {
     Attempt attempt(pieces);
     absl::Status status = ReadGet(item, route, point->at, out);
-    if (!attempt.whole() || !status.ok()) return false;
+    served = attempt.whole() && status.ok();
+  }
+  if (!served) {
+    // A follower forwards the read instead of waiting for its disk.
+    if (!route.here->leads()) pieces->reset();
+    return false;
   }
   KVD_FAULT_POINT(kReadDone);
   if (!route.here->reads().Confirm(*point)) return false;

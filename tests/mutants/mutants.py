@@ -336,7 +336,7 @@ MUTANTS = [
      "known = std::max(known, mark.bytes);", "(void)known;"),
     ("a read is answered though the disk has not given all of it", "server/request/dispatcher_read.cc",
      "if (!whole) return AwaitDisk(request, route);", "(void)whole;",
-     "if (!attempt.whole() || !status.ok()) return false;", "if (!status.ok()) return false;"),
+     "served = attempt.whole() && status.ok();", "served = status.ok();"),
     ("the row cache learns from a read that lacks versions", "server/storage/mvcc/cached_get.cc",
      "if (Attempt::HasMissed() || !found.ok() ||", "if (!found.ok() ||"),
     ("a scan that lacks versions takes ranges for empty", "server/request/scan_page.cc",
