@@ -34,7 +34,8 @@ SLOWDOWN_MAX = 20
 MAY_HANG = set()
 
 # The simulators, the quickest first, and what builds each.
-TARGETS = {"transfers": "raft_tests", "failover": "raft_tests", "groups": "server_tests", "outputs": "sim_tests",
+TARGETS = {"transfers": "raft_tests", "failover": "raft_tests", "read-leases": "raft_tests",
+           "groups": "server_tests", "outputs": "sim_tests",
            "disks": "sim_tests", "leases": "sim_tests",
            "transactions": "sim_tests", "watches": "sim_tests",
            "cores": "core_chaos", "scenarios": "sim_tests", "jobs": "jobs_soak", "cluster": "soak",
@@ -87,6 +88,19 @@ MUTANTS = [
      "    if (batch.round > round) break;\n", "    (void)round;\n"),
     ("follower read: a leader without a lease gives the index", "raft/core/core_read.cc",
      "!options_.follower_reads || !HoldsLease(now_)", "!KnowsCommitted()"),
+    ("read lease: the leader commits without the holders", "raft/core/core_leader.cc",
+     "  if (!granted_read_leases_.empty()) return;\n", ""),
+    ("read lease: survives a new entry", "raft/core/core_read_lease.cc",
+     " && log_.last_index() == held_read_lease_.index", ""),
+    ("read lease: used before its index is applied", "raft/core/core_read_lease.cc",
+     "applied_ == held_read_lease_.index", "true"),
+    ("read lease: counts from the response", "raft/core/core_read_lease.cc", "*requested_at + ", "now_ + "),
+    ("read lease: no margin for clock drift", "raft/core/core_read_lease.cc", "LeaseFor(reply.promise)", "reply.promise"),
+    ("read lease: outlasts the leader's lease", "raft/core/core_read_lease.cc", " || !HoldsLease(now_ + length)", ""),
+    ("read lease: a leader that steps down votes at once", "raft/core/core_read_lease.cc",
+     "promised_until_ = std::max(promised_until_, end);", ""),
+    ("read lease: a transfer does not wait for the holders", "raft/core/core_election.cc",
+     "  if (!granted_read_leases_.empty()) return;\n", ""),
     ("a lease outlives its time", "raft/core/core_read.cc",
      "return now < end;", "return now < end + 3 * options_.lease_duration;"),
     ("a lease survives TimeoutNow", "raft/core/core_election.cc",
@@ -422,6 +436,7 @@ def simulators(directory, core_seeds, seeds, chosen):
     """Name, command and number of seeds of each that is chosen."""
     found = [("transfers", [directory / "tests/raft/raft_tests", "transfer_test.cc", "--gtest_brief=1"], 1),
              ("failover", [directory / "tests/raft/raft_tests", "failover_test.cc", "--gtest_brief=1"], 1),
+             ("read-leases", [directory / "tests/raft/raft_tests", "read_lease_test.cc", "--gtest_brief=1"], 1),
              ("groups", [directory / "tests/server/server_tests", "server/shard/", "--gtest_brief=1"], 1),
              ("outputs", [directory / "tests/sim/sim_tests", "output_scenario_test.cc", "--gtest_brief=1"], 1),
              ("disks", [directory / "tests/sim/sim_tests", "slow_disk_scenario_test.cc", "--gtest_brief=1"], 1),

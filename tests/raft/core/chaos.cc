@@ -28,6 +28,7 @@ enum Kind {
   kCampaign,
   kDamage,
   kRefuse,
+  kReadOnly,
   kKinds
 };
 
@@ -41,8 +42,8 @@ Chaos::Chaos(uint64_t seed) : seed_(seed), random_(seed), late_random_(seed ^ 0x
   options_.rounds.bytes_max = random_.Chance(0.5) ? 300 : 0;
   options_.rounds.gather_commands_min = 1;
   // Some of these dominate a run, some are absent from it.
-  weights_ = {600, 300, 60, 1, 30, 5, 5, 2, 20, 2, 4, 2, 6, 1, 2, 16, 3, 2, 6};
-  for (size_t kind = kPropose; kind < kKinds; ++kind) {
+  weights_ = {600, 300, 60, 1, 30, 5, 5, 2, 20, 2, 4, 2, 6, 1, 2, 16, 3, 2, 6, 0};
+  for (size_t kind = kPropose; kind < kReadOnly; ++kind) {
     if (kind == kStart || kind == kSnapshot) continue;
     auto pick = random_.Below(6);
     weights_[kind] = pick == 0 ? 0 : pick == 1 ? weights_[kind] * 5 : weights_[kind];
@@ -50,11 +51,21 @@ Chaos::Chaos(uint64_t seed) : seed_(seed), random_(seed), late_random_(seed ^ 0x
   // From a network that is quick beside the election timeout to one that is slower than it.
   time_step_ = milliseconds(std::vector<int>{20, 60, 200, 500}[random_.Below(4)]);
   in_order_ = random_.Chance(0.5) ? 0.9 : 0.4;
+  if (seed % 3 == 0) FavourReadLeases();
   Configuration configuration;
   uint64_t voters = random_.Chance(0.5) ? 3 : 5;
   for (uint64_t i = 1; i <= voters; ++i) configuration.voters.push_back({ReplicaId(i), StoreId(i)});
   for (uint64_t i = 1; i <= voters; ++i) AddNode(configuration);
   acknowledged_at_[now_] = Index();
+}
+
+// Long read leases meet more faults.
+void Chaos::FavourReadLeases() {
+  options_.read_lease = milliseconds(random_.Chance(0.5) ? 40 : 80);
+  time_step_ = milliseconds(20);
+  weights_[kTime] = 200;
+  weights_[kReadOnly] = 6;
+  for (Kind kind : {kPropose, kCut, kTransfer, kRefuse}) weights_[kind] += 4;
 }
 
 void Chaos::AddNode(const Configuration& configuration) {
@@ -192,7 +203,8 @@ void Chaos::Event() {
     case kCampaign: return Campaign();
     case kDamage: return Damage();
     case kRefuse: return RefuseConnections();
-    default: return AskToRead();
+    case kReadOnly: return ReadUntilLeased();
+    default: return AskToRead(random_.Chance(0.5) ? PickLeader() : Pick());
   }
 }
 
@@ -209,7 +221,8 @@ void Chaos::Deliver() {
     return;
   }
   bool of_leader = m.type == MessageType::kAppend || m.type == MessageType::kHeartbeat;
-  if (node.old_version && of_leader) m.promise = Duration::zero();
+  if (node.old_version && (of_leader || m.type == MessageType::kReadIndex))
+    m.promise = Duration::zero();
   Note(Describe(m));
   node.core->Step(Now(node), m);
   Settle(m.to);
@@ -266,11 +279,30 @@ void Chaos::Propose() {
   if (random_.Chance(0.7)) Settle(id);
 }
 
-void Chaos::AskToRead() {
-  ReplicaId id = random_.Chance(0.5) ? PickLeader() : Pick();
+// A read lease needs frequent reads, no writes and a fast network. Cuts and pauses remain.
+void Chaos::ReadUntilLeased() {
+  ReplicaId id = Pick();
+  const Node& node = nodes_.at(id);
+  for (int step = 0; step < 80 && node.core && !node.core->IsLeader(); ++step) {
+    if (node.core->HoldsReadLease(Now(node))) return AskToRead(id);
+    PassTime(time_step_);
+    AskToRead(id);
+    for (int i = 0; i < 20; ++i) {
+      Deliver();
+      FinishWrite();
+    }
+  }
+}
+
+void Chaos::AskToRead(ReplicaId id) {
   if (!id) return;
   Node& node = nodes_.at(id);
   if (!node.core || node.paused) return;
+  // Check verifies the state of every holder.
+  if (node.core->HoldsReadLease(Now(node))) {
+    ++report_.lease_reads;
+    return;
+  }
   uint64_t read = node.next_read++;
   node.reads[read] = acknowledged_;
   absl::Status asked = node.core->IsLeader() ? node.core->ReadIndex(Now(node), read)

@@ -25,6 +25,7 @@ struct ChaosReport {
   uint64_t crashes = 0;
   uint64_t snapshots = 0;
   uint64_t reads = 0;
+  uint64_t lease_reads = 0;  // on followers
   uint64_t membership_changes = 0;
   uint64_t damaged = 0;
 };
@@ -74,8 +75,10 @@ class Chaos {
   void Campaign();
   void RefuseConnections();
   void ChangeMembers();
-  void AskToRead();
+  void AskToRead(ReplicaId id);
+  void ReadUntilLeased();
 
+  void FavourReadLeases();
   void AddNode(const Configuration& configuration);
   void Settle(ReplicaId id);
   void Perform(ReplicaId id, Output output);
@@ -83,6 +86,7 @@ class Chaos {
   void Check();
   void CheckLeader(ReplicaId id, Node& node);
   void CheckFresh(ReplicaId id, Node& node);
+  void CheckReadLeases();
   void Heal();
   void HealedRound();
   void StaysCalm(ReplicaId deaf);
@@ -126,6 +130,7 @@ class Chaos {
   std::map<Term, ReplicaId> leaders_;
   Index acknowledged_;                              // highest index that a leader committed
   std::map<MonotonicTime, Index> acknowledged_at_;  // its history, by true time
+  Index commit_max_;                                // of any replica at any time
   std::deque<std::string> trace_;
   ChaosReport report_;
 };

@@ -33,6 +33,23 @@ void Chaos::CheckFresh(ReplicaId id, Node& node) {
                        node.applied.value(), " of ", std::prev(it)->second.value()));
 }
 
+void Chaos::CheckReadLeases() {
+  for (auto& [id, node] : nodes_) {
+    if (node.core) commit_max_ = std::max(commit_max_, node.core->commit_index());
+  }
+  for (auto& [id, node] : nodes_) {
+    if (!node.core || !node.core->HoldsReadLease(Now(node))) continue;
+    Require(node.applied >= commit_max_,
+            absl::StrCat("replica ", id.value(), " holds a read lease and has applied ",
+                         node.applied.value(), " of ", commit_max_.value()));
+    // A leader of a later term could commit at any moment.
+    Term granted_in = *node.core->log().TermAt(node.applied);
+    Require(leaders_.rbegin()->first == granted_in,
+            absl::StrCat("replica ", id.value(), " holds a read lease of term ", granted_in.value(),
+                         ", but a later term has a leader"));
+  }
+}
+
 void Chaos::Check() {
   const Node* holder = nullptr;
   for (auto& [id, node] : nodes_) {
@@ -51,6 +68,7 @@ void Chaos::Check() {
             absl::StrCat("replica ", id.value(), " holds a lease and knows ",
                          node.core->commit_index().value(), " of ", acknowledged_.value()));
   }
+  CheckReadLeases();
 }
 
 void Chaos::HealedRound() {
