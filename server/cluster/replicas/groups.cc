@@ -271,9 +271,8 @@ void Groups::ShareRowCache() {
   }
   for (auto& [id, local] : groups_) {
     bool controller = id == shardctrler::kControllerGroup;
-    local.group->ResizeRowCache(controller
-                                    ? all / kControllerPart
-                                    : rest * weight(local) / std::max(weights, kLeaderWeight));
+    local.group->ResizeRowCache(controller ? all / kControllerPart
+                                           : rest * weight(local) / std::max<size_t>(weights, 1));
   }
 }
 
