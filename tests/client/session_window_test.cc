@@ -197,6 +197,24 @@ TEST_F(SessionWindow, ACallThatWasNeverSentSaysWhy) {
   EXPECT_EQ(store_.under_way(), 0u);
 }
 
+// The deadlines lie on both sides of the period for which new calls share a timer.
+TEST_F(SessionWindow, EachUnansweredCallEndsAtItsOwnDeadline) {
+  const std::vector<int> deadlines = {1, 99, 100, 101, 150, 199, 200, 201, 900};
+  std::vector<MonotonicTime> due, ended(300 * deadlines.size() / 10);
+  for (int now = 0; now < 300; now += 10) {
+    for (int deadline : deadlines) {
+      RequestItem item;
+      item.mutable_get()->set_key("k");
+      due.push_back(loop_.Now() + milliseconds(deadline));
+      session_.Submit(std::move(item), due.back(),
+                      [&, i = due.size() - 1](const auto&) { ended[i] = loop_.Now(); });
+    }
+    loop_.Elapse(milliseconds(10));
+  }
+  loop_.Elapse(milliseconds(900));
+  EXPECT_EQ(ended, due);
+}
+
 TEST_F(SessionWindow, LargeValuesAreFewAtATime) {
   for (int i = 0; i < 10; ++i) Put("a", 3 << 20);
   EXPECT_EQ(store_.under_way(), 3u);

@@ -49,9 +49,10 @@ void Session::Submit(RequestItem item, MonotonicTime deadline, Callback callback
   call->item.set_id(id);
   call->deadline = deadline;
   call->callback = std::move(callback);
-  SetDeadlineTimer(id, *call);
-  bool needs_token = !call->read && loop_->Now() - token_at_ >= options_.token_age_max;
-  calls_.emplace(id, std::move(call));
+  MonotonicTime now = loop_->Now();
+  WatchDeadline(id, *call, now);
+  bool needs_token = !call->read && now - token_at_ >= options_.token_age_max;
+  calls_.try_emplace(calls_.end(), id, std::move(call));
   if (needs_token) {
     wait_for_token_.push_back(id);
     return FetchTokenFor(id);
@@ -199,8 +200,23 @@ void Session::RetryAfter(uint64_t id, Call& call, Duration delay) {
   });
 }
 
+// Most calls complete long before their deadline. New calls share one timer, and only those that
+// outlast it get their own.
+void Session::WatchDeadline(uint64_t id, Call& call, MonotonicTime now) {
+  constexpr Duration kSharedFor = milliseconds(100);
+  if (call.deadline <= now + kSharedFor) return SetDeadlineTimer(id, call);
+  if (new_calls_timer_ != nullptr) return;
+  new_calls_timer_ = loop_->After(kSharedFor, [this, id] {
+    for (auto it = calls_.lower_bound(id); it != calls_.end(); ++it) {
+      if (it->second->deadline_timer == nullptr) SetDeadlineTimer(it->first, *it->second);
+    }
+    new_calls_timer_.reset();
+  });
+}
+
 void Session::SetDeadlineTimer(uint64_t id, Call& call) {
-  call.deadline_timer = loop_->After(EndOf(call) - loop_->Now(), [this, id] { OnDeadline(id); });
+  Duration left = std::max<Duration>(EndOf(call) - loop_->Now(), Duration::zero());
+  call.deadline_timer = loop_->After(left, [this, id] { OnDeadline(id); });
 }
 
 void Session::OnDeadline(uint64_t id) {

@@ -109,6 +109,7 @@ class Session {
   // What to do about an error; true if the call goes on.
   void OnError(uint64_t id, Call& call, const absl::Status& error);
   void RetryAfter(uint64_t id, Call& call, Duration delay);
+  void WatchDeadline(uint64_t id, Call& call, MonotonicTime now);
   void SetDeadlineTimer(uint64_t id, Call& call);
   void OnDeadline(uint64_t id);
   void Finish(uint64_t id, absl::StatusOr<ResponseItem> result);
@@ -136,6 +137,7 @@ class Session {
   MonotonicTime stores_at_ = kLongAgo;  // when addresses were asked for
   size_t next_address_ = 0;
   absl::btree_map<uint64_t, std::unique_ptr<Call>> calls_;
+  std::unique_ptr<Timer> new_calls_timer_;     // see WatchDeadline
   std::map<std::string, SendWindow> windows_;  // by address
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
