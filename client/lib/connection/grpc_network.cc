@@ -82,7 +82,8 @@ class GrpcNetwork::Stream : public std::enable_shared_from_this<Stream> {
     waiting_.push_back(std::move(item));
     // If all requests travelled in one message, the client and the store would work only in turns.
     bool half = waiting_.size() >= std::max(early_min, pending_.size() / 2);
-    half&& established_ && !writing_ && !closed_ ? Write() : WriteSoon();
+    if (half && established_ && !writing_ && !closed_) return Write();
+    WriteSoon();
   }
 
   void Stop() { context_.TryCancel(); }
@@ -235,6 +236,7 @@ void GrpcNetwork::Stop() {
 }
 
 GrpcNetwork::Store& GrpcNetwork::StoreAt(const std::string& address) {
+  if (auto known = stores_.find(address); known != stores_.end()) return known->second;
   return stores_.try_emplace(address, Store{SteadyChannel(address, security_), nullptr})
       .first->second;
 }
