@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "absl/container/inlined_vector.h"
 #include "proto/types/error.h"
 #include "proto/types/seal.h"
 #include "proto/util/limits.h"
@@ -96,9 +97,20 @@ class KvService::PipelineStream : public std::enable_shared_from_this<PipelineSt
     }));
   }
 
+  void PrefetchGets() {
+    constexpr int kAhead = storage::RowCache::kPrefetchKeys;
+    if (next_item_ % kAhead != 0 || owner_->stopped_) return;
+    absl::InlinedVector<std::string_view, kAhead> keys;
+    for (int i = next_item_; i < std::min(next_item_ + kAhead, request_.items_size()); ++i) {
+      if (request_.items(i).has_get()) keys.push_back(request_.items(i).get().key());
+    }
+    owner_->dispatcher_->Prefetch(keys);
+  }
+
   // Executes requests as long as there is room, and the connection's turn lasts.
   void Execute() {
     while (HasItems() && HasRoom() && requests_->HasRoom(*connection_)) {
+      PrefetchGets();
       RequestItem item = std::move(*request_.mutable_items(next_item_++));
       bool sealed = item.has_sealed();
       if (sealed && !Unseal(&item)) {

@@ -80,6 +80,8 @@ class Dispatcher {
 
   // Calls back exactly once, perhaps at once.
   void Execute(RequestItem item, ItemCallback done);
+  // A hint that these keys are about to be read. Only the group of the first one benefits.
+  void Prefetch(absl::Span<const std::string_view> keys);
 
   // The same for a request of this store's to etcd's keyspace, which no client may send.
   void ExecuteEtcd(RequestItem item, ItemCallback done);

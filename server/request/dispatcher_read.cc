@@ -37,6 +37,12 @@ absl::Status Undecided(std::string_view key) {
 
 }  // namespace
 
+void Dispatcher::Prefetch(absl::Span<const std::string_view> keys) {
+  if (keys.size() < 2) return;
+  Route route = router_->Find(keys.front());
+  if (route.here != nullptr) route.here->row_cache().Prefetch(keys);
+}
+
 bool Dispatcher::AnswerAtOnce(const RequestItem& item, ResponseItem* out,
                               std::shared_ptr<Pieces>* pieces) {
   const v1::RequestHeader& header = *HeaderOf(item);

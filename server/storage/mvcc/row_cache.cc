@@ -1,33 +1,32 @@
 #include "server/storage/mvcc/row_cache.h"
 
 #include <algorithm>
+#include <bit>
 #include <iterator>
 #include <utility>
 
 #include "absl/hash/hash.h"
 #include "proto/util/bytes.h"
+#include "proto/util/check.h"
+#include "proto/util/prefetch.h"
 
 namespace kvd::storage {
 namespace {
 
-// What the allocator hands out: a word of its own, in steps of 16 bytes.
-constexpr size_t Allocated(size_t bytes) { return (bytes + 8 + 15) / 16 * 16; }
-
-// Beside the string object itself, which holds up to 15 bytes.
-size_t AllocatedBy(const std::string& s) {
-  return s.capacity() < 16 ? 0 : Allocated(s.capacity() + 1);
+// Rounded up to the allocator's size classes, of which each power of two has four.
+size_t RowBytes(std::string_view key, std::string_view version) {
+  size_t bytes = sizeof(RowCache::Row) + key.size() + version.size();
+  size_t step = std::max<size_t>(16, std::bit_floor(bytes) / 4);
+  return (bytes + step - 1) / step * step;
 }
+
+char* DataOf(RowCache::Row* row) { return reinterpret_cast<char*>(row + 1); }
 
 }  // namespace
 
 size_t RowCache::Hash::operator()(std::string_view key) const {
   // Salted: clients choose the keys.
   return absl::HashOf(ToAbsl(key));
-}
-
-size_t RowCache::Cost(const Row& row) {
-  constexpr size_t kNode = Allocated(2 * sizeof(void*) + sizeof(Row));
-  return kNode + AllocatedBy(row.key) + AllocatedBy(row.bytes);
 }
 
 const RowCache::Row* RowCache::Find(std::string_view key, Timestamp at, bool counts) {
@@ -39,18 +38,35 @@ const RowCache::Row* RowCache::Find(std::string_view key, Timestamp at, bool cou
   }
   hits_ += counts ? 1 : 0;
   (*found)->referenced = true;
-  return &**found;
+  return *found;
+}
+
+bool RowCache::Equal::operator()(Row* row, Probe /*probe*/) const {
+  constexpr size_t kBytes = 384;
+  PrefetchBytes(row, kBytes);
+  return false;
+}
+
+void RowCache::Prefetch(absl::Span<const std::string_view> keys) const {
+  if (rows_.empty() || keys.size() < 2) return;
+  for (std::string_view key : keys) index_.prefetch(key);
+  for (std::string_view key : keys) KVD_CHECK(!index_.contains(Probe{key}));
 }
 
 void RowCache::Insert(std::string_view key, Timestamp timestamp, std::string_view version) {
   if (auto found = index_.find(key); found != index_.end()) Erase(*found);
-  // Before a value of megabytes is copied for nothing.
-  if (bytes_max_ == 0 || version.size() > row_bytes_max_) return;
-  Row row{std::string(key), timestamp, std::string(version)};
-  if (Cost(row) > row_bytes_max_ || !MakeRoom(Cost(row))) return;
-  row_bytes_ += Cost(row);
-  rows_.push_front(std::move(row));
-  index_.insert(rows_.begin());
+  size_t bytes = RowBytes(key, version);
+  if (bytes > std::min(row_bytes_max_, bytes_max_)) return;
+  while (!rows_.empty() && !Fits(bytes)) Evict();
+  if (!Fits(bytes)) return;
+  RowPtr row(new (::operator new(bytes))
+                 Row{timestamp, static_cast<uint32_t>(rows_.size()),
+                     static_cast<uint32_t>(key.size()), static_cast<uint32_t>(version.size())});
+  key.copy(DataOf(row.get()), key.size());
+  version.copy(DataOf(row.get()) + key.size(), version.size());
+  row_bytes_ += bytes;
+  index_.insert(row.get());
+  rows_.push_back(std::move(row));
   rows_most_ = std::max(rows_most_, rows_.size());
 }
 
@@ -59,15 +75,12 @@ void RowCache::Replace(std::string_view key, Timestamp timestamp, std::string_vi
   if (rows_.empty()) return;
   auto found = index_.find(key);
   if (found == index_.end()) return;
-  // Where it stands in the order stays: only being read keeps a row.
-  Row& row = **found;
-  row_bytes_ -= Cost(row);
-  row.timestamp = timestamp;
-  row.bytes.assign(version);
-  if (row.bytes.capacity() > version.size() + version.size() / 8) row.bytes.shrink_to_fit();
-  row_bytes_ += Cost(row);
-  if (Cost(row) > row_bytes_max_) return Erase(*found);
-  while (bytes() > bytes_max_) Evict();
+  Row* row = *found;
+  if (RowBytes(key, version) != RowBytes(row->key(), row->bytes()))
+    return Insert(key, timestamp, version);
+  row->timestamp = timestamp;
+  row->version_size = static_cast<uint32_t>(version.size());
+  version.copy(DataOf(row) + key.size(), version.size());
 }
 
 void RowCache::Clear() {
@@ -78,7 +91,7 @@ void RowCache::Clear() {
 void RowCache::ClearRows() {
   if (rows_most_ == 0) return;
   index_ = {};
-  rows_.clear();
+  rows_ = std::vector<RowPtr>();
   row_bytes_ = 0;
   rows_most_ = 0;
 }
@@ -89,27 +102,28 @@ void RowCache::Resize(size_t bytes_max) {
   bytes_max_ = bytes_max;
 }
 
-void RowCache::Erase(Position row) {
+void RowCache::Erase(Row* row) {
   index_.erase(row);
-  row_bytes_ -= Cost(*row);
-  rows_.erase(row);
+  row_bytes_ -= RowBytes(row->key(), row->bytes());
+  rows_.back()->slot = row->slot;
+  rows_[row->slot].swap(rows_.back());
+  rows_.pop_back();
 }
 
 void RowCache::Evict() {
   // Bounds the pause when all rows are referenced.
   constexpr int kSkippedMax = 32;
-  for (int i = 0; i < kSkippedMax && std::exchange(rows_.back().referenced, false); ++i)
-    rows_.splice(rows_.begin(), rows_, std::prev(rows_.end()));
-  Erase(std::prev(rows_.end()));
+  for (int skipped = 0;; ++skipped) {
+    if (hand_ >= rows_.size()) hand_ = 0;
+    Row* row = rows_[hand_++].get();
+    // The newest row takes the slot, which is now behind the hand.
+    if (!std::exchange(row->referenced, false) || skipped == kSkippedMax) return Erase(row);
+  }
 }
 
-bool RowCache::MakeRoom(size_t row_bytes) {
-  auto fits = [&] {
-    size_t rows = std::max(rows_most_, rows_.size() + 1);
-    return row_bytes_ + row_bytes + kIndexBytes * rows <= bytes_max_;
-  };
-  while (!rows_.empty() && !fits()) Evict();
-  return fits();
+bool RowCache::Fits(size_t row_bytes) const {
+  size_t rows = std::max(rows_most_, rows_.size() + 1);
+  return rows < UINT32_MAX && row_bytes_ + row_bytes + kIndexBytes * rows <= bytes_max_;
 }
 
 }  // namespace kvd::storage

@@ -1,18 +1,18 @@
-// The newest versions of keys that were read lately, so that reading them again needs no engine,
-// and ranges without live keys, so that scans go around them. Bounded in bytes, with
-// second-chance eviction. It knows nothing of the state: that a row is its key's newest
-// version is up to whoever fills it and tells it of writes.
+// The newest versions of recently read keys, and ranges without live keys, which scans skip.
+// Bounded in bytes, with CLOCK eviction. The caller reports every write, and inserts only newest
+// versions.
 //
 // Lives on the group's loop. Deterministic.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
-#include <list>
-#include <string>
+#include <memory>
 #include <string_view>
+#include <vector>
 
 #include "absl/container/flat_hash_set.h"
+#include "absl/types/span.h"
 #include "proto/types/timestamp.h"
 #include "server/storage/mvcc/empty_ranges.h"
 
@@ -20,12 +20,23 @@ namespace kvd::storage {
 
 class RowCache {
  public:
+  // One allocation, in which the key and the version follow this header: a lookup is bound by
+  // cache misses.
   struct Row {
-    std::string key;
     Timestamp timestamp;
-    std::string bytes;        // an encoded version
+    uint32_t slot;  // in rows()
+    uint32_t key_size;
+    uint32_t version_size;
     bool referenced = false;  // found since it was inserted, or last passed over for eviction
+
+    std::string_view key() const { return {reinterpret_cast<const char*>(this + 1), key_size}; }
+    // An encoded version.
+    std::string_view bytes() const { return {key().data() + key_size, version_size}; }
   };
+  struct FreeRow {
+    void operator()(Row* row) const { ::operator delete(row); }
+  };
+  using RowPtr = std::unique_ptr<Row, FreeRow>;
 
   // Holds at most so many bytes, what keeping them costs included; 0: nothing. A row that takes
   // more than `row_bytes_max` of them is not kept.
@@ -35,6 +46,11 @@ class RowCache {
   // The key's row, if it is not newer than `at`; else null. Valid until the next call that is not
   // const. `counts`: as a hit or a miss.
   const Row* Find(std::string_view key, Timestamp at, bool counts = true);
+
+  // Loads the rows of these keys into the processor's cache, with overlapping misses.
+  void Prefetch(absl::Span<const std::string_view> keys) const;
+  // The number of keys that are worth prefetching together.
+  static constexpr size_t kPrefetchKeys = 16;
 
   // Takes in what a read found to be the key's newest version.
   void Insert(std::string_view key, Timestamp timestamp, std::string_view version);
@@ -54,25 +70,29 @@ class RowCache {
 
   // Of memory for rows, an upper bound.
   size_t bytes() const { return row_bytes_ + kIndexBytes * rows_most_; }
-  // Eviction begins at the back.
-  const std::list<Row>& rows() const { return rows_; }
+  const std::vector<RowPtr>& rows() const { return rows_; }
   // Calls of Find that found a row, and that did not, while there is a cache at all.
   uint64_t hits() const { return hits_; }
   uint64_t misses() const { return misses_; }
 
  private:
-  using Position = std::list<Row>::iterator;
-  // By key; the index holds positions alone.
+  // Equal to no row: the comparison only prefetches the candidate.
+  struct Probe {
+    std::string_view key;
+  };
+  // By key; the index holds only pointers.
   // NOLINTBEGIN(readability-identifier-naming): what a container asks for, to look up by a view.
   struct Hash {
     using is_transparent = void;
     size_t operator()(std::string_view key) const;
-    size_t operator()(Position row) const { return (*this)(row->key); }
+    size_t operator()(const Row* row) const { return (*this)(row->key()); }
+    size_t operator()(Probe probe) const { return (*this)(probe.key); }
   };
   struct Equal {
     using is_transparent = void;
     static std::string_view KeyOf(std::string_view key) { return key; }
-    static std::string_view KeyOf(Position row) { return row->key; }
+    static std::string_view KeyOf(const Row* row) { return row->key(); }
+    bool operator()(Row* row, Probe) const;
     template <class A, class B>
     bool operator()(const A& a, const B& b) const {
       return KeyOf(a) == KeyOf(b);
@@ -82,22 +102,23 @@ class RowCache {
 
   // Of the index, for each row there ever was at once: a slot of 8 bytes and one of control, in a
   // table that doubles from 25/32 full on and never shrinks. Counted so, not as it is, since how
-  // soon it doubles depends on the hashes, which differ from process to process.
-  static constexpr size_t kIndexBytes = 24;
-  static size_t Cost(const Row& row);
+  // soon it doubles depends on the hashes, which differ from process to process. A slot
+  // of rows_, which doubles too, takes up to 16 more.
+  static constexpr size_t kIndexBytes = 40;
 
   void ClearRows();
-  void Erase(Position row);
+  void Erase(Row* row);
   void Evict();
   // Whether one more row of so many bytes fits now.
-  bool MakeRoom(size_t row_bytes);
+  bool Fits(size_t row_bytes) const;
 
   EmptyRanges empty_ranges_;
   size_t bytes_max_;
   const size_t row_bytes_max_;
-  std::list<Row> rows_;
-  absl::flat_hash_set<Position, Hash, Equal> index_;
-  size_t row_bytes_ = 0;  // sum of Cost
+  std::vector<RowPtr> rows_;
+  size_t hand_ = 0;  // the next candidate for eviction
+  absl::flat_hash_set<Row*, Hash, Equal> index_;
+  size_t row_bytes_ = 0;  // of all rows
   size_t rows_most_ = 0;  // since it was empty and the index without memory
   uint64_t hits_ = 0;
   uint64_t misses_ = 0;

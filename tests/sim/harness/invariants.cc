@@ -58,18 +58,18 @@ Index DurableIndexOf(const storage::MemoryEngine& engine) {
 
 void CheckRow(const SimStore& store, const shard::DataGroup& group,
               const storage::MemoryEngine& engine, const storage::RowCache::Row& row) {
-  auto newest = NewestOf(engine, row.key);
+  auto newest = NewestOf(engine, std::string(row.key()));
   if (!newest.has_value()) return;
-  auto version = storage::DecodeVersion(row.bytes);
+  auto version = storage::DecodeVersion(row.bytes());
   Timestamp safe_point = group.meta().safe_point;
   bool removed = *newest == engine.contents().end() && version.has_value() &&
                  row.timestamp <= safe_point && storage::IsDead(*version, safe_point);
   bool same = *newest != engine.contents().end() &&
               storage::TimestampOf((*newest)->first) == row.timestamp &&
-              (*newest)->second == row.bytes;
+              (*newest)->second == row.bytes();
   KVD_CHECK_MSG(removed || same,
                 absl::StrCat("the row cache of store ", store.id().value(), " has key ",
-                             Printable(row.key), " as of ", row.timestamp.value(),
+                             Printable(row.key()), " as of ", row.timestamp.value(),
                              ", which is not the newest that the engine has"));
 }
 
@@ -112,8 +112,8 @@ void Invariants::CheckRows(SimStore& store) {
   std::pair<uint64_t, Index> position(store.starts(), group.meta().applied.index);
   if (rows_checked_[store.id()] == position) return;
   rows_checked_[store.id()] = position;
-  for (const storage::RowCache::Row& row : group.row_cache().rows()) {
-    CheckRow(store, group, store.engine(), row);
+  for (const storage::RowCache::RowPtr& row : group.row_cache().rows()) {
+    CheckRow(store, group, store.engine(), *row);
   }
   std::string key = absl::StrCat(read_random_.Chance(0.15) ? "n" : "k", read_random_.Below(5));
   Timestamp at = group.meta().clock;
