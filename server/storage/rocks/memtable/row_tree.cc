@@ -4,6 +4,7 @@
 #include <new>
 #include <thread>
 
+#include "proto/util/prefetch.h"
 #include "server/storage/rocks/memtable/row_tree_node.h"
 
 namespace kvd::storage {
@@ -78,7 +79,7 @@ RowTree::Position RowTree::At(const Node* leaf, uint32_t slot, uint64_t version)
   if (leaf == nullptr || leaf->count.Get() == 0) return Position{nullptr, nullptr, 0, version};
   // Most of what an iteration costs is the wait for rows from memory: the next one is on its way
   // already.
-  if (slot + 1 < kSlots) __builtin_prefetch(leaf->rows[slot + 1].Get());
+  if (slot + 1 < kSlots) PrefetchBytes(leaf->rows[slot + 1].Get(), 256);
   return Position{leaf->rows[slot].Get(), leaf, slot, version};
 }
 

@@ -4,6 +4,7 @@
 #include <type_traits>
 
 #include "proto/util/check.h"
+#include "proto/util/prefetch.h"
 #include "server/storage/rocks/memtable/row_tree.h"
 #include "server/storage/rocks/memtable/row_tree_node.h"
 
@@ -72,6 +73,8 @@ void RowTree::SetLeast(Inner& inner, Row row) {
 void RowTree::Split(Inner& parent, uint32_t slot, const Target& target) {
   Node& left = *parent.children[slot].Get();
   uint32_t count = left.count.Get();
+  // SetPrefix reads all keys.
+  for (uint32_t i = 0; i < count; ++i) __builtin_prefetch(left.rows[i].Get());
   bool grows = !left.next.Get() && compare_(left.rows[count - 1].Get(), target.key()) < 0;
   uint32_t keep = grows ? count - 1 : count / 2;
   Node& right = left.is_inner ? *static_cast<Node*>(New<Inner>()) : *New<Node>();
@@ -128,6 +131,7 @@ RowTree::Node* RowTree::DescendFor(Row row, const Target& target) {
     uint32_t less = CountLess(inner, target);
     if (less == 0) SetLeast(inner, row);
     uint32_t slot = std::max(less, 1U) - 1;
+    PrefetchBytes(inner.children[slot].Get(), sizeof(Node));
     if (inner.children[slot].Get()->count.Get() == kSlots) {
       Split(inner, slot, target);
       if (compare_(inner.rows[slot + 1].Get(), target.key()) < 0) ++slot;
@@ -143,7 +147,8 @@ void RowTree::Insert(Row row) {
   version_.store(version + 1, std::memory_order_release);
   bool follows = in_run_ && FollowsLast(target);
   Node* leaf = follows ? last_leaf_ : DescendFor(row, target);
-  FitPrefix(*leaf, target.user_key());
+  // FitPrefix reads a row, which is usually a cache miss.
+  if (target.OrderBeside(*leaf, leaf->prefix_bytes.Get()) != 0) FitPrefix(*leaf, target.user_key());
   uint32_t slot = follows ? last_slot_ + 1 : CountLess(*leaf, target);
   Place(*leaf, slot, row, nullptr);
   in_run_ = slot > 0 && leaf->rows[slot - 1].Get() == last_row_;
