@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "absl/container/inlined_vector.h"
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
 #include "proto/util/check.h"
@@ -380,7 +381,7 @@ size_t Host::pending_proposals(GroupId id) const {
 
 uint64_t Host::MedianWallMillis(GroupId id) const {
   const Group* group = Find(id);
-  std::vector<uint64_t> walls = {loop_->WallMillis()};
+  absl::InlinedVector<uint64_t, 7> walls = {loop_->WallMillis()};
   if (group != nullptr) {
     auto now = loop_->Now();
     for (const Member& m : group->core->configuration().voters) {

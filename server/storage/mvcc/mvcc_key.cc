@@ -88,6 +88,7 @@ void AssignVersionKey(GroupId group, std::string_view user_key, Timestamp timest
                       std::string* out) {
   KVD_CHECK(group.value() <= kGroupIdMax);
   out->clear();
+  out->reserve(kSpacePrefixBytes + user_key.size() + 2 + kTimestampBytes);
   Writer writer(out);
   writer.Fixed32(static_cast<uint32_t>(group.value()));
   writer.Byte(static_cast<uint8_t>(Space::kVersions));
