@@ -170,7 +170,8 @@ kvd_folder(daemon/config
 kvd_folder(daemon/identity DEPS kvd_raft_log_rocks kvd_raft_transport_grpc kvd_server_daemon_config kvd_server_datadir)
 
 # The databases: opening, free space, checks and rebuilding.
-kvd_folder(daemon/disk DEPS kvd_server_daemon_identity kvd_server_storage_rocks)
+kvd_folder(daemon/disk DEPS kvd_server_daemon_identity kvd_server_storage_rocks
+  PRIVATE_DEPS kvd_server_storage_rocks_memtable)
 
 # Runs the attempts of jobs outside the store's loop.
 kvd_folder(daemon/job_host DEPS kvd_mapreduce_runner kvd_server_node PRIVATE_DEPS kvd_mapreduce_tables)

@@ -54,6 +54,8 @@ rocksdb::Options LogOptions(const std::string& directory, rocksdb::Env* env,
   // Most of the log is forgotten before it is flushed, and recent entries are in the host's memory.
   options.write_buffer_size = StaggeredBufferBytes(kLogBufferBytes);
   options.max_write_buffer_number = 3;
+  options.allow_concurrent_memtable_write = false;  // there is one writer
+  if (room.memtables != nullptr) options.memtable_factory = room.memtables;
   // Small files, so that many hold nothing but what was cut off.
   options.target_file_size_base = kLogBufferBytes;
   // And none that hold one group's entries beside another's, which are not cut off.

@@ -23,6 +23,7 @@ namespace rocksdb {
 class DB;
 class Env;
 class EventListener;
+class MemTableRepFactory;
 class SstFileManager;
 class WriteBatch;
 }  // namespace rocksdb
@@ -45,6 +46,8 @@ struct LogRoom {
   std::shared_ptr<rocksdb::EventListener> listener;
   // Flushed files may take so much of the disk while they wait for spare time (spare_time.h).
   uint64_t uncompacted_bytes = 0;
+  // Replaces RocksDB's skip list.
+  std::shared_ptr<rocksdb::MemTableRepFactory> memtables;
 };
 
 struct LogStoreStats {

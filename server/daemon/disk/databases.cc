@@ -11,6 +11,7 @@
 #include "server/daemon/identity/ending.h"
 #include "server/group/state/group_meta.h"
 #include "server/storage/layers/layered_engine.h"
+#include "server/storage/rocks/memtable/tree_memtable.h"
 #include "shardctrler/state/types.h"
 
 namespace kvd::server {
@@ -95,9 +96,10 @@ absl::Status Databases::OpenLog() {
   // A store that bootstraps writes PEERS, with itself as the only voter, before it serves anybody.
   bool member = identity.state == StoreIdentity::State::kReady ||
                 (identity.state == StoreIdentity::State::kBootstrapping && files_->peers());
-  auto log = raft::RocksLogStore::Open(
-      files_->directory().raft_path(), Die,
-      {compactions_.file_manager(), compactions_.listener(), marks_.low_water_bytes / 4});
+  auto log =
+      raft::RocksLogStore::Open(files_->directory().raft_path(), Die,
+                                {compactions_.file_manager(), compactions_.listener(),
+                                 marks_.low_water_bytes / 4, storage::NewTreeMemtableFactory()});
   std::string why;
   if (!log.ok()) {
     if (!member || !absl::IsDataLoss(log.status())) return log.status();
