@@ -18,6 +18,16 @@ constexpr std::clock_t kIdleCpuTimeMax = CLOCKS_PER_SEC / 20;  // in a second
 constexpr int kIdleSecondsMin = 5;
 constexpr uint64_t kRewrittenBytesMin = 16 << 20;
 
+// An arena returns free pages only while it is in use.
+class PurgeJob : public Job {
+ public:
+  bool Step() override {
+    // 4096 is MALLCTL_ARENAS_ALL.
+    if (mallctl != nullptr) mallctl("arena.4096.purge", nullptr, nullptr, nullptr, 0);
+    return false;
+  }
+};
+
 class ReleaseJob : public Job {
  public:
   explicit ReleaseJob(rocksdb::DB* db) : db_(db) {}
@@ -32,10 +42,7 @@ class ReleaseJob : public Job {
     left_ -= std::min(left_, kStepBytes);
     cache.SetCapacity(left_);
     cache.SetCapacity(capacity);
-    if (left_ != 0) return true;
-    // An arena returns free pages only while it is in use. 4096 is MALLCTL_ARENAS_ALL.
-    if (mallctl != nullptr) mallctl("arena.4096.purge", nullptr, nullptr, nullptr, 0);
-    return false;
+    return left_ != 0 || PurgeJob().Step();
   }
 
  private:
@@ -52,7 +59,8 @@ void CacheRelease::Watch() {
   idle_seconds_ = 0;
   uint64_t log_bytes = databases_->log()->stats().bytes;
   uint64_t written = log_bytes - log_bytes_at_release_;
-  if (written < kRewrittenBytesMin || written < databases_->engine()->DiskBytes() / 2) return;
+  if (written < kRewrittenBytesMin || written < databases_->engine()->DiskBytes() / 2)
+    return worker_->Run(std::make_unique<PurgeJob>());
   log_bytes_at_release_ = log_bytes;
   worker_->Run(std::make_unique<ReleaseJob>(databases_->engine()->db()));
 }

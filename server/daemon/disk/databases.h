@@ -40,7 +40,7 @@ class Databases {
 
   DataDisk* disk() { return &disk_; }
   const storage::DiskMarks& marks() const { return marks_; }
-  // The size of the log's write buffer during a fast load: see LargeValues.
+  // The size of the log's write buffer during a fast load: see LogBuffer.
   uint64_t large_log_buffer_bytes() const;
   // Null before they are opened.
   raft::RocksLogStore* log() const { return log_.get(); }

@@ -19,8 +19,9 @@ void DiskRoom::Start(raft::HostSet* host, const std::vector<Loop*>& readers) {
 
 void DiskRoom::Watch(uint32_t cluster_version, bool replicated) {
   cache_release_.Watch();
-  large_values_->Watch(
-      {cluster_version, replicated, guard().state() == DiskState::kOk ? BytesToSpare() : 0});
+  int64_t spare_bytes = guard().state() == DiskState::kOk ? BytesToSpare() : 0;
+  log_buffer_.Watch(replicated, spare_bytes);
+  large_values_->Watch({cluster_version, spare_bytes});
 }
 
 void DiskRoom::Stop() {

@@ -12,6 +12,7 @@
 #include "server/daemon/disk/cache_release.h"
 #include "server/daemon/disk/databases.h"
 #include "server/daemon/disk/large_values.h"
+#include "server/daemon/disk/log_buffer.h"
 #include "server/daemon/disk/reclaimer.h"
 #include "server/group/maintenance/disk_watch.h"
 #include "server/http/metrics.h"
@@ -53,6 +54,7 @@ class DiskRoom {
   Databases* const databases_;
   ThreadWorker worker_;
   CacheRelease cache_release_{&worker_, databases_};
+  LogBuffer log_buffer_{&worker_, databases_};
   std::unique_ptr<Reclaimer> reclaimer_;
   std::unique_ptr<LargeValues> large_values_;
   std::unique_ptr<shard::DiskWatch> watch_;

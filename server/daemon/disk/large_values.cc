@@ -6,11 +6,9 @@
 #include <algorithm>
 #include <chrono>
 #include <functional>
-#include <string>
 #include <utility>
 
 #include "proto/types/cluster_identity.h"
-#include "raft/rocks/buffer_size.h"
 #include "server/storage/rocks/blob_gc.h"
 
 namespace kvd::server {
@@ -20,12 +18,6 @@ constexpr Duration kBlobPassInterval = std::chrono::seconds(5);
 // Compactions that look for garbage may find none, so their average rate is limited.
 constexpr uint64_t kExaminedBytesPerSecond = 1 << 20;
 constexpr int kExaminationBackoffMax = 32;
-
-// The large log buffer is used from this rate on, and for some time afterwards.
-constexpr uint64_t kFastLogBytesPerSecond = 8 << 20;
-constexpr Duration kLargeBufferLinger = std::chrono::seconds(10);
-// The disk's floor does not cover large buffers, so they require this much spare space.
-constexpr int64_t kLargeBufferSpareBytes = int64_t{2} << 30;
 
 uint64_t LiveBlobBytes(const storage::RocksEngine& engine) {
   uint64_t files = engine.Property("rocksdb.live-blob-file-size");
@@ -49,7 +41,6 @@ LargeValues::LargeValues(Loop* loop, std::vector<Loop*> readers, Worker* worker,
 
 void LargeValues::Watch(const Conditions& now) {
   *spare_bytes_ = static_cast<uint64_t>(std::max<int64_t>(now.spare_bytes, 0));
-  SizeLogBuffer(now);
   if (now.cluster_version < kBulkClusterVersion) return;
   if (!std::exchange(enabled_, true)) {
     worker_->Run(std::make_unique<StepsJob>([engine = databases_->engine()] {
@@ -64,26 +55,6 @@ void LargeValues::Watch(const Conditions& now) {
   }
   // While space is short, the Reclaimer collects the garbage.
   if (!collecting_ && now.spare_bytes > 0 && loop_->Now() >= next_pass_) CollectGarbage();
-}
-
-// A group without other replicas truncates its log as soon as the state is flushed. If the log's
-// buffer is several times the state's, most entries are truncated before they reach an SST file.
-void LargeValues::SizeLogBuffer(const Conditions& now) {
-  uint64_t total = databases_->log()->stats().bytes;
-  if (total - std::exchange(log_bytes_, total) >= kFastLogBytesPerSecond)
-    large_buffer_until_ = loop_->Now() + kLargeBufferLinger;
-  bool large = loop_->Now() < large_buffer_until_ && !now.replicated &&
-               now.spare_bytes >= kLargeBufferSpareBytes;
-  if (std::exchange(large_buffer_, large) == large) return;
-  uint64_t bytes = large ? databases_->large_log_buffer_bytes()
-                         : raft::StaggeredBufferBytes(raft::kLogBufferBytes);
-  worker_->Run(std::make_unique<StepsJob>([db = databases_->log()->db(), bytes, large] {
-    // Either size is correct, and a failed write to the directory is reported by the log itself.
-    // A compaction then rewrites only the newest file's entries, so rarer ones write less.
-    (void)db->SetOptions({{"write_buffer_size", std::to_string(bytes)},
-                          {"level0_file_num_compaction_trigger", large ? "12" : "4"}});
-    return false;
-  }));
 }
 
 void LargeValues::CollectGarbage() {

@@ -1,6 +1,5 @@
-// The store's background work for large values: enables blob files, collects their garbage, and
-// sizes the Raft log's write buffer. See docs/internals/large-values.md. Lives on the loop; the
-// work is done on a worker.
+// The store's background work for large values: enables blob files and collects their garbage. See
+// docs/internals/large-values.md. Lives on the loop; the work is done on a worker.
 #pragma once
 
 #include <atomic>
@@ -18,7 +17,6 @@ class LargeValues {
  public:
   struct Conditions {
     uint32_t cluster_version = 0;
-    bool replicated = false;  // a group of this store has another replica
     int64_t spare_bytes = 0;  // DiskRoom::BytesToSpare
   };
 
@@ -29,7 +27,6 @@ class LargeValues {
   void Watch(const Conditions& now);
 
  private:
-  void SizeLogBuffer(const Conditions& now);
   void CollectGarbage();
   void OnCollected(uint64_t examined_bytes);
 
@@ -38,10 +35,6 @@ class LargeValues {
   Worker* const worker_;
   Databases* const databases_;
   bool enabled_ = false;
-
-  uint64_t log_bytes_ = 0;  // written up to the last Watch
-  MonotonicTime large_buffer_until_ = kLongAgo;
-  bool large_buffer_ = false;
 
   // Shared with the running pass; 0 while the disk is short of space.
   const std::shared_ptr<std::atomic<uint64_t>> spare_bytes_ =

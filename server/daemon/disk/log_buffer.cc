@@ -1,0 +1,65 @@
+#include "server/daemon/disk/log_buffer.h"
+
+#include <rocksdb/db.h>
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "raft/rocks/buffer_size.h"
+
+namespace kvd::server {
+namespace {
+
+// The large buffer is used from this rate on, and for some time afterwards.
+constexpr uint64_t kFastLogBytesPerSecond = 2 << 20;
+constexpr int kLingerSeconds = 10;
+// With larger records, the entries that a group retains for followers would fill the buffer.
+constexpr uint64_t kReplicatedRecordBytesMax = 1 << 10;
+// The disk's floor does not cover large buffers, so they require this much spare space.
+constexpr int64_t kLargeBufferSpareBytes = int64_t{2} << 30;
+
+// Either size is correct, and a failed write to the directory is reported by the log itself.
+class ResizeJob : public Job {
+ public:
+  ResizeJob(rocksdb::DB* db, uint64_t bytes, bool large) : db_(db), bytes_(bytes), large_(large) {}
+
+  bool Step() override {
+    // A compaction then rewrites only the newest file's entries, so rarer ones write less.
+    (void)db_->SetOptions({{"write_buffer_size", std::to_string(bytes_)},
+                           {"level0_file_num_compaction_trigger", large_ ? "12" : "4"}});
+    if (large_) return false;
+    // An idle store would keep the large buffer until its next write.
+    rocksdb::FlushOptions options;
+    options.wait = false;
+    options.allow_write_stall = true;
+    (void)db_->Flush(options);
+    return false;
+  }
+
+ private:
+  rocksdb::DB* const db_;
+  const uint64_t bytes_;
+  const bool large_;
+};
+
+}  // namespace
+
+void LogBuffer::Watch(bool replicated, int64_t spare_bytes) {
+  raft::RocksLogStore* log = databases_->log();
+  uint64_t bytes = log->stats().bytes - bytes_;
+  uint64_t records = log->LogCount() - records_;
+  bytes_ += bytes;
+  records_ += records;
+  bool useful = bytes >= kFastLogBytesPerSecond &&
+                (!replicated || bytes <= records * kReplicatedRecordBytesMax);
+  seconds_left_ = useful ? kLingerSeconds : std::max(seconds_left_ - 1, 0);
+  bool large = seconds_left_ > 0 && spare_bytes >= kLargeBufferSpareBytes;
+  if (std::exchange(large_, large) == large) return;
+  uint64_t size = large ? databases_->large_log_buffer_bytes() : raft::kLogBufferBytes;
+  if (replicated) size = raft::StaggeredBufferBytes(size);
+  worker_->Run(std::make_unique<ResizeJob>(log->db(), size, large));
+}
+
+}  // namespace kvd::server
