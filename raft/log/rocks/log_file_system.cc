@@ -3,6 +3,7 @@
 #include <rocksdb/env.h>
 #include <rocksdb/file_system.h>
 
+#include "raft/log/rocks/prewritten_wal.h"
 #include "raft/rocks/encrypted_files.h"
 #include "raft/rocks/record_type_guard.h"
 #include "raft/rocks/table_files.h"
@@ -21,6 +22,14 @@ class LogFileSystem : public rocksdb::FileSystemWrapper {
     rocksdb::FileOptions optimized = target()->OptimizeForLogWrite(file_options, db_options);
     optimized.fallocate_with_keep_size = false;
     return optimized;
+  }
+
+  rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
+                                    std::unique_ptr<rocksdb::FSWritableFile>* file,
+                                    rocksdb::IODebugContext* debug) override {
+    rocksdb::IOStatus status = target()->NewWritableFile(path, options, file, debug);
+    if (status.ok() && path.ends_with(".log")) *file = Prewrite(std::move(*file), path);
+    return status;
   }
 };
 
