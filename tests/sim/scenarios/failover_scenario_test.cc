@@ -67,6 +67,23 @@ TEST_P(FailoverScenario, FollowerServesAGet) {
   EXPECT_EQ(response.get().header().store_id(), follower_);
 }
 
+TEST_P(FailoverScenario, GetsUnderAReadLeaseSeeEachPut) {
+  service::RequestItem get;
+  get.mutable_get()->set_key("k");
+  const raft::Core& core = Host(follower_).core(kData);
+  int leases = 0;
+  for (int put = 0; put < 10; ++put) {
+    std::string value = std::to_string(put);
+    ASSERT_TRUE(world_.asker().Put("k", value).ok());
+    for (int i = 0; i < 20; ++i) {
+      EXPECT_EQ(AskOnce(follower_, get).get().version().value(), value);
+      leases += core.HoldsReadLease(world_.store(follower_).process().loop->Now()) ? 1 : 0;
+      if (i < 19) world_.Elapse(milliseconds(2));
+    }
+  }
+  EXPECT_GT(leases, 0);
+}
+
 TEST_P(FailoverScenario, RoundTripOf300MsCausesNoElectionAndKeepsTheLease) {
   Term term = Host(leader_).core(kData).term();
   world_.network().faults.delay_min = milliseconds(145);
