@@ -1,5 +1,7 @@
 find_path(KVD_XXHASH_INCLUDE xxhash.h REQUIRED)
 find_path(KVD_SIMDJSON_INCLUDE simdjson.h REQUIRED)
+find_path(KVD_PG_QUERY_INCLUDE pg_query.h REQUIRED)
+find_library(KVD_PG_QUERY pg_query REQUIRED)
 find_library(KVD_LZ4 lz4 REQUIRED)
 find_library(KVD_RE2 re2 REQUIRED)
 find_library(KVD_SIMDJSON simdjson REQUIRED)
@@ -21,6 +23,15 @@ kvd_folder(dataflow
 # Parsers of parameters, fields, JSON and words.
 kvd_folder(functions/parsing DEPS kvd_mapreduce_interface PRIVATE_DEPS kvd_proto_util ${KVD_SIMDJSON})
 
+# SQL's types, with their text forms, order and arithmetic.
+kvd_folder(sql/values DEPS absl::time PRIVATE_DEPS kvd_boost kvd_proto_util ${KVD_SIMDJSON})
+
+# SQL's scalar functions, operators and casts.
+kvd_folder(sql/functions DEPS kvd_mapreduce_sql_values PRIVATE_DEPS kvd_proto_util ${KVD_RE2})
+
+# Typed expressions, and their evaluation over batches of rows.
+kvd_folder(sql/expression DEPS kvd_mapreduce_sql_functions PRIVATE_DEPS kvd_proto_util)
+
 # The syntax of queries. kvctl takes the names of a result's columns from it.
 kvd_folder(functions/query/syntax DEPS absl::statusor PRIVATE_DEPS kvd_proto_util)
 
@@ -40,6 +51,27 @@ kvd_folder(coordinator/state DEPS kvd_proto_types)
 
 # Schedules tasks, on the leader and on each store. No gRPC, files or threads.
 kvd_folder(coordinator DEPS kvd_mapreduce_coordinator_state kvd_raft_runtime PRIVATE_DEPS kvd_mapreduce_interface)
+
+# PostgreSQL's parser, and access to its syntax tree.
+kvd_folder(sql/parser DEPS absl::statusor PRIVATE_DEPS kvd_proto_util ${KVD_PG_QUERY} ${KVD_SIMDJSON})
+
+# The operators of a compiled query, and their encoding.
+kvd_folder(sql/program DEPS kvd_mapreduce_sql_expression kvd_proto_util absl::statusor)
+
+# The relational operators of a query before it is planned.
+kvd_folder(sql/logical DEPS kvd_mapreduce_sql_program kvd_proto_types)
+
+# Resolves the names and types of a statement.
+kvd_folder(sql/binder DEPS kvd_mapreduce_sql_logical kvd_mapreduce_sql_parser kvd_mapreduce_coordinator_state)
+
+# Orders joins, and divides a query into stages.
+kvd_folder(sql/planner DEPS kvd_mapreduce_sql_logical kvd_mapreduce_coordinator_state)
+
+# From the text of a statement to the stages of a job.
+kvd_folder(sql DEPS kvd_mapreduce_coordinator_state PRIVATE_DEPS kvd_mapreduce_sql_binder kvd_mapreduce_sql_planner)
+
+# Runs the tasks of a compiled query.
+kvd_folder(sql/executor DEPS kvd_mapreduce_dataflow PRIVATE_DEPS kvd_mapreduce_sql_program absl::flat_hash_map)
 
 # Table descriptors of a job's input and output. Pure.
 kvd_folder(tables

@@ -23,6 +23,7 @@ namespace kvd {
 //  10  leases that are shorter than the election timeout, follower reads; large transactions, jobs
 //      in Python
 //  11  named etcd keyspaces, the index of etcd's keys, user names with any characters
+//  12  SQL queries: jobs with a graph of stages
 inline constexpr uint32_t kFirstClusterVersion = 1;
 inline constexpr uint32_t kAccessClusterVersion = 6;
 inline constexpr uint32_t kEtcdClusterVersion = 7;
@@ -32,7 +33,8 @@ inline constexpr uint32_t kShortLeaseClusterVersion = 10;
 inline constexpr uint32_t kLargeBatchClusterVersion = 10;
 inline constexpr uint32_t kPythonJobClusterVersion = 10;
 inline constexpr uint32_t kKeyspacesClusterVersion = 11;
-inline constexpr uint32_t kProgramClusterVersion = 11;
+inline constexpr uint32_t kSqlClusterVersion = 12;
+inline constexpr uint32_t kProgramClusterVersion = 12;
 
 struct ClusterIdentity {
   uint32_t version = kFirstClusterVersion;  // in force

@@ -31,10 +31,21 @@ struct TableLayout {
   bool operator==(const TableLayout&) const = default;
 };
 
+// The SQL type of a column of CSV, or of a top-level field of JSON.
+struct ColumnType {
+  std::string name;
+  std::string type;       // see sql::TypeName
+  bool declared = false;  // set by a user or a query; an import never changes it
+
+  bool operator==(const ColumnType&) const = default;
+};
+
 struct TableDescriptor {
   TableLayout layout;
   // Imports and restores that have begun to replace the rows and have not finished.
   std::set<std::string> pending;
+  // In the order of the columns. Empty: unknown, as for a table that an earlier version imported.
+  std::vector<ColumnType> types = {};
 
   bool operator==(const TableDescriptor&) const = default;
 };
@@ -54,6 +65,9 @@ struct TablePart {
 std::string EncodeDescriptor(const TableDescriptor& descriptor);
 // A malformed value gives a descriptor that CheckValid refuses, and that encodes to the same bytes.
 TableDescriptor DecodeDescriptor(std::string_view value);
+std::string EncodeTypes(const std::vector<ColumnType>& types);
+// Empty if the value is malformed.
+std::vector<ColumnType> DecodeTypes(std::string_view value);
 // For messages: CSV with the columns "a,b".
 std::string Describe(const TableLayout& layout);
 

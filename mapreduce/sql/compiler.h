@@ -1,0 +1,65 @@
+// Compiles an SQL statement to the stages of a job. Pure and thread-safe; the time is bounded by the
+// limits of a query. All errors are INVALID_ARGUMENT, with the position in the text.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "mapreduce/coordinator/state/graph.h"
+#include "proto/types/table_descriptor.h"
+
+namespace kvd::sql {
+
+// The properties of a statement that follow from its text alone.
+struct Statement {
+  enum class Kind { kSelect, kCreateTable, kCreateView };
+  Kind kind = Kind::kSelect;
+  bool explain = false;
+  // The prefixes that it reads, in key order. None begins with another; there may be none.
+  std::vector<std::string> inputs;
+  std::string output;  // the prefix of the table or view that it creates
+};
+
+absl::StatusOr<Statement> Analyze(const jobs::Query& query);
+
+struct Environment {
+  // Those of Statement::inputs, in key order, with TablePart::has_rows determined. Parts that have
+  // neither a descriptor nor rows may be omitted.
+  std::vector<TablePart> parts;
+  int64_t now = 0;  // the job's timestamp, in microseconds since 1970
+  // A prefix without descriptor and keys is an empty table, instead of an error.
+  bool allow_missing = false;
+};
+
+struct ScanSize {
+  uint64_t bytes = 0;
+  uint32_t splits = 1;
+};
+
+struct CompiledQuery {
+  jobs::Graph graph;
+  // For each stage that scans, in their order: its index in BoundQuery::scans().
+  std::vector<uint32_t> scans;
+  std::vector<std::string> explanation;  // the lines of EXPLAIN
+};
+
+// A statement whose names and types are resolved.
+class BoundQuery {
+ public:
+  static absl::StatusOr<std::shared_ptr<const BoundQuery>> Bind(const jobs::Query& query,
+                                                                const Environment& environment);
+  virtual ~BoundQuery() = default;
+
+  // The distinct ranges that it reads. None is empty; they may overlap, and there may be none.
+  virtual const std::vector<KeyRange>& scans() const = 0;
+  // Whether a scan is only aggregated, so that fewer and larger splits shuffle less.
+  virtual bool aggregates() const = 0;
+  // `sizes`: one for each of scans(). `memory_bytes`: the limit of a task.
+  virtual absl::StatusOr<CompiledQuery> Compile(const std::vector<ScanSize>& sizes,
+                                                uint64_t memory_bytes) const = 0;
+};
+
+}  // namespace kvd::sql
