@@ -46,6 +46,8 @@ struct Expression {
   const Function* function = nullptr;
   Value value;  // kConstant, with its bytes in `bytes`
   std::string bytes;
+  // The size of the tree, without the constants of kInList. Saturates.
+  uint32_t nodes = 1;
 };
 
 ExpressionPtr MakeConstant(Type type, const Value& value);
@@ -55,5 +57,7 @@ ExpressionPtr MakeCall(const Function* function, Expressions arguments);
 ExpressionPtr MakeCompare(uint32_t outcomes, ExpressionPtr left, ExpressionPtr right);
 // For the kinds from kAnd on.
 ExpressionPtr MakeOperation(Expression::Kind kind, Expressions arguments);
+// A copy of `expression` with other arguments of the same types.
+ExpressionPtr WithArguments(const Expression& expression, Expressions arguments);
 
 }  // namespace kvd::sql
