@@ -1,0 +1,64 @@
+// Collects the aggregates of one SELECT, and reduces them to the accumulators and ordered
+// aggregates that a stage can compute.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "mapreduce/sql/binder/typing.h"
+#include "mapreduce/sql/logical/relation.h"
+
+namespace kvd::sql {
+
+struct AggregateCall {
+  std::string name;
+  Expressions arguments;
+  std::vector<SortKey> order;
+  ExpressionPtr filter;  // may be null
+  bool star = false;
+  bool distinct = false;
+  bool within_group = false;
+};
+
+bool IsAggregate(const std::string& name);
+
+class Aggregates {
+ public:
+  // All outlive it.
+  Aggregates(Typing* typing, ColumnCatalog* catalog, Diagnostics* diagnostics)
+      : typing_(*typing), catalog_(*catalog), diagnostics_(*diagnostics) {}
+
+  // Returns the call's result, in terms of the columns that Group yields.
+  ExpressionPtr Add(const Syntax& at, AggregateCall call);
+  bool empty() const { return accumulated_.empty() && ordered_.empty(); }
+  // Whether the column is 0, rather than NULL, for no rows.
+  bool IsCount(uint32_t column) const { return counts_.contains(column); }
+
+  // Groups `input`, and replaces each key by the column that has its value. The last call.
+  RelationPtr Group(RelationPtr input, Expressions* keys);
+
+ private:
+  ExpressionPtr AddUnary(const Syntax& at, const AggregateCall& call, const ExpressionPtr& value);
+  ExpressionPtr AddSum(const Syntax& at, const AggregateCall& call, const ExpressionPtr& value);
+  ExpressionPtr AddVariance(const Syntax& at, const std::string& name, const ExpressionPtr& value);
+  ExpressionPtr AddPercentile(const Syntax& at, const AggregateCall& call);
+  ExpressionPtr AddStringAgg(const Syntax& at, AggregateCall call);
+  ExpressionPtr AddCount(const ExpressionPtr& value, bool distinct);
+  ExpressionPtr Filtered(const Syntax& at, const AggregateCall& call, const ExpressionPtr& value);
+  ExpressionPtr Mismatch(const Syntax& at, const AggregateCall& call);
+  // Returns the accumulator's index.
+  uint32_t Accumulate(Accumulator::Kind kind, const ExpressionPtr& argument);
+  ExpressionPtr Accumulated(Accumulator::Kind kind, const ExpressionPtr& argument);
+  ExpressionPtr AddOrdered(OrderedAggregate aggregate, const std::string& name, Type type);
+
+  Typing& typing_;
+  ColumnCatalog& catalog_;
+  Diagnostics& diagnostics_;
+  Aggregation aggregation_;
+  // The columns of the accumulators, and of the ordered aggregates.
+  std::vector<uint32_t> accumulated_;
+  std::vector<uint32_t> ordered_;
+  ColumnSet counts_;
+};
+
+}  // namespace kvd::sql

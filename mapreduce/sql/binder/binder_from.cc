@@ -1,0 +1,222 @@
+// The items of FROM.
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "mapreduce/sql/binder/binder.h"
+#include "mapreduce/sql/binder/tables.h"
+#include "proto/util/bytes.h"
+
+namespace kvd::sql {
+namespace {
+
+std::string FunctionOfRange(const Syntax& range) {
+  std::vector<std::string> names = CallOf(range)["funcname"].Strings();
+  return names.empty() ? "" : names.back();
+}
+
+bool IsUnnest(const Syntax& item) {
+  std::string name = item.kind == "RangeFunction" ? FunctionOfRange(item) : "";
+  return name == "jsonb_array_elements" || name == "jsonb_array_elements_text" ||
+         name == "json_array_elements" || name == "json_array_elements_text";
+}
+
+std::string AliasOr(const Syntax& item, const std::string& name) {
+  return item["alias"] ? item["alias"]["aliasname"].text : name;
+}
+
+}  // namespace
+
+bool Binder::CountRelation(const Syntax& at) {
+  if (++relations_ > kRelationsMax) {
+    diagnostics_.Fail(at, absl::StrCat("the query has more than ", kRelationsMax, " tables and ",
+                                       "subqueries, counting a WITH query at each use"));
+  }
+  return !diagnostics_.failed();
+}
+
+Binder::From Binder::BindFromList(const Syntax& list, const Place* outer) {
+  From from;
+  for (const Syntax& item : list.children) {
+    bool first = &item == list.children.data();
+    from = first ? BindFromItem(item, outer) : Combine(std::move(from), item, outer);
+    if (diagnostics_.failed()) break;
+  }
+  return from;
+}
+
+// The cross product.
+Binder::From Binder::Combine(From left, const Syntax& item, const Place* outer) {
+  if (IsUnnest(item)) return BindUnnest(std::move(left), item, outer);
+  From right = BindFromItem(item, outer);
+  left.scope.Append(item, right.scope, diagnostics_);
+  left.relation = MakeRelation(Joined{JoinKind::kInner, left.relation, right.relation});
+  return left;
+}
+
+Binder::From Binder::BindFromItem(const Syntax& item, const Place* outer) {
+  if (item.kind == "JoinExpr") return BindJoin(item, outer);
+  if (IsUnnest(item)) return BindUnnest({}, item, outer);
+  From from;
+  std::string name;
+  if (item.kind == "RangeVar") {
+    name = item["relname"].text;
+    from = BindName(item);
+  } else if (item.kind == "RangeSubselect") {
+    if (item["lateral"].number != 0) diagnostics_.Refuse(item, "a LATERAL subquery");
+    from = BindDerived(item["subquery"], outer);
+  } else if (item.kind != "RangeFunction") {
+    diagnostics_.RefuseNode(item);
+  } else if (auto call = PrefixOfCall(item, query_, diagnostics_)) {
+    name = FunctionOfRange(item);
+    for (const Syntax& argument : CallOf(item)["args"].children) {
+      if (argument.kind == "ParamRef") BindParameter(argument);
+    }
+    from = BindTable(item, call->prefix, call->pairs);
+  } else {
+    diagnostics_.Refuse(item, absl::StrCat("function ", FunctionOfRange(item), " in FROM"));
+  }
+  Rename(item, AliasOr(item, name), item["alias"]["colnames"], &from.scope);
+  return from;
+}
+
+void Binder::Rename(const Syntax& at, const std::string& table, const Syntax& names, Scope* scope) {
+  if (at["ordinality"] || at["is_rowsfrom"] || at["coldeflist"])
+    diagnostics_.Refuse(at, "WITH ORDINALITY, ROWS FROM or a column definition list");
+  std::vector<std::string> aliases = names.Strings();
+  size_t next = 0;
+  for (ScopeColumn& column : scope->columns) {
+    column.table = table;
+    if (!column.hidden && next < aliases.size()) column.name = aliases[next++];
+  }
+  if (next == aliases.size()) return;
+  diagnostics_.Fail(at, absl::StrCat("table ", Quoted(table), " has ", next, " columns, but ",
+                                     aliases.size(), " names are specified"));
+}
+
+Binder::From Binder::BindName(const Syntax& name) {
+  auto found = std::find_if(common_tables_.rbegin(), common_tables_.rend(), [&](const auto& table) {
+    return !name["schemaname"] && (*table.definition)["ctename"].text == name["relname"].text;
+  });
+  if (found == common_tables_.rend())
+    return BindTable(name, PrefixOfName(name, diagnostics_), /*pairs=*/false);
+  CommonTable table = *found;
+  std::vector<CommonTable> all = common_tables_;
+  common_tables_.resize(table.visible);
+  From from = BindDerived((*table.definition)["ctequery"], nullptr);
+  common_tables_ = std::move(all);
+  Rename(*table.definition, name["relname"].text, (*table.definition)["aliascolnames"],
+         &from.scope);
+  return from;
+}
+
+Binder::From Binder::BindTable(const Syntax& at, const std::string& prefix, bool pairs) {
+  if (++tables_ > 1 && options_.continuous)
+    diagnostics_.Refuse(at, "a materialized view that reads several tables", "use CREATE TABLE AS");
+  absl::StatusOr<ScanSource> source = pairs ? PairsSource() : TableSource(prefix, parts_);
+  if (absl::IsNotFound(source.status()) && options_.allow_missing) source = PairsSource();
+  if (absl::IsNotFound(source.status())) {
+    diagnostics_.Fail(at,
+                      absl::StrCat("table ", Quoted(at["relname"] ? at["relname"].text : prefix),
+                                   " does not exist: no key begins with ", Printable(prefix),
+                                   "; kvctl table list shows the tables"));
+  } else if (!source.ok()) {
+    diagnostics_.Fail(at, FromAbsl(source.status().message()));
+  }
+  if (!CountRelation(at)) return {};
+  size_t visible = source->columns.size();
+  source->columns.push_back({"_key", Type::kText, ScanColumn::Origin::kKey});
+  source->columns.push_back({"_value", Type::kText, ScanColumn::Origin::kValue});
+  From from;
+  auto first = static_cast<uint32_t>(catalog_.types.size());
+  for (const ScanColumn& column : source->columns) {
+    bool hidden = from.scope.columns.size() >= visible;
+    from.scope.columns.push_back(
+        {"", column.name, catalog_.Reference(catalog_.Add(column.name, column.type)), hidden});
+  }
+  from.relation = MakeRelation(TableScan{prefix, *std::move(source), first});
+  return from;
+}
+
+Binder::From Binder::BindDerived(const Syntax& select, const Place* outer) {
+  Selected selected = BindSelect(select, outer, Use::kRows);
+  From from{selected.relation};
+  // Each column gets its own reference, by which BindTargets finds its name.
+  for (size_t i = 0; i < selected.values.size(); ++i)
+    from.scope.columns.push_back(
+        {"", selected.names[i], catalog_.Reference(selected.values[i]->number)});
+  return from;
+}
+
+Binder::From Binder::BindUnnest(From left, const Syntax& range, const Place* outer) {
+  const Syntax& call = CallOf(range);
+  std::string function = FunctionOfRange(range);
+  Expressions arguments = BindList(call["args"], {&left.scope, outer, "FROM"});
+  if (arguments.size() != 1) diagnostics_.Fail(call, function + " takes one argument");
+  if (!CountRelation(call)) return left;
+  UnnestStep step{typing_.Convert(call, arguments[0], Type::kJson, function),
+                  function.ends_with("_text")};
+  std::string table = AliasOr(range, function);
+  uint32_t column = catalog_.Add(table, step.as_text ? Type::kText : Type::kJson);
+  ExpressionPtr element = catalog_.Reference(column);
+  Scope scope{{{"", "value", element}, {"", table, element, /*hidden=*/true}}};
+  Rename(range, table, range["alias"]["colnames"], &scope);
+  left.scope.Append(range, scope, diagnostics_);
+  left.relation = MakeRelation(Unnesting{left.relation, std::move(step), column});
+  return left;
+}
+
+// Returns the conditions. The merged columns come first, and have the values of the outer side.
+Expressions Binder::BindUsing(const Syntax& join, From* left, From* right) {
+  Expressions conditions;
+  std::vector<ScopeColumn> merged;
+  for (const std::string& name : join["usingClause"].Strings()) {
+    Expressions sides;
+    for (From* side : {left, right}) {
+      ExpressionPtr value = side->scope.Find(join["rarg"], "", name, diagnostics_);
+      if (value == nullptr) value = diagnostics_.Fail(join["rarg"], side->scope.Missing("", name));
+      for (ScopeColumn& column : side->scope.columns) column.merged |= column.value == value;
+      sides.push_back(std::move(value));
+    }
+    sides = typing_.Unify(join["rarg"], std::move(sides), "JOIN/USING");
+    conditions.push_back(typing_.Compare(join["rarg"], kEqual, sides[0], sides[1]));
+    merged.push_back({"", name, sides[join["jointype"].text == "JOIN_RIGHT" ? 1 : 0]});
+  }
+  left->scope.columns.insert(left->scope.columns.begin(), merged.begin(), merged.end());
+  return conditions;
+}
+
+Binder::From Binder::BindJoin(const Syntax& join, const Place* outer) {
+  const std::string& type = join["jointype"].text;
+  const Syntax& item = join["rarg"];
+  bool inner = type == "JOIN_INNER";
+  if (type == "JOIN_FULL") diagnostics_.Refuse(item, "FULL JOIN");
+  if (join["isNatural"]) diagnostics_.Refuse(item, "NATURAL JOIN", "use USING");
+  if (join["alias"] || join["join_using_alias"]) diagnostics_.Refuse(item, "an alias of a join");
+  if (IsUnnest(item) && (!inner || join["usingClause"]))
+    diagnostics_.Refuse(item, "an outer join or USING with " + FunctionOfRange(item));
+  From left = BindFromItem(join["larg"], outer);
+  PendingJoins subqueries;
+  auto bind_on = [&] {
+    if (!join["quals"]) return Expressions();
+    Place place{&left.scope, outer, inner ? "ON" : "the condition of an outer join",
+                inner ? &subqueries : nullptr};
+    return Conjuncts(BindCondition(join["quals"], place, "JOIN/ON"));
+  };
+  if (inner && !join["usingClause"]) {
+    left = Combine(std::move(left), item, outer);
+    Expressions conditions = bind_on();
+    left.relation = MakeRelation(Selection{Attach(left.relation, subqueries), conditions});
+    return left;
+  }
+  From right = BindFromItem(item, outer);
+  Joined joined{inner ? JoinKind::kInner : JoinKind::kLeft, left.relation, right.relation,
+                BindUsing(join, &left, &right)};
+  left.scope.Append(item, right.scope, diagnostics_);
+  if (join["quals"]) joined.conditions = bind_on();
+  if (type == "JOIN_RIGHT") std::swap(joined.left, joined.right);
+  left.relation = MakeRelation(std::move(joined));
+  return left;
+}
+
+}  // namespace kvd::sql

@@ -1,0 +1,184 @@
+#include "mapreduce/sql/binder/tables.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "proto/util/bytes.h"
+
+namespace kvd::sql {
+namespace {
+
+class PrefixFinder {
+ public:
+  PrefixFinder(const jobs::Query& query, Diagnostics& diagnostics)
+      : query_(query), diagnostics_(diagnostics) {}
+
+  void Visit(const Syntax& node) {
+    size_t outer = common_tables_.size();
+    const Syntax& with = node["withClause"];
+    for (const Syntax& table : with["ctes"].children) {
+      Visit(table);
+      common_tables_.push_back(table["ctename"].text);
+    }
+    if (node.kind == "RangeVar" && !IsCommonTable(node)) {
+      prefixes_.insert(PrefixOfName(node, diagnostics_));
+    } else if (node.kind == "RangeFunction") {
+      if (auto call = PrefixOfCall(node, query_, diagnostics_)) prefixes_.insert(call->prefix);
+    }
+    for (const Syntax& child : node.children) {
+      if (&child != &with) Visit(child);
+    }
+    common_tables_.resize(outer);
+  }
+  std::set<std::string> Take() { return std::move(prefixes_); }
+
+ private:
+  bool IsCommonTable(const Syntax& name) const {
+    return !name["schemaname"] &&
+           std::count(common_tables_.begin(), common_tables_.end(), name["relname"].text) != 0;
+  }
+
+  const jobs::Query& query_;
+  Diagnostics& diagnostics_;
+  std::vector<std::string> common_tables_;
+  std::set<std::string> prefixes_;
+};
+
+// A column without any value has no type yet.
+std::vector<ScanColumn> ColumnsOf(const TableDescriptor& descriptor) {
+  std::vector<ScanColumn> columns;
+  bool is_json = descriptor.layout.format == "json";
+  if (is_json && descriptor.types.empty()) return {{"value", Type::kJson}};
+  if (!is_json) {
+    for (const std::string& name : descriptor.layout.columns) columns.push_back({name});
+  }
+  for (size_t i = 0; i < descriptor.types.size(); ++i) {
+    const ColumnType& known = descriptor.types[i];
+    if (is_json) columns.push_back({known.name});
+    if (i >= columns.size() || columns[i].name != known.name) continue;
+    columns[i].type = known.empty ? Type::kUnknown : FindType(known.type).value_or(Type::kText);
+  }
+  return columns;
+}
+
+ScanPart::Format FormatOf(const TableDescriptor& descriptor) {
+  if (descriptor.layout.format == "csv") return ScanPart::Format::kCsv;
+  bool has_fields = descriptor.layout.format == "json" && !descriptor.types.empty();
+  return has_fields ? ScanPart::Format::kJson : ScanPart::Format::kWhole;
+}
+
+// A type that can read the cells of both.
+Type TypeForBoth(Type a, Type b) {
+  auto [low, high] = std::minmax(a, b);
+  bool numbers = low >= Type::kBigint && high <= Type::kDouble;
+  bool times = low >= Type::kDate && high <= Type::kTimestampTz;
+  return low == high || low == Type::kUnknown || numbers || times ? high : Type::kText;
+}
+
+void AddPart(const TablePart& part, ScanSource* source) {
+  ScanPart& added = source->parts.emplace_back(
+      ScanPart{part.range.start, FormatOf(part.descriptor), part.descriptor.layout.delimiter});
+  for (const ScanColumn& column : ColumnsOf(part.descriptor)) {
+    added.fields.push_back(column.name);
+    auto same = std::find_if(source->columns.begin(), source->columns.end(),
+                             [&](const ScanColumn& other) { return other.name == column.name; });
+    if (same == source->columns.end()) {
+      source->columns.push_back(column);
+    } else {
+      same->type = TypeForBoth(same->type, column.type);
+    }
+  }
+}
+
+}  // namespace
+
+std::string PrefixOfName(const Syntax& name, Diagnostics& diagnostics) {
+  std::string prefix;
+  for (const char* field : {"catalogname", "schemaname", "relname"}) {
+    const std::string& part = name[field].text;
+    if (part.empty()) continue;
+    if (part.size() > kNameBytesMax) {
+      diagnostics.Fail(name, absl::StrCat("the table name has more than ", kNameBytesMax,
+                                          " bytes: read it as table_at('PREFIX')"));
+    }
+    char last = part.back();
+    bool is_word = absl::ascii_isalnum(last) || last == '_' || !absl::ascii_isascii(last);
+    absl::StrAppend(&prefix, part, is_word ? "/" : "");
+  }
+  return prefix;
+}
+
+const Syntax& CallOf(const Syntax& range) {
+  const std::vector<Syntax>& functions = range["functions"].children;
+  return functions.empty() ? range[""] : functions[0]["items"].children[0];
+}
+
+std::optional<PrefixCall> PrefixOfCall(const Syntax& range, const jobs::Query& query,
+                                       Diagnostics& diagnostics) {
+  const Syntax& call = CallOf(range);
+  std::vector<std::string> name = call["funcname"].Strings();
+  if (name.size() != 1 || (name[0] != "kv" && name[0] != "table_at")) return std::nullopt;
+  PrefixCall found{.pairs = name[0] == "kv"};
+  const std::vector<Syntax>& arguments = call["args"].children;
+  const Syntax& argument = arguments.size() == 1 ? arguments[0] : call[""];
+  auto number = static_cast<size_t>(argument.kind == "ParamRef" ? argument["number"].number : 0);
+  if (argument.kind == "A_Const" && argument["sval"]) {
+    found.prefix = argument["sval"]["sval"].text;
+  } else if (number >= 1 && number <= query.parameters.size() && query.parameters[number - 1]) {
+    found.prefix = *query.parameters[number - 1];
+  } else {
+    diagnostics.Fail(call, absl::StrCat("the argument of ", name[0],
+                                        " must be one prefix, in single quotes or as a parameter"));
+  }
+  return found;
+}
+
+std::set<std::string> FindPrefixes(const Syntax& statement, const jobs::Query& query,
+                                   Diagnostics& diagnostics) {
+  PrefixFinder finder(query, diagnostics);
+  finder.Visit(statement);
+  return finder.Take();
+}
+
+ScanSource PairsSource() {
+  return {{{"key", Type::kText, ScanColumn::Origin::kKey},
+           {"value", Type::kText, ScanColumn::Origin::kValue}},
+          {ScanPart()}};
+}
+
+absl::StatusOr<ScanSource> TableSource(const std::string& prefix,
+                                       const std::vector<TablePart>& parts) {
+  std::vector<const TablePart*> read;
+  const TablePart* first_table = nullptr;
+  bool has_table_rows = false;
+  for (const TablePart& part : parts) {
+    if (!part.range.Overlaps(PrefixRange(prefix))) continue;
+    bool is_table = static_cast<bool>(part.descriptor.layout);
+    if (is_table && first_table == nullptr) first_table = &part;
+    has_table_rows |= is_table && part.has_rows;
+    if (part.has_rows) read.push_back(&part);
+  }
+  if (first_table == nullptr && read.empty()) return absl::NotFoundError("");
+  // A descriptor without rows counts only if it is the prefix's own, or there are no other keys.
+  if (first_table == nullptr ||
+      (!has_table_rows && !read.empty() && first_table->prefix.size() > prefix.size()))
+    return PairsSource();
+  if (read.empty()) read = {first_table};
+  ScanSource source;
+  for (const TablePart* part : read) {
+    if (absl::Status valid = CheckValid(*part); !valid.ok()) return valid;
+    if (part->descriptor.layout) {
+      AddPart(*part, &source);
+    } else {
+      source.parts.push_back({part->range.start, ScanPart::Format::kNone});
+    }
+  }
+  for (ScanColumn& column : source.columns) {
+    if (column.type == Type::kUnknown) column.type = Type::kText;
+  }
+  return source;
+}
+
+}  // namespace kvd::sql

@@ -1,0 +1,43 @@
+// From the names of tables to prefixes, and from descriptors to columns. Pure.
+#pragma once
+
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "mapreduce/coordinator/state/graph.h"
+#include "mapreduce/sql/binder/diagnostics.h"
+#include "mapreduce/sql/program/program.h"
+#include "proto/types/table_descriptor.h"
+
+namespace kvd::sql {
+
+// The parser may have truncated a longer name.
+inline constexpr size_t kNameBytesMax = 59;
+
+// The prefix of a RangeVar.
+std::string PrefixOfName(const Syntax& name, Diagnostics& diagnostics);
+
+struct PrefixCall {
+  std::string prefix;
+  bool pairs = false;  // kv() rather than table_at()
+};
+// The FuncCall of a RangeFunction.
+const Syntax& CallOf(const Syntax& range);
+// Nothing unless the RangeFunction calls kv() or table_at().
+std::optional<PrefixCall> PrefixOfCall(const Syntax& range, const jobs::Query& query,
+                                       Diagnostics& diagnostics);
+// The prefixes of all tables that occur in the statement.
+std::set<std::string> FindPrefixes(const Syntax& statement, const jobs::Query& query,
+                                   Diagnostics& diagnostics);
+
+// The columns key and value.
+ScanSource PairsSource();
+// The fields of the tables under the prefix, matched by name; PairsSource if there is no table.
+// NOT_FOUND if there are no keys either.
+absl::StatusOr<ScanSource> TableSource(const std::string& prefix,
+                                       const std::vector<TablePart>& parts);
+
+}  // namespace kvd::sql

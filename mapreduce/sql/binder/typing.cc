@@ -1,0 +1,213 @@
+#include "mapreduce/sql/binder/typing.h"
+
+#include <algorithm>
+#include <array>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "mapreduce/sql/expression/evaluator.h"
+#include "mapreduce/sql/values/text_form.h"
+#include "proto/util/bytes.h"
+
+namespace kvd::sql {
+namespace {
+
+// Folding stops after it has produced this much, which bounds the time to compile.
+constexpr size_t kFoldedBytesMax = 256 << 10;
+
+constexpr std::array<std::string_view, 7> kComparisonNames = {"", "<", "=", "<=", ">", "<>", ">="};
+
+std::string NameOf(Type type) {
+  return type == Type::kUnknown ? "unknown" : std::string(TypeName(type));
+}
+
+bool Widens(Type from, Type to) {
+  bool numbers = from >= Type::kBigint && to <= Type::kDouble;
+  bool times = from >= Type::kDate && to <= Type::kTimestampTz;
+  return from == to || from == Type::kUnknown || (from < to && (numbers || times));
+}
+
+bool IsPreferred(Type type) {
+  return type == Type::kDouble || type == Type::kTimestampTz || type == Type::kText;
+}
+
+Type ParameterType(const Function& function, size_t index) {
+  return function.arguments[std::min(index, function.arguments.size() - 1)];
+}
+
+// Higher is better; nothing if the arguments do not fit. The order of the criteria is that of
+// PostgreSQL's manual, "Type Conversion".
+using Fit = std::array<int, 5>;
+std::optional<Fit> FitOf(const Function& function, const Expressions& arguments, bool is_operator) {
+  size_t wanted = function.arguments.size();
+  if (function.variadic ? arguments.size() < wanted : arguments.size() != wanted)
+    return std::nullopt;
+  Fit fit = {};
+  for (size_t i = 0; i < arguments.size(); ++i) {
+    Type given = arguments[i]->type, type = ParameterType(function, i);
+    if (!Widens(given, type)) return std::nullopt;
+    if (given != Type::kUnknown) {
+      fit[1] += given == type ? 1 : 0;
+      fit[2] += given != type && IsPreferred(type) ? 1 : 0;
+      continue;
+    }
+    fit[0] += is_operator && wanted == 2 && arguments[1 - i]->type == type &&
+                      function.arguments[1 - i] == type
+                  ? 1
+                  : 0;
+    fit[3] += type == Type::kText ? 1 : 0;
+    fit[4] += IsPreferred(type) ? 1 : 0;
+  }
+  return fit;
+}
+
+std::string Signature(std::string_view name, const Expressions& arguments, bool is_operator) {
+  std::vector<std::string> types;
+  types.reserve(arguments.size());
+  for (const ExpressionPtr& argument : arguments) types.push_back(NameOf(argument->type));
+  if (!is_operator)
+    return absl::StrCat("function ", ToAbsl(name), "(", absl::StrJoin(types, ", "), ")");
+  std::string_view shown = name == "~~" ? "LIKE" : name == "~~*" ? "ILIKE" : name;
+  return absl::StrCat("operator ", types.size() == 2 ? types[0] + " " : "", ToAbsl(shown), " ",
+                      types.back());
+}
+
+std::string CastHint(const Expressions& operands) {
+  bool has_text = std::any_of(operands.begin(), operands.end(),
+                              [](const ExpressionPtr& item) { return item->type == Type::kText; });
+  return absl::StrCat(": add a cast, as in x::numeric",
+                      has_text ? ", or change the column's type with kvctl table set-type" : "");
+}
+
+// Nothing if the operands have no common type.
+std::optional<Type> CommonType(const Expressions& operands) {
+  Type common = Type::kUnknown;
+  for (const ExpressionPtr& operand : operands) {
+    if (Widens(operand->type, common)) continue;
+    if (!Widens(common, operand->type)) return std::nullopt;
+    common = operand->type;
+  }
+  return common == Type::kUnknown ? Type::kText : common;
+}
+
+}  // namespace
+
+uint32_t OutcomesOf(std::string_view name) {
+  const auto* found = std::find(kComparisonNames.begin(), kComparisonNames.end(), name);
+  return found == kComparisonNames.end() ? 0
+                                         : static_cast<uint32_t>(found - kComparisonNames.begin());
+}
+
+// An operation that fails is left to the query's execution, which may never reach it.
+ExpressionPtr Typing::Fold(const Syntax& at, ExpressionPtr expression) {
+  if (diagnostics_.failed()) return MakeConstant(expression->type, {});
+  if (expression->nodes > kExpressionNodesMax) {
+    return diagnostics_.Fail(at, absl::StrCat("the expression has ", expression->nodes,
+                                              " operations, the limit is ", kExpressionNodesMax));
+  }
+  bool constant = std::all_of(
+      expression->arguments.begin(), expression->arguments.end(),
+      [](const ExpressionPtr& argument) { return argument->kind == Expression::Kind::kConstant; });
+  if (!constant || context_.arena.used_bytes() > kFoldedBytesMax) return expression;
+  Evaluator evaluator(expression);
+  Value value = *evaluator.Evaluate({.rows = 1}, context_);
+  bool failed = !std::exchange(context_.error, "").empty();
+  if (failed || context_.arena.used_bytes() > kFoldedBytesMax) return expression;
+  return MakeConstant(expression->type, value);
+}
+
+ExpressionPtr Typing::Cast(const Syntax& at, const ExpressionPtr& operand, Type type) {
+  if (operand->type == type) return operand;
+  if (operand->type == Type::kUnknown) {
+    if (operand->value.is_null()) return MakeConstant(type, {});
+    Value value = ParseValue(type, operand->bytes, context_);
+    if (context_.failed()) return diagnostics_.Fail(at, std::exchange(context_.error, ""));
+    return MakeConstant(type, value);
+  }
+  const Function* cast = FindCast(operand->type, type);
+  if (cast != nullptr) return Fold(at, MakeCall(cast, {operand}));
+  return diagnostics_.Fail(
+      at, absl::StrCat("cannot cast type ", NameOf(operand->type), " to ", NameOf(type)));
+}
+
+ExpressionPtr Typing::Convert(const Syntax& at, const ExpressionPtr& operand, Type type,
+                              std::string_view use) {
+  if (Widens(operand->type, type)) return Cast(at, operand, type);
+  return diagnostics_.Fail(at, absl::StrCat("argument of ", ToAbsl(use), " must be type ",
+                                            NameOf(type), ", not type ", NameOf(operand->type)));
+}
+
+ExpressionPtr Typing::Resolve(const Syntax& at, const ExpressionPtr& operand) {
+  return operand->type == Type::kUnknown ? Cast(at, operand, Type::kText) : operand;
+}
+
+Expressions Typing::Unify(const Syntax& at, Expressions operands, std::string_view use) {
+  std::optional<Type> common = CommonType(operands);
+  if (!common) {
+    std::vector<std::string> types;
+    for (const ExpressionPtr& operand : operands) {
+      std::string name = NameOf(operand->type);
+      if (operand->type != Type::kUnknown && std::count(types.begin(), types.end(), name) == 0)
+        types.push_back(name);
+    }
+    diagnostics_.Fail(at, absl::StrCat(ToAbsl(use), " types ", absl::StrJoin(types, " and "),
+                                       " cannot be matched", CastHint(operands)));
+    return operands;
+  }
+  for (ExpressionPtr& operand : operands) operand = Cast(at, operand, *common);
+  return operands;
+}
+
+ExpressionPtr Typing::Sortable(const Syntax& at, const ExpressionPtr& operand) {
+  if (operand->type != Type::kJson) return Resolve(at, operand);
+  return diagnostics_.Refuse(at, "ordering by jsonb", "extract a field with ->> and cast it");
+}
+
+ExpressionPtr Typing::Call(const Syntax& at, std::string_view name, Expressions arguments) {
+  if (diagnostics_.failed()) return MakeConstant(Type::kUnknown, {});
+  bool is_operator = at.kind != "FuncCall" && !absl::ascii_isalpha(name[0]);
+  std::span<const Function> overloads = FindFunctions(name == kCastName ? "" : name);
+  const Function* best = nullptr;
+  std::optional<Fit> best_fit;
+  bool unique = false;
+  for (const Function& function : overloads) {
+    std::optional<Fit> fit = FitOf(function, arguments, is_operator);
+    if (!fit || fit < best_fit) continue;
+    unique = fit != best_fit;
+    best = &function;
+    best_fit = fit;
+  }
+  if (best == nullptr || !unique) {
+    std::string signature = Signature(name, arguments, is_operator);
+    if (overloads.empty()) return diagnostics_.Refuse(at, signature);
+    return diagnostics_.Fail(
+        at, absl::StrCat(signature, best == nullptr ? " does not exist" : " is not unique",
+                         CastHint(arguments)));
+  }
+  for (size_t i = 0; i < arguments.size(); ++i)
+    arguments[i] = Cast(at, arguments[i], ParameterType(*best, i));
+  return Fold(at, MakeCall(best, std::move(arguments)));
+}
+
+ExpressionPtr Typing::Compare(const Syntax& at, uint32_t outcomes, ExpressionPtr left,
+                              ExpressionPtr right) {
+  Expressions sides = {std::move(left), std::move(right)};
+  if (!CommonType(sides)) {
+    return diagnostics_.Fail(
+        at, absl::StrCat(Signature(kComparisonNames[outcomes], sides, /*is_operator=*/true),
+                         " does not exist", CastHint(sides)));
+  }
+  sides = Unify(at, std::move(sides), "");
+  if (outcomes != kEqual && outcomes != (kLess | kGreater)) Sortable(at, sides[0]);
+  return Fold(at, MakeCompare(outcomes, sides[0], sides[1]));
+}
+
+ExpressionPtr Typing::Operation(const Syntax& at, Expression::Kind kind, Expressions arguments) {
+  return Fold(at, MakeOperation(kind, std::move(arguments)));
+}
+
+}  // namespace kvd::sql

@@ -1,0 +1,50 @@
+// Builds well-typed expressions by PostgreSQL's rules for conversions and overloads, and folds
+// constants. `at` is the position of an error.
+#pragma once
+
+#include <string_view>
+
+#include "mapreduce/sql/binder/diagnostics.h"
+
+namespace kvd::sql {
+
+// An operand that BETWEEN, NULLIF or CASE repeats counts each time.
+inline constexpr uint32_t kExpressionNodesMax = 5'000;
+
+class Typing {
+ public:
+  // `diagnostics` outlives it.
+  Typing(Diagnostics* diagnostics, absl::TimeZone zone, int64_t now) : diagnostics_(*diagnostics) {
+    context_.zone = zone;
+    context_.now = now;
+  }
+
+  // An explicit cast.
+  ExpressionPtr Cast(const Syntax& at, const ExpressionPtr& operand, Type type);
+  // An implicit conversion. `use` names the place, such as "WHERE".
+  ExpressionPtr Convert(const Syntax& at, const ExpressionPtr& operand, Type type,
+                        std::string_view use);
+  // A literal of unknown type becomes text.
+  ExpressionPtr Resolve(const Syntax& at, const ExpressionPtr& operand);
+  // Converts the operands to their common type.
+  Expressions Unify(const Syntax& at, Expressions operands, std::string_view use);
+  // Fails unless the operand's values have an order.
+  ExpressionPtr Sortable(const Syntax& at, const ExpressionPtr& operand);
+
+  // A function or an operator.
+  ExpressionPtr Call(const Syntax& at, std::string_view name, Expressions arguments);
+  ExpressionPtr Compare(const Syntax& at, uint32_t outcomes, ExpressionPtr left,
+                        ExpressionPtr right);
+  ExpressionPtr Operation(const Syntax& at, Expression::Kind kind, Expressions arguments);
+
+ private:
+  ExpressionPtr Fold(const Syntax& at, ExpressionPtr expression);
+
+  Diagnostics& diagnostics_;
+  Context context_;
+};
+
+// The outcomes of a comparison operator; 0 for any other name.
+uint32_t OutcomesOf(std::string_view name);
+
+}  // namespace kvd::sql

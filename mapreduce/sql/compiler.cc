@@ -1,0 +1,154 @@
+#include "mapreduce/sql/compiler.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "mapreduce/sql/binder/binder.h"
+#include "mapreduce/sql/binder/statement.h"
+#include "mapreduce/sql/binder/tables.h"
+#include "mapreduce/sql/planner/planner.h"
+#include "mapreduce/sql/values/text_form.h"
+#include "proto/types/error.h"
+#include "proto/util/bytes.h"
+#include "proto/util/utf8.h"
+
+namespace kvd::sql {
+namespace {
+
+std::string ZoneName(const jobs::Query& query) {
+  return query.time_zone.empty() ? "UTC" : query.time_zone;
+}
+
+absl::StatusOr<Syntax> ParseQuery(const jobs::Query& query) {
+  if (query.text.size() > jobs::kQueryBytesMax)
+    return LimitError("the query", jobs::kQueryBytesMax, query.text.size(), "bytes");
+  if (!FindTimeZone(ZoneName(query))) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("time zone ", Printable(query.time_zone),
+                     " is not recognized: use a name such as UTC or Europe/Oslo"));
+  }
+  return ParseStatement(query.text);
+}
+
+std::vector<std::string> Explain(const std::vector<Stream>& stages) {
+  constexpr size_t kLineBytesMax = 1'000;
+  std::vector<std::string> lines;
+  for (size_t i = 0; i < stages.size(); ++i) {
+    const jobs::Stage& shape = stages[i].shape;
+    lines.push_back(absl::StrCat("Stage ", i + 1, ": ", shape.tasks,
+                                 shape.scan ? " map task" : " reduce task",
+                                 shape.tasks == 1 ? "" : "s"));
+    for (const std::string& line : stages[i].lines) {
+      lines.push_back(absl::StrCat("  ", ToUtf8(line.substr(0, kLineBytesMax)),
+                                   line.size() > kLineBytesMax ? "..." : ""));
+    }
+  }
+  return lines;
+}
+
+class PlannableQuery final : public BoundQuery {
+ public:
+  PlannableQuery(LogicalQuery logical, ProgramSettings settings)
+      : logical_(std::move(logical)), settings_(std::move(settings)) {}
+
+  // Plans without sizes, which the ranges do not depend on.
+  absl::Status FindScans() {
+    auto stages = PlanStages(
+        logical_, [](Stream*) {}, 0);
+    if (!stages.ok()) return stages.status();
+    for (const Stream& stage : *stages) {
+      if (!stage.shape.scan) continue;
+      if (IndexOf(*stage.shape.scan) == scans_.size()) scans_.push_back(*stage.shape.scan);
+      aggregates_ = aggregates_ && std::holds_alternative<AggregateSink>(stage.code.sink);
+    }
+    return absl::OkStatus();
+  }
+
+  const std::vector<KeyRange>& scans() const override { return scans_; }
+  bool aggregates() const override { return aggregates_; }
+
+  absl::StatusOr<CompiledQuery> Compile(const std::vector<ScanSize>& sizes,
+                                        uint64_t memory_bytes) const override {
+    auto size_scan = [&](Stream* stream) {
+      const ScanSize& size = sizes.at(IndexOf(*stream->shape.scan));
+      stream->bytes = size.bytes;
+      stream->shape.tasks = size.splits;
+    };
+    auto stages = PlanStages(logical_, size_scan, memory_bytes);
+    if (!stages.ok()) return stages.status();
+    CompiledQuery compiled{.explanation = Explain(*stages)};
+    jobs::Graph& graph = compiled.graph;
+    std::vector<StageProgram> code;
+    for (Stream& stage : *stages) {
+      if (stage.shape.scan) compiled.scans.push_back(IndexOf(*stage.shape.scan));
+      graph.stages.push_back(stage.shape);
+      code.push_back(std::move(stage.code));
+    }
+    graph.program =
+        EncodeProgram({settings_.time_zone, settings_.now, memory_bytes}, std::move(code));
+    if (graph.program.size() > jobs::kProgramBytesMax)
+      return LimitError("the compiled query", jobs::kProgramBytesMax, graph.program.size(),
+                        "bytes");
+    graph.columns = logical_.names;
+    for (uint32_t column : logical_.columns)
+      graph.types.emplace_back(TypeName(logical_.catalog.types[column]));
+    return compiled;
+  }
+
+ private:
+  uint32_t IndexOf(const KeyRange& range) const {
+    return static_cast<uint32_t>(std::find(scans_.begin(), scans_.end(), range) - scans_.begin());
+  }
+
+  const LogicalQuery logical_;
+  const ProgramSettings settings_;
+  std::vector<KeyRange> scans_;
+  bool aggregates_ = true;
+};
+
+}  // namespace
+
+absl::StatusOr<Statement> Analyze(const jobs::Query& query) {
+  auto syntax = ParseQuery(query);
+  if (!syntax.ok()) return syntax.status();
+  Diagnostics diagnostics(query.text);
+  StatementParts parts = SplitStatement(*syntax, diagnostics);
+  Statement statement{.explain = parts.explain};
+  for (const std::string& prefix : FindPrefixes(*parts.select, query, diagnostics)) {
+    if (statement.inputs.empty() || !prefix.starts_with(statement.inputs.back()))
+      statement.inputs.push_back(prefix);
+  }
+  if (parts.target != nullptr) {
+    statement.kind = parts.view ? Statement::Kind::kCreateView : Statement::Kind::kCreateTable;
+    statement.output = PrefixOfName(*parts.target, diagnostics);
+    for (const std::string& input : statement.inputs) {
+      if (!input.starts_with(statement.output) && !statement.output.starts_with(input)) continue;
+      diagnostics.Fail(*parts.target, absl::StrCat("the new table ", Printable(statement.output),
+                                                   " overlaps ", Printable(input),
+                                                   ", which the query reads: choose another name"));
+    }
+  }
+  if (diagnostics.failed()) return diagnostics.status();
+  return statement;
+}
+
+absl::StatusOr<std::shared_ptr<const BoundQuery>> BoundQuery::Bind(const jobs::Query& query,
+                                                                   const Environment& environment) {
+  auto syntax = ParseQuery(query);
+  if (!syntax.ok()) return syntax.status();
+  Diagnostics diagnostics(query.text);
+  StatementParts parts = SplitStatement(*syntax, diagnostics);
+  BinderOptions options{*FindTimeZone(ZoneName(query)), environment.now, parts.view,
+                        environment.allow_missing};
+  LogicalQuery logical =
+      Binder(&query, &environment.parts, options, &diagnostics).Bind(*parts.select);
+  NameColumns(parts, &logical.names, diagnostics);
+  if (diagnostics.failed()) return diagnostics.status();
+  auto bound = std::make_shared<PlannableQuery>(std::move(logical),
+                                                ProgramSettings{ZoneName(query), environment.now});
+  if (absl::Status planned = bound->FindScans(); !planned.ok()) return planned;
+  return bound;
+}
+
+}  // namespace kvd::sql

@@ -1,0 +1,69 @@
+// Builds the stages of a query operator by operator, together with the text of EXPLAIN. Pure.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "mapreduce/coordinator/state/graph.h"
+#include "mapreduce/sql/logical/relation.h"
+
+namespace kvd::sql {
+
+// A stage that has no sink yet.
+struct Stream {
+  ColumnSet columns() const { return {layout.begin(), layout.end()}; }
+
+  jobs::Stage shape;
+  StageProgram code;
+  std::vector<uint32_t> layout;  // the column at each position of its rows
+  uint64_t bytes = 0;            // of the tables that its rows come from
+  bool bounded = true;           // no operator has multiplied those rows
+  uint64_t nodes = 0;            // of its expressions
+  std::vector<std::string> lines;
+};
+
+class StageBuilder {
+ public:
+  // `catalog` outlives it. `memory_bytes`: the limit of a task.
+  StageBuilder(const ColumnCatalog* catalog, uint64_t memory_bytes)
+      : catalog_(*catalog), memory_bytes_(memory_bytes) {}
+
+  // `needed` are the columns that later operators read.
+  Stream Scan(const TableScan& scan, const KeyRange& range, const ColumnSet& needed) const;
+  void Filter(Stream* stream, const Expressions& conditions) const;
+  void Compute(Stream* stream, const Computation& computation, const ColumnSet& needed) const;
+  void Unnest(Stream* stream, const Unnesting& unnesting, const ColumnSet& needed) const;
+  // Only the kind and the mark of `join` are used.
+  Stream JoinStreams(Stream left, Stream right, const Joined& join, const Expressions& conditions,
+                     const ColumnSet& needed);
+  Stream Group(Stream input, const Grouping& grouping);
+  Stream Sort(Stream input, const Ordering& ordering, const ColumnSet& needed);
+  void Output(Stream stream, const std::vector<uint32_t>& columns);
+
+  // Whether every task of another stage can hold all rows of the stream.
+  bool CanBroadcast(const Stream& stream) const;
+
+  // An exceeded limit. The stages are then incomplete.
+  const absl::Status& status() const { return status_; }
+  const std::vector<Stream>& stages() const { return stages_; }
+
+ private:
+  // Replaces column numbers by positions in the stream's rows.
+  static ExpressionPtr Localize(Stream* stream, const ExpressionPtr& expression);
+  static void Localize(Stream* stream, std::vector<SortKey>* keys);
+  void Project(Stream* stream, const std::vector<uint32_t>& columns) const;
+  void Keep(Stream* stream, const ColumnSet& needed) const;
+  uint32_t Shuffle(Stream stream, ShuffleSink sink, std::string line);
+  uint32_t Close(Stream stream, Sink sink, std::string line);
+  std::string List(const Expressions& expressions) const;
+  std::string Names(const std::vector<uint32_t>& columns) const;
+
+  const ColumnCatalog& catalog_;
+  const uint64_t memory_bytes_;
+  std::vector<Stream> stages_;
+  absl::Status status_;
+};
+
+}  // namespace kvd::sql
