@@ -1,0 +1,10 @@
+// Merges the pairs of partial_aggregation.h into one row for each group.
+#pragma once
+
+#include "mapreduce/sql/executor/operator.h"
+
+namespace kvd::sql {
+
+absl::Status RunAggregation(const AggregateSource& source, TaskContext& task, Consumer* next);
+
+}  // namespace kvd::sql

@@ -1,0 +1,10 @@
+// Joins two shuffled sides. The right rows of a key come first, and are spilled if they are many.
+#pragma once
+
+#include "mapreduce/sql/executor/operator.h"
+
+namespace kvd::sql {
+
+absl::Status RunMergeJoin(const JoinSource& source, TaskContext& task, Consumer* next);
+
+}  // namespace kvd::sql

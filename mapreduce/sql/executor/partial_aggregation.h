@@ -1,0 +1,22 @@
+// Aggregates the rows of one task, and shuffles the partial results by group.
+//
+//   group key                            ->  the result of each accumulator
+//   group key, number (2 B), sort keys   ->  a count and a value of that ordered aggregate
+//
+// A group's pairs therefore arrive together: the accumulators first, then each ordered aggregate's
+// values in their order. No aggregate needs all values of a group in memory.
+#pragma once
+
+#include <memory>
+
+#include "mapreduce/sql/executor/operator.h"
+
+namespace kvd::sql {
+
+inline constexpr size_t kOrderedNumberBytes = 2;
+
+// The arguments outlive the result.
+absl::StatusOr<std::unique_ptr<OutputConsumer>> MakeSink(const AggregateSink& sink,
+                                                         TaskContext& task);
+
+}  // namespace kvd::sql

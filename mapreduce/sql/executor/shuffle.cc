@@ -1,0 +1,138 @@
+#include "mapreduce/sql/executor/shuffle.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "mapreduce/dataflow/partitioners.h"
+#include "mapreduce/sql/executor/join_matcher.h"
+#include "mapreduce/sql/program/row_codec.h"
+
+namespace kvd::sql {
+namespace {
+
+// For a larger LIMIT, a task sorts all its rows.
+constexpr uint64_t kTopRowsMax = 100'000;
+
+Expressions KeysAndColumns(const ShuffleSink& sink) {
+  Expressions all;
+  for (const SortKey& key : sink.keys) all.push_back(key.expression);
+  all.insert(all.end(), sink.columns.begin(), sink.columns.end());
+  return all;
+}
+
+class ShuffleWriter final : public OutputConsumer {
+ public:
+  ShuffleWriter(const ShuffleSink& sink, const TaskContext& task)
+      : sink_(sink), task_(task), inputs_(KeysAndColumns(sink), task) {}
+
+  absl::Status Open() {
+    mapreduce::MapOutputOptions options = task_.options.output;
+    options.partitioner = &partitioner_;
+    auto output = mapreduce::MapOutput::Create(std::move(options));
+    if (output.ok()) output_ = *std::move(output);
+    return output.status();
+  }
+
+  absl::Status Push(const Batch& batch) override {
+    absl::Status status = inputs_.Evaluate(batch);
+    const std::vector<const Value*>& columns = inputs_.result().columns;
+    for (size_t row = 0; row < batch.rows && status.ok(); ++row) {
+      if (sink_.limit == 0 || (sink_.keys.empty() && rows_++ == sink_.limit)) return Satisfied();
+      if (!MakeKey(row) || (threshold_ && key_ >= *threshold_)) continue;
+      value_.assign(1, sink_.right ? kRightTag : kLeftTag);
+      for (size_t i = sink_.keys.size(); i < columns.size(); ++i)
+        AppendValue(columns[i][row], &value_);
+      bool selects = !sink_.keys.empty() && sink_.limit <= kTopRowsMax;
+      status = selects ? AddCandidate() : output_->Emit(key_, value_);
+    }
+    return status;
+  }
+
+  absl::StatusOr<mapreduce::BlockFileInfo> Finish() override {
+    SelectCandidates();
+    if (absl::Status status = EmitCandidates(); !status.ok()) return status;
+    return output_->Finish();
+  }
+
+ private:
+  // False: the row is of a join's right side, and its NULL key matches nothing.
+  bool MakeKey(size_t row) {
+    key_.clear();
+    for (size_t i = 0; i < sink_.keys.size(); ++i) {
+      const Value& value = inputs_.result().columns[i][row];
+      if (sink_.right && value.is_null()) return false;
+      AppendKey(sink_.keys[i].expression->type, value, sink_.keys[i].order, &key_);
+    }
+    return true;
+  }
+
+  absl::Status AddCandidate() {
+    candidates_.emplace_back(key_, value_);
+    candidate_bytes_ += key_.size() + value_.size() + sizeof(candidates_[0]);
+    if (candidates_.size() >= 2 * sink_.limit + kBatchRowsMax) SelectCandidates();
+    if (candidate_bytes_ <= task_.settings.memory_bytes / 2) return absl::OkStatus();
+    SelectCandidates();
+    return candidate_bytes_ <= task_.settings.memory_bytes / 4 ? absl::OkStatus()
+                                                               : EmitCandidates();
+  }
+
+  void SelectCandidates() {
+    if (candidates_.size() <= sink_.limit) return;
+    std::stable_sort(candidates_.begin(), candidates_.end(),
+                     [](const auto& a, const auto& b) { return a.first < b.first; });
+    for (; candidates_.size() > sink_.limit; candidates_.pop_back()) {
+      const auto& [key, value] = candidates_.back();
+      candidate_bytes_ -= key.size() + value.size() + sizeof(candidates_[0]);
+    }
+    threshold_ = candidates_.back().first;
+  }
+
+  absl::Status EmitCandidates() {
+    candidate_bytes_ = 0;
+    for (const auto& [key, value] : std::exchange(candidates_, {})) {
+      if (absl::Status status = output_->Emit(key, value); !status.ok()) return status;
+    }
+    return absl::OkStatus();
+  }
+
+  const ShuffleSink& sink_;
+  const TaskContext& task_;
+  Projection inputs_;
+  mapreduce::HashPartitioner partitioner_;
+  std::unique_ptr<mapreduce::MapOutput> output_;
+  std::string key_;
+  std::string value_;
+  uint64_t rows_ = 0;
+  // With a small limit: the pairs that may be among the first, and the key that a pair must
+  // precede.
+  std::vector<std::pair<std::string, std::string>> candidates_;
+  size_t candidate_bytes_ = 0;
+  std::optional<std::string> threshold_;
+};
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<OutputConsumer>> MakeSink(const ShuffleSink& sink,
+                                                         TaskContext& task) {
+  auto writer = std::make_unique<ShuffleWriter>(sink, task);
+  if (absl::Status opened = writer->Open(); !opened.ok()) return opened;
+  return writer;
+}
+
+absl::Status RunSorted(const SortedSource& source, TaskContext& task, Consumer* next) {
+  return task.ReadStages({source.stage}, [&](mapreduce::PairStream* in) {
+    RowBuffer rows(source.width);
+    absl::Status status;
+    for (uint64_t row = 0; status.ok() && row < source.offset + source.limit && in->Next(); ++row) {
+      if (row < source.offset) continue;
+      status = in->value().empty() ? MalformedRow() : rows.AddEncoded(in->value().substr(1));
+      if (status.ok() && rows.full()) status = rows.Flush(next);
+    }
+    return status.ok() ? rows.Flush(next) : status;
+  });
+}
+
+}  // namespace kvd::sql

@@ -1,0 +1,16 @@
+// Passes rows to a later stage, partitioned by the hash of their keys and sorted by those keys.
+#pragma once
+
+#include <memory>
+
+#include "mapreduce/sql/executor/operator.h"
+
+namespace kvd::sql {
+
+// The arguments outlive the result.
+absl::StatusOr<std::unique_ptr<OutputConsumer>> MakeSink(const ShuffleSink& sink,
+                                                         TaskContext& task);
+
+absl::Status RunSorted(const SortedSource& source, TaskContext& task, Consumer* next);
+
+}  // namespace kvd::sql

@@ -1,0 +1,15 @@
+// The steps that transform one batch at a time.
+#pragma once
+
+#include <memory>
+
+#include "mapreduce/sql/executor/operator.h"
+
+namespace kvd::sql {
+
+// The arguments outlive the results.
+std::unique_ptr<Consumer> MakeStep(const FilterStep& step, TaskContext& task, Consumer* next);
+std::unique_ptr<Consumer> MakeStep(const ProjectStep& step, TaskContext& task, Consumer* next);
+std::unique_ptr<Consumer> MakeStep(const UnnestStep& step, TaskContext& task, Consumer* next);
+
+}  // namespace kvd::sql

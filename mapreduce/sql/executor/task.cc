@@ -1,0 +1,62 @@
+#include "mapreduce/sql/executor/task.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "mapreduce/sql/executor/broadcast_join.h"
+#include "mapreduce/sql/executor/final_aggregation.h"
+#include "mapreduce/sql/executor/merge_join.h"
+#include "mapreduce/sql/executor/partial_aggregation.h"
+#include "mapreduce/sql/executor/result.h"
+#include "mapreduce/sql/executor/scan.h"
+#include "mapreduce/sql/executor/shuffle.h"
+#include "mapreduce/sql/executor/steps.h"
+#include "mapreduce/sql/values/text_form.h"
+
+namespace kvd::sql {
+namespace {
+
+absl::Status RunSource(const Source& source, TaskContext& task, Consumer* next) {
+  if (const auto* scan = std::get_if<ScanSource>(&source)) return RunScan(*scan, task, next);
+  if (const auto* sorted = std::get_if<SortedSource>(&source))
+    return RunSorted(*sorted, task, next);
+  if (const auto* join = std::get_if<JoinSource>(&source)) return RunMergeJoin(*join, task, next);
+  if (const auto* groups = std::get_if<AggregateSource>(&source))
+    return RunAggregation(*groups, task, next);
+  uint32_t rows = std::get<ValuesSource>(source).rows;
+  return rows == 0 ? absl::OkStatus() : next->Push({rows});
+}
+
+}  // namespace
+
+absl::StatusOr<TaskResult> RunTask(std::string_view program, const TaskOptions& options) {
+  // Another store may have a later version, or the time zone.
+  std::optional<TaskProgram> code = DecodeProgram(program, options.stage);
+  if (!code) return absl::UnavailableError("this store's version cannot run the compiled query");
+  std::optional<absl::TimeZone> zone = FindTimeZone(code->settings.time_zone);
+  if (!zone) {
+    return absl::UnavailableError(absl::StrCat("this store lacks the time zone ",
+                                               code->settings.time_zone, ": install tzdata"));
+  }
+  const mapreduce::MapOutputOptions& output = options.output;
+  TaskContext task{options,
+                   code->settings,
+                   *zone,
+                   {"spill_bytes", output.spill_bytes, output.cancelled, output.disk_room}};
+  auto sink = std::visit([&task](const auto& of) { return MakeSink(of, task); }, code->stage.sink);
+  if (!sink.ok()) return sink.status();
+  std::vector<std::unique_ptr<Consumer>> steps;
+  Consumer* first = sink->get();
+  for (auto step = code->stage.steps.rbegin(); step != code->stage.steps.rend(); ++step) {
+    steps.push_back(std::visit([&](const auto& of) { return MakeStep(of, task, first); }, *step));
+    first = steps.back().get();
+  }
+  absl::Status status = RunSource(code->stage.source, task, first);
+  if (!status.ok() && !IsSatisfied(status)) return status;
+  steps.clear();
+  auto info = (*sink)->Finish();
+  if (!info.ok()) return info.status();
+  return TaskResult{*std::move(info), std::move(task.skipped)};
+}
+
+}  // namespace kvd::sql
