@@ -92,7 +92,7 @@ void Coordinator::Remove(std::map<AttemptId, Attempt>::iterator it) {
   auto run = runs_.find(it->first.job);
   if (run != runs_.end()) {
     if (!it->second.finished) --run->second.running;
-    if (it->first.task.phase == run->second.waiting_phase) {
+    if (run->second.waiting_stage.Contains(it->first.task)) {
       run->second.waiting.insert(it->first.task.number);
     }
     run->second.tasks[it->first.task].waits_since = now_;

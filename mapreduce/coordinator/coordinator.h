@@ -105,12 +105,12 @@ class Coordinator {
   void NotStarted(JobId id, const absl::Status& status);
   void Plan(JobId id, const Entry& entry);
   void CutInput(JobId id);
+  void PlanQuery(JobId id, const std::vector<InputTable>& tables);
   void PlanPart(JobId id, std::shared_ptr<std::vector<Slice>> slices, size_t first);
   uint32_t ReducersFor(const Entry& entry, const std::vector<Slice>& slices) const;
   void ChooseSplit(JobId id, const Entry& entry);
   void Stage(JobId id, const Entry& entry);
-  void OnStaged(JobId id, Phase phase, const std::vector<Port::Winner>& winners,
-                const Staged& staged);
+  void OnStaged(JobId id, const std::vector<Port::Winner>& winners, const Staged& staged);
   void Publish(JobId id, const Entry& entry);
   void Sweep(JobId id, const Entry& entry);
   void SweepTasks(JobId id);

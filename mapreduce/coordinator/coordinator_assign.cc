@@ -90,21 +90,20 @@ bool Coordinator::IsWaiting(JobId id, const Entry& entry, const TaskId& task) co
 }
 
 void Coordinator::FillWaiting(JobId id, const Entry& entry, JobRun* run) {
-  Phase phase = entry.phase();
+  TaskRange stage = entry.current_stage();
   // A proposal that failed may have been applied: look through all tasks now and then.
   bool old = run->waiting.empty() && now_ >= run->refill_at;
-  if (phase == run->waiting_phase && !run->stale && !old) return;
+  if (stage == run->waiting_stage && !run->stale && !old) return;
   run->refill_at = now_ + std::chrono::seconds(1);
   run->waiting.clear();
-  run->waiting_phase = phase;
+  run->waiting_stage = stage;
   run->stale = false;
-  if (phase == Phase::kSample) {
+  if (stage.phase == Phase::kSample) {
     for (uint32_t task : SampleTasks(entry)) run->waiting.insert(task);
     return;
   }
-  const std::vector<Task>& tasks = phase == Phase::kReduce ? entry.reduces : entry.maps;
-  for (uint32_t i = 0; i < tasks.size(); ++i) {
-    if (IsWaiting(id, entry, {phase, i})) run->waiting.insert(i);
+  for (uint32_t i = stage.first; i < stage.end(); ++i) {
+    if (IsWaiting(id, entry, {stage.phase, i})) run->waiting.insert(i);
   }
 }
 
@@ -120,7 +119,7 @@ std::optional<TaskId> Coordinator::NextTask(JobId id, const Entry& entry, StoreI
   std::optional<TaskId> far;
   size_t looked = 0;
   for (auto it = run.waiting.begin(); it != run.waiting.end() && looked < kNearLookMax;) {
-    TaskId task{run.waiting_phase, *it};
+    TaskId task{run.waiting_stage.phase, *it};
     if (!IsWaiting(id, entry, task)) {
       it = run.waiting.erase(it);
       continue;
@@ -136,24 +135,23 @@ std::optional<TaskId> Coordinator::NextTask(JobId id, const Entry& entry, StoreI
   return far;
 }
 
-// When most tasks of a phase are done, a task at under half the median pace gets a second attempt
+// When most tasks of a stage are done, a task at under half the median pace gets a second attempt
 // on another store. The first of both that ends counts.
 std::optional<TaskId> Coordinator::NextBackup(JobId id, const Entry& entry, StoreId store) {
-  Phase phase = entry.phase();
+  TaskRange stage = entry.current_stage();
   uint64_t percent = state_->settings()[Setting::kBackupPercent];
-  if (phase == Phase::kSample || percent == 0) return std::nullopt;
-  bool reduce = phase == Phase::kReduce;
-  uint32_t tasks = reduce ? entry.job.reducers : entry.job.maps;
-  uint32_t done = reduce ? entry.reduces_available : entry.maps_available;
-  PhaseRun& run = runs_[id].phases[phase];
+  if (stage.phase == Phase::kSample || percent == 0) return std::nullopt;
+  uint32_t tasks = stage.count;
+  uint32_t done = entry.AvailableIn(stage);
+  const StageRun& run = runs_[id].stages[stage];
   bool nearly = uint64_t{done} * 5 > uint64_t{tasks} * 4 || (tasks > 1 && tasks - done == 1);
   uint64_t most = std::max<uint64_t>(1, tasks * percent / 100);
-  if (!nearly || run.rates.empty() || run.repeats.backups >= most) return std::nullopt;
+  if (!nearly || run.rates.empty() || run.backups >= most) return std::nullopt;
   std::vector<double> rates = run.rates;
   auto middle = rates.begin() + static_cast<ptrdiff_t>(rates.size() / 2);
   std::nth_element(rates.begin(), middle, rates.end());
-  for (auto it = First(id, {phase, 0}); it != attempts_.end(); ++it) {
-    if (it->first.job != id || it->first.task.phase != phase) break;
+  for (auto it = First(id, {stage.phase, stage.first}); it != attempts_.end(); ++it) {
+    if (it->first.job != id || !stage.Contains(it->first.task)) break;
     const Attempt& attempt = it->second;
     if (attempt.finished || attempt.store == store) continue;
     if (now_ < attempt.begun + options_.backup_after) continue;
@@ -179,14 +177,14 @@ Assignment Coordinator::Begin(JobId id, const Entry& entry, const TaskId& task, 
   a.limits = Effective(entry.spec->limits, state_->settings());
   a.at = entry.job.pin;
   const Task& known = *entry.Find(task);
-  if (task.phase == Phase::kReduce) {
-    for (const Task& map : entry.maps) {
-      uint32_t number = static_cast<uint32_t>(a.sources.size());
-      a.sources.push_back({number, map.output->store, map.output->attempt});
-    }
-  } else {
+  for (const TaskRange& stage : entry.SourcesOf(task)) {
+    uint32_t number = stage.first;
+    for (const Task& source : entry.TasksIn(stage))
+      a.sources.push_back({number++, source.output->store, source.output->attempt, stage.phase});
+  }
+  a.partitions = entry.PartitionsOf(task);
+  if (task.phase != Phase::kReduce) {
     a.slice = known.slice;
-    a.partitions = entry.direct() ? 1 : entry.job.reducers;
     a.splitters = entry.job.splitters;
     if (task.phase == Phase::kSample) a.sample_bytes = options_.sample_bytes;
   }
@@ -202,7 +200,10 @@ Assignment Coordinator::Begin(JobId id, const Entry& entry, const TaskId& task, 
   PhaseRun& phase = run.phases[task.phase];
   TaskRun& seen = run.tasks[task];
   bool retry = !backup && (seen.attempts != 0 || known.output);
-  if (backup) ++phase.repeats.backups;
+  if (backup) {
+    ++phase.repeats.backups;
+    ++run.stages[entry.StageOf(task)].backups;
+  }
   if (retry) ++phase.repeats.reruns;
   attempt_log_.Start({a.id, store, now_, retry, backup});
   ++seen.attempts;

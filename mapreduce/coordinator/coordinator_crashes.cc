@@ -85,9 +85,11 @@ bool Coordinator::RunsSuspect(StoreId store) const {
 std::optional<std::pair<JobId, TaskId>> Coordinator::NextSuspect(StoreId store) const {
   for (const auto& [id, entry] : state_->jobs()) {
     if (entry.suspects.empty() || !TakesAttempts(id, entry)) continue;
+    TaskRange stage = entry.current_stage();
     for (const TaskId& suspect : entry.suspects) {
-      TaskId task{entry.phase(), suspect.number};
-      if (CodeTask(task) != suspect || !IsWaiting(id, entry, task)) continue;
+      TaskId task{stage.phase, suspect.number};
+      if (CodeTask(task) != suspect || !stage.Contains(task) || !IsWaiting(id, entry, task))
+        continue;
       if (task.phase == Phase::kSample) {
         std::vector<uint32_t> samples = SampleTasks(entry);
         if (std::find(samples.begin(), samples.end(), task.number) == samples.end()) continue;
@@ -101,7 +103,8 @@ std::optional<std::pair<JobId, TaskId>> Coordinator::NextSuspect(StoreId store) 
 std::string Coordinator::WhyWaits(JobId id, const Entry& entry) const {
   for (const auto& [store, silenced] : silenced_) {
     for (const auto& [job, task] : silenced.tasks) {
-      if (job != id || entry.Find(task)->available) continue;
+      const Task* known = job == id ? entry.Find(task) : nullptr;
+      if (known == nullptr || known->available) continue;
       std::string stores;
       for (StoreId silent : WaitsFor(id, entry, task)) {
         absl::StrAppend(&stores, stores.empty() ? "" : ", ", silent.value());

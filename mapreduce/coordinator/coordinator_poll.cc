@@ -48,16 +48,9 @@ Coordinator::Worker* Coordinator::Hear(const Poll& poll) {
 void Coordinator::TakeFiles(StoreId store, const std::vector<AttemptId>& files) {
   std::set<AttemptId> there(files.begin(), files.end());
   for (const auto& [id, entry] : state_->jobs()) {
-    std::vector<AttemptId> lost;
-    for (Phase phase : {Phase::kMap, Phase::kReduce}) {
-      if (!entry.Needs({phase, 0})) continue;
-      const std::vector<Task>& tasks = phase == Phase::kMap ? entry.maps : entry.reduces;
-      for (uint32_t i = 0; i < tasks.size(); ++i) {
-        if (!tasks[i].available || tasks[i].output->store != store) continue;
-        AttemptId file{id, {phase, i}, tasks[i].output->attempt};
-        if (there.count(file) == 0) lost.push_back(file);
-      }
-    }
+    std::vector<AttemptId> lost = entry.NeededAmong(id, [&](const AttemptId& file, StoreId holder) {
+      return holder == store && !there.contains(file);
+    });
     if (!lost.empty()) Lose(id, std::move(lost));
   }
 }
@@ -123,7 +116,7 @@ void Coordinator::TakeResult(StoreId store, const AttemptResult& result, PollAns
   } else if (runs && result.outcome == Outcome::kDone) {
     if (it != attempts_.end() && !it->second.finished) {
       double seconds = std::chrono::duration<double>(now_ - it->second.begun).count();
-      auto& rates = runs_[result.id.job].phases[result.id.task.phase].rates;
+      auto& rates = runs_[result.id.job].stages[entry->StageOf(result.id.task)].rates;
       uint64_t bytes = TaskBytes(*entry, result.id.task);
       if (seconds > 0 && rates.size() < 1'000)
         rates.push_back(static_cast<double>(bytes) / seconds);
@@ -211,22 +204,20 @@ void Coordinator::TakeBadRecord(const Entry& entry, const AttemptResult& result)
                       Printable(result.bad.key), ": ", result.bad.reason));
 }
 
-// Whether map outputs caused the failure, because they are lost or were replaced. Then it does not
-// count against the reduce task.
+// Whether other tasks' outputs caused the failure, because they are lost or were replaced. Then it
+// does not count against the task.
 bool Coordinator::TakeLostSources(const Entry& entry, const AttemptResult& result) {
   JobRun& run = runs_[result.id.job];
   std::vector<AttemptId> lost;
   for (const LostSource& source : result.lost) {
-    if (source.map >= entry.maps.size()) continue;
-    TaskId map{Phase::kMap, source.map};
-    const Task& task = entry.maps[source.map];
-    if (!task.available || task.output->attempt != source.attempt) continue;
-    StoreId store = task.output->store;
-    uint32_t hits = ++run.tasks[map].unreachable_hits[source.attempt];
+    const Task* task = entry.Find(source.task());
+    if (task == nullptr || !task->available || task->output->attempt != source.attempt) continue;
+    StoreId store = task->output->store;
+    uint32_t hits = ++run.tasks[source.task()].unreachable_hits[source.attempt];
     bool gone = source.damaged || IsSilent(store, options_.lease);
     if (!gone && hits < options_.unreachable_hits) continue;
-    run.tasks[map].avoid.insert(store);
-    lost.push_back({result.id.job, map, source.attempt});
+    run.tasks[source.task()].avoid.insert(store);
+    lost.push_back({result.id.job, source.task(), source.attempt});
   }
   if (!lost.empty()) Lose(result.id.job, std::move(lost));
   return !result.lost.empty();
@@ -241,9 +232,12 @@ void Coordinator::CountFailure(StoreId store, const Entry& entry, const AttemptR
                           ? " failed permanently"
                           : absl::StrCat(" failed ", task.failures, " times (limits.attempts is ",
                                          most, "), the last time");
-  EndJob(result.id.job, JobState::kFailed,
-         absl::StrCat(ToString(result.id.task), tries, " on store ", store.value(), ": ",
-                      result.reason));
+  std::string where = absl::StrCat(ToString(result.id.task), tries, " on store ", store.value());
+  std::string reason = absl::StrCat(where, ": ", result.reason);
+  // The user of a query knows no tasks, and a permanent error does not depend on the store.
+  if (entry.spec->query)
+    reason = result.permanent ? result.reason : absl::StrCat(result.reason, " (", where, ")");
+  EndJob(result.id.job, JobState::kFailed, reason);
 }
 
 void Coordinator::TellDrops(const Poll& poll, PollAnswer* answer) const {
@@ -257,11 +251,11 @@ void Coordinator::TellDrops(const Poll& poll, PollAnswer* answer) const {
     bool keeps =
         entry != nullptr && entry->job.state == JobState::kDone && entry->spec->output.IsFiles();
     if (keeps || rests) {
-      Phase phase = entry->direct() || rests ? Phase::kMap : Phase::kReduce;
-      uint32_t number = 0;
-      for (const Task& task : rests ? entry->maps : entry->outputs()) {
+      TaskRange kept = rests ? TaskRange{Phase::kMap, 0, entry->job.maps} : entry->last_stage();
+      uint32_t number = kept.first;
+      for (const Task& task : entry->TasksIn(kept)) {
         bool here = task.output && task.output->store == poll.store;
-        if (here) drop.keep.push_back({id, {phase, number}, task.output->attempt});
+        if (here) drop.keep.push_back({id, {kept.phase, number}, task.output->attempt});
         ++number;
       }
     }

@@ -18,22 +18,19 @@ std::vector<PhaseStatus> PhasesOf(const Job& job) {
     status.bytes = status.bytes_done = bytes;
     phases.push_back(status);
   };
-  add(Phase::kMap, job.repeats[0], job.maps, job.input_bytes);
+  if (job.maps != 0) add(Phase::kMap, job.repeats[0], job.maps, job.input_bytes);
   if (job.reducers != 0) add(Phase::kReduce, job.repeats[1], job.reducers, job.map_bytes);
   return phases;
 }
 
 }  // namespace
 
-// The input of reduce tasks is known only as the sum over all of them.
 uint64_t Coordinator::TaskBytes(const Entry& entry, const TaskId& task) const {
   const Task* known = entry.Find(task);
   if (known == nullptr) return 0;
   if (task.phase == Phase::kSample) return std::min(known->slice.bytes, options_.sample_bytes);
   if (task.phase == Phase::kMap) return known->slice.bytes;
-  uint64_t bytes = 0;
-  for (const Task& map : entry.maps) bytes += map.output ? map.output->bytes : 0;
-  return bytes / std::max(1u, entry.job.reducers);
+  return entry.ReduceInputBytes()[task.number];
 }
 
 PhaseStatus Coordinator::StatusOf(JobId id, const Entry& entry, Phase phase) {
@@ -42,13 +39,17 @@ PhaseStatus Coordinator::StatusOf(JobId id, const Entry& entry, Phase phase) {
   JobRun& run = runs_[id];
   status.repeats = run.phases[phase].repeats;
   const std::vector<Task>& tasks = phase == Phase::kReduce ? entry.reduces : entry.maps;
-  uint64_t each = phase == Phase::kReduce ? TaskBytes(entry, {phase, 0}) : 0;
+  std::vector<uint64_t> shuffled;
+  if (phase == Phase::kReduce) shuffled = entry.ReduceInputBytes();
+  auto bytes_of = [&](uint32_t task) {
+    return phase == Phase::kReduce ? shuffled[task] : tasks[task].slice.bytes;
+  };
   status.tasks = static_cast<uint32_t>(tasks.size());
-  for (const Task& task : tasks) {
-    uint64_t bytes = phase == Phase::kReduce ? each : task.slice.bytes;
+  for (uint32_t i = 0; i < status.tasks; ++i) {
+    uint64_t bytes = bytes_of(i);
     status.bytes += bytes;
     // Work that must be repeated stays counted, so that progress never falls.
-    if (!task.output) continue;
+    if (!tasks[i].output) continue;
     ++status.tasks_done;
     status.bytes_done += bytes;
   }
@@ -56,8 +57,7 @@ PhaseStatus Coordinator::StatusOf(JobId id, const Entry& entry, Phase phase) {
   uint64_t best = 0;
   auto add = [&] {
     const Task* of = entry.Find(task);
-    uint64_t most = phase == Phase::kReduce ? each : of == nullptr ? 0 : of->slice.bytes;
-    if (of != nullptr && !of->output) status.bytes_done += std::min(best, most);
+    if (of != nullptr && !of->output) status.bytes_done += std::min(best, bytes_of(task.number));
     best = 0;
   };
   for (auto it = First(id, task); it != attempts_.end() && it->first.job == id; ++it) {
@@ -111,8 +111,8 @@ absl::StatusOr<JobStatus> Coordinator::Status(JobId id, MonotonicTime now) {
     status.reason = run.trouble.empty() ? WhyWaits(id, *entry) : run.trouble;
   }
   if (!entry->job.planned) return status;
-  status.phases.push_back(StatusOf(id, *entry, Phase::kMap));
-  if (!entry->direct()) status.phases.push_back(StatusOf(id, *entry, Phase::kReduce));
+  if (entry->job.maps != 0) status.phases.push_back(StatusOf(id, *entry, Phase::kMap));
+  if (entry->job.reducers != 0) status.phases.push_back(StatusOf(id, *entry, Phase::kReduce));
   status.left_ms = LeftMillis(id, *entry, status);
   return status;
 }
@@ -123,7 +123,7 @@ uint64_t Coordinator::LeftMillis(JobId id, const Entry& entry, const JobStatus& 
   JobRun& run = runs_[id];
   Phase phase = entry.phase();
   if (phase != Phase::kMap && phase != Phase::kReduce) return 0;
-  const PhaseStatus& now = status.phases[phase == Phase::kMap ? 0 : 1];
+  const PhaseStatus& now = phase == Phase::kMap ? status.phases.front() : status.phases.back();
   if (run.seen_phase != phase || run.seen_at == kLongAgo) {
     run.seen_phase = phase;
     run.seen_bytes = now.bytes_done;

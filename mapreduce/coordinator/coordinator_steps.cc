@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "mapreduce/coordinator/coordinator_then.h"
 #include "mapreduce/coordinator/input_check.h"
+#include "mapreduce/coordinator/state/stages.h"
 #include "proto/util/bytes.h"
 
 namespace kvd::jobs {
@@ -11,6 +12,17 @@ namespace {
 
 // As many as a single sample keeps.
 constexpr size_t kSampledKeysMax = 2'000;
+
+// Checked before it is proposed: a graph beyond the limits may not fit into the log.
+absl::Status ValidatePlan(const QueryPlan& plan, JobSpec spec) {
+  if (absl::Status valid = ValidateGraph(plan.graph, spec); !valid.ok()) return valid;
+  spec.graph.stages = plan.graph.stages;
+  std::vector<Task> maps;
+  maps.reserve(plan.slices.size());
+  for (const Slice& slice : plan.slices) maps.push_back({.slice = slice});
+  if (Covers(maps, spec)) return absl::OkStatus();
+  return absl::InvalidArgumentError("the splits of the query's plan do not match its stages");
+}
 
 }  // namespace
 
@@ -109,6 +121,7 @@ void Coordinator::EndJob(JobId id, JobState state, const std::string& reason) {
 void Coordinator::Plan(JobId id, const Entry& entry) {
   auto resolved = Then<std::vector<InputTable>>(
       id, [this, id, spec = entry.spec](const std::vector<InputTable>& tables) {
+        if (spec->query) return PlanQuery(id, tables);
         if (tables == spec->tables) return CutInput(id);
         Command command = JobCommand(CommandKind::kTables, id);
         command.tables = tables;
@@ -137,6 +150,24 @@ void Coordinator::CutInput(JobId id) {
              }));
 }
 
+void Coordinator::PlanQuery(JobId id, const std::vector<InputTable>& tables) {
+  const Entry* entry = state_->Find(id);
+  if (entry == nullptr || entry->job.state != JobState::kRunning) return;
+  Command command = JobCommand(CommandKind::kGraph, id);
+  command.tables = tables;
+  auto compiled = [this, id, command, spec = entry->spec](const QueryPlan& plan) mutable {
+    if (absl::Status valid = ValidatePlan(plan, *spec); !valid.ok())
+      return EndJob(id, JobState::kFailed, std::string(valid.message()));
+    command.graph = plan.graph;
+    ProposeStep(command, [this, id, slices = std::make_shared<std::vector<Slice>>(plan.slices)](
+                             const Result&) { PlanPart(id, slices, 0); });
+  };
+  JobSpec spec = *entry->spec;
+  spec.tables = tables;
+  port_->PlanQuery({id, entry->job.run_submitted()}, spec, entry->job.pin,
+                   Then<QueryPlan>(id, std::move(compiled)));
+}
+
 void Coordinator::PlanPart(JobId id, std::shared_ptr<std::vector<Slice>> slices, size_t first) {
   const Entry* entry = state_->Find(id);
   if (entry == nullptr || entry->job.state != JobState::kRunning) return;
@@ -154,7 +185,7 @@ void Coordinator::PlanPart(JobId id, std::shared_ptr<std::vector<Slice>> slices,
 }
 
 uint32_t Coordinator::ReducersFor(const Entry& entry, const std::vector<Slice>& slices) const {
-  if (entry.direct()) return 0;
+  if (entry.spec->query || entry.direct()) return 0;
   if (entry.spec->reducers != 0) return entry.spec->reducers;
   uint64_t bytes = 0;
   for (const Slice& slice : slices) bytes += slice.bytes;
@@ -196,18 +227,18 @@ void Coordinator::Stage(JobId id, const Entry& entry) {
     if (std::string why = check(entry); !why.empty()) return EndJob(id, JobState::kFailed, why);
   }
   std::vector<Port::Winner> winners;
-  Phase phase = entry.direct() ? Phase::kMap : Phase::kReduce;
+  TaskRange last = entry.last_stage();
   for (const Task& task : entry.outputs()) {
-    TaskId name{phase, static_cast<uint32_t>(winners.size())};
+    TaskId name{last.phase, last.first + static_cast<uint32_t>(winners.size())};
     winners.push_back({{id, name, task.output->attempt}, task.output->store, task.output->hash});
   }
   port_->Stage({id, entry.job.run_submitted()}, *entry.spec, winners,
-               Then<Staged>(id, [this, id, phase, winners](const Staged& staged) {
-                 OnStaged(id, phase, winners, staged);
+               Then<Staged>(id, [this, id, winners](const Staged& staged) {
+                 OnStaged(id, winners, staged);
                }));
 }
 
-void Coordinator::OnStaged(JobId id, Phase phase, const std::vector<Port::Winner>& winners,
+void Coordinator::OnStaged(JobId id, const std::vector<Port::Winner>& winners,
                            const Staged& staged) {
   if (!staged.to_files.empty()) {
     Command files = JobCommand(CommandKind::kToFiles, id);
@@ -227,7 +258,7 @@ void Coordinator::OnStaged(JobId id, Phase phase, const std::vector<Port::Winner
     if (partition >= winners.size()) continue;
     const Port::Winner& winner = winners[partition];
     lost.push_back(winner.attempt);
-    runs_[id].tasks[{phase, partition}].avoid.insert(winner.store);
+    runs_[id].tasks[winner.attempt.task].avoid.insert(winner.store);
   }
   Lose(id, std::move(lost));
 }
@@ -255,15 +286,9 @@ void Coordinator::SweepTasks(JobId id) {
 
 // Whoever waits for a store that does not come back waits for ever.
 void Coordinator::LoseSilent(JobId id, const Entry& entry) {
-  std::vector<AttemptId> lost;
-  for (Phase phase : {Phase::kMap, Phase::kReduce}) {
-    if (!entry.Needs({phase, 0})) continue;
-    const std::vector<Task>& tasks = phase == Phase::kMap ? entry.maps : entry.reduces;
-    for (uint32_t i = 0; i < tasks.size() && lost.size() < kLostAtOnceMax; ++i) {
-      if (!tasks[i].available || !IsSilent(tasks[i].output->store, options_.gone_after)) continue;
-      lost.push_back({id, {phase, i}, tasks[i].output->attempt});
-    }
-  }
+  std::vector<AttemptId> lost = entry.NeededAmong(
+      id, [this](const AttemptId&, StoreId store) { return IsSilent(store, options_.gone_after); });
+  if (lost.size() > kLostAtOnceMax) lost.resize(kLostAtOnceMax);
   if (lost.empty()) return;
   Command command = JobCommand(CommandKind::kLost, id);
   command.attempts = std::move(lost);

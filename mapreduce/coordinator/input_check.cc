@@ -32,7 +32,7 @@ std::string DescribeInput(const KeyRange& input) {
 }  // namespace
 
 std::string FindEmptyInput(const Entry& entry) {
-  if (!entry.spec->version_2 || entry.spec->allow_empty) return "";
+  if (!entry.spec->version_2 || entry.spec->allow_empty || entry.spec->query) return "";
   // The output of a standing job follows an input that becomes empty.
   if (entry.job.standing.runs > 0) return "";
   for (const KeyRange& input : entry.spec->inputs) {

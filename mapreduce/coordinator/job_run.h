@@ -36,8 +36,12 @@ struct TaskRun {
 
 struct PhaseRun {
   Repeats repeats;
-  uint64_t mark = 0;          // bytes: the most that was ever told
+  uint64_t mark = 0;  // bytes: the most that was ever told
+};
+
+struct StageRun {
   std::vector<double> rates;  // bytes a second of attempts that ended
+  uint32_t backups = 0;
 };
 
 struct JobRun {
@@ -50,11 +54,12 @@ struct JobRun {
 
   std::map<TaskId, TaskRun> tasks;
   std::map<Phase, PhaseRun> phases;
+  std::map<TaskRange, StageRun> stages;
   std::map<uint32_t, std::vector<SampledKey>> samples;
-  // Tasks of `waiting_phase` that had no attempt and no output when it was filled, or lost them
+  // Tasks of `waiting_stage` that had no attempt and no output when it was filled, or lost them
   // since; some may have them again.
   std::set<uint32_t> waiting;
-  Phase waiting_phase = Phase::kPlan;
+  TaskRange waiting_stage;
   bool stale = true;  // there may be more than `waiting` says
   MonotonicTime refill_at = kLongAgo;
   MonotonicTime end_at = kLongAgo;  // not before that it is asked again to end

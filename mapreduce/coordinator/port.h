@@ -22,6 +22,11 @@ struct Staged {
   Timestamp at;  // KEYS: since when they are to be seen
 };
 
+struct QueryPlan {
+  Graph graph;
+  std::vector<Slice> slices;  // of the stages that scan, in their order
+};
+
 struct Nothing {};
 
 class Port {
@@ -46,6 +51,10 @@ class Port {
   // inputs has logged a clock advance to `at`: no write takes a timestamp at or below it any more.
   virtual void Cut(const JobKey& job, const JobSpec& spec, Timestamp at,
                    Done<std::vector<Slice>> done) = 0;
+  // For a query, instead of Cut: compiles it for `spec.tables`, and cuts its scans. Advances the
+  // clocks of their groups as Cut does. INVALID_ARGUMENT fails the job.
+  virtual void PlanQuery(const JobKey& job, const JobSpec& spec, Timestamp at,
+                         Done<QueryPlan> done) = 0;
   // Numbers of the slices that may have a write above `since`, up to `at`. Advances clocks as Cut
   // does.
   virtual void Changed(const JobSpec& spec, std::vector<KeyRange> slices, Timestamp since,

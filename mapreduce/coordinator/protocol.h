@@ -26,7 +26,7 @@ enum class Outcome : uint8_t {
   kDone = 1,
   kFailed = 2,
   kBadRecord = 3,    // one record is at fault
-  kFetchFailed = 4,  // maps' outputs could not be read
+  kFetchFailed = 4,  // outputs of other tasks could not be read
   // The store's process crashed while the attempt ran. Only from cluster version 2 on.
   kCrashed = 5,      // the attempt caused the crash: see Crash::blamed
   kCrashedNear = 6,  // any of the attempts in the process may have caused it
@@ -34,12 +34,14 @@ enum class Outcome : uint8_t {
 
 inline bool IsCrash(Outcome outcome) { return outcome >= Outcome::kCrashed; }
 
-// A map output that a reduce attempt could not read.
+// An output that an attempt could not read.
 struct LostSource {
-  uint32_t map = 0;
+  uint32_t number = 0;  // of the task
   uint64_t attempt = 0;
-  bool damaged = false;  // its checksum is wrong, or its store does not have it
+  bool damaged = false;       // its checksum is wrong, or its store does not have it
+  Phase phase = Phase::kMap;  // kReduce only in a query
 
+  TaskId task() const { return {phase, number}; }
   bool operator==(const LostSource&) const = default;
 };
 
@@ -92,12 +94,14 @@ struct Poll {
   bool operator==(const Poll&) const = default;
 };
 
-// The output of one map task, as input of a reduce attempt.
+// The output of one task, as input of an attempt.
 struct Source {
-  uint32_t map = 0;
+  uint32_t number = 0;  // of the task
   StoreId store;
   uint64_t attempt = 0;
+  Phase phase = Phase::kMap;  // kReduce only in a query
 
+  TaskId task() const { return {phase, number}; }
   bool operator==(const Source&) const = default;
 };
 
@@ -111,7 +115,8 @@ struct Assignment {
   uint64_t sample_bytes = 0;           // bytes of the slice to sample; 0: it is a map
   uint32_t partitions = 1;             // of its output
   std::vector<std::string> splitters;  // Order::kTotal: where partitions 1, 2, ... begin
-  // Of a reduce: in the order of maps.
+  // Of a reduce: in the order of maps. Of any task of a query: the outputs of the stages that it
+  // reads, each stage in the order of its tasks.
   std::vector<Source> sources;
   std::vector<std::string> skip;  // keys of records (of a reduce: keys) to skip
 };

@@ -23,6 +23,20 @@ bool DecodeAttempt(Reader& r, AttemptId* id) {
   return r.ok();
 }
 
+// A map task is its number alone, as in the versions without queries.
+constexpr uint64_t kReduceSource = uint64_t{1} << 32;
+
+void EncodeSourceTask(Writer& w, const TaskId& task) {
+  w.Varint(task.number | (task.phase == Phase::kReduce ? kReduceSource : 0));
+}
+
+template <class T>
+void DecodeSourceTask(Reader& r, T* source) {
+  uint64_t task = r.Varint();
+  source->number = static_cast<uint32_t>(task);
+  source->phase = (task & kReduceSource) != 0 ? Phase::kReduce : Phase::kMap;
+}
+
 // A list whose items `encode` writes.
 template <class T, class F>
 void EncodeList(Writer& w, const std::vector<T>& items, F encode) {
@@ -64,7 +78,7 @@ void EncodeResult(Writer& w, const AttemptResult& result) {
   bad.insert(bad.end(), result.skipped.begin(), result.skipped.end());
   EncodeBadRecords(w, bad);
   EncodeList(w, result.lost, [](Writer& w, const LostSource& lost) {
-    w.Varint(lost.map);
+    EncodeSourceTask(w, lost.task());
     w.Varint(lost.attempt);
     w.Byte(lost.damaged ? 1 : 0);
   });
@@ -86,7 +100,7 @@ bool DecodeAttemptResult(Reader& r, AttemptResult* result) {
   result->skipped.assign(std::make_move_iterator(bad.begin() + 1),
                          std::make_move_iterator(bad.end()));
   bool lost = DecodeList(r, &result->lost, [](Reader& r, LostSource* lost) {
-    lost->map = static_cast<uint32_t>(r.Varint());
+    DecodeSourceTask(r, lost);
     lost->attempt = r.Varint();
     lost->damaged = r.Byte() != 0;
     return r.ok();
@@ -110,7 +124,7 @@ void EncodeAssignment(Writer& w, const Specs& specs, const Assignment& a) {
   w.Varint(a.partitions);
   EncodeStrings(w, a.splitters);
   EncodeList(w, a.sources, [](Writer& w, const Source& source) {
-    w.Varint(source.map);
+    EncodeSourceTask(w, source.task());
     w.Varint(source.store);
     w.Varint(source.attempt);
   });
@@ -129,7 +143,7 @@ bool DecodeAssignment(Reader& r, const Specs& specs, Assignment* a) {
   a->partitions = static_cast<uint32_t>(r.Varint());
   a->splitters = DecodeStrings(r);
   bool sources = DecodeList(r, &a->sources, [](Reader& r, Source* source) {
-    source->map = static_cast<uint32_t>(r.Varint());
+    DecodeSourceTask(r, source);
     source->store = r.Id<StoreId>();
     source->attempt = r.Varint();
     return r.ok();

@@ -83,6 +83,39 @@ Output DecodeOutput(Reader& r) {
   return output;
 }
 
+void EncodeGraph(Writer& w, const Graph& graph) {
+  w.Varint(graph.stages.size());
+  for (const Stage& stage : graph.stages) {
+    w.Byte(stage.scan ? 1 : 0);
+    if (stage.scan) EncodeRange(w, *stage.scan);
+    w.Varint(stage.tasks);
+    for (const std::vector<uint32_t>* sources : {&stage.inputs, &stage.broadcasts}) {
+      w.Varint(sources->size());
+      for (uint32_t source : *sources) w.Varint(source);
+    }
+  }
+  w.Bytes(graph.program);
+  EncodeStrings(w, graph.columns);
+  EncodeStrings(w, graph.types);
+}
+
+Graph DecodeGraph(Reader& r) {
+  Graph graph;
+  for (uint64_t n = r.Count(); n > 0 && r.ok(); --n) {
+    Stage& stage = graph.stages.emplace_back();
+    if (r.Byte() != 0) stage.scan = DecodeRange(r);
+    stage.tasks = static_cast<uint32_t>(r.Varint());
+    for (std::vector<uint32_t>* sources : {&stage.inputs, &stage.broadcasts}) {
+      sources->resize(r.Count());
+      for (uint32_t& source : *sources) source = static_cast<uint32_t>(r.Varint());
+    }
+  }
+  graph.program = r.Bytes();
+  graph.columns = DecodeStrings(r);
+  graph.types = DecodeStrings(r);
+  return graph;
+}
+
 void EncodeCrash(Writer& w, const Crash& crash) {
   w.Varint(crash.store);
   w.Varint(crash.attempt);

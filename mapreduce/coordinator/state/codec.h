@@ -26,6 +26,9 @@ void EncodeJobLimits(Writer& w, const JobLimits& limits);
 JobLimits DecodeJobLimits(Reader& r);
 void EncodeTables(Writer& w, const std::vector<InputTable>& tables);
 std::vector<InputTable> DecodeTables(Reader& r);
+void EncodeGraph(Writer& w, const Graph& graph);
+// The graph is not validated.
+Graph DecodeGraph(Reader& r);
 void EncodeCrash(Writer& w, const Crash& crash);
 Crash DecodeCrash(Reader& r);
 void EncodeStrings(Writer& w, const std::vector<std::string>& strings);

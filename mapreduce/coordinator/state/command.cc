@@ -90,6 +90,9 @@ void EncodeFields(Writer& w, const Command& c) {
     case CommandKind::kLost: return EncodeLost(w, c);
     case CommandKind::kRenew: return EncodeRenew(w, c);
     case CommandKind::kTables: return EncodeTables(w, c.tables.value_or(std::vector<InputTable>()));
+    case CommandKind::kGraph:
+      EncodeTables(w, c.tables.value_or(std::vector<InputTable>()));
+      return EncodeGraph(w, c.graph);
     case CommandKind::kSkip:
       EncodeTask(w, c.task);
       w.Bytes(c.bad.key);
@@ -122,6 +125,10 @@ bool DecodeFields(Reader& r, Command* c) {
     case CommandKind::kLost: return DecodeLost(r, c);
     case CommandKind::kRenew: return DecodeRenew(r, c);
     case CommandKind::kTables: c->tables = DecodeTables(r); return r.ok();
+    case CommandKind::kGraph:
+      c->tables = DecodeTables(r);
+      c->graph = DecodeGraph(r);
+      return r.ok();
     case CommandKind::kSkip:
       if (!DecodeTask(r, &c->task)) return false;
       c->bad.key = r.Bytes();
@@ -201,6 +208,7 @@ absl::Status Validate(const Command& c) {
     case CommandKind::kGrant:
     case CommandKind::kStart:
     case CommandKind::kTables:
+    case CommandKind::kGraph:
     case CommandKind::kSwept:
     case CommandKind::kForget: return absl::OkStatus();
   }

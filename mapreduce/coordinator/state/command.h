@@ -36,6 +36,7 @@ enum class CommandKind : uint8_t {
   kToFiles = 15,   // an INLINE output becomes JSON_LINES; only of jobs with JobSpec::version_2
   kRenew = 16,   // moves a resting job's pin from `since` to `at`; it runs if slices have `changed`
   kTables = 17,  // sets JobSpec::tables before the job is planned; from cluster version 8 on
+  kGraph = 18,   // sets a query's `tables` and `graph`, and erases an unfinished plan; version 12
 };
 
 struct Command {
@@ -47,7 +48,8 @@ struct Command {
   Timestamp at;                   // kGrant, kStart, kDecide, kRenew
   Timestamp since;                // kRenew
   std::vector<uint32_t> changed;  // kRenew: numbers of slices; one beyond the last: the output
-  // kTables; kRenew if they have changed, from cluster version 8 on
+  Graph graph;                    // kGraph
+  // kTables, kGraph; kRenew if they have changed, from cluster version 8 on
   std::optional<std::vector<InputTable>> tables;
   uint32_t first = 0;                  // kPlan
   bool final = false;                  // kPlan

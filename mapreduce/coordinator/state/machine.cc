@@ -1,6 +1,7 @@
 #include "mapreduce/coordinator/state/machine.h"
 
 #include <algorithm>
+#include <numeric>
 
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
@@ -34,6 +35,10 @@ void SumUp(const Entry& entry, Job* job) {
   for (const Task& task : entry.maps) {
     job->input_bytes += task.slice.bytes;
     if (task.output) job->map_bytes += task.output->bytes;
+  }
+  if (entry.spec->query) {
+    std::vector<uint64_t> bytes = entry.ReduceInputBytes();
+    job->map_bytes = std::accumulate(bytes.begin(), bytes.end(), uint64_t{0});
   }
   for (const Task& task : entry.outputs()) {
     if (!task.output) continue;
@@ -83,6 +88,7 @@ absl::Status JobsMachine::HandleJob(const Command& command, const Context& conte
   switch (command.kind) {
     case CommandKind::kStart: return Start(command, context, result);
     case CommandKind::kTables: return SetTables(command, context);
+    case CommandKind::kGraph: return SetGraph(command, context);
     case CommandKind::kPlan: return Plan(command, context);
     case CommandKind::kSplitters: return Splitters(command, context);
     case CommandKind::kComplete: return Complete(command, context);
@@ -114,6 +120,7 @@ absl::Status JobsMachine::CheckPrefix(const JobSpec& spec) const {
 absl::Status JobsMachine::CheckSubmit(const JobSpec& spec, Timestamp now) const {
   absl::Status valid = kvd::jobs::Validate(spec, state_.settings());
   if (!valid.ok()) return valid;
+  if (spec.graph != Graph()) return absl::InvalidArgumentError("a graph cannot be submitted");
   if (spec.timestamp > now) {
     return LimitError("timestamp", now.value(), spec.timestamp.value(), "(in the future)");
   }
@@ -254,13 +261,20 @@ absl::Status JobsMachine::Swept(const Command& command, const Context& context, 
   size_t left = kSweptAtOnce;
   for (Phase phase : {Phase::kReduce, Phase::kMap}) {
     const std::vector<Task>& tasks = phase == Phase::kReduce ? entry.reduces : entry.maps;
-    if (keeps && &tasks == &entry.outputs()) continue;
+    if (keeps && phase == entry.last_stage().phase) continue;
     size_t erased = std::min(left, tasks.size());
     state_.EraseTasks(command.job, phase, tasks.size() - erased, context.records);
     left -= erased;
     result->more |= !tasks.empty();
   }
   if (result->more) return absl::OkStatus();
+  if (entry.spec->query) {
+    // The history needs only the statement, the stages and the result's columns.
+    JobSpec spec = *entry.spec;
+    spec.tables.clear();
+    spec.graph.program.clear();
+    state_.PutSpec(command.job, spec, context.records);
+  }
   Job job = entry.job;
   job.clean = true;
   state_.Put(command.job, job, context.records);

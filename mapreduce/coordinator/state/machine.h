@@ -50,6 +50,7 @@ class JobsMachine : public RecordMachine {
   // machine_tasks.cc
   absl::Status SetTables(const Command& command, const Context& context);
   void PutTables(const Command& command, const Context& context);
+  absl::Status SetGraph(const Command& command, const Context& context);
   absl::Status Plan(const Command& command, const Context& context);
   absl::Status FinishPlan(const Command& command, const Context& context);
   absl::Status Splitters(const Command& command, const Context& context);

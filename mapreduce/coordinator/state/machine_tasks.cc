@@ -3,6 +3,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/coordinator/state/machine.h"
+#include "mapreduce/coordinator/state/stages.h"
 #include "proto/util/bytes.h"
 
 namespace kvd::jobs {
@@ -13,21 +14,35 @@ absl::Status Refuse(JobId id, std::string_view why) {
 }
 
 // What a task reads, for people.
-std::string InputOf(const TaskId& id, const Task& task) {
-  if (id.phase == Phase::kReduce) return absl::StrCat("partition ", id.number);
+std::string InputOf(const Entry& entry, const TaskId& id, const Task& task) {
+  if (id.phase == Phase::kReduce)
+    return absl::StrCat("partition ", id.number - entry.StageOf(id).first);
   const KeyRange& range = task.slice.range;
   return absl::StrCat("keys ", Printable(range.start), " to ",
                       range.end.empty() ? "the last" : Printable(range.end));
 }
 
-std::string ExplainCrashes(JobId job, const TaskId& id, const Task& task) {
+std::string ExplainCrashes(JobId job, const Entry& entry, const TaskId& id, const Task& task) {
   std::string stores;
   for (const Crash& crash : task.crashes) {
     absl::StrAppend(&stores, stores.empty() ? "" : " and ", "store ", crash.store.value(), " (",
                     crash.reason, ")");
   }
-  return absl::StrCat(ToString(id), " (", InputOf(id, task), ") crashed the process of ", stores,
-                      ": it is not run again; kvctl job logs ", job.value(), " may tell more");
+  return absl::StrCat(ToString(id), " (", InputOf(entry, id, task), ") crashed the process of ",
+                      stores, ": it is not run again; kvctl job logs ", job.value(),
+                      " may tell more");
+}
+
+// The reason of a query begins with its own error.
+std::string ExplainBadRecord(const Entry& entry, const TaskId& id, const BadRecord& bad) {
+  uint64_t most = entry.spec->limits.bad_records;
+  std::string count = absl::StrCat(most + 1, " bad records, the limit is ", most);
+  if (entry.spec->query) {
+    return absl::StrCat(bad.reason, " (key ", Printable(bad.key), most == 0 ? "" : "; ",
+                        most == 0 ? "" : count, ")");
+  }
+  return absl::StrCat(most == 0 ? "a bad record" : count + "; the last of them", ", in ",
+                      ToString(id), ": ", Printable(bad.key), ": ", bad.reason);
 }
 
 }  // namespace
@@ -45,6 +60,22 @@ void JobsMachine::PutTables(const Command& command, const Context& context) {
   JobSpec spec = *state_.Find(command.job)->spec;
   spec.tables = *command.tables;
   state_.PutSpec(command.job, spec, context.records);
+}
+
+// An earlier leader may have compiled the query to other stages, and logged some of their splits.
+absl::Status JobsMachine::SetGraph(const Command& command, const Context& context) {
+  const Entry& entry = *state_.Find(command.job);
+  if (!entry.spec->query) return Refuse(command.job, "it is not a query");
+  if (entry.job.state != JobState::kRunning || entry.job.planned)
+    return Refuse(command.job, "its stages can be set only before it is planned");
+  absl::Status valid = ValidateGraph(command.graph, *entry.spec);
+  if (!valid.ok()) return valid;
+  state_.EraseTasks(command.job, Phase::kMap, 0, context.records);
+  JobSpec spec = *entry.spec;
+  if (command.tables) spec.tables = *command.tables;
+  spec.graph = command.graph;
+  state_.PutSpec(command.job, spec, context.records);
+  return absl::OkStatus();
 }
 
 // The first part of a new leader's plan replaces an earlier leader's unfinished plan.
@@ -70,8 +101,12 @@ absl::Status JobsMachine::Plan(const Command& command, const Context& context) {
 
 absl::Status JobsMachine::FinishPlan(const Command& command, const Context& context) {
   const Entry& entry = *state_.Find(command.job);
-  bool direct = entry.direct();
-  if (!Covers(entry.maps, *entry.spec) || direct != (command.reducers == 0)) {
+  const JobSpec& spec = *entry.spec;
+  bool covers = Covers(entry.maps, spec);
+  // A delayed proposal has combined the splits of one plan with the graph of another. The leader
+  // plans again.
+  if (spec.query && !covers) return absl::OkStatus();
+  if (!spec.query && (!covers || entry.direct() != (command.reducers == 0))) {
     Finish(command.job, JobState::kFailed,
            absl::StrCat("the plan of ", entry.maps.size(), " slices and ", command.reducers,
                         " reducers is not one of the job's inputs"),
@@ -81,7 +116,7 @@ absl::Status JobsMachine::FinishPlan(const Command& command, const Context& cont
   Job job = entry.job;
   job.planned = true;
   job.maps = static_cast<uint32_t>(entry.maps.size());
-  job.reducers = command.reducers;
+  job.reducers = spec.query ? CountTasks(spec.graph, Phase::kReduce) : command.reducers;
   for (uint32_t i = 0; i < job.reducers; ++i) {
     state_.Put(command.job, {Phase::kReduce, i}, Task{.over_upto = job.standing.fence},
                context.records);
@@ -201,13 +236,7 @@ bool JobsMachine::AddSkipped(JobId id, const TaskId& name, const std::vector<Bad
   uint64_t most = entry.spec->limits.bad_records;
   for (const BadRecord& bad : records) {
     if (job.bad_count >= most) {
-      std::string seen = most == 0 ? "a bad record"
-                                   : absl::StrCat(job.bad_count + 1, " bad records, the limit is ",
-                                                  most, "; the last of them");
-      Finish(
-          id, JobState::kFailed,
-          absl::StrCat(seen, ", in ", ToString(name), ": ", Printable(bad.key), ": ", bad.reason),
-          context);
+      Finish(id, JobState::kFailed, ExplainBadRecord(entry, name, bad), context);
       return false;
     }
     ++job.bad_count;
@@ -246,7 +275,8 @@ absl::Status JobsMachine::Crashed(const Command& command, const Context& context
   task.crashes.push_back(command.crash);
   state_.Put(command.job, command.task, task, context.records);
   if (task.crashes.size() < kCrashesMax || !command.crash.blamed) return absl::OkStatus();
-  Finish(command.job, JobState::kFailed, ExplainCrashes(command.job, command.task, task), context);
+  Finish(command.job, JobState::kFailed, ExplainCrashes(command.job, **entry, command.task, task),
+         context);
   return absl::OkStatus();
 }
 

@@ -64,8 +64,24 @@ absl::Status CheckCodes(const JobSpec& spec, const FunctionCatalog* catalog) {
   return status;
 }
 
+absl::Status CheckQuery(const JobSpec& spec) {
+  const std::pair<std::string_view, bool> foreign[] = {
+      {"map", static_cast<bool>(spec.map)},
+      {"combine", static_cast<bool>(spec.combine)},
+      {"reduce", static_cast<bool>(spec.reduce)},
+      {"partition", static_cast<bool>(spec.partition)},
+      {"aggregator", spec.aggregator != Aggregator::kNone},
+      {"order", spec.order != Order::kNone},
+      {"reducers", spec.reducers != 0},
+      {"output.kind MERGE", spec.output.kind == OutputKind::kMerge}};
+  for (const auto& [field, given] : foreign) {
+    if (given) return Invalid(field, "cannot be used with a query");
+  }
+  return Validate(spec.query);
+}
+
 absl::Status CheckInputs(const JobSpec& spec) {
-  if (spec.inputs.empty()) return LimitError("inputs", 1, 0, "ranges");
+  if (spec.inputs.empty() && !spec.query) return LimitError("inputs", 1, 0, "ranges");
   absl::Status status = CheckAtMost("inputs", kInputsMax, spec.inputs.size(), "ranges");
   if (!status.ok()) return status;
   for (size_t i = 0; i < spec.inputs.size(); ++i) {
@@ -164,6 +180,17 @@ absl::Status CheckLimits(const JobLimits& limits, const Settings& s) {
 
 }  // namespace
 
+absl::Status Validate(const Query& query) {
+  size_t bytes = 0;
+  for (const auto& parameter : query.parameters) bytes += parameter ? parameter->size() : 0;
+  absl::Status status = CheckSize("query.text", 1, kQueryBytesMax, query.text.size());
+  status.Update(CheckSize("query.time_zone", 0, kTimeZoneBytesMax, query.time_zone.size()));
+  status.Update(
+      CheckAtMost("query.parameters", kQueryParametersMax, query.parameters.size(), "parameters"));
+  status.Update(CheckAtMost("query.parameters", kQueryBytesMax, bytes, "bytes"));
+  return status;
+}
+
 absl::Status Validate(const JobSpec& spec, const Settings& settings,
                       const FunctionCatalog* catalog) {
   absl::Status status = CheckSize("name", 1, kNameBytesMax, spec.name.size());
@@ -171,7 +198,7 @@ absl::Status Validate(const JobSpec& spec, const Settings& settings,
   if (status.ok()) status = CheckOutput(spec);
   if (status.ok()) status = CheckShape(spec);
   if (status.ok()) status = CheckLimits(spec.limits, settings);
-  if (status.ok()) status = CheckCodes(spec, catalog);
+  if (status.ok()) status = spec.query ? CheckQuery(spec) : CheckCodes(spec, catalog);
   return status;
 }
 
@@ -197,7 +224,7 @@ absl::Status TwoRowsError(std::string_view key) {
 }
 
 bool IsDirect(const JobSpec& spec) {
-  return !spec.reduce && !spec.partition && spec.aggregator == Aggregator::kNone &&
+  return !spec.query && !spec.reduce && !spec.partition && spec.aggregator == Aggregator::kNone &&
          spec.order == Order::kNone && spec.reducers == 0;
 }
 

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "mapreduce/coordinator/state/graph.h"
 #include "mapreduce/coordinator/state/settings.h"
 #include "proto/types/key_range.h"
 #include "proto/types/timestamp.h"
@@ -84,8 +85,10 @@ struct JobLimits {
 // A part of the input that has one table descriptor. It extends to the start of the next part.
 struct InputTable {
   std::string start;
-  std::string prefix;      // of the descriptor
-  std::string descriptor;  // see proto/types/table_descriptor.h; empty: the rows have none
+  std::string prefix;  // of the descriptor
+  // See proto/types/table_descriptor.h; empty: the rows have none. A query has the encoding of
+  // mapreduce/tables/query_tables.h here.
+  std::string descriptor;
 
   bool operator==(const InputTable&) const = default;
 };
@@ -115,6 +118,10 @@ struct JobSpec {
   // Not submitted: the descriptors at the timestamp that the current run reads, in key order. Empty
   // if the job needs none, and always below cluster version 8.
   std::vector<InputTable> tables;
+  Query query;  // instead of functions; from cluster version 12 on
+  // Not submitted: the stages of a query, once it is compiled. Loses its program when the job is
+  // swept.
+  Graph graph;
 
   bool operator==(const JobSpec&) const = default;
 };
@@ -133,11 +140,14 @@ class FunctionCatalog {
 // INVALID_ARGUMENT naming field, value and limit. Without a catalog names are not looked up.
 absl::Status Validate(const JobSpec& spec, const Settings& settings,
                       const FunctionCatalog* catalog = nullptr);
+// Checks only the sizes.
+absl::Status Validate(const Query& query);
 
 // With what holds where the job says nothing, within what the operator allows.
 JobLimits Effective(const JobLimits& limits, const Settings& settings);
 
-// Nothing is folded or ordered over the whole: what map tasks leave is the output.
+// Nothing is folded or ordered over the whole: what map tasks leave is the output. False for a
+// query.
 bool IsDirect(const JobSpec& spec);
 // The inputs by where they begin.
 std::vector<KeyRange> SortedInputs(const JobSpec& spec);
@@ -158,8 +168,11 @@ inline constexpr size_t kParametersMax = 32;
 inline constexpr size_t kParameterNameBytesMax = 64;
 inline constexpr size_t kParameterBytesMax = 4 << 10;
 inline constexpr size_t kInputTableBytesMax = 1 << 20;
+inline constexpr size_t kQueryParametersMax = 10'000;
+inline constexpr size_t kTimeZoneBytesMax = 64;
 inline constexpr uint32_t kTopMax = 1'000;
 inline constexpr uint32_t kReducersMax = 1'000;
+inline constexpr uint32_t kGraphReducersMax = 20'000;  // of all stages together
 inline constexpr uint32_t kPriorityMax = 10;
 inline constexpr uint64_t kSliceBytesMin = 1 << 20;
 inline constexpr uint64_t kSliceBytesMax = 1 << 30;

@@ -2,8 +2,11 @@
 //
 //   spec  = name inputs timestamp (8 B) code (map) code (combine) code (reduce) code (partition)
 //           aggregator (1 B) top order (1 B) reducers output (1 B) prefix limits priority
-//           slice_bytes [submitter] [tables]
-//   order = bit 7: tables follow, from cluster version 8 on
+//           slice_bytes [submitter] [tables] [query graph]
+//   order = bit 7: tables follow, from cluster version 8 on; bit 6: a query follows, from 12 on
+//   query = text time_zone count { present (1 B) [text] }
+//   graph = count { scans (1 B) [range] tasks count { input } count { broadcast } } program columns
+//           types
 //   tables = count { start prefix descriptor }
 //   output = kind (bits 0 to 2), bit 7 version_2, and only with it bit 6 allow_empty, bit 5
 //           replace_all, bit 4 a submitter follows, bit 3 standing: without bit 7 the released
@@ -11,6 +14,7 @@
 //   code  = kind (1 B) text parameters
 #include "mapreduce/coordinator/state/codec.h"
 #include "mapreduce/coordinator/state/spec.h"
+#include "mapreduce/coordinator/state/stages.h"
 
 namespace kvd::jobs {
 namespace {
@@ -21,6 +25,7 @@ constexpr uint8_t kReplaceAll = 1 << 5;
 constexpr uint8_t kSubmitter = 1 << 4;
 constexpr uint8_t kStanding = 1 << 3;
 constexpr uint8_t kHasTables = 1 << 7;
+constexpr uint8_t kHasQuery = 1 << 6;
 
 uint8_t OutputByte(const JobSpec& spec) {
   auto kind = static_cast<uint8_t>(spec.output.kind);
@@ -61,6 +66,29 @@ bool DecodeCode(Reader& r, Code* code) {
     code->parameters[std::move(name)] = r.Bytes();
   }
   return r.ok();
+}
+
+void EncodeQuery(Writer& w, const JobSpec& spec) {
+  w.Bytes(spec.query.text);
+  w.Bytes(spec.query.time_zone);
+  w.Varint(spec.query.parameters.size());
+  for (const std::optional<std::string>& parameter : spec.query.parameters) {
+    w.Byte(parameter ? 1 : 0);
+    if (parameter) w.Bytes(*parameter);
+  }
+  EncodeGraph(w, spec.graph);
+}
+
+bool DecodeQuery(Reader& r, JobSpec* spec) {
+  spec->query.text = r.Bytes();
+  spec->query.time_zone = r.Bytes();
+  spec->query.parameters.resize(r.Count());
+  for (std::optional<std::string>& parameter : spec->query.parameters) {
+    if (r.Byte() != 0) parameter = r.Bytes();
+  }
+  spec->graph = DecodeGraph(r);
+  return r.ok() && spec->query &&
+         (spec->graph == Graph() || ValidateGraph(spec->graph, *spec).ok());
 }
 
 }  // namespace
@@ -118,7 +146,8 @@ void EncodeSpec(Writer& w, const JobSpec& spec) {
   }
   w.Byte(static_cast<uint8_t>(spec.aggregator));
   w.Varint(spec.top);
-  w.Byte(static_cast<uint8_t>(spec.order) | (spec.tables.empty() ? 0 : kHasTables));
+  w.Byte(static_cast<uint8_t>(spec.order) | (spec.tables.empty() ? 0 : kHasTables) |
+         (spec.query ? kHasQuery : 0));
   w.Varint(spec.reducers);
   w.Byte(OutputByte(spec));
   w.Bytes(spec.output.prefix);
@@ -127,6 +156,7 @@ void EncodeSpec(Writer& w, const JobSpec& spec) {
   w.Varint(spec.slice_bytes);
   if ((OutputByte(spec) & kSubmitter) != 0) w.Bytes(spec.submitter);
   if (!spec.tables.empty()) EncodeTables(w, spec.tables);
+  if (spec.query) EncodeQuery(w, spec);
 }
 
 bool DecodeSpec(Reader& r, JobSpec* spec) {
@@ -140,7 +170,7 @@ bool DecodeSpec(Reader& r, JobSpec* spec) {
   if (!DecodeEnum(r, Aggregator::kNone, Aggregator::kHll, &spec->aggregator)) return false;
   spec->top = static_cast<uint32_t>(r.Varint());
   uint8_t order = r.Byte();
-  spec->order = static_cast<Order>(order & ~kHasTables);
+  spec->order = static_cast<Order>(order & ~(kHasTables | kHasQuery));
   if (spec->order > Order::kTotal) return false;
   spec->reducers = static_cast<uint32_t>(r.Varint());
   uint8_t output = r.Byte();
@@ -153,9 +183,11 @@ bool DecodeSpec(Reader& r, JobSpec* spec) {
     spec->submitter = r.Bytes();
     if (spec->submitter.empty()) return false;
   }
-  if ((order & kHasTables) == 0) return r.ok();
-  spec->tables = DecodeTables(r);
-  return r.ok() && !spec->tables.empty();
+  if ((order & kHasTables) != 0) {
+    spec->tables = DecodeTables(r);
+    if (spec->tables.empty()) return false;
+  }
+  return (order & kHasQuery) == 0 ? r.ok() : DecodeQuery(r, spec);
 }
 
 }  // namespace kvd::jobs

@@ -8,33 +8,6 @@
 
 namespace kvd::jobs {
 
-void Entry::NoteSuspect(const TaskId& id, const Task* task) {
-  bool suspect = task != nullptr && !task->crashes.empty() && !task->available;
-  suspect ? (void)suspects.insert(id) : (void)suspects.erase(id);
-}
-
-const Task* Entry::Find(const TaskId& task) const {
-  const std::vector<Task>& tasks = task.phase == Phase::kReduce ? reduces : maps;
-  return task.number < tasks.size() ? &tasks[task.number] : nullptr;
-}
-
-bool Entry::OutputsAvailable() const {
-  if (!job.planned) return false;
-  return direct() ? maps_available == job.maps : reduces_available == job.reducers;
-}
-
-bool Entry::Needs(const TaskId& task) const {
-  if (job.state != JobState::kRunning) return false;
-  return task.phase == Phase::kReduce || direct() || !OutputsAvailable();
-}
-
-Phase Entry::phase() const {
-  if (!job.planned) return Phase::kPlan;
-  if (OutputsAvailable() || job.state >= JobState::kPublishing) return Phase::kPublish;
-  if (NeedsSplitters() && !job.split) return Phase::kSample;
-  return maps_available < job.maps ? Phase::kMap : Phase::kReduce;
-}
-
 const Entry* State::Find(JobId id) const {
   auto it = jobs_.find(id);
   return it == jobs_.end() ? nullptr : &it->second;
@@ -106,7 +79,9 @@ void State::Insert(JobId id, const JobSpec& spec, const Job& job, RecordSink* re
 
 void State::PutSpec(JobId id, const JobSpec& spec, RecordSink* records) {
   ++version_;
-  jobs_[id].spec = std::make_shared<const JobSpec>(spec);
+  Entry& entry = jobs_[id];
+  entry.spec = std::make_shared<const JobSpec>(spec);
+  entry.stages_available.resize(spec.graph.stages.size());
   records->Put(RecordKey(Table::kSpecs, id), EncodeSpecRecord(spec));
 }
 
@@ -119,14 +94,11 @@ void State::Put(JobId id, const Job& job, RecordSink* records) {
 void State::Put(JobId id, const TaskId& task, const Task& value, RecordSink* records) {
   ++version_;
   Entry& entry = jobs_.at(id);
-  bool reduce = task.phase == Phase::kReduce;
-  std::vector<Task>& tasks = reduce ? entry.reduces : entry.maps;
-  uint32_t& available = reduce ? entry.reduces_available : entry.maps_available;
+  std::vector<Task>& tasks = task.phase == Phase::kReduce ? entry.reduces : entry.maps;
   KVD_CHECK(task.number <= tasks.size());
   if (task.number == tasks.size()) tasks.emplace_back();
-  available -= tasks[task.number].available;
-  available += value.available;
   Task& known = tasks[task.number];
+  entry.NoteAvailable(task, known.available, value.available);
   if (known.output != value.output) {
     if (known.output) SubtractCounters(known.output->counters, &entry.counters);
     if (value.output) AddCounters(value.output->counters, &entry.counters);
@@ -139,13 +111,11 @@ void State::Put(JobId id, const TaskId& task, const Task& value, RecordSink* rec
 void State::EraseTasks(JobId id, Phase phase, size_t from, RecordSink* records) {
   ++version_;
   Entry& entry = jobs_.at(id);
-  bool reduce = phase == Phase::kReduce;
-  std::vector<Task>& tasks = reduce ? entry.reduces : entry.maps;
-  uint32_t& available = reduce ? entry.reduces_available : entry.maps_available;
+  std::vector<Task>& tasks = phase == Phase::kReduce ? entry.reduces : entry.maps;
   for (; tasks.size() > from; tasks.pop_back()) {
-    available -= tasks.back().available;
     if (tasks.back().output) SubtractCounters(tasks.back().output->counters, &entry.counters);
     TaskId last{phase, static_cast<uint32_t>(tasks.size() - 1)};
+    entry.NoteAvailable(last, tasks.back().available, false);
     entry.NoteSuspect(last, nullptr);
     records->Delete(RecordKey(id, last));
   }
@@ -200,14 +170,15 @@ bool State::Take(std::string_view key, std::string_view value) {
   if (name->table == Table::kResults) return entry.job.has_result;
   if (name->table == Table::kSpecs) {
     auto spec = DecodeSpecRecord(value);
-    if (spec) entry.spec = std::make_shared<const JobSpec>(*std::move(spec));
-    return spec.has_value();
+    if (!spec) return false;
+    entry.stages_available.resize(spec->graph.stages.size());
+    entry.spec = std::make_shared<const JobSpec>(*std::move(spec));
+    return true;
   }
-  bool reduce = name->task.phase == Phase::kReduce;
-  std::vector<Task>& tasks = reduce ? entry.reduces : entry.maps;
+  std::vector<Task>& tasks = name->task.phase == Phase::kReduce ? entry.reduces : entry.maps;
   auto task = DecodeTask(value);
-  if (!task || name->task.number != tasks.size()) return false;
-  (reduce ? entry.reduces_available : entry.maps_available) += task->available;
+  if (!task || entry.spec == nullptr || name->task.number != tasks.size()) return false;
+  entry.NoteAvailable(name->task, false, task->available);
   if (task->output) AddCounters(task->output->counters, &entry.counters);
   tasks.push_back(*std::move(task));
   entry.NoteSuspect(name->task, &tasks.back());
@@ -241,21 +212,6 @@ absl::StatusOr<std::string> ReadResult(const RecordReader& reader, JobId job, Ti
     return absl::NotFoundError(absl::StrCat("job ", job.value(), " has no inline result"));
   }
   return **std::move(found);
-}
-
-bool Covers(const std::vector<Task>& maps, const JobSpec& spec) {
-  size_t next = 0;
-  for (const KeyRange& input : SortedInputs(spec)) {
-    std::string at = input.start;
-    while (true) {
-      if (next == maps.size() || maps[next].slice.range.start != at) return false;
-      const KeyRange& range = maps[next++].slice.range;
-      if (range.Empty() || !input.Contains(range)) return false;
-      if (range.end == input.end) break;
-      at = range.end;
-    }
-  }
-  return next == maps.size();
 }
 
 }  // namespace kvd::jobs

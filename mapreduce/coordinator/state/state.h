@@ -2,9 +2,11 @@
 // reader that it is loaded from.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -15,7 +17,8 @@
 namespace kvd::jobs {
 
 // One job. It has tasks from its plan on until it is over and swept. If its output is FILES, the
-// tasks whose outputs these are stay.
+// tasks of the phase that wrote them stay. A job with functions has a map stage and, unless it is
+// direct, a reduce stage; a query has the stages of its graph.
 struct Entry {
   std::shared_ptr<const JobSpec> spec;
   Job job;
@@ -23,6 +26,8 @@ struct Entry {
   std::vector<Task> reduces;
   uint32_t maps_available = 0;
   uint32_t reduces_available = 0;
+  // Of a query: the tasks with an available output, for each stage.
+  std::vector<uint32_t> stages_available;
   // Tasks with crashes and without an available output.
   std::set<TaskId> suspects;
   // Sums over the outputs of all tasks, for JobStatus. A counter that is 0 may be missing.
@@ -31,17 +36,38 @@ struct Entry {
   // Null if the job has no such task.
   const Task* Find(const TaskId& task) const;
   // Whether the outputs of map tasks are the job's output.
-  bool direct() const { return IsDirect(*spec); }
+  bool direct() const { return last_stage().phase == Phase::kMap; }
   // The tasks whose outputs are the job's.
-  const std::vector<Task>& outputs() const { return direct() ? maps : reduces; }
+  TaskRange last_stage() const;
+  // Those of them that exist.
+  std::span<const Task> outputs() const { return TasksIn(last_stage()); }
+  std::span<const Task> TasksIn(const TaskRange& range) const;
+  // The tasks that may start now; none in the phases kPlan and kPublish. Requires: as for phase().
+  TaskRange current_stage() const;
+  // Requires: the job is planned and has the task.
+  TaskRange StageOf(const TaskId& task) const;
+  // The stages whose outputs the task reads. Requires: as for StageOf.
+  std::vector<TaskRange> SourcesOf(const TaskId& task) const;
+  // The number of partitions in the task's output. Requires: as for StageOf.
+  uint32_t PartitionsOf(const TaskId& task) const;
+  // For each reduce task, an estimate of its input from the outputs so far.
+  std::vector<uint64_t> ReduceInputBytes() const;
+  // The tasks of a stage that have an available output.
+  uint32_t AvailableIn(const TaskRange& stage) const;
   bool OutputsAvailable() const;
   // Whether a later step of the job may read the task's output.
   bool Needs(const TaskId& task) const;
+  // The available outputs for which `is_lost` holds and that the job needs, in an order in which
+  // kLost accepts them: a query's lost outputs make those of their sources needed again.
+  std::vector<AttemptId> NeededAmong(
+      JobId id, const std::function<bool(const AttemptId&, StoreId)>& is_lost) const;
   bool NeedsSplitters() const { return spec->order == Order::kTotal && job.reducers > 1; }
   // The present phase. Requires: the job is running, publishing or done.
   Phase phase() const;
   // Updates `suspects` after task `id` has changed. Null: the task is erased.
   void NoteSuspect(const TaskId& id, const Task* task);
+  // Updates the counts of available outputs after one of task `id` has changed from `was` to `is`.
+  void NoteAvailable(const TaskId& id, bool was, bool is);
 };
 
 class State {
@@ -69,6 +95,7 @@ class State {
   void Put(const Ids& ids, RecordSink* records);
   void Insert(JobId id, const JobSpec& spec, const Job& job, RecordSink* records);
   void Put(JobId id, const Job& job, RecordSink* records);
+  // Requires: the job has no available output if the stages change.
   void PutSpec(JobId id, const JobSpec& spec, RecordSink* records);
   // Adds the task if its number is the next one.
   void Put(JobId id, const TaskId& task, const Task& value, RecordSink* records);
@@ -97,7 +124,7 @@ class State {
 // The rows of an INLINE output, as its publisher encoded them. NOT_FOUND if there are none.
 absl::StatusOr<std::string> ReadResult(const RecordReader& reader, JobId job, Timestamp now);
 
-// Whether the slices, one after the other, are exactly the inputs.
+// Whether the slices, one after the other, are exactly the inputs, or the scans of a query.
 bool Covers(const std::vector<Task>& maps, const JobSpec& spec);
 
 }  // namespace kvd::jobs

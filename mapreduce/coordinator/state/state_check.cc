@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <set>
 
+#include "mapreduce/coordinator/state/stages.h"
 #include "mapreduce/coordinator/state/state.h"
 #include "proto/util/check.h"
 
@@ -42,6 +43,25 @@ void CheckTasks(const Entry& entry) {
   KVD_CHECK(Covers(entry.maps, *entry.spec));
 }
 
+void CheckStages(const Entry& entry) {
+  const Graph& graph = entry.spec->graph;
+  KVD_CHECK(ValidateGraph(graph, *entry.spec).ok());
+  KVD_CHECK(entry.job.maps == CountTasks(graph, Phase::kMap));
+  KVD_CHECK(entry.job.reducers == CountTasks(graph, Phase::kReduce));
+  KVD_CHECK(entry.stages_available.size() == graph.stages.size());
+  for (uint32_t stage = 0; stage < graph.stages.size(); ++stage) {
+    uint32_t available = 0;
+    for (const Task& task : entry.TasksIn(TasksOfStage(graph, stage))) available += task.available;
+    KVD_CHECK(available == entry.stages_available[stage]);
+  }
+  if (entry.job.state != JobState::kRunning || entry.OutputsAvailable()) return;
+  // All sources of the tasks that may start exist.
+  TaskRange current = entry.current_stage();
+  KVD_CHECK(entry.AvailableIn(current) < current.count);
+  for (const TaskRange& source : entry.SourcesOf({current.phase, current.first}))
+    KVD_CHECK(entry.AvailableIn(source) == source.count);
+}
+
 void CheckJob(const Entry& entry, const Ids& ids) {
   const Job& job = entry.job;
   bool open = !IsOver(job.state);
@@ -61,7 +81,8 @@ void CheckJob(const Entry& entry, const Ids& ids) {
     KVD_CHECK(entry.reduces.empty() && entry.maps_available == 0);
     return;
   }
-  KVD_CHECK((job.reducers == 0) == entry.direct());
+  KVD_CHECK(entry.spec->query || (job.reducers == 0) == entry.direct());
+  if (entry.spec->query) CheckStages(entry);
   KVD_CHECK(!job.split || (entry.NeedsSplitters() && job.splitters.size() < job.reducers));
   if (!job.clean && open) CheckTasks(entry);
   if (job.state == JobState::kPublishing) KVD_CHECK(entry.OutputsAvailable());

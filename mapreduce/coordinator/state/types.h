@@ -46,12 +46,25 @@ enum class Phase : uint8_t {
 };
 
 // A task of a job. kMap: one for each slice. kReduce: one for each partition. kSample: the number
-// is that of the sampled slice.
+// is that of the sampled slice. A query numbers the tasks of each phase across its stages.
 struct TaskId {
   Phase phase = Phase::kMap;
   uint32_t number = 0;
 
   auto operator<=>(const TaskId&) const = default;
+};
+
+// Consecutive tasks of one phase, such as those of a stage.
+struct TaskRange {
+  Phase phase = Phase::kPlan;
+  uint32_t first = 0;
+  uint32_t count = 0;
+
+  uint32_t end() const { return first + count; }
+  bool Contains(const TaskId& task) const {
+    return task.phase == phase && task.number >= first && task.number < end();
+  }
+  auto operator<=>(const TaskRange&) const = default;
 };
 
 // One run of a task, and the file that it writes.
@@ -169,7 +182,7 @@ struct Job {
   Counters counters;
   std::vector<BadRecord> bad_records;
   uint64_t input_bytes = 0;
-  uint64_t map_bytes = 0;  // of what maps left
+  uint64_t map_bytes = 0;  // the input of reduce tasks
   uint64_t output_records = 0;
   uint64_t output_bytes = 0;
   bool has_result = false;  // there is a result record

@@ -27,6 +27,9 @@ class TestPort : public Port {
     }
     calls.push_back([done, slices] { done(slices); });
   }
+  void PlanQuery(const JobKey&, const JobSpec&, Timestamp, Done<QueryPlan> done) override {
+    calls.push_back([done, answer = plan] { done(answer); });
+  }
   void Changed(const JobSpec&, std::vector<KeyRange>, Timestamp, Timestamp,
                Done<std::vector<uint32_t>>) override {
     ADD_FAILURE() << "no job of these tests is standing";
@@ -48,6 +51,7 @@ class TestPort : public Port {
   }
 
   int maps = 2;
+  QueryPlan plan;
   absl::StatusOr<Staged> staged = Staged();
   std::vector<std::function<void()>> calls;
 };

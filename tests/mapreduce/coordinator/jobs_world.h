@@ -145,6 +145,9 @@ class JobsWorld {
   void ObserveRuns(const Command& command, const Entry& entry);
   void CancelCurrentJobs();
 
+  // jobs_world_queries.cc
+  JobSpec PerhapsQuery(JobSpec spec);
+
   // jobs_world_checks.cc
   void CheckAlways();
   void CheckProgress();

@@ -150,8 +150,14 @@ void JobsWorld::CheckEnd() {
 
 bool JobsWorld::HasCrashingRow(JobId id) const {
   const Pairs& input = inputs_.at(id);
-  return std::any_of(input.begin(), input.end(),
-                     [](const auto& record) { return IsCrashing(record.second); });
+  const JobSpec& spec = *state().Find(id)->spec;
+  return std::any_of(input.begin(), input.end(), [&spec](const auto& record) {
+    auto scans = [&record](const Stage& stage) {
+      return stage.scan && stage.scan->Contains(record.first);
+    };
+    return IsCrashing(record.second) &&
+           (!spec.query || std::any_of(spec.graph.stages.begin(), spec.graph.stages.end(), scans));
+  });
 }
 
 void JobsWorld::CheckDone(JobId id, const Entry& entry) {
@@ -230,7 +236,8 @@ std::string JobsWorld::LeftAtStores() const {
       const Entry* entry = state().Find(id.job);
       const Task* task = entry == nullptr ? nullptr : entry->Find(id.task);
       bool kept = task != nullptr && entry->spec->output.IsFiles() && task->output &&
-                  entry->job.state == JobState::kDone && task->output->attempt == id.number;
+                  entry->job.state == JobState::kDone && task->output->attempt == id.number &&
+                  entry->last_stage().Contains(id.task);
       if (!kept) return "a file is left behind: " + ToString(id);
     }
   }

@@ -181,7 +181,7 @@ JobSpec JobsWorld::RandomSpec() {
 
 void JobsWorld::SubmitOne() {
   Client client;
-  client.spec = PerhapsStanding(RandomSpec());
+  client.spec = PerhapsQuery(PerhapsStanding(RandomSpec()));
   client.nonce = random_.Next() | 1;
   client.cancels = random_.Chance(0.15);
   clients_.push_back(std::move(client));

@@ -5,19 +5,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/util/check.h"
+#include "tests/mapreduce/coordinator/model_query.h"
 
 namespace kvd::jobs {
 namespace {
 
-uint64_t Fnv(std::string_view bytes, uint64_t seed) {
-  uint64_t hash = 0xcbf29ce484222325 ^ seed;
-  for (char c : bytes) hash = (hash ^ static_cast<unsigned char>(c)) * 0x100000001b3;
-  return hash ^ hash >> 29;
-}
-
 using Emit = std::function<void(const std::string&, const std::string&)>;
-
-bool IsBad(const std::string& value) { return value.find("BAD") != std::string::npos; }
 
 // The functions of the simulator's jobs, by name.
 void MapRecord(const JobSpec& spec, const std::string& key, const std::string& value,
@@ -62,6 +55,14 @@ void SortByKey(Pairs* pairs) {
                    [](const auto& a, const auto& b) { return a.first < b.first; });
 }
 
+}  // namespace
+
+uint64_t Fnv(std::string_view bytes, uint64_t seed) {
+  uint64_t hash = 0xcbf29ce484222325 ^ seed;
+  for (char c : bytes) hash = (hash ^ static_cast<unsigned char>(c)) * 0x100000001b3;
+  return hash ^ hash >> 29;
+}
+
 void Measure(ModelFile* file) {
   uint64_t number = 0;
   for (const Pairs& partition : file->partitions) {
@@ -74,8 +75,6 @@ void Measure(ModelFile* file) {
     }
   }
 }
-
-}  // namespace
 
 Pairs ModelData::Read(const KeyRange& range, Timestamp at) const {
   Pairs out;
@@ -173,6 +172,7 @@ std::vector<std::string> ModelSplitters(const std::vector<std::string>& keys, ui
 }
 
 Reference RunAtOnce(const JobSpec& spec, const Pairs& records) {
+  if (spec.query) return RunQueryAtOnce(spec, records);
   Reference reference;
   Pairs good;
   for (const auto& record : records) {

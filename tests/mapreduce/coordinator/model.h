@@ -32,6 +32,9 @@ class ModelData {
   Timestamp safe_point_;
 };
 
+uint64_t Fnv(std::string_view bytes, uint64_t seed);
+
+inline bool IsBad(const std::string& value) { return value.find("BAD") != value.npos; }
 // Whether the row ends the process of a store that maps it.
 inline bool IsCrashing(const std::string& value) { return value.find("CRASH") != value.npos; }
 
@@ -44,6 +47,9 @@ struct ModelFile {
   Hash hash;
   bool damaged = false;
 };
+
+// Sets the file's size and hash from its partitions.
+void Measure(ModelFile* file);
 
 // Nothing if a record is bad; `bad` names it.
 std::optional<ModelFile> RunMap(const JobSpec& spec, const Pairs& records, uint32_t partitions,

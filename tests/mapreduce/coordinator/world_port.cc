@@ -1,5 +1,7 @@
 #include "tests/mapreduce/coordinator/world_port.h"
 
+#include "tests/mapreduce/coordinator/model_query.h"
+
 namespace kvd::jobs {
 
 template <class T>
@@ -23,39 +25,63 @@ void JobsWorld::WorldPort::Now(const JobSpec&, Done<Timestamp> done) {
                   [this]() -> absl::StatusOr<Timestamp> { return world_->data_clock_; });
 }
 
+void JobsWorld::WorldPort::CutRange(const KeyRange& range, Timestamp at, size_t rows,
+                                    std::vector<Slice>* slices) const {
+  Slice slice;
+  slice.range.start = range.start;
+  size_t in_slice = 0;
+  for (const auto& [key, value] : world_->data_.Read(range, at)) {
+    if (in_slice++ == rows) {
+      slice.range.end = key;
+      slices->push_back(slice);
+      slice = {{key, ""}, 0};
+      in_slice = 1;
+    }
+    slice.bytes += key.size() + value.size();
+  }
+  slice.range.end = range.end;
+  slices->push_back(slice);
+}
+
+void JobsWorld::WorldPort::PinInput(JobId job, const JobSpec& spec, Timestamp at) {
+  world_->data_clock_ = std::max(world_->data_clock_, at);
+  // The history that a job reads may be gone once the job is over.
+  const Entry* entry = world_->state().Find(job);
+  if (entry == nullptr || IsOver(entry->job.state) || entry->job.standing.runs != 0) return;
+  Pairs all;
+  for (const KeyRange& input : SortedInputs(spec)) {
+    Pairs records = world_->data_.Read(input, at);
+    all.insert(all.end(), records.begin(), records.end());
+  }
+  auto [it, fresh] = world_->inputs_.emplace(job, all);
+  if (!fresh && it->second != all) world_->Fail("the input at one timestamp has changed");
+}
+
 // Cuts the input into slices of a random number of rows.
 void JobsWorld::WorldPort::Cut(const JobKey& key, const JobSpec& spec, Timestamp at,
                                Done<std::vector<Slice>> done) {
   Call<std::vector<Slice>>(std::move(done), [this, job = key.id, spec, at] {
-    world_->data_clock_ = std::max(world_->data_clock_, at);
+    PinInput(job, spec, at);
     std::vector<Slice> slices;
-    Pairs all;
     size_t rows = world_->random_.Between(3, 30);
-    for (const KeyRange& input : SortedInputs(spec)) {
-      Pairs records = world_->data_.Read(input, at);
-      Slice slice;
-      slice.range.start = input.start;
-      size_t in_slice = 0;
-      for (const auto& [key, value] : records) {
-        if (in_slice++ == rows) {
-          slice.range.end = key;
-          slices.push_back(slice);
-          slice = {{key, ""}, 0};
-          in_slice = 1;
-        }
-        slice.bytes += key.size() + value.size();
-      }
-      slice.range.end = input.end;
-      slices.push_back(slice);
-      all.insert(all.end(), records.begin(), records.end());
-    }
-    // The history that a job reads may be gone once the job is over.
-    const Entry* entry = world_->state().Find(job);
-    if (entry != nullptr && !IsOver(entry->job.state) && entry->job.standing.runs == 0) {
-      auto [it, fresh] = world_->inputs_.emplace(job, all);
-      if (!fresh && it->second != all) world_->Fail("the input at one timestamp has changed");
-    }
+    for (const KeyRange& input : SortedInputs(spec)) CutRange(input, at, rows, &slices);
     return slices;
+  });
+}
+
+// Each call gives other numbers of tasks, as the estimates of two leaders may differ.
+void JobsWorld::WorldPort::PlanQuery(const JobKey& key, const JobSpec& spec, Timestamp at,
+                                     Done<QueryPlan> done) {
+  Call<QueryPlan>(std::move(done), [this, job = key.id, spec, at] {
+    PinInput(job, spec, at);
+    QueryPlan plan{ModelGraph(spec), {}};
+    for (jobs::Stage& stage : plan.graph.stages) {
+      size_t before = plan.slices.size();
+      if (stage.scan) CutRange(*stage.scan, at, world_->random_.Between(10, 40), &plan.slices);
+      stage.tasks = static_cast<uint32_t>(stage.scan ? plan.slices.size() - before
+                                                     : world_->random_.Between(1, 4));
+    }
+    return plan;
   });
 }
 
@@ -90,7 +116,7 @@ absl::StatusOr<Staged> JobsWorld::WorldPort::StageNow(JobId job, const JobSpec& 
     if (!store.up || store.cut) return absl::UnavailableError("a winner's store is not there");
     auto file = store.files.find(winner.attempt);
     if (file == store.files.end() || file->second.damaged) {
-      staged.lost.push_back(winner.attempt.task.number);
+      staged.lost.push_back(static_cast<uint32_t>(&winner - winners.data()));
       continue;
     }
     if (file->second.hash != winner.hash) world_->Fail("a winner's file is not what was logged");
@@ -226,6 +252,8 @@ AttemptResult JobsWorld::WorldRunner::Compute(const Assignment& a) {
     ++world_->injected_[{a.id.job, a.id.task}];
     result.outcome = Outcome::kFailed;
     result.reason = "injected";
+  } else if (a.spec->query) {
+    ComputeStage(a, &result);
   } else if (a.id.task.phase == Phase::kReduce) {
     ComputeReduce(a, &result);
   } else {
@@ -234,18 +262,21 @@ AttemptResult JobsWorld::WorldRunner::Compute(const Assignment& a) {
   return result;
 }
 
-void JobsWorld::WorldRunner::ComputeMap(const Assignment& a, AttemptResult* result) {
+std::optional<Pairs> JobsWorld::WorldRunner::ReadSlice(const Assignment& a, AttemptResult* result) {
+  if (a.at >= world_->data_.safe_point()) return world_->data_.Read(a.slice.range, a.at);
   const Entry* entry = world_->state().Find(a.id.job);
   // Attempts of a job that is being published are not needed.
-  bool needed =
-      entry != nullptr && entry->job.state == JobState::kRunning && a.at == entry->job.pin;
-  if (a.at < world_->data_.safe_point()) {
-    if (needed) world_->Fail(ToString(a.id) + " reads history that is gone");
-    result->outcome = Outcome::kFailed;
-    result->reason = "history is gone";
-    return;
-  }
-  Pairs records = world_->data_.Read(a.slice.range, a.at);
+  if (entry != nullptr && entry->job.state == JobState::kRunning && a.at == entry->job.pin)
+    world_->Fail(ToString(a.id) + " reads history that is gone");
+  result->outcome = Outcome::kFailed;
+  result->reason = "history is gone";
+  return std::nullopt;
+}
+
+void JobsWorld::WorldRunner::ComputeMap(const Assignment& a, AttemptResult* result) {
+  std::optional<Pairs> read = ReadSlice(a, result);
+  if (!read) return;
+  const Pairs& records = *read;
   if (a.id.task.phase == Phase::kSample) {
     auto sample = RunSample(*a.spec, records, a.skip, &result->bad);
     if (sample) result->sample = *std::move(sample);
@@ -263,27 +294,27 @@ void JobsWorld::WorldRunner::ComputeMap(const Assignment& a, AttemptResult* resu
   Keep(a.id, *std::move(file), result);
 }
 
+const ModelFile* JobsWorld::WorldRunner::Fetch(const Assignment& a, const Source& source,
+                                               AttemptResult* result) {
+  const Store& from = world_->stores_[source.store.value() - 1];
+  bool own = source.store == world_->stores_[store_].id;
+  bool there = own || (from.up && !from.cut && !world_->stores_[store_].cut);
+  auto file = from.files.find({a.id.job, source.task(), source.attempt});
+  if (there && file != from.files.end() && !file->second.damaged) return &file->second;
+  world_->report_.fetch_failures += result->lost.empty();
+  result->lost.push_back({source.number, source.attempt, there, source.phase});
+  result->outcome = Outcome::kFetchFailed;
+  result->reason = "maps' outputs can't be read";
+  return nullptr;
+}
+
 void JobsWorld::WorldRunner::ComputeReduce(const Assignment& a, AttemptResult* result) {
   std::vector<const Pairs*> sources;
   for (const Source& source : a.sources) {
-    const Store& from = world_->stores_[source.store.value() - 1];
-    bool own = source.store == world_->stores_[store_].id;
-    bool there = own || (from.up && !from.cut && !world_->stores_[store_].cut);
-    auto file = from.files.find({a.id.job, {Phase::kMap, source.map}, source.attempt});
-    bool whole = file != from.files.end() && !file->second.damaged;
-    if (there && whole) {
-      sources.push_back(&file->second.partitions[a.id.task.number]);
-    } else {
-      result->lost.push_back({source.map, source.attempt, there});
-    }
+    if (const ModelFile* file = Fetch(a, source, result))
+      sources.push_back(&file->partitions[a.id.task.number]);
   }
-  if (!result->lost.empty()) {
-    ++world_->report_.fetch_failures;
-    result->outcome = Outcome::kFetchFailed;
-    result->reason = "maps' outputs can't be read";
-    return;
-  }
-  Keep(a.id, RunReduce(*a.spec, sources), result);
+  if (result->lost.empty()) Keep(a.id, RunReduce(*a.spec, sources), result);
 }
 
 void JobsWorld::WorldRunner::Keep(const AttemptId& id, ModelFile file, AttemptResult* result) {

@@ -16,6 +16,8 @@ class JobsWorld::WorldPort : public Port {
   void Now(const JobSpec& spec, Done<Timestamp> done) override;
   void Cut(const JobKey& job, const JobSpec& spec, Timestamp at,
            Done<std::vector<Slice>> done) override;
+  void PlanQuery(const JobKey& job, const JobSpec& spec, Timestamp at,
+                 Done<QueryPlan> done) override;
   void Changed(const JobSpec&, std::vector<KeyRange> slices, Timestamp since, Timestamp at,
                Done<std::vector<uint32_t>> done) override;
   std::vector<StoreId> Holders(const Slice& slice) override;
@@ -28,6 +30,10 @@ class JobsWorld::WorldPort : public Port {
   // Calls the other end once, twice or never. Answers once, with its result or UNAVAILABLE.
   template <class T>
   void Call(Done<T> done, std::function<absl::StatusOr<T>()> at_the_other_end);
+  // Appends the slices of `range`, each of `rows` rows.
+  void CutRange(const KeyRange& range, Timestamp at, size_t rows, std::vector<Slice>* slices) const;
+  // Advances the data's clock, and records the job's input for the checks.
+  void PinInput(JobId job, const JobSpec& spec, Timestamp at);
   absl::StatusOr<Staged> StageNow(JobId job, const JobSpec& spec,
                                   const std::vector<Winner>& winners);
 
@@ -52,6 +58,11 @@ class JobsWorld::WorldRunner : public Runner {
   bool Crashes(const Assignment& assignment) const;
   void Step(const Assignment& assignment, uint64_t token, int step, int steps, Duration each);
   AttemptResult Compute(const Assignment& assignment);
+  // Nothing, and a failure in `result`, if the history is gone.
+  std::optional<Pairs> ReadSlice(const Assignment& assignment, AttemptResult* result);
+  // Null, and a fetch failure in `result`, if it cannot be read.
+  const ModelFile* Fetch(const Assignment& assignment, const Source& source, AttemptResult* result);
+  void ComputeStage(const Assignment& assignment, AttemptResult* result);
   void ComputeMap(const Assignment& assignment, AttemptResult* result);
   void ComputeReduce(const Assignment& assignment, AttemptResult* result);
   void Keep(const AttemptId& id, ModelFile file, AttemptResult* result);
