@@ -76,6 +76,7 @@ AttemptResult AttemptRunner::Run() {
 }
 
 absl::Status AttemptRunner::RunTask(AttemptResult* result) {
+  if (assignment_.spec->query) return RunQueryTask(result);
   if (assignment_.id.task.phase == Phase::kReduce) return RunReduceTask(result);
   return assignment_.sample_bytes != 0 ? RunSample(result) : RunMap(result);
 }
@@ -202,7 +203,7 @@ absl::Status AttemptRunner::RunSample(AttemptResult* result) {
 }
 
 absl::Status AttemptRunner::RunReduceTask(AttemptResult* result) {
-  auto sources = OpenSources();
+  auto sources = OpenSources(assignment_.sources, assignment_.id.task.number);
   if (!sources.ok()) return sources.status();
   TaskOutput output{
       directory_,      shop_.files->PathOf(assignment_.id), 1, {}, true, shop_.disk_room,
@@ -210,7 +211,7 @@ absl::Status AttemptRunner::RunReduceTask(AttemptResult* result) {
   auto reduced = RunReduce(code_, *std::move(sources), assignment_.skip, output);
   if (!reduced.ok()) return reduced.status();
   TellOutput(reduced->info, reduced->counters,
-             {{"kvd.reduce_records", rows_read_},
+             {{"kvd.reduce_records", source_rows_},
               {"kvd.reduce_bytes", bytes_done_},
               {"kvd.reduce_output", reduced->info.records}},
              result);

@@ -59,14 +59,16 @@ class AttemptRunner {
   absl::Status RunMap(AttemptResult* result);
   absl::Status RunSample(AttemptResult* result);
   absl::Status RunReduceTask(AttemptResult* result);
+  absl::Status RunQueryTask(AttemptResult* result);  // attempt_query.cc
 
   // The rows of the slice but those to be skipped; goes on where it was when the cluster could not
   // answer for a while.
   absl::Status ReadSlice(const ClusterData::RowSink& sink);
   absl::Status TakeRows(std::span<const mapreduce::Record> batch, const ClusterData::RowSink& sink);
   using Sources = std::vector<std::unique_ptr<mapreduce::BlockSource>>;
-  absl::StatusOr<Sources> OpenSources();
-  absl::StatusOr<std::unique_ptr<mapreduce::BlockSource>> OpenLocal(const Source& source);
+  absl::StatusOr<Sources> OpenSources(const std::vector<Source>& all, uint32_t partition);
+  absl::StatusOr<std::unique_ptr<mapreduce::BlockSource>> OpenLocal(const Source& source,
+                                                                    uint32_t partition);
   void NoteLost(const Source& source, const absl::Status& status);
   void TellOutput(const mapreduce::BlockFileInfo& info, const mapreduce::Counters& of_code,
                   std::initializer_list<std::pair<const char*, uint64_t>> own,
@@ -85,7 +87,9 @@ class AttemptRunner {
   std::string directory_;
   // Of the input: keys and values of rows, raw bytes of blocks.
   uint64_t bytes_done_ = 0;
-  uint64_t rows_read_ = 0;
+  uint64_t rows_read_ = 0;     // of the slice
+  uint64_t source_rows_ = 0;   // of other tasks' outputs
+  uint64_t source_bytes_ = 0;  // their share of bytes_done_
   uint64_t rows_skipped_ = 0;
   uint64_t rows_temporary_ = 0;  // with a TTL or a lease
   std::chrono::steady_clock::time_point told_;

@@ -1,4 +1,4 @@
-// What a reduce attempt reads: what maps left, here and on other stores.
+// Reads the outputs of other tasks, here and on other stores.
 #include <algorithm>
 #include <utility>
 
@@ -35,7 +35,8 @@ class AttemptRunner::TrackedSource final : public mapreduce::BlockSource {
       attempt_->NoteLost(source_, block.status());
       return block;
     }
-    attempt_->rows_read_ += block->records;
+    attempt_->source_rows_ += block->records;
+    attempt_->source_bytes_ += block->bytes.size();
     absl::Status status = attempt_->AddProgress(block->bytes.size());
     if (!status.ok()) return status;
     return block;
@@ -52,14 +53,13 @@ class AttemptRunner::TrackedSource final : public mapreduce::BlockSource {
 void AttemptRunner::NoteLost(const Source& source, const absl::Status& status) {
   if (absl::IsCancelled(status)) return;
   bool damaged = absl::IsNotFound(status) || absl::IsDataLoss(status) || absl::IsOutOfRange(status);
-  lost_.push_back({source.map, source.attempt, damaged});
+  lost_.push_back({source.number, source.attempt, damaged, source.phase});
 }
 
 // Null: there is nothing in it.
 absl::StatusOr<std::unique_ptr<mapreduce::BlockSource>> AttemptRunner::OpenLocal(
-    const Source& source) {
-  AttemptId of{assignment_.id.job, {Phase::kMap, source.map}, source.attempt};
-  uint32_t partition = assignment_.id.task.number;
+    const Source& source, uint32_t partition) {
+  AttemptId of{assignment_.id.job, source.task(), source.attempt};
   auto file = shop_.files->Read(of);
   if (!file.ok()) return file.status();
   const auto& partitions = (*file)->info().partitions;
@@ -74,18 +74,18 @@ absl::StatusOr<std::unique_ptr<mapreduce::BlockSource>> AttemptRunner::OpenLocal
       [files = shop_.files, of](const std::string&) { return files->Read(of); });
 }
 
-absl::StatusOr<AttemptRunner::Sources> AttemptRunner::OpenSources() {
-  const std::vector<Source>& all = assignment_.sources;
+absl::StatusOr<AttemptRunner::Sources> AttemptRunner::OpenSources(const std::vector<Source>& all,
+                                                                  uint32_t partition) {
   uint64_t together = std::clamp<uint64_t>(all.size(), 1, mapreduce::kMergeSourcesMax);
   PartReading reading{
-      shop_.data, shop_.helpers, cancellation_, assignment_.id.task.number,
+      shop_.data, shop_.helpers, cancellation_, partition,
       std::clamp(assignment_.limits.memory_bytes / (8 * together), kPieceBytesMin, kPieceBytesMax)};
   std::vector<std::shared_ptr<PartStream>> streams;
   std::vector<size_t> stream_of(all.size());
   for (size_t i = 0; i < all.size(); ++i) {
     stream_of[i] = streams.size();
     if (all[i].store == shop_.store) continue;
-    AttemptId of{assignment_.id.job, {Phase::kMap, all[i].map}, all[i].attempt};
+    AttemptId of{assignment_.id.job, all[i].task(), all[i].attempt};
     streams.push_back(std::make_shared<PartStream>(reading, all[i].store, of));
   }
   Sources sources;
@@ -93,7 +93,7 @@ absl::StatusOr<AttemptRunner::Sources> AttemptRunner::OpenSources() {
   for (size_t i = 0; i < all.size(); ++i) {
     std::unique_ptr<mapreduce::BlockSource> blocks;
     if (all[i].store == shop_.store) {
-      auto local = OpenLocal(all[i]);
+      auto local = OpenLocal(all[i], partition);
       // All that are lost are told together.
       if (!local.ok()) {
         NoteLost(all[i], local.status());
@@ -108,7 +108,8 @@ absl::StatusOr<AttemptRunner::Sources> AttemptRunner::OpenSources() {
                                   streams.begin() + static_cast<ptrdiff_t>(end));
       blocks = std::make_unique<RemotePart>(
           streams[at], reading.partition, reading.piece_bytes,
-          absl::StrCat("map-", all[i].map, " on store ", all[i].store.value()), std::move(next));
+          absl::StrCat(ToString(all[i].task()), " on store ", all[i].store.value()),
+          std::move(next));
     }
     if (blocks == nullptr) continue;
     sources.push_back(std::make_unique<TrackedSource>(this, all[i], std::move(blocks)));

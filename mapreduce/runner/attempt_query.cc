@@ -1,0 +1,82 @@
+// An attempt of a task of an SQL query.
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "mapreduce/coordinator/state/stages.h"
+#include "mapreduce/runner/attempt.h"
+#include "mapreduce/sql/executor/task.h"
+
+namespace kvd::jobs {
+namespace {
+
+std::vector<Source> SourcesInStage(const Assignment& assignment, uint32_t stage) {
+  TaskRange tasks = TasksOfStage(assignment.spec->graph, stage);
+  std::vector<Source> sources;
+  std::copy_if(assignment.sources.begin(), assignment.sources.end(), std::back_inserter(sources),
+               [&tasks](const Source& source) { return tasks.Contains(source.task()); });
+  return sources;
+}
+
+bool ListsStage(const std::vector<uint32_t>& stages, uint32_t stage) {
+  return std::find(stages.begin(), stages.end(), stage) != stages.end();
+}
+
+}  // namespace
+
+absl::Status AttemptRunner::RunQueryTask(AttemptResult* result) {
+  const Graph& graph = assignment_.spec->graph;
+  const TaskId& task = assignment_.id.task;
+  const JobLimits& limits = assignment_.limits;
+  std::optional<uint32_t> number = StageOfTask(graph, task);
+  if (!number) return absl::InvalidArgumentError("the query has no " + ToString(task));
+  const Stage& stage = graph.stages[*number];
+
+  sql::TaskOptions options;
+  options.stage = *number;
+  options.task = task.number - TasksOfStage(graph, *number).first;
+  options.scan = [&](const sql::RecordSink& sink) {
+    // The slice of a reduce task is the whole key space, which the user may have no permission for.
+    return stage.scan ? ReadSlice(sink) : absl::InvalidArgumentError("the stage does not scan");
+  };
+  options.open = [&](uint32_t source) -> absl::StatusOr<Sources> {
+    bool broadcast = ListsStage(stage.broadcasts, source);
+    if (!broadcast && !ListsStage(stage.inputs, source))
+      return absl::InvalidArgumentError(absl::StrCat("the stage does not read stage ", source));
+    return OpenSources(SourcesInStage(assignment_, source), broadcast ? 0 : options.task);
+  };
+  options.pause = [this] { return AddProgress(0); };
+  options.output.directory = directory_;
+  options.output.path = shop_.files->PathOf(assignment_.id);
+  options.output.partitions = assignment_.partitions;
+  options.output.memory_bytes = std::min(limits.memory_bytes, shop_.memory_max);
+  options.output.spill_bytes = limits.spill_bytes;
+  options.output.output_bytes = limits.output_bytes;
+  options.output.sync = *number + 1 == graph.stages.size();
+  options.output.cancelled = &cancellation_->flag();
+  options.output.disk_room = shop_.disk_room;
+  options.bad_records = limits.bad_records;
+
+  auto done = sql::RunTask(graph.program, options);
+  if (!done.ok()) return done.status();
+  for (mapreduce::BadRecordPayload& bad : done->skipped)
+    result->skipped.push_back({std::move(bad.key), bad.reason.substr(0, kReasonBytesMax)});
+  rows_skipped_ += result->skipped.size();
+  if (stage.scan) {
+    TellOutput(done->info, {},
+               {{"kvd.map_records", rows_read_ - rows_skipped_},
+                {"kvd.map_bytes", bytes_done_ - source_bytes_},
+                {"kvd.map_skipped", rows_skipped_},
+                {"kvd.map_output", done->info.records}},
+               result);
+  } else {
+    TellOutput(done->info, {},
+               {{"kvd.reduce_records", source_rows_},
+                {"kvd.reduce_bytes", source_bytes_},
+                {"kvd.reduce_output", done->info.records}},
+               result);
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace kvd::jobs
