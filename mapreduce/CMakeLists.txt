@@ -27,7 +27,7 @@ kvd_folder(functions/parsing DEPS kvd_mapreduce_interface PRIVATE_DEPS kvd_proto
 kvd_folder(sql/values DEPS absl::time PRIVATE_DEPS kvd_boost kvd_proto_util ${KVD_SIMDJSON})
 
 # SQL's scalar functions, operators and casts.
-kvd_folder(sql/functions DEPS kvd_mapreduce_sql_values PRIVATE_DEPS kvd_proto_util ${KVD_RE2})
+kvd_folder(sql/functions DEPS kvd_mapreduce_sql_values PRIVATE_DEPS kvd_proto_util ${KVD_RE2} OpenSSL::Crypto)
 
 # Typed expressions, and their evaluation over batches of rows.
 kvd_folder(sql/expression DEPS kvd_mapreduce_sql_functions PRIVATE_DEPS kvd_proto_util)
@@ -35,10 +35,10 @@ kvd_folder(sql/expression DEPS kvd_mapreduce_sql_functions PRIVATE_DEPS kvd_prot
 # The syntax of queries. kvctl takes the names of a result's columns from it.
 kvd_folder(functions/query/syntax DEPS absl::statusor PRIVATE_DEPS kvd_proto_util)
 
-# Expressions and aggregates of queries.
+# Translates --select and --where into SQL expressions, and computes their aggregates.
 kvd_folder(functions/query
   DEPS kvd_mapreduce_dataflow_aggregate kvd_mapreduce_functions_parsing kvd_mapreduce_functions_query_syntax
-       kvd_proto_util absl::flat_hash_set absl::time
+       kvd_mapreduce_sql_expression kvd_proto_util absl::flat_hash_set absl::time
   PRIVATE_DEPS ${KVD_RE2})
 
 # The built-in functions and job templates.
@@ -78,6 +78,9 @@ kvd_folder(tables
   DEPS kvd_mapreduce_coordinator_state kvd_mapreduce_interface
   PRIVATE_DEPS kvd_mapreduce_functions kvd_mapreduce_functions_query_syntax)
 
+# The job of an SQL statement. Pure.
+kvd_folder(query DEPS kvd_mapreduce_sql PRIVATE_DEPS kvd_mapreduce_tables)
+
 # Converts jobs to and from Protobuf messages.
 kvd_folder(messages DEPS kvd_mapreduce_coordinator kvd_mapreduce_functions kvd_proto PRIVATE_DEPS kvd_mapreduce_tables)
 
@@ -99,7 +102,7 @@ kvd_folder(runner/resources
 # Runs the attempts that the coordinator assigns to a store.
 kvd_folder(runner
   DEPS kvd_mapreduce_dataflow kvd_mapreduce_runner_resources kvd_mapreduce_worker_host
-  PRIVATE_DEPS kvd_mapreduce_functions kvd_mapreduce_tables absl::flat_hash_set)
+  PRIVATE_DEPS kvd_mapreduce_functions kvd_mapreduce_sql_executor kvd_mapreduce_tables absl::flat_hash_set)
 # A class of its header has a field of an unnamed namespace, which gcc accepts only in the main file.
 set_source_files_properties(runner/resources/crash_marks.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 

@@ -84,7 +84,8 @@ kvd_folder(cluster/routing DEPS kvd_proto kvd_proto_types kvd_raft_runtime
 # Connects the job coordinator to the cluster's groups.
 kvd_folder(cluster/jobs
   DEPS kvd_mapreduce_coordinator kvd_proto_items kvd_server_cluster_routing kvd_server_group kvd_shardctrler_state
-  PRIVATE_DEPS kvd_mapreduce_dataflow kvd_mapreduce_messages kvd_mapreduce_tables kvd_server_request_protocol)
+  PRIVATE_DEPS kvd_mapreduce_dataflow kvd_mapreduce_messages kvd_mapreduce_query kvd_mapreduce_tables
+               kvd_server_request_protocol)
 
 # The controller group's other record machines: users, backups and background tasks.
 kvd_folder(cluster/records
@@ -128,7 +129,8 @@ kvd_folder(grpc/transport DEPS kvd_server_grpc_auth kvd_server_http kvd_server_r
 # kvd's gRPC services.
 kvd_folder(grpc
   DEPS kvd_client_lib_connection kvd_server_grpc_transport kvd_server_node
-  PRIVATE_DEPS kvd_mapreduce_messages kvd_mapreduce_tables kvd_server_cluster_bulk kvd_server_cluster_records)
+  PRIVATE_DEPS kvd_mapreduce_messages kvd_mapreduce_query kvd_mapreduce_tables kvd_server_cluster_bulk
+               kvd_server_cluster_records)
 
 # The load history in memory.
 kvd_folder(monitor/history DEPS kvd_proto kvd_raft_runtime)

@@ -15,7 +15,15 @@ absl::StatusOr<JobSpec> FromMessage(const v1::JobSpec& message);
 // Says all there is to it, without a recipe: FromMessage gives the same spec again.
 v1::JobSpec ToMessage(const JobSpec& spec);
 
-// `brief`: without sources and parameters of code, counters and bad records.
+Query FromMessage(const v1::Query& message);
+// The start of the text on one line: at most `bytes_max` bytes, of which the last are "..." if it
+// is cut. Requires: bytes_max >= 3.
+std::string QuerySummary(std::string_view text, size_t bytes_max);
+// FAILED_PRECONDITION if a cluster of this version cannot run queries.
+absl::Status CheckQueriesSupported(uint32_t cluster_version);
+
+// `brief`: without sources and parameters of code, counters and bad records, and with only the
+// start of a query.
 v1::JobStatus ToMessage(const JobStatus& status, bool brief);
 
 // `now_ms` is the wall clock at `now`.

@@ -123,6 +123,27 @@ absl::Status CheckCodes(const JobSpec& spec) {
   return status;
 }
 
+// A recipe may add inputs, for which no permission has been checked if the job is a query.
+absl::Status ReadQuery(const v1::JobSpec& message, JobSpec* spec) {
+  constexpr size_t kQueryNameBytes = 60;
+  if (!message.has_query()) return absl::OkStatus();
+  if (!message.recipe().empty() || !message.parameters().empty())
+    return absl::InvalidArgumentError("recipe and parameters cannot be used with a query");
+  spec->query = FromMessage(message.query());
+  if (spec->name.empty()) spec->name = QuerySummary(spec->query.text, kQueryNameBytes);
+  if (spec->name.empty()) spec->name = "query";
+  return Validate(spec->query);
+}
+
+void WriteQuery(const Query& query, v1::Query* out) {
+  out->set_text(query.text);
+  out->set_time_zone(query.time_zone);
+  for (const std::optional<std::string>& parameter : query.parameters) {
+    v1::Query::Parameter* added = out->add_parameters();
+    if (parameter) added->set_text(*parameter);
+  }
+}
+
 void WriteCode(const Code& code, v1::Code* out) {
   if (code.kind == CodeKind::kBuiltin) out->set_builtin(code.text);
   if (code.kind == CodeKind::kLua) out->set_lua(code.text);
@@ -184,6 +205,9 @@ absl::StatusOr<JobSpec> FromMessage(const v1::JobSpec& message) {
   spec.submitter = message.submitter();
   spec.allow_empty = message.allow_empty();
   spec.standing = message.standing();
+  status = ReadQuery(message, &spec);
+  if (!status.ok()) return status;
+  if (spec.query) return spec;
   if (!message.recipe().empty()) {
     auto recipe = FindRecipe(message.recipe());
     if (!recipe.ok()) return recipe.status();
@@ -226,6 +250,7 @@ v1::JobSpec ToMessage(const JobSpec& spec) {
   out.set_submitter(spec.submitter);
   out.set_allow_empty(spec.allow_empty);
   out.set_standing(spec.standing);
+  if (spec.query) WriteQuery(spec.query, out.mutable_query());
   return out;
 }
 

@@ -15,8 +15,13 @@ void Shorten(v1::Code* code) {
 }
 
 void WriteSpec(const JobSpec& spec, bool brief, v1::JobSpec* out) {
-  *out = ToMessage(brief ? spec : BindTables(spec));
+  constexpr size_t kBriefQueryBytes = 200;
+  *out = ToMessage(brief || spec.query ? spec : BindTables(spec));
   if (!brief) return;
+  if (spec.query) {
+    out->mutable_query()->set_text(QuerySummary(spec.query.text, kBriefQueryBytes));
+    out->mutable_query()->clear_parameters();
+  }
   if (out->has_map()) Shorten(out->mutable_map());
   if (out->has_combine()) Shorten(out->mutable_combine());
   if (out->has_reduce()) Shorten(out->mutable_reduce());
@@ -82,6 +87,7 @@ v1::JobStatus ToMessage(const JobStatus& status, bool brief) {
   if (!brief && status.spec != nullptr) {
     for (const std::string& name : OutputColumns(*status.spec))
       out.add_output_columns(ToUtf8(name));
+    for (const std::string& type : status.spec->graph.types) out.add_output_types(type);
   }
   return out;
 }

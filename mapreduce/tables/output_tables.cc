@@ -11,6 +11,7 @@
 namespace kvd::jobs {
 
 std::vector<std::string> OutputColumns(const JobSpec& spec) {
+  if (spec.query) return spec.graph.columns;
   if (spec.reduce.kind != CodeKind::kBuiltin ||
       (spec.reduce.text != "totals" && spec.reduce.text != "table-pairs"))
     return {};
@@ -31,6 +32,8 @@ TableCatalog WrittenTables(const JobSpec& spec) {
   TableCatalog written;
   std::vector<std::string> columns = OutputColumns(spec);
   if (!columns.empty()) written[spec.output.prefix].layout = {"csv", ',', columns};
+  for (size_t i = 0; i < spec.graph.types.size(); ++i)
+    written[spec.output.prefix].types.push_back({columns[i], spec.graph.types[i], true});
   if (!CopiesRows(spec)) return written;
   for (const InputTable& table : spec.tables) {
     std::string prefix = absl::StrCat(spec.output.prefix, table.prefix);

@@ -119,7 +119,9 @@ void Add(const v1::BeginChangeRequest& request, Need* need) {
 
 void Add(const v1::JobSpec& spec, Need* need) {
   for (Right right : {Right::kJob, Right::kRead}) {
-    if (spec.inputs().empty()) need->uses.push_back({right, Use::Shape::kPrefix, ""});
+    // A query scans only its inputs (jobs::ValidateGraph), and SELECT 1 has none.
+    if (spec.inputs().empty() && !spec.has_query())
+      need->uses.push_back({right, Use::Shape::kPrefix, ""});
     for (const v1::JobInput& input : spec.inputs()) {
       if (input.has_range()) {
         AddRange(right, input.range(), need);
@@ -184,6 +186,7 @@ Table* MakeTable() {
   AddRows<PutRequest, AppendRequest, DeleteRequest, IncrementRequest, DeleteRangeRequest,
           BatchRequest, TxnRequest, SubmitJobRequest, CancelJobRequest>(Level::kUser, kChanges,
                                                                         table);
+  AddRows<PrepareQueryRequest, ExplainQueryRequest>(Level::kUser, kReads, table);
   AddRows<KeepChangeRequest, GetCallerRequest>(Level::kUser, kReads, table);
   AddRows<BeginChangeRequest, StageBlocksRequest, CommitChangeRequest, CancelChangeRequest>(
       Level::kUser, kChanges, table);

@@ -73,6 +73,10 @@ class JobsService::WatchStream : public JobStream<v1::GetJobRequest, v1::GetJobR
     if (owner_->stopped_) return Finish(absl::UnavailableError("the store is stopping"));
     internal::v1::StoreRequest wire;
     *wire.mutable_get_job() = request_;
+    // After the first status, the leader holds each request for the interval, unless the job
+    // finishes. The client then sees the end at once.
+    if (!last_.empty()) wire.set_job_wait_ms(kLookInterval / milliseconds(1));
+    next_look_ = owner_->loop_->Now() + (last_.empty() ? Duration::zero() : kLookInterval);
     node_->caller().ToLeader(
         shardctrler::kControllerGroup, std::move(wire), kCallTimeout,
         [self = shared_from_this()](auto told) { self->OnJob(std::move(told)); });
@@ -81,6 +85,7 @@ class JobsService::WatchStream : public JobStream<v1::GetJobRequest, v1::GetJobR
   void OnJob(absl::StatusOr<internal::v1::StoreResponse> told) {
     if (!told.ok()) {
       bool again = MayPass(told.status()) && owner_->loop_->Now() < heard_ + kPatience;
+      next_look_ = owner_->loop_->Now() + kLookInterval;
       return again ? Later() : Finish(told.status());
     }
     heard_ = owner_->loop_->Now();
@@ -98,7 +103,10 @@ class JobsService::WatchStream : public JobStream<v1::GetJobRequest, v1::GetJobR
   }
 
   void Later() {
-    timer_ = owner_->loop_->After(kLookInterval, [self = shared_from_this()] {
+    Duration left = next_look_ - owner_->loop_->Now();
+    if (left <= Duration::zero())
+      return owner_->loop_->Post([self = shared_from_this()] { self->Look(); });
+    timer_ = owner_->loop_->After(left, [self = shared_from_this()] {
       self->owner_->loop_->Post([self] {
         self->timer_.reset();
         self->Look();
@@ -115,6 +123,7 @@ class JobsService::WatchStream : public JobStream<v1::GetJobRequest, v1::GetJobR
   std::string last_;
   MonotonicTime heard_;
   MonotonicTime written_ = kLongAgo;
+  MonotonicTime next_look_ = kLongAgo;
   std::unique_ptr<Timer> timer_;
 };
 

@@ -50,6 +50,12 @@ void JobsService::ServeOwn() {
   Serve<v1::DryRunRequest, v1::DryRunResponse>(
       2, &stopped_, gate_, KVD_ACCEPT(DryRun),
       [this](v1::DryRunRequest* request, auto answer) { DryRun(*request, answer); });
+  Serve<v1::PrepareQueryRequest, v1::PrepareQueryResponse>(
+      4, &stopped_, gate_, KVD_ACCEPT(PrepareQuery),
+      [this](v1::PrepareQueryRequest* request, auto answer) { Prepare(*request, answer); });
+  Serve<v1::ExplainQueryRequest, v1::ExplainQueryResponse>(
+      2, &stopped_, gate_, KVD_ACCEPT(ExplainQuery),
+      [this](v1::ExplainQueryRequest* request, auto answer) { Explain(request, answer); });
   Serve<v1::FetchLogRequest, v1::FetchLogResponse>(
       2, &stopped_, gate_, KVD_ACCEPT(FetchLog),
       [this](v1::FetchLogRequest* request, auto answer) { FetchLog(*request, answer); });
@@ -77,6 +83,7 @@ void JobsService::Start(grpc::ServerCompletionQueue* queue, Gate* gate) {
 
 void JobsService::Check(const jobs::JobSpec& spec,
                         const node::JobStore::Done<jobs::JobSpec>& done) {
+  if (spec.query) return CheckQuery(spec, done);
   auto check = [this, done](const jobs::JobSpec& resolved) {
     store_->Check(resolved, [resolved, done](const absl::StatusOr<jobs::Nothing>& checked) {
       checked.ok() ? done(resolved) : done(checked.status());
@@ -87,25 +94,31 @@ void JobsService::Check(const jobs::JobSpec& spec,
   if (node_->identity().version < kClusterVersion8 || !jobs::ReadsByDescriptor(spec) ||
       !Validate(without_limits, jobs::Settings()).ok())
     return check(spec);
-  auto execute = [this](RequestItem item, std::function<void(ResponseItem)> respond) {
-    if (!stopped_) return node_->dispatcher().Execute(std::move(item), std::move(respond));
-    ResponseItem refusal;
-    SetError(absl::UnavailableError("the store is stopping"), &refusal);
-    respond(std::move(refusal));
-  };
-  auto resolve = [this, resolved = spec, check,
+  auto resolve = [resolved = spec, check,
                   done](const absl::StatusOr<std::vector<TablePart>>& parts) mutable {
-    if (stopped_) return done(absl::UnavailableError("the store is stopping"));
     if (!parts.ok()) return done(parts.status());
     auto tables = jobs::ChooseTables(resolved, *parts);
     if (!tables.ok()) return done(tables.status());
     resolved.tables = *std::move(tables);
     check(resolved);
   };
-  node::ReadTableParts(
-      loop_, execute,
-      {jobs::InputRanges(spec), spec.timestamp, node::TableRead::Probe::kIfSeveralLayouts},
-      resolve);
+  ReadParts({jobs::InputRanges(spec), spec.timestamp, node::TableRead::Probe::kIfSeveralLayouts},
+            resolve);
+}
+
+void JobsService::ReadParts(node::TableRead read,
+                            const node::JobStore::Done<std::vector<TablePart>>& done) {
+  auto execute = [this](RequestItem item, std::function<void(ResponseItem)> respond) {
+    if (!stopped_) return node_->dispatcher().Execute(std::move(item), std::move(respond));
+    ResponseItem refusal;
+    SetError(absl::UnavailableError("the store is stopping"), &refusal);
+    respond(std::move(refusal));
+  };
+  node::ReadTableParts(loop_, execute, std::move(read),
+                       [this, done](absl::StatusOr<std::vector<TablePart>> parts) {
+                         if (stopped_) return done(absl::UnavailableError("the store is stopping"));
+                         done(std::move(parts));
+                       });
 }
 
 // What can be told to be wrong with the code is told before there is a job.
@@ -133,6 +146,10 @@ void JobsService::DryRun(const v1::DryRunRequest& request,
                          const Answer<v1::DryRunResponse>& answer) {
   auto spec = jobs::FromMessage(request.spec());
   if (!spec.ok()) return answer(spec.status(), nullptr);
+  if (spec->query) {
+    return answer(absl::InvalidArgumentError("a query has no dry run: use EXPLAIN or LIMIT"),
+                  nullptr);
+  }
   uint32_t records = request.records();
   Check(*spec, [this, records, answer](const absl::StatusOr<jobs::JobSpec>& checked) {
     if (!checked.ok()) return answer(checked.status(), nullptr);

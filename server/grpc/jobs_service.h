@@ -5,6 +5,7 @@
 #include "kvd/v1/jobs.grpc.pb.h"
 #include "raft/runtime/grpc/cq_loop.h"
 #include "server/cluster/jobs/job_store.h"
+#include "server/cluster/jobs/table_reader.h"
 #include "server/grpc/auth/gate.h"
 #include "server/node/node.h"
 
@@ -31,6 +32,12 @@ class JobsService {
   void ServeOwn();
   // Checks the job's code against the present descriptors of its input. Gives the spec with them.
   void Check(const jobs::JobSpec& spec, const node::JobStore::Done<jobs::JobSpec>& done);
+  // Binds a query to the present descriptors of its input.
+  void CheckQuery(const jobs::JobSpec& spec, const node::JobStore::Done<jobs::JobSpec>& done);
+  void ReadParts(node::TableRead read, const node::JobStore::Done<std::vector<TablePart>>& done);
+  void Prepare(const v1::PrepareQueryRequest& request,
+               const Answer<v1::PrepareQueryResponse>& answer);
+  void Explain(v1::ExplainQueryRequest* request, const Answer<v1::ExplainQueryResponse>& answer);
   void Submit(v1::SubmitJobRequest* request, const Answer<v1::SubmitJobResponse>& answer);
   void DryRun(const v1::DryRunRequest& request, const Answer<v1::DryRunResponse>& answer);
   void FetchLog(const v1::FetchLogRequest& request, const Answer<v1::FetchLogResponse>& answer);

@@ -65,6 +65,7 @@ Node::Node(Loop* loop, raft::HostSet* host, Groups* groups, StoreCaller* caller,
       jobs_ = std::make_unique<JobsRole>(
           loop_, local->group.get(), local->jobs.get(), &local->machine->state(), caller_.get(),
           &routing_, std::bind_front(&service::Dispatcher::Execute, &this->dispatcher()));
+      jobs_->set_store(job_store_);
       access_ = std::make_unique<AccessRole>(loop_, local->group.get(), local->access.get(),
                                              &local->machine->state(), jobs_.get());
       pins_ = std::make_unique<PinRole>(loop_, local->group.get(), local->pins.get(),
@@ -126,6 +127,8 @@ void Node::Stop() {
 }
 
 void Node::RunJobs(JobStore* store) {
+  job_store_ = store;
+  if (jobs_ != nullptr) jobs_->set_store(store);
   station_ = std::make_unique<JobStation>(loop_, caller_.get(), store, options_.store);
 }
 

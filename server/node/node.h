@@ -237,6 +237,7 @@ class Node {
   std::unique_ptr<PinRole> pins_;
   std::unique_ptr<BackgroundRole> background_;
   std::unique_ptr<BulkRole> bulk_;
+  JobStore* job_store_ = nullptr;
   std::unique_ptr<JobStation> station_;
   ClusterIdentity identity_;
   uint32_t marked_version_;

@@ -17,12 +17,13 @@ REQUESTS = {
     **dict.fromkeys(["GetJob", "WatchJob", "CancelJob", "FetchResult", "FetchLog"], {"job_id": 1}),
     "MultiGet": {"keys": [SECRET]}, "Txn": {"gets": [SECRET]},
     "Batch": {"conditions": [{"key": SECRET, "absent": True}]},
-    "SubmitJob": {"spec": SPEC}, "DryRun": {"spec": SPEC},
+    "SubmitJob": {"spec": SPEC}, "DryRun": {"spec": SPEC}, "ExplainQuery": {"spec": SPEC},
     "BeginChange": {"ranges": [{"range": RANGE}]},
 }
 # They return no data of other users, or act only on the user's own bulk change.
 FOR_ALL_USERS = {"Login", "GetCaller", "Locate", "Members", "Health", "ListJobs", "ListFunctions",
-                 "ListJobSettings", "StageBlocks", "KeepChange", "CommitChange", "CancelChange"}
+                 "ListJobSettings", "PrepareQuery", "StageBlocks", "KeepChange", "CommitChange",
+                 "CancelChange"}
 
 
 @pytest.fixture(scope="module")

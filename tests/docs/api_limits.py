@@ -72,7 +72,9 @@ LIMITS = {
         ("Value of a parameter", "{spec.h:kParameterBytesMax}"),
         ("Input splits", "{command.h:kSlicesMax}"),
         ("Reducers", "{spec.h:kReducersMax}"),
-        ("Entries of the aggregator `topk`", "{spec.h:kTopMax}")],
+        ("Entries of the aggregator `topk`", "{spec.h:kTopMax}"),
+        ("SQL statement; separately, its parameters in total", "{graph.h:kQueryBytesMax}"),
+        ("Parameters of an SQL statement", "{spec.h:kQueryParametersMax}")],
     "etcd API": [
         ("Key, including the keyspace's prefix", "{limits.h:kKeyBytesMax}"),
         ("Named keyspaces", "{etcd_keyspace.h:kKeyspacesMax}"),

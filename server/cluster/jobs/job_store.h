@@ -63,6 +63,8 @@ class JobStore {
                    Done<internal::v1::JobCutResponse> done) = 0;
   // Whether the job's code can be run: as FunctionCatalog::Check says of each.
   virtual void Check(const jobs::JobSpec& spec, Done<jobs::Nothing> done) = 0;
+  // Calls `compile`, which parses or plans a query, on another thread.
+  virtual void Compile(std::function<absl::Status()> compile, Done<jobs::Nothing> done) = 0;
   virtual void DryRun(const jobs::JobSpec& spec, uint32_t records,
                       Done<v1::DryRunResponse> done) = 0;
   virtual std::vector<std::string> NativeWorkers() const = 0;

@@ -116,20 +116,22 @@ void JobsPort::Cut(const jobs::JobKey& job, const jobs::JobSpec& spec, Timestamp
                 [this, alive = std::weak_ptr<bool>(alive_), spec, at,
                  done = std::move(done)](const absl::StatusOr<jobs::Nothing>& may) {
                   if (alive.expired()) return;
-                  may.ok() ? CutInputs(spec, at, done) : done(may.status());
+                  if (!may.ok()) return done(may.status());
+                  bool aggregates = spec.aggregator != jobs::Aggregator::kNone &&
+                                    spec.map.kind == jobs::CodeKind::kBuiltin;
+                  CutInputs(spec, SortedInputs(spec), aggregates, at, done);
                 });
 }
 
-void JobsPort::CutInputs(const jobs::JobSpec& spec, Timestamp at,
-                         Done<std::vector<jobs::Slice>> done) {
+void JobsPort::CutInputs(const jobs::JobSpec& spec, std::vector<KeyRange> inputs, bool aggregates,
+                         Timestamp at, Done<std::vector<jobs::Slice>> done) {
   auto cutting = std::make_shared<Cutting>();
-  cutting->inputs = SortedInputs(spec);
+  cutting->inputs = std::move(inputs);
   cutting->slice_bytes = spec.slice_bytes;
   // With small slices, a change costs a standing job little.
   cutting->slices_min = spec.standing ? 256 : 0;
   cutting->done = std::move(done);
-  bool aggregates = spec.aggregator != jobs::Aggregator::kNone && !spec.standing &&
-                    spec.map.kind == jobs::CodeKind::kBuiltin;
+  aggregates = aggregates && !spec.standing;
   // First all clocks: what is written from then on is above, wherever shards move.
   Clocks(cutting->inputs, at,
          [this, alive = std::weak_ptr<bool>(alive_), cutting, aggregates](const auto& clock) {

@@ -12,6 +12,7 @@
 #include "mapreduce/coordinator/port.h"
 #include "mapreduce/coordinator/state/state.h"
 #include "proto/types/output_step.h"
+#include "server/cluster/jobs/job_store.h"
 #include "server/cluster/jobs/table_reader.h"
 #include "server/cluster/routing/group_caller.h"
 #include "shardctrler/state/state.h"
@@ -32,9 +33,16 @@ class JobsPort : public jobs::Port {
         term_(std::move(term)),
         execute_(std::move(execute)) {}
 
+  // Queries are compiled on a thread of `store`, which outlives the port. Without one, on the loop.
+  void set_store(JobStore* store) { store_ = store; }
+  // Plans a query at `at` without a job. Requires: `spec` is valid, and `at` is not in the future.
+  void Explain(const jobs::JobSpec& spec, Timestamp at, Done<v1::ExplainQueryResponse> done);
+
   void Now(const jobs::JobSpec& spec, Done<Timestamp> done) override;
   void Cut(const jobs::JobKey& job, const jobs::JobSpec& spec, Timestamp at,
            Done<std::vector<jobs::Slice>> done) override;
+  void PlanQuery(const jobs::JobKey& job, const jobs::JobSpec& spec, Timestamp at,
+                 Done<jobs::QueryPlan> done) override;
   void Changed(const jobs::JobSpec& spec, std::vector<KeyRange> slices, Timestamp since,
                Timestamp at, Done<std::vector<uint32_t>> done) override;
   void ResolveTables(const jobs::JobSpec& spec, Timestamp at,
@@ -53,6 +61,7 @@ class JobsPort : public jobs::Port {
   struct Cutting;
   struct Comparing;  // jobs_port_changes.cc
   struct Looking;    // jobs_port_rows.cc
+  struct Planning;   // jobs_port_query.cc
   struct Staging;    // jobs_port_staging.h
   class Rows;        // jobs_port_rows.cc
 
@@ -63,7 +72,9 @@ class JobsPort : public jobs::Port {
   void AskAll(std::map<GroupId, wire::StoreRequest> requests, Duration timeout, Done<Answers> done);
   void Clocks(const std::vector<KeyRange>& ranges, Timestamp at, Done<Timestamp> done);
   uint64_t SlicesWanted() const;
-  void CutInputs(const jobs::JobSpec& spec, Timestamp at, Done<std::vector<jobs::Slice>> done);
+  // `inputs`: in key order. `aggregates`: map tasks shuffle one state for each key.
+  void CutInputs(const jobs::JobSpec& spec, std::vector<KeyRange> inputs, bool aggregates,
+                 Timestamp at, Done<std::vector<jobs::Slice>> done);
   void CutFrom(const std::shared_ptr<Cutting>& cutting, GroupId group, size_t input,
                const std::string& from);
 
@@ -78,6 +89,15 @@ class JobsPort : public jobs::Port {
   // written, and may not.
   void CheckReplaced(const jobs::JobKey& job, const jobs::JobSpec& spec, Done<jobs::Nothing> done);
   void LookFrom(const std::shared_ptr<Looking>& looking, GroupId group, const std::string& from);
+
+  // jobs_port_query.cc
+  // INVALID_ARGUMENT if the prefix has a key.
+  void CheckAbsent(const std::string& prefix, Done<jobs::Nothing> done);
+  void BindQuery(const std::shared_ptr<Planning>& planning);
+  void CutScans(const std::shared_ptr<Planning>& planning);
+  // Calls `next` on the loop if `step` succeeds, and otherwise ends the planning.
+  void Compile(const std::shared_ptr<Planning>& planning, std::function<absl::Status()> step,
+               std::function<void()> next);
 
   // jobs_port_output.cc
   OutputStep StepOf(OutputStepKind kind, const jobs::JobKey& job) const;
@@ -117,6 +137,9 @@ class JobsPort : public jobs::Port {
   // Calls `next` with a result of the present round. An error unlocks the output.
   template <class T>
   Done<T> InRound(const std::shared_ptr<Staging>& staging, std::function<void(const T&)> next);
+  // As PlanDescriptors, with the types of copied rows and of the rows that a merge keeps.
+  void PlanTypedDescriptors(const std::shared_ptr<Staging>& staging, Timestamp at,
+                            Done<TableCatalog> done);
   // Of the round that OpenSteps has just begun.
   std::map<GroupId, OutputStep> OpenDescriptorSteps(const Staging& staging) const;
   std::map<GroupId, OutputStep> DescriptorSteps(OutputStepKind kind, const Staging& staging) const;
@@ -131,6 +154,7 @@ class JobsPort : public jobs::Port {
   const jobs::State* const jobs_;
   const std::function<Term()> term_;
   const ExecuteRequest execute_;
+  JobStore* store_ = nullptr;
   uint64_t round_ = 0;  // of the last output that was opened: the term, and how many in it
   std::map<uint64_t, Timestamp> opened_;  // when a job's first round was, until it is published
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

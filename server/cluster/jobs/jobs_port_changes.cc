@@ -16,6 +16,9 @@ struct JobsPort::Comparing {
 
 void JobsPort::Changed(const jobs::JobSpec& spec, std::vector<KeyRange> slices, Timestamp since,
                        Timestamp at, Done<std::vector<uint32_t>> done) {
+  // A query that scans nothing changes only with its tables.
+  if (slices.empty())
+    return loop_->Post([done = std::move(done)] { done(std::vector<uint32_t>()); });
   Compare(spec.inputs, std::move(slices), since, at, std::move(done));
 }
 

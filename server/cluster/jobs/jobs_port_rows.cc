@@ -120,6 +120,7 @@ void JobsPort::CheckReplaced(const jobs::JobKey& job, const jobs::JobSpec& spec,
   bool guarded =
       spec.version_2 && spec.output.kind == jobs::OutputKind::kReplace && !spec.output.replace_all;
   if (!guarded || HasPublished(job)) return done(jobs::Nothing());
+  if (spec.query) return CheckAbsent(spec.output.prefix, std::move(done));
   auto looking = std::make_shared<Looking>();
   looking->prefix = spec.output.prefix;
   looking->done = std::move(done);

@@ -3,6 +3,7 @@
 
 #include "mapreduce/tables/input_tables.h"
 #include "mapreduce/tables/output_tables.h"
+#include "mapreduce/tables/query_tables.h"
 #include "proto/types/cluster_identity.h"
 #include "server/cluster/jobs/jobs_port.h"
 
@@ -37,10 +38,11 @@ void JobsPort::ResolveTables(const jobs::JobSpec& spec, Timestamp at,
   if (!HandlesTables()) return done(spec.tables);
   bool needs_layouts = jobs::ReadsByDescriptor(spec) || jobs::CopiesRows(spec);
   auto probe = needs_layouts ? TableRead::Probe::kIfSeveralLayouts : TableRead::Probe::kNever;
+  if (spec.query) probe = TableRead::Probe::kAlways;
   ReadParts({jobs::InputRanges(spec), at, probe},
             [spec, done = std::move(done)](const absl::StatusOr<std::vector<TablePart>>& parts) {
               if (!parts.ok()) return done(parts.status());
-              done(jobs::ChooseTables(spec, *parts));
+              done(spec.query ? jobs::QueryTables(*parts) : jobs::ChooseTables(spec, *parts));
             });
 }
 

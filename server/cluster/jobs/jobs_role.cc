@@ -21,7 +21,7 @@ void JobsRole::Tick() {
   Term term = group_->applied().term;
   if (!ready()) {
     coordinator_.reset();
-    return;
+    return RespondToWaiters();
   }
   if (coordinator_ == nullptr || term != term_) {
     term_ = term;
@@ -38,6 +38,7 @@ void JobsRole::Tick() {
   }
   coordinator_->Tick(loop_->Now(), group_->timestamps().Now());
   WakeStores();
+  RespondToWaiters();
 }
 
 void JobsRole::TickSoon() {
@@ -49,7 +50,7 @@ void JobsRole::TickSoon() {
   });
 }
 
-// Stores that have nothing to do for jobs do not ask by themselves: each phase is told at once, and
+// Stores that have nothing to do for jobs do not ask by themselves: each stage is told at once, and
 // that there are jobs at all once a second.
 void JobsRole::WakeStores() {
   constexpr Duration kInterval = std::chrono::seconds(1);
@@ -59,9 +60,8 @@ void JobsRole::WakeStores() {
     open = open || !entry.job.clean;
     if (entry.job.IsResting()) told_.erase(id);
     if (entry.job.state != jobs::JobState::kRunning || !entry.job.planned) continue;
-    jobs::Phase& told = told_[id];
-    news = news || told != entry.phase();
-    told = entry.phase();
+    jobs::TaskRange stage = entry.current_stage();
+    news = std::exchange(told_[id], stage) != stage || news;
   }
   std::erase_if(told_, [this](const auto& item) { return state().Find(item.first) == nullptr; });
   if (!news && (!open || loop_->Now() < next_wake_)) return;

@@ -3,6 +3,7 @@
 // on the store's loop.
 #pragma once
 
+#include <list>
 #include <map>
 #include <memory>
 #include <string>
@@ -21,6 +22,9 @@ class JobsRole {
            const shardctrler::State* cluster, GroupCaller* caller, const client::Routing* routing,
            ExecuteRequest execute);
 
+  // `store`, which outlives it, compiles queries. May be null.
+  void set_store(JobStore* store) { port_.set_store(store); }
+
   // Several times a second.
   void Tick();
   // This replica leads and knows all that was committed before.
@@ -37,6 +41,14 @@ class JobsRole {
   void Handle(const wire::StoreRequest& request, const StoreDone& done);
 
  private:
+  // A GetJob whose response is delayed until the job has finished.
+  struct Waiter {
+    v1::GetJobRequest request;
+    StoreDone done;
+    MonotonicTime until;
+    std::unique_ptr<Timer> timer;
+  };
+
   void Propose(const jobs::Command& command,
                std::function<void(absl::StatusOr<jobs::Result>)> done);
   // As soon as what is under way has returned.
@@ -47,6 +59,9 @@ class JobsRole {
   void Poll(const wire::JobPollRequest& request, const StoreDone& done);
   void Submit(const v1::SubmitJobRequest& request, const StoreDone& done);
   void Get(const v1::GetJobRequest& request, const StoreDone& done);
+  void GetWhenOver(const v1::GetJobRequest& request, Duration wait, const StoreDone& done);
+  void RespondToWaiters();
+  void Explain(const v1::ExplainQueryRequest& request, const StoreDone& done);
   void List(const v1::ListJobsRequest& request, const StoreDone& done);
   void Cancel(const v1::CancelJobRequest& request, const StoreDone& done);
   void Output(const wire::JobOutputRequest& request, const StoreDone& done);
@@ -63,8 +78,9 @@ class JobsRole {
   std::unique_ptr<jobs::Coordinator> coordinator_;  // while it leads
   bool granting_ = false;
   bool ticks_ = false;
-  // Phases that stores were told of, and when all were told last that there is something to do.
-  std::map<jobs::JobId, jobs::Phase> told_;
+  std::list<Waiter> waiters_;
+  // Stages that stores were told of, and when all were told last that there is something to do.
+  std::map<jobs::JobId, jobs::TaskRange> told_;
   MonotonicTime next_wake_ = kLongAgo;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

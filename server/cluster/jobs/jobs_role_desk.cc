@@ -16,6 +16,12 @@ using Case = wire::StoreRequest;
 
 constexpr uint32_t kListedUsually = 100;
 constexpr uint32_t kListedMax = 1'000;
+constexpr Duration kJobWaitMax = std::chrono::seconds(1);
+
+bool IsOpenJob(const jobs::State& state, uint64_t id) {
+  const jobs::Entry* entry = state.Find(jobs::JobId(id));
+  return entry != nullptr && !IsOver(entry->job.state);
+}
 
 }  // namespace
 
@@ -25,6 +31,7 @@ bool JobsRole::Takes(const wire::StoreRequest& request) {
     case Case::kJobPoll: return !request.job_poll().poll().empty();
     case Case::kJobOutput:
     case Case::kSubmitJob:
+    case Case::kExplainQuery:
     case Case::kGetJob:
     case Case::kListJobs:
     case Case::kCancelJob:
@@ -42,7 +49,9 @@ void JobsRole::Handle(const wire::StoreRequest& request, const StoreDone& done) 
     case Case::kJobPoll: return Poll(request.job_poll(), done);
     case Case::kJobOutput: return Output(request.job_output(), done);
     case Case::kSubmitJob: return Submit(request.submit_job(), done);
-    case Case::kGetJob: return Get(request.get_job(), done);
+    case Case::kExplainQuery: return Explain(request.explain_query(), done);
+    case Case::kGetJob:
+      return GetWhenOver(request.get_job(), milliseconds(request.job_wait_ms()), done);
     case Case::kListJobs: return List(request.list_jobs(), done);
     case Case::kCancelJob: return Cancel(request.cancel_job(), done);
     case Case::kSetJobSetting: return Set(request.set_job_setting(), done);
@@ -68,6 +77,9 @@ void JobsRole::Poll(const wire::JobPollRequest& request, const StoreDone& done) 
 void JobsRole::Submit(const v1::SubmitJobRequest& request, const StoreDone& done) {
   auto spec = jobs::FromMessage(request.spec());
   if (!spec.ok()) return done(spec.status());
+  if (absl::Status supported = jobs::CheckQueriesSupported(cluster_->identity().version);
+      spec->query && !supported.ok())
+    return done(supported);
   constexpr uint32_t kChecksVersion = 2;
   spec->version_2 = cluster_->identity().version >= kChecksVersion;
   if (cluster_->identity().version < kAccessClusterVersion) {
@@ -113,6 +125,51 @@ void JobsRole::Get(const v1::GetJobRequest& request, const StoreDone& done) {
     }
   }
   done(std::move(response));
+}
+
+void JobsRole::GetWhenOver(const v1::GetJobRequest& request, Duration wait, const StoreDone& done) {
+  if (wait == Duration::zero() || !IsOpenJob(state(), request.job_id())) return Get(request, done);
+  wait = std::min(wait, kJobWaitMax);
+  auto expired = [this, alive = std::weak_ptr<bool>(alive_)] {
+    // A timer cannot be destroyed in its own callback.
+    loop_->Post([this, alive] {
+      if (!alive.expired()) RespondToWaiters();
+    });
+  };
+  waiters_.push_back({request, done, loop_->Now() + wait, loop_->After(wait, expired)});
+}
+
+void JobsRole::RespondToWaiters() {
+  bool leads = coordinator_ != nullptr && ready();
+  std::list<Waiter> due;
+  for (auto it = waiters_.begin(); it != waiters_.end();) {
+    auto waiter = it++;
+    if (!leads || loop_->Now() >= waiter->until || !IsOpenJob(state(), waiter->request.job_id()))
+      due.splice(due.end(), waiters_, waiter);
+  }
+  for (const Waiter& waiter : due) {
+    leads ? Get(waiter.request, waiter.done)
+          : waiter.done(absl::UnavailableError("the controller's leader has changed"));
+  }
+}
+
+void JobsRole::Explain(const v1::ExplainQueryRequest& request, const StoreDone& done) {
+  auto spec = jobs::FromMessage(request.spec());
+  if (!spec.ok()) return done(spec.status());
+  if (!spec->query) return done(absl::InvalidArgumentError("spec.query is missing"));
+  absl::Status valid = Validate(*spec, state().settings());
+  if (!valid.ok()) return done(valid);
+  Timestamp now = group_->timestamps().Now();
+  // Cutting the input advances the clocks of its groups to this timestamp.
+  if (spec->timestamp > now)
+    return done(LimitError("timestamp", now.value(), spec->timestamp.value(), "(in the future)"));
+  port_.Explain(*spec, spec->timestamp ? spec->timestamp : now,
+                [done](absl::StatusOr<v1::ExplainQueryResponse> plan) {
+                  if (!plan.ok()) return done(plan.status());
+                  wire::StoreResponse response;
+                  *response.mutable_explain_query() = *std::move(plan);
+                  done(std::move(response));
+                });
 }
 
 void JobsRole::List(const v1::ListJobsRequest& request, const StoreDone& done) {
@@ -170,16 +227,16 @@ void JobsRole::Output(const wire::JobOutputRequest& request, const StoreDone& do
     out->set_result(*std::move(rows));
     return done(std::move(response));
   }
-  jobs::Phase phase = entry->direct() ? jobs::Phase::kMap : jobs::Phase::kReduce;
+  jobs::TaskRange last = entry->last_stage();
   // It is being forgotten, some tasks at a time.
-  if (entry->outputs().size() != (entry->direct() ? entry->job.maps : entry->job.reducers))
+  if (entry->outputs().size() != last.count)
     return done(absl::NotFoundError(absl::StrCat("there is no job ", id.value())));
   for (const jobs::Task& task : entry->outputs()) {
     auto* file = out->add_files();
-    auto number = static_cast<uint32_t>(out->files_size() - 1);
+    auto number = last.first + static_cast<uint32_t>(out->files_size() - 1);
     file->set_store_id(task.output->store.value());
     *file->mutable_attempt() =
-        ToMessage(jobs::AttemptId{id, {phase, number}, task.output->attempt});
+        ToMessage(jobs::AttemptId{id, {last.phase, number}, task.output->attempt});
   }
   done(std::move(response));
 }

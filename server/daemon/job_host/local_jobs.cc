@@ -73,7 +73,8 @@ LocalJobs::LocalJobs(uint64_t incarnation, const RunnerOptions& options, Loop* l
       files_(std::make_unique<ThreadWorker>()),
       cuts_(std::make_unique<ThreadWorker>()),
       checks_(std::make_unique<ThreadWorker>()),
-      tries_(std::make_unique<ThreadWorker>()) {}
+      tries_(std::make_unique<ThreadWorker>()),
+      compiles_(std::make_unique<ThreadWorker>()) {}
 
 LocalJobs::~LocalJobs() = default;
 
@@ -107,6 +108,7 @@ void LocalJobs::Stop() {
   cuts_->Stop();
   checks_->Stop();
   tries_->Stop();
+  compiles_->Stop();
 }
 
 template <class T>
@@ -217,6 +219,14 @@ void LocalJobs::Check(const JobSpec& spec, Done<Nothing> done) {
     return Nothing();
   };
   Run<Nothing>(checks_.get(), std::move(check), std::move(done));
+}
+
+void LocalJobs::Compile(std::function<absl::Status()> compile, Done<Nothing> done) {
+  auto run = [compile = std::move(compile)]() -> absl::StatusOr<Nothing> {
+    if (absl::Status status = compile(); !status.ok()) return status;
+    return Nothing();
+  };
+  Run<Nothing>(compiles_.get(), std::move(run), std::move(done));
 }
 
 absl::StatusOr<std::vector<Row>> LocalJobs::FirstRows(const JobSpec& spec, uint32_t records) {

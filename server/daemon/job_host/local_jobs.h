@@ -38,6 +38,7 @@ class LocalJobs : public node::JobStore {
   void Cut(std::function<absl::StatusOr<internal::v1::JobCutResponse>()> cut,
            Done<internal::v1::JobCutResponse> done) override;
   void Check(const JobSpec& spec, Done<Nothing> done) override;
+  void Compile(std::function<absl::Status()> compile, Done<Nothing> done) override;
   void DryRun(const JobSpec& spec, uint32_t records, Done<v1::DryRunResponse> done) override;
   std::vector<std::string> NativeWorkers() const override { return native_; }
 
@@ -70,11 +71,12 @@ class LocalJobs : public node::JobStore {
   Agent* agent_ = nullptr;
   std::unique_ptr<ThreadRunner> runner_;
   std::unique_ptr<Cursors> cursors_;
-  std::unique_ptr<ThreadWorker> files_;   // reads files here
-  std::unique_ptr<ThreadWorker> cuts_;    // cuts inputs
-  std::unique_ptr<ThreadWorker> checks_;  // looks at users' code, which may hang for seconds
-  std::unique_ptr<ThreadWorker> tries_;   // runs it: may take seconds
-  int trying_ = 0;                        // dry runs, with those that wait; the loop's
+  std::unique_ptr<ThreadWorker> files_;     // reads files here
+  std::unique_ptr<ThreadWorker> cuts_;      // cuts inputs
+  std::unique_ptr<ThreadWorker> checks_;    // looks at users' code, which may hang for seconds
+  std::unique_ptr<ThreadWorker> tries_;     // runs it: may take seconds
+  std::unique_ptr<ThreadWorker> compiles_;  // parses and plans queries
+  int trying_ = 0;                          // dry runs, with those that wait; the loop's
 };
 
 }  // namespace kvd::jobs

@@ -65,6 +65,17 @@ std::string DetailOf(const Gate::Message& request) {
   return text.substr(0, kDetailBytesMax);
 }
 
+// The statement of a query, without its parameters, which are data. Empty for other requests.
+std::string StatementOf(const Gate::Message& request) {
+  constexpr size_t kStatementBytesMax = 4096;
+  const v1::JobSpec* spec = nullptr;
+  if (request.GetDescriptor() == v1::SubmitJobRequest::descriptor())
+    spec = &static_cast<const v1::SubmitJobRequest&>(request).spec();
+  if (request.GetDescriptor() == v1::ExplainQueryRequest::descriptor())
+    spec = &static_cast<const v1::ExplainQueryRequest&>(request).spec();
+  return spec == nullptr ? "" : spec->query().text().substr(0, kStatementBytesMax);
+}
+
 void NameSubmitter(const acl::Rights* user, const acl::Need& need, Gate::Message* request) {
   if (need.action == "SubmitJob") {
     static_cast<v1::SubmitJobRequest*>(request)->mutable_spec()->set_submitter(
@@ -156,7 +167,7 @@ void Gate::Record(const Peer& peer, const acl::Need& need, const Message* reques
                   const absl::Status& verdict) const {
   bool of_stores = need.level == Level::kStore && (need.forwarded || !need.changes);
   if (verdict.ok() && (of_stores || !(need.changes || policy_.audit_reads))) return;
-  std::string detail;
+  std::string detail = request == nullptr ? "" : StatementOf(*request);
   if (verdict.ok() && request != nullptr && need.changes && need.level >= Level::kAdmin) {
     detail = DetailOf(*request);
     spdlog::info("asked action={} user={} from={} {}", need.action, Printable(peer.name),

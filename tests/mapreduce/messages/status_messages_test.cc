@@ -51,6 +51,34 @@ TEST(JobStatusMessage, WhatCodeSaysMayBeAnyBytes) {
   EXPECT_TRUE(again.ParseFromString(out.SerializeAsString()));
 }
 
+TEST(JobStatusMessage, AQueryIsNamedAndListedByTheStartOfItsText) {
+  v1::JobSpec message;
+  std::string text = "\n  SELECT\t'";
+  for (int i = 0; i < 200; ++i) text += "\u00e9";
+  message.mutable_query()->set_text(text + "', $1, $2");
+  message.mutable_query()->add_parameters()->set_text("");
+  message.mutable_query()->add_parameters();
+  auto spec = FromMessage(message);
+  ASSERT_TRUE(spec.ok()) << spec.status();
+  EXPECT_EQ(spec->name, "SELECT '" + text.substr(11, 48) + "...");
+  EXPECT_EQ(FromMessage(ToMessage(*spec)).value(), *spec);
+  spec->graph = {.columns = {"n"}, .types = {"bigint"}};
+  JobStatus status{.spec = std::make_shared<JobSpec>(*spec)};
+
+  v1::JobStatus full = ToMessage(status, /*brief=*/false);
+  EXPECT_EQ(full.spec().query().SerializeAsString(), message.query().SerializeAsString());
+  EXPECT_EQ(full.output_columns(0), "n");
+  EXPECT_EQ(full.output_types(0), "bigint");
+  v1::Query brief = ToMessage(status, /*brief=*/true).spec().query();
+  EXPECT_EQ(brief.text(), "SELECT '" + text.substr(11, 188) + "...");
+  EXPECT_EQ(brief.parameters_size(), 0);
+
+  // A recipe could add inputs that the permission check has not seen.
+  message.set_recipe("join");
+  EXPECT_EQ(FromMessage(message).status().message(),
+            "recipe and parameters cannot be used with a query");
+}
+
 TEST(JobStatusMessage, InBriefWithoutWhatIsLong) {
   v1::JobStatus out = ToMessage(Running(), /*brief=*/true);
   EXPECT_EQ(out.spec().map().code_case(), v1::Code::kLua);

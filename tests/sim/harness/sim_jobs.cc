@@ -83,7 +83,7 @@ void SimJobs::Fetch(const WorkPtr& work) {
     return Leave(work);
   }
   const jobs::Source& source = a.sources[work->source];
-  jobs::AttemptId map{a.id.job, {jobs::Phase::kMap, source.map}, source.attempt};
+  jobs::AttemptId map{a.id.job, source.task(), source.attempt};
   if (source.store == store_) return TakePart(work, PartOf(map, a.id.task.number));
   internal::v1::StoreRequest request;
   *request.mutable_job_part()->mutable_attempt() = node::ToMessage(map);
@@ -108,7 +108,7 @@ void SimJobs::TakePart(const WorkPtr& work, const absl::StatusOr<std::string>& b
     KVD_CHECK(r.Done());
   } else {
     bool damaged = absl::IsNotFound(bytes.status()) || absl::IsDataLoss(bytes.status());
-    work->result.lost.push_back({source.map, source.attempt, damaged});
+    work->result.lost.push_back({source.number, source.attempt, damaged});
   }
   Fetch(work);
 }
@@ -217,6 +217,12 @@ void SimJobs::Cut(std::function<absl::StatusOr<internal::v1::JobCutResponse>()> 
 void SimJobs::Check(const jobs::JobSpec&, Done<jobs::Nothing> done) {
   Answer<jobs::Nothing>(jobs::Nothing(), std::move(done));
 }
+void SimJobs::Compile(std::function<absl::Status()> compile, Done<jobs::Nothing> done) {
+  absl::StatusOr<jobs::Nothing> result = jobs::Nothing();
+  if (absl::Status status = compile(); !status.ok()) result = status;
+  Answer(std::move(result), std::move(done));
+}
+
 void SimJobs::DryRun(const jobs::JobSpec&, uint32_t, Done<v1::DryRunResponse> done) {
   Answer<v1::DryRunResponse>(absl::UnimplementedError("dry runs"), std::move(done));
 }

@@ -52,6 +52,7 @@ class SimJobs final : public node::JobStore, public jobs::Runner {
   void Cut(std::function<absl::StatusOr<internal::v1::JobCutResponse>()> cut,
            Done<internal::v1::JobCutResponse> done) override;
   void Check(const jobs::JobSpec& spec, Done<jobs::Nothing> done) override;
+  void Compile(std::function<absl::Status()> compile, Done<jobs::Nothing> done) override;
   void DryRun(const jobs::JobSpec& spec, uint32_t records, Done<v1::DryRunResponse> done) override;
   std::vector<std::string> NativeWorkers() const override { return {}; }
 
