@@ -102,6 +102,7 @@ class Upgrade(unittest.TestCase):
         job.write_text("def map(key, value): yield key, value\n")
         self.assertIn("cluster version 10", run(*kvctl, "job", "submit", "--python", job,
                                                 "--input", "prefix:sales/", code=5))
+        self.assertIn("cluster version 12", run(*kvctl, "sql", "SELECT 1", code=5))
 
     def test_store_by_store(self):
         cluster = self.cluster
@@ -114,8 +115,10 @@ class Upgrade(unittest.TestCase):
         self.use_both_versions(leader=3)
         self.assertEqual(cluster.version(1), 7)
         cluster.restart(3, upgraded=True)
-        until(lambda: all(cluster.version(n) == 11 for n in cluster.nodes()))
+        until(lambda: all(cluster.version(n) == 12 for n in cluster.nodes()))
         self.use_both_versions(leader=2)
+        self.assertEqual(cluster.ctl("sql", "SELECT qty FROM totals WHERE shop = 'Lima'",
+                                     "--format", "csv").split(), ["qty", str(self.rounds)])
 
         # The chain has links of both versions.
         before = cluster.ctl("scan", "sales/")

@@ -272,7 +272,7 @@ TEST(Startup, SurroundingsThatDoNotFit) {
   std::ofstream(cluster.DataDir(1) + "/KVD") << "format 99\nstate ready\n";
   result = RunProgram({KvdPath(), "--listen", free, "--data-dir", cluster.DataDir(1)}, 20);
   EXPECT_EQ(result.exit_code, 1);
-  EXPECT_THAT(result.output, HasSubstr("has format 99, this kvd supports formats up to 13"));
+  EXPECT_THAT(result.output, HasSubstr("has format 99, this kvd supports formats up to 14"));
 }
 
 }  // namespace
