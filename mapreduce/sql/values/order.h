@@ -24,10 +24,12 @@ void AppendKey(Type type, const Value& value, SortOrder order, std::string* out)
 
 // Whether equal values of the type are identical, so that TakeKey can restore them.
 inline bool IsKeyExact(Type type) {
-  return type != Type::kNumeric && type != Type::kInterval && type != Type::kJson;
+  return type != Type::kNumeric && type != Type::kDouble && type != Type::kInterval &&
+         type != Type::kJson;
 }
 // Removes a key of the default SortOrder from the front of `in`. The result is meaningful only if
-// IsKeyExact(type), and its bytes are in `arena`. Never reads beyond `in`.
+// IsKeyExact(type) or for a double, of which -0 becomes 0. Its bytes are in `arena`. Never reads
+// beyond `in`.
 Value TakeKey(Type type, std::string_view* in, Arena& arena);
 
 }  // namespace kvd::sql
