@@ -123,7 +123,7 @@ ExpressionPtr Aggregates::AddVariance(const Syntax& at, const std::string& name,
   ExpressionPtr lost = BigintConstant(name.ends_with("_pop") ? 0 : 1);
   ExpressionPtr spread = apply("-", apply("*", n, squares), apply("*", sum, sum));
   ExpressionPtr result = apply("/", spread, apply("*", n, apply("-", n, lost)));
-  if (name.starts_with("stddev")) result = typing_.Call(at, "sqrt", {result});
+  if (name.starts_with("stddev")) result = typing_.Call(at, "(root)", {result});
   Type type = value->type == Type::kDouble ? Type::kDouble : Type::kNumeric;
   return typing_.Operation(
       at, Expression::Kind::kCase,

@@ -10,8 +10,9 @@
 namespace kvd::sql {
 namespace {
 
-// PostgreSQL's name for a result column without an alias. Empty: there is none.
-std::string ImpliedName(const Syntax& node) {
+// PostgreSQL's name for a result column without an alias. Empty: there is none. A cast or a CASE
+// gives its own name only if it is not `nested` in another one.
+std::string ImpliedName(const Syntax& node, bool nested = false) {
   static constexpr auto kNames =
       std::to_array<std::pair<std::string_view, std::string_view>>({{"CoalesceExpr", "coalesce"},
                                                                     {"AEXPR_NULLIF", "nullif"},
@@ -25,18 +26,19 @@ std::string ImpliedName(const Syntax& node) {
   }
   if (node.kind == "ColumnRef") return node["fields"].Strings().back();
   if (node.kind == "FuncCall") return node["funcname"].Strings().back();
-  if (node.kind == "A_Indirection") return ImpliedName(node["arg"]);
+  if (node.kind == "A_Indirection") return ImpliedName(node["arg"], nested);
   if (node.kind == "SQLValueFunction")
     return absl::AsciiStrToLower(node["op"].text.substr(node["op"].text.find('_') + 1));
   if (node.kind == "TypeCast" || node.kind == "CaseExpr") {
     const Syntax& inner = node[node.kind == "TypeCast" ? "arg" : "defresult"];
-    std::string name = ImpliedName(inner);
-    if (!name.empty() && inner.kind != "CaseExpr" && !(inner["arg"].kind == "A_Const")) return name;
+    std::string name = ImpliedName(inner, /*nested=*/true);
+    if (!name.empty() || nested) return name;
     return node.kind == "CaseExpr" ? "case" : node["typeName"]["names"].Strings().back();
   }
   const std::vector<Syntax>& targets = node["subselect"]["targetList"].children;
   if (node["subLinkType"].text != "EXPR_SUBLINK" || targets.empty()) return "";
-  return targets[0]["name"] ? targets[0]["name"].text : ImpliedName(targets[0]["val"]);
+  std::string name = targets[0]["name"] ? targets[0]["name"].text : ImpliedName(targets[0]["val"]);
+  return name.empty() ? "?column?" : name;
 }
 
 bool IsBareName(const Syntax& node) {
