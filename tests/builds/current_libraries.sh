@@ -15,6 +15,9 @@ if [ ! -e "$prefix/include/boost/beast.hpp" ] || [ ! -e "$prefix/lib/liblua5.4.a
   install -D -m 644 -t "$prefix/include/lua5.4" /usr/include/lua5.4/* "/usr/include/$architecture"/lua5.4-*.h
   cp "/usr/lib/$architecture"/liblua5.4.a "$prefix/lib"
 fi
+# Nor has it libpg_query.
+install -D -m 644 -t "$prefix/include" /usr/include/pg_query.h
+install -D -m 644 -t "$prefix/lib" "/usr/lib/$(gcc -print-multiarch)/libpg_query.a"
 export PATH=$prefix/bin:$PATH CMAKE_PREFIX_PATH=$prefix
 cmake --preset tests -B .build/conda -DKVD_WERROR=OFF >/dev/null
 cmake --build .build/conda
