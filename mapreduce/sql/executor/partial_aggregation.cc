@@ -95,7 +95,7 @@ class PartialAggregation final : public OutputConsumer {
   void Accumulate(size_t index, const Value* values) {
     Accumulator::Kind kind = aggregation_.accumulators[index].kind;
     Type type = aggregation_.accumulators[index].argument->type;
-    for (size_t row = 0; row < found_.size(); ++row) {
+    for (size_t row = 0, rows = found_.size(); row < rows; ++row) {
       if (!values[row].is_null()) states_.Add(kind, type, found_[row] + index, values[row]);
     }
   }

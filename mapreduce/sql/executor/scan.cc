@@ -1,10 +1,11 @@
 #include "mapreduce/sql/executor/scan.h"
 
 #include <algorithm>
-#include <cstring>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "mapreduce/dataflow/files/short_bytes.h"
+#include "mapreduce/sql/executor/csv_cursor.h"
 #include "mapreduce/sql/values/json.h"
 #include "mapreduce/sql/values/text_form.h"
 #include "proto/util/bytes.h"
@@ -16,72 +17,6 @@ namespace {
 constexpr size_t kSkippedKeyBytesMax = 4 << 20;
 constexpr size_t kReasonsKept = 100;
 constexpr size_t kUnread = SIZE_MAX;
-
-// The fields of the rows of CSV in one value.
-class CsvCursor {
- public:
-  CsvCursor(std::string_view text, char delimiter)
-      : at_(text.data()), end_(text.data() + text.size()), delimiter_(delimiter) {}
-
-  bool has_field() const { return has_field_; }
-  bool malformed() const { return malformed_; }
-  bool quoted() const { return quoted_; }
-
-  std::string_view TakeField(Arena& arena) {
-    quoted_ = at_ != end_ && *at_ == '"';
-    const char* begin = at_;
-    std::string_view field;
-    if (quoted_) {
-      field = TakeQuoted(arena);
-      if (at_ != end_ && *at_ == '\r') ++at_;
-    } else {
-      while (at_ != end_ && *at_ != delimiter_ && *at_ != '\n') ++at_;
-      field = {begin, static_cast<size_t>(at_ - begin)};
-    }
-    has_field_ = at_ != end_ && *at_ == delimiter_;
-    if (has_field_) {
-      ++at_;
-    } else if (quoted_) {
-      malformed_ |= at_ != end_ && *at_ != '\n';
-    } else if (field.ends_with('\r')) {
-      field.remove_suffix(1);
-    }
-    return field;
-  }
-
-  // False: there is no further row.
-  bool NextRow(Arena& arena) {
-    if (at_ == end_ || std::memchr(at_, '\n', end_ - at_) == nullptr) return false;
-    while (has_field_) TakeField(arena);
-    while (at_ != end_ && (*at_ == '\n' || *at_ == '\r')) ++at_;
-    has_field_ = true;
-    return at_ != end_ && !malformed_;
-  }
-
- private:
-  std::string_view TakeQuoted(Arena& arena) {
-    const char* begin = ++at_;
-    size_t doubled = 0;
-    for (; (at_ = std::find(at_, end_, '"')) != end_; at_ += 2, ++doubled) {
-      if (at_ + 1 == end_ || at_[1] != '"') break;
-    }
-    std::string_view inner(begin, at_ - begin);
-    malformed_ |= at_ == end_;
-    if (at_ != end_) ++at_;
-    if (doubled == 0) return inner;
-    char* copy = arena.Allocate(inner.size() - doubled);
-    for (size_t from = 0, to = 0; from < inner.size(); from += inner[from] == '"' ? 2 : 1)
-      copy[to++] = inner[from];
-    return {copy, inner.size() - doubled};
-  }
-
-  const char* at_;
-  const char* const end_;
-  const char delimiter_;
-  bool has_field_ = true;
-  bool quoted_ = false;
-  bool malformed_ = false;
-};
 
 class Scanner {
  public:
@@ -170,22 +105,46 @@ class Scanner {
 
   void DecodeCsv(const mapreduce::Record& record) {
     Context& context = rows_.context();
-    CsvCursor cursor(record.value, source_.parts[part_].delimiter);
+    const ScanPart& part = source_.parts[part_];
+    CsvCursor cursor(record.value, part.delimiter);
     do {
       size_t row = AddRow(record);
       for (size_t column : column_of_field_) {
-        bool present = cursor.has_field();
-        std::string_view field = present ? cursor.TakeField(context.arena) : "";
-        if (column == kUnread) continue;
-        if (field.empty() &&
-            !(present && cursor.quoted() && source_.columns[column].type == Type::kText)) {
-          rows_.At(row, column) = Value();
-        } else if (SetCell(row, column, field); context.failed()) {
-          return;
+        if (column != kUnread) {
+          if (!TakeCell(cursor, row, column)) return;
+        } else if (cursor.has_field()) {
+          cursor.TakeField(context.arena);
         }
       }
-    } while (cursor.NextRow(context.arena));
+      size_t fields = column_of_field_.size() + cursor.SkipRow(context.arena);
+      if (fields > part.fields.size() && !cursor.malformed()) {
+        context.Fail(absl::StrCat("the row has ", fields, " fields, but the table has ",
+                                  part.fields.size(), " columns"));
+        return;
+      }
+    } while (cursor.NextRow());
     if (cursor.malformed()) context.Fail("a quoted field of CSV does not end at a delimiter");
+  }
+
+  // False: the cell does not fit its type.
+  [[gnu::always_inline]] bool TakeCell(CsvCursor& cursor, size_t row, size_t column) {
+    Arena& arena = rows_.context().arena;
+    Type type = source_.columns[column].type;
+    Value& cell = rows_.At(row, column);
+    bool present = cursor.has_field(), is_number = type == Type::kBigint || type == Type::kNumeric;
+    if (present && is_number && cursor.TakeSmallNumber(type == Type::kNumeric, &cell)) return true;
+    std::string_view field = present ? cursor.TakeField(arena) : "";
+    if (field.empty() && !(present && cursor.quoted() && type == Type::kText)) {
+      cell = Value();
+    } else if (type == Type::kText) {
+      char* copy = arena.Allocate(field.size());
+      mapreduce::CopyShort(copy, field.data(), field.size());
+      cell = Value::Bytes({copy, field.size()});
+    } else {
+      SetCell(row, column, field);
+      return !rows_.context().failed();
+    }
+    return true;
   }
 
   void DecodeJson(const mapreduce::Record& record) {

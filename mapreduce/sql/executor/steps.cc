@@ -20,7 +20,7 @@ class FilterOperator final : public Consumer {
     size_t count = 0;
     for (uint32_t row = 0; row < batch.rows; ++row) {
       chosen_[count] = row;
-      count += truths[row].is_true() ? 1 : 0;
+      count += static_cast<size_t>(!truths[row].is_null()) & truths[row].integer;
     }
     if (count == 0) return absl::OkStatus();
     if (count == batch.rows) return next_->Push(batch);

@@ -18,7 +18,7 @@ using RowNumbers = std::span<const uint32_t>;
 int CompareQuickly(Type type, const Value& a, const Value& b) {
   bool integers = a.form == Value::Form::kInline && b.form == Value::Form::kInline &&
                   a.scale == b.scale && type != Type::kDouble && type != Type::kInterval;
-  if (!integers) return Compare(type, a, b);
+  if (!integers) return type == Type::kText ? a.bytes().compare(b.bytes()) : Compare(type, a, b);
   return static_cast<int>(a.integer > b.integer) - static_cast<int>(a.integer < b.integer);
 }
 
@@ -114,11 +114,17 @@ class Evaluator::Node {
     for (Node& child : children_) {
       const Value* values = child.Evaluate(batch, open_, context);
       if (context.failed()) return;
-      std::erase_if(open_, [&](uint32_t row) {
-        bool decides = !values[row].is_null() && values[row].is_true() == decisive;
-        if (decides || values[row].is_null()) out_[row] = values[row];
-        return decides;
-      });
+      // Without a branch on the value, which the processor could not predict.
+      size_t still_open = 0;
+      for (uint32_t row : open_) {
+        const Value& value = values[row];
+        bool decides = !value.is_null() && (value.integer != 0) == decisive;
+        out_[row].integer = static_cast<int64_t>(decides == decisive);
+        out_[row].form = decides || value.is_null() ? value.form : out_[row].form;
+        open_[still_open] = row;
+        still_open += static_cast<size_t>(!decides);
+      }
+      open_.resize(still_open);
     }
   }
 

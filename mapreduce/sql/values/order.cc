@@ -57,9 +57,7 @@ void AppendBytesKey(std::string_view bytes, std::string* out) {
     out->append(bytes.substr(0, zero + 1)).push_back('\xff');
     bytes.remove_prefix(zero + 1);
   }
-  out->append(bytes);
-  out->push_back('\0');
-  out->push_back('\1');
+  out->append(bytes).append("\0\1", 2);
 }
 
 void AppendNumericKey(const Value& value, std::string* out) {
