@@ -116,10 +116,11 @@ Binder::From Binder::BindTable(const Syntax& at, const std::string& prefix, bool
   absl::StatusOr<ScanSource> source = pairs ? PairsSource() : TableSource(prefix, parts_);
   if (absl::IsNotFound(source.status()) && options_.allow_missing) source = PairsSource();
   if (absl::IsNotFound(source.status())) {
-    diagnostics_.Fail(at,
-                      absl::StrCat("table ", Quoted(at["relname"] ? at["relname"].text : prefix),
-                                   " does not exist: no key begins with ", Printable(prefix),
-                                   "; kvctl table list shows the tables"));
+    std::string schema = at["schemaname"] ? Quoted(at["schemaname"].text) + "." : "";
+    diagnostics_.Fail(
+        at, absl::StrCat("table ", schema, Quoted(at["relname"] ? at["relname"].text : prefix),
+                         " does not exist: no key begins with ", Printable(prefix),
+                         "; kvctl table list shows the tables"));
   } else if (!source.ok()) {
     diagnostics_.Fail(at, FromAbsl(source.status().message()));
   }

@@ -76,11 +76,26 @@ std::string Signature(std::string_view name, const Expressions& arguments, bool 
                       types.back());
 }
 
+bool HasText(const Expressions& operands) {
+  return std::any_of(operands.begin(), operands.end(),
+                     [](const ExpressionPtr& item) { return item->type == Type::kText; });
+}
+
 std::string CastHint(const Expressions& operands) {
-  bool has_text = std::any_of(operands.begin(), operands.end(),
-                              [](const ExpressionPtr& item) { return item->type == Type::kText; });
-  return absl::StrCat(": add a cast, as in x::numeric",
-                      has_text ? ", or change the column's type with kvctl table set-type" : "");
+  if (!HasText(operands)) return ": add a cast";
+  bool has_number = std::any_of(operands.begin(), operands.end(), [](const ExpressionPtr& item) {
+    return item->kind == Expression::Kind::kConstant && item->type == Type::kBigint;
+  });
+  return absl::StrCat(has_number ? ": write the constant in single quotes, add" : ": add",
+                      " a cast such as x::numeric, or change the column's type with kvctl table "
+                      "set-type");
+}
+
+std::string ListOverloads(std::span<const Function> overloads) {
+  auto name = [](std::string* out, Type type) { out->append(NameOf(type)); };
+  return "; it takes " + absl::StrJoin(overloads, " or ", [&](std::string* out, const auto& item) {
+           absl::StrAppend(out, "(", absl::StrJoin(item.arguments, ", ", name), ")");
+         });
 }
 
 // Nothing if the operands have no common type.
@@ -186,7 +201,7 @@ ExpressionPtr Typing::Call(const Syntax& at, std::string_view name, Expressions 
     if (overloads.empty()) return diagnostics_.Refuse(at, signature);
     return diagnostics_.Fail(
         at, absl::StrCat(signature, best == nullptr ? " does not exist" : " is not unique",
-                         CastHint(arguments)));
+                         is_operator ? CastHint(arguments) : ListOverloads(overloads)));
   }
   for (size_t i = 0; i < arguments.size(); ++i)
     arguments[i] = Cast(at, arguments[i], ParameterType(*best, i));
