@@ -95,6 +95,12 @@ void JobsPort::CheckAbsent(const std::string& prefix, Done<jobs::Nothing> done) 
   ReadParts({{PrefixRange(prefix)}, Timestamp(), TableRead::Probe::kAlways},
             [prefix, done = std::move(done)](const absl::StatusOr<std::vector<TablePart>>& parts) {
               if (!parts.ok()) return done(parts.status());
+              for (const TablePart& part : *parts) {
+                if (!part.descriptor.layout || part.prefix.size() >= prefix.size()) continue;
+                return done(absl::InvalidArgumentError(
+                    absl::StrCat("table ", Printable(prefix), " would become a part of table ",
+                                 Printable(part.prefix), ": choose another name")));
+              }
               auto has_rows = [](const TablePart& part) { return part.has_rows; };
               if (std::none_of(parts->begin(), parts->end(), has_rows))
                 return done(jobs::Nothing());
