@@ -122,9 +122,9 @@ class JoinPairs final : public ReduceFunction {
     while (values->Next(&value)) {
       bytes += value.size() + sizeof(std::string);
       if (bytes > kJoinedBytesMax) {
-        return absl::ResourceExhaustedError(absl::StrCat("the rows to join on key ", Printable(key),
-                                                         " exceed ", kJoinedBytesMax,
-                                                         " B, the limit of join-pairs"));
+        return absl::ResourceExhaustedError(absl::StrCat(
+            "the rows to join on key ", Printable(key), " exceed ", kJoinedBytesMax,
+            " B, the limit of join-pairs; use a JOIN in kvctl sql, which spills to disk"));
       }
       char tag = value.empty() ? '\0' : value[0];
       if (tag != kLeft && tag != kRight) {
