@@ -84,7 +84,7 @@ class SelectedFields final : public MapFunction {
         selection_(p, "key", [p](Compiler* compiler) { return KeyAndValue(p, compiler); }) {}
 
   absl::Status Map(std::span<const Record> batch, Emitter* out) override {
-    Selection::Take emit = [&](std::span<const std::string> pair) {
+    Selection::Take emit = [&](const Record&, std::span<const std::string_view> pair) {
       if ((!json_ || !pair[0].empty()) && !pair[1].empty()) {
         absl::Status status = out->Emit(pair[0], pair[1]);
         return status.ok() ? status : WithNumberHint(status, pair[1]);
@@ -93,10 +93,8 @@ class SelectedFields final : public MapFunction {
       out->Count("rows_without_field", 1);
       return absl::OkStatus();
     };
-    for (const Record& record : batch) {
-      absl::Status status = selection_.ForRows(record, emit);
-      if (!status.ok()) return Blame(status, "fields", record);
-    }
+    if (auto failure = selection_.ForRows(batch, emit))
+      return Blame(failure->status, "fields", *failure->record);
     selection_.CountNulls(out);
     return absl::OkStatus();
   }
@@ -106,7 +104,7 @@ class SelectedFields final : public MapFunction {
   }
 
  private:
-  static std::vector<Expression> KeyAndValue(ParameterReader* p, Compiler* compiler) {
+  static std::vector<Operand> KeyAndValue(ParameterReader* p, Compiler* compiler) {
     Syntax value{Syntax::Kind::kColumn, p->Text("value")};
     if (value.text.empty()) value = {Syntax::Kind::kNumber, "1"};
     return {compiler->Any({Syntax::Kind::kColumn, p->Text("key")}),

@@ -16,7 +16,7 @@ class TableSides final : public MapFunction {
     if (p->Text("left") == p->Text("right")) p->Wrong("right", "it must differ from 'left'");
     for (std::string side : {"left", "right"}) {
       auto compile = [&](Compiler* compiler) {
-        std::vector<Expression> all;
+        std::vector<Operand> all;
         for (const char* list : {"-on", "-select"}) {
           for (const Syntax& syntax : ListIn(p, side + list)) all.push_back(compiler->Any(syntax));
         }
@@ -31,19 +31,16 @@ class TableSides final : public MapFunction {
   }
 
   absl::Status Map(std::span<const Record> batch, Emitter* out) override {
-    for (const Record& record : batch) {
-      Side& side = sides_[record.key.starts_with(sides_[0].prefix) ? 0 : 1];
-      if (!record.key.starts_with(side.prefix)) {
-        out->Count("rows_of_neither_side", 1);
-        continue;
+    while (!batch.empty()) {
+      Side* side = SideOf(batch[0]);
+      size_t count = 1;
+      while (count < batch.size() && SideOf(batch[count]) == side) ++count;
+      if (side == nullptr) {
+        out->Count("rows_of_neither_side", static_cast<int64_t>(count));
+      } else if (absl::Status status = MapSide(side, batch.first(count), out); !status.ok()) {
+        return status;
       }
-      absl::Status status = side.rows.ForRows(record, [&](std::span<const std::string> values) {
-        auto on = values.first(keys_);
-        // Null equals nothing.
-        if (side.tag == 'R' && std::count(on.begin(), on.end(), "") > 0) return absl::OkStatus();
-        return out->Emit(JoinCsv(on), side.tag + JoinCsv(values.subspan(keys_)));
-      });
-      if (!status.ok()) return Blame(status, "table-sides", record);
+      batch = batch.subspan(count);
     }
     for (Side& side : sides_) side.rows.CountNulls(out);
     return absl::OkStatus();
@@ -59,6 +56,26 @@ class TableSides final : public MapFunction {
     std::string prefix;
     Selection rows;
   };
+
+  // Null if the record has neither prefix.
+  Side* SideOf(const Record& record) {
+    for (Side& side : sides_) {
+      if (record.key.starts_with(side.prefix)) return &side;
+    }
+    return nullptr;
+  }
+
+  absl::Status MapSide(Side* side, std::span<const Record> records, Emitter* out) const {
+    auto emit = [&](const Record&, std::span<const std::string_view> values) {
+      auto on = values.first(keys_);
+      // Null equals nothing.
+      if (side->tag == 'R' && std::count(on.begin(), on.end(), "") > 0) return absl::OkStatus();
+      return out->Emit(JoinCsv(on), side->tag + JoinCsv(values.subspan(keys_)));
+    };
+    auto failure = side->rows.ForRows(records, std::ref(emit));
+    return failure ? Blame(failure->status, "table-sides", *failure->record) : absl::OkStatus();
+  }
+
   const size_t keys_;
   std::vector<Side> sides_;
 };

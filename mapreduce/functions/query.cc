@@ -32,7 +32,7 @@ struct Plan {
 
   std::vector<Item> items;
   size_t keys = 0;
-  std::vector<Expression> inputs;  // of the keys, then of the totals
+  std::vector<Operand> inputs;  // of the keys, then of the totals
 };
 
 // Emits the cells of a row's key and the inputs of its totals, both as CSV. Without totals: the
@@ -44,17 +44,13 @@ class SelectRows final : public MapFunction {
                    [&](Compiler* compiler) { return (plan_ = Plan(p, compiler)).inputs; }) {}
 
   absl::Status Map(std::span<const Record> batch, Emitter* out) override {
-    std::string_view key;
-    Selection::Take emit = [&](std::span<const std::string> values) {
-      if (!plan_.groups()) return out->Emit(key, JoinCsv(values));
+    auto emit = [this, out](const Record& record, std::span<const std::string_view> values) {
+      if (!plan_.groups()) return out->Emit(record.key, JoinCsv(values));
       if (plan_.keys == 0) return out->Emit(kAllRows, JoinCsv(values));
       return out->Emit(JoinCsv(values.first(plan_.keys)), JoinCsv(values.subspan(plan_.keys)));
     };
-    for (const Record& record : batch) {
-      key = record.key;
-      absl::Status status = selection_.ForRows(record, emit);
-      if (!status.ok()) return Blame(status, "select", record);
-    }
+    if (auto failure = selection_.ForRows(batch, emit))
+      return Blame(failure->status, "select", *failure->record);
     selection_.CountNulls(out);
     return absl::OkStatus();
   }

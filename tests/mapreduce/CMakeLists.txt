@@ -33,7 +33,7 @@ kvd_library(kvd_function_checks
 
 kvd_test(functions_test
   SRCS arbitrary_rows_test.cc functions_testing.cc functions_testing.h many_rows_test.cc
-       row_functions_test.cc
+       query_functions_test.cc row_functions_test.cc
        text_functions_test.cc
   DEPS kvd_function_checks kvd_local_job absl::str_format)
 add_subdirectory(worker)

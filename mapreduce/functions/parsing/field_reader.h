@@ -28,6 +28,9 @@ class FieldReader {
   // After the task's last record: counts the rows with and without each required JSON field, so
   // that the coordinator can fail a job that names a field which no row has.
   virtual void CountFields(Emitter* /*out*/) {}
+  // RestoreCounts makes CountFields ignore the rows that were read after the last SaveCounts.
+  virtual void SaveCounts() {}
+  virtual void RestoreCounts() {}
   // The row that Next gave, without what ends its line.
   std::string_view row() const { return row_; }
 

@@ -69,7 +69,9 @@ size_t ValueEnd(std::string_view text, size_t begin) {
 class JsonReader final : public FieldReader {
  public:
   explicit JsonReader(std::vector<FieldPlace> places)
-      : places_(std::move(places)), reads_(ReadsRows(places_)), rows_with_(places_.size()) {}
+      : places_(std::move(places)),
+        reads_(ReadsRows(places_)),
+        counts_{std::vector<int64_t>(places_.size())} {}
 
   void Open(const Record& record) override {
     record_ = record;
@@ -108,13 +110,20 @@ class JsonReader final : public FieldReader {
       auto same = [&name](const FieldPlace& place) { return place.counted_as == name; };
       if (name.empty() || std::any_of(places_.data(), places_.data() + i, same)) continue;
       // Also 0, which shows the coordinator that this task has looked for the field.
-      out->Count(FieldCounter(kRowsWithField, name), rows_with_[i]);
-      if (rows_with_[i] < rows_read_)
-        out->Count(FieldCounter(kRowsWithoutField, name), rows_read_ - rows_with_[i]);
+      out->Count(FieldCounter(kRowsWithField, name), counts_.rows_with[i]);
+      if (counts_.rows_with[i] < counts_.rows_read)
+        out->Count(FieldCounter(kRowsWithoutField, name), counts_.rows_read - counts_.rows_with[i]);
     }
   }
+  void SaveCounts() override { saved_ = counts_; }
+  void RestoreCounts() override { counts_ = saved_; }
 
  private:
+  struct Counts {
+    std::vector<int64_t> rows_with;  // each of places_
+    int64_t rows_read = 0;
+  };
+
   absl::Status ReadRow(size_t begin, size_t size, std::vector<std::string_view>* fields) {
     texts_.clear();
     ondemand::document document;
@@ -126,14 +135,14 @@ class JsonReader final : public FieldReader {
     bool fields_can_be = root == ondemand::json_type::object || root == ondemand::json_type::array;
     if (error == simdjson::SUCCESS && !fields_can_be) error = simdjson::INCORRECT_TYPE;
     if (error != simdjson::SUCCESS) return BadRow("", error);
-    ++rows_read_;
+    ++counts_.rows_read;
     for (size_t i = 0; i < places_.size(); ++i) {
       if (places_[i].kind != FieldPlace::kNamed) continue;
       bool found = false;
       error = ReadField(&document, places_[i].name, &(*fields)[i], &found);
       if (error == simdjson::SUCCESS && !found && !places_[i].nested.empty())
         error = ReadField(&document, places_[i].nested, &(*fields)[i], &found);
-      rows_with_[i] += found;
+      counts_.rows_with[i] += found;
       if (error != simdjson::SUCCESS) {
         return BadRow(absl::StrCat("field ", Printable(places_[i].name), ": "), error);
       }
@@ -237,8 +246,8 @@ class JsonReader final : public FieldReader {
 
   const std::vector<FieldPlace> places_;
   const bool reads_;
-  std::vector<int64_t> rows_with_;  // each of places_
-  int64_t rows_read_ = 0;
+  Counts counts_;
+  Counts saved_;
   Record record_;
   // Where the next row begins, or white space before it.
   size_t next_ = 0;

@@ -35,7 +35,22 @@ int64_t YearOf(absl::Time time) { return absl::ToCivilYear(time, absl::UTCTimeZo
 // Results of the date functions sort as text only with years of four digits.
 bool HasValidYear(absl::Time time) { return YearOf(time) >= 1000 && YearOf(time) <= 9999; }
 
+// Reads a valid day of exactly the form 2030-01-31, several times faster than absl::ParseTime.
+std::optional<absl::Time> ReadPlainDay(std::string_view text) {
+  if (text.size() != 10 || text[4] != '-' || text[7] != '-') return std::nullopt;
+  int digits = 0;
+  for (size_t at : {0, 1, 2, 3, 5, 6, 8, 9}) {
+    if (!absl::ascii_isdigit(text[at])) return std::nullopt;
+    digits = digits * 10 + (text[at] - '0');
+  }
+  int year = digits / 10'000, month = digits / 100 % 100, day = digits % 100;
+  absl::CivilDay civil(year, month, day);
+  if (year < 1000 || civil.month() != month || civil.day() != day) return std::nullopt;
+  return absl::UnixEpoch() + absl::Hours(24 * (civil - absl::CivilDay(1970, 1, 1)));
+}
+
 std::optional<absl::Time> ReadIso(std::string_view text) {
+  if (auto day = ReadPlainDay(text)) return day;
   for (const char* format : kIsoFormats) {
     absl::Time time;
     if (absl::ParseTime(format, ToAbsl(text), &time, nullptr) && HasValidYear(time)) return time;

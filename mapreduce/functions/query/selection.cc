@@ -13,6 +13,15 @@
 namespace kvd::mapreduce {
 namespace {
 
+// Limits of a batch: its cells and results, and the bytes that are copied from the reader.
+constexpr size_t kBatchValuesMax = 16 << 10;
+constexpr size_t kCopiedBytesMax = 256 << 10;
+
+bool BeginsWithin(std::string_view part, std::string_view whole) {
+  std::less<> below;
+  return !below(part.data(), whole.data()) && below(part.data(), whole.data() + whole.size());
+}
+
 DateFormat DateFormatIn(ParameterReader* p) {
   uint64_t year = p->Text("year").empty() ? 0 : p->Number("year", 1000, 9999);
   auto format = DateFormat::Parse(p->Text("dates"), static_cast<int>(year));
@@ -82,11 +91,11 @@ Selection::Selection(ParameterReader* p, const std::string& parameter, const Com
     while (wanted.size() < compiler.columns().size())
       wanted.push_back({of, compiler.columns()[wanted.size()]});
   };
-  expressions_ = compile(&compiler);
+  for (const Operand& operand : compile(&compiler)) expressions_.emplace_back(operand.Text());
   note(parameter);
   std::vector<Syntax> where = ListIn(p, side + "where");
   if (where.size() > 1) compiler.Wrong("conditions are joined by \"and\", not by commas");
-  if (!where.empty()) where_ = compiler.Truth(where[0]);
+  if (!where.empty()) where_ = std::make_unique<sql::Evaluator>(compiler.Truth(where[0]).value);
   note(side + "where");
   CheckLoneNumbers(p, side + "where", side, compiler.columns());
   if (parameter == side + "select") CheckLoneNumbers(p, parameter, side, compiler.columns());
@@ -94,36 +103,132 @@ Selection::Selection(ParameterReader* p, const std::string& parameter, const Com
   for (const WantedField& field : wanted) {
     std::string counter = ("nulls in " + side + WithoutPositionMark(field.name)).substr(0, 64);
     while (!IsUtf8(counter)) counter.pop_back();
-    nulls_.emplace_back(counter, 0);
+    columns_.push_back({counter});
   }
+  batch_.columns.resize(columns_.size());
+  results_.resize(expressions_.size());
+  values_.resize(expressions_.size());
+  size_t row_values = std::max<size_t>(columns_.size() + expressions_.size(), 1);
+  batch_rows_max_ = std::clamp<size_t>(kBatchValuesMax / row_values, 1, sql::kBatchRowsMax);
   // A reader without a field takes a whole value for one row.
   if (wanted.empty()) wanted.push_back({parameter, "1", /*required=*/false});
   reader_ = MakeFieldReader(p, wanted, side);
 }
 
-absl::Status Selection::ForRows(const Record& record, const Take& take) {
-  reader_->Open(record);
-  while (true) {
-    absl::StatusOr<bool> more = reader_->Next(&row_.fields);
-    if (!more.ok() || !*more) return more.status();
-    for (size_t i = 0; i < nulls_.size(); ++i) {
-      std::string_view& field = row_.fields[i];
-      if (std::count(null_texts_.begin(), null_texts_.end(), field) > 0) field = "";
-      nulls_[i].second += field.empty();
+std::optional<Selection::Failure> Selection::ForRows(std::span<const Record> records,
+                                                     const Take& take) {
+  reader_->SaveCounts();
+  for (Column& column : columns_) column.saved_nulls = column.nulls;
+  rows_flushed_ = 0;
+  for (const Record& record : records) {
+    reader_->Open(record);
+    while (true) {
+      absl::StatusOr<bool> more = ReadRow();
+      if (!more.ok()) return Flush(records, take).value_or(Failure{more.status(), &record});
+      if (!*more) break;
+      AddRow(record);
+      if (row_records_.size() < batch_rows_max_ && copies_.used_bytes() < kCopiedBytesMax) continue;
+      if (auto failure = Flush(records, take)) return failure;
     }
-    if (!where_ || where_->value(&row_) == "true") {
-      values_.clear();
-      for (const Expression& expression : expressions_) values_.push_back(expression.value(&row_));
-      if (row_.status.ok()) row_.status = take(values_);
+  }
+  return Flush(records, take);
+}
+
+absl::StatusOr<bool> Selection::ReadRow() {
+  absl::StatusOr<bool> more = reader_->Next(&fields_);
+  if (!more.ok() || !*more) return more;
+  for (size_t i = 0; i < columns_.size(); ++i) {
+    std::string_view& field = fields_[i];
+    if (std::count(null_texts_.begin(), null_texts_.end(), field) > 0) field = "";
+    columns_[i].nulls += field.empty();
+  }
+  return more;
+}
+
+void Selection::AddRow(const Record& record) {
+  row_records_.push_back(&record);
+  for (size_t i = 0; i < columns_.size(); ++i) {
+    std::string_view field = fields_[i];
+    sql::Value& cell = columns_[i].cells.emplace_back();
+    if (field.empty()) continue;
+    // The reader reuses the memory of unquoted and unescaped fields.
+    bool lasts = BeginsWithin(field, record.value) || BeginsWithin(field, record.key);
+    cell = lasts ? sql::Value::Bytes(field) : copies_.Copy(field);
+  }
+}
+
+void Selection::ClearBatch() {
+  row_records_.clear();
+  for (Column& column : columns_) column.cells.clear();
+  copies_.Clear();
+}
+
+std::optional<Selection::Failure> Selection::Flush(std::span<const Record> records,
+                                                   const Take& take) {
+  auto fail = [&](size_t row, absl::Status status) {
+    Failure failure{std::move(status), row_records_[row]};
+    Recount(records, rows_flushed_ + row + 1);
+    ClearBatch();
+    return failure;
+  };
+  size_t rows = row_records_.size();
+  for (size_t first = 0, count = rows; first < rows;) {
+    if (!Evaluate(first, count)) {
+      if (count == 1) return fail(first, absl::InvalidArgumentError(context_.error));
+      count = 1;  // the error may not be that of the first bad row
+      continue;
     }
-    if (!row_.status.ok()) return std::exchange(row_.status, absl::OkStatus());
+    for (size_t at = 0; at < selected_.size(); ++at) {
+      for (size_t i = 0; i < results_.size(); ++i)
+        values_[i] = results_[i][at].is_null() ? std::string_view() : results_[i][at].bytes();
+      absl::Status status = take(*row_records_[selected_[at]], values_);
+      if (!status.ok()) return fail(selected_[at], std::move(status));
+    }
+    first += count;
+  }
+  rows_flushed_ += rows;
+  ClearBatch();
+  return std::nullopt;
+}
+
+bool Selection::Evaluate(size_t first, size_t count) {
+  context_.error.clear();
+  context_.arena.Clear();
+  batch_.rows = count;
+  for (size_t i = 0; i < columns_.size(); ++i) batch_.columns[i] = &columns_[i].cells[first];
+  const sql::Value* meets = where_ ? where_->Evaluate(batch_, context_) : nullptr;
+  if (context_.failed()) return false;
+  selected_.clear();
+  for (size_t row = 0; row < count; ++row) {
+    if (meets == nullptr || meets[row].is_true()) selected_.push_back(first + row);
+  }
+  if (selected_.empty()) return true;
+  batch_.rows = selected_.size();
+  for (size_t i = 0; i < columns_.size() && batch_.rows < count; ++i) {
+    Column& column = columns_[i];
+    column.selected.clear();
+    for (size_t row : selected_) column.selected.push_back(column.cells[row]);
+    batch_.columns[i] = column.selected.data();
+  }
+  for (size_t i = 0; i < expressions_.size() && !context_.failed(); ++i)
+    results_[i] = expressions_[i].Evaluate(batch_, context_);
+  return !context_.failed();
+}
+
+// A job that skips bad records continues with these counters.
+void Selection::Recount(std::span<const Record> records, size_t rows) {
+  reader_->RestoreCounts();
+  for (Column& column : columns_) column.nulls = column.saved_nulls;
+  for (size_t i = 0; i < records.size() && rows > 0; ++i) {
+    reader_->Open(records[i]);
+    while (rows > 0 && ReadRow().value_or(false)) --rows;
   }
 }
 
 void Selection::CountNulls(Emitter* out) {
   constexpr size_t kCountersMax = 16;
-  for (auto& [counter, count] : std::span(nulls_).first(std::min(nulls_.size(), kCountersMax))) {
-    if (count > 0) out->Count(counter, std::exchange(count, 0));
+  for (Column& column : std::span(columns_).first(std::min(columns_.size(), kCountersMax))) {
+    if (column.nulls > 0) out->Count(column.counter, std::exchange(column.nulls, 0));
   }
 }
 

@@ -45,8 +45,8 @@ Item CompileItem(const Syntax& syntax, Compiler* compiler) {
   if (is("percentile", 2))
     return {Kind::kPercentile, ConstantOf(of[1], 1, 100, compiler), {compiler->Number(of[0])}};
   if (is("min", 1) || is("max", 1)) {
-    Expression input = compiler->Any(of[0]);
-    if (input.type == Expression::Type::kCell) input = compiler->Number(of[0]);
+    Operand input = compiler->Any(of[0]);
+    if (input.type == Operand::Type::kCell) input = compiler->Number(of[0]);
     return {is("min", 1) ? Kind::kMin : Kind::kMax, 0, {input}};
   }
   if (!is("top", std::max<size_t>(of.size(), 2))) return {Kind::kKey, 0, {compiler->Any(syntax)}};
@@ -73,7 +73,7 @@ absl::Status Total::Add(std::span<const std::string> inputs) {
   const std::string& text = inputs[0];
   if (text.empty()) return absl::OkStatus();
   absl::StatusOr<ExactNumber> number = ExactNumber();
-  if (item_->inputs[0].type == Expression::Type::kNumber) number = ParseNumber(text);
+  if (item_->inputs[0].type == Operand::Type::kNumber) number = ParseNumber(text);
   if (!number.ok()) return number.status();
   ++count_;
   switch (item_->kind) {

@@ -2,10 +2,11 @@
 #pragma once
 
 #include <set>
+#include <span>
 
 #include "absl/container/flat_hash_set.h"
 #include "mapreduce/dataflow/aggregate/wide_decimal.h"
-#include "mapreduce/functions/query/expression.h"
+#include "mapreduce/functions/query/compiler.h"
 #include "proto/util/codec.h"
 
 namespace kvd::mapreduce {
@@ -14,8 +15,8 @@ namespace kvd::mapreduce {
 struct Item {
   enum class Kind { kKey, kCount, kDistinct, kSum, kAverage, kMin, kMax, kPercentile, kTop };
   Kind kind = Kind::kKey;
-  double constant = 0;             // kPercentile: the percent; kTop: how many
-  std::vector<Expression> inputs;  // one; of kTop also the labels
+  double constant = 0;          // kPercentile: the percent; kTop: how many
+  std::vector<Operand> inputs;  // one; of kTop also the labels
 
   // Whether a state of a fixed size stands for any number of rows.
   bool HasSubtotals() const {

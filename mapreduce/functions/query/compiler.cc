@@ -1,0 +1,194 @@
+#include "mapreduce/functions/query/compiler.h"
+
+#include <re2/re2.h>
+
+#include <algorithm>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "mapreduce/dataflow/aggregate/wide_decimal.h"
+#include "mapreduce/functions/parsing/column_position.h"
+#include "proto/util/bytes.h"
+
+namespace kvd::mapreduce {
+namespace {
+
+using Type = Operand::Type;
+using Operation = sql::Expression::Kind;
+
+bool HasOrder(const std::string& signs) {
+  return absl::StrContains(signs, '<') != absl::StrContains(signs, '>');
+}
+
+Operand Comparison(const std::string& signs, sql::ExpressionPtr left, sql::ExpressionPtr right) {
+  uint32_t outcomes = (absl::StrContains(signs, '<') ? sql::kLess : 0) |
+                      (absl::StrContains(signs, '=') ? sql::kEqual : 0) |
+                      (absl::StrContains(signs, '>') ? sql::kGreater : 0);
+  return {Type::kTruth, sql::MakeCompare(outcomes, std::move(left), std::move(right))};
+}
+
+sql::ExpressionPtr UnknownTruth() { return sql::MakeConstant(sql::Type::kBoolean, {}); }
+
+}  // namespace
+
+sql::ExpressionPtr Operand::Text() const {
+  if (type != Type::kTruth) return value;
+  return sql::MakeCall(sql::FindCast(sql::Type::kBoolean, sql::Type::kText), {value});
+}
+
+Operand Compiler::Wrong(const std::string& why) {
+  status_.Update(absl::InvalidArgumentError(why));
+  return {};
+}
+
+Operand Compiler::Any(const Syntax& syntax) {
+  if (syntax.kind == Syntax::Kind::kCall) return Call(syntax);
+  if (syntax.kind == Syntax::Kind::kColumn) {
+    std::string name = syntax.arguments.empty() ? syntax.text : kPositionMark + syntax.text;
+    size_t at = std::find(columns_.begin(), columns_.end(), name) - columns_.begin();
+    if (at == columns_.size()) columns_.push_back(name);
+    return {Type::kCell, sql::MakeColumn(sql::Type::kText, static_cast<uint32_t>(at))};
+  }
+  bool number = syntax.kind == Syntax::Kind::kNumber;
+  if (number) status_.Update(ParseNumber(syntax.text).status());
+  if (syntax.text.empty()) return Wrong("an empty string is null: write X is null");
+  return {number ? Type::kNumber : Type::kText,
+          sql::MakeConstant(sql::Type::kText, sql::Value::Bytes(syntax.text))};
+}
+
+Operand Compiler::Number(const Syntax& syntax) {
+  Operand of = Any(syntax);
+  if (of.type == Type::kNumber) return of;
+  return {Type::kNumber, NumberText(of.Text(), numbers_, syntax.text)};
+}
+
+Operand Compiler::Truth(const Syntax& syntax) {
+  Operand made = Any(syntax);
+  if (made.type == Type::kTruth) return made;
+  Wrong(Printable(syntax.text) + " is not a condition, such as X >= 500");
+  return {Type::kTruth, UnknownTruth()};
+}
+
+sql::ExpressionPtr Compiler::AsNumeric(const Syntax& syntax, const Operand& of) const {
+  if (syntax.kind == Syntax::Kind::kNumber) return NumberConstant(syntax.text);
+  return NumberValue(of.Text(), of.type == Type::kNumber ? NumberStyle::kPlain : numbers_,
+                     syntax.text);
+}
+
+std::optional<absl::Time> Compiler::LiteralTime(const Syntax& literal) {
+  auto time = dates_.ReadOperand(literal.text);
+  if (time.ok()) return *time;
+  Wrong(absl::StrCat(QuotedCell(literal.text), " ", time.status().message()));
+  return std::nullopt;
+}
+
+sql::ExpressionPtr Compiler::AsInstant(const Syntax& syntax, const Operand& of,
+                                       const Period* period) {
+  if (of.instant != nullptr) return of.instant;
+  if (!reads_dates_) return Operand().value;
+  if (syntax.kind == Syntax::Kind::kText || syntax.kind == Syntax::Kind::kNumber) {
+    std::optional<absl::Time> time = LiteralTime(syntax);
+    return time ? InstantConstant(*time) : Operand().value;
+  }
+  if (period == nullptr) return ComparedInstant(of.Text(), dates_, syntax.text);
+  return CellInstant(of.Text(), dates_, of.type == Type::kCell ? period->parts : nullptr,
+                     syntax.text);
+}
+
+std::optional<Operand> Compiler::CompareColumnWithDate(const Syntax& call, const Operand& left,
+                                                       const Operand& right) {
+  static const auto* iso_year = new RE2(R"(^[12]\d{3})");
+  bool literal_first = call.arguments[0].kind == Syntax::Kind::kText;
+  const Syntax& literal = call.arguments[literal_first ? 0 : 1];
+  const Syntax& column = call.arguments[literal_first ? 1 : 0];
+  const Operand& cells = literal_first ? right : left;
+  if (literal.kind != Syntax::Kind::kText || cells.type != Type::kCell || column.text == "@key")
+    return std::nullopt;
+  bool orders = HasOrder(call.text);
+  bool is_whole = DateFormat().Read(literal.text).ok() ||
+                  (!dates_.is_epoch() && dates_.Read(literal.text).ok());
+  bool is_period = !is_whole && RE2::PartialMatch(literal.text, *iso_year) &&
+                   DateFormat().ReadOperand(literal.text).ok();
+  if (!is_whole && !is_period) {
+    if (!orders || !LooksLikeLocalDay(literal.text)) return std::nullopt;
+    return Wrong(QuotedCell(literal.text) +
+                 " looks like a date: set its format, as in -p dates=%d/%m/%Y, or compare texts "
+                 "with text(X)");
+  }
+  DateLiteral date{literal.text, LiteralTime(literal).value_or(absl::Time()), is_period, orders};
+  sql::ExpressionPtr order = DateOrTextOrder(cells.value, date, dates_, column.text);
+  sql::ExpressionPtr zero = sql::MakeConstant(sql::Type::kBigint, sql::Value::Integer(0));
+  return literal_first ? Comparison(call.text, zero, order) : Comparison(call.text, order, zero);
+}
+
+// As dates if a side is one. As numbers if a side is one, and to order two cells. Else as texts.
+Operand Compiler::Compare(const Syntax& call) {
+  const std::vector<Syntax>& sides = call.arguments;
+  Operand left = Any(sides[0]), right = Any(sides[1]);
+  bool numbers = left.type == Type::kNumber || right.type == Type::kNumber ||
+                 (HasOrder(call.text) && left.type == Type::kCell && right.type == Type::kCell);
+  auto calls = [&sides](const char* function) {
+    return std::any_of(sides.begin(), sides.end(), [function](const Syntax& of) {
+      return of.kind == Syntax::Kind::kCall && of.text == function;
+    });
+  };
+  if ((left.instant || right.instant) && !calls("text") && !(numbers && calls("year"))) {
+    sql::ExpressionPtr first = AsInstant(sides[0], left, nullptr);  // its error takes precedence
+    return Comparison(call.text, first, AsInstant(sides[1], right, nullptr));
+  }
+  if (!reads_dates_) return {Type::kTruth, UnknownTruth()};
+  if (auto dated = CompareColumnWithDate(call, left, right)) return *std::move(dated);
+  if (numbers) return Comparison(call.text, AsNumeric(sides[0], left), AsNumeric(sides[1], right));
+  return Comparison(call.text, left.Text(), right.Text());
+}
+
+Operand Compiler::Connect(const Syntax& call) {
+  sql::Expressions links;
+  links.reserve(call.arguments.size());
+  for (const Syntax& link : call.arguments) links.push_back(Truth(link).value);
+  bool is_or = call.text == "or";
+  // The parser also accepts and(), whose value is the neutral element.
+  if (links.empty())
+    return {Type::kTruth, sql::MakeConstant(sql::Type::kBoolean, sql::Value::Boolean(!is_or))};
+  return {Type::kTruth,
+          sql::MakeOperation(is_or ? Operation::kOr : Operation::kAnd, std::move(links))};
+}
+
+Operand Compiler::Match(const Syntax& call) {
+  if (call.arguments[1].kind != Syntax::Kind::kText)
+    return Wrong("a pattern must be in single quotes");
+  auto pattern = std::make_shared<const RE2>(call.arguments[1].text, RE2::Quiet);
+  if (!pattern->ok()) return Wrong("the pattern is not valid: " + pattern->error());
+  sql::ExpressionPtr text = Any(call.arguments[0]).Text();
+  if (call.text == "~") return {Type::kTruth, MatchesPattern(text, pattern)};
+  return {Type::kCell, FirstCapture(text, pattern)};
+}
+
+Operand Compiler::Call(const Syntax& call) {
+  const std::string& name = call.text;
+  if (name == "and" || name == "or") return Connect(call);
+  if (name.find_first_of("<=>") == 0) return Compare(call);
+  if (call.arguments.size() == 2 && (name == "~" || name == "match")) return Match(call);
+  if (call.arguments.size() == 1) {
+    const Syntax& of = call.arguments[0];
+    if (name == "text") return {Type::kText, Any(of).Text()};
+    if (name == "not")
+      return {Type::kTruth, sql::MakeOperation(Operation::kNot, {Truth(of).value})};
+    if (name == "is null")
+      return {Type::kTruth, sql::MakeOperation(Operation::kIsNull, {Any(of).value})};
+    if (name == "trim") return {Type::kCell, TrimmedCell(Any(of).Text())};
+    if (name == "number") return {Type::kNumber, ShortestNumber(Number(of).value)};
+    if (const Period* period = FindPeriod(name)) {
+      sql::ExpressionPtr instant = AsInstant(of, Any(of), period);
+      return {Type::kText, PeriodText(instant, period), PeriodStart(instant, period)};
+    }
+  }
+  return Wrong(
+      absl::StrCat("there is no function ", Printable(name), " with ", call.arguments.size(),
+                   " arguments here; available: number, text, trim, year, month, week, day, hour, "
+                   "minute and time with one argument, and match(X, 'PATTERN'); at the top level "
+                   "of select also count(), count, distinct, sum, avg, min, max and median with "
+                   "one argument, percentile(X, PERCENT) and top(N, X, LABEL, ...)"));
+}
+
+}  // namespace kvd::mapreduce

@@ -1,0 +1,65 @@
+// Translates the syntax of a query into SQL expressions. Used by one thread.
+#pragma once
+
+#include <optional>
+
+#include "mapreduce/functions/query/conversions.h"
+#include "mapreduce/functions/query/syntax/syntax.h"
+#include "mapreduce/sql/expression/expression.h"
+
+namespace kvd::mapreduce {
+
+// A translated expression. Its columns are those of Compiler::columns(), of type text, with NULL
+// in place of the empty text.
+struct Operand {
+  enum class Type { kCell, kText, kNumber, kTruth };
+
+  // `value` as a text. A truth is "true" or "false".
+  sql::ExpressionPtr Text() const;
+
+  Type type = Type::kCell;
+  // A boolean for kTruth, else a text: a result shows a number as its cell has it.
+  sql::ExpressionPtr value = sql::MakeConstant(sql::Type::kText, {});
+  // Set for a date, whose type is kText: its first instant (see conversions.h).
+  sql::ExpressionPtr instant;
+};
+
+class Compiler {
+ public:
+  // For reducers, which need the types of expressions but never run them, and lack the date format.
+  Compiler() : numbers_(NumberStyle::kPlain), reads_dates_(false) {}
+  Compiler(NumberStyle numbers, DateFormat dates) : numbers_(numbers), dates_(std::move(dates)) {}
+
+  // After an error, which status() keeps, the results are meaningless.
+  Operand Any(const Syntax& syntax);
+  Operand Number(const Syntax& syntax);
+  Operand Truth(const Syntax& syntax);
+  Operand Wrong(const std::string& why);
+
+  const absl::Status& status() const { return status_; }
+  // The columns that the expressions read.
+  const std::vector<std::string>& columns() const { return columns_; }
+
+ private:
+  // In these two, `of` is the translation of `syntax`.
+  sql::ExpressionPtr AsNumeric(const Syntax& syntax, const Operand& of) const;
+  // `period`: of the function that takes the instant; null in a comparison.
+  sql::ExpressionPtr AsInstant(const Syntax& syntax, const Operand& of, const Period* period);
+  // Nothing if the literal is not a valid date, which is an error.
+  std::optional<absl::Time> LiteralTime(const Syntax& literal);
+  // Nothing unless the comparison is of a column with a literal that is a date.
+  std::optional<Operand> CompareColumnWithDate(const Syntax& call, const Operand& left,
+                                               const Operand& right);
+  Operand Call(const Syntax& call);
+  Operand Compare(const Syntax& call);
+  Operand Connect(const Syntax& call);
+  Operand Match(const Syntax& call);
+
+  const NumberStyle numbers_;
+  const DateFormat dates_;
+  const bool reads_dates_ = true;
+  std::vector<std::string> columns_;
+  absl::Status status_;
+};
+
+}  // namespace kvd::mapreduce
