@@ -22,6 +22,7 @@ add_subdirectory(released)
 add_subdirectory(server)
 add_subdirectory(shardctrler)
 add_subdirectory(sim)
+add_subdirectory(sql)
 
 # Soaks, checkers and benchmarks spend their time in these.
 set(SIMULATOR kvd_tests_sim_harness kvd_tests_sim_workloads kvd_tests_sim_world)

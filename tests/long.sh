@@ -3,7 +3,7 @@
 # step that fails is named, and the others run on. About seven hours on two cores.
 #
 #   tests/long.sh [seeds] [worlds] [jobs] [cores] [mutants] [nemesis] [kills] [places] [fuzz] [scale] [manual] [fetch]
-#                 [model] [python] [release] [debian13] [current] [mixed] [arm64]
+#                 [model] [python] [sql] [release] [debian13] [current] [mixed] [arm64]
 #                 [differential] [robustness] [clients] [patroni] [kubernetes]
 #
 #   seeds     20,000 seeds of the simulated cluster, with the coverage that they must have
@@ -20,6 +20,7 @@
 #   fetch     a program that takes the SDK from this repository with FetchContent, and runs on a store
 #   model     an hour of random operations of all features, compared with a reference model
 #   python    the tests of the Python client with conda-forge's current packages, and more faults
+#   sql       20,000 random queries equal PostgreSQL's results, and TPC-H DuckDB's; joins with a frequent key
 #
 # of other builds:
 #
@@ -48,6 +49,12 @@ step_jobs() {
     $bin/mapreduce/coordinator/jobs_soak --seeds 5000 --first 1000000000 && $bin/cluster/job_chaos --runs 100
 }
 step_python() { KVD_FAULT_ROUNDS=10 tests/python/current_packages.sh; }
+step_sql() {
+  tests/sql/differential.py --first 100 --seeds 40 &&
+    tests/sql/differential.py --first 200 --seeds 2 --queries 200 --constants 0 --stores 3 &&
+    KVD_TEST_LONG=1 KVD_BIN=$PWD/.build/tests/bin PYTHONPATH=tests/sql:tests/operations:tests/released \
+      /usr/bin/python3 -B -m unittest -v sql_tpch_test sql_skew_test sql_mutation_test
+}
 step_cores() { $bin/raft/core_chaos --seeds 100000; }
 step_mutants() { tests/mutants/mutants.py; }
 step_nemesis() { $bin/cluster/nemesis --runs 50 --seconds 60; }
@@ -97,7 +104,7 @@ step_kubernetes() {
   deploy/install-packages.sh machines && tests/etcd/run.sh kubernetes && tests/etcd/run.sh scheduler
 }
 
-[ $# -gt 0 ] || set -- seeds worlds jobs cores mutants nemesis kills places fuzz scale manual fetch model python \
+[ $# -gt 0 ] || set -- seeds worlds jobs cores mutants nemesis kills places fuzz scale manual fetch model python sql \
   release debian13 current mixed arm64 differential robustness clients patroni kubernetes
 failed=()
 for step in "$@"; do

@@ -1,0 +1,101 @@
+#!/usr/bin/python3 -B
+"""Sends random queries over random tables to kvd and to PostgreSQL, and prints the differences."""
+import argparse
+import collections
+import contextlib
+import os
+import pathlib
+import random
+import re
+import sys
+
+TESTS = pathlib.Path(__file__).resolve().parents[1]
+os.environ.setdefault("KVD_BIN", str(TESTS.parent / ".build/tests/bin"))
+sys.path += [str(TESTS / "operations"), str(TESTS / "released")]
+from compare import difference  # noqa: E402
+from engines import InProcess, Postgres, Stores  # noqa: E402
+from random_queries import Generator  # noqa: E402
+from random_tables import ZONES, draw_tables  # noqa: E402
+
+# Errors that a value causes. PostgreSQL's begin with their SQLSTATE: class 22 is "data exception".
+DATA_ERROR = re.compile(r"^22|^0A000 cannot convert|division by zero|out of range|overflow|invalid "
+                        r"input|cannot (cast jsonb|take|get array|convert)|negative|undefined")
+# kvd's numeric has no NaN or infinity, and its interval has at most 32,767 months.
+TYPE_LIMIT = re.compile(r"cannot convert (infinity|NaN) to numeric|interval out of range")
+ROWS, NO_ROWS, BOTH_FAIL = "equal rows", "no rows", "error in both"
+ORDER, DIFFERENT = "error that depends on the evaluation order", "DIFFERENT"
+REFUSED = "value outside the range of kvd's type"
+
+
+def draw_plan(chance):
+    return {"splits": chance.choice([1, 2, 3, 7]),
+            "claimed_bytes": chance.choice([0, 0, 1 << 26, 1 << 28]),
+            "memory_bytes": chance.choice([1 << 16, 1 << 18, 1 << 26, 1 << 26])}
+
+
+def judge(query, found, expected):
+    """Returns the outcome and its description."""
+    described = difference(found, expected, [one.mode for one in query.columns], query.sorted_by)
+    if described is None:
+        return ROWS if found.rows else NO_ROWS, ""
+    if TYPE_LIMIT.search(found.error or ""):
+        return REFUSED, described
+    errors = [result.error for result in (found, expected) if result.error]
+    if errors and all(map(DATA_ERROR.search, errors)):
+        if len(errors) == 2:
+            return BOTH_FAIL, described
+        if not query.constant:
+            return ORDER, described
+    return DIFFERENT, described
+
+
+def run_seed(kvd, postgres, seed, queries, constants=0):
+    """Yields the outcome of each query over the tables of a seed, and a report."""
+    chance = random.Random(seed)
+    tables = draw_tables(chance)
+    for table in tables:
+        kvd.load(table)
+        postgres.load(table)
+    generator = Generator(chance, tables)
+    for number in range(queries + constants):
+        zone, plan = chance.choice(ZONES), draw_plan(chance)
+        for _ in range(2):  # an empty result shows less, so such a query is replaced once
+            query = generator.statement() if number < queries else generator.constant()
+            if (expected := postgres.query(query.text, zone)).rows != []:
+                break
+        outcome, described = judge(query, kvd.query(query.text, zone, **plan), expected)
+        yield outcome, f"seed {seed}, query {number}, {zone}, {plan}\n  {query.text}\n  {described}"
+
+
+def check(kvd, postgres, seeds, queries, constants=0, shown=(DIFFERENT,)):
+    """Prints the shortest reports. Returns whether kvd has passed."""
+    counts, reports = collections.Counter(), []
+    for seed in seeds:
+        for outcome, report in run_seed(kvd, postgres, seed, queries, constants):
+            counts[outcome] += 1
+            if outcome in shown:
+                reports.append(f"{outcome}: {report}")
+    print(*sorted(reports, key=len)[:200], dict(counts), sep="\n")
+    total = counts.total()
+    return (not counts[DIFFERENT] and counts[ROWS] > 0.7 * total
+            and counts[ORDER] + counts[REFUSED] <= 1 + total / 100)
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--first", type=int, default=1, help="the first seed")
+    parser.add_argument("--seeds", type=int, default=1, help="each seed has its own tables")
+    parser.add_argument("--queries", type=int, default=500, help="queries over tables, per seed")
+    parser.add_argument("--constants", type=int, default=250, help="single operations, per seed")
+    parser.add_argument("--stores", type=int, default=0, help="real stores instead of run_sql")
+    parser.add_argument("--show-errors", action="store_true", help="also those that are tolerated")
+    options = parser.parse_args()
+    with contextlib.ExitStack() as stack:
+        kvd = stack.enter_context(Stores(options.stores) if options.stores else InProcess())
+        return check(kvd, stack.enter_context(Postgres()),
+                     range(options.first, options.first + options.seeds), options.queries,
+                     options.constants, (DIFFERENT, ORDER) if options.show_errors else (DIFFERENT,))
+
+
+if __name__ == "__main__":
+    sys.exit(not main())
