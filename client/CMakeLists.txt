@@ -24,6 +24,9 @@ kvd_folder(lib/kv DEPS kvd_client_headers kvd_client_lib_connection kvd_client_l
 # The Jobs class.
 kvd_folder(lib/jobs DEPS kvd_client_headers kvd_proto PRIVATE_DEPS kvd_client_lib_kv)
 
+# The Sql class, and the rows of its results.
+kvd_folder(lib/sql DEPS kvd_client_headers kvd_client_lib_connection PRIVATE_DEPS kvd_client_lib_jobs kvd_client_lib_kv)
+
 # The Bulk class: sorts rows, and commits them as one change.
 kvd_folder(lib/bulk DEPS kvd_client_headers kvd_client_lib_connection kvd_proto_types PRIVATE_DEPS kvd_client_lib_kv)
 
@@ -32,15 +35,20 @@ kvd_folder(lib/recipes DEPS kvd_client_headers kvd_proto_types PRIVATE_DEPS kvd_
 
 # The client library for programs of this tree. package/ builds the installed one.
 add_library(kvd_client INTERFACE)
-target_link_libraries(kvd_client INTERFACE kvd_client_lib_bulk kvd_client_lib_recipes kvd_client_lib_jobs kvd_client_lib_kv)
+target_link_libraries(kvd_client INTERFACE kvd_client_lib_bulk kvd_client_lib_recipes kvd_client_lib_sql kvd_client_lib_jobs
+  kvd_client_lib_kv)
 add_subdirectory(package)
 
 find_library(KVD_EDIT edit REQUIRED)
 # Clients of the Cluster and Controller services.
 kvd_folder(tools/admin DEPS kvd_client_lib_connection PRIVATE_DEPS kvd_proto_types)
 
+# Infers the types of columns, and names tables as SQL does.
+kvd_folder(tools/types
+  DEPS kvd_mapreduce_sql_values kvd_proto_types absl::flat_hash_map absl::flat_hash_set absl::statusor)
+
 # Table descriptors during imports, exports and restores.
-kvd_folder(tools/tables DEPS kvd_client kvd_proto_types)
+kvd_folder(tools/tables DEPS kvd_client kvd_client_tools_types kvd_proto_types)
 
 # Copies a live etcd or a snapshot file into kvd.
 kvd_folder(tools/etcd_import
@@ -65,7 +73,7 @@ kvd_folder(tools/file_import DEPS kvd_client_tools_backup absl::flat_hash_set xx
 
 # Parses and formats keys, transactions and jobs.
 kvd_folder(kvctl/text
-  DEPS kvd_proto kvd_proto_types kvd_proto_util absl::time
+  DEPS kvd_client_lib_sql kvd_proto kvd_proto_types kvd_proto_util absl::time
   PRIVATE_DEPS kvd_client kvd_mapreduce_functions_query_syntax kvd_raft_runtime ${KVD_RE2})
 
 # Formats the state of a cluster.
@@ -85,7 +93,7 @@ kvd_folder(kvctl/auth PRIVATE_DEPS kvd_client_kvctl_common kvd_client_kvctl_text
 # Commands for stores, groups, shards and repairs.
 kvd_folder(kvctl/cluster DEPS kvd_client_kvctl_common PRIVATE_DEPS kvd_client_kvctl_text)
 
-# Commands for jobs.
+# Commands for jobs and SQL.
 kvd_folder(kvctl/jobs
   DEPS kvd_client_kvctl_common kvd_client_kvctl_text
   PRIVATE_DEPS kvd_client_tools_tables kvd_mapreduce_functions_query_syntax)

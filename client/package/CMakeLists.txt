@@ -73,6 +73,7 @@ install(FILES ${PROJECT_SOURCE_DIR}/client/include/kvd/client.h ${PROJECT_SOURCE
   ${PROJECT_SOURCE_DIR}/client/include/kvd/lease.h ${PROJECT_SOURCE_DIR}/client/include/kvd/recipes.h
   ${PROJECT_SOURCE_DIR}/client/include/kvd/transaction.h ${PROJECT_SOURCE_DIR}/client/include/kvd/watch.h
   ${PROJECT_SOURCE_DIR}/client/include/kvd/bulk.h ${PROJECT_SOURCE_DIR}/client/include/kvd/queue.h
+  ${PROJECT_SOURCE_DIR}/client/include/kvd/sql.h
   DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/kvd)
 install(EXPORT kvdTargets NAMESPACE kvd:: DESTINATION ${PACKAGE})
 install(EXPORT kvdStaticTargets NAMESPACE kvd:: DESTINATION ${PACKAGE})

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "kvd/sql.h"
 #include "kvd/v1/cluster.grpc.pb.h"
 #include "kvd/v1/jobs.grpc.pb.h"
 #include "raft/runtime/mutex.h"
@@ -37,6 +38,7 @@ class Store : public v1::Jobs::Service {
   void Knows(const Store& other) { others_.push_back(other.address()); }
 
   // What it answers, before any call.
+  grpc::Status prepare_answer;
   grpc::Status submit_answer;
   std::vector<uint64_t> map_bytes;   // of each status that a watcher gets
   grpc::Status watch_end;            // behind them; OK: the job is done
@@ -47,6 +49,12 @@ class Store : public v1::Jobs::Service {
   std::vector<uint64_t> nonces() {
     MutexLock lock(&mutex_);
     return nonces_;
+  }
+
+  grpc::Status PrepareQuery(grpc::ServerContext*, const v1::PrepareQueryRequest* request,
+                            v1::PrepareQueryResponse* out) override {
+    *out->mutable_spec()->mutable_query() = request->query();
+    return prepare_answer;
   }
 
   grpc::Status SubmitJob(grpc::ServerContext*, const v1::SubmitJobRequest* request,
@@ -134,6 +142,27 @@ TEST(Jobs, AJobIsSubmittedOnce) {
   ASSERT_EQ(first.nonces().size(), 1u);
   EXPECT_NE(first.nonces()[0], 0u);
   EXPECT_EQ(first.nonces(), second.nonces());
+}
+
+TEST(Jobs, AStatementIsSubmittedOnce) {
+  Store first, second;
+  first.submit_answer = kGoesAway;
+  auto sql = Sql::Connect({.addresses = {first.address(), second.address()}});
+  ASSERT_TRUE(sql.ok()) << sql.status();
+  EXPECT_EQ((*sql)->Submit("SELECT 1").value_or(0), 7u);
+  ASSERT_THAT(first.nonces(), ElementsAre(testing::Ne(0u)));
+  EXPECT_EQ(first.nonces(), second.nonces());
+}
+
+TEST(Jobs, AStoreWithoutSqlIsNamed) {
+  Store old;
+  old.prepare_answer = {grpc::StatusCode::UNIMPLEMENTED, ""};
+  auto sql = Sql::Connect({.addresses = {old.address()}});
+  ASSERT_TRUE(sql.ok()) << sql.status();
+  absl::Status status = (*sql)->Execute("SELECT 1").status();
+  EXPECT_TRUE(absl::IsUnimplemented(status)) << status;
+  EXPECT_THAT(std::string(status.message()), testing::HasSubstr("cluster version 12"));
+  EXPECT_THAT(old.nonces(), testing::IsEmpty());
 }
 
 TEST(Jobs, WhatIsWrongWithASpecIsToldAtOnce) {

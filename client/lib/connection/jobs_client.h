@@ -42,6 +42,7 @@ class JobsClient {
     bool runs_code =
         std::is_same_v<Request, v1::DryRunRequest> || std::is_same_v<Request, v1::SubmitJobRequest>;
     if (runs_code) options.takes = std::chrono::seconds(25);
+    if (std::is_same_v<Request, v1::ExplainQueryRequest>) options.takes = std::chrono::seconds(25);
     if (std::is_same_v<Request, v1::FetchLogRequest>) options.takes = std::chrono::seconds(5);
     return stores_.Call(method, request, options);
   }
