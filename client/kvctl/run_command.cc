@@ -40,8 +40,8 @@ void GroupByTopic(CLI::App& app) {
        {"get", "put", "append", "delete", "cas", "incr", "scan", "txn", "watch", "changes",
         "history", "diff", "undo"}},
       {"Lease and lock commands", {"lease", "lock", "elect"}},
-      {"Import and export commands", {"import", "export", "etcd"}},
-      {"Job commands", {"job"}},
+      {"Import and export commands", {"import", "export", "table", "etcd"}},
+      {"Query and job commands", {"sql", "job"}},
       {"Monitoring commands", {"status", "health", "explain", "top", "verify", "doctor", "debug"}},
       {"Cluster commands", {"member", "store", "group", "shard", "config", "op", "setting"}},
       {"Backup and recovery commands", {"backup", "restore", "recover"}},
@@ -139,6 +139,7 @@ void AddCommandLine(CLI::App& app, Context& context, int* exit_code, bool in_she
   app.fallthrough();
   AddKvCommands(app, context, exit_code);
   AddTransferCommands(app, context, exit_code);
+  AddSqlCommand(app, context);
   AddJobCommands(app, context, exit_code);
   AddClusterCommands(app, context, exit_code);
   AddControllerCommands(app, context, exit_code);

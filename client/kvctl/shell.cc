@@ -8,6 +8,7 @@
 
 #include "client/kvctl/common/context.h"
 #include "client/kvctl/completion.h"
+#include "client/kvctl/text/sql_text.h"
 #include "client/kvctl/text/typed_line.h"
 
 namespace kvd::kvctl {
@@ -65,15 +66,52 @@ std::optional<std::string> ReadLine() {
   return text;
 }
 
+// Nothing unless `word` is an option of sql, or a global one. Else whether it takes a value.
+std::optional<bool> FindSqlOption(const std::string& word) {
+  CLI::App app;
+  Context context;
+  int exit_code = 0;
+  AddCommandLine(app, context, &exit_code, /*in_shell=*/true);
+  const CLI::Option* option = app.get_subcommand("sql")->get_option_no_throw(word);
+  if (option == nullptr) option = app.get_option_no_throw(word);
+  return option == nullptr ? std::nullopt : std::optional(option->get_items_expected_max() > 0);
+}
+
+// In SQL, an option after the statement would be a comment.
+absl::Status CheckNoTrailingOption(const std::string& statement) {
+  bool quoted = false;
+  for (size_t at = 0; at < statement.size(); ++at) {
+    quoted ^= statement[at] == '\'';
+    if (quoted || statement.compare(at, 2, "--") != 0) continue;
+    std::string word = statement.substr(at, statement.find_first_of(" =", at) - at);
+    if (word.size() == 2 || !FindSqlOption(word)) break;
+    return absl::InvalidArgumentError(word + " would be an SQL comment here: write sql " + word +
+                                      " ... before the statement");
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::vector<std::string>> SplitLine(const std::string& line) {
+  auto takes_value = [](const std::string& word) { return FindSqlOption(word).value_or(false); };
+  if (auto sql = SplitSqlLine(line, takes_value)) {
+    if (absl::Status valid = CheckNoTrailingOption(sql->back()); !valid.ok()) return valid;
+    return *std::move(sql);
+  }
+  auto typed = SplitTypedLine(line, /*comments=*/false);
+  if (!typed.ok()) return typed.status();
+  std::vector<std::string> words;
+  for (TypedWord& word : *typed) words.push_back(std::move(word.text));
+  return words;
+}
+
 // The exit code of one line; nothing if the shell ends with it.
 std::optional<int> RunLine(Context& context, const std::string& line) {
-  auto typed = SplitTypedLine(line, /*comments=*/false);
+  auto typed = SplitLine(line);
   if (!typed.ok()) {
     std::cerr << "kvctl: " << typed.status().message() << "\n";
     return 2;
   }
-  std::vector<std::string> words;
-  for (TypedWord& word : *typed) words.push_back(std::move(word.text));
+  std::vector<std::string> words = *std::move(typed);
   if (words.empty() || words[0].starts_with('#')) return 0;
   if (words[0] == "exit" || words[0] == "quit") return std::nullopt;
   if (words[0] == "help") words = {"--help"};
@@ -111,7 +149,8 @@ void AddShellCommand(CLI::App& app, Context& context, int* exit_code) {
       app.add_subcommand("shell", "Run commands interactively, or from standard input");
   shell->footer(
       "With commands from standard input, all are run, and the exit code is the first nonzero "
-      "one.");
+      "one.\n"
+      "A line that begins with SELECT, WITH, CREATE or EXPLAIN is an SQL statement.");
   shell->callback([&context, exit_code] { RunShell(context, exit_code); });
 }
 

@@ -27,6 +27,8 @@ bool IsFlag(const CLI::Option& option) { return option.get_items_expected_max() 
 // refused: it would be taken for the name of a file, say.
 bool MayBeginWithDash(const CLI::Option& positional, const std::string& word) {
   static const std::set<std::string> data_names = {"key", "value", "expected", "delta"};
+  // A statement of several lines may begin with a comment.
+  if (positional.get_single_name() == "statement") return absl::StrContains(word, '\n');
   // The prefix of a scan may be left out: a misspelt option would list nothing.
   return data_names.contains(positional.get_single_name()) ||
          (positional.get_single_name() == "prefix" && !absl::StartsWith(word, "--"));

@@ -100,6 +100,7 @@ void AddTransferCommands(CLI::App& app, Context& context, int* exit_code);
 void AddClusterCommands(CLI::App& app, Context& context, int* exit_code);
 void AddControllerCommands(CLI::App& app, Context& context, int* exit_code);
 void AddJobCommands(CLI::App& app, Context& context, int* exit_code);
+void AddSqlCommand(CLI::App& app, Context& context);
 void AddVerifyCommand(CLI::App& app, Context& context, int* exit_code);
 void AddRecoverCommand(CLI::App& app, Context& context, int* exit_code);
 void AddCertCommands(CLI::App& app);

@@ -1,5 +1,7 @@
 #include "client/kvctl/jobs/job_options.h"
 
+#include <map>
+
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -16,6 +18,7 @@ struct LimitFlag {
   void (*set)(uint64_t value, v1::JobLimits* limits);
 };
 
+constexpr char kLimitsGroup[] = "Limits";
 constexpr uint64_t kMebibyte = 1 << 20;
 constexpr uint64_t kMany = uint64_t{1} << 31;
 
@@ -129,21 +132,23 @@ void JobOptions::AddCode(CLI::App* command) {
   add("--reducers", &reducers_, "Number of output partitions (default: by input size)");
 }
 
-void JobOptions::AddLimits(CLI::App* command) {
-  constexpr char kGroup[] = "Limits";
+void AddLimitOptions(CLI::App* command, v1::JobLimits* limits) {
   for (const LimitFlag& flag : kLimits) {
     command
         ->add_option_function<uint64_t>(
-            flag.name, [this, name = flag.name](uint64_t value) { limits_[name] = value; },
-            flag.help)
+            flag.name, [limits, set = flag.set](uint64_t value) { set(value, limits); }, flag.help)
         ->check(CLI::Range(uint64_t{1}, flag.most).description(""))
-        ->group(kGroup);
+        ->group(kLimitsGroup);
   }
+}
+
+void JobOptions::AddLimits(CLI::App* command) {
+  AddLimitOptions(command, &limits_);
   command
       ->add_option("--split-mb,--slice-mb", slice_mb_,
                    "Size of an input split, in MiB (default: 4 to 64, by input size)")
       ->check(CLI::Range(1, 1'024))
-      ->group(kGroup);
+      ->group(kLimitsGroup);
 }
 
 void JobOptions::SetCode(v1::JobSpec* spec) const {
@@ -221,10 +226,7 @@ v1::JobSpec JobOptions::WithOptions(const Context& context, v1::JobSpec spec) co
   if (priority_) spec.set_priority(*priority_);
   if (timestamp_) spec.set_timestamp(*timestamp_);
   if (slice_mb_) spec.set_slice_bytes(*slice_mb_ * kMebibyte);
-  for (const LimitFlag& flag : kLimits) {
-    auto it = limits_.find(flag.name);
-    if (it != limits_.end()) flag.set(it->second, spec.mutable_limits());
-  }
+  if (limits_.ByteSizeLong() > 0) spec.mutable_limits()->MergeFrom(limits_);
   if (!name_.empty()) spec.set_name(name_);
   if (spec.name().empty() && spec.recipe().empty()) {
     spec.set_name(DefaultName(spec, map_.empty() ? python_ : ScriptOf(map_)));

@@ -1,7 +1,6 @@
 // A job's spec on the command line.
 #pragma once
 
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -14,6 +13,9 @@ namespace kvd::kvctl {
 
 // A spec or a script; -: standard input.
 absl::StatusOr<std::string> ReadWhole(const std::string& path);
+
+// Adds --memory-mb and the other limits of a job. `limits` outlives the command.
+void AddLimitOptions(CLI::App* command, v1::JobLimits* limits);
 
 class JobOptions {
  public:
@@ -46,7 +48,7 @@ class JobOptions {
   bool standing_ = false;
   std::optional<uint32_t> top_, reducers_, priority_;
   std::optional<uint64_t> timestamp_, slice_mb_;
-  std::map<std::string, uint64_t> limits_;  // by flag
+  v1::JobLimits limits_;
 };
 
 }  // namespace kvd::kvctl

@@ -6,8 +6,10 @@
 #include "client/kvctl/jobs/job_commands.h"
 #include "client/kvctl/jobs/job_tables.h"
 #include "client/kvctl/jobs/job_view.h"
+#include "client/kvctl/jobs/sql_result.h"
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/text/job_rows.h"
+#include "client/kvctl/text/job_text.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -18,6 +20,7 @@ struct ResultArgs {
   std::string format;
   std::optional<uint32_t> partition;
   uint64_t limit = 0;
+  bool verbatim = false;
 };
 
 RowFormat FormatOf(const Context& context, const ResultArgs& args, const v1::JobStatus& job) {
@@ -26,6 +29,7 @@ RowFormat FormatOf(const Context& context, const ResultArgs& args, const v1::Job
   if (args.format == "text") return RowFormat::kText;
   // Of files -o json says only how kvctl tells of them.
   if (context.json() && args.to.empty()) return RowFormat::kJson;
+  if (job.spec().has_query()) return args.to.empty() ? RowFormat::kText : RowFormat::kJson;
   auto kind = job.spec().output().kind();
   if (kind == v1::JobOutput::CSV) return RowFormat::kCsv;
   return kind == v1::JobOutput::JSON_LINES || !args.to.empty() ? RowFormat::kJson
@@ -66,8 +70,9 @@ void Print(client::ResultReader* reader, RowFormat format, uint64_t limit) {
 }
 
 void Store(const Context& context, client::ResultReader* reader, RowFormat format,
-           const std::string& to, const v1::JobStatus& job) {
-  ResultDirectory directory(to, format);
+           const ResultArgs& args, const v1::JobStatus& job) {
+  const std::string& to = args.to;
+  ResultDirectory directory(to, format, args.verbatim);
   absl::Status status = directory.Begin(job);
   v1::FetchResultResponse page;
   while (status.ok() && reader->Next(&page)) status = directory.Add(page);
@@ -89,6 +94,7 @@ void AddJobResultCommand(CLI::App* job, Context& context) {
       "UTF-8),\n"
       "as kvctl import reads them. csv: key,value, quoted where needed. text: key TAB value, "
       "escaped.\n"
+      "The result of an SQL query has its own columns, as kvctl sql prints them.\n"
       "With --to, each partition is a file. manifest.json is written last, and marks a complete "
       "result.");
   command->add_option("job", args->job, "Job id")->required();
@@ -100,6 +106,9 @@ void AddJobResultCommand(CLI::App* job, Context& context) {
       ->excludes(to);
   command->add_option("--limit", args->limit, "Maximum number of rows (0: unlimited)")
       ->excludes(to);
+  command->add_flag(
+      "--verbatim", args->verbatim,
+      "For SQL, in CSV: do not put ' before text that a spreadsheet would evaluate as a formula");
   command->callback([&context, args] {
     client::JobsClient client = JobsOf(context);
     v1::JobStatus status = FindDone(&client, args->job);
@@ -107,10 +116,16 @@ void AddJobResultCommand(CLI::App* job, Context& context) {
     if (!args->to.empty() && format == RowFormat::kText) {
       throw Failure{absl::InvalidArgumentError("--format text: files are json or csv")};
     }
+    const bool is_sql = status.spec().has_query();
+    if (args->verbatim && !is_sql)
+      throw Failure{absl::InvalidArgumentError("--verbatim applies only to an SQL query")};
+    if (is_sql) std::cerr << SkippedText(status);
     client::ResultReader reader(&client, args->job, args->partition);
+    if (args->to.empty() && is_sql)
+      return PrintSqlRows(status, &reader, format, args->verbatim, args->limit);
     if (args->to.empty() && PrintResultTable(status.spec(), &reader, format, args->limit)) return;
     if (args->to.empty()) return Print(&reader, format, args->limit);
-    Store(context, &reader, format, args->to, status);
+    Store(context, &reader, format, *args, status);
   });
 }
 

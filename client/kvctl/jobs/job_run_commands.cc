@@ -15,18 +15,6 @@ bool IsQuery(const v1::JobSpec& spec) {
   return spec.recipe() == "query" || spec.recipe() == "join-tables";
 }
 
-uint64_t Submit(client::JobsClient* client, const v1::JobSpec& spec) {
-  v1::SubmitJobRequest request;
-  *request.mutable_spec() = spec;
-  auto answer = client->Submit(std::move(request));
-  if (answer.ok()) return answer->job_id();
-  if (!client::IsPassing(answer.status())) throw Failure{answer.status()};
-  throw Failure{
-      absl::Status(answer.status().code(),
-                   absl::StrCat(std::string(answer.status().message()),
-                                "; to check whether the job was submitted: kvctl job list"))};
-}
-
 // Calls `show` with each row of the result, at most `limit`; 0: all.
 template <class ShowRow>
 void ForRows(client::JobsClient* client, uint64_t job, uint64_t limit, const ShowRow& show) {
@@ -107,7 +95,7 @@ void AddRun(CLI::App* job, Context& context, int* exit_code) {
     client::JobsClient client = JobsOf(context);
     for (v1::JobSpec& spec : chain) {
       AddLayouts(context, &spec);
-      v1::JobStatus over = AwaitJob(context, &client, Submit(&client, spec));
+      v1::JobStatus over = AwaitJob(context, &client, OrFail(SubmitJob(&client, spec)));
       *exit_code = ExitCodeOf(over);
       bool summary = IsQuery(spec) && !*verbose;
       std::string report = summary ? JobSummary(over) : JobText(over);
@@ -131,7 +119,7 @@ void AddSubmit(CLI::App* job, Context& context) {
   submit->callback([&context, options] {
     v1::JobSpec spec = options->Spec(context);
     client::JobsClient client = JobsOf(context);
-    uint64_t id = Submit(&client, spec);
+    uint64_t id = OrFail(SubmitJob(&client, spec));
     if (!spec.output().prefix().empty() && IsQuery(spec) && !StoresResolveTables(context))
       std::cerr << "kvctl: below cluster version 8, only job run stores an output's columns\n";
     std::cout << (context.json() ? absl::StrCat("{\"job_id\": \"", id, "\"}\n")

@@ -118,16 +118,30 @@ void LookForSlowCode(const Context& context, uint64_t job, const std::future<voi
 
 }  // namespace
 
+absl::StatusOr<uint64_t> SubmitJob(client::JobsClient* client, const v1::JobSpec& spec) {
+  v1::SubmitJobRequest request;
+  *request.mutable_spec() = spec;
+  auto response = client->Submit(std::move(request));
+  if (response.ok()) return response->job_id();
+  if (!client::IsPassing(response.status())) return response.status();
+  return absl::Status(response.status().code(),
+                      absl::StrCat(response.status().message(),
+                                   "; to check whether the job was submitted: kvctl job list"));
+}
+
 v1::JobStatus AwaitJob(const Context& context, client::JobsClient* client, uint64_t job) {
   InterruptNote note(job);
   Progress progress;
+  // A short SQL query prints only its result.
+  const Clock::time_point quiet_until = Clock::now() + std::chrono::seconds(1);
   std::future<void> looking;
   std::promise<void> over;  // by its destruction
   auto last = client->Watch(job, client::JobsClient::Time::max(), [&](const v1::JobStatus& status) {
-    if (!client::IsOver(status.state())) progress.Show(status);
     const v1::JobSpec& spec = status.spec();
-    bool own_code =
-        !spec.map().has_builtin() || (spec.has_reduce() && !spec.reduce().has_builtin());
+    bool quiet = spec.has_query() && Clock::now() < quiet_until;
+    if (!client::IsOver(status.state()) && !quiet) progress.Show(status);
+    bool own_code = !spec.has_query() && (!spec.map().has_builtin() ||
+                                          (spec.has_reduce() && !spec.reduce().has_builtin()));
     if (own_code && !looking.valid()) {
       looking = std::async(std::launch::async, LookForSlowCode, std::cref(context), job,
                            over.get_future(),

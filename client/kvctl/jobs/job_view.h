@@ -14,6 +14,9 @@ inline client::JobsClient JobsOf(const Context& context) {
           context.security()};
 }
 
+// Returns the job's id. If the outcome is unknown, the error says how to check it.
+absl::StatusOr<uint64_t> SubmitJob(client::JobsClient* client, const v1::JobSpec& spec);
+
 // Shows the job on standard error until it is over, or a standing job has published a run. After
 // Ctrl-C or an error the job goes on, and a message says so.
 v1::JobStatus AwaitJob(const Context& context, client::JobsClient* client, uint64_t job);

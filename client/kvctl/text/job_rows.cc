@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "client/kvctl/text/format.h"
+#include "client/kvctl/text/sql_rows.h"
 #include "client/kvctl/text/table_text.h"
 #include "proto/util/csv.h"
 #include "proto/util/files.h"
@@ -44,12 +45,16 @@ std::string RowText(RowFormat format, std::string_view key, std::string_view val
   return "";
 }
 
+ResultDirectory::ResultDirectory(std::string path, RowFormat format, bool verbatim)
+    : path_(std::move(path)), format_(format), verbatim_(verbatim) {}
+
 ResultDirectory::~ResultDirectory() {
   // What was not finished is nobody's.
   if (!name_.empty()) unlink((path_ + "/" + name_ + kTemporary).c_str());
 }
 
 absl::Status ResultDirectory::Begin(const v1::JobStatus& job) {
+  status_ = job;
   columns_ = ResultColumns(job.spec());
   job_ = absl::StrCat("{\"job_id\": \"", job.job_id(), "\", \"submitted\": \"", job.submitted(),
                       "\", \"name\": ", JsonText(job.spec().name()), ", ");
@@ -81,8 +86,15 @@ absl::Status ResultDirectory::Add(const v1::FetchResultResponse& page) {
     file_.open(path_ + "/" + name_ + kTemporary, std::ios::binary | std::ios::trunc);
     if (!file_) return FileError(path_ + "/" + name_ + kTemporary);
     if (!columns_.empty()) file_ << table.Header();
+    if (status_.spec().has_query())
+      sql_rows_ = std::make_unique<SqlRowWriter>(status_, format_, verbatim_, &file_);
   }
   for (const auto& row : page.rows()) {
+    if (sql_rows_ != nullptr) {
+      absl::Status status = sql_rows_->Add(row.value());
+      if (!status.ok()) return status;
+      continue;
+    }
     auto text =
         columns_.empty() ? RowText(format_, row.key(), row.value()) : table.Rows(row.value());
     if (!text.ok()) return text.status();
@@ -94,6 +106,7 @@ absl::Status ResultDirectory::Add(const v1::FetchResultResponse& page) {
 
 absl::Status ResultDirectory::EndFile() {
   std::string path = path_ + "/" + name_;
+  if (sql_rows_ != nullptr) sql_rows_->Flush();
   auto bytes = static_cast<uint64_t>(file_.tellp());
   file_.close();
   if (!file_) return FileError(path + kTemporary);

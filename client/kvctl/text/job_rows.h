@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <fstream>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -21,12 +22,14 @@ enum class RowFormat {
 // With the line's end. Pure.
 std::string RowText(RowFormat format, std::string_view key, std::string_view value);
 
+class SqlRowWriter;
+
 // A directory that gets a file a partition, in order, each under its name only once it is whole and
 // on the disk; at last manifest.json, which lists them: where that is, all is there.
 class ResultDirectory {
  public:
-  // Made if it is not there. Requires: the format is kJson or kCsv.
-  ResultDirectory(std::string path, RowFormat format) : path_(std::move(path)), format_(format) {}
+  // Made if it is not there. Requires: the format is kJson or kCsv. `verbatim`: see SqlRowWriter.
+  ResultDirectory(std::string path, RowFormat format, bool verbatim = false);
   ~ResultDirectory();
 
   // FAILED_PRECONDITION if another job's result is there.
@@ -42,6 +45,8 @@ class ResultDirectory {
 
   const std::string path_;
   const RowFormat format_;
+  const bool verbatim_;
+  v1::JobStatus status_;
   std::vector<std::string> columns_;  // of a result that is a table
   std::string job_;                   // as the manifest begins
   std::string files_;                 // what the manifest says of them
@@ -50,6 +55,7 @@ class ResultDirectory {
   uint64_t file_rows_ = 0;
   uint64_t rows_ = 0;
   std::ofstream file_;
+  std::unique_ptr<SqlRowWriter> sql_rows_;  // of the open file, if the job is an SQL query
 };
 
 }  // namespace kvd::kvctl

@@ -6,8 +6,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "absl/time/time.h"
 #include "client/kvctl/text/format.h"
+#include "client/kvctl/text/sql_text.h"
 #include "proto/types/timestamp.h"
 
 namespace kvd::kvctl {
@@ -94,6 +96,24 @@ void AddCode(const v1::JobSpec& spec, Fields* fields) {
       spec.aggregator() != v1::JobSpec::AGGREGATOR_UNSPECIFIED) {
     fields->emplace_back("aggregator", v1::JobSpec::Aggregator_Name(spec.aggregator()));
   }
+}
+
+void AddQuery(const v1::JobStatus& job, Fields* fields) {
+  const v1::Query& query = job.spec().query();
+  const char* label = "sql";
+  for (absl::string_view line :
+       absl::StrSplit(query.text(), absl::ByAnyChar("\r\n"), absl::SkipWhitespace()))
+    fields->emplace_back(std::exchange(label, ""), EscapeControls(std::string(line)));
+  for (int i = 0; i < query.parameters_size(); ++i) {
+    const v1::Query::Parameter& value = query.parameters(i);
+    fields->emplace_back(absl::StrCat("$", i + 1),
+                         value.has_text() ? absl::StrCat("'", Escape(value.text()), "'") : "NULL");
+  }
+  if (!query.time_zone().empty()) fields->emplace_back("time zone", Escape(query.time_zone()));
+  std::string columns;
+  for (int i = 0; i < std::min(job.output_columns_size(), job.output_types_size()); ++i)
+    absl::StrAppend(&columns, i > 0 ? ", " : "", job.output_columns(i), " ", job.output_types(i));
+  if (!columns.empty()) fields->emplace_back("columns", Escape(columns));
 }
 
 void AddShape(const v1::JobSpec& spec, Fields* fields) {
@@ -224,7 +244,7 @@ std::string JobText(const v1::JobStatus& job) {
                    {"state", StateText(job)}};
   if (!job.reason().empty()) fields.emplace_back("why", Escape(job.reason()));
   for (const v1::JobInput& input : spec.inputs()) fields.emplace_back("input", InputText(input));
-  AddCode(spec, &fields);
+  spec.has_query() ? AddQuery(job, &fields) : AddCode(spec, &fields);
   AddShape(spec, &fields);
   AddLimits(spec.limits(), &fields);
   fields.emplace_back("output", OutputText(spec.output()));
@@ -291,18 +311,38 @@ std::string JobSummary(const v1::JobStatus& job) {
   return out + "\n";
 }
 
+std::string SqlSummary(const v1::JobStatus& job) {
+  if (job.has_standing()) return "";
+  return absl::StrFormat("job %d: %d %s, %.3f s\n", job.job_id(), job.output_records(),
+                         job.output_records() == 1 ? "row" : "rows",
+                         static_cast<double>(MillisBetween(job.submitted(), job.ended())) / 1'000);
+}
+
+std::string SkippedText(const v1::JobStatus& job) {
+  if (job.bad_count() == 0) return "";
+  std::string out = absl::StrCat("skipped ", job.bad_count(),
+                                 job.bad_count() == 1 ? " bad record" : " bad records",
+                                 " (kvctl job show ", job.job_id(), ")");
+  if (!job.bad_records().empty()) {
+    absl::StrAppend(&out, "; key ", Escape(job.bad_records(0).key()), ": ",
+                    EscapeControls(job.bad_records(0).reason()));
+  }
+  return out + "\n";
+}
+
 std::string WarningsText(const v1::JobStatus& job) {
   if (job.state() != v1::JobStatus::DONE && !job.has_standing()) return "";
   int64_t records = CounterOf(job, "kvd.map_records", 0);
   int64_t without_field = CounterOf(job, "rows_without_field", 0);
   std::string out;
-  if (records == 0) {
+  // An SQL statement may need no input.
+  if (records == 0 && !job.spec().has_query()) {
     out = "no record was read: the input is empty";
     if (job.spec().output().kind() == v1::JobOutput::REPLACE)  // with --allow-empty
       absl::StrAppend(&out, ", and the keys under ", Escape(job.spec().output().prefix()),
                       " were deleted");
     out += "\n";
-  } else if (without_field == records) {
+  } else if (records != 0 && without_field == records) {
     out = "no row has the field: see -p format, in kvctl job functions NAME\n";
   }
   int64_t temporary = CounterOf(job, "kvd.map_temporary", 0);

@@ -20,6 +20,11 @@ std::string JobText(const v1::JobStatus& job);
 // fields, and its note; for a failed or cancelled job, the cause.
 std::string JobSummary(const v1::JobStatus& job);
 
+// One line about an SQL job that has succeeded: its rows and its duration.
+std::string SqlSummary(const v1::JobStatus& job);
+// One line with the number of skipped bad records and the first cause; empty if there are none.
+std::string SkippedText(const v1::JobStatus& job);
+
 // What a user may not have meant, though the job is done; a line each.
 std::string WarningsText(const v1::JobStatus& job);
 

@@ -11,15 +11,12 @@
 #include "proto/util/csv.h"
 
 namespace kvd::kvctl {
-namespace {
 
-bool IsFormula(const std::string& cell) {
-  if (cell.find_first_of("=@\t\r") == 0) return true;
-  return cell.find_first_of("+-") == 0 &&
+bool IsFormula(std::string_view cell) {
+  if (cell.substr(0, 1).find_first_of("=@\t\r") == 0) return true;
+  return (cell.starts_with('+') || cell.starts_with('-')) &&
          cell.find_first_not_of("0123456789.,eE+-", 1) != cell.npos;
 }
-
-}  // namespace
 
 std::string TableText::Header() { return format == RowFormat::kJson ? "" : Row(columns); }
 
@@ -46,6 +43,8 @@ void TableText::SetStoredLayout(const std::vector<std::string>& stored, char sto
 }
 
 absl::StatusOr<std::string> TableText::Rows(std::string_view value) {
+  // A query stores NULL in a table of one column as the empty value.
+  if (value.empty() && columns.size() == 1) return Row({""});
   std::string lines;
   CsvParser parser({delimiter});
   for (std::string_view rest = value; !rest.empty();) {

@@ -28,6 +28,9 @@ struct TableText {
   std::string Row(std::vector<std::string> cells);
 };
 
+// Whether a spreadsheet would evaluate this cell of a CSV file.
+bool IsFormula(std::string_view cell);
+
 // The columns of a job's result; none if it is no table.
 std::vector<std::string> ResultColumns(const v1::JobSpec& spec);
 

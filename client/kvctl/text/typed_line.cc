@@ -32,7 +32,8 @@ absl::StatusOr<size_t> JsonWordLength(std::string_view text) {
   return absl::InvalidArgumentError("a JSON value is not closed; quote it if it is other text");
 }
 
-// Removes the first word from `line`. Requires: it begins with one.
+}  // namespace
+
 absl::StatusOr<TypedWord> TakeTypedWord(std::string_view* line) {
   auto json = JsonWordLength(*line);
   if (!json.ok()) return json.status();
@@ -57,8 +58,6 @@ absl::StatusOr<TypedWord> TakeTypedWord(std::string_view* line) {
   line->remove_prefix(i);
   return word;
 }
-
-}  // namespace
 
 absl::StatusOr<std::vector<TypedWord>> SplitTypedLine(std::string_view line, bool comments) {
   std::vector<TypedWord> words;

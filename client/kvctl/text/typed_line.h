@@ -21,5 +21,7 @@ struct TypedWord {
 // With `comments`, a word that begins with an unquoted # ends the line. INVALID_ARGUMENT if a quote
 // or a JSON value is not closed.
 absl::StatusOr<std::vector<TypedWord>> SplitTypedLine(std::string_view line, bool comments);
+// Removes the first word from `line`. Requires: it begins with one.
+absl::StatusOr<TypedWord> TakeTypedWord(std::string_view* line);
 
 }  // namespace kvd::kvctl
