@@ -3,7 +3,8 @@ import pkgutil
 
 from kvd import aio
 from kvd._blocking.client import Client, connect
-from kvd._blocking.handles import BulkWriter, Job, Jobs, Lease, Scan, Transaction, Watcher
+from kvd._blocking.handles import (
+    BulkWriter, Job, Jobs, Lease, Scan, SqlResult, Transaction, Watcher)
 from kvd._blocking.pipeline import Pipeline
 from kvd._blocking.recipes import Lock, Queue, Work
 from kvd._core.batch.job_spec import Code
@@ -22,8 +23,8 @@ __all__ = [
     "Error", "FailedPrecondition", "ForkError", "Health", "HistoryDiscarded", "InvalidArgument",
     "Job", "JobFailed", "JobStatus", "Jobs", "Leader", "Lease", "LeaseInfo", "LeaseLost",
     "LimitExceeded", "Lock", "NotFound", "Operation", "OutcomeUnknown", "PermissionDenied",
-    "Pipeline", "Queue", "Scan", "Timeout", "Transaction", "Unauthenticated", "WaitTimeout",
-    "Watcher", "Work", "aio", "connect"]
+    "Pipeline", "Queue", "Scan", "SqlResult", "Timeout", "Transaction", "Unauthenticated",
+    "WaitTimeout", "Watcher", "Work", "aio", "connect"]
 
 # A program that has generated its own stubs can still import them from `kvd.v1`.
 __path__ = pkgutil.extend_path(__path__, __name__)

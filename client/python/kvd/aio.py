@@ -1,6 +1,7 @@
 """The client for asyncio. It has the methods of the blocking client, as coroutines."""
 from kvd._core.batch.bulk import BulkWriter
 from kvd._core.batch.jobs import Job, Jobs
+from kvd._core.batch.sql import SqlResult
 from kvd._core.client import Client
 from kvd._core.kv.leases import Lease
 from kvd._core.kv.scan import Scan
@@ -11,7 +12,7 @@ from kvd._core.recipes.queue import Queue, Work
 from kvd._io.asynchronous import AsyncIO
 from kvd._io.settings import connector, read_settings
 
-__all__ = ["BulkWriter", "Client", "Job", "Jobs", "Lease", "Lock", "Queue", "Scan", "Transaction",
-           "Watcher", "Work", "connect"]
+__all__ = ["BulkWriter", "Client", "Job", "Jobs", "Lease", "Lock", "Queue", "Scan", "SqlResult",
+           "Transaction", "Watcher", "Work", "connect"]
 
 connect = connector(read_settings, lambda settings: Client(AsyncIO(settings), settings))

@@ -6,7 +6,7 @@ from typing import Concatenate
 
 from kvd import aio
 from kvd._blocking.facade import Context, P, blocking, plain, returning
-from kvd._blocking.handles import BulkWriter, Jobs, Lease, Scan, Transaction, Watcher
+from kvd._blocking.handles import BulkWriter, Jobs, Lease, Scan, SqlResult, Transaction, Watcher
 from kvd._blocking.pipeline import Pipeline
 from kvd._blocking.recipes import Lock, Queue
 from kvd._core.arguments import Duration
@@ -50,6 +50,7 @@ class Client(Context[aio.Client]):
     queue = returning(Queue, plain(aio.Client.queue))
     bulk = returning(BulkWriter, plain(aio.Client.bulk))
     clear = blocking(aio.Client.clear)
+    sql = returning(SqlResult, blocking(aio.Client.sql))
     health = blocking(aio.Client.health)
     status = blocking(aio.Client.status)
 

@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Any
 
 from kvd import aio
 from kvd._blocking.facade import Attribute, Context, Facade, advance, blocking, plain, returning
@@ -78,6 +79,25 @@ class Job(Facade[aio.Job]):
     to_pandas = blocking(aio.Job.to_pandas)
 
     def __iter__(self) -> Iterator[tuple[bytes, bytes]]:
+        rows = aiter(self._core)
+        return iter(lambda: advance(rows), None)
+
+
+class SqlResult(Facade[aio.SqlResult]):
+    __doc__ = aio.SqlResult.__doc__
+    columns = Attribute[list[str]]()
+    types = Attribute[list[str]]()
+    row_count = Attribute[int]()
+    skipped = Attribute[int]()
+    all = blocking(aio.SqlResult.all)
+    to_pandas = blocking(aio.SqlResult.to_pandas)
+
+    @property
+    def job(self) -> Job | None:
+        """None for EXPLAIN. Cancel it to stop the maintenance of a materialized view."""
+        return Job(self._core.job) if self._core.job else None
+
+    def __iter__(self) -> Iterator[tuple[Any, ...]]:
         rows = aiter(self._core)
         return iter(lambda: advance(rows), None)
 

@@ -3,7 +3,7 @@ from __future__ import annotations
 
 import functools
 import inspect
-from collections.abc import Awaitable, Callable, Coroutine
+from collections.abc import Awaitable, Callable, Coroutine, Mapping
 from typing import Any, Concatenate, Literal, ParamSpec
 
 from kvd import errors
@@ -11,6 +11,7 @@ from kvd._core.arguments import (
     Data, Duration, LeaseRef, check_callback, key_range, lease_id, seconds, to_bytes, to_key)
 from kvd._core.batch.bulk import BulkWriter
 from kvd._core.batch.jobs import Jobs
+from kvd._core.batch.sql import SqlResult, execute, to_query
 from kvd._core.connection.session import Session
 from kvd._core.forks import renew_after_fork
 from kvd._core.io import IO, Settings, T
@@ -173,6 +174,15 @@ class Client(Keys):
         writer = self.bulk(prefix, start=start, end=end, replace=True, timeout=timeout)
         writer._begin.kind = "delete"
         return await writer.commit()
+
+    async def sql(self, statement: str, *parameters: object, time_zone: str = "",
+                  at: int | None = None, replace: bool = False, name: str = "", priority: int = 0,
+                  limits: Mapping[str, int] | None = None) -> SqlResult:
+        """Runs a statement as a job, with `parameters` for $1, $2, ..., and waits for it. Tables
+        are read `at` a timestamp, by default now. `replace` lets CREATE overwrite keys. `limits`
+        has fields of kvd.v1.JobLimits. Ctrl-C or task cancellation cancels the job."""
+        return await execute(self._session, to_query(statement, parameters, time_zone), at=at,
+                             replace=replace, name=name, priority=priority, limits=limits)
 
     async def health(self) -> Health:
         """The problems that `kvctl health` reports."""

@@ -3,6 +3,7 @@ import csv
 import io
 import json
 import re
+from collections.abc import Iterable, Sequence
 from typing import Any
 
 from kvd.job import text
@@ -26,8 +27,23 @@ def _objects(values: list[str]) -> list[dict[str, Any]]:
     return objects if len(objects) == len(values) else []
 
 
-def to_data_frame(rows: list[tuple[bytes, bytes]], columns: list[str]) -> Any:
+def _frame(names: Sequence[str], columns: Iterable[list[Any]]) -> Any:
     import pandas
+    # Beside a missing value, pandas would round a large integer to a float.
+    frame = pandas.DataFrame({
+        index: pandas.Series(column, dtype=object) if None in column and any(
+            type(cell) is int and abs(cell) > 2**53 for cell in column) else column
+        for index, column in enumerate(columns)})
+    frame.columns = list(names)
+    return frame
+
+
+def typed_data_frame(rows: list[tuple[Any, ...]], columns: list[str]) -> Any:
+    """Column names may repeat."""
+    return _frame(columns, ([row[index] for row in rows] for index in range(len(columns))))
+
+
+def to_data_frame(rows: list[tuple[bytes, bytes]], columns: list[str]) -> Any:
     values = [text(value) for _, value in rows]
     if columns:
         cells = [next(csv.reader(io.StringIO(value, newline="")), [""]) for value in values]
@@ -39,8 +55,4 @@ def to_data_frame(rows: list[tuple[bytes, bytes]], columns: list[str]) -> Any:
             data["value.key" if name == "key" else name] = [one.get(name) for one in objects]
         if not objects:
             data["value"] = _typed(values)
-    # Beside a missing value, pandas would round a large integer to a float.
-    return pandas.DataFrame({
-        name: pandas.Series(column, dtype=object) if None in column and any(
-            type(cell) is int and abs(cell) > 2**53 for cell in column) else column
-        for name, column in data.items()})
+    return _frame(list(data), data.values())

@@ -48,6 +48,12 @@ def _choice(name: str, value: str | None, choices: dict[str, str]) -> str | None
     return value and choices[value]
 
 
+def job_limits(limits: Mapping[str, int] | None) -> dict[str, int]:
+    for limit in limits or {}:
+        _choice("a limit's name", limit, dict.fromkeys(v1.JobLimits.DESCRIPTOR.fields_by_name, ""))
+    return dict(limits or {})
+
+
 def job_spec(job: str | os.PathLike[str] | None = None, *, input: Input | list[Input],
              output: Data | None = None, params: Mapping[str, object] | None = None,
              map: Code | None = None, combine: Code | None = None, reduce: Code | None = None,
@@ -64,13 +70,11 @@ def job_spec(job: str | os.PathLike[str] | None = None, *, input: Input | list[I
                                        and value in ("csv", "json", "inline")):
             raise InvalidArgument(f"{argument} is {value!r}, which is kvctl's notation: give a key "
                                   'prefix such as "results/", or bytes for exactly this prefix')
-    for limit in limits or {}:
-        _choice("a limit's name", limit, dict.fromkeys(v1.JobLimits.DESCRIPTOR.fields_by_name, ""))
     spec = v1.JobSpec(
         name=name, parameters=to_parameters(params), top=top, reducers=reducers, timestamp=at,
         aggregator=_choice("aggregator", aggregator, AGGREGATORS), priority=priority,
         order=_choice("order", order, ORDERS), standing=continuous, allow_empty=allow_empty,
-        slice_bytes=split_bytes, limits=dict(limits or {}),
+        slice_bytes=split_bytes, limits=job_limits(limits),
         output={"kind": "MERGE" if merge else "JSON_LINES" if output is None else "REPLACE",
                 "prefix": to_bytes(output or b"", "output"), "replace_all": replace})
     for one in input if isinstance(input, list) else [input]:

@@ -8,8 +8,9 @@ from typing import Any, Concatenate, ParamSpec
 
 from kvd import errors
 from kvd._core.arguments import Duration, seconds
-from kvd._core.batch.data_frame import to_data_frame
+from kvd._core.batch.data_frame import to_data_frame, typed_data_frame
 from kvd._core.batch.job_spec import job_spec
+from kvd._core.batch.sql_values import row_parser
 from kvd._core.connection.resuming_stream import ResumingStream
 from kvd._core.connection.session import Session
 from kvd._core.io import T
@@ -20,6 +21,7 @@ from kvd.model import JobStatus
 P = ParamSpec("P")
 
 POLL_SECONDS_MIN, POLL_SECONDS_MAX = 0.02, 1.0
+WATCH_SECONDS = 3.0
 
 
 def _to_status(message: Message) -> JobStatus:
@@ -53,6 +55,27 @@ class Job:
                 raise errors.WaitTimeout(f"job {self.id} is still {status.state}")
             await io.sleep(min(max(elapsed / 20, POLL_SECONDS_MIN), POLL_SECONDS_MAX))
 
+    async def _watch_briefly(self) -> None:
+        """Sees the end of a short job without the delay of polling."""
+        io, request = self._session.io, v1.GetJobRequest(job_id=self.id)
+        until, timeout = io.now() + WATCH_SECONDS, self._session.timeout(None) + WATCH_SECONDS
+        with contextlib.closing(ResumingStream(self._session, "Jobs/WatchJob", request)) as stream:
+            while io.now() < until:
+                update = await stream.read(timeout, until - io.now(), may_end=True)
+                if update is None or update.job.standing.runs:
+                    return
+
+    async def _wait_or_cancel(self, watch: bool = False) -> JobStatus:
+        try:
+            if watch:
+                await self._watch_briefly()
+            return await self.wait()
+        except BaseException as error:
+            if not isinstance(error, Exception):
+                with contextlib.suppress(errors.Error):
+                    await self.cancel("the client was interrupted")
+            raise
+
     async def cancel(self, reason: str = "") -> None:
         request = v1.CancelJobRequest(job_id=self.id, reason=reason)
         await self._session.call("Jobs/CancelJob", request, changes=True)
@@ -75,6 +98,12 @@ class Job:
                               f"scan({prefix!r}) returns the current keys",)
                 raise
             return
+        async for page in self._pages():
+            for item in page:
+                yield item.key, item.value
+
+    async def _pages(self) -> AsyncIterator[list[Message]]:
+        """The rows of a finished job whose output is not in keys."""
         partition, partitions = 0, 1
         while partition < partitions:
             request = v1.FetchResultRequest(job_id=self.id, partition=partition)
@@ -84,8 +113,7 @@ class Job:
                 # A new stream repeats the partition from its first row.
                 if opened != stream.opened:
                     opened, position = stream.opened, 0
-                for item in page.rows[delivered - position:]:
-                    yield item.key, item.value
+                yield page.rows[delivered - position:]
                 position += len(page.rows)
                 delivered, partitions = max(delivered, position), page.partitions
             partition += 1
@@ -94,7 +122,11 @@ class Job:
         """The output as a DataFrame: a query's columns, or else `key` and `value`. If all values
         are JSON objects, their fields replace `value`."""
         rows = [row async for row in self]
-        return to_data_frame(rows, (await self.status()).details["output_columns"])
+        details = (await self.status()).details
+        if not details["output_types"]:
+            return to_data_frame(rows, details["output_columns"])
+        parse = row_parser(details["output_types"])
+        return typed_data_frame([parse(value) for _, value in rows], details["output_columns"])
 
 
 def _taking(build: Callable[P, Message], method: Callable[[Any, Message], Awaitable[T]],
@@ -122,13 +154,7 @@ class Jobs:
     async def _run(self, spec: Message) -> Job:
         """Starts a job and waits for it. Ctrl-C or task cancellation cancels the job."""
         job = await self._submit(spec)
-        try:
-            await job.wait()
-        except BaseException as error:
-            if not isinstance(error, Exception):
-                with contextlib.suppress(errors.Error):
-                    await job.cancel("the client was interrupted")
-            raise
+        await job._wait_or_cancel()
         return job
 
     async def _dry_run(self, spec: Message) -> dict[str, Any]:

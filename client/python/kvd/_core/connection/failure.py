@@ -8,6 +8,8 @@ CANCELLED, UNKNOWN, INVALID_ARGUMENT, DEADLINE_EXCEEDED, NOT_FOUND = 1, 2, 3, 4,
 PERMISSION_DENIED, RESOURCE_EXHAUSTED, FAILED_PRECONDITION, ABORTED, OUT_OF_RANGE = 7, 8, 9, 10, 11
 UNIMPLEMENTED, INTERNAL, UNAVAILABLE, DATA_LOSS, UNAUTHENTICATED = 12, 13, 14, 15, 16
 
+NOT_SUPPORTED = ("the server does not support this call: it is an older version of kvd, or the "
+                 "address is not that of kvd's --listen")
 CLASSES: dict[int, type[errors.Error]] = {
     INVALID_ARGUMENT: errors.InvalidArgument, DEADLINE_EXCEEDED: errors.Timeout,
     NOT_FOUND: errors.NotFound, PERMISSION_DENIED: errors.PermissionDenied,
@@ -52,7 +54,5 @@ class Failure(Exception):
         if self.kind == "disk_full":
             return errors.DiskFull(str(self))
         if self.code == UNIMPLEMENTED:
-            return errors.FailedPrecondition(
-                "the server does not support this call: it is an older version of kvd, or the "
-                "address is not that of kvd's --listen")
+            return errors.FailedPrecondition(NOT_SUPPORTED)
         return CLASSES.get(self.code, errors.Error)(str(self))
