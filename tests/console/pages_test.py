@@ -5,7 +5,7 @@ import threading
 import time
 
 import pytest
-from selenium.webdriver import ActionChains
+from selenium.webdriver import ActionChains, Keys
 from selenium.webdriver.support.select import Select
 
 import kvd
@@ -184,6 +184,27 @@ def test_a_job_is_run_and_its_result_read(page, db):
     assert page.submit() == ""
     page.shows("cancelled", within="Status")
     assert page.texts('[aria-label="Result"]') == []
+
+
+def test_sql_is_run_explained_and_saved(page):
+    page.visit("sql", q="SELECT shop,\n  nothing FROM sales")
+    page.shows("qty bigint", within="Tables")
+    page.press("Run")
+    page.shows("(line 2, column 3)", within="Error")
+    assert page.texts("mark") == ["nothing"]
+    page.fill("Statement", f"SELECT sum(qty), NULL, '', '{MARKUP}, \"x\"' FROM sales")
+    page.find("textarea").send_keys(Keys.CONTROL, Keys.ENTER)
+    page.shows(f'300\tNULL\t\t{MARKUP}, "x"', within="Result")
+    assert page.texts("#injected, main img") == []
+    page.press("Explain")
+    page.shows("sales/", within="Plan")
+    page.fill("Statement", "CREATE TABLE totals AS SELECT sum(qty) FROM sales")
+    page.press("Run")
+    assert page.submit() == ""
+    page.shows("1 row written to totals/", within="Status")
+    page.find('[aria-label="Status"] header a').click()
+    page.shows("CREATE TABLE totals", within="Status")
+    page.shows("300", within="Result")
 
 
 def test_markup_stays_text(page, db):

@@ -22,7 +22,8 @@ from stores import Cluster  # noqa: E402
 
 VIEWS = {"overview": ("overview", {}), "cluster": ("cluster", {}), "key-space": ("key-space", {}),
          "table": ("keys", {"prefix": "sales/"}), "key": ("keys", {"key": "config/checkout"}),
-         "jobs": ("jobs", {}), "job": ("jobs", {"id": 1}), "access": ("access", {})}
+         "jobs": ("jobs", {}), "job": ("jobs", {"id": 1}), "access": ("access", {}),
+         "sql": ("sql", {})}
 
 
 def prepare(cluster, db):

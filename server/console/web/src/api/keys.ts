@@ -27,7 +27,9 @@ export interface Layout {
 export const PAGE_ROWS = 50;
 const PAGE_BYTES = 2 << 20;
 const PREFIX_SCANS_MAX = 24;
-const DESCRIPTORS = ".kvd/tables/";
+export const DESCRIPTORS = ".kvd/tables/";
+/** Ends the key that follows a descriptor and holds the types of its columns. */
+export const TYPES_SUFFIX = "\0types";
 
 export function range(start: Bytes, end: Bytes): v1.KeyRange {
   return { start: btoa(start), end: btoa(end) };
@@ -101,7 +103,7 @@ async function readDescriptors(
       version ? [{ key: keys[index] ?? "", value: atob(version.value) }] : [],
     ),
     ...rows,
-  ];
+  ].filter(({ key }) => !key.endsWith(TYPES_SUFFIX));
 }
 
 /** The layout of the page's rows, if they all belong to one table. */

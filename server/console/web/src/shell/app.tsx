@@ -8,6 +8,7 @@ import { Jobs } from "../pages/jobs/jobs";
 import { KeySpace } from "../pages/key_space/key_space";
 import { Keys } from "../pages/keys/keys";
 import { Overview } from "../pages/overview/overview";
+import { Sql } from "../pages/sql/sql";
 import { useQuery } from "../state/query";
 import { link, useRoute } from "../state/route";
 import { toggleTheme, useTheme } from "../state/theme";
@@ -45,6 +46,7 @@ const PAGES = [
     admin: false,
     icon: "M2 3h2m3 0h7M2 8h2m3 0h7M2 13h2m3 0h7",
   },
+  { path: "sql", title: "SQL", View: Sql, admin: false, icon: "M2 4l4 4-4 4M8 12h6" },
   { path: "jobs", title: "Jobs", View: Jobs, admin: false, icon: "M4 2l9 6-9 6z" },
   {
     path: "access",

@@ -32,6 +32,11 @@ export function DialogHost(props: { children: ReactNode }): ReactNode {
   );
 }
 
+/** Opens an ActionDialog that depends on a response. */
+export function useShowDialog(): (dialog: ReactNode) => void {
+  return useContext(ShowDialog);
+}
+
 /** A button that opens its child, an ActionDialog. */
 export function Action(props: {
   label: string;

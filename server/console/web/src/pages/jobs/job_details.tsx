@@ -4,10 +4,12 @@ import { call } from "../../api/client";
 import { sleep } from "../../api/sleep";
 import { ONCE, useCall, useQuery } from "../../state/query";
 import { link } from "../../state/route";
+import { showValue } from "../../text/bytes";
 import { clock, count, dateTime, duration, plural, sentence } from "../../text/format";
 import { kvctl } from "../../text/kvctl";
 import { Action, ActionDialog } from "../../ui/action";
 import { Alert, Card, Empty, Facts, Heading, KeyLink, Loaded, PrefixLink } from "../../ui/blocks";
+import { StatementError } from "../../ui/statement_error";
 import { Paged, Table } from "../../ui/table";
 import { Result } from "./result";
 import { Inputs, State, elapsed, isOver, lag } from "./status";
@@ -19,14 +21,23 @@ function Summary({ job }: { job: v1.JobStatus }): ReactNode {
     ...job.spec?.reduce?.parameters,
     ...job.spec?.map?.parameters,
   }).sort();
+  const query = job.spec?.query;
+  for (const [index, { text }] of query?.parameters.entries() ?? [])
+    parameters.push([`$${index + 1}`, text === undefined ? "NULL" : `'${showValue(atob(text))}'`]);
   return (
     <Card title="Status" tools={<State job={job} />}>
       {job.reason &&
-        (job.state === "FAILED" ? <Alert>{job.reason}</Alert> : <p>{sentence(job.reason)}</p>)}
+        (job.state === "FAILED" ? (
+          <StatementError statement={query?.text} message={job.reason} />
+        ) : (
+          <p>{sentence(job.reason)}</p>
+        ))}
+      {query && <pre>{query.text}</pre>}
       <Facts
         facts={{
           Input: <Inputs job={job} />,
           Output: output && <PrefixLink of={output} />,
+          "Time zone": query?.time_zone,
           User: job.spec?.submitter,
           Submitted: dateTime(job.submitted),
           Duration: elapsed(job),
@@ -105,6 +116,11 @@ export function JobDetails({ job_id }: { job_id: string }): ReactNode {
           </>
         }
       >
+        {job?.spec?.query && (
+          <a className="button" href={link("sql", { q: job.spec.query.text })}>
+            Edit statement
+          </a>
+        )}
         {/* Cancelling a failed continuous job removes its health problem. */}
         {job && (!isOver(job) || (job.state === "FAILED" && job.spec?.standing)) && (
           <Action label="Cancel job">

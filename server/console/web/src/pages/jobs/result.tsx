@@ -3,9 +3,10 @@ import type { ReactNode } from "react";
 import { stream, Code, hasCode } from "../../api/client";
 import { type Row, at, range, scanPage } from "../../api/keys";
 import { ONCE, useQuery } from "../../state/query";
-import { prefixEnd, preview, showKey } from "../../text/bytes";
+import { prefixEnd, preview, showKey, showValue } from "../../text/bytes";
 import { count, plural } from "../../text/format";
 import { kvctl } from "../../text/kvctl";
+import { numberColumns, sqlCells } from "../../text/sql";
 import { type Cells, csvRows, numericColumns } from "../../text/tables";
 import { Card, Loaded } from "../../ui/blocks";
 import { Command } from "../../ui/command";
@@ -57,6 +58,27 @@ function cellsOf(columns: string[], rows: Row[]): Cells {
   };
 }
 
+function sqlRow({ value }: Row): ReactNode[] {
+  return sqlCells(value).map((cell) =>
+    cell === null ? <i className="null">NULL</i> : showValue(cell),
+  );
+}
+
+/** The columns of an SQL result have types, and its cells may be NULL. */
+function tableOf(
+  job: v1.JobStatus,
+  rows: Row[],
+): { columns: string[]; rows: ReactNode[][]; numeric: number[] } {
+  if (job.spec?.query)
+    return {
+      columns: job.output_columns,
+      rows: rows.map(sqlRow),
+      numeric: numberColumns(job.output_types),
+    };
+  const cells = cellsOf(job.output_columns, rows);
+  return { ...cells, numeric: numericColumns(cells) };
+}
+
 export function Result({ job }: { job: v1.JobStatus }): ReactNode {
   const prefix = atob(job.spec?.output?.prefix ?? "");
   const timestamp = job.standing ? "0" : job.output_timestamp;
@@ -66,7 +88,7 @@ export function Result({ job }: { job: v1.JobStatus }): ReactNode {
     ONCE,
     job.standing?.runs,
   );
-  const cells = cellsOf(job.output_columns, query.data?.rows ?? []);
+  const cells = tableOf(job, query.data?.rows ?? []);
   const extent = query.data?.more
     ? `Only the first ${count(cells.rows.length)} rows`
     : plural(cells.rows.length, "row");
@@ -81,7 +103,7 @@ export function Result({ job }: { job: v1.JobStatus }): ReactNode {
             {(rows) => (
               <Table
                 columns={cells.columns}
-                numeric={numericColumns(cells)}
+                numeric={cells.numeric}
                 rows={rows}
                 empty="The output has no rows."
               />
