@@ -29,7 +29,7 @@ which needs 400 MiB. The folder is removed when the shell exits. The exit code i
 constexpr const char* kSuggestions = R"(
   1. Write and read     kvctl put greeting hello && kvctl get greeting
   2. Change two keys    printf 'incr sold/mug\nincr cents 750\nget cents\n' | kvctl txn
-  3. Query the table    kvctl job run query --input prefix:sales/ --select 'shop, sum(amount)'
+  3. Query with SQL     kvctl sql 'SELECT shop, sum(amount) FROM sales GROUP BY shop ORDER BY 2 DESC'
   4. Run a job          kvctl job run word-count --input prefix:reviews/
   5. Kill a store       kill -9 $(cat "$KVD_DEMO/store-1.pid") && kvctl put still up && kvctl status
 )";
