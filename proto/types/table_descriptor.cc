@@ -34,6 +34,21 @@ std::string DescriptorBound(std::string_view prefix) {
   return DescriptorKey(prefix).substr(0, kKeyBytesMax + 1);
 }
 
+bool TypesMatch(const TableLayout& layout, const std::vector<ColumnType>& types) {
+  if (layout.format != "csv") return layout.format == "json";
+  return std::ranges::equal(layout.columns, types, {}, {}, &ColumnType::name);
+}
+
+std::vector<ColumnType> StoredTypes(const TableLayout& layout, std::string_view value) {
+  if (!value.starts_with(layout.format + ",")) return {};
+  std::vector<ColumnType> types = DecodeTypes(value.substr(layout.format.size() + 1));
+  if (!TypesMatch(layout, types)) types.clear();
+  return types;
+}
+
+// The type that holds every value of a table of this format.
+std::string WidestType(std::string_view format) { return format == "json" ? "jsonb" : "text"; }
+
 }  // namespace
 
 std::string EncodeDescriptor(const TableDescriptor& descriptor) {
@@ -47,6 +62,103 @@ TableDescriptor DecodeDescriptor(std::string_view value) {
   TableLayout outer = DecodeLayout(value);
   if (outer.format != kIncompleteFormat || outer.columns.size() < 2) return {outer, {}};
   return {DecodeLayout(outer.columns[0]), {outer.columns.begin() + 1, outer.columns.end()}};
+}
+
+std::string EncodeTypes(const std::vector<ColumnType>& types) {
+  std::vector<std::string_view> row;
+  for (const ColumnType& column : types) {
+    const char* inferred = column.empty ? "empty" : "inferred";
+    row.insert(row.end(), {column.name, column.type, column.declared ? "declared" : inferred});
+  }
+  return JoinCsv(row);
+}
+
+std::vector<ColumnType> DecodeTypes(std::string_view value) {
+  auto row = SplitCsv(value);
+  if (!row || row->size() % 3 != 0) return {};
+  std::vector<ColumnType> types;
+  for (size_t at = 0; at < row->size(); at += 3) {
+    const std::string& origin = (*row)[at + 2];
+    if (origin != "declared" && origin != "inferred" && origin != "empty") return {};
+    types.push_back({(*row)[at], (*row)[at + 1], origin == "declared", origin == "empty"});
+  }
+  return types;
+}
+
+DescriptorRows EncodeTable(std::string_view prefix,
+                           const std::optional<TableDescriptor>& descriptor) {
+  DescriptorRows rows;
+  std::optional<std::string>& layout = rows[DescriptorKey(prefix)];
+  if (descriptor) layout = EncodeDescriptor(*descriptor);
+  if (TypesKey(prefix).size() > kKeyBytesMax) return rows;
+  // Always written or deleted: the types of an earlier table may have outlived its descriptor.
+  std::optional<std::string>& types = rows[TypesKey(prefix)];
+  if (descriptor && !descriptor->types.empty())
+    types = absl::StrCat(descriptor->layout.format, ",", EncodeTypes(descriptor->types));
+  return rows;
+}
+
+TableCatalog DecodeCatalog(const DescriptorRows& rows) {
+  TableCatalog catalog;
+  for (const auto& [key, value] : rows) {
+    if (!value) continue;
+    std::string prefix(TableOfKey(key));
+    if (!IsTypesKey(key)) {
+      catalog[prefix] = DecodeDescriptor(*value);
+    } else if (auto table = catalog.find(prefix); table != catalog.end()) {
+      table->second.types = StoredTypes(table->second.layout, *value);
+    }
+  }
+  return catalog;
+}
+
+std::string_view TableOfKey(std::string_view key) {
+  if (IsTypesKey(key)) key.remove_suffix(kTypesSuffix.size());
+  return key.substr(kDescriptorPrefix.size());
+}
+
+std::string WiderType(std::string_view format, const std::string& a, const std::string& b) {
+  if (a == b) return a;
+  auto both_in = [&](std::initializer_list<std::string_view> types) {
+    return std::ranges::count(types, a) > 0 && std::ranges::count(types, b) > 0;
+  };
+  if (both_in({"bigint", "numeric"})) return "numeric";
+  if (both_in({"bigint", "numeric", "double precision"})) return "double precision";
+  if (both_in({"date", "timestamp"})) return "timestamp";
+  // In JSON, these are all strings. Times with and without an offset have no common type.
+  if (both_in({"date", "timestamp", "timestamptz", "text"})) return "text";
+  return WidestType(format);
+}
+
+std::vector<ColumnType> CombineTypes(const TableDescriptor& table,
+                                     const std::vector<ColumnType>& added) {
+  const std::string& format = table.layout.format;
+  std::vector<ColumnType> types = table.types;
+  if (types.empty() || (added.empty() && std::ranges::none_of(types, &ColumnType::declared)))
+    return {};
+  std::map<std::string, size_t> positions;
+  for (size_t at = 0; at < types.size(); ++at) {
+    positions.emplace(types[at].name, at);
+    if (added.empty() && !types[at].declared) types[at] = {types[at].name, WidestType(format)};
+  }
+  for (const ColumnType& other : added) {
+    auto position = positions.find(other.name);
+    if (position == positions.end()) {
+      if (format == "json") types.push_back(other);
+      continue;
+    }
+    ColumnType& column = types[position->second];
+    if (column.declared || other.empty) continue;
+    if (column.empty) {
+      column = other;
+    } else {
+      // The values of a declared type need not have the form from which that type is inferred: a
+      // JSON string may hold a number. Only the same type and the widest one are sure to hold them.
+      bool opaque = other.declared && other.type != column.type && format == "json";
+      column.type = opaque ? WidestType(format) : WiderType(format, column.type, other.type);
+    }
+  }
+  return types;
 }
 
 std::string Describe(const TableLayout& layout) {

@@ -7,9 +7,16 @@
 //
 // A row is described by the descriptor with the longest prefix that matches its key. Versions that
 // know no incomplete descriptors see an unknown format, and refuse it.
+//
+// Earlier versions would read further fields as columns, so the types of the columns have a key of
+// their own, directly behind the descriptor's key (see TypesKey):
+//
+//   stored types = format "," types
+//   types        = (name type ("declared" | "inferred" | "empty"))*
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -21,6 +28,7 @@
 namespace kvd {
 
 inline constexpr std::string_view kDescriptorPrefix = ".kvd/tables/";
+inline constexpr std::string_view kTypesSuffix{"\0types", 6};
 
 struct TableLayout {
   std::string format;  // csv, json or text; empty: the rows are not a table
@@ -36,6 +44,7 @@ struct ColumnType {
   std::string name;
   std::string type;       // see sql::TypeName
   bool declared = false;  // set by a user or a query; an import never changes it
+  bool empty = false;     // no row has a value yet: the type is text until an import finds one
 
   bool operator==(const ColumnType&) const = default;
 };
@@ -53,6 +62,9 @@ struct TableDescriptor {
 // Descriptors by prefix.
 using TableCatalog = std::map<std::string, TableDescriptor>;
 
+// The values of keys under kDescriptorPrefix. Nothing: the key is deleted, or does not exist.
+using DescriptorRows = std::map<std::string, std::optional<std::string>>;
+
 // A key range whose rows all have the same descriptor.
 struct TablePart {
   KeyRange range;
@@ -62,12 +74,20 @@ struct TablePart {
   bool has_rows = true;  // false only if a reader has found the range empty
 };
 
+// Without the types.
 std::string EncodeDescriptor(const TableDescriptor& descriptor);
 // A malformed value gives a descriptor that CheckValid refuses, and that encodes to the same bytes.
 TableDescriptor DecodeDescriptor(std::string_view value);
 std::string EncodeTypes(const std::vector<ColumnType>& types);
 // Empty if the value is malformed.
 std::vector<ColumnType> DecodeTypes(std::string_view value);
+// The keys to write in one atomic step, so that the table has this descriptor and its types, or no
+// descriptor.
+DescriptorRows EncodeTable(std::string_view prefix,
+                           const std::optional<TableDescriptor>& descriptor);
+// The inverse of EncodeTable, for any number of tables. Ignores types that do not match their
+// descriptor, which an earlier version may have replaced.
+TableCatalog DecodeCatalog(const DescriptorRows& rows);
 // For messages: CSV with the columns "a,b".
 std::string Describe(const TableLayout& layout);
 
@@ -80,9 +100,24 @@ inline KeyRange PrefixRange(const std::string& prefix) { return {prefix, PrefixE
 inline std::string DescriptorKey(std::string_view prefix) {
   return std::string(kDescriptorPrefix).append(prefix);
 }
+inline std::string TypesKey(std::string_view prefix) {
+  return DescriptorKey(prefix).append(kTypesSuffix);
+}
+inline bool IsTypesKey(std::string_view key) {
+  return key.starts_with(kDescriptorPrefix) && key.ends_with(kTypesSuffix);
+}
+// The inverse of DescriptorKey and TypesKey. Requires: `key` starts with kDescriptorPrefix.
+std::string_view TableOfKey(std::string_view key);
 // The keys of the descriptors whose prefixes lie in `range`. The other descriptors of its rows are
 // those of the prefixes of `range.start`.
 KeyRange DescriptorKeys(const KeyRange& range);
+
+// The narrowest type that holds the values of two inferred types in a table of this format.
+std::string WiderType(std::string_view format, const std::string& a, const std::string& b);
+// The types of `table` after it has received rows of the same layout, which had the types `added`.
+// Inferred types are widened, and become unknown if `added` is empty. Declared types stay.
+std::vector<ColumnType> CombineTypes(const TableDescriptor& table,
+                                     const std::vector<ColumnType>& added);
 
 // The entry with the longest prefix of `key`; null if there is none.
 const TableCatalog::value_type* FindTable(const TableCatalog& catalog, std::string_view key);

@@ -106,9 +106,10 @@ absl::StatusOr<TransferRecord> ParseRaw(std::string_view line) {
 
 std::string NoteField(const ExportNote& note) {
   std::string tables;
-  for (const auto& [prefix, descriptor] : note.tables) {
+  for (const auto& [prefix, table] : note.tables) {
     absl::StrAppend(&tables, tables.empty() ? ", \"tables\": [{" : ", {",
-                    JsonBytes("prefix", prefix), ", ", JsonBytes("descriptor", descriptor), "}");
+                    JsonBytes("prefix", prefix), ", ", JsonBytes("descriptor", table.descriptor),
+                    table.types.empty() ? "" : ", " + JsonBytes("types", table.types), "}");
   }
   return absl::StrCat("\"export\": {\"timestamp\": \"", note.timestamp, "\", ",
                       JsonBytes("prefix", note.prefix), tables, tables.empty() ? "}" : "]}");
@@ -153,7 +154,8 @@ std::optional<ExportNote> ParseNote(const std::string& line) {
   for (const auto& table : tables->second.list_value().values()) {
     auto of = BytesField(table.struct_value(), "prefix");
     auto descriptor = BytesField(table.struct_value(), "descriptor");
-    if (of && descriptor) note.tables[*of] = *descriptor;
+    auto types = BytesField(table.struct_value(), "types");
+    if (of && descriptor) note.tables[*of] = {*descriptor, types.value_or("")};
   }
   return note;
 }

@@ -26,11 +26,17 @@ struct TransferRecord {
   uint64_t expires_ms = 0;  // milliseconds since the Unix epoch; 0: never
 };
 
+// The values of a table's keys (proto/types/table_descriptor.h).
+struct ExportedTable {
+  std::string descriptor;
+  std::string types;  // empty: unknown
+};
+
 // Lets an interrupted export resume, and an import restore the columns of tables.
 struct ExportNote {
-  uint64_t timestamp = 0;                     // all records are as of it
-  std::string prefix;                         // of all keys
-  std::map<std::string, std::string> tables;  // the descriptors of the rows, by prefix
+  uint64_t timestamp = 0;                       // all records are as of it
+  std::string prefix;                           // of all keys
+  std::map<std::string, ExportedTable> tables;  // of the rows, by prefix
 };
 
 // Without the line's end. A note needs kJson.

@@ -74,8 +74,10 @@ class Exporter {
       return;
     }
     WarnOfIncompleteTables(*catalog, "export");
-    for (const auto& [prefix, descriptor] : *catalog)
-      tables_[prefix] = EncodeDescriptor(descriptor);
+    for (const auto& [prefix, descriptor] : *catalog) {
+      tables_[prefix] = {EncodeDescriptor(descriptor),
+                         EncodeTable(prefix, descriptor)[TypesKey(prefix)].value_or("")};
+    }
     file_.set_tables(tables_);
   }
 
@@ -134,7 +136,7 @@ class Exporter {
   const std::string prefix_;
   const bool to_output_;
   ExportFile file_;
-  std::map<std::string, std::string> tables_;  // until the first record is written
+  std::map<std::string, ExportedTable> tables_;  // until the first record is written
   TransferProgress progress_{"exported", 0};
   uint64_t records_ = 0;
   uint64_t bytes_ = 0;

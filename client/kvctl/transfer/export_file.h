@@ -27,7 +27,7 @@ class ExportFile {
   const std::string& last_key() const { return last_key_; }
 
   // For the first record's note.
-  void set_tables(const std::map<std::string, std::string>& tables) { note_.tables = tables; }
+  void set_tables(const std::map<std::string, ExportedTable>& tables) { note_.tables = tables; }
   // Opens the file: empty, or cut behind its last whole record.
   absl::Status Begin(uint64_t timestamp);
   absl::Status Add(const TransferRecord& record);

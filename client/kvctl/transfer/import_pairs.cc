@@ -138,8 +138,12 @@ class FileImport {
     if (note) exported_prefix_ = note->prefix;
     if (!note || note->tables.empty()) return absl::OkStatus();
     KeyRange range = PrefixRange(args_.prefix + note->prefix);
-    for (const auto& [prefix, descriptor] : note->tables)
-      exported_[args_.prefix + prefix] = DecodeDescriptor(descriptor);
+    DescriptorRows rows;
+    for (const auto& [prefix, table] : note->tables) {
+      rows[DescriptorKey(args_.prefix + prefix)] = table.descriptor;
+      rows[TypesKey(args_.prefix + prefix)] = table.types;
+    }
+    exported_ = DecodeCatalog(rows);
     tables_.emplace(
         client_, tables::TransferSource{"import of an export of " + Printable(note->prefix), range,
                                         exported_});
@@ -155,7 +159,7 @@ class FileImport {
 
   bool IsTransferredDescriptor(const std::string& key) const {
     return tables_ && key.starts_with(kDescriptorPrefix) &&
-           exported_.contains(key.substr(kDescriptorPrefix.size()));
+           exported_.contains(std::string(TableOfKey(key)));
   }
 
   // One that has expired is left out. `more` is false once a put has failed.

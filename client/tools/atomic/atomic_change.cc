@@ -5,19 +5,19 @@
 
 #include "proto/types/etcd_keyspace.h"
 #include "proto/types/own_keys.h"
-#include "proto/types/table_descriptor.h"
 
 namespace kvd::backup {
 namespace {
 
-// A range for each descriptor, because the user may lack the permission for the keys between them.
+// A range for each table, because the user may lack the permission for the keys between them.
 // Beyond the limit on ranges, the last one is extended.
 std::vector<BulkRange> RangesOf(const AtomicChange& change) {
   constexpr size_t kDescriptorRangesMax = 60;
   std::vector<KeyRange> descriptors;
   for (const auto& [key, value] : change.descriptors) {
     if (change.range.Contains(key)) continue;
-    if (descriptors.size() < kDescriptorRangesMax) descriptors.push_back({key, ""});
+    bool follows = !descriptors.empty() && key == TypesKey(TableOfKey(descriptors.back().start));
+    if (!follows && descriptors.size() < kDescriptorRangesMax) descriptors.push_back({key, ""});
     descriptors.back().end = key + '\0';
   }
   std::vector<BulkRange> ranges;

@@ -4,18 +4,15 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "kvd/bulk.h"
 #include "proto/types/key_range.h"
+#include "proto/types/table_descriptor.h"
 
 namespace kvd::backup {
-
-// The values of table descriptors by their keys. Nothing: the descriptor is deleted.
-using DescriptorRows = std::map<std::string, std::optional<std::string>>;
 
 struct AtomicChange {
   KeyRange range;              // the change covers BulkPartsOf(range), which must not be empty

@@ -10,15 +10,14 @@ namespace kvd::backup {
 namespace {
 
 TableCatalog BackupCatalog(const RestoreOptions& options) {
-  TableCatalog catalog;
+  DescriptorRows rows;
   for (const Row& row : options.metadata) {
     if (!row.key().starts_with(kDescriptorPrefix)) continue;
-    std::string prefix = row.key().substr(kDescriptorPrefix.size());
-    if (!PrefixRange(prefix).Overlaps(options.range)) continue;
-    catalog.erase(prefix);
-    if (!row.deleted()) catalog[prefix] = DecodeDescriptor(row.version().value());
+    if (!PrefixRange(std::string(TableOfKey(row.key()))).Overlaps(options.range)) continue;
+    rows.erase(row.key());
+    if (!row.deleted()) rows[row.key()] = row.version().value();
   }
-  return catalog;
+  return DecodeCatalog(rows);
 }
 
 // Rows that a later backup of the chain has deleted count too: a restore writes them for a while.
@@ -92,7 +91,7 @@ absl::Status RestoredTables::DeleteRows() {
 // empty, as after the loss of its group, and gets back all descriptors whose keys it had.
 bool RestoredTables::Handles(const std::string& key) const {
   return transfer_ && key.starts_with(kDescriptorPrefix) &&
-         (options_.replace || transfer_->Changes(key.substr(kDescriptorPrefix.size())));
+         (options_.replace || transfer_->Changes(std::string(TableOfKey(key))));
 }
 
 }  // namespace kvd::backup

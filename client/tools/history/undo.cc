@@ -40,8 +40,8 @@ class Reversion {
 
  private:
   // The descriptors whose keys lie in the range are reverted like all other keys.
-  absl::StatusOr<backup::DescriptorRows> PlanDescriptors() {
-    if (PrefixRange(".kvd").Contains(options_.range)) return backup::DescriptorRows();
+  absl::StatusOr<DescriptorRows> PlanDescriptors() {
+    if (PrefixRange(".kvd").Contains(options_.range)) return DescriptorRows();
     auto catalog = tables::ReadCatalog(client_, options_.range, options_.to);
     if (!catalog.ok()) return catalog.status();
     auto had_rows = [this](const KeyRange& part) {
@@ -51,7 +51,7 @@ class Reversion {
         client_, {"undo", options_.range, *std::move(catalog), /*replaces=*/true, had_rows});
     absl::Status planned = transfer.Plan();
     if (!planned.ok()) return planned;
-    backup::DescriptorRows rows = transfer.ChangedDescriptors();
+    DescriptorRows rows = transfer.ChangedDescriptors();
     std::erase_if(rows, [this](const auto& row) { return options_.range.Contains(row.first); });
     return rows;
   }
@@ -94,15 +94,15 @@ class Reversion {
     }
     auto descriptors = PlanDescriptors();
     if (!descriptors.ok()) return descriptors.status();
-    result_.descriptors = descriptors->size();
+    result_.descriptors = static_cast<uint64_t>(std::ranges::count_if(
+        *descriptors, [](const auto& row) { return !IsTypesKey(row.first); }));
     if (!options_.dry_run && (may_differ || !descriptors->empty()))
       return Commit(parts, *descriptors);
     Accept(rows);
     return absl::OkStatus();
   }
 
-  absl::Status Commit(std::vector<RangeComparison>& parts,
-                      const backup::DescriptorRows& descriptors) {
+  absl::Status Commit(std::vector<RangeComparison>& parts, const DescriptorRows& descriptors) {
     UndoRows rows(&leases_);
     auto produce = [&](uint64_t opened, const backup::AddRow& add) {
       auto locked = PlanDescriptors();

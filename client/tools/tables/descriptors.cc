@@ -20,39 +20,76 @@ ReadOptions ReadAt(uint64_t at) {
   return {.consistency = Consistency::kSnapshot, .timestamp = at};
 }
 
-absl::Status ReadInherited(Client* client, const std::string& start, uint64_t at,
-                           TableCatalog* catalog) {
-  std::vector<std::string> keys;
-  size_t longest = std::min(start.size(), kKeyBytesMax - kDescriptorPrefix.size() + 1);
-  keys.reserve(longest);
-  for (size_t size = 0; size < longest; ++size)
-    keys.push_back(DescriptorKey(start.substr(0, size)));
+absl::Status ReadDescriptorKeys(Client* client, const std::vector<std::string>& keys, uint64_t at,
+                                DescriptorRows* rows) {
   if (keys.empty()) return absl::OkStatus();
   auto values = client->MultiGet(keys, ReadAt(at));
   if (!values.ok()) return values.status();
-  for (size_t size = 0; size < keys.size(); ++size) {
-    if (const auto& value = (*values)[size])
-      (*catalog)[start.substr(0, size)] = DecodeDescriptor(value->bytes);
+  for (size_t i = 0; i < keys.size(); ++i) {
+    if (const auto& value = (*values)[i]) (*rows)[keys[i]] = value->bytes;
   }
   return absl::OkStatus();
 }
 
+// Adds the descriptors of the prefixes of `range.start`, and the types that lie outside the range's
+// descriptor keys.
+absl::Status ReadInherited(Client* client, const KeyRange& range, uint64_t at,
+                           DescriptorRows* rows) {
+  std::vector<std::string> keys;
+  size_t longest = std::min(range.start.size(), kKeyBytesMax - kDescriptorPrefix.size() + 1);
+  keys.reserve(longest);
+  for (size_t size = 0; size < longest; ++size)
+    keys.push_back(DescriptorKey(range.start.substr(0, size)));
+  if (absl::Status read = ReadDescriptorKeys(client, keys, at, rows); !read.ok()) return read;
+  keys.clear();
+  KeyRange scanned = DescriptorKeys(range);
+  for (const auto& row : *rows) {
+    std::string key = TypesKey(TableOfKey(row.first));
+    if (key.size() <= kKeyBytesMax && !scanned.Contains(key)) keys.push_back(std::move(key));
+  }
+  return ReadDescriptorKeys(client, keys, at, rows);
+}
+
+struct StoredTable {
+  std::optional<TableDescriptor> descriptor;
+  DescriptorRows rows;
+  std::vector<Condition> unchanged;  // hold while no key of the table has been written
+};
+
+absl::StatusOr<StoredTable> ReadStoredTable(Client* client, const std::string& prefix) {
+  StoredTable table{std::nullopt, EncodeTable(prefix, std::nullopt), {}};
+  std::vector<std::string> keys;
+  keys.reserve(table.rows.size());
+  for (const auto& row : table.rows) keys.push_back(row.first);
+  auto values = client->MultiGet(keys);
+  if (!values.ok()) return values.status();
+  for (size_t i = 0; i < keys.size(); ++i) {
+    const std::optional<Value>& value = (*values)[i];
+    if (value) table.rows[keys[i]] = value->bytes;
+    table.unchanged.push_back(value ? Condition::VersionEquals(keys[i], value->version)
+                                    : Condition::Absent(keys[i]));
+  }
+  TableCatalog catalog = DecodeCatalog(table.rows);
+  if (!catalog.empty()) table.descriptor = std::move(catalog.begin()->second);
+  return table;
+}
+
 // False if the descriptor has changed since it was read.
-absl::StatusOr<bool> TryUpdate(Client* client, const std::string& key,
+absl::StatusOr<bool> TryUpdate(Client* client, const std::string& prefix,
                                const DescriptorChange& change) {
-  auto stored = client->Get(key);
+  auto stored = ReadStoredTable(client, prefix);
   if (!stored.ok()) return stored.status();
-  std::optional<TableDescriptor> before;
-  if (*stored) before = DecodeDescriptor((*stored)->bytes);
-  std::optional<TableDescriptor> after = change(before);
-  if (after == before) return true;
-  WriteOptions options;
-  options.conditions = {before ? Condition::VersionEquals(key, (*stored)->version)
-                               : Condition::Absent(key)};
-  auto written =
-      after ? client->Put(key, EncodeDescriptor(*after), options) : client->Delete(key, options);
+  std::optional<TableDescriptor> after = change(stored->descriptor);
+  if (after == stored->descriptor) return true;
+  std::vector<Operation> writes;
+  for (const auto& [key, value] : EncodeTable(prefix, after)) {
+    if (value != stored->rows[key])
+      writes.push_back(value ? Operation::Put(key, *value) : Operation::Delete(key));
+  }
+  if (writes.empty()) return true;
+  auto written = client->Batch(writes, {.conditions = std::move(stored->unchanged)});
   if (!written.ok()) return written.status();
-  return written->applied;
+  return written->conditions_held;
 }
 
 }  // namespace
@@ -75,20 +112,26 @@ absl::StatusOr<bool> HasKeysOutside(Client* client, const KeyRange& range,
 }
 
 absl::StatusOr<TableCatalog> ReadCatalog(Client* client, const KeyRange& range, uint64_t at) {
-  TableCatalog catalog;
+  DescriptorRows rows;
   KeyRange keys = DescriptorKeys(range);
   if (!keys.Empty()) {
     auto scanner = client->Scan({.start = keys.start, .end = keys.end, .read = ReadAt(at)});
-    while (scanner->Next()) {
-      catalog[scanner->key().substr(kDescriptorPrefix.size())] =
-          DecodeDescriptor(scanner->value().bytes);
-    }
+    while (scanner->Next()) rows[scanner->key()] = scanner->value().bytes;
     if (!scanner->status().ok() && !absl::IsPermissionDenied(scanner->status()))
       return scanner->status();
   }
-  absl::Status inherited = ReadInherited(client, range.start, at, &catalog);
+  absl::Status inherited = ReadInherited(client, range, at, &rows);
   if (!inherited.ok() && !absl::IsPermissionDenied(inherited)) return inherited;
-  return catalog;
+  return DecodeCatalog(rows);
+}
+
+absl::StatusOr<std::optional<TableDescriptor>> ReadDescriptor(Client* client,
+                                                              const std::string& prefix) {
+  auto stored = ReadStoredTable(client, prefix);
+  if (stored.ok()) return std::move(stored->descriptor);
+  return absl::Status(stored.status().code(),
+                      absl::StrCat("the table descriptor ", Printable(DescriptorKey(prefix)),
+                                   " cannot be read: ", stored.status().message()));
 }
 
 absl::StatusOr<std::vector<TablePart>> ReadParts(Client* client, const KeyRange& range,
@@ -138,7 +181,7 @@ absl::Status UpdateDescriptor(Client* client, const std::string& prefix,
   std::string key = DescriptorKey(prefix);
   auto deadline = std::chrono::steady_clock::now() + kLockTimeout;
   while (true) {
-    absl::StatusOr<bool> updated = TryUpdate(client, key, change);
+    absl::StatusOr<bool> updated = TryUpdate(client, prefix, change);
     if (updated.ok() && *updated) return absl::OkStatus();
     absl::Status status =
         updated.ok() ? absl::AbortedError("other clients keep changing it") : updated.status();

@@ -23,6 +23,9 @@ absl::StatusOr<bool> HasKeysOutside(Client* client, const KeyRange& range,
 // The descriptors whose prefixes overlap the range. Stores of earlier versions may deny the user
 // some descriptors: those are left out.
 absl::StatusOr<TableCatalog> ReadCatalog(Client* client, const KeyRange& range, uint64_t at = 0);
+// The present descriptor of exactly this prefix, if it has one.
+absl::StatusOr<std::optional<TableDescriptor>> ReadDescriptor(Client* client,
+                                                              const std::string& prefix);
 // The parts of the range; of parts with different layouts only those with rows, or else one part.
 // Never empty. FAILED_PRECONDITION if a table is incomplete or its descriptor malformed.
 absl::StatusOr<std::vector<TablePart>> ReadParts(Client* client, const KeyRange& range,

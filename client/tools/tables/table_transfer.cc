@@ -1,6 +1,8 @@
 #include "client/tools/tables/table_transfer.h"
 
 #include <optional>
+#include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "proto/util/bytes.h"
@@ -17,6 +19,7 @@ absl::Status TableTransfer::Plan() {
     if (status.ok() && !(part.described && IsInside(part.prefix))) status = TakeOuterTable(part);
   }
   if (status.ok()) status = CheckLayouts();
+  if (status.ok()) status = WidenTypes();
   if (status.ok()) ChooseMarks();
   return status;
 }
@@ -99,6 +102,32 @@ absl::Status TableTransfer::CheckLayouts() const {
   return absl::OkStatus();
 }
 
+// A table that keeps rows and receives others needs types that hold both.
+absl::Status TableTransfer::WidenTypes() {
+  TableCatalog bounds = before_;
+  bounds.insert(source_.tables.begin(), source_.tables.end());
+  for (const TablePart& part : SplitByTable(bounds, source_.range)) {
+    const auto* resulting = FindTable(after_, part.range.start);
+    if (resulting == nullptr) continue;
+    TableDescriptor& table = after_.at(resulting->first);
+    for (const TableCatalog* origin : {&source_.tables, &std::as_const(before_)}) {
+      const auto* other = FindTable(*origin, part.range.start);
+      if (other == nullptr || other->second.layout != table.layout) continue;
+      std::vector<ColumnType> types = CombineTypes(table, other->second.types);
+      if (types == table.types) continue;
+      absl::StatusOr<bool> has_rows = true;
+      if (origin == &before_) {
+        has_rows = KeepsRows(part.range);
+      } else if (source_.replaces) {
+        has_rows = source_.has_rows(part.range);
+      }
+      if (!has_rows.ok()) return has_rows.status();
+      if (*has_rows) table.types = std::move(types);
+    }
+  }
+  return absl::OkStatus();
+}
+
 void TableTransfer::ChooseMarks() {
   for (const auto& [prefix, descriptor] : before_) {
     if (!after_.contains(prefix)) marked_[prefix] = descriptor;
@@ -119,17 +148,16 @@ void TableTransfer::ChooseMarks() {
   }
 }
 
-std::map<std::string, std::optional<std::string>> TableTransfer::ChangedDescriptors() const {
-  std::map<std::string, std::optional<std::string>> rows;
+DescriptorRows TableTransfer::ChangedDescriptors() const {
+  DescriptorRows rows;
   for (const auto& [prefix, descriptor] : before_) {
-    if (!after_.contains(prefix)) rows[DescriptorKey(prefix)] = std::nullopt;
+    if (!after_.contains(prefix)) rows.merge(EncodeTable(prefix, std::nullopt));
   }
   for (const auto& [prefix, descriptor] : after_) {
     TableDescriptor complete = descriptor;
     complete.pending.erase(source_.operation);
     auto old = before_.find(prefix);
-    if (old == before_.end() || old->second != complete)
-      rows[DescriptorKey(prefix)] = EncodeDescriptor(complete);
+    if (old == before_.end() || old->second != complete) rows.merge(EncodeTable(prefix, complete));
   }
   return rows;
 }

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <functional>
-#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -40,8 +39,8 @@ class TableTransfer {
   // Whether Finish writes or deletes the descriptor of this prefix.
   bool Changes(const std::string& prefix) const { return marked_.contains(prefix); }
   // After Plan, in place of Begin and Finish: the keys and values of the descriptors that a bulk
-  // change has to write with the rows. Nothing: the descriptor is deleted.
-  std::map<std::string, std::optional<std::string>> ChangedDescriptors() const;
+  // change has to write with the rows.
+  DescriptorRows ChangedDescriptors() const;
 
  private:
   bool IsInside(const std::string& prefix) const {
@@ -52,6 +51,7 @@ class TableTransfer {
   absl::Status TakeInnerTables();
   absl::Status TakeOuterTable(const TablePart& part);
   absl::Status CheckLayouts() const;
+  absl::Status WidenTypes();
   void ChooseMarks();
   std::optional<TableDescriptor> FinalDescriptor(const std::string& prefix) const;
 

@@ -5,6 +5,8 @@
 // the job finds their mark.
 #include <algorithm>
 
+#include "mapreduce/tables/input_tables.h"
+#include "mapreduce/tables/output_tables.h"
 #include "proto/util/crc32c.h"
 #include "server/cluster/jobs/jobs_port_staging.h"
 #include "server/group/state/output_codec.h"
@@ -12,19 +14,75 @@
 namespace kvd::node {
 namespace {
 
-std::string DescriptorRows(const TableCatalog& descriptors, const std::vector<KeyRange>& ranges) {
+std::string StagedDescriptors(const TableCatalog& descriptors,
+                              const std::vector<KeyRange>& ranges) {
+  DescriptorRows sorted;
+  for (const auto& [prefix, descriptor] : descriptors)
+    sorted.merge(EncodeTable(prefix, descriptor));
   std::string rows;
-  for (const auto& [prefix, descriptor] : descriptors) {
-    std::string key = DescriptorKey(prefix);
-    auto has_key = [&key](const KeyRange& range) { return range.Contains(key); };
-    if (std::none_of(ranges.begin(), ranges.end(), has_key)) continue;
-    std::string value = EncodeDescriptor(descriptor);
-    shard::AppendOutputRow(&rows, {key, 0, ValueChecksum(key, value), value});
+  for (const auto& [key, value] : sorted) {
+    auto has_key = [&key = key](const KeyRange& range) { return range.Contains(key); };
+    // The output replaces its range, which deletes the keys that have no value.
+    if (!value || std::none_of(ranges.begin(), ranges.end(), has_key)) continue;
+    shard::AppendOutputRow(&rows, {key, 0, ValueChecksum(key, *value), *value});
   }
   return rows;
 }
 
+void AddCopiedTypes(const jobs::JobSpec& spec, const std::vector<TablePart>& input,
+                    TableCatalog* output) {
+  for (const TablePart& part : input) {
+    auto is_its_table = [&part](const jobs::InputTable& table) {
+      return !table.descriptor.empty() && table.prefix == part.prefix;
+    };
+    // Any other table of the output is one that a merge keeps, and receives no copied rows.
+    if (!part.described || std::ranges::none_of(spec.tables, is_its_table)) continue;
+    auto copy = output->find(spec.output.prefix + part.prefix);
+    if (copy != output->end() && copy->second.layout == part.descriptor.layout)
+      copy->second.types = part.descriptor.types;
+  }
+}
+
+void AddKeptTypes(const std::vector<TablePart>& present, TableCatalog* output) {
+  for (const TablePart& part : present) {
+    const auto* table = FindTable(*output, part.range.start);
+    if (!part.has_rows || table == nullptr || table->second.layout != part.descriptor.layout)
+      continue;
+    output->at(table->first).types = CombineTypes(part.descriptor, table->second.types);
+  }
+}
+
 }  // namespace
+
+void JobsPort::PlanTypedDescriptors(const std::shared_ptr<Staging>& staging, Timestamp at,
+                                    Done<TableCatalog> done) {
+  using Parts = absl::StatusOr<std::vector<TablePart>>;
+  auto add_kept = [this, staging, at, done](const TableCatalog& output) {
+    if (staging->spec.output.kind != jobs::OutputKind::kMerge || output.empty())
+      return done(output);
+    ReadParts({jobs::OutputRanges(staging->spec), at, TableRead::Probe::kAlways},
+              [output = TableCatalog(output), done](const Parts& present) mutable {
+                if (!present.ok()) return done(present.status());
+                AddKeptTypes(*present, &output);
+                done(output);
+              });
+  };
+  auto add_copied = [this, staging, add_kept,
+                     done = std::move(done)](const absl::StatusOr<TableCatalog>& planned) {
+    if (!planned.ok()) return done(planned);
+    const jobs::Entry* entry = jobs_->Find(staging->job.id);
+    if (entry == nullptr || planned->empty() || !jobs::CopiesRows(staging->spec))
+      return add_kept(*planned);
+    ReadParts({jobs::InputRanges(staging->spec), entry->job.pin},
+              [staging, add_kept, done, output = *planned](const Parts& input) mutable {
+                // If the input's history is gone, the copy has no types.
+                if (!input.ok() && !absl::IsOutOfRange(input.status())) return done(input.status());
+                if (input.ok()) AddCopiedTypes(staging->spec, *input, &output);
+                add_kept(output);
+              });
+  };
+  PlanDescriptors(staging->job, staging->spec, at, std::move(add_copied));
+}
 
 template <class T>
 JobsPort::Done<T> JobsPort::InRound(const std::shared_ptr<Staging>& staging,
@@ -61,8 +119,7 @@ void JobsPort::OpenDescriptors(const std::shared_ptr<Staging>& staging,
     auto targets = TargetsOf(answers, *staging->descriptor_keys);
     if (!targets.ok()) return Fail(staging, targets.status());
     staging->descriptor_targets = *std::move(targets);
-    PlanDescriptors(staging->job, staging->spec, Timestamp(),
-                    InRound<TableCatalog>(staging, planned));
+    PlanTypedDescriptors(staging, Timestamp(), InRound<TableCatalog>(staging, planned));
   };
   StepAll(std::move(steps), InRound<StepAnswers>(staging, opened));
 }
@@ -74,7 +131,7 @@ std::map<GroupId, OutputStep> JobsPort::DescriptorSteps(OutputStepKind kind,
     OutputStep step = StepOf(kind, DescriptorOwner(staging.job));
     step.token = target.token;
     if (kind == OutputStepKind::kStage) {
-      step.rows = DescriptorRows(staging.descriptors, target.ranges);
+      step.rows = StagedDescriptors(staging.descriptors, target.ranges);
       if (step.rows.empty()) continue;
     }
     steps[group] = std::move(step);
@@ -95,8 +152,7 @@ void JobsPort::PrepareDescriptors(const std::shared_ptr<Staging>& staging) {
       staging->descriptors_prepared = std::max(staging->descriptors_prepared, answer.prepared);
     }
     // Reads just below the lock don't wait for it, and see the descriptors that will be replaced.
-    PlanDescriptors(staging->job, staging->spec, first - 1,
-                    InRound<TableCatalog>(staging, checked));
+    PlanTypedDescriptors(staging, first - 1, InRound<TableCatalog>(staging, checked));
   };
   auto staged = [this, staging, prepared](const StepAnswers&) {
     StepAll(DescriptorSteps(OutputStepKind::kPrepare, *staging),

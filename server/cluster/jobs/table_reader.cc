@@ -12,7 +12,8 @@
 namespace kvd::node {
 namespace {
 
-// One request at a time: for each range its own descriptors, then the one that it inherits.
+// One request at a time: for each range its own descriptors, then the one that it inherits. Last
+// come the types whose keys lie outside these scans.
 class TablePartsReader : public std::enable_shared_from_this<TablePartsReader> {
  public:
   using Done = std::function<void(absl::StatusOr<std::vector<TablePart>>)>;
@@ -21,7 +22,7 @@ class TablePartsReader : public std::enable_shared_from_this<TablePartsReader> {
       : loop_(loop), execute_(std::move(execute)), read_(std::move(read)), done_(std::move(done)) {}
 
   void ReadRange() {
-    if (next_range_ == read_.ranges.size()) return Split();
+    if (next_range_ == read_.ranges.size()) return FindMissingTypes();
     const KeyRange& range = read_.ranges[next_range_++];
     Scan(DescriptorKeys(range), /*last_only=*/false,
          [this, key = DescriptorKey(range.start).substr(0, kKeyBytesMax)] { ReadInherited(key); });
@@ -30,17 +31,41 @@ class TablePartsReader : public std::enable_shared_from_this<TablePartsReader> {
  private:
   // The last descriptor up to `key` either is the inherited one, or shares it with `key`.
   void ReadInherited(const std::string& key) {
-    if (catalog_.contains(key.substr(kDescriptorPrefix.size()))) return ReadRange();
+    if (IsTypesKey(key)) return ReadInherited(key.substr(0, key.size() - 1));
+    if (rows_.contains(key)) return ReadRange();
     Scan({DescriptorKey(""), key + '\0'}, /*last_only=*/true, [this, key] {
-      if (last_key_.empty() || key.starts_with(last_key_)) return ReadRange();
+      if (last_key_.empty() || (key.starts_with(last_key_) && !IsTypesKey(last_key_)))
+        return ReadRange();
       auto common = std::mismatch(key.begin(), key.end(), last_key_.begin(), last_key_.end());
       ReadInherited({key.begin(), common.first});
     });
   }
 
+  void FindMissingTypes() {
+    for (const auto& [prefix, descriptor] : DecodeCatalog(rows_)) {
+      std::string key = TypesKey(prefix);
+      bool used = false;
+      bool scanned = rows_.contains(key) || key.size() > kKeyBytesMax;
+      for (const KeyRange& range : read_.ranges) {
+        used = used || range.Overlaps(PrefixRange(prefix));
+        scanned = scanned || DescriptorKeys(range).Contains(key);
+      }
+      if (used && !scanned) missing_types_.push_back(std::move(key));
+    }
+    ReadMissingTypes();
+  }
+
+  void ReadMissingTypes() {
+    if (missing_types_.empty()) return Split();
+    std::string key = std::move(missing_types_.back());
+    missing_types_.pop_back();
+    Scan({key, key + '\0'}, /*last_only=*/false, [this] { ReadMissingTypes(); });
+  }
+
   void Split() {
+    TableCatalog catalog = DecodeCatalog(rows_);
     for (const KeyRange& range : read_.ranges) {
-      for (TablePart& part : SplitByTable(catalog_, range)) parts_.push_back(std::move(part));
+      for (TablePart& part : SplitByTable(catalog, range)) parts_.push_back(std::move(part));
     }
     bool probes = read_.probe == TableRead::Probe::kAlways ||
                   (read_.probe == TableRead::Probe::kIfSeveralLayouts && HasSeveralLayouts(parts_));
@@ -102,8 +127,7 @@ class TablePartsReader : public std::enable_shared_from_this<TablePartsReader> {
     for (const auto& row : page.rows()) {
       last_key_ = row.key();
       if (request.keys_only()) continue;
-      catalog_[row.key().substr(kDescriptorPrefix.size())] =
-          DecodeDescriptor(row.version().value());
+      rows_[row.key()] = row.version().value();
     }
     if (page.done() || (request.limit() != 0 && !page.rows().empty())) return next();
     if (request.reverse()) {
@@ -120,7 +144,8 @@ class TablePartsReader : public std::enable_shared_from_this<TablePartsReader> {
   const Done done_;
   size_t next_range_ = 0;
   std::string last_key_;  // of the last page; empty: it had no rows
-  TableCatalog catalog_;
+  DescriptorRows rows_;
+  std::vector<std::string> missing_types_;  // keys that are still to be read
   std::vector<TablePart> parts_;
 };
 

@@ -6,6 +6,7 @@
 #include "gmock/gmock.h"
 #include "google/protobuf/text_format.h"
 #include "gtest/gtest.h"
+#include "proto/types/table_descriptor.h"
 #include "server/auth/access_machine.h"
 #include "server/auth/secrets.h"
 
@@ -105,6 +106,28 @@ TEST(Rights, ARangeIsAllowedIfEachOfItsKeysIs) {
               .uses = {{Right::kRead, Use::Shape::kRange, range.start, range.end}}};
     ASSERT_EQ(Rights(user, {{"r", &role}}).Check(need).ok(), all) << "round " << round;
   }
+}
+
+TEST(Rights, ChangingTheTypesOfATableNeedsItsWholePrefix) {
+  const std::string key = TypesKey("t/"), end = key + '\0';
+  auto allows = [&](const std::string& prefix, Right right, Use::Shape shape) {
+    v1::User user;
+    user.add_roles("r");
+    v1::Role role;
+    v1::Grant* grant = role.add_grants();
+    grant->set_prefix(prefix);
+    grant->set_read(true);
+    grant->set_write(true);
+    Need need{.level = Level::kUser, .uses = {{right, shape, key, end}}};
+    return Rights(user, {{"r", &role}}).Check(need).ok();
+  };
+  for (Use::Shape shape : {Use::Shape::kKey, Use::Shape::kRange}) {
+    EXPECT_TRUE(allows("t/", Right::kWrite, shape));
+    EXPECT_FALSE(allows("t/part/", Right::kWrite, shape));
+    EXPECT_FALSE(allows(std::string("t/\0", 3), Right::kWrite, shape));
+    EXPECT_FALSE(allows("u/", Right::kRead, shape));
+  }
+  EXPECT_TRUE(allows("t/part/", Right::kRead, Use::Shape::kKey));
 }
 
 TEST(Rights, ARateLimitAllowsItsRateAndOneBurst) {
