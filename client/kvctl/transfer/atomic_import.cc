@@ -62,7 +62,7 @@ absl::Status AtomicImport::Commit() {
   auto split_keys = [this](size_t parts) { return change_->writer().SplitKeys(parts); };
   Presplit(context_, {change_->Extent(), change_->bytes(), split_keys},
            ImportInterruptNote::cancelled());
-  auto result = change_->writer().Commit();
+  auto result = CommitWithCurrentTypes();
   ImportInterruptNote::SetCommitting(false);
   if (isatty(STDERR_FILENO) != 0) std::cerr << "\r\x1b[K";
   // The user may have permissions on all keys, but not on the range between them.
@@ -73,6 +73,21 @@ absl::Status AtomicImport::Commit() {
   ImportInterruptNote::BeginPairs();
   result_ = *result;
   return absl::OkStatus();
+}
+
+absl::StatusOr<BulkResult> AtomicImport::CommitWithCurrentTypes() {
+  constexpr int kAttemptsMax = 10;
+  for (int attempt = 1;; ++attempt) {
+    absl::StatusOr<BulkResult> result = change_->writer().Commit();
+    if (!absl::IsAborted(result.status()) || !change_->edits().has_stale_types() ||
+        attempt == kAttemptsMax)
+      return result;
+    auto bulk = context_.bulk();
+    absl::Status status = bulk.ok() ? change_->Reopen(bulk->get()) : bulk.status();
+    if (status.ok()) status = change_->Seal();
+    if (!status.ok()) return status;
+    if (change_->empty()) return BulkResult();
+  }
 }
 
 absl::Status AtomicImport::WriteSeparately(std::string_view cause) {

@@ -23,12 +23,14 @@ class AtomicImport {
   absl::Status Finish(const absl::Status& input);
 
   // After Finish has succeeded: the records that a later one has overridden.
-  uint64_t repeated_keys() const { return result_.duplicates; }
+  uint64_t repeated_keys() const { return result_.duplicates + change_->dropped_rows(); }
   // Prints the command that reverts the import, for `prefix` if that covers all rows.
   void PrintUndo(const std::string& prefix) const;
 
  private:
   absl::Status Commit();
+  // Repeats the commit while other imports widen the table's types.
+  absl::StatusOr<BulkResult> CommitWithCurrentTypes();
   // Writes the rows with ordinary requests, for keys that a bulk change cannot cover.
   absl::Status WriteSeparately(std::string_view cause);
 

@@ -10,6 +10,7 @@
 #include "client/kvctl/transfer/transfer_progress.h"
 #include "client/tools/file_import/loader.h"
 #include "client/tools/file_import/paths.h"
+#include "client/tools/types/declarations.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -17,6 +18,7 @@ namespace {
 struct ImportArgs {
   std::vector<std::string> paths;
   std::string name;
+  std::vector<std::string> types;
   PairImport pairs;
   files::Hints hints;
   files::LoadOptions load;
@@ -78,6 +80,8 @@ absl::Status LoadFiles(Context& context, ImportArgs& args,
     if (file->shape().kind == files::Shape::Kind::kKeysAndValues) {
       if (!args.load.key.empty())
         return absl::InvalidArgumentError(path + " has its own keys: --key needs --format jsonl");
+      if (!args.types.empty())
+        return absl::InvalidArgumentError(path + " has its own keys: --type needs --format jsonl");
       args.pairs.file = path;
       ImportPairs(context, args.pairs, &file->bytes());
       continue;
@@ -95,6 +99,7 @@ absl::Status LoadFiles(Context& context, ImportArgs& args,
 
 // Gives the exit code.
 int ImportRecords(Context& context, ImportArgs& args) {
+  args.load.types = OrFail(tables::ParseDeclarations(args.types));
   std::vector<files::NamedPath> paths = OrFail(files::ListFiles(args.paths));
   std::unique_ptr<AtomicImport> atomic = OpenRecordImport(context, args, paths.size());
   TransferProgress progress("imported", 0);
@@ -115,6 +120,7 @@ int ImportRecords(Context& context, ImportArgs& args) {
   if (loader.replaced_keys() > 0)
     std::cerr << "--replace deleted the " << loader.replaced_keys() << " keys of the prefix\n";
   if (records + loader.refused() == 0 && !args.pairs.file.empty()) return 0;
+  for (const std::string& line : loader.TypeNotes()) std::cerr << line << "\n";
   progress.Done(records, loader.bytes());
   if (repeats > 0)
     std::cerr << repeats << " records repeat a key, and the last one counts: " << records - repeats
@@ -174,6 +180,11 @@ void AddRecordOptions(CLI::App* command, ImportArgs* args) {
                           "Store rows whose fields are all empty"),
         command->add_option("--records", hints.records,
                             "The JSON field whose array holds the records, such as data.items"),
+        command
+            ->add_option("--type", args->types,
+                         "Declare a column's type, such as zip=text; may be repeated")
+            ->type_name("COLUMN=TYPE")
+            ->allow_extra_args(false),
         command->add_option("--name", args->name, "Name to use in keys instead of the file's name"),
         command->add_flag("--replace", args->load.replace,
                           "Delete an earlier file of the same name; with --key, the whole prefix"),
@@ -237,6 +248,7 @@ void AddTransferCommands(CLI::App& app, Context& context, int* exit_code) {
     ImportPairFiles(context, *args);
   });
   AddExportCommand(app, context);
+  AddTableCommands(app, context);
 }
 
 }  // namespace kvd::kvctl

@@ -28,6 +28,8 @@ void ExportRows(Context& context, const RowExport& args, const ScanOptions& scan
 
 // export_command.cc
 void AddExportCommand(CLI::App& app, Context& context);
+// table_commands.cc
+void AddTableCommands(CLI::App& app, Context& context);
 
 inline constexpr const char* kRecordFooter =
     "json: {\"key\": ..., \"value\": ...}, with key_base64 or value_base64 for bytes that are not "

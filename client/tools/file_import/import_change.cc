@@ -27,7 +27,8 @@ absl::StatusOr<std::unique_ptr<ImportChange>> ImportChange::Open(Client* client,
   auto change = std::make_unique<ImportChange>(client);
   options.duplicates = BulkDuplicates::kLastWins;
   options.before_commit = [edits = &change->edits_] { return edits->Verify(); };
-  auto writer = bulk->NewWriter(std::move(options));
+  change->options_ = std::move(options);
+  auto writer = bulk->NewWriter(change->options_);
   if (!writer.ok()) return writer.status();
   change->writer_ = *std::move(writer);
   return change;
@@ -59,12 +60,30 @@ absl::Status ImportChange::Add(const BulkRow& row) {
   return absl::OkStatus();
 }
 
+absl::Status ImportChange::Reopen(Bulk* bulk) {
+  auto writer = bulk->NewWriter(options_);
+  if (!writer.ok()) return writer.status();
+  std::unique_ptr<BulkWriter> failed = std::exchange(writer_, *std::move(writer));
+  dropped_rows_ += std::exchange(rows_, 0);
+  bytes_ = 0;
+  spans_ = {};
+  return failed->ForEachRow([this](const BulkRow& row) {
+    --dropped_rows_;
+    return row.key.starts_with(kDescriptorPrefix) ? absl::OkStatus() : Add(row);
+  });
+}
+
 absl::Status ImportChange::Seal() {
+  if (absl::Status resolved = edits_.ResolveTypes(); !resolved.ok()) return resolved;
   for (const auto& [prefix, edit] : edits_.descriptors()) {
     if (edit.before == edit.after) continue;
-    std::string key = DescriptorKey(prefix);
-    std::string value = edit.after ? EncodeDescriptor(*edit.after) : "";
-    if (absl::Status added = Add({key, value, /*deletes=*/!edit.after}); !added.ok()) return added;
+    DescriptorRows before = EncodeTable(prefix, edit.before);
+    for (const auto& [key, value] : EncodeTable(prefix, edit.after)) {
+      // A change of the types alone must not overwrite the marks of other operations.
+      if (!IsTypesKey(key) && value == before[key]) continue;
+      absl::Status added = Add({key, value.value_or(""), /*deletes=*/!value});
+      if (!added.ok()) return added;
+    }
   }
   if (empty() || has_reserved_keys_) return absl::OkStatus();
   std::vector<BulkRange> ranges;

@@ -27,12 +27,17 @@ class ImportChange {
   absl::Status Put(std::string_view key, std::string_view value, uint64_t expires_at_ms = 0);
   // Adds the descriptors and sets the writer's ranges. Call it once, after the last row.
   absl::Status Seal();
+  // After a commit has failed with edits().has_stale_types(): moves the rows to a new writer, which
+  // must be sealed again. Requires: no row that Put has added is a descriptor.
+  absl::Status Reopen(Bulk* bulk);
 
   tables::PendingEdits& edits() { return edits_; }
   BulkWriter& writer() { return *writer_; }
   // Whether there is nothing to write or delete.
   bool empty() const { return rows_ == 0 && edits_.replaced().empty(); }
   uint64_t rows() const { return rows_; }
+  // Rows with a repeated key that Reopen has dropped.
+  uint64_t dropped_rows() const { return dropped_rows_; }
   uint64_t bytes() const { return bytes_; }
   // Whether a key is in etcd's keyspace, or is a system key other than a descriptor.
   bool has_reserved_keys() const { return has_reserved_keys_; }
@@ -50,9 +55,11 @@ class ImportChange {
   absl::Status Add(const BulkRow& row);
 
   tables::PendingEdits edits_;
+  BulkOptions options_;
   std::unique_ptr<BulkWriter> writer_;
   std::array<Span, kRegions> spans_;
   uint64_t rows_ = 0;
+  uint64_t dropped_rows_ = 0;
   uint64_t bytes_ = 0;
   bool has_reserved_keys_ = false;
 };

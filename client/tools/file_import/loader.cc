@@ -211,6 +211,27 @@ void Loader::MakeKey(const std::string& name, const Shape& shape, FileRecord* re
   }
 }
 
+std::string_view Loader::MakeRow(const std::string& name, const Shape& shape, FileRecord* record) {
+  key_.clear();
+  if (record->fault.empty()) MakeKey(name, shape, record);
+  std::string_view value = record->text;
+  absl::StatusOr<char> delimiter = table_.DelimiterAt(key_);
+  if (!delimiter.ok()) {
+    record->fault = std::string(delimiter.status().message());
+  } else if (shape.kind == Shape::Kind::kTable) {
+    bool plain = !record->plain.empty() && *delimiter == shape.dialect.delimiter;
+    if (!plain) record->text = JoinCsv(record->cells, *delimiter);
+    value = plain ? record->plain : record->text;
+  }
+  if (key_.size() > kKeyBytesMax)
+    record->fault =
+        absl::StrCat("the key has ", key_.size(), " bytes, the limit is ", kKeyBytesMax);
+  if (record->fault.empty() && value.size() > kValueBytesMax)
+    record->fault =
+        absl::StrCat("the value has ", value.size(), " bytes, the limit is ", kValueBytesMax);
+  return value;
+}
+
 absl::Status Loader::Put(const std::string& key, std::string_view value) {
   changed_ = true;
   options_.progress(++records_, bytes_ += value.size());
@@ -240,29 +261,16 @@ absl::Status Loader::Load(const NamedPath& source, RecordFile* file) {
       more || !shape.columns.empty() ? Prepare(source, shape) : ReplaceByNothing(name);
   if (!status.ok()) return {status.code(), absl::StrCat(path, ": ", status.message())};
   for (; more; more = status.ok() && file->Next(&record)) {
-    key_.clear();
-    if (record.fault.empty()) MakeKey(name, shape, &record);
-    const std::string& key = key_;
-    std::string_view value = record.text;
-    absl::StatusOr<char> delimiter = table_.DelimiterAt(key);
-    if (!delimiter.ok()) {
-      record.fault = std::string(delimiter.status().message());
-    } else if (shape.kind == Shape::Kind::kTable) {
-      bool plain = !record.plain.empty() && *delimiter == shape.dialect.delimiter;
-      if (!plain) record.text = JoinCsv(record.cells, *delimiter);
-      value = plain ? record.plain : record.text;
-    }
-    if (key.size() > kKeyBytesMax)
-      record.fault =
-          absl::StrCat("the key has ", key.size(), " bytes, the limit is ", kKeyBytesMax);
-    if (record.fault.empty() && value.size() > kValueBytesMax)
-      record.fault =
-          absl::StrCat("the value has ", value.size(), " bytes, the limit is ", kValueBytesMax);
+    std::string_view value = MakeRow(name, shape, &record);
+    const tables::JsonRow* json = shape.kind == Shape::Kind::kTable ? nullptr : &record.json;
+    if (record.fault.empty())
+      status = table_.AddRow(key_, {record.cells, json, value, path, record.line}, &record.fault);
+    if (!status.ok()) break;
     if (record.fault.empty()) {
       const char* doubt = record.doubt != nullptr ? record.doubt : DoubtAbout(record.cells);
       if (doubt != nullptr && doubts_.insert(doubt).second)
         options_.note(absl::StrCat(path, ":", record.line, ": warning: ", doubt));
-      status = Put(key, value);
+      status = Put(key_, value);
       record.text.clear();
       continue;
     }

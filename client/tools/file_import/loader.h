@@ -15,9 +15,10 @@ namespace kvd::files {
 
 struct LoadOptions {
   std::string prefix;
-  std::vector<std::string> key;  // columns; none: the file's name and the record's number
-  bool replace = false;          // deletes an earlier file of this name; with `key`, all rows
-  uint64_t bad_records = 100;    // the load ends at one more
+  std::vector<std::string> key;   // columns; none: the file's name and the record's number
+  bool replace = false;           // deletes an earlier file of this name; with `key`, all rows
+  uint64_t bad_records = 100;     // the load ends at one more
+  std::vector<ColumnType> types;  // declared for the table
   std::function<void(const std::string&)> note;  // a line for the user
   std::function<void(uint64_t records, uint64_t bytes)> progress;
 };
@@ -31,7 +32,8 @@ class Loader {
         change_(change),
         options_(std::move(options)),
         writer_(client),
-        table_(client, options_.prefix, change != nullptr ? &change->edits() : nullptr) {}
+        table_(client, options_.prefix, change != nullptr ? &change->edits() : nullptr,
+               options_.types) {}
 
   absl::Status Load(const NamedPath& source, RecordFile* file);
   // Waits until all is stored.
@@ -39,6 +41,9 @@ class Loader {
   // Ends the import, whose result so far is `status`. A new or replaced table stays incomplete
   // if a file is stored in part. An error states which records are stored.
   absl::Status Finish(absl::Status status);
+
+  // After the import has succeeded: the types, and notes on them, as lines for the user.
+  std::vector<std::string> TypeNotes() const { return table_.TypeNotes(); }
 
   uint64_t records() const { return records_; }
   uint64_t bytes() const { return bytes_; }
@@ -58,6 +63,8 @@ class Loader {
   absl::StatusOr<std::optional<KeyRange>> ReplacedBy(const std::string& name, const Shape& shape);
   // Sets key_, or the record's fault if it has no key.
   void MakeKey(const std::string& name, const Shape& shape, FileRecord* record);
+  // Sets key_ and returns the value to store, or sets the record's fault.
+  std::string_view MakeRow(const std::string& name, const Shape& shape, FileRecord* record);
   absl::Status Put(const std::string& key, std::string_view value);
 
   Client* const client_;

@@ -264,7 +264,7 @@ bool RecordFile::Next(FileRecord* record) {
   }
   bool by_line = shape_.kind == Shape::Kind::kJsonLines;
   if (!(by_line ? NextText(record) : NextJson(record))) return false;
-  if (record->fault.empty())
+  if (record->fault.empty() && !tables::ClassifyJson(record->text, &record->json))
     record->fault = std::string(JsonFields(record->text).status().message());
   if (!by_line) record->text = JsonLine(record->text);
   return true;

@@ -7,6 +7,7 @@
 #include "client/tools/file_import/bytes.h"
 #include "client/tools/file_import/omissions.h"
 #include "client/tools/file_import/shape.h"
+#include "client/tools/types/cell_kind.h"
 
 namespace kvd::files {
 
@@ -18,6 +19,7 @@ struct FileRecord {
   // Of a table, if not empty: the cells as JoinCsv joins them with the file's delimiter. Valid
   // until the next record is read.
   std::string_view plain;
+  tables::JsonRow json;         // of JSON
   std::string fault;            // why it is refused; empty: it is not
   const char* doubt = nullptr;  // why it may have been misread
 };

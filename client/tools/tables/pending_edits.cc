@@ -7,21 +7,28 @@
 #include "proto/util/bytes.h"
 
 namespace kvd::tables {
+namespace {
 
-absl::StatusOr<std::optional<TableDescriptor>> PendingEdits::Read(const std::string& prefix) const {
-  auto stored = client_->Get(DescriptorKey(prefix));
-  if (!stored.ok()) {
-    return absl::Status(stored.status().code(),
-                        absl::StrCat("the table descriptor ", Printable(DescriptorKey(prefix)),
-                                     " cannot be read: ", stored.status().message()));
-  }
-  if (!*stored) return std::nullopt;
-  return DecodeDescriptor((*stored)->bytes);
+std::optional<TableDescriptor> WithoutTypes(std::optional<TableDescriptor> descriptor) {
+  if (descriptor) descriptor->types.clear();
+  return descriptor;
 }
+
+absl::Status CheckNoConflict(const std::string& prefix, const PendingEdits::Edit& edit,
+                             const std::optional<TableDescriptor>& now) {
+  if (now == edit.before || now == edit.after) return absl::OkStatus();
+  // The marks of other operations matter only if this one would overwrite them.
+  if (edit.before == edit.after && now && edit.after && now->layout == edit.after->layout)
+    return absl::OkStatus();
+  return absl::AbortedError(
+      absl::StrCat("another writer has changed the table ", Printable(prefix), " meanwhile"));
+}
+
+}  // namespace
 
 absl::Status PendingEdits::Update(const std::string& prefix, const DescriptorChange& change) {
   if (!descriptors_.contains(prefix)) {
-    auto stored = Read(prefix);
+    auto stored = ReadDescriptor(client_, prefix);
     if (!stored.ok()) return stored.status();
     descriptors_[prefix] = {*stored, *stored};
   }
@@ -44,19 +51,56 @@ std::vector<KeyRange> PendingEdits::Kept(const KeyRange& range) const {
   return kept;
 }
 
-absl::Status PendingEdits::Verify() const {
-  for (const auto& [prefix, edit] : descriptors_) {
-    auto read = Read(prefix);
-    if (!read.ok()) return read.status();
-    const std::optional<TableDescriptor>& now = *read;
-    if (now == edit.before || now == edit.after) continue;
-    // The marks of other operations matter only if this one would overwrite them.
-    if (edit.before == edit.after && now && edit.after && now->layout == edit.after->layout)
-      continue;
-    return absl::AbortedError(
-        absl::StrCat("another writer has changed the table ", Printable(prefix), " meanwhile"));
+absl::Status PendingEdits::DeriveTypes(const std::string& prefix, TypesRule rule) {
+  rules_[prefix] = std::move(rule);
+  return Update(prefix, [](auto now) { return now; });
+}
+
+absl::StatusOr<PendingEdits::Edit> PendingEdits::Resolve(const std::string& prefix) const {
+  const Edit& intended = intended_.at(prefix);
+  auto now = ReadDescriptor(client_, prefix);
+  if (!now.ok()) return now.status();
+  absl::Status compatible = CheckNoConflict(prefix, intended, WithoutTypes(*now));
+  if (!compatible.ok()) return compatible;
+  Edit edit{*now, intended.before == intended.after ? *now : intended.after};
+  if (!edit.after) return edit;
+  auto types = rules_.at(prefix)(*now);
+  if (!types.ok()) return types.status();
+  edit.after->types = *std::move(types);
+  return edit;
+}
+
+absl::Status PendingEdits::ResolveTypes() {
+  has_stale_types_ = false;
+  for (const auto& [prefix, rule] : rules_) {
+    Edit& edit = descriptors_.at(prefix);
+    intended_.insert({prefix, {WithoutTypes(edit.before), WithoutTypes(edit.after)}});
+    auto resolved = Resolve(prefix);
+    if (!resolved.ok()) return resolved.status();
+    edit = *std::move(resolved);
   }
-  return VerifyEmpty();
+  return absl::OkStatus();
+}
+
+absl::Status PendingEdits::Verify() {
+  std::optional<std::string> stale;
+  for (const auto& [prefix, edit] : descriptors_) {
+    if (intended_.contains(prefix)) {
+      auto needed = Resolve(prefix);
+      if (!needed.ok()) return needed.status();
+      // What the commit leaves behind: the edit's descriptor if it writes one, or the stored one.
+      if (needed->after != (edit.before == edit.after ? needed->before : edit.after))
+        stale = prefix;
+      continue;
+    }
+    auto now = ReadDescriptor(client_, prefix);
+    absl::Status status = now.ok() ? CheckNoConflict(prefix, edit, *now) : now.status();
+    if (!status.ok()) return status;
+  }
+  if (absl::Status empty = VerifyEmpty(); !empty.ok() || !stale) return empty;
+  has_stale_types_ = true;
+  return absl::AbortedError(
+      absl::StrCat("other writers keep changing the column types of ", Printable(*stale)));
 }
 
 absl::Status PendingEdits::VerifyEmpty() const {

@@ -5,15 +5,11 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "client/tools/types/declarations.h"
 #include "proto/util/bytes.h"
 
 namespace kvd::tables {
 namespace {
-
-// The delimiter does not count: rows are stored with that of their table.
-bool HasSameColumns(const TableLayout& a, const TableLayout& b) {
-  return a.format == b.format && a.columns == b.columns;
-}
 
 absl::Status OtherLayoutError(const TableLayout& layout, const std::string& prefix,
                               const TableLayout& present) {
@@ -93,22 +89,55 @@ absl::Status TableImport::BeginTable(const TableLayout& layout,
   if (joins ? !HasSameColumns(layout, present) : *keeps_rows && layout.format == "csv")
     return OtherLayoutError(layout, prefix_, present);
   TableLayout chosen = joins ? present : layout;
-  if (!joins || replaced || (table->first == prefix_ && !table->second.pending.empty())) {
-    absl::Status status = Update(prefix_, [&](std::optional<TableDescriptor> now) {
-      if (!now || !*keeps_rows) now.emplace();
-      now->layout = chosen;
-      marked_before_ = !now->pending.insert(operation_).second;
-      return now;
-    });
-    if (!status.ok()) return status;
-    marked_ = true;
-  } else if (edits_ != nullptr) {
+  bool marks = !joins || replaced || (table->first == prefix_ && !table->second.pending.empty());
+  auto types = PlanTypes(marks ? prefix_ : table->first, chosen, *keeps_rows, replaced.has_value());
+  absl::Status status = types.status();
+  if (status.ok() && marks) {
+    status = Mark(chosen, *types, *keeps_rows);
+  } else if (status.ok() && edits_ != nullptr) {
     // The commit verifies that the table still has this layout.
-    absl::Status watched = edits_->Update(table->first, [](auto now) { return now; });
-    if (!watched.ok()) return watched;
+    status = edits_->Update(table->first, [](auto now) { return now; });
   }
+  if (!status.ok()) return status;
   layout_ = chosen;
-  return RemoveEmptyTables(replaced);
+  if (own_types_) status = own_types_->Begin();
+  return status.ok() ? RemoveEmptyTables(replaced) : status;
+}
+
+absl::StatusOr<std::vector<ColumnType>> TableImport::PlanTypes(const std::string& owner,
+                                                               const TableLayout& layout,
+                                                               bool keeps_rows, bool replaces) {
+  auto declarations = MatchColumns(layout, declarations_);
+  if (!declarations.ok()) return declarations.status();
+  declarations_ = *std::move(declarations);
+  if (layout.format == "text") return std::vector<ColumnType>();
+  TableTypes::Options options{owner, {layout, {}}, declarations_, keeps_rows};
+  // All JSON has the same layout, so a descriptor without rows may be that of unrelated data.
+  const auto* table = FindTable(catalog_, prefix_);
+  if (table != nullptr && HasSameColumns(layout, table->second.layout) &&
+      (keeps_rows || replaces || layout.format == "csv"))
+    options.table.types = table->second.types;
+  if (owner == prefix_) options.still_keeps_rows = [this] { return KeepsRows(std::nullopt); };
+  own_types_.emplace(client_, edits_, std::move(options));
+  // Later files may replace the remaining rows before the commit.
+  if (edits_ != nullptr && replaces) return std::vector<ColumnType>();
+  return own_types_->InitialTypes();
+}
+
+absl::Status TableImport::Mark(const TableLayout& layout, const std::vector<ColumnType>& types,
+                               bool keeps_rows) {
+  auto read = catalog_.find(prefix_);
+  absl::Status status = Update(prefix_, [&](std::optional<TableDescriptor> now) {
+    // Types that have changed since they were read cover the rows of a concurrent import.
+    bool newer = now && now->layout == layout &&
+                 (read == catalog_.end() || read->second.types != now->types);
+    if (!now || !keeps_rows) now = {layout, {}, newer ? now->types : types};
+    now->layout = layout;
+    marked_before_ = !now->pending.insert(operation_).second;
+    return now;
+  });
+  marked_ = status.ok();
+  return status;
 }
 
 // Rows of tables below the prefix don't count: they have descriptors of their own.
@@ -172,14 +201,44 @@ absl::Status TableImport::RemoveTable(const std::string& prefix) {
   return Update(prefix, [](const auto&) { return std::nullopt; });
 }
 
-absl::StatusOr<char> TableImport::DelimiterAt(const std::string& key) const {
-  if (catalog_.empty() || !IsBelow(catalog_.rbegin()->first)) return layout_.delimiter;
+const TableCatalog::value_type* TableImport::TableBelow(const std::string& key) const {
+  if (catalog_.empty() || !IsBelow(catalog_.rbegin()->first)) return nullptr;
   const auto* table = FindTable(catalog_, key);
-  if (table == nullptr || !IsBelow(table->first)) return layout_.delimiter;
+  return table != nullptr && IsBelow(table->first) ? table : nullptr;
+}
+
+absl::StatusOr<char> TableImport::DelimiterAt(const std::string& key) const {
+  const auto* table = TableBelow(key);
+  if (table == nullptr) return layout_.delimiter;
   if (HasSameColumns(layout_, table->second.layout)) return table->second.layout.delimiter;
   return absl::InvalidArgumentError(
       absl::StrCat("the key ", Printable(key), " is in the table ", Printable(table->first),
                    ", which holds ", Describe(table->second.layout), ", not ", Describe(layout_)));
+}
+
+absl::Status TableImport::AddRow(const std::string& key, const TypedRow& row, std::string* fault) {
+  if (!own_types_) return absl::OkStatus();
+  const auto* table = TableBelow(key);
+  if (table == nullptr) return own_types_->Add(row, fault);
+  auto types = types_below_.find(table->first);
+  if (types == types_below_.end()) {
+    TableTypes::Options options{table->first, table->second, declarations_};
+    types = types_below_.try_emplace(table->first, client_, edits_, std::move(options)).first;
+    if (absl::Status begun = types->second.Begin(); !begun.ok()) return begun;
+  }
+  return types->second.Add(row, fault);
+}
+
+std::vector<std::string> TableImport::TypeNotes() const {
+  if (!own_types_) return {};
+  std::vector<std::string> notes = own_types_->Notes();
+  if (!own_types_->types().empty())
+    notes.insert(notes.begin(), "types: " + DescribeTypes(own_types_->types()));
+  for (const auto& [prefix, types] : types_below_) {
+    for (const std::string& note : types.Notes())
+      notes.push_back(absl::StrCat(Printable(prefix), ": ", note));
+  }
+  return notes;
 }
 
 absl::Status TableImport::RemoveMark(const std::string& name) {
@@ -192,6 +251,9 @@ absl::Status TableImport::RemoveMark(const std::string& name) {
 }
 
 absl::Status TableImport::Finish(bool file_is_stored) {
+  absl::Status typed = own_types_ && layout_ ? own_types_->Finish() : absl::OkStatus();
+  for (auto& [prefix, types] : types_below_) typed.Update(types.Finish());
+  if (!typed.ok()) return typed;
   if (!marked_ || (marked_before_ && !file_is_stored)) return absl::OkStatus();
   auto unmark = [this](std::optional<TableDescriptor> now) {
     if (!now) now = {layout_, {}};

@@ -1,0 +1,166 @@
+// table: lists and describes tables, and sets the types of their columns.
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "client/kvctl/text/format.h"
+#include "client/kvctl/transfer/transfer_commands.h"
+#include "client/kvctl/transfer/transfer_progress.h"
+#include "client/tools/tables/type_scan.h"
+#include "client/tools/types/declarations.h"
+#include "client/tools/types/table_names.h"
+#include "proto/util/bytes.h"
+
+namespace kvd::kvctl {
+namespace {
+
+struct TableArgs {
+  std::string name;
+  std::vector<std::string> types;
+  tables::TypeScanOptions scan;
+};
+
+// The columns that SQL sees.
+std::vector<ColumnType> VisibleColumns(const TableDescriptor& table) {
+  if (!table.types.empty()) return table.types;
+  if (table.layout.format == "json") return {{"value", "jsonb"}};
+  std::vector<ColumnType> columns;
+  if (table.layout.format != "csv" && table.layout.format != "text") return columns;
+  columns.reserve(table.layout.columns.size());
+  for (const std::string& name : table.layout.columns) columns.push_back({name, "text"});
+  return columns;
+}
+
+const char* OriginOfType(const TableDescriptor& table, const ColumnType& column) {
+  if (table.types.empty()) return "default";
+  if (column.declared) return "declared";
+  return column.empty ? "empty" : "inferred";
+}
+
+std::string TableJson(const std::string& prefix, const TableDescriptor& table) {
+  std::vector<std::string> columns, pending;
+  for (const ColumnType& column : VisibleColumns(table)) {
+    columns.push_back(absl::StrCat("{\"name\": ", JsonText(column.name),
+                                   ", \"type\": ", JsonText(column.type), ", \"origin\": \"",
+                                   OriginOfType(table, column), "\"}"));
+  }
+  pending.reserve(table.pending.size());
+  for (const std::string& operation : table.pending) pending.push_back(JsonText(operation));
+  bool csv = table.layout.format == "csv";
+  return absl::StrCat(
+      "{\"name\": ", JsonText(tables::SqlNameOfPrefix(prefix)), ", ", JsonBytes("prefix", prefix),
+      ", \"format\": ", JsonText(table.layout.format),
+      csv ? ", \"delimiter\": " + JsonText(std::string(1, table.layout.delimiter)) : "",
+      ", \"incomplete\": [", absl::StrJoin(pending, ", "), "], \"columns\": [",
+      absl::StrJoin(columns, ", "), "]}");
+}
+
+void PrintTable(const Context& context, const std::string& prefix, const TableDescriptor& table) {
+  if (context.json()) {
+    std::cout << TableJson(prefix, table) << "\n";
+    return;
+  }
+  std::vector<std::pair<std::string, std::string>> fields = {
+      {"name", Escape(tables::SqlNameOfPrefix(prefix))},
+      {"prefix", Escape(prefix)},
+      {"format", Escape(table.layout.format)}};
+  for (const std::string& operation : table.pending)
+    fields.emplace_back("incomplete", Escape(operation));
+  std::vector<std::vector<std::string>> rows = {{"COLUMN", "TYPE", "ORIGIN"}};
+  for (const ColumnType& column : VisibleColumns(table))
+    rows.push_back({Escape(column.name), Escape(column.type), OriginOfType(table, column)});
+  std::cout << Record(fields) << "\n" << Table(rows);
+}
+
+void ListTables(Context& context, const std::string& argument) {
+  std::string start = OrFail(context.Bytes(argument));
+  Client* client = OrFail(context.client());
+  // ReadCatalog omits the descriptors that the user may not read, which would look like no tables.
+  absl::Status readable = tables::HasKeys(client, DescriptorKeys(PrefixRange(start))).status();
+  if (absl::IsPermissionDenied(readable)) {
+    throw Failure{absl::PermissionDeniedError(absl::StrCat(
+        readable.message(), "; kvctl table list PREFIX lists the tables under a readable prefix"))};
+  }
+  std::vector<std::vector<std::string>> rows = {{"NAME", "PREFIX", "FORMAT", "COLUMNS", "STATE"}};
+  std::vector<std::string> objects;
+  for (const auto& [prefix, table] : OrFail(tables::ReadCatalog(client, PrefixRange(start)))) {
+    if (!prefix.starts_with(start)) continue;
+    objects.push_back(TableJson(prefix, table));
+    const char* typed = table.types.empty() ? "untyped" : "typed";
+    rows.push_back({Escape(tables::SqlNameOfPrefix(prefix)), Escape(prefix),
+                    Escape(table.layout.format), absl::StrCat(VisibleColumns(table).size()),
+                    table.pending.empty() ? typed : "incomplete"});
+  }
+  std::cout << (context.json() ? "{\"tables\": [" + absl::StrJoin(objects, ", ") + "]}\n"
+                               : Table(rows));
+}
+
+// The meaning in SQL has priority, unless only another reading has a descriptor.
+std::string PrefixOfTable(Context& context, const std::string& name) {
+  if (context.hex) return OrFail(context.Bytes(name));
+  std::string in_sql = tables::PrefixOfSqlName(name).value_or(name);
+  for (const std::string& prefix : {in_sql, name, name + "/"}) {
+    auto table = tables::ReadDescriptor(OrFail(context.client()), prefix);
+    if (!absl::IsPermissionDenied(table.status()) && OrFail(std::move(table))) return prefix;
+  }
+  return in_sql;
+}
+
+void ShowTable(Context& context, const std::string& name) {
+  std::string prefix = PrefixOfTable(context, name);
+  Client* client = OrFail(context.client());
+  OrFail(tables::ReadDescriptor(client, prefix).status());
+  TableCatalog catalog = OrFail(tables::ReadCatalog(client, PrefixRange(prefix)));
+  const auto* table = FindTable(catalog, prefix);
+  if (table == nullptr) {
+    throw Failure{absl::NotFoundError(absl::StrCat("the prefix ", Printable(prefix),
+                                                   " is not a table; see kvctl table list")),
+                  kNothing};
+  }
+  OrFail(CheckValid({{}, true, table->first, table->second}));
+  PrintTable(context, table->first, table->second);
+}
+
+void ChangeTypes(Context& context, const TableArgs& args) {
+  tables::TypeScanOptions options = args.scan;
+  options.declarations = OrFail(tables::ParseDeclarations(args.types));
+  options.infers = args.types.empty();
+  options.prefix = PrefixOfTable(context, args.name);
+  TransferProgress progress("scanned", 0);
+  options.progress = [&progress](uint64_t rows, uint64_t bytes) {
+    if (rows % 256 == 0) progress.Show(rows, bytes);
+  };
+  auto scanned = tables::ScanTypes(OrFail(context.client()), options);
+  progress.Clear();
+  tables::TypeScanResult result = OrFail(std::move(scanned));
+  for (const std::string& note : result.notes) std::cerr << note << "\n";
+  PrintTable(context, options.prefix, result.table);
+}
+
+}  // namespace
+
+void AddTableCommands(CLI::App& app, Context& context) {
+  auto args = std::make_shared<TableArgs>();
+  CLI::App* group = app.add_subcommand("table", "List tables, and show or set their column types");
+  group->require_subcommand(1);
+  auto add = [&](const char* name, const char* help) {
+    CLI::App* command = group->add_subcommand(name, help);
+    command->add_option("name", args->name, "The table's name in SQL, or its prefix")->required();
+    return command;
+  };
+  CLI::App* list = group->add_subcommand("list", "List the tables");
+  list->add_option("prefix", args->name, "Only tables whose prefix starts with this");
+  list->callback([&context, args] { ListTables(context, args->name); });
+  add("show", "Show a table's format, columns and types")->callback([&context, args] {
+    ShowTable(context, args->name);
+  });
+  CLI::App* set = add("set-type", "Declare the types of columns, after checking all rows");
+  set->add_option("types", args->types, "Such as price=numeric or zip=text")
+      ->required()
+      ->type_name("COLUMN=TYPE");
+  set->add_flag("--force", args->scan.forces, "Declare the types even if some rows do not fit");
+  set->callback([&context, args] { ChangeTypes(context, *args); });
+  CLI::App* infer = add("infer", "Infer the types of a table's columns from all its rows");
+  infer->add_flag("--reset", args->scan.resets, "Also replace the declared types");
+  infer->callback([&context, args] { ChangeTypes(context, *args); });
+}
+
+}  // namespace kvd::kvctl
