@@ -1,5 +1,5 @@
-// Compiles an SQL statement to the stages of a job. Pure and thread-safe; the time is bounded by the
-// limits of a query. All errors are INVALID_ARGUMENT, with the position in the text.
+// Compiles an SQL statement to the stages of a job. Pure and thread-safe; the time is bounded by
+// the limits of a query. All errors are INVALID_ARGUMENT, with the position in the text.
 #pragma once
 
 #include <cstdint>

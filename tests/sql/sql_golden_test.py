@@ -54,6 +54,24 @@ class Golden(unittest.TestCase):
     def test_extensions(self):
         self.check("extensions.txt")
 
+    def test_irregular_tables(self):
+        for prefix, columns, types, rows in [
+                ("untyped/", ["n"], [], ["9", "10"]), ("slashless", ["n"], ["bigint"], ["1"]),
+                ("wide/", ["n"], ["bigint"], ["1,200"]),
+                ("years/1/", ["N", "m"], ["bigint", "bigint"], ["9,9"]),
+                ("years/2/", ["m", "n"], ["text", "numeric"], ["n/a,0.5"])]:
+            self.kvd.call(table=prefix, columns=columns, types=types, rows=rows)
+        for sql, expected in {
+            "SELECT max(n) FROM untyped": "has no known type to order it by",
+            "SELECT * FROM untyped ORDER BY 1": "has no known type to order it by",
+            "SELECT max(n::int), max(n::text) FROM untyped": "10 | 9",
+            "SELECT count(*) FROM years WHERE '5' < m": "has no known type to order it by",
+            "SELECT sum(n) FROM years": "9.5",
+            "SELECT * FROM slashless": "table_at('slashless') reads the table around it",
+            "SELECT n FROM wide": "the row has 2 fields, but the table has 1 columns",
+        }.items():
+            self.assertIn(expected, shown(self.kvd.query(sql)))
+
     def test_limits(self):
         doubled = "".join(f", w{n + 1} AS (SELECT a.x FROM w{n} a, w{n} b)" for n in range(40))
         joined = ", ".join(f"sales s{n}" for n in range(300))

@@ -113,14 +113,14 @@ Binder::From Binder::BindName(const Syntax& name) {
 Binder::From Binder::BindTable(const Syntax& at, const std::string& prefix, bool pairs) {
   if (++tables_ > 1 && options_.continuous)
     diagnostics_.Refuse(at, "a materialized view that reads several tables", "use CREATE TABLE AS");
-  absl::StatusOr<ScanSource> source = pairs ? PairsSource() : TableSource(prefix, parts_);
-  if (absl::IsNotFound(source.status()) && options_.allow_missing) source = PairsSource();
+  absl::StatusOr<ScanSource> source =
+      pairs ? PairsSource() : TableSource(prefix, parts_, options_.allow_missing);
   if (absl::IsNotFound(source.status())) {
     std::string schema = at["schemaname"] ? Quoted(at["schemaname"].text) + "." : "";
     diagnostics_.Fail(
         at, absl::StrCat("table ", schema, Quoted(at["relname"] ? at["relname"].text : prefix),
-                         " does not exist: no key begins with ", Printable(prefix),
-                         "; kvctl table list shows the tables"));
+                         " does not exist: no key begins with ", Printable(prefix), "; ",
+                         source.status().message()));
   } else if (!source.ok()) {
     diagnostics_.Fail(at, FromAbsl(source.status().message()));
   }
@@ -134,6 +134,7 @@ Binder::From Binder::BindTable(const Syntax& at, const std::string& prefix, bool
     bool hidden = from.scope.columns.size() >= visible;
     from.scope.columns.push_back(
         {"", column.name, catalog_.Reference(catalog_.Add(column.name, column.type)), hidden});
+    if (column.untyped) typing_.MarkUntyped(from.scope.columns.back().value->number, column.name);
   }
   from.relation = MakeRelation(TableScan{prefix, *std::move(source), first});
   return from;

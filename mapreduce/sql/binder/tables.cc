@@ -1,9 +1,11 @@
 #include "mapreduce/sql/binder/tables.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "proto/util/bytes.h"
 
@@ -52,7 +54,9 @@ std::vector<ScanColumn> ColumnsOf(const TableDescriptor& descriptor) {
   bool is_json = descriptor.layout.format == "json";
   if (is_json && descriptor.types.empty()) return {{"value", Type::kJson}};
   if (!is_json) {
-    for (const std::string& name : descriptor.layout.columns) columns.push_back({name});
+    bool untyped = descriptor.layout.format == "csv" && descriptor.types.empty();
+    for (const std::string& name : descriptor.layout.columns)
+      columns.push_back({.name = name, .untyped = untyped});
   }
   for (size_t i = 0; i < descriptor.types.size(); ++i) {
     const ColumnType& known = descriptor.types[i];
@@ -77,18 +81,37 @@ Type TypeForBoth(Type a, Type b) {
   return low == high || low == Type::kUnknown || numbers || times ? high : Type::kText;
 }
 
+// The column of earlier tables that a field continues; null if there is none. The headers of CSV
+// files may differ in case.
+ScanColumn* FindColumn(const std::string& name, const std::vector<ScanColumn>& own, bool any_case,
+                       std::span<ScanColumn> earlier) {
+  auto similar = [&name](const ScanColumn& other) {
+    return absl::EqualsIgnoreCase(other.name, name);
+  };
+  auto found = std::find_if(earlier.begin(), earlier.end(),
+                            [&name](const ScanColumn& other) { return other.name == name; });
+  if (found == earlier.end() && any_case && std::count_if(own.begin(), own.end(), similar) == 1)
+    found = std::find_if(earlier.begin(), earlier.end(), similar);
+  return found == earlier.end() ? nullptr : &*found;
+}
+
 void AddPart(const TablePart& part, ScanSource* source) {
   ScanPart& added = source->parts.emplace_back(
       ScanPart{part.range.start, FormatOf(part.descriptor), part.descriptor.layout.delimiter});
-  for (const ScanColumn& column : ColumnsOf(part.descriptor)) {
-    added.fields.push_back(column.name);
-    auto same = std::find_if(source->columns.begin(), source->columns.end(),
-                             [&](const ScanColumn& other) { return other.name == column.name; });
-    if (same == source->columns.end()) {
+  std::vector<ScanColumn> own = ColumnsOf(part.descriptor);
+  size_t earlier = source->columns.size();
+  for (const ScanColumn& column : own) {
+    ScanColumn* same = FindColumn(column.name, own, added.format == ScanPart::Format::kCsv,
+                                  std::span(source->columns).first(earlier));
+    added.fields.push_back(same != nullptr ? same->name : column.name);
+    if (same == nullptr) {
       source->columns.push_back(column);
-    } else {
-      same->type = TypeForBoth(same->type, column.type);
+      continue;
     }
+    Type type = TypeForBoth(same->type, column.type);
+    bool differ = same->type != column.type && std::min(same->type, column.type) != Type::kUnknown;
+    same->untyped |= column.untyped || (differ && type == Type::kText);
+    same->type = type;
   }
 }
 
@@ -149,7 +172,7 @@ ScanSource PairsSource() {
 }
 
 absl::StatusOr<ScanSource> TableSource(const std::string& prefix,
-                                       const std::vector<TablePart>& parts) {
+                                       const std::vector<TablePart>& parts, bool allow_missing) {
   std::vector<const TablePart*> read;
   const TablePart* first_table = nullptr;
   bool has_table_rows = false;
@@ -160,7 +183,12 @@ absl::StatusOr<ScanSource> TableSource(const std::string& prefix,
     has_table_rows |= is_table && part.has_rows;
     if (part.has_rows) read.push_back(&part);
   }
-  if (first_table == nullptr && read.empty()) return absl::NotFoundError("");
+  bool inherits = first_table != nullptr && first_table->prefix.size() < prefix.size();
+  if (read.empty() && !allow_missing && (first_table == nullptr || inherits)) {
+    return absl::NotFoundError(
+        inherits ? absl::StrCat("table_at('", first_table->prefix, "') reads the table around it")
+                 : "kvctl table list shows the tables");
+  }
   // A descriptor without rows counts only if it is the prefix's own, or there are no other keys.
   if (first_table == nullptr ||
       (!has_table_rows && !read.empty() && first_table->prefix.size() > prefix.size()))

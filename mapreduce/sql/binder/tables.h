@@ -36,8 +36,9 @@ std::set<std::string> FindPrefixes(const Syntax& statement, const jobs::Query& q
 // The columns key and value.
 ScanSource PairsSource();
 // The fields of the tables under the prefix, matched by name; PairsSource if there is no table.
-// NOT_FOUND if there are no keys either.
+// Unless `allow_missing`: NOT_FOUND, with a hint, if it has neither keys nor a descriptor of its
+// own.
 absl::StatusOr<ScanSource> TableSource(const std::string& prefix,
-                                       const std::vector<TablePart>& parts);
+                                       const std::vector<TablePart>& parts, bool allow_missing);
 
 }  // namespace kvd::sql

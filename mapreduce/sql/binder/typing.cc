@@ -136,6 +136,9 @@ ExpressionPtr Typing::Fold(const Syntax& at, ExpressionPtr expression) {
 }
 
 ExpressionPtr Typing::Cast(const Syntax& at, const ExpressionPtr& operand, Type type) {
+  bool untyped = operand->kind == Expression::Kind::kColumn && untyped_.contains(operand->number);
+  if (operand->type == type && untyped && at.kind == "TypeCast")
+    return MakeOperation(Expression::Kind::kCoalesce, {operand});
   if (operand->type == type) return operand;
   if (operand->type == Type::kUnknown) {
     if (operand->value.is_null()) return MakeConstant(type, {});
@@ -178,6 +181,12 @@ Expressions Typing::Unify(const Syntax& at, Expressions operands, std::string_vi
 }
 
 ExpressionPtr Typing::Sortable(const Syntax& at, const ExpressionPtr& operand) {
+  if (operand->kind == Expression::Kind::kColumn && untyped_.contains(operand->number)) {
+    return diagnostics_.Fail(
+        at, absl::StrCat("column \"", untyped_[operand->number],
+                         "\" has no known type to order it by: add a cast such as ::numeric or "
+                         "::text, or set its type with kvctl table infer or set-type"));
+  }
   if (operand->type != Type::kJson) return Resolve(at, operand);
   return diagnostics_.Refuse(at, "ordering by jsonb", "extract a field with ->> and cast it");
 }
@@ -217,7 +226,9 @@ ExpressionPtr Typing::Compare(const Syntax& at, uint32_t outcomes, ExpressionPtr
                          " does not exist", CastHint(sides)));
   }
   sides = Unify(at, std::move(sides), "");
-  if (outcomes != kEqual && outcomes != (kLess | kGreater)) Sortable(at, sides[0]);
+  for (const ExpressionPtr& side : sides) {
+    if (outcomes != kEqual && outcomes != (kLess | kGreater)) Sortable(at, side);
+  }
   return Fold(at, MakeCompare(outcomes, sides[0], sides[1]));
 }
 

@@ -2,6 +2,8 @@
 // constants. `at` is the position of an error.
 #pragma once
 
+#include <map>
+#include <string>
 #include <string_view>
 
 #include "mapreduce/sql/binder/diagnostics.h"
@@ -30,6 +32,8 @@ class Typing {
   Expressions Unify(const Syntax& at, Expressions operands, std::string_view use);
   // Fails unless the operand's values have an order.
   ExpressionPtr Sortable(const Syntax& at, const ExpressionPtr& operand);
+  // The column may hold numbers or dates, so it is ordered as text only after an explicit cast.
+  void MarkUntyped(uint32_t column, const std::string& name) { untyped_[column] = name; }
 
   // A function or an operator.
   ExpressionPtr Call(const Syntax& at, std::string_view name, Expressions arguments);
@@ -42,6 +46,7 @@ class Typing {
 
   Diagnostics& diagnostics_;
   Context context_;
+  std::map<uint32_t, std::string> untyped_;  // names by column
 };
 
 // The outcomes of a comparison operator; 0 for any other name.

@@ -26,6 +26,8 @@ struct ScanColumn {
   std::string name;
   Type type = Type::kText;
   Origin origin = Origin::kField;
+  // For the binder: it is text only because its tables have no type, or different types, for it.
+  bool untyped = false;
 };
 
 // The layout of the records from `start` to the next part. A field that it lacks is NULL.
