@@ -80,6 +80,17 @@ class KvctlSql(unittest.TestCase):
         self.assertEqual(self.values("SELECT * FROM v"), [[3]])
         self.ctl("job", "cancel", re.search(r"kvctl job cancel (\d+)", output)[1])
 
+    def test_the_shell_refuses_an_option_after_the_statement(self):
+        self.assertIn("--timestamp would be an SQL comment",
+                      self.ctl("shell", text="select 1 --timestamp 1h\n", code=2))
+        self.assertIn("--format", self.ctl("shell", text="select '--format' -- a comment\n"))
+
+    def test_a_null_row_of_one_column_is_exported(self):
+        self.ctl("sql", "CREATE TABLE blank AS SELECT NULL::text AS c")
+        self.assertIn("null", self.ctl("-o", "json", "scan", "blank/", "--table"))
+        self.assertIn("would become a part of table",
+                      self.ctl("sql", "CREATE TABLE blank.part AS SELECT 1", code=1))
+
     def test_the_shell_keeps_quotes(self):
         output = self.ctl("-o", "json", "shell", text="""\
 select price AS "P" FROM items WHERE name = '=A1';
