@@ -169,7 +169,7 @@ class Stores(Cluster):
         self.ctl("import", file, "--prefix", f"{table.name}/", "--replace",
                  *([] if infer else types))
         if table.format == "csv" and any("" in row for row in table.rows):
-            # An import stores "" without its quotes, which is NULL.
+            # An import reads "" as NULL, so rows with the empty text are written as keys.
             keys = self.json("scan", f"{table.name}/", "--keys-only")
             self.ctl("import", "-", text="".join(
                 json.dumps({"key": row["key"], "value": value}) + "\n"

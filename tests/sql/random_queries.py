@@ -61,7 +61,8 @@ class Generator:
     def dependent_value(self, scope):
         """Not a constant, which GROUP BY and ORDER BY would read as a position or refuse."""
         one = self.value(scope)
-        return one if any(leaf.text in one.text for leaf in scope) else self.chance.choice(scope)
+        depends = one.text.startswith("(") and any(leaf.text in one.text for leaf in scope)
+        return one if depends else self.chance.choice(scope)
 
     def equality(self, left, right):
         for _ in range(20):
