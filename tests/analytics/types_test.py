@@ -161,7 +161,7 @@ class Types(unittest.TestCase):
         self.assertIn('1 of 3 rows do not fit, first key "set/a/0000000004"',
                       self.ctl("table", "set-type", "set", "v=bigint", code=5))
         self.ctl("table", "set-type", "set", "v=bigint", "--force")
-        self.ctl("table", "set-type", "set", "id=text")
+        self.ctl("table", "set-type", "set", "v=bigint", "id=text", "--force")
         self.ctl("put", "set/a/0000000004", "3,0.5")
         self.ctl("table", "infer", "set")
         self.assertEqual(self.columns("set"), {"id": "text declared", "v": "bigint declared"})

@@ -199,11 +199,12 @@ class CommandLine {
     return std::string(kPrefix) + value;
   }
 
-  // The first positional argument that has no value yet, or takes any number of files.
+  // The first positional argument that has no value yet, or takes any number of values.
   CLI::Option* Free() const {
     for (CLI::Option* option :
          at_->get_options([](CLI::Option* each) { return each->get_positional(); })) {
-      if (option->count() < WantedBy(*option) || option->get_type_name() == "FILES") return option;
+      bool repeats = option->get_type_name() == "FILES" || option->get_type_name() == "COLUMN=TYPE";
+      if (option->count() < WantedBy(*option) || repeats) return option;
     }
     return nullptr;
   }
