@@ -7,6 +7,18 @@
 #include "proto/util/check.h"
 
 namespace kvd::jobs {
+namespace {
+
+// A client may still be reading a query's files. A failed continuous job is the only record that
+// its output is stale.
+bool OutlastsHistory(const Entry& entry, Timestamp now) {
+  constexpr uint64_t kResultFilesMs = 3'600'000;
+  if (entry.job.state == JobState::kFailed) return entry.job.standing.runs > 0;
+  return entry.job.state == JobState::kDone && entry.spec->query && entry.spec->output.IsFiles() &&
+         MillisOf(now) <= MillisOf(entry.job.ended) + kResultFilesMs;
+}
+
+}  // namespace
 
 const Entry* State::Find(JobId id) const {
   auto it = jobs_.find(id);
@@ -54,13 +66,24 @@ std::vector<JobId> State::Forgettable(Timestamp now) const {
   for (const auto& [id, entry] : jobs_) {
     if (entry.job.clean) ended.push_back(id);
   }
+  // Queries can fill the history within seconds. Replicas of earlier versions forget jobs in the
+  // order of their IDs, but exist only in a cluster that has no query.
+  bool has_queries = std::any_of(jobs_.begin(), jobs_.end(),
+                                 [](const auto& item) { return bool{item.second.spec->query}; });
+  if (has_queries) {
+    std::stable_sort(ended.begin(), ended.end(), [this](JobId a, JobId b) {
+      return jobs_.at(a).job.ended < jobs_.at(b).job.ended;
+    });
+  }
   uint64_t kept = settings_[Setting::kHistoryJobs];
   size_t too_many = ended.size() > kept ? ended.size() - kept : 0;
   uint64_t age_max = settings_[Setting::kHistorySeconds] * 1'000;
   std::vector<JobId> out;
   for (size_t i = 0; i < ended.size(); ++i) {
-    bool old = MillisOf(jobs_.at(ended[i]).job.ended) + age_max < MillisOf(now);
-    if (i < too_many || old) out.push_back(ended[i]);
+    const Entry& entry = jobs_.at(ended[i]);
+    bool old = MillisOf(entry.job.ended) + age_max < MillisOf(now);
+    if ((i < too_many && !(has_queries && OutlastsHistory(entry, now))) || old)
+      out.push_back(ended[i]);
   }
   return out;
 }

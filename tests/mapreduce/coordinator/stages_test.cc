@@ -96,6 +96,28 @@ TEST_F(StagesTest, AGraphMustBeATreeThatScansOnlyTheInputs) {
   EXPECT_THAT(std::string(ValidateGraph(JoinGraph(), spec).message()), HasSubstr("continuous"));
 }
 
+TEST_F(StagesTest, LaterQueriesDoNotDisplaceTheResultOfALongOne) {
+  auto run_short_query = [this](uint64_t id) {
+    for (const Command& command :
+         {Command{.kind = CommandKind::kSubmit, .spec = QuerySpec(), .nonce = id},
+          Command{.kind = CommandKind::kEnd, .job = JobId(id), .state = JobState::kCancelled},
+          Command{.kind = CommandKind::kSwept, .job = JobId(id)}})
+      ASSERT_TRUE(jobs_.Apply(command).ok());
+  };
+  Apply({.kind = CommandKind::kSet, .text = "job-history", .value = 1});
+  run_short_query(2);
+  Plan();
+  for (const TaskRange& stage : {kSmallScan, kSmallTotal, kLargeScan, kLastStage}) Complete(stage);
+  Apply({.kind = CommandKind::kDecide});
+  Apply({.kind = CommandKind::kEnd, .state = JobState::kDone});
+  Apply({.kind = CommandKind::kSwept});
+  EXPECT_EQ(jobs_.state().Find(JobId(2)), nullptr);
+  run_short_query(3);
+  EXPECT_NE(jobs_.state().Find(JobId(1)), nullptr);
+  constexpr uint64_t kTwoHours = uint64_t{7'200'000} << kTimestampCounterBits;
+  EXPECT_THAT(jobs_.state().Forgettable(jobs_.now() + kTwoHours), testing::ElementsAre(JobId(1)));
+}
+
 TEST_F(StagesTest, AQueryHasNoFunctionsAndMayHaveNoInputs) {
   JobSpec spec = QuerySpec();
   spec.inputs.clear();
