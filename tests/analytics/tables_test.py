@@ -171,7 +171,8 @@ class Tables(unittest.TestCase):
         self.assertEqual(self.total("re/"), "4")
         self.ctl("restore", backup, "--prefix", "re/", "--replace")
         self.assertEqual(self.total("re/"), "1")
-        self.assertEqual(self.ctl("scan", ".kvd/tables/re/", "--keys-only"), ".kvd/tables/re/\n")
+        self.assertEqual(self.ctl("scan", ".kvd/tables/re/", "--keys-only").split(),
+                         [".kvd/tables/re/", r".kvd/tables/re/\x00types"])
         # A part of a table restores the table's descriptor if no other rows have it.
         self.ctl("delete", "--prefix", "re/")
         self.load("re/", PRICE_QTY)
