@@ -36,7 +36,7 @@ foreach(TARGET ${OPTIMISED})
 endforeach()
 # The inner loops of jobs.
 foreach(LIBRARY ${PRODUCT_LIBRARIES})
-  if(LIBRARY MATCHES "^kvd_mapreduce_(dataflow|functions)" AND NOT LIBRARY IN_LIST COLD_LIBRARIES)
+  if(LIBRARY MATCHES "^kvd_mapreduce_(dataflow|functions|sql_executor|sql_expression)" AND NOT LIBRARY IN_LIST COLD_LIBRARIES)
     target_compile_options(${LIBRARY} PRIVATE $<$<CONFIG:Release>:-O3>)
   endif()
 endforeach()

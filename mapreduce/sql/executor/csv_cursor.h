@@ -18,7 +18,7 @@ class CsvCursor {
   bool malformed() const { return malformed_; }
   bool quoted() const { return quoted_; }
 
-  std::string_view TakeField(Arena& arena) {
+  [[gnu::always_inline]] std::string_view TakeField(Arena& arena) {
     quoted_ = at_ != end_ && *at_ == '"';
     const char* begin = at_;
     std::string_view field;
@@ -92,7 +92,7 @@ class CsvCursor {
   }
 
  private:
-  std::string_view TakeQuoted(Arena& arena) {
+  [[gnu::noinline]] std::string_view TakeQuoted(Arena& arena) {
     const char* begin = ++at_;
     size_t doubled = 0;
     for (; (at_ = std::find(at_, end_, '"')) != end_; at_ += 2, ++doubled) {

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 #include <bit>
-#include <cstring>
 #include <utility>
 
 #include "mapreduce/dataflow/files/hash.h"
+#include "mapreduce/dataflow/files/short_bytes.h"
 #include "mapreduce/dataflow/fold.h"
 
 namespace kvd::sql {
@@ -68,13 +68,17 @@ Value* GroupTable::FindOne(const Key& key, uint32_t hash, size_t states) {
   size_t mask = slot_count_ - 1, at = hash & mask;
   for (; slots()[at] != 0; at = (at + 1) & mask) {
     uint32_t offset = static_cast<uint32_t>(slots()[at]) - 1;
-    if (slots()[at] >> 32 == hash && KeyAt(offset) == key.bytes) return StatesAt(offset);
+    if (slots()[at] >> 32 != hash) continue;
+    std::string_view known = KeyAt(offset);
+    if (known.size() == key.bytes.size() &&
+        mapreduce::EqualShort(known.data(), key.bytes.data(), known.size()))
+      return StatesAt(offset);
   }
   auto offset = static_cast<uint32_t>(used_ / kWord);
   slots()[at] = uint64_t{hash} << 32 | (offset + 1);
   Entry* entry = EntryAt(offset);
   *entry = {key.bytes.size(), key.group_bytes, states};
-  key.bytes.copy(reinterpret_cast<char*>(entry + 1), key.bytes.size());
+  mapreduce::CopyShort(reinterpret_cast<char*>(entry + 1), key.bytes.data(), key.bytes.size());
   used_ += BytesFor({&key, 1}, states);
   ++count_;
   return std::uninitialized_fill_n(StatesAt(offset), states, Value()) - states;
@@ -82,16 +86,18 @@ Value* GroupTable::FindOne(const Key& key, uint32_t hash, size_t states) {
 
 // A large table misses the cache twice for each key, so slots and entries are fetched ahead.
 void GroupTable::Find(std::span<const Key> keys, size_t states, Value** out) {
-  constexpr size_t kAhead = 12;
+  constexpr size_t kAhead = 16;
   size_t mask = slot_count_ - 1;
-  hashes_.resize(keys.size());
-  for (size_t i = 0; i < keys.size(); ++i) {
+  // The padding prefetches slot 0.
+  hashes_.assign(keys.size() + 2 * kAhead, 0);
+  for (size_t i = 0; i < keys.size(); ++i)
     hashes_[i] = static_cast<uint32_t>(mapreduce::Hash64(keys[i].bytes, mapreduce::kPartitionSeed));
-    __builtin_prefetch(&slots()[hashes_[i] & mask]);
-  }
   for (size_t i = 0; i < keys.size(); ++i) {
-    uint64_t ahead = i + kAhead < keys.size() ? slots()[hashes_[i + kAhead] & mask] : 0;
-    if (ahead != 0) mapreduce::PrefetchPair(EntryAt(static_cast<uint32_t>(ahead) - 1));
+    __builtin_prefetch(&slots()[hashes_[i + 2 * kAhead] & mask]);
+    uint32_t hash = hashes_[i + kAhead];
+    uint64_t first = slots()[hash & mask], second = slots()[(hash + 1) & mask];
+    auto offset = static_cast<uint32_t>(first >> 32 == hash ? first : second);
+    mapreduce::PrefetchPair(EntryAt(offset - static_cast<uint32_t>(offset != 0)));
     out[i] = FindOne(keys[i], hashes_[i], states);
   }
 }

@@ -52,6 +52,20 @@ void AppendIntegerKey(int64_t number, std::string* out) {
 }
 
 void AppendBytesKey(std::string_view bytes, std::string* out) {
+  // Most keys are short and have no zero byte: they need one append.
+  constexpr size_t kShortBytes = 29;
+  if (bytes.size() <= kShortBytes) {
+    char key[kShortBytes + 3];
+    size_t size = 0;
+    key[size++] = static_cast<char>(kKeyMiddle);
+    for (; size <= bytes.size() && bytes[size - 1] != '\0'; ++size) key[size] = bytes[size - 1];
+    if (size > bytes.size()) {
+      key[size++] = '\0';
+      key[size++] = '\1';
+      out->append(key, size);
+      return;
+    }
+  }
   out->push_back(static_cast<char>(kKeyMiddle));
   for (size_t zero = bytes.find('\0'); zero != std::string_view::npos; zero = bytes.find('\0')) {
     out->append(bytes.substr(0, zero + 1)).push_back('\xff');
