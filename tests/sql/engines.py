@@ -30,9 +30,11 @@ class Table:
     def records(self):
         if self.format == "csv":
             return self.csv()
+        # The first record has all fields, which determines the order of the columns.
         return ["{" + ",".join(f'"{name}":{json_field(value, self.types[name])}'
-                               for name, value in zip(self.types, row) if value is not None) + "}"
-                for row in self.rows]
+                               for name, value in zip(self.types, row)
+                               if value is not None or number == 0) + "}"
+                for number, row in enumerate(self.rows)]
 
     def write(self, file):
         header = [",".join(self.types)] if self.format == "csv" else []
@@ -55,7 +57,8 @@ def csv_field(value):
 
 
 def json_field(value, type_name):
-    return value if type_name in ("boolean", "bigint", "numeric", "jsonb") else json.dumps(value)
+    unquoted = value is not None and type_name in ("boolean", "bigint", "numeric", "jsonb")
+    return value if unquoted else json.dumps(value)
 
 
 def parse_csv(text):
