@@ -54,11 +54,12 @@ class CurrentClientsTest(unittest.TestCase):
         stores = self.enterContext(Stores(3))
         spaces = [stores, Keyspace(stores, "named")]
 
-        def has_key(space):
-            return space.etcdctl("get", "k", "--consistency=s", n=3, code=None) == "k\nsaved\n"
+        def get(space):
+            return space.etcdctl("get", "k", "--consistency=s", n=3, code=None)
         for space in spaces:
-            space.etcdctl("put", "k", "saved")
-            until(lambda space=space: has_key(space))
+            # After a put through store 3, the leader would answer its reads while it lags.
+            space.etcdctl("put", "k", "saved", n=1)
+            until(lambda space=space: get(space) == "k\nsaved\n")
         stores.kill(1)
         stores.kill(2)
         for restart in False, True:
@@ -66,7 +67,7 @@ class CurrentClientsTest(unittest.TestCase):
                 stores.stop(3)
                 stores.start(3)
             for space in spaces:
-                self.assertTrue(has_key(space))
+                self.assertEqual(get(space), "k\nsaved\n", f"restart: {restart}")
                 space.etcdctl("snapshot", "save", stores.home / "snapshot", n=3)
                 self.assertIn(b"saved", (stores.home / "snapshot").read_bytes())
 
