@@ -93,7 +93,7 @@ def test_users_see_only_what_their_roles_allow(page):
     log_in(page, "app")
     page.press("app/")
     page.shows("permitted")
-    assert page.texts("aside a") == ["Keys", "Jobs", "Access"]
+    assert page.texts("aside a") == ["Keys", "SQL", "Jobs", "Access"]
     for name, params, text in (("keys", {"key": "secret/k"}, "app"), ("jobs", {"id": 1}, "job 1"),
                                ("keys", {"prefix": "secret/"}, "administrator"),
                                ("key-space", {}, "role admin")):
