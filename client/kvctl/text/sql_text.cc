@@ -26,11 +26,11 @@ std::string_view TakeCharacters(std::string_view* text, size_t count) {
 
 bool BeginsStatement(std::string_view line) {
   // `explain` in lower case is also a command of kvctl.
-  static const RE2 kStart(R"((?:(?i:select|with|create)|EXPLAIN|Explain)\b|)"
-                          R"((?i:explain(?:\s*\(|\s+(?:select|with|create|analyze|verbose)\b)))",
-                          RE2::Latin1);
+  static const RE2 start(R"((?:(?i:select|with|create)|EXPLAIN|Explain)\b|)"
+                         R"((?i:explain(?:\s*\(|\s+(?:select|with|create|analyze|verbose)\b)))",
+                         RE2::Latin1);
   re2::StringPiece text(line.data(), line.size());
-  return RE2::Consume(&text, kStart);
+  return RE2::Consume(&text, start);
 }
 
 }  // namespace
@@ -57,10 +57,10 @@ std::string EscapeControls(std::string_view text, bool backslashes) {
 
 std::string MarkPosition(std::string_view statement, std::string_view message) {
   constexpr size_t kContextMax = 60;  // characters on each side of the caret
-  static const RE2 kPosition(R"(\(line ([1-9]\d*), column ([1-9]\d*)\)$)", RE2::Latin1);
+  static const RE2 position(R"(\(line ([1-9]\d*), column ([1-9]\d*)\)$)", RE2::Latin1);
   size_t line = 0;
   size_t column = 0;
-  if (!RE2::PartialMatch(std::string(message), kPosition, &line, &column)) return "";
+  if (!RE2::PartialMatch(std::string(message), position, &line, &column)) return "";
   std::vector<std::string> lines = absl::StrSplit(ToAbsl(statement), '\n');
   if (line > lines.size()) return "";
   std::string& text = lines[line - 1];

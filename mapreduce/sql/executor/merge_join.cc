@@ -71,8 +71,9 @@ class MergeJoin final : public Consumer {
 
   absl::Status FinishSpill() {
     auto run = std::exchange(spill_, nullptr)->Finish();
-    if (run.ok()) spilled_ = *std::move(run);
-    return run.status();
+    if (!run.ok()) return run.status();
+    spilled_ = *std::move(run);
+    return absl::OkStatus();
   }
 
   absl::Status AddLeft(std::string_view row) {

@@ -32,8 +32,9 @@ class ShuffleWriter final : public OutputConsumer {
     mapreduce::MapOutputOptions options = task_.options.output;
     options.partitioner = &partitioner_;
     auto output = mapreduce::MapOutput::Create(std::move(options));
-    if (output.ok()) output_ = *std::move(output);
-    return output.status();
+    if (!output.ok()) return output.status();
+    output_ = *std::move(output);
+    return absl::OkStatus();
   }
 
   absl::Status Push(const Batch& batch) override {

@@ -24,8 +24,9 @@ struct JobsPort::Planning {
 
   absl::Status Bind() {
     auto result = jobs::BindQuery(spec, options);
-    if (result.ok()) bound = *std::move(result);
-    return result.status();
+    if (!result.ok()) return result.status();
+    bound = *std::move(result);
+    return absl::OkStatus();
   }
 
   absl::Status Compile() {
@@ -35,8 +36,9 @@ struct JobsPort::Planning {
       for (const jobs::Slice& slice : scan) sizes.back().bytes += slice.bytes;
     }
     auto result = bound->Compile(sizes, memory_bytes);
-    if (result.ok()) compiled = *std::move(result);
-    return result.status();
+    if (!result.ok()) return result.status();
+    compiled = *std::move(result);
+    return absl::OkStatus();
   }
 
   jobs::QueryPlan Plan() const {
