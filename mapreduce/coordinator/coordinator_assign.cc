@@ -163,7 +163,8 @@ std::optional<TaskId> Coordinator::NextBackup(JobId id, const Entry& entry, Stor
                  second->first.task != it->first.task;
     // A second attempt of a suspect could crash a second store at the same time.
     const Task& task = *entry.Find(it->first.task);
-    if (alone && !task.available && task.crashes.empty()) return it->first.task;
+    if (!alone || task.available || !task.crashes.empty()) continue;
+    if (MayRunHere(id, entry, it->first.task, store)) return it->first.task;
   }
   return std::nullopt;
 }

@@ -12,6 +12,9 @@ add_test(NAME standing_seeds COMMAND jobs_soak --seeds ${KVD_JOBS_SEEDS} --first
 kvd_label_test(standing_seeds jobs_soak "")
 add_test(NAME query_seeds COMMAND jobs_soak --seeds 100 --first 2000000000)
 kvd_label_test(query_seeds jobs_soak "")
+# A backup attempt is due while the crash of an earlier one is not yet in the log.
+add_test(NAME backup_after_crash_seed COMMAND jobs_soak --seeds 1 --first 2000002085)
+kvd_label_test(backup_after_crash_seed jobs_soak "")
 set_tests_properties(jobs_seeds standing_seeds query_seeds PROPERTIES TIMEOUT 240)
 kvd_label_test(jobs_seeds jobs_soak "")
 kvd_test(jobs_test SRCS coordinator_test.cc machine_test.cc stages_test.cc DEPS kvd_mapreduce_coordinator kvd_server_storage_memory kvd_server_storage_records)
