@@ -50,8 +50,8 @@ void JobsRole::TickSoon() {
   });
 }
 
-// Stores that have nothing to do for jobs do not ask by themselves: each stage is told at once, and
-// that there are jobs at all once a second.
+// Idle stores do not poll. The coordinator wakes them when a stage starts, and once a second while
+// any job is open.
 void JobsRole::WakeStores() {
   constexpr Duration kInterval = std::chrono::seconds(1);
   bool news = false;
