@@ -17,6 +17,8 @@ if(NOT KVD_SDK_ONLY)
   find_package(prometheus-cpp CONFIG REQUIRED)
   find_package(spdlog CONFIG REQUIRED)
   find_package(CLI11 CONFIG REQUIRED)
+  find_package(CURL 7.88 REQUIRED)
+  find_package(EXPAT REQUIRED)
   # Only headers are used. conda-forge's package of them has no CMake files, and CMake 3.30 deprecates FindBoost.
   find_path(KVD_BOOST_INCLUDE_DIR boost/beast.hpp REQUIRED)
   add_library(kvd_boost INTERFACE)

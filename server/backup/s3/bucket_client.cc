@@ -1,0 +1,111 @@
+#include "server/backup/s3/bucket_client.h"
+
+#include <algorithm>
+#include <optional>
+#include <random>
+#include <thread>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "server/backup/s3/retry_policy.h"
+#include "server/backup/s3/signature.h"
+
+namespace kvd::backup::s3 {
+namespace {
+
+// For responses other than objects. A page of 1,000 of the longest keys has about 4 MiB.
+constexpr size_t kDocumentBytesMax = 16 << 20;
+constexpr std::chrono::milliseconds kSleepStep{20};
+
+double RandomFraction() {
+  thread_local std::minstd_rand generator(std::random_device{}());
+  return std::uniform_real_distribution<double>()(generator);
+}
+
+Outcome OutcomeOf(const absl::Status& status) {
+  return Outcome::Of(status.code(), std::string(status.message()));
+}
+
+}  // namespace
+
+BucketClient::BucketClient(Endpoint endpoint, Profile profile, const std::string& ca_file,
+                           const std::atomic<bool>* stopping)
+    : endpoint_(std::move(endpoint)),
+      profile_(std::move(profile)),
+      stopping_(stopping),
+      http_(endpoint_.proxy, ca_file, stopping) {}
+
+Outcome BucketClient::Call(const Request& request, const Reader& read) {
+  const std::string payload_hash = Sha256Hex(request.body);
+  std::chrono::steady_clock::time_point first_failure;
+  for (int attempts = 1;; ++attempts) {
+    absl::StatusOr<Credentials> credentials = profile_.ReadCredentials();
+    if (!credentials.ok()) return OutcomeOf(credentials.status());
+    Outcome outcome = Attempt(request, payload_hash, *credentials, read);
+    if (outcome.ok()) return outcome;
+
+    auto now = std::chrono::steady_clock::now();
+    if (attempts == 1) first_failure = now;
+    auto elapsed = std::chrono::duration_cast<std::chrono::milliseconds>(now - first_failure);
+    std::optional<std::chrono::milliseconds> delay =
+        RetryDelay(outcome.status, attempts, elapsed, RandomFraction());
+    if (!delay) {
+      if (outcome.status == absl::StatusCode::kDeadlineExceeded)
+        outcome.status = absl::StatusCode::kUnavailable;
+      outcome.message = Describe(outcome, *credentials);
+      return outcome;
+    }
+    Sleep(*delay);
+  }
+}
+
+Outcome BucketClient::Attempt(const Request& request, const std::string& payload_hash,
+                              const Credentials& credentials, const Reader& read) {
+  absl::StatusOr<HttpResponse> response = http_.Send(Prepare(request, payload_hash, credentials));
+  if (!response.ok()) return OutcomeOf(response.status());
+  if (response->status / 100 == 2) return read ? read(*response) : Outcome{};
+  Outcome error = ReadError(*response);
+  if (error.code == "RequestTimeTooSkewed" && response->date) {
+    clock_offset_s_ = absl::ToInt64Seconds(*response->date - absl::Now());
+    error.status = absl::StatusCode::kUnavailable;
+  }
+  return error;
+}
+
+HttpRequest BucketClient::Prepare(const Request& request, const std::string& payload_hash,
+                                  const Credentials& credentials) const {
+  std::string path = endpoint_.PathOf(request.key);
+  std::string query = EncodeQuery(request.query);
+  HttpRequest http;
+  http.method = request.method;
+  http.url =
+      absl::StrCat(endpoint_.scheme, "://", endpoint_.host, path, query.empty() ? "" : "?", query);
+  http.body = request.body;
+  bool returns_object = request.method == "GET" && !request.key.empty();
+  http.response_bytes_max = returns_object ? SIZE_MAX : kDocumentBytesMax;
+
+  http.headers = request.headers;
+  http.headers["x-amz-content-sha256"] = payload_hash;
+  if (!credentials.session_token.empty())
+    http.headers["x-amz-security-token"] = credentials.session_token;
+  // libcurl's default is the type of a form, which a server may try to parse.
+  if (request.method == "PUT" || request.method == "POST")
+    http.headers.emplace("content-type", "application/octet-stream");
+
+  if (int64_t offset_s = clock_offset_s_; offset_s != 0) {
+    http.headers = SignAt(absl::Now() + absl::Seconds(offset_s), credentials, endpoint_,
+                          request.method, path, query, std::move(http.headers));
+  } else {
+    http.credentials = &credentials;
+    http.region = endpoint_.region;
+  }
+  return http;
+}
+
+void BucketClient::Sleep(std::chrono::milliseconds duration) const {
+  for (; duration.count() > 0 && !stopping_->load(); duration -= kSleepStep)
+    std::this_thread::sleep_for(std::min(duration, kSleepStep));
+}
+
+}  // namespace kvd::backup::s3

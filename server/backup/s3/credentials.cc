@@ -1,0 +1,155 @@
+#include "server/backup/s3/credentials.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdlib>
+#include <fstream>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "proto/util/bytes.h"
+#include "proto/util/files.h"
+#include "proto/util/utf8.h"
+
+namespace kvd::backup::s3 {
+namespace {
+
+// A comment begins with '#' or ';', at the start of the line or after white space.
+absl::string_view WithoutComment(absl::string_view line) {
+  for (size_t i = 0; i < line.size(); ++i) {
+    if ((line[i] == '#' || line[i] == ';') && (i == 0 || absl::ascii_isblank(line[i - 1])))
+      return line.substr(0, i);
+  }
+  return line;
+}
+
+absl::StatusOr<Credentials> Validated(Credentials credentials, const std::string& source) {
+  if (credentials.access_key.empty() || credentials.secret_key.empty()) {
+    return absl::FailedPreconditionError(absl::StrCat("incomplete S3 credentials in ", source,
+                                                      ": an access key ID needs a secret key"));
+  }
+  // These two become part of HTTP headers.
+  std::string sent = credentials.access_key + credentials.session_token;
+  if (!std::all_of(sent.begin(), sent.end(), absl::ascii_isgraph)) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("the S3 credentials in ", source, " contain an invalid character"));
+  }
+  return credentials;
+}
+
+}  // namespace
+
+std::string Lookup(const Settings& settings, const std::string& name) {
+  auto found = settings.find(name);
+  return found == settings.end() ? "" : std::string(absl::StripAsciiWhitespace(found->second));
+}
+
+Settings ReadEnvironment() {
+  Settings environment;
+  for (const char* name :
+       {"AWS_ACCESS_KEY_ID", "AWS_CA_BUNDLE", "AWS_CONFIG_FILE", "AWS_DEFAULT_REGION",
+        "AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3", "AWS_PROFILE", "AWS_REGION",
+        "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN", "AWS_SHARED_CREDENTIALS_FILE", "HOME"}) {
+    if (const char* value = std::getenv(name)) environment[name] = value;
+  }
+  return environment;
+}
+
+Settings ParseSection(std::string_view text, const std::string& section) {
+  Settings properties;
+  bool selected = false;
+  size_t parent_indent = std::string::npos;  // Of a property that has nested ones, as in "s3 =".
+  for (absl::string_view whole :
+       absl::StrSplit(absl::StripPrefix(ToAbsl(text), "\xEF\xBB\xBF"), absl::ByAnyChar("\r\n"))) {
+    absl::string_view line = absl::StripAsciiWhitespace(WithoutComment(whole));
+    size_t indent = whole.find_first_not_of(" \t");
+    if (absl::ConsumePrefix(&line, "[")) {
+      std::string name(line.substr(0, line.find(']')));
+      absl::RemoveExtraAsciiWhitespace(&name);
+      selected = name == section;
+      parent_indent = std::string::npos;
+      continue;
+    }
+    size_t equals = line.find('=');
+    if (!selected || equals == absl::string_view::npos || indent > parent_indent) continue;
+    absl::string_view value = absl::StripAsciiWhitespace(line.substr(equals + 1));
+    parent_indent = value.empty() ? indent : std::string::npos;
+    properties[absl::AsciiStrToLower(absl::StripAsciiWhitespace(line.substr(0, equals)))] =
+        std::string(value);
+  }
+  return properties;
+}
+
+std::string Credentials::Redact(const std::string& text) const {
+  return absl::StrReplaceAll(text,
+                             {{access_key, "***"}, {secret_key, "***"}, {session_token, "***"}});
+}
+
+Profile::Profile(Settings environment, const std::string& name)
+    : environment_(std::move(environment)), is_explicit_(!name.empty()), name_(name) {
+  if (name_.empty()) name_ = Lookup(environment_, "AWS_PROFILE");
+  if (name_.empty()) name_ = "default";
+}
+
+absl::StatusOr<Credentials> Profile::ReadCredentials() const {
+  std::vector<std::string> searched;
+  if (!is_explicit_) {
+    Credentials found{Lookup(environment_, "AWS_ACCESS_KEY_ID"),
+                      Lookup(environment_, "AWS_SECRET_ACCESS_KEY"),
+                      Lookup(environment_, "AWS_SESSION_TOKEN")};
+    searched.emplace_back("AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
+    if (!found.access_key.empty() || !found.secret_key.empty())
+      return Validated(std::move(found), searched.back());
+  }
+  for (const Source& source : {ReadCredentialsFile(), ReadConfigurationFile()}) {
+    Credentials found{Lookup(source.properties, "aws_access_key_id"),
+                      Lookup(source.properties, "aws_secret_access_key"),
+                      Lookup(source.properties, "aws_session_token")};
+    if (!found.access_key.empty() || !found.secret_key.empty())
+      return Validated(std::move(found), source.description);
+    searched.push_back(source.description);
+  }
+  return absl::FailedPreconditionError("no S3 credentials in " + absl::StrJoin(searched, ", "));
+}
+
+std::string Profile::ReadRegion() const {
+  std::string region = Lookup(ReadCredentialsFile().properties, "region");
+  return region.empty() ? Lookup(ReadConfigurationFile().properties, "region") : region;
+}
+
+Profile::Source Profile::ReadCredentialsFile() const {
+  return ReadFile("AWS_SHARED_CREDENTIALS_FILE", "credentials", name_);
+}
+
+Profile::Source Profile::ReadConfigurationFile() const {
+  Source source = ReadFile("AWS_CONFIG_FILE", "config", "profile " + name_);
+  if (name_ != "default" || !source.properties.empty()) return source;
+  return ReadFile("AWS_CONFIG_FILE", "config", name_);
+}
+
+Profile::Source Profile::ReadFile(const std::string& variable, const std::string& file_name,
+                                  const std::string& section) const {
+  std::string path = Lookup(environment_, variable);
+  if (path.empty()) path = "~/.aws/" + file_name;
+  if (path.starts_with("~/")) {
+    std::string home = Lookup(environment_, "HOME");
+    if (home.empty()) return {ToUtf8(path) + " (HOME is not set)", {}};
+    path.replace(0, 1, home);
+  }
+  std::ifstream file(path, std::ios::binary);
+  std::string text = file.is_open() ? ReadAll(file) : "";
+  if (!file.is_open() || file.bad()) {
+    std::string reason = std::generic_category().message(errno);
+    return {absl::StrCat(ToUtf8(path), " (", reason, ")"), {}};
+  }
+  return {ToUtf8(absl::StrCat("[", section, "] of ", path)), ParseSection(text, section)};
+}
+
+}  // namespace kvd::backup::s3

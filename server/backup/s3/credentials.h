@@ -1,0 +1,62 @@
+// Credentials and profiles, from the variables and files that AWS's own tools read. Thread-safe.
+#pragma once
+
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+
+namespace kvd::backup::s3 {
+
+// Environment variables, the parameters of a bucket, or the properties of a profile.
+using Settings = std::map<std::string, std::string>;
+
+// The value of `name` without surrounding white space; empty if it is not set.
+std::string Lookup(const Settings& settings, const std::string& name);
+
+// The variables of this process that configure S3.
+Settings ReadEnvironment();
+
+// The properties in `[section]` of an INI file, with names in lower case. Pure.
+Settings ParseSection(std::string_view text, const std::string& section);
+
+struct Credentials {
+  std::string access_key;
+  std::string secret_key;
+  std::string session_token;  // Empty unless the credentials are temporary.
+
+  // Returns `text` without any of the three.
+  std::string Redact(const std::string& text) const;
+};
+
+// Every call reads the files again, so credentials can be rotated without a restart.
+class Profile {
+ public:
+  // An empty `name` selects AWS_PROFILE, else "default". A name takes precedence over credentials
+  // in the environment, so that each bucket can have its own.
+  Profile(Settings environment, const std::string& name);
+
+  // From the environment, else the credentials file, else the configuration file.
+  // FAILED_PRECONDITION lists these places.
+  absl::StatusOr<Credentials> ReadCredentials() const;
+  // Empty if the profile has no region.
+  std::string ReadRegion() const;
+
+ private:
+  struct Source {
+    std::string description;
+    Settings properties;
+  };
+
+  Source ReadCredentialsFile() const;
+  Source ReadConfigurationFile() const;
+  Source ReadFile(const std::string& variable, const std::string& file_name,
+                  const std::string& section) const;
+
+  const Settings environment_;
+  const bool is_explicit_;
+  std::string name_;
+};
+
+}  // namespace kvd::backup::s3

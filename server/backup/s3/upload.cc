@@ -1,0 +1,70 @@
+#include "server/backup/s3/upload.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "proto/util/budget.h"
+#include "server/backup/s3/xml.h"
+
+namespace kvd::backup::s3 {
+namespace {
+
+// The limits of S3.
+constexpr size_t kPartBytesMin = 5 << 20;
+constexpr size_t kPartsMax = 10'000;
+
+size_t SingleRequestBytesMax() { return Budget<size_t>(64 << 20, kPartBytesMin); }
+
+Outcome UploadParts(BucketClient& client, const std::string& key, const std::string& upload_id,
+                    std::string_view bytes) {
+  const size_t part_bytes = PartBytes(bytes.size());
+  std::string parts = "<CompleteMultipartUpload>";
+  for (size_t offset = 0; offset < bytes.size(); offset += part_bytes) {
+    std::string number = std::to_string(offset / part_bytes + 1);
+    Request part{.method = "PUT",
+                 .key = key,
+                 .query = {{"partNumber", number}, {"uploadId", upload_id}},
+                 .body = bytes.substr(offset, part_bytes)};
+    Outcome outcome = client.Call(part, [&](const HttpResponse& response) {
+      absl::StrAppend(&parts, "<Part>", XmlField("PartNumber", number),
+                      XmlField("ETag", response.etag), "</Part>");
+      return Outcome{};
+    });
+    if (!outcome.ok()) return outcome;
+  }
+  parts += "</CompleteMultipartUpload>";
+  return client.Call({.method = "POST",
+                      .key = key,
+                      .query = {{"uploadId", upload_id}},
+                      .headers = {{"content-type", "application/xml"}},
+                      .body = parts},
+                     ReadCompletion);
+}
+
+}  // namespace
+
+size_t PartBytes(size_t object_bytes) {
+  return std::max(Budget<size_t>(16 << 20, kPartBytesMin),
+                  (object_bytes + kPartsMax - 1) / kPartsMax);
+}
+
+Outcome Upload(BucketClient& client, const std::string& key, std::string_view bytes) {
+  if (bytes.size() <= SingleRequestBytesMax())
+    return client.Call({.method = "PUT", .key = key, .body = bytes});
+
+  std::string upload_id;
+  Outcome outcome =
+      client.Call({.method = "POST", .key = key, .query = {{"uploads", ""}}},
+                  [&](const HttpResponse& response) { return ReadUploadId(response, upload_id); });
+  if (!outcome.ok()) return outcome;
+  outcome = UploadParts(client, key, upload_id, bytes);
+  if (outcome.code == "NoSuchUpload") {
+    // The upload has expired, or it was completed and the response was lost. A new one can succeed.
+    outcome.status = absl::StatusCode::kUnavailable;
+  } else if (!outcome.ok()) {
+    client.Call({.method = "DELETE", .key = key, .query = {{"uploadId", upload_id}}});
+  }
+  return outcome;
+}
+
+}  // namespace kvd::backup::s3
