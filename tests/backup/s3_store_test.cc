@@ -173,6 +173,12 @@ TEST(S3ResponseTest, AnIncompleteRangeIsRetried) {
     EXPECT_EQ(read(wrong), StatusCode::kUnavailable) << wrong;
 }
 
+TEST(S3ResponseTest, ARangeWithStatus200IsNotCutAgain) {
+  HttpResponse response{.status = 200, .body = "cde", .content_range = "bytes 2-4/9"};
+  EXPECT_TRUE(ReadRange(2, 3, response).ok());
+  EXPECT_EQ(response.body, "cde");
+}
+
 TEST(S3ResponseTest, ASuccessfulStatusMayHideAnError) {
   auto ok = [](const std::string& body) { return HttpResponse{.status = 200, .body = body}; };
   auto error = [](const char* code) { return "<Error>" + XmlField("Code", code) + "</Error>"; };
@@ -213,7 +219,7 @@ class S3ContractTest : public testing::Test {
     auto created = S3Bucket::Create(name, parameters, &stopping_);
     ASSERT_TRUE(created.ok()) << created.status();
     bucket_ = *created;
-    store_ = bucket_->Open(absl::StrCat("a b+c%20é/", std::random_device()(), "/"));
+    store_ = bucket_->Open(absl::StrCat("a b%20é/", std::random_device()(), "/"));
   }
 
   void Put(const std::string& name, const std::string& bytes) {
@@ -258,7 +264,10 @@ TEST_F(S3ContractTest, ListsOneLevelInOrder) {
   EXPECT_THAT(List("f/"), ElementsAre("a", "b/", "c", "d/", "e", "g"));
   EXPECT_THAT(List("f/", "c"), ElementsAre("d/", "e", "g"));
   EXPECT_THAT(List("f/", "bb"), ElementsAre("c", "d/", "e", "g"));
+  EXPECT_THAT(List("f/", "dd"), ElementsAre("e", "g"));
   EXPECT_THAT(List("f/", "g"), IsEmpty());
+  for (const char* name : {"log/21", "log/09", "log/11", "log/10", "log/12"}) Put(name, "x");
+  EXPECT_THAT(List("log/", "11"), ElementsAre("12", "21"));
   EXPECT_THAT(List("missing/"), IsEmpty());
 }
 
@@ -268,8 +277,12 @@ TEST_F(S3ContractTest, PreservesSpecialCharacters) {
   for (const std::string& name : names) EXPECT_EQ(Get(name), name);
   EXPECT_EQ(List(""), names);
   EXPECT_THAT(List("", "a+b"), ElementsAre(names[4], names[5]));
+  EXPECT_THAT(List("", "日本"), IsEmpty());
   EXPECT_EQ(store_->Delete(names), absl::OkStatus());
   EXPECT_THAT(List(""), IsEmpty());
+  Put("a+b c/d", "x");
+  EXPECT_THAT(List(""), ElementsAre("a+b c/"));
+  EXPECT_THAT(List("a+b c/"), ElementsAre("d"));
 }
 
 TEST_F(S3ContractTest, DeletesMoreThanOneBatch) {

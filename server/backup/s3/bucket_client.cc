@@ -93,12 +93,13 @@ HttpRequest BucketClient::Prepare(const Request& request, const std::string& pay
   if (request.method == "PUT" || request.method == "POST")
     http.headers.emplace("content-type", "application/octet-stream");
 
-  if (int64_t offset_s = clock_offset_s_; offset_s != 0) {
-    http.headers = SignAt(absl::Now() + absl::Seconds(offset_s), credentials, endpoint_,
-                          request.method, path, query, std::move(http.headers));
-  } else {
+  absl::Duration clock_offset = absl::Seconds(clock_offset_s_.load());
+  if (CanCurlSign(clock_offset, path, query)) {
     http.credentials = &credentials;
     http.region = endpoint_.region;
+  } else {
+    http.headers = SignAt(absl::Now() + clock_offset, credentials, endpoint_, request.method, path,
+                          query, std::move(http.headers));
   }
   return http;
 }

@@ -52,6 +52,7 @@ curl_socket_t OpenSocket(void*, curlsocktype, curl_sockaddr* address) {
 absl::StatusCode CodeOfCurlError(CURLcode error) {
   switch (error) {
     case CURLE_OPERATION_TIMEDOUT: return absl::StatusCode::kDeadlineExceeded;
+    case CURLE_BAD_FUNCTION_ARGUMENT:
     case CURLE_PEER_FAILED_VERIFICATION:
     case CURLE_SSL_CACERT_BADFILE:
     case CURLE_UNSUPPORTED_PROTOCOL:
@@ -126,7 +127,8 @@ class HttpClient::Connection {
 
   void SetRequestOptions(const HttpRequest& request, curl_slist* headers) {
     curl_easy_setopt(easy_, CURLOPT_URL, request.url.c_str());
-    curl_easy_setopt(easy_, CURLOPT_PATH_AS_IS, 1L);  // "." and ".." are ordinary parts of a key.
+    // "." and ".." are ordinary parts of a key, but libcurl 8 refuses to sign with this option.
+    curl_easy_setopt(easy_, CURLOPT_PATH_AS_IS, request.credentials == nullptr ? 1L : 0L);
     curl_easy_setopt(easy_, CURLOPT_CUSTOMREQUEST, request.method.c_str());
     curl_easy_setopt(easy_, CURLOPT_HTTPHEADER, headers);
     if (request.method == "PUT" || request.method == "POST") {

@@ -35,7 +35,9 @@ Outcome ErrorOf(int http_status, const XmlElement& error) {
 Outcome ReadDocument(const HttpResponse& response, const std::string& root_name, XmlElement& root) {
   std::optional<XmlElement> parsed = ParseXml(response.body);
   if (parsed && parsed->name == "Error") return ErrorOf(response.status, *parsed);
-  if (!parsed || parsed->name != root_name) return Malformed(root_name);
+  // rclone omits the suffix "Result" from some names.
+  if (!parsed || (parsed->name != root_name && parsed->name + "Result" != root_name))
+    return Malformed(root_name);
   root = std::move(*parsed);
   return {};
 }
@@ -93,7 +95,8 @@ std::string Describe(const Outcome& outcome, const Credentials& credentials) {
 Outcome ReadRange(uint64_t offset, uint64_t length, HttpResponse& response) {
   std::string& body = response.body;
   uint64_t first = 0;
-  if (response.status == 206) {
+  // rclone sends a range with status 200.
+  if (response.status == 206 || !response.content_range.empty()) {
     // "bytes FIRST-LAST/SIZE", where SIZE may be "*".
     std::vector<std::string> fields =
         absl::StrSplit(response.content_range, absl::ByAnyChar(" -/"));

@@ -27,6 +27,15 @@ Settings RangeHeader(uint64_t offset, uint64_t length) {
   return {{"range", absl::StrCat("bytes=", offset, "-", offset + length - 1)}};
 }
 
+// Returns `after` without its last character; List() discards the few additional entries. rclone
+// lists by modification time, and if start-after names an object, it omits all older ones.
+std::string StartAfter(std::string after) {
+  do {
+    if (!after.empty()) after.pop_back();
+  } while (!IsUtf8(after));
+  return after;
+}
+
 // Servers without DeleteObjects reject it in different ways.
 bool IsUnsupported(const Outcome& outcome) {
   return outcome.http_status == 405 || outcome.http_status == 501 ||
@@ -82,7 +91,8 @@ class Bucket::Store final : public ObjectStore {
     Request request{.method = "GET",
                     .query = {{"delimiter", "/"}, {"encoding-type", "url"}, {"list-type", "2"}}};
     if (!prefix.empty()) request.query["prefix"] = prefix;
-    if (!after.empty()) request.query["start-after"] = prefix + after;
+    if (std::string start = StartAfter(after); !start.empty())
+      request.query["start-after"] = prefix + start;
     std::vector<std::string> entries;
     while (true) {
       ListPage page;

@@ -4,6 +4,7 @@
 #include <openssl/hmac.h>
 
 #include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "proto/util/check.h"
@@ -38,6 +39,11 @@ std::string Sha256Hex(std::string_view bytes) {
 
 std::string Md5Base64(std::string_view bytes) {
   return absl::Base64Escape(Digest(EVP_md5(), bytes));
+}
+
+bool CanCurlSign(absl::Duration clock_offset, const std::string& path, const std::string& query) {
+  return clock_offset == absl::ZeroDuration() && !absl::StrContains(query, "%2B") &&
+         !absl::StrContains(path, "/.");
 }
 
 Settings SignAt(absl::Time time, const Credentials& credentials, const Endpoint& endpoint,
