@@ -37,7 +37,7 @@ set(CPACK_COMPONENT_SERVICE_GROUP kvd)
 
 set(CPACK_DEBIAN_KVD_PACKAGE_NAME kvd)
 set(CPACK_DEBIAN_KVD_DESCRIPTION "The daemon, with its systemd unit.")
-set(CPACK_DEBIAN_KVD_PACKAGE_DEPENDS "adduser, init-system-helpers, tzdata")
+set(CPACK_DEBIAN_KVD_PACKAGE_DEPENDS "adduser, ca-certificates, init-system-helpers, tzdata")
 set(CPACK_DEBIAN_KVD_PACKAGE_RECOMMENDS kvctl)
 set(CPACK_DEBIAN_KVD_PACKAGE_CONTROL_EXTRA ${DEBIAN}/conffiles ${DEBIAN}/postinst ${DEBIAN}/prerm ${DEBIAN}/postrm)
 set(CPACK_DEBIAN_KVCTL_PACKAGE_NAME kvctl)

@@ -20,7 +20,7 @@ build=(g++ cmake ninja-build pkg-config ccache libgrpc++-dev libgrpc-dev protobu
   protobuf-compiler libprotobuf-dev librocksdb-dev libabsl-dev prometheus-cpp-dev libcli11-dev
   libspdlog-dev libisal-dev libedit-dev libzstd-dev liblz4-dev libxxhash-dev
   libsimdjson-dev libpg-query-dev tzdata libsnappy-dev libbz2-dev zlib1g-dev libssl-dev libre2-dev libc-ares-dev libjemalloc-dev libgflags-dev libboost-dev
-  libcurl4-openssl-dev liblua5.4-dev liblzma-dev nlohmann-json3-dev wamerican procps curl
+  libcurl4-openssl-dev libexpat1-dev liblua5.4-dev liblzma-dev nlohmann-json3-dev wamerican procps curl
   esbuild node-react node-react-dom node-chart.js node-d3-dsv node-diff)
 release=(dpkg-dev file patchelf)
 # libhttp-parser2.9 is for the programs of released versions.
@@ -64,8 +64,9 @@ if [ "$system" != "debian 12" ] && [ "$system" != "debian 13" ]; then
 $0: nothing is installed on this system (${system:-unknown}), only on Debian 12 and 13. kvd needs:
   tools      g++ 12 or later, CMake 3.25 or later, Ninja, protoc with gRPC's C++ plugin
   libraries  gRPC 1.51, Protobuf 3.21, Abseil 20220623, RocksDB 7.8, OpenSSL 3, prometheus-cpp 1.0, or later versions;
-             Boost 1.74 (headers), bzip2, CLI11, ISA-L, libedit, libpg_query 15, Lua 5.4 (static), LZ4, nlohmann-json,
-             RE2, simdjson, spdlog, xxHash, xz, zlib, zstd, and static glibc and libstdc++; jemalloc is optional
+             Boost 1.74 (headers), bzip2, CLI11, Expat, ISA-L, libcurl 7.88, libedit, libpg_query 15, Lua 5.4 (static),
+             LZ4, nlohmann-json, RE2, simdjson, spdlog, xxHash, xz, zlib, zstd, and static glibc and libstdc++;
+             jemalloc is optional
   console    optional: run "npm ci" in server/console/web
 Debian's names for "$1": ${wanted[*]}
 END

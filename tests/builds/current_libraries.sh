@@ -6,10 +6,10 @@ cd "$(dirname "$0")/../.."
 command -v micromamba >/dev/null || { echo "$0: skipped: micromamba is not on the PATH"; exit 0; }
 deploy/install-packages.sh test
 prefix=${KVD_CONDA_PREFIX:-$PWD/.build/conda-libraries}
-if [ ! -e "$prefix/include/boost/beast.hpp" ] || [ ! -e "$prefix/lib/liblua5.4.a" ]; then
+if [ ! -e "$prefix/include/boost/beast.hpp" ] || [ ! -e "$prefix/include/expat.h" ] || [ ! -e "$prefix/lib/liblua5.4.a" ]; then
   micromamba create -qy -p "$prefix" -c conda-forge cxx-compiler cmake ninja pkg-config libgrpc libprotobuf libabseil rocksdb \
     prometheus-cpp cli11 spdlog isa-l libedit zstd lz4-c xxhash simdjson snappy bzip2 zlib openssl re2 c-ares jemalloc gflags xz \
-    nlohmann_json gtest gmock benchmark libcurl libboost-headers
+    nlohmann_json gtest gmock benchmark libcurl expat libboost-headers
   # conda-forge has no static Lua. It is a C library without dependencies, so Debian's fits.
   architecture=$(gcc -print-multiarch)
   install -D -m 644 -t "$prefix/include/lua5.4" /usr/include/lua5.4/* "/usr/include/$architecture"/lua5.4-*.h
