@@ -8,7 +8,7 @@ kvd_folder(runtime/grpc DEPS kvd_raft_runtime gRPC::grpc++)
 kvd_folder(tls DEPS kvd_raft_runtime_grpc OpenSSL::SSL PRIVATE_DEPS kvd_proto_types)
 
 # Encryption at rest, for the databases and the files of jobs.
-kvd_folder(encryption DEPS absl::statusor PRIVATE_DEPS kvd_proto_util OpenSSL::Crypto)
+kvd_folder(encryption DEPS absl::statusor PRIVATE_DEPS kvd_proto_util kvd_raft_runtime OpenSSL::Crypto)
 
 # The file system layers and options that the store's two RocksDB databases share.
 kvd_folder(rocks DEPS RocksDB::rocksdb-shared absl::statusor PRIVATE_DEPS kvd_raft_encryption kvd_raft_runtime)

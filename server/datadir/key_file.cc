@@ -6,13 +6,9 @@
 #include <cstring>
 #include <fstream>
 
-#include "absl/strings/ascii.h"
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
 #include "proto/util/check.h"
 #include "proto/util/files.h"
-#include "proto/util/hex.h"
 #include "raft/runtime/durable_file.h"
 
 namespace kvd::server {
@@ -41,28 +37,6 @@ std::vector<Key256> KeysIn(const std::string& bytes) {
 }
 
 }  // namespace
-
-absl::StatusOr<std::vector<Key256>> ReadMasterKeys(const std::string& file,
-                                                   const std::string& command) {
-  if (file.empty() && command.empty()) return KeysIn("");
-  std::string flag = file.empty() ? "--encryption-key-command" : "--encryption-key-file " + file;
-  FILE* in = file.empty() ? popen(command.c_str(), "re") : std::fopen(file.c_str(), "re");
-  if (in == nullptr) return FileError(flag);
-  std::string text(4096, '\0'), bytes;
-  text.resize(std::fread(text.data(), 1, text.size(), in));
-  if ((file.empty() ? pclose(in) : std::fclose(in)) != 0)
-    return absl::UnavailableError(flag + " has failed");
-  bool valid = true;
-  for (absl::string_view key :
-       absl::StrSplit(text, absl::ByAnyChar(" \t\r\n"), absl::SkipEmpty())) {
-    std::optional<std::string> decoded = FromHex({key.data(), key.size()});
-    valid = valid && decoded && decoded->size() == sizeof(Key256);
-    if (valid) bytes += *decoded;
-  }
-  if (valid && !bytes.empty()) return KeysIn(bytes);
-  return absl::InvalidArgumentError(
-      flag + " must provide 64 hexadecimal digits per line, as printed by openssl rand -hex 32");
-}
 
 absl::StatusOr<std::vector<Key256>> OpenDataKeys(const std::string& path, bool has_databases,
                                                  const std::vector<Key256>& masters) {

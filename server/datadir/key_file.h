@@ -7,11 +7,6 @@
 
 namespace kvd::server {
 
-// From a file, or else from the output of a shell command: 64 hexadecimal digits a line. None if
-// both are empty.
-absl::StatusOr<std::vector<Key256>> ReadMasterKeys(const std::string& file,
-                                                   const std::string& command);
-
 // None if the directory is not encrypted. One without databases is, from the first call with a
 // master key on. If another than the first master key opens KEYS, a data key is added, and all are
 // wrapped with the first one.

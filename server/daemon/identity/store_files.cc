@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "raft/encryption/master_keys.h"
 #include "raft/tls/pem.h"
 #include "server/daemon/identity/found_cluster.h"
 #include "server/daemon/identity/join_cluster.h"
@@ -72,7 +73,8 @@ absl::StatusOr<std::unique_ptr<StoreFiles>> StoreFiles::Open(const ServerOptions
   if (!directory.ok()) return directory.status();
   absl::Status safe = CheckProtection(options, (*directory)->identity());
   if (!safe.ok()) return safe;
-  auto keys = ReadMasterKeys(options.encryption_key_file, options.encryption_key_command);
+  auto keys = ReadMasterKeys("--encryption-key", options.encryption_key_file,
+                             options.encryption_key_command);
   if (keys.ok()) keys = OpenDataKeys(options.data_dir, (*directory)->HoldsDatabases(), *keys);
   if (!keys.ok()) return keys.status();
   if (!keys->empty()) spdlog::info("encryption at rest data_key={}", keys->size());
