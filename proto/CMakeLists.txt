@@ -3,9 +3,10 @@ set(GEN ${CMAKE_CURRENT_BINARY_DIR}/gen)
 file(MAKE_DIRECTORY ${GEN})
 set(MESSAGES kvd/v1/common kvd/v1/kv kvd/v1/cluster kvd/v1/routing kvd/v1/controller kvd/v1/jobs kvd/internal/v1/raft kvd/internal/v1/store
     kvd/v1/access kvd/v1/monitor kvd/v1/bulk kvd/internal/v1/bulk_store kvd/internal/v1/backup kvd/internal/v1/rules
-    grpc/health/v1/health grpc/reflection/v1alpha/reflection)
+    kvd/v1/backups kvd/internal/v1/backup_tasks grpc/health/v1/health grpc/reflection/v1alpha/reflection)
 # These messages are rare: Protobuf parses and writes them by reflection, and generates less than half of the code.
 set(RARE kvd/v1/cluster kvd/v1/controller kvd/v1/access kvd/v1/bulk kvd/internal/v1/bulk_store kvd/internal/v1/rules
+    kvd/v1/backups kvd/internal/v1/backup_tasks
     grpc/health/v1/health grpc/reflection/v1alpha/reflection etcd/auth etcd/cluster etcd/election etcd/lock etcd/permission)
 
 # Sets RESULT to protoc's optimisation mode for FILE, which is named without ".proto".
