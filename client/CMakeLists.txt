@@ -39,6 +39,11 @@ target_link_libraries(kvd_client INTERFACE kvd_client_lib_bulk kvd_client_lib_re
   kvd_client_lib_kv)
 add_subdirectory(package)
 
+# The format of backups, and their targets. Stores use it too.
+kvd_folder(archive
+  DEPS kvd_proto kvd_proto_types kvd_raft_runtime
+  PRIVATE_DEPS kvd_raft_encryption OpenSSL::Crypto xxhash zstd)
+
 find_library(KVD_EDIT edit REQUIRED)
 # Clients of the Cluster and Controller services.
 kvd_folder(tools/admin DEPS kvd_client_lib_connection PRIVATE_DEPS kvd_proto_types)
@@ -60,8 +65,11 @@ kvd_folder(tools/atomic DEPS kvd_client kvd_proto_types)
 
 # Creates and restores backups.
 kvd_folder(tools/backup
-  DEPS kvd_client_lib_bulk kvd_client_lib_connection kvd_client_tools_atomic kvd_client_tools_tables
-  PRIVATE_DEPS kvd_client_tools_etcd_import absl::flat_hash_map absl::time xxhash zstd)
+  DEPS kvd_client_archive kvd_client_lib_bulk kvd_client_lib_connection kvd_client_tools_atomic kvd_client_tools_tables
+  PRIVATE_DEPS kvd_client_tools_etcd_import absl::flat_hash_map absl::time xxhash)
+
+# Accesses backup targets through the stores, and verifies, prunes and rekeys backups.
+kvd_folder(tools/targets DEPS kvd_client_tools_backup)
 
 # Reads the versions of keys, compares a range at two timestamps, and reverts it.
 kvd_folder(tools/history
@@ -98,10 +106,15 @@ kvd_folder(kvctl/jobs
   DEPS kvd_client_kvctl_common kvd_client_kvctl_text
   PRIVATE_DEPS kvd_client_tools_tables kvd_mapreduce_functions_query_syntax)
 
-# Commands for import, export, backup and restore.
+# Commands for import and export.
 kvd_folder(kvctl/transfer
   DEPS kvd_client_kvctl_common kvd_client_kvctl_text kvd_client_tools_file_import
   PRIVATE_DEPS kvd_client_lib_kv kvd_client_tools_etcd_import)
+
+# Commands for backups and restores.
+kvd_folder(kvctl/backup
+  DEPS kvd_client_kvctl_common kvd_client_tools_backup kvd_client_tools_targets
+  PRIVATE_DEPS kvd_client_kvctl_transfer kvd_client_lib_kv kvd_client_tools_etcd_import)
 
 # Commands for keys, their history, transactions, watches, leases and locks.
 kvd_folder(kvctl/kv
@@ -111,8 +124,8 @@ kvd_folder(kvctl/kv
 # The command line and the shell.
 kvd_folder(kvctl MAIN main.cc
   DEPS CLI11::CLI11
-  PRIVATE_DEPS kvd_client_kvctl_auth kvd_client_kvctl_cluster kvd_client_kvctl_jobs kvd_client_kvctl_kv
-               kvd_client_kvctl_transfer kvd_grpc_logging kvd_proto_cli kvd_proto_version ${KVD_EDIT})
+  PRIVATE_DEPS kvd_client_kvctl_auth kvd_client_kvctl_backup kvd_client_kvctl_cluster kvd_client_kvctl_jobs
+               kvd_client_kvctl_kv kvd_client_kvctl_transfer kvd_grpc_logging kvd_proto_cli kvd_proto_version ${KVD_EDIT})
 
 add_executable(kvctl kvctl/main.cc)
 target_link_libraries(kvctl PRIVATE kvd_client_kvctl kvd_client_kvctl_common kvd_grpc_logging kvd_steady_wait kvd_options)

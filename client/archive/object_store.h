@@ -29,8 +29,8 @@ class ObjectStore {
   virtual absl::StatusOr<std::string> Get(const std::string& name, uint64_t offset,
                                           uint64_t length) = 0;
   // The entries of `folder`, which is empty or ends with '/'. They are relative to it and sorted,
-  // and the names of folders end with '/'. Only entries above `after` are returned; `after` is empty
-  // or does not name a folder. A missing folder has no entries.
+  // and the names of folders end with '/'. Only entries above `after` are returned; `after` is
+  // empty or does not name a folder. A missing folder has no entries.
   virtual absl::StatusOr<std::vector<std::string>> List(const std::string& folder,
                                                         const std::string& after) = 0;
   // Deletes any number of objects. Missing objects are not an error.

@@ -107,7 +107,6 @@ void AddCertCommands(CLI::App& app);
 // auth, user, role, and store invite.
 void AddAccessCommands(CLI::App& app, Context& context);
 void AddBackupCommands(CLI::App& app, Context& context);
-void AddBackupStatusCommand(CLI::App* group, const Context& context);
 void AddRestoreCommand(CLI::App& app, Context& context);
 void AddEtcdCommands(CLI::App& app, Context& context);
 void AddKeyspaceCommands(CLI::App* etcd, const Context& context);

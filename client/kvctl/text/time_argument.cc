@@ -45,24 +45,9 @@ absl::StatusOr<TimeArgument> FromNumber(uint64_t number, const TimeContext& cont
   return TimeArgument{Timestamp(number), /*exact=*/true};
 }
 
-// Abseil's durations, after an optional number of days.
 std::optional<absl::Duration> ParseAge(absl::string_view text) {
   if (!absl::ConsumeSuffix(&text, " ago")) absl::ConsumePrefix(&text, "-");
-  auto parse = [](absl::string_view part) -> std::optional<absl::Duration> {
-    absl::Duration duration;
-    if (part.empty() || !absl::ascii_isdigit(static_cast<unsigned char>(part.front())) ||
-        !absl::ascii_isalpha(static_cast<unsigned char>(part.back())) ||
-        !absl::ParseDuration(part, &duration))
-      return std::nullopt;
-    return duration;
-  };
-  size_t days_end = text.find('d');
-  if (days_end == text.npos) return parse(text);
-  if (text.find_first_not_of("0123456789.") != days_end) return std::nullopt;
-  auto days_as_hours = parse(absl::StrCat(text.substr(0, days_end), "h"));
-  auto rest = days_end + 1 == text.size() ? absl::ZeroDuration() : parse(text.substr(days_end + 1));
-  if (!days_as_hours || !rest) return std::nullopt;
-  return *days_as_hours * 24 + *rest;
+  return ParseDurationArgument(text);
 }
 
 // Tries the format with and without seconds. A text without an offset is read as UTC.
@@ -129,6 +114,24 @@ absl::StatusOr<TimeArgument> Parse(const std::string& text, const TimeContext& c
 }
 
 }  // namespace
+
+std::optional<absl::Duration> ParseDurationArgument(absl::string_view text) {
+  auto parse = [](absl::string_view part) -> std::optional<absl::Duration> {
+    absl::Duration duration;
+    if (part.empty() || !absl::ascii_isdigit(static_cast<unsigned char>(part.front())) ||
+        !absl::ascii_isalpha(static_cast<unsigned char>(part.back())) ||
+        !absl::ParseDuration(part, &duration))
+      return std::nullopt;
+    return duration;
+  };
+  size_t days_end = text.find('d');
+  if (days_end == text.npos) return parse(text);
+  if (text.find_first_not_of("0123456789.") != days_end) return std::nullopt;
+  auto days_as_hours = parse(absl::StrCat(text.substr(0, days_end), "h"));
+  auto rest = days_end + 1 == text.size() ? absl::ZeroDuration() : parse(text.substr(days_end + 1));
+  if (!days_as_hours || !rest) return std::nullopt;
+  return *days_as_hours * 24 + *rest;
+}
 
 absl::StatusOr<TimeArgument> ParseTimeArgument(const std::string& option, const std::string& text,
                                                const TimeContext& context) {

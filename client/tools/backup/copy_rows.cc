@@ -2,6 +2,7 @@
 
 #include <thread>
 
+#include "client/archive/row_hash.h"
 #include "client/tools/backup/source.h"
 #include "kvd/v1/kv.grpc.pb.h"
 #include "proto/util/budget.h"
@@ -84,11 +85,16 @@ class RowCopy {
 
   // `advance` notes in the manifest where to go on behind the rows.
   absl::Status Take(const Rows& rows, const std::function<void()>& advance) {
-    absl::StatusOr<Frame> frame = PackRows(rows);
+    absl::StatusOr<PackedRows> frame = PackRows(rows);
     if (!frame.ok()) return frame.status();
+    Hash hash;
+    if (!plan_.hashes().empty()) {
+      for (const Row& row : rows.rows()) AddRowHash(HashOf(row), &hash);
+    }
     MutexLock lock(&mutex_);
     if (status_.ok()) status_ = writer_.Append(*frame);
     if (!status_.ok()) return status_;
+    if (hash.rows() != 0) AddHash(hash, manifest_->mutable_hashes(0)->mutable_hash());
     advance();
     options_.progress(manifest_->rows(), manifest_->bytes());
     if (Clock::now() - pinned_at_ > std::chrono::minutes(1)) {

@@ -4,6 +4,7 @@
 #include <random>
 
 #include "absl/strings/str_cat.h"
+#include "client/archive/cipher.h"
 #include "client/tools/backup/cluster_records.h"
 #include "client/tools/backup/copy_rows.h"
 #include "client/tools/backup/history.h"
@@ -41,9 +42,20 @@ class Creation {
 
  private:
   absl::Status Survey() {
-    auto links = ListLinks(options_.directory);
+    absl::StatusOr<std::string> key = options_.archive.keys->KeyId();
+    if (!key.ok()) return key.status();
+    encrypts_ = !key->empty();
+    auto links = ListLinks(options_.archive);
     if (!links.ok()) return links.status();
     links_ = *std::move(links);
+    if (std::any_of(links_.begin(), links_.end(), [](const Link& l) { return l.chain != 0; })) {
+      return absl::FailedPreconditionError(options_.directory +
+                                           " holds backups that the stores wrote: name it as "
+                                           "file:///PATH, or use another directory");
+    }
+    // A forgotten or wrong key must not begin a chain that is unencrypted, or has another key.
+    if (!links_.empty() && absl::IsFailedPrecondition(links_.back().damage))
+      return links_.back().damage;
     auto members = stores_->Call(&v1::Cluster::Stub::Members, {});
     if (!members.ok()) return members.status();
     for (const auto& store : members->stores()) stores_->Add({store.address()});
@@ -68,11 +80,18 @@ class Creation {
     options_.note(absl::StrCat("making a full backup: ", reason));
   }
 
+  absl::Status CheckEncryption(const Link& link) const {
+    if (IsEncrypted(link.manifest) == encrypts_) return absl::OkStatus();
+    return absl::FailedPreconditionError(
+        absl::StrCat("backup ", link.timestamp, " is not encrypted"));
+  }
+
   // The newest complete backup, if its chain is intact and belongs to `history`.
   absl::StatusOr<Link> UsableBase(const History& history) const {
     auto chain = ChainTo(links_, 0);
     if (!chain.ok()) return chain.status();
     absl::Status status = history.CheckIncludes(chain->back());
+    if (status.ok()) status = CheckEncryption(chain->back());
     if (status.ok()) status = options_.checker->Check(*chain);
     if (!status.ok()) return status;
     return chain->back();
@@ -81,6 +100,7 @@ class Creation {
   absl::Status CheckResumable(const Link& link, const History& history) const {
     if (!link.damage.ok()) return link.damage;
     absl::Status included = history.CheckIncludes(link);
+    included.Update(CheckEncryption(link));
     if (!included.ok()) return included;
     if (!link.full()) {
       if (options_.full) return absl::CancelledError("it is incremental, and --full was given");
@@ -104,7 +124,7 @@ class Creation {
       if (!absl::IsOutOfRange(status)) return status;
     }
     options_.note(absl::StrCat("dropping ", link->path, ": ", status.message()));
-    return RemoveLink(*link);
+    return RemoveFolder(options_.archive.objects.get(), link->folder);
   }
 
   // The timestamp of the backup that the new one can follow; 0: it has to be full.
@@ -152,7 +172,9 @@ class Creation {
     auto latest = now.ok() ? LatestTimestamp(stores_) : now;
     if (!latest.ok()) return latest.status();
     Manifest manifest;
-    manifest.set_format(kFormat);
+    manifest.set_format(encrypts_ ? kFormat : kPlainFormat);
+    if (encrypts_) manifest.set_data_key(RandomKey());
+    if (after == 0) manifest.add_hashes();
     manifest.set_cluster_id(cluster_);
     manifest.set_pin(pin_);
     manifest.set_after(after);
@@ -168,10 +190,12 @@ class Creation {
       range.set_start((*parts)[i].start());
       range.set_end((*parts)[i].end());
     }
-    auto link = BeginLink(options_.directory, manifest);
+    auto link = BeginLink(options_.archive, manifest);
     if (!link.ok()) return link.status();
     absl::Status filled = Fill(&*link);
-    absl::Status removed = absl::IsOutOfRange(filled) ? RemoveLink(*link) : absl::OkStatus();
+    absl::Status removed = absl::IsOutOfRange(filled)
+                               ? RemoveFolder(options_.archive.objects.get(), link->folder)
+                               : absl::OkStatus();
     return removed.ok() ? filled : removed;
   }
 
@@ -196,6 +220,7 @@ class Creation {
   std::vector<Link> made_;
   uint64_t cluster_ = 0;
   std::string pin_;
+  bool encrypts_ = false;
 };
 
 }  // namespace

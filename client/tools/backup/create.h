@@ -5,9 +5,9 @@
 #include <memory>
 #include <string>
 
+#include "client/archive/catalog.h"
 #include "client/lib/connection/any_store.h"
-#include "client/tools/backup/catalog.h"
-#include "client/tools/backup/data_file.h"
+#include "client/tools/backup/local_files.h"
 
 namespace kvd::backup {
 
@@ -16,6 +16,7 @@ inline constexpr uint64_t kPinSeconds = 3600;
 
 struct CreateOptions {
   std::string directory;
+  Archive archive;  // of that directory; with a key, new backups are encrypted
   bool full = false;
   uint64_t keep_history_s = 0;                   // for the next incremental backup
   std::function<void(const std::string&)> note;  // tells why a backup is full, or resumed

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "client/archive/catalog.h"
 #include "client/lib/connection/any_store.h"
-#include "client/tools/backup/catalog.h"
 
 namespace kvd::backup {
 

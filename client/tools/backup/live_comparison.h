@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
-#include "client/tools/backup/data_file.h"
+#include "client/archive/frame_reader.h"
 #include "client/tools/backup/restore.h"
 
 namespace kvd::backup {

@@ -5,9 +5,9 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
+#include "client/archive/frame_reader.h"
 #include "client/tools/atomic/atomic_change.h"
 #include "client/tools/backup/bulk_writer.h"
-#include "client/tools/backup/data_file.h"
 #include "client/tools/backup/live_comparison.h"
 #include "client/tools/backup/restore_tables.h"
 #include "kvd/v1/kv.grpc.pb.h"

@@ -7,8 +7,8 @@
 #include <span>
 #include <vector>
 
+#include "client/archive/catalog.h"
 #include "client/lib/connection/any_store.h"
-#include "client/tools/backup/catalog.h"
 #include "client/tools/backup/etcd_leases.h"
 #include "kvd/bulk.h"
 #include "kvd/client.h"

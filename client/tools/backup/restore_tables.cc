@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/tools/backup/data_file.h"
+#include "client/archive/frame_reader.h"
 #include "proto/util/bytes.h"
 
 namespace kvd::backup {

@@ -7,6 +7,7 @@
 #include "absl/time/time.h"
 #include "client/kvctl/text/cluster/controller_text.h"
 #include "client/kvctl/text/format.h"
+#include "proto/types/timestamp_text.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -31,7 +32,8 @@ std::string AgeLine(const char* label, const v1::ListTroublesResponse::Age& age)
 
 std::string AgeJson(const char* field, const v1::ListTroublesResponse::Age& age) {
   return absl::StrCat(", \"", field, "\": {\"name\": ", JsonText(age.name()),
-                      ", \"seconds\": ", age.seconds(), "}");
+                      ", \"seconds\": ", age.seconds(), ", ",
+                      JsonNumber("timestamp", age.timestamp()), "}");
 }
 
 }  // namespace
@@ -51,6 +53,13 @@ std::string HealthText(const v1::ListTroublesResponse& told) {
   if (!told.whole() && troubles == 0)
     out += "incomplete: the controller's leader is newly elected, or runs an older version\n";
   if (told.has_last_backup()) out += AgeLine("last successful backup", told.last_backup());
+  if (uint64_t newest = told.last_backup().timestamp(); newest != 0)
+    out += "newest restorable time: " + TimeText(Timestamp(newest)) + "\n";
+  if (told.has_last_verification()) {
+    out += AgeLine(told.verification_error().empty() ? "last verification, passed"
+                                                     : "last verification, failed",
+                   told.last_verification());
+  }
   if (told.has_oldest_pin()) out += AgeLine("oldest pin", told.oldest_pin());
   for (const Trouble& t : told.troubles()) {
     absl::StrAppend(&out, "\n", SeverityName(t), " ", Escape(t.name()), ": ", Escape(t.what()),
@@ -64,11 +73,15 @@ std::string HealthJson(const v1::ListTroublesResponse& told) {
   std::string troubles;
   for (const Trouble& t : told.troubles())
     absl::StrAppend(&troubles, troubles.empty() ? "" : ", ", ToJson(t));
-  return absl::StrCat("{\"healthy\": ", IsHealthy(told) ? "true" : "false",
-                      ", \"whole\": ", told.whole() ? "true" : "false", ", \"troubles\": [",
-                      troubles, "]",
-                      told.has_last_backup() ? AgeJson("last_backup", told.last_backup()) : "",
-                      told.has_oldest_pin() ? AgeJson("oldest_pin", told.oldest_pin()) : "", "}\n");
+  return absl::StrCat(
+      "{\"healthy\": ", IsHealthy(told) ? "true" : "false",
+      ", \"whole\": ", told.whole() ? "true" : "false", ", \"troubles\": [", troubles, "]",
+      told.has_last_backup() ? AgeJson("last_backup", told.last_backup()) : "",
+      told.has_last_verification()
+          ? absl::StrCat(AgeJson("last_verification", told.last_verification()),
+                         ", \"verification_error\": ", JsonText(told.verification_error()))
+          : "",
+      told.has_oldest_pin() ? AgeJson("oldest_pin", told.oldest_pin()) : "", "}\n");
 }
 
 bool AllUp(const StoreAnswers& answers) {

@@ -1,6 +1,4 @@
 // The plan of a recovery as text and as JSON.
-#include <ctime>
-
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -8,7 +6,7 @@
 #include "client/kvctl/text/cluster/recover_plan.h"
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/text/words.h"
-#include "proto/types/timestamp.h"
+#include "proto/types/timestamp_text.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -16,17 +14,7 @@ namespace {
 std::string Ids(const std::vector<uint64_t>& ids) { return absl::StrJoin(ids, ", "); }
 
 // When a replica's last entry was made, by the group's clock.
-std::string TimeText(Timestamp at) {
-  if (!at) return "-";
-  auto millis = MillisOf(at);
-  auto seconds = static_cast<time_t>(millis / 1000);
-  tm utc = {};
-  gmtime_r(&seconds, &utc);
-  char text[32];
-  size_t length = strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%S", &utc);
-  return absl::StrCat(absl::string_view(text, length), ".",
-                      absl::Dec(millis % 1000, absl::kZeroPad3), "Z");
-}
+std::string EntryTimeText(Timestamp at) { return at ? TimeText(at) : "-"; }
 
 const char* StateName(v1::ShardDescriptor::State state) {
   switch (state) {
@@ -105,7 +93,8 @@ std::string GroupPlanText(const LostGroup& lost) {
     bool best = &s == &lost.survivors.front();
     rows.push_back({std::to_string(s.store), std::to_string(g.replica_id()), best ? "best" : "up",
                     std::to_string(g.term()), PositionText(g), std::to_string(g.commit_index()),
-                    std::to_string(g.applied_index()), TimeText(Timestamp(g.applied_timestamp())),
+                    std::to_string(g.applied_index()),
+                    EntryTimeText(Timestamp(g.applied_timestamp())),
                     g.recovery_refusal().empty() ? "-" : Escape(g.recovery_refusal())});
   }
   for (const auto& r : lost.survivors[0].status.replicas()) {

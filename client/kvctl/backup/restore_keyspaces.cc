@@ -1,4 +1,4 @@
-#include "client/kvctl/transfer/restore_keyspaces.h"
+#include "client/kvctl/backup/restore_keyspaces.h"
 
 #include <iostream>
 

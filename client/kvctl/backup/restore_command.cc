@@ -5,22 +5,24 @@
 #include <csignal>
 
 #include "absl/strings/str_cat.h"
+#include "client/kvctl/backup/backup_target.h"
+#include "client/kvctl/backup/restore_keyspaces.h"
+#include "client/kvctl/backup/restore_records.h"
+#include "client/kvctl/backup/restore_summary.h"
 #include "client/kvctl/common/cancel_on_signal.h"
 #include "client/kvctl/common/context.h"
 #include "client/kvctl/common/time_option.h"
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/transfer/presplit.h"
 #include "client/kvctl/transfer/restore_checks.h"
-#include "client/kvctl/transfer/restore_keyspaces.h"
-#include "client/kvctl/transfer/restore_summary.h"
 #include "client/kvctl/transfer/transfer_progress.h"
 #include "client/tools/atomic/atomic_change.h"
-#include "client/tools/backup/cluster_records.h"
 #include "client/tools/backup/contents.h"
 #include "client/tools/backup/file_lock.h"
 #include "client/tools/backup/history.h"
 #include "client/tools/backup/restore.h"
 #include "client/tools/backup/source.h"
+#include "kvd/v1/cluster.grpc.pb.h"
 #include "proto/types/etcd_keyspace.h"
 #include "proto/types/timestamp.h"
 
@@ -28,7 +30,8 @@ namespace kvd::kvctl {
 namespace {
 
 struct RestoreWords {
-  std::string directory;
+  TargetWords target;
+  std::vector<std::string> only;  // kinds of records
   std::optional<TimeArgument> at;
   std::optional<std::string> prefix;
   std::vector<std::string> range;
@@ -40,15 +43,6 @@ struct RestoreWords {
   bool no_atomic = false;
 };
 
-// A time means the end of its millisecond, or the backup that was made in it.
-uint64_t TimestampOf(const TimeArgument& at, const std::vector<backup::Link>& links) {
-  for (const backup::Link& link : links) {
-    if (!at.exact && MillisOf(Timestamp(link.timestamp)) == MillisOf(at.timestamp))
-      return link.timestamp;
-  }
-  return at.timestamp.value();
-}
-
 KeyRange RangeToRestore(const Context& context, const RestoreWords& words) {
   if (words.prefix == "")
     throw Failure{absl::InvalidArgumentError("--prefix is empty: omit it to restore all keys")};
@@ -59,8 +53,6 @@ KeyRange RangeToRestore(const Context& context, const RestoreWords& words) {
     throw Failure{absl::InvalidArgumentError("--range: the start must be below the end")};
   return range;
 }
-
-void PrintRestoreNote(const std::string& text) { std::cerr << "kvctl: " << text << "\n"; }
 
 // A cluster that was created again with the same id is another one.
 bool IsOtherCluster(const backup::Manifest& manifest, client::AnyStore* stores) {
@@ -76,7 +68,7 @@ backup::Contents CheckKeys(Context& context, const RestoreWords& words,
                            const backup::RestoreOptions& options) {
   backup::Contents contents = OrFail(backup::ReadContents(chain, options.at, options.range));
   std::string new_history = words.at ? "" : backup::NewHistoryNote(links, chain.front());
-  if (!new_history.empty()) PrintRestoreNote(new_history);
+  if (!new_history.empty()) PrintBackupNote(new_history);
   std::optional<std::string> live = OrFail(FirstKeyIn(OrFail(context.client()), options.range));
   if (contents.keys == 0 && !words.allow_empty) {
     std::string none = absl::StrCat("the backup as of ", backup::TimeOf(options.at), " has no keys",
@@ -89,7 +81,7 @@ backup::Contents CheckKeys(Context& context, const RestoreWords& words,
                        "; nothing was changed. --replace --allow-empty deletes them")));
     if (!new_history.empty())
       OrFail(absl::FailedPreconditionError(none + "; select an earlier backup with --at"));
-    PrintRestoreNote(none);
+    PrintBackupNote(none);
   }
   if (words.replace) OrFail(CheckSparesOwnLock(OrFail(context.client()), options.range));
   if (!words.skip_space_check) OrFail(CheckFreeSpace(context, contents.bytes));
@@ -110,12 +102,11 @@ std::unique_ptr<Bulk> BulkForRestore(Context& context, const RestoreWords& words
 void WarnOfOmittedKeys(const std::vector<std::string>& keys) {
   constexpr size_t kNamedMax = 20;
   for (size_t i = 0; i < std::min(keys.size(), kNamedMax); ++i) {
-    PrintRestoreNote(absl::StrCat("warning: ", Escape(keys[i]),
-                                  " is not restored: its lease ended before the backup read it"));
+    PrintBackupNote(absl::StrCat("warning: ", Escape(keys[i]),
+                                 " is not restored: its lease ended before the backup read it"));
   }
   if (keys.size() > kNamedMax)
-    PrintRestoreNote(
-        absl::StrCat("warning: the same holds for ", keys.size() - kNamedMax, " more"));
+    PrintBackupNote(absl::StrCat("warning: the same holds for ", keys.size() - kNamedMax, " more"));
 }
 
 void ReportInterruption(int signal_number) {
@@ -179,24 +170,37 @@ void RestoreEtcdKeys(Context& context, const std::vector<backup::Link>& chain,
   total->changes->deleted += part.changes->deleted;
 }
 
+std::vector<backup::Link> ChainToRestore(const BackupTarget& target,
+                                         const std::vector<backup::Link>& links, uint64_t at) {
+  auto chain = OrFail(backup::ChainTo(links, at));
+  // Anybody who can write the target can make an unencrypted backup.
+  if (!backup::IsEncrypted(chain.back().manifest) &&
+      !OrFail(target.archive().keys->KeyId()).empty())
+    PrintBackupNote("warning: this backup is not encrypted, so the key does not prove its origin");
+  return chain;
+}
+
 void RunRestore(Context& context, const RestoreWords& words) {
   backup::RestoreOptions options{
       .range = RangeToRestore(context, words), .replace = words.replace, .dry_run = words.dry_run};
-  auto no_prune = backup::FileLock::ForReading(words.directory, PrintRestoreNote);
-  auto links = OrFail(backup::ListLinks(words.directory));
+  const BackupTarget target(context, words.target);
+  auto no_prune =
+      backup::FileLock::ForReading(target.remote() ? "" : target.name(), PrintBackupNote);
+  const uint64_t newest = words.at ? 0 : target.NewestKnown();
+  auto links = target.List();
+  OrFail(target.CheckHasNewest(links, newest));
   options.accept_unfinished = words.at.has_value();
   if (words.at) options.at = TimestampOf(*words.at, links);
-  auto chain = OrFail(backup::ChainTo(links, options.at));
+  auto chain = ChainToRestore(target, links, options.at);
   const backup::Manifest& manifest = chain.back().manifest;
+  if (!words.only.empty())
+    return RestoreOnlyRecords(context, manifest, words.only, words.replace, words.dry_run);
   if (!words.at) options.at = manifest.timestamp();
   client::AnyStore stores = context.stores();
   // The cluster that was backed up has newer users: one that was removed must not come back.
   bool other = IsOtherCluster(manifest, &stores);
   bool records = other && !words.keys_only && options.range == KeyRange();
-  if (records) {
-    for (const std::string& warning : OrFail(backup::CheckRecords(manifest, &stores)))
-      PrintRestoreNote(warning);
-  }
+  if (records) CheckAllRecords(manifest, &stores);
   backup::Contents contents = CheckKeys(context, words, links, chain, options);
   // A restore that will be refused must create nothing.
   bool refused = !words.replace && OrFail(FirstKeyIn(OrFail(context.client()), options.range));
@@ -232,7 +236,7 @@ void RunRestore(Context& context, const RestoreWords& words) {
   WarnOfOmittedKeys(etcd_leases.KeysWithoutLease());
   if (records) {
     InterruptionNotice notice;
-    OrFail(backup::RestoreRecords(manifest, &stores));
+    RestoreAllRecords(manifest, &stores);
   }
   ShowRestoreSummary(context, summary);
   if (records && manifest.access().enabled())
@@ -249,7 +253,7 @@ void RunRestore(Context& context, const RestoreWords& words) {
 void AddRestoreCommand(CLI::App& app, Context& context) {
   auto words = std::make_shared<RestoreWords>();
   CLI::App* command = app.add_subcommand("restore", "Restore a backup into this cluster");
-  command->add_option("directory", words->directory, "Backup directory")->required();
+  AddTargetOptions(command, &words->target);
   AddTimeOption(
       command, "--at",
       "Timestamp or time, such as 2026-03-01T14:30:00Z or 2h (default: the newest backup)",
@@ -276,6 +280,13 @@ void AddRestoreCommand(CLI::App& app, Context& context) {
   command->add_flag(
       "--no-atomic", words->no_atomic,
       "Use ordinary writes: other writers do not wait, but an interruption leaves a part");
+  command
+      ->add_option("--only", words->only,
+                   "Restore no keys, but these of users,roles,settings; also into the same cluster")
+      ->delimiter(',')
+      ->allow_extra_args(false)
+      ->check(CLI::IsMember({"users", "roles", "settings"}))
+      ->excludes("--prefix", "--range", "--keys-only");
   command->callback([&context, words] { RunRestore(context, *words); });
 }
 

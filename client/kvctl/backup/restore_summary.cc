@@ -1,4 +1,4 @@
-#include "client/kvctl/transfer/restore_summary.h"
+#include "client/kvctl/backup/restore_summary.h"
 
 #include <optional>
 #include <string>

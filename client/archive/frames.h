@@ -1,0 +1,49 @@
+// The frames of which a backup's data consists. Thread-safe.
+//
+//   frame   = size (4 B) crc32c (4 B) payload (size B)
+//   payload = BackupRows, compressed by zstd, and then encrypted if the backup is
+#pragma once
+
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "kvd/internal/v1/backup.pb.h"
+
+namespace kvd::backup {
+
+using Rows = internal::v1::BackupRows;
+using Row = v1::WatchEvent;
+
+inline constexpr size_t kFrameHeadBytes = 8;
+// Above the largest response of a store.
+inline constexpr size_t kFrameBytesMax = 64 << 20;
+
+struct PackedRows {
+  std::string bytes;  // empty if there are no rows
+  uint64_t rows = 0;
+  bool etcd_leases = false;  // a row has a lease of etcd's API
+};
+// DATA_LOSS if a value does not match its checksum.
+absl::StatusOr<PackedRows> PackRows(const Rows& rows);
+
+// The key and the position of a frame. Encryption authenticates the position, so frames cannot be
+// exchanged.
+struct FramePlace {
+  std::string_view data_key;  // empty: not encrypted
+  uint64_t object = 0;        // its number in the segment
+  uint64_t offset = 0;
+};
+// Appends nothing if there are no rows.
+void AppendFrame(const PackedRows& packed, const FramePlace& place, std::string* out);
+
+struct UnpackedFrame {
+  google::protobuf::Arena arena;
+  Rows* rows = Rows::default_instance().New(&arena);
+  uint64_t bytes = 0;  // uncompressed
+};
+// Null if the frame is empty or corrupt.
+std::unique_ptr<UnpackedFrame> UnpackFrame(std::string_view frame, const FramePlace& place);
+
+}  // namespace kvd::backup

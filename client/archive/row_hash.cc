@@ -1,0 +1,55 @@
+#include "client/archive/row_hash.h"
+
+#include <xxhash.h>
+
+#include <bit>
+
+#include "absl/strings/str_cat.h"
+#include "proto/types/timestamp_text.h"
+#include "proto/util/bytes.h"
+
+namespace kvd::backup {
+
+RowHash HashOf(const Row& row) {
+  static_assert(std::endian::native == std::endian::little);
+  const v1::Version& version = row.version();
+  XXH128_hash_t key = XXH3_128bits(row.key().data(), row.key().size());
+  XXH128_hash_t value = XXH3_128bits(version.value().data(), version.value().size());
+  const uint64_t fields[] = {key.high64,
+                             key.low64,
+                             value.high64,
+                             value.low64,
+                             version.version(),
+                             version.put_version(),
+                             static_cast<uint64_t>(version.etcd_lease().id()),
+                             (version.leased() ? 1U : 0U) | (version.expires_at() != 0 ? 2U : 0U)};
+  XXH128_hash_t hash = XXH3_128bits(fields, sizeof fields);
+  return {hash.high64, hash.low64};
+}
+
+void AddRowHash(const RowHash& row, Hash* sum) {
+  sum->set_high(sum->high() + row.high);
+  sum->set_low(sum->low() + row.low);
+  sum->set_rows(sum->rows() + 1);
+}
+
+void AddHash(const Hash& rows, Hash* sum) {
+  sum->set_high(sum->high() + rows.high());
+  sum->set_low(sum->low() + rows.low());
+  sum->set_rows(sum->rows() + rows.rows());
+}
+
+absl::Status CompareHashes(const v1::KeyRange& keys, uint64_t timestamp, const Hash& of_chain,
+                           const Hash& of_cluster) {
+  if (of_chain.high() == of_cluster.high() && of_chain.low() == of_cluster.low() &&
+      of_chain.rows() == of_cluster.rows())
+    return absl::OkStatus();
+  return absl::DataLossError(
+      absl::StrCat("the hash of the range from ",
+                   keys.start().empty() ? "the first key" : Printable(keys.start()), " to ",
+                   keys.end().empty() ? "the last key" : Printable(keys.end()), " as of ",
+                   TimeText(Timestamp(timestamp)), " differs between the backup (", of_chain.rows(),
+                   " keys) and the cluster (", of_cluster.rows(), " keys)"));
+}
+
+}  // namespace kvd::backup

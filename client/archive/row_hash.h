@@ -1,0 +1,28 @@
+// The hash of a set of live keys: the sum of the hashes of their rows, so that the order of the
+// rows does not matter. Backups store it, so it must not change. Pure.
+#pragma once
+
+#include <string>
+
+#include "client/archive/frames.h"
+
+namespace kvd::backup {
+
+using Hash = internal::v1::BackupHash;
+
+struct RowHash {
+  uint64_t high = 0;
+  uint64_t low = 0;
+};
+
+// Covers the key, the value, the version and the leases, and whether the key expires. The time of
+// the expiry is left out, because a shard move shifts it slightly.
+RowHash HashOf(const Row& row);
+void AddRowHash(const RowHash& row, Hash* sum);
+void AddHash(const Hash& rows, Hash* sum);
+
+// DATA_LOSS, which names the range, unless the hashes of the chain and of the cluster are equal.
+absl::Status CompareHashes(const v1::KeyRange& keys, uint64_t timestamp, const Hash& of_chain,
+                           const Hash& of_cluster);
+
+}  // namespace kvd::backup

@@ -1,0 +1,20 @@
+// The users, roles and settings of a restore. All functions throw a Failure.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "client/archive/manifest.h"
+#include "client/kvctl/common/context.h"
+
+namespace kvd::kvctl {
+
+// For a complete restore into another cluster. The check prints warnings, and changes nothing.
+void CheckAllRecords(const backup::Manifest& manifest, client::AnyStore* stores);
+void RestoreAllRecords(const backup::Manifest& manifest, client::AnyStore* stores);
+
+// restore --only. Prints each change.
+void RestoreOnlyRecords(const Context& context, const backup::Manifest& manifest,
+                        const std::vector<std::string>& kinds, bool replace, bool dry_run);
+
+}  // namespace kvd::kvctl

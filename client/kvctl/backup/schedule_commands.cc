@@ -1,0 +1,114 @@
+// backup schedule, unschedule.
+#include "absl/strings/str_cat.h"
+#include "client/archive/target_url.h"
+#include "client/kvctl/backup/backup_target.h"
+#include "client/kvctl/backup/schedule_text.h"
+#include "client/kvctl/text/format.h"
+#include "client/kvctl/text/message_json.h"
+#include "client/tools/targets/remote_archive.h"
+#include "kvd/v1/backups.grpc.pb.h"
+
+namespace kvd::kvctl {
+namespace {
+
+struct ScheduleWords {
+  std::string target;
+  std::optional<std::string> every, full_every, keep, verify_every, rate, history_max;
+};
+
+v1::BackupSchedule DefaultSchedule() {
+  v1::BackupSchedule schedule;
+  schedule.set_every_s(60);
+  schedule.set_full_every_s(86'400);
+  schedule.set_bytes_per_second(32 << 20);
+  schedule.set_history_percent(10);
+  return schedule;
+}
+
+// Options that are not given keep their values.
+v1::BackupSchedule WithOptions(const ScheduleWords& words, v1::BackupSchedule schedule) {
+  if (words.every) schedule.set_every_s(OrFail(ParseInterval("--every", *words.every, "")));
+  schedule.set_full_every_s(words.full_every
+                                ? OrFail(ParseInterval("--full-every", *words.full_every, ""))
+                                : std::max(schedule.full_every_s(), schedule.every_s()));
+  if (words.keep) schedule.set_keep_s(OrFail(ParseInterval("--keep", *words.keep, "forever")));
+  if (words.verify_every)
+    schedule.set_verify_every_s(
+        OrFail(ParseInterval("--verify-every", *words.verify_every, "never")));
+  if (words.rate) schedule.set_bytes_per_second(OrFail(ParseRate(*words.rate)));
+  if (words.history_max) schedule.set_history_percent(OrFail(ParseDiskShare(*words.history_max)));
+  return schedule;
+}
+
+std::string ScheduledTarget(const std::string& name) {
+  if (backup::IsTargetUrl(name)) return OrFail(backup::NormalizeTarget(name));
+  throw Failure{absl::InvalidArgumentError(absl::StrCat(
+      "the stores write a schedule's backups, so its target is s3://BUCKET/PREFIX or file:///PATH "
+      "of a folder that they share, not \"",
+      Escape(name), "\""))};
+}
+
+void RunBackupSchedule(const Context& context, const ScheduleWords& words) {
+  const std::string target = ScheduledTarget(words.target);
+  v1::ChangeScheduleRequest request;
+  *request.mutable_set() = WithOptions(words, DefaultSchedule());
+  auto tasks = ConnectToStores(context);
+  auto existing = FindSchedule(OrFail(ListSchedules(tasks->stores())), target);
+  const bool changes = existing && existing->schedule().every_s() != 0;
+  if (changes) *request.mutable_set() = WithOptions(words, existing->schedule());
+  request.mutable_set()->set_target(target);
+  // An operator must be able to raise --history-max while the target is down.
+  if (!changes) {
+    backup::TargetCheck checked = OrFail(backup::CheckTargetOnAllStores(tasks, target));
+    if (!checked.encrypted) {
+      checked.warnings.emplace_back(
+          "the backups are not encrypted, and contain password hashes: see kvd --backup-key-file");
+    }
+    for (const std::string& warning : checked.warnings) PrintBackupNote("warning: " + warning);
+  }
+  OrFail(tasks->stores()->Call(&v1::Backups::Stub::ChangeSchedule, request));
+  if (context.json()) {
+    std::cout << ToPlainJson(request.set()) << "\n";
+    return;
+  }
+  std::cout << "scheduled " << Escape(target) << " " << ScheduleText(request.set()) << "\n";
+}
+
+}  // namespace
+
+void AddBackupScheduleCommands(CLI::App* group, const Context& context) {
+  auto words = std::make_shared<ScheduleWords>();
+  CLI::App* schedule = group->add_subcommand(
+      "schedule", "Have the stores make backups; options that are left out keep their values");
+  schedule
+      ->add_option("target", words->target,
+                   "s3://BUCKET/PREFIX, or file:///PATH of a shared folder")
+      ->required();
+  auto add = [&](const char* name, std::optional<std::string>* value, const char* help) {
+    schedule->add_option_function<std::string>(
+        name, [value](const std::string& text) { *value = text; }, help);
+  };
+  add("--every", &words->every, "Interval of backups, such as 30s (default: 1m)");
+  add("--full-every", &words->full_every, "Interval of full backups (default: 1d)");
+  add("--keep", &words->keep,
+      "Delete a chain when its last backup is older than this, such as 14d (default: forever)");
+  add("--verify-every", &words->verify_every,
+      "Interval of deep verifications (default: never; one always precedes a deletion)");
+  add("--rate", &words->rate, "Bytes per second at each store, or unlimited (default: 32MiB)");
+  add("--history-max", &words->history_max,
+      "Share of the disks that history may take while the target is down (default: 10%)");
+  schedule->callback([&context, words] { RunBackupSchedule(context, *words); });
+
+  CLI::App* unschedule = group->add_subcommand(
+      "unschedule", "Stop the stores' backups to a target; the backups are kept");
+  unschedule->add_option("target", words->target, "As in backup status")->required();
+  unschedule->callback([&context, words] {
+    v1::ChangeScheduleRequest request;
+    request.set_remove(ScheduledTarget(words->target));
+    OrFail(backup::WithVersionAdvice(
+        context.stores().Call(&v1::Backups::Stub::ChangeSchedule, request).status()));
+    std::cout << (context.json() ? "{}" : "unscheduled " + Escape(request.remove())) << "\n";
+  });
+}
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,116 @@
+#include "client/kvctl/backup/schedule_text.h"
+
+#include <CLI/CLI.hpp>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "client/kvctl/text/format.h"
+#include "client/kvctl/text/time_argument.h"
+#include "proto/types/timestamp_text.h"
+
+namespace kvd::kvctl {
+namespace {
+
+std::string IntervalText(uint64_t seconds) {
+  std::string text;
+  for (auto [unit, name] : {std::pair(86'400U, "d"), {3'600U, "h"}, {60U, "m"}, {1U, "s"}}) {
+    if (seconds >= unit) absl::StrAppend(&text, seconds / unit, name);
+    seconds %= unit;
+  }
+  return text.empty() ? "0s" : text;
+}
+
+std::string TimeAndAgeText(uint64_t timestamp, uint64_t now) {
+  uint64_t age_ms = now > timestamp ? MillisOf(Timestamp(now - timestamp)) : 0;
+  return absl::StrCat(TimeText(Timestamp(timestamp)), " (", IntervalText(age_ms / 1000), " ago)");
+}
+
+absl::Status BadOption(const std::string& option, const std::string& text, absl::string_view form) {
+  return absl::InvalidArgumentError(absl::StrCat(option, " \"", Escape(text), "\" is not ", form));
+}
+
+}  // namespace
+
+absl::StatusOr<uint64_t> ParseInterval(const std::string& option, const std::string& text,
+                                       const std::string& zero) {
+  if (!zero.empty() && absl::AsciiStrToLower(text) == zero) return 0;
+  std::optional<absl::Duration> duration = ParseDurationArgument(text);
+  if (duration && *duration >= absl::Seconds(1) &&
+      *duration % absl::Seconds(1) == absl::ZeroDuration())
+    return static_cast<uint64_t>(absl::ToInt64Seconds(*duration));
+  return BadOption(
+      option, text,
+      absl::StrCat("a duration of whole seconds from 1s on, such as 30s, 5m, 12h or 14d",
+                   zero.empty() ? "" : ", or the word ", zero));
+}
+
+absl::StatusOr<uint64_t> ParseRate(const std::string& text) {
+  if (absl::AsciiStrToLower(text) == "unlimited") return 0;
+  std::string size(absl::StripSuffix(text, "/s"));
+  bool has_unit = !size.empty() && absl::ascii_isalpha(static_cast<unsigned char>(size.back()));
+  uint64_t bytes = 0;
+  // The validator replaces the text by the number of bytes.
+  if (has_unit && CLI::AsSizeValue(/*kb_is_1000=*/true)(size).empty() &&
+      absl::SimpleAtoi(size, &bytes) && bytes != 0)
+    return bytes;
+  return BadOption("--rate", text,
+                   "a whole size per second, such as 32MiB or 500KB, or the word unlimited");
+}
+
+absl::StatusOr<double> ParseDiskShare(const std::string& text) {
+  double percent = 0;
+  if (absl::SimpleAtod(absl::StripSuffix(text, "%"), &percent) && percent > 0 && percent <= 100)
+    return percent;
+  return BadOption("--history-max", text, "a percentage above 0% and up to 100%");
+}
+
+std::string ScheduleText(const v1::BackupSchedule& schedule) {
+  if (schedule.every_s() == 0) return "none: backups are made by kvctl backup create";
+  return absl::StrCat(
+      "--every ", IntervalText(schedule.every_s()), " --full-every ",
+      IntervalText(schedule.full_every_s()), " --keep ",
+      schedule.keep_s() == 0 ? "forever" : IntervalText(schedule.keep_s()), " --verify-every ",
+      schedule.verify_every_s() == 0 ? "never" : IntervalText(schedule.verify_every_s()));
+}
+
+std::string ScheduleStatusText(const v1::BackupScheduleStatus& status, uint64_t now) {
+  const v1::BackupSchedule& schedule = status.schedule();
+  const v1::BackupVerification& verified = status.verification();
+  std::vector<std::pair<std::string, std::string>> fields = {
+      {"target", Escape(schedule.target())},
+      {"schedule", ScheduleText(schedule)},
+      {"rate", schedule.bytes_per_second() == 0
+                   ? "unlimited"
+                   : HumanBytes(schedule.bytes_per_second()) + " per second and store"},
+      {"encrypted", status.encrypted()         ? "yes"
+                    : status.restorable() == 0 ? "unknown"
+                                               : "no"},
+      {"restorable up to",
+       status.restorable() == 0 ? "nothing" : TimeAndAgeText(status.restorable(), now)},
+      {"last full backup",
+       status.last_full() == 0 ? "none" : TimeAndAgeText(status.last_full(), now)},
+      {"last verification",
+       verified.finished() == 0
+           ? "none"
+           : absl::StrCat(verified.error().empty() ? "passed at " : "failed at ",
+                          TimeAndAgeText(verified.finished(), now),
+                          verified.error().empty() ? "" : ": ", Escape(verified.error()))},
+      {"activity", status.activity().empty() ? "idle" : Escape(status.activity())},
+      {"history held", absl::StrCat(HumanBytes(status.history_bytes()), " of ",
+                                    HumanBytes(status.history_bytes_max()), " (",
+                                    schedule.history_percent(), "% of the disks)")}};
+  if (!status.error().empty()) {
+    fields.emplace_back("failing", absl::StrCat("for ", IntervalText(status.failing_s()), ": ",
+                                                Escape(status.error())));
+  }
+  if (status.abandoned_at() != 0) {
+    fields.emplace_back("last abandoned chain",
+                        absl::StrCat(TimeAndAgeText(status.abandoned_at(), now), ": ",
+                                     Escape(status.abandoned_reason())));
+  }
+  return Record(fields);
+}
+
+}  // namespace kvd::kvctl

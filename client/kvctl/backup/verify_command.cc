@@ -1,0 +1,132 @@
+// backup verify.
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "client/kvctl/backup/backup_target.h"
+#include "client/kvctl/common/time_option.h"
+#include "client/kvctl/text/format.h"
+#include "client/tools/backup/report.h"
+#include "client/tools/targets/deep_verification.h"
+#include "client/tools/targets/maintenance.h"
+#include "kvd/v1/backups.grpc.pb.h"
+#include "proto/util/bytes.h"
+#include "proto/util/utf8.h"
+
+namespace kvd::kvctl {
+namespace {
+
+struct VerifyWords {
+  TargetWords target;
+  bool deep = false;
+  std::optional<TimeArgument> at;
+};
+
+// For health, and so that a schedule replaces a defective chain.
+void ReportVerification(const BackupTarget& target, client::AnyStore* stores, uint64_t chain,
+                        uint64_t timestamp, const absl::Status& outcome) {
+  constexpr size_t kErrorBytesMax = 900;
+  v1::ChangeScheduleRequest request;
+  v1::BackupVerification* verified = request.mutable_verified();
+  verified->set_target(target.remote() ? target.name() : backup::ReportedName(target.name()));
+  verified->set_chain(chain);
+  verified->set_timestamp(timestamp);
+  verified->set_error(ToUtf8(FromAbsl(outcome.message()).substr(0, kErrorBytesMax)));
+  absl::Status status = stores->Call(&v1::Backups::Stub::ChangeSchedule, request).status();
+  if (client::IsPassing(status))
+    PrintBackupNote(absl::StrCat("kvctl health will not show this result: ", status.message()));
+}
+
+// The newest chain that begins at or before `at`, even if it is defective.
+uint64_t ChainAt(const std::vector<backup::Link>& links, uint64_t at) {
+  uint64_t chain = 0;
+  for (const backup::Link& link : links) {
+    if (link.chain <= at) chain = std::max(chain, link.chain);
+  }
+  return chain;
+}
+
+void VerifyChecksums(const Context& context, const BackupTarget& target) {
+  uint64_t newest = target.NewestKnown();
+  std::vector<backup::Link> links = target.List();
+  OrFail(backup::VerifyLinks(&links));
+  // The retention of a schedule may have deleted a chain meanwhile.
+  if (std::any_of(links.begin(), links.end(), [](const auto& link) { return !link.damage.ok(); })) {
+    std::vector<backup::Link> left = target.List();
+    std::erase_if(links, [&left](const backup::Link& link) {
+      return !link.damage.ok() && link.chain != 0 && !left.empty() &&
+             link.chain < left.front().chain;
+    });
+  }
+  absl::Status all, current = target.CheckHasNewest(links, newest);
+  const uint64_t chain = ChainAt(links, UINT64_MAX);
+  for (const backup::Link& link : links) {
+    if (!link.partial) all.Update(link.damage);
+    if (!link.partial && link.chain == chain) current.Update(link.damage);
+  }
+  all.Update(current);
+  if (all.ok()) all = backup::ChainTo(links, 0).status();
+  if (!links.empty()) ShowAllLinks(context, links);
+  if (target.remote() && absl::IsDataLoss(current))
+    ReportVerification(target, target.tasks()->stores(), chain, newest, current);
+  OrFail(all);
+}
+
+void ShowDeepVerification(const Context& context, const backup::DeepVerification& done,
+                          size_t backups, uint64_t at) {
+  if (context.json()) {
+    std::cout << "{" << JsonNumber("timestamp", done.timestamp) << ", \"time\": \""
+              << backup::TimeOf(done.timestamp) << "\", \"hashes\": \""
+              << (done.live ? "computed" : "recorded") << "\", \"ranges\": " << done.ranges
+              << ", \"keys\": " << done.keys << ", \"backups\": " << backups << "}\n";
+  } else {
+    std::cout << "verified " << backups << (backups == 1 ? " backup: " : " backups: ") << done.keys
+              << " keys in " << done.ranges << (done.ranges == 1 ? " range" : " ranges")
+              << " match the " << (done.live ? "cluster's" : "recorded") << " hashes as of "
+              << backup::TimeOf(done.timestamp) << "\n";
+  }
+  if (done.timestamp == at) return;
+  PrintBackupNote(absl::StrCat("this cluster does not have the history at ", backup::TimeOf(at),
+                               ", so the backups after ", backup::TimeOf(done.timestamp),
+                               " were checked only against their checksums"));
+}
+
+void VerifyHashes(const Context& context, const BackupTarget& target, const VerifyWords& words) {
+  auto tasks = target.remote() ? target.tasks() : ConnectToStores(context);
+  uint64_t newest = words.at ? 0 : target.NewestKnown();
+  std::vector<backup::Link> links = target.List();
+  uint64_t at = words.at ? TimestampOf(*words.at, links) : 0;
+  absl::Status listed = target.CheckHasNewest(links, newest);
+  auto chain = listed.ok() ? backup::ChainTo(links, at) : listed;
+  if (chain.ok() && !words.at) at = chain->back().timestamp;
+  auto done = chain.ok() ? backup::VerifyDeeply(*chain, at, target.remote() ? target.name() : "",
+                                                tasks.get())
+                         : chain.status();
+  if (done.ok() || absl::IsDataLoss(done.status())) {
+    uint64_t id = chain.ok() ? chain->front().chain : ChainAt(links, words.at ? at : UINT64_MAX);
+    ReportVerification(target, tasks->stores(), id,
+                       done.ok() ? done->timestamp : std::max(at, newest), done.status());
+  }
+  OrFail(done.status());
+  ShowDeepVerification(context, *done, chain->size(), at);
+}
+
+}  // namespace
+
+void AddBackupVerifyCommand(CLI::App* group, const Context& context) {
+  CLI::App* command =
+      group->add_subcommand("verify", "Read all backups, and check their checksums and chains");
+  auto words = std::make_shared<VerifyWords>();
+  AddTargetOptions(command, &words->target);
+  CLI::Option* deep = command->add_flag(
+      "--deep", words->deep,
+      "Read one chain as a restore would, and compare its hash of each range with the cluster's");
+  AddTimeOption(command, "--at", "Timestamp or time to verify (default: the newest backup)",
+                SmallNumbers::kRefused, [words](const TimeArgument& at) { words->at = at; })
+      ->needs(deep);
+  command->callback([&context, words] {
+    const BackupTarget target(context, words->target);
+    words->deep ? VerifyHashes(context, target, *words) : VerifyChecksums(context, target);
+  });
+}
+
+}  // namespace kvd::kvctl

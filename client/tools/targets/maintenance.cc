@@ -1,0 +1,130 @@
+#include "client/tools/targets/maintenance.h"
+
+#include <algorithm>
+#include <atomic>
+#include <map>
+#include <set>
+
+#include "client/archive/frame_reader.h"
+#include "client/archive/parallel.h"
+
+namespace kvd::backup {
+namespace {
+
+absl::StatusOr<std::vector<std::string>> NamesOfManifests(const Archive& archive) {
+  auto links = ListLinks(archive);
+  if (!links.ok()) return links.status();
+  if (links->empty()) return absl::NotFoundError(archive.objects->PathOf("") + " holds no backup");
+  std::vector<std::string> names;
+  std::set<uint64_t> chains;
+  for (const Link& link : *links) {
+    names.push_back(link.manifest_name());
+    if (link.chain == 0 || !chains.insert(link.chain).second) continue;
+    auto hashes = archive.objects->List(HashFolder(link.chain), "");
+    if (!hashes.ok()) return hashes;
+    for (const std::string& name : *hashes) {
+      if (TimestampIn(name, "") != 0) names.push_back(HashFolder(link.chain) + name);
+    }
+  }
+  return names;
+}
+
+// Returns the ID of the key that the object had; empty: none.
+absl::StatusOr<std::string> RekeyObject(const Archive& archive, const std::string& name,
+                                        const std::string& key) {
+  const std::string path = archive.objects->PathOf(name);
+  absl::StatusOr<std::string> bytes = ReadObject(archive.objects.get(), name);
+  // Its chain has just expired.
+  if (absl::IsNotFound(bytes.status())) return key;
+  absl::StatusOr<Manifest> manifest = bytes.ok() ? DecodeEnvelope(*bytes, path) : bytes.status();
+  if (!manifest.ok()) return manifest.status();
+  std::string previous = KeyIdOf(manifest->wrapped_key());
+  if (previous.empty() || previous == key) return previous;
+  manifest = DecodeManifest(*bytes, path, archive.keys.get());
+  bytes = manifest.ok() ? EncodeManifest(*manifest, archive.keys.get()) : manifest.status();
+  if (!bytes.ok()) return bytes;
+  if (KeyIdOf(DecodeEnvelope(*bytes, path)->wrapped_key()) != key)
+    return absl::FailedPreconditionError("the first key is not the same on all stores yet");
+  absl::Status written = archive.objects->Put(name, *bytes);
+  if (!written.ok()) return written;
+  return previous;
+}
+
+}  // namespace
+
+absl::Status VerifyLinks(std::vector<Link>* links) {
+  absl::Status status = LoadLinks(*links);
+  if (!status.ok() || links->empty()) return status;
+  // Each backup is read ahead too.
+  size_t extra_threads = links->front().archive.reads_ahead / 3;
+  status = ForEachInParallel(links->size(), extra_threads, [links](size_t i) {
+    Link& link = (*links)[i];
+    absl::Status read = link.partial || !link.damage.ok() ? absl::OkStatus() : VerifyRows(link);
+    if (!absl::IsDataLoss(read)) return read;
+    link.damage = read;
+    return absl::OkStatus();
+  });
+  std::map<uint64_t, const Link*> previous;  // by Link::chain
+  for (Link& link : *links) {
+    if (link.partial) continue;
+    const Link* before = std::exchange(previous[link.chain], &link);
+    if (!link.damage.ok() || link.full()) continue;
+    link.damage = before != nullptr && !before->damage.ok()
+                      ? absl::DataLossError(link.path + " follows a backup that is corrupt")
+                      : CheckFollows(link, before);
+  }
+  return status;
+}
+
+absl::Status PruneLinks(const std::vector<Link>& links, uint64_t keep) {
+  uint64_t oldest_kept = 0;
+  for (auto link = links.rbegin(); link != links.rend() && keep > 0; ++link) {
+    if (link->partial || !link->full()) continue;
+    Link full = *link;
+    absl::Status intact = LoadLinks({&full, 1});
+    if (intact.ok()) intact = VerifyRows(full);
+    if (!intact.ok()) return intact;
+    if (--keep == 0) oldest_kept = full.timestamp;
+  }
+  // The newest first: an interruption leaves whole chains.
+  std::set<std::string> removed;
+  for (auto link = links.rbegin(); link != links.rend(); ++link) {
+    bool kept = (link->chain != 0 ? link->chain : link->timestamp) >= oldest_kept;
+    if (kept || !removed.insert(link->folder).second) continue;
+    absl::Status status = RemoveFolder(link->archive.objects.get(), link->folder);
+    if (!status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<RekeyCounts> Rekey(const Archive& archive) {
+  absl::StatusOr<std::string> key = archive.keys->KeyId();
+  if (!key.ok()) return key.status();
+  if (key->empty()) return absl::FailedPreconditionError("there is no backup key to encrypt with");
+  std::set<std::string> seen;
+  std::atomic<uint64_t> rekeyed = 0, current = 0, unencrypted = 0;
+  absl::Status defect;
+  Mutex mutex;
+  // A backup that was completed during the first pass may have the previous key.
+  for (int pass = 0; pass < 2; ++pass) {
+    auto names = NamesOfManifests(archive);
+    if (!names.ok()) return names.status();
+    std::erase_if(*names, [&seen](const std::string& name) { return !seen.insert(name).second; });
+    absl::Status status = ForEachInParallel(names->size(), archive.reads_ahead, [&](size_t i) {
+      absl::StatusOr<std::string> previous = RekeyObject(archive, (*names)[i], *key);
+      if (previous.ok())
+        ++(previous->empty() ? unencrypted : *previous == *key ? current : rekeyed);
+      if (!absl::IsDataLoss(previous.status()) && !absl::IsFailedPrecondition(previous.status()))
+        return previous.status();
+      // One unreadable manifest must not leave the others under the old key.
+      MutexLock lock(&mutex);
+      defect.Update(previous.status());
+      return absl::OkStatus();
+    });
+    if (!status.ok()) return status;
+  }
+  if (!defect.ok()) return defect;
+  return RekeyCounts{rekeyed, current, unencrypted};
+}
+
+}  // namespace kvd::backup

@@ -1,0 +1,26 @@
+// Verifies, prunes and rekeys the backups of any target. All functions block.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "client/archive/catalog.h"
+
+namespace kvd::backup {
+
+// Reads all complete backups, and sets `damage` of those that cannot be restored. The result is an
+// error only if the target cannot be read.
+absl::Status VerifyLinks(std::vector<Link>* links);
+
+// Deletes all backups before the newest `keep` complete full ones, which must pass VerifyRows.
+absl::Status PruneLinks(const std::vector<Link>& links, uint64_t keep);
+
+struct RekeyCounts {
+  uint64_t rekeyed = 0;
+  uint64_t current = 0;  // had the first key already
+  uint64_t unencrypted = 0;
+};
+// Encrypts all encrypted manifests with the first key. The data objects are not touched.
+absl::StatusOr<RekeyCounts> Rekey(const Archive& archive);
+
+}  // namespace kvd::backup
