@@ -87,7 +87,7 @@ kvd_folder(cluster/jobs
   PRIVATE_DEPS kvd_mapreduce_dataflow kvd_mapreduce_messages kvd_mapreduce_query kvd_mapreduce_tables
                kvd_server_request_protocol)
 
-# The controller group's other record machines: users, backups and background tasks.
+# The controller group's other record machines: users, backups, schedules and background tasks.
 kvd_folder(cluster/records
   DEPS kvd_server_auth kvd_server_cluster_jobs kvd_server_health
   PRIVATE_DEPS kvd_mapreduce_messages kvd_server_storage_records)
@@ -106,10 +106,23 @@ kvd_folder(cluster/controller
   DEPS kvd_server_cluster_routing kvd_server_group kvd_server_health kvd_shardctrler_driver
   PRIVATE_DEPS kvd_raft_transport_wire kvd_server_cluster_replicas)
 
+# Backup schedules on the controller's leader.
+kvd_folder(cluster/backup DEPS kvd_server_cluster_controller kvd_server_cluster_records PRIVATE_DEPS kvd_client_archive)
+
+# The tasks of backups and verifications on a store.
+kvd_folder(backup/agent DEPS kvd_client_archive kvd_server_cluster_replicas kvd_server_request)
+
+# S3-compatible storage.
+kvd_folder(backup/s3 DEPS kvd_client_archive PRIVATE_DEPS CURL::libcurl EXPAT::EXPAT OpenSSL::Crypto absl::time)
+
+# The backup targets that the operator has allowed.
+kvd_folder(backup/targets DEPS kvd_server_backup_s3)
+
 # A store as a member of a cluster, without I/O. The simulator runs this layer.
 kvd_folder(node
   DEPS kvd_server_cluster_controller kvd_server_cluster_jobs kvd_server_cluster_replicas kvd_server_request
-  PRIVATE_DEPS kvd_raft_transport_wire kvd_server_cluster_bulk kvd_server_cluster_records)
+  PRIVATE_DEPS kvd_raft_transport_wire kvd_server_backup_agent kvd_server_cluster_backup kvd_server_cluster_bulk
+               kvd_server_cluster_records)
 
 # The HTTP server and the metrics registry.
 kvd_folder(http DEPS kvd_proto_items kvd_raft_tls prometheus-cpp::core PRIVATE_DEPS kvd_boost)
@@ -129,8 +142,11 @@ kvd_folder(grpc/transport DEPS kvd_server_grpc_auth kvd_server_http kvd_server_r
 # kvd's gRPC services.
 kvd_folder(grpc
   DEPS kvd_client_lib_connection kvd_server_grpc_transport kvd_server_node
-  PRIVATE_DEPS kvd_mapreduce_messages kvd_mapreduce_query kvd_mapreduce_tables kvd_server_cluster_bulk
-               kvd_server_cluster_records)
+  PRIVATE_DEPS kvd_mapreduce_messages kvd_mapreduce_query kvd_mapreduce_tables kvd_server_cluster_backup
+               kvd_server_cluster_bulk kvd_server_cluster_records)
+
+# The gRPC services of backups.
+kvd_folder(grpc/backup DEPS kvd_server_grpc_transport kvd_server_node)
 
 # The load history in memory.
 kvd_folder(monitor/history DEPS kvd_proto kvd_raft_runtime)
@@ -161,7 +177,7 @@ kvd_folder(datadir DEPS kvd_proto_types kvd_raft_encryption PRIVATE_DEPS kvd_raf
 kvd_folder(demo DEPS absl::statusor absl::str_format absl::strings)
 
 # Logs and metrics.
-kvd_folder(daemon/monitoring DEPS kvd_server_grpc PRIVATE_DEPS kvd_grpc_logging kvd_proto_version)
+kvd_folder(daemon/monitoring DEPS kvd_server_grpc PRIVATE_DEPS kvd_grpc_logging kvd_proto_version kvd_server_cluster_backup)
 
 # Flags and the configuration file.
 kvd_folder(daemon/config
@@ -178,10 +194,14 @@ kvd_folder(daemon/disk DEPS kvd_server_daemon_identity kvd_server_storage_rocks
 # Runs the attempts of jobs outside the store's loop.
 kvd_folder(daemon/job_host DEPS kvd_mapreduce_runner kvd_server_node PRIVATE_DEPS kvd_mapreduce_tables)
 
+# The targets, keys and threads of backup tasks.
+kvd_folder(daemon/backup_host DEPS kvd_server_backup_agent kvd_server_backup_targets kvd_server_daemon_config)
+
 # Puts a store together.
 kvd_folder(daemon MAIN main.cc
-  DEPS kvd_server_cluster_records kvd_server_daemon_disk kvd_server_daemon_job_host kvd_server_monitor
-  PRIVATE_DEPS kvd_proto_version kvd_server_console kvd_server_demo kvd_server_etcd_gateway kvd_server_etcd_grpc absl::time)
+  DEPS kvd_server_cluster_records kvd_server_daemon_disk kvd_server_daemon_job_host kvd_server_grpc_backup kvd_server_monitor
+  PRIVATE_DEPS kvd_proto_version kvd_server_console kvd_server_daemon_backup_host kvd_server_demo kvd_server_etcd_gateway
+               kvd_server_etcd_grpc absl::time)
 
 add_executable(kvd daemon/main.cc)
 target_link_libraries(kvd PRIVATE kvd_server_daemon kvd_server_demo kvd_steady_wait absl::synchronization kvd_options)

@@ -3,7 +3,9 @@
 #include <algorithm>
 
 #include "absl/container/flat_hash_map.h"
+#include "kvd/internal/v1/backup_tasks.pb.h"
 #include "kvd/v1/access.pb.h"
+#include "kvd/v1/backups.pb.h"
 #include "kvd/v1/bulk.pb.h"
 #include "kvd/v1/cluster.pb.h"
 #include "kvd/v1/controller.pb.h"
@@ -102,6 +104,13 @@ void Add(const v1::PinRequest& request, Need* need) {
                   request.backup().state() == v1::BackupReport::DISMISSED;
 }
 
+// Only the controller writes and prunes chains.
+void Add(const internal::v1::BackupTask& task, Need* need) {
+  need->changes = task.has_prepare() || task.has_put() || task.has_erase();
+  if (task.has_copy() || task.has_commit() || task.has_save_hashes() || task.has_prune())
+    need->level = Level::kStore;
+}
+
 // Stores collect shares every few seconds, which must not fill the audit log.
 void Add(const v1::GetLoadRequest& request, Need* need) {
   if (request.source() != v1::GetLoadRequest::CLUSTER) need->level = Level::kStore;
@@ -194,11 +203,12 @@ Table* MakeTable() {
           ListStoresRequest, ListGroupsRequest, QueryRequest, DescribeShardRequest,
           ListConfigsRequest, ListOperationsRequest, ListSettingsRequest, ExplainRequest,
           PinRequest, ShowAccessRequest, ListReplicasRequest, GetLoadRequest,
-          ListEtcdKeyspacesRequest>(Level::kAdmin, kReads, table);
+          ListEtcdKeyspacesRequest, ListSchedulesRequest, internal::v1::BackupTask>(Level::kAdmin,
+                                                                                    kReads, table);
   AddRows<TransferLeadershipRequest, ChangeMembershipRequest, RecoverGroupRequest, BeginRequest,
           CancelRequest, SetStoreStateRequest, SetSettingRequest, ScatterRequest,
           SetStoreLabelRequest, SetJobSettingRequest, ChangeAccessRequest,
-          ChangeEtcdKeyspaceRequest>(Level::kAdmin, kChanges, table);
+          ChangeEtcdKeyspaceRequest, ChangeScheduleRequest>(Level::kAdmin, kChanges, table);
   AddRows<JoinRequest>(Level::kStore, kChanges, table);
   return table;
 }

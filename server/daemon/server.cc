@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "raft/runtime/attempt.h"
+#include "server/daemon/backup_host/store_backups.h"
 #include "server/daemon/disk/database_metrics.h"
 #include "server/daemon/group_loops.h"
 #include "server/daemon/grpc_port.h"
@@ -42,6 +43,7 @@ struct Server::Parts {
   std::unique_ptr<GroupLoops> loops;
   std::unique_ptr<Databases> databases;
   std::unique_ptr<GroupStates> states;
+  std::unique_ptr<StoreBackups> backups;
   std::unique_ptr<StoreNetwork> network;
   std::unique_ptr<Store> store;
   std::unique_ptr<StoreJobs> jobs;
@@ -55,6 +57,9 @@ absl::Status Server::Parts::Open() {
   auto secured = StoreSecurity::Open(options);
   if (!secured.ok()) return secured.status();
   security = *std::move(secured);
+  auto targets = StoreBackups::Create(options);
+  if (!targets.ok()) return targets.status();
+  backups = *std::move(targets);
   // A store that can't be reached must not found or join anything, nor leave files.
   auto grpc = GrpcPort::Take(options.listen);
   if (!grpc.ok()) return grpc.status();
@@ -99,6 +104,7 @@ absl::Status Server::Parts::Serve(std::unique_ptr<service::HttpServer> http) {
   auto created = StoreJobs::Create(options, {on, store->node(), &store->disk(), &metrics});
   if (!created.ok()) return created.status();
   jobs = *std::move(created);
+  store->node()->RunBackups(backups.get());
   absl::Status connected = security->Connect(on, &store->node()->caller(), files.get());
   if (!connected.ok()) return connected;
   store->node()->on_report = [this](auto* report) {
@@ -221,6 +227,7 @@ void Server::Stop() {
     p.store->Stop();
     p.security->Stop();
   });
+  p.backups->Stop();
   // Whoever waits for it is answered while the loop runs.
   p.databases->reader()->Stop();
   p.port->Stop();

@@ -65,6 +65,7 @@ StoreServices::StoreServices(const Sources& s)
       cluster_(s.loop, s.hosts, s.node, s.network->requests(), ClusterOptionsOf(s)),
       controller_(s.node),
       bulk_(s.loop, &s.node->caller(), s.metrics),
+      backups_(s.node),
       jobs_(s.loop, s.node, s.jobs),
       monitor_(s.loop, s.hosts, s.node, s.network->requests(), LoadSamplerOf(s)),
       stores_(s.node),
@@ -73,10 +74,10 @@ StoreServices::StoreServices(const Sources& s)
               node->NoteAddress(store, address);
             }),
       health_({"kvd.v1.Kv", "kvd.v1.Cluster", "kvd.v1.Controller", "kvd.v1.Jobs", "kvd.v1.Access",
-               "kvd.v1.Bulk", "kvd.v1.Monitor"}),
+               "kvd.v1.Bulk", "kvd.v1.Monitor", "kvd.v1.Backups"}),
       reflection_({"kvd.v1.Kv", "kvd.v1.Cluster", "kvd.v1.Controller", "kvd.v1.Jobs",
-                   "kvd.v1.Access", "kvd.v1.Bulk", "kvd.v1.Monitor", "grpc.health.v1.Health",
-                   "grpc.reflection.v1alpha.ServerReflection"}) {
+                   "kvd.v1.Access", "kvd.v1.Bulk", "kvd.v1.Monitor", "kvd.v1.Backups",
+                   "grpc.health.v1.Health", "grpc.reflection.v1alpha.ServerReflection"}) {
   for (size_t i = 0; i < loops_->size(); ++i) {
     kv_.push_back(std::make_unique<service::KvService>(service::KvService::Surroundings{
         loops_->at(i).loop(), &s.node->lane(i).dispatcher(), s.metrics, &kv_methods_,
@@ -93,12 +94,14 @@ StoreServices::StoreServices(const Sources& s)
 std::vector<grpc::Service*> StoreServices::all() {
   return {&kv_methods_,      jobs_.service(), cluster_.service(), controller_.service(),
           stores_.service(), raft_.service(), health_.service(),  reflection_.service(),
-          access_.service(), bulk_.service(), monitor_.service()};
+          access_.service(), bulk_.service(), monitor_.service(), backups_.schedules(),
+          backups_.tasks()};
 }
 
 void StoreServices::Start(grpc::ServerCompletionQueue* queue) {
   controller_.Start(queue, &gate_);
   bulk_.Start(queue, &gate_);
+  backups_.Start(queue, &gate_);
   jobs_.Start(queue, &gate_);
   monitor_.Start(queue, &gate_);
   stores_.Start(queue, &gate_);
@@ -116,6 +119,7 @@ void StoreServices::Stop() {
   cluster_.Stop();
   controller_.Stop();
   bulk_.Stop();
+  backups_.Stop();
   jobs_.Stop();
   monitor_.Stop();
   stores_.Stop();

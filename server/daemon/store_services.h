@@ -17,6 +17,7 @@
 #include "server/group/maintenance/rebuilder.h"
 #include "server/group/maintenance/verifier.h"
 #include "server/grpc/access_service.h"
+#include "server/grpc/backup/backup_services.h"
 #include "server/grpc/bulk_service.h"
 #include "server/grpc/cluster_service.h"
 #include "server/grpc/controller_service.h"
@@ -79,6 +80,7 @@ class StoreServices {
   service::ClusterService cluster_;
   service::ControllerService controller_;
   service::BulkService bulk_;
+  service::BackupServices backups_;
   service::JobsService jobs_;
   monitor::MonitorService monitor_;
   service::StoreService stores_;

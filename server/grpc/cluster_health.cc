@@ -2,6 +2,7 @@
 // controller also tells what that sees.
 #include "absl/strings/str_cat.h"
 #include "proto/util/bytes.h"
+#include "server/cluster/backup/schedule_role.h"
 #include "server/cluster/controller/controller_health.h"
 #include "server/cluster/records/background_role.h"
 #include "server/grpc/cluster_forward.h"
@@ -82,6 +83,7 @@ v1::ListTroublesResponse ClusterService::OwnTroubles() const {
     view.now_ms = loop_->WallMillis();
     for (const auto& [group, since] : leaderless_) view.leaderless[group] = loop_->Now() - since;
     health::BackgroundView background = node_->background()->View();
+    background.schedules = node_->schedules()->List();
     health::FillAges(background, &response);
     for (const auto& seen : {health::TroublesOf(view), health::TroublesOf(background, view)})
       troubles.insert(troubles.end(), seen.begin(), seen.end());

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/util/bytes.h"
+#include "server/health/schedule_troubles.h"
 
 namespace kvd::health {
 namespace {
@@ -41,8 +42,27 @@ void AddBackup(const BackupDirectory& backup, Timestamp now, uint64_t stall_s,
   }
 }
 
+v1::ListTroublesResponse::Age AgeOf(const std::string& name, Timestamp then, Timestamp now) {
+  v1::ListTroublesResponse::Age age;
+  age.set_name(name);
+  age.set_seconds(SecondsSince(then, now));
+  age.set_timestamp(then.value());
+  return age;
+}
+
+// Of clients and of schedules. Its timestamp is 0 if there is none.
+v1::ListTroublesResponse::Age LastBackup(const BackgroundView& view) {
+  const v1::BackupReport& reported = view.backups.last_good();
+  auto last = AgeOf(reported.directory(), Timestamp(reported.timestamp()), view.now);
+  for (const v1::BackupScheduleStatus& status : view.schedules.schedules()) {
+    if (status.restorable() > last.timestamp())
+      last = AgeOf(status.schedule().target(), Timestamp(status.restorable()), view.now);
+  }
+  return last;
+}
+
 void AddBackupAge(const BackgroundView& view, uint64_t age_max_s, std::vector<Trouble>* out) {
-  uint64_t last = view.backups.last_good().timestamp();
+  uint64_t last = LastBackup(view).timestamp();
   if (age_max_s == 0 || SecondsSince(Timestamp(last), view.now) < age_max_s) return;
   out->push_back(MakeTrouble(
       TroubleKind::kBackupOverdue, {},
@@ -99,7 +119,7 @@ void AddPins(const BackgroundView& view, const ClusterView& cluster, std::vector
 std::vector<Trouble> TroublesOf(const BackgroundView& view, const ClusterView& cluster) {
   const shardctrler::Settings& settings = cluster.state->settings();
   uint64_t stall_s = settings[shardctrler::Setting::kBackgroundStallSeconds];
-  std::vector<Trouble> out;
+  std::vector<Trouble> out = TroublesOf(view.schedules, stall_s);
   AddJobs(view, stall_s, &out);
   for (const BackupDirectory& backup : view.backups.directories())
     AddBackup(backup, view.now, stall_s, &out);
@@ -109,16 +129,15 @@ std::vector<Trouble> TroublesOf(const BackgroundView& view, const ClusterView& c
 }
 
 void FillAges(const BackgroundView& view, v1::ListTroublesResponse* out) {
-  if (view.backups.has_last_good()) {
-    const v1::BackupReport& last = view.backups.last_good();
-    out->mutable_last_backup()->set_name(last.directory());
-    out->mutable_last_backup()->set_seconds(SecondsSince(Timestamp(last.timestamp()), view.now));
+  if (auto last = LastBackup(view); last.timestamp() != 0) *out->mutable_last_backup() = last;
+  if (const auto& last = view.schedules.last_verification(); last.finished() != 0) {
+    *out->mutable_last_verification() = AgeOf(last.target(), Timestamp(last.finished()), view.now);
+    out->set_verification_error(last.error());
   }
   auto oldest = std::min_element(view.pins.begin(), view.pins.end(),
                                  [](const auto& a, const auto& b) { return a.from < b.from; });
-  if (oldest == view.pins.end()) return;
-  out->mutable_oldest_pin()->set_name(oldest->name);
-  out->mutable_oldest_pin()->set_seconds(SecondsSince(oldest->from, view.now));
+  if (oldest != view.pins.end())
+    *out->mutable_oldest_pin() = AgeOf(oldest->name, oldest->from, view.now);
 }
 
 }  // namespace kvd::health

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "kvd/v1/backups.pb.h"
 #include "kvd/v1/controller.pb.h"
 #include "proto/types/timestamp.h"
 #include "server/health/cluster_troubles.h"
@@ -32,6 +33,7 @@ struct BackgroundView {
 
   Timestamp now;  // by the controller's clock
   v1::BackupList backups;
+  v1::ListSchedulesResponse schedules;
   std::vector<FailedJob> failed_jobs;
   std::vector<StandingJob> standing_jobs;
   std::vector<Pin> pins;
@@ -40,7 +42,7 @@ struct BackgroundView {
 // `cluster` has the settings and the stores' disks.
 std::vector<Trouble> TroublesOf(const BackgroundView& view, const ClusterView& cluster);
 
-// Sets last_backup and oldest_pin, if there is a backup or a pin.
+// Sets last_backup, last_verification and oldest_pin, where there is one.
 void FillAges(const BackgroundView& view, v1::ListTroublesResponse* out);
 
 }  // namespace kvd::health

@@ -142,7 +142,8 @@ constexpr std::array<TroubleInfo, kTroubleKinds> kTable = {{
      "kvctl job show {name}", "1m", ""},
     {Kind::kBackupFailed, "backup-failed", kWarning, Scope::kCluster,
      "A backup has failed. Writes since the last successful backup cannot be restored. Fix the "
-     "cause and run the backup again, or dismiss the problem with kvctl backup status --dismiss.",
+     "cause. The stores retry their own backups. Run a backup to a local directory again, or "
+     "dismiss its problem with kvctl backup status --dismiss.",
      "kvctl backup status", "5m", ""},
     {Kind::kBackupStalled, "backup-stalled", kWarning, Scope::kCluster,
      "The backup is stuck, or its process was killed. Stop it and run it again to resume it, or "
@@ -150,8 +151,18 @@ constexpr std::array<TroubleInfo, kTroubleKinds> kTable = {{
      "kvctl backup status", "1m", ""},
     {Kind::kBackupOverdue, "backup-overdue", kWarning, Scope::kCluster,
      "A backup is overdue. Writes since the last successful backup cannot be restored. Run a "
-     "backup. If a backup directory is no longer in use, remove it from the list with kvctl backup "
-     "status --dismiss.",
+     "backup, or raise the --rate of a schedule that is too slow. If a backup directory is no "
+     "longer "
+     "in use, remove it from the list with kvctl backup status --dismiss.",
+     "kvctl backup status", "1m", ""},
+    {Kind::kBackupChainAbandoned, "backup-chain-abandoned", kWarning, Scope::kCluster,
+     "A schedule has stopped extending its chain. Writes since its last backup cannot be restored "
+     "until a new full backup is complete. The stores begin it as soon as the target is available.",
+     "kvctl backup status", "1m", ""},
+    {Kind::kBackupVerificationFailed, "backup-verification-failed", kWarning, Scope::kCluster,
+     "The newest chain of backups cannot be restored correctly. The stores begin a new chain and "
+     "verify it, and delete no older chain until then. Find out what has changed the target or the "
+     "keys.",
      "kvctl backup status", "1m", ""},
     {Kind::kPinHoldsHistory, "pin-holds-history", kWarning, Scope::kCluster,
      "The stores retain every version since the pin's timestamp, so deletes and overwrites free no "

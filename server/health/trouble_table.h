@@ -50,11 +50,13 @@ enum class TroubleKind : uint8_t {
   kBackupFailed,
   kBackupStalled,
   kBackupOverdue,
+  kBackupChainAbandoned,
+  kBackupVerificationFailed,
   kPinHoldsHistory,
   kKeyspaceQuota,
   kKeyspacePort,
 };
-inline constexpr size_t kTroubleKinds = 35;
+inline constexpr size_t kTroubleKinds = 37;
 
 // What a trouble is about. The series of kvd_trouble, and so its alert, have a label for each part.
 enum class Scope : uint8_t {

@@ -4,6 +4,8 @@
 #include "proto/util/fault_point.h"
 #include "raft/runtime/running_loop.h"
 #include "raft/transport/wire/who.h"
+#include "server/backup/agent/agent.h"
+#include "server/cluster/backup/schedule_role.h"
 #include "server/cluster/bulk/bulk_role.h"
 #include "server/cluster/records/access_role.h"
 #include "server/cluster/records/background_role.h"
@@ -58,25 +60,7 @@ Node::Node(Loop* loop, raft::HostSet* host, Groups* groups, StoreCaller* caller,
     };
     local->group->on_transactions = [dispatcher, id] { dispatcher->TendTransactions(id); };
     if (local->machine != nullptr) {
-      controller_ = std::make_unique<ControllerRole>(
-          loop_, local->group.get(), local->machine.get(), port_.get(), options_.controller);
-      controller_->set_birth(identity_.birth);
-      desk_ = std::make_unique<ControllerDesk>(controller_.get(), local->group.get());
-      jobs_ = std::make_unique<JobsRole>(
-          loop_, local->group.get(), local->jobs.get(), &local->machine->state(), caller_.get(),
-          &routing_, std::bind_front(&service::Dispatcher::Execute, &this->dispatcher()));
-      jobs_->set_store(job_store_);
-      access_ = std::make_unique<AccessRole>(loop_, local->group.get(), local->access.get(),
-                                             &local->machine->state(), jobs_.get());
-      pins_ = std::make_unique<PinRole>(loop_, local->group.get(), local->pins.get(),
-                                        &local->machine->state());
-      background_ = std::make_unique<BackgroundRole>(
-          loop_, local->group.get(),
-          BackgroundRole::Machines{local->background.get(), local->pins.get(),
-                                   &local->jobs->state(), &local->machine->state()});
-      bulk_ = std::make_unique<BulkRole>(
-          BulkRole::Sources{loop_, local->group.get(), caller_.get(), local->bulk.get(),
-                            &local->machine->state(), &controller_->load()});
+      MakeRoles(*local);
     } else {
       local->group->handlers().garbage.SetRetention(retention_);
       local->group->handlers().garbage.SetGranted(granted_);
@@ -85,15 +69,7 @@ Node::Node(Loop* loop, raft::HostSet* host, Groups* groups, StoreCaller* caller,
   };
   groups_->on_removing = [this](GroupId id) {
     importer_->Forget(id);
-    if (id == shardctrler::kControllerGroup) {
-      access_.reset();
-      background_.reset();
-      bulk_.reset();
-      pins_.reset();
-      jobs_.reset();
-      desk_.reset();
-      controller_.reset();
-    }
+    if (id == shardctrler::kControllerGroup) DestroyRoles();
     ReportSoon();
   };
 }
@@ -116,14 +92,59 @@ void Node::Stop() {
   for (auto& lane : lanes_) lane->router().Stop();
   // What they call back touches what is still here.
   station_.reset();
+  backup_agent_.reset();
+  DestroyRoles();
+  importer_.reset();
+}
+
+void Node::MakeRoles(const LocalGroup& local) {
+  controller_ = std::make_unique<ControllerRole>(loop_, local.group.get(), local.machine.get(),
+                                                 port_.get(), options_.controller);
+  controller_->set_birth(identity_.birth);
+  desk_ = std::make_unique<ControllerDesk>(controller_.get(), local.group.get());
+  jobs_ = std::make_unique<JobsRole>(
+      loop_, local.group.get(), local.jobs.get(), &local.machine->state(), caller_.get(), &routing_,
+      std::bind_front(&service::Dispatcher::Execute, &this->dispatcher()));
+  jobs_->set_store(job_store_);
+  access_ = std::make_unique<AccessRole>(loop_, local.group.get(), local.access.get(),
+                                         &local.machine->state(), jobs_.get());
+  pins_ = std::make_unique<PinRole>(loop_, local.group.get(), local.pins.get(),
+                                    &local.machine->state());
+  background_ = std::make_unique<BackgroundRole>(
+      loop_, local.group.get(),
+      BackgroundRole::Machines{local.background.get(), local.pins.get(), &local.jobs->state(),
+                               &local.machine->state()});
+  bulk_ = std::make_unique<BulkRole>(BulkRole::Sources{loop_, local.group.get(), caller_.get(),
+                                                       local.bulk.get(), &local.machine->state(),
+                                                       &controller_->load()});
+  auto warn = [this](const std::string& message) {
+    if (backup_environment_ != nullptr) backup_environment_->Warn(message);
+  };
+  schedules_ = std::make_unique<ScheduleRole>(
+      ScheduleRole::Sources{loop_,
+                            local.group.get(),
+                            caller_.get(),
+                            local.schedules.get(),
+                            {options_.cluster, controller_.get(), &local.jobs->state(),
+                             local.access.get(), local.pins.get()},
+                            warn});
+}
+
+void Node::DestroyRoles() {
+  schedules_.reset();
   access_.reset();
   background_.reset();
   bulk_.reset();
   pins_.reset();
   jobs_.reset();
-  importer_.reset();
   desk_.reset();
   controller_.reset();
+}
+
+void Node::RunBackups(backup::Environment* environment) {
+  backup_environment_ = environment;
+  backup_agent_ = std::make_unique<backup::Agent>(backup::Agent::Sources{
+      loop_, environment, {groups_, &dispatcher()}, options_.store, options_.cluster, &identity_});
 }
 
 void Node::RunJobs(JobStore* store) {
@@ -155,6 +176,8 @@ void Node::Tick() {
   if (pins_ != nullptr) pins_->Tick();
   if (background_ != nullptr) background_->Tick();
   if (bulk_ != nullptr) bulk_->Tick();
+  if (schedules_ != nullptr) schedules_->Tick();
+  if (backup_agent_ != nullptr) backup_agent_->Tick();
   if (station_ != nullptr) station_->Tick();
   if (keyspace_sync_.Tick(loop_->Now())) next_report_ = kLongAgo;
   if (loop_->Now() >= next_report_) Report();

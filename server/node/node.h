@@ -28,12 +28,18 @@
 #include "server/node/node_router.h"
 #include "server/request/dispatcher.h"
 
+namespace kvd::backup {
+class Agent;
+class Environment;
+}  // namespace kvd::backup
+
 namespace kvd::node {
 
 class AccessRole;
 class BackgroundRole;
 class BulkRole;
 class PinRole;
+class ScheduleRole;
 
 struct NodeOptions {
   ClusterId cluster;
@@ -67,6 +73,8 @@ class Node {
        const std::vector<service::Forwarder*>& forwarders, const NodeOptions& options);
   // This store has part in jobs. Before Start; `store` outlives the node.
   void RunJobs(JobStore* store);
+  // This store runs backup tasks. Before Start; `environment` outlives the node.
+  void RunBackups(backup::Environment* environment);
   ~Node();
 
   // What it knew when it ran last: where the others are.
@@ -97,6 +105,8 @@ class Node {
   JobsRole* jobs() { return jobs_.get(); }
   // Null unless there is a replica of the controller's group here.
   const BackgroundRole* background() const { return background_.get(); }
+  // Null unless there is a replica of the controller's group here.
+  const ScheduleRole* schedules() const { return schedules_.get(); }
   // Null if this store has no part in jobs.
   const JobStation* station() const { return station_.get(); }
   // A store has said where it is.
@@ -147,6 +157,9 @@ class Node {
 
  private:
   void MakeLanes(const std::vector<service::Forwarder*>& forwarders);
+  // The roles of a replica of the controller's group.
+  void MakeRoles(const LocalGroup& local);
+  void DestroyRoles();
   void TakeRouting(const v1::RoutingResponse& routing);
   // Tells lanes on other loops who leads the groups that they can't see, and, before there is a
   // map, what those serve.
@@ -237,6 +250,9 @@ class Node {
   std::unique_ptr<PinRole> pins_;
   std::unique_ptr<BackgroundRole> background_;
   std::unique_ptr<BulkRole> bulk_;
+  std::unique_ptr<ScheduleRole> schedules_;
+  backup::Environment* backup_environment_ = nullptr;
+  std::unique_ptr<backup::Agent> backup_agent_;
   JobStore* job_store_ = nullptr;
   std::unique_ptr<JobStation> station_;
   ClusterIdentity identity_;

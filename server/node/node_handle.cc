@@ -6,6 +6,8 @@
 #include "proto/util/crc32c.h"
 #include "proto/util/fault_point.h"
 #include "raft/runtime/running_loop.h"
+#include "server/backup/agent/agent.h"
+#include "server/cluster/backup/schedule_role.h"
 #include "server/cluster/bulk/bulk_role.h"
 #include "server/cluster/records/access_role.h"
 #include "server/cluster/records/background_role.h"
@@ -45,7 +47,11 @@ void Node::Handle(wire::StoreRequest request, StoreDone done) {
       return ChangeReplicas(request.change_replicas(), done);
     case wire::StoreRequest::kReport: return TakeReport(request, done);
     case wire::StoreRequest::kJoin: return Join(request.join(), done);
+    case wire::StoreRequest::kBackupTask:
+      if (backup_agent_ != nullptr) return backup_agent_->Handle(request.backup_task(), done);
+      return done(absl::FailedPreconditionError("this store does not run backups"));
     case wire::StoreRequest::kAccess:
+    case wire::StoreRequest::kBackupSchedule:
     case wire::StoreRequest::kBulk:
     case wire::StoreRequest::kPin: return AskDesk(request, done);
     case wire::StoreRequest::kStanding: {
@@ -288,8 +294,9 @@ void Node::TakeReport(const wire::StoreRequest& asked, const StoreDone& done) {
   wire::StoreResponse response;
   *response.mutable_report() = *std::move(report);
   background_->NoteWanted(Timestamp(request.wanted_safe_point()));
-  jobs_->Want(std::min(
-      {Timestamp(request.wanted_safe_point()), pins_->Lowest(), bulk_->HighestSafePoint()}));
+  schedules_->NoteWanted(Timestamp(request.wanted_safe_point()));
+  jobs_->Want(std::min({Timestamp(request.wanted_safe_point()), pins_->Lowest(),
+                        bulk_->HighestSafePoint(), schedules_->HighestSafePoint()}));
   response.mutable_report()->set_granted_safe_point(jobs_->granted().value());
   issued_->Hear(Timestamp(request.issued()));
   response.mutable_report()->set_issued(issued_->Highest().value());
@@ -304,6 +311,7 @@ void Node::AskDesk(const wire::StoreRequest& request, const StoreDone& done) {
   if (request.has_access()) return access_->Handle(request.access(), done);
   if (request.pin().has_backup()) return background_->HandleBackup(request.pin(), done);
   if (request.has_pin()) return pins_->Handle(request.pin(), done);
+  if (request.has_backup_schedule()) return schedules_->Handle(request.backup_schedule(), done);
   if (request.has_bulk()) return bulk_->Handle(request.bulk(), done);
   if (request.has_list_operations()) return ListOperations(request, done);
   uint64_t cancelled = request.cancel().operation_id();

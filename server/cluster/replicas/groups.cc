@@ -9,6 +9,7 @@
 #include "server/cluster/bulk/bulk_machine.h"
 #include "server/cluster/records/background_machine.h"
 #include "server/cluster/records/pins.h"
+#include "server/cluster/records/schedule_machine.h"
 #include "server/storage/mvcc/mvcc_key.h"
 
 namespace kvd::node {
@@ -34,6 +35,9 @@ absl::StatusOr<LocalGroup> OpenOne(storage::Engine* engine, shard::DataGroupOpti
                         local.background.get());
     local.bulk = std::make_shared<BulkMachine>(&local.machine->state());
     local.machines->Add(BulkMachine::kByte, {&BulkMachine::kByte, 1}, local.bulk.get());
+    local.schedules = std::make_shared<ScheduleMachine>();
+    local.machines->Add(ScheduleMachine::kByte, {&ScheduleMachine::kByte, 1},
+                        local.schedules.get());
     options.machine = local.machines.get();
   }
   auto opened = shard::DataGroup::Open(engine, id, options);

@@ -23,6 +23,7 @@ namespace kvd::node {
 class BackgroundMachine;
 class BulkMachine;
 class PinMachine;
+class ScheduleMachine;
 
 // A replica here.
 struct LocalGroup {
@@ -33,6 +34,7 @@ struct LocalGroup {
   std::shared_ptr<PinMachine> pins;
   std::shared_ptr<BackgroundMachine> background;
   std::shared_ptr<BulkMachine> bulk;
+  std::shared_ptr<ScheduleMachine> schedules;
   std::unique_ptr<storage::MachineSet> machines;  // all of these
   std::unique_ptr<shard::DataGroup> group;
   std::unique_ptr<ReplicaChange> change;

@@ -122,6 +122,18 @@ void AddResourceFlags(CLI::App& app, ServerOptions& o) {
                  "group's replicas are never all in one");
 }
 
+void AddBackupFlags(CLI::App& app, ServerOptions& o) {
+  app.add_option("--backup-target", o.backup_targets,
+                 "Allow backups to this URL and below it: file:///SHARED/FOLDER, or "
+                 "s3://BUCKET[/PREFIX][?endpoint=URL&region=NAME]; may be repeated");
+  app.add_option("--backup-key-file", o.backup_key_file,
+                 "Encrypt backups with the key in this file (64 hexadecimal digits), the same on "
+                 "all stores; further lines hold older keys");
+  app.add_option("--backup-key-command", o.backup_key_command,
+                 "Shell command that prints the keys, in the format of --backup-key-file")
+      ->excludes("--backup-key-file");
+}
+
 void AddSecurityFlags(CLI::App& app, ServerOptions& o) {
   app.add_option("--tls-dir", o.tls_dir,
                  "Directory with ca.crt, tls.crt and tls.key (kvctl cert); reloaded every second");
@@ -246,6 +258,7 @@ absl::StatusOr<Flags> ParseFlags(int argc, char** argv) {
   AddClusterFlags(app, flags.server);
   AddResourceFlags(app, flags.server);
   AddSecurityFlags(app, flags.server);
+  AddBackupFlags(app, flags.server);
   AddEtcdFlags(app, flags.server.etcd);
   AddLogFlags(app, flags);
   app.add_flag("--init,--found", flags.found,

@@ -61,6 +61,9 @@ struct ServerOptions {
   std::string invitation_file;
   std::string encryption_key_file;
   std::string encryption_key_command;
+  std::vector<std::string> backup_targets;  // URLs that backups may use
+  std::string backup_key_file;
+  std::string backup_key_command;
   bool join_by_certificate = false;  // new stores need no invitation
   std::string audit_log;             // empty: none
   uint64_t audit_log_mb = 64;

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "proto/version/version.h"
+#include "server/cluster/backup/schedule_role.h"
 #include "server/cluster/controller/controller_health.h"
 #include "server/health/trouble_table.h"
 
@@ -40,6 +41,26 @@ void CollectOperations(const node::ControllerRole& role, service::Metrics* metri
                         ended == role.ended().end() ? 0 : static_cast<double>(ended->second),
                         {{"kind", Text(ToString(kind))}, {"result", Text(ToString(phase))}});
     }
+  }
+}
+
+void CollectSchedules(const v1::ListSchedulesResponse& list, service::Metrics* metrics) {
+  auto seconds = [](uint64_t timestamp) {
+    return static_cast<double>(MillisOf(Timestamp(timestamp))) / 1e3;
+  };
+  for (const v1::BackupScheduleStatus& status : list.schedules()) {
+    const std::map<std::string, std::string> labels = {{"target", status.schedule().target()}};
+    metrics->Set("kvd_backup_restorable_timestamp_seconds",
+                 "Newest restorable time of a backup target, as Unix time; 0 if there is none",
+                 seconds(status.restorable()), labels);
+    metrics->Set("kvd_backup_verified_timestamp_seconds",
+                 "End of the target's last deep verification, as Unix time; 0 if there was none",
+                 seconds(status.verification().finished()), labels);
+    metrics->Set("kvd_backup_verification_failed", "1 if that verification found a defect",
+                 status.verification().error().empty() ? 0 : 1, labels);
+    metrics->Set("kvd_backup_history_bytes",
+                 "Growth of all replicas since the target's oldest backup in progress began",
+                 static_cast<double>(status.history_bytes()), labels);
   }
 }
 
@@ -124,6 +145,7 @@ void CollectCluster(node::Node* node, const service::ClusterService& cluster,
     set("kvd_pin_age_seconds", "Age of the oldest history that a backup or a job pins; 0 if none",
         own.oldest_pin().seconds());
   }
+  CollectSchedules(node->schedules()->List(), metrics);
   CollectOperations(*role, metrics);
   CollectStores(*role, metrics);
 }

@@ -7,6 +7,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "kvd/internal/v1/backup_tasks.pb.h"
 #include "kvd/v1/bulk.pb.h"
 #include "kvd/v1/cluster.pb.h"
 #include "kvd/v1/kv.pb.h"
@@ -51,6 +52,10 @@ std::string DetailOf(const Gate::Message& request) {
   if (const auto* password = copy->GetDescriptor()->FindFieldByName("password"))
     copy->GetReflection()->SetString(copy.get(), password, "hidden");
   if (auto* join = dynamic_cast<v1::JoinRequest*>(copy.get())) join->clear_invitation();
+  if (auto* task = dynamic_cast<internal::v1::BackupTask*>(copy.get())) {
+    if (task->has_put()) task->mutable_put()->clear_data();
+    if (task->has_wrap_key()) task->mutable_wrap_key()->clear_key();
+  }
   auto* change = dynamic_cast<v1::ChangeAccessRequest*>(copy.get());
   if (change != nullptr && change->has_set_user()) {
     auto* user = change->mutable_set_user();

@@ -2,7 +2,7 @@
 import type { ReactNode } from "react";
 import type { Store, Tone } from "../../api/stores";
 import { useCall } from "../../state/query";
-import { duration, plural, sentence } from "../../text/format";
+import { dateTime, duration, plural, sentence } from "../../text/format";
 import { Badge, Facts, Loaded } from "../../ui/blocks";
 import { Command } from "../../ui/command";
 import { Paged } from "../../ui/table";
@@ -23,6 +23,8 @@ function verdictOf({ troubles, whole }: v1.ListTroublesResponse): [string, Tone]
   return whole ? ["Healthy", "good"] : ["Unknown", "neutral"];
 }
 
+const ago = (seconds: string): string => `${duration(Number(seconds) * 1000)} ago`;
+
 function ProblemRow({ problem }: { problem: Problem }): ReactNode {
   return (
     <article className="problem">
@@ -42,7 +44,7 @@ function Verdict({
   stores,
 }: { health: v1.ListTroublesResponse; stale: boolean; stores: Store[] }): ReactNode {
   const [verdict, tone] = stale ? ["Unknown", "neutral"] : verdictOf(health);
-  const { troubles, whole, last_backup: backup } = health;
+  const { troubles, whole, last_backup: backup, last_verification: verification } = health;
   const noBackup = whole ? "None" : "Unknown";
   return (
     <>
@@ -58,8 +60,12 @@ function Verdict({
               .flatMap(({ tone, store_id }) => (tone === "bad" ? store_id : []))
               .join(", "),
             "Last backup": backup
-              ? `${duration(Number(backup.seconds) * 1000)} ago, in ${backup.name}`
+              ? `${ago(backup.seconds)}, in ${backup.name}`
               : noBackup,
+            "Restorable up to": backup ? dateTime(backup.timestamp) : "",
+            "Last verification": verification
+              ? `${health.verification_error ? "Failed" : "Passed"} ${ago(verification.seconds)}`
+              : backup && "None",
           }}
         />
       </div>

@@ -1,0 +1,68 @@
+// Runs the backup tasks that the controller and kvctl send to this store. It keeps no durable
+// state: a caller repeats its request until the task ends, and starts it elsewhere if the store is
+// lost. Lives on the store's loop.
+#pragma once
+
+#include <array>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "proto/types/cluster_identity.h"
+#include "server/backup/agent/chain_hash_task.h"
+#include "server/backup/agent/environment.h"
+#include "server/backup/agent/local_replicas.h"
+#include "server/cluster/routing/store_caller.h"
+
+namespace kvd::backup {
+
+class Agent {
+ public:
+  // All pointers outlive the agent.
+  struct Sources {
+    Loop* loop;
+    Environment* environment;
+    LocalReplicas replicas;
+    StoreId store;
+    ClusterId cluster;
+    const ClusterIdentity* identity;
+  };
+  explicit Agent(const Sources& sources) : sources_(sources) {}
+  // Waiting calls end with UNAVAILABLE.
+  ~Agent();
+
+  // BackupTasks.Run, for a serialized request.
+  void Handle(const std::string& request, const node::StoreDone& done);
+  // Several times a second.
+  void Tick();
+
+ private:
+  struct Running {
+    std::shared_ptr<Task> task;
+    std::string target;
+    uint64_t bytes_per_second = 0;
+    std::optional<absl::Status> outcome;
+    node::StoreDone caller;  // null while no call waits
+    MonotonicTime called_at = kLongAgo;
+    std::unique_ptr<Timer> pause;
+  };
+
+  absl::StatusOr<std::shared_ptr<Task>> MakeTask(TaskRequest request);
+  void Continue(uint64_t id);
+  void ContinueAfter(uint64_t id, Duration delay);
+  void OnStep(uint64_t id, const Task* task, const absl::StatusOr<uint64_t>& bytes);
+  void End(uint64_t id, const absl::Status& outcome);
+  // Sends the outcome to the waiting call and forgets the task, or reports that it is running.
+  void Respond(uint64_t id);
+  absl::Status WithStore(const absl::Status& status) const;
+
+  const Sources sources_;
+  std::map<uint64_t, Running> running_;                      // by BackupTask.id
+  std::array<size_t, Environment::kWorkersMax> steps_ = {};  // queued at each worker
+  // By target: the time at which the rate limit allows the next step.
+  std::map<std::string, MonotonicTime> paced_until_;
+  ChainCache chain_cache_;
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace kvd::backup

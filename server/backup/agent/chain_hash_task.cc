@@ -1,0 +1,48 @@
+#include "server/backup/agent/chain_hash_task.h"
+
+namespace kvd::backup {
+
+ChainHashTask::ChainHashTask(TaskRequest::Hash request, Archive archive, ChainCache* cache)
+    : request_(std::move(request)), archive_(std::move(archive)), cache_(cache) {
+  if (cache->verification == request_.verification()) chain_ = cache->chain;
+}
+
+absl::Status ChainHashTask::LoadChain() {
+  auto links = ListChain(archive_, request_.chain());
+  if (!links.ok()) return links.status();
+  if (links->empty() || links->back().timestamp < request_.timestamp()) {
+    std::string name = ManifestFolder(request_.chain()) + TimestampName(request_.timestamp());
+    return absl::DataLossError(archive_.objects->PathOf(name) + " is missing");
+  }
+  // A manifest that the store's keys do not open is as useless as a corrupt one. The first one has
+  // the oldest key.
+  absl::Status status = LoadLinks({links->data(), 1});
+  if (status.ok() && !links->front().damage.ok())
+    status = absl::DataLossError(links->front().damage.message());
+  if (!status.ok()) return status;
+  auto chain = ChainTo(*links, request_.timestamp());
+  if (chain.ok()) chain_ = std::make_shared<std::vector<Link>>(*std::move(chain));
+  return chain.status();
+}
+
+absl::StatusOr<uint64_t> ChainHashTask::Step() {
+  absl::Status loaded = chain_ == nullptr ? LoadChain() : absl::OkStatus();
+  if (!loaded.ok()) return loaded;
+  const v1::KeyRange& keys = request_.part().keys();
+  if (!hasher_)
+    hasher_.emplace(*chain_, request_.timestamp(), std::vector{KeyRange{keys.start(), keys.end()}});
+  absl::StatusOr<uint64_t> bytes = hasher_->Step();
+  done_ = hasher_->done();
+  if (!done_) return bytes;
+  *result_.mutable_part()->mutable_keys() = keys;
+  *result_.mutable_part()->mutable_hash() = hasher_->hashes()[0];
+  result_.mutable_part()->set_done(true);
+  return bytes;
+}
+
+absl::Status ChainHashTask::AfterStep(const absl::Status& status) {
+  *cache_ = {request_.verification(), status.ok() ? chain_ : nullptr};
+  return status;
+}
+
+}  // namespace kvd::backup

@@ -1,0 +1,37 @@
+// Hashes the keys that a chain in the target has in one part.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "client/archive/chain_hasher.h"
+#include "server/backup/agent/task.h"
+
+namespace kvd::backup {
+
+// The manifests that the tasks of one verification share. Used on the store's loop.
+struct ChainCache {
+  uint64_t verification = 0;
+  std::shared_ptr<const std::vector<Link>> chain;
+};
+
+class ChainHashTask : public Task {
+ public:
+  // `cache` outlives the calls on the loop.
+  ChainHashTask(TaskRequest::Hash request, Archive archive, ChainCache* cache);
+
+  absl::StatusOr<uint64_t> Step() override;
+  absl::Status AfterStep(const absl::Status& status) override;
+
+ private:
+  absl::Status LoadChain();
+
+  const TaskRequest::Hash request_;
+  const Archive archive_;
+  ChainCache* const cache_;
+  std::shared_ptr<const std::vector<Link>> chain_;
+  std::optional<ChainHasher> hasher_;
+};
+
+}  // namespace kvd::backup

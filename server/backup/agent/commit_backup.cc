@@ -1,0 +1,106 @@
+#include "server/backup/agent/commit_backup.h"
+
+#include <algorithm>
+#include <numeric>
+
+#include "absl/strings/str_cat.h"
+#include "client/archive/manifest.h"
+#include "server/backup/agent/marker.h"
+
+namespace kvd::backup {
+namespace {
+
+// The controller's record is rolled back together with the data, so a backup that it does not know
+// belongs to another history.
+absl::Status CheckIsNext(ObjectStore* objects, uint64_t chain, const Manifest& manifest) {
+  if (manifest.after() == 0) return absl::OkStatus();
+  auto names = objects->List(ManifestFolder(chain), TimestampName(manifest.after() - 1));
+  if (!names.ok()) return names.status();
+  std::erase_if(*names, [&](const std::string& name) {
+    return TimestampIn(name, "") == 0 || TimestampIn(name, "") == manifest.timestamp();
+  });
+  std::string previous = TimestampName(manifest.after());
+  if (names->empty() || names->front() != previous)
+    return absl::AbortedError(objects->PathOf(ManifestFolder(chain) + previous) + " is missing");
+  if (names->size() == 1) return absl::OkStatus();
+  return absl::AbortedError(absl::StrCat("the cluster has no record of backup ",
+                                         TimestampIn(names->back(), ""),
+                                         ", as after a rollback of its data directories"));
+}
+
+// Follows the indexes from the last segment to the first.
+absl::Status AddSegments(const Archive& archive, const internal::v1::BackupPart& part,
+                         Manifest* manifest) {
+  const int first = manifest->segments_size();
+  std::string name = part.index_name();
+  for (absl::StatusOr<std::string> bytes = part.index(); !bytes->empty() || !name.empty();) {
+    std::string path = name.empty() ? "an index" : archive.objects->PathOf(name);
+    if (!name.empty() && !IsArchiveName(name)) return absl::AbortedError(path + " is malformed");
+    if (!name.empty()) bytes = ReadObject(archive.objects.get(), name);
+    if (absl::IsNotFound(bytes.status())) return absl::AbortedError(path + " is missing");
+    if (!bytes.ok()) return bytes.status();
+    absl::StatusOr<Manifest> index = DecodeManifest(*bytes, path, archive.keys.get());
+    if (absl::IsDataLoss(index.status()) || absl::IsFailedPrecondition(index.status()))
+      return absl::AbortedError(index.status().message());
+    if (!index.ok()) return index.status();
+    manifest->mutable_segments()->MergeFrom(index->segments());
+    if (index->etcd_leases()) manifest->set_etcd_leases(true);
+    name = index->previous_index();
+    bytes->clear();
+  }
+  std::reverse(manifest->mutable_segments()->pointer_begin() + first,
+               manifest->mutable_segments()->pointer_end());
+  return absl::OkStatus();
+}
+
+// Why the chain before this full backup belongs to another history; empty if it is not known to.
+absl::StatusOr<std::string> FindNewHistory(ObjectStore* objects, const Manifest& manifest) {
+  auto names = objects->List("", "");
+  if (!names.ok()) return names.status();
+  for (auto name = names->rbegin(); name != names->rend(); ++name) {
+    uint64_t chain = TimestampIn(*name, kChainSuffix);
+    if (chain == 0 || chain >= manifest.timestamp()) continue;
+    auto bytes = ReadObject(objects, ManifestFolder(chain) + TimestampName(chain));
+    if (!bytes.ok() && !absl::IsNotFound(bytes.status())) return bytes.status();
+    absl::StatusOr<Manifest> previous = DecodeEnvelope(bytes.value_or(""), *name);
+    if (!previous.ok()) continue;
+    if (previous->history().nonce() != manifest.history().nonce())
+      return absl::StrCat("the cluster was created again after backup ", chain);
+    if (previous->history().recovered_at() != manifest.history().recovered_at())
+      return absl::StrCat("kvctl recover may have discarded writes of the chain ", chain);
+    break;
+  }
+  return "";
+}
+
+}  // namespace
+
+absl::Status CommitBackup(const Archive& archive, const TaskRequest::Commit& commit) {
+  Manifest manifest = commit.manifest();
+  const uint64_t chain = commit.chain().id();
+  absl::Status status = CheckTarget(archive, commit.chain());
+  if (status.ok()) status = CheckIsNext(archive.objects.get(), chain, manifest);
+  for (const internal::v1::BackupPart& part : commit.parts()) {
+    if (status.ok()) status = AddSegments(archive, part, &manifest);
+    manifest.set_rows(manifest.rows() + part.hash().rows());
+    if (manifest.after() != 0) continue;
+    internal::v1::RangeHash* range = manifest.add_hashes();
+    *range->mutable_keys() = part.keys();
+    *range->mutable_hash() = part.hash();
+  }
+  if (!status.ok()) return status;
+  for (const auto& segment : manifest.segments())
+    manifest.set_bytes(
+        std::accumulate(segment.bytes().begin(), segment.bytes().end(), manifest.bytes()));
+  if (manifest.after() == 0) {
+    absl::StatusOr<std::string> reason = FindNewHistory(archive.objects.get(), manifest);
+    if (!reason.ok()) return reason.status();
+    manifest.set_new_history(*reason);
+  }
+  manifest.set_format(kFormat);
+  auto bytes = EncodeManifest(manifest, commit.chain().encrypted() ? archive.keys.get() : nullptr);
+  if (!bytes.ok()) return bytes.status();
+  return archive.objects->Put(ManifestFolder(chain) + TimestampName(manifest.timestamp()), *bytes);
+}
+
+}  // namespace kvd::backup

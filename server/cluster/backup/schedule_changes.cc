@@ -1,0 +1,106 @@
+#include "server/cluster/backup/schedule_changes.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "client/archive/target_url.h"
+#include "proto/types/error.h"
+#include "server/cluster/backup/schedule_rules.h"
+
+namespace kvd::node {
+namespace {
+
+constexpr uint64_t kDaySeconds = uint64_t{24} * 3600;
+constexpr uint64_t kIntervalMax = 31 * kDaySeconds;
+constexpr uint64_t kKeepMax = 36'500 * kDaySeconds;
+// A restore lists and reads every manifest of its chain.
+constexpr uint64_t kChainBackupsMax = 100'000;
+constexpr uint64_t kRateMin = 1024;
+constexpr uint64_t kRateDefault = 32 << 20;
+constexpr double kHistoryPercentDefault = 10;
+constexpr size_t kVerificationTextBytesMax = 1024;
+
+absl::Status CheckSchedule(const v1::BackupSchedule& schedule) {
+  for (auto [name, value, most] : {std::tuple("every_s", schedule.every_s(), kIntervalMax),
+                                   {"full_every_s", schedule.full_every_s(), kKeepMax},
+                                   {"keep_s", schedule.keep_s(), kKeepMax},
+                                   {"verify_every_s", schedule.verify_every_s(), kKeepMax},
+                                   {"keep_history_s", schedule.keep_history_s(), kIntervalMax}}) {
+    if (value > most) return LimitError(name, most, value, "seconds");
+  }
+  uint64_t every = schedule.every_s();
+  if (every != 0 &&
+      (schedule.full_every_s() < every || schedule.full_every_s() > every * kChainBackupsMax)) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "full backups every ", schedule.full_every_s(), " s do not fit backups every ", every,
+        " s: their interval must be ", every, " to ", every * kChainBackupsMax, " s"));
+  }
+  if (schedule.bytes_per_second() != 0 && schedule.bytes_per_second() < kRateMin) {
+    return absl::InvalidArgumentError(absl::StrCat("the rate of ", schedule.bytes_per_second(),
+                                                   " bytes per second is below ", kRateMin));
+  }
+  if (schedule.history_percent() > 0 && schedule.history_percent() <= 100) return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat("history_percent is ", schedule.history_percent(),
+                                                 ", and must be above 0 and at most 100"));
+}
+
+absl::Status CheckBackUp(const v1::ChangeScheduleRequest::BackUp& back_up, Timestamp now) {
+  if (back_up.keep_history_s() > kIntervalMax)
+    return LimitError("keep_history_s", kIntervalMax, back_up.keep_history_s(), "seconds");
+  if (back_up.not_before() <= PlusSeconds(now.value(), 3600)) return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat("not_before ", back_up.not_before(),
+                                                 " is more than an hour ahead of ", now.value()));
+}
+
+}  // namespace
+
+absl::StatusOr<std::string> CheckScheduleChange(const v1::ChangeScheduleRequest& request,
+                                                Timestamp now) {
+  auto with = [](const absl::Status& valid, const std::string& target) {
+    return valid.ok() ? backup::NormalizeTarget(target) : valid;
+  };
+  if (request.has_set()) return with(CheckSchedule(request.set()), request.set().target());
+  if (request.has_back_up())
+    return with(CheckBackUp(request.back_up(), now), request.back_up().target());
+  if (request.has_remove()) return backup::NormalizeTarget(request.remove());
+  if (!request.has_verified()) return absl::InvalidArgumentError("the request has no change");
+  size_t bytes = std::max(request.verified().target().size(), request.verified().error().size());
+  if (bytes > kVerificationTextBytesMax)
+    return LimitError("verified.target or verified.error", kVerificationTextBytesMax, bytes,
+                      "bytes");
+  return request.verified().target();
+}
+
+v1::ChangeScheduleResponse ApplyScheduleChange(const v1::ChangeScheduleRequest& request,
+                                               Timestamp now, ScheduleRecord* record) {
+  v1::ChangeScheduleResponse response;
+  v1::BackupSchedule* schedule = record->mutable_schedule();
+  if (request.has_set()) {
+    std::string target = schedule->target();
+    *schedule = request.set();
+    schedule->DiscardUnknownFields();
+    schedule->set_target(target);
+    // Chains that have expired under the previous schedule may now have to be kept.
+    record->clear_expired();
+    record->clear_prune_below();
+  } else if (request.has_back_up()) {
+    if (schedule->history_percent() == 0) {
+      schedule->set_bytes_per_second(kRateDefault);
+      schedule->set_history_percent(kHistoryPercentDefault);
+    }
+    if (schedule->every_s() == 0) schedule->set_keep_history_s(request.back_up().keep_history_s());
+    response.set_requested(std::max({now.value(), request.back_up().not_before(),
+                                     record->requested(), record->restorable() + 1}));
+    record->set_requested(response.requested());
+    if (request.back_up().full()) record->set_requested_full(response.requested());
+  } else if (request.has_verified()) {
+    v1::BackupVerification verified = request.verified();
+    verified.DiscardUnknownFields();
+    RecordVerification(verified, now, record);
+  } else {
+    record->set_removed(true);
+  }
+  return response;
+}
+
+}  // namespace kvd::node

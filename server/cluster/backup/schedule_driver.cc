@@ -1,0 +1,183 @@
+#include "server/cluster/backup/schedule_driver.h"
+
+#include <algorithm>
+#include <tuple>
+
+#include "absl/strings/str_cat.h"
+#include "proto/util/bytes.h"
+#include "proto/util/utf8.h"
+#include "server/cluster/backup/schedule_rules.h"
+
+namespace kvd::node {
+namespace {
+
+// Of one kind and chain, so that a full backup does not hold up the incremental ones.
+constexpr int kTasksPerStoreMax = 2;
+// A store responds within about a second, even if the task continues.
+constexpr Duration kTaskCallTimeout = std::chrono::seconds(4);
+constexpr Duration kRetryDelayMin = milliseconds(100);
+constexpr Duration kRetryDelayMax = std::chrono::seconds(2);
+constexpr Duration kStoreAvoidedFor = std::chrono::seconds(10);
+// Attempts go to different stores, so one misconfigured store does not end a chain.
+constexpr int kFailuresFinal = 3;
+// A fail-over takes less.
+constexpr Duration kOutageAfter = std::chrono::seconds(5);
+
+Duration RetentionCheckInterval(const v1::BackupSchedule& schedule) {
+  return std::chrono::seconds(std::clamp<uint64_t>(schedule.keep_s() / 20, 1, 600));
+}
+
+}  // namespace
+
+ScheduleDriver::~ScheduleDriver() {
+  for (const MachineLog::Done& done : waiting_)
+    done(absl::UnavailableError("the controller's leader has changed"));
+}
+
+void ScheduleDriver::Change(const std::function<void(ScheduleRecord*)>& change,
+                            MachineLog::Done done) {
+  if (ended_ || record_.removed())
+    return done(absl::UnavailableError("the schedule is being removed or reloaded"));
+  change(&record_);
+  changed_ = true;
+  waiting_.push_back(std::move(done));
+  Tick();
+}
+
+void ScheduleDriver::Tick() {
+  if (ended_) return;
+  const ClusterFacts& facts = context_.facts();
+  Failure failure = LongestFailure(/*of_backups=*/true);
+  if (AdvanceSchedule(facts, failure.duration < kOutageAfter ? "" : failure.message, &record_))
+    changed_ = true;
+  UpdateSlots(facts);
+  if (changed_ && !logging_) Log();
+  if (logging_ || ended_) return;
+  std::vector<BackupTaskKey> started;
+  for (auto& [key, slot] : slots_) {
+    if (slot.id != 0 || context_.loop->Now() < slot.retry_at) continue;
+    slot.store = ChooseStore(key, facts);
+    if (!slot.store) continue;
+    internal::v1::BackupTask task = MakeBackupTask(record_, facts, key);
+    task.set_id(slot.id = context_.loop->random().Next() | 1);
+    slot.request = task.SerializeAsString();
+    started.push_back(key);
+  }
+  for (const BackupTaskKey& key : started) Send(key);
+}
+
+void ScheduleDriver::Log() {
+  if (std::exchange(warned_at_, record_.abandoned_at()) != record_.abandoned_at()) {
+    context_.warn(absl::StrCat("the chain in ", record_.schedule().target(),
+                               " was abandoned: ", record_.abandoned_reason()));
+  }
+  changed_ = false;
+  logging_ = true;
+  record_.set_revision(record_.revision() + 1);
+  auto logged = [this, alive = std::weak_ptr(alive_), removes = record_.removed(),
+                 waiting = std::exchange(waiting_, {})](const absl::Status& status) {
+    for (const MachineLog::Done& done : waiting)
+      done(absl::IsAborted(status) ? absl::UnavailableError(status.message()) : status);
+    if (alive.expired()) return;
+    logging_ = false;
+    ended_ = removes || !status.ok();
+    // Not from within the application of the entry.
+    context_.loop->Post([this, alive] {
+      if (!alive.expired()) Tick();
+    });
+  };
+  context_.log->Propose(ScheduleMachine::kByte + record_.SerializeAsString(), logged);
+}
+
+void ScheduleDriver::UpdateSlots(const ClusterFacts& facts) {
+  std::vector<BackupTaskKey> keys =
+      TasksOf(record_, facts, context_.loop->Now() >= next_retention_check_);
+  std::erase_if(slots_, [&keys](const auto& item) {
+    return !std::binary_search(keys.begin(), keys.end(), item.first);
+  });
+  for (const BackupTaskKey& key : keys) slots_.try_emplace(key);
+}
+
+StoreId ScheduleDriver::ChooseStore(const BackupTaskKey& key, const ClusterFacts& facts) const {
+  std::optional<std::string> first_key = FirstKeyOf(record_, key);
+  std::optional<std::tuple<MonotonicTime, int, uint64_t, StoreId>> best;
+  for (StoreId store : facts.StoresFor(first_key ? &*first_key : nullptr)) {
+    int running = 0;
+    for (const auto& [other, slot] : slots_) {
+      if (slot.id != 0 && slot.store == store && other.kind == key.kind && other.chain == key.chain)
+        ++running;
+    }
+    auto failed = failed_at_.find(store);
+    bool avoided =
+        failed != failed_at_.end() && context_.loop->Now() - failed->second < kStoreAvoidedFor;
+    std::tuple rank(avoided ? failed->second : kLongAgo, running, context_.loop->random().Next(),
+                    store);
+    if (!best || rank < *best) best = rank;
+  }
+  return best && std::get<1>(*best) < kTasksPerStoreMax ? std::get<3>(*best) : StoreId();
+}
+
+void ScheduleDriver::Send(const BackupTaskKey& key) {
+  const Slot& slot = slots_.at(key);
+  wire::StoreRequest request;
+  request.set_backup_task(slot.request);
+  auto respond = [this, loop = context_.loop, alive = std::weak_ptr(alive_), key,
+                  id = slot.id](absl::StatusOr<wire::StoreResponse> response) {
+    // The caller can respond at once, while Tick iterates.
+    loop->Post([this, alive, key, id, response = std::move(response)] {
+      if (alive.expired() || ended_) return;
+      auto found = slots_.find(key);
+      if (found != slots_.end() && found->second.id == id) OnResponse(key, response);
+    });
+  };
+  context_.caller->ToStore(slot.store, std::move(request), kTaskCallTimeout, std::move(respond));
+}
+
+void ScheduleDriver::OnResponse(const BackupTaskKey& key,
+                                const absl::StatusOr<wire::StoreResponse>& response) {
+  internal::v1::BackupTaskResult result;
+  if (!response.ok()) return OnFailure(key, response.status());
+  if (!response->has_backup_task() || !result.ParseFromString(response->backup_task()))
+    return OnFailure(key, absl::InternalError("the result of a task is malformed"));
+  if (result.running()) return Send(key);
+  slots_.erase(key);
+  if (key.kind == BackupTaskKey::kFindExpired)
+    next_retention_check_ = context_.loop->Now() + RetentionCheckInterval(record_.schedule());
+  if (TakeTaskResult(key, result, context_.facts().now, &record_)) changed_ = true;
+  Tick();
+}
+
+void ScheduleDriver::OnFailure(const BackupTaskKey& key, const absl::Status& status) {
+  constexpr size_t kMessageBytesMax = 900;
+  const MonotonicTime now = context_.loop->Now();
+  Slot& slot = slots_.at(key);
+  if (slot.error.ok()) slot.failing_since = now;
+  slot.failures = slot.error.code() == status.code() ? slot.failures + 1 : 1;
+  slot.error =
+      absl::Status(status.code(), ToUtf8(FromAbsl(status.message()).substr(0, kMessageBytesMax)));
+  slot.id = 0;
+  slot.retry_at =
+      now + std::clamp<Duration>(now - slot.failing_since, kRetryDelayMin, kRetryDelayMax);
+  failed_at_[slot.store] = now;
+  if (slot.failures >= kFailuresFinal &&
+      TakeTaskFailure(key, slot.error, context_.facts().now, &record_)) {
+    changed_ = true;
+    Tick();
+  }
+}
+
+ScheduleDriver::Failure ScheduleDriver::LongestFailure(bool of_backups) const {
+  Failure longest;
+  for (const auto& [key, slot] : slots_) {
+    if (slot.error.ok() || (of_backups && !key.makes_backup())) continue;
+    Duration duration = context_.loop->Now() - slot.failing_since;
+    if (!longest.message.empty() && duration <= longest.duration) continue;
+    const char* step = key.makes_backup()                       ? ""
+                       : key.kind < BackupTaskKey::kFindExpired ? "verification: "
+                                                                : "retention: ";
+    longest = {absl::StrCat(step, slot.error.message()), duration};
+  }
+  return longest;
+}
+
+}  // namespace kvd::node

@@ -1,0 +1,166 @@
+#include "server/cluster/backup/schedule_role.h"
+
+#include "absl/strings/str_cat.h"
+#include "proto/types/error.h"
+#include "server/cluster/backup/schedule_changes.h"
+#include "server/cluster/backup/schedule_rules.h"
+#include "server/cluster/backup/schedule_status.h"
+
+namespace kvd::node {
+namespace {
+
+constexpr size_t kSchedulesMax = 16;
+constexpr size_t kIdleSchedulesMax = 8;
+constexpr Duration kFactsRefreshInterval = milliseconds(200);
+
+wire::StoreResponse ResponseWith(const internal::v1::ScheduleResponse& response) {
+  wire::StoreResponse wrapped;
+  wrapped.set_backup_schedule(response.SerializeAsString());
+  return wrapped;
+}
+
+}  // namespace
+
+ScheduleRole::ScheduleRole(const Sources& sources)
+    : loop_(sources.loop),
+      group_(sources.group),
+      machine_(sources.machine),
+      cluster_(&sources.facts.controller->state()),
+      facts_(sources.facts),
+      log_(sources.loop, sources.group, cluster_),
+      context_{sources.loop, sources.caller, &log_, std::bind_front(&ScheduleRole::Facts, this),
+               sources.warn} {}
+
+const ClusterFacts& ScheduleRole::Facts() {
+  // A driver can receive a response after the leadership has ended, and before the next tick.
+  if (!group_->ready()) return facts_;
+  facts_.SetTime(group_->timestamps().Now());
+  if (loop_->Now() >= next_refresh_) {
+    next_refresh_ = loop_->Now() + kFactsRefreshInterval;
+    facts_.Refresh();
+  }
+  return facts_;
+}
+
+void ScheduleRole::UpdateDrivers() {
+  if (!group_->ready() || term_ != group_->term()) {
+    term_ = group_->term();
+    next_refresh_ = kLongAgo;
+    drivers_.clear();
+  }
+  if (!group_->ready()) return;
+  std::erase_if(drivers_, [](const auto& item) { return item.second.ended(); });
+  for (const auto& [target, record] : machine_->records())
+    drivers_.try_emplace(target, &context_, record);
+}
+
+void ScheduleRole::Tick() {
+  UpdateDrivers();
+  RemoveOldestIdle();
+  for (auto& [target, driver] : drivers_) driver.Tick();
+  log_.Tick();
+}
+
+void ScheduleRole::RemoveOldestIdle() {
+  size_t idle = 0;
+  ScheduleDriver* oldest = nullptr;
+  for (auto& [target, driver] : drivers_) {
+    const ScheduleRecord& record = driver.record();
+    if (target.empty() || record.removed() || record.requested() > record.restorable() ||
+        record.schedule().every_s() != 0 || PinOf(record, facts_.now) != kTimestampMax)
+      continue;
+    ++idle;
+    if (oldest == nullptr || record.restorable() < oldest->record().restorable()) oldest = &driver;
+  }
+  if (idle <= kIdleSchedulesMax) return;
+  oldest->Change([](ScheduleRecord* record) { record->set_removed(true); },
+                 [](const absl::Status&) {});
+}
+
+void ScheduleRole::Handle(const std::string& request, const StoreDone& done) {
+  internal::v1::ScheduleRequest parsed;
+  if (!parsed.ParseFromString(request))
+    return done(absl::InvalidArgumentError("backup_schedule: malformed"));
+  if (uint32_t version = cluster_->identity().version; version < kBackupScheduleClusterVersion) {
+    return done(absl::FailedPreconditionError(
+        absl::StrCat("backups by the stores need cluster version ", kBackupScheduleClusterVersion,
+                     ", and the cluster has version ", version, ": upgrade all stores")));
+  }
+  // A deposed leader could miss a schedule, or list an old restorable time.
+  log_.Confirm([this, parsed, done](const absl::Status& leads) {
+    if (!leads.ok()) return done(leads);
+    if (!group_->ready())
+      return done(absl::UnavailableError("the controller's leader has changed"));
+    if (parsed.has_change()) return Change(parsed.change(), done);
+    internal::v1::ScheduleResponse response;
+    *response.mutable_list() = List();
+    done(ResponseWith(response));
+  });
+}
+
+absl::StatusOr<ScheduleDriver*> ScheduleRole::DriverFor(const v1::ChangeScheduleRequest& request,
+                                                        std::string target) {
+  UpdateDrivers();
+  auto found = drivers_.find(target);
+  if (request.has_verified()) {
+    // The verification of an older chain says nothing about the schedule.
+    const uint64_t chain = request.verified().chain();
+    if (found == drivers_.end() || (chain != found->second.record().chain().handle().id() &&
+                                    chain != found->second.record().last_full()))
+      target.clear();
+  } else if (found == drivers_.end() && request.has_remove()) {
+    return absl::NotFoundError(target + " has no schedule: see kvctl backup status");
+  } else if (size_t count = drivers_.size() - drivers_.count("");
+             found == drivers_.end() && count >= kSchedulesMax) {
+    return LimitError("schedules", kSchedulesMax, count + 1, "targets");
+  }
+  ScheduleRecord record;
+  record.mutable_schedule()->set_target(target);
+  return &drivers_.try_emplace(target, &context_, record).first->second;
+}
+
+void ScheduleRole::Change(const v1::ChangeScheduleRequest& request, const StoreDone& done) {
+  const Timestamp now = Facts().now;
+  absl::StatusOr<std::string> target = CheckScheduleChange(request, now);
+  absl::StatusOr<ScheduleDriver*> driver =
+      target.ok() ? DriverFor(request, *target) : target.status();
+  if (!driver.ok()) return done(driver.status());
+  auto response = std::make_shared<internal::v1::ScheduleResponse>();
+  auto apply = [&](ScheduleRecord* record) {
+    *response->mutable_change() = ApplyScheduleChange(request, now, record);
+  };
+  (*driver)->Change(apply, [response, done](const absl::Status& status) {
+    status.ok() ? done(ResponseWith(*response)) : done(status);
+  });
+}
+
+v1::ListSchedulesResponse ScheduleRole::List() const {
+  v1::ListSchedulesResponse list;
+  list.set_now(group_->timestamps().Now().value());
+  for (const auto& [target, record] : machine_->records()) {
+    if (record.verified().finished() > list.last_verification().finished())
+      *list.mutable_last_verification() = record.verified();
+    if (target.empty()) continue;
+    v1::BackupScheduleStatus& status = *list.add_schedules() = StatusOf(record, facts_);
+    auto driver = drivers_.find(target);
+    if (driver == drivers_.end()) continue;
+    ScheduleDriver::Failure failure = driver->second.LongestFailure(/*of_backups=*/false);
+    status.set_error(failure.message);
+    status.set_failing_s(static_cast<uint64_t>(
+        std::chrono::duration_cast<std::chrono::seconds>(failure.duration).count()));
+  }
+  return list;
+}
+
+// The drivers' records cover the backups that are on their way to the log.
+Timestamp ScheduleRole::HighestSafePoint() const {
+  const Timestamp now = group_->timestamps().Now();
+  Timestamp lowest = kTimestampMax;
+  for (const auto& [target, record] : machine_->records())
+    lowest = std::min(lowest, PinOf(record, now));
+  for (const auto& [target, driver] : drivers_)
+    lowest = std::min(lowest, PinOf(driver.record(), now));
+  return lowest;
+}
+
+}  // namespace kvd::node

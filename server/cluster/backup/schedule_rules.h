@@ -1,0 +1,39 @@
+// The decisions of a backup schedule: when backups and verifications begin, and when a chain ends.
+// docs/internals/backup-schedules.md describes them. Pure.
+#pragma once
+
+#include <string>
+
+#include "server/cluster/backup/cluster_facts.h"
+#include "server/cluster/records/schedule_machine.h"
+
+namespace kvd::node {
+
+using BackupParts = google::protobuf::RepeatedPtrField<internal::v1::BackupPart>;
+
+inline uint64_t PlusSeconds(uint64_t timestamp, uint64_t seconds) {
+  return timestamp + TimestampFromMillis(seconds * 1000).value();
+}
+bool AreDone(const BackupParts& parts);
+
+// Makes the changes that are due, and returns whether there were any. `failure` is the cause for
+// which a backup has been failing for a while; empty: none has.
+bool AdvanceSchedule(const ClusterFacts& facts, const std::string& failure, ScheduleRecord* record);
+
+// Whether a new chain is due, so that the target has to be claimed.
+bool WantsNewChain(const ScheduleRecord& record, Timestamp now);
+// The schedule needs the history from this timestamp on; kTimestampMax: none.
+Timestamp PinOf(const ScheduleRecord& record, Timestamp now);
+
+// The growth of all replicas since the oldest backup in progress began, and its limit.
+uint64_t HistoryBytesOf(const ScheduleRecord& record, const ClusterFacts& facts);
+uint64_t HistoryBytesMaxOf(const ScheduleRecord& record, const ClusterFacts& facts);
+
+// Stops extending the chain of this ID, and records the reason.
+void AbandonChain(uint64_t id, const std::string& reason, Timestamp now, ScheduleRecord* record);
+// Abandons the chain if it has failed the verification.
+void RecordVerification(v1::BackupVerification verified, Timestamp now, ScheduleRecord* record);
+// Ends the verification in progress. An empty `error`: it has passed.
+void EndVerification(const std::string& error, Timestamp now, ScheduleRecord* record);
+
+}  // namespace kvd::node
