@@ -26,7 +26,7 @@ void ChainHasher::Add(const std::string& key, const RowHash& row) {
 
 void ChainHasher::TakeChange(const Row& row) {
   auto [entry, added] = changes_.try_emplace(row.key());
-  entry->second = row.deleted() ? std::nullopt : std::optional(HashOf(row));
+  entry->second = IsLiveAt(row, at_) ? std::optional(HashOf(row)) : std::nullopt;
   if (added) change_bytes_ += ChangeBytesOf(row.key());
   while (change_bytes_ > Budget(size_t{64} << 20, 32 << 10) && changes_.size() > 1) {
     auto highest = std::prev(changes_.end());
@@ -62,7 +62,7 @@ absl::StatusOr<uint64_t> ChainHasher::Step() {
     if (!pass_.Contains(row.key()) || row.version().version() > at_) continue;
     if (!full) {
       TakeChange(row);
-    } else if (changes_.empty() || !changes_.contains(row.key())) {
+    } else if (IsLiveAt(row, at_) && !changes_.contains(row.key())) {
       Add(row.key(), HashOf(row));
     }
   }

@@ -18,6 +18,14 @@ struct RowHash {
 // Covers the key, the value, the version and the leases, and whether the key expires. The time of
 // the expiry is left out, because a shard move shifts it slightly.
 RowHash HashOf(const Row& row);
+// A version from before cluster version 2 expires at its timestamp, without a deletion. The stores
+// mark it by setting this bit of `expires_at`, which is otherwise a whole millisecond.
+inline constexpr uint64_t kExpiresSilently = 1;
+inline bool IsLiveAt(const Row& row, uint64_t at) {
+  uint64_t expiry = row.version().expires_at();
+  return !row.deleted() && ((expiry & kExpiresSilently) == 0 || at <= expiry);
+}
+
 void AddRowHash(const RowHash& row, Hash* sum);
 void AddHash(const Hash& rows, Hash* sum);
 

@@ -152,8 +152,7 @@ constexpr std::array<TroubleInfo, kTroubleKinds> kTable = {{
     {Kind::kBackupOverdue, "backup-overdue", kWarning, Scope::kCluster,
      "A backup is overdue. Writes since the last successful backup cannot be restored. Run a "
      "backup, or raise the --rate of a schedule that is too slow. If a backup directory is no "
-     "longer "
-     "in use, remove it from the list with kvctl backup status --dismiss.",
+     "longer in use, remove it from the list with kvctl backup status --dismiss.",
      "kvctl backup status", "1m", ""},
     {Kind::kBackupChainAbandoned, "backup-chain-abandoned", kWarning, Scope::kCluster,
      "A schedule has stopped extending its chain. Writes since its last backup cannot be restored "

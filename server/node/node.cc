@@ -120,14 +120,14 @@ void Node::MakeRoles(const LocalGroup& local) {
   auto warn = [this](const std::string& message) {
     if (backup_environment_ != nullptr) backup_environment_->Warn(message);
   };
-  schedules_ = std::make_unique<ScheduleRole>(
-      ScheduleRole::Sources{loop_,
-                            local.group.get(),
-                            caller_.get(),
-                            local.schedules.get(),
-                            {options_.cluster, controller_.get(), &local.jobs->state(),
-                             local.access.get(), local.pins.get()},
-                            warn});
+  schedules_ = std::make_unique<ScheduleRole>(ScheduleRole::Sources{
+      loop_,
+      local.group.get(),
+      caller_.get(),
+      local.schedules.get(),
+      {options_.cluster, controller_.get(), &local.jobs->state(), local.access.get(),
+       local.pins.get(), [this] { return issued_->Highest(); }},
+      warn});
 }
 
 void Node::DestroyRoles() {

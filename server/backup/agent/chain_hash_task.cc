@@ -1,10 +1,16 @@
 #include "server/backup/agent/chain_hash_task.h"
 
+#include "absl/strings/str_cat.h"
+
 namespace kvd::backup {
 
 ChainHashTask::ChainHashTask(TaskRequest::Hash request, Archive archive, ChainCache* cache)
-    : request_(std::move(request)), archive_(std::move(archive)), cache_(cache) {
-  if (cache->verification == request_.verification()) chain_ = cache->chain;
+    : request_(std::move(request)),
+      archive_(std::move(archive)),
+      cache_(cache),
+      cache_key_(absl::StrCat(request_.verification(), " ", request_.timestamp(), " ",
+                              archive_.objects->PathOf(ChainFolder(request_.chain())))) {
+  if (cache->key == cache_key_) chain_ = cache->chain;
 }
 
 absl::Status ChainHashTask::LoadChain() {
@@ -41,7 +47,7 @@ absl::StatusOr<uint64_t> ChainHashTask::Step() {
 }
 
 absl::Status ChainHashTask::AfterStep(const absl::Status& status) {
-  *cache_ = {request_.verification(), status.ok() ? chain_ : nullptr};
+  *cache_ = {cache_key_, status.ok() ? chain_ : nullptr};
   return status;
 }
 

@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "client/archive/chain_hasher.h"
@@ -12,7 +13,7 @@ namespace kvd::backup {
 
 // The manifests that the tasks of one verification share. Used on the store's loop.
 struct ChainCache {
-  uint64_t verification = 0;
+  std::string key;  // identifies the verification
   std::shared_ptr<const std::vector<Link>> chain;
 };
 
@@ -30,6 +31,7 @@ class ChainHashTask : public Task {
   const TaskRequest::Hash request_;
   const Archive archive_;
   ChainCache* const cache_;
+  const std::string cache_key_;
   std::shared_ptr<const std::vector<Link>> chain_;
   std::optional<ChainHasher> hasher_;
 };

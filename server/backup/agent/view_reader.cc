@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "client/archive/row_hash.h"
 #include "proto/util/budget.h"
 #include "server/group/etcd/stamp.h"
 #include "server/request/protocol/translate.h"
@@ -29,6 +30,8 @@ void ViewReader::Add(const std::string& key, Timestamp timestamp, const storage:
   row->set_key(key);
   row->set_deleted(version.kind == storage::VersionKind::kTombstone);
   service::ToVersion(timestamp, version, /*keys_only=*/false, row->mutable_version());
+  if (version.expiry && storage::EndOf(version.expiry) == 0)
+    row->mutable_version()->set_expires_at(version.expiry.value() | kExpiresSilently);
   if (int64_t id = etcd::Stamp::Decode(version.stamp).lease; id != 0) {
     v1::EtcdLease* lease = row->mutable_version()->mutable_etcd_lease();
     lease->set_id(id);

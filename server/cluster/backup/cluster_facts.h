@@ -24,6 +24,7 @@ class ClusterFacts {
   virtual void FillRecords(internal::v1::BackupManifest* manifest) const = 0;
 
   Timestamp now;
+  Timestamp issued;   // the highest that a group is known to have issued
   Timestamp granted;  // the history below may be discarded
   Timestamp wanted;   // the groups would discard the history below if it were not pinned
   internal::v1::BackupHistory history;

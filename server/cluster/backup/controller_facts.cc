@@ -29,6 +29,7 @@ void AddChangedSettings(const Infos& infos, const Values& values,
 
 void ControllerFacts::SetTime(Timestamp time) {
   now = time;
+  issued = sources_.issued();
   granted = sources_.jobs->ids().granted;
 }
 

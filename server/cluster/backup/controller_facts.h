@@ -1,6 +1,8 @@
 // ClusterFacts from the state machines of the controller's group and from the stores' reports.
 #pragma once
 
+#include <functional>
+
 #include "mapreduce/coordinator/state/machine.h"
 #include "server/auth/access_machine.h"
 #include "server/cluster/backup/cluster_facts.h"
@@ -18,6 +20,7 @@ class ControllerFacts : public ClusterFacts {
     const jobs::State* jobs;
     const acl::AccessMachine* access;
     const PinMachine* pins;
+    std::function<Timestamp()> issued;
   };
   explicit ControllerFacts(const Sources& sources) : sources_(sources) {}
 

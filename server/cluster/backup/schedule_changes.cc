@@ -47,9 +47,10 @@ absl::Status CheckSchedule(const v1::BackupSchedule& schedule) {
 absl::Status CheckBackUp(const v1::ChangeScheduleRequest::BackUp& back_up, Timestamp now) {
   if (back_up.keep_history_s() > kIntervalMax)
     return LimitError("keep_history_s", kIntervalMax, back_up.keep_history_s(), "seconds");
-  if (back_up.not_before() <= PlusSeconds(now.value(), 3600)) return absl::OkStatus();
+  // The controller hears of a group's clock only with the next report.
+  if (back_up.not_before() <= PlusSeconds(now.value(), 120)) return absl::OkStatus();
   return absl::InvalidArgumentError(absl::StrCat("not_before ", back_up.not_before(),
-                                                 " is more than an hour ahead of ", now.value()));
+                                                 " is more than 120 s ahead of ", now.value()));
 }
 
 }  // namespace

@@ -47,9 +47,7 @@ void ScheduleDriver::Change(const std::function<void(ScheduleRecord*)>& change,
 void ScheduleDriver::Tick() {
   if (ended_) return;
   const ClusterFacts& facts = context_.facts();
-  Failure failure = LongestFailure(/*of_backups=*/true);
-  if (AdvanceSchedule(facts, failure.duration < kOutageAfter ? "" : failure.message, &record_))
-    changed_ = true;
+  Advance(facts);
   UpdateSlots(facts);
   if (changed_ && !logging_) Log();
   if (logging_ || ended_) return;
@@ -64,6 +62,20 @@ void ScheduleDriver::Tick() {
     started.push_back(key);
   }
   for (const BackupTaskKey& key : started) Send(key);
+}
+
+void ScheduleDriver::Advance(const ClusterFacts& facts) {
+  auto newest_run = [this] {
+    return std::max(record_.chain().run().timestamp(), record_.next().run().timestamp());
+  };
+  const uint64_t before = newest_run();
+  const MonotonicTime now = context_.loop->Now();
+  Failure failure = LongestFailure(/*of_backups=*/true);
+  if (!AdvanceSchedule(facts, failure.duration < kOutageAfter ? "" : failure.message, &record_,
+                       now - backup_began_ >= std::chrono::seconds(record_.schedule().every_s())))
+    return;
+  changed_ = true;
+  if (newest_run() > before) backup_began_ = now;
 }
 
 void ScheduleDriver::Log() {

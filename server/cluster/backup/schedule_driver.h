@@ -62,6 +62,7 @@ class ScheduleDriver {
     MonotonicTime retry_at = kLongAgo;
   };
 
+  void Advance(const ClusterFacts& facts);
   void Log();
   // Forgets the tasks that the record no longer calls for.
   void UpdateSlots(const ClusterFacts& facts);
@@ -80,6 +81,7 @@ class ScheduleDriver {
   std::map<BackupTaskKey, Slot> slots_;
   std::map<StoreId, MonotonicTime> failed_at_;
   MonotonicTime next_retention_check_ = kLongAgo;
+  MonotonicTime backup_began_ = context_.loop->Now();
   uint64_t warned_at_;  // the last `abandoned_at` that the log has
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

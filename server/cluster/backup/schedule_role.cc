@@ -121,7 +121,7 @@ absl::StatusOr<ScheduleDriver*> ScheduleRole::DriverFor(const v1::ChangeSchedule
 
 void ScheduleRole::Change(const v1::ChangeScheduleRequest& request, const StoreDone& done) {
   const Timestamp now = Facts().now;
-  absl::StatusOr<std::string> target = CheckScheduleChange(request, now);
+  absl::StatusOr<std::string> target = CheckScheduleChange(request, std::max(now, facts_.issued));
   absl::StatusOr<ScheduleDriver*> driver =
       target.ok() ? DriverFor(request, *target) : target.status();
   if (!driver.ok()) return done(driver.status());

@@ -85,31 +85,35 @@ bool SwitchChains(ScheduleRecord* record) {
   bool caught_up =
       chain.last() >= next.handle().id() && PlusSeconds(next.last(), every_s) >= chain.last();
   if (next.last() == 0 || (record->has_chain() && every_s != 0 && !caught_up)) return false;
-  if (record->has_chain()) record->set_previous_restorable(chain.last());
+  // Where two chains overlap, a restore selects the newer one.
+  uint64_t previous = record->has_chain() ? chain.last() : record->previous_restorable();
+  record->set_previous_restorable(std::min(previous, next.handle().id() - 1));
   record->set_allocated_chain(record->release_next());
   return true;
 }
 
-bool IsDue(const ScheduleRecord& record, const ChainRecord& chain, Timestamp now) {
+bool IsDue(const ScheduleRecord& record, const ChainRecord& chain, Timestamp now,
+           bool interval_elapsed) {
   if (chain.last() == 0 || chain.has_run()) return false;
   uint64_t every_s = record.schedule().every_s();
   if (every_s == 0 && record.requested_full() > chain.handle().id()) return false;
   return chain.last() < record.requested() ||
-         (every_s != 0 && now.value() >= PlusSeconds(chain.last(), every_s));
+         (every_s != 0 && (interval_elapsed || now.value() >= PlusSeconds(chain.last(), every_s)));
 }
 
-bool BeginBackups(const ClusterFacts& facts, ScheduleRecord* record) {
-  const uint64_t timestamp = std::max(
-      {facts.now.value(), facts.granted.value(), record->requested(), record->restorable() + 1});
+bool BeginBackups(const ClusterFacts& facts, bool interval_elapsed, ScheduleRecord* record) {
+  const uint64_t timestamp =
+      std::max({facts.now.value(), facts.issued.value(), facts.granted.value(), record->requested(),
+                record->restorable() + 1});
   bool full = record->has_next() && record->next().handle().id() == 0 && !record->chain().has_run();
   // A backup of the old chain at the same timestamp leaves no gap between the chains.
-  bool extends = IsDue(*record, record->chain(), facts.now) ||
+  bool extends = IsDue(*record, record->chain(), facts.now, interval_elapsed) ||
                  (full && record->has_chain() && record->schedule().every_s() != 0);
   if (full) {
     record->mutable_next()->mutable_handle()->set_id(timestamp);
     *record->mutable_next()->mutable_history() = facts.history;
   }
-  bool next = full || IsDue(*record, record->next(), facts.now);
+  bool next = full || IsDue(*record, record->next(), facts.now, interval_elapsed);
   if (next) BeginBackup(facts, timestamp, record->mutable_next());
   if (extends) BeginBackup(facts, timestamp, record->mutable_chain());
   return next || extends;
@@ -167,14 +171,19 @@ bool AreDone(const BackupParts& parts) {
   return std::all_of(parts.begin(), parts.end(), [](const auto& part) { return part.done(); });
 }
 
-bool AdvanceSchedule(const ClusterFacts& facts, const std::string& failure,
-                     ScheduleRecord* record) {
+uint64_t RetentionCutoff(const v1::BackupSchedule& schedule, Timestamp now) {
+  return now.value() - std::min(now.value(), PlusSeconds(0, schedule.keep_s()));
+}
+
+bool AdvanceSchedule(const ClusterFacts& facts, const std::string& failure, ScheduleRecord* record,
+                     bool interval_elapsed) {
   if (record->removed() || record->schedule().target().empty()) return false;
   bool changed = false;
   while (EndChains(facts, failure, record) || SwitchChains(record) ||
          NoteClusterBytes(facts, record) ||
-         (!facts.recovering && (CompareVerification(facts.now, record) ||
-                                BeginBackups(facts, record) || BeginVerification(facts, record))))
+         (!facts.recovering &&
+          (CompareVerification(facts.now, record) ||
+           BeginBackups(facts, interval_elapsed, record) || BeginVerification(facts, record))))
     changed = true;
   return changed;
 }
@@ -255,6 +264,8 @@ void EndVerification(const std::string& error, Timestamp now, ScheduleRecord* re
   RecordVerification(verified, now, record);
   if (!error.empty() || !record->expired()) return;
   record->set_prune_below(verified.chain());
+  record->set_prune_cutoff(RetentionCutoff(record->schedule(), now));
+  if (record->previous_restorable() < record->prune_cutoff()) record->clear_previous_restorable();
   record->clear_expired();
 }
 

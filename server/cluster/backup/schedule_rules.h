@@ -15,10 +15,15 @@ inline uint64_t PlusSeconds(uint64_t timestamp, uint64_t seconds) {
   return timestamp + TimestampFromMillis(seconds * 1000).value();
 }
 bool AreDone(const BackupParts& parts);
+// A chain whose last backup is below this timestamp has expired. Requires: `keep_s` is set.
+uint64_t RetentionCutoff(const v1::BackupSchedule& schedule, Timestamp now);
 
 // Makes the changes that are due, and returns whether there were any. `failure` is the cause for
-// which a backup has been failing for a while; empty: none has.
-bool AdvanceSchedule(const ClusterFacts& facts, const std::string& failure, ScheduleRecord* record);
+// which a backup has been failing for a while; empty: none has. `interval_elapsed`: by the
+// monotonic clock, the interval has passed since the last backup began. Timestamps do not show that
+// while they stand still, after wall clocks were ahead.
+bool AdvanceSchedule(const ClusterFacts& facts, const std::string& failure, ScheduleRecord* record,
+                     bool interval_elapsed = false);
 
 // Whether a new chain is due, so that the target has to be claimed.
 bool WantsNewChain(const ScheduleRecord& record, Timestamp now);

@@ -134,9 +134,9 @@ BackupTask MakeBackupTask(const ScheduleRecord& record, const ClusterFacts& fact
     case Key::kFindExpired:
     case Key::kPrune:
       task.mutable_prune()->set_kept_chain(key.chain);
-      task.mutable_prune()->set_cutoff(
-          facts.now.value() -
-          std::min(facts.now.value(), PlusSeconds(0, record.schedule().keep_s())));
+      task.mutable_prune()->set_cutoff(key.kind == Key::kPrune
+                                           ? record.prune_cutoff()
+                                           : RetentionCutoff(record.schedule(), facts.now));
       task.mutable_prune()->set_dry_run(key.kind == Key::kFindExpired);
       break;
   }
