@@ -51,10 +51,14 @@ absl::StatusOr<uint64_t> ParseRate(const std::string& text) {
   std::string size(absl::StripSuffix(text, "/s"));
   bool has_unit = !size.empty() && absl::ascii_isalpha(static_cast<unsigned char>(size.back()));
   uint64_t bytes = 0;
-  // The validator replaces the text by the number of bytes.
-  if (has_unit && CLI::AsSizeValue(/*kb_is_1000=*/true)(size).empty() &&
-      absl::SimpleAtoi(size, &bytes) && bytes != 0)
-    return bytes;
+  try {
+    // The validator replaces the text by the number of bytes.
+    if (has_unit && CLI::AsSizeValue(/*kb_is_1000=*/true)(size).empty() &&
+        absl::SimpleAtoi(size, &bytes) && bytes != 0)
+      return bytes;
+  } catch (const CLI::ValidationError&) {
+    // Its message does not name the option.
+  }
   return BadOption("--rate", text,
                    "a whole size per second, such as 32MiB or 500KB, or the word unlimited");
 }
