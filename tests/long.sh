@@ -3,7 +3,7 @@
 # step that fails is named, and the others run on. About seven hours on two cores.
 #
 #   tests/long.sh [seeds] [worlds] [jobs] [cores] [mutants] [nemesis] [kills] [places] [fuzz] [scale] [manual] [fetch]
-#                 [model] [python] [sql] [release] [debian13] [current] [mixed] [arm64]
+#                 [model] [python] [sql] [backup] [release] [debian13] [current] [mixed] [arm64]
 #                 [differential] [robustness] [clients] [patroni] [kubernetes]
 #
 #   seeds     20,000 seeds of the simulated cluster, with the coverage that they must have
@@ -21,6 +21,7 @@
 #   model     an hour of random operations of all features, compared with a reference model
 #   python    the tests of the Python client with conda-forge's current packages, and more faults
 #   sql       20,000 random queries equal PostgreSQL's results, and TPC-H DuckDB's; joins with a frequent key
+#   backup    a cluster under load and faults is destroyed, and restored from rclone's S3 server; at most 60 s are lost
 #
 # of other builds:
 #
@@ -54,6 +55,15 @@ step_sql() {
     tests/sql/differential.py --first 200 --seeds 2 --queries 200 --constants 0 --stores 3 &&
     KVD_TEST_LONG=1 KVD_BIN=$PWD/.build/tests/bin PYTHONPATH=tests/sql:tests/operations:tests/released \
       /usr/bin/python3 -B -m unittest -v sql_tpch_test sql_skew_test sql_mutation_test
+}
+# Debian 12's rclone has no S3 server. Without a newer one on the PATH, micromamba installs conda-forge's.
+step_backup() {
+  local home=$PWD/.build/rclone
+  local PATH=$home/bin:$PATH
+  rclone serve s3 --help 2>/dev/null | grep -e --auth-key >/dev/null || micromamba create -qy -p "$home" -c conda-forge rclone ||
+    { echo "$0: put rclone 1.65 or later, or micromamba, on the PATH" >&2; return 1; }
+  KVD_TEST_LONG=1 KVD_BIN=$PWD/.build/tests/bin PYTHONPATH=tests/backup:tests/operations:tests/released \
+    /usr/bin/python3 -B -m unittest -v disaster_test
 }
 step_cores() { $bin/raft/core_chaos --seeds 100000; }
 step_mutants() { tests/mutants/mutants.py; }
@@ -105,7 +115,7 @@ step_kubernetes() {
 }
 
 [ $# -gt 0 ] || set -- seeds worlds jobs cores mutants nemesis kills places fuzz scale manual fetch model python sql \
-  release debian13 current mixed arm64 differential robustness clients patroni kubernetes
+  backup release debian13 current mixed arm64 differential robustness clients patroni kubernetes
 failed=()
 for step in "$@"; do
   declare -F "step_$step" >/dev/null || { echo "$0: no step $step; see --help" >&2; exit 2; }

@@ -4,3 +4,6 @@ kvd_test(s3_backend_test SRCS s3_store_test.cc DEPS kvd_server_backup_s3 kvd_pro
 
 kvd_python_tests(s3_store)
 set_property(TEST s3_store_test APPEND PROPERTY ENVIRONMENT KVD_BACKUP_TESTS=$<TARGET_FILE:backup_tests>)
+
+# Backups that real stores write: docs/internals/testing/testing-processes.md.
+kvd_python_tests(corruption disaster outage rekey restore_only rollback schedule secrets targets)
