@@ -92,15 +92,24 @@ class Data:
 
 
 @dataclasses.dataclass
+class Access:
+    """As in Model."""
+    grants: dict
+    roles: dict
+
+
+@dataclasses.dataclass
 class Model:
     data: Data = dataclasses.field(default_factory=Data)
     backups: dict = dataclasses.field(default_factory=dict)  # variable with the timestamp: Data
+    points: dict = dataclasses.field(default_factory=dict)  # of the stores' backups: (Data, Access)
     grants: dict = dataclasses.field(default_factory=dict)  # role: {(permission, prefix)}
     roles: dict = dataclasses.field(default_factory=lambda: {"alice": set(), "bob": set()})
     held: set = dataclasses.field(default_factory=set)  # locks of the SDK's client
     fences: dict = dataclasses.field(default_factory=dict)  # lock: its highest fencing number
     standing: str = ""  # the shell variable with the id of the standing job
     periodic: bool = False  # kvctl backup create --every-s runs
+    scheduled: bool = False  # the stores make a backup every second
     stopped: int = 0  # the store that is down, if any
     etcd_revision: int = 0
     etcd_keys: dict = dataclasses.field(default_factory=dict)  # the keys at that revision

@@ -47,7 +47,8 @@ start_store() {
   spawn "store$1" kvd --data-dir "store$1" --listen "127.0.0.1:${port[$1 - 1]}" --join "$KVCTL_CONNECT" \
     --etcd-listen "127.0.0.1:${port[$1 + 2]}" --tls-dir certs/store-127.0.0.1 --join-by-certificate \
     --cores 4 --loops 1 --write-buffer-mb 1 --block-cache-mb 1 --row-cache-mb 1 --log-keep-mb 1 \
-    --disk-reserve-mb 96 --pipe-program python3=/usr/bin/python3
+    --disk-reserve-mb 96 --pipe-program python3=/usr/bin/python3 \
+    --backup-target "file://$PWD/shared" --backup-key-file backup.keys
 }
 await_store() {
   await "KVCTL_CONNECT=127.0.0.1:${port[$1 - 1]} kvctl auth status &>/dev/null"
@@ -71,10 +72,12 @@ data_group() {
 }
 at_rest() { kvctl -o json op list | jq -e '(.operations // []) == []' >/dev/null; }
 replicated() { [ "$(kvctl group list | grep -c 'serving  *[123],[123],[123]')" -ge 5 ]; }
+restorable() { kvctl -o json backup status | jq -r '.schedules[0].restorable'; }
 has_state() { kvctl -o json job show "$1" | jq -e --arg state "$2" '.state == $state' >/dev/null; }
 
 start_cluster() {
   local n key
+  mkdir shared && openssl rand -hex 32 >backup.keys || return
   KVD_TLS_DIR='' kvctl cert ca certs &&
     KVD_TLS_DIR='' kvctl cert issue certs --stores 127.0.0.1 --users admin,alice,bob,dave &&
     kvd --found --data-dir store1 --tls-dir certs/store-127.0.0.1 || return

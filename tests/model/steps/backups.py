@@ -9,6 +9,8 @@ from steps.recipes import lose_locks
 from steps.tables import IMPORTED, OUTPUT, check_tables_around
 
 PREFIXES = [*DATA, ETCD, TENANT, *IMPORTED, OUTPUT, STANDING_OUTPUT, "lock/", "queue/"]
+RESTORE_ARGUMENTS = {"number": ANY, "prefix": [*PREFIXES, "", "", ""],
+                     "flags": [[], [], ["--no-atomic"]]}
 
 
 @step("backup create, Controller.Pin", 4, how=["", "", "full", "locked"])
@@ -21,20 +23,20 @@ def backup(world, how):
     world.model.backups[name] = copy.deepcopy(world.data)
 
 
-@step("restore", 5, number=ANY, prefix=[*PREFIXES, "", "", ""],
-      flags=[[], [], ["--no-atomic"]])
+@step("restore", 5, **RESTORE_ARGUMENTS)
 def restore(world, number, prefix, flags):
+    if name := world.pick(world.model.backups, number):
+        restore_point(world, "backups", name, world.model.backups[name], prefix, flags)
+
+
+def restore_point(world, target, name, saved, prefix, flags):
     """A restore of a prefix under which the backup has no key must not delete the live ones."""
-    name = world.pick(world.model.backups, number)
-    if not name:
-        return
-    saved = world.model.backups[name]
     has_keys = under(saved.keys, prefix) or under(saved.rows, prefix)
     # Equal entries with a TTL may have different expiry times.
     unchanged = [key for key, entry in world.data.keys.items()
                  if saved.keys.get(key) == entry and not entry.ttl]
     before = world.scan()
-    result = world.kvctl("restore", "backups", "--replace", "--at", world.variable(name),
+    result = world.kvctl("restore", target, "--replace", "--at", world.variable(name),
                          *(["--prefix", prefix] if prefix else []), *flags,
                          codes=[0] if has_keys or not prefix else None)
     live = under(world.data.keys, prefix) or under(world.data.rows, prefix)
