@@ -87,6 +87,7 @@ TABLE = [
      "Controller.SetStoreState Controller.SetSetting Controller.Scatter Controller.Explain "
      "Controller.SetStoreLabel Controller.Pin Controller.ListEtcdKeyspaces "
      "Controller.ChangeEtcdKeyspace", {}, ADMIN),
+    ("Backups.ListSchedules Backups.ChangeSchedule BackupTasks.Run", {}, ADMIN),
     ("Stores.Call RaftTransport.Messages RaftTransport.Snapshots", {}, STORE),
     ("Cluster.Join", {"cluster_id": 1}, STORE),
 ]

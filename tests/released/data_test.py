@@ -120,7 +120,7 @@ def main():
             for version in ("before", "after"):  # the cluster's version rises
                 cluster.until_ok("export", str(directory / version))
                 wrong += compare(expected, rows_of((directory / version).open()))
-                cluster.await_version(12)
+                cluster.await_version(13)
             jobs = json.loads(cluster.until_ok("-o", "json", "job", "list"))
             if not jobs["jobs"]:
                 wrong.append("missing: the history of jobs")

@@ -17,10 +17,14 @@ class MixedStores(Stores):
     def __init__(self, released):
         super().__init__(3, "--cores", 4, "--pipe-program", "python3=/usr/bin/python3", tls=True)
         self.released, self.upgraded = released, set()
+        (self.home / "shared").mkdir()
+        self.target = f"file://{self.home}/shared"
 
     def kvd(self, n):
         words = super().kvd(n)
-        return words if n in self.upgraded else [self.released / "kvd", *words[1:]]
+        if n in self.upgraded:
+            return [*words, "--backup-target", self.target]
+        return [self.released / "kvd", *words[1:]]
 
     def old_ctl(self, *words):
         return run(self.released / "kvctl", *self.kvctl()[1:], *words)
@@ -103,6 +107,11 @@ class Upgrade(unittest.TestCase):
         self.assertIn("cluster version 10", run(*kvctl, "job", "submit", "--python", job,
                                                 "--input", "prefix:sales/", code=5))
         self.assertIn("cluster version 12", run(*kvctl, "sql", "SELECT 1", code=5))
+        self.check_schedule_is_refused()
+
+    def check_schedule_is_refused(self):
+        self.assertIn("cluster version 13", run(*self.cluster.kvctl()[:-1], self.cluster.address(1),
+                                                "backup", "schedule", self.cluster.target, code=5))
 
     def test_store_by_store(self):
         cluster = self.cluster
@@ -114,8 +123,9 @@ class Upgrade(unittest.TestCase):
         cluster.restart(2, upgraded=True)
         self.use_both_versions(leader=3)
         self.assertEqual(cluster.version(1), 7)
+        self.check_schedule_is_refused()
         cluster.restart(3, upgraded=True)
-        until(lambda: all(cluster.version(n) == 12 for n in cluster.nodes()))
+        until(lambda: all(cluster.version(n) == 13 for n in cluster.nodes()))
         self.use_both_versions(leader=2)
         self.assertEqual(cluster.ctl("sql", "SELECT qty FROM totals WHERE shop = 'Lima'",
                                      "--format", "csv").split(), ["qty", str(self.rounds)])
@@ -127,3 +137,7 @@ class Upgrade(unittest.TestCase):
         self.assertEqual(cluster.ctl("scan", "sales/"), before)
         cluster.ctl("lease", "revoke", self.lease)
         cluster.ctl("get", "worker", code=1)
+
+        cluster.ctl("backup", "schedule", cluster.target)
+        cluster.ctl("backup", "create", cluster.target)
+        cluster.ctl("backup", "verify", cluster.target, "--deep")

@@ -73,7 +73,7 @@ class Formats(unittest.TestCase):
         cluster = self.start_released_stores()
         self.assert_has_all_keys(cluster)
         for n in PORTS:
-            until(lambda n=n: "\nversion 12\n" in (cluster.home / f"{n}/KVD").read_text())
+            until(lambda n=n: "\nversion 13\n" in (cluster.home / f"{n}/KVD").read_text())
         cluster.ctl("verify")
         self.assert_has_all_keys(cluster)
         self.assertEqual(etcd_keys(cluster), self.etcd_keys)
