@@ -1,7 +1,7 @@
 #!/usr/bin/python3 -B
 """Times a restore into three new stores, with tests/run.sh's build and with other programs.
 
-  tests/bench/restore.py [--keys N] [--value-bytes N] [--rounds N] [DIRECTORY_OF_PROGRAMS ...]
+  tests/bench/backup/restore.py [--keys N] [--value-bytes N] [--rounds N] [PROGRAM_DIRECTORY ...]
 """
 import argparse
 import os
@@ -12,7 +12,7 @@ import sys
 import tempfile
 import time
 
-TESTS = pathlib.Path(__file__).resolve().parents[1]
+TESTS = pathlib.Path(__file__).resolve().parents[2]
 os.environ.setdefault("KVD_BIN", str(TESTS.parent / ".build/tests/bin"))
 sys.path += [str(TESTS / "operations"), str(TESTS / "released")]
 import stores  # noqa: E402

@@ -1,0 +1,204 @@
+#!/usr/bin/python3 -B
+"""Measures the backups that the stores write, with tests/run.sh's build or that in KVD_BIN.
+
+  tests/bench/backup/schedule.py rate [--s3] [--client unary|sdk] [--preload N] [--turns N] ...
+  tests/bench/backup/schedule.py size [--s3] --gb N [N ...]
+
+All backups are encrypted. They and the stores' data are in TMPDIR. --s3 needs rclone on the PATH.
+"""
+import argparse
+import base64
+import contextlib
+import json
+import os
+import pathlib
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+
+TESTS = pathlib.Path(__file__).resolve().parents[2]
+os.environ.setdefault("KVD_BIN", str(TESTS.parent / ".build/tests/bin"))
+sys.path += [str(TESTS / name) for name in ("backup", "operations", "released")]
+from rclone_server import RcloneServer  # noqa: E402
+from stores import BIN, run, until  # noqa: E402
+from targets import Stores, allow, new_key, write_keys  # noqa: E402
+
+VALUE_BYTES = 1024
+RANDOM_BYTES = VALUE_BYTES * 3 // 4
+ROWS_PER_IMPORT = 250_000
+PATIENCE_S = 3600
+IDLE_S = 86400  # an interval at which a schedule makes no backup during a run
+
+
+class Site(contextlib.ExitStack):
+    """A temporary target, and clusters that may use it."""
+
+    def __init__(self, s3: bool) -> None:
+        super().__init__()
+        home = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory(prefix="kvd-")))
+        self.flags = ["--backup-key-file", write_keys(home / "keys", new_key())]
+        if s3:
+            server = self.enter_context(RcloneServer())
+            self.flags += allow(server)
+            self.environment = server.environment()
+            self.target, self.files = f"s3://{server.bucket}/bench", server.home / "root"
+        else:
+            self.flags += ["--backup-target", f"file://{home}"]
+            self.environment = {}
+            self.target, self.files = f"file://{home}/bench", home / "bench"
+
+    def cluster(self, size: int, *flags: object) -> Stores:
+        return Stores(size, *self.flags, *flags, environment=self.environment)
+
+    def gigabytes(self) -> float:
+        return sum(file.stat().st_size for file in self.files.rglob("*") if file.is_file()) / 1e9
+
+
+def load(cluster: Stores, keys: int) -> None:
+    """The values are random Base64. Unlike kvbench's, they have no common substrings."""
+    for first in range(0, keys, ROWS_PER_IMPORT):
+        rows = b"".join(b"load/%012d\t%s\n" % (n, base64.b64encode(os.urandom(RANDOM_BYTES)))
+                        for n in range(first, min(first + ROWS_PER_IMPORT, keys)))
+        cluster.ctl("import", "--no-atomic", "--format", "raw", "-", text=rows.decode())
+
+
+def cpu_seconds(cluster: Stores, thread_name: str | None = None) -> float:
+    """Of all stores; with a name, only of their current threads of that name."""
+    ticks = 0
+    for process in cluster.processes.values():
+        pattern = "task/*/stat" if thread_name else "stat"
+        for file in pathlib.Path(f"/proc/{process.pid}").glob(pattern):
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+                name, _, fields = file.read_text().partition("(")[2].rpartition(")")
+                if thread_name in (None, name):
+                    ticks += sum(map(int, fields.split()[11:13]))
+    return ticks / os.sysconf("SC_CLK_TCK")
+
+
+def put_turn(cluster: Stores, args: argparse.Namespace, label: str, seconds: int) -> float:
+    """Prints the figures of one turn, and returns its puts per second."""
+    workers, total = cpu_seconds(cluster, "worker"), cpu_seconds(cluster)
+    client = {"unary": ["kvd"], "sdk": ["kvd-pipeline", "--in-flight", "256"]}[args.client]
+    words = [args.kvbench, "--target", *client, "--workload", "put", "--keys", args.keys,
+             "--value-bytes", args.value_bytes, "--warmup", 0, "--seconds", seconds, "--json",
+             "--connect", ",".join(map(cluster.address, cluster.processes))]
+    result = json.loads(subprocess.check_output([str(word) for word in words]))
+    print(f"{label:8} {result['ops_per_second']:8.0f} puts/s,"
+          f" p99 {result['latency']['p99_ms']:6.1f} ms, {result['errors']} errors;"
+          f" CPU of the stores {cpu_seconds(cluster) - total:6.1f} s,"
+          f" of their workers {cpu_seconds(cluster, 'worker') - workers:5.1f} s", flush=True)
+    return float(result["ops_per_second"])
+
+
+def rate(args: argparse.Namespace) -> None:
+    """The put rate of three stores, in alternating turns with and without a schedule."""
+    if args.turn_s % args.every_s:
+        sys.exit("--turn-s must be a multiple of --every-s")
+    with Site(args.s3) as site, site.cluster(3) as cluster:
+        def set_interval(seconds: int) -> None:
+            cluster.ctl("backup", "schedule", site.target, "--every", f"{seconds}s")
+
+        def catch_up() -> None:
+            subprocess.run([*map(str, cluster.kvctl()), "backup", "create", site.target],
+                           stdout=subprocess.DEVNULL, check=True)
+            until(lambda: not cluster.status(site.target)["activity"], PATIENCE_S)
+
+        def turn(scheduled: bool) -> float:
+            """Between turns the schedule is idle but keeps its chain: no turn has a full backup.
+
+            After the lead-in, a backup of one interval's writes is due, as in the steady state.
+            """
+            catch_up()
+            put_turn(cluster, args, "lead-in", args.every_s)
+            set_interval(args.every_s if scheduled else IDLE_S)
+            puts = put_turn(cluster, args, "with" if scheduled else "without", args.turn_s)
+            set_interval(IDLE_S)
+            return puts
+
+        load(cluster, args.preload)
+        set_interval(IDLE_S)
+        ratios = []
+        for pair in range(args.turns):
+            rates = {scheduled: turn(scheduled) for scheduled in (pair % 2 == 0, pair % 2 == 1)}
+            ratios.append(rates[True] / rates[False])
+        status = cluster.status(site.target)
+        assert not status["error"] and not status["abandoned_reason"], status
+    print("with / without:", *(f"{ratio:.3f}" for ratio in ratios),
+          f"; median {statistics.median(ratios):.3f}")
+
+
+def peak_mb(pid: int) -> float:
+    status = pathlib.Path(f"/proc/{pid}/status").read_text()
+    return int(status.split("VmHWM:")[1].split()[0]) * 1024 / 1e6
+
+
+def measure(cluster: Stores, gigabytes: float, label: str, *words: object) -> None:
+    """Runs kvctl, and prints its duration and the peak memory during it."""
+    pid = cluster.processes[1].pid
+    pathlib.Path(f"/proc/{pid}/clear_refs").write_text("5")  # resets the peak
+    before_mb, cpu, began, kvctl_mb = peak_mb(pid), cpu_seconds(cluster), time.monotonic(), 0.0
+    kvctl = cluster.spawn(*cluster.kvctl(), *words, stdout=subprocess.DEVNULL)
+    # The peak that wait4() reports would include this process's memory from before the exec.
+    while kvctl.poll() is None:
+        with contextlib.suppress(IndexError):  # it has just exited
+            kvctl_mb = peak_mb(kvctl.pid)
+        time.sleep(0.02)
+    seconds = time.monotonic() - began
+    assert kvctl.returncode == 0, f"{words}: exit code {kvctl.returncode}"
+    print(f"{gigabytes:g} GB {label:13} {seconds:7.1f} s, {gigabytes * 1000 / seconds:5.0f} MB/s; "
+          f"store: CPU {cpu_seconds(cluster) - cpu:6.1f} s, RSS {before_mb:.0f} MB before, "
+          f"{peak_mb(pid):.0f} MB peak; kvctl: {kvctl_mb:.0f} MB peak", flush=True)
+
+
+def size(args: argparse.Namespace) -> None:
+    """The duration and the memory of a full backup, its deep verification and its restore."""
+    cores = ["--cores", os.cpu_count()]
+    for gigabytes in args.gb:
+        keys = int(gigabytes * 1e9 / VALUE_BYTES)
+        with Site(args.s3) as site:
+            with site.cluster(1, *cores) as source:
+                load(source, keys)
+                # The schedule begins the full backup, and `create` waits for it.
+                source.ctl("backup", "schedule", site.target, "--rate", "unlimited",
+                           "--every", f"{IDLE_S}s")
+                measure(source, gigabytes, "backup", "backup", "create", site.target)
+                print(f"{gigabytes:g} GB take {site.gigabytes():.3f} GB in the target")
+                measure(source, gigabytes, "verify --deep",
+                        "backup", "verify", site.target, "--deep")
+            with site.cluster(1, *cores) as restored:
+                measure(restored, gigabytes, "restore", "restore", site.target)
+                count = run(BIN / "kvctl", "--connect", restored.address(), "--timeout-ms", 300_000,
+                            "scan", "load/", "--count")
+                assert int(count) == keys, count
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    commands = parser.add_subparsers(required=True)
+    of_rate, of_size = (
+        commands.add_parser(function.__name__, help=function.__doc__, description=function.__doc__,
+                            formatter_class=argparse.ArgumentDefaultsHelpFormatter)
+        for function in (rate, size))
+    for command, function in ((of_rate, rate), (of_size, size)):
+        command.set_defaults(function=function)
+        command.add_argument("--s3", action="store_true",
+                             help="back up to rclone's S3 server instead of a shared folder")
+    of_rate.add_argument("--client", choices=["unary", "sdk"], default="sdk", help="kind of puts")
+    of_rate.add_argument("--preload", type=int, default=100_000, help="keys of 1 KiB, loaded first")
+    of_rate.add_argument("--keys", type=int, default=100_000, help="keys that the puts choose from")
+    of_rate.add_argument("--value-bytes", type=int, default=256, help="size of a put's value")
+    of_rate.add_argument("--turns", type=int, default=4, help="pairs of turns")
+    of_rate.add_argument("--turn-s", type=int, default=60, help="duration of a turn")
+    of_rate.add_argument("--every-s", type=int, default=30, help="interval of the schedule")
+    of_rate.add_argument("--kvbench", default=TESTS.parent / ".build/tests/tests/bench/kvbench",
+                         help="the load generator")
+    of_size.add_argument("--gb", type=float, nargs="+", required=True, help="gigabytes of values")
+    args = parser.parse_args()
+    args.function(args)
+
+
+if __name__ == "__main__":
+    main()
