@@ -1,5 +1,6 @@
 #include "client/archive/frames.h"
 
+#include <google/protobuf/io/coded_stream.h>
 #include <zstd.h>
 
 #include <algorithm>
@@ -7,19 +8,37 @@
 #include "absl/strings/str_cat.h"
 #include "client/archive/cipher.h"
 #include "proto/util/bytes.h"
+#include "proto/util/check.h"
 #include "proto/util/codec.h"
 #include "proto/util/crc32c.h"
 
 namespace kvd::backup {
 namespace {
 
+absl::Status CheckValue(std::string_view key, std::string_view value, uint32_t crc32c) {
+  if (ValueChecksum(key, value) == crc32c) return absl::OkStatus();
+  return absl::DataLossError(
+      absl::StrCat("the value of key ", Printable(key), " does not match its checksum"));
+}
+
 absl::Status CheckValues(const Rows& rows) {
+  absl::Status status;
   for (const Row& row : rows.rows()) {
-    if (!row.deleted() && ValueChecksum(row.key(), row.version().value()) != row.version().crc32c())
-      return absl::DataLossError(
-          absl::StrCat("the value of key ", Printable(row.key()), " does not match its checksum"));
+    if (!row.deleted())
+      status.Update(CheckValue(row.key(), row.version().value(), row.version().crc32c()));
   }
-  return absl::OkStatus();
+  return status;
+}
+
+// The size of a length-delimited field whose number is below 16.
+size_t FieldBytes(size_t size) {
+  return 1 + google::protobuf::io::CodedOutputStream::VarintSize64(size) + size;
+}
+
+void BeginField(int number, size_t size, Writer* writer) {
+  constexpr int kLengthDelimited = 2;
+  writer->Byte(static_cast<uint8_t>(number << 3 | kLengthDelimited));
+  writer->Varint(size);
 }
 
 std::string ContextOf(const FramePlace& place) {
@@ -32,25 +51,53 @@ absl::StatusOr<PackedRows> PackRows(const Rows& rows) {
   absl::Status intact = CheckValues(rows);
   if (!intact.ok()) return intact;
   if (rows.rows().empty()) return PackedRows();
-  std::string plain = rows.SerializeAsString();
-  std::string packed(ZSTD_compressBound(plain.size()), '\0');
-  size_t size = ZSTD_compress(packed.data(), packed.size(), plain.data(), plain.size(),
-                              /*compressionLevel=*/1);
-  if (ZSTD_isError(size) != 0) return absl::InternalError(ZSTD_getErrorName(size));
-  packed.resize(size);
+  std::string packed(RowCompressor().Compress(rows.SerializeAsString()));
   bool etcd_leases = std::any_of(rows.rows().begin(), rows.rows().end(),
                                  [](const Row& row) { return row.version().has_etcd_lease(); });
   return PackedRows{std::move(packed), static_cast<uint64_t>(rows.rows_size()), etcd_leases};
 }
 
-void AppendFrame(const PackedRows& packed, const FramePlace& place, std::string* out) {
-  if (packed.rows == 0) return;
+absl::Status AppendRow(std::string_view key, bool deleted, std::string_view value,
+                       const v1::Version& version, std::string* rows) {
+  absl::Status intact = deleted ? absl::OkStatus() : CheckValue(key, value, version.crc32c());
+  if (!intact.ok()) return intact;
+  const size_t rest_bytes = version.ByteSizeLong();
+  const size_t version_bytes = FieldBytes(value.size()) + rest_bytes;
+  Writer writer(rows);
+  BeginField(Rows::kRowsFieldNumber,
+             FieldBytes(key.size()) + (deleted ? 2 : 0) + FieldBytes(version_bytes), &writer);
+  BeginField(Row::kKeyFieldNumber, key.size(), &writer);
+  writer.Raw(key);
+  if (deleted) {
+    writer.Byte(Row::kDeletedFieldNumber << 3);
+    writer.Byte(1);
+  }
+  BeginField(Row::kVersionFieldNumber, version_bytes, &writer);
+  BeginField(v1::Version::kValueFieldNumber, value.size(), &writer);
+  writer.Raw(value);
+  rows->append(rest_bytes, '\0');
+  version.SerializeWithCachedSizesToArray(
+      reinterpret_cast<uint8_t*>(rows->data() + rows->size() - rest_bytes));
+  return absl::OkStatus();
+}
+
+RowCompressor::RowCompressor() : context_(ZSTD_createCCtx(), ZSTD_freeCCtx) {}
+
+std::string_view RowCompressor::Compress(std::string_view rows) {
+  buffer_.resize(std::max(buffer_.size(), ZSTD_compressBound(rows.size())));
+  size_t size = ZSTD_compressCCtx(context_.get(), buffer_.data(), buffer_.size(), rows.data(),
+                                  rows.size(), /*compressionLevel=*/1);
+  KVD_CHECK(ZSTD_isError(size) == 0);
+  return {buffer_.data(), size};
+}
+
+void AppendFrame(std::string_view packed, const FramePlace& place, std::string* out) {
   size_t start = out->size();
   out->append(kFrameHeadBytes, '\0');
   if (place.data_key.empty()) {
-    out->append(packed.bytes);
+    out->append(packed);
   } else {
-    AppendEncrypted(place.data_key, ContextOf(place), packed.bytes, out);
+    AppendEncrypted(place.data_key, ContextOf(place), packed, out);
   }
   std::string_view payload = std::string_view(*out).substr(start + kFrameHeadBytes);
   std::string head;

@@ -11,6 +11,8 @@
 #include "absl/status/statusor.h"
 #include "kvd/internal/v1/backup.pb.h"
 
+struct ZSTD_CCtx_s;
+
 namespace kvd::backup {
 
 using Rows = internal::v1::BackupRows;
@@ -28,6 +30,24 @@ struct PackedRows {
 // DATA_LOSS if a value does not match its checksum.
 absl::StatusOr<PackedRows> PackRows(const Rows& rows);
 
+// Appends a row to a serialized BackupRows, without a copy of the value in a message. `version` has
+// all its other fields. DATA_LOSS if the value does not match its checksum.
+absl::Status AppendRow(std::string_view key, bool deleted, std::string_view value,
+                       const v1::Version& version, std::string* rows);
+
+// Compresses serialized BackupRows. Keeps its memory between calls. One thread at a time.
+class RowCompressor {
+ public:
+  RowCompressor();
+
+  // The result is valid until the next call.
+  std::string_view Compress(std::string_view rows);
+
+ private:
+  const std::unique_ptr<ZSTD_CCtx_s, size_t (*)(ZSTD_CCtx_s*)> context_;
+  std::string buffer_;
+};
+
 // The key and the position of a frame. Encryption authenticates the position, so frames cannot be
 // exchanged.
 struct FramePlace {
@@ -35,8 +55,8 @@ struct FramePlace {
   uint64_t object = 0;        // its number in the segment
   uint64_t offset = 0;
 };
-// Appends nothing if there are no rows.
-void AppendFrame(const PackedRows& packed, const FramePlace& place, std::string* out);
+// `packed` is compressed.
+void AppendFrame(std::string_view packed, const FramePlace& place, std::string* out);
 
 struct UnpackedFrame {
   google::protobuf::Arena arena;

@@ -10,15 +10,14 @@
 
 namespace kvd::backup {
 
-RowHash HashOf(const Row& row) {
+RowHash HashOf(std::string_view key, std::string_view value, const v1::Version& version) {
   static_assert(std::endian::native == std::endian::little);
-  const v1::Version& version = row.version();
-  XXH128_hash_t key = XXH3_128bits(row.key().data(), row.key().size());
-  XXH128_hash_t value = XXH3_128bits(version.value().data(), version.value().size());
-  const uint64_t fields[] = {key.high64,
-                             key.low64,
-                             value.high64,
-                             value.low64,
+  XXH128_hash_t of_key = XXH3_128bits(key.data(), key.size());
+  XXH128_hash_t of_value = XXH3_128bits(value.data(), value.size());
+  const uint64_t fields[] = {of_key.high64,
+                             of_key.low64,
+                             of_value.high64,
+                             of_value.low64,
                              version.version(),
                              version.put_version(),
                              static_cast<uint64_t>(version.etcd_lease().id()),

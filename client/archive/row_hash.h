@@ -17,7 +17,11 @@ struct RowHash {
 
 // Covers the key, the value, the version and the leases, and whether the key expires. The time of
 // the expiry is left out, because a shard move shifts it slightly.
-RowHash HashOf(const Row& row);
+RowHash HashOf(std::string_view key, std::string_view value, const v1::Version& version);
+inline RowHash HashOf(const Row& row) {
+  return HashOf(row.key(), row.version().value(), row.version());
+}
+
 // A version from before cluster version 2 expires at its timestamp, without a deletion. The stores
 // mark it by setting this bit of `expires_at`, which is otherwise a whole millisecond.
 inline constexpr uint64_t kExpiresSilently = 1;

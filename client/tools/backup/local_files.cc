@@ -85,7 +85,9 @@ absl::Status DataWriter::Open() {
 absl::Status DataWriter::Append(const PackedRows& packed) {
   Manifest& manifest = link_->manifest;
   std::string frame;
-  AppendFrame(packed, {.data_key = manifest.data_key(), .offset = manifest.bytes()}, &frame);
+  if (packed.rows != 0)
+    AppendFrame(packed.bytes, {.data_key = manifest.data_key(), .offset = manifest.bytes()},
+                &frame);
   for (std::string_view rest = frame; !rest.empty();) {
     ssize_t written = write(fd_, rest.data(), rest.size());
     if (written < 0) return FileError(DataPath(*link_));

@@ -8,6 +8,12 @@
 #include "proto/util/bytes.h"
 
 namespace kvd::backup {
+namespace {
+
+// An iterator over few SST files is faster.
+constexpr size_t kShardsPerView = 4;
+
+}  // namespace
 
 absl::StatusOr<std::optional<ReplicaView>> LocalReplicas::Open(const KeyRange& range,
                                                                Timestamp from, Timestamp at) const {
@@ -15,7 +21,7 @@ absl::StatusOr<std::optional<ReplicaView>> LocalReplicas::Open(const KeyRange& r
     if (local.machine != nullptr) continue;
     const shard::DataGroup& group = *local.group;
     const shard::GroupMeta& meta = group.meta();
-    KeyRange served = meta.shards.ServedStart(range);
+    KeyRange served = meta.shards.ServedStart(range, kShardsPerView);
     if (served.Empty()) continue;
     if (from < meta.floor) {
       return absl::OutOfRangeError(absl::StrCat("the history of group ", id.value(), " begins at ",

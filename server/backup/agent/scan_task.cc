@@ -17,9 +17,10 @@ constexpr Duration kClockRequestInterval = milliseconds(250);
 
 uint64_t TaskBytes() { return Budget(uint64_t{256} << 20, 32 << 10); }
 
+// Each step opens the SST files again.
 uint64_t StepBytes(uint64_t bytes_per_second) {
-  uint64_t most = Budget(uint64_t{2} << 20, 4 << 10);
-  return bytes_per_second == 0 ? most : std::clamp<uint64_t>(bytes_per_second / 8, 1, most);
+  uint64_t most = Budget(uint64_t{32} << 20, 4 << 10);
+  return bytes_per_second == 0 ? most : std::clamp<uint64_t>(bytes_per_second / 2, 1, most);
 }
 
 }  // namespace
@@ -67,22 +68,16 @@ absl::StatusOr<bool> ScanTask::BeforeStep() {
                                              " has not reached ", TimeText(at_)));
 }
 
-absl::Status ScanTask::Take(const Rows& rows) {
-  Hash* hash = part_.mutable_hash();
-  if (after_) {
-    hash->set_rows(hash->rows() + static_cast<uint64_t>(rows.rows_size()));
-  } else {
-    for (const Row& row : rows.rows()) AddRowHash(HashOf(row), hash);
-  }
-  return writer_ ? writer_->Add(rows) : absl::OkStatus();
-}
-
 absl::StatusOr<uint64_t> ScanTask::Read() {
   ReplicaView view = *std::exchange(view_, std::nullopt);
-  ViewReader reader(view, step_bytes_, [this](const Rows& rows) { return Take(rows); });
+  ViewReader reader(view, step_bytes_, part_.mutable_hash(), [this](std::string_view rows) {
+    return writer_ ? writer_->Add(rows) : absl::OkStatus();
+  });
   auto next = after_ ? reader.ReadChanges(after_, at_, Timestamp(part_.next_after()))
                      : reader.ReadKeys(at_);
   if (!next.ok()) return next.status();
+  if (writer_ && reader.etcd_leases()) writer_->NoteEtcdLeases();
+  bytes_ += reader.bytes();
   part_.set_done(next->end && view.range.end == part_.keys().end());
   part_.set_next_key(next->end ? view.range.end : next->key);
   part_.set_next_after(next->after.value());
@@ -90,19 +85,11 @@ absl::StatusOr<uint64_t> ScanTask::Read() {
 }
 
 absl::StatusOr<uint64_t> ScanTask::Step() {
-  if (closing_) {
-    done_ = true;
-    absl::Status closed = writer_ ? writer_->Close(&part_) : absl::OkStatus();
-    if (!closed.ok()) return closed;
-    return 0;
-  }
-  // The view is released before the upload, which can take long.
-  absl::StatusOr<uint64_t> bytes = Read();
-  read_ = bytes.status();
-  if (!bytes.ok()) return bytes;
-  bytes_ += *bytes;
-  absl::Status written = writer_ ? writer_->WriteIfFull() : absl::OkStatus();
-  return written.ok() ? bytes : written;
+  if (!closing_) return Read();
+  done_ = true;
+  absl::Status closed = writer_ ? writer_->Close(&part_) : absl::OkStatus();
+  if (!closed.ok()) return closed;
+  return 0;
 }
 
 absl::Status ScanTask::AfterStep(const absl::Status& status) {
@@ -110,8 +97,7 @@ absl::Status ScanTask::AfterStep(const absl::Status& status) {
   advanced_ = true;
   advanced_at_ = loop_->Now();
   next_clock_request_ = kLongAgo;
-  absl::Status confirmed = replicas_->Confirm(*std::exchange(unconfirmed_, std::nullopt), read_);
-  return confirmed.ok() ? status : confirmed;
+  return replicas_->Confirm(*std::exchange(unconfirmed_, std::nullopt), status);
 }
 
 }  // namespace kvd::backup

@@ -5,7 +5,6 @@
 
 #include <optional>
 
-#include "client/archive/row_hash.h"
 #include "raft/runtime/loop.h"
 #include "server/backup/agent/local_replicas.h"
 #include "server/backup/agent/segment_writer.h"
@@ -25,7 +24,6 @@ class ScanTask : public Task {
 
  private:
   KeyRange Remaining() const;
-  absl::Status Take(const Rows& rows);
   absl::StatusOr<uint64_t> Read();
 
   Loop* const loop_;
@@ -38,7 +36,6 @@ class ScanTask : public Task {
   std::optional<SegmentWriter> writer_;
   std::optional<ReplicaView> view_;
   std::optional<ReplicaView::Source> unconfirmed_;
-  absl::Status read_;  // of the last step's view
   MonotonicTime advanced_at_;
   MonotonicTime next_clock_request_ = kLongAgo;
   uint64_t bytes_ = 0;

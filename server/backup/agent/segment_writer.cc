@@ -19,17 +19,13 @@ SegmentWriter::SegmentWriter(Archive archive, const TaskRequest::Copy& copy,
   if (chain_.encrypted()) segment_.set_data_key(RandomKey());
 }
 
-absl::Status SegmentWriter::Add(const Rows& rows) {
-  absl::StatusOr<PackedRows> packed = PackRows(rows);
-  if (!packed.ok()) return packed.status();
+absl::Status SegmentWriter::Add(std::string_view rows) {
+  const size_t object_bytes = Budget(size_t{4} << 20, 4 << 10);
+  // Growth would copy the buffer, and touch twice the memory.
+  if (buffer_.empty()) buffer_.reserve(object_bytes + object_bytes / 8);
   auto object = static_cast<uint64_t>(segment_.bytes_size());
-  AppendFrame(*packed, {segment_.data_key(), object, buffer_.size()}, &buffer_);
-  if (packed->etcd_leases) index_.set_etcd_leases(true);
-  return absl::OkStatus();
-}
-
-absl::Status SegmentWriter::WriteIfFull() {
-  return buffer_.size() < Budget(size_t{4} << 20, 4 << 10) ? absl::OkStatus() : WriteObject();
+  AppendFrame(compressor_.Compress(rows), {segment_.data_key(), object, buffer_.size()}, &buffer_);
+  return buffer_.size() < object_bytes ? absl::OkStatus() : WriteObject();
 }
 
 absl::Status SegmentWriter::WriteObject() {

@@ -16,10 +16,10 @@ class SegmentWriter {
   // `name` is unique, so that a task that was given up cannot overwrite its successor's objects.
   SegmentWriter(Archive archive, const TaskRequest::Copy& copy, const std::string& name);
 
-  // Buffers the rows. DATA_LOSS if a value does not match its checksum.
-  absl::Status Add(const Rows& rows);
-  // Writes an object if the buffer is large enough.
-  absl::Status WriteIfFull();
+  // Buffers a serialized BackupRows, and writes an object if the buffer is large enough.
+  absl::Status Add(std::string_view rows);
+  // A row has a lease of etcd's API.
+  void NoteEtcdLeases() { index_.set_etcd_leases(true); }
   // Writes the rest, and sets the index of `part`, which has the position after the last row.
   absl::Status Close(internal::v1::BackupPart* part);
 
@@ -30,6 +30,7 @@ class SegmentWriter {
   const internal::v1::ChainHandle chain_;
   Manifest index_;
   internal::v1::BackupSegment segment_;
+  RowCompressor compressor_;
   std::string buffer_;
 };
 

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "client/archive/row_hash.h"
 #include "proto/util/budget.h"
 #include "server/group/etcd/stamp.h"
 #include "server/request/protocol/translate.h"
@@ -10,53 +9,50 @@
 namespace kvd::backup {
 namespace {
 
-constexpr uint64_t kRowOverheadBytes = 32;
-
-uint64_t FrameBytes() { return Budget(uint64_t{512} << 10, 2 << 10); }
-// Versions that one read examines, whether or not it returns them.
-uint64_t ExaminedMax() { return Budget(uint64_t{200'000}, 200); }
+// A seek costs about as much as this many steps of an iterator.
+constexpr int kOldVersionsPerSeek = 32;
 
 }  // namespace
 
-ViewReader::ViewReader(const ReplicaView& view, uint64_t bytes_max, TakeRows take)
+ViewReader::ViewReader(const ReplicaView& view, uint64_t bytes_max, Hash* hash, TakeFrame take)
     : view_(view),
       reader_(view.state.get(), view.source.group, view.overlay),
       bytes_max_(bytes_max),
+      frame_bytes_(Budget(size_t{256} << 10, 2 << 10)),
+      hash_(hash),
       take_(std::move(take)) {}
 
-void ViewReader::Add(const std::string& key, Timestamp timestamp, const storage::Version& version) {
-  if (version.kind == storage::VersionKind::kOutcome) return;
-  Row* row = frame_.add_rows();
-  row->set_key(key);
-  row->set_deleted(version.kind == storage::VersionKind::kTombstone);
-  service::ToVersion(timestamp, version, /*keys_only=*/false, row->mutable_version());
+void ViewReader::Append(const std::string& key, Timestamp timestamp,
+                        const storage::Version& version, std::string* out) {
+  service::ToVersion(timestamp, version, /*keys_only=*/true, &fields_);
   if (version.expiry && storage::EndOf(version.expiry) == 0)
-    row->mutable_version()->set_expires_at(version.expiry.value() | kExpiresSilently);
-  if (int64_t id = etcd::Stamp::Decode(version.stamp).lease; id != 0) {
-    v1::EtcdLease* lease = row->mutable_version()->mutable_etcd_lease();
-    lease->set_id(id);
+    fields_.set_expires_at(version.expiry.value() | kExpiresSilently);
+  fields_.clear_etcd_lease();
+  if (int64_t id = version.stamp.empty() ? 0 : etcd::Stamp::Decode(version.stamp).lease; id != 0) {
+    etcd_leases_ = true;
+    fields_.mutable_etcd_lease()->set_id(id);
     auto ttl =
         std::lower_bound(view_.etcd_ttls.begin(), view_.etcd_ttls.end(), std::pair(id, INT64_MIN));
-    if (ttl != view_.etcd_ttls.end() && ttl->first == id) lease->set_ttl_s(ttl->second);
+    if (ttl != view_.etcd_ttls.end() && ttl->first == id)
+      fields_.mutable_etcd_lease()->set_ttl_s(ttl->second);
   }
-  uint64_t bytes = key.size() + version.value.size() + kRowOverheadBytes;
-  frame_bytes_ += bytes;
-  bytes_ += bytes;
+  bool deleted = version.kind == storage::VersionKind::kTombstone;
+  status_.Update(AppendRow(key, deleted, version.value, fields_, out));
 }
 
 bool ViewReader::Flush(bool last) {
-  if (taken_.ok() && frame_bytes_ >= (last ? 1 : FrameBytes())) {
-    taken_ = take_(frame_);
-    frame_.Clear();
-    frame_bytes_ = 0;
+  if (status_.ok() && frame_.size() >= (last ? 1 : frame_bytes_)) {
+    status_ = take_(frame_);
+    taken_bytes_ += frame_.size();
+    frame_.clear();
   }
-  return taken_.ok() && bytes_ < bytes_max_;
+  return status_.ok() && bytes() < bytes_max_;
 }
 
 absl::StatusOr<ReadPosition> ViewReader::Finish(const absl::Status& read, ReadPosition position) {
-  if (!read.ok()) return read;
+  status_.Update(read);
   Flush(/*last=*/true);
-  if (!taken_.ok()) return taken_;
+  if (!status_.ok()) return status_;
   position.end = position.end || !view_.range.Contains(position.key);
   return position;
 }
@@ -68,7 +64,8 @@ absl::StatusOr<ReadPosition> ViewReader::ReadKeys(Timestamp at) {
       next = {.key = key};
       return false;
     }
-    Add(key, timestamp, version);
+    Append(key, timestamp, version, &frame_);
+    AddRowHash(HashOf(key, version.value, fields_), hash_);
     return true;
   };
   storage::ScanOptions options;
@@ -84,7 +81,9 @@ absl::StatusOr<ReadPosition> ViewReader::ReadHistory(const std::string& key, Tim
                                                      Timestamp at) {
   ReadPosition next{.key = key + '\0'};
   auto row = [&](const std::string&, Timestamp timestamp, const storage::Version& version) {
-    Add(key, timestamp, version);
+    if (version.kind == storage::VersionKind::kOutcome) return true;
+    Append(key, timestamp, version, &frame_);
+    hash_->set_rows(hash_->rows() + 1);
     if (Flush(/*last=*/false)) return true;
     next = {.key = key, .after = timestamp};
     return false;
@@ -93,36 +92,50 @@ absl::StatusOr<ReadPosition> ViewReader::ReadHistory(const std::string& key, Tim
   return Finish(read, std::move(next));
 }
 
+bool ViewReader::ReadVersions(const std::string& key, Timestamp after, Timestamp at,
+                              storage::Iterator* it) {
+  prefix_ = storage::PrefixOf(it->key());
+  versions_.clear();
+  version_ends_.assign(1, 0);
+  for (int old = 0; it->Valid() && storage::IsVersionOf(prefix_, it->key()); ++examined_) {
+    Timestamp timestamp = storage::TimestampOf(it->key());
+    if (timestamp <= after && ++old > kOldVersionsPerSeek) {
+      it->Seek(PrefixEnd(prefix_));
+      break;
+    }
+    if (timestamp > after && timestamp <= at) {
+      if (versions_.size() > 16 * frame_bytes_) return false;
+      std::optional<storage::Version> version = storage::DecodeVersion(it->value());
+      if (!version) {
+        status_.Update(storage::CheckVersion(it->key(), it->value()));
+      } else if (version->kind != storage::VersionKind::kOutcome) {
+        Append(key, timestamp, *version, &versions_);
+        version_ends_.push_back(versions_.size());
+      }
+    }
+    it->Next();
+  }
+  for (size_t i = version_ends_.size() - 1; i > 0; --i)
+    frame_.append(versions_, version_ends_[i - 1], version_ends_[i] - version_ends_[i - 1]);
+  hash_->set_rows(hash_->rows() + version_ends_.size() - 1);
+  return true;
+}
+
 // The hint `above` skips the files without recent versions. It can show versions that were erased
 // when their shard moved away, but the shard has returned with the same versions.
 absl::StatusOr<ReadPosition> ViewReader::ReadChanges(Timestamp after, Timestamp at,
                                                      Timestamp first_after) {
   if (first_after) return ReadHistory(view_.range.start, first_after, at);
-  storage::IterateOptions options{.fill_cache = false, .above = after};
+  const uint64_t examined_max = Budget(uint64_t{1'000'000}, 200);
+  storage::IterateOptions options{.fill_cache = false, .bulk = true, .above = after};
   std::tie(options.lower, options.upper) = storage::VersionBounds(view_.source.group, view_.range);
   auto it = view_.state->NewIterator(options);
-  std::string prefix, key;
-  uint64_t examined = 0;
+  std::string key;
   for (it->Seek(options.lower); it->Valid();) {
     if (!storage::AssignUserKey(it->key(), &key))
       return absl::DataLossError("the key of a version is malformed");
-    if (!Flush(/*last=*/false) || examined >= ExaminedMax()) return Finish({}, {.key = key});
-    prefix = storage::PrefixOf(it->key());
-    const int first = frame_.rows_size();
-    for (; it->Valid() && storage::IsVersionOf(prefix, it->key()); it->Next(), ++examined) {
-      Timestamp timestamp = storage::TimestampOf(it->key());
-      if (timestamp <= after || timestamp > at) continue;
-      if (frame_.rows_size() > first && frame_bytes_ > 2 * FrameBytes()) {
-        frame_.mutable_rows()->DeleteSubrange(first, frame_.rows_size() - first);
-        return ReadHistory(key, after, at);
-      }
-      std::optional<storage::Version> version = storage::DecodeVersion(it->value());
-      if (!version) return storage::CheckVersion(it->key(), it->value());
-      Add(key, timestamp, *version);
-    }
-    // The engine has the newest version first.
-    std::reverse(frame_.mutable_rows()->pointer_begin() + first,
-                 frame_.mutable_rows()->pointer_end());
+    if (!Flush(/*last=*/false) || examined_ >= examined_max) return Finish({}, {.key = key});
+    if (!ReadVersions(key, after, at, it.get())) return ReadHistory(key, after, at);
   }
   return Finish(it->status(), {.end = true});
 }

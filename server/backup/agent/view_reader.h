@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/archive/frames.h"
+#include "client/archive/row_hash.h"
 #include "server/storage/mvcc/mvcc_reader.h"
 
 namespace kvd::backup {
@@ -35,23 +35,31 @@ struct ReadPosition {
 
 class ViewReader {
  public:
-  // Takes a frame's worth of rows. An error ends the read.
-  using TakeRows = std::function<absl::Status(const Rows&)>;
+  // Takes a serialized BackupRows. An error ends the read.
+  using TakeFrame = std::function<absl::Status(std::string_view rows)>;
 
-  // A read ends after about `bytes_max` of rows. `view` outlives it. Used for one read.
-  ViewReader(const ReplicaView& view, uint64_t bytes_max, TakeRows take);
+  // A read ends after about `bytes_max` of rows. It adds the live keys to `hash`, or only counts
+  // the changes there. `view` and `hash` outlive it. Used for one read.
+  ViewReader(const ReplicaView& view, uint64_t bytes_max, Hash* hash, TakeFrame take);
 
   // The keys that are live at `at`.
   absl::StatusOr<ReadPosition> ReadKeys(Timestamp at);
   // The versions in (after, at], each key's oldest first. `first_after` is ReadPosition::after.
   absl::StatusOr<ReadPosition> ReadChanges(Timestamp after, Timestamp at, Timestamp first_after);
-  // Of the keys and values that were read.
-  uint64_t bytes() const { return bytes_; }
+  // Of the rows that were read, uncompressed.
+  uint64_t bytes() const { return taken_bytes_ + frame_.size(); }
+  // Whether a row has a lease of etcd's API.
+  bool etcd_leases() const { return etcd_leases_; }
 
  private:
-  // Reads the versions of one key, which may be too many for memory.
+  // Reads the versions of the key at which `it` stands, and moves on to the next key. False: they
+  // are too many for memory, and none was added.
+  bool ReadVersions(const std::string& key, Timestamp after, Timestamp at, storage::Iterator* it);
+  // Reads any number of versions of one key.
   absl::StatusOr<ReadPosition> ReadHistory(const std::string& key, Timestamp after, Timestamp at);
-  void Add(const std::string& key, Timestamp timestamp, const storage::Version& version);
+  // Also leaves the version's fields in `fields_`.
+  void Append(const std::string& key, Timestamp timestamp, const storage::Version& version,
+              std::string* out);
   // Passes the frame on if it is large enough, or `last`. Returns whether the read may continue.
   bool Flush(bool last);
   absl::StatusOr<ReadPosition> Finish(const absl::Status& read, ReadPosition position);
@@ -59,11 +67,18 @@ class ViewReader {
   const ReplicaView& view_;
   const storage::MvccReader reader_;
   const uint64_t bytes_max_;
-  const TakeRows take_;
-  Rows frame_;
-  uint64_t frame_bytes_ = 0;
-  uint64_t bytes_ = 0;
-  absl::Status taken_;
+  const size_t frame_bytes_;
+  Hash* const hash_;
+  const TakeFrame take_;
+  v1::Version fields_;
+  std::string frame_;
+  std::string prefix_;                // of the versions of the current key
+  std::string versions_;              // its rows, the newest first
+  std::vector<size_t> version_ends_;  // in versions_
+  uint64_t taken_bytes_ = 0;
+  uint64_t examined_ = 0;
+  bool etcd_leases_ = false;
+  absl::Status status_;
 };
 
 }  // namespace kvd::backup

@@ -1,10 +1,12 @@
 #include "server/storage/rocks/direct_iterator.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "proto/util/check.h"
 #include "server/storage/engine/overwrite.h"
+#include "server/storage/rocks/newest_note.h"
 #include "server/storage/rocks/rocks_adapters.h"
 
 namespace kvd::storage {
@@ -45,6 +47,20 @@ class MemtableRows final : public RowSource {
   std::unique_ptr<rocksdb::Iterator> it_;
 };
 
+// By name, without the directory.
+std::set<std::string> FilesWithoutVersionAbove(rocksdb::DB* db, const rocksdb::Range& range,
+                                               Timestamp above) {
+  std::set<std::string> names;
+  rocksdb::TablePropertiesCollection files;
+  if (!above ||
+      !db->GetPropertiesOfTablesInRange(db->DefaultColumnFamily(), &range, 1, &files).ok())
+    return names;
+  for (const auto& [path, properties] : files) {
+    if (!MayHoldVersionAbove(*properties, above)) names.insert(path.substr(path.rfind('/') + 1));
+  }
+  return names;
+}
+
 bool ComesBefore(const RowSource* a, const RowSource* b) {
   int order = a->row().key.compare(b->row().key);
   return order != 0 ? order < 0 : a->row().sequence > b->row().sequence;
@@ -67,10 +83,12 @@ bool DirectIterator::OpenSources() {
   std::shared_ptr<const rocksdb::ColumnFamilyMetaData> family = files_->FilesOf(memtables->it());
   if (family == nullptr) return false;
   sources_.push_back(std::move(memtables));
+  const std::set<std::string> skipped = FilesWithoutVersionAbove(db_, range, options_.above);
   std::vector<const rocksdb::SstFileMetaData*> overlapping;
   for (const rocksdb::LevelMetaData& level : family->levels) {
     for (const rocksdb::SstFileMetaData& file : level.files) {
-      if (file.smallestkey < options_.upper && file.largestkey >= options_.lower)
+      if (file.smallestkey < options_.upper && file.largestkey >= options_.lower &&
+          !skipped.contains(file.relative_filename))
         overlapping.push_back(&file);
     }
   }
