@@ -71,7 +71,8 @@ backup::Contents CheckKeys(Context& context, const RestoreWords& words,
   if (!new_history.empty()) PrintBackupNote(new_history);
   std::optional<std::string> live = OrFail(FirstKeyIn(OrFail(context.client()), options.range));
   if (contents.keys == 0 && !words.allow_empty) {
-    std::string none = absl::StrCat("the backup as of ", backup::TimeOf(options.at), " has no keys",
+    std::string none = absl::StrCat("the backup as of ", backup::TimeOf(options.at),
+                                    contents.estimated ? " has few or no keys" : " has no keys",
                                     words.prefix          ? " with the prefix " + *words.prefix
                                     : words.range.empty() ? ""
                                                           : " in the range");

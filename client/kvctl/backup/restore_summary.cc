@@ -54,7 +54,7 @@ void ShowRestoreDryRun(Context& context, const RestoreSummary& summary) {
   if (context.json()) {
     std::cout << "{" << JsonNumber("timestamp", summary.at) << ", \"dry_run\": true"
               << ", \"keys\": " << contents.keys << ", \"bytes\": " << contents.bytes
-              << ", \"deleted\": " << live
+              << (contents.estimated ? ", \"estimated\": true" : "") << ", \"deleted\": " << live
               << ", \"users_and_settings\": " << (summary.records ? "true" : "false")
               << ChangesJson(changes) << "}\n";
     return;
@@ -62,7 +62,8 @@ void ShowRestoreDryRun(Context& context, const RestoreSummary& summary) {
   if (changes) {
     std::cout << "would restore keys (" << ChangesText(*changes) << ")";
   } else {
-    std::cout << "would replace " << live << " keys with up to " << contents.keys << " keys ("
+    std::cout << "would replace " << live << " keys with "
+              << (contents.estimated ? "about " : "up to ") << contents.keys << " keys ("
               << HumanBytes(contents.bytes) << ")";
   }
   std::cout << (summary.records ? ", users and settings" : "") << " as of "

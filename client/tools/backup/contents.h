@@ -15,6 +15,7 @@ namespace kvd::backup {
 struct Contents {
   uint64_t keys = 0;         // including those whose TTL or lease has expired since
   uint64_t bytes = 0;        // of keys and values, uncompressed
+  bool estimated = false;    // the two above come from a sample of the keys
   bool etcd_keys = false;    // a row, live or not, is in etcd's keyspace
   client::KeySample sample;  // of the full backup's rows outside of etcd's keyspace
   // The quota that the live keys need in each named etcd keyspace.
@@ -25,7 +26,8 @@ struct Contents {
 };
 
 // The keys of `range` that were live at the timestamp `at`. Reads and checks all rows of the chain:
-// DATA_LOSS if one is corrupt. Needs memory for each key that the incremental backups change.
+// DATA_LOSS if one is corrupt. If the incremental backups change millions of keys, it
+// follows only a sample of them, which bounds the memory.
 absl::StatusOr<Contents> ReadContents(const std::vector<Link>& chain, uint64_t at,
                                       const KeyRange& range);
 
