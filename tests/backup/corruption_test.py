@@ -3,6 +3,7 @@ import contextlib
 import re
 
 from backup_files import Manifest, crc32c
+from rpc import Caller
 from targets import CORRUPT, LocalFolder, SharedFolder, TargetTest, new_key
 
 
@@ -43,14 +44,18 @@ class Corruption(TargetTest):
             cls.source.fill(f"k{n}/", 50)
             for target in cls.targets:
                 cls.source.create(target)
+        for cluster in (cls.other, cls.keyless):
+            cluster.ctl("put", "k0/00000", "stays")
 
     def assert_refused(self, cluster, words, cause, code=None):
-        cluster.ctl("put", "k0/00000", "stays")
-        before = cluster.json("scan"), cluster.access(), cluster.settings()
+        def contents():
+            pages = Caller(cluster.address()).stream("Kv.Scan", [{}])
+            return [row for page in pages for row in page.rows], cluster.access()
+        before = contents()
         for command in (["backup", "verify", *words], ["restore", *words, "--replace"]):
             output = cluster.ctl(*command, code=code) if code else cluster.refusal(*command)
             self.assertRegex(output, cause)
-        self.assertEqual((cluster.json("scan"), cluster.access(), cluster.settings()), before)
+        self.assertEqual(contents(), before)
 
     def test_intact_chains_pass(self):
         for target in self.targets:

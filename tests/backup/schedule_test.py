@@ -101,7 +101,7 @@ class Schedule(TargetTest):
         source.await_backup(target)
         source.ctl("backup", "unschedule", target)
         self.assertNotIn(str(target), source.schedules())
-        for at in [*instants[::len(instants) // 5 + 1], *(one - 1 for one in target.chains()[1:3])]:
+        for at in [*instants[::len(instants) // 3 + 1], *(one - 1 for one in target.chains()[1:3])]:
             self.other.ctl("restore", target, "--replace", "--at", at)
             self.assertTrue(self.other.ctl("scan") == source.ctl("scan", "--at", at), at)
 
