@@ -1,6 +1,6 @@
 kvd_test_program(sim_tests OPTIMISED)
 # The simulated scheduler, network, disks and stores.
-kvd_folder(harness DEPS kvd_client_lib_session kvd_server_node kvd_server_storage_memory)
+kvd_folder(harness DEPS kvd_client_lib_session kvd_server_backup_agent kvd_server_node kvd_server_storage_memory)
 
 # Clients that check one invariant each.
 kvd_folder(workloads DEPS kvd_check kvd_tests_sim_harness)
@@ -8,10 +8,13 @@ kvd_folder(workloads DEPS kvd_check kvd_tests_sim_harness)
 # Simulated clusters with their faults and checks.
 kvd_folder(world DEPS kvd_server_cluster_bulk kvd_tests_sim_workloads)
 
+# Backup schedules in a simulated cluster: their workload and their checks.
+kvd_folder(backup DEPS kvd_server_cluster_backup kvd_tests_sim_world)
+
 add_executable(soak soak.cc seed_blocks.h)
 target_link_libraries(soak PRIVATE kvd_tests_sim_world CLI11::CLI11 kvd_options ${KVD_JEMALLOC})
 add_executable(world_soak world_soak.cc seed_blocks.h)
-target_link_libraries(world_soak PRIVATE kvd_tests_sim_world CLI11::CLI11 kvd_options ${KVD_JEMALLOC})
+target_link_libraries(world_soak PRIVATE kvd_tests_sim_backup CLI11::CLI11 kvd_options ${KVD_JEMALLOC})
 add_test(NAME world_seeds COMMAND world_soak --seeds ${KVD_WORLD_SEEDS} --first 1)
 set_tests_properties(world_seeds PROPERTIES TIMEOUT 1800)
 kvd_label_test(world_seeds world_soak "")
@@ -56,3 +59,12 @@ kvd_test(leaderless_scenario_test SRCS scenarios/leaderless_scenario_test.cc DEP
 kvd_test(retention_scenario_test SRCS scenarios/retention_scenario_test.cc DEPS kvd_scenario_world)
 kvd_test(watch_scenario_test SRCS scenarios/watch_scenario_test.cc DEPS kvd_scenario_world)
 kvd_test(failover_scenario_test SRCS scenarios/failover_scenario_test.cc DEPS kvd_scenario_world)
+kvd_test(schedule_scenario_test SRCS scenarios/schedule_scenario_test.cc DEPS kvd_scenario_world kvd_tests_sim_backup)
+
+# Small budgets make a few hundred rows fill several frames, objects and tasks.
+add_test(NAME schedule_small_scenario_test COMMAND sim_tests schedule_scenario_test.cc)
+kvd_label_test(schedule_small_scenario_test sim_tests "")
+math(EXPR KVD_BACKUP_SEEDS "${KVD_WORLD_SEEDS} / 10")
+add_test(NAME backup_seeds COMMAND world_soak --backups --seeds ${KVD_BACKUP_SEEDS} --first 1)
+kvd_label_test(backup_seeds world_soak "")
+set_tests_properties(schedule_small_scenario_test backup_seeds PROPERTIES TIMEOUT 1800 ENVIRONMENT KVD_SMALL_BUDGETS=1)

@@ -3,8 +3,11 @@
 #include <CLI/CLI.hpp>
 #include <chrono>
 #include <cstdio>
+#include <optional>
 
 #include "absl/strings/str_cat.h"
+#include "proto/util/budget.h"
+#include "tests/sim/backup/schedule_work.h"
 #include "tests/sim/seed_blocks.h"
 #include "tests/sim/world/world.h"
 
@@ -26,7 +29,7 @@ std::string Missing(const Totals& all, uint64_t seeds) {
   return absl::StrCat(report, report.empty() || points.empty() ? "" : ", ", points);
 }
 
-void RunSeed(uint64_t seed, uint64_t seconds, bool verbose, bool bulk, Totals* all) {
+void RunSeed(uint64_t seed, uint64_t seconds, bool verbose, bool bulk, bool backups, Totals* all) {
   kvd::sim::WorldOptions options;
   options.seed = seed;
   options.stores = 3 + static_cast<int>(seed % 3);
@@ -36,7 +39,9 @@ void RunSeed(uint64_t seed, uint64_t seconds, bool verbose, bool bulk, Totals* a
   if (bulk) options.clients = 0;
   options.duration = std::chrono::seconds(seconds);
   kvd::sim::World world(options);
-  kvd::sim::WorldReport report = world.Run();
+  std::optional<kvd::sim::ScheduleWork> schedules;
+  if (backups || (!bulk && seed % 7 < 2)) schedules.emplace(&world, seed);
+  kvd::sim::WorldReport report = world.Run(schedules ? &*schedules : nullptr);
   if (verbose) std::printf("seed %lu: %s\n", seed, report.ToString().c_str());
   all->report += report;
   all->points += world.coverage();
@@ -48,7 +53,7 @@ int main(int argc, char** argv) {
   CLI::App app("Runs simulated clusters with a controller, moving shards and faults.",
                "world_soak");
   uint64_t first = 1, seeds = 100, seconds = 10;
-  bool verbose = false, coverage = false, stop = false, bulk = false;
+  bool verbose = false, coverage = false, stop = false, bulk = false, backups = false;
   app.add_option("--first", first, "First seed")->capture_default_str();
   app.add_option("--seeds", seeds, "How many")->capture_default_str();
   app.add_option("--seconds-simulated", seconds, "Of each seed, under faults")
@@ -57,6 +62,7 @@ int main(int argc, char** argv) {
   app.add_flag("--coverage", coverage, "A line for each fault point");
   app.add_flag("--bulk", bulk,
                "Only bulk changes, with transactions, reads and watches in their range");
+  app.add_flag("--backups", backups, "Backup schedules in every seed, beside the other workloads");
   app.add_flag("--stop", stop, "At the first seed that fails");
   CLI11_PARSE(app, argc, argv);
   auto start = std::chrono::steady_clock::now();
@@ -66,13 +72,14 @@ int main(int argc, char** argv) {
   while (next < first + seeds) {
     uint64_t count = std::min(kBlock, first + seeds - next);
     uint64_t bad = kvd::sim::RunBlock(
-        next, count, [&](uint64_t seed) { RunSeed(seed, seconds, verbose, bulk, all); });
+        next, count, [&](uint64_t seed) { RunSeed(seed, seconds, verbose, bulk, backups, all); });
     done += bad == 0 ? count : bad - next + 1;
     next = bad == 0 ? next + count : bad + 1;
     if (bad == 0) continue;
     ++failed;
-    std::printf("seed %lu failed; replay: %s --seeds 1 --first %lu --seconds-simulated %lu%s\n",
-                bad, argv[0], bad, seconds, bulk ? " --bulk" : "");
+    std::printf("seed %lu failed; replay: %s%s --seeds 1 --first %lu --seconds-simulated %lu%s%s\n",
+                bad, kvd::Budget("", "KVD_SMALL_BUDGETS=1 "), argv[0], bad, seconds,
+                bulk ? " --bulk" : "", backups ? " --backups" : "");
     std::fflush(stdout);
     if (stop) break;
   }

@@ -14,6 +14,7 @@ NodeProcess::~NodeProcess() {
   host.reset();
   rebuilder.reset();
   node.reset();
+  backups.reset();
   groups.reset();
   log_store.reset();
   flush_timer.reset();
@@ -180,6 +181,10 @@ void NodeStore::StartNode() {
     p.jobs = std::make_unique<SimJobs>(p.loop.get(), id_, &job_disk_);
     p.jobs->set_node(p.node.get());
     p.node->RunJobs(p.jobs.get());
+  }
+  if (options_.targets != nullptr) {
+    p.backups = std::make_unique<SimBackupHost>(p.loop.get(), options_.targets);
+    p.node->RunBackups(p.backups.get());
   }
   p.node->Remember(known_);
   p.node->mark_version = [this](uint32_t version) {

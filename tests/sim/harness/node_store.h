@@ -11,6 +11,7 @@
 #include "server/request/scan_reader.h"
 #include "server/request/subscription.h"
 #include "server/storage/memory/memory_engine.h"
+#include "tests/sim/harness/sim_backups.h"
 #include "tests/sim/harness/sim_jobs.h"
 #include "tests/sim/harness/sim_store.h"
 
@@ -26,6 +27,8 @@ struct NodeStoreOptions {
   double cold = 0;    // part of the stored pairs that is in no cache
   bool jobs = false;  // it has part in them
   size_t loops = 0;   // that its groups live on; 0: on the store's own
+  // Outlives the store; null: the store runs no backup tasks.
+  SimTargets* targets = nullptr;
 };
 
 // A running process; destroyed when it crashes.
@@ -45,6 +48,7 @@ struct NodeProcess {
   std::unique_ptr<shard::DiskWatch> disk_watch;
   std::unique_ptr<node::Groups> groups;
   std::unique_ptr<SimJobs> jobs;
+  std::unique_ptr<SimBackupHost> backups;
   std::unique_ptr<node::Node> node;
   std::unique_ptr<Timer> flush_timer;
   // Those that were begun here: one that is never answered ends with the process.

@@ -9,6 +9,7 @@ World::World(const WorldOptions& options)
     : options_(options),
       scheduler_(options.seed),
       network_(&scheduler_),
+      targets_(options.seed ^ 0x7a26e7),
       fault_points_(Random(options.seed ^ 0x5eed), kFaultPointCount),
       operation_random_(options.seed ^ 0x09e7a7e),
       clock_random_(options.seed ^ 0xC10C),
@@ -52,6 +53,7 @@ void World::DrawOptions() {
   store_options_.group.resolved_rows_max = static_cast<uint32_t>(random.Between(1, 20));
   store_options_.group.resolved_keys_max = static_cast<uint32_t>(random.Between(1, 40));
   store_options_.jobs = options_.jobs;
+  store_options_.targets = &targets_;
   // Everything, or a part, has to be read from disk.
   constexpr double kCold[] = {0, 0, 0, 0.3, 1};
   store_options_.cold = kCold[options_.seed / 7 % 5];
@@ -179,13 +181,14 @@ void World::StopClients() {
   }));
 }
 
-WorldReport World::Run() {
+WorldReport World::Run(ExtraWork* extra) {
   StartClients(options_.clients);
   // What may be lost of a grown cluster is more.
   if (options_.faults && loss_random_.Chance(0.6)) {
     Await([this] { return Grown(); }, std::chrono::seconds(30));
     if (options_.operations && operation_random_.Chance(0.5)) Spread();
   }
+  if (extra != nullptr) extra->SetUp();
   faulting_ = options_.faults;
   fault_points_.set_active(faulting_ && fault_rate_ > 0);
   working_ = true;
@@ -205,8 +208,10 @@ WorldReport World::Run() {
   if (outputs_) outputs_->Start();
   if (jobs_) jobs_->Start();
   if (bulk_) bulk_->Start();
+  if (extra != nullptr) extra->Start(faulting_ && fault_rate_ > 0);
   Elapse(options_.duration);
   faulting_ = working_ = false;
+  if (extra != nullptr) extra->Stop();
   if (outputs_) outputs_->Stop();
   if (jobs_) jobs_->Stop();
   fault_points_.set_active(false);
@@ -221,6 +226,7 @@ WorldReport World::Run() {
   for (auto& client : transfers_) client->Stop();
   for (auto& holder : lease_holders_) holder->Stop();
   for (auto& client : list_appends_) client->Stop();
+  if (extra != nullptr) extra->Finish();
   Settle();
   CheckTransfers();
   CheckLists();
@@ -238,6 +244,12 @@ WorldReport World::Run() {
   }
   Settle();
   Check();
+  if (extra != nullptr) extra->Check();
+  CompleteReport();
+  return report_;
+}
+
+void World::CompleteReport() {
   report_.messages_lost = network_.lost;
   report_.messages_doubled = network_.doubled;
   report_.messages_late = network_.late;
@@ -264,7 +276,6 @@ WorldReport World::Run() {
     report_.unknown += client->unknown();
     report_.refused += client->refused();
   }
-  return report_;
 }
 
 }  // namespace kvd::sim

@@ -53,6 +53,22 @@ struct WorldRead {
   MonotonicTime ended;
 };
 
+// A workload that is defined outside this library. World::Run calls the functions in this order.
+class ExtraWork {
+ public:
+  virtual ~ExtraWork() = default;
+  // Before the first fault. May run the world.
+  virtual void SetUp() = 0;
+  // `faults`: the world has faults, and the workload may add its own.
+  virtual void Start(bool faults) = 0;
+  // The faults end.
+  virtual void Stop() = 0;
+  // The cluster is recovering, and clients still write. May run the world.
+  virtual void Finish() = 0;
+  // The cluster is idle.
+  virtual void Check() = 0;
+};
+
 class World {
  public:
   explicit World(const WorldOptions& options);
@@ -60,11 +76,13 @@ class World {
 
   // Operations, clients and faults; then none, until everything is settled; then all checks. Aborts
   // if anything is wrong.
-  WorldReport Run();
+  WorldReport Run(ExtraWork* extra = nullptr);
 
   // Pieces, for scenarios that steer by themselves.
   Scheduler& scheduler() { return scheduler_; }
   SimNetwork& network() { return network_; }
+  SimTargets& targets() { return targets_; }
+  WorldReport& report() { return report_; }
   std::map<StoreId, std::unique_ptr<NodeStore>>& stores() { return stores_; }
   NodeStore& store(uint64_t id) { return *stores_.at(StoreId(id)); }
   std::vector<std::unique_ptr<SimClient>>& clients() { return clients_; }
@@ -127,6 +145,10 @@ class World {
   const ShardOracle& oracle() const { return oracle_; }
   const FaultPointCoverage& coverage() const { return fault_points_.coverage(); }
 
+  // Hooks of further checkers, as in NodeStore, for all stores.
+  std::function<void(GroupId, const raft::Entry&, const shard::CommandResult&)> on_applied;
+  std::function<void(NodeStore&)> after_turn;
+
  private:
   // The prefix of the keys that operations and watches aim at.
   std::string BusyPrefix() const { return options_.bulk && options_.clients == 0 ? "y" : "k"; }
@@ -137,6 +159,8 @@ class World {
   void Join(Node at, StoreId before, bool knows);
   void AskToJoin(uint64_t nonce);
   void AfterEvent();
+  // Adds the counters of the network, the stores and the clients to the report.
+  void CompleteReport();
   size_t StoresServing();  // and are not drained
   // Every group has three voters at least.
   bool Grown();
@@ -204,6 +228,7 @@ class World {
   const WorldOptions options_;
   Scheduler scheduler_;
   SimNetwork network_;
+  SimTargets targets_;
   FaultPoints fault_points_;
   ShardOracle oracle_;
   NodeStoreOptions store_options_;

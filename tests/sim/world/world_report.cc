@@ -85,6 +85,14 @@ constexpr WorldCounter kCounters[] = {
     {"bulk changes abandoned", &WorldReport::bulk_abandoned},
     {"bulk changes staged again", &WorldReport::bulk_rounds},
     {"transactions beside bulk changes", &WorldReport::bulk_transactions},
+    {"full backups by the stores", &WorldReport::full_backups_by_stores},
+    {"incremental backups by the stores", &WorldReport::incremental_backups_by_stores},
+    {"rows of those backups", &WorldReport::backup_rows},
+    {"chains continued by a new one", &WorldReport::chains_switched},
+    {"chains verified", &WorldReport::chains_verified},
+    {"chains deleted", &WorldReport::chains_pruned},
+    {"corrupt chains detected", &WorldReport::corrupt_chains_detected},
+    {"failed calls to targets", &WorldReport::target_calls_failed},
 };
 
 }  // namespace

@@ -82,6 +82,14 @@ struct WorldReport {
   uint64_t bulk_abandoned = 0;
   uint64_t bulk_rounds = 0;        // after the first of a change
   uint64_t bulk_transactions = 0;  // on the keys of bulk changes
+  uint64_t full_backups_by_stores = 0;
+  uint64_t incremental_backups_by_stores = 0;
+  uint64_t backup_rows = 0;
+  uint64_t chains_switched = 0;
+  uint64_t chains_verified = 0;
+  uint64_t chains_pruned = 0;
+  uint64_t corrupt_chains_detected = 0;
+  uint64_t target_calls_failed = 0;
 
   std::string ToString() const;
   // What did not happen at all; empty if everything did.

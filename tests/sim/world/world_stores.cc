@@ -20,8 +20,12 @@ NodeStore& World::MakeStore(StoreId id, const std::string& address, uint64_t non
   store->on_applied = [this](NodeStore&, GroupId group, const raft::Entry& entry,
                              const shard::CommandResult& result) {
     oracle_.Applied(group, entry, result);
+    if (on_applied) on_applied(group, entry, result);
   };
-  store->after_turn = [this](NodeStore& s) { CheckLeases(s); };
+  store->after_turn = [this](NodeStore& s) {
+    CheckLeases(s);
+    if (after_turn) after_turn(s);
+  };
   store->on_going_out = [this](NodeStore& s) { CheckOthersKeepTheirs(s); };
   store->on_crashed = [this](NodeStore& s) {
     ++report_.crashes;
