@@ -37,9 +37,9 @@ MAY_HANG = set()
 TARGETS = {"transfers": "raft_tests", "failover": "raft_tests", "read-leases": "raft_tests",
            "groups": "server_tests", "outputs": "sim_tests",
            "disks": "sim_tests", "leases": "sim_tests",
-           "transactions": "sim_tests", "watches": "sim_tests",
+           "transactions": "sim_tests", "watches": "sim_tests", "schedules": "sim_tests",
            "cores": "core_chaos", "scenarios": "sim_tests", "jobs": "jobs_soak", "cluster": "soak",
-           "bulk": "world_soak", "world": "world_soak"}
+           "backups": "world_soak", "bulk": "world_soak", "world": "world_soak"}
 
 # name, file, original code, mutated code. More pairs may follow, in this file or with a tuple of one file for each.
 MUTANTS = [
@@ -400,6 +400,18 @@ MUTANTS = [
     ("bulk: a validation misses a range delete", "server/group/range_reader.cc",
      "ScanChanges(*replica_.engine, replica_.group, {read->resume,",
      "ScanChanges(replica_.engine->base(), replica_.group, {read->resume,"),
+    ("backup: a schedule does not pin its history", "server/cluster/backup/schedule_role.cc",
+     "  return lowest;", "  return kTimestampMax;"),
+    ("backup: a replica is read before its clock has the timestamp", "server/backup/agent/local_replicas.cc",
+     "std::min({meta.clock, meta.outputs.SettledUpto(served),", "std::min({meta.outputs.SettledUpto(served),"),
+    ("backup: a prepared transaction is not awaited", "server/backup/agent/local_replicas.cc",
+     "meta.transactions.SettledUpto(served)", "kTimestampMax"),
+    ("backup: a prepared output is not awaited", "server/backup/agent/local_replicas.cc",
+     "meta.outputs.SettledUpto(served)", "kTimestampMax"),
+    ("backup: the versions of a key are saved newest first", "server/backup/agent/view_reader.cc",
+     "for (size_t i = version_ends_.size() - 1; i > 0; --i)", "for (size_t i = 1; i < version_ends_.size(); ++i)"),
+    ("backup: retention goes by a chain's first backup", "server/backup/agent/target_task.cc",
+     "    if (!recent->empty()) continue;\n", ""),
 ]
 
 
@@ -443,10 +455,12 @@ def simulators(directory, core_seeds, seeds, chosen):
              ("leases", [directory / "tests/sim/sim_tests", "lease_scenario_test.cc", "--gtest_brief=1"], 1),
              ("transactions", [directory / "tests/sim/sim_tests", "transaction_scenario_test.cc", "--gtest_brief=1"], 1),
              ("watches", [directory / "tests/sim/sim_tests", "watch_scenario_test.cc", "--gtest_brief=1"], 1),
+             ("schedules", [directory / "tests/sim/sim_tests", "schedule_scenario_test.cc", "--gtest_brief=1"], 1),
              ("cores", [directory / "tests/raft/core_chaos", "--seeds", str(core_seeds)], core_seeds),
              ("scenarios", [directory / "tests/sim/sim_tests", "scenario_test.cc", "--gtest_brief=1"], 1),
              ("jobs", [directory / "tests/mapreduce/coordinator/jobs_soak", "--stop", "--seeds", str(seeds)], seeds),
              ("cluster", [directory / "tests/sim/soak", "--stop", "--seeds", str(seeds)], seeds),
+             ("backups", [directory / "tests/sim/world_soak", "--backups", "--stop", "--seeds", str(seeds)], seeds),
              ("bulk", [directory / "tests/sim/world_soak", "--bulk", "--stop", "--seeds", str(seeds)], seeds),
              ("world", [directory / "tests/sim/world_soak", "--stop", "--seeds", str(seeds)], seeds)]
     return [simulator for simulator in found if simulator[0] in chosen]
@@ -475,7 +489,7 @@ def hunt(directory, seeds, core_seeds, took, chosen):
             return "hung", by, None
         seed = failing_seed(ran.stdout)
         # Runs of whole systems also fail for what never happened in them, which is no find.
-        if seed is not None or (by not in ("jobs", "cluster", "bulk", "world") and ran.returncode != 0):
+        if seed is not None or (by not in ("jobs", "cluster", "backups", "bulk", "world") and ran.returncode != 0):
             return "found", by, seed
     return "missed", "-", None
 
