@@ -150,7 +150,10 @@ backup::RestoreResult RestoreKeys(Context& context, const std::vector<backup::Li
   }
   auto result = backup::Restore(chain, options, OrFail(context.client()), etcd_leases);
   progress->Clear();
-  if (cancel) cancel->ExitIfInterrupted(result.status());
+  // The keys of etcd's API, the users and the settings follow the commit.
+  if (cancel)
+    cancel->ExitIfInterrupted(result.status(),
+                              "the restore may be incomplete: run it again with --replace");
   return OrFail(std::move(result));
 }
 

@@ -36,11 +36,12 @@ CancelOnSignal::~CancelOnSignal() {
 
 const std::atomic<bool>* CancelOnSignal::flag() const { return &signal_arrived; }
 
-void CancelOnSignal::ExitIfInterrupted(const absl::Status& outcome) const {
+void CancelOnSignal::ExitIfInterrupted(const absl::Status& outcome,
+                                       const char* if_committed) const {
   if (!signal_arrived) return;
   std::cerr << "\nkvctl: interrupted";
   if (outcome.ok()) {
-    std::cerr << " after the commit: the change has taken effect\n";
+    std::cerr << " after the commit: " << if_committed << "\n";
   } else if (absl::IsCancelled(outcome) && !IsOutcomeUnknown(outcome)) {
     std::cerr << "; nothing was changed\n";
   } else {

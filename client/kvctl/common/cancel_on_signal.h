@@ -20,7 +20,9 @@ class CancelOnSignal {
   // For BulkOptions::cancel.
   const std::atomic<bool>* flag() const;
   // If a signal has arrived, prints the outcome of the change and terminates the process.
-  void ExitIfInterrupted(const absl::Status& outcome) const;
+  // `if_committed` describes the outcome OK.
+  void ExitIfInterrupted(const absl::Status& outcome,
+                         const char* if_committed = "the change has taken effect") const;
 };
 
 }  // namespace kvd::kvctl
