@@ -44,7 +44,10 @@ case "${1:-}" in --help | -h) sed -n '2,/^set /s/^# \{0,1\}//p' "$0"; exit 0 ;; 
 bin=.build/tests/tests
 
 step_seeds() { $bin/sim/soak --seeds 20000; }
-step_worlds() { $bin/sim/world_soak --seeds 5000 && $bin/sim/world_soak --bulk --seeds 10000; }
+step_worlds() {
+  $bin/sim/world_soak --seeds 5000 && $bin/sim/world_soak --bulk --seeds 10000 &&
+    KVD_SMALL_BUDGETS=1 $bin/sim/world_soak --backups --seeds 2000
+}
 step_jobs() {
   $bin/mapreduce/coordinator/jobs_soak --seeds 5000 &&
     $bin/mapreduce/coordinator/jobs_soak --seeds 5000 --first 1000000000 && $bin/cluster/job_chaos --runs 100

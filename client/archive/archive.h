@@ -1,4 +1,4 @@
-// A target together with its keys, and the names of its objects: docs/internals/backup-format.md.
+// A target together with its keys, and the names of its objects: docs/internals/backup/format.md.
 // All functions block, and are thread-safe.
 #pragma once
 

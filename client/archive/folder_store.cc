@@ -9,7 +9,6 @@
 #include <set>
 
 #include "absl/cleanup/cleanup.h"
-#include "absl/strings/str_cat.h"
 #include "proto/util/files.h"
 #include "raft/runtime/durable_file.h"
 
@@ -19,6 +18,14 @@ namespace {
 // Ends with '/'.
 std::string FolderOf(const std::string& path) {
   return path.substr(0, path.rfind('/', path.size() - 2) + 1);
+}
+
+// A retry does not help against these errors.
+absl::Status FolderError(const std::string& path) {
+  constexpr int kLasting[] = {ENOENT, ENOTDIR, EACCES, EPERM, EROFS, ENOSPC, EDQUOT};
+  bool lasts = std::count(std::begin(kLasting), std::end(kLasting), errno) != 0;
+  absl::Status error = FileError(path);
+  return lasts ? absl::FailedPreconditionError(error.message()) : error;
 }
 
 bool WriteDurably(int fd, std::string_view bytes) {
@@ -40,7 +47,7 @@ std::string FolderStore::PathOf(const std::string& name) const {
 
 absl::Status FolderStore::CheckRoot() const {
   struct stat info = {};
-  return stat(root_.c_str(), &info) == 0 ? absl::OkStatus() : FileError(root_);
+  return stat(root_.c_str(), &info) == 0 ? absl::OkStatus() : FolderError(root_);
 }
 
 absl::Status FolderStore::CreateFolders(const std::string& name) const {
@@ -51,7 +58,7 @@ absl::Status FolderStore::CreateFolders(const std::string& name) const {
       absl::Status synced = SyncDirectory(FolderOf(folder));
       if (!synced.ok()) return synced;
     } else if (errno != EEXIST) {
-      return FileError(folder);
+      return FolderError(folder);
     }
   }
   return absl::OkStatus();
@@ -64,10 +71,10 @@ absl::Status FolderStore::Put(const std::string& name, std::string_view bytes) {
   // Two stores can write the same object at a time.
   std::string temporary = path + ".XXXXXX";
   int fd = mkostemp(temporary.data(), O_CLOEXEC);
-  if (fd < 0) return FileError(path);
-  if (!WriteDurably(fd, bytes)) status = FileError(path);
-  if (close(fd) != 0) status.Update(FileError(path));
-  if (status.ok() && rename(temporary.c_str(), path.c_str()) != 0) status = FileError(path);
+  if (fd < 0) return FolderError(path);
+  if (!WriteDurably(fd, bytes)) status = FolderError(path);
+  if (close(fd) != 0) status.Update(FolderError(path));
+  if (status.ok() && rename(temporary.c_str(), path.c_str()) != 0) status = FolderError(path);
   if (status.ok()) return SyncDirectory(FolderOf(path));
   unlink(temporary.c_str());
   return status;
@@ -79,18 +86,18 @@ absl::StatusOr<std::string> FolderStore::Get(const std::string& name, uint64_t o
   int fd = open(path.c_str(), O_RDONLY | O_CLOEXEC);
   if (fd < 0) {
     bool missing = errno == ENOENT;
-    absl::Status failed = FileError(path);
+    absl::Status failed = FolderError(path);
     return missing && CheckRoot().ok() ? absl::NotFoundError(failed.message()) : failed;
   }
   absl::Cleanup closes = [fd] { close(fd); };
   struct stat info = {};
-  if (fstat(fd, &info) != 0) return FileError(path);
+  if (fstat(fd, &info) != 0) return FolderError(path);
   auto size = static_cast<uint64_t>(info.st_size);
   std::string bytes(std::min(length, size - std::min(size, offset)), '\0');
   for (size_t done = 0; done < bytes.size();) {
     ssize_t got =
         pread(fd, bytes.data() + done, bytes.size() - done, static_cast<off_t>(offset + done));
-    if (got < 0) return FileError(path);
+    if (got < 0) return FolderError(path);
     if (got == 0) bytes.resize(done);
     done += static_cast<size_t>(got);
   }
@@ -106,8 +113,13 @@ absl::StatusOr<std::vector<std::string>> FolderStore::List(const std::string& fo
     std::string name = entry.path().filename().string() + (entry.is_directory(removed) ? "/" : "");
     if (name > after) names.push_back(std::move(name));
   }
-  if (error && (error != std::errc::no_such_file_or_directory || !CheckRoot().ok()))
-    return absl::UnavailableError(absl::StrCat(PathOf(folder), ": ", error.message()));
+  if (error == std::errc::no_such_file_or_directory) {
+    absl::Status mounted = CheckRoot();
+    if (!mounted.ok()) return mounted;
+  } else if (error) {
+    errno = error.value();
+    return FolderError(PathOf(folder));
+  }
   std::sort(names.begin(), names.end());
   return names;
 }
@@ -120,7 +132,7 @@ absl::Status FolderStore::Delete(const std::vector<std::string>& names) {
       changed.erase(path);
       changed.insert(FolderOf(path));
     } else if (errno != ENOENT) {
-      return FileError(path);
+      return FolderError(path);
     }
   }
   absl::Status status;

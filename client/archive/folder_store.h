@@ -27,7 +27,7 @@ class FolderStore : public ObjectStore {
  private:
   // Creates the folders that contain the object.
   absl::Status CreateFolders(const std::string& name) const;
-  // UNAVAILABLE unless `root` is a folder.
+  // FAILED_PRECONDITION unless `root` is a folder.
   absl::Status CheckRoot() const;
 
   const std::string root_;  // ends with '/'

@@ -4,7 +4,7 @@
 // Errors name the object or the target, and never contain a credential:
 //   NOT_FOUND             the object does not exist (a missing bucket is FAILED_PRECONDITION)
 //   UNAVAILABLE           a later call may succeed
-//   FAILED_PRECONDITION   the configuration is wrong: credentials, permissions, bucket or region
+//   FAILED_PRECONDITION   the configuration is wrong: credentials, permissions, bucket, mount
 //   CANCELLED             the store is stopping
 #pragma once
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "proto/types/error.h"
@@ -18,6 +19,10 @@ constexpr size_t kTargetBytesMax = 512;
 }  // namespace
 
 bool IsTargetUrl(std::string_view text) {
+  // A mistyped URL must not become a directory with an unencrypted backup.
+  for (std::string_view typo : {"s3:", "s3//", "file//"}) {
+    if (absl::StartsWithIgnoreCase(ToAbsl(text), ToAbsl(typo))) return true;
+  }
   size_t colon = text.find(':');
   if (colon == 0 || colon == text.npos || !text.substr(colon).starts_with(":/")) return false;
   return std::all_of(text.begin(), text.begin() + colon, absl::ascii_isalnum);

@@ -26,6 +26,8 @@ std::vector<Trouble> TroublesOf(const v1::ListSchedulesResponse& schedules, uint
     if (!status.error().empty() && status.failing_s() >= kFailingSecondsMin) {
       add(TroubleKind::kBackupFailed,
           absl::StrCat("has been failing for ", status.failing_s(), " s: ", status.error()));
+    } else if (!status.store_errors().empty()) {
+      add(TroubleKind::kBackupFailed, "fails at a store: " + status.store_errors(0));
     } else if (schedule.every_s() != 0 && restorable && age_s >= schedule.every_s() + stall_s) {
       add(TroubleKind::kBackupOverdue,
           absl::StrCat("is due every ", schedule.every_s(), " s, and is ", age_s, " s old"));

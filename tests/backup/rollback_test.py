@@ -23,5 +23,6 @@ class Rollback(TargetTest):
         source.ctl("put", "new", "v")
         source.await_backup(target)
         source.ctl("backup", "verify", target, "--deep")
+        self.assertIn("begins a new history", source.attempt("backup", "list", target).stderr)
         self.assert_restores(other, target, source.ctl("scan"))
         self.assert_restores(other, target, lost_keys, "--at", lost)

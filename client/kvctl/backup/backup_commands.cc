@@ -5,6 +5,7 @@
 #include "client/kvctl/text/message_json.h"
 #include "client/tools/backup/file_lock.h"
 #include "client/tools/targets/maintenance.h"
+#include "client/tools/targets/target_checks.h"
 #include "kvd/v1/controller.grpc.pb.h"
 
 namespace kvd::kvctl {
@@ -27,6 +28,7 @@ std::vector<backup::Link> LoadedLinks(const BackupTarget& target) {
 void ListBackups(const Context& context, const BackupTarget& target) {
   std::vector<backup::Link> links = LoadedLinks(target);
   ShowAllLinks(context, links);
+  if (links.empty()) PrintBackupNote(Escape(target.name()) + " holds no backups");
   for (const backup::Link& link : links) {
     if (absl::IsFailedPrecondition(link.damage))
       return PrintBackupNote(std::string(link.damage.message()));
@@ -38,12 +40,16 @@ void PruneBackups(const Context& context, const BackupTarget& target, uint64_t k
   auto no_restore =
       backup::FileLock::ForRemoving(target.remote() ? "" : target.name(), PrintBackupNote);
   auto lock = LockBackups(target);
-  OrFail(backup::PruneLinks(target.List(), keep));
+  std::vector<backup::Link> links = target.List();
+  if (links.empty()) PrintBackupNote(Escape(target.name()) + " holds no backups");
+  OrFail(backup::PruneLinks(links, keep));
   ShowLinks(context, LoadedLinks(target));
 }
 
 void RekeyBackups(const Context& context, const BackupTarget& target) {
   auto lock = LockBackups(target);
+  if (target.remote())
+    PrintBackupWarnings(OrFail(backup::CheckKeysOfStores(target.tasks(), target.name())).warnings);
   backup::RekeyCounts counts = OrFail(backup::Rekey(target.archive()));
   if (context.json()) {
     std::cout << "{\"rekeyed\": " << counts.rekeyed << ", \"current\": " << counts.current

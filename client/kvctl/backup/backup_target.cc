@@ -9,6 +9,7 @@
 #include "client/kvctl/text/format.h"
 #include "client/tools/backup/history.h"
 #include "client/tools/targets/remote_archive.h"
+#include "client/tools/targets/target_checks.h"
 #include "kvd/v1/backups.grpc.pb.h"
 
 namespace kvd::kvctl {
@@ -45,6 +46,7 @@ BackupTarget::BackupTarget(const Context& context, const TargetWords& words) : n
                      name_, ", the stores use their --backup-key-file or --backup-key-command"))};
   }
   tasks_ = ConnectToStores(context);
+  PrintBackupWarnings(OrFail(backup::ExcludeUnfitStores(tasks_, name_)));
   archive_ = backup::OpenRemoteArchive(tasks_, name_);
 }
 
@@ -131,6 +133,10 @@ void ShowAllLinks(const Context& context, const std::vector<backup::Link>& links
       if (!note.empty()) PrintBackupNote(note);
     }
   }
+}
+
+void PrintBackupWarnings(const std::vector<std::string>& warnings) {
+  for (const std::string& warning : warnings) PrintBackupNote("warning: " + warning);
 }
 
 void PrintBackupNote(const std::string& text) { std::cerr << "kvctl: " << text << "\n"; }

@@ -63,6 +63,7 @@ void ShowLinks(const Context& context, const std::vector<backup::Link>& links);
 // Also notes where the histories begin.
 void ShowAllLinks(const Context& context, const std::vector<backup::Link>& links);
 void PrintBackupNote(const std::string& text);
+void PrintBackupWarnings(const std::vector<std::string>& warnings);
 
 // The subcommands of `backup` that have their own files.
 void AddBackupCreateCommand(CLI::App* group, Context& context);

@@ -13,7 +13,7 @@
 #include "client/tools/backup/report.h"
 #include "client/tools/backup/source.h"
 #include "client/tools/tables/descriptors.h"
-#include "client/tools/targets/remote_archive.h"
+#include "client/tools/targets/target_checks.h"
 #include "kvd/v1/backups.grpc.pb.h"
 
 namespace kvd::kvctl {
@@ -74,10 +74,11 @@ absl::StatusOr<BackupLinks> CreateOnStores(const Context& context, const BackupT
   client::AnyStore* stores = target.tasks()->stores();
   auto list = ListSchedules(stores);
   if (!list.ok()) return list.status();
-  if (!FindSchedule(*list, target.name())) {
-    auto checked = backup::CheckTargetOnAllStores(target.tasks(), target.name());
+  if (auto existing = FindSchedule(*list, target.name());
+      !existing || existing->schedule().every_s() == 0) {
+    auto checked = backup::CheckTargetOnAllStores(target.tasks(), target.name(), {});
     if (!checked.ok()) return checked.status();
-    for (const std::string& warning : checked->warnings) PrintBackupNote("warning: " + warning);
+    PrintBackupWarnings(checked->warnings);
   }
   absl::StatusOr<uint64_t> latest = backup::LatestTimestamp(stores);
   if (!latest.ok()) return latest.status();

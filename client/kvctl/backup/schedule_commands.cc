@@ -5,7 +5,7 @@
 #include "client/kvctl/backup/schedule_text.h"
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/text/message_json.h"
-#include "client/tools/targets/remote_archive.h"
+#include "client/tools/targets/target_checks.h"
 #include "kvd/v1/backups.grpc.pb.h"
 
 namespace kvd::kvctl {
@@ -57,16 +57,23 @@ void RunBackupSchedule(const Context& context, const ScheduleWords& words) {
   const bool changes = existing && existing->schedule().every_s() != 0;
   if (changes) *request.mutable_set() = WithOptions(words, existing->schedule());
   request.mutable_set()->set_target(target);
+  internal::v1::BackupTask::Prepare claim;
+  claim.set_had_backups(changes && existing->last_full() != 0);
+  claim.set_takes_over(!existing);
+  auto checked = backup::CheckTargetOnAllStores(tasks, target, claim);
   // An operator must be able to raise --history-max while the target is down.
-  if (!changes) {
-    backup::TargetCheck checked = OrFail(backup::CheckTargetOnAllStores(tasks, target));
-    if (!checked.encrypted) {
-      checked.warnings.emplace_back(
-          "the backups are not encrypted, and contain password hashes: see kvd --backup-key-file");
-    }
-    for (const std::string& warning : checked.warnings) PrintBackupNote("warning: " + warning);
-  }
+  if (!changes) OrFail(checked.status());
   OrFail(tasks->stores()->Call(&v1::Backups::Stub::ChangeSchedule, request));
+  if (!checked.ok()) {
+    throw Failure{{checked.status().code(),
+                   absl::StrCat("the schedule is changed, but the check of its target has failed: ",
+                                checked.status().message())}};
+  }
+  if (!checked->encrypted) {
+    checked->warnings.emplace_back(
+        "the backups are not encrypted, and contain password hashes: see kvd --backup-key-file");
+  }
+  PrintBackupWarnings(checked->warnings);
   if (context.json()) {
     std::cout << ToPlainJson(request.set()) << "\n";
     return;

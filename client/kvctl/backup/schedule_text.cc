@@ -109,6 +109,8 @@ std::string ScheduleStatusText(const v1::BackupScheduleStatus& status, uint64_t 
     fields.emplace_back("failing", absl::StrCat("for ", IntervalText(status.failing_s()), ": ",
                                                 Escape(status.error())));
   }
+  for (const std::string& error : status.store_errors())
+    fields.emplace_back("store error", Escape(error));
   if (status.abandoned_at() != 0) {
     fields.emplace_back("last abandoned chain",
                         absl::StrCat(TimeAndAgeText(status.abandoned_at(), now), ": ",

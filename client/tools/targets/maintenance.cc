@@ -5,7 +5,9 @@
 #include <map>
 #include <set>
 
+#include "absl/strings/str_cat.h"
 #include "client/archive/frame_reader.h"
+#include "client/archive/marker.h"
 #include "client/archive/parallel.h"
 
 namespace kvd::backup {
@@ -48,6 +50,13 @@ absl::StatusOr<std::string> RekeyObject(const Archive& archive, const std::strin
   absl::Status written = archive.objects->Put(name, *bytes);
   if (!written.ok()) return written;
   return previous;
+}
+
+absl::Status RekeyMarker(const Archive& archive) {
+  absl::StatusOr<Marker> marker = ReadMarker(archive.objects.get());
+  if (!marker.ok() || marker->wrapped_key().empty()) return marker.status();
+  absl::Status known = CheckMarkerKey(archive, *marker);
+  return known.ok() ? WriteMarker(archive, &*marker) : known;
 }
 
 }  // namespace
@@ -123,7 +132,11 @@ absl::StatusOr<RekeyCounts> Rekey(const Archive& archive) {
     });
     if (!status.ok()) return status;
   }
-  if (!defect.ok()) return defect;
+  defect.Update(RekeyMarker(archive));
+  if (!defect.ok()) {
+    return absl::Status(defect.code(), absl::StrCat(defect.message(), "; the ", rekeyed + current,
+                                                    " readable manifests have the first key now"));
+  }
   return RekeyCounts{rekeyed, current, unencrypted};
 }
 

@@ -1,8 +1,10 @@
 #include "client/tools/targets/store_tasks.h"
 
+#include <algorithm>
 #include <random>
+#include <set>
+#include <thread>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "kvd/internal/v1/backup_tasks.grpc.pb.h"
 #include "kvd/v1/cluster.grpc.pb.h"
@@ -11,10 +13,30 @@
 namespace kvd::backup {
 namespace {
 
-constexpr size_t kConnectionsMax = 16;
+using Clock = std::chrono::steady_clock;
+
 constexpr int kTaskTimeoutsMax = 3;
 // A store responds within a second, and forwards a call for at most four.
 constexpr std::chrono::seconds kTaskCallDuration(5);
+constexpr std::chrono::seconds kAvoidedFor(10);
+
+// Repeats the call while the task is running.
+StoreTasks::Result RunOnce(const internal::v1::BackupTask& task, client::AnyStore* stores) {
+  internal::v1::BackupTaskResult result;
+  auto attempt = [&](const std::shared_ptr<grpc::Channel>& channel, Clock::time_point) {
+    grpc::Status status;
+    do {
+      grpc::ClientContext context;
+      context.set_deadline(std::max(stores->Deadline(), Clock::now() + kTaskCallDuration));
+      status = internal::v1::BackupTasks::Stub(channel).Run(&context, task, &result);
+    } while (status.ok() && result.running());
+    return status;
+  };
+  absl::Status status = stores->Try(attempt, stores->Deadline(), {.repeatable = false});
+  if (absl::IsDeadlineExceeded(status)) stores->Skip();
+  if (!status.ok()) return WithVersionAdvice(status);
+  return result;
+}
 
 }  // namespace
 
@@ -32,46 +54,69 @@ absl::StatusOr<std::shared_ptr<StoreTasks>> StoreTasks::Create(const Connect& co
   if (!members.ok()) return members.status();
   std::vector<std::string> addresses;
   for (const auto& store : members->stores()) {
-    tasks->members_.push_back({store.store_id(), store.address()});
     if (!store.address().empty()) addresses.push_back(store.address());
   }
   tasks->own_->Add(addresses);
-  do {
-    size_t i = tasks->connections_.size();
-    tasks->connections_.push_back(i < addresses.size() ? connect({addresses[i]}) : connect({}));
-    tasks->connections_.back()->Add(addresses);
-  } while (tasks->connections_.size() < std::min(addresses.size(), kConnectionsMax));
+  for (const auto& store : members->stores()) {
+    if (store.address().empty()) continue;
+    Member& member = tasks->members_.emplace_back();
+    member.id = store.store_id();
+    member.connection = connect({store.address()});
+    tasks->usable_.push_back(&member);
+  }
+  if (tasks->usable_.empty()) return absl::UnavailableError("the store knows of no stores yet");
   return tasks;
 }
 
-absl::StatusOr<internal::v1::BackupTaskResult> StoreTasks::Run(internal::v1::BackupTask task) {
+std::vector<uint64_t> StoreTasks::store_ids() const {
+  std::vector<uint64_t> ids;
+  for (const Member& member : members_) ids.push_back(member.id);
+  return ids;
+}
+
+void StoreTasks::Exclude(uint64_t store_id) {
+  if (usable_.size() > 1)
+    std::erase_if(usable_, [store_id](const Member* member) { return member->id == store_id; });
+}
+
+StoreTasks::Member* StoreTasks::Next() {
+  Member* member = nullptr;
+  for (size_t i = 0; i <= usable_.size(); ++i) {
+    member = usable_[turn_++ % usable_.size()];
+    if (member->avoided_until.load() <= Clock::now()) break;
+  }
+  return member;
+}
+
+StoreTasks::Result StoreTasks::Run(internal::v1::BackupTask task) {
   std::random_device random;
   task.set_id(uint64_t{random()} << 32 | random() | 1);
-  const bool routed = task.store_id() != 0;
-  client::AnyStore* stores =
-      routed ? own_.get() : connections_[next_++ % connections_.size()].get();
-  internal::v1::BackupTaskResult result;
-  // One attempt lasts as long as the task, so that a task that keeps failing reaches the deadline.
-  auto attempt = [&](const std::shared_ptr<grpc::Channel>& channel, client::AnyStore::Time) {
-    grpc::Status status;
-    do {
-      grpc::ClientContext context;
-      context.set_deadline(
-          std::max(stores->Deadline(), std::chrono::steady_clock::now() + kTaskCallDuration));
-      status = internal::v1::BackupTasks::Stub(channel).Run(&context, task, &result);
-    } while (status.ok() && result.running());
-    return status;
-  };
-  absl::Status status;
-  for (int timeouts = 0; timeouts < (routed ? 1 : kTaskTimeoutsMax); ++timeouts) {
-    absl::Status last = stores->Try(attempt, stores->Deadline(),
-                                    {.repeatable = !routed, .takes = kTaskCallDuration});
-    // At the deadline no connection is made any more, which would hide the cause.
-    if (status.ok() || !absl::EndsWith(last.message(), "unreachable")) status = last;
-    if (!client::IsPassing(last)) break;
+  if (task.store_id() != 0) return RunOnce(task, own_.get());
+  const Clock::time_point began = Clock::now();
+  const Clock::time_point end = began + kTaskTimeoutsMax * (own_->Deadline() - began);
+  std::set<const Member*> refused;
+  absl::Status refusal;
+  for (Member* member = Next();;) {
+    // A hash of the cluster is forwarded to a replica of its keys.
+    task.set_store_id(task.target().empty() ? 0 : member->id);
+    Result result = RunOnce(task, member->connection.get());
+    if (absl::IsFailedPrecondition(result.status())) {
+      refusal.Update(result.status());
+      refused.insert(member);
+      if (refused.size() == usable_.size()) return refusal;
+    } else if (!client::IsPassing(result.status())) {
+      return result;
+    } else if (Clock::now() >= end || !refusal.ok()) {
+      // The stores that respond agree, so waiting for the others is futile.
+      refused.insert(member);
+      if (refusal.ok() || refused.size() == usable_.size()) return refusal.ok() ? result : refusal;
+    } else {
+      member->avoided_until = Clock::now() + kAvoidedFor;
+      std::this_thread::sleep_for(std::chrono::milliseconds(100));
+    }
+    auto untried = [&refused](const Member* other) { return !refused.contains(other); };
+    member = refused.empty() ? Next() : *std::find_if(usable_.begin(), usable_.end(), untried);
   }
-  if (!status.ok()) return WithVersionAdvice(status);
-  return result;
 }
 
 }  // namespace kvd::backup

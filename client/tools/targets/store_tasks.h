@@ -2,6 +2,7 @@
 #pragma once
 
 #include <atomic>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <string>
@@ -14,28 +15,38 @@ namespace kvd::backup {
 
 class StoreTasks {
  public:
-  struct Member {
-    uint64_t id = 0;
-    std::string address;
-  };
+  using Result = absl::StatusOr<internal::v1::BackupTaskResult>;
   // Returns a connection that tries these addresses before the user's own.
   using Connect = std::function<std::unique_ptr<client::AnyStore>(std::vector<std::string> first)>;
 
   static absl::StatusOr<std::shared_ptr<StoreTasks>> Create(const Connect& connect);
 
-  // Sets the task's ID. Repeats it at other stores while a store or the target is unavailable: for
-  // three times the connection's timeout, or once for a task that names its store.
-  absl::StatusOr<internal::v1::BackupTaskResult> Run(internal::v1::BackupTask task);
+  // Sets the task's ID. A task that names its store is tried once. Any other is repeated at the
+  // next store: after FAILED_PRECONDITION until all have refused it, and while a store or the
+  // target is unavailable for three times the connection's timeout.
+  Result Run(internal::v1::BackupTask task);
+  // Run no longer chooses the store, unless it is the last one. Not thread-safe.
+  void Exclude(uint64_t store_id);
 
-  const std::vector<Member>& members() const { return members_; }
+  // Of all stores, also the excluded ones.
+  std::vector<uint64_t> store_ids() const;
   // For other calls.
   client::AnyStore* stores() const { return own_.get(); }
 
  private:
+  struct Member {
+    uint64_t id = 0;
+    // Another store forwards the tasks if this one is unreachable from here.
+    std::unique_ptr<client::AnyStore> connection;
+    std::atomic<client::AnyStore::Time> avoided_until = {};
+  };
+
+  Member* Next();
+
   std::unique_ptr<client::AnyStore> own_;
-  std::vector<Member> members_;
-  std::vector<std::unique_ptr<client::AnyStore>> connections_;  // each prefers another store
-  std::atomic<size_t> next_ = 0;
+  std::deque<Member> members_;
+  std::vector<Member*> usable_;
+  std::atomic<size_t> turn_ = 0;
 };
 
 // FAILED_PRECONDITION in place of an older store's UNIMPLEMENTED.

@@ -61,6 +61,8 @@ absl::StatusOr<std::shared_ptr<Task>> Agent::MakeTask(TaskRequest request) {
     return std::make_shared<ScanTask>(loop, &sources_.replicas, request, *archive);
   if (request.has_hash())
     return std::make_shared<ChainHashTask>(request.hash(), *archive, &chain_cache_);
+  if (request.has_prepare() && sources_.identity->birth == 0)
+    return absl::UnavailableError("the store does not know the cluster nonce yet");
   internal::v1::TargetMarker marker;
   marker.set_cluster_id(sources_.cluster.value());
   marker.set_cluster_nonce(sources_.identity->birth);

@@ -1,6 +1,7 @@
 #include "server/backup/agent/chain_hash_task.h"
 
 #include "absl/strings/str_cat.h"
+#include "server/backup/agent/target_claim.h"
 
 namespace kvd::backup {
 
@@ -16,17 +17,18 @@ ChainHashTask::ChainHashTask(TaskRequest::Hash request, Archive archive, ChainCa
 absl::Status ChainHashTask::LoadChain() {
   auto links = ListChain(archive_, request_.chain());
   if (!links.ok()) return links.status();
+  // A missing mount is no defect of the chain.
+  absl::Status status = links->empty() ? ReadUsableMarker(archive_).status() : absl::OkStatus();
+  if (!status.ok()) return status;
   if (links->empty() || links->back().timestamp < request_.timestamp()) {
     std::string name = ManifestFolder(request_.chain()) + TimestampName(request_.timestamp());
     return absl::DataLossError(archive_.objects->PathOf(name) + " is missing");
   }
-  // A manifest that the store's keys do not open is as useless as a corrupt one. The first one has
-  // the oldest key.
-  absl::Status status = LoadLinks({links->data(), 1});
-  if (status.ok() && !links->front().damage.ok())
-    status = absl::DataLossError(links->front().damage.message());
-  if (!status.ok()) return status;
   auto chain = ChainTo(*links, request_.timestamp());
+  // A manifest whose key is missing is as useless as a corrupt one, unless the store's key is
+  // wrong.
+  if (absl::IsFailedPrecondition(chain.status()) && ReadUsableMarker(archive_).ok())
+    return absl::DataLossError(chain.status().message());
   if (chain.ok()) chain_ = std::make_shared<std::vector<Link>>(*std::move(chain));
   return chain.status();
 }

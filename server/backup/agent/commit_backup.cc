@@ -5,10 +5,18 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/archive/manifest.h"
-#include "server/backup/agent/marker.h"
+#include "server/backup/agent/target_claim.h"
 
 namespace kvd::backup {
 namespace {
+
+absl::StatusOr<Manifest> DecodeOrAbort(const Archive& archive, const std::string& bytes,
+                                       const std::string& path) {
+  absl::StatusOr<Manifest> manifest = DecodeManifest(bytes, path, archive.keys.get());
+  if (absl::IsDataLoss(manifest.status()) || absl::IsFailedPrecondition(manifest.status()))
+    return absl::AbortedError(manifest.status().message());
+  return manifest;
+}
 
 // The controller's record is rolled back together with the data, so a backup that it does not know
 // belongs to another history.
@@ -23,9 +31,18 @@ absl::Status CheckIsNext(ObjectStore* objects, uint64_t chain, const Manifest& m
   if (names->empty() || names->front() != previous)
     return absl::AbortedError(objects->PathOf(ManifestFolder(chain) + previous) + " is missing");
   if (names->size() == 1) return absl::OkStatus();
-  return absl::AbortedError(absl::StrCat("the cluster has no record of backup ",
-                                         TimestampIn(names->back(), ""),
-                                         ", as after a rollback of its data directories"));
+  return absl::AlreadyExistsError(absl::StrCat("the cluster has no record of backup ",
+                                               TimestampIn(names->back(), ""),
+                                               ", as after a rollback of its data directories"));
+}
+
+// A store with a wrong first key can have written the previous backup.
+absl::Status CheckPreviousIsReadable(const Archive& archive, uint64_t chain, uint64_t after) {
+  if (after == 0) return absl::OkStatus();
+  const std::string name = ManifestFolder(chain) + TimestampName(after);
+  absl::StatusOr<std::string> bytes = ReadObject(archive.objects.get(), name);
+  if (!bytes.ok()) return bytes.status();
+  return DecodeOrAbort(archive, *bytes, archive.objects->PathOf(name)).status();
 }
 
 // Follows the indexes from the last segment to the first.
@@ -39,9 +56,7 @@ absl::Status AddSegments(const Archive& archive, const internal::v1::BackupPart&
     if (!name.empty()) bytes = ReadObject(archive.objects.get(), name);
     if (absl::IsNotFound(bytes.status())) return absl::AbortedError(path + " is missing");
     if (!bytes.ok()) return bytes.status();
-    absl::StatusOr<Manifest> index = DecodeManifest(*bytes, path, archive.keys.get());
-    if (absl::IsDataLoss(index.status()) || absl::IsFailedPrecondition(index.status()))
-      return absl::AbortedError(index.status().message());
+    absl::StatusOr<Manifest> index = DecodeOrAbort(archive, *bytes, path);
     if (!index.ok()) return index.status();
     manifest->mutable_segments()->MergeFrom(index->segments());
     if (index->etcd_leases()) manifest->set_etcd_leases(true);
@@ -80,6 +95,7 @@ absl::Status CommitBackup(const Archive& archive, const TaskRequest::Commit& com
   const uint64_t chain = commit.chain().id();
   absl::Status status = CheckTarget(archive, commit.chain());
   if (status.ok()) status = CheckIsNext(archive.objects.get(), chain, manifest);
+  if (status.ok()) status = CheckPreviousIsReadable(archive, chain, manifest.after());
   for (const internal::v1::BackupPart& part : commit.parts()) {
     if (status.ok()) status = AddSegments(archive, part, &manifest);
     manifest.set_rows(manifest.rows() + part.hash().rows());
@@ -95,7 +111,7 @@ absl::Status CommitBackup(const Archive& archive, const TaskRequest::Commit& com
   if (manifest.after() == 0) {
     absl::StatusOr<std::string> reason = FindNewHistory(archive.objects.get(), manifest);
     if (!reason.ok()) return reason.status();
-    manifest.set_new_history(*reason);
+    if (!reason->empty()) manifest.set_new_history(*reason);
   }
   manifest.set_format(kFormat);
   auto bytes = EncodeManifest(manifest, commit.chain().encrypted() ? archive.keys.get() : nullptr);

@@ -6,8 +6,8 @@
 
 namespace kvd::backup {
 
-// Collects the segments of all parts, and writes the manifest. ABORTED if the chain in the target
-// is not the one that the controller has recorded, or an index is unreadable.
+// Collects the segments of all parts, and writes the manifest. ALREADY_EXISTS if the chain has a
+// backup that the controller does not know. ABORTED if its last backup or an index is unreadable.
 absl::Status CommitBackup(const Archive& archive, const TaskRequest::Commit& commit);
 
 }  // namespace kvd::backup

@@ -4,7 +4,7 @@
 #include "client/archive/cipher.h"
 #include "proto/util/budget.h"
 #include "proto/util/crc32c.h"
-#include "server/backup/agent/marker.h"
+#include "server/backup/agent/target_claim.h"
 
 namespace kvd::backup {
 

@@ -4,7 +4,7 @@
 #include "proto/types/error.h"
 #include "proto/util/bytes.h"
 #include "server/backup/agent/commit_backup.h"
-#include "server/backup/agent/marker.h"
+#include "server/backup/agent/target_claim.h"
 
 namespace kvd::backup {
 namespace {
@@ -38,10 +38,11 @@ absl::Status TargetTask::Run() {
   ObjectStore* objects = archive_.objects.get();
   switch (request_.kind_case()) {
     case TaskRequest::kPrepare: {
-      auto chain = ClaimTarget(archive_, marker_, request_.prepare().encrypted());
+      auto chain = ClaimTarget(archive_, marker_, request_.prepare());
       if (chain.ok()) *result_.mutable_chain() = *chain;
       return chain.status();
     }
+    case TaskRequest::kCheck: return CheckTarget(archive_, request_.check());
     case TaskRequest::kCommit: return CommitBackup(archive_, request_.commit());
     case TaskRequest::kSaveHashes: return SaveHashes(request_.save_hashes());
     case TaskRequest::kPrune: return Prune(request_.prune());
@@ -67,9 +68,10 @@ absl::Status TargetTask::SetData(absl::StatusOr<std::string> data) {
 }
 
 absl::Status TargetTask::SaveHashes(const TaskRequest::SaveHashes& request) const {
-  absl::StatusOr<std::string> key = archive_.keys->KeyId();
-  if (!key.ok()) return key.status();
-  auto bytes = EncodeManifest(request.manifest(), key->empty() ? nullptr : archive_.keys.get());
+  absl::StatusOr<Marker> marker = ReadUsableMarker(archive_);
+  if (!marker.ok()) return marker.status();
+  Keyring* keys = marker->wrapped_key().empty() ? nullptr : archive_.keys.get();
+  auto bytes = EncodeManifest(request.manifest(), keys);
   if (!bytes.ok()) return bytes.status();
   std::string name = HashFolder(request.chain()) + TimestampName(request.manifest().timestamp());
   return archive_.objects->Put(name, *bytes);

@@ -31,7 +31,8 @@ class ClusterFacts {
   bool recovering = false;  // a group has lost its majority, so `history` is about to change
   uint64_t used_bytes = 0;  // by all replicas; 0: the stores have not all reported yet
   uint64_t disk_bytes = 0;  // of all stores
-  bool disk_low = false;    // at any store
+  std::vector<StoreId> responding;  // sorted
+  bool disk_low = false;            // at any store
 };
 
 }  // namespace kvd::node

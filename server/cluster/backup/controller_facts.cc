@@ -51,9 +51,11 @@ void ControllerFacts::Refresh() {
   if (!complete) used_bytes = 0;
   disk_bytes = 0;
   disk_low = false;
+  responding.clear();
   for (const auto& [id, store] : state.stores()) {
     const shardctrler::StoreReport* report = load.Find(id);
     if (report == nullptr || store.state == shardctrler::StoreState::kGone) continue;
+    if (sources_.controller->SilenceOf(id) < health::kSilentAfter) responding.push_back(id);
     disk_bytes += report->disk_size;
     disk_low = disk_low || report->disk_low;
   }

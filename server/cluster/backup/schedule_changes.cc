@@ -11,8 +11,8 @@ namespace kvd::node {
 namespace {
 
 constexpr uint64_t kDaySeconds = uint64_t{24} * 3600;
-constexpr uint64_t kIntervalMax = 31 * kDaySeconds;
-constexpr uint64_t kKeepMax = 36'500 * kDaySeconds;
+constexpr uint64_t kIntervalSecondsMax = 31 * kDaySeconds;
+constexpr uint64_t kKeepSecondsMax = 36'500 * kDaySeconds;
 // A restore lists and reads every manifest of its chain.
 constexpr uint64_t kChainBackupsMax = 100'000;
 constexpr uint64_t kRateMin = 1024;
@@ -21,11 +21,12 @@ constexpr double kHistoryPercentDefault = 10;
 constexpr size_t kVerificationTextBytesMax = 1024;
 
 absl::Status CheckSchedule(const v1::BackupSchedule& schedule) {
-  for (auto [name, value, most] : {std::tuple("every_s", schedule.every_s(), kIntervalMax),
-                                   {"full_every_s", schedule.full_every_s(), kKeepMax},
-                                   {"keep_s", schedule.keep_s(), kKeepMax},
-                                   {"verify_every_s", schedule.verify_every_s(), kKeepMax},
-                                   {"keep_history_s", schedule.keep_history_s(), kIntervalMax}}) {
+  for (auto [name, value, most] :
+       {std::tuple("every_s", schedule.every_s(), kIntervalSecondsMax),
+        {"full_every_s", schedule.full_every_s(), kKeepSecondsMax},
+        {"keep_s", schedule.keep_s(), kKeepSecondsMax},
+        {"verify_every_s", schedule.verify_every_s(), kKeepSecondsMax},
+        {"keep_history_s", schedule.keep_history_s(), kIntervalSecondsMax}}) {
     if (value > most) return LimitError(name, most, value, "seconds");
   }
   uint64_t every = schedule.every_s();
@@ -45,8 +46,8 @@ absl::Status CheckSchedule(const v1::BackupSchedule& schedule) {
 }
 
 absl::Status CheckBackUp(const v1::ChangeScheduleRequest::BackUp& back_up, Timestamp now) {
-  if (back_up.keep_history_s() > kIntervalMax)
-    return LimitError("keep_history_s", kIntervalMax, back_up.keep_history_s(), "seconds");
+  if (back_up.keep_history_s() > kIntervalSecondsMax)
+    return LimitError("keep_history_s", kIntervalSecondsMax, back_up.keep_history_s(), "seconds");
   // The controller hears of a group's clock only with the next report.
   if (back_up.not_before() <= PlusSeconds(now.value(), 120)) return absl::OkStatus();
   return absl::InvalidArgumentError(absl::StrCat("not_before ", back_up.not_before(),

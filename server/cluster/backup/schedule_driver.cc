@@ -49,6 +49,7 @@ void ScheduleDriver::Tick() {
   const ClusterFacts& facts = context_.facts();
   Advance(facts);
   UpdateSlots(facts);
+  store_checks_.Tick(record_, facts);
   if (changed_ && !logging_) Log();
   if (logging_ || ended_) return;
   std::vector<BackupTaskKey> started;

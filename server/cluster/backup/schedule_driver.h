@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "server/cluster/backup/schedule_tasks.h"
+#include "server/cluster/backup/store_checks.h"
 #include "server/cluster/records/machine_log.h"
 #include "server/cluster/routing/group_caller.h"
 
@@ -49,6 +50,7 @@ class ScheduleDriver {
   bool ended() const { return ended_; }
   // The failure that has lasted longest; with `of_backups`, among the tasks that make backups.
   Failure LongestFailure(bool of_backups) const;
+  const StoreChecks& store_checks() const { return store_checks_; }
 
  private:
   // The attempts at one task.
@@ -80,6 +82,7 @@ class ScheduleDriver {
   std::vector<MachineLog::Done> waiting_;  // for the next proposal
   std::map<BackupTaskKey, Slot> slots_;
   std::map<StoreId, MonotonicTime> failed_at_;
+  StoreChecks store_checks_{context_.loop, context_.caller};
   MonotonicTime next_retention_check_ = kLongAgo;
   MonotonicTime backup_began_ = context_.loop->Now();
   uint64_t warned_at_;  // the last `abandoned_at` that the log has

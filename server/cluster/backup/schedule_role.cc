@@ -145,6 +145,8 @@ v1::ListSchedulesResponse ScheduleRole::List() const {
     auto driver = drivers_.find(target);
     if (driver == drivers_.end()) continue;
     ScheduleDriver::Failure failure = driver->second.LongestFailure(/*of_backups=*/false);
+    for (const std::string& error : driver->second.store_checks().Errors())
+      status.add_store_errors(error);
     status.set_error(failure.message);
     status.set_failing_s(static_cast<uint64_t>(
         std::chrono::duration_cast<std::chrono::seconds>(failure.duration).count()));

@@ -35,11 +35,6 @@ bool HasOtherHistory(const ChainRecord& chain, const ClusterFacts& facts) {
           chain.history().recovered_at() != facts.history.recovered_at());
 }
 
-void AbandonBothChains(const std::string& reason, Timestamp now, ScheduleRecord* record) {
-  AbandonChain(record->chain().handle().id(), reason, now, record);
-  AbandonChain(record->next().handle().id(), reason, now, record);
-}
-
 // Empty unless the history that the schedule pins takes too much space.
 std::string WhyHistoryIsTooLarge(const ScheduleRecord& record, const ClusterFacts& facts,
                                  const std::string& failure) {
@@ -237,6 +232,11 @@ void AbandonChain(uint64_t id, const std::string& reason, Timestamp now, Schedul
   }
   record->set_abandoned_reason(reason);
   record->set_abandoned_at(now.value());
+}
+
+void AbandonBothChains(const std::string& reason, Timestamp now, ScheduleRecord* record) {
+  AbandonChain(record->chain().handle().id(), reason, now, record);
+  AbandonChain(record->next().handle().id(), reason, now, record);
 }
 
 void RecordVerification(v1::BackupVerification verified, Timestamp now, ScheduleRecord* record) {

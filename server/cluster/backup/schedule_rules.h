@@ -1,5 +1,5 @@
 // The decisions of a backup schedule: when backups and verifications begin, and when a chain ends.
-// docs/internals/backup-schedules.md describes them. Pure.
+// docs/internals/backup/schedules.md describes them. Pure.
 #pragma once
 
 #include <string>
@@ -36,6 +36,7 @@ uint64_t HistoryBytesMaxOf(const ScheduleRecord& record, const ClusterFacts& fac
 
 // Stops extending the chain of this ID, and records the reason.
 void AbandonChain(uint64_t id, const std::string& reason, Timestamp now, ScheduleRecord* record);
+void AbandonBothChains(const std::string& reason, Timestamp now, ScheduleRecord* record);
 // Abandons the chain if it has failed the verification.
 void RecordVerification(v1::BackupVerification verified, Timestamp now, ScheduleRecord* record);
 // Ends the verification in progress. An empty `error`: it has passed.

@@ -27,6 +27,16 @@ void AddOpenParts(Key key, const BackupParts& parts, std::vector<Key>* keys) {
   }
 }
 
+void FillPrepare(const ScheduleRecord& record, Timestamp now, BackupTask::Prepare* prepare) {
+  constexpr uint64_t kQuietSecondsMin = 10;
+  prepare->set_encrypted(record.encrypted());
+  prepare->set_had_backups(record.last_full() != 0);
+  prepare->set_token(record.token());
+  prepare->set_takes_over(!record.new_history().empty());
+  uint64_t quiet = PlusSeconds(0, 2 * record.schedule().every_s() + kQuietSecondsMin);
+  prepare->set_quiet_after(now.value() - std::min(now.value() - 1, quiet));
+}
+
 void FillCommit(const ChainRecord& chain, const ClusterFacts& facts, BackupTask::Commit* commit) {
   *commit->mutable_chain() = chain.handle();
   *commit->mutable_parts() = chain.run().parts();
@@ -52,15 +62,17 @@ void TakeClaim(const internal::v1::ChainHandle& handle, Timestamp now, ScheduleR
   const internal::v1::ChainHandle& old = record->chain().handle();
   if (old.token() != handle.token() || old.encrypted() != handle.encrypted()) {
     AbandonChain(old.id(),
-                 old.token() != handle.token() ? "the target's MARKER was lost or replaced"
+                 old.token() != handle.token() ? "the target's MARKER was replaced"
                                                : "encryption was enabled",
                  now, record);
   }
   *record->mutable_next()->mutable_handle() = handle;
   record->set_encrypted(handle.encrypted());
+  record->set_token(handle.token());
 }
 
 void TakeCommit(ChainRecord* chain, ScheduleRecord* record) {
+  if (chain->last() == 0) record->clear_new_history();
   chain->set_last(chain->run().timestamp());
   chain->clear_run();
   record->set_restorable(std::max(record->restorable(), chain->last()));
@@ -79,7 +91,10 @@ std::vector<Key> TasksOf(const ScheduleRecord& record, const ClusterFacts& facts
     Key key{Key::kCopy, chain->handle().id(), chain->run().timestamp()};
     AddOpenParts(key, chain->run().parts(), &keys);
     key.kind = Key::kCommit;
-    if (AreDone(chain->run().parts()) && !facts.recovering) keys.push_back(key);
+    // Only the commit of the old chain notices a rollback, which the full backup has to record.
+    bool waits =
+        chain->last() == 0 && record.chain().has_run() && record.chain().last() < key.chain;
+    if (AreDone(chain->run().parts()) && !facts.recovering && !waits) keys.push_back(key);
   }
   if (const auto& run = record.verification(); record.has_verification()) {
     AddOpenParts({Key::kHashCluster, run.chain(), run.began()}, run.cluster_parts(), &keys);
@@ -114,14 +129,18 @@ BackupTask MakeBackupTask(const ScheduleRecord& record, const ClusterFacts& fact
   const ChainRecord& chain = ChainOf(record, key);
   const internal::v1::VerificationRun& run = record.verification();
   switch (key.kind) {
-    case Key::kPrepare: task.mutable_prepare()->set_encrypted(record.encrypted()); break;
+    case Key::kPrepare: FillPrepare(record, facts.now, task.mutable_prepare()); break;
     case Key::kCopy:
       *task.mutable_copy()->mutable_chain() = chain.handle();
       task.mutable_copy()->set_after(chain.run().after());
       task.mutable_copy()->set_timestamp(chain.run().timestamp());
       *task.mutable_copy()->mutable_part() = chain.run().parts(key.part);
       break;
-    case Key::kCommit: FillCommit(chain, facts, task.mutable_commit()); break;
+    case Key::kCommit:
+      FillCommit(chain, facts, task.mutable_commit());
+      if (chain.last() == 0)
+        task.mutable_commit()->mutable_manifest()->set_new_history(record.new_history());
+      break;
     case Key::kHashCluster:
     case Key::kHashChain:
       task.mutable_hash()->set_chain(key.kind == Key::kHashChain ? run.chain() : 0);
@@ -167,8 +186,13 @@ bool TakeTaskResult(const Key& key, const internal::v1::BackupTaskResult& result
 bool TakeTaskFailure(const Key& key, const absl::Status& failure, Timestamp now,
                      ScheduleRecord* record) {
   std::string message(failure.message());
-  if ((key.kind == Key::kCopy || key.kind == Key::kCommit) &&
-      (absl::IsAborted(failure) || absl::IsOutOfRange(failure))) {
+  const bool writes = key.kind == Key::kCopy || key.kind == Key::kCommit;
+  if (writes && absl::IsAlreadyExists(failure)) {
+    AbandonBothChains(message, now, record);
+    record->clear_next();
+    record->clear_verification();
+    record->set_new_history(message);
+  } else if (writes && (absl::IsAborted(failure) || absl::IsOutOfRange(failure))) {
     AbandonChain(key.chain, message, now, record);
   } else if (key.kind == Key::kHashChain && absl::IsDataLoss(failure)) {
     EndVerification(message, now, record);

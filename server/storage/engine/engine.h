@@ -36,8 +36,8 @@ struct IterateOptions {
   bool fill_cache = true;
   // A hint for a snapshot: many rows are read, by Seek and Next alone, and not on a loop.
   bool bulk = false;
-  // A hint, not with `bulk`: only versions above this timestamp matter. Other pairs may be left
-  // out, and pairs that were deleted may appear.
+  // A hint: only versions above this timestamp matter. Other pairs may be left out, and pairs that
+  // were deleted may appear.
   Timestamp above;
   // A hint: only the live keys at this timestamp matter. Versions that a range tombstone hides from
   // it may be left out.

@@ -59,9 +59,7 @@ function Verdict({
             "Unreachable stores": stores
               .flatMap(({ tone, store_id }) => (tone === "bad" ? store_id : []))
               .join(", "),
-            "Last backup": backup
-              ? `${ago(backup.seconds)}, in ${backup.name}`
-              : noBackup,
+            "Last backup": backup ? `${ago(backup.seconds)}, in ${backup.name}` : noBackup,
             "Restorable up to": backup ? dateTime(backup.timestamp) : "",
             "Last verification": verification
               ? `${health.verification_error ? "Failed" : "Passed"} ${ago(verification.seconds)}`

@@ -1,0 +1,71 @@
+"""An operator's slip never leaves a healthy schedule whose backups cannot be restored."""
+import shutil
+
+from stores import until
+from targets import Bucket, SharedFolder, Stores, TargetTest, allow, new_key, write_keys
+
+
+class Slips(TargetTest):
+    def test_a_store_with_a_wrong_key_writes_nothing_and_is_named(self):
+        cluster = Stores(3, *allow(self.s3), "--backup-key-file", "{store}.key",
+                         environment=self.s3.environment())
+        files = [write_keys(cluster.home / f"{n}.key", self.key) for n in (1, 2, 3)]
+        self.enterContext(cluster)
+        target = Bucket(self.s3, "one-wrong-key")
+        self.schedule(cluster, target, "--full-every", "2s")
+        write_keys(files[1], new_key())
+        until(lambda: cluster.await_backup(target) and cluster.status(target)["store_errors"])
+        self.assertIn("at store 2", cluster.status(target)["store_errors"][0])
+        self.assertEqual(cluster.problems(target), {"backup-failed"})
+        self.assertIn("store 2 has", cluster.refusal("backup", "schedule", target))
+        cluster.ctl("backup", "verify", target)
+        write_keys(files[1], self.key)
+        cluster.ctl("backup", "verify", target, "--deep")
+        self.assertEqual(cluster.status(target)["abandoned_reason"], "")
+
+    def test_a_key_that_was_removed_too_early_stops_the_schedule(self):
+        cluster, target = self.enterContext(self.stores()), Bucket(self.s3, "not-rekeyed")
+        self.schedule(cluster, target)
+        second = new_key()
+        self.use_keys(second)
+        until(lambda: "cannot be decrypted" in cluster.status(target)["error"])
+        self.use_keys(second, self.key)
+        cluster.ctl("backup", "rekey", target)
+        self.use_keys(second)
+        cluster.await_backup(target)
+        cluster.ctl("backup", "verify", target, "--deep")
+        self.assertEqual(len(target.chains()), 1)
+
+    def test_a_missing_mount_is_an_outage(self):
+        cluster, target = self.enterContext(self.stores()), SharedFolder(self.shared / "mounted")
+        self.schedule(cluster, target, "--verify-every", "1s")
+        unmounted = target.path.rename(self.shared / "unmounted")
+        until(lambda: cluster.problems(target) == {"backup-failed"})
+        self.assertIn("MARKER is missing", cluster.status(target)["error"])
+        self.assertIn("MARKER is missing", cluster.refusal("backup", "schedule", target))
+        self.assertEqual(list(target), [])
+        shutil.rmtree(target.path, ignore_errors=True)
+        unmounted.rename(target.path)
+        cluster.await_backup(target)
+        self.assertEqual(len(target.chains()), 1)
+
+    def test_a_copy_of_a_running_cluster_does_not_write_to_its_target(self):
+        original, target = self.enterContext(self.stores()), Bucket(self.s3, "copied")
+        copy = self.enterContext(self.stores(size=0))
+        self.schedule(original, target)
+        original.stop(1)
+        shutil.copytree(original.home / "1", copy.home / "1",
+                        ignore=shutil.ignore_patterns("RESERVE"))
+        original.start(1)
+        for _ in range(2):
+            original.await_backup(target)
+        copy.start(1)
+        until(lambda: "another history" in copy.status(target)["error"])
+        original.await_backup(target)
+        self.assertEqual(len(target.chains()), 1)
+        original.ctl("backup", "verify", target, "--deep")
+
+    def test_a_mistyped_url_is_not_a_directory(self):
+        cluster = self.enterContext(self.stores())
+        for typo in ("s3//bucket/prod", "s3:bucket/prod", "file//tmp"):
+            self.assertIn("must have the form", cluster.refusal("backup", "create", typo))
