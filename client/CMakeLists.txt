@@ -41,8 +41,8 @@ add_subdirectory(package)
 
 # The format of backups, and their targets. Stores use it too.
 kvd_folder(archive
-  DEPS kvd_proto kvd_proto_types kvd_raft_runtime
-  PRIVATE_DEPS kvd_raft_encryption OpenSSL::Crypto xxhash zstd)
+  DEPS kvd_proto kvd_proto_types kvd_raft_encryption kvd_raft_runtime
+  PRIVATE_DEPS OpenSSL::Crypto xxhash zstd)
 
 find_library(KVD_EDIT edit REQUIRED)
 # Clients of the Cluster and Controller services.

@@ -33,8 +33,10 @@ absl::Status CheckMarkerKey(const Archive& archive, const Marker& marker) {
   if (marker.wrapped_key().empty()) return absl::OkStatus();
   absl::Status status = archive.keys->Unwrap(marker.wrapped_key()).status();
   if (status.ok()) return status;
-  return {status.code(),
-          absl::StrCat(archive.objects->PathOf(""), " cannot be decrypted: ", status.message())};
+  return {
+      status.code(),
+      absl::StrCat(archive.objects->PathOf(""), " cannot be decrypted: ", status.message(),
+                   "; add that key again until kvctl backup rekey has run, or use another prefix")};
 }
 
 }  // namespace kvd::backup

@@ -1,6 +1,7 @@
 // Reads the operator's keys. Blocks; thread-safe.
 #pragma once
 
+#include <chrono>
 #include <string>
 #include <vector>
 
@@ -9,10 +10,14 @@
 
 namespace kvd {
 
-// From a file, or else from the output of a shell command: 64 hexadecimal digits per line. None if
-// both are empty. Errors name the flag `flag_prefix`-file or `flag_prefix`-command.
-absl::StatusOr<std::vector<Key256>> ReadMasterKeys(const std::string& flag_prefix,
-                                                   const std::string& file,
-                                                   const std::string& command);
+struct KeySource {
+  std::string flag_prefix;  // errors name the flag PREFIX-file or PREFIX-command
+  std::string file;
+  std::string command;              // for the shell, if `file` is empty
+  std::chrono::seconds timeout{0};  // after which the command is killed; 0: never
+};
+
+// 64 hexadecimal digits per line. None if the source has neither a file nor a command.
+absl::StatusOr<std::vector<Key256>> ReadMasterKeys(const KeySource& source);
 
 }  // namespace kvd

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/archive/folder_store.h"
+#include "client/archive/local_keyring.h"
 #include "client/archive/target_url.h"
 #include "client/kvctl/text/format.h"
 #include "client/tools/backup/history.h"
@@ -34,7 +35,8 @@ BackupTarget::BackupTarget(const Context& context, const TargetWords& words) : n
   if (name_.empty()) throw Failure{absl::InvalidArgumentError("the target is empty")};
   if (!backup::IsTargetUrl(name_)) {
     archive_ = {std::make_shared<backup::FolderStore>(name_, ""),
-                std::make_shared<backup::LocalKeyring>("--key", words.key_file, words.key_command),
+                std::make_shared<backup::LocalKeyring>(
+                    KeySource{"--key", words.key_file, words.key_command}),
                 kLocalReadsAhead};
     OrFail(archive_.keys->KeyId());
     return;

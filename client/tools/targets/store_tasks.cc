@@ -100,7 +100,8 @@ StoreTasks::Result StoreTasks::Run(internal::v1::BackupTask task) {
     // A hash of the cluster is forwarded to a replica of its keys.
     task.set_store_id(task.target().empty() ? 0 : member->id);
     Result result = RunOnce(task, member->connection.get());
-    if (absl::IsFailedPrecondition(result.status())) {
+    // An unreadable key file is INVALID_ARGUMENT.
+    if (absl::IsFailedPrecondition(result.status()) || absl::IsInvalidArgument(result.status())) {
       refusal.Update(result.status());
       refused.insert(member);
       if (refused.size() == usable_.size()) return refusal;

@@ -22,7 +22,7 @@ class StoreTasks {
   static absl::StatusOr<std::shared_ptr<StoreTasks>> Create(const Connect& connect);
 
   // Sets the task's ID. A task that names its store is tried once. Any other is repeated at the
-  // next store: after FAILED_PRECONDITION until all have refused it, and while a store or the
+  // next store: after a refusal until all have refused it, and while a store or the
   // target is unavailable for three times the connection's timeout.
   Result Run(internal::v1::BackupTask task);
   // Run no longer chooses the store, unless it is the last one. Not thread-safe.

@@ -2,15 +2,19 @@
 
 #include <spdlog/spdlog.h>
 
+#include "client/archive/local_keyring.h"
+
 namespace kvd::server {
 
 absl::StatusOr<std::unique_ptr<StoreBackups>> StoreBackups::Create(const ServerOptions& options) {
+  // A store waits for a running command when it stops.
+  constexpr std::chrono::seconds kCommandTimeout(10);
   std::unique_ptr<StoreBackups> backups(new StoreBackups);
   auto targets = backup::AllowedTargets::Parse(options.backup_targets, &backups->stopping_);
   if (!targets.ok()) return targets.status();
   backups->targets_ = *std::move(targets);
-  backups->keys_ = std::make_shared<backup::LocalKeyring>("--backup-key", options.backup_key_file,
-                                                          options.backup_key_command);
+  backups->keys_ = std::make_shared<backup::LocalKeyring>(KeySource{
+      "--backup-key", options.backup_key_file, options.backup_key_command, kCommandTimeout});
   absl::Status readable = backups->keys_->KeyId().status();
   if (readable.ok()) return backups;
   // An outage of a key service must not keep the database from starting.

@@ -73,8 +73,8 @@ absl::StatusOr<std::unique_ptr<StoreFiles>> StoreFiles::Open(const ServerOptions
   if (!directory.ok()) return directory.status();
   absl::Status safe = CheckProtection(options, (*directory)->identity());
   if (!safe.ok()) return safe;
-  auto keys = ReadMasterKeys("--encryption-key", options.encryption_key_file,
-                             options.encryption_key_command);
+  auto keys = ReadMasterKeys(
+      {"--encryption-key", options.encryption_key_file, options.encryption_key_command});
   if (keys.ok()) keys = OpenDataKeys(options.data_dir, (*directory)->HoldsDatabases(), *keys);
   if (!keys.ok()) return keys.status();
   if (!keys->empty()) spdlog::info("encryption at rest data_key={}", keys->size());

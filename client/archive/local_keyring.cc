@@ -1,4 +1,4 @@
-#include "client/archive/keyring.h"
+#include "client/archive/local_keyring.h"
 
 #include <openssl/sha.h>
 
@@ -6,7 +6,6 @@
 #include "absl/strings/str_cat.h"
 #include "client/archive/cipher.h"
 #include "proto/util/bytes.h"
-#include "raft/encryption/master_keys.h"
 
 namespace kvd::backup {
 namespace {
@@ -31,18 +30,22 @@ std::string KeyIdOf(std::string_view wrapped) {
 
 absl::StatusOr<std::vector<LocalKeyring::MasterKey>> LocalKeyring::Read(
     std::chrono::seconds age_max) {
-  if (file_.empty() && command_.empty()) return std::vector<MasterKey>();
+  const auto called_at = std::chrono::steady_clock::now();
   MutexLock lock(&mutex_);
-  if (file_.empty() && !cached_.empty() && std::chrono::steady_clock::now() - cached_at_ < age_max)
+  // Callers that have waited for a command share its failure, so that a hang delays them only once.
+  if (!source_.command.empty() &&
+      (cached_.ok() ? std::chrono::steady_clock::now() - cached_at_ < age_max
+                    : cached_at_ > called_at))
     return cached_;
-  auto keys = ReadMasterKeys(flag_prefix_, file_, command_);
-  if (!keys.ok()) return absl::InvalidArgumentError(keys.status().message());
-  cached_.clear();
+  auto keys = ReadMasterKeys(source_);
+  cached_at_ = std::chrono::steady_clock::now();
+  // Not FAILED_PRECONDITION, which says that a backup's key is missing.
+  if (!keys.ok()) return cached_ = absl::InvalidArgumentError(keys.status().message());
+  cached_.emplace();
   for (const Key256& key : *keys) {
     std::string bytes(key.begin(), key.end());
-    cached_.push_back({IdOfKey(bytes), bytes});
+    cached_->push_back({IdOfKey(bytes), bytes});
   }
-  cached_at_ = std::chrono::steady_clock::now();
   return cached_;
 }
 
@@ -76,12 +79,12 @@ absl::StatusOr<std::string> LocalKeyring::Unwrap(const std::string& wrapped) {
       return *key;
     }
   }
-  return absl::FailedPreconditionError(
-      absl::StrCat("it is encrypted with the key of ID ", KeyIdOf(wrapped), ", and ",
-                   ids.empty() ? absl::StrCat("no key is given: use ", flag_prefix_, "-file or ",
-                                              flag_prefix_, "-command")
-                               : absl::StrCat(flag_prefix_, file_.empty() ? "-command" : "-file",
-                                              " has a wrong key, of ID ", ids)));
+  return absl::FailedPreconditionError(absl::StrCat(
+      "it is encrypted with the key of ID ", KeyIdOf(wrapped), ", and ",
+      ids.empty() ? absl::StrCat("no key is given: use ", source_.flag_prefix, "-file or ",
+                                 source_.flag_prefix, "-command")
+                  : absl::StrCat(source_.flag_prefix, source_.file.empty() ? "-command" : "-file",
+                                 " has a wrong key, of ID ", ids)));
 }
 
 }  // namespace kvd::backup
