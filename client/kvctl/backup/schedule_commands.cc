@@ -81,6 +81,24 @@ void RunBackupSchedule(const Context& context, const ScheduleWords& words) {
   std::cout << "scheduled " << Escape(target) << " " << ScheduleText(request.set()) << "\n";
 }
 
+// Prints the options, so that the schedule can be created again.
+void RunBackupUnschedule(const Context& context, const std::string& target) {
+  client::AnyStore stores = context.stores();
+  auto existing = FindSchedule(OrFail(ListSchedules(&stores)), target);
+  v1::ChangeScheduleRequest request;
+  request.set_remove(target);
+  absl::Status status = stores.Call(&v1::Backups::Stub::ChangeSchedule, request).status();
+  // An earlier attempt of the call may have removed it.
+  if (!existing || !absl::IsNotFound(status)) OrFail(status);
+  const v1::BackupSchedule schedule = existing ? existing->schedule() : v1::BackupSchedule();
+  if (context.json()) {
+    std::cout << ToPlainJson(schedule) << "\n";
+    return;
+  }
+  std::cout << "unscheduled " << Escape(target)
+            << (schedule.every_s() == 0 ? "" : " " + ScheduleText(schedule)) << "\n";
+}
+
 }  // namespace
 
 void AddBackupScheduleCommands(CLI::App* group, const Context& context) {
@@ -109,13 +127,8 @@ void AddBackupScheduleCommands(CLI::App* group, const Context& context) {
   CLI::App* unschedule = group->add_subcommand(
       "unschedule", "Stop the stores' backups to a target; the backups are kept");
   unschedule->add_option("target", words->target, "As in backup status")->required();
-  unschedule->callback([&context, words] {
-    v1::ChangeScheduleRequest request;
-    request.set_remove(ScheduledTarget(words->target));
-    OrFail(backup::WithVersionAdvice(
-        context.stores().Call(&v1::Backups::Stub::ChangeSchedule, request).status()));
-    std::cout << (context.json() ? "{}" : "unscheduled " + Escape(request.remove())) << "\n";
-  });
+  unschedule->callback(
+      [&context, words] { RunBackupUnschedule(context, ScheduledTarget(words->target)); });
 }
 
 }  // namespace kvd::kvctl
