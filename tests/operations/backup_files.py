@@ -1,4 +1,4 @@
-"""Reads a backup's files as docs/internals/backup-format.md describes them, without kvctl."""
+"""Reads a backup's files as docs/internals/backup/format.md describes them, without kvctl."""
 import contextlib
 import subprocess
 

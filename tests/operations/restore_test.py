@@ -39,6 +39,19 @@ class Restore(unittest.TestCase):
         self.assertIn(cause, self.restore(*flags, "--dry-run", code=5))
         self.assertEqual(self.state(), before)
 
+    def test_many_changed_keys_are_counted_by_a_sample_and_all_restored(self):
+        self.create()
+        rows = "".join(f"many/{n:05}\tv\n" for n in range(30_000))
+        self.source.ctl("import", "--format", "raw", "-", text=rows)
+        self.create()
+        for cluster in (self.source, self.target):
+            self.addCleanup(cluster.ctl, "delete", "--prefix", "many/")
+        plan = self.target.json("restore", self.directory, "--prefix", "many/", "--dry-run")[0]
+        self.assertTrue(plan["estimated"])
+        self.assertAlmostEqual(plan["keys"], 30_000, delta=1_500)
+        self.restore("--prefix", "many/")
+        self.assertEqual(int(self.target.ctl("scan", "many/", "--count")), 30_000)
+
     def test_a_backup_without_keys_in_the_range_deletes_nothing(self):
         self.source.ctl("put", "none/deleted", "v")
         had_key = self.create()

@@ -141,6 +141,24 @@ TEST_F(DirectIteratorTest, ReadsAStateThatWasIngested) {
   EXPECT_TRUE(Compare(*engine_->Snapshot()));
 }
 
+TEST_F(DirectIteratorTest, SkipsTheFilesWithoutNewerVersions) {
+  PutAll();
+  ASSERT_TRUE(engine_->CompactAll().ok());
+  const std::string flushed = VersionKey(kGroup, "key000100", Timestamp(3));
+  const std::string unflushed = VersionKey(kGroup, "key009000", Timestamp(4));
+  Change([&](WriteBatch& batch) { batch.Put(flushed, "v"); }, /*flush=*/true);
+  Change([&](WriteBatch& batch) { batch.Put(unflushed, "v"); }, /*flush=*/false);
+  auto view = engine_->Snapshot();
+  auto it = view->NewIterator(
+      {.lower = Key(0), .upper = Key(kKeys), .bulk = true, .above = Timestamp(2)});
+  std::vector<std::string> keys;
+  for (it->Seek(""); it->Valid(); it->Next()) keys.emplace_back(it->key());
+  EXPECT_TRUE(IsDirect(*it));
+  EXPECT_LT(keys.size(), kKeys / 2);
+  std::erase_if(keys, [](const std::string& key) { return TimestampOf(key) <= Timestamp(2); });
+  EXPECT_EQ(keys, (std::vector{flushed, unflushed}));
+}
+
 TEST_F(DirectIteratorTest, HandsOverASmallRange) {
   PutAll();
   EXPECT_FALSE(Compare(*engine_->Snapshot(), 100, 200));
