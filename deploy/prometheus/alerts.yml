@@ -269,7 +269,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "A backup has failed. Writes since the last successful backup cannot be restored. Fix the cause and run the backup again, or dismiss the problem with kvctl backup status --dismiss."
+          summary: "A backup has failed. Writes since the last successful backup cannot be restored. Fix the cause. The stores retry their own backups. Run a backup to a local directory again, or dismiss its problem with kvctl backup status --dismiss."
           command: "kvctl backup status"
           runbook: "runbook.md#backupfailed"
       - alert: BackupStalled
@@ -287,9 +287,27 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "A backup is overdue. Writes since the last successful backup cannot be restored. Run a backup. If a backup directory is no longer in use, remove it from the list with kvctl backup status --dismiss."
+          summary: "A backup is overdue. Writes since the last successful backup cannot be restored. Run a backup, or raise the --rate of a schedule that is too slow. If a backup directory is no longer in use, remove it from the list with kvctl backup status --dismiss."
           command: "kvctl backup status"
           runbook: "runbook.md#backupoverdue"
+      - alert: BackupChainAbandoned
+        expr: max by (job) (kvd_trouble{trouble="backup-chain-abandoned"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A schedule has stopped extending its chain. Writes since its last backup cannot be restored until a new full backup is complete. The stores begin it as soon as the target is available."
+          command: "kvctl backup status"
+          runbook: "runbook.md#backupchainabandoned"
+      - alert: BackupVerificationFailed
+        expr: max by (job) (kvd_trouble{trouble="backup-verification-failed"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The newest chain of backups cannot be restored correctly. The stores begin a new chain and verify it, and delete no older chain until then. Find out what has changed the target or the keys."
+          command: "kvctl backup status"
+          runbook: "runbook.md#backupverificationfailed"
       - alert: PinHoldsHistory
         expr: max by (job) (kvd_trouble{trouble="pin-holds-history"}) > 0
         for: 1m

@@ -14,7 +14,7 @@ HOSTS = "".join(f"{address} {name} kvd-{n}.kvd.default.svc\n"
                 for n, (name, address) in enumerate(ADDRESSES.items()))
 TOOLS = ["g++", "cmake", "make", "kubernetes-client"]
 # In this order: each page continues with the cluster that the previous one has left.
-PAGES = ["cluster", "tls", "users", "backup", "recovery", "upgrade"]
+PAGES = ["cluster", "tls", "users", "local-backups", "recovery", "upgrade"]
 BLOCK = re.compile(r"^```shell\n# on (.*)\n((?:.*\n)+?)```", re.MULTILINE)
 
 

@@ -47,10 +47,13 @@ class Reference(unittest.TestCase):
         self.assertEqual(api_limits.unlisted(), set(), "add these to api_limits.py")
 
     def test_settings_and_metrics(self):
-        cluster = self.enterContext(Cluster(3, "--audit-log", "{store}.audit", tls=True))
+        target = "file://" + self.enterContext(tempfile.TemporaryDirectory())
+        cluster = self.enterContext(Cluster(3, "--audit-log", "{store}.audit",
+                                            "--backup-target", target, tls=True))
         cluster.stop(3)
         cluster.start(3, "--etcd-listen", cluster.address("etcd"))
         cluster.ctl("put", "k", "v")
+        cluster.ctl("backup", "create", target)
         self.check("settings", reference_pages.settings(cluster))
         # Some metrics appear only after a leader has collected them.
         with contextlib.suppress(AssertionError):
