@@ -29,7 +29,7 @@ VALUE_BYTES = 1024
 RANDOM_BYTES = VALUE_BYTES * 3 // 4
 ROWS_PER_IMPORT = 250_000
 PATIENCE_S = 3600
-IDLE_S = 86400  # an interval at which a schedule makes no backup during a run
+LAST_BACKUP_S = 3  # a turn lasts this much longer, so that it includes its last backup
 
 
 class Site(contextlib.ExitStack):
@@ -77,8 +77,9 @@ def cpu_seconds(cluster: Stores, thread_name: str | None = None) -> float:
     return ticks / os.sysconf("SC_CLK_TCK")
 
 
-def put_turn(cluster: Stores, args: argparse.Namespace, label: str, seconds: int) -> float:
+def put_turn(cluster: Stores, args: argparse.Namespace, label: str) -> float:
     """Prints the figures of one turn, and returns its puts per second."""
+    seconds = args.intervals * args.every_s + LAST_BACKUP_S
     workers, total = cpu_seconds(cluster, "worker"), cpu_seconds(cluster)
     client = {"unary": ["kvd"], "sdk": ["kvd-pipeline", "--in-flight", "256"]}[args.client]
     words = [args.kvbench, "--target", *client, "--workload", "put", "--keys", args.keys,
@@ -92,39 +93,27 @@ def put_turn(cluster: Stores, args: argparse.Namespace, label: str, seconds: int
     return float(result["ops_per_second"])
 
 
+def rate_turn(args: argparse.Namespace, scheduled: bool) -> float:
+    """Each turn has a new cluster: the rate depends far more on the phase of its compactions."""
+    with Site(args.s3) as site, site.cluster(3) as cluster:
+        load(cluster, args.preload)
+        if not scheduled:
+            return put_turn(cluster, args, "without")
+        cluster.ctl("backup", "schedule", site.target, "--every", f"{args.every_s}s")
+        until(lambda: int(cluster.status(site.target)["restorable"]), PATIENCE_S)
+        puts = put_turn(cluster, args, "with")
+        backups = cluster.json("backup", "list", site.target)
+        assert len(backups) > args.intervals, f"the schedule has fallen behind: {backups}"
+        return puts
+
+
 def rate(args: argparse.Namespace) -> None:
     """The put rate of three stores, in alternating turns with and without a schedule."""
-    if args.turn_s % args.every_s:
-        sys.exit("--turn-s must be a multiple of --every-s")
-    with Site(args.s3) as site, site.cluster(3) as cluster:
-        def set_interval(seconds: int) -> None:
-            cluster.ctl("backup", "schedule", site.target, "--every", f"{seconds}s")
-
-        def catch_up() -> None:
-            subprocess.run([*map(str, cluster.kvctl()), "backup", "create", site.target],
-                           stdout=subprocess.DEVNULL, check=True)
-            until(lambda: not cluster.status(site.target)["activity"], PATIENCE_S)
-
-        def turn(scheduled: bool) -> float:
-            """Between turns the schedule is idle but keeps its chain: no turn has a full backup.
-
-            After the lead-in, a backup of one interval's writes is due, as in the steady state.
-            """
-            catch_up()
-            put_turn(cluster, args, "lead-in", args.every_s)
-            set_interval(args.every_s if scheduled else IDLE_S)
-            puts = put_turn(cluster, args, "with" if scheduled else "without", args.turn_s)
-            set_interval(IDLE_S)
-            return puts
-
-        load(cluster, args.preload)
-        set_interval(IDLE_S)
-        ratios = []
-        for pair in range(args.turns):
-            rates = {scheduled: turn(scheduled) for scheduled in (pair % 2 == 0, pair % 2 == 1)}
-            ratios.append(rates[True] / rates[False])
-        status = cluster.status(site.target)
-        assert not status["error"] and not status["abandoned_reason"], status
+    ratios = []
+    for pair in range(args.turns):
+        rates = {scheduled: rate_turn(args, scheduled)
+                 for scheduled in (pair % 2 == 0, pair % 2 == 1)}
+        ratios.append(rates[True] / rates[False])
     print("with / without:", *(f"{ratio:.3f}" for ratio in ratios),
           f"; median {statistics.median(ratios):.3f}")
 
@@ -162,7 +151,7 @@ def size(args: argparse.Namespace) -> None:
                 load(source, keys)
                 # The schedule begins the full backup, and `create` waits for it.
                 source.ctl("backup", "schedule", site.target, "--rate", "unlimited",
-                           "--every", f"{IDLE_S}s")
+                           "--every", "1d")
                 measure(source, gigabytes, "backup", "backup", "create", site.target)
                 print(f"{gigabytes:g} GB take {site.gigabytes():.3f} GB in the target")
                 measure(source, gigabytes, "verify --deep",
@@ -191,7 +180,7 @@ def main() -> None:
     of_rate.add_argument("--keys", type=int, default=100_000, help="keys that the puts choose from")
     of_rate.add_argument("--value-bytes", type=int, default=256, help="size of a put's value")
     of_rate.add_argument("--turns", type=int, default=4, help="pairs of turns")
-    of_rate.add_argument("--turn-s", type=int, default=60, help="duration of a turn")
+    of_rate.add_argument("--intervals", type=int, default=2, help="incremental backups in a turn")
     of_rate.add_argument("--every-s", type=int, default=30, help="interval of the schedule")
     of_rate.add_argument("--kvbench", default=TESTS.parent / ".build/tests/tests/bench/kvbench",
                          help="the load generator")
