@@ -29,8 +29,9 @@ absl::Status ChainHashTask::LoadChain() {
   // wrong.
   if (absl::IsFailedPrecondition(chain.status()) && ReadUsableMarker(archive_).ok())
     return absl::DataLossError(chain.status().message());
-  if (chain.ok()) chain_ = std::make_shared<std::vector<Link>>(*std::move(chain));
-  return chain.status();
+  if (!chain.ok()) return chain.status();
+  chain_ = std::make_shared<std::vector<Link>>(*std::move(chain));
+  return absl::OkStatus();
 }
 
 absl::StatusOr<uint64_t> ChainHashTask::Step() {
