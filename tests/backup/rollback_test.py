@@ -20,6 +20,7 @@ class Rollback(TargetTest):
         shutil.rmtree(disk)
         copy.rename(disk)
         source.start(1)
+        source.ctl("backup", "verify", target, "--deep", "--at", lost)
         source.ctl("put", "new", "v")
         source.await_backup(target)
         source.ctl("backup", "verify", target, "--deep")

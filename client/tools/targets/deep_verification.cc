@@ -9,6 +9,7 @@
 #include "client/archive/parallel.h"
 #include "client/tools/backup/history.h"
 #include "client/tools/backup/source.h"
+#include "kvd/v1/backups.grpc.pb.h"
 
 namespace kvd::backup {
 namespace {
@@ -108,13 +109,22 @@ absl::StatusOr<std::vector<Hash>> HashChainOnStores(const std::string& target, u
   return hashes;
 }
 
-}  // namespace
+// A rollback keeps the nonce, but takes the schedule's record back to before the lost backups.
+absl::StatusOr<bool> IsRecorded(const Link& link, client::AnyStore* stores) {
+  auto list = stores->Call(&v1::Backups::Stub::ListSchedules, {});
+  if (!list.ok()) return list.status();
+  return std::any_of(list->schedules().begin(), list->schedules().end(), [&link](const auto& one) {
+    bool failed = one.verification().chain() == link.chain && !one.verification().error().empty();
+    bool current = link.chain == one.chain() || link.chain == one.last_full();
+    return failed || (current && link.timestamp <= one.restorable());
+  });
+}
 
-absl::StatusOr<DeepVerification> VerifyDeeply(const std::vector<Link>& chain, uint64_t at,
-                                              const std::string& target, StoreTasks* tasks) {
-  absl::StatusOr<bool> own = IsOfThisHistory(chain.back(), tasks->stores());
-  if (!own.ok()) return own.status();
-  absl::StatusOr<Manifest> expected = *own ? HashCluster(at, tasks) : absl::OutOfRangeError("");
+absl::StatusOr<DeepVerification> CompareChain(const std::vector<Link>& chain, uint64_t at,
+                                              const std::string& target, bool use_cluster,
+                                              StoreTasks* tasks) {
+  absl::StatusOr<Manifest> expected =
+      use_cluster ? HashCluster(at, tasks) : absl::OutOfRangeError("");
   const bool live = expected.ok();
   if (absl::IsOutOfRange(expected.status())) expected = RecordedHashes(chain.front(), at);
   if (!expected.ok()) return expected.status();
@@ -140,6 +150,20 @@ absl::StatusOr<DeepVerification> VerifyDeeply(const std::vector<Link>& chain, ui
   }
   if (!status.ok()) return status;
   return done;
+}
+
+}  // namespace
+
+absl::StatusOr<DeepVerification> VerifyDeeply(const std::vector<Link>& chain, uint64_t at,
+                                              const std::string& target, StoreTasks* tasks) {
+  absl::StatusOr<bool> own = IsOfThisHistory(chain.back(), tasks->stores());
+  if (!own.ok()) return own.status();
+  absl::StatusOr<DeepVerification> done = CompareChain(chain, at, target, *own, tasks);
+  if (!absl::IsDataLoss(done.status()) || !*own || chain.back().chain == 0) return done;
+  // A backup of a history that was rolled back differs from the cluster without being defective.
+  own = IsRecorded(chain.back(), tasks->stores());
+  if (!own.ok() || *own) return done;
+  return CompareChain(chain, at, target, /*use_cluster=*/false, tasks);
 }
 
 }  // namespace kvd::backup
