@@ -17,7 +17,7 @@ namespace kvd::kvctl {
 
 void AddTargetOptions(CLI::App* command, TargetWords* words) {
   command
-      ->add_option("target", words->name,
+      ->add_option("directory", words->name,
                    "A directory on this machine, or s3://BUCKET/PREFIX or file:///PATH, which the "
                    "stores access; use one for each cluster")
       ->required();
