@@ -13,7 +13,7 @@ namespace kvd::backup {
 
 class SegmentWriter {
  public:
-  // `name` is unique, so that a task that was given up cannot overwrite its successor's objects.
+  // `name` is unique, so that an abandoned task cannot overwrite its successor's objects.
   SegmentWriter(Archive archive, const TaskRequest::Copy& copy, const std::string& name);
 
   // Buffers a serialized BackupRows, and writes an object if the buffer is large enough.
