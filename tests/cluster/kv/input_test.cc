@@ -13,6 +13,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "kvd/v1/kv.grpc.pb.h"
+#include "proto/types/cluster_identity.h"
 #include "tests/cluster/harness/mini_cluster.h"
 
 namespace kvd {
@@ -272,7 +273,9 @@ TEST(Startup, SurroundingsThatDoNotFit) {
   std::ofstream(cluster.DataDir(1) + "/KVD") << "format 99\nstate ready\n";
   result = RunProgram({KvdPath(), "--listen", free, "--data-dir", cluster.DataDir(1)}, 20);
   EXPECT_EQ(result.exit_code, 1);
-  EXPECT_THAT(result.output, HasSubstr("has format 99, this kvd supports formats up to 14"));
+  // Cluster version 1 has format 3.
+  EXPECT_THAT(result.output, HasSubstr("has format 99, this kvd supports formats up to " +
+                                       std::to_string(kProgramClusterVersion + 2) + ";"));
 }
 
 }  // namespace
