@@ -5,6 +5,7 @@
 #include <csignal>
 
 #include "absl/strings/str_cat.h"
+#include "client/archive/narrow_chain.h"
 #include "client/kvctl/backup/backup_target.h"
 #include "client/kvctl/backup/restore_keyspaces.h"
 #include "client/kvctl/backup/restore_records.h"
@@ -66,7 +67,8 @@ backup::Contents CheckKeys(Context& context, const RestoreWords& words,
                            const std::vector<backup::Link>& links,
                            const std::vector<backup::Link>& chain,
                            const backup::RestoreOptions& options) {
-  backup::Contents contents = OrFail(backup::ReadContents(chain, options.at, options.range));
+  backup::Contents contents = OrFail(
+      backup::ReadContents(backup::NarrowChain(chain, options.range), options.at, options.range));
   std::string new_history = words.at ? "" : backup::NewHistoryNote(links, chain.front());
   if (!new_history.empty()) PrintBackupNote(new_history);
   std::optional<std::string> live = OrFail(FirstKeyIn(OrFail(context.client()), options.range));

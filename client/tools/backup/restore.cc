@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/archive/frame_reader.h"
+#include "client/archive/narrow_chain.h"
 #include "client/tools/atomic/atomic_change.h"
 #include "client/tools/backup/bulk_writer.h"
 #include "client/tools/backup/live_comparison.h"
@@ -316,7 +317,7 @@ class Restoration {
 
 absl::StatusOr<RestoreResult> Restore(const std::vector<Link>& chain, const RestoreOptions& options,
                                       Client* client, EtcdLeases* etcd_leases) {
-  return Restoration(options, client, etcd_leases).Run(chain);
+  return Restoration(options, client, etcd_leases).Run(NarrowChain(chain, options.range));
 }
 
 }  // namespace kvd::backup

@@ -1,0 +1,61 @@
+"""A restore of a key range reads only the objects that it needs."""
+import subprocess
+
+from stores import until
+from targets import CORRUPT, SharedFolder, TargetTest
+
+
+class PartialRestore(TargetTest):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        source = cls.stores()
+        # Segments of 32 KiB.
+        source.environment["KVD_SMALL_BUDGETS"] = "1"
+        cls.source = cls.enterClassContext(source)
+
+    def setUp(self):
+        self.other = self.enterContext(self.stores())
+        self.target = SharedFolder(self.shared / self.id())
+        self.addCleanup(self.source.ctl, "delete", "--all", "--no-atomic")
+
+    def test_other_ranges_are_not_read(self):
+        source, other, target = self.source, self.other, self.target
+        for prefix in ("a/", "z/"):
+            source.fill(prefix, 2000)
+        source.ctl("import", "--format", "csv", "--prefix", "m/", "--key", "id", "-",
+                   text="id,amount\n1,20\n2,22\n")
+        lease = int(source.ctl("lease", "grant", "--ttl-ms", 600_000))
+        source.ctl("put", "l/leased", "value", "--lease", lease)
+        source.create(target)
+        source.ctl("put", "l/later", "value")
+        source.create(target)
+        unneeded = []
+        for name in target.data():
+            content = target.pop(name)
+            if other.succeeds("restore", target, "--range", "l/", "n/", "--dry-run"):
+                unneeded.append(name)
+            else:
+                target[name] = content
+        self.assertGreater(len(unneeded), len(target.data()))
+        other.ctl("restore", target, "--dry-run", code=CORRUPT)
+        for flags in ([], ["--replace"]):
+            other.ctl("restore", target, "--range", "l/", "n/", *flags)
+            for words in (["scan", "l/"], ["scan", "m/"], ["sql", "SELECT sum(amount) FROM m"]):
+                self.assertEqual(other.ctl(*words), source.ctl(*words))
+            other.ctl("put", "l/surplus", "")
+        other.ctl("lease", "revoke", lease)
+        other.ctl("get", "l/leased", code=1)
+
+    def test_the_holder_of_a_lock_is_recognised_by_a_counter_outside_the_range(self):
+        source = self.source
+        # These keys lie between the counter and the holder.
+        source.fill("name$", 2000)
+        source.fill("!", 2000)
+        source.fill("a", 2000)
+        holder = source.spawn(*source.kvctl(), "lock", "name", "--", "cat", stdin=subprocess.PIPE)
+        self.addCleanup(holder.communicate)
+        until(lambda: source.ctl("scan", "name/"))
+        source.create(self.target)
+        self.other.ctl("restore", self.target, "--prefix", "name/")
+        self.assertEqual(self.other.ctl("scan", "name/"), "")
