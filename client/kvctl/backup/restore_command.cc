@@ -210,6 +210,7 @@ void RunRestore(Context& context, const RestoreWords& words) {
   backup::Contents contents = CheckKeys(context, words, links, chain, options);
   // A restore that will be refused must create nothing.
   bool refused = !words.replace && OrFail(FirstKeyIn(OrFail(context.client()), options.range));
+  if (!refused) WarnOfStaleOutputs(manifest, options.range, &stores);
   bool new_keyspaces = !refused && RestoreKeyspaces(chain, contents, options, &stores);
   std::unique_ptr<Bulk> bulk = BulkForRestore(context, words, options.range);
   options.bulk = bulk.get();

@@ -7,6 +7,7 @@
 #include "client/kvctl/backup/backup_target.h"
 #include "client/kvctl/text/format.h"
 #include "client/tools/backup/cluster_records.h"
+#include "proto/types/table_descriptor.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -27,6 +28,19 @@ void RestoreAllRecords(const backup::Manifest& manifest, client::AnyStore* store
   // A role may have changed while the keys were restored.
   for (const backup::RecordChange& change : PlanAllRecords(manifest, stores).changes)
     OrFail(backup::ApplyRecordChange(change, stores));
+}
+
+void WarnOfStaleOutputs(const backup::Manifest& manifest, const KeyRange& range,
+                        client::AnyStore* stores) {
+  if (manifest.continuous_outputs().empty()) return;
+  const std::set<std::string> maintained = OrFail(backup::FetchContinuousOutputs(stores));
+  for (const std::string& prefix : manifest.continuous_outputs()) {
+    if (maintained.contains(prefix) || !range.Overlaps(PrefixRange(prefix))) continue;
+    PrintBackupNote(absl::StrCat(
+        "warning: ", Escape(prefix), " is the output of a continuous job or materialized view ",
+        "that does not run in this cluster; to keep it up to date, create that again with ",
+        "--replace after the restore"));
+  }
 }
 
 void RestoreOnlyRecords(const Context& context, const backup::Manifest& manifest,

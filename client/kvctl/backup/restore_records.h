@@ -1,4 +1,4 @@
-// The users, roles and settings of a restore. All functions throw a Failure.
+// The users, roles, settings and continuous jobs of a restore. All functions throw a Failure.
 #pragma once
 
 #include <string>
@@ -6,12 +6,18 @@
 
 #include "client/archive/manifest.h"
 #include "client/kvctl/common/context.h"
+#include "proto/types/key_range.h"
 
 namespace kvd::kvctl {
 
 // For a complete restore into another cluster. The check prints warnings, and changes nothing.
 void CheckAllRecords(const backup::Manifest& manifest, client::AnyStore* stores);
 void RestoreAllRecords(const backup::Manifest& manifest, client::AnyStore* stores);
+
+// Names the outputs in `range` that a continuous job maintained in the backup's cluster, and that
+// none maintains in this one.
+void WarnOfStaleOutputs(const backup::Manifest& manifest, const KeyRange& range,
+                        client::AnyStore* stores);
 
 // restore --only. Prints each change.
 void RestoreOnlyRecords(const Context& context, const backup::Manifest& manifest,

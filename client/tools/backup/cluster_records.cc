@@ -31,6 +31,20 @@ absl::StatusOr<v1::ShowAccessResponse> FetchAccess(client::AnyStore* stores) {
 
 }  // namespace
 
+absl::StatusOr<std::set<std::string>> FetchContinuousOutputs(client::AnyStore* stores) {
+  v1::ListJobsRequest request;
+  request.set_open(true);
+  for (std::set<std::string> outputs;;) {
+    auto page = stores->Call(&v1::Jobs::Stub::ListJobs, request);
+    if (!page.ok()) return page.status();
+    if (page->jobs().empty()) return outputs;
+    for (const v1::JobStatus& job : page->jobs()) {
+      if (job.spec().standing()) outputs.insert(job.spec().output().prefix());
+      request.set_before(job.job_id());
+    }
+  }
+}
+
 absl::Status FetchRecords(client::AnyStore* stores, Manifest* manifest) {
   auto access = FetchAccess(stores);
   if (!access.ok()) return access.status();
@@ -40,6 +54,9 @@ absl::Status FetchRecords(client::AnyStore* stores, Manifest* manifest) {
   keyspaces->erase(kDefaultKeyspace);
   manifest->clear_etcd_keyspaces();
   for (const auto& [name, entry] : *keyspaces) *manifest->add_etcd_keyspaces() = entry.keyspace();
+  auto outputs = FetchContinuousOutputs(stores);
+  if (!outputs.ok()) return outputs.status();
+  manifest->mutable_continuous_outputs()->Assign(outputs->begin(), outputs->end());
   absl::Status status = KeepChanged(stores->Call(&v1::Controller::Stub::ListSettings, {}),
                                     manifest->mutable_settings());
   if (!status.ok()) return status;

@@ -1,6 +1,7 @@
 // Users, roles and settings, between a cluster and a manifest.
 #pragma once
 
+#include <set>
 #include <string>
 
 #include "client/lib/connection/any_store.h"
@@ -8,6 +9,8 @@
 
 namespace kvd::backup {
 
+// The output prefixes of the continuous jobs that have not ended.
+absl::StatusOr<std::set<std::string>> FetchContinuousOutputs(client::AnyStore* stores);
 absl::Status FetchRecords(client::AnyStore* stores, Manifest* manifest);
 // PlanRecordChanges with the cluster's current records. Changes nothing.
 absl::StatusOr<RecordPlan> PlanRecords(const Manifest& manifest, const RecordSelection& selection,

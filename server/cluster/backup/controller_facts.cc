@@ -106,6 +106,10 @@ void ControllerFacts::FillRecords(internal::v1::BackupManifest* manifest) const 
   AddChangedSettings(jobs::kSettings, sources_.jobs->settings(), manifest->mutable_job_settings());
   for (const auto& [name, keyspace] : state.keyspaces())
     *manifest->add_etcd_keyspaces() = KeyspaceMessage(keyspace);
+  for (const auto& [id, entry] : sources_.jobs->jobs()) {
+    if (entry.spec != nullptr && entry.spec->standing && !IsOver(entry.job.state))
+      manifest->add_continuous_outputs(entry.spec->output.prefix);
+  }
 }
 
 }  // namespace kvd::node
