@@ -152,6 +152,21 @@ class Targets(TargetTest):
         source.ctl("backup", "unschedule", target)
         self.assertIn(str(target), source.refusal("backup", "unschedule", target))
 
+    def test_the_rate_of_reads(self):
+        target = SharedFolder(self.shared / "rate")
+        self.source.create(target)
+        for command in (["backup", "verify"], ["backup", "verify", "--deep"],
+                        ["restore", "--replace"]):
+            for rate in ("1MB", "unlimited"):
+                self.other.ctl(*command, target, "--rate", rate)
+            for rate in ("999KB", "10", "fast"):
+                self.assertIn("--rate", self.other.ctl(*command, target, "--rate", rate,
+                                                       code=INVALID))
+        self.assertEqual(self.other.ctl("scan"), self.source.ctl("scan"))
+        for command in (["backup", "verify"], ["restore"]):
+            self.assertIn("--rate", self.other.ctl(*command, target.path, "--rate", "1MB",
+                                                   code=INVALID))
+
     def test_a_store_does_not_start_with_invalid_flags(self):
         endpoint = f"?endpoint={self.s3.endpoint}"
         short_key = write_keys(self.home / "short", self.key[:-1])

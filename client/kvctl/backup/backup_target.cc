@@ -7,6 +7,7 @@
 #include "client/archive/folder_store.h"
 #include "client/archive/local_keyring.h"
 #include "client/archive/target_url.h"
+#include "client/kvctl/backup/schedule_text.h"
 #include "client/kvctl/text/format.h"
 #include "client/tools/backup/history.h"
 #include "client/tools/targets/remote_archive.h"
@@ -30,6 +31,29 @@ void AddTargetOptions(CLI::App* command, TargetWords* words) {
       ->excludes(file);
 }
 
+void AddReadRateOption(CLI::App* command, const std::string& initial, TargetWords* words) {
+  // At lower rates, a step of a deep verification could outlast its pin.
+  constexpr uint64_t kReadRateMin = 1'000'000;
+  words->bytes_per_second = OrFail(ParseRate(initial));
+  auto take = [words](const std::string& text) {
+    words->bytes_per_second = OrFail(ParseRate(text));
+    words->has_rate_option = true;
+    if (words->bytes_per_second != 0 && words->bytes_per_second < kReadRateMin)
+      throw Failure{absl::InvalidArgumentError("--rate " + text + " is below the minimum of 1MB")};
+  };
+  command->add_option_function<std::string>(
+      "--rate", take,
+      "Bytes per second that each store reads, or unlimited (default: " + initial + ")");
+}
+
+void RefuseRateForDirectory(const TargetWords& words) {
+  if (!words.has_rate_option || words.bytes_per_second == 0 || backup::IsTargetUrl(words.name))
+    return;
+  throw Failure{absl::InvalidArgumentError(
+      absl::StrCat("--rate limits the reads of the stores, but kvctl itself reads the directory ",
+                   words.name, "; omit --rate, or use a file:/// or s3:// target"))};
+}
+
 BackupTarget::BackupTarget(const Context& context, const TargetWords& words) : name_(words.name) {
   constexpr size_t kLocalReadsAhead = 1;
   if (name_.empty()) throw Failure{absl::InvalidArgumentError("the target is empty")};
@@ -48,6 +72,7 @@ BackupTarget::BackupTarget(const Context& context, const TargetWords& words) : n
                      name_, ", the stores use their --backup-key-file or --backup-key-command"))};
   }
   tasks_ = ConnectToStores(context);
+  tasks_->LimitRate(words.bytes_per_second);
   PrintBackupWarnings(OrFail(backup::ExcludeUnfitStores(tasks_, name_)));
   archive_ = backup::OpenRemoteArchive(tasks_, name_);
 }

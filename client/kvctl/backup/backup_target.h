@@ -18,9 +18,15 @@ struct TargetWords {
   std::string name;
   std::string key_file;
   std::string key_command;
+  uint64_t bytes_per_second = 0;  // that each store reads; 0: no limit
+  bool has_rate_option = false;
 };
-// `words` outlives the command.
+// In both, `words` outlives the command.
 void AddTargetOptions(CLI::App* command, TargetWords* words);
+// `initial` is the default, in the syntax of the option.
+void AddReadRateOption(CLI::App* command, const std::string& initial, TargetWords* words);
+// Throws if --rate was given for a directory, which no store reads.
+void RefuseRateForDirectory(const TargetWords& words);
 
 // All functions throw a Failure.
 class BackupTarget {

@@ -189,6 +189,7 @@ std::vector<backup::Link> ChainToRestore(const BackupTarget& target,
 void RunRestore(Context& context, const RestoreWords& words) {
   backup::RestoreOptions options{
       .range = RangeToRestore(context, words), .replace = words.replace, .dry_run = words.dry_run};
+  RefuseRateForDirectory(words.target);
   const BackupTarget target(context, words.target);
   auto no_prune =
       backup::FileLock::ForReading(target.remote() ? "" : target.name(), PrintBackupNote);
@@ -294,6 +295,7 @@ void AddRestoreCommand(CLI::App& app, Context& context) {
       ->allow_extra_args(false)
       ->check(CLI::IsMember({"users", "roles", "settings"}))
       ->excludes("--prefix", "--range", "--keys-only");
+  AddReadRateOption(command, "unlimited", &words->target);
   command->callback([&context, words] { RunRestore(context, *words); });
 }
 

@@ -92,6 +92,7 @@ void ShowDeepVerification(const Context& context, const backup::DeepVerification
 
 void VerifyHashes(const Context& context, const BackupTarget& target, const VerifyWords& words) {
   auto tasks = target.remote() ? target.tasks() : ConnectToStores(context);
+  tasks->LimitRate(words.target.bytes_per_second);
   uint64_t newest = words.at ? 0 : target.NewestKnown();
   std::vector<backup::Link> links = target.List();
   uint64_t at = words.at ? TimestampOf(*words.at, links) : 0;
@@ -123,7 +124,9 @@ void AddBackupVerifyCommand(CLI::App* group, const Context& context) {
   AddTimeOption(command, "--at", "Timestamp or time to verify (default: the newest backup)",
                 SmallNumbers::kRefused, [words](const TimeArgument& at) { words->at = at; })
       ->needs(deep);
+  AddReadRateOption(command, "32MiB", &words->target);
   command->callback([&context, words] {
+    if (!words->deep) RefuseRateForDirectory(words->target);
     const BackupTarget target(context, words->target);
     words->deep ? VerifyHashes(context, target, *words) : VerifyChecksums(context, target);
   });

@@ -91,6 +91,7 @@ StoreTasks::Member* StoreTasks::Next() {
 StoreTasks::Result StoreTasks::Run(internal::v1::BackupTask task) {
   std::random_device random;
   task.set_id(uint64_t{random()} << 32 | random() | 1);
+  if (task.has_get() || task.has_hash()) task.set_bytes_per_second(bytes_per_second_);
   if (task.store_id() != 0) return RunOnce(task, own_.get());
   const Clock::time_point began = Clock::now();
   const Clock::time_point end = began + kTaskTimeoutsMax * (own_->Deadline() - began);

@@ -27,6 +27,8 @@ class StoreTasks {
   Result Run(internal::v1::BackupTask task);
   // Run no longer chooses the store, unless it is the last one. Not thread-safe.
   void Exclude(uint64_t store_id);
+  // Limits the bytes per second that each store reads for the tasks; 0: no limit. Not thread-safe.
+  void LimitRate(uint64_t bytes_per_second) { bytes_per_second_ = bytes_per_second; }
 
   // Of all stores, also the excluded ones.
   std::vector<uint64_t> store_ids() const;
@@ -47,6 +49,7 @@ class StoreTasks {
   std::deque<Member> members_;
   std::vector<Member*> usable_;
   std::atomic<size_t> turn_ = 0;
+  uint64_t bytes_per_second_ = 0;
 };
 
 // FAILED_PRECONDITION in place of an older store's UNIMPLEMENTED.

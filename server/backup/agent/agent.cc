@@ -109,6 +109,7 @@ void Agent::Continue(uint64_t id) {
   auto found = running_.find(id);
   if (found == running_.end()) return;
   std::shared_ptr<Task> task = found->second.task;
+  if (task->done()) return End(id, absl::OkStatus());
   absl::StatusOr<bool> ready = task->BeforeStep();
   if (!ready.ok()) return End(id, ready.status());
   if (!*ready) return ContinueAfter(id, kNotReadyPause);
@@ -142,11 +143,12 @@ void Agent::OnStep(uint64_t id, const Task* task, const absl::StatusOr<uint64_t>
   if (found == running_.end() || found->second.task.get() != task) return;
   Running& running = found->second;
   absl::Status status = running.task->AfterStep(bytes.status());
-  if (!status.ok() || task->done()) return End(id, status);
+  if (!status.ok()) return End(id, status);
   if (running.bytes_per_second == 0 || *bytes == 0) return Continue(id);
   // Up to a quarter of a second is credited, so that the steps' own duration counts.
   MonotonicTime now = sources_.loop->Now();
-  MonotonicTime& until = paced_until_.try_emplace(running.target, kLongAgo).first->second;
+  MonotonicTime& until =
+      paced_until_.try_emplace({running.target, running.bytes_per_second}, kLongAgo).first->second;
   until = std::max(until, now - milliseconds(250)) +
           std::chrono::microseconds(*bytes * 1'000'000 / running.bytes_per_second);
   until <= now ? Continue(id) : ContinueAfter(id, until - now);

@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "proto/types/cluster_identity.h"
 #include "server/backup/agent/chain_hash_task.h"
@@ -59,8 +60,9 @@ class Agent {
   const Sources sources_;
   std::map<uint64_t, Running> running_;                      // by BackupTask.id
   std::array<size_t, Environment::kWorkersMax> steps_ = {};  // queued at each worker
-  // By target: the time at which the rate limit allows the next step.
-  std::map<std::string, MonotonicTime> paced_until_;
+  // By target and rate, so that a slow restore does not delay a schedule: the time at which the
+  // limit allows the next step, or the result of the last one.
+  std::map<std::pair<std::string, uint64_t>, MonotonicTime> paced_until_;
   ChainCache chain_cache_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

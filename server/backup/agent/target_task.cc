@@ -31,7 +31,7 @@ absl::StatusOr<uint64_t> TargetTask::Step() {
   absl::Status status = CheckNames(request_);
   if (status.ok()) status = Run();
   if (!status.ok()) return status;
-  return 0;
+  return result_.data().size();
 }
 
 absl::Status TargetTask::Run() {

@@ -56,4 +56,22 @@ v1::ListSchedulesResponse ListSchedules(World& world, Random& random) {
   return CallUntilDone(world, random, {}).list();
 }
 
+internal::v1::BackupTaskResult RunBackupTask(World& world, NodeStore& store,
+                                             const internal::v1::BackupTask& task) {
+  internal::v1::StoreRequest request;
+  request.set_backup_task(task.SerializeAsString());
+  internal::v1::BackupTaskResult result;
+  do {
+    std::optional<absl::StatusOr<internal::v1::StoreResponse>> response;
+    store.process().loop->Post([&] {
+      store.node().caller().ToStore(store.id(), request, kCallTimeout,
+                                    [&response](auto given) { response = std::move(given); });
+    });
+    KVD_CHECK(world.Await([&response] { return response.has_value(); }, 2 * kCallTimeout));
+    KVD_CHECK_MSG(response->ok(), response->status().ToString());
+    KVD_CHECK(result.ParseFromString((*response)->backup_task()));
+  } while (result.running());
+  return result;
+}
+
 }  // namespace kvd::sim

@@ -21,4 +21,8 @@ v1::ChangeScheduleResponse ChangeSchedule(World& world, Random& random,
                                           const v1::ChangeScheduleRequest& change);
 v1::ListSchedulesResponse ListSchedules(World& world, Random& random);
 
+// Runs the world until the task, which must succeed, has ended at `store`.
+internal::v1::BackupTaskResult RunBackupTask(World& world, NodeStore& store,
+                                             const internal::v1::BackupTask& task);
+
 }  // namespace kvd::sim

@@ -181,6 +181,24 @@ TEST_F(Schedules, TheOldChainKeepsItsIntervalDuringALongFullBackup) {
   EXPECT_TRUE(AwaitRestorable(Now()));
 }
 
+TEST_F(Schedules, AReadOfTheTargetKeepsItsRate) {
+  Set(EverySecond());
+  ASSERT_TRUE(AwaitRestorable(Now()));
+  internal::v1::BackupTask task;
+  task.set_id(1);
+  task.set_target(kTarget);
+  task.mutable_get()->set_name("MARKER");
+  task.mutable_get()->set_length(1000);
+  task.set_bytes_per_second(2);
+  const MonotonicTime began = world_.scheduler().now();
+  const uint64_t before = Now();
+  const size_t bytes = RunBackupTask(world_, *world_.Leader(), task).data().size();
+  ASSERT_GE(bytes, 24u);
+  EXPECT_GE(world_.scheduler().now() - began, seconds(bytes / 2 - 1));
+  // The schedule has its own rate.
+  EXPECT_GT(record().restorable(), node::PlusSeconds(before, 8));
+}
+
 TEST_F(Schedules, AnOutageKeepsTheHistoryAndTheChain) {
   Set(EverySecond());
   ASSERT_TRUE(AwaitRestorable(Now()));
