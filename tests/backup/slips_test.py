@@ -65,6 +65,19 @@ class Slips(TargetTest):
         self.assertEqual(len(target.chains()), 1)
         original.ctl("backup", "verify", target, "--deep")
 
+    def test_a_simultaneous_backup_of_a_copy_ends_the_chain(self):
+        cluster, target = self.enterContext(self.stores()), Bucket(self.s3, "forked")
+        cluster.create(target)
+        cluster.now()
+        last = cluster.create(target)["timestamp"]
+        name = target.manifests()[-1]
+        target[f"{name[:-20]}{last - 1:020}"] = target[name]
+        cluster.ctl("put", "after", "the fork")
+        cluster.ctl("backup", "schedule", target, "--every", "1s")
+        cluster.await_backup(target)
+        self.assertEqual(len(target.chains()), 2)
+        cluster.ctl("backup", "verify", target, "--deep")
+
     def test_a_mistyped_url_is_not_a_directory(self):
         cluster = self.enterContext(self.stores())
         for typo in ("s3//bucket/prod", "s3:bucket/prod", "file//tmp"):

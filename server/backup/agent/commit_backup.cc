@@ -18,31 +18,32 @@ absl::StatusOr<Manifest> DecodeOrAbort(const Archive& archive, const std::string
   return manifest;
 }
 
-// The controller's record is rolled back together with the data, so a backup that it does not know
-// belongs to another history.
-absl::Status CheckIsNext(ObjectStore* objects, uint64_t chain, const Manifest& manifest) {
-  if (manifest.after() == 0) return absl::OkStatus();
-  auto names = objects->List(ManifestFolder(chain), TimestampName(manifest.after() - 1));
-  if (!names.ok()) return names.status();
-  std::erase_if(*names, [&](const std::string& name) {
-    return TimestampIn(name, "") == 0 || TimestampIn(name, "") == manifest.timestamp();
-  });
-  std::string previous = TimestampName(manifest.after());
-  if (names->empty() || names->front() != previous)
-    return absl::AbortedError(objects->PathOf(ManifestFolder(chain) + previous) + " is missing");
-  if (names->size() == 1) return absl::OkStatus();
-  return absl::AlreadyExistsError(absl::StrCat("the cluster has no record of backup ",
-                                               TimestampIn(names->back(), ""),
-                                               ", as after a rollback of its data directories"));
+// A store with a wrong first key can have written the previous backup.
+absl::StatusOr<Manifest> ReadPrevious(const Archive& archive, uint64_t chain, uint64_t after) {
+  const std::string name = ManifestFolder(chain) + TimestampName(after);
+  const std::string path = archive.objects->PathOf(name);
+  absl::StatusOr<std::string> bytes = ReadObject(archive.objects.get(), name);
+  if (absl::IsNotFound(bytes.status())) return absl::AbortedError(path + " is missing");
+  if (!bytes.ok()) return bytes.status();
+  return DecodeOrAbort(archive, *bytes, path);
 }
 
-// A store with a wrong first key can have written the previous backup.
-absl::Status CheckPreviousIsReadable(const Archive& archive, uint64_t chain, uint64_t after) {
-  if (after == 0) return absl::OkStatus();
-  const std::string name = ManifestFolder(chain) + TimestampName(after);
-  absl::StatusOr<std::string> bytes = ReadObject(archive.objects.get(), name);
-  if (!bytes.ok()) return bytes.status();
-  return DecodeOrAbort(archive, *bytes, archive.objects->PathOf(name)).status();
+// The controller's record is rolled back together with the data, so a backup that it does not know
+// belongs to another history. One can also precede the previous backup, if a copy of the cluster
+// has committed at the same time.
+absl::Status CheckIsNext(const Archive& archive, uint64_t chain, const Manifest& manifest) {
+  if (manifest.after() == 0) return absl::OkStatus();
+  absl::StatusOr<Manifest> previous = ReadPrevious(archive, chain, manifest.after());
+  if (!previous.ok()) return previous.status();
+  auto names = archive.objects->List(ManifestFolder(chain), TimestampName(previous->after()));
+  if (!names.ok()) return names.status();
+  for (auto name = names->rbegin(); name != names->rend(); ++name) {
+    const uint64_t found = TimestampIn(*name, "");
+    if (found == 0 || found == manifest.after() || found == manifest.timestamp()) continue;
+    return absl::AlreadyExistsError(absl::StrCat("the cluster has no record of backup ", found,
+                                                 ", as after a rollback of its data directories"));
+  }
+  return absl::OkStatus();
 }
 
 // Follows the indexes from the last segment to the first.
@@ -94,8 +95,7 @@ absl::Status CommitBackup(const Archive& archive, const TaskRequest::Commit& com
   Manifest manifest = commit.manifest();
   const uint64_t chain = commit.chain().id();
   absl::Status status = CheckTarget(archive, commit.chain());
-  if (status.ok()) status = CheckIsNext(archive.objects.get(), chain, manifest);
-  if (status.ok()) status = CheckPreviousIsReadable(archive, chain, manifest.after());
+  if (status.ok()) status = CheckIsNext(archive, chain, manifest);
   for (const internal::v1::BackupPart& part : commit.parts()) {
     if (status.ok()) status = AddSegments(archive, part, &manifest);
     manifest.set_rows(manifest.rows() + part.hash().rows());
