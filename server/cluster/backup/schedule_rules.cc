@@ -60,6 +60,7 @@ bool EndChains(const ClusterFacts& facts, const std::string& failure, ScheduleRe
   }
   if (std::string reason = WhyHistoryIsTooLarge(*record, facts, failure); !reason.empty()) {
     AbandonBothChains(reason, facts.now, record);
+    record->clear_verification();
     return true;
   }
   // Without a schedule, the history between backups is not pinned.
@@ -240,12 +241,19 @@ void AbandonBothChains(const std::string& reason, Timestamp now, ScheduleRecord*
 }
 
 void RecordVerification(v1::BackupVerification verified, Timestamp now, ScheduleRecord* record) {
+  const uint64_t id = verified.chain();
+  const v1::BackupVerification& last = record->verified();
+  // The defect may lie after the timestamp that has passed.
+  if (verified.error().empty() && !last.error().empty() && last.target() == verified.target() &&
+      last.chain() == id && verified.timestamp() < last.timestamp())
+    return;
   verified.set_finished(now.value());
   *record->mutable_verified() = verified;
-  const uint64_t id = verified.chain();
-  if (verified.error().empty() ||
-      (id != record->chain().handle().id() && id != record->last_full()))
-    return;
+  if (verified.error().empty()) return;
+  // A defective chain must not justify the deletion of older ones.
+  if (record->verification().chain() == id) record->clear_verification();
+  if (record->prune_below() == id) record->clear_prune_below();
+  if (id != record->chain().handle().id() && id != record->last_full()) return;
   const uint64_t previous = record->previous_restorable();
   AbandonChain(id, "the chain failed its verification: " + verified.error(), now, record);
   record->set_previous_restorable(previous);

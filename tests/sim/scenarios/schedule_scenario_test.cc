@@ -350,6 +350,41 @@ TEST_F(SchedulesOfManyParts, SimultaneousVerificationsReadTheirOwnTargets) {
 }
 
 // Data keys and nonces are not drawn from the seed.
+ScheduleRecord RecordWithChain(uint64_t id, uint64_t last) {
+  ScheduleRecord record;
+  *record.mutable_schedule() = EverySecond();
+  record.mutable_chain()->mutable_handle()->set_id(id);
+  record.mutable_chain()->set_last(last);
+  record.set_last_full(id);
+  return record;
+}
+
+void ReportVerified(uint64_t timestamp, const std::string& error, ScheduleRecord* record) {
+  v1::BackupVerification verified;
+  verified.set_chain(record->last_full());
+  verified.set_timestamp(timestamp);
+  verified.set_error(error);
+  node::RecordVerification(verified, Timestamp(1000), record);
+}
+
+TEST(ScheduleRules, AReportedDefectStopsTheRetention) {
+  ScheduleRecord record = RecordWithChain(100, 300);
+  record.mutable_verification()->set_chain(100);
+  record.set_prune_below(100);
+  ReportVerified(300, "corrupt", &record);
+  EXPECT_FALSE(record.has_verification());
+  EXPECT_EQ(record.prune_below(), 0u);
+}
+
+TEST(ScheduleRules, APassBeforeTheDefectDoesNotHideIt) {
+  ScheduleRecord record = RecordWithChain(100, 300);
+  ReportVerified(300, "corrupt", &record);
+  ReportVerified(200, "", &record);
+  EXPECT_EQ(record.verified().error(), "corrupt");
+  ReportVerified(300, "", &record);
+  EXPECT_EQ(record.verified().error(), "");
+}
+
 TEST(ScheduleReplay, EncryptionDoesNotChangeTheEvents) {
   auto run = [](uint64_t seed) {
     World world({.seed = seed, .duration = seconds(5)});
