@@ -165,12 +165,12 @@ void ScheduleDriver::OnFailure(const BackupTaskKey& key, const absl::Status& sta
   const MonotonicTime now = context_.loop->Now();
   Slot& slot = slots_.at(key);
   if (slot.error.ok()) slot.failing_since = now;
+  slot.failing_for = now - slot.failing_since;
   slot.failures = slot.error.code() == status.code() ? slot.failures + 1 : 1;
   slot.error =
       absl::Status(status.code(), ToUtf8(FromAbsl(status.message()).substr(0, kMessageBytesMax)));
   slot.id = 0;
-  slot.retry_at =
-      now + std::clamp<Duration>(now - slot.failing_since, kRetryDelayMin, kRetryDelayMax);
+  slot.retry_at = now + std::clamp(slot.failing_for, kRetryDelayMin, kRetryDelayMax);
   failed_at_[slot.store] = now;
   if (slot.failures >= kFailuresFinal &&
       TakeTaskFailure(key, slot.error, context_.facts().now, &record_)) {
@@ -183,12 +183,11 @@ ScheduleDriver::Failure ScheduleDriver::LongestFailure(bool of_backups) const {
   Failure longest;
   for (const auto& [key, slot] : slots_) {
     if (slot.error.ok() || (of_backups && !key.makes_backup())) continue;
-    Duration duration = context_.loop->Now() - slot.failing_since;
-    if (!longest.message.empty() && duration <= longest.duration) continue;
+    if (!longest.message.empty() && slot.failing_for <= longest.duration) continue;
     const char* step = key.makes_backup()                       ? ""
                        : key.kind < BackupTaskKey::kFindExpired ? "verification: "
                                                                 : "retention: ";
-    longest = {absl::StrCat(step, slot.error.message()), duration};
+    longest = {absl::StrCat(step, slot.error.message()), slot.failing_for};
   }
   return longest;
 }

@@ -61,6 +61,8 @@ class ScheduleDriver {
     int failures = 0;  // in a row, with the same code
     absl::Status error;
     MonotonicTime failing_since = kLongAgo;
+    // Until the last failure: the running attempt may be long, and succeed.
+    Duration failing_for{0};
     MonotonicTime retry_at = kLongAgo;
   };
 

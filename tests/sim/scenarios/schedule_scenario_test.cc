@@ -213,6 +213,22 @@ TEST_F(Schedules, AnOutageKeepsTheHistoryAndTheChain) {
   EXPECT_EQ(record().chain().handle().id(), chain);
 }
 
+TEST_F(Schedules, ALongAttemptAfterAShortOutageIsNoFailure) {
+  ASSERT_TRUE(world_.Fill("b", 100, 1000).ok());
+  v1::BackupSchedule schedule = EverySecond();
+  schedule.set_bytes_per_second(2048);
+  Set(schedule);
+  ASSERT_TRUE(Await([this] { return record().next().has_run(); }));
+  auto status = [this] { return ListSchedules(world_, random_).schedules(0); };
+  world_.targets().faults.outage = true;
+  while (status().error().empty()) world_.Elapse(milliseconds(100));
+  world_.targets().faults.outage = false;
+  for (int i = 0; i < 20; ++i) {
+    world_.Elapse(seconds(1));
+    EXPECT_LT(status().failing_s(), 5u);
+  }
+}
+
 TEST_F(Schedules, TheChainIsAbandonedAtTheHistoryLimit) {
   v1::BackupSchedule schedule = EverySecond();
   schedule.set_history_percent(0.02);  // 600 kB
