@@ -1,4 +1,5 @@
 """An operator's slip never leaves a healthy schedule whose backups cannot be restored."""
+import os
 import shutil
 
 from stores import until
@@ -48,6 +49,26 @@ class Slips(TargetTest):
         unmounted.rename(target.path)
         cluster.await_backup(target)
         self.assertEqual(len(target.chains()), 1)
+
+    def test_a_file_system_that_blocks(self):
+        cluster = self.stores()
+        cluster.environment["KVD_SMALL_BUDGETS"] = "1"
+        self.enterContext(cluster)
+        target = SharedFolder(self.shared / "blocked")
+        self.schedule(cluster, target)
+        marker, pipe, saved = (target.path / name for name in ("MARKER", "pipe", "saved"))
+        saved.write_bytes(marker.read_bytes())
+        # Opening a named pipe blocks until it has a writer.
+        os.mkfifo(pipe)
+        pipe.replace(marker)
+        until(lambda: "has not returned" in cluster.status(target)["error"])
+        cluster.stop(1)
+        cluster.start(1)
+        until(lambda: "has not returned" in cluster.status(target)["error"])
+        with open(marker, "wb"):
+            saved.replace(marker)
+        cluster.await_backup(target)
+        cluster.ctl("backup", "verify", target, "--deep")
 
     def test_a_copy_of_a_running_cluster_does_not_write_to_its_target(self):
         original, target = self.enterContext(self.stores()), Bucket(self.s3, "copied")

@@ -29,9 +29,10 @@ absl::StatusOr<AllowedTargets> AllowedTargets::Parse(const std::vector<std::stri
     std::pair<std::string, std::string> halves = absl::StrSplit(text, absl::MaxSplits('?', 1));
     absl::StatusOr<std::string> url = NormalizeTarget(halves.first);
     if (!url.ok()) return invalid(url.status().message());
-    Entry& entry = allowed.entries_.emplace_back(Entry{*url + "/", nullptr});
+    Entry& entry = allowed.entries_.emplace_back(Entry{*url + "/", nullptr, nullptr});
     if (url->starts_with(kFileScheme)) {
       if (!halves.second.empty()) return invalid(*url + " takes no parameters");
+      entry.watch = std::make_shared<CallWatch>(stopping);
       continue;
     }
     std::map<std::string, std::string> parameters;
@@ -55,8 +56,9 @@ absl::StatusOr<std::shared_ptr<ObjectStore>> AllowedTargets::Open(const std::str
     absl::StrAppend(&others, others.empty() ? "" : ", ", entry.url);
     if (!url.starts_with(entry.url)) continue;
     if (entry.bucket != nullptr) return entry.bucket->Open(url.substr(EndOfBucket(url) + 1));
-    return std::make_shared<FolderStore>(entry.url.substr(kFileScheme.size()),
-                                         url.substr(entry.url.size()));
+    return WithTimeout(std::make_shared<FolderStore>(entry.url.substr(kFileScheme.size()),
+                                                     url.substr(entry.url.size())),
+                       entry.watch);
   }
   return absl::FailedPreconditionError(absl::StrCat(
       target, " is not allowed: ",

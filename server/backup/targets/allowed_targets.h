@@ -8,6 +8,7 @@
 
 #include "client/archive/object_store.h"
 #include "server/backup/s3/s3_store.h"
+#include "server/backup/targets/timed_store.h"
 
 namespace kvd::backup {
 
@@ -25,6 +26,7 @@ class AllowedTargets {
   struct Entry {
     std::string url;                   // normalised, with a final '/'
     std::shared_ptr<S3Bucket> bucket;  // null for a folder
+    std::shared_ptr<CallWatch> watch;  // of a folder
   };
   std::vector<Entry> entries_;  // the longest URL first
 };
