@@ -105,6 +105,23 @@ class Schedule(TargetTest):
             self.other.ctl("restore", target, "--replace", "--at", at)
             self.assertTrue(self.other.ctl("scan") == source.ctl("scan", "--at", at), at)
 
+    def test_prune_keeps_a_chain_until_its_successor_has_caught_up(self):
+        target = Bucket(self.s3, "overlap")
+        self.schedule(self.source, target)
+        self.source.create(target, "--full")
+        self.source.ctl("backup", "unschedule", target)
+        old, new = target.chains()
+        # The old chain has continued during the full backup, and a third has no manifest.
+        last = max(int(name[-20:]) for name in target.manifests())
+        target[f"{old:020}.chain/manifests/{last + 1:020}"] = b""
+        target[f"{old - 1:020}.chain/data/left-0"] = b""
+        done = self.source.attempt("backup", "prune", target, "--keep", 1)
+        self.assertIn(f"the chain {old} is kept too", done.stderr)
+        self.assertEqual(target.chains(), [old, new])
+        self.source.create(target, "--full")
+        self.source.ctl("backup", "prune", target, "--keep", 2)
+        self.assertEqual(target.chains()[0], new)
+
     def test_prune_keeps_whole_chains(self):
         for target in self.each_kind("pruned"):
             with self.subTest(str(target)):

@@ -42,7 +42,11 @@ void PruneBackups(const Context& context, const BackupTarget& target, uint64_t k
   auto lock = LockBackups(target);
   std::vector<backup::Link> links = target.List();
   if (links.empty()) PrintBackupNote(Escape(target.name()) + " holds no backups");
-  OrFail(backup::PruneLinks(links, keep));
+  for (const backup::Link& ahead : OrFail(backup::PruneLinks(target.archive(), links, keep))) {
+    PrintBackupNote(absl::StrCat("the chain ", ahead.chain, " is kept too: it reaches ",
+                                 backup::TimeOf(ahead.timestamp),
+                                 ", and the newer chains have not caught up"));
+  }
   ShowLinks(context, LoadedLinks(target));
 }
 

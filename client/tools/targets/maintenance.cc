@@ -59,6 +59,19 @@ absl::Status RekeyMarker(const Archive& archive) {
   return known.ok() ? WriteMarker(archive, &*marker) : known;
 }
 
+// Returns the timestamp of the oldest of them; 0 if there are fewer than `count`.
+absl::StatusOr<uint64_t> VerifyNewestFull(const std::vector<Link>& links, uint64_t count) {
+  for (auto link = links.rbegin(); link != links.rend(); ++link) {
+    if (link->partial || !link->full()) continue;
+    Link full = *link;
+    absl::Status intact = LoadLinks({&full, 1});
+    if (intact.ok()) intact = VerifyRows(full);
+    if (!intact.ok()) return intact;
+    if (--count == 0) return full.timestamp;
+  }
+  return 0;
+}
+
 }  // namespace
 
 absl::Status VerifyLinks(std::vector<Link>* links) {
@@ -85,25 +98,31 @@ absl::Status VerifyLinks(std::vector<Link>* links) {
   return status;
 }
 
-absl::Status PruneLinks(const std::vector<Link>& links, uint64_t keep) {
-  uint64_t oldest_kept = 0;
-  for (auto link = links.rbegin(); link != links.rend() && keep > 0; ++link) {
-    if (link->partial || !link->full()) continue;
-    Link full = *link;
-    absl::Status intact = LoadLinks({&full, 1});
-    if (intact.ok()) intact = VerifyRows(full);
-    if (!intact.ok()) return intact;
-    if (--keep == 0) oldest_kept = full.timestamp;
+absl::StatusOr<std::vector<Link>> PruneLinks(const Archive& archive, const std::vector<Link>& links,
+                                             uint64_t keep) {
+  absl::StatusOr<uint64_t> oldest_kept = VerifyNewestFull(links, keep);
+  if (!oldest_kept.ok()) return oldest_kept.status();
+  auto is_kept = [&oldest_kept](const Link& link) {
+    return (link.chain != 0 ? link.chain : link.timestamp) >= *oldest_kept;
+  };
+  std::vector<Link> ahead;
+  std::set<std::string> spared;
+  for (auto link = links.rbegin(); link != links.rend() && (link->partial || !is_kept(*link));
+       ++link) {
+    if (link->chain != 0 && spared.insert(link->folder).second) ahead.push_back(*link);
   }
+  // The listing also has the chains without a manifest, which an interruption has left.
+  auto folders = archive.objects->List("", "");
+  if (!folders.ok()) return folders.status();
   // The newest first: an interruption leaves whole chains.
-  std::set<std::string> removed;
-  for (auto link = links.rbegin(); link != links.rend(); ++link) {
-    bool kept = (link->chain != 0 ? link->chain : link->timestamp) >= oldest_kept;
-    if (kept || !removed.insert(link->folder).second) continue;
-    absl::Status status = RemoveFolder(link->archive.objects.get(), link->folder);
+  for (auto folder = folders->rbegin(); folder != folders->rend(); ++folder) {
+    const uint64_t timestamp = TimestampIn(*folder, kChainSuffix) +
+                               TimestampIn(*folder, ".backup/") + TimestampIn(*folder, ".partial/");
+    if (timestamp == 0 || timestamp >= *oldest_kept || spared.contains(*folder)) continue;
+    absl::Status status = RemoveFolder(archive.objects.get(), *folder);
     if (!status.ok()) return status;
   }
-  return absl::OkStatus();
+  return ahead;
 }
 
 absl::StatusOr<RekeyCounts> Rekey(const Archive& archive) {

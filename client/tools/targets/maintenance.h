@@ -12,8 +12,10 @@ namespace kvd::backup {
 // error only if the target cannot be read.
 absl::Status VerifyLinks(std::vector<Link>* links);
 
-// Deletes all backups before the newest `keep` complete full ones, which must pass VerifyRows.
-absl::Status PruneLinks(const std::vector<Link>& links, uint64_t keep);
+// Deletes all backups before the newest `keep` complete full ones, which must pass VerifyRows. An
+// older chain is spared while it reaches further than the kept ones; returns its newest backup.
+absl::StatusOr<std::vector<Link>> PruneLinks(const Archive& archive, const std::vector<Link>& links,
+                                             uint64_t keep);
 
 struct RekeyCounts {
   uint64_t rekeyed = 0;
