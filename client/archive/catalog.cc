@@ -113,6 +113,23 @@ absl::Status LoadLinks(std::span<Link> links) {
                            [links](size_t i) { return LoadLink(&links[i]); });
 }
 
+void KeepSummary(Link* link) {
+  link->manifest.clear_access();
+  link->manifest.clear_segments();
+  link->manifest.clear_hashes();
+  // A cleared repeated field keeps its memory.
+  link->manifest = Manifest(link->manifest);
+}
+
+absl::Status LoadSummaries(std::span<Link> links) {
+  return ForEachInParallel(links.size(), links.empty() ? 0 : links.front().archive.reads_ahead,
+                           [links](size_t i) {
+                             absl::Status loaded = LoadLink(&links[i]);
+                             KeepSummary(&links[i]);
+                             return loaded;
+                           });
+}
+
 absl::Status CheckFollows(const Link& link, const Link* previous) {
   if (previous == nullptr || previous->timestamp != link.manifest.after()) {
     return absl::DataLossError(absl::StrCat(link.path, " follows the backup ",

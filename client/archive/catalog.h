@@ -39,6 +39,10 @@ absl::StatusOr<std::vector<Link>> ListChain(const Archive& archive, uint64_t cha
 // Reads the manifests that are not loaded yet. A missing, corrupt or undecryptable manifest sets
 // `damage`; the result is an error only if the target or the keys cannot be read.
 absl::Status LoadLinks(std::span<Link> links);
+// Frees the users and the segments of a loaded link, which is then good only for a listing.
+void KeepSummary(Link* link);
+// LoadLinks and KeepSummary, in little memory.
+absl::Status LoadSummaries(std::span<Link> links);
 
 // A full backup and the incremental ones that lead from it to `at`; 0: to the newest backup. They
 // are loaded and intact, and only the last one has the users.

@@ -21,7 +21,7 @@ std::optional<backup::FileLock> LockBackups(const BackupTarget& target) {
 
 std::vector<backup::Link> LoadedLinks(const BackupTarget& target) {
   std::vector<backup::Link> links = target.List();
-  OrFail(backup::LoadLinks(links));
+  OrFail(backup::LoadSummaries(links));
   return links;
 }
 

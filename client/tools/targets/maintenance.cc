@@ -75,13 +75,14 @@ absl::StatusOr<uint64_t> VerifyNewestFull(const std::vector<Link>& links, uint64
 }  // namespace
 
 absl::Status VerifyLinks(std::vector<Link>* links) {
-  absl::Status status = LoadLinks(*links);
-  if (!status.ok() || links->empty()) return status;
+  if (links->empty()) return absl::OkStatus();
   // Each backup is read ahead too.
   size_t extra_threads = links->front().archive.reads_ahead / 3;
-  status = ForEachInParallel(links->size(), extra_threads, [links](size_t i) {
+  absl::Status status = ForEachInParallel(links->size(), extra_threads, [links](size_t i) {
     Link& link = (*links)[i];
-    absl::Status read = link.partial || !link.damage.ok() ? absl::OkStatus() : VerifyRows(link);
+    absl::Status read = LoadLinks({&link, 1});
+    if (read.ok() && !link.partial && link.damage.ok()) read = VerifyRows(link);
+    KeepSummary(&link);
     if (!absl::IsDataLoss(read)) return read;
     link.damage = read;
     return absl::OkStatus();

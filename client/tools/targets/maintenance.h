@@ -8,8 +8,8 @@
 
 namespace kvd::backup {
 
-// Reads all complete backups, and sets `damage` of those that cannot be restored. The result is an
-// error only if the target cannot be read.
+// Reads all complete backups, and sets `damage` of those that cannot be restored. Only their
+// summaries stay loaded. The result is an error only if the target cannot be read.
 absl::Status VerifyLinks(std::vector<Link>* links);
 
 // Deletes all backups before the newest `keep` complete full ones, which must pass VerifyRows. An
