@@ -108,7 +108,7 @@ class Corruption(TargetTest):
         cluster.fill("lost/", 20)
         full = cluster.create(target)
         cluster.ctl("put", "lost/00007", "the number of keys stays the same")
-        cluster.create(target)
+        lost = cluster.create(target)
         drop_rows(target, target.manifests()[-1])
         cluster.ctl("backup", "verify", target)
         cluster.ctl("backup", "verify", target, "--deep", "--at", full["timestamp"])
@@ -119,6 +119,8 @@ class Corruption(TargetTest):
         self.assertEqual(len(target.chains()), 2)
         cluster.ctl("backup", "verify", target, "--deep")
         self.assertEqual(cluster.problems(target), set())
+        replaced = cluster.json("backup", "verify", target, "--deep", "--at", lost["timestamp"])
+        self.assertIn("hash", replaced[0]["difference"])
 
     def test_another_cluster_verifies_with_the_recorded_hashes(self):
         target = SharedFolder(self.shared / "recorded")

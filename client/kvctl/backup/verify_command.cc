@@ -77,17 +77,26 @@ void ShowDeepVerification(const Context& context, const backup::DeepVerification
     std::cout << "{" << JsonNumber("timestamp", done.timestamp) << ", \"time\": \""
               << backup::TimeOf(done.timestamp) << "\", \"hashes\": \""
               << (done.live ? "computed" : "recorded") << "\", \"ranges\": " << done.ranges
-              << ", \"keys\": " << done.keys << ", \"backups\": " << backups << "}\n";
+              << ", \"keys\": " << done.keys << ", \"backups\": " << backups
+              << (done.difference.empty() ? "" : ", \"difference\": " + JsonText(done.difference))
+              << "}\n";
   } else {
     std::cout << "verified " << backups << (backups == 1 ? " backup: " : " backups: ") << done.keys
               << " keys in " << done.ranges << (done.ranges == 1 ? " range" : " ranges")
               << " match the " << (done.live ? "cluster's" : "recorded") << " hashes as of "
               << backup::TimeOf(done.timestamp) << "\n";
   }
+  if (!done.difference.empty()) {
+    PrintBackupNote(absl::StrCat("warning: ", done.difference, "; unless the cluster was rolled ",
+                                 "back after this backup, the backup is defective"));
+  }
   if (done.timestamp == at) return;
-  PrintBackupNote(absl::StrCat("this cluster does not have the history at ", backup::TimeOf(at),
-                               ", so the backups after ", backup::TimeOf(done.timestamp),
-                               " were checked only against their checksums"));
+  PrintBackupNote(absl::StrCat(
+      done.difference.empty()
+          ? absl::StrCat("this cluster does not have the history at ", backup::TimeOf(at), ", so ")
+          : "",
+      "the backups after ", backup::TimeOf(done.timestamp),
+      " were checked only against their checksums"));
 }
 
 void VerifyHashes(const Context& context, const BackupTarget& target, const VerifyWords& words) {
@@ -102,7 +111,7 @@ void VerifyHashes(const Context& context, const BackupTarget& target, const Veri
   auto done = chain.ok() ? backup::VerifyDeeply(*chain, at, target.remote() ? target.name() : "",
                                                 tasks.get())
                          : chain.status();
-  if (done.ok() || absl::IsDataLoss(done.status())) {
+  if (done.ok() ? done->difference.empty() : absl::IsDataLoss(done.status())) {
     uint64_t id = chain.ok() ? chain->front().chain : ChainAt(links, words.at ? at : UINT64_MAX);
     ReportVerification(target, tasks->stores(), id,
                        done.ok() ? done->timestamp : std::max(at, newest), done.status());

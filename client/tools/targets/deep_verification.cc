@@ -163,7 +163,9 @@ absl::StatusOr<DeepVerification> VerifyDeeply(const std::vector<Link>& chain, ui
   // A backup of a history that was rolled back differs from the cluster without being defective.
   own = IsRecorded(chain.back(), tasks->stores());
   if (!own.ok() || *own) return done;
-  return CompareChain(chain, at, target, /*use_cluster=*/false, tasks);
+  auto recorded = CompareChain(chain, at, target, /*use_cluster=*/false, tasks);
+  if (recorded.ok()) recorded->difference = std::string(done.status().message());
+  return recorded;
 }
 
 }  // namespace kvd::backup

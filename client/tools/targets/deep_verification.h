@@ -14,6 +14,8 @@ struct DeepVerification {
   bool live = false;       // the cluster has computed them now; otherwise the chain had them
   uint64_t ranges = 0;
   uint64_t keys = 0;
+  // Not empty: the chain differs in this way from the cluster, whose history may be another one.
+  std::string difference = {};
 };
 
 // `chain` is the result of ChainTo for `at`. If the cluster lacks the history at `at`, the newest
