@@ -62,3 +62,18 @@ class RestoreOnly(TargetTest):
         other = self.enterContext(self.stores())
         other.ctl("restore", self.target, "--only", "users,roles,settings")
         self.assertEqual(state(other), changed | {"keys": ""})
+
+    def test_the_caller_loses_a_role_that_is_newer_than_the_backup(self):
+        cluster = self.stores()
+        cluster.flags += ["--tls-dir", cluster.store_tls]
+        cluster.user = "admin"
+        self.enterContext(cluster)
+        target = Bucket(self.s3, "caller")
+        cluster.ctl("user", "add", "admin", "--roles", "admin")
+        cluster.ctl("auth", "enable")
+        cluster.create(target)
+        saved = cluster.ctl("user", "list"), cluster.ctl("role", "list")
+        cluster.ctl("role", "grant", "newer", "read", "n/")
+        cluster.ctl("user", "set", "admin", "--add-roles", "newer", "--bytes-per-second", 9_999_999)
+        cluster.ctl("restore", target, "--only", "users,roles", "--replace")
+        self.assertEqual((cluster.ctl("user", "list"), cluster.ctl("role", "list")), saved)

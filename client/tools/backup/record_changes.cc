@@ -1,6 +1,7 @@
 #include "client/tools/backup/record_changes.h"
 
 #include <algorithm>
+#include <set>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -153,7 +154,7 @@ class RecordPlanner {
       status.Update(CheckNewRole(user, role));
     }
     for (const std::string& role : (live == nullptr ? user : *live).roles()) {
-      if (!HasRole(&user, role)) set->add_remove_roles(role);
+      if (!HasRole(&user, role) && !removed_roles_.contains(role)) set->add_remove_roles(role);
     }
     return status;
   }
@@ -174,8 +175,9 @@ class RecordPlanner {
         AddAccessChange("remove user " + user.name()).set_remove_user(user.name());
     }
     for (const v1::Role& role : live_.access.roles()) {
-      if (selection_.roles && FindNamed(saved_.roles(), role.name()) == nullptr)
-        AddAccessChange("remove role " + role.name()).set_remove_role(role.name());
+      if (!selection_.roles || FindNamed(saved_.roles(), role.name()) != nullptr) continue;
+      AddAccessChange("remove role " + role.name()).set_remove_role(role.name());
+      removed_roles_.insert(role.name());
     }
   }
 
@@ -214,6 +216,7 @@ class RecordPlanner {
   const LiveRecords& live_;
   const RecordSelection& selection_;
   RecordPlan plan_;
+  std::set<std::string> removed_roles_;  // by the changes so far, which takes them from all users
 };
 
 }  // namespace
