@@ -209,13 +209,14 @@ void RunRestore(Context& context, const RestoreWords& words) {
   bool records = other && !words.keys_only && options.range == KeyRange();
   if (records) CheckAllRecords(manifest, &stores);
   backup::Contents contents = CheckKeys(context, words, links, chain, options);
-  // A restore that will be refused must create nothing.
-  bool refused = !words.replace && OrFail(FirstKeyIn(OrFail(context.client()), options.range));
-  if (!refused) WarnOfStaleOutputs(manifest, options.range, &stores);
-  bool new_keyspaces = !refused && RestoreKeyspaces(chain, contents, options, &stores);
+  options.metadata = contents.metadata;
+  backup::EtcdLeases etcd_leases(&stores, context.addresses.size());
+  // A restore that will be refused must create no keyspace, and split no shard.
+  OrFail(backup::CheckRestore(chain, options, OrFail(context.client()), &etcd_leases));
+  WarnOfStaleOutputs(manifest, options.range, &stores);
+  bool new_keyspaces = RestoreKeyspaces(chain, contents, options, &stores);
   std::unique_ptr<Bulk> bulk = BulkForRestore(context, words, options.range);
   options.bulk = bulk.get();
-  options.metadata = contents.metadata;
   if (bulk != nullptr) {
     auto split_keys = [&contents](size_t parts) { return contents.sample.SplitKeys(parts); };
     Presplit(context, {options.range, contents.bytes, split_keys}, /*cancel=*/false);
@@ -227,7 +228,6 @@ void RunRestore(Context& context, const RestoreWords& words) {
     if ((rows = so_far) % 256 == 0) progress.Show(rows, bytes);
   };
   options.stores = &stores;
-  backup::EtcdLeases etcd_leases(&stores, context.addresses.size());
   std::optional<KeyRange> etcd = bulk != nullptr ? backup::EtcdPartOf(options.range) : std::nullopt;
   if (etcd && !contents.etcd_keys && !OrFail(FirstKeyIn(OrFail(context.client()), *etcd)))
     etcd.reset();

@@ -30,11 +30,15 @@ class Restoration {
   Restoration(const RestoreOptions& options, Client* client, EtcdLeases* etcd_leases)
       : options_(options), client_(client), etcd_leases_(etcd_leases), writer_(client) {}
 
-  absl::StatusOr<RestoreResult> Run(const std::vector<Link>& chain) {
-    ReadLeases();
+  absl::Status Check(const std::vector<Link>& chain) {
     absl::Status status = NeedsEtcdApi(chain) ? etcd_leases_->Check() : absl::OkStatus();
     if (status.ok() && !options_.replace) status = CheckRangeIsEmpty();
-    if (status.ok()) status = tables_.Plan(chain);
+    return status.ok() ? tables_.Plan(chain) : status;
+  }
+
+  absl::StatusOr<RestoreResult> Run(const std::vector<Link>& chain) {
+    ReadLeases();
+    absl::Status status = Check(chain);
     if (status.ok()) {
       status = options_.dry_run           ? CountChanges(chain)
                : options_.bulk != nullptr ? WriteAtomically(chain)
@@ -314,6 +318,11 @@ class Restoration {
 };
 
 }  // namespace
+
+absl::Status CheckRestore(const std::vector<Link>& chain, const RestoreOptions& options,
+                          Client* client, EtcdLeases* etcd_leases) {
+  return Restoration(options, client, etcd_leases).Check(NarrowChain(chain, options.range));
+}
 
 absl::StatusOr<RestoreResult> Restore(const std::vector<Link>& chain, const RestoreOptions& options,
                                       Client* client, EtcdLeases* etcd_leases) {

@@ -45,6 +45,9 @@ struct RestoreResult {
   BulkResult committed;                   // its timestamp is 0 without a bulk change
 };
 
+// The checks with which Restore begins. Changes nothing.
+absl::Status CheckRestore(const std::vector<Link>& chain, const RestoreOptions& options,
+                          Client* client, EtcdLeases* etcd_leases);
 // Requires: ReadContents has checked the chain.
 absl::StatusOr<RestoreResult> Restore(const std::vector<Link>& chain, const RestoreOptions& options,
                                       Client* client, EtcdLeases* etcd_leases);
