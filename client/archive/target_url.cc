@@ -34,7 +34,8 @@ absl::StatusOr<std::string> NormalizeTarget(std::string_view url) {
   size_t slashes = url.find("://");
   std::string scheme = absl::AsciiStrToLower(ToAbsl(url.substr(0, slashes)));
   std::string_view rest = slashes == url.npos ? "" : url.substr(slashes + 3);
-  if (rest.find('?') != rest.npos || (scheme != "file" && rest.find('@') != rest.npos)) {
+  // Also of a mistyped URL, which the next message would show.
+  if (url.find('?') != url.npos || (scheme != "file" && url.find('@') != url.npos)) {
     return absl::InvalidArgumentError(
         "a target has no credentials and no parameters: they belong in the stores' environment and "
         "in their --backup-target");

@@ -103,3 +103,5 @@ class Slips(TargetTest):
         cluster = self.enterContext(self.stores())
         for typo in ("s3//bucket/prod", "s3:bucket/prod", "file//tmp"):
             self.assertIn("must have the form", cluster.refusal("backup", "create", typo))
+        for typo in ("s3:/key:hidden@bucket", "s3//bucket?secret=hidden"):
+            self.assertNotIn("hidden", cluster.refusal("backup", "create", typo))
