@@ -162,6 +162,8 @@ class S3Mock:
             raise S3Error(403, "RequestTimeTooSkewed", "The request time is too far off")
         if payload != hashlib.sha256(body).hexdigest():
             raise S3Error(400, "XAmzContentSHA256Mismatch", "The payload hash does not match")
+        if method == "PUT" and "Content-MD5" not in headers:
+            raise S3Error(400, "InvalidRequest", "Content-MD5 is required with Object Lock")
         if "Content-MD5" in headers and headers["Content-MD5"] != md5_base64(body):
             raise S3Error(400, "BadDigest", "Content-MD5 does not match")
 

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/util/budget.h"
+#include "server/backup/s3/signature.h"
 #include "server/backup/s3/xml.h"
 
 namespace kvd::backup::s3 {
@@ -15,6 +16,12 @@ constexpr size_t kPartsMax = 10'000;
 
 size_t SingleRequestBytesMax() { return Budget<size_t>(64 << 20, kPartBytesMin); }
 
+// A bucket with Object Lock refuses an upload without it. MD5 is not available in FIPS mode.
+Settings ChecksumHeader(std::string_view bytes) {
+  std::string md5 = Md5Base64(bytes);
+  return md5.empty() ? Settings() : Settings{{"content-md5", md5}};
+}
+
 Outcome UploadParts(BucketClient& client, const std::string& key, const std::string& upload_id,
                     std::string_view bytes) {
   const size_t part_bytes = PartBytes(bytes.size());
@@ -25,6 +32,7 @@ Outcome UploadParts(BucketClient& client, const std::string& key, const std::str
                  .key = key,
                  .query = {{"partNumber", number}, {"uploadId", upload_id}},
                  .body = bytes.substr(offset, part_bytes)};
+    part.headers = ChecksumHeader(part.body);
     Outcome outcome = client.Call(part, [&](const HttpResponse& response) {
       absl::StrAppend(&parts, "<Part>", XmlField("PartNumber", number),
                       XmlField("ETag", response.etag), "</Part>");
@@ -50,7 +58,8 @@ size_t PartBytes(size_t object_bytes) {
 
 Outcome Upload(BucketClient& client, const std::string& key, std::string_view bytes) {
   if (bytes.size() <= SingleRequestBytesMax())
-    return client.Call({.method = "PUT", .key = key, .body = bytes});
+    return client.Call(
+        {.method = "PUT", .key = key, .headers = ChecksumHeader(bytes), .body = bytes});
 
   std::string upload_id;
   Outcome outcome =
