@@ -16,6 +16,8 @@ namespace {
 
 // For responses other than objects. A page of 1,000 of the longest keys has about 4 MiB.
 constexpr size_t kDocumentBytesMax = 16 << 20;
+// Reads ask for 8 MiB at most, but a server that ignores Range sends the whole object.
+constexpr size_t kObjectBytesMax = 128 << 20;
 constexpr std::chrono::milliseconds kSleepStep{20};
 
 double RandomFraction() {
@@ -83,7 +85,7 @@ HttpRequest BucketClient::Prepare(const Request& request, const std::string& pay
       absl::StrCat(endpoint_.scheme, "://", endpoint_.host, path, query.empty() ? "" : "?", query);
   http.body = request.body;
   bool returns_object = request.method == "GET" && !request.key.empty();
-  http.response_bytes_max = returns_object ? SIZE_MAX : kDocumentBytesMax;
+  http.response_bytes_max = returns_object ? kObjectBytesMax : kDocumentBytesMax;
 
   http.headers = request.headers;
   http.headers["x-amz-content-sha256"] = payload_hash;

@@ -173,7 +173,8 @@ class HttpClient::Connection {
   absl::Status StatusOf(CURLcode result) const {
     if (result == CURLE_OK) return absl::OkStatus();
     if (result == CURLE_WRITE_ERROR)
-      return absl::FailedPreconditionError("the response is too large");
+      return absl::FailedPreconditionError(
+          absl::StrCat("the response is too large: its limit is ", body_bytes_max_, " bytes"));
     return {CodeOfCurlError(result), error_[0] != '\0' ? error_ : curl_easy_strerror(result)};
   }
 
