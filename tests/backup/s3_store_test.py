@@ -123,7 +123,12 @@ class S3StoreTest(unittest.TestCase):
         self.assertEqual(self.s3.requests, 1)
 
     def test_stopping_cancels_transfers_and_retries(self):
-        for self.s3.stalled, self.s3.down in ((True, False), (False, True)):
+        # The retry stalls, so the attempts cannot run out before the request to stop.
+        def throttle(*request):
+            self.s3.stalled = True
+            raise S3Error(503, "SlowDown")
+        self.s3._execute = throttle
+        for self.s3.stalled in (False, True):
             requests, deadline = self.s3.requests, time.monotonic() + 60
             process = self.start("S3ScenarioTest.*", KVD_TEST_S3_OPERATION="get")
             while self.s3.requests == requests and time.monotonic() < deadline:
