@@ -1,4 +1,4 @@
-"""A restore of a key range reads only the objects that it needs."""
+"""A restore of a key range: the objects that it reads, and the changes that it counts."""
 import subprocess
 
 from stores import until
@@ -59,3 +59,18 @@ class PartialRestore(TargetTest):
         source.create(self.target)
         self.other.ctl("restore", self.target, "--prefix", "name/")
         self.assertEqual(self.other.ctl("scan", "name/"), "")
+
+    def test_live_keys_that_have_expired_in_the_backup_count_as_deleted(self):
+        source, target = self.source, self.target
+        for key in ("s/full", "s/incremental"):
+            for suffix in ("-renewed", "-gone"):
+                source.ctl("put", key + suffix, "old", "--ttl-ms", 5000)
+            source.create(target)
+        until(lambda: source.ctl("scan", "s/") == "")
+        for key in ("s/full-renewed", "s/incremental-renewed"):
+            source.ctl("put", key, "permanent")
+        for flags in (["--dry-run"], []):
+            result = source.json("restore", target, "--prefix", "s/", "--replace", "--allow-empty",
+                                 *flags)
+            self.assertEqual(result[0]["changes"], {"written": 0, "deleted": 2, "unchanged": 0})
+        self.assertEqual(source.ctl("scan", "s/"), "")

@@ -113,7 +113,8 @@ absl::Status LiveComparison::ReadLastChanges() {
     status = ReadRows(chain_[i], [&](const Row& row) {
       ++ordinal;
       if (IsSelected(row))
-        changes_[DigestOf(row.key())] = {ordinal, StateOf(row, attached_), !row.deleted()};
+        changes_[DigestOf(row.key())] = {ordinal, StateOf(row, attached_),
+                                         row.deleted() ? Verdict::kSkip : Verdict::kAbsent};
       return absl::OkStatus();
     });
   }
@@ -141,27 +142,30 @@ absl::Status LiveComparison::CompareFrame(Rows& frame, const KeyRange& range, co
                                           const TakeSurplus& surplus) {
   auto next = frame.mutable_rows()->begin();
   const auto end = frame.mutable_rows()->end();
-  auto is_last = [this](const Row& row) {
-    return IsSelected(row) && (changes_.empty() || !changes_.contains(DigestOf(row.key())));
+  auto take_absent = [&](Row& row) {
+    bool last = IsSelected(row) && (changes_.empty() || !changes_.contains(DigestOf(row.key())));
+    return take(row, last ? Verdict::kAbsent : Verdict::kSkip);
+  };
+  auto compare = [this](const KeyState& saved, const KeyState& live) {
+    if (!AreEqual(saved, live)) return Verdict::kDiffers;
+    ++unchanged_;
+    return Verdict::kSkip;
   };
   absl::Status status = ScanLiveKeys(options_.stores, range, [&](const Row& live) {
     for (; next != end && next->key() < live.key(); ++next) {
-      absl::Status taken = take(*next, is_last(*next));
+      absl::Status taken = take_absent(*next);
       if (!taken.ok()) return taken;
     }
     KeyState state = StateOf(live, live_attached_);
     if (auto change = changes_.find(DigestOf(live.key())); change != changes_.end()) {
-      change->second.write = !AreEqual(change->second.state, state);
-      if (!change->second.write) ++unchanged_;
+      change->second.verdict = compare(change->second.state, state);
       return absl::OkStatus();
     }
     if (next == end || next->key() != live.key() || !IsSelected(*next)) return surplus(live.key());
     Row& saved = *next++;
-    bool equal = AreEqual(StateOf(saved, attached_), state);
-    if (equal) ++unchanged_;
-    return take(saved, !equal);
+    return take(saved, compare(StateOf(saved, attached_), state));
   });
-  for (; status.ok() && next != end; ++next) status = take(*next, is_last(*next));
+  for (; status.ok() && next != end; ++next) status = take_absent(*next);
   return status;
 }
 
@@ -179,8 +183,8 @@ absl::Status LiveComparison::Run(const TakeRow& take, const TakeSurplus& surplus
     status = ReadRows(chain_[i], [&](Row& row) {
       ++ordinal;
       auto last = changes_.find(DigestOf(row.key()));
-      return take(row,
-                  last != changes_.end() && last->second.ordinal == ordinal && last->second.write);
+      bool is_last = last != changes_.end() && last->second.ordinal == ordinal;
+      return take(row, is_last ? last->second.verdict : Verdict::kSkip);
     });
   }
   return status;

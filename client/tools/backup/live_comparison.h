@@ -21,9 +21,12 @@ using AttachedLeases = std::map<std::pair<std::string, uint64_t>, uint64_t>;
 
 class LiveComparison {
  public:
-  // `write`: the row is the last one of its key up to the restored timestamp, and the live key
-  // differs from it.
-  using TakeRow = std::function<absl::Status(Row& row, bool write)>;
+  enum class Verdict : uint8_t {
+    kSkip,     // the row is not the last one of its key, or equals the live key
+    kAbsent,   // the cluster lacks its key
+    kDiffers,  // from the live key
+  };
+  using TakeRow = std::function<absl::Status(Row& row, Verdict verdict)>;
   // A live key that the chain does not contain.
   using TakeSurplus = std::function<absl::Status(const std::string& key)>;
 
@@ -35,8 +38,8 @@ class LiveComparison {
   // Reads the chain and the cluster's leases. Returns false if the frames of the full backup are
   // not disjoint sorted runs: Run must not be called then.
   absl::StatusOr<bool> Prepare();
-  // Passes every row of the chain to `take`. Each key is reported at most once, either with `write`
-  // or to `surplus`. Call it once.
+  // Passes every row of the chain to `take`. Each key is reported at most once, either with another
+  // verdict than kSkip or to `surplus`. Call it once.
   absl::Status Run(const TakeRow& take, const TakeSurplus& surplus);
   // After Run: the live keys that equal the chain's.
   uint64_t unchanged() const { return unchanged_; }
@@ -53,7 +56,7 @@ class LiveComparison {
   struct LastChange {
     uint64_t ordinal = 0;  // among the rows of the incremental backups
     KeyState state;
-    bool write = false;
+    Verdict verdict = Verdict::kSkip;
   };
 
   static KeyState StateOf(const Row& row, const AttachedLeases& attached);

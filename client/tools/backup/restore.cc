@@ -147,12 +147,17 @@ class Restoration {
 
   absl::Status WriteDifferences(LiveComparison* comparison) {
     RestoreChanges& changes = result_.changes.emplace();
-    auto take = [&](Row& row, bool write) {
-      if (!Select(row) || !write) return CheckNotCancelled(options_.cancel);
-      ++(row.deleted() ? changes.deleted : changes.written);
-      uint64_t ended = result_.ended;
+    using Verdict = LiveComparison::Verdict;
+    auto take = [&](Row& row, Verdict verdict) {
+      if (!Select(row) || verdict == Verdict::kSkip) return CheckNotCancelled(options_.cancel);
+      const bool deleted = row.deleted();
+      const uint64_t ended = result_.ended;
       absl::Status taken = Take(row, /*at_once=*/true);
-      changes.written -= result_.ended - ended;
+      auto leased = leased_.find(row.key());
+      bool omitted = deleted || result_.ended != ended ||
+                     (leased != leased_.end() && IsPlace(leased->first, leased->second));
+      if (!omitted) ++changes.written;
+      if (omitted && verdict == Verdict::kDiffers) ++changes.deleted;
       return taken;
     };
     absl::Status status = comparison->Run(take, [&](const std::string& key) {
