@@ -7,6 +7,7 @@
 
 #include "client/archive/archive.h"
 #include "client/archive/manifest.h"
+#include "proto/types/key_range.h"
 
 namespace kvd::backup {
 
@@ -21,6 +22,8 @@ struct Link {
   bool loaded = false;  // the next two are set
   absl::Status damage;  // of the manifest
   Manifest manifest;
+  // Not empty: readers may skip the rows outside of these ranges.
+  std::vector<KeyRange> wanted = {};
 
   std::string manifest_name() const {
     return chain != 0 ? ManifestFolder(chain) + TimestampName(timestamp) : folder + "MANIFEST";

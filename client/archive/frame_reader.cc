@@ -1,5 +1,7 @@
 #include "client/archive/frame_reader.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "proto/util/codec.h"
 #include "proto/util/crc32c.h"
@@ -14,6 +16,16 @@ absl::Status CorruptFrame(const std::string& path, uint64_t offset) {
       absl::StrCat(path, " is corrupt or truncated in the frame at byte ", offset));
 }
 
+// Whether an object of the segment can have keys of `range`.
+bool MayHaveKeys(const internal::v1::BackupSegment& segment, int object, const KeyRange& range) {
+  if (!range.Overlaps({segment.keys().start(), segment.keys().end()})) return false;
+  const auto& firsts = segment.first_keys();
+  if (firsts.size() != segment.bytes_size()) return true;
+  // The versions of a key can continue in the next object.
+  return range.Overlaps(
+      {firsts[object], object + 1 < firsts.size() ? PrefixEnd(firsts[object + 1]) : ""});
+}
+
 }  // namespace
 
 FrameReader::FrameReader(const Link& link, const KeyRange& range) : link_(link) {
@@ -23,8 +35,11 @@ FrameReader::FrameReader(const Link& link, const KeyRange& range) : link_(link) 
   for (const auto& segment : manifest.segments()) {
     if (segment.bytes_size() != segment.crc32c_size())
       failed_ = absl::DataLossError(link.path + " is malformed");
-    if (!failed_.ok() || !range.Overlaps({segment.keys().start(), segment.keys().end()})) continue;
-    for (int i = 0; i < segment.bytes_size(); ++i) {
+    for (int i = 0; i < segment.bytes_size() && failed_.ok(); ++i) {
+      auto has = [&segment, i](const KeyRange& keys) { return MayHaveKeys(segment, i, keys); };
+      const std::vector<KeyRange>& wanted = link.wanted;
+      if (!has(range) || (!wanted.empty() && std::none_of(wanted.begin(), wanted.end(), has)))
+        continue;
       AddObject(absl::StrCat(DataFolder(link.chain), segment.name(), "-", i),
                 {segment.data_key(), static_cast<uint64_t>(i)}, segment.bytes(i),
                 segment.crc32c(i));

@@ -17,7 +17,8 @@ namespace kvd::backup {
 
 class FrameReader {
  public:
-  // Skips the segments without keys of `range`. `link` is loaded and intact, and outlives it.
+  // Skips the objects without keys of `range` or of Link::wanted. `link` is loaded and intact, and
+  // outlives it.
   FrameReader(const Link& link, const KeyRange& range);
 
   // Null at the end. No row of a corrupt frame is returned; frames that are missing or exchanged

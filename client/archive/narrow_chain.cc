@@ -1,7 +1,5 @@
 #include "client/archive/narrow_chain.h"
 
-#include <algorithm>
-
 #include "proto/types/own_keys.h"
 #include "proto/types/recipe_keys.h"
 #include "proto/types/table_descriptor.h"
@@ -25,16 +23,7 @@ std::vector<KeyRange> RangesToRead(const KeyRange& range) {
 
 std::vector<Link> NarrowChain(std::vector<Link> chain, const KeyRange& range) {
   const std::vector<KeyRange> ranges = RangesToRead(range);
-  auto is_unneeded = [&ranges](const internal::v1::BackupSegment& segment) {
-    const KeyRange keys{segment.keys().start(), segment.keys().end()};
-    return std::none_of(ranges.begin(), ranges.end(),
-                        [&keys](const KeyRange& wanted) { return wanted.Overlaps(keys); });
-  };
-  for (Link& link : chain) {
-    auto* segments = link.manifest.mutable_segments();
-    segments->erase(std::remove_if(segments->begin(), segments->end(), is_unneeded),
-                    segments->end());
-  }
+  for (Link& link : chain) link.wanted = ranges;
   return chain;
 }
 

@@ -8,8 +8,8 @@
 
 namespace kvd::backup {
 
-// Removes the segments that have no keys of `range`, and none that describe them: table
-// descriptors, leases, and the counters of locks. A local backup has no segments, and stays whole.
+// Lets readers skip the objects that have no keys of `range`, and none that describe them: table
+// descriptors, leases, and the counters of locks. A local backup has only one object.
 std::vector<Link> NarrowChain(std::vector<Link> chain, const KeyRange& range);
 
 }  // namespace kvd::backup

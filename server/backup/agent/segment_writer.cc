@@ -1,12 +1,32 @@
 #include "server/backup/agent/segment_writer.h"
 
+#include <google/protobuf/io/coded_stream.h>
+
 #include "absl/strings/str_cat.h"
 #include "client/archive/cipher.h"
 #include "proto/util/budget.h"
+#include "proto/util/check.h"
 #include "proto/util/crc32c.h"
 #include "server/backup/agent/target_claim.h"
 
 namespace kvd::backup {
+namespace {
+
+// Keeps the manifest small.
+constexpr size_t kFirstKeyBytesMax = 48;
+
+// `rows` is a serialized BackupRows with at least one row.
+std::string FirstKeyOf(std::string_view rows) {
+  google::protobuf::io::CodedInputStream input(reinterpret_cast<const uint8_t*>(rows.data()),
+                                               static_cast<int>(rows.size()));
+  input.ReadTag();
+  input.ReadLengthAndPushLimit();
+  Row row;
+  KVD_CHECK(row.ParseFromCodedStream(&input));
+  return row.key().substr(0, kFirstKeyBytesMax);
+}
+
+}  // namespace
 
 SegmentWriter::SegmentWriter(Archive archive, const TaskRequest::Copy& copy,
                              const std::string& name)
@@ -21,8 +41,11 @@ SegmentWriter::SegmentWriter(Archive archive, const TaskRequest::Copy& copy,
 
 absl::Status SegmentWriter::Add(std::string_view rows) {
   const size_t object_bytes = Budget(size_t{4} << 20, 4 << 10);
-  // Growth would copy the buffer, and touch twice the memory.
-  if (buffer_.empty()) buffer_.reserve(object_bytes + object_bytes / 8);
+  if (buffer_.empty()) {
+    segment_.add_first_keys(FirstKeyOf(rows));
+    // Growth would copy the buffer, and touch twice the memory.
+    buffer_.reserve(object_bytes + object_bytes / 8);
+  }
   auto object = static_cast<uint64_t>(segment_.bytes_size());
   AppendFrame(compressor_.Compress(rows), {segment_.data_key(), object, buffer_.size()}, &buffer_);
   return buffer_.size() < object_bytes ? absl::OkStatus() : WriteObject();
