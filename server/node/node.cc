@@ -127,7 +127,8 @@ void Node::MakeRoles(const LocalGroup& local) {
       local.schedules.get(),
       {options_.cluster, controller_.get(), &local.jobs->state(), local.access.get(),
        local.pins.get(), [this] { return issued_->Highest(); }},
-      warn});
+      warn,
+      [this](Timestamp issued) { issued_->Hear(issued); }});
 }
 
 void Node::DestroyRoles() {

@@ -26,6 +26,7 @@ ScheduleRole::ScheduleRole(const Sources& sources)
       group_(sources.group),
       machine_(sources.machine),
       cluster_(&sources.facts.controller->state()),
+      note_issued_(sources.note_issued),
       facts_(sources.facts),
       log_(sources.loop, sources.group, cluster_),
       context_{sources.loop, sources.caller, &log_, std::bind_front(&ScheduleRole::Facts, this),
@@ -57,7 +58,13 @@ void ScheduleRole::UpdateDrivers() {
 void ScheduleRole::Tick() {
   UpdateDrivers();
   RemoveOldestIdle();
-  for (auto& [target, driver] : drivers_) driver.Tick();
+  for (auto& [target, driver] : drivers_) {
+    // Groups refuse a timestamp far ahead of their clocks once the stores have forgotten it.
+    const ScheduleRecord& record = driver.record();
+    note_issued_(
+        Timestamp(std::max(record.chain().run().timestamp(), record.next().run().timestamp())));
+    driver.Tick();
+  }
   log_.Tick();
 }
 

@@ -21,6 +21,7 @@ class ScheduleRole {
     const ScheduleMachine* machine;
     ControllerFacts::Sources facts;
     std::function<void(const std::string&)> warn;  // for the store's log
+    std::function<void(Timestamp)> note_issued;
   };
   explicit ScheduleRole(const Sources& sources);
 
@@ -52,6 +53,7 @@ class ScheduleRole {
   shard::DataGroup* const group_;
   const ScheduleMachine* const machine_;
   const shardctrler::State* const cluster_;
+  const std::function<void(Timestamp)> note_issued_;
   ControllerFacts facts_;
   MonotonicTime next_refresh_ = kLongAgo;
   MachineLog log_;

@@ -247,6 +247,20 @@ TEST_F(Schedules, TheChainIsAbandonedAtTheHistoryLimit) {
   EXPECT_EQ(auditor_.Chains(kTarget).size(), 2u);
 }
 
+// A leader whose clock was ahead has issued a timestamp that no log contains.
+TEST_F(Schedules, ABackupFarAheadOfTheClocksSurvivesARestart) {
+  Set(EverySecond());
+  ASSERT_TRUE(AwaitRestorable(Now()));
+  const uint64_t ahead = node::PlusSeconds(Now(), 600);
+  NodeStore* leader = world_.Leader();
+  leader->process().loop->Post(
+      [leader, ahead] { leader->node().issued()->Hear(Timestamp(ahead)); });
+  ASSERT_TRUE(Await([&] { return record().chain().run().timestamp() >= ahead; }));
+  world_.Crash({1, 2, 3});
+  world_.StartAll();
+  EXPECT_TRUE(AwaitRestorable(ahead));
+}
+
 TEST_F(Schedules, ARemovedScheduleReleasesItsHistory) {
   Set(OnRequest());
   ASSERT_TRUE(AwaitRestorable(Request(/*full=*/true)));
