@@ -43,7 +43,7 @@ void AddReadRateOption(CLI::App* command, const std::string& initial, TargetWord
   };
   command->add_option_function<std::string>(
       "--rate", take,
-      "Bytes per second that each store reads, or unlimited (default: " + initial + ")");
+      "Bytes per second that each store reads, from 1MB, or unlimited (default: " + initial + ")");
 }
 
 void RefuseRateForDirectory(const TargetWords& words) {

@@ -60,7 +60,7 @@ absl::StatusOr<uint64_t> ParseRate(const std::string& text) {
     // Its message does not name the option.
   }
   return BadOption("--rate", text,
-                   "a whole size per second, such as 32MiB or 500KB, or the word unlimited");
+                   "a whole size per second, such as 32MiB or 5MB, or the word unlimited");
 }
 
 absl::StatusOr<double> ParseDiskShare(const std::string& text) {
