@@ -44,6 +44,8 @@ class Slips(TargetTest):
         until(lambda: cluster.problems(target) == {"backup-failed"})
         self.assertIn("MARKER is missing", cluster.status(target)["error"])
         self.assertIn("MARKER is missing", cluster.refusal("backup", "schedule", target))
+        for command in (["backup", "list"], ["backup", "verify"], ["restore", "--replace"]):
+            self.assertIn("not mounted", cluster.ctl(*command, target, code=5))
         self.assertEqual(list(target), [])
         shutil.rmtree(target.path, ignore_errors=True)
         unmounted.rename(target.path)

@@ -80,8 +80,16 @@ BackupTarget::BackupTarget(const Context& context, const TargetWords& words) : n
 std::vector<backup::Link> BackupTarget::List() const {
   std::error_code error;
   if (!remote()) std::filesystem::directory_iterator(name_, error);
-  if (!error) return OrFail(backup::ListLinks(archive_));
-  throw Failure{absl::InvalidArgumentError(name_ + " cannot be read: " + error.message())};
+  if (error)
+    throw Failure{absl::InvalidArgumentError(name_ + " cannot be read: " + error.message())};
+  std::vector<backup::Link> links = OrFail(backup::ListLinks(archive_));
+  const uint64_t newest = links.empty() ? NewestKnown() : 0;
+  if (newest != 0 && OrFail(archive_.objects->List("", "")).empty()) {
+    throw Failure{absl::FailedPreconditionError(
+        absl::StrCat(name_, " is empty, although the cluster has written backups there up to ",
+                     backup::TimeOf(newest), ": it is not mounted, or was emptied"))};
+  }
+  return links;
 }
 
 uint64_t BackupTarget::NewestKnown() const {
