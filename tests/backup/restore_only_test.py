@@ -58,6 +58,9 @@ class RestoreOnly(TargetTest):
         self.assertEqual(self.restore("users,roles", *first),
                          self.saved | {"keys": changed["keys"]})
         self.assertEqual(self.restore("settings,roles,users", "--replace"), changed)
+        between = self.cluster.attempt("restore", self.target, "--only", "users", "--dry-run",
+                                       "--at", self.first["timestamp"] + 1)
+        self.assertIn(f"the previous backup has --at {self.first['timestamp']}", between.stderr)
 
         other = self.enterContext(self.stores())
         other.ctl("restore", self.target, "--only", "users,roles,settings")

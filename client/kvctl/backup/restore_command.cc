@@ -200,8 +200,15 @@ void RunRestore(Context& context, const RestoreWords& words) {
   if (words.at) options.at = TimestampOf(*words.at, links);
   auto chain = ChainToRestore(target, links, options.at);
   const backup::Manifest& manifest = chain.back().manifest;
-  if (!words.only.empty())
+  if (!words.only.empty()) {
+    if (words.at && options.at != manifest.timestamp()) {
+      PrintBackupNote(
+          absl::StrCat("users, roles and settings are saved once per backup: these are from ",
+                       backup::TimeOf(manifest.timestamp()),
+                       ", after --at; the previous backup has --at ", manifest.after()));
+    }
     return RestoreOnlyRecords(context, manifest, words.only, words.replace, words.dry_run);
+  }
   if (!words.at) options.at = manifest.timestamp();
   client::AnyStore stores = context.stores();
   // The cluster that was backed up has newer users: one that was removed must not come back.
