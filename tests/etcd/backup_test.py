@@ -1,9 +1,11 @@
 """Keys of etcd's API keep their leases through kvctl backup and kvctl restore."""
 import json
+import signal
+import subprocess
 import unittest
 
 import stores
-from cluster import Stores
+from cluster import ENVIRONMENT, Stores
 from own_api_test import get, values
 from rpc import Caller
 from stores import until
@@ -112,6 +114,32 @@ class Backup(unittest.TestCase):
         self.assertEqual((restored["expired"], leases(self.source)), (1, {}))
         output = self.source.ctl("restore", self.directory, "--at", at, "--replace", code=None)
         self.assertIn("warning: .etcd:lock is not restored", output)
+
+    def test_a_slow_restore_keeps_the_lease_alive(self):
+        caller, keys = Caller(self.source.address()), 3000
+        caller.call("Lease.LeaseGrant", ID=7, TTL=15)
+        self.source.spawn(*self.source.etcdctl_words(), "lease", "keep-alive", 7, env=ENVIRONMENT,
+                          stdout=subprocess.DEVNULL)
+        for first in range(0, keys, 100):
+            caller.call("KV.Txn", success=[{"request_put": {"key": b"%d" % n, "lease": 7}}
+                                           for n in range(first, first + 100)])
+        self.create()
+        with Stores(1) as target:
+            served = Caller(target.address())
+
+            def count():
+                return served.call("KV.Range", key=b"\0", range_end=b"\0", count_only=True).count
+
+            def left_s():
+                return served.call("Lease.LeaseTimeToLive", ID=7).TTL
+            restore = target.spawn(*target.kvctl(), "restore", self.directory)
+            until(count)
+            restore.send_signal(signal.SIGSTOP)
+            until(lambda: left_s() < 10)
+            unfinished = count() < keys - 1000
+            restore.send_signal(signal.SIGCONT)
+            until(lambda: not unfinished or left_s() > 10)
+            self.assertEqual((restore.wait(), count()), (0, keys))
 
     def test_many_leases_come_back_through_the_one_store_that_serves_them(self):
         caller = Caller(self.source.address())

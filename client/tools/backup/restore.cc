@@ -9,9 +9,9 @@
 #include "client/archive/narrow_chain.h"
 #include "client/tools/atomic/atomic_change.h"
 #include "client/tools/backup/bulk_writer.h"
+#include "client/tools/backup/leases/kvd_leases.h"
 #include "client/tools/backup/live_comparison.h"
 #include "client/tools/backup/restore_tables.h"
-#include "kvd/v1/kv.grpc.pb.h"
 #include "proto/types/etcd_keyspace.h"
 #include "proto/types/lease_records.h"
 #include "proto/types/recipe_keys.h"
@@ -263,22 +263,9 @@ class Restoration {
     return name && counters_.contains(recipes::CounterOf(*name));
   }
 
-  // NOT_FOUND if the lease has ended during the restore, or another lease has its id.
-  absl::Status GrantAgain(uint64_t id, milliseconds ttl) {
-    v1::LeaseRequest request;
-    request.set_action(v1::LeaseRequest::GRANT);
-    request.add_lease_ids(id);
-    request.set_ttl_ms(static_cast<uint64_t>(ttl.count()));
-    request.mutable_restore()->set_owner(owners_[id]);
-    request.mutable_restore()->set_ended_before(options_.now);
-    absl::Status status = options_.stores->Call(&v1::Kv::Stub::Lease, request).status();
-    bool gone = absl::IsFailedPrecondition(status) || absl::IsAlreadyExists(status);
-    return gone ? absl::NotFoundError(status.message()) : status;
-  }
-
   // Last, so that holders have a whole term to come back.
   absl::Status WriteLeases() {
-    std::map<uint64_t, std::vector<std::string>> keys;
+    std::map<uint64_t, std::vector<LeasedKey>> keys;
     std::set<uint64_t> of_places;
     for (const auto& [key, version] : leased_) {
       uint64_t id = attached_.at({key, version.version()});
@@ -286,22 +273,20 @@ class Restoration {
       if (IsPlace(key, version)) {
         of_places.insert(id);
         ++result_.ended;
-      } else {
-        keys[id].push_back(key);
+      } else if (std::optional<milliseconds> left = TtlOf(version)) {
+        LeasedKey& added = keys[id].emplace_back(LeasedKey{key, version.value(), std::nullopt});
+        if (left->count() != 0) added.expires = std::chrono::steady_clock::now() + *left;
       }
     }
+    std::vector<SavedLease> leases;
     for (const auto& [id, ttl] : ttls_) {
       if (!keys.contains(id) && (options_.range != KeyRange() || of_places.contains(id))) continue;
-      absl::Status status = GrantAgain(id, ttl);
-      for (const std::string& key : keys[id]) {
-        std::optional<milliseconds> left = TtlOf(leased_[key]);
-        if (status.ok() && left)
-          status = client_->PutWithLease(key, leased_[key].value(), id, {.ttl = *left}).status();
-        if (!status.ok() && left) ++result_.ended;
-      }
-      if (!status.ok() && !absl::IsNotFound(status)) return status;
+      leases.push_back({id, ttl, owners_[id], std::move(keys[id])});
     }
-    return absl::OkStatus();
+    absl::StatusOr<uint64_t> omitted =
+        WriteKvdLeases(leases, {options_.stores, client_, options_.now, options_.cancel});
+    result_.ended += omitted.value_or(0);
+    return omitted.status();
   }
 
   const RestoreOptions& options_;

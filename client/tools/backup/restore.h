@@ -9,7 +9,7 @@
 
 #include "client/archive/catalog.h"
 #include "client/lib/connection/any_store.h"
-#include "client/tools/backup/etcd_leases.h"
+#include "client/tools/backup/leases/etcd_leases.h"
 #include "kvd/bulk.h"
 #include "kvd/client.h"
 #include "proto/types/key_range.h"

@@ -1,6 +1,7 @@
-#include "client/tools/backup/etcd_leases.h"
+#include "client/tools/backup/leases/etcd_leases.h"
 
 #include <algorithm>
+#include <chrono>
 #include <future>
 #include <utility>
 
@@ -78,6 +79,13 @@ absl::Status EtcdLeases::Grant(std::string_view keyspace, const v1::EtcdLease& l
   return status.message() == "etcdserver: lease already exists" ? absl::OkStatus() : status;
 }
 
+absl::Status EtcdLeases::Renew(std::string_view keyspace, const v1::EtcdLease& lease) const {
+  etcdserverpb::LeaseKeepAliveRequest request;
+  request.set_id(lease.id());
+  etcdserverpb::LeaseKeepAliveResponse response;
+  return Call(keyspace, "/etcdserverpb.Lease/LeaseKeepAlive", request, &response);
+}
+
 absl::Status EtcdLeases::Put(const std::string& key, const v1::Version& version) const {
   etcdserverpb::PutRequest request;
   request.set_key(std::string(WithoutEtcdPrefix(key)));
@@ -94,14 +102,20 @@ absl::StatusOr<uint64_t> EtcdLeases::WriteShare(const std::vector<const Held::va
   auto after = [next](size_t i) { return (i + 1) % kDrawn == 0 ? next->fetch_add(kDrawn) : i + 1; };
   uint64_t ended = 0;
   std::pair<std::string_view, int64_t> granted;
+  std::chrono::steady_clock::time_point renewed;
   for (size_t i = next->fetch_add(kDrawn); i < keys.size(); i = after(i)) {
     const auto& [key, version] = *keys[i];
     const v1::EtcdLease& lease = version.etcd_lease();
+    const auto now = std::chrono::steady_clock::now();
     absl::Status status;
     if (lease.ttl_s() == 0) {
       status = absl::NotFoundError("the lease had expired when the backup read the key");
     } else if (std::exchange(granted, LeaseOf(keys[i])) != LeaseOf(keys[i])) {
+      renewed = now;
       status = Grant(granted.first, lease);
+    } else if ((now - renewed) * 4 >= std::chrono::seconds(std::min<int64_t>(lease.ttl_s(), 60))) {
+      renewed = now;
+      status = Renew(granted.first, lease);
     }
     if (status.ok()) status = Put(key, version);
     if (absl::IsNotFound(status)) {

@@ -36,6 +36,7 @@ class EtcdLeases {
   absl::StatusOr<uint64_t> WriteShare(const std::vector<const Held::value_type*>& keys,
                                       std::atomic<size_t>* next) const;
   absl::Status Grant(std::string_view keyspace, const v1::EtcdLease& lease) const;
+  absl::Status Renew(std::string_view keyspace, const v1::EtcdLease& lease) const;
   absl::Status Put(const std::string& key, const v1::Version& version) const;
   absl::Status Call(std::string_view keyspace, const std::string& method, const Message& request,
                     Message* response) const;
