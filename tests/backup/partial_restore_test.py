@@ -1,8 +1,11 @@
 """A restore of a key range: the objects that it reads, and the changes that it counts."""
+import collections
+import re
 import subprocess
+import unittest.mock
 
 from stores import until
-from targets import CORRUPT, SharedFolder, TargetTest
+from targets import CORRUPT, Bucket, SharedFolder, TargetTest
 
 
 class PartialRestore(TargetTest):
@@ -59,6 +62,25 @@ class PartialRestore(TargetTest):
         source.create(self.target)
         self.other.ctl("restore", self.target, "--prefix", "name/")
         self.assertEqual(self.other.ctl("scan", "name/"), "")
+
+    def test_a_write_during_the_restore_is_reported(self):
+        other, target = self.other, Bucket(self.s3, "concurrent")
+        self.source.fill("w/", 10)
+        self.source.create(target)
+        execute, reads = self.s3._execute, collections.Counter()
+
+        # The first read of an object verifies it; the second follows the check of the range.
+        def write_before_second_read(method, path, *rest):
+            reads[path] += 1
+            if "/data/" in path and reads[path] == 2:
+                other.ctl("put", "w/00003", "of a client")
+            return execute(method, path, *rest)
+        self.enterContext(unittest.mock.patch.object(self.s3, "_execute", write_before_second_read))
+        done = other.attempt("restore", target)
+        at = re.search(r"such as w/00003; .* scan --at (\d+)", done.stderr)[1]
+        self.assertIn("of a client", other.ctl("scan", "--at", at))
+        other.ctl("delete", "--all")
+        self.assertNotIn("warning", other.attempt("restore", target).stderr)
 
     def test_live_keys_that_have_expired_in_the_backup_count_as_deleted(self):
         source, target = self.source, self.target

@@ -112,6 +112,25 @@ void WarnOfOmittedKeys(const std::vector<std::string>& keys) {
     PrintBackupNote(absl::StrCat("warning: the same holds for ", keys.size() - kNamedMax, " more"));
 }
 
+// Without --replace, other writes do not wait for the restore.
+void WarnOfConcurrentWrites(Context& context, const KeyRange& range, uint64_t committed) {
+  for (const KeyRange& part : backup::BulkPartsOf(range)) {
+    auto scanner =
+        OrFail(context.client())
+            ->Scan({.start = part.start,
+                    .end = part.end,
+                    .limit = 1,
+                    .keys_only = true,
+                    .read = {.consistency = Consistency::kSnapshot, .timestamp = committed - 1}});
+    if (!scanner->Next()) continue;
+    return PrintBackupNote(absl::StrCat(
+        "warning: other clients wrote keys into the range during the restore, such as ",
+        Escape(scanner->key()),
+        "; those that the backup has too were overwritten. kvctl scan --at ", committed - 1,
+        " shows the values of those clients"));
+  }
+}
+
 void ReportInterruption(int signal_number) {
   constexpr std::string_view kMessage =
       "\nkvctl: interrupted; the restore may be incomplete: run it again with --replace\n";
@@ -239,6 +258,8 @@ void RunRestore(Context& context, const RestoreWords& words) {
   if (etcd && !contents.etcd_keys && !OrFail(FirstKeyIn(OrFail(context.client()), *etcd)))
     etcd.reset();
   backup::RestoreResult result = RestoreKeys(context, chain, options, &etcd_leases, &progress);
+  if (!words.replace && result.committed.timestamp != 0)
+    WarnOfConcurrentWrites(context, options.range, result.committed.timestamp);
   if (etcd) {
     backup::RestoreOptions rest = options;
     rest.range = *etcd;
