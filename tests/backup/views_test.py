@@ -35,3 +35,4 @@ class Views(TargetTest):
         sell(other, "3,Osaka,11")
         await_total(other, 4711)
         self.assertNotIn(WARNING, self.warnings(other, target, "--dry-run"))
+        self.assertIn("will replace", self.warnings(other, target, "--prefix", "totals/"))

@@ -32,8 +32,13 @@ void RestoreAllRecords(const backup::Manifest& manifest, client::AnyStore* store
 
 void WarnOfStaleOutputs(const backup::Manifest& manifest, const KeyRange& range,
                         client::AnyStore* stores) {
-  if (manifest.continuous_outputs().empty()) return;
   const std::set<std::string> maintained = OrFail(backup::FetchContinuousOutputs(stores));
+  for (const std::string& prefix : maintained) {
+    if (!PrefixRange(prefix).Contains(range)) continue;
+    PrintBackupNote(absl::StrCat("warning: a continuous job or materialized view maintains ",
+                                 Escape(prefix), ", and will replace the restored rows; to keep ",
+                                 "them, stop it first with kvctl job cancel"));
+  }
   for (const std::string& prefix : manifest.continuous_outputs()) {
     if (maintained.contains(prefix) || !range.Overlaps(PrefixRange(prefix))) continue;
     PrintBackupNote(absl::StrCat(

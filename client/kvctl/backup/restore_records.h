@@ -15,7 +15,7 @@ void CheckAllRecords(const backup::Manifest& manifest, client::AnyStore* stores)
 void RestoreAllRecords(const backup::Manifest& manifest, client::AnyStore* stores);
 
 // Names the outputs in `range` that a continuous job maintained in the backup's cluster, and that
-// none maintains in this one.
+// none maintains in this one. Also warns if a job of this cluster will replace all of `range`.
 void WarnOfStaleOutputs(const backup::Manifest& manifest, const KeyRange& range,
                         client::AnyStore* stores);
 
