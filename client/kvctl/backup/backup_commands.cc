@@ -115,9 +115,9 @@ void AddBackupCommands(CLI::App& app, Context& context) {
   auto keep = std::make_shared<uint64_t>();
   CLI::App* prune = add("prune", "Remove old backups, and show the others");
   prune
-      ->add_option(
-          "--keep", *keep,
-          "Number of full backups to keep, with their incremental ones; they are verified first")
+      ->add_option("--keep", *keep,
+                   "Number of full backups to keep, with their incremental ones; the full ones are "
+                   "verified first")
       ->required()
       ->check(CLI::Range(1, 1'000'000));
   prune->callback(

@@ -197,6 +197,8 @@ void RestoreEtcdKeys(Context& context, const std::vector<backup::Link>& chain,
 
 std::vector<backup::Link> ChainToRestore(const BackupTarget& target,
                                          const std::vector<backup::Link>& links, uint64_t at) {
+  if (links.empty())
+    throw Failure{absl::NotFoundError(Escape(target.name()) + " holds no complete backup")};
   auto chain = OrFail(backup::ChainTo(links, at));
   // Anybody who can write the target can make an unencrypted backup.
   if (!backup::IsEncrypted(chain.back().manifest) &&

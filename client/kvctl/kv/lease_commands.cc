@@ -94,6 +94,9 @@ void AddShow(CLI::App* group, Context& context) {
   command->add_option("id", *id, "Lease id")->required();
   command->callback([&context, id] {
     LeaseInfo lease = Find(context, OrFail(context.client()), *id);
+    constexpr size_t kShownKeysMax = 1000;
+    if (lease.keys.size() >= kShownKeysMax)
+      std::cerr << "kvctl: only the first " << kShownKeysMax << " keys of a lease are shown\n";
     if (context.json()) {
       std::cout << JsonOf(lease, /*keys=*/true) << "\n";
       return;
