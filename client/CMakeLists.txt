@@ -122,7 +122,8 @@ kvd_folder(kvctl/backup
 # Commands for keys, their history, transactions, watches, leases and locks.
 kvd_folder(kvctl/kv
   DEPS kvd_client_kvctl_common
-  PRIVATE_DEPS kvd_client_kvctl_transfer kvd_client_lib_kv kvd_client_lib_recipes kvd_client_tools_history)
+  PRIVATE_DEPS kvd_client_kvctl_transfer kvd_client_lib_kv kvd_client_lib_recipes kvd_client_tools_backup
+    kvd_client_tools_history)
 
 # The command line and the shell.
 kvd_folder(kvctl MAIN main.cc

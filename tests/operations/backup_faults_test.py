@@ -152,13 +152,25 @@ class BackupFaults(unittest.TestCase):
         ctl("shard", "split", "k001")
         ctl("shard", "move", 2, 3)
         before = ctl("scan")
+        ctl("put", "held", "", "--lease", int(ctl("lease", "grant", "--ttl-ms", 600_000)))
         last, = cluster.json("backup", "create", directory)
+        self.assertEqual(ctl("lease", "sweep"), "")
         cluster.kill(2)
         until(lambda: "OK" in ctl("store", "remove", 2, "--lost", "--force", code=None))
-        ctl("recover", "--group", 3, "--empty", "--yes")
-        until(lambda: ctl("scan", "--count", code=None) == "100\n")
+        self.assertIn("lease sweep", ctl("recover", "--group", 3, "--empty", "--yes", code=None))
+        until(lambda: ctl("scan", "--count", code=None) == "101\n")
+        lease = int(ctl("lease", "grant", "--ttl-ms", 600_000))
+        for key in ("new", "appended"):
+            ctl("put", key, "", "--lease", lease)
+        ctl("append", "appended", "keeps its lease")
+        for flags in (["--dry-run"], []):
+            self.assertEqual(ctl("lease", "sweep", *flags), "held\n")
+        self.assertEqual(ctl("scan", "--count"), "102\n")
+        ctl("lease", "revoke", lease)
         after, = cluster.json("backup", "create", directory)
-        self.assertEqual((after["kind"], after["rows"]), ("full", 100))
+        # The end of the lease leaves a record for a minute.
+        self.assertEqual(after["kind"], "full")
+        self.assertIn(after["rows"], (100, 101))
         restore = ["restore", directory, "--range", "k001", ""]
         self.assertIn(f"--at {last['timestamp']}", ctl(*restore, code=5))
         ctl(*restore, "--at", last["timestamp"])

@@ -153,6 +153,17 @@ void ServeEmpty(Context& context, const RecoveryPlan& plan, uint64_t group) {
   }
 }
 
+// The records of all leases are in the last shard.
+bool MayLoseLeases(const LostGroup* lost) {
+  if (lost == nullptr) return false;
+  if (lost->survivors.empty())
+    return std::ranges::any_of(lost->ranges, [](const LostRange& r) { return r.end.empty(); });
+  const auto& shards = lost->survivors.front().status.shards();
+  return lost->may_lose && std::any_of(shards.begin(), shards.end(), [](const auto& shard) {
+           return shard.range().end().empty();
+         });
+}
+
 struct Wanted {
   RecoveryChoice choice;
   bool plan_only = false;
@@ -176,8 +187,14 @@ void RunRecover(Context& context, const Wanted& wanted) {
   const RecoveryChoice& choice = wanted.choice;
   RecoveryPlan plan = Plan(context);
   if (!wanted.plan_only && choice.group != 0 && wanted.yes) {
-    return wanted.empty ? ServeEmpty(context, plan, choice.group)
-                        : Recover(context, std::move(plan), choice);
+    const bool loses_leases = MayLoseLeases(plan.Find(choice.group));
+    wanted.empty ? ServeEmpty(context, plan, choice.group)
+                 : Recover(context, std::move(plan), choice);
+    if (loses_leases)
+      std::cerr
+          << "kvctl: this group held the leases, so leased keys and locks in other groups may "
+             "never expire. When all groups serve again, run: kvctl lease sweep\n";
+    return;
   }
   bool refused = choice.group != 0 && plan.Find(choice.group) == nullptr;
   if (!refused) std::cout << PlanText(plan, choice.group, context.json());

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/kvctl/kv/kv_commands.h"
 #include "client/kvctl/text/format.h"
+#include "client/tools/backup/orphaned_keys.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -106,6 +107,22 @@ void AddShow(CLI::App* group, Context& context) {
   });
 }
 
+void AddSweep(CLI::App* group, Context& context) {
+  auto dry_run = std::make_shared<bool>(false);
+  CLI::App* command = group->add_subcommand(
+      "sweep", "After a recovery: delete and list the keys whose lease was lost; scans all keys");
+  command->add_flag("--dry-run", *dry_run, "Only list the keys");
+  command->callback([&context, dry_run] {
+    client::AnyStore stores = context.stores();
+    backup::OrphanedKeys keys = OrFail(backup::FindOrphanedKeys(&stores));
+    if (!*dry_run) OrFail(backup::DeleteOrphanedKeys(OrFail(context.client()), &keys));
+    for (const auto& [key, version] : keys)
+      std::cout << (context.json() ? "{" + JsonBytes("key", key) + "}" : Escape(key)) << "\n";
+    std::cerr << "kvctl: keys without their lease: " << keys.size()
+              << (*dry_run ? " found\n" : " deleted\n");
+  });
+}
+
 }  // namespace
 
 void AddLeaseCommands(CLI::App& app, Context& context) {
@@ -122,6 +139,7 @@ void AddLeaseCommands(CLI::App& app, Context& context) {
   AddRevoke(group, context);
   AddList(group, context);
   AddShow(group, context);
+  AddSweep(group, context);
 }
 
 }  // namespace kvd::kvctl

@@ -4,15 +4,12 @@
 
 #include <algorithm>
 #include <iterator>
-#include <optional>
 
 #include "client/tools/backup/source.h"
 #include "proto/types/lease_records.h"
 #include "proto/types/own_keys.h"
 #include "proto/types/recipe_keys.h"
 #include "proto/types/timestamp.h"
-#include "proto/util/budget.h"
-#include "proto/util/limits.h"
 
 namespace kvd::backup {
 namespace {
@@ -23,32 +20,6 @@ constexpr uint64_t kExpiryToleranceMs = 1'000;
 std::pair<uint64_t, uint64_t> DigestOf(std::string_view bytes, uint64_t seed = 0) {
   XXH128_hash_t hash = XXH3_128bits_withSeed(bytes.data(), bytes.size(), seed);
   return {hash.high64, hash.low64};
-}
-
-// Takes a new snapshot after a number of pages, because nothing pins the history for a long scan.
-absl::Status ScanLiveKeys(client::AnyStore* stores, const KeyRange& keys,
-                          const std::function<absl::Status(const Row&)>& take) {
-  // A user's rate limit delays the next page in proportion to this one, which must not look like a
-  // stalled stream.
-  const uint64_t page_bytes = Budget(uint64_t{64} << 10, kScanPageBytesMin);
-  v1::KeyRange range;
-  range.set_start(keys.start);
-  range.set_end(keys.end);
-  for (bool more = !keys.Empty(); std::exchange(more, false);) {
-    int pages = Budget(256, 2);
-    auto take_page = [&](const Rows& page, const std::optional<std::string>& resume) {
-      for (const Row& row : page.rows()) {
-        absl::Status taken = take(row);
-        if (!taken.ok()) return taken;
-      }
-      more = resume && !page.rows().empty() && --pages == 0;
-      if (more) range.set_start(*resume);
-      return more ? absl::AlreadyExistsError("") : absl::OkStatus();
-    };
-    absl::Status scanned = FetchKeys(stores, Manifest(), range, take_page, page_bytes);
-    if (!more) return scanned;
-  }
-  return absl::OkStatus();
 }
 
 }  // namespace

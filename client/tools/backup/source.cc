@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 #include <thread>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "client/lib/connection/grpc_network.h"
@@ -176,6 +177,31 @@ absl::Status FetchKeys(AnyStore* stores, const Manifest& manifest, const v1::Key
   return Follow<v1::ScanResponse>(stores, &v1::Kv::Stub::PrepareAsyncScan, request, on_page, [&] {
     return "reading the keys from " + Printable(request.range().start());
   });
+}
+
+absl::Status ScanLiveKeys(AnyStore* stores, const KeyRange& keys,
+                          const std::function<absl::Status(const Row&)>& take) {
+  // A user's rate limit delays the next page in proportion to this one, which must not look like a
+  // stalled stream.
+  const uint64_t page_bytes = Budget(uint64_t{64} << 10, kScanPageBytesMin);
+  v1::KeyRange range;
+  range.set_start(keys.start);
+  range.set_end(keys.end);
+  for (bool more = !keys.Empty(); std::exchange(more, false);) {
+    int pages = Budget(256, 2);
+    auto take_page = [&](const Rows& page, const std::optional<std::string>& resume) {
+      for (const Row& row : page.rows()) {
+        absl::Status taken = take(row);
+        if (!taken.ok()) return taken;
+      }
+      more = resume && !page.rows().empty() && --pages == 0;
+      if (more) range.set_start(*resume);
+      return more ? absl::AlreadyExistsError("") : absl::OkStatus();
+    };
+    absl::Status scanned = FetchKeys(stores, Manifest(), range, take_page, page_bytes);
+    if (!more) return scanned;
+  }
+  return absl::OkStatus();
 }
 
 absl::Status FetchChanges(AnyStore* stores, const Manifest& manifest, const TakeRows& take) {

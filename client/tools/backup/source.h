@@ -35,6 +35,9 @@ using TakeRows = std::function<absl::Status(const Rows&, const std::optional<std
 // The live keys of `range` at the manifest's timestamp. `page_bytes` 0: the default for backups.
 absl::Status FetchKeys(client::AnyStore* stores, const Manifest& manifest,
                        const v1::KeyRange& range, const TakeRows& take, uint64_t page_bytes = 0);
+// The current keys. Takes a new snapshot after a number of pages, because nothing pins the history.
+absl::Status ScanLiveKeys(client::AnyStore* stores, const KeyRange& keys,
+                          const std::function<absl::Status(const Row&)>& take);
 // The changes that an incremental backup holds, from the manifest's `resume` on.
 absl::Status FetchChanges(client::AnyStore* stores, const Manifest& manifest, const TakeRows& take);
 

@@ -48,6 +48,13 @@ def revoke(world, number, user):
         world.data.end_lease(name)
 
 
+@step("lease sweep", 2)
+def sweep(world):
+    """Only a recovery separates keys from their leases."""
+    swept = world.kvctl("lease", "sweep").out
+    require(not swept, "a sweep deletes keys whose lease is alive", swept)
+
+
 @step("lease show, lease list", number=ANY, user=USERS)
 def show_lease(world, number, user):
     name = pick(world, number)
