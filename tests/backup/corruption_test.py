@@ -90,6 +90,14 @@ class Corruption(TargetTest):
                     del target[name]
                     self.assert_refused(self.other, target.words, identifier(name), CORRUPT)
 
+    def test_a_newer_chain_without_manifests_is_named(self):
+        target = self.targets[0]
+        name = f"{target.chains()[-1] + 1:020}.chain/data/copied-0"
+        target[name] = b""
+        self.addCleanup(target.pop, name)
+        for command in (["backup", "verify"], ["restore", "--replace", "--dry-run"]):
+            self.assertIn("has no complete backup", self.other.attempt(*command, target).stderr)
+
     def test_a_wrong_key(self):
         self.use_keys(new_key())
         for target in self.targets:

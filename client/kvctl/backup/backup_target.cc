@@ -100,6 +100,17 @@ uint64_t BackupTarget::NewestKnown() const {
   return schedule ? schedule->restorable() : 0;
 }
 
+void BackupTarget::NoteUnfinishedChain(const std::vector<backup::Link>& links) const {
+  uint64_t newest = 0;
+  for (const std::string& folder : OrFail(archive_.objects->List("", "")))
+    newest = std::max(newest, backup::TimestampIn(folder, backup::kChainSuffix));
+  auto is_as_new = [newest](const backup::Link& link) { return link.chain >= newest; };
+  if (newest == 0 || std::any_of(links.begin(), links.end(), is_as_new)) return;
+  PrintBackupNote(absl::StrCat("the chain that began at ", backup::TimeOf(newest),
+                               " has no complete backup, and is not used: it is in progress, was "
+                               "interrupted, or was not copied completely"));
+}
+
 absl::Status BackupTarget::CheckHasNewest(const std::vector<backup::Link>& links,
                                           uint64_t newest) const {
   if (newest == 0 || (!links.empty() && links.back().timestamp >= newest)) return absl::OkStatus();

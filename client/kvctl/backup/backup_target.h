@@ -46,6 +46,8 @@ class BackupTarget {
   // The newest backup that the cluster has written here; 0 if it knows of none. To be called before
   // List, and passed to CheckHasNewest.
   uint64_t NewestKnown() const;
+  // Prints a note if the newest chain's folder has no backup, as in an incomplete copy.
+  void NoteUnfinishedChain(const std::vector<backup::Link>& links) const;
   // DATA_LOSS if the listing lacks that backup, which nothing in the target would show.
   absl::Status CheckHasNewest(const std::vector<backup::Link>& links, uint64_t newest) const;
 

@@ -217,6 +217,7 @@ void RunRestore(Context& context, const RestoreWords& words) {
   const uint64_t newest = words.at ? 0 : target.NewestKnown();
   auto links = target.List();
   OrFail(target.CheckHasNewest(links, newest));
+  if (!words.at) target.NoteUnfinishedChain(links);
   options.accept_unfinished = words.at.has_value();
   if (words.at) options.at = TimestampOf(*words.at, links);
   auto chain = ChainToRestore(target, links, options.at);

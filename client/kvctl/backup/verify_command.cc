@@ -48,6 +48,7 @@ uint64_t ChainAt(const std::vector<backup::Link>& links, uint64_t at) {
 void VerifyChecksums(const Context& context, const BackupTarget& target) {
   uint64_t newest = target.NewestKnown();
   std::vector<backup::Link> links = target.List();
+  target.NoteUnfinishedChain(links);
   OrFail(backup::VerifyLinks(&links));
   // The retention of a schedule may have deleted a chain meanwhile.
   if (std::any_of(links.begin(), links.end(), [](const auto& link) { return !link.damage.ok(); })) {
