@@ -29,6 +29,7 @@ VALUE_BYTES = 1024
 RANDOM_BYTES = VALUE_BYTES * 3 // 4
 ROWS_PER_IMPORT = 250_000
 PATIENCE_S = 3600
+SWAP_S = 0.5
 LAST_BACKUP_S = 3  # a turn lasts this much longer, so that it includes its last backup
 
 
@@ -64,58 +65,76 @@ def load(cluster: Stores, keys: int) -> None:
         cluster.ctl("import", "--no-atomic", "--format", "raw", "-", text=rows.decode())
 
 
-def cpu_seconds(cluster: Stores, thread_name: str | None = None) -> float:
-    """Of all stores; with a name, only of their current threads of that name."""
+def cpu_seconds(cluster: Stores) -> float:
+    """Of all stores."""
     ticks = 0
     for process in cluster.processes.values():
-        pattern = "task/*/stat" if thread_name else "stat"
-        for file in pathlib.Path(f"/proc/{process.pid}").glob(pattern):
-            with contextlib.suppress(FileNotFoundError, ProcessLookupError):
-                name, _, fields = file.read_text().partition("(")[2].rpartition(")")
-                if thread_name in (None, name):
-                    ticks += sum(map(int, fields.split()[11:13]))
+        fields = pathlib.Path(f"/proc/{process.pid}/stat").read_text().rpartition(")")[2]
+        ticks += sum(map(int, fields.split()[11:13]))
     return ticks / os.sysconf("SC_CLK_TCK")
 
 
-def put_turn(cluster: Stores, args: argparse.Namespace, label: str) -> float:
-    """Prints the figures of one turn, and returns its puts per second."""
-    seconds = args.intervals * args.every_s + LAST_BACKUP_S
-    workers, total = cpu_seconds(cluster, "worker"), cpu_seconds(cluster)
+def start_puts(cluster: Stores, args: argparse.Namespace) -> "subprocess.Popen[bytes]":
     client = {"unary": ["kvd"], "sdk": ["kvd-pipeline", "--in-flight", "256"]}[args.client]
-    words = [args.kvbench, "--target", *client, "--workload", "put", "--keys", args.keys,
-             "--value-bytes", args.value_bytes, "--warmup", 0, "--seconds", seconds, "--json",
-             "--connect", ",".join(map(cluster.address, cluster.processes))]
-    result = json.loads(subprocess.check_output([str(word) for word in words]))
-    print(f"{label:8} {result['ops_per_second']:8.0f} puts/s,"
-          f" p99 {result['latency']['p99_ms']:6.1f} ms, {result['errors']} errors;"
-          f" CPU of the stores {cpu_seconds(cluster) - total:6.1f} s,"
-          f" of their workers {cpu_seconds(cluster, 'worker') - workers:5.1f} s", flush=True)
-    return float(result["ops_per_second"])
+    puts: subprocess.Popen[bytes] = cluster.spawn(
+        args.kvbench, "--target", *client, "--workload", "put", "--keys", args.keys,
+        "--value-bytes", args.value_bytes, "--warmup", 0,
+        "--seconds", args.intervals * args.every_s + LAST_BACKUP_S, "--json",
+        "--connect", ",".join(map(cluster.address, cluster.processes)), stdout=subprocess.PIPE)
+    return puts
 
 
-def rate_turn(args: argparse.Namespace, scheduled: bool) -> float:
-    """Each turn has a new cluster: the rate depends far more on the phase of its compactions."""
-    with Site(args.s3) as site, site.cluster(3) as cluster:
-        load(cluster, args.preload)
-        if not scheduled:
-            return put_turn(cluster, args, "without")
-        cluster.ctl("backup", "schedule", site.target, "--every", f"{args.every_s}s")
-        until(lambda: int(cluster.status(site.target)["restorable"]), PATIENCE_S)
-        puts = put_turn(cluster, args, "with")
-        backups = cluster.json("backup", "list", site.target)
+def pin(pid: int, cores: list[int]) -> None:
+    """Moves all threads of a process."""
+    with contextlib.suppress(FileNotFoundError):
+        for thread in os.listdir(f"/proc/{pid}/task"):
+            with contextlib.suppress(ProcessLookupError):
+                os.sched_setaffinity(int(thread), cores)
+
+
+def put_rates(clusters: list[Stores], args: argparse.Namespace) -> list[float]:
+    """Runs two loads at once. Each has half of the cores, and the halves are swapped often: on a
+    virtual machine, the speed of a core varies by far more than the cost of a schedule."""
+    cores = sorted(os.sched_getaffinity(0))
+    half = len(cores) // 2
+    assert half > 0, "two cores are needed"
+    halves = [cores[:half], cores[half:2 * half]]
+    loads = [start_puts(cluster, args) for cluster in clusters]
+    while any(puts.poll() is None for puts in loads):
+        for cluster, puts, own in zip(clusters, loads, halves, strict=True):
+            for process in (puts, *cluster.processes.values()):
+                if process.returncode is None:
+                    pin(process.pid, own)
+        halves.reverse()
+        time.sleep(SWAP_S)
+    results = [json.loads(puts.communicate()[0]) for puts in loads]
+    assert all(result["errors"] == 0 for result in results), results
+    return [float(result["ops_per_second"]) for result in results]
+
+
+def rate_turn(args: argparse.Namespace, index: int) -> float:
+    """The cluster `index` has the schedule. Each turn has new clusters, because the rate depends on
+    the phase of their compactions."""
+    with Site(args.s3) as site, site.cluster(3) as first, site.cluster(3) as second:
+        clusters = [first, second]
+        for cluster in clusters:
+            load(cluster, args.preload)
+        scheduled = clusters[index]
+        scheduled.ctl("backup", "schedule", site.target, "--every", f"{args.every_s}s")
+        until(lambda: int(scheduled.status(site.target)["restorable"]), PATIENCE_S)
+        rates = put_rates(clusters, args)
+        backups = scheduled.json("backup", "list", site.target)
         assert len(backups) > args.intervals, f"the schedule has fallen behind: {backups}"
-        return puts
+    print(f"{rates[index]:.0f} puts/s with a schedule, {rates[1 - index]:.0f} without", flush=True)
+    return rates[index] / rates[1 - index]
 
 
 def rate(args: argparse.Namespace) -> None:
-    """The put rate of three stores, in alternating turns with and without a schedule."""
-    ratios = []
-    for pair in range(args.turns):
-        rates = {scheduled: rate_turn(args, scheduled)
-                 for scheduled in (pair % 2 == 0, pair % 2 == 1)}
-        ratios.append(rates[True] / rates[False])
+    """The put rates of two clusters of three stores, of which one has a schedule."""
+    ratios = [rate_turn(args, turn % 2) for turn in range(args.turns)]
+    error = statistics.stdev(ratios) / len(ratios) ** 0.5 if len(ratios) > 1 else float("nan")
     print("with / without:", *(f"{ratio:.3f}" for ratio in ratios),
-          f"; median {statistics.median(ratios):.3f}")
+          f"; mean {statistics.mean(ratios):.3f}, standard error {error:.3f}")
 
 
 def peak_mb(pid: int) -> float:
@@ -155,7 +174,7 @@ def size(args: argparse.Namespace) -> None:
                 measure(source, gigabytes, "backup", "backup", "create", site.target)
                 print(f"{gigabytes:g} GB take {site.gigabytes():.3f} GB in the target")
                 measure(source, gigabytes, "verify --deep",
-                        "backup", "verify", site.target, "--deep")
+                        "backup", "verify", site.target, "--deep", "--rate", "unlimited")
             with site.cluster(1, *cores) as restored:
                 measure(restored, gigabytes, "restore", "restore", site.target)
                 count = run(BIN / "kvctl", "--connect", restored.address(), "--timeout-ms", 300_000,
@@ -179,7 +198,7 @@ def main() -> None:
     of_rate.add_argument("--preload", type=int, default=100_000, help="keys of 1 KiB, loaded first")
     of_rate.add_argument("--keys", type=int, default=100_000, help="keys that the puts choose from")
     of_rate.add_argument("--value-bytes", type=int, default=256, help="size of a put's value")
-    of_rate.add_argument("--turns", type=int, default=4, help="pairs of turns")
+    of_rate.add_argument("--turns", type=int, default=4, help="repetitions")
     of_rate.add_argument("--intervals", type=int, default=2, help="incremental backups in a turn")
     of_rate.add_argument("--every-s", type=int, default=30, help="interval of the schedule")
     of_rate.add_argument("--kvbench", default=TESTS.parent / ".build/tests/tests/bench/kvbench",
