@@ -207,6 +207,27 @@ std::vector<backup::Link> ChainToRestore(const BackupTarget& target,
   return chain;
 }
 
+// restore --only.
+void RestoreRecordsAt(const Context& context, const RestoreWords& words,
+                      const backup::Manifest& manifest, uint64_t at) {
+  if (words.at && at != manifest.timestamp()) {
+    PrintBackupNote(
+        absl::StrCat("users, roles and settings are saved once per backup: these are from ",
+                     backup::TimeOf(manifest.timestamp()),
+                     ", after --at; the previous backup has --at ", manifest.after()));
+  }
+  RestoreOnlyRecords(context, manifest, words.only, words.replace, words.dry_run);
+}
+
+void PrintNextSteps(const backup::Manifest& manifest, bool records, bool new_etcd_revisions) {
+  if (records && manifest.access().enabled())
+    std::cerr << "kvctl: the backup's cluster had authentication enabled; a restore does not "
+                 "enable it. Unless it is enabled already: kvctl auth enable\n";
+  if (new_etcd_revisions && manifest.settings().contains(std::string(kEtcdKeyspaceSetting)))
+    std::cerr << "kvctl: etcd's keys have new revisions, which may be lower than before: restart "
+                 "the clients of etcd's API\n";
+}
+
 void RunRestore(Context& context, const RestoreWords& words) {
   backup::RestoreOptions options{
       .range = RangeToRestore(context, words), .replace = words.replace, .dry_run = words.dry_run};
@@ -222,15 +243,7 @@ void RunRestore(Context& context, const RestoreWords& words) {
   if (words.at) options.at = TimestampOf(*words.at, links);
   auto chain = ChainToRestore(target, links, options.at);
   const backup::Manifest& manifest = chain.back().manifest;
-  if (!words.only.empty()) {
-    if (words.at && options.at != manifest.timestamp()) {
-      PrintBackupNote(
-          absl::StrCat("users, roles and settings are saved once per backup: these are from ",
-                       backup::TimeOf(manifest.timestamp()),
-                       ", after --at; the previous backup has --at ", manifest.after()));
-    }
-    return RestoreOnlyRecords(context, manifest, words.only, words.replace, words.dry_run);
-  }
+  if (!words.only.empty()) return RestoreRecordsAt(context, words, manifest, options.at);
   if (!words.at) options.at = manifest.timestamp();
   client::AnyStore stores = context.stores();
   // The cluster that was backed up has newer users: one that was removed must not come back.
@@ -278,13 +291,8 @@ void RunRestore(Context& context, const RestoreWords& words) {
     RestoreAllRecords(manifest, &stores);
   }
   ShowRestoreSummary(context, summary);
-  if (records && manifest.access().enabled())
-    std::cerr << "kvctl: the backup's cluster had authentication enabled; a restore does not "
-                 "enable it. Unless it is enabled already: kvctl auth enable\n";
-  if ((other || new_keyspaces) && options.range.Overlaps(EtcdRegion()) &&
-      manifest.settings().contains(std::string(kEtcdKeyspaceSetting)))
-    std::cerr << "kvctl: etcd's keys have new revisions, which may be lower than before: restart "
-                 "the clients of etcd's API\n";
+  PrintNextSteps(manifest, records,
+                 (other || new_keyspaces) && options.range.Overlaps(EtcdRegion()));
 }
 
 }  // namespace
