@@ -227,7 +227,9 @@ WorldReport World::Run(ExtraWork* extra) {
   for (auto& holder : lease_holders_) holder->Stop();
   for (auto& client : list_appends_) client->Stop();
   if (extra != nullptr) extra->Finish();
-  Settle();
+  // A move copies the whole history that a schedule has pinned, one chunk at a time.
+  const size_t chunk_bytes = store_options_.node.importer.chunk_bytes;
+  Settle(std::chrono::seconds(120 * std::max<size_t>(1, 100 / chunk_bytes)));
   CheckTransfers();
   CheckLists();
   CheckEndingKeys();
