@@ -30,7 +30,7 @@ RANDOM_BYTES = VALUE_BYTES * 3 // 4
 ROWS_PER_IMPORT = 250_000
 PATIENCE_S = 3600
 SWAP_S = 0.5
-LAST_BACKUP_S = 3  # a turn lasts this much longer, so that it includes its last backup
+LAST_BACKUP_S = 10  # a turn lasts this much longer, so that it includes its last backup
 
 
 class Site(contextlib.ExitStack):
