@@ -126,8 +126,8 @@ void WarnOfConcurrentWrites(Context& context, const KeyRange& range, uint64_t co
     return PrintBackupNote(absl::StrCat(
         "warning: other clients wrote keys into the range during the restore, such as ",
         Escape(scanner->key()),
-        "; those that the backup has too were overwritten. kvctl scan --at ", committed - 1,
-        " shows the values of those clients"));
+        "; the restore has overwritten any that are also in the backup. kvctl scan --at ",
+        committed - 1, " shows their previous values"));
   }
 }
 

@@ -43,8 +43,8 @@ void WarnOfStaleOutputs(const backup::Manifest& manifest, const KeyRange& range,
     if (maintained.contains(prefix) || !range.Overlaps(PrefixRange(prefix))) continue;
     PrintBackupNote(absl::StrCat(
         "warning: ", Escape(prefix), " is the output of a continuous job or materialized view ",
-        "that does not run in this cluster; to keep it up to date, create that again with ",
-        "--replace after the restore"));
+        "that does not run in this cluster; to keep it up to date, create the job or view ",
+        "again with --replace after the restore"));
   }
 }
 

@@ -11,7 +11,7 @@
 
 namespace kvd::backup {
 
-// Shared by the stores of one file system. Thread-safe.
+// Tracks the blocked calls of one file system. Thread-safe.
 class CallWatch {
  public:
   // `stopping` outlives the calls.
