@@ -16,7 +16,7 @@ from kvd.model import (
     BatchResult, BulkResult, Change, Changes, Condition, Entry, Health, JobStatus, Leader,
     LeaseInfo, Operation)
 
-__version__ = "0.3.0"
+__version__ = "0.4.0"
 __all__ = [
     "Aborted", "BatchResult", "BulkResult", "BulkWriter", "Change", "Changes", "Client",
     "ClientClosed", "Code", "Condition", "ConditionFailed", "Corruption", "DiskFull", "Entry",
