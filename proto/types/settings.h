@@ -39,6 +39,10 @@ class Settings {
     auto it = changed_.find(info.name);
     return it == changed_.end() ? info.initial : it->second;
   }
+  // Whether an operator has set it, even to its default.
+  bool IsSet(decltype(Info::setting) setting) const {
+    return changed_.contains(kInfos[static_cast<size_t>(setting)].name);
+  }
   // Those that are not at their default.
   const std::map<std::string, uint64_t, std::less<>>& changed() const { return changed_; }
   // Whether `value` can be set; else an error that names setting, value and range.
