@@ -137,6 +137,9 @@ void Listener::Stop() {
   stopping_ = true;
   Wake();
   thread_.join();
+  // Otherwise clients would wait in the backlog while the store flushes, instead of trying another.
+  MutexLock lock(&mutex_);
+  for (const auto& [fd, keyspace] : sockets_) shutdown(fd, SHUT_RDWR);
 }
 
 void Listener::AcceptLoop() {
