@@ -19,6 +19,12 @@ constexpr Duration kBlobPassInterval = std::chrono::seconds(5);
 constexpr uint64_t kExaminedBytesPerSecond = 1 << 20;
 constexpr int kExaminationBackoffMax = 32;
 
+// Each examination flushes, which creates a blob file. A trickle of new values must not cause one.
+bool Changed(uint64_t live_bytes_before, uint64_t live_bytes) {
+  constexpr uint64_t kGrowthMin = 1 << 20;
+  return live_bytes < live_bytes_before || live_bytes >= live_bytes_before + kGrowthMin;
+}
+
 uint64_t LiveBlobBytes(const storage::RocksEngine& engine) {
   uint64_t files = engine.Property("rocksdb.live-blob-file-size");
   return files - std::min(files, engine.Property("rocksdb.live-blob-file-garbage-size"));
@@ -62,7 +68,7 @@ void LargeValues::CollectGarbage() {
   next_pass_ = loop_->Now() + kBlobPassInterval;
   if (engine->Property("rocksdb.total-blob-file-size") == 0) return;
   uint64_t sequence = engine->db()->GetLatestSequenceNumber();
-  if (LiveBlobBytes(*engine) != examined_live_bytes_) backoff_ = 1;
+  if (Changed(examined_live_bytes_, LiveBlobBytes(*engine))) backoff_ = 1;
   examining_ = sequence != examined_sequence_ && loop_->Now() >= examined_at_ + backoff_ * pause_;
   if (examining_) examined_sequence_ = sequence;
   collecting_ = true;
@@ -87,8 +93,9 @@ void LargeValues::OnCollected(uint64_t examined_bytes) {
     pause_ = kBlobPassInterval + std::chrono::seconds(bytes / kExaminedBytesPerSecond);
     examined_at_ = loop_->Now();
     uint64_t live = LiveBlobBytes(*engine);
-    bool changed = std::exchange(examined_live_bytes_, live) != live;
-    backoff_ = changed ? 1 : std::min(2 * backoff_, kExaminationBackoffMax);
+    uint64_t before = std::exchange(examined_live_bytes_, live);
+    int factor = live > before ? 4 : 2;
+    backoff_ = Changed(before, live) ? 1 : std::min(factor * backoff_, kExaminationBackoffMax);
   }
   // The iterator that an idle loop keeps would prevent the deletion of obsolete files.
   for (Loop* reader : readers_) reader->Post([engine] { engine->ReleaseFiles(); });

@@ -17,6 +17,8 @@ namespace {
 // Blob files are emptied in batches. Each batch may rewrite all SST files, so it grows with them.
 constexpr uint64_t kBlobBatchBytesMin = 256 << 20;
 constexpr uint64_t kBlobBatchPerSstByte = 4;
+constexpr uint64_t kSmallBlobFileBytes = 1 << 20;
+constexpr uint64_t kSmallBlobFilesMax = 32;
 
 // With the blob files from the oldest to the newest.
 rocksdb::ColumnFamilyMetaData ListFiles(rocksdb::DB* db) {
@@ -27,17 +29,21 @@ rocksdb::ColumnFamilyMetaData ListFiles(rocksdb::DB* db) {
 }
 
 // RocksDB can empty only the oldest blob files. Returns the number of the last file of the next
-// batch, or 0 if no run of oldest files has enough garbage or the first file does not fit.
-uint64_t ChooseLastVictim(const std::vector<rocksdb::BlobMetaData>& files, uint64_t newest_file,
+// batch, or 0 if no run of oldest files has enough garbage or too many small files, or if
+// the first file does not fit.
+uint64_t ChooseLastVictim(const rocksdb::ColumnFamilyMetaData& family, uint64_t newest_file,
                           double garbage_share_min, uint64_t live_bytes_max) {
-  uint64_t total = 0, garbage = 0, last_fitting = 0, chosen = 0;
-  for (const rocksdb::BlobMetaData& file : files) {
+  uint64_t total = 0, garbage = 0, last_fitting = 0, chosen = 0, count = 0;
+  for (const rocksdb::BlobMetaData& file : family.blob_files) {
     if (file.blob_file_number > newest_file) break;
     total += file.total_blob_bytes;
     garbage += file.garbage_blob_bytes;
     if (total - garbage <= live_bytes_max) last_fitting = file.blob_file_number;
     bool pays = static_cast<double>(garbage) >= garbage_share_min * static_cast<double>(total);
     if (pays && file.garbage_blob_bytes > 0) chosen = last_fitting;
+    // Merging leaves up to one blob file for each SST file, so that many are tolerated twice.
+    if (++count > kSmallBlobFilesMax + 2 * family.file_count + total / kSmallBlobFileBytes)
+      chosen = last_fitting;
   }
   return chosen;
 }
@@ -109,7 +115,7 @@ bool BlobGc::Relocate(uint64_t spare_bytes) {
   if (referrer == nullptr) {
     // A batch frees nothing until its end. Half of the space is left to SST files and new writes.
     uint64_t batch = std::max(kBlobBatchBytesMin, kBlobBatchPerSstByte * family.size);
-    last_victim_ = ChooseLastVictim(family.blob_files, newest_file_, options_.garbage_share_min,
+    last_victim_ = ChooseLastVictim(family, newest_file_, options_.garbage_share_min,
                                     std::min(batch, spare_bytes / 2));
     referrer = FindReferrer(family, last_victim_);
   }

@@ -88,6 +88,17 @@ TEST_F(BlobFiles, AreWrittenOnlyOnceEnabledAndOnlyForLargeValues) {
   for (uint64_t n = 0; n < 10; ++n) EXPECT_EQ(*engine_->Get(Key(n)), Value(n));
 }
 
+TEST_F(BlobFiles, ManySmallOnesAreMerged) {
+  for (uint64_t n = 0; n < 100; ++n) {
+    Put(Key(n), Value(n));
+    Put(Key(1'000), Value(n, 10));  // as a group's applied index
+    ASSERT_TRUE(engine_->Flush().ok());
+    Collect();
+    ASSERT_LT(Files().size(), 50u);
+  }
+  for (uint64_t n = 0; n < 100; ++n) EXPECT_EQ(*engine_->Get(Key(n)), Value(n));
+}
+
 TEST_F(BlobFiles, CountInSizesWhereTheirKeysAre) {
   for (uint64_t n = 600; n < 5'000; ++n) Put(Key(n), Value(n, 20));
   Fill(600);
