@@ -25,14 +25,16 @@ void DatabaseLoad::Refresh(rocksdb::DB* db) {
   std::string text;
   KVD_CHECK(db->GetProperty(rocksdb::DB::Properties::kLevelStats, &text));
   std::istringstream lines(text);
-  uint64_t next_mib = 0;
+  uint64_t next_mib = 0, all_mib = 0;
   for (std::string line; std::getline(lines, line);) {
     std::istringstream fields(line);
     uint64_t level = 0, files = 0, mib = 0;
     if (!(fields >> level >> files >> mib)) continue;
+    all_mib += mib;
     if (level == 0) flushed_files_ = files;
     if (level == 0 || level == base) next_mib += mib;
   }
+  file_bytes_ = all_mib << 20;
   next_compaction_bytes_ = next_mib << 20;
 }
 

@@ -29,6 +29,8 @@ class DatabaseLoad : public rocksdb::EventListener {
   // much the next one that does may read, to the MiB: they, and the level that they go to.
   uint64_t flushed_files() const { return flushed_files_; }
   uint64_t next_compaction_bytes() const { return next_compaction_bytes_; }
+  // Of all SST files, likewise.
+  uint64_t file_bytes() const { return file_bytes_; }
   // After the database was opened.
   void Refresh(rocksdb::DB* db);
 
@@ -43,6 +45,7 @@ class DatabaseLoad : public rocksdb::EventListener {
  private:
   std::atomic<uint64_t> flushed_files_{0};
   std::atomic<uint64_t> next_compaction_bytes_{0};
+  std::atomic<uint64_t> file_bytes_{0};
   std::atomic<uint64_t> sealed_{0};  // buffers, since the database was opened
   // How many waited when that was looked up last, and how many were sealed by then.
   uint64_t waited_ = 0;

@@ -93,6 +93,8 @@ class SpareTimeListener : public rocksdb::EventListener {
   SpareTimeListener(int unread_buffers_max, Clock::duration load_pause)
       : unread_buffers_max_(unread_buffers_max), load_pause_(load_pause) {}
 
+  void set_buffers_max(int buffers) { buffers_max_ = buffers; }
+
   void NoteRead() {
     // Nearly all reads end here, without a write to memory that the loops share.
     if (reads_.load(std::memory_order_relaxed) >= kReadsMin || ++reads_ != kReadsMin) return;
@@ -148,11 +150,13 @@ class SpareTimeListener : public rocksdb::EventListener {
   }
   bool FlushLags() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return unflushed_ > 1; }
   bool CompactionLags() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    return uncompacted_ >= (reads_ >= kReadsMin ? kBuffersMax : unread_buffers_max_);
+    return uncompacted_ >=
+           std::max<int>(buffers_max_, reads_ >= kReadsMin ? 0 : unread_buffers_max_);
   }
 
   const int unread_buffers_max_;
   const Clock::duration load_pause_;
+  std::atomic<int> buffers_max_ = kBuffersMax;
   std::atomic<int> reads_ = 0;  // since a compaction ended, up to about kReadsMin
   Mutex mutex_;
   // Buffers that are full: not flushed yet, and of these in the flush under way; not compacted yet,
@@ -175,6 +179,10 @@ std::shared_ptr<rocksdb::EventListener> NewSpareTimeListener(int unread_buffers_
 
 void NoteRead(rocksdb::EventListener* listener) {
   static_cast<SpareTimeListener*>(listener)->NoteRead();
+}
+
+void SetBuffersMax(rocksdb::EventListener* listener, int buffers) {
+  static_cast<SpareTimeListener*>(listener)->set_buffers_max(buffers);
 }
 
 Hurry::Hurry() { Threads().AddHurry(1); }

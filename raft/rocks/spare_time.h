@@ -44,6 +44,8 @@ std::shared_ptr<rocksdb::EventListener> NewSpareTimeListener(
     int unread_buffers_max = kBuffersMax, std::chrono::seconds load_pause = kLoadPause);
 // Counts a read of the database. Requires: NewSpareTimeListener made `listener`.
 void NoteRead(rocksdb::EventListener* listener);
+// Replaces kBuffersMax for the database. Requires: NewSpareTimeListener made `listener`.
+void SetBuffersMax(rocksdb::EventListener* listener, int buffers);
 
 // While one lives, nothing has to wait for spare time: somebody waits for a flush, or for the end.
 class Hurry {

@@ -31,6 +31,7 @@
 #include "server/storage/rocks/rocks_gc_filter.h"
 #include "server/storage/rocks/rocks_iterator.h"
 #include "server/storage/rocks/rocks_staging.h"
+#include "server/storage/rocks/unused_range.h"
 
 namespace kvd::storage {
 namespace {
@@ -53,6 +54,11 @@ std::shared_ptr<rocksdb::Cache> NewBlockCache(size_t bytes) {
   int bits = 0;
   while (bits < kPartBitsMax && bytes >> (bits + 1) >= kPartBytes) ++bits;
   return rocksdb::NewLRUCache(bytes, bits);
+}
+
+// The level into which flushed files are compacted. That compaction must fit on a small disk too.
+uint64_t SmallBaseLevelBytes(uint64_t file_bytes) {
+  return std::clamp<uint64_t>(8 * file_bytes, 32 << 20, 256 << 20);
 }
 
 // Whether an SST file that lies within the range refers to a blob file.
@@ -114,10 +120,12 @@ absl::StatusOr<std::unique_ptr<RocksEngine>> RocksEngine::Open(const std::string
   rocks.listeners = {engine->load_, engine->deletes_};
   rocks.target_file_size_base = options.file_bytes;
   rocks.max_compaction_bytes = options.overlap_bytes;
-  // What flushed files are compacted into, at most: that has to fit on a small disk too.
-  rocks.max_bytes_for_level_base =
-      std::clamp<uint64_t>(8 * options.file_bytes, 32 << 20, 256 << 20);
-  rocks.max_background_jobs = 2;
+  rocks.max_bytes_for_level_base = SmallBaseLevelBytes(options.file_bytes);
+  rocks.max_background_flushes = 1;
+  rocks.max_background_compactions = options.compaction_threads;
+  // The process's pool has one more thread, for the Raft log.
+  rocksdb::Env::Default()->IncBackgroundThreadsIfNeeded(options.compaction_threads + 1,
+                                                        rocksdb::Env::LOW);
   rocks.avoid_unnecessary_blocking_io = true;  // a loop's reads remove no files
   // Where compactions lag, data is refused at the leader (disk_guard.h) long before RocksDB holds
   // up the loop; and what makes room, where they have none, is not slowed down.
@@ -180,6 +188,8 @@ absl::StatusOr<std::unique_ptr<RocksEngine>> RocksEngine::Open(const std::string
 RocksEngine::RocksEngine(std::string directory, const RocksEngineOptions& options)
     : directory_(std::move(directory)),
       file_bytes_(options.file_bytes),
+      write_buffer_bytes_(options.write_buffer_bytes),
+      large_write_buffer_bytes_(options.large_write_buffer_bytes),
       safe_point_(options.safe_point) {}
 
 RocksEngine::~RocksEngine() {
@@ -232,6 +242,10 @@ std::unique_ptr<WriteBatch> RocksEngine::NewBatch() { return std::make_unique<Ro
 absl::Status RocksEngine::Write(WriteBatch& batch) {
   Kept* mine = kept();
   if (mine != nullptr && ++mine->writes_since > kWritesWithoutLookUpMax) mine->look_up.reset();
+  return WriteWithoutLog(batch);
+}
+
+absl::Status RocksEngine::WriteWithoutLog(WriteBatch& batch) {
   rocksdb::WriteOptions options;
   options.disableWAL = true;
   auto& rocks = static_cast<RocksBatch&>(batch);
@@ -274,6 +288,15 @@ absl::Status RocksEngine::MakeWay(Staging* staging) {
   rocksdb::Slice last = S(staged.end());
   rocksdb::WriteOptions write;
   write.disableWAL = true;
+  // The compaction below also rewrites the data of other groups, which takes many seconds.
+  if (auto keys = KeysOfUnusedRange(db_.get(), staged.begin(), staged.end())) {
+    RocksBatch batch;
+    for (const std::string& key : *keys) batch.Delete(key);
+    status = WriteWithoutLog(batch);
+    if (status.ok()) status = Convert(db_->Flush(rocksdb::FlushOptions()));
+    if (status.ok()) cuts_->MakeGap(db_.get(), first.ToString(), last.ToString());
+    return status;
+  }
   deletes_->BeginWrite();
   status = Convert(db_->DeleteRange(write, db_->DefaultColumnFamily(), first, last));
   deletes_->EndWrite(db_->GetLatestSequenceNumber());
@@ -359,6 +382,18 @@ absl::Status RocksEngine::Compact(std::string_view begin, std::string_view end) 
 
 absl::Status RocksEngine::EnableBlobFiles() {
   return Convert(db_->SetOptions({{"enable_blob_files", "true"}}));
+}
+
+absl::Status RocksEngine::SetLarge(bool large) {
+  uint64_t buffer = large ? large_write_buffer_bytes_ : write_buffer_bytes_;
+  int flushed_files = large ? 8 : 4;
+  uint64_t base = SmallBaseLevelBytes(file_bytes_);
+  if (large) base = std::clamp<uint64_t>(buffer * flushed_files * 2, base, 1 << 30);
+  if (spare_time_ != nullptr) raft::SetBuffersMax(spare_time_.get(), 2 * flushed_files);
+  return Convert(
+      db_->SetOptions({{"write_buffer_size", std::to_string(raft::StaggeredBufferBytes(buffer))},
+                       {"level0_file_num_compaction_trigger", std::to_string(flushed_files)},
+                       {"max_bytes_for_level_base", std::to_string(base)}}));
 }
 
 void RocksEngine::ReleaseFiles() { GiveUpKept(); }

@@ -54,6 +54,8 @@ struct RocksEngineOptions {
   // Told, on any thread, that a write or sync failed for another reason: what is on the disk can no
   // longer be known.
   std::function<void(const std::string&)> on_failed_write;
+  size_t large_write_buffer_bytes = 64 << 20;  // see RocksEngine::SetLarge
+  int compaction_threads = 1;
 };
 
 class RocksEngine : public Engine {
@@ -90,6 +92,9 @@ class RocksEngine : public Engine {
   // Flushes and compactions write large values to blob files from now on, until the engine is
   // closed. Requires: kBulkClusterVersion is in force. Thread-safe; waits for the disk.
   absl::Status EnableBlobFiles();
+  // With `large`, compactions are rarer and larger: they rewrite less, but need more disk space.
+  // Thread-safe; waits for the disk.
+  absl::Status SetLarge(bool large);
   // The part of ApproximateBytes that is in blob files. Thread-safe.
   uint64_t BlobBytes(std::string_view begin, std::string_view end) const;
 
@@ -113,10 +118,13 @@ class RocksEngine : public Engine {
 
   RocksEngine(std::string directory, const RocksEngineOptions& options);
   std::unique_ptr<Iterator> NewPrefixIterator(const IterateOptions& options) const;
+  absl::Status WriteWithoutLog(WriteBatch& batch);  // on any thread
   absl::Status IngestFiles(const std::vector<std::string>& paths);
 
   const std::string directory_;
   const size_t file_bytes_;
+  const size_t write_buffer_bytes_;
+  const size_t large_write_buffer_bytes_;
   const std::function<Timestamp(const Engine&, GroupId)> safe_point_;
   std::shared_ptr<FilterFactory> filter_factory_;
   std::shared_ptr<FileCuts> cuts_;

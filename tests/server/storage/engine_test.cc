@@ -424,6 +424,23 @@ TEST(RocksEngine, IngestPutsFilesAtTheBottom) {
   }
 }
 
+TEST(RocksEngine, IngestForANewReplicaCompactsNoOtherData) {
+  ScratchDirectory directory;
+  RocksEngineOptions options;
+  options.file_bytes = kFileBytes;
+  auto engine = *RocksEngine::Open(directory.path() + "/data", options);
+  auto batch = engine->NewBatch();
+  for (const char* key : {"f", "gz", "i"}) batch->Put(key, "old");
+  ASSERT_TRUE(engine->Write(*batch).ok());
+  auto staging = *engine->NewStaging("g", "h");
+  StageMany(*staging, nullptr);
+  ASSERT_TRUE(engine->Ingest(std::move(staging)).ok());
+  EXPECT_EQ(FilesAtLevel(*engine, 0), 3u) << "the old keys, the deletion, and the last staged file";
+  EXPECT_GT(FilesAtLevel(*engine, 6), 50u);
+  EXPECT_EQ(*engine->Get("gz"), std::nullopt);
+  EXPECT_EQ(*engine->Get("i"), "old");
+}
+
 // As a loop does it. The neighbour's tombstones begin where the range ends: RocksDB takes no files
 // in before those are flushed.
 TEST(RocksEngine, OthersWriteWhileFilesAreTakenIn) {
