@@ -154,15 +154,18 @@ void Driver::Move(OperationId id, const Operation& o) {
 }
 
 // Rounds, each shorter than the one before, until so little is left that the freeze will be short.
-void Driver::Copy(OperationId id, const Operation& o) {
+void Driver::Copy(OperationId id, const Operation& o, uint64_t bytes_before) {
   port_->Pull(o.to, o.shard, id, Timestamp(),
-              Then<PullAnswer>(id, [this, id, o](const PullAnswer& pulled) {
-                if (pulled.bytes <= options_.last_round_bytes_max)
+              Then<PullAnswer>(id, [this, id, o, bytes_before](const PullAnswer& pulled) {
+                // Under heavy writes the rounds stop shrinking above the usual limit.
+                uint64_t factor = pulled.bytes > bytes_before / 2 ? 16 : 1;
+                if (pulled.bytes <= factor * options_.last_round_bytes_max)
                   return Advance(id, Phase::kForward);
                 ShardStep told = StepOf(id, o, StepKind::kBeginExport);
                 told.peer = o.to;
                 told.at = pulled.copied;
-                Step(id, o.group, told, [this, id, o](const StepAnswer&) { Copy(id, o); });
+                Step(id, o.group, told,
+                     [this, id, o, pulled](const StepAnswer&) { Copy(id, o, pulled.bytes); });
               }));
 }
 

@@ -56,7 +56,7 @@ class Driver {
 
   void Begin(OperationId id);
   void Move(OperationId id, const Operation& o);
-  void Copy(OperationId id, const Operation& o);
+  void Copy(OperationId id, const Operation& o, uint64_t bytes_before = ~uint64_t{0});
   void Switch(OperationId id, const Operation& o);
   void Freeze(OperationId id, const Operation& o);
   void Reshape(OperationId id, const Operation& o);

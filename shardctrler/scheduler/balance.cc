@@ -21,6 +21,9 @@ constexpr double kSlack = 0.1;
 // During and after moves, the same for the mean request rate. A move disturbs the rates, so a small
 // slack would let each move cause the next one.
 constexpr double kSettlingSlack = 0.5;
+// A move between groups on the same stores balances no disk. They may differ by this further part
+// of the mean size, which still keeps them alike for a later move of replicas.
+constexpr double kSameStoresSlack = 0.25;
 
 class Balance {
  public:
@@ -33,8 +36,7 @@ class Balance {
       if (id == kControllerGroup || state.etcd_groups().contains(id) ||
           group.state != GroupState::kServing)
         continue;
-      // It can neither give shards nor take them in.
-      if (!standing_.HasMajority(id)) continue;
+      if (!standing_.MayBalance(id) || (load_ != nullptr && !load_->Knows(state, id))) continue;
       double weight = static_cast<double>(state.shards().Of(id).size());
       if (load_ != nullptr) weight += WeightOf(load_->Of(id));
       if (auto shift = shifts.find(id); shift != shifts.end()) weight += shift->second;
@@ -48,6 +50,8 @@ class Balance {
       double rates = WeightOf(Amounts{0, ordinary.load});
       slack_ = std::max(kSlack * total, settling ? kSettlingSlack * rates : 0) /
                static_cast<double>(weights.size());
+      same_stores_slack_ = slack_ + kSameStoresSlack * WeightOf(Amounts{ordinary.bytes, 0}) /
+                                        static_cast<double>(weights.size());
     }
     // Mostly there is nothing to do: then they need not be put in order.
     auto [least, most] = std::minmax_element(weights.begin(), weights.end());
@@ -67,7 +71,8 @@ class Balance {
       auto [least, to] = *order_.begin();
       auto [most, from] = *order_.rbegin();
       if (!Differ(most - least)) return std::nullopt;
-      if (!standing_.TakesShards(to)) {
+      if (!standing_.TakesShards(to) ||
+          (most - least <= same_stores_slack_ && ShareStores(from, to))) {
         order_.erase(order_.begin());
         continue;
       }
@@ -96,6 +101,11 @@ class Balance {
       shifts[o.to] += Weight(o.shard);
     }
     return shifts;
+  }
+
+  bool ShareStores(GroupId a, GroupId b) const {
+    return std::ranges::is_permutation(state_.FindGroup(a)->replicas, state_.FindGroup(b)->replicas,
+                                       {}, &Replica::store, &Replica::store);
   }
 
   // Whether it may be worth it to move anything: no shard weighs less than one.
@@ -189,6 +199,7 @@ class Balance {
   const Standing standing_;
   absl::btree_set<std::pair<double, GroupId>> order_;  // those that may still give or get
   double slack_ = 0;
+  double same_stores_slack_ = 0;
   std::set<ShardId> taken_;
 };
 

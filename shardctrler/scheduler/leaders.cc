@@ -13,8 +13,6 @@
 namespace kvd::shardctrler {
 namespace {
 
-// Who was silent for longer may be down.
-constexpr Duration kHeardOf = std::chrono::seconds(3);
 // The controller has little work, so its leadership only breaks ties.
 constexpr size_t kDataGroupWeight = 2;
 constexpr size_t kControllerWeight = 1;
@@ -61,7 +59,8 @@ class Spreading {
     if (here == places_.end()) return std::nullopt;
     bool leaves = !here->second.may_keep;
     // It knows what the others were told: it goes when it has to.
-    if (!leaves && (id == kControllerGroup || !balances_)) return std::nullopt;
+    if (!leaves && (id == kControllerGroup || !balances_ || AwaitsCatchUp(id, group)))
+      return std::nullopt;
     StoreId to;
     Place* best = nullptr;
     for (const Replica& r : group.replicas) {
@@ -120,7 +119,7 @@ class Spreading {
       auto group = state.groups().find(id);
       if (id == kControllerGroup || !Moves(id) || group == state.groups().end() ||
           !places_.contains(leader) || group->second.state != GroupState::kServing ||
-          group->second.operation)
+          group->second.operation || AwaitsCatchUp(id, group->second))
         continue;
       for (const Replica& replica : group->second.replicas) {
         if (replica.store != leader && places_.at(replica.store).may_get)
@@ -130,6 +129,12 @@ class Spreading {
     return possible;
   }
 
+  // A store that has just returned leads the fewest groups, but cannot serve them yet.
+  bool AwaitsCatchUp(GroupId id, const Group& group) const {
+    return view_.load->degraded().contains(id) &&
+           std::ranges::all_of(group.replicas,
+                               [this](const Replica& r) { return IsWell(r.store); });
+  }
   bool Moves(GroupId id) const { return busy_.contains(id) == only_busy_; }
   bool MayLead(StoreId id, const Store& store) const {
     return store.state == StoreState::kServing && !view_.load->IsSlow(id);
@@ -139,7 +144,7 @@ class Spreading {
     const StoreReport* report = view_.load->Find(id);
     if (report != nullptr && report->disk_low) return false;
     auto silence = view_.silence.find(id);
-    return silence == view_.silence.end() || silence->second < kHeardOf;
+    return silence == view_.silence.end() || silence->second < kLateAfter;
   }
 
   const View& view_;

@@ -92,7 +92,25 @@ void ClusterLoad::Sweep(const State& state) {
     }
   }
   sweep_from_ = it == groups_.end() ? GroupId() : it->first;
+  // A group applies a split, and may report its new shard, before the controller records it.
+  for (const auto& [id, o] : state.operations()) {
+    if (o.kind == OperationKind::kSplit && IsOpen(o.phase)) std::erase(gone, o.other);
+  }
   for (ShardId id : gone) Drop(id);
+}
+
+// The scheduler's splits halve a shard. Without this estimate, a growing group would never be
+// completely reported, and so never be balanced.
+void ClusterLoad::FollowSplit(const State& state, const Operation& split) {
+  const ShardReport* whole = Find(split.shard);
+  if (split.by_hand || whole == nullptr || whole->epoch != split.epoch ||
+      shards_.contains(split.other) || state.shards().Find(split.other) == state.shards().end())
+    return;
+  ShardReport half{whole->epoch, whole->group, whole->bytes / 2, whole->reads / 2,
+                   whole->writes / 2};
+  Note(split.shard, half);
+  half.epoch = Epoch();
+  Note(split.other, half);
 }
 
 // What the right one had is the left one's, until that is measured.
@@ -135,6 +153,8 @@ void ClusterLoad::Follow(const State& state) {
     for (const auto& [id, o] : state.operations()) {
       if (o.kind == OperationKind::kMerge && o.phase == Phase::kDone) {
         FollowMerge(state, o);
+      } else if (o.kind == OperationKind::kSplit && o.phase == Phase::kDone) {
+        FollowSplit(state, o);
       } else if (o.kind == OperationKind::kMove && o.phase >= Phase::kPublished) {
         FollowMove(state, o);
       }

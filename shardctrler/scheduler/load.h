@@ -52,6 +52,7 @@ struct StoreReport {
   // A busy store with a CPU quota is paused for up to this long. That is not slowness: moving its
   // leaders would only overload the next store.
   double quota_period_ms = 0;
+  std::set<GroupId> degraded;  // groups that it leads, with an unresponsive or lagging voter
 };
 
 class ClusterLoad {
@@ -61,6 +62,11 @@ class ClusterLoad {
   const ShardReport* Find(ShardId id) const;
   Amounts Of(GroupId group) const;
   Amounts total() const { return total_; }
+  // Whether all shards of the group have been reported. Otherwise Of is too low.
+  bool Knows(const State& state, GroupId group) const {
+    return RankedOf(group).size() >= state.shards().Of(group).size();
+  }
+  size_t reported_shards() const { return shards_.size(); }
   // Those that somebody thinks should be split.
   const std::set<ShardId>& splittable() const { return splittable_; }
   // Of a group's shards, as far as they were told, by weight. One may be the group's no more.
@@ -93,6 +99,8 @@ class ClusterLoad {
   std::string WhySlow(StoreId id) const;
   // Whether its disk has been short of room for a minute since a replica left it last.
   bool IsFull(StoreId id) const;
+  // The union of StoreReport::degraded.
+  const std::multiset<GroupId>& degraded() const { return degraded_; }
   // It was not heard of for long: it leads nothing, and is compared with nobody.
   void Forget(StoreId id);
 
@@ -116,12 +124,14 @@ class ClusterLoad {
 
   void Count(ShardId id, const ShardReport& report, int sign);
   void Drop(ShardId id);
+  void FollowSplit(const State& state, const Operation& split);
   void FollowMerge(const State& state, const Operation& merge);
   void FollowMove(const State& state, const Operation& move);
   void FollowReplicas(const State& state);
   void Sweep(const State& state);
   std::string Judge(StoreId id) const;
   std::string JudgeWay(StoreId id) const;
+  void ReplaceDegraded(const std::set<GroupId>& before, const std::set<GroupId>& now);
   void ForgetWays(StoreId from);
   void SetLeader(GroupId group, StoreId store);
   void CountLead(StoreId store, int more);
@@ -134,6 +144,7 @@ class ClusterLoad {
   std::map<GroupId, StoreId> leaders_;
   std::map<StoreId, size_t> leads_;  // of leaders_; none is 0
   std::map<StoreId, StoreEntry> stores_;
+  std::multiset<GroupId> degraded_;
   // What each takes to get to, as others measure it: {to, from}.
   std::map<StoreId, std::map<StoreId, double>> ways_;
   uint64_t version_ = 1;

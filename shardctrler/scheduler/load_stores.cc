@@ -121,6 +121,13 @@ void ClusterLoad::ForgetWays(StoreId from) {
   }
 }
 
+void ClusterLoad::ReplaceDegraded(const std::set<GroupId>& before, const std::set<GroupId>& now) {
+  if (before == now) return;
+  for (GroupId group : before) degraded_.erase(degraded_.find(group));
+  degraded_.insert(now.begin(), now.end());
+  ++version_;
+}
+
 void ClusterLoad::Note(StoreId id, const StoreReport& report) {
   ForgetWays(id);
   for (const auto& [to, ms] : report.round_trip_ms) {
@@ -129,6 +136,7 @@ void ClusterLoad::Note(StoreId id, const StoreReport& report) {
   StoreEntry& entry = stores_[id];
   double last_sync_ms = entry.report.sync_ms;
   bool was_slow = entry.slow, was_low = entry.report.disk_low;
+  ReplaceDegraded(entry.report.degraded, report.degraded);
   entry.report = report;
   // While nothing is written, what it took last stands; nobody is judged by it.
   if (report.syncs == 0) entry.report.sync_ms = last_sync_ms;
@@ -159,6 +167,7 @@ void ClusterLoad::Forget(StoreId id) {
   if (LeadsOf(id) > 0) NoteLeads(id, {});
   if (!stores_.contains(id)) return;
   ForgetWays(id);
+  ReplaceDegraded(stores_.at(id).report.degraded, {});
   stores_.erase(id);
   ++version_;
 }

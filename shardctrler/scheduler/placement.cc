@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <tuple>
 
+#include "raft/runtime/random.h"
+
 namespace kvd::shardctrler {
 
 std::vector<uint8_t> ClassesOf(const State& state, const View& view) {
@@ -15,9 +17,9 @@ std::vector<uint8_t> ClassesOf(const State& state, const View& view) {
     bool slow = view.load != nullptr && view.load->IsSlow(id);
     const StoreReport* report = view.load == nullptr ? nullptr : view.load->Find(id);
     bool full = report != nullptr && report->disk_low;
-    classes.push_back(static_cast<uint8_t>((silence >= kSilentAfter ? kSilentStore : 0) |
-                                           (silence >= down ? kDownStore : 0) |
-                                           (slow ? kSlowStore : 0) | (full ? kFullStore : 0)));
+    classes.push_back(static_cast<uint8_t>(
+        (silence >= kSilentAfter ? kSilentStore : 0) | (silence >= kLateAfter ? kLateStore : 0) |
+        (silence >= down ? kDownStore : 0) | (slow ? kSlowStore : 0) | (full ? kFullStore : 0)));
   }
   size_t next = 0;
   for (const auto& [id, store] : state.stores()) {
@@ -28,7 +30,9 @@ std::vector<uint8_t> ClassesOf(const State& state, const View& view) {
 }
 
 Placement::Placement(const State& state, const View& view)
-    : asked_(VotersFor(state.settings()[Setting::kReplicas], SIZE_MAX)) {
+    : asked_(VotersFor(state.settings()[Setting::kReplicas], SIZE_MAX)),
+      load_(view.load),
+      copies_max_(state.settings()[Setting::kReplicaChangesAtOnce]) {
   std::vector<uint8_t> classes = ClassesOf(state, view);
   std::map<std::string, Zone> zones = {{"", 0}};
   auto next = classes.begin();
@@ -53,7 +57,10 @@ Placement::Placement(const State& state, const View& view)
   }
   for (const auto& [id, o] : state.operations()) {
     if (!IsOpen(o.phase) || o.kind != OperationKind::kChangeReplicas) continue;
-    for (const Replica& r : o.added) Add(r.store);
+    for (const Replica& r : o.added) {
+      Add(r.store);
+      AddCopy(o.group, r.store);
+    }
     for (const Replica& r : state.FindGroup(o.group)->replicas) {
       if (std::find(o.removed.begin(), o.removed.end(), r.id) != o.removed.end()) Remove(r.store);
     }
@@ -87,6 +94,16 @@ void Placement::Count(StoreId store, int more) {
   if (order != nullptr) order->emplace(FullnessWith(store, 1), store);
 }
 
+void Placement::AddCopy(GroupId group, StoreId store) {
+  constexpr uint64_t kLargeBytes = 64 << 20;
+  if (load_ == nullptr || load_->Of(group).bytes < kLargeBytes) return;
+  if (++places_.at(store).copies >= copies_max_) saturated_.insert(store);
+}
+
+bool Placement::HasEmptierSaturated(StoreId than) const {
+  return std::ranges::any_of(saturated_, [&](StoreId id) { return Fullness(id) < Fullness(than); });
+}
+
 size_t Placement::InZone(Zone zone, const std::vector<StoreId>& stores) const {
   size_t count = 0;
   for (StoreId s : stores) count += zone != 0 && places_.at(s).zone == zone ? 1 : 0;
@@ -117,15 +134,44 @@ StoreId Placement::Worst(const std::vector<StoreId>& stores) const {
   });
 }
 
+std::vector<StoreId> Placement::PlaceGroup(size_t replicas, uint64_t seed) {
+  constexpr size_t kCandidatesMax = 32;
+  Random random(seed);
+  std::vector<StoreId> stores;
+  while (stores.size() < replicas) {
+    StoreId best = *Best(stores);
+    // With fewer stores, the groups overlap anyway.
+    if (replicas > 1 && usable_.size() >= 2 * replicas) {
+      const Order& order = orders_.at({places_.at(best).slow, places_.at(best).zone});
+      double fullness = FullnessWith(best, 1);
+      std::vector<StoreId> equal;
+      for (auto it = order.find({fullness, best});
+           it != order.end() && it->first == fullness && equal.size() < kCandidatesMax; ++it) {
+        if (std::ranges::count(stores, it->second) == 0) equal.push_back(it->second);
+      }
+      best = equal[random.Below(equal.size())];
+    }
+    stores.push_back(best);
+    Add(best);
+  }
+  return stores;
+}
+
 std::optional<StoreId> Placement::Best(const std::vector<StoreId>& stores) const {
-  std::optional<std::tuple<bool, size_t, double, StoreId>> best;
+  std::optional<std::tuple<bool, size_t, bool, double, StoreId>> best;
   for (const auto& [alike, order] : orders_) {
     // Of those that are alike the first one that has none yet.
-    auto first = std::find_if(order.begin(), order.end(), [&stores](const auto& candidate) {
+    auto lacks = [&stores](const auto& candidate) {
       return std::find(stores.begin(), stores.end(), candidate.second) == stores.end();
-    });
+    };
+    auto first = std::find_if(order.begin(), order.end(), lacks);
     if (first == order.end()) continue;
-    std::tuple now(alike.slow, InZone(alike.zone, stores), first->first, first->second);
+    auto free = std::find_if(first, order.end(), [&](const auto& candidate) {
+      return lacks(candidate) && !IsSaturated(candidate.second);
+    });
+    bool saturated = free == order.end();
+    auto [fullness, store] = *(saturated ? first : free);
+    std::tuple now(alike.slow, InZone(alike.zone, stores), saturated, fullness, store);
     if (!best || now < *best) best = now;
   }
   if (!best) return std::nullopt;

@@ -22,6 +22,7 @@ enum StoreClass : uint8_t {
   kSlowStore = 4,
   kFullStore = 8,      // its disk takes in no data
   kCrowdedStore = 16,  // its disk has been short of room for so long that it gives a replica away
+  kLateStore = 32,     // see kLateAfter
 };
 // Of each store, in the order of their ids, a union of these.
 std::vector<uint8_t> ClassesOf(const State& state, const View& view);
@@ -54,14 +55,24 @@ class Placement {
   bool HasQuorum(const Group& group) const;
 
   // The store that should get a replica of a group that is on `stores`: none that is slow, if
-  // there is another one; in the zone with fewest of them, then with fewest replicas for its cores.
-  // Nothing if there is none. Takes time by the number of zones.
+  // there is another one; in the zone with fewest of them, then not saturated, then with
+  // fewest replicas for its cores. Nothing if there is none. Takes time by the number of zones.
   std::optional<StoreId> Best(const std::vector<StoreId>& stores) const;
+  // Chooses and counts the stores of a new group. Among equally good stores, `seed` decides: a
+  // store then shares its groups with many others, and all of them send copies when it is lost.
+  // Requires: `replicas` stores are usable.
+  std::vector<StoreId> PlaceGroup(size_t replicas, uint64_t seed);
   // Of the stores that a group is on the one that it can best do without: one that is silent, else
   // slow, else in the zone with most of them, else the fullest. Requires: there is one.
   StoreId Worst(const std::vector<StoreId>& stores) const;
   void Add(StoreId store) { Count(store, +1); }
   void Remove(StoreId store) { Count(store, -1); }
+
+  // Counts a new replica of the group that the store has to receive.
+  void AddCopy(GroupId group, StoreId store);
+  // Whether the store receives so many large replicas that another one would only slow them down.
+  bool IsSaturated(StoreId store) const { return saturated_.contains(store); }
+  bool HasEmptierSaturated(StoreId than) const;
 
   // Replicas for each core.
   double Fullness(StoreId store) const { return FullnessWith(store, 0); }
@@ -79,6 +90,7 @@ class Placement {
     bool slow = false;
     uint32_t cores = 1;
     int64_t replicas = 0;
+    size_t copies = 0;
   };
   // Stores that can be chosen, and differ only by how full they would be with one more.
   struct Alike {
@@ -94,13 +106,16 @@ class Placement {
 
   absl::flat_hash_map<StoreId, Place> places_;
   std::map<Alike, Order> orders_;
+  std::set<StoreId> saturated_;
   std::set<StoreId> usable_;
   std::set<StoreId> answering_;
   std::set<StoreId> leaving_;
   absl::flat_hash_set<StoreId> silent_;
   absl::flat_hash_set<StoreId> forced_;  // out of their replicas, by an operator
   size_t staying_ = 0;
-  const size_t asked_;  // voters of each data group, by the settings
+  const size_t asked_;             // voters of each data group, by the settings
+  const ClusterLoad* const load_;  // may be null
+  const size_t copies_max_;
 };
 
 }  // namespace kvd::shardctrler

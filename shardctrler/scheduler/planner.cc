@@ -7,8 +7,14 @@
 namespace kvd::shardctrler {
 
 // Whether they were well when last looked at, and all that counts is as it was.
-bool Planner::ReplicasRest(const State& state, const std::vector<uint8_t>& classes) {
-  std::pair seen(state.placement_version(), classes);
+bool Planner::ReplicasRest(const State& state, const View& view,
+                           const std::vector<uint8_t>& classes) {
+  ReplicaInputs seen{state.placement_version(), classes, VolumeOf(state, view.load)};
+  if (view.load != nullptr) {
+    seen.degraded = view.load->degraded();
+    size_t shards = state.shards().size();
+    seen.unreported_shards = shards - std::min(shards, view.load->reported_shards());
+  }
   if (seen == replicas_seen_) return replicas_rest_;
   replicas_seen_ = std::move(seen);
   return false;
@@ -28,7 +34,7 @@ const std::vector<Operation>& Planner::Next(const State& state, View view) {
   plan_.clear();
   view.merges_from = merges_from_;
   std::vector<uint8_t> classes = ClassesOf(state, view);
-  if (ReplicasRest(state, classes)) {
+  if (ReplicasRest(state, view, classes)) {
     ++spared_;
   } else {
     plan_ = ScheduleReplicas(state, view);

@@ -7,6 +7,7 @@
 #include <tuple>
 #include <vector>
 
+#include "shardctrler/scheduler/group_count.h"
 #include "shardctrler/scheduler/scheduler.h"
 
 namespace kvd::shardctrler {
@@ -26,13 +27,21 @@ class Planner {
 
  private:
   // `classes`: of the stores, see placement.h.
-  bool ReplicasRest(const State& state, const std::vector<uint8_t>& classes);
+  bool ReplicasRest(const State& state, const View& view, const std::vector<uint8_t>& classes);
   bool ShardsRest(const State& state, const View& view, const std::vector<uint8_t>& classes);
 
   std::vector<Operation> plan_;
   std::string merges_from_;
   // What the scheduler saw when it wanted nothing of replicas.
-  std::pair<uint64_t, std::vector<uint8_t>> replicas_seen_;
+  struct ReplicaInputs {
+    uint64_t placement_version = 0;
+    std::vector<uint8_t> classes;
+    DataVolume volume;
+    std::multiset<GroupId> degraded;
+    size_t unreported_shards = 0;
+    bool operator==(const ReplicaInputs&) const = default;
+  };
+  ReplicaInputs replicas_seen_;
   bool replicas_rest_ = false;
   // The same of shards; and how many looks more it takes until all pairs were looked at.
   std::tuple<uint64_t, uint64_t, uint64_t, std::vector<uint8_t>> shards_seen_;

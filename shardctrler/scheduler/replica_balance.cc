@@ -25,13 +25,15 @@ void Replicas::BalanceStores() {
 bool Replicas::BalanceOne(StoreId from) {
   for (GroupId id : state_.group_table().On(from)) {
     const Group& group = *state_.FindGroup(id);
-    if (busy_.contains(id) || !IsFree(id, group) || !placement_.HasQuorum(group)) continue;
+    if (busy_.contains(id) || !IsFree(id, group) || !standing_.MayBalance(id)) continue;
     auto here = std::find_if(group.replicas.begin(), group.replicas.end(),
                              [from](const Replica& r) { return r.store == from; });
     std::vector<StoreId> others = StoresOf(group);
     std::erase(others, from);
     auto best = placement_.Best(others);
-    if (!best || *best == from || !HasRoomFor(id, *best)) continue;
+    if (!best || *best == from || placement_.IsSaturated(*best) || !HasRoomFor(id, *best)) continue;
+    // A store that is chosen only because an emptier one is saturated would pass a replica on.
+    if (placement_.HasEmptierSaturated(*best)) continue;
     // Else it would come back.
     if (placement_.FullnessWith(*best, 1) >= placement_.Fullness(from)) continue;
     Change(id, {*best}, {*here},

@@ -11,7 +11,7 @@ bool Replicas::HasRoomFor(GroupId group, StoreId store) const {
   const StoreReport* report = load_ == nullptr ? nullptr : load_->Find(store);
   if (report == nullptr || report->disk_size == 0) return true;  // not known
   uint64_t bytes = load_->Of(group).bytes;
-  return !report->disk_low && report->disk_free > bytes + bytes / 4;
+  return load_->Knows(state_, group) && !report->disk_low && report->disk_free > bytes + bytes / 4;
 }
 
 // A store whose disk stays short of room gives one replica to a store that has the room, and

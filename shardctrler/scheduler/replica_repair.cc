@@ -111,6 +111,7 @@ void Replicas::RepairOne(GroupId id, const Group& group) {
   while (left + added.size() < wanted) {
     auto best = placement_.Best(stores);
     if (!best) break;
+    if (placement_.IsSaturated(*best)) return;
     stores.push_back(*best);
     added.push_back(*best);
   }

@@ -8,6 +8,7 @@
 
 #include "shardctrler/scheduler/busy_keyspaces.h"
 #include "shardctrler/scheduler/placement.h"
+#include "shardctrler/scheduler/standing.h"
 
 namespace kvd::shardctrler {
 
@@ -23,6 +24,7 @@ class Replicas {
       : state_(state),
         load_(view.load),
         busy_(BusyKeyspaces(state, view)),
+        standing_(state, view),
         placement_(state, view),
         left_(most) {}
 
@@ -58,6 +60,7 @@ class Replicas {
   const State& state_;
   const ClusterLoad* const load_;  // null: nothing is known
   const std::set<GroupId> busy_;   // BusyReplicaBalancer balances these
+  const Standing standing_;
   Placement placement_;
   size_t left_;  // changes that may still be begun
   std::set<GroupId> changing_;

@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "shardctrler/scheduler/group_count.h"
 #include "shardctrler/scheduler/replica_round.h"
 
 namespace kvd::shardctrler {
@@ -28,6 +29,7 @@ void Replicas::Change(GroupId id, const std::vector<StoreId>& added,
   for (StoreId store : added) {
     o.added.push_back({ReplicaId(), store});
     placement_.Add(store);
+    placement_.AddCopy(id, store);
   }
   for (const Replica& r : removed) {
     o.removed.push_back(r.id);
@@ -38,30 +40,22 @@ void Replicas::Change(GroupId id, const std::vector<StoreId>& added,
   --left_;
 }
 
-// As many as the cores of the stores that serve can lead. While stores are silent a new group would
-// have fewer replicas than it should, and shards moved there would rest on them.
+// While stores are silent a new group would have fewer replicas than it should, and shards moved
+// there would rest on them.
 void Replicas::CreateGroups() {
   uint64_t asked = state_.settings()[Setting::kReplicas];
   if (placement_.usable().size() < VotersFor(asked, placement_.staying())) return;
   uint64_t cores = 0;
   for (StoreId id : placement_.usable()) cores += state_.FindStore(id)->cores;
-  uint64_t wanted =
-      std::min(std::max<uint64_t>(cores / state_.settings()[Setting::kCoresPerGroup], 1),
-               state_.settings()[Setting::kGroupsMax]);
-  // Without the controller's, and those of etcd keyspaces.
-  uint64_t there = state_.groups().size() - 1 - state_.etcd_groups().size();
+  uint64_t wanted = DataGroupsWanted(state_, cores, VolumeOf(state_, load_));
+  uint64_t there = DataGroups(state_);
   size_t replicas = VotersFor(asked, placement_.usable().size());
   for (; there < wanted && left_ > 0 && replicas > 0; ++there) {
     Operation o;
     o.kind = OperationKind::kCreateGroup;
     o.reason = absl::StrCat("growth: ", there, " of ", wanted, " groups");
-    std::vector<StoreId> stores;
-    while (stores.size() < replicas) {
-      StoreId best = *placement_.Best(stores);
-      stores.push_back(best);
-      o.added.push_back({ReplicaId(), best});
-      placement_.Add(best);
-    }
+    for (StoreId store : placement_.PlaceGroup(replicas, there))
+      o.added.push_back({ReplicaId(), store});
     operations_.push_back(std::move(o));
     --left_;
   }
@@ -79,9 +73,7 @@ std::vector<Operation> PlaceReplicas(const State& state, const View& view, size_
 std::vector<StoreId> StoresForGroup(const State& state, const View& view) {
   Placement placement(state, view);
   size_t replicas = VotersFor(state.settings()[Setting::kReplicas], placement.usable().size());
-  std::vector<StoreId> stores;
-  while (stores.size() < replicas) stores.push_back(*placement.Best(stores));
-  return stores;
+  return placement.PlaceGroup(replicas, state.groups().size());
 }
 
 std::vector<OperationId> Hopeless(const State& state, const View& view) {

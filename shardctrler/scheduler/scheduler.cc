@@ -15,9 +15,9 @@ namespace {
 
 // How many more of these kinds may be begun. One that waits for a group without a majority takes
 // nobody's time: the others go on beside it.
-size_t Left(const State& state, const Standing& standing, Setting limit,
+size_t Left(const State& state, const Standing& standing, uint64_t most,
             std::initializer_list<OperationKind> kinds) {
-  uint64_t open = 0, most = state.settings()[limit];
+  uint64_t open = 0;
   for (const auto& [id, o] : state.operations()) {
     bool counts = IsOpen(o.phase) && std::find(kinds.begin(), kinds.end(), o.kind) != kinds.end();
     open += counts && standing.CanGoOn(o) ? 1 : 0;
@@ -41,7 +41,13 @@ std::set<ShardId> Awaiting(const State& state, const View& view) {
 }  // namespace
 
 std::vector<Operation> ScheduleReplicas(const State& state, const View& view) {
-  size_t left = Left(state, Standing(state, view), Setting::kReplicaChangesAtOnce,
+  uint64_t most = state.settings()[Setting::kReplicaChangesAtOnce];
+  if (!state.settings().IsSet(Setting::kReplicaChangesAtOnce)) {
+    // Each copy occupies a sender and a receiver.
+    auto serves = [](const auto& item) { return item.second.state == StoreState::kServing; };
+    most = std::max<uint64_t>(most, std::ranges::count_if(state.stores(), serves) / 2);
+  }
+  size_t left = Left(state, Standing(state, view), most,
                      {OperationKind::kChangeReplicas, OperationKind::kCreateGroup});
   return left == 0 ? std::vector<Operation>() : PlaceReplicas(state, view, left);
 }
@@ -50,9 +56,9 @@ std::vector<Operation> ScheduleReplicas(const State& state, const View& view) {
 ShardPlan ScheduleShards(const State& state, const View& view) {
   const Settings& settings = state.settings();
   const Standing standing(state, view);
-  size_t moves = Left(state, standing, Setting::kMovesAtOnce, {OperationKind::kMove});
-  size_t left =
-      Left(state, standing, Setting::kMovesAtOnce, {OperationKind::kSplit, OperationKind::kMerge});
+  size_t moves = Left(state, standing, settings[Setting::kMovesAtOnce], {OperationKind::kMove});
+  size_t left = Left(state, standing, settings[Setting::kMovesAtOnce],
+                     {OperationKind::kSplit, OperationKind::kMerge});
   ShardPlan plan;
   plan.merges_from = view.merges_from;
   // Balance would fill the group that is being set apart, and merges would undo the splits.

@@ -34,6 +34,9 @@ inline constexpr size_t kMergesLookedAt = 5'000;
 // restarting.
 inline constexpr Duration kSilentAfter = std::chrono::seconds(10);
 
+// A store that was silent for this long has missed reports: its groups are not balanced.
+inline constexpr Duration kLateAfter = std::chrono::seconds(3);
+
 // Voters that a group should have where `stores` can hold one: the largest odd number up to both,
 // as an even one stands no more losses than the one below it.
 size_t VotersFor(size_t wanted, size_t stores);

@@ -94,8 +94,8 @@ class Merging {
     if (left.group == right.group) return standing_.HasMajority(left.group);
     const Shard& goes = Goes(left, right);
     const Shard& stays = goes.id == left.id ? right : left;
-    return !Dwells(goes.id) && standing_.HasMajority(goes.group) &&
-           standing_.TakesShards(stays.group);
+    return !Dwells(goes.id) && standing_.MayBalance(goes.group) &&
+           standing_.MayBalance(stays.group) && standing_.TakesShards(stays.group);
   }
   bool Dwells(ShardId id) const { return view_.dwelling != nullptr && view_.dwelling->Has(id); }
   // The smaller one goes to the other.
@@ -163,6 +163,9 @@ SizeLimits LimitsFor(const State& state, const ClusterLoad& load) {
   uint64_t groups = OrdinaryGroups(state);
   if (groups < 2) return limits;
   uint64_t bytes = OrdinaryAmounts(state, load).bytes;
+  // Unreported shards are not empty: a limit that is too low would split every shard.
+  if (size_t reported = load.reported_shards(); reported < state.shards().size())
+    bytes = bytes / std::max<size_t>(reported, 1) * state.shards().size();
   limits.bytes = std::clamp(bytes / (kShardsPerGroup * groups), kMiB, limits.bytes);
   limits.load = static_cast<double>(state.settings()[Setting::kShardLoadMax]);
   return limits;

@@ -16,14 +16,29 @@ bool Most(const Group& group, Has has) {
 
 }  // namespace
 
-Standing::Standing(const State& state, const View& view) : state_(state) {
+Standing::Standing(const State& state, const View& view) : state_(state), load_(view.load) {
   std::vector<uint8_t> classes = ClassesOf(state, view);
   auto next = classes.begin();
   for (const auto& [id, store] : state.stores()) {
     uint8_t is = *next++;
     if (store.state == StoreState::kGone || (is & kSilentStore) != 0) away_.insert(id);
     if ((is & kFullStore) != 0) full_.insert(id);
+    if (store.state == StoreState::kGone || (is & kLateStore) != 0) late_.insert(id);
   }
+  if (away_.empty()) return;
+  for (const auto& [id, o] : state.operations()) {
+    if (!IsOpen(o.phase) || o.kind != OperationKind::kChangeReplicas || !CanGoOn(o)) continue;
+    for (const Replica& r : state.FindGroup(o.group)->replicas)
+      repairing_ = repairing_ || !Answers(r.store);
+  }
+}
+
+bool Standing::MayBalance(GroupId id) const {
+  const Group* group = state_.FindGroup(id);
+  if (repairing_ || group == nullptr || group->operation) return false;
+  if (load_ != nullptr && load_->degraded().contains(id)) return false;
+  return std::none_of(group->replicas.begin(), group->replicas.end(),
+                      [this](const Replica& r) { return late_.contains(r.store); });
 }
 
 bool Standing::IsRestarting(const Group& group) const {

@@ -24,11 +24,17 @@ class Standing {
   bool TakesShards(GroupId group) const;
   // Whether the operation can go on: no group that it needs is without a majority.
   bool CanGoOn(const Operation& operation) const;
+  // Whether data may be copied from or to the group for balance: no store is being replaced, and no
+  // replica of the group is missing, lagging or changing.
+  bool MayBalance(GroupId group) const;
 
  private:
   bool IsRestarting(const Group& group) const;
 
   const State& state_;
+  const ClusterLoad* const load_;  // may be null
+  bool repairing_ = false;
+  absl::flat_hash_set<StoreId> late_;
   absl::flat_hash_set<StoreId> away_;
   absl::flat_hash_set<StoreId> full_;
 };

@@ -33,23 +33,25 @@ enum class Setting : uint8_t {
   kPinAgeSecondsMax,
   kHistoryRetentionSeconds,
   kUndoWindowSeconds,
+  kGroupMegabytesMax,
 };
 
 inline constexpr std::string_view kClientAheadSetting = "client-ahead-max-ms";
 
-inline constexpr std::array<SettingInfo<Setting>, 21> kSettings = {{
+inline constexpr std::array<SettingInfo<Setting>, 22> kSettings = {{
     {Setting::kReplicas, "replicas", 3, 1, 7,
      "number of voters in each data group, if there are enough stores"},
     {Setting::kCoresPerGroup, "cores-per-group", 4, 1, 4096,
      "CPU cores in the cluster per data group; there is always at least one group"},
     {Setting::kGroupsMax, "groups-max", 10'000, 1, 100'000,
-     "maximum number of data groups, regardless of the number of cores"},
+     "maximum number of data groups, regardless of the cores and the amount of data"},
     {Setting::kStoreDownSeconds, "store-down-s", 300, 10, 86'400,
      "seconds without a heartbeat after which a store's replicas are replaced"},
     {Setting::kMovesAtOnce, "moves-at-once", 4, 1, 1'000,
      "maximum number of concurrent shard moves"},
     {Setting::kReplicaChangesAtOnce, "replica-changes-at-once", 2, 1, 1'000,
-     "maximum number of groups that change their replicas concurrently"},
+     "maximum number of groups that change their replicas concurrently; until it is set, one for "
+     "every two stores if that is more"},
     {Setting::kShardMegabytesMax, "shard-size-max-mb", 64, 1, 65'536,
      "size in MiB above which a shard is split; lower while several groups hold little data"},
     {Setting::kShardLoadMax, "shard-load-max", 4'000, 10, 10'000'000,
@@ -78,12 +80,15 @@ inline constexpr std::array<SettingInfo<Setting>, 21> kSettings = {{
      "seconds for which old versions of keys are kept (0: each store's --retention-s)"},
     {Setting::kUndoWindowSeconds, "undo-window-s", 3'600, 0, 31'536'000,
      "seconds for which the history before a bulk change is kept, unless disk space is low"},
+    {Setting::kGroupMegabytesMax, "group-size-max-mb", 16'384, 1, 16'777'216,
+     "mean size in MiB of the data groups above which another group is created"},
 }};
 
 // The cluster version, from 8 on, below which programs refuse the setting as unknown; otherwise 0.
 constexpr uint32_t VersionNeededBy(std::string_view name) {
   for (const SettingInfo<Setting>& info : kSettings) {
     if (info.name != name || info.setting <= Setting::kEtcdGroup) continue;
+    if (info.setting >= Setting::kGroupMegabytesMax) return kGroupSizeClusterVersion;
     return info.setting >= Setting::kUndoWindowSeconds ? kBulkClusterVersion : kClusterVersion8;
   }
   return 0;

@@ -4,7 +4,7 @@
 #include <cmath>
 #include <random>
 
-#include "shardctrler/scheduler/scatter.h"
+#include "shardctrler/driver/scatter.h"
 #include "shardctrler/scheduler/sizing.h"
 #include "tests/shardctrler/loaded_cluster.h"
 
@@ -195,6 +195,8 @@ TEST_F(BalanceTest, OneHotShardDoesNotKeepTheOthersWhereTheyAre) {
     Do(OpenCommand(MoveOf(id.value(), other.value())));
     while (state().open_operations() > 0) Step();
   }
+  Do(SetCommand("auto-merge", 0));
+  Tell();
   ShardReport report;
   report.epoch = state().shards().Find(hot)->second.epoch;
   report.group = with;

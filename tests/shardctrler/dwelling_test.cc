@@ -2,8 +2,8 @@
 // wish to merge it, nor balance after an operator's move take it back at once.
 #include "shardctrler/scheduler/dwelling.h"
 
+#include "shardctrler/driver/scatter.h"
 #include "shardctrler/scheduler/balance.h"
-#include "shardctrler/scheduler/scatter.h"
 #include "tests/shardctrler/obedient_cluster.h"
 
 namespace kvd::shardctrler {
@@ -25,6 +25,9 @@ class DwellingTest : public ObedientCluster {
   }
   // As Settle, with half a second between two decisions.
   void Rest() {
+    for (const auto& [start, shard] : state().shards().shards()) {
+      if (load_.Find(shard.id) == nullptr) Tell(shard.id, 0, 0);
+    }
     for (int i = 0; i < 1'000; ++i) {
       load_.Follow(state());
       Elapse(milliseconds(500));

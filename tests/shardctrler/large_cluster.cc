@@ -98,8 +98,11 @@ void LargeCluster::Build() {
       Group group{GroupState::kServing, {}, {}};
       // The controller's has five. Stores that follow each other are in different zones.
       uint64_t voters = g == 0 ? 5 : kVoters;
+      std::vector<StoreId> placed;
+      if (options_.scheduled && g > 0) placed = StoresForGroup(made, View());
       for (uint64_t i = 0; i < voters; ++i, ++replica)
-        group.replicas.push_back({ReplicaId(replica + 1), store_of(replica)});
+        group.replicas.push_back(
+            {ReplicaId(replica + 1), placed.empty() ? store_of(replica) : placed[i]});
       made.Put(GroupId(g + 1), group, &records);
     }
     for (uint64_t s = 0; s < options_.shards; ++s) {
@@ -114,7 +117,9 @@ void LargeCluster::Build() {
             ReplicaId(replica + 1),
             ShardId(options_.shards + 1)};
     made.Put(ids, &records);
-    made.PutSetting("replica-changes-at-once", options_.changes_at_once, &records);
+    if (options_.changes_at_once != 0)
+      made.PutSetting("replica-changes-at-once", options_.changes_at_once, &records);
+    if (!options_.scheduled) made.PutSetting("cores-per-group", 4, &records);
     made.PutSetting("moves-at-once", options_.moves_at_once, &records);
     records.Write();
   }
@@ -212,7 +217,7 @@ void LargeCluster::Open(Effort* effort) {
 void LargeCluster::Step() {
   std::vector<std::pair<OperationId, Operation>> open;
   for (const auto& [id, o] : state().operations()) {
-    if (IsOpen(o.phase)) open.emplace_back(id, o);
+    if (IsOpen(o.phase) && (!may_advance || may_advance(id, o))) open.emplace_back(id, o);
   }
   for (auto& [id, o] : open) Apply(AdvanceCommand(id, o.phase, NextOf(o)));
 }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -17,9 +18,10 @@ struct LargeOptions {
   uint64_t stores = 1'000;  // of 32 cores each
   uint64_t groups = 8'000;  // of data, as many as the cores want
   uint64_t shards = 1'000'000;
-  uint64_t changes_at_once = 100;
+  uint64_t changes_at_once = 100;  // 0: the default
   uint64_t moves_at_once = 200;
   uint64_t shard_bytes = 0;  // of each, which is asked nothing then; 0: they differ
+  bool scheduled = false;    // the scheduler places the groups, and chooses their number
 };
 
 // What some decisions took and did.
@@ -49,6 +51,9 @@ class LargeCluster {
 
   // No store of the zone is heard of any more, for long: these.
   std::set<StoreId> Lose(uint64_t zone);
+  void SetSilence(StoreId store, Duration silence) { view_.silence[store] = silence; }
+  // Whether an open operation may advance in this turn. Empty: all may.
+  std::function<bool(OperationId, const Operation&)> may_advance;
   // Stores that are new.
   void Join(uint64_t zone, uint64_t count);
   // One decision more, and all that is open goes on by one phase. Whether there is, or will be,

@@ -3,7 +3,7 @@
 #include "proto/types/error.h"
 #include "proto/util/bytes.h"
 #include "server/cluster/controller/controller_desk.h"
-#include "shardctrler/scheduler/scatter.h"
+#include "shardctrler/driver/scatter.h"
 
 namespace kvd::node {
 

@@ -1,4 +1,4 @@
-#include "shardctrler/scheduler/scatter.h"
+#include "shardctrler/driver/scatter.h"
 
 #include <algorithm>
 #include <cmath>
