@@ -19,6 +19,9 @@ kvd_folder(core DEPS kvd_proto_types kvd_raft_runtime)
 # The interface of the log store, and the format of its records.
 kvd_folder(log DEPS kvd_raft_core)
 
+# The progress and the pace of replicas that catch up.
+kvd_folder(catchup DEPS kvd_raft_core)
+
 # The log store on RocksDB.
 kvd_folder(log/rocks DEPS kvd_raft_log kvd_raft_rocks PRIVATE_DEPS kvd_raft_encryption)
 
@@ -32,7 +35,7 @@ kvd_folder(transport/wire DEPS kvd_proto kvd_raft_transport)
 kvd_folder(transport/grpc DEPS kvd_grpc kvd_raft_runtime_grpc kvd_raft_transport PRIVATE_DEPS kvd_raft_transport_wire)
 
 # Runs the groups of a store. Knows the disk and the network only by their interfaces.
-kvd_folder(host DEPS kvd_raft_log kvd_raft_transport)
+kvd_folder(host DEPS kvd_raft_catchup kvd_raft_log kvd_raft_transport)
 
 # For programs, not libraries: how all of a process waits.
 try_compile(KVD_STEADY_WAIT SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/runtime/steady_wait/steady_wait.cc

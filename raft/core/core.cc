@@ -51,6 +51,7 @@ Core::Core(ReplicaId id, const CoreOptions& options, const InitialState& initial
     KVD_CHECK(Configuration::Decode(entry->data, &configuration));
     configurations_.push_back({entry->index, std::move(configuration)});
   }
+  log_.Retain(initial.retained);
   TakeDamage(initial);
   life_ = random_.Next();
   if (initial.restarted) no_votes_before_ = now + options_.election_timeout_min;
@@ -264,12 +265,14 @@ void Core::OnApplied(Index index) {
   log_.EvictTo(applied_, options_.cache_bytes_max);
 }
 
-void Core::Compact(Index index) {
-  if (index <= log_.start()) return;
+void Core::Compact(Index index, RetainedLog retained) {
+  if (index < log_.start()) return;
+  if (index == log_.start()) return log_.Retain(std::move(retained));
   KVD_CHECK(index <= applied_ && index <= log_.stable());
   auto term = log_.TermAt(index);
   KVD_CHECK(term.has_value());
   log_.CompactTo(index, *term);
+  log_.Retain(std::move(retained));
   while (configurations_.size() > 1 && configurations_[1].index <= index) {
     configurations_.erase(configurations_.begin());
   }

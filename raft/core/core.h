@@ -61,6 +61,7 @@ struct InitialState {
   Index applied;                  // what the state machine has applied; below start.index if it
                                   // lost its state, see Core::NeedsState
   bool restarted = false;         // it has run before: it may have granted a lease it forgot
+  RetainedLog retained;
 };
 
 struct SnapshotRequest {
@@ -155,7 +156,8 @@ class Core {
   // Whether it leads, and was asked for something at that moment or later.
   bool LeadsInUseSince(MonotonicTime then) const { return IsLeader() && last_use_ >= then; }
   // The log up to `index` is no longer needed here. Requires: index <= applied and stable.
-  void Compact(Index index);
+  // `retained` comes from Log::Describe, and replaces the entries that were retained before.
+  void Compact(Index index, RetainedLog retained = {});
   // Whether a snapshot at this position could be of use, going by what is known so far.
   // `leader_term` is 0 if it comes from a replica that does not lead, for one that lacks what it
   // needs to elect.
@@ -183,6 +185,8 @@ class Core {
   bool IsCalm(MonotonicTime now) const;
   // Replaces RoundOptions::interval, from the next round on.
   void set_round_interval(Duration interval) { rounds_.set_interval(interval); }
+  // See Rounds::LimitRate.
+  void LimitWriteRate(uint64_t bytes_per_second) { rounds_.LimitRate(bytes_per_second); }
   // Whether TakeOutput may give something that time has brought; what events bring is not looked
   // for.
   bool HasOutput() const;

@@ -18,6 +18,8 @@ absl::StatusOr<Index> Core::Propose(MonotonicTime now, std::string command) {
   if (uncommitted_bytes_ >= options_.uncommitted_bytes_max) {
     return BusyError("too many bytes are waiting to be committed", 50);
   }
+  if (rounds_.IsOverLimit())
+    return BusyError("writes are slowed until a replica or the compactions catch up", 100);
   AppendAsLeader(EntryType::kCommand, std::move(command));
   return log_.last_index();
 }
@@ -53,7 +55,7 @@ void Core::BroadcastAppend() {
 Message Core::AppendAfter(Index previous, ReplicaId to) const {
   Message m = Envelope(MessageType::kAppend, to);
   m.index = previous;
-  m.log_term = *log_.TermAt(previous);
+  m.log_term = *log_.RetainedTermAt(previous);
   m.commit = commit_index();
   m.round = round_;
   m.sent_at = now_;
@@ -81,14 +83,14 @@ void Core::SendSnapshot(ReplicaId to, Progress& progress) {
 // that is known: it may wait there.
 void Core::AskWhereLogsAgree(ReplicaId to, Progress& progress) {
   Index previous = progress.next() - 1;
-  if (previous < log_.start() || !log_.TermAt(previous)) return SendSnapshot(to, progress);
+  if (!log_.RetainedTermAt(previous)) return SendSnapshot(to, progress);
   SendAppend(AppendAfter(previous, to), progress);
 }
 
 void Core::MaybeSendAppend(ReplicaId to, Progress& progress, bool send_empty) {
   while (!progress.IsPaused()) {
     Index previous = progress.next() - 1;
-    if (previous < log_.start() || !log_.TermAt(previous)) return SendSnapshot(to, progress);
+    if (!log_.RetainedTermAt(previous)) return SendSnapshot(to, progress);
     auto entries = log_.Read(progress.next(), rounds_.released() + 1, options_.append_bytes_max);
     // On their way from the disk: the output that is taken once they are there has them.
     if (!entries) return;
@@ -129,7 +131,7 @@ void Core::BroadcastHeartbeat() {
     Message m = Envelope(MessageType::kHeartbeat, peer);
     // Where nothing else carries the news of a commit, this does.
     m.commit = std::min(commit_index(), progress.match());
-    auto term_there = log_.TermAt(m.commit);
+    auto term_there = log_.RetainedTermAt(m.commit);
     // A peer on an old copy of its disk holds less than it once did, and maybe other entries. What
     // it can't compare it must not commit: it gets a snapshot, or the next entries, first.
     if (!term_there) m.commit = Index();
@@ -231,6 +233,7 @@ void Core::OnSnapshotSent(MonotonicTime now, ReplicaId to, bool installed, Index
   if (role_ != Role::kLeader || it == progress_.end()) return;
   if (it->second.state() != Progress::State::kSnapshot) return;
   if (installed && index <= log_.last_index()) {
+    it->second.last_contact = now_;  // it responds to no heartbeat during the installation
     it->second.BecomeSnapshot(index);
     it->second.Acked(index, now_, now_);
     MaybeCommit();

@@ -37,10 +37,41 @@ std::optional<Term> Log::TermAt(Index index) const {
   return term ? std::optional(term) : std::nullopt;
 }
 
+std::optional<Term> Log::RetainedTermAt(Index index) const {
+  if (index >= start_ || index < retained_start()) return TermAt(index);
+  auto after = std::upper_bound(retained_.terms.begin(), retained_.terms.end(), index,
+                                [](Index at, const auto& run) { return at < run.first; });
+  return std::prev(after)->second;
+}
+
+RetainedLog Log::Describe(Index after, Index last) const {
+  KVD_CHECK(after >= retained_start() && last >= start_);
+  RetainedLog out;
+  if (after >= last) return out;
+  auto add = [&](Index index) {
+    std::optional<Term> term = RetainedTermAt(index);
+    if (!term) return out.terms.clear();
+    if (out.terms.empty() || out.terms.back().second != *term) out.terms.emplace_back(index, *term);
+  };
+  add(after);
+  for (const auto& [first, term] : retained_.terms) {
+    if (first > after) add(first);
+  }
+  for (Index index = std::max(after, start_) + 1; index <= last; ++index) add(index);
+  return out;
+}
+
 std::optional<std::vector<EntryPtr>> Log::Read(Index from, Index end, size_t bytes_max) const {
-  KVD_CHECK(from > start_);
+  KVD_CHECK(from > retained_start());
   if (from >= cache_first_ || from >= end) return Slice(from, end, bytes_max);
-  return reader_->Read(from, std::min(end, cache_first_), bytes_max);
+  auto entries = reader_->Read(from, std::min(end, cache_first_), bytes_max);
+  if (!entries || from > start_) return entries;
+  // Retained entries were not verified at the start. A lost file can expose an overwritten entry.
+  auto stale = std::find_if(entries->begin(), entries->end(), [this](const EntryPtr& entry) {
+    return RetainedTermAt(entry->index) != entry->term;
+  });
+  entries->erase(stale, entries->end());
+  return entries;
 }
 
 std::vector<EntryPtr> Log::Slice(Index from, Index end, size_t bytes_max) const {
@@ -88,6 +119,7 @@ void Log::StableTo(Index index, Term term) {
 }
 
 void Log::CompactTo(Index index, Term term) {
+  retained_ = {};
   if (index <= start_) return;
   KVD_CHECK(index <= stable_);
   while (!cache_.empty() && cache_.front()->index <= index) {
@@ -104,6 +136,7 @@ void Log::CompactTo(Index index, Term term) {
 }
 
 void Log::Reset(Index start, Term term) {
+  retained_ = {};
   cache_.clear();
   cache_bytes_ = 0;
   start_ = stable_ = start;
@@ -126,8 +159,8 @@ void Log::EvictTo(Index index, size_t bytes_max) {
 
 Index Log::FindConflict(Index index, Term term) const {
   index = std::min(index, last_index());
-  while (index > start_) {
-    auto at = TermAt(index);
+  while (index > retained_start()) {
+    auto at = RetainedTermAt(index);
     if (!at.has_value() || *at <= term) break;
     index = index - 1;
   }

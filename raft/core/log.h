@@ -2,7 +2,7 @@
 // the terms are in memory too, and a start position before which everything is compacted into the
 // state machine's state.
 //
-//   start  <  first ... (in the log store only) ... cache first ... stable ... last
+//   retained start <= start < first ... (in the log store only) ... cache first ... stable ... last
 //
 // Pure; not thread-safe; owned by one Core.
 #pragma once
@@ -27,6 +27,18 @@ class LogReader {
                                                     size_t bytes_max) const = 0;
 };
 
+// Committed entries before the log's start that stay on disk, only to be sent to lagging replicas.
+// They are not read when a store starts, and their loss costs no more than a snapshot.
+struct RetainedLog {
+  // The first index of each term, ascending. The first item is the position before the first
+  // retained entry. Empty: no entry is retained.
+  std::vector<std::pair<Index, Term>> terms;
+  uint64_t bytes = 0;
+
+  // The position before the first stored entry of a log that starts at `start`.
+  Index StartOr(Index start) const { return terms.empty() ? start : terms.front().first; }
+};
+
 class Log {
  public:
   // `start` is the last compacted position (0, 0 for a new log); `entries` follow it without a gap
@@ -47,10 +59,19 @@ class Log {
   std::optional<Term> TermAt(Index index) const;
   bool Matches(Index index, Term term) const { return TermAt(index) == term; }
 
+  Index retained_start() const { return retained_.StartOr(start_); }
+  // As TermAt, but from retained_start() on.
+  std::optional<Term> RetainedTermAt(Index index) const;
+  // Describes the entries in (after, last] that follow the last unknown term, without their size.
+  // Requires: after >= retained_start() and last >= start().
+  RetainedLog Describe(Index after, Index last) const;
+  // Requires: `retained` ends at start(). CompactTo and Reset forget it.
+  void Retain(RetainedLog retained) { retained_ = std::move(retained); }
+
   // Entries from `from` on until `bytes_max` is passed (at least one) or `end` (exclusive).
   // Requires: `from` is in memory, as every entry is that was not given to EvictTo.
   std::vector<EntryPtr> Slice(Index from, Index end, size_t bytes_max) const;
-  // The same, wherever they are: see LogReader::Read.
+  // The same, wherever they are, retained ones too: see LogReader::Read.
   std::optional<std::vector<EntryPtr>> Read(Index from, Index end, size_t bytes_max) const;
 
   // Requires: entry->index == last_index() + 1.
@@ -77,6 +98,7 @@ class Log {
   const LogReader* const reader_;
   Index start_;
   Term start_term_;
+  RetainedLog retained_;
   Index stable_;
   // cache_[i] has index cache_first_ + i. Invariant: start_ < cache_first_ <= stable_ + 1.
   Index cache_first_;

@@ -4,7 +4,13 @@
 
 namespace kvd::raft {
 
+void Rounds::LimitRate(uint64_t bytes_per_second) {
+  rate_ = bytes_per_second;
+  if (rate_ == 0) paid_until_ = kLongAgo;
+}
+
 void Rounds::Restart(Index last) {
+  LimitRate(0);
   released_ = last;
   held_bytes_ = 0;
   commands_ = 0;
@@ -13,7 +19,9 @@ void Rounds::Restart(Index last) {
 
 void Rounds::Appended(size_t bytes, bool command) {
   held_bytes_ += bytes;
-  if (!command) held_bytes_ += options_.bytes_max;
+  if (command) return;
+  held_bytes_ += options_.bytes_max;
+  paid_until_ = kLongAgo;
 }
 
 void Rounds::Committed(Index commit, Index last, MonotonicTime now) {
@@ -27,6 +35,7 @@ void Rounds::Committed(Index commit, Index last, MonotonicTime now) {
 }
 
 bool Rounds::Hold(Index last, Index stable, Index commit, MonotonicTime now) const {
+  if (now < paid_until_) return true;
   if (held_bytes_ >= options_.bytes_max) return false;
   if (stable < released_ || now < next_round_) return true;
   if (commit < released_) {
@@ -41,6 +50,11 @@ void Rounds::Release(Index last, MonotonicTime now) {
   if (released_ != last) {
     commands_ = last - released_;
     released_at_ = now;
+    if (rate_ != 0) {
+      // The credit lets small rounds below the limit pass without a timer.
+      paid_until_ = std::max(paid_until_, now - milliseconds(10)) +
+                    std::chrono::microseconds(std::min(held_bytes_, rate_) * 1'000'000 / rate_);
+    }
     gather_end_ = next_round_ = kLongAgo;
     if (options_.interval > Duration::zero() && commands_ >= options_.gather_commands_min)
       next_round_ = now + std::min<Duration>(options_.interval, milliseconds(commands_));

@@ -9,6 +9,7 @@
 //   alternate for ever, each with its own syncs (group commit's delay; DeWitt et al. 1984,
 //   section 3).
 // - A store that is short of CPU time spaces its rounds out, so that they are larger.
+// - Under a rate limit, a round waits until the bytes of the previous one are paid for.
 //
 // Pure bookkeeping of the core's leader: not thread-safe.
 #pragma once
@@ -39,6 +40,12 @@ class Rounds {
 
   void set_interval(Duration interval) { options_.interval = interval; }
 
+  // Limits the bytes of commands per second; 0 removes the limit. No round waits over a second.
+  void LimitRate(uint64_t bytes_per_second);
+
+  // Whether the waiting commands already use up the next second of that limit.
+  bool IsOverLimit() const { return rate_ != 0 && held_bytes_ >= rate_; }
+
   // An office begins: all of the log up to `last` may leave.
   void Restart(Index last);
 
@@ -52,7 +59,7 @@ class Rounds {
   bool Hold(Index last, Index stable, Index commit, MonotonicTime now) const;
 
   // When it stops waiting for others at the latest; the far past if it does not wait for them.
-  MonotonicTime gather_end() const { return std::max(gather_end_, next_round_); }
+  MonotonicTime gather_end() const { return std::max({gather_end_, next_round_, paid_until_}); }
 
   // Everything up to `last` leaves.
   void Release(Index last, MonotonicTime now);
@@ -68,6 +75,8 @@ class Rounds {
   uint64_t commands_ = 0;  // of the last round
   MonotonicTime gather_end_ = kLongAgo;
   MonotonicTime next_round_ = kLongAgo;  // by RoundOptions::interval
+  uint64_t rate_ = 0;
+  MonotonicTime paid_until_ = kLongAgo;  // by rate_
   Index gather_until_;                   // the log's end that is waited for until then
 };
 

@@ -140,7 +140,9 @@ struct Message {
   Index commit;  // of a reply to a repair: where the sender's log ends
   bool reject = false;
   // Of a rejected append: the last position that can match, and its term there. Of a repair: where
-  // the asker's log begins to be in doubt. Of its reply: the entry that was asked for.
+  // the asker's log begins to be in doubt. Of its reply: the entry that was asked for. Of a
+  // heartbeat: the first entry that some member may need from the log; 0 from an older leader.
+  // hint_term is then 1 if a snapshot in progress needs it.
   Index hint_index;
   Term hint_term;
   RepairAnswer repair = RepairAnswer::kNone;

@@ -23,12 +23,13 @@ constexpr auto kInUse = milliseconds(100);
 HostCounters& HostCounters::operator+=(const HostCounters& other) {
   log_sync_time += other.log_sync_time;
   constexpr uint64_t HostCounters::*kCounts[] = {
-      &HostCounters::log_writes,      &HostCounters::log_syncs,
-      &HostCounters::entries_written, &HostCounters::messages_sent,
-      &HostCounters::entries_applied, &HostCounters::apply_stalls,
-      &HostCounters::proposals,       &HostCounters::elections_won,
-      &HostCounters::snapshots_sent,  &HostCounters::snapshots_installed,
-      &HostCounters::entries_damaged, &HostCounters::entries_repaired};
+      &HostCounters::log_writes,          &HostCounters::log_syncs,
+      &HostCounters::entries_written,     &HostCounters::messages_sent,
+      &HostCounters::entries_applied,     &HostCounters::apply_stalls,
+      &HostCounters::proposals,           &HostCounters::elections_won,
+      &HostCounters::snapshots_sent,      &HostCounters::snapshots_installed,
+      &HostCounters::entries_damaged,     &HostCounters::entries_repaired,
+      &HostCounters::snapshot_bytes_sent, &HostCounters::transfers_received};
   for (auto count : kCounts) this->*count += other.*count;
   return *this;
 }
@@ -91,6 +92,7 @@ absl::Status Host::TransferLeadership(GroupId id, ReplicaId target) {
   Group* group = Find(id);
   if (group == nullptr) return absl::UnavailableError("no replica of this group on this store");
   KVD_FAULT_POINT(kTransferBegins);
+  group->core->LimitWriteRate(0);  // the transfer waits for delayed commands
   absl::Status status = group->core->TransferLeadership(loop_->Now(), target);
   Schedule(*group);
   return status;
@@ -166,6 +168,7 @@ void Host::RunTurn() {
     if (group.installing) continue;
     Output output = group.core->TakeOutput(CanApply(group) && group.committed.empty());
     AwaitGathering(group);
+    SendDelayedReply(group);
     for (Message& m : output.messages) Queue(id, std::move(m));
     for (Message& m : output.messages_after_persist) flight.after.emplace_back(id, std::move(m));
     if (output.NeedsWrite() || (group.core->removed() && !group.tombstone_written)) {
@@ -301,7 +304,7 @@ void Host::OnWritten() {
 
 void Host::Queue(GroupId id, Message message) {
   Group* group = Find(id);
-  if (group == nullptr) return;
+  if (group == nullptr || DelaysReply(*group, message)) return;
   StoreId to = group->core->configuration().StoreOf(message.to);
   // A replica outside the own, perhaps outdated or empty, configuration still gets its answer.
   if (!to) {
@@ -312,6 +315,10 @@ void Host::Queue(GroupId id, Message message) {
   if (HoldsBack(message, DiskOf(to), group->core.get())) return;
   message.from_store = options_.store;
   message.disk = disk_;
+  if (message.type == MessageType::kHeartbeat) {
+    message.hint_index = group->needed_after + 1;
+    message.hint_term = Term(group->needed_by_snapshot ? 1 : 0);
+  }
   TellOfState(*group, &message);
   message.wall_ms = loop_->WallMillis();
   ++counters_.messages_sent;
@@ -338,6 +345,8 @@ void Host::OnMessages(std::vector<GroupMessage> messages) {
     group->correspondents[m.from] = m.from_store;
     group->core->Step(loop_->Now(), m);
     HearOfState(*group, m);
+    HearNeeded(*group, m);
+    if (m.type == MessageType::kTimeoutNow) group->transfer_term = m.term + 1;
     Schedule(*group);
     for (const EntryPtr& entry : m.entries) NoteTakenIn(entry->Bytes());
   }

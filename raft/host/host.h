@@ -23,14 +23,26 @@ namespace kvd::raft {
 
 enum class ReadMode { kLease, kReadIndex };
 
+// A learner this close to the commit index holds up no commit once it votes.
+inline constexpr uint64_t kCaughtUpEntries = 100;
+
 struct HostOptions {
   StoreId store;
   CoreOptions core;
   SnapshotOptions snapshot;
   Duration tick_interval = milliseconds(20);
-  // Log kept behind the durable state for followers that lag; beyond it they get a snapshot.
+  // The log that a start reads is truncated to these limits when it exceeds twice as much.
   uint64_t log_entries_kept = 10'000;
   uint64_t log_bytes_kept = 128 << 20;
+  // The truncated entries that a group retains on disk for an absent member. With
+  // `retain_up_to_state_size`, the limit rises to the size of a snapshot.
+  uint64_t log_bytes_retained = 0;
+  bool retain_up_to_state_size = false;
+  // A follower that lacks this much of the committed log is far behind. One that has not applied
+  // as much delays its acknowledgements.
+  uint64_t lag_bytes_max = 16 << 20;
+  // The writes of a group are never slowed below this many bytes per second.
+  uint64_t write_rate_floor = 1 << 20;
   Duration truncate_interval = milliseconds(1000);
   size_t proposals_max = 65'536;  // waiting, per group
   // Fetches log entries that are no longer in memory. Null: the loop reads them, and waits for the
@@ -47,6 +59,12 @@ struct ReadTicket {
 
 using ReadCallback = std::function<void(absl::StatusOr<ReadTicket>)>;
 
+// The limits that a store's disk puts on its groups.
+struct DiskPressure {
+  uint64_t spare_bytes = uint64_t{1} << 60;  // free space that the store does not need
+  double compaction_debt = 0;                // see WriteLimit::ForCompactions
+};
+
 struct HostCounters {
   uint64_t log_writes = 0;  // each with one sync
   // Writes that became durable, and how long that took all of them together.
@@ -58,7 +76,9 @@ struct HostCounters {
   uint64_t apply_stalls = 0;  // times that a state machine took nothing more for a while
   uint64_t proposals = 0;
   uint64_t elections_won = 0;
+  uint64_t transfers_received = 0;  // the part of them that a leader has requested
   uint64_t snapshots_sent = 0;
+  uint64_t snapshot_bytes_sent = 0;
   uint64_t snapshots_installed = 0;
   uint64_t entries_damaged = 0;  // found at start
   uint64_t entries_repaired = 0;
@@ -152,6 +172,18 @@ class Host : public TransportHandler {
   ReplicaId CaughtUpVoterWithRoom(GroupId group) const;
   // Of commands that were taken in here and are not in the state yet.
   uint64_t UnappliedBytes() const;
+  // host_catch_up.cc
+  void SetPressure(const DiskPressure& pressure) { pressure_ = pressure; }
+  // The snapshots that this host sends, and the log replays of its leaders' followers.
+  std::vector<CopyProgress> Copies() const;
+  // Whether this replica is a voter with an intact state that was current within the last seconds.
+  bool IsCaughtUp(GroupId group) const;
+  // Of a leader: whether a voter was unresponsive or far behind within the last seconds.
+  bool IsDegraded(GroupId group) const;
+  // The bytes per second to which the leader slows writes; 0: unlimited.
+  uint64_t WriteLimitOf(GroupId group) const;
+  // The size of the entries that are retained for other members.
+  uint64_t RetainedBytes(GroupId group) const;
   // host_leave.cc
   // This store's state is known to be damaged: while it leads it lets nobody give up another one.
   void NoteStateDamaged() { state_damaged_ = true; }
@@ -187,6 +219,8 @@ class Host : public TransportHandler {
   std::function<void(uint64_t bytes)> on_taken_in;
   // Told once if a damaged entry that may have been committed can be had from nobody.
   std::function<void(GroupId, Index)> on_unrepairable;
+  // Called when one of Copies ends.
+  std::function<void(const CopyProgress&, bool finished)> on_copy_ended;
   // Called after every turn that changed something; for invariant checks and metrics.
   std::function<void()> after_turn;
 
@@ -246,9 +280,25 @@ class Host : public TransportHandler {
   static void AnnounceLeader(Group& group);
   void FailProposals(Group& group);
   void CheckMembershipDone(Group& group);
-  Index NeededByFollowers(const Group& group) const;
+
+  // host_truncate.cc
+  void UpdateNeeded(Group& group) const;
+  static void HearNeeded(Group& group, const Message& m);
+  uint64_t RetentionShare() const;
+  uint64_t RetentionLimit(Group& group, uint64_t needed_bytes) const;
+  Index ChooseStart(Group& group) const;
+  Index ChooseRetainedStart(Group& group, Index start) const;
   void MaybeTruncate(Group& group);
-  Index NeededBySnapshots(Group& group) const;
+
+  // host_catch_up.cc
+  bool Responds(const Progress& progress) const;
+  void WatchFollowers(Group& group, Duration elapsed);
+  static void PaceReplays(Group& group, Duration elapsed);
+  void TrackReplay(Group& group, ReplicaId peer, Duration elapsed);
+  bool HasApplyBacklog(const Group& group) const;
+  // True if it has kept the message for SendDelayedReply.
+  bool DelaysReply(Group& group, const Message& m) const;
+  void SendDelayedReply(Group& group);
 
   // host_disk.cc
   // Cuts from an append what a store without room does not take in. True if it need not go at all:
@@ -264,11 +314,12 @@ class Host : public TransportHandler {
 
   // host_snapshot.cc
   void StartSnapshot(Group& group, ReplicaId to);
+  void PaceSnapshots();
 
   // host_install.cc
   void OnStaged(StoreId from, const SnapshotChunk& chunk, const absl::Status& staged);
   void Decline(const Group& group, StoreId from, const SnapshotChunk& chunk);
-  void Install(Group& group, StoreId from, const SnapshotChunk& last);
+  void Install(Group& group, StoreId from, SnapshotChunk last);
   void OnStateInstalled(StoreId from, const SnapshotChunk& last, const absl::Status& installed);
   void Resume(Group& group);
   void KeepLog(Group& group, StoreId from, const SnapshotChunk& last);
@@ -303,6 +354,9 @@ class Host : public TransportHandler {
   std::unique_ptr<Timer> tick_timer_;
   bool ticks_calmly_ = false;  // all groups are calm
   MonotonicTime next_truncate_;
+  DiskPressure pressure_;
+  uint64_t applied_before_ = 0;  // entries, up to the last truncate_interval
+  bool applies_often_ = false;   // in that interval
   HostCounters counters_;
   // Completions that arrive after the host is gone find this expired.
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

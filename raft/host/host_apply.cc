@@ -1,4 +1,4 @@
-// The host's dealings with state machines: apply, answer, truncate.
+// The host's dealings with state machines: apply and respond.
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
 #include "proto/util/check.h"
@@ -8,9 +8,6 @@
 namespace kvd::raft {
 
 namespace {
-// Of the log, while the disk has little room.
-constexpr uint64_t kEntriesKeptWhenLow = 1000;
-constexpr uint64_t kBytesKeptWhenLow = 2 << 20;
 // How soon a state machine that took nothing is asked again.
 constexpr Duration kStallLook = milliseconds(2);
 }  // namespace
@@ -96,8 +93,9 @@ void Host::OnRoleChange(Group& group) {
   if (group.led) {
     KVD_FAULT_POINT(kLostLeadership);
     FailProposals(group);
-    group.senders.clear();
-    group.catching_up.clear();
+    group.replays.clear();
+    group.write_limit = 0;
+    group.replay_pace.Lift();
     group.cold_entries->Forget();
     if (group.membership_done) {
       auto done = std::move(group.membership_done);
@@ -105,10 +103,12 @@ void Host::OnRoleChange(Group& group) {
       done(OutcomeUnknownError("leadership was lost during the membership change"));
     }
   }
+  group.retention_exceeded = false;
   group.led = leads;
   group.led_term = group.core->term();
   if (leads) {
     ++counters_.elections_won;
+    if (group.led_term == group.transfer_term) ++counters_.transfers_received;
     KVD_FAULT_POINT(kBecameLeader);
   }
   group.state_machine->OnRoleChange(leads, group.core->term());
@@ -145,74 +145,6 @@ void Host::CheckMembershipDone(Group& group) {
   auto done = std::move(group.membership_done);
   group.membership_done = nullptr;
   done(absl::OkStatus());
-}
-
-// The lowest index that a snapshot under way goes on from, or a follower that took one in. Were the
-// log cut past it, the follower would need the next snapshot, and so on while clients write.
-Index Host::NeededBySnapshots(Group& group) const {
-  Index needed(~uint64_t{0});
-  for (const auto& [to, sender] : group.senders) needed = std::min(needed, sender->index());
-  std::erase_if(group.catching_up,
-                [now = loop_->Now()](const auto& item) { return item.second.until < now; });
-  for (const auto& [to, catching_up] : group.catching_up) {
-    auto progress = group.core->progress().find(to);
-    if (progress == group.core->progress().end()) continue;
-    needed = std::min(needed, std::max(catching_up.from, progress->second.match()));
-  }
-  return needed;
-}
-
-Index Host::NeededByFollowers(const Group& group) const {
-  Index needed(~uint64_t{0});
-  for (const auto& [peer, progress] : group.core->progress()) {
-    bool heard = loop_->Now() - progress.last_contact < std::chrono::seconds(1);
-    if (heard && progress.state() == Progress::State::kReplicate) {
-      needed = std::min(needed, progress.match());
-    }
-  }
-  return needed;
-}
-
-void Host::MaybeTruncate(Group& group) {
-  const Log& log = group.core->log();
-  if (group.core->NeedsRepair()) return;
-  bool short_of_room = disk_ != DiskState::kOk;
-  uint64_t entries_kept = options_.log_entries_kept;
-  uint64_t bytes_kept = options_.log_bytes_kept;
-  if (short_of_room) entries_kept = std::min(entries_kept, kEntriesKeptWhenLow);
-  if (short_of_room) bytes_kept = std::min(bytes_kept, kBytesKeptWhenLow);
-  bool many = log.last_index() - log.start() > 2 * entries_kept;
-  bool large = group.log_size.Bytes() > 2 * bytes_kept;
-  bool unneeded = group.log_size.Bytes() > kSoleLogBytes && HasSoleTruncatedLog(*group.core);
-  if (!many && !large && !unneeded) return;
-  Index target = log.start();
-  if (many) target = log.last_index() - entries_kept;
-  if (large) target = std::max(target, group.log_size.PlaceLeaving(bytes_kept));
-  if (unneeded) target = log.last_index();
-  // What followers are about to need stays, unless they take too long: for a snapshot as long as a
-  // start can read so much, and the disk has room.
-  bool huge = group.log_size.Bytes() > 10 * bytes_kept;
-  if (!short_of_room && !huge) target = std::min(target, NeededBySnapshots(group));
-  bool excessive = huge || log.last_index() - log.start() > 10 * entries_kept;
-  if (!excessive) target = std::min(target, NeededByFollowers(group));
-  // Never past what survives a crash without the log.
-  target = std::min(
-      {target, group.state_machine->DurableIndex(), group.core->applied_index(), log.stable()});
-  // An entry that can't be read, all applied, has no term to tell: what the state is at has.
-  if (!log.TermAt(target).has_value()) target = group.core->applied_index();
-  if (target > group.state_machine->DurableIndex() || !log.TermAt(target).has_value()) return;
-  if (target <= log.start()) return;
-  SnapshotMeta start{target, *log.TermAt(target), group.core->ConfigurationAt(target)};
-  KVD_FAULT_POINT(kBeforeTruncate);
-  group.core->Compact(target);
-  group.log_size.CutTo(target);
-  LogWrite write;
-  write.group = group.id;
-  write.truncate = std::move(start);
-  std::vector<LogWrite> writes;
-  writes.push_back(std::move(write));
-  SubmitWrite(std::move(writes), {});
-  KVD_FAULT_POINT(kAfterTruncate);
 }
 
 }  // namespace kvd::raft

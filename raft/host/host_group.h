@@ -6,6 +6,7 @@
 #include <memory>
 #include <vector>
 
+#include "raft/catchup/replay_pace.h"
 #include "raft/host/cold_entries.h"
 #include "raft/host/host.h"
 #include "raft/host/log_size.h"
@@ -32,6 +33,7 @@ struct Host::Group : public LogReader {
     ReplicaId from;
     Term term;  // of the leader that sends it; 0: of none
     MonotonicTime progress_at;
+    std::map<uint64_t, SnapshotChunk> early;  // chunks that have overtaken `next`
   };
   // What a follower told last of its state, in the term that it said it in.
   struct Peer {
@@ -53,9 +55,10 @@ struct Host::Group : public LogReader {
   };
   const Peer* Known(ReplicaId peer) const;
 
-  std::optional<std::vector<EntryPtr>> Read(Index from, Index end,
-                                            size_t bytes_max) const override {
-    return cold_entries->Read(from, end, bytes_max);
+  std::optional<std::vector<EntryPtr>> Read(Index from, Index end, size_t bytes_max) const override;
+
+  uint64_t RetainedBytes() const {
+    return log_size.BytesBetween(core->log().retained_start(), core->log().start());
   }
 
   GroupId id;
@@ -67,6 +70,7 @@ struct Host::Group : public LogReader {
   bool dirty = false;
   bool led = false;
   Term led_term;
+  Term transfer_term;          // of the last election that a leader has requested
   ReplicaId announced_leader;  // by StateMachine::OnLeaderKnown; 0 while the leadership changes
   bool tombstone_written = false;
   Index log_end_at_start;
@@ -97,12 +101,25 @@ struct Host::Group : public LogReader {
   uint64_t next_read_id = 1;
   std::vector<WaitingRead> waiting_reads;
   std::map<ReplicaId, std::unique_ptr<SnapshotSender>> senders;
-  // Followers that took a snapshot in, and need the entries behind it.
-  struct CatchingUp {
-    Index from;
-    MonotonicTime until;
+  // Of a leader: the followers that are far behind, and catch up from the log.
+  struct Replay {
+    CopyProgress copy;
+    uint64_t first_offset = 0;  // see LogSize::OffsetOf
+    Duration stalled_for{};
+    double rate = 0;  // bytes per second, recently
   };
-  std::map<ReplicaId, CatchingUp> catching_up;
+  std::map<ReplicaId, Replay> replays;
+  mutable ReplayPace replay_pace;
+  Index watched_commit;                  // at the last WatchFollowers
+  uint64_t write_limit = 0;              // bytes per second; 0: none
+  MonotonicTime degraded_at = kLongAgo;  // when a voter was last unresponsive or far behind
+  // Some member may need the entries after this index. Followers learn it from heartbeats.
+  Index needed_after;
+  bool needed_by_snapshot = false;
+  bool retention_exceeded = false;  // needed entries were discarded since the role last changed
+  // The acknowledgement that waits until this follower has applied more of its log.
+  std::optional<Message> delayed_reply;
+  ReplicaId snapshot_leader;  // to follow after the installation; 0: unknown
   Receiving receiving;
   std::function<void(absl::Status)> membership_done;
   Index membership_index;
@@ -110,16 +127,9 @@ struct Host::Group : public LogReader {
   uint64_t log_bytes_checked = 0;  // the size of the log after the last attempt to truncate it
 };
 
-// A group without other members keeps no log for followers once the log is larger than this, and
-// tries to truncate it whenever it has grown by as much.
-inline constexpr uint64_t kSoleLogBytes = 4 << 20;
-
-// Whether the group has one member and its log is of no use behind the durable state. A log that
-// was never truncated is of use: a corrupt state can be rebuilt from it.
-inline bool HasSoleTruncatedLog(const Core& core) {
-  const Configuration& members = core.configuration();
-  return members.voters.size() == 1 && members.learners.empty() && !members.IsJoint() &&
-         core.log().start() > Index();
-}
+// Entries per HostOptions::truncate_interval from which copies give way to requests.
+inline constexpr uint64_t kBusyEntries = 50;
+// A log that has been truncated before is truncated again whenever it has grown by this much.
+inline constexpr uint64_t kTruncateStepBytes = 4 << 20;
 
 }  // namespace kvd::raft

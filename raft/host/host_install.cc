@@ -14,6 +14,13 @@ namespace kvd::raft {
 namespace {
 // Chunks of one group that wait to be staged. A sender has fewer on their way.
 constexpr uint64_t kUnstagedChunksMax = 64;
+
+// A snapshot holds committed state, which is in the log of every later leader. A transfer that has
+// begun therefore continues in the receiver's term, unless a recovery has expelled its sender.
+Term TermToInstallIn(const Core& core, const SnapshotChunk& chunk) {
+  bool valid = chunk.term && !core.IsLeader() && !core.configuration().IsExpelled(chunk.from);
+  return valid ? std::max(chunk.term, core.term()) : chunk.term;
+}
 }  // namespace
 
 void Host::Acknowledge(StoreId to, const SnapshotChunk& chunk, uint64_t next, bool reject,
@@ -42,39 +49,51 @@ void Host::OnChunk(StoreId from, SnapshotChunk chunk) {
   if (group->installing) {
     // The sender must not take a long installation for a replica that is gone.
     auto it = installations_.find(chunk.group);
-    if (it != installations_.end() && it->second.snapshot_id == chunk.snapshot_id)
-      Acknowledge(from, chunk, it->second.last_sequence, false, false);
+    if (it == installations_.end()) return;
+    bool other = it->second.snapshot_id != chunk.snapshot_id;
+    Acknowledge(from, chunk, it->second.last_sequence, /*reject=*/other, /*installed=*/false);
     return;
   }
   if (disk_ != DiskState::kOk) return;
   NoteTakenIn(chunk.data.size());
-  if (!group->core->CanUseSnapshot(chunk.meta, chunk.term)) {
-    group->receiving = {};
+  auto& receiving = group->receiving;
+  // Without a stage the ID means nothing: a peer may send 0.
+  bool continues = receiving.stage != nullptr && receiving.snapshot_id == chunk.snapshot_id;
+  Term term = continues ? TermToInstallIn(*group->core, chunk) : chunk.term;
+  if (!group->core->CanUseSnapshot(chunk.meta, term)) {
+    if (continues) receiving = {};
     return Decline(*group, from, chunk);
   }
-  auto& receiving = group->receiving;
-  // With nothing under way the id says nothing: 0 is one that a peer may send.
-  if (receiving.stage == nullptr || receiving.snapshot_id != chunk.snapshot_id) {
-    // One after the other: two that take turns would both begin anew for ever.
+  if (!continues) {
+    // Two senders that replaced each other's transfer would never finish. A former leader may have
+    // crashed, so its transfer is replaced sooner.
+    Duration timeout = receiving.term >= chunk.term ? options_.snapshot.give_up_after
+                                                    : 3 * options_.snapshot.resend_after;
     bool moves = receiving.stage != nullptr && receiving.from != chunk.from &&
-                 receiving.term >= chunk.term &&
-                 loop_->Now() - receiving.progress_at < options_.snapshot.give_up_after;
+                 loop_->Now() - receiving.progress_at < timeout;
     if (moves) return Acknowledge(from, chunk, 0, /*reject=*/true, /*installed=*/false);
     auto stage = group->state_machine->StageSnapshot();
     if (!stage.ok()) return Acknowledge(from, chunk, 0, /*reject=*/true, /*installed=*/false);
     receiving = {chunk.snapshot_id, 0, 0, *std::move(stage), chunk.from, chunk.term, loop_->Now()};
   }
-  // Damaged, early or repeated chunks change nothing: the answer says what is wanted.
-  bool takes = chunk.sequence == receiving.next &&
-               receiving.next - receiving.staged < kUnstagedChunksMax &&
+  // Corrupt or repeated chunks change nothing: the response names the chunk that is needed.
+  bool takes = chunk.sequence >= receiving.next &&
+               chunk.sequence - receiving.staged < kUnstagedChunksMax &&
                Crc32c(chunk.data) == chunk.crc32c;
-  if (!takes) return Acknowledge(from, chunk, receiving.staged, false, false);
-  ++receiving.next;
-  std::string data = std::move(chunk.data);
-  chunk.data.clear();
-  receiving.stage->Add(std::move(data), [this, from, chunk](const absl::Status& staged) {
-    OnStaged(from, chunk, staged);
-  });
+  if (!takes || chunk.sequence > receiving.next)
+    Acknowledge(from, chunk, receiving.staged, false, false);
+  if (!takes) return;
+  uint64_t sequence = chunk.sequence;
+  receiving.early[sequence] = std::move(chunk);
+  // OnStaged may run at once, and reset `receiving`.
+  while (auto node = receiving.early.extract(receiving.next)) {
+    ++receiving.next;
+    std::string data = std::exchange(node.mapped().data, {});
+    receiving.stage->Add(std::move(data),
+                         [this, from, header = node.mapped()](const absl::Status& staged) {
+                           OnStaged(from, header, staged);
+                         });
+  }
 }
 
 // Requires: the group's stage is the one that the chunk was added to.
@@ -91,15 +110,18 @@ void Host::OnStaged(StoreId from, const SnapshotChunk& chunk, const absl::Status
   Acknowledge(from, chunk, group.receiving.staged, false, false);
 }
 
-void Host::Install(Group& group, StoreId from, const SnapshotChunk& last) {
+void Host::Install(Group& group, StoreId from, SnapshotChunk last) {
   auto stage = std::move(group.receiving.stage);
   group.receiving = {};
+  Term term = TermToInstallIn(*group.core, last);
+  group.snapshot_leader = term == last.term ? last.from : group.core->leader();
+  last.term = term;
   if (!group.core->WantsSnapshot(last.meta, last.term)) {
     Schedule(group);
     return Decline(group, from, last);
   }
   KVD_FAULT_POINT(kBeforeInstall);
-  group.core->BeginRestore(loop_->Now(), last.meta, last.term, last.from);
+  group.core->BeginRestore(loop_->Now(), last.meta, last.term, group.snapshot_leader);
   // Who led until now answers before the state goes, not after.
   OnRoleChange(group);
   FailReads(group);
@@ -147,7 +169,7 @@ void Host::Resume(Group& group) {
 
 void Host::KeepLog(Group& group, StoreId from, const SnapshotChunk& last) {
   Resume(group);
-  group.core->Restore(loop_->Now(), last.meta, last.term, last.from);
+  group.core->Restore(loop_->Now(), last.meta, last.term, group.snapshot_leader);
   group.log_size.CutTo(last.meta.index);
   ++counters_.snapshots_installed;
   LogWrite write;
@@ -175,7 +197,7 @@ void Host::ResetLog(Group& group, StoreId from, const SnapshotChunk& last) {
     KVD_FAULT_POINT(kLogReset);
     group.installing = false;
     group.persisted.clear();
-    group.core->Restore(loop_->Now(), last.meta, last.term, last.from);
+    group.core->Restore(loop_->Now(), last.meta, last.term, group.snapshot_leader);
     group.log_size.Begin(last.meta.index);
     ++counters_.snapshots_installed;
     KVD_FAULT_POINT(kInstalled);

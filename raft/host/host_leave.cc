@@ -100,7 +100,7 @@ bool Host::OthersHaveState(const Group& group, ReplicaId without) const {
     if (peer == nullptr || peer->needs_state) return false;
     // One that lags behind the log needs a snapshot itself.
     return loop_->Now() - peer->heard_at < kHeardWithin &&
-           core.progress().at(m.replica).match() >= core.log().start();
+           core.progress().at(m.replica).match() >= core.log().retained_start();
   };
   auto have = std::count_if(configuration.voters.begin(), configuration.voters.end(), has_it);
   auto voters = static_cast<ptrdiff_t>(configuration.voters.size());

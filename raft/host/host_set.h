@@ -68,6 +68,8 @@ class HostSet : public TransportHandler {
   std::vector<GroupId> groups() const;
   void EnableShortLeases();
   void SetDisk(DiskState state);
+  void SetPressure(DiskPressure pressure);
+  std::vector<CopyProgress> Copies() const;
   DiskState DiskOf(StoreId store) const;
   uint64_t UnappliedBytes() const;
   void NoteStateDamaged();

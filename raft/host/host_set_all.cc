@@ -57,6 +57,19 @@ void HostSet::SetDisk(DiskState state) {
   for (const Place& place : places_) place.host->SetDisk(state);
 }
 
+void HostSet::SetPressure(DiskPressure pressure) {
+  pressure.spare_bytes /= places_.size();
+  for (const Place& place : places_) place.host->SetPressure(pressure);
+}
+
+std::vector<CopyProgress> HostSet::Copies() const {
+  std::vector<CopyProgress> all;
+  for (const Place& place : places_) {
+    for (const CopyProgress& copy : place.host->Copies()) all.push_back(copy);
+  }
+  return all;
+}
+
 // Each host hears of the stores that its groups have replicas on.
 DiskState HostSet::DiskOf(StoreId store) const {
   DiskState worst = DiskState::kOk;

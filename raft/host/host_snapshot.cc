@@ -5,10 +5,6 @@
 
 namespace kvd::raft {
 
-namespace {
-constexpr Duration kCatchUpLeast = milliseconds(5000);
-}  // namespace
-
 void Host::StartSnapshot(Group& group, ReplicaId to) {
   if (group.senders.contains(to)) return;
   // A store that is short of disk takes none in: it would be sent the same one again and again.
@@ -28,19 +24,15 @@ void Host::StartSnapshot(Group& group, ReplicaId to) {
   header.snapshot_id = loop_->random().Next();
   header.meta = (*reader)->meta();
   Index index = header.meta.index;
-  MonotonicTime begun = loop_->Now();
-  auto done = [this, id = group.id, to, index, begun](bool installed) {
+  auto done = [this, id = group.id, to, index](bool installed) {
     Group* group = Find(id);
     auto sender = std::move(group->senders.at(to));  // it is calling: outlives this function
     group->senders.erase(to);
     KVD_FAULT_POINT(kSnapshotSent);
-    if (installed) {
-      ++counters_.snapshots_sent;
-      // A follower that takes entries twice as fast as they are written is level with the leader
-      // after the time that the snapshot took.
-      MonotonicTime now = loop_->Now();
-      group->catching_up[to] = {index, now + (now - begun) + kCatchUpLeast};
-    }
+    counters_.snapshot_bytes_sent += sender->TakeBytesSent();
+    if (installed) ++counters_.snapshots_sent;
+    if (CopyProgress copy = sender->progress(); copy.bytes > 0 && on_copy_ended)
+      on_copy_ended(copy, installed);
     group->core->OnSnapshotSent(loop_->Now(), to, installed, index);
     Schedule(*group);
     loop_->Post([sender = std::move(sender)] {});
@@ -48,6 +40,21 @@ void Host::StartSnapshot(Group& group, ReplicaId to) {
   group.senders[to] = std::make_unique<SnapshotSender>(
       loop_, transport_, options_.snapshot, group.core->configuration().StoreOf(to),
       std::move(header), *std::move(reader), std::move(done));
+}
+
+void Host::PaceSnapshots() {
+  size_t senders = 0;
+  for (const auto& [id, group] : groups_) senders += group->senders.size();
+  if (senders == 0) return;
+  bool busy = applies_often_ || LeadsInUse();
+  const SnapshotOptions& options = options_.snapshot;
+  uint64_t rate = busy ? options.busy_bytes_per_second : options.bytes_per_second_max;
+  for (const auto& [id, group] : groups_) {
+    for (const auto& [to, sender] : group->senders) {
+      sender->set_rate(std::max<uint64_t>(rate / senders, 1));
+      counters_.snapshot_bytes_sent += sender->TakeBytesSent();
+    }
+  }
 }
 
 void Host::OnAck(SnapshotAck ack) {

@@ -103,6 +103,7 @@ absl::Status Host::StartGroup(GroupLog log, StateMachine* state_machine) {
   } else if (!behind && damaged) {
     writes.push_back(ForgetWhatIsApplied(log, applied));
   }
+  if (!writes.empty()) log.retained = {};
   if (!writes.empty()) SubmitWrite(std::move(writes), {});
   auto group = std::make_unique<Group>();
   group->id = log.group;
@@ -111,7 +112,9 @@ absl::Status Host::StartGroup(GroupLog log, StateMachine* state_machine) {
                                     [this, started = group.get()] { Schedule(*started); });
   group->state_machine = state_machine;
   group->tombstone_written = log.removed;
-  group->log_size.Begin(log.start.index);
+  group->needed_after = log.retained.StartOr(log.start.index);
+  group->log_size.Begin(group->needed_after);
+  group->log_size.AddEvenly(log.start.index, log.retained.bytes);
   group->log_end_at_start = log.start.index + log.entries.size();
   for (const EntryPtr& entry : log.entries) group->log_size.Add(entry->index, entry->Bytes());
   if (damaged)
@@ -122,6 +125,7 @@ absl::Status Host::StartGroup(GroupLog log, StateMachine* state_machine) {
   initial.start = log.start;
   initial.entries = std::move(log.entries);
   initial.suspects = std::move(log.suspects);
+  initial.retained = std::move(log.retained);
   initial.applied = applied.index;
   initial.restarted = log.hard_state.term > Term();
   group->core = std::make_unique<Core>(log.replica, options_.core, std::move(initial), group.get(),

@@ -10,18 +10,32 @@ void Host::Tick() {
   KVD_FAULT_POINT(kTick);
   auto now = loop_->Now();
   bool truncate = now >= next_truncate_;
-  if (truncate) next_truncate_ = now + options_.truncate_interval;
+  Duration elapsed = now - next_truncate_ + options_.truncate_interval;
+  if (truncate) {
+    next_truncate_ = now + options_.truncate_interval;
+    applies_often_ = counters_.entries_applied >= applied_before_ + kBusyEntries;
+    applied_before_ = counters_.entries_applied;
+  }
+  PaceSnapshots();
   for (auto& [id, group] : groups_) {
     if (group->installing || group->tombstone_written) continue;
     group->core->Tick(now);
-    bool grown = group->log_size.Bytes() > group->log_bytes_checked + kSoleLogBytes;
-    if (truncate || (grown && HasSoleTruncatedLog(*group->core))) {
+    UpdateNeeded(*group);
+    group->replay_pace.Refill(options_.tick_interval);
+    if (truncate) WatchFollowers(*group, elapsed);
+    // The files of an abandoned snapshot would occupy the disk until the next one arrives.
+    Group::Receiving& receiving = group->receiving;
+    if (receiving.stage && now - receiving.progress_at > 2 * options_.snapshot.give_up_after)
+      receiving = {};
+    bool grown = group->log_size.Bytes() > group->log_bytes_checked + kTruncateStepBytes;
+    if (truncate || grown) {
       MaybeTruncate(*group);
       group->log_bytes_checked = group->log_size.Bytes();
     }
     if (group->core->NeedsRepair()) ReportDamage(*group);
     // An idle group costs no turn.
-    if (group->core->HasOutput() || RoleChanged(*group)) Schedule(*group);
+    if (group->core->HasOutput() || RoleChanged(*group) || !group->replays.empty())
+      Schedule(*group);
   }
   ticks_calmly_ = std::all_of(groups_.begin(), groups_.end(),
                               [now](const auto& item) { return item.second->core->IsCalm(now); });

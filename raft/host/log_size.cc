@@ -13,6 +13,15 @@ void LogSize::Begin(Index start) {
   marks_ = {{start, 0}};
 }
 
+void LogSize::AddEvenly(Index last, uint64_t bytes) {
+  Index start = marks_.front().index;
+  uint64_t entries = last - start;
+  uint64_t marks = std::min({entries, bytes / kMarkBytes + 1, uint64_t{4096}});
+  for (uint64_t i = 1; i <= marks; ++i)
+    marks_.push_back({start + entries * i / marks, bytes * i / marks});
+  total_ = marks_.back().bytes;
+}
+
 void LogSize::Add(Index index, uint64_t bytes) {
   // What is replaced counts up to the next mark behind it, since its own end is not known.
   while (marks_.size() > 1 && marks_.back().index >= index) {
@@ -28,9 +37,9 @@ void LogSize::CutTo(Index start) {
 }
 
 uint64_t LogSize::BytesBehind(Index index) const {
-  auto behind = std::find_if(marks_.rbegin(), marks_.rend() - 1,
-                             [index](const Mark& mark) { return mark.index <= index; });
-  return total_ - behind->bytes;
+  auto after = std::partition_point(marks_.begin() + 1, marks_.end(),
+                                    [index](const Mark& mark) { return mark.index <= index; });
+  return total_ - std::prev(after)->bytes;
 }
 
 Index LogSize::PlaceLeaving(uint64_t bytes) const {

@@ -13,6 +13,8 @@ class LogSize {
  public:
   // Of an empty log that begins behind `start`.
   void Begin(Index start);
+  // Entries up to `last` follow, of which only the total size is known. Directly after Begin.
+  void AddEvenly(Index last, uint64_t bytes);
   // An entry follows, or replaces what stands at its index and all behind it.
   void Add(Index index, uint64_t bytes);
   // The log begins behind `start` from now on.
@@ -20,6 +22,12 @@ class LogSize {
 
   // Of the entries behind `index`: not less than they have, and less than a megabyte more.
   uint64_t BytesBehind(Index index) const;
+  // Of the entries in (after, last], to a megabyte.
+  uint64_t BytesBetween(Index after, Index last) const {
+    return after >= last ? 0 : BytesBehind(after) - BytesBehind(last);
+  }
+  // The position of `index` in bytes, from an origin that CutTo does not move.
+  uint64_t OffsetOf(Index index) const { return total_ - BytesBehind(index); }
   // Of the whole log, likewise.
   uint64_t Bytes() const { return total_ - marks_.front().bytes; }
   // The lowest place known that leaves at most so many bytes behind it; the log's beginning if all

@@ -6,6 +6,10 @@
 
 namespace kvd::raft {
 
+namespace {
+constexpr Duration kSendInterval = milliseconds(20);
+}  // namespace
+
 SnapshotSender::SnapshotSender(Loop* loop, Transport* transport, const SnapshotOptions& options,
                                StoreId to, SnapshotChunk header,
                                std::unique_ptr<SnapshotReader> reader,
@@ -25,9 +29,27 @@ SnapshotSender::SnapshotSender(Loop* loop, Transport* transport, const SnapshotO
   timer_ = loop_->After(Duration::zero(), [this] { OnTimer(); });
 }
 
+CopyProgress SnapshotSender::progress() const {
+  return {.group = header_.group,
+          .to = to_,
+          .bytes = offsets_[std::min<size_t>(acked_, offsets_.size() - 1)],
+          .initial_bytes = reader_->total_bytes(),
+          .total_bytes = end_ ? offsets_.back() : reader_->total_bytes(),
+          .elapsed = loop_->Now() - begun_};
+}
+
 void SnapshotSender::OnAck(const SnapshotAck& ack) {
-  if (ack.snapshot_id != header_.snapshot_id) return;
-  if (ack.reject || ack.installed) return Finish(ack.installed);
+  if (ack.snapshot_id != header_.snapshot_id || !done_ || rejected_) return;
+  if (ack.installed) {
+    if (end_) acked_ = *end_ + 1;
+    return Finish(true);
+  }
+  if (ack.reject) {
+    // The receiver may be busy with another replica's snapshot, and the next offer follows at once.
+    rejected_ = true;
+    timer_ = loop_->After(options_.resend_after / 2, [this] { Finish(false); });
+    return;
+  }
   // One that has all but the last chunk, and answers that again and again, is putting the snapshot
   // in the place of its state, however long that takes.
   bool installing = end_ && ack.next_sequence == *end_;
@@ -48,7 +70,9 @@ void SnapshotSender::OnAck(const SnapshotAck& ack) {
 }
 
 void SnapshotSender::SendMore() {
-  while (!end_sent_ && next_ < acked_ + options_.window_chunks && loop_->Now() >= allowed_at_) {
+  if (!done_ || rejected_) return;
+  size_t window = acked_ == 0 ? 1 : options_.window_chunks;
+  while (!end_sent_ && next_ < acked_ + window && loop_->Now() >= allowed_at_) {
     auto chunk = reader_->Read(next_);
     if (!chunk.ok()) return Finish(false);
     if (chunk->awaited) return;
@@ -58,9 +82,11 @@ void SnapshotSender::SendMore() {
     out.last = end_sent_ = chunk->last;
     if (chunk->last) end_ = out.sequence;
     bytes_sent_ += chunk->data.size();
+    if (next_ == offsets_.size()) offsets_.push_back(offsets_.back() + chunk->data.size());
     auto cost = Duration(static_cast<int64_t>(static_cast<double>(chunk->data.size()) * 1e9 /
-                                              static_cast<double>(options_.bytes_per_second_max)));
-    allowed_at_ = std::max(allowed_at_, loop_->Now()) + cost;
+                                              static_cast<double>(rate_)));
+    // The time until the timer fires is not lost.
+    allowed_at_ = std::max(allowed_at_, loop_->Now() - kSendInterval) + cost;
     last_sent_ = loop_->Now();
     out.data = std::move(chunk->data);
     transport_->SendChunk(to_, std::move(out));
@@ -76,7 +102,7 @@ void SnapshotSender::OnTimer() {
   }
   SendMore();
   if (!done_) return;
-  timer_ = loop_->After(milliseconds(20), [this] { OnTimer(); });
+  timer_ = loop_->After(kSendInterval, [this] { OnTimer(); });
 }
 
 void SnapshotSender::Finish(bool installed) {

@@ -6,7 +6,10 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <utility>
+#include <vector>
 
+#include "raft/catchup/copy_progress.h"
 #include "raft/host/state_machine.h"
 #include "raft/runtime/loop.h"
 #include "raft/transport/transport.h"
@@ -18,7 +21,9 @@ struct SnapshotOptions {
   Duration resend_after = milliseconds(1000);
   // Without progress for this long the attempt has failed; the leader probes again.
   Duration give_up_after = milliseconds(15000);
-  uint64_t bytes_per_second_max = 128 << 20;
+  // Of all snapshots that one loop sends: while it is idle, and while it serves requests.
+  uint64_t bytes_per_second_max = 512 << 20;
+  uint64_t busy_bytes_per_second = 48 << 20;
 };
 
 class SnapshotSender {
@@ -32,7 +37,10 @@ class SnapshotSender {
   void OnAck(const SnapshotAck& ack);
   uint64_t snapshot_id() const { return header_.snapshot_id; }
   Index index() const { return header_.meta.index; }
-  uint64_t bytes_sent() const { return bytes_sent_; }
+  void set_rate(uint64_t bytes_per_second) { rate_ = bytes_per_second; }
+  CopyProgress progress() const;
+  // The bytes sent since the last call, including repeated chunks.
+  uint64_t TakeBytesSent() { return std::exchange(bytes_sent_, 0); }
 
  private:
   void SendMore();
@@ -51,6 +59,10 @@ class SnapshotSender {
   bool end_sent_ = false;
   std::optional<uint64_t> end_;  // the last chunk, once it was read
   uint64_t bytes_sent_ = 0;
+  std::vector<uint64_t> offsets_ = {0};  // of each chunk read so far, and of the next one
+  uint64_t rate_ = options_.busy_bytes_per_second;
+  const MonotonicTime begun_ = loop_->Now();
+  bool rejected_ = false;
   MonotonicTime allowed_at_;  // by the byte rate
   MonotonicTime last_progress_;
   MonotonicTime last_sent_;

@@ -33,6 +33,8 @@ class SnapshotReader {
  public:
   virtual ~SnapshotReader() = default;
   virtual SnapshotMeta meta() const = 0;
+  // An estimate of the size of all chunks; 0 until it is known.
+  virtual uint64_t total_bytes() const = 0;
   struct Chunk {
     std::string data;
     bool last = false;
@@ -63,6 +65,9 @@ class StateMachine {
   virtual SnapshotMeta applied() const = 0;
   // Up to here the state survives a crash without the log. May read the disk.
   virtual Index DurableIndex() = 0;
+
+  // An estimate of the size of a snapshot; 0 if it is not known.
+  virtual uint64_t StateBytes() { return 0; }
 
   // The configuration at the applied position, as the log tells it. Called once, before Apply.
   virtual void OnStart(const Configuration& configuration) = 0;

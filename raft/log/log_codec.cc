@@ -143,4 +143,31 @@ std::optional<Suspect> DecodeEntry(std::string_view key, std::string_view bytes)
   return Suspect{std::move(entry), previous};
 }
 
+Entry EncodeRetained(const RetainedLog& retained, const SnapshotMeta& start) {
+  Entry entry;
+  entry.term = start.term;
+  Writer w(&entry.data);
+  w.Varint(start.index);
+  w.Varint(retained.bytes);
+  for (const auto& [first, term] : retained.terms) {
+    w.Varint(first);
+    w.Varint(term);
+  }
+  return entry;
+}
+
+RetainedLog DecodeRetained(const Entry& entry, const SnapshotMeta& start) {
+  Reader r(entry.data);
+  if (r.Id<Index>() != start.index || entry.term != start.term) return {};
+  RetainedLog retained;
+  retained.bytes = r.Varint();
+  auto& terms = retained.terms;
+  while (r.ok() && !r.rest().empty()) {
+    auto first = r.Id<Index>();
+    if (first > start.index || (!terms.empty() && first <= terms.back().first)) return {};
+    terms.emplace_back(first, r.Id<Term>());
+  }
+  return r.Done() && !terms.empty() && terms.back().second == start.term ? retained : RetainedLog();
+}
+
 }  // namespace kvd::raft

@@ -12,6 +12,7 @@
 #include <string>
 #include <string_view>
 
+#include "raft/core/log.h"
 #include "raft/core/types.h"
 
 namespace kvd::raft {
@@ -50,5 +51,11 @@ std::string EncodeEntry(std::string_view key, const Entry& entry, Term previous)
 std::string EncodeEntryHead(std::string_view key, const Entry& entry, Term previous);
 // Empty if the bytes are damaged, or belong to another key.
 std::optional<Suspect> DecodeEntry(std::string_view key, std::string_view bytes);
+
+// The description of retained entries is stored as the entry with index 0. Older programs ignore
+// it, and their next truncation deletes it together with the retained entries.
+Entry EncodeRetained(const RetainedLog& retained, const SnapshotMeta& start);
+// Empty if it is malformed, or was written for another start of the log.
+RetainedLog DecodeRetained(const Entry& entry, const SnapshotMeta& start);
 
 }  // namespace kvd::raft

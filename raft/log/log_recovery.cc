@@ -51,6 +51,8 @@ absl::StatusOr<GroupLog> VerifyLog(GroupId group, const GroupRecord& record,
   log.replica = record.replica;
   log.removed = record.removed;
   log.start = record.start;
+  if (auto it = found.entries.find(Index()); it != found.entries.end())
+    log.retained = DecodeRetained(*it->second.entry, record.start);
   log.hard_state = record.hard_state;
   log.hard_state.commit = std::clamp(record.hard_state.commit, record.start.index, record.last);
   log.entries.resize(record.last - record.start.index);

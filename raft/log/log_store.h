@@ -26,6 +26,7 @@ struct GroupLog {
   std::vector<Suspect> suspects;
   // The replica was removed from its group; it never votes again.
   bool removed = false;
+  RetainedLog retained;
 };
 
 // Part of one write, for one group, applied in the order of the fields.
@@ -42,6 +43,7 @@ struct LogWrite {
   std::vector<Suspect> repairs;
   // Forget everything up to this position.
   std::optional<SnapshotMeta> truncate;
+  RetainedLog retained;  // with `truncate`: these entries stay readable
   bool removed = false;
 };
 

@@ -64,6 +64,7 @@ class DataGroup : public raft::StateMachine, public GroupEvents {
   storage::SharedLayers layers() const { return state_.engine->layers(); }
   // Fetches the data that an attempt has missed.
   const LoopDisk& disk() const { return state_.loop_disk; }
+  Worker* copy_reader() const { return state_.options.copy_reader; }
   storage::MvccReader reader() const { return state_.reader(); }
   // A view of the present state for another thread; null if the engine is not current. Valid while
   // state_version() stays the same.
@@ -119,6 +120,7 @@ class DataGroup : public raft::StateMachine, public GroupEvents {
   ReplicaId replica() const override { return state_.meta.replica; }
   raft::SnapshotMeta applied() const override { return state_.meta.applied; }
   Index DurableIndex() override { return snapshots_.DurableIndex(); }
+  uint64_t StateBytes() override { return snapshots_.StateBytes(); }
   void OnStart(const raft::Configuration& configuration) override {
     state_.meta.applied.configuration = configuration;
   }

@@ -1,93 +1,83 @@
 #include "server/group/snapshots.h"
 
 #include <atomic>
+#include <deque>
 #include <utility>
 
 #include "proto/util/check.h"
-#include "proto/util/codec.h"
+#include "server/group/maintenance/snapshot_scan.h"
 
 namespace kvd::shard {
 namespace {
 
+// Has a worker read the chunks, a few of them ahead.
 class GroupSnapshotReader : public raft::SnapshotReader {
  public:
   // `replica` outlives it.
-  GroupSnapshotReader(std::unique_ptr<storage::View> view, const ReplicaState* replica,
-                      raft::SnapshotMeta meta, size_t chunk_bytes)
-      : view_(std::move(view)),
-        replica_(replica),
-        bounds_(storage::GroupBounds(replica->group)),
-        meta_(std::move(meta)),
-        chunk_bytes_(chunk_bytes),
-        starts_{bounds_.first} {
-    storage::IterateOptions options;
-    options.lower = bounds_.first;
-    options.upper = bounds_.second;
-    options.fill_cache = false;
-    iterator_ = view_->NewIterator(options);
-  }
+  explicit GroupSnapshotReader(const ReplicaState* replica)
+      : replica_(replica),
+        meta_(replica->meta.applied),
+        worker_(replica->loop, replica->options.copy_reader),
+        scan_(std::make_shared<SnapshotScan>(&replica->engine->base(), replica->group,
+                                             replica->options.snapshot_chunk_bytes)) {}
 
   raft::SnapshotMeta meta() const override { return meta_; }
+  uint64_t total_bytes() const override { return total_bytes_; }
 
   absl::StatusOr<Chunk> Read(uint64_t sequence) override {
-    if (sequence >= starts_.size()) return absl::OutOfRangeError("no such chunk");
-    absl::StatusOr<Chunk> chunk = Chunk();
-    bool there = look_up_.Try(
-        replica_->loop_disk, [&] { chunk = ReadNow(sequence); },
-        [this] {
-          if (on_there) on_there();
-        });
-    if (!there) chunk = Chunk{"", false, /*awaited=*/true};
-    return chunk;
+    constexpr size_t kChunksAhead = 4;
+    awaited_ = false;
+    if (sequence != first_) ahead_.clear();
+    first_ = sequence;
+    while (ahead_.size() < kChunksAhead) ReadAhead();
+    awaited_ = !ahead_.front()->ready;
+    if (awaited_) return Chunk{"", false, /*awaited=*/true};
+    SnapshotScan::Chunk chunk = std::move(ahead_.front()->chunk);
+    ahead_.pop_front();
+    ++first_;
+    if (!chunk.status.ok()) return replica_->Unreadable(chunk.status);
+    // A corrupt value is not sent while another replica may have it intact. If no replica can take
+    // over, it is sent unchanged, and reading it fails.
+    absl::Status reported = replica_->Unreadable(chunk.corruption);
+    if (!reported.ok() && !absl::IsDataLoss(reported)) return reported;
+    return Chunk{std::move(chunk.data), chunk.last};
   }
 
  private:
-  static constexpr uint64_t kNowhere = ~uint64_t{0};
+  struct Slot {
+    // These belong to the worker until `ready` is set.
+    SnapshotScan::Chunk chunk;
+    uint64_t total_bytes = 0;
+    bool ready = false;
+  };
 
-  absl::StatusOr<Chunk> ReadNow(uint64_t sequence) {
-    if (sequence != next_) iterator_->Seek(starts_[sequence]);
-    next_ = kNowhere;
-    Chunk chunk;
-    Writer w(&chunk.data);
-    while (iterator_->Valid() && chunk.data.size() < chunk_bytes_) {
-      absl::Status whole = Check();
-      if (!whole.ok()) return whole;
-      w.Bytes(iterator_->key());
-      w.Bytes(iterator_->value());
-      iterator_->Next();
-    }
-    if (!iterator_->status().ok()) return replica_->Unreadable(iterator_->status());
-    if (Attempt::HasMissed()) return chunk;
-    chunk.last = !iterator_->Valid();
-    next_ = sequence + 1;
-    if (!chunk.last && next_ == starts_.size()) starts_.emplace_back(iterator_->key());
-    return chunk;
+  void ReadAhead() {
+    uint64_t sequence = first_ + ahead_.size();
+    auto slot = ahead_.emplace_back(std::make_shared<Slot>());
+    worker_.Run(
+        [scan = scan_, slot, sequence] {
+          MayWaitForDisk even_without_a_worker;
+          if (sequence % 64 == 0) slot->total_bytes = scan->EstimateBytes();
+          slot->chunk = scan->Read(sequence);
+          return false;
+        },
+        [this, slot, alive = std::weak_ptr<bool>(alive_)] {
+          if (alive.expired()) return;
+          slot->ready = true;
+          if (slot->total_bytes != 0) total_bytes_ = slot->total_bytes;
+          if (std::exchange(awaited_, false) && on_there) on_there();
+        });
   }
 
-  // A corrupt value is not sent while another replica may have it intact. If no replica can take
-  // over, it is sent unchanged, and reading it fails.
-  absl::Status Check() const {
-    bool version =
-        storage::IsVersionKey(iterator_->key()) || storage::IsStagedKey(iterator_->key());
-    absl::Status whole = version ? storage::CheckVersion(iterator_->key(), iterator_->value())
-                                 : storage::CheckLayerData(iterator_->key(), iterator_->value());
-    if (whole.ok()) return whole;
-    absl::Status reported = replica_->Unreadable(whole);
-    return absl::IsDataLoss(reported) ? absl::OkStatus() : reported;
-  }
-
-  const std::unique_ptr<storage::View> view_;
   const ReplicaState* const replica_;
-  const std::pair<std::string, std::string> bounds_;
   const raft::SnapshotMeta meta_;
-  const size_t chunk_bytes_;
-  // First key of each chunk read so far, and of the next.
-  std::vector<std::string> starts_;
-  // The only one, since it holds the files it reads: compaction drops old versions even from views,
-  // and a chunk read again must be cut as it was.
-  std::unique_ptr<storage::Iterator> iterator_;
-  uint64_t next_ = kNowhere;  // the chunk that the iterator stands at
-  LookUp look_up_{1 << 20};
+  const LoopWorker worker_;
+  const std::shared_ptr<SnapshotScan> scan_;
+  std::deque<std::shared_ptr<Slot>> ahead_;  // the chunks from first_ on
+  uint64_t first_ = 0;
+  uint64_t total_bytes_ = 0;
+  bool awaited_ = false;
+  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 
 }  // namespace
@@ -97,11 +87,8 @@ absl::StatusOr<std::unique_ptr<raft::SnapshotReader>> Snapshots::Take() {
   if (replica_.installing) return absl::UnavailableError("the state is being replaced");
   // Opening an iterator reads the indexes of files. One that lacks an index is unusable.
   std::unique_ptr<raft::SnapshotReader> reader;
-  bool there = snapshot_look_up_.Try(replica_.loop_disk, [&] {
-    reader = std::make_unique<GroupSnapshotReader>(replica_.engine->base().Snapshot(), &replica_,
-                                                   replica_.meta.applied,
-                                                   replica_.options.snapshot_chunk_bytes);
-  });
+  bool there = snapshot_look_up_.Try(
+      replica_.loop_disk, [&] { reader = std::make_unique<GroupSnapshotReader>(&replica_); });
   if (!there) return absl::UnavailableError("the start of the snapshot is being read from disk");
   return reader;
 }
@@ -172,7 +159,10 @@ absl::Status Snapshots::Wipe(ReplicaId replica) {
   durable_index_ = Index();
   auto [begin, end] = storage::GroupBounds(replica_.group);
   auto batch = replica_.engine->NewBatch();
-  batch->DeleteRange(begin, end);
+  // Under a needless range tombstone, a snapshot could not be ingested without a compaction.
+  auto stored = replica_.engine->base().NewIterator({.lower = begin, .upper = end});
+  stored->Seek(begin);
+  if (stored->Valid() || !stored->status().ok()) batch->DeleteRange(begin, end);
   replica_.Reset(GroupMeta());
   replica_.meta.replica = replica;
   replica_.meta.StoreApplied(*batch, replica_.group);
@@ -190,6 +180,15 @@ Index Snapshots::DurableIndex() {
     if (!Attempt::HasMissed()) durable_index_ = *index;
   });
   return durable_index_;
+}
+
+uint64_t Snapshots::StateBytes() {
+  size_look_up_.Try(replica_.loop_disk, [this] {
+    auto [begin, end] = storage::GroupBounds(replica_.group);
+    uint64_t bytes = replica_.engine->base().ApproximateBytes(begin, end);
+    if (!Attempt::HasMissed()) state_bytes_ = bytes;
+  });
+  return state_bytes_;
 }
 
 uint64_t Snapshots::NewStateVersion() {

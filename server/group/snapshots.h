@@ -21,6 +21,7 @@ class Snapshots {
                ReplicaId replica, std::function<void(absl::Status)> done);
   absl::Status Wipe(ReplicaId replica);
   Index DurableIndex();
+  uint64_t StateBytes();
 
   // Changes with each installation. Unique among the states of all replicas in the process.
   uint64_t state_version() const { return state_version_; }
@@ -37,6 +38,8 @@ class Snapshots {
   LookUp snapshot_look_up_;
   Index durable_index_;  // as last read
   LookUp durable_look_up_;
+  uint64_t state_bytes_ = 0;  // as last read
+  LookUp size_look_up_;
 };
 
 }  // namespace kvd::shard

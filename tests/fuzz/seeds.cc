@@ -299,6 +299,7 @@ void StateSeeds(const Seeds& seeds) {
   Pieces to_store;
   for (uint64_t i = 0;; ++i) {
     auto chunk = (*snapshot)->Read(i);
+    for (; chunk->awaited; chunk = (*snapshot)->Read(i)) store.Elapse(milliseconds(1));
     chunks.Bytes(chunk->data);
     raft::SnapshotChunk out{sim::kGroup, ReplicaId(2), ReplicaId(1),        Term(3),    55, meta,
                             i,           chunk->data,  Crc32c(chunk->data), chunk->last};

@@ -40,7 +40,7 @@ target_compile_definitions(raft_tests PRIVATE KVD_SOURCE="${PROJECT_SOURCE_DIR}"
 kvd_test(message_outbox_test SRCS message_outbox_test.cc DEPS kvd_raft_transport_grpc)
 kvd_test(grpc_transport_test SRCS grpc_transport_test.cc DEPS kvd_raft_transport_grpc)
 kvd_test(host_set_test SRCS host_set_test.cc DEPS kvd_raft_log_rocks kvd_raft_runtime_grpc)
-kvd_test(log_store_test SRCS log_store_test.cc log_damage_test.cc log_skipped_file_test.cc prewritten_wal_test.cc DEPS kvd_raft_log_rocks RocksDB::rocksdb-shared)
+kvd_test(log_store_test SRCS log_store_test.cc log_damage_test.cc log_skipped_file_test.cc retained_log_test.cc prewritten_wal_test.cc DEPS kvd_raft_log_rocks RocksDB::rocksdb-shared)
 kvd_test(fast_crc32c_test SRCS fast_crc32c_test.cc DEPS kvd_raft_rocks RocksDB::rocksdb-shared)
 kvd_test(spare_time_test SRCS spare_time_test.cc DEPS kvd_raft_rocks RocksDB::rocksdb-shared)
 kvd_test(patience_test SRCS runtime/patience_test.cc DEPS kvd_raft_runtime)

@@ -51,6 +51,7 @@ kvd_test(shard_fault_scenario_test SRCS scenarios/shard_fault_scenario_test.cc D
 kvd_library(kvd_busy_store SRCS scenarios/busy_store.cc HDRS scenarios/busy_store.h DEPS kvd_tests_sim_world kvd_raft_runtime)
 kvd_test(flood_scenario_test SRCS scenarios/flood_scenario_test.cc DEPS kvd_scenario_world kvd_busy_store)
 kvd_test(bad_input_scenario_test SRCS scenarios/bad_input_scenario_test.cc DEPS kvd_scenario_world)
+kvd_test(catch_up_scenario_test SRCS scenarios/catch_up_scenario_test.cc DEPS kvd_tests_sim_world)
 kvd_test(install_scenario_test SRCS scenarios/install_scenario_test.cc DEPS kvd_scenario_world)
 kvd_test(output_scenario_test SRCS scenarios/output_scenario_test.cc DEPS kvd_scenario_world)
 kvd_test(bulk_scenario_test SRCS scenarios/bulk_scenario_test.cc DEPS kvd_scenario_world)

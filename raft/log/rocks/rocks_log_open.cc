@@ -182,10 +182,28 @@ class Opener {
     }
   }
 
+  // If the key is that of an entry before its log's start, the key of the log's first entry.
+  std::optional<std::string> SkipRetained(std::string_view key) const {
+    GroupId group;
+    LogKind kind;
+    Index index;
+    if (!ParseLogKey(key, &group, &kind, &index) || !index) return std::nullopt;
+    auto found = found_.find(group);
+    if (found == found_.end() || !found->second.meta) return std::nullopt;
+    Index first = found->second.meta->start.index + 1;
+    return index < first ? std::optional(EntryKey(group, first)) : std::nullopt;
+  }
+
   absl::Status ReadAll() {
     std::unique_ptr<rocksdb::Iterator> it(opened_.db->NewIterator(rocksdb::ReadOptions()));
-    for (it->SeekToFirst(); it->Valid(); it->Next())
+    for (it->SeekToFirst(); it->Valid();) {
+      if (auto first = SkipRetained(it->key().ToStringView())) {
+        it->Seek(*first);
+        continue;
+      }
       Take(it->key().ToStringView(), it->value().ToStringView());
+      it->Next();
+    }
     if (!it->status().ok() && !IsDamage(it->status())) return Unavailable(directory_, it->status());
     if (!it->status().ok()) NoteDamage(it->status().ToString());
     for (const auto& [group, record] : opened_.side_file->records()) found_[group].side = record;
@@ -237,7 +255,8 @@ class Opener {
     if (!side_file.ok()) return side_file.status();
     rocksdb::WriteOptions options;
     options.sync = true;
-    for (const GroupLog& log : opened_.logs) {
+    for (GroupLog& log : opened_.logs) {
+      log.retained = {};
       const GroupRecord& record = opened_.records.at(log.group);
       rocksdb::WriteBatch batch;
       for (const auto& [index, found] : found_.at(log.group).entries) {

@@ -36,6 +36,38 @@ class ErrorListener : public rocksdb::EventListener {
   const std::function<void(const std::string&)> on_fatal_;
 };
 
+// Keeps each group's entries in files of their own, apart from the records that every write
+// replaces. Such files move to lower levels without a rewrite, and are deleted whole.
+class EntryPartitioner final : public rocksdb::SstPartitioner {
+ public:
+  const char* Name() const override { return "kvd.EntryPartitioner"; }
+  rocksdb::PartitionerResult ShouldPartition(const rocksdb::PartitionerRequest& request) override {
+    bool together = CanDoTrivialMove(*request.prev_user_key, *request.current_user_key);
+    return together ? rocksdb::kNotRequired : rocksdb::kRequired;
+  }
+  bool CanDoTrivialMove(const rocksdb::Slice& first, const rocksdb::Slice& last) override {
+    return PartOf(first) == PartOf(last);
+  }
+
+ private:
+  static std::pair<GroupId, bool> PartOf(const rocksdb::Slice& key) {
+    GroupId group;
+    LogKind kind{};
+    Index index;
+    bool entry = ParseLogKey(key.ToStringView(), &group, &kind, &index) && index;
+    return {group, entry};
+  }
+};
+
+class EntryPartitionerFactory final : public rocksdb::SstPartitionerFactory {
+ public:
+  const char* Name() const override { return "kvd.EntryPartitioner"; }
+  std::unique_ptr<rocksdb::SstPartitioner> CreatePartitioner(
+      const rocksdb::SstPartitioner::Context& /*context*/) const override {
+    return std::make_unique<EntryPartitioner>();
+  }
+};
+
 }  // namespace
 
 rocksdb::Options LogOptions(const std::string& directory, rocksdb::Env* env,
@@ -58,9 +90,9 @@ rocksdb::Options LogOptions(const std::string& directory, rocksdb::Env* env,
   if (room.memtables != nullptr) options.memtable_factory = room.memtables;
   // Small files, so that many hold nothing but what was cut off.
   options.target_file_size_base = kLogBufferBytes;
-  // And none that hold one group's entries beside another's, which are not cut off.
-  constexpr size_t kGroupAndKind = 5;
-  options.sst_partitioner_factory = rocksdb::NewSstPartitionerFixedPrefixFactory(kGroupAndKind);
+  options.sst_partitioner_factory = std::make_shared<EntryPartitionerFactory>();
+  // Each compaction of flushed files rewrites the retained entries on level 1.
+  options.max_bytes_for_level_base = kLogLevelBuffers * kLogBufferBytes;
   options.max_total_wal_size = 256 << 20;
   options.bytes_per_sync = 512 << 10;  // a flush must not hold up the syncs of the log for long
   options.max_background_jobs = 2;

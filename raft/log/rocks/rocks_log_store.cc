@@ -60,7 +60,10 @@ RocksLogStore::RocksLogStore(OpenedLog opened, std::function<void(const std::str
       log_count_(log_count_before_ + db_->GetLatestSequenceNumber()),
       stored_(std::move(opened.records)),
       loaded_(std::move(opened.logs)),
-      writer_([this] { WriterThread(); }) {}
+      writer_([this] { WriterThread(); }) {
+  for (const GroupLog& log : loaded_)
+    deleted_[log.group] = DeletedBefore(log.start.index, log.retained);
+}
 
 RocksLogStore::~RocksLogStore() {
   {
@@ -154,6 +157,7 @@ void RocksLogStore::AddTo(rocksdb::WriteBatch& batch, const LogWrite& w) {
   uint64_t version = ++stored.version;
   if (w.reset) {
     batch.DeleteRange(EntryKey(w.group, Index()), EntryKey(w.group, Index(~uint64_t{0})));
+    deleted_[w.group] = DeletedBefore(w.reset->index, {});
     stored.replica = w.replica;
     stored.removed = false;
     stored.start = *w.reset;
@@ -168,7 +172,7 @@ void RocksLogStore::AddTo(rocksdb::WriteBatch& batch, const LogWrite& w) {
     batch.Put(key, EncodeEntry(key, *repair.entry, repair.previous));
   }
   if (w.truncate) {
-    batch.DeleteRange(EntryKey(w.group, Index()), EntryKey(w.group, w.truncate->index + 1));
+    AddTruncation(batch, w);
     stored.start = *w.truncate;
     stored.meta_version = version;
   }
@@ -179,6 +183,17 @@ void RocksLogStore::AddTo(rocksdb::WriteBatch& batch, const LogWrite& w) {
   if (stored.meta_version == version)
     batch.Put(LogKey(w.group, LogKind::kMeta), EncodeMeta(stored));
   batch.Put(LogKey(w.group, LogKind::kState), EncodeState(stored));
+}
+
+void RocksLogStore::AddTruncation(rocksdb::WriteBatch& batch, const LogWrite& w) {
+  Deleted deleted = DeletedBefore(w.truncate->index, w.retained);
+  // A file with a tombstone and new entries overlaps all retained entries, and its compaction
+  // rewrites them. A tombstone is therefore not repeated.
+  if (std::exchange(deleted_[w.group], deleted) != deleted && deleted.first <= deleted.last)
+    batch.DeleteRange(EntryKey(w.group, deleted.first), EntryKey(w.group, deleted.last + 1));
+  if (w.retained.terms.empty()) return;
+  std::string key = EntryKey(w.group, Index());
+  batch.Put(key, EncodeEntry(key, EncodeRetained(w.retained, *w.truncate), Term()));
 }
 
 void RocksLogStore::AddEntries(rocksdb::WriteBatch& batch, const LogWrite& w, GroupRecord& stored) {
@@ -218,7 +233,7 @@ double RocksLogStore::WriteAndSync(const std::vector<const LogWrite*>& writes) {
   log_count_.store(log_count_before_ + batch_number, std::memory_order_relaxed);
   double took = std::chrono::duration<double>(std::chrono::steady_clock::now() - start).count();
   MutexLock lock(&mutex_);
-  for (const LogWrite* write : writes) starts_[write->group] = stored_.at(write->group).start.index;
+  for (const LogWrite* write : writes) durably_deleted_[write->group] = deleted_[write->group];
   ++stats_.syncs;
   stats_.sync_seconds += took;
   auto bound = std::lower_bound(kSyncSecondsBounds.begin(), kSyncSecondsBounds.end(), took);
@@ -269,14 +284,16 @@ uint64_t RocksLogStore::CheckRecords(std::string* cursor, size_t bytes_max,
 // With a file a range tombstone may go, and what it covered in a deeper one come back. That is
 // older than the log's start too, where nobody looks.
 void RocksLogStore::DropCutFiles() {
-  std::map<GroupId, Index> starts;
+  std::map<GroupId, Deleted> deleted;
   {
     MutexLock lock(&mutex_);
-    starts = starts_;
+    deleted = durably_deleted_;
   }
   std::vector<std::pair<std::string, std::string>> keys;
-  for (auto [group, start] : starts)
-    keys.emplace_back(EntryKey(group, Index()), EntryKey(group, start));
+  for (auto [group, range] : deleted) {
+    if (range.first > range.last) continue;
+    keys.emplace_back(EntryKey(group, range.first), EntryKey(group, range.last));
+  }
   std::vector<std::pair<rocksdb::Slice, rocksdb::Slice>> slices(keys.begin(), keys.end());
   std::vector<rocksdb::RangePtr> ranges;
   for (const auto& [first, last] : slices) ranges.emplace_back(&first, &last);

@@ -39,6 +39,8 @@ inline constexpr std::array<double, 12> kSyncSecondsBounds = {
 // Of the database: up to three of these wait to be flushed, and a file of the log is allocated that
 // large, and a tenth, ahead.
 inline constexpr uint64_t kLogBufferBytes = 8 << 20;
+// The size of level 1, in write buffers.
+inline constexpr uint64_t kLogLevelBuffers = 4;
 
 // What bounds the database's compactions, and what is told of them; each may be null.
 struct LogRoom {
@@ -128,6 +130,16 @@ class RocksLogStore : public LogStore {
     Task done;
   };
 
+  // The indexes of a group whose entries are deleted.
+  struct Deleted {
+    Index first;  // 1 while index 0 describes retained entries
+    Index last;
+    bool operator==(const Deleted&) const = default;
+  };
+  static Deleted DeletedBefore(Index start, const RetainedLog& retained) {
+    return {Index(retained.terms.empty() ? 0 : 1), retained.StartOr(start)};
+  }
+
   RocksLogStore(OpenedLog opened, std::function<void(const std::string&)> on_fatal);
   void WriterThread();
   // Requires: the caller has set writing_; it is cleared.
@@ -135,6 +147,7 @@ class RocksLogStore : public LogStore {
   // Requires: the caller has set writing_. Returns the seconds that it took.
   double WriteAndSync(const std::vector<const LogWrite*>& writes);
   void AddTo(rocksdb::WriteBatch& batch, const LogWrite& write);
+  void AddTruncation(rocksdb::WriteBatch& batch, const LogWrite& write);
   void AddEntries(rocksdb::WriteBatch& batch, const LogWrite& write, GroupRecord& stored);
 
   const std::shared_ptr<const std::atomic<uint64_t>> loop_reads_;
@@ -149,6 +162,7 @@ class RocksLogStore : public LogStore {
 
   // What is stored of each group, so that a write needs no read. Belongs to who has set writing_.
   std::map<GroupId, GroupRecord> stored_;
+  std::map<GroupId, Deleted> deleted_;
   std::vector<GroupLog> loaded_;  // until Load
 
   mutable Mutex mutex_;
@@ -158,7 +172,7 @@ class RocksLogStore : public LogStore {
   std::chrono::steady_clock::time_point slow_until_ ABSL_GUARDED_BY(mutex_){};
   bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
   LogStoreStats stats_ ABSL_GUARDED_BY(mutex_);
-  std::map<GroupId, Index> starts_ ABSL_GUARDED_BY(mutex_);  // durable: logs are cut up to here
+  std::map<GroupId, Deleted> durably_deleted_ ABSL_GUARDED_BY(mutex_);
   std::thread writer_;
 };
 

@@ -136,7 +136,7 @@ void ShardHandler::TakeRows(const ShardStep& step, uint64_t expiring_ms,
 
 // Any replica can export. Timestamps rise with the log, so all replicas agree up to its clock, and
 // all keep the history above the shard's pin.
-absl::StatusOr<ExportedRows> ShardHandler::Export(const ExportRequest& request) const {
+absl::StatusOr<ExportRequest> ShardHandler::ResolveExport(ExportRequest request) const {
   const ShardDescriptor* shard = replica_.meta.shards.Find(request.shard);
   bool moves = shard != nullptr && shard->operation == request.operation &&
                shard->state != ShardState::kImporting;
@@ -153,27 +153,66 @@ absl::StatusOr<ExportedRows> ShardHandler::Export(const ExportRequest& request) 
   // Outputs and transactions in progress will write versions with past timestamps.
   Timestamp settled = std::min(replica_.meta.outputs.SettledUpto(shard->range),
                                replica_.meta.transactions.SettledUpto(shard->range));
-  ExportRequest wanted = request;
   auto expiring_ms = expiry_->ExpiringMillis();
   if (!expiring_ms) {
     return absl::UnavailableError(absl::StrCat("this replica of group ", replica_.group.value(),
                                                " has not recovered its expiry clock yet"));
   }
-  wanted.expiring_ms = *expiring_ms;
-  ExportedRows out;
-  out.upto = request.upto ? request.upto : std::min(replica_.meta.clock, settled);
-  bool waits = settled < replica_.meta.clock && out.upto <= request.after;
-  if (out.upto > settled || waits) {
+  request.expiring_ms = *expiring_ms;
+  if (!request.upto) request.upto = std::min(replica_.meta.clock, settled);
+  bool waits = settled < replica_.meta.clock && request.upto <= request.after;
+  if (request.upto > settled || waits) {
     return absl::UnavailableError(absl::StrCat("shard ", request.shard.value(), " of group ",
                                                replica_.group.value(),
                                                " has no further rows to export yet"));
   }
-  // All versions of a deleted keyspace are garbage by now. A key that was begun must be completed.
-  if (replica_.meta.etcd.HasExpired(replica_.meta.safe_point) && !request.key_after) return out;
-  absl::Status taken = ExportRows(replica_.reader(), shard->range, wanted,
-                                  replica_.recent.Find(request.shard), &out);
+  return request;
+}
+
+// All versions of a deleted keyspace are garbage by now. A key that was begun must be completed.
+bool ShardHandler::ExportsNothing(const ExportRequest& request) const {
+  return replica_.meta.etcd.HasExpired(replica_.meta.safe_point) && !request.key_after;
+}
+
+absl::StatusOr<ExportedRows> ShardHandler::Export(const ExportRequest& request) const {
+  auto wanted = ResolveExport(request);
+  if (!wanted.ok()) return wanted.status();
+  ExportedRows out{wanted->upto};
+  if (ExportsNothing(request)) return out;
+  absl::Status taken =
+      ExportRows(replica_.reader(), replica_.meta.shards.Find(request.shard)->range, *wanted,
+                 replica_.recent.Find(request.shard), &out);
   if (!taken.ok()) return replica_.Unreadable(taken);
   return out;
+}
+
+bool ShardHandler::IsSmallExport(const ExportRequest& request) const {
+  const RecentWrites::Shard* recent = replica_.recent.Find(request.shard);
+  if (recent == nullptr || request.after < recent->since) return false;
+  size_t left = replica_.options.exported_look_ups_max;
+  return std::ranges::all_of(
+      recent->keys, [&](const auto& key) { return key.second <= request.after || left-- > 0; });
+}
+
+absl::StatusOr<ShardHandler::ExportJob> ShardHandler::PrepareExport(
+    const ExportRequest& request) const {
+  auto wanted = ResolveExport(request);
+  if (!wanted.ok()) return wanted.status();
+  if (ExportsNothing(request))
+    return ExportJob([upto = wanted->upto] { return ExportedRows{upto}; });
+  auto view = std::make_shared<RecentFilesView>(replica_.engine->Snapshot(), request.after);
+  return ExportJob(
+      [engine = replica_.shared_engine, view, group = replica_.group, wanted = *wanted,
+       range = replica_.meta.shards.Find(request.shard)->range]() -> absl::StatusOr<ExportedRows> {
+        MayWaitForDisk even_without_a_worker;
+        ExportedRows out{wanted.upto};
+        auto [begin, end] =
+            storage::VersionBounds(group, {std::max(range.start, wanted.key), range.end});
+        if (!wanted.after) out.shard_bytes = engine->RawBytes(begin, end);
+        absl::Status taken = ExportRows({view.get(), group}, range, wanted, nullptr, &out);
+        if (!taken.ok()) return taken;
+        return out;
+      });
 }
 
 }  // namespace kvd::shard

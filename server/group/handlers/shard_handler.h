@@ -19,8 +19,18 @@ class ShardHandler final : public CommandHandler {
   // A part of the history of a shard that is moving away. UNAVAILABLE if this replica has not
   // applied that part or the start of the move; OUT_OF_RANGE if `after` is below the safe point.
   absl::StatusOr<ExportedRows> Export(const ExportRequest& request) const;
+  // Whether Export would look up only a few keys.
+  bool IsSmallExport(const ExportRequest& request) const;
+  // As Export, but by a sequential scan. The function reads the present
+  // state on any thread, and waits for the disk. Its result is valid if DataGroup::state_version
+  // has not changed meanwhile; pass an error to DataGroup::Unreadable.
+  using ExportJob = std::function<absl::StatusOr<ExportedRows>()>;
+  absl::StatusOr<ExportJob> PrepareExport(const ExportRequest& request) const;
 
  private:
+  // Checks the request, and sets its `upto` and `expiring_ms`.
+  absl::StatusOr<ExportRequest> ResolveExport(ExportRequest request) const;
+  bool ExportsNothing(const ExportRequest& request) const;
   absl::Status ExecuteStep(const Command& command, Timestamp timestamp, CommandResult* result,
                            storage::WriteBatch& batch);
   absl::Status CheckRows(const ShardStep& step) const;

@@ -32,6 +32,28 @@ struct ExportedRows {
   // Where to go on; empty: nothing is left.
   std::string next_key;
   Timestamp next_after;
+  uint64_t shard_bytes = 0;  // in the first round: an estimate, from this chunk on
+};
+
+// A view whose scans skip the files without a version above a timestamp: IterateOptions::above.
+class RecentFilesView final : public storage::View {
+ public:
+  RecentFilesView(std::unique_ptr<storage::View> view, Timestamp above)
+      : view_(std::move(view)), above_(above) {}
+
+  std::unique_ptr<storage::Iterator> NewIterator(
+      const storage::IterateOptions& options) const override {
+    storage::IterateOptions hinted = options;
+    if (!options.one_prefix) hinted.above = above_;
+    return view_->NewIterator(hinted);
+  }
+  absl::StatusOr<std::optional<std::string>> Get(std::string_view key) const override {
+    return view_->Get(key);
+  }
+
+ private:
+  const std::unique_ptr<storage::View> view_;
+  const Timestamp above_;
 };
 
 // `recent`: what was written since then, or null. All keys of `range` from the request's on.

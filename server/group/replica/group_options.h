@@ -32,6 +32,8 @@ struct DataGroupOptions {
   size_t clients_max = 100'000;
   // Memory for the keys that were written to shards while they move.
   size_t recent_writes_bytes_max = 16 << 20;
+  // With more such keys, a round of the move scans the recent files instead of looking up each key.
+  size_t exported_look_ups_max = Budget<size_t>(500, 2);
   // Memory for the change log, from which watches are served.
   size_t changes_bytes_max = Budget<size_t>(16 << 20, 4 << 10);
   size_t waiting_max = 16'384;  // commands queued until a new leader is ready
@@ -43,6 +45,8 @@ struct DataGroupOptions {
   // longer. Null: the caller does the work and blocks. Both outlive the group.
   Worker* snapshot_stager = nullptr;
   Worker* snapshot_installer = nullptr;
+  // Reads snapshots and moving shards. Null: the caller does, and blocks. Outlives the group.
+  Worker* copy_reader = nullptr;
   // Converts the rows of bulk changes to SST files. Null: the loop does. Outlives the group.
   Worker* layer_worker = nullptr;
   storage::LayerLimits layer_limits;

@@ -15,6 +15,11 @@
 
 namespace kvd::sim {
 
+// A bandwidth of 0 is unlimited.
+inline Duration TimeToTransfer(uint64_t bytes, uint64_t bytes_per_second) {
+  return Duration(bytes_per_second == 0 ? 0 : bytes * 1'000'000'000 / bytes_per_second);
+}
+
 class Scheduler {
  public:
   explicit Scheduler(uint64_t seed) : random_(seed) {}

@@ -30,6 +30,7 @@ void LogDisk::Apply(const raft::LogWrite& w) {
   constexpr Index kEnd(~uint64_t{0});
   if (w.reset) {
     erase(Index(), kEnd);
+    group.retained = {};
     record.replica = w.replica;
     record.removed = false;
     record.start = *w.reset;
@@ -53,7 +54,8 @@ void LogDisk::Apply(const raft::LogWrite& w) {
   }
   if (w.truncate) {
     record.start = *w.truncate;
-    erase(Index(), w.truncate->index + 1);
+    group.retained = w.retained;
+    erase(Index(), w.retained.StartOr(w.truncate->index) + 1);
   }
   if (w.removed) record.removed = true;
 }
@@ -64,6 +66,8 @@ absl::StatusOr<std::vector<raft::GroupLog>> SimLogStore::Load() {
     raft::FoundLog found;
     found.entries = group.entries;
     for (Index damaged : group.damaged) found.entries.erase(damaged);
+    found.entries[Index()].entry =
+        std::make_shared<raft::Entry>(raft::EncodeRetained(group.retained, group.record.start));
     auto log = raft::VerifyLog(id, group.record, found);
     if (!log.ok()) return log.status();
     logs.push_back(*std::move(log));
@@ -79,6 +83,7 @@ void SimLogStore::Write(Loop* loop, std::vector<raft::LogWrite> writes, Task don
 // Takes no time, since time stands still during an event.
 bool SimLogStore::TryWriteNow(const std::vector<raft::LogWrite>& writes) {
   if (!pending_.empty() || !loop_->random().Chance(0.5)) return false;
+  if (faults_.bytes_per_second != 0) return false;
   if (faults_.sync_min > DiskFaults().sync_max) return false;  // a slow disk is never that quick
   for (const raft::LogWrite& write : writes) disk_->Apply(write);
   return true;
@@ -92,6 +97,10 @@ void SimLogStore::Start() {
                       static_cast<uint64_t>((faults_.sync_max - faults_.sync_min).count()) + 1)));
   if (random.Chance(faults_.slow_chance)) took = milliseconds(random.Between(50, 1000));
   took += disk_->slowed;
+  for (const raft::LogWrite& write : pending_.front().writes) {
+    for (const raft::EntryPtr& entry : write.entries)
+      took += TimeToTransfer(entry->Bytes(), faults_.bytes_per_second);
+  }
   timer_ = loop_->After(took, [this] {
     Pending done = std::move(pending_.front());
     pending_.pop_front();

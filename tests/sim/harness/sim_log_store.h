@@ -17,8 +17,9 @@ namespace kvd::sim {
 struct DiskFaults {
   Duration sync_min = std::chrono::microseconds(200);
   Duration sync_max = milliseconds(3);
-  double slow_chance = 0;  // of a sync taking up to a second
-  double cold = 0;         // part of the log's entries that is in no cache
+  double slow_chance = 0;         // of a sync taking up to a second
+  double cold = 0;                // part of the log's entries that is in no cache
+  uint64_t bytes_per_second = 0;  // of writes; 0: unlimited
 };
 
 // What survives the machine, some of it perhaps damaged.
@@ -26,6 +27,7 @@ struct LogDisk {
   struct Group {
     raft::GroupRecord record;  // kept twice, as by the real store: never damaged alone
     std::map<Index, raft::Suspect> entries;
+    raft::RetainedLog retained;
     std::set<Index> damaged;  // can't be read
 
     const raft::EntryPtr* Find(Index index) const;

@@ -46,7 +46,8 @@ void SimNetwork::RefuseConnections(Node store) {
   });
 }
 
-void SimNetwork::Carry(Node from, Node to, bool may_double, const std::function<void()>& arrive) {
+void SimNetwork::Carry(Node from, Node to, bool may_double, const std::function<void()>& arrive,
+                       size_t bytes) {
   Random& random = scheduler_->random();
   ++carried;
   int copies = may_double && random.Chance(faults.duplication) ? 2 : 1;
@@ -56,43 +57,55 @@ void SimNetwork::Carry(Node from, Node to, bool may_double, const std::function<
       ++lost;
       continue;
     }
-    scheduler_->After(Delay(), [this, from, to, arrive] {
+    Duration queued{};
+    if (bytes != 0 && bandwidths.contains(to)) {
+      MonotonicTime now = scheduler_->now(), &until = busy_until_[to];
+      until = std::max(until, now) + TimeToTransfer(bytes, bandwidths[to]);
+      queued = until - now;
+    }
+    scheduler_->After(queued + Delay(), [this, from, to, arrive] {
       // A cut also swallows what is on its way.
       if (!IsCut(from, to)) arrive();
     });
   }
 }
 
-void SimTransport::Carry(StoreId to, std::function<void(SimNetwork::Endpoint&)> arrive) {
+void SimTransport::Carry(StoreId to, size_t bytes,
+                         std::function<void(SimNetwork::Endpoint&)> arrive) {
   SimSender from = sender ? sender() : SimSender();
-  network_->Carry(self_.value(), to.value(), /*may_double=*/true,
-                  [network = network_, self = self_, to, from, arrive = std::move(arrive),
-                   put_back = network_->put_back[to.value()]] {
-                    if (network->put_back[to.value()] != put_back) return;
-                    auto& endpoint = network->endpoints[to.value()];
-                    bool counts = !endpoint.admit || endpoint.admit(self, from);
-                    if (endpoint.on_ended && network->ended.contains(from.life))
-                      endpoint.on_ended(self, from.life);
-                    if (counts) arrive(endpoint);
-                  });
+  network_->Carry(
+      self_.value(), to.value(), /*may_double=*/true,
+      [network = network_, self = self_, to, from, arrive = std::move(arrive),
+       put_back = network_->put_back[to.value()]] {
+        if (network->put_back[to.value()] != put_back) return;
+        auto& endpoint = network->endpoints[to.value()];
+        bool counts = !endpoint.admit || endpoint.admit(self, from);
+        if (endpoint.on_ended && network->ended.contains(from.life))
+          endpoint.on_ended(self, from.life);
+        if (counts) arrive(endpoint);
+      },
+      bytes);
 }
 
 void SimTransport::Send(StoreId to, std::vector<raft::GroupMessage> messages) {
   for (raft::GroupMessage& message : messages) {
-    Carry(to, [message = std::move(message)](SimNetwork::Endpoint& endpoint) {
+    size_t bytes = 0;
+    for (const raft::EntryPtr& entry : message.message.entries) bytes += entry->Bytes();
+    Carry(to, bytes, [message = std::move(message)](SimNetwork::Endpoint& endpoint) {
       if (endpoint.on_messages) endpoint.on_messages({message});
     });
   }
 }
 
 void SimTransport::SendChunk(StoreId to, raft::SnapshotChunk chunk) {
-  Carry(to, [self = self_, chunk = std::move(chunk)](SimNetwork::Endpoint& endpoint) {
+  size_t bytes = chunk.data.size();
+  Carry(to, bytes, [self = self_, chunk = std::move(chunk)](SimNetwork::Endpoint& endpoint) {
     if (endpoint.on_chunk) endpoint.on_chunk(self, chunk);
   });
 }
 
 void SimTransport::SendAck(StoreId to, raft::SnapshotAck ack) {
-  Carry(to, [ack](SimNetwork::Endpoint& endpoint) {
+  Carry(to, 0, [ack](SimNetwork::Endpoint& endpoint) {
     if (endpoint.on_ack) endpoint.on_ack(ack);
   });
 }

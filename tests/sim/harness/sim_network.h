@@ -42,6 +42,8 @@ class SimNetwork {
   explicit SimNetwork(Scheduler* scheduler) : scheduler_(scheduler) {}
 
   NetworkFaults faults;
+  // The bytes of entries and snapshots that a store can receive per second; absent: unlimited.
+  std::map<Node, uint64_t> bandwidths;
   // Some cuts refuse connections, as a firewall can.
   void Cut(Node from, Node to);
   // The other stores find that connections to the store are refused, if the network carries that.
@@ -51,7 +53,8 @@ class SimNetwork {
   bool IsCut(Node from, Node to) const { return cut_.contains({from, to}); }
 
   // Runs `arrive` at the other end, unless the message is lost on the way.
-  void Carry(Node from, Node to, bool may_double, const std::function<void()>& arrive);
+  void Carry(Node from, Node to, bool may_double, const std::function<void()>& arrive,
+             size_t bytes = 0);
 
   // Where messages and calls for a store arrive; empty while it is down.
   struct Endpoint {
@@ -98,6 +101,7 @@ class SimNetwork {
 
   Scheduler* const scheduler_;
   std::set<std::pair<Node, Node>> cut_;
+  std::map<Node, MonotonicTime> busy_until_;  // by `bandwidths`
 };
 
 std::string AddressOf(Node store);
@@ -117,7 +121,7 @@ class SimTransport : public raft::Transport {
 
  private:
   // Runs `arrive` at the other end, unless the message is lost on the way or does not count.
-  void Carry(StoreId to, std::function<void(SimNetwork::Endpoint&)> arrive);
+  void Carry(StoreId to, size_t bytes, std::function<void(SimNetwork::Endpoint&)> arrive);
 
   SimNetwork* const network_;
   const StoreId self_;

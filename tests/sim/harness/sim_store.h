@@ -63,15 +63,18 @@ struct SnapshotWorkers {
   explicit SnapshotWorkers(Loop* loop)
       : stager(loop, milliseconds(3)),
         installer(loop, milliseconds(200)),
-        layers(loop, milliseconds(100)) {}
+        layers(loop, milliseconds(100)),
+        reader(loop, milliseconds(1)) {}
   SimWorker stager;
   SimWorker installer;
   SimWorker layers;
+  SimWorker reader;
 
   // The options, with these workers.
   shard::DataGroupOptions In(shard::DataGroupOptions options) {
     options.snapshot_stager = &stager;
     options.snapshot_installer = &installer;
+    options.copy_reader = &reader;
     options.layer_worker = &layers;
     return options;
   }

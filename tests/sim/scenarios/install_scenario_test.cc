@@ -42,9 +42,9 @@ TEST_F(Installation, OtherGroupsAreServedMeanwhile) {
     Index other_held = CoreOf(other, world.store(away_id)).log().last_index();
     world.Crash({away_id});
     ASSERT_TRUE(world.Fill("a", 100).ok());
-    world.Elapse(seconds(1));
-    if (CoreOf(written, *world.Leader(written)).log().start() <= held) continue;
-    if (CoreOf(other, *world.Leader(other)).log().start() > other_held) continue;
+    world.Elapse(seconds(3));
+    if (CoreOf(written, *world.Leader(written)).log().retained_start() <= held) continue;
+    if (CoreOf(other, *world.Leader(other)).log().retained_start() > other_held) continue;
     world.StartAll();
     NodeStore& away = world.store(away_id);
     SimWorker& installer = away.process().snapshot_workers->installer;

@@ -373,7 +373,6 @@ TEST(Storage, TwoSnapshotsAtOnceDoNotKeepEachOtherOut) {
     header.meta = readers.back()->meta();
     header.meta.configuration = lost->core().configuration();
   }
-  ASSERT_FALSE(readers[0]->Read(0)->last);
   for (uint64_t sequence = 0; lost->core().NeedsState(); ++sequence) {
     for (size_t i = 0; i < readers.size() && lost->core().NeedsState(); ++i) {
       auto read = readers[i]->Read(sequence);
@@ -385,7 +384,7 @@ TEST(Storage, TwoSnapshotsAtOnceDoNotKeepEachOtherOut) {
       chunk.data = read->data;
       chunk.crc32c = Crc32c(chunk.data);
       chunk.last = read->last;
-      ASSERT_TRUE(sequence < 1000);
+      ASSERT_TRUE(sequence < 1000 && (sequence > 0 || !chunk.last));
       lost->process().host->OnChunk(StoreId(headers[i].snapshot_id), chunk);
       if (chunk.last) cluster.Await([&] { return !lost->core().NeedsState(); });
       ASSERT_TRUE(!chunk.last || !lost->core().NeedsState());

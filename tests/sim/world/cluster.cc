@@ -74,7 +74,11 @@ void Cluster::DrawOptions() {
   store_options_.disk.cold = kCold[options_.seed / 5 % 5];
   store_options_.group.clients_max = random.Chance(0.3) ? 2 : 1000;
   if (random.Chance(0.2)) store_options_.group.read_mode = raft::ReadMode::kReadIndex;
+  if (options_.adjust) options_.adjust(store_options_);
   if (!options_.faults) return;
+  if (options_.seed / 3 % 3 == 0) host.log_bytes_retained = 1 << 20;
+  if (options_.seed % 7 == 0) store_options_.disk.bytes_per_second = 500'000;
+  if (options_.seed % 11 == 0) network_.bandwidths[1] = 500'000;
   fault_rate_ = random.Chance(0.1) ? 0 : random.Chance(0.5) ? 1 : 3;
   membership_faults_ = random.Chance(0.5);
   if (random.Chance(0.6)) network_.faults.loss = static_cast<double>(random.Below(20)) / 100;
@@ -250,6 +254,10 @@ Report Cluster::Run() {
   if (faulting_ && stall_random_.Chance(0.25)) ScheduleStall();
   fault_points_.set_active(faulting_ && fault_rate_ > 0);
   Elapse(options_.duration);
+  if (options_.seed % 5 == 1) {
+    Heal();
+    MustCatchUp();
+  }
   for (auto& client : clients_) client->Stop();
   Heal();
   if (options_.faults && minority_random_.Chance(0.33) && BreakMinority()) {

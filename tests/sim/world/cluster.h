@@ -22,8 +22,9 @@ struct ClusterOptions {
   int voters = 0;  // 0: 3 or 5, by the seed
   Duration duration = std::chrono::seconds(10);
   bool faults = true;
-  uint64_t log_entries_kept = 0;  // 0: by the seed
-  int keys = 0;                   // that clients use; 0: the workload's default
+  uint64_t log_entries_kept = 0;              // 0: by the seed
+  int keys = 0;                               // that clients use; 0: the workload's default
+  std::function<void(StoreOptions&)> adjust;  // changes the drawn options; may be empty
 };
 
 struct Report {
@@ -116,6 +117,8 @@ class Cluster {
   void Heal();
   // From now on a put and a get succeed within ten seconds.
   void MustServe();
+  // Within a minute all running members are at most a second behind, while the clients continue.
+  void MustCatchUp();
   // The state of all stores, for a person.
   std::string Describe();
   void Converge();

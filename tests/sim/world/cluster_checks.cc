@@ -71,6 +71,23 @@ void Cluster::MustServe() {
                 absl::StrCat("the healed cluster does not serve", Describe()));
 }
 
+void Cluster::MustCatchUp() {
+  for (int second = 0; second < 60; ++second) {
+    Index committed = invariants_.highest_applied();
+    Elapse(std::chrono::seconds(1));
+    auto caught_up = [&](const raft::Member& member) {
+      auto it = stores_.find(member.store);
+      return it == stores_.end() || !it->second->running() ||
+             it->second->core().applied_index() >= committed;
+    };
+    SimStore* leader = Leader();
+    if (leader != nullptr &&
+        std::ranges::all_of(leader->core().configuration().Members(), caught_up))
+      return;
+  }
+  KVD_CHECK_MSG(false, "a replica does not catch up under load\n" + Describe());
+}
+
 // All members of the configuration in force reach the same position and state.
 void Cluster::Converge() {
   MustServe();

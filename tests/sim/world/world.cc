@@ -40,6 +40,7 @@ void World::DrawOptions() {
   auto& host = store_options_.host;
   host.core.election_timeout_min = milliseconds(600);
   host.log_entries_kept = random.Chance(0.5) ? 20 : 5000;
+  if (options_.seed / 13 % 3 == 2) host.log_bytes_retained = 1 << 20;
   host.truncate_interval = milliseconds(200);
   host.snapshot.give_up_after = milliseconds(3000);
   host.snapshot.resend_after = milliseconds(300);
@@ -52,6 +53,7 @@ void World::DrawOptions() {
   store_options_.group.changes_bytes_max = kChangesBytes[options_.seed / 11 % 4];
   store_options_.group.resolved_rows_max = static_cast<uint32_t>(random.Between(1, 20));
   store_options_.group.resolved_keys_max = static_cast<uint32_t>(random.Between(1, 40));
+  if (options_.seed % 3 == 1) store_options_.group.exported_look_ups_max = 1;
   store_options_.jobs = options_.jobs;
   store_options_.targets = &targets_;
   // Everything, or a part, has to be read from disk.

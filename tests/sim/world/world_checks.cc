@@ -46,6 +46,9 @@ bool World::Settled() {
   shardctrler::View view = Leader()->node().controller()->ViewNow();
   if (!options_.by_hand && !shardctrler::Schedule(*known, view).empty()) return false;
   for (const auto& [id, group] : known->groups()) {
+    // The scheduler waits for these reports.
+    bool reported = view.load->Knows(*known, id) && !view.load->degraded().contains(id);
+    if (!options_.by_hand && !reported) return false;
     NodeStore* leader = Leader(id);
     if (leader == nullptr || !leader->node().groups().Find(id)->group->ready()) return false;
     Index applied = leader->process().host->core(id).applied_index();
