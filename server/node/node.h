@@ -100,6 +100,8 @@ class Node {
   const NodeOptions& options() const { return options_; }
   // Null unless there is a replica of the controller's group here.
   ControllerRole* controller() { return controller_.get(); }
+  // The snapshots, log replays and shard moves that this store runs.
+  std::vector<raft::CopyProgress> DataCopies() const;
   const Importer& importer() const { return *importer_; }
   // Null unless there is a replica of the controller's group here.
   JobsRole* jobs() { return jobs_.get(); }
@@ -209,6 +211,10 @@ class Node {
   void Pull(const wire::PullRequest& request, const StoreDone& done);
   void Fetch(const wire::FetchRequest& request, const StoreDone& done,
              std::shared_ptr<Pieces> pieces = nullptr);
+  void FetchOnWorker(const shard::DataGroup& group, const shard::ExportRequest& request,
+                     const StoreDone& done);
+  void RespondWithRows(const shard::DataGroup& group, absl::StatusOr<shard::ExportedRows> rows,
+                       const StoreDone& done);
   // Has them fetched, then calls `again`; `done`, with why not, if the store stops.
   void AwaitDisk(const shard::DataGroup& group, std::shared_ptr<Pieces> pieces,
                  const StoreDone& done, std::function<void(std::shared_ptr<Pieces>)> again);

@@ -20,7 +20,6 @@ namespace kvd::node {
 namespace {
 
 constexpr Duration kChangePatience = milliseconds(5000);
-constexpr size_t kFetchBytesMax = 1 << 20;
 // Of a file, at a time, where keys are read in order.
 constexpr size_t kReadBytes = 256 << 10;
 
@@ -169,46 +168,6 @@ void Node::Pull(const wire::PullRequest& request, const StoreDone& done) {
                     response.mutable_pull()->set_bytes(pulled->bytes);
                     done(std::move(response));
                   });
-}
-
-void Node::Fetch(const wire::FetchRequest& request, const StoreDone& done,
-                 std::shared_ptr<Pieces> pieces) {
-  GroupId group(request.group_id());
-  LocalGroup* local = groups_->Find(group);
-  if (local == nullptr) return done(NotLeader(group));
-  shard::ExportRequest wanted;
-  wanted.shard = ShardId(request.shard_id());
-  wanted.operation = OperationId(request.operation_id());
-  wanted.after = Timestamp(request.after());
-  wanted.upto = Timestamp(request.upto());
-  wanted.key = request.key();
-  wanted.key_after = Timestamp(request.key_after());
-  wanted.bytes_max = std::min<size_t>(request.bytes_max(), kFetchBytesMax);
-  absl::StatusOr<shard::ExportedRows> rows = shard::ExportedRows();
-  {
-    Attempt attempt(&pieces, kReadBytes);
-    rows = local->group->handlers().shards.Export(wanted);
-    if (!attempt.whole()) {
-      return AwaitDisk(*local->group, pieces, done, [this, request, done](auto fetched) {
-        Fetch(request, done, std::move(fetched));
-      });
-    }
-  }
-  if (!rows.ok()) {
-    // One that lags sends to the leader.
-    bool lags = absl::IsUnavailable(rows.status()) && !local->group->leads();
-    return done(lags ? NotLeader(group) : rows.status());
-  }
-  wire::StoreResponse response;
-  auto* fetched = response.mutable_fetch();
-  fetched->set_upto(rows->upto.value());
-  fetched->set_crc32c(Crc32c(rows->rows));
-  fetched->set_rows(std::move(rows->rows));
-  fetched->set_key_after(rows->key_after.value());
-  fetched->set_next_key(std::move(rows->next_key));
-  fetched->set_next_after(rows->next_after.value());
-  KVD_FAULT_POINT(kRowsAnswered);
-  done(std::move(response));
 }
 
 void Node::CreateReplica(const wire::CreateReplicaRequest& request, const StoreDone& done) {

@@ -39,10 +39,25 @@ void Importer::Pull(shard::DataGroup* group, ShardId shard, OperationId operatio
     Fail(key, absl::AbortedError("another operation is importing the shard"));
   }
   Import& import = imports_[key];
+  if (import.group == nullptr) import.begun = loop_->Now();
   import.group = group;
   import.operation = operation;
   import.waiters.push_back({at, std::move(done), import.bytes});
   if (!import.busy && import.pause == nullptr) Step(key);
+}
+
+std::vector<raft::CopyProgress> Importer::Copies() const {
+  std::vector<raft::CopyProgress> copies;
+  for (const auto& [key, import] : imports_) {
+    copies.push_back({.kind = raft::CopyProgress::Kind::kShard,
+                      .group = key.first,
+                      .shard = key.second,
+                      .bytes = import.bytes,
+                      .initial_bytes = import.shard_bytes,
+                      .total_bytes = import.shard_bytes,
+                      .elapsed = loop_->Now() - import.begun});
+  }
+  return copies;
 }
 
 bool Importer::Answer(const Key& key, const shard::ShardDescriptor& shard) {
@@ -113,7 +128,8 @@ void Importer::Fetch(const Key& key, const shard::ShardDescriptor& shard) {
   fetch->set_upto(upto.value());
   fetch->set_key(shard.next_key);
   fetch->set_key_after(shard.next_after.value());
-  fetch->set_bytes_max(static_cast<uint32_t>(options_.chunk_bytes));
+  fetch->set_bytes_max(static_cast<uint32_t>(import.chunks * options_.chunk_bytes));
+  import.fetched_at = loop_->Now();
   caller_->ToLeader(shard.peer, std::move(request), options_.call_timeout,
                     [this, alive = std::weak_ptr<bool>(alive_), key, operation = import.operation,
                      after = shard.copied, from = shard.next_key](auto answer) {
@@ -124,14 +140,14 @@ void Importer::Fetch(const Key& key, const shard::ShardDescriptor& shard) {
                     });
 }
 
-// For so long nothing more is fetched: what came is paid for at the rate that is allowed.
-Duration Importer::PauseFor(uint64_t bytes) {
+// The time from `since` until the allowed rate has paid for the bytes.
+Duration Importer::PauseFor(uint64_t bytes, MonotonicTime since) {
   uint64_t rate = rate_;
   if (options_.bytes_per_second != 0) rate = std::min(rate, options_.bytes_per_second);
   auto cost =
       Duration(static_cast<int64_t>(1e9 * static_cast<double>(bytes) / static_cast<double>(rate)));
-  paid_until_ = std::max(paid_until_, loop_->Now()) + cost;
-  return paid_until_ - loop_->Now();
+  paid_until_ = std::max(paid_until_, since) + cost;
+  return paid_until_ - since;
 }
 
 void Importer::OnRows(const Key& key, Timestamp after, const std::string& from,
@@ -144,6 +160,7 @@ void Importer::OnRows(const Key& key, Timestamp after, const std::string& from,
   }
   const shard::ShardDescriptor* shard = import.group->meta().shards.Find(key.second);
   if (shard == nullptr) return Fail(key, absl::AbortedError("the import was aborted"));
+  if (rows.shard_bytes() != 0) import.shard_bytes = import.bytes + rows.shard_bytes();
   shard::Command command;
   command.kind = shard::CommandKind::kShard;
   ShardStep& step = *command.step;
@@ -160,7 +177,7 @@ void Importer::OnRows(const Key& key, Timestamp after, const std::string& from,
   step.rows = std::move(*rows.mutable_rows());
   KVD_FAULT_POINT(kRowsArrive);
   uint64_t bytes = step.rows.size();
-  Duration pause = PauseFor(bytes);
+  Duration pause = PauseFor(bytes, import.fetched_at);
   shard::DataGroup* group = import.group;
   group->Submit(std::move(command),
                 [this, alive = std::weak_ptr<bool>(alive_), key, operation = import.operation,
@@ -178,6 +195,13 @@ void Importer::OnApplied(const Key& key, OperationId operation, uint64_t bytes, 
   KVD_FAULT_POINT(kRowsApplied);
   it->second.bytes += bytes;
   bytes_ += bytes;
+  // One chunk is in flight at a time. If the round trip, not the rate, limits the copy, the chunks
+  // grow: otherwise the copy of a busy shard would be slower than its writes.
+  constexpr size_t kChunksMax = 8;
+  Duration took = loop_->Now() - it->second.fetched_at;
+  size_t& chunks = it->second.chunks;
+  chunks = std::clamp<size_t>(took > pause ? 2 * chunks : chunks - 1, 1, kChunksMax);
+  pause -= took;
   if (pause <= Duration::zero()) return Step(key);
   it->second.pause = loop_->After(pause, [this, key] { AfterPause(key); });
 }

@@ -40,6 +40,8 @@ class Importer {
   void SetRate(uint64_t bytes_per_second) { rate_ = bytes_per_second; }
   // Of rows that came, since the start.
   uint64_t bytes() const { return bytes_; }
+  // The rounds in progress, without CopyProgress::to.
+  std::vector<raft::CopyProgress> Copies() const;
   // Before the group goes.
   void Forget(GroupId group);
 
@@ -55,6 +57,10 @@ class Importer {
     OperationId operation;
     bool busy = false;  // a call or a command is under way
     uint64_t bytes = 0;
+    uint64_t shard_bytes = 0;  // as the source estimates it; 0 after the first round
+    MonotonicTime begun;
+    MonotonicTime fetched_at;
+    size_t chunks = 1;  // multiplies ImporterOptions::chunk_bytes
     std::vector<Waiter> waiters;
     std::unique_ptr<Timer> pause;
   };
@@ -69,7 +75,7 @@ class Importer {
   // Answers those that have what they asked for. Whether somebody waits still.
   bool Answer(const Key& key, const shard::ShardDescriptor& shard);
   void Fail(const Key& key, const absl::Status& status);
-  Duration PauseFor(uint64_t bytes);
+  Duration PauseFor(uint64_t bytes, MonotonicTime since);
   void AfterPause(const Key& key);
 
   Loop* const loop_;

@@ -186,6 +186,9 @@ void LoadReport::Fill(const DiskSpace& disk, wire::ReportRequest* report) {
     peer->set_store_id(store.value());
     peer->set_round_trip_us(Micros(took));
   }
+  for (GroupId id : telling_leads_) {
+    if (host_->HostOf(id)->IsDegraded(id)) load->add_degraded_group_ids(id.value());
+  }
   load->set_disk_free(disk.free);
   load->set_disk_size(disk.size);
   load->set_disk_low(disk.low);
@@ -223,6 +226,7 @@ void TakeLoad(const wire::ReportRequest& report, shardctrler::ClusterLoad* load)
   of_store.disk_free = report.store_load().disk_free();
   of_store.disk_size = report.store_load().disk_size();
   of_store.disk_low = report.store_load().disk_low();
+  for (uint64_t id : report.store_load().degraded_group_ids()) of_store.degraded.emplace(id);
   load->Note(store, of_store);
 }
 

@@ -9,8 +9,6 @@
 namespace kvd::node {
 namespace {
 
-// A learner this close to the leader's last entry holds up no commit once it votes.
-constexpr uint64_t kCaughtUpEntries = 100;
 constexpr Duration kStepInterval = milliseconds(50);
 
 }  // namespace
@@ -66,7 +64,7 @@ bool ReplicaChange::CaughtUp(ReplicaId learner) const {
   const raft::Core& core = host_->core(group_->group());
   auto it = core.progress().find(learner);
   return it != core.progress().end() && it->second.state() == raft::Progress::State::kReplicate &&
-         it->second.match() + kCaughtUpEntries >= core.log().last_index();
+         it->second.match() + raft::kCaughtUpEntries >= core.commit_index();
 }
 
 absl::StatusOr<bool> ReplicaChange::Look() {
