@@ -60,7 +60,7 @@ spec:
             matchLabels: {app: "kvd"}
       containers:
         - name: kvd
-          image: kvd:0.3.0
+          image: kvd:0.4.0
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
@@ -96,8 +96,9 @@ spec:
             tcpSocket: {port: https}
             periodSeconds: 2
             failureThreshold: 1800
+          # A rollout stops the next store only after this one has caught up.
           readinessProbe:
-            httpGet: {scheme: HTTPS, port: https, path: /healthz}
+            httpGet: {scheme: HTTPS, port: https, path: /readyz}
             periodSeconds: 2
           # Not /healthz: a restart does not help a store whose groups have no leader.
           livenessProbe:

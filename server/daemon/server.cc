@@ -139,7 +139,8 @@ absl::Status Server::Parts::Serve(std::unique_ptr<service::HttpServer> http) {
   pages = std::make_unique<StorePages>(
       std::move(http),
       StorePages::Sources{on, loops.get(), &metrics, &services->cluster(),
-                          [this] { return store->serves(); }, [this] { CollectMetrics(); },
+                          [this] { return store->serves(); }, [this] { return store->caught_up(); },
+                          [this] { CollectMetrics(); },
                           options.console == "off" ? nullptr : port->InProcessChannel(),
                           options.console == "read-only"});
   return absl::OkStatus();

@@ -25,7 +25,12 @@ raft::HostOptions HostOptionsOf(const ServerOptions& options, StoreId store, Dis
   // A turn of the loop: 250 entries of 1 KiB take 25 ms if old values are read for each.
   host.core.apply_bytes_max = 256 << 10;
   host.tick_interval = milliseconds(std::max<uint64_t>(options.heartbeat_ms / 5, 2));
-  host.log_bytes_kept = options.log_keep_mb << 20;
+  host.retain_up_to_state_size = options.log_keep_mb == 0;
+  host.log_bytes_retained = (options.log_keep_mb == 0 ? 1024 : options.log_keep_mb) << 20;
+  // A start reads this part of the log into memory.
+  host.log_bytes_kept = std::min<uint64_t>({host.log_bytes_retained, OwnLimits().memory_bytes / 16,
+                                            MemoryShare(options, host.log_bytes_kept, 16)});
+  host.snapshot.window_chunks = 16;
   return host;
 }
 
@@ -48,6 +53,19 @@ node::NodeOptions NodeOptionsOf(const Store::Environment& e, const DiskRoom* dis
   node.disk_space = [disk] { return disk->Space(); };
   node.controller.silence_min = GoneAfter(e.options);
   return node;
+}
+
+// A store on a replaced disk receives its replicas one after another. It has not caught up while a
+// group still counts on its predecessor.
+bool IsCaughtUp(const raft::HostSet& hosts, node::Node& node) {
+  for (const auto& [id, store] : node.routing().stores()) {
+    if (!store.gone || store.address != node.options().address) continue;
+    for (const auto& [group, members] : node.routing().groups()) {
+      if (std::ranges::count(members, id, &client::Routing::Member::store) > 0) return false;
+    }
+  }
+  return std::ranges::all_of(hosts.groups(),
+                             [&](GroupId group) { return hosts.HostOf(group)->IsCaughtUp(group); });
 }
 
 void LogUnrepairable(GroupId group, Index index) {
@@ -79,6 +97,7 @@ Store::Store(const Environment& e)
       log_counts_(e.loop, e.files->path(), node_.copies()),
       status_log_(e.files->identity().store) {
   hosts_.set_on_unrepairable(LogUnrepairable);
+  for (size_t i = 0; i < hosts_.size(); ++i) hosts_.host(i)->on_copy_ended = LogCopyEnd;
   verifier_.on_damage = [this](const absl::Status& damage) {
     rebuild_.rebuilder()->Report(damage, shard::kVerifiedDamageDelay);
   };
@@ -109,6 +128,8 @@ void Store::Watch() {
   // It knows who owns what, and each group here has a leader and a state.
   serves_ = !node_.routing().shards().empty() && CanServe(hosts_);
   on_serves(serves_);
+  caught_up_until_ =
+      std::chrono::steady_clock::now() + std::chrono::seconds(IsCaughtUp(hosts_, node_) ? 2 : 0);
   ElectOnlyVoters(&hosts_);
   std::vector<GroupView> groups = ViewGroups(hosts_);
   rebuild_.Watch(groups);
@@ -117,7 +138,9 @@ void Store::Watch() {
               std::ranges::any_of(groups, [](const GroupView& group) {
                 return group.configuration.Members().size() > 1;
               }));
+  hosts_.SetPressure(disk_.Pressure(node_.identity().version));
   log_counts_.Keep();
+  status_log_.NoteCopies(node_.DataCopies());
   status_log_.NoteDisks(node_.routing(), hosts_, disk_.guard(),
                         environment_.databases->disk()->ReserveBytes());
   status_log_.NoteLeaders(groups);

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <functional>
 #include <memory>
 #include <vector>
@@ -57,6 +58,8 @@ class Store {
   std::function<void(bool)> on_serves;
   // The same. Thread-safe.
   bool serves() const { return serves_; }
+  // Whether all its replicas are voters with a current state. Thread-safe.
+  bool caught_up() const { return std::chrono::steady_clock::now() < caught_up_until_.load(); }
 
   node::Node* node() { return &node_; }
   raft::HostSet* hosts() { return &hosts_; }
@@ -80,6 +83,8 @@ class Store {
   QuotaPacer pacer_{environment_.loop, &hosts_};
   std::unique_ptr<Timer> timer_;
   std::atomic<bool> serves_{false};
+  // The finding expires, because the process may have been paused since.
+  std::atomic<std::chrono::steady_clock::time_point> caught_up_until_{};
 };
 
 }  // namespace kvd::server

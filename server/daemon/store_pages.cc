@@ -64,6 +64,11 @@ StorePages::StorePages(std::unique_ptr<service::HttpServer> port, Sources source
   service::HttpPages::Pages pages;
   pages["/metrics"] = [this] { return Page{200, "text/plain; version=0.0.4", RenderMetrics()}; };
   pages["/healthz"] = [this] { return HealthPage(); };
+  pages["/readyz"] = [this] {
+    Page page = HealthPage();
+    if (page.code != 200 || sources_.caught_up()) return page;
+    return Page{503, "text/plain", "catching up\n"};
+  };
   if (sources_.api == nullptr) {
     port_->Serve(std::make_unique<service::HttpPages>(std::move(pages)));
     return;

@@ -3,7 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
 #include "server/grpc/cluster_forward.h"
-#include "server/grpc/replica_role.h"
+#include "server/grpc/replica_status.h"
 #include "server/grpc/transport/unary.h"
 
 namespace kvd::service {
@@ -72,6 +72,7 @@ void ClusterService::FillGroup(GroupId group, v1::GroupStatus* out) const {
   out->set_safe_point(meta.floor.value());
   out->set_joint(core.configuration().IsJoint());
   out->set_rebuilding(core.NeedsState());
+  out->set_catching_up(!host_->HostOf(group)->IsCaughtUp(group));
   out->set_damage(options_.rebuilder->damage());
   out->set_last_term(core.log().last_term().value());
   out->set_recovery_refusal(std::string(MayRecover(group).message()));
@@ -125,6 +126,7 @@ void ClusterService::Status(v1::StatusRequest*, const Answer<v1::StatusResponse>
     if (store.gone) response.add_removed_stores(id.value());
   }
   FillGroups(response.mutable_groups());
+  FillCopies(*node_, response.mutable_copies());
   for (const auto& [group, aside] : node_->groups().aside()) {
     auto* told = response.add_set_aside();
     told->set_group_id(group.value());

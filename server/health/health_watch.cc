@@ -69,6 +69,11 @@ GroupView HealthWatch::ViewOf(GroupId group) const {
     view.followers.push_back({core.configuration().StoreOf(id),
                               core.commit_index() - progress.match(), now - had->second,
                               progress.state() == raft::Progress::State::kSnapshot});
+    for (const raft::CopyProgress& copy : host_->HostOf(group)->Copies()) {
+      FollowerView& follower = view.followers.back();
+      if (copy.group == group && copy.to == follower.store) follower.copy = copy;
+    }
+    view.followers.back().voter = core.configuration().IsVoter(id);
   }
   return view;
 }

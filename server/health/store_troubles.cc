@@ -38,11 +38,21 @@ void AddFollowers(const GroupView& group, std::vector<Trouble>* out) {
     Subject subject{.store = f.store, .group = group.group};
     std::string replica =
         absl::StrCat("the replica of group ", group.group.value(), " on store ", f.store.value());
-    if (f.snapshot && f.behind_for >= kSnapshot) {
+    std::optional<uint64_t> remaining = f.copy ? f.copy->RemainingSeconds() : std::nullopt;
+    bool repeats = !f.voter && f.snapshot && f.copy && f.behind_for > f.copy->elapsed + kSnapshot;
+    if (remaining && !repeats) {
+      // A learner that makes progress is no problem: the group does not count on it yet.
+      if (!f.voter) continue;
+      out->push_back(
+          MakeTrouble(TroubleKind::kReplicaLags, subject,
+                      absl::StrCat(replica, " is catching up: ", f.copy->bytes >> 20, " of ",
+                                   f.copy->Total() >> 20, " MiB of ", f.copy->KindName(),
+                                   " received, about ", *remaining, " s left")));
+    } else if (f.snapshot && f.behind_for >= kSnapshot) {
       out->push_back(MakeTrouble(TroubleKind::kSnapshotStuck, subject,
                                  absl::StrCat(replica, " has waited for a snapshot for ",
                                               WholeSeconds(f.behind_for), " s")));
-    } else if (!f.snapshot && f.behind_for >= kBehind) {
+    } else if ((!f.snapshot && f.behind_for >= kBehind) || (f.voter && (f.snapshot || f.copy))) {
       out->push_back(MakeTrouble(
           TroubleKind::kReplicaLags, subject,
           absl::StrCat(replica, " lacks ", f.missing, " log entries, and has not caught up for ",

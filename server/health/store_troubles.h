@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "proto/types/disk_state.h"
+#include "raft/catchup/copy_progress.h"
 #include "raft/runtime/time.h"
 #include "server/health/trouble_table.h"
 
@@ -17,6 +18,8 @@ struct FollowerView {
   uint64_t missing = 0;    // committed entries that it lacks
   Duration behind_for{0};  // since it last had all that was committed a second before; 0: it has
   bool snapshot = false;   // it gets all data anew
+  std::optional<raft::CopyProgress> copy = {};
+  bool voter = true;
 };
 
 struct GroupView {

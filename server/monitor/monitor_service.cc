@@ -2,7 +2,7 @@
 
 #include "proto/util/utf8.h"
 #include "server/auth/rules.h"
-#include "server/grpc/replica_role.h"
+#include "server/grpc/replica_status.h"
 #include "server/grpc/transport/unary.h"
 
 namespace kvd::monitor {
@@ -77,6 +77,7 @@ v1::ListReplicasResponse MonitorService::OwnReplicas() const {
   v1::ListReplicasResponse response;
   auto* store = response.add_stores();
   store->set_store_id(node_->options().store.value());
+  service::FillCopies(*node_, store->mutable_copies());
   for (const auto& [group, local] : node_->groups().all()) {
     const raft::Core& core = hosts_->core(group);
     auto* replica = store->add_replicas();

@@ -95,8 +95,9 @@ spec:
             tcpSocket: {port: https}
             periodSeconds: 2
             failureThreshold: 1800
+          # A rollout stops the next store only after this one has caught up.
           readinessProbe:
-            httpGet: {scheme: HTTPS, port: https, path: /healthz}
+            httpGet: {scheme: HTTPS, port: https, path: /readyz}
             periodSeconds: 2
           # Not /healthz: a restart does not help a store whose groups have no leader.
           livenessProbe:

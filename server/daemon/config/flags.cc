@@ -78,7 +78,9 @@ void AddResourceFlags(CLI::App& app, ServerOptions& o) {
   app.add_option("--write-buffer-mb", o.write_buffer_mb,
                  "Size of a write buffer, MiB; up to three are in memory")
       ->capture_default_str();
-  app.add_option("--log-keep-mb", o.log_keep_mb, "Raft log retained for lagging followers, MiB")
+  app.add_option("--log-keep-mb", o.log_keep_mb,
+                 "Raft log that each group retains for an absent replica, MiB (0: the size of the "
+                 "group, at least 1024)")
       ->capture_default_str();
   app.add_option("--disk-low-water-mb", o.disk_low_water_mb,
                  "Below this much free disk space, only reads and deletes are served, MiB (0: "
@@ -223,9 +225,10 @@ void FitMemory(const CLI::App& app, ServerOptions& o) {
     if (app.count(flag) == 0) mb = std::clamp<uint64_t>(limit_mb / share, 1, mb);
   };
   fit("--block-cache-mb", o.block_cache_mb, 8);
-  fit("--log-keep-mb", o.log_keep_mb, 16);
   fit("--row-cache-mb", o.row_cache_mb, 64);
   fit("--write-buffer-mb", o.write_buffer_mb, 64);
+  fit("--write-buffer-mb", o.large_write_buffer_mb, 64);
+  if (app.count("--write-buffer-mb") != 0) o.large_write_buffer_mb = o.write_buffer_mb;
   // The program, the log's buffers and the requests in progress do not shrink with the target.
   constexpr uint64_t kFixedMb = 224;
   if (o.memory_mb > kFixedMb && app.count("--block-cache-mb") == 0)

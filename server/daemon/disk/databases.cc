@@ -23,6 +23,8 @@ constexpr GroupId kOwnerRecord{0};
 // From so many flushed files on data has to wait for compactions: from 200 on RocksDB would hold up
 // the loop.
 constexpr uint64_t kLaggingFiles = 150;
+// Writes are slowed from here on. Fewer files may wait on purpose: raft/rocks/spare_time.h.
+constexpr double kSlowdownFiles = 48;
 
 // 0: nobody's yet.
 StoreId OwnerOf(const std::vector<raft::GroupLog>& logs) {
@@ -127,6 +129,11 @@ uint64_t Databases::large_log_buffer_bytes() const {
                               64 << 20);
 }
 
+double Databases::CompactionDebt() const {
+  auto files = static_cast<double>(engine_->load().flushed_files());
+  return std::clamp((files - kSlowdownFiles) / (kLaggingFiles - kSlowdownFiles), 0.0, 1.0);
+}
+
 bool Databases::IsFounding() const {
   return !OwnerOf(log_->loaded()) &&
          files_->identity().state == StoreIdentity::State::kBootstrapping;
@@ -150,6 +157,8 @@ absl::Status Databases::OpenEngine() {
   // With the reserve, and the floor left free, there is room for three such.
   uint64_t room = marks_.low_water_bytes + marks_.reserve_bytes - marks_.floor_bytes * 5 / 4;
   engine.overlap_bytes = std::min(room / 3, 25 * engine.file_bytes);
+  engine.large_write_buffer_bytes = options_.large_write_buffer_mb << 20;
+  engine.compaction_threads = static_cast<int>(std::clamp(CoresOf(options_) / 4, 1U, 8U));
   engine.compaction_room = &compactions_;
   engine.uncompacted_bytes = marks_.low_water_bytes / 2;
   engine.safe_point = [](const storage::Engine& e, GroupId group) {

@@ -42,6 +42,8 @@ class Databases {
   const storage::DiskMarks& marks() const { return marks_; }
   // The size of the log's write buffer during a fast load: see LogBuffer.
   uint64_t large_log_buffer_bytes() const;
+  // See raft::WriteLimit::ForCompactions.
+  double CompactionDebt() const;
   // Null before they are opened.
   raft::RocksLogStore* log() const { return log_.get(); }
   storage::RocksEngine* engine() const { return engine_.get(); }

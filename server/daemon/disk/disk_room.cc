@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "proto/types/cluster_identity.h"
 #include "server/daemon/disk/erased_group.h"
 
 namespace kvd::server {
@@ -21,6 +22,7 @@ void DiskRoom::Watch(uint32_t cluster_version, bool replicated) {
   cache_release_.Watch();
   int64_t spare_bytes = guard().state() == DiskState::kOk ? BytesToSpare() : 0;
   log_buffer_.Watch(replicated, spare_bytes);
+  state_shape_.Watch(spare_bytes);
   large_values_->Watch({cluster_version, spare_bytes});
 }
 
@@ -38,6 +40,16 @@ void DiskRoom::StopWorker() {
 int64_t DiskRoom::BytesToSpare() const {
   auto free = static_cast<int64_t>(std::min<uint64_t>(databases_->disk()->FreeBytes(), INT64_MAX));
   return free - static_cast<int64_t>(guard().needed_bytes());
+}
+
+raft::DiskPressure DiskRoom::Pressure(uint32_t cluster_version) const {
+  // Compactions that wait for space must not slow down the deletes that free it.
+  if (guard().state() != DiskState::kOk) return {.spare_bytes = 0};
+  // After a downgrade, the older program reads the retained log into memory. A third of the spare
+  // space is retained at most.
+  int64_t most = cluster_version < kGroupSizeClusterVersion ? int64_t{3} << 30 : INT64_MAX;
+  return {static_cast<uint64_t>(std::clamp<int64_t>(BytesToSpare(), 0, most)),
+          databases_->CompactionDebt()};
 }
 
 node::DiskSpace DiskRoom::Space() const {

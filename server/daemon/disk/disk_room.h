@@ -14,6 +14,7 @@
 #include "server/daemon/disk/large_values.h"
 #include "server/daemon/disk/log_buffer.h"
 #include "server/daemon/disk/reclaimer.h"
+#include "server/daemon/disk/state_shape.h"
 #include "server/group/maintenance/disk_watch.h"
 #include "server/http/metrics.h"
 
@@ -40,6 +41,7 @@ class DiskRoom {
   // Free bytes, read now, beyond those at which data would be refused; negative if there are fewer.
   // From Start to Stop.
   int64_t BytesToSpare() const;
+  raft::DiskPressure Pressure(uint32_t cluster_version) const;
   // For the controller.
   node::DiskSpace Space() const;
   // From Start to Stop.
@@ -55,6 +57,7 @@ class DiskRoom {
   ThreadWorker worker_;
   CacheRelease cache_release_{&worker_, databases_};
   LogBuffer log_buffer_{&worker_, databases_};
+  StateShape state_shape_{&worker_, databases_};
   std::unique_ptr<Reclaimer> reclaimer_;
   std::unique_ptr<LargeValues> large_values_;
   std::unique_ptr<shard::DiskWatch> watch_;

@@ -54,7 +54,8 @@ void LogApplied(const raft::Entry& entry, const shard::CommandResult& result) {
 }
 
 shard::DataGroupOptions GroupOptionsOf(const ServerOptions& options, Worker* snapshot_stager,
-                                       Worker* snapshot_installer, Worker* layer_worker) {
+                                       Worker* snapshot_installer, Worker* layer_worker,
+                                       Worker* copy_reader) {
   shard::DataGroupOptions group;
   group.retention = std::chrono::seconds(options.retention_s);
   // These counts are the leader's, and travel in its log entries.
@@ -69,6 +70,7 @@ shard::DataGroupOptions GroupOptionsOf(const ServerOptions& options, Worker* sna
       options.read_mode == "lease" ? raft::ReadMode::kLease : raft::ReadMode::kReadIndex;
   group.snapshot_stager = snapshot_stager;
   group.snapshot_installer = snapshot_installer;
+  group.copy_reader = copy_reader;
   group.layer_worker = layer_worker;
   storage::LayerLimits& layers = group.layer_limits;
   layers.step_versions = Budget(layers.step_versions, 16);
@@ -132,6 +134,7 @@ void GroupStates::Close() {
   snapshot_stager_.Stop();
   snapshot_installer_.Stop();
   layer_worker_.Stop();
+  copy_reader_.Stop();
   groups_.reset();
 }
 
@@ -141,7 +144,8 @@ absl::Status GroupStates::Read() {
   const std::string& directory = options_.data_dir;
   groups_ = std::make_unique<node::Groups>(
       databases_->engine(),
-      GroupOptionsOf(options_, &snapshot_stager_, &snapshot_installer_, &layer_worker_),
+      GroupOptionsOf(options_, &snapshot_stager_, &snapshot_installer_, &layer_worker_,
+                     &copy_reader_),
       [directory](shard::DataGroup* group) {
         group->on_fatal = [](const absl::Status& status) { Die(std::string(status.message())); };
         group->on_applied = LogApplied;

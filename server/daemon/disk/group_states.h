@@ -42,6 +42,7 @@ class GroupStates {
   ThreadWorker snapshot_stager_;
   ThreadWorker snapshot_installer_;
   ThreadWorker layer_worker_;
+  ThreadWorker copy_reader_;
   std::unique_ptr<node::Groups> groups_;
   bool given_up_ = false;
 };

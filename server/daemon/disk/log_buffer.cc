@@ -15,8 +15,6 @@ namespace {
 // The large buffer is used from this rate on, and for some time afterwards.
 constexpr uint64_t kFastLogBytesPerSecond = 2 << 20;
 constexpr int kLingerSeconds = 10;
-// With larger records, the entries that a group retains for followers would fill the buffer.
-constexpr uint64_t kReplicatedRecordBytesMax = 1 << 10;
 // The disk's floor does not cover large buffers, so they require this much spare space.
 constexpr int64_t kLargeBufferSpareBytes = int64_t{2} << 30;
 
@@ -27,8 +25,10 @@ class ResizeJob : public Job {
 
   bool Step() override {
     // A compaction then rewrites only the newest file's entries, so rarer ones write less.
-    (void)db_->SetOptions({{"write_buffer_size", std::to_string(bytes_)},
-                           {"level0_file_num_compaction_trigger", large_ ? "12" : "4"}});
+    (void)db_->SetOptions(
+        {{"write_buffer_size", std::to_string(bytes_)},
+         {"max_bytes_for_level_base", std::to_string(raft::kLogLevelBuffers * bytes_)},
+         {"level0_file_num_compaction_trigger", large_ ? "12" : "4"}});
     if (large_) return false;
     // An idle store would keep the large buffer until its next write.
     rocksdb::FlushOptions options;
@@ -49,11 +49,8 @@ class ResizeJob : public Job {
 void LogBuffer::Watch(bool replicated, int64_t spare_bytes) {
   raft::RocksLogStore* log = databases_->log();
   uint64_t bytes = log->stats().bytes - bytes_;
-  uint64_t records = log->LogCount() - records_;
   bytes_ += bytes;
-  records_ += records;
-  bool useful = bytes >= kFastLogBytesPerSecond &&
-                (!replicated || bytes <= records * kReplicatedRecordBytesMax);
+  bool useful = bytes >= kFastLogBytesPerSecond;
   seconds_left_ = useful ? kLingerSeconds : std::max(seconds_left_ - 1, 0);
   bool large = seconds_left_ > 0 && spare_bytes >= kLargeBufferSpareBytes;
   if (std::exchange(large_, large) == large) return;

@@ -23,7 +23,6 @@ class LogBuffer {
   Databases* const databases_;
   // Written up to the last Watch.
   uint64_t bytes_ = 0;
-  uint64_t records_ = 0;
   int seconds_left_ = 0;
   bool large_ = false;
 };

@@ -104,6 +104,30 @@ void CollectTroubles(const v1::ListTroublesResponse& own, service::Metrics* metr
   }
 }
 
+void CollectCopies(const std::vector<raft::CopyProgress>& copies, service::Metrics* metrics) {
+  auto collect = [metrics](const raft::CopyProgress& copy,
+                           const std::map<std::string, std::string>& labels) {
+    auto set = [&](const char* name, const char* help, uint64_t value) {
+      metrics->Set(name, help, static_cast<double>(value), labels);
+    };
+    set("kvd_copy_done_bytes", "Bytes that a snapshot, log replay or shard move has copied",
+        copy.bytes);
+    set("kvd_copy_size_bytes", "Estimated size of the copy", copy.Total());
+    set("kvd_copy_bytes_per_second", "Mean rate of the copy", copy.BytesPerSecond());
+    set("kvd_copy_remaining_seconds", "Estimated time until the copy ends, 0 if unknown",
+        copy.RemainingSeconds().value_or(0));
+  };
+  // Queries then return 0 instead of no data.
+  if (copies.empty())
+    collect({}, {{"kind", "none"}, {"group", "0"}, {"store", "0"}, {"shard", "0"}});
+  for (const raft::CopyProgress& copy : copies) {
+    collect(copy, {{"kind", copy.KindName()},
+                   {"group", std::to_string(copy.group.value())},
+                   {"store", std::to_string(copy.to.value())},
+                   {"shard", std::to_string(copy.shard.value())}});
+  }
+}
+
 }  // namespace
 
 void CollectCluster(node::Node* node, const service::ClusterService& cluster,
@@ -113,6 +137,7 @@ void CollectCluster(node::Node* node, const service::ClusterService& cluster,
   metrics->SetTotal("kvd_migration_bytes_total",
                     "Bytes of rows received with shards that moved to this store",
                     static_cast<double>(node->importer().bytes()));
+  CollectCopies(node->DataCopies(), metrics);
   metrics->Set("kvd_clock_ahead_seconds",
                "This store's wall clock minus the median of its groups' voters",
                static_cast<double>(cluster.health().ClockAheadMillis()) / 1e3);

@@ -30,6 +30,14 @@ void CollectReplica(const raft::HostSet& host, GroupId group, const GroupLabels&
   set("kvd_state_missing",
       "1 while the replica waits for a snapshot of the state from another replica",
       core.NeedsState() ? 1 : 0);
+  const raft::Host& own = *host.HostOf(group);
+  set("kvd_raft_log_retained_bytes",
+      "Bytes of truncated log that are retained for lagging replicas", own.RetainedBytes(group));
+  set("kvd_replica_caught_up", "1 if the replica is a voter with a current state",
+      own.IsCaughtUp(group) ? 1 : 0);
+  set("kvd_group_write_limit_bytes_per_second",
+      "Rate to which the leader slows writes for a copy or for compactions, 0 if unlimited",
+      own.WriteLimitOf(group));
   set("kvd_group_voters", "Voters of the group", core.configuration().voters.size());
   if (!core.IsLeader()) return;
   for (const raft::Member& member : core.configuration().Members()) {
@@ -76,8 +84,11 @@ void CollectCounters(const raft::HostCounters& counters, service::Metrics* metri
         "Times that applying entries stalled until the write buffers were flushed",
         counters.apply_stalls);
   total("kvd_raft_elections_won_total", "Elections won", counters.elections_won);
+  total("kvd_raft_transfers_received_total", "Elections won that were transfers of leadership",
+        counters.transfers_received);
   total("kvd_raft_snapshots_sent_total", "Snapshots sent and installed elsewhere",
         counters.snapshots_sent);
+  total("kvd_snapshot_sent_bytes_total", "Bytes of snapshots sent", counters.snapshot_bytes_sent);
   total("kvd_raft_snapshots_installed_total", "Snapshots installed here",
         counters.snapshots_installed);
 }

@@ -7,6 +7,41 @@
 
 namespace kvd::server {
 
+namespace {
+
+std::string NameOfCopy(const raft::CopyProgress& copy) {
+  return absl::StrCat("copy=", copy.KindName(), " group=", copy.group.value(),
+                      copy.shard ? absl::StrCat(" shard=", copy.shard.value()) : "",
+                      " to_store=", copy.to.value());
+}
+
+}  // namespace
+
+void LogCopyEnd(const raft::CopyProgress& copy, bool finished) {
+  spdlog::log(finished ? spdlog::level::info : spdlog::level::warn,
+              "{} state={} bytes={} bytes_per_second={} seconds={:.1f}", NameOfCopy(copy),
+              finished ? "finished" : "aborted", copy.bytes, copy.BytesPerSecond(), copy.Seconds());
+}
+
+void StatusLog::NoteCopies(const std::vector<raft::CopyProgress>& copies) {
+  std::map<std::string, int64_t> before = std::exchange(copies_, {});
+  for (const raft::CopyProgress& copy : copies) {
+    if (copy.Seconds() < 1) continue;
+    std::string name = NameOfCopy(copy);
+    int64_t age = copies_[name] = copy.elapsed / std::chrono::seconds(10);
+    if (before.contains(name) && before[name] == age) continue;
+    std::optional<uint64_t> remaining = copy.RemainingSeconds();
+    spdlog::info("{} state=running bytes={} total_bytes={} bytes_per_second={} remaining_s={}",
+                 name, copy.bytes, copy.Total(), copy.BytesPerSecond(),
+                 remaining ? std::to_string(*remaining) : "unknown");
+  }
+  // The controller's operation has the outcome of a move.
+  for (const auto& [name, age] : before) {
+    if (name.starts_with("copy=shard") && !copies_.contains(name))
+      spdlog::info("{} state=ended", name);
+  }
+}
+
 void StatusLog::NoteDisks(const client::Routing& routing, const raft::HostSet& host,
                           const storage::DiskGuard& guard, uint64_t reserve_bytes) {
   for (const auto& [store, record] : routing.stores()) {

@@ -16,6 +16,9 @@
 
 namespace kvd::server {
 
+// Thread-safe.
+void LogCopyEnd(const raft::CopyProgress& copy, bool finished);
+
 class StatusLog {
  public:
   explicit StatusLog(StoreId self) : self_(self) {}
@@ -28,10 +31,13 @@ class StatusLog {
   // Moves, splits and repairs, on a store with a replica of the controller. Leaves out those that
   // were over at the first call.
   void NoteOperations(const shardctrler::State& cluster);
+  // Logs each copy after its first second, and then every ten seconds.
+  void NoteCopies(const std::vector<raft::CopyProgress>& copies);
 
  private:
   const StoreId self_;
   // As they were logged last.
+  std::map<std::string, int64_t> copies_;  // their ages, in intervals
   std::map<StoreId, DiskState> disks_;
   std::map<GroupId, std::pair<StoreId, Term>> leaders_;
   std::optional<std::map<OperationId, shardctrler::Phase>> phases_;

@@ -31,8 +31,23 @@ TEST_F(StoreTroubles, NoneWhileAllIsWell) {
   view_.clock_ahead_ms = -499;
   view_.groups[0].leaderless_for = seconds(2);
   view_.groups[0].followers = {{StoreId(1), 5, seconds(29), false},
-                               {StoreId(2), 5, seconds(59), true}};
+                               {StoreId(2), 5, seconds(59), true, {}, /*voter=*/false}};
   EXPECT_THAT(NamesOf(view_), IsEmpty());
+}
+
+TEST_F(StoreTroubles, AVoterThatCatchesUpIsReportedAtOnceAndALearnerOnlyIfItsCopyRepeats) {
+  FollowerView& follower = view_.groups[0].followers.emplace_back();
+  follower = {StoreId(1), 5, seconds(1), /*snapshot=*/true};
+  EXPECT_THAT(NamesOf(view_), ElementsAre("replica-lags"));
+  follower.behind_for = seconds(100);
+  follower.copy = {
+      .bytes = 1 << 20, .initial_bytes = 3 << 20, .total_bytes = 3 << 20, .elapsed = seconds(99)};
+  EXPECT_THAT(TroublesOf(view_).at(0).what(),
+              HasSubstr("1 of 3 MiB of snapshot received, about 199 s"));
+  follower.voter = false;
+  EXPECT_THAT(NamesOf(view_), IsEmpty());
+  follower.copy->elapsed = seconds(5);
+  EXPECT_THAT(NamesOf(view_), ElementsAre("snapshot-stuck"));
 }
 
 TEST_F(StoreTroubles, OfTheDisk) {

@@ -3,6 +3,7 @@ import { useStores } from "../../api/stores";
 import { useCall } from "../../state/query";
 import { Card, Heading, Loaded } from "../../ui/blocks";
 import { Split } from "./actions";
+import { Copies } from "./copies";
 import { EtcdKeyspaces } from "./etcd_keyspaces";
 import { Operations, isOpen } from "./operations";
 import { ReplicaLegend, ReplicaMatrix } from "./replica_matrix";
@@ -10,6 +11,7 @@ import { Shards } from "./shards";
 
 export function Cluster(): ReactNode {
   const operations = useCall("Controller/ListOperations", { over: true }, 2000);
+  const live = useStores();
   const open = operations.data?.operations.filter(isOpen) ?? [];
   return (
     <>
@@ -17,10 +19,11 @@ export function Cluster(): ReactNode {
         <Split at="" />
       </Heading>
       <Card title="Replicas" tools={<ReplicaLegend />}>
-        <Loaded query={useStores()}>
+        <Loaded query={live}>
           {(stores) => <ReplicaMatrix stores={stores} operations={open} />}
         </Loaded>
       </Card>
+      <Copies copies={live.data?.flatMap((store) => store.copies) ?? []} />
       <Card title="Operations">
         <Loaded query={operations}>{({ operations }) => <Operations all={operations} />}</Loaded>
       </Card>
