@@ -1,5 +1,6 @@
 // store, group, op, setting: what the cluster consists of, and changing it.
 #include "absl/strings/str_cat.h"
+#include "client/kvctl/cluster/can_stop_command.h"
 #include "client/kvctl/cluster/drain_command.h"
 #include "client/kvctl/common/controller_calls.h"
 
@@ -34,7 +35,7 @@ void AddLabelCommand(CLI::App* store, Context& context) {
   });
 }
 
-void AddStoreCommands(CLI::App& app, Context& context) {
+void AddStoreCommands(CLI::App& app, Context& context, int* exit_code) {
   using Store = v1::RoutingResponse::Store;
   CLI::App* store = app.add_subcommand("store", "Show, drain, label and remove stores");
   store->require_subcommand(1);
@@ -75,6 +76,7 @@ void AddStoreCommands(CLI::App& app, Context& context) {
       SetState(context, request, wanted->wait);
     });
   };
+  AddCanStopCommand(store, context, exit_code);
   add("drain", "Move all replicas off a store, so that it can be stopped; see --wait",
       Store::DRAINING);
   add("undrain", "Allow replicas on a drained store again", Store::SERVING);
@@ -141,8 +143,15 @@ void AddSettingCommands(CLI::App& app, Context& context) {
   set->add_option("value", *value, "The new value, a number")->required();
   auto force = std::make_shared<bool>(false);
   set->add_flag("--force", *force,
-                "Proceed even if groups could no longer tolerate the loss of a store");
+                "Proceed even if groups could no longer tolerate the loss of a store, or would be "
+                "very small");
   set->callback([&context, name, value, force] {
+    if (*name == "group-size-max-mb" && *value < 1024 && !*force) {
+      throw Failure{absl::FailedPreconditionError(
+          absl::StrCat("group-size-max-mb ", *value,
+                       " is below 1024 MiB and can create many groups, which remain "
+                       "when it is raised again; use --force to proceed"))};
+    }
     if (*name == "replicas" && !*force) CheckReplicas(context, *value);
     v1::SetSettingRequest request;
     request.set_name(*name);
@@ -154,8 +163,8 @@ void AddSettingCommands(CLI::App& app, Context& context) {
 
 }  // namespace
 
-void AddControllerCommands(CLI::App& app, Context& context, int*) {
-  AddStoreCommands(app, context);
+void AddControllerCommands(CLI::App& app, Context& context, int* exit_code) {
+  AddStoreCommands(app, context, exit_code);
   CLI::App* group = app.add_subcommand("group", "Show groups");
   group->require_subcommand(1);
   group->add_subcommand("list", "Show all groups, and where their replicas are")

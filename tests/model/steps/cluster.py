@@ -71,6 +71,14 @@ def stop_store(world, store, signal, stays_down):
         restart_stopped_store(world)
 
 
+@step("store can-stop", store=STORES)
+def can_stop(world, store):
+    if world.model.stopped in (0, store):
+        world.kvctl("store", "can-stop", store, "--wait")
+    else:
+        world.kvctl("store", "can-stop", store, codes=[1])
+
+
 @step("Kv.Put", store=STORES, seconds=[0.7, 1.6], key=KEYS)
 def pause_store(world, store, seconds, key):
     restart_stopped_store(world)

@@ -78,6 +78,26 @@ std::string ClusterVersionText(const StoreAnswers& answers) {
                       " once these stores are upgraded: ", older);
 }
 
+// Empty if no copy is in progress.
+std::string CopiesText(const StoreAnswers& answers) {
+  std::vector<std::vector<std::string>> rows = {
+      {"COPY", "GROUP", "TO STORE", "DONE", "SIZE", "RATE", "REMAINING"}};
+  for (const auto& [store, answer] : answers) {
+    if (!answer.ok()) continue;
+    for (const v1::Copy& copy : answer->copies()) {
+      rows.push_back(
+          {copy.kind() == v1::Copy::SHARD ? absl::StrCat("shard ", copy.shard_id())
+           : copy.kind() == v1::Copy::LOG ? "log"
+                                          : "snapshot",
+           std::to_string(copy.group_id()), std::to_string(copy.store_id()),
+           HumanBytes(copy.bytes()), HumanBytes(copy.total_bytes()),
+           HumanBytes(copy.bytes_per_second()) + "/s",
+           copy.remaining_s() == 0 ? "unknown" : absl::StrCat(copy.remaining_s(), " s")});
+    }
+  }
+  return rows.size() == 1 ? "" : "\n" + Table(rows);
+}
+
 }  // namespace
 
 bool IsRefusal(const absl::Status& status) {
@@ -112,7 +132,7 @@ std::string StatusText(const v1::MembersResponse& members, const StoreAnswers& a
   }
   if (!json)
     return absl::StrCat("cluster ", members.cluster_id(), ClusterVersionText(answers), "\n",
-                        Table(rows));
+                        Table(rows), CopiesText(answers));
   return absl::StrCat("{\"cluster_id\": \"", members.cluster_id(), "\", \"stores\": [", objects,
                       "]}\n");
 }

@@ -1,0 +1,94 @@
+"""A store that was away catches up, and an operator can tell when the next one may stop."""
+import os
+import re
+import shutil
+import unittest
+
+from stores import BIN, Cluster, run, until
+
+
+def page(cluster, n, path):
+    return run("curl", "-s", f"http://127.0.0.1:{cluster.port(n) + 1}/{path}")
+
+
+def metric(cluster, n, name):
+    return sum(map(float, re.findall(rf"^{name}\S* (\S+)$", page(cluster, n, "metrics"), re.M)))
+
+
+def write_entries(cluster, through=1):
+    run(BIN.parent / "tests/bench/kvbench", "--target", "kvd-pipeline", "--workload", "load",
+        "--keys", 40_000, "--operations", 40_000, "--value-bytes", 512, "--in-flight", 256,
+        "--connect", cluster.address(through))
+
+
+class CatchUp(unittest.TestCase):
+    def miss_writes(self, *flags):
+        """Store 3 misses 40,000 entries."""
+        cluster = self.enterContext(Cluster(3, "--write-buffer-mb", 1, *flags))
+        cluster.ctl("store", "can-stop", 3, "--wait")
+        cluster.stop(3)
+        write_entries(cluster)
+        return cluster
+
+    def catch_up(self, cluster):
+        cluster.start(3)
+        until(lambda: page(cluster, 3, "readyz").startswith("serving"))
+        cluster.ctl("store", "can-stop", 1, "--wait")
+        cluster.ctl("verify")
+        return metric(cluster, 3, "kvd_raft_snapshots_installed_total")
+
+    def test_from_the_log_of_restarted_stores(self):
+        cluster = self.miss_writes()
+        for n in (1, 2):
+            until(lambda: metric(cluster, n, "kvd_raft_log_retained_bytes") > 10e6)
+            cluster.kill(n)
+            cluster.start(n)
+        self.assertEqual(self.catch_up(cluster), 0)
+        for n in (1, 2):
+            until(lambda: metric(cluster, n, "kvd_raft_log_retained_bytes") == 0)
+
+    def test_from_a_snapshot_beyond_the_limit(self):
+        cluster = self.miss_writes("--log-keep-mb", 1)
+        self.assertEqual(self.catch_up(cluster), 1)
+        self.assertRegex(cluster.log(1) + cluster.log(2),
+                         r"copy=snapshot group=2 to_store=3 state=finished bytes=2\d{7} ")
+
+    def test_a_replaced_disk_is_ready_only_with_all_its_replicas(self):
+        cluster = self.enterContext(Cluster(3, "--cores", 8, "--loops", 1))
+        cluster.ctl("setting", "set", "replica-changes-at-once", 1)
+        cluster.kill(3)
+        shutil.rmtree(cluster.home / "3")
+        cluster.start(3)
+        until(lambda: page(cluster, 3, "readyz").startswith("serving"))
+        for one in cluster.json("group", "list")[0]["groups"]:
+            self.assertEqual({int(r["store_id"]) for r in one["group"]["replicas"]}, {1, 2, 4})
+
+    def test_groups_grow_with_the_data(self):
+        cluster = self.enterContext(Cluster(1))
+        write_entries(cluster)
+        cluster.ctl("setting", "set", "shard-size-max-mb", 2)
+        self.assertIn("--force", cluster.ctl("setting", "set", "group-size-max-mb", 10, code=5))
+        cluster.ctl("setting", "set", "group-size-max-mb", 10, "--force")
+        until(lambda: metric(cluster, 1, "kvd_migration_bytes_total") > 5e6)
+        self.assertEqual(int(cluster.ctl("scan", "bench/", "--count")), 40_000)
+
+    def test_can_stop(self):
+        cluster = self.enterContext(Cluster(3))
+        cluster.kill(3)
+        cluster.ctl("store", "can-stop", 3, "--wait")
+        self.assertIn("store 3 does not respond", cluster.ctl("store", "can-stop", 1, code=1))
+        self.assertFalse(cluster.json("store", "can-stop", 2, code=1)[0]["can_stop"])
+        self.assertIn("store 9 is not in the cluster", cluster.ctl("store", "can-stop", 9, code=2))
+
+    def test_status_shows_a_moving_shard(self):
+        cluster = self.enterContext(Cluster(1, "--cores", 8))
+        cluster.spread("m")
+        cluster.ctl("setting", "set", "auto-split", 0)
+        cluster.ctl("setting", "set", "migration-rate-mb", 1)
+        for n in range(200):
+            cluster.ctl("put", f"a/{n}", os.urandom(50_000).hex())
+        cluster.ctl("shard", "move", 1, 3, "--no-wait")
+        row = r"shard 1 +3 +1 +[\d.]+ .iB +[12]\d\.\d MiB +[\d.]+ .iB/s +\d+ s"
+        until(lambda: re.search(row, cluster.ctl("status", code=None)))
+        self.assertGreater(metric(cluster, 1, "kvd_copy_size_bytes"), 10e6)
+        until(lambda: "copy=shard group=3 shard=1 to_store=1 state=running" in cluster.log(1))
