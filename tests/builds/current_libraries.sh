@@ -23,4 +23,4 @@ cmake --preset tests -B .build/conda -DKVD_WERROR=OFF >/dev/null
 cmake --build .build/conda
 # Two tests link with the released SDK's binaries, which need Debian 12's libraries.
 ctest --test-dir .build/conda -j $(($(nproc) * 3 / 2)) --output-on-failure --no-tests=error \
-  -E '^released_(programs|7f2fab7_sdk)_test$' "$@"
+  -E '^released_(programs|.*_sdk)_test$' "$@"

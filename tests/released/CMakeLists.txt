@@ -24,18 +24,26 @@ set_tests_properties(${RELEASED_TESTS} PROPERTIES SKIP_RETURN_CODE 77 SKIP_REGUL
 set_tests_properties(released_interface_test released_data_test released_examples_test released_programs_test
   PROPERTIES TIMEOUT 300 LABELS "cluster;grpc")
 
-add_test(NAME released_7f2fab7_interface_test COMMAND ${KVD_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/interface.py
-  ${CMAKE_BINARY_DIR}/bin --covers ${CMAKE_CURRENT_SOURCE_DIR}/7f2fab7/interface.txt)
-add_test(NAME released_7f2fab7_sdk_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/sdk_test.sh ${CMAKE_BINARY_DIR} ${PROJECT_SOURCE_DIR})
+foreach(COMMIT 7f2fab7 6f03fdc)
+  add_test(NAME released_${COMMIT}_interface_test COMMAND ${KVD_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/interface.py
+    ${CMAKE_BINARY_DIR}/bin --covers ${CMAKE_CURRENT_SOURCE_DIR}/${COMMIT}/interface.txt)
+  add_test(NAME released_${COMMIT}_sdk_test
+    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/sdk_test.sh ${CMAKE_BINARY_DIR} ${PROJECT_SOURCE_DIR} ${COMMIT})
+endforeach()
+foreach(TEST formats upgrade)
+  add_test(NAME released_6f03fdc_${TEST}_test COMMAND /usr/bin/python3 -B -m unittest -v ${TEST}_6f03fdc_test
+    WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+endforeach()
 foreach(TEST formats features_upgrade)
   add_test(NAME released_7f2fab7_${TEST}_test COMMAND /usr/bin/python3 -B -m unittest -v ${TEST}_test
     WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
 endforeach()
-foreach(TEST interface sdk formats features_upgrade)
-  set_tests_properties(released_7f2fab7_${TEST}_test PROPERTIES TIMEOUT 600 LABELS "cluster;grpc"
+foreach(TEST 7f2fab7_interface 7f2fab7_sdk 7f2fab7_formats 7f2fab7_features_upgrade
+    6f03fdc_interface 6f03fdc_sdk 6f03fdc_formats 6f03fdc_upgrade)
+  set_tests_properties(released_${TEST}_test PROPERTIES TIMEOUT 600 LABELS "cluster;grpc"
     SKIP_RETURN_CODE 77 SKIP_REGULAR_EXPRESSION "OK \\(skipped"
     ENVIRONMENT "KVD_BIN=${CMAKE_BINARY_DIR}/bin;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/operations:${PROJECT_SOURCE_DIR}/tests/etcd")
-  list(APPEND RELEASED_TESTS released_7f2fab7_${TEST}_test)
+  list(APPEND RELEASED_TESTS released_${TEST}_test)
 endforeach()
 
 if(KVD_RELEASED)

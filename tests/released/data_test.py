@@ -18,6 +18,7 @@ import time
 
 import ports
 
+CLUSTER_VERSION = 14  # of this build
 # Where the stores were, which is noted in their directories.
 PORTS = [27310, 27320, 27330]
 # The stores' clock starts a day after the data was written, before any key or job has expired.
@@ -120,7 +121,7 @@ def main():
             for version in ("before", "after"):  # the cluster's version rises
                 cluster.until_ok("export", str(directory / version))
                 wrong += compare(expected, rows_of((directory / version).open()))
-                cluster.await_version(13)
+                cluster.await_version(CLUSTER_VERSION)
             jobs = json.loads(cluster.until_ok("-o", "json", "job", "list"))
             if not jobs["jobs"]:
                 wrong.append("missing: the history of jobs")

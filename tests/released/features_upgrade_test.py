@@ -8,6 +8,7 @@ import tempfile
 import unittest
 
 from cluster import Stores
+from data_test import CLUSTER_VERSION
 from stores import run, until
 
 HOUR_MS = 3_600_000
@@ -45,14 +46,19 @@ class MixedStores(Stores):
         return int((self.home / f"{n}/KVD").read_text().split("\nversion ")[1].split()[0])
 
 
+def unpack(test, commit):
+    """The directory of a release's programs. Skips the test if there are none."""
+    released = pathlib.Path(test.enterContext(tempfile.TemporaryDirectory()))
+    unpacked = subprocess.run([pathlib.Path(__file__).with_name("programs.sh"), commit, released],
+                              capture_output=True, text=True, check=False)
+    if unpacked.returncode == 77:
+        test.skipTest(unpacked.stdout)
+    return released
+
+
 class Upgrade(unittest.TestCase):
     def setUp(self):
-        released = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        unpacked = subprocess.run([pathlib.Path(__file__).with_name("programs.sh"), "7f2fab7",
-                                   released], capture_output=True, text=True, check=False)
-        if unpacked.returncode == 77:
-            self.skipTest(unpacked.stdout)
-        self.cluster = cluster = self.enterContext(MixedStores(released))
+        self.cluster = cluster = self.enterContext(MixedStores(unpack(self, "7f2fab7")))
         self.rounds = self.fence = 0
         cluster.old_ctl("auth", "enable")
         cluster.old_ctl("shard", "split", "m")
@@ -125,7 +131,7 @@ class Upgrade(unittest.TestCase):
         self.assertEqual(cluster.version(1), 7)
         self.check_schedule_is_refused()
         cluster.restart(3, upgraded=True)
-        until(lambda: all(cluster.version(n) == 13 for n in cluster.nodes()))
+        until(lambda: all(cluster.version(n) == CLUSTER_VERSION for n in cluster.nodes()))
         self.use_both_versions(leader=2)
         self.assertEqual(cluster.ctl("sql", "SELECT qty FROM totals WHERE shop = 'Lima'",
                                      "--format", "csv").split(), ["qty", str(self.rounds)])

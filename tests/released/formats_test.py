@@ -9,12 +9,10 @@ import unittest
 
 import ports
 from cluster import Stores
-from data_test import rows_of
+from data_test import CLUSTER_VERSION, rows_of
 from stores import until
 
 RELEASED = pathlib.Path(__file__).with_name("7f2fab7")
-PORTS = {1: 27410, 2: 27420, 3: 27430}  # recorded in the data directories
-ETCD_PORTS = {("etcd", n): port + 5 for n, port in PORTS.items()}
 LEASED = ("workers/17", ".etcd:/registry/leased")
 EXPIRY = 1829288598  # of the key ttl/long: 2027-12-20
 
@@ -25,6 +23,27 @@ def exported(cluster):
 
 def etcd_keys(cluster):
     return json.loads(cluster.etcdctl("get", "", "--prefix", "-w", "json"))["kvs"]
+
+
+def start_released_stores(test, base_port):
+    """The stores in `test.files`, on the ports that their data directories record."""
+    cluster = test.enterContext(Stores(0, "--cores", 4))
+    cluster.size = 3
+    for n in cluster.nodes():
+        cluster.ports.update({n: base_port + 10 * n, ("etcd", n): base_port + 10 * n + 5})
+    for port in cluster.ports.values():
+        cluster.enter_context(until(lambda port=port: ports.claim(port), 200))
+    for n in cluster.nodes():
+        (test.files / f"store{n}").rename(cluster.home / str(n))
+        key = ["--encryption-key-file", test.files / "store3.key"] if n == 3 else []
+        cluster.start(n, *key)
+    cluster.await_health()
+    return cluster
+
+
+def await_version(cluster):
+    until(lambda: all(f"\nversion {CLUSTER_VERSION}\n" in (cluster.home / f"{n}/KVD").read_text()
+                      for n in cluster.nodes()))
 
 
 class Formats(unittest.TestCase):
@@ -57,23 +76,10 @@ class Formats(unittest.TestCase):
         cluster.etcdctl("lease", "revoke", f"{self.etcd_keys[1]['lease']:x}")
         self.assertEqual([key for key in LEASED if key in exported(cluster)], [])
 
-    def start_released_stores(self):
-        cluster = self.enterContext(Stores(0, "--cores", 4))
-        cluster.size, cluster.ports = 3, {**PORTS, **ETCD_PORTS}
-        for port in cluster.ports.values():
-            cluster.enter_context(until(lambda port=port: ports.claim(port), 200))
-        for n in PORTS:
-            (self.files / f"store{n}").rename(cluster.home / str(n))
-            key = ["--encryption-key-file", self.files / "store3.key"] if n == 3 else []
-            cluster.start(n, *key)
-        cluster.await_health()
-        return cluster
-
     def test_data_directories(self):
-        cluster = self.start_released_stores()
+        cluster = start_released_stores(self, 27400)
         self.assert_has_all_keys(cluster)
-        for n in PORTS:
-            until(lambda n=n: "\nversion 13\n" in (cluster.home / f"{n}/KVD").read_text())
+        await_version(cluster)
         cluster.ctl("verify")
         self.assert_has_all_keys(cluster)
         self.assertEqual(etcd_keys(cluster), self.etcd_keys)

@@ -4,7 +4,7 @@ that is built with the headers at hand: where each field lies, which entry of it
 virtual function has, and the value of each enumerator. While that is equal, programs built with
 older headers run with the library; when it differs, the library's SONAME has to.
 
-  layout.py [7f2fab7]    with the argument, it also covers the additions of that release
+  layout.py [7f2fab7 | 6f03fdc]    with an argument, it also covers the additions up to that release
 """
 import sys
 
@@ -80,6 +80,30 @@ ENUMERATORS_7F2FAB7 = {
     "JobOutput::Kind": ENUMERATORS["JobOutput::Kind"] + " kReplaceAll kStanding",
     "WatchOptions::Only": "kEverything kPuts kDeletes",
 }
+FIELDS_6F03FDC = {
+    "BulkRange": "start end replace",
+    "BulkRow": "key value deletes ttl expires_at_ms",
+    "BulkProgress": "change_id round rows_sent rows committing",
+    "BulkOptions": "ranges duplicates kind description exclusive memory_bytes temporary_directory"
+                   " retry_timeout conflict_timeout cancel progress waiting before_commit",
+    "BulkResult": "timestamp rows duplicates undo_window",
+    "QueueOptions": "max_attempts retry_delay dead_letter",
+    "WorkQueue": "",
+    "SqlOptions": "parameters time_zone timestamp limits replace name priority nonce",
+    "SqlColumn": "name type",
+}
+VIRTUAL_6F03FDC = {
+    "Transaction": VIRTUAL_7F2FAB7["Transaction"] + " PutWithTtl Require OnCommit",
+    "BulkWriter": "Add SetRanges SplitKeys ForEachRow opened Commit Cancel",
+    "Bulk": "CheckSupported NewWriter DeleteRange",
+    "QueueItem": "attempt DoneIn Retry",
+    "SqlResult": "columns Next row status job",
+    "Sql": "Execute Submit Wait Cancel",
+}
+ENUMERATORS_6F03FDC = {
+    "JobCode::Kind": ENUMERATORS["JobCode::Kind"] + " kPipe kPython",
+    "BulkDuplicates": "kRefuse kLastWins",
+}
 PROGRAM = """#include <kvd/jobs.h>
 
 #include <cstddef>
@@ -105,11 +129,16 @@ def each(table):
 
 
 def main():
-    if sys.argv[1:] == ["7f2fab7"]:
+    if sys.argv[1:]:
         print("#include <kvd/recipes.h>")
         FIELDS.update(FIELDS_7F2FAB7)
         VIRTUAL.update(VIRTUAL_7F2FAB7)
         ENUMERATORS.update(ENUMERATORS_7F2FAB7)
+    if sys.argv[1:] == ["6f03fdc"]:
+        print("#include <kvd/bulk.h>\n#include <kvd/queue.h>\n#include <kvd/sql.h>")
+        FIELDS.update(FIELDS_6F03FDC)
+        VIRTUAL.update(VIRTUAL_6F03FDC)
+        ENUMERATORS.update(ENUMERATORS_6F03FDC)
     print(PROGRAM, end="")
     for struct in FIELDS:
         print(f'  Print("size of {struct}", sizeof(kvd::{struct}));')

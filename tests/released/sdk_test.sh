@@ -1,23 +1,23 @@
 #!/usr/bin/env bash
-# The examples of 7f2fab7 (transactions, watches, leases and recipes) compile with this build's headers. Built with
+# The examples of a release (transactions, watches, leases and recipes) compile with this build's headers. Built with
 # the released headers, they work with this build's stores, through the released library and through this build's.
 #
-#   sdk_test.sh BUILD_DIRECTORY SOURCE_DIRECTORY
+#   sdk_test.sh BUILD_DIRECTORY SOURCE_DIRECTORY COMMIT
 set -euo pipefail
-build=$1 tests=$2/tests/released released=$2/tests/released/7f2fab7
+build=$1 tests=$2/tests/released released=$2/tests/released/$3 commit=$3
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 absl=(-labsl_status -labsl_statusor -labsl_strings -labsl_cord)
 
 layout() {
-  python3 "$tests/layout.py" 7f2fab7 | g++ -std=c++20 -O0 -Wno-invalid-offsetof "-I$1" -x c++ - -o "$work/layout" "${absl[@]}"
+  python3 "$tests/layout.py" "$commit" | g++ -std=c++20 -O0 -Wno-invalid-offsetof "-I$1" -x c++ - -o "$work/layout" "${absl[@]}"
   "$work/layout"
 }
 layout "$released/include" >"$work/then"
 layout "$2/client/include" | diff "$work/then" -
 g++ -std=c++20 -fsyntax-only "-I$2/client/include" "$released"/examples/*.cc
 
-"$tests/programs.sh" 7f2fab7 "$work"
+"$tests/programs.sh" "$commit" "$work"
 for source in "$released"/examples/*.cc; do
   g++ -std=c++20 -O0 "-I$released/include" "$source" -o "$work/$(basename "$source" .cc)" "$work/libkvd_client.so.0" "${absl[@]}"
 done
