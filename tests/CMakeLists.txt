@@ -27,7 +27,8 @@ add_subdirectory(sql)
 
 # Soaks, checkers and benchmarks spend their time in these.
 set(SIMULATOR kvd_tests_sim_harness kvd_tests_sim_workloads kvd_tests_sim_world)
-foreach(HOT ${SIMULATOR} kvd_tests_bench_kvbench kvd_check kvd_core_harness kvd_core_chaos kvd_jobs_world kvbench micro)
+foreach(HOT ${SIMULATOR} kvd_tests_bench_kvbench kvd_check kvd_core_harness kvd_core_chaos kvd_jobs_world kvbench micro
+    endurance_load)
   target_compile_options(${HOT} PRIVATE ${KVD_BUILD_WELL})
 endforeach()
 if(KVD_UNITY)
@@ -51,6 +52,10 @@ endif()
 add_test(NAME bench_test
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/bench/bench_test.sh ${CMAKE_BINARY_DIR} ${PROJECT_SOURCE_DIR})
 set_tests_properties(bench_test PROPERTIES TIMEOUT 300)
+add_test(NAME endurance_test
+  COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/bench/endurance/run.py --gb 0.03 --half-rate 300 --absence 2 --timeout 120
+    --steps absence,disk,join,drain)
+set_tests_properties(endurance_test PROPERTIES TIMEOUT 600 LABELS "cluster;grpc" ENVIRONMENT KVD_BIN=${CMAKE_BINARY_DIR}/bin)
 add_test(NAME scale_test
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/bench/scale_test.sh ${CMAKE_BINARY_DIR} ${PROJECT_SOURCE_DIR})
 set_tests_properties(scale_test PROPERTIES TIMEOUT 300)

@@ -3,7 +3,7 @@
 # step that fails is named, and the others run on. About seven hours on two cores.
 #
 #   tests/long.sh [seeds] [worlds] [jobs] [cores] [mutants] [nemesis] [kills] [places] [fuzz] [scale] [manual] [fetch]
-#                 [model] [python] [sql] [backup] [release] [debian13] [current] [mixed] [arm64]
+#                 [model] [python] [sql] [backup] [endurance] [release] [debian13] [current] [mixed] [arm64]
 #                 [differential] [robustness] [clients] [patroni] [kubernetes]
 #
 #   seeds     20,000 seeds of the simulated cluster, with the coverage that they must have
@@ -22,6 +22,7 @@
 #   python    the tests of the Python client with conda-forge's current packages, and more faults
 #   sql       20,000 random queries equal PostgreSQL's results, and TPC-H DuckDB's; joins with a frequent key
 #   backup    a cluster under load and faults is destroyed, and restored from rclone's S3 server; at most 60 s are lost
+#   endurance a cluster with 2 GB restarts, replaces a disk, grows and drains under load, and loses no write
 #
 # of other builds:
 #
@@ -98,6 +99,7 @@ step_mixed() {
     /usr/bin/python3 -B tests/builds/mixed_test.py
 }
 step_arm64() { python3 tests/released/ports.py tests/builds/arm64.sh; }
+step_endurance() { tests/bench/endurance/run.py; }
 step_model() { tests/model/run.sh --first 100 --minutes 60; }
 step_fuzz() { FUZZ_SECONDS=300 tests/sanitizers.sh fuzz; }
 # Requests go one after the other, so the data is kept in memory, where a sync takes no time.
@@ -118,7 +120,7 @@ step_kubernetes() {
 }
 
 [ $# -gt 0 ] || set -- seeds worlds jobs cores mutants nemesis kills places fuzz scale manual fetch model python sql \
-  backup release debian13 current mixed arm64 differential robustness clients patroni kubernetes
+  backup endurance release debian13 current mixed arm64 differential robustness clients patroni kubernetes
 failed=()
 for step in "$@"; do
   declare -F "step_$step" >/dev/null || { echo "$0: no step $step; see --help" >&2; exit 2; }

@@ -30,6 +30,9 @@ target_link_libraries(watch_bench PRIVATE kvd_tests_bench_kvbench kvd_options)
 add_executable(neighbours neighbours.cc)
 target_include_directories(neighbours PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(neighbours PRIVATE kvd_client CLI11::CLI11 kvd_options)
+add_executable(endurance_load endurance/load.cc)
+target_include_directories(endurance_load PRIVATE ${PROJECT_SOURCE_DIR})
+target_link_libraries(endurance_load PRIVATE kvd_client CLI11::CLI11 kvd_options)
 
 # The data of compare_mapreduce.sh.
 add_executable(mapreduce_data mapreduce/data.cc)
