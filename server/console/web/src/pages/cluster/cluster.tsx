@@ -23,7 +23,7 @@ export function Cluster(): ReactNode {
           {(stores) => <ReplicaMatrix stores={stores} operations={open} />}
         </Loaded>
       </Card>
-      <Copies copies={live.data?.flatMap((store) => store.copies) ?? []} />
+      <Copies copies={live.data?.flatMap((store) => store.copies ?? []) ?? []} />
       <Card title="Operations">
         <Loaded query={operations}>{({ operations }) => <Operations all={operations} />}</Loaded>
       </Card>
