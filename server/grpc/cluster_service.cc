@@ -66,7 +66,7 @@ void ClusterService::FillGroup(GroupId group, v1::GroupStatus* out) const {
   out->set_leader_store_id(host_->LeaderStore(group).value());
   out->set_commit_index(core.commit_index().value());
   out->set_applied_index(core.applied_index().value());
-  out->set_first_index(core.log().first_index().value());
+  out->set_first_index(core.log().retained_start().value() + 1);
   out->set_last_index(core.log().last_index().value());
   out->set_applied_timestamp(meta.clock.value());
   out->set_safe_point(meta.floor.value());

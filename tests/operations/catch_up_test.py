@@ -49,6 +49,8 @@ class CatchUp(unittest.TestCase):
 
     def test_from_a_snapshot_beyond_the_limit(self):
         cluster = self.miss_writes("--log-keep-mb", 1)
+        for n in (1, 2):
+            until(lambda: metric(cluster, n, "kvd_raft_log_start_index") > 10_000)
         self.assertEqual(self.catch_up(cluster), 1)
         self.assertRegex(cluster.log(1) + cluster.log(2),
                          r"copy=snapshot group=2 to_store=3 state=finished bytes=2\d{7} ")

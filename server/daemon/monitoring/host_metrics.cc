@@ -20,7 +20,7 @@ void CollectReplica(const raft::HostSet& host, GroupId group, const GroupLabels&
   set("kvd_raft_commit_index", "Committed log index", core.commit_index().value());
   set("kvd_raft_applied_index", "Applied log index", core.applied_index().value());
   set("kvd_raft_log_start_index", "Index after which the log is retained",
-      core.log().start().value());
+      core.log().retained_start().value());
   set("kvd_raft_commit_lag_entries", "Entries in the log that are not committed",
       core.log().last_index() - core.commit_index());
   set("kvd_raft_apply_lag_entries", "Entries committed that are not applied",
