@@ -31,18 +31,24 @@ class Balance {
       : state_(state), view_(view), load_(view.load), standing_(state, view) {
     Shifts shifts = OpenShifts();
     std::vector<std::pair<double, GroupId>> weights;
+    double sum = 0;
+    size_t count = 0;
     weights.reserve(state.groups().size());
     for (const auto& [id, group] : state.groups()) {
       if (id == kControllerGroup || state.etcd_groups().contains(id) ||
           group.state != GroupState::kServing)
         continue;
-      if (!standing_.MayBalance(id) || (load_ != nullptr && !load_->Knows(state, id))) continue;
+      if (!standing_.HasMajority(id)) continue;
       double weight = static_cast<double>(state.shards().Of(id).size());
       if (load_ != nullptr) weight += WeightOf(load_->Of(id));
       if (auto shift = shifts.find(id); shift != shifts.end()) weight += shift->second;
-      weights.emplace_back(weight, id);
+      sum += weight;
+      ++count;
+      if (standing_.MayBalance(id) && (load_ == nullptr || load_->Knows(state, id)))
+        weights.emplace_back(weight, id);
     }
     if (weights.size() < 2) return;
+    if (weights.size() < count) kept_weight_ = sum / static_cast<double>(count);
     if (load_ != nullptr) {
       Amounts ordinary = OrdinaryAmounts(state, *load_);
       double total = WeightOf(ordinary);
@@ -70,7 +76,7 @@ class Balance {
     while (order_.size() >= 2) {
       auto [least, to] = *order_.begin();
       auto [most, from] = *order_.rbegin();
-      if (!Differ(most - least)) return std::nullopt;
+      if (!Differ(most - least) || most <= kept_weight_) return std::nullopt;
       if (!standing_.TakesShards(to) ||
           (most - least <= same_stores_slack_ && ShareStores(from, to))) {
         order_.erase(order_.begin());
@@ -198,6 +204,8 @@ class Balance {
   const ClusterLoad* const load_;
   const Standing standing_;
   absl::btree_set<std::pair<double, GroupId>> order_;  // those that may still give or get
+  // While some groups must wait, the others keep the mean, or shards would have to move back.
+  double kept_weight_ = 0;
   double slack_ = 0;
   double same_stores_slack_ = 0;
   std::set<ShardId> taken_;

@@ -203,7 +203,12 @@ TEST_F(BalanceTest, OneHotShardDoesNotKeepTheOthersWhereTheyAre) {
   report.reads = 50'000;
   load_.Note(hot, report);
   Do(SetCommand("auto-balance", 1));
-  Settle();
+  moves_ = 0;
+  for (int i = 0; i < 100; ++i) {
+    Open();
+    Step();
+    load_.Follow(state());
+  }
   EXPECT_GT(moves_, 10u);
   auto counts = ShardCounts();
   EXPECT_EQ(counts[with], 1u);
