@@ -89,7 +89,8 @@ void SimTransport::Carry(StoreId to, size_t bytes,
 
 void SimTransport::Send(StoreId to, std::vector<raft::GroupMessage> messages) {
   for (raft::GroupMessage& message : messages) {
-    size_t bytes = 0;
+    // As on a real stream, an empty append does not overtake the entries before it.
+    size_t bytes = message.message.type == raft::MessageType::kAppend ? 1 : 0;
     for (const raft::EntryPtr& entry : message.message.entries) bytes += entry->Bytes();
     Carry(to, bytes, [message = std::move(message)](SimNetwork::Endpoint& endpoint) {
       if (endpoint.on_messages) endpoint.on_messages({message});
