@@ -1,5 +1,5 @@
 // The real scheduler with its default settings on 30 stores of 2 TB, whose copies take simulated
-// time. Prints the times of docs/operations/sizing.md.
+// time. Prints the duration of each operation.
 #include <algorithm>
 #include <iostream>
 
@@ -11,7 +11,7 @@ namespace {
 
 class RecoveryTimes : public testing::Test {
  protected:
-  // Measured at half load: docs/performance.md. A store sends, and receives, at most at this rate.
+  // Assumed for a store at half load. A store sends, and receives, at most at this rate.
   static constexpr double kCopyBytesPerSecond = 40 << 20;
   static constexpr int kCatchUpSeconds = 10;
   static constexpr int kTurnSeconds = 10;
