@@ -3,7 +3,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
-#include "proto/util/crc32c.h"
 #include "proto/util/fault_point.h"
 #include "raft/runtime/running_loop.h"
 #include "server/backup/agent/agent.h"
