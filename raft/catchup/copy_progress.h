@@ -22,6 +22,7 @@ struct CopyProgress {
   uint64_t initial_bytes = 0;
   uint64_t total_bytes = 0;
   Duration elapsed{};
+  Duration stalled_for{};  // since `bytes` last grew; not measured for kShard
 
   const char* KindName() const {
     return kind == Kind::kSnapshot ? "snapshot" : kind == Kind::kLog ? "log" : "shard";
@@ -31,10 +32,11 @@ struct CopyProgress {
   uint64_t BytesPerSecond() const {
     return static_cast<uint64_t>(static_cast<double>(bytes) / std::max(Seconds(), 0.001));
   }
-  // At least 1. Empty while the remainder does not shrink.
+  // At least 1. Empty if the remainder has not shrunk, or the copy has stalled.
   std::optional<uint64_t> RemainingSeconds() const {
+    constexpr Duration kStalledAfter = std::chrono::seconds(30);
     uint64_t left = Total() - bytes;
-    if (left >= initial_bytes) return std::nullopt;
+    if (left >= initial_bytes || stalled_for >= kStalledAfter) return std::nullopt;
     return 1 + static_cast<uint64_t>(Seconds() * static_cast<double>(left) /
                                      static_cast<double>(initial_bytes - left));
   }

@@ -53,7 +53,7 @@ void Host::WatchFollowers(Group& group, Duration elapsed) {
   WriteLimit limit(options_.write_rate_floor);
   limit.ForCompactions(pressure_.compaction_debt);
   for (const auto& [peer, replay] : group.replays) {
-    if (replay.copy.elapsed >= kRateKnownAfter && replay.stalled_for < kRateKnownAfter)
+    if (replay.copy.elapsed >= kRateKnownAfter && replay.copy.stalled_for < kRateKnownAfter)
       limit.ForReplay(static_cast<uint64_t>(replay.rate));
   }
   for (const auto& [peer, sender] : group.senders) {
@@ -89,7 +89,7 @@ void Host::TrackReplay(Group& group, ReplicaId peer, Duration elapsed) {
   replay.rate = replay.rate == 0 ? rate : 0.8 * replay.rate + 0.2 * rate;
   replay.copy.total_bytes = bytes + lag;
   replay.copy.elapsed += elapsed;
-  replay.stalled_for = rate == 0 ? replay.stalled_for + elapsed : Duration::zero();
+  replay.copy.stalled_for = rate == 0 ? replay.copy.stalled_for + elapsed : Duration::zero();
   // A learner has to come close enough for its promotion.
   bool close = lag <= options_.lag_bytes_max / 4 &&
                (core.configuration().IsVoter(peer) ||

@@ -105,8 +105,7 @@ struct Host::Group : public LogReader {
   struct Replay {
     CopyProgress copy;
     uint64_t first_offset = 0;  // see LogSize::OffsetOf
-    Duration stalled_for{};
-    double rate = 0;  // bytes per second, recently
+    double rate = 0;            // bytes per second, recently
   };
   std::map<ReplicaId, Replay> replays;
   mutable ReplayPace replay_pace;

@@ -35,7 +35,8 @@ CopyProgress SnapshotSender::progress() const {
           .bytes = offsets_[std::min<size_t>(acked_, offsets_.size() - 1)],
           .initial_bytes = reader_->total_bytes(),
           .total_bytes = end_ ? offsets_.back() : reader_->total_bytes(),
-          .elapsed = loop_->Now() - begun_};
+          .elapsed = loop_->Now() - begun_,
+          .stalled_for = loop_->Now() - advanced_at_};
 }
 
 void SnapshotSender::OnAck(const SnapshotAck& ack) {
@@ -50,6 +51,7 @@ void SnapshotSender::OnAck(const SnapshotAck& ack) {
     timer_ = loop_->After(options_.resend_after / 2, [this] { Finish(false); });
     return;
   }
+  if (ack.next_sequence > acked_) advanced_at_ = loop_->Now();
   // One that has all but the last chunk, and answers that again and again, is putting the snapshot
   // in the place of its state, however long that takes.
   bool installing = end_ && ack.next_sequence == *end_;

@@ -62,6 +62,7 @@ class SnapshotSender {
   std::vector<uint64_t> offsets_ = {0};  // of each chunk read so far, and of the next one
   uint64_t rate_ = options_.busy_bytes_per_second;
   const MonotonicTime begun_ = loop_->Now();
+  MonotonicTime advanced_at_ = begun_;  // unlike last_progress_, not during the installation
   bool rejected_ = false;
   MonotonicTime allowed_at_;  // by the byte rate
   MonotonicTime last_progress_;

@@ -50,6 +50,19 @@ TEST_F(StoreTroubles, AVoterThatCatchesUpIsReportedAtOnceAndALearnerOnlyIfItsCop
   EXPECT_THAT(NamesOf(view_), ElementsAre("snapshot-stuck"));
 }
 
+TEST_F(StoreTroubles, ALearnerWhoseCopyHasStalledIsReported) {
+  raft::CopyProgress copy{.bytes = 2 << 20,
+                          .initial_bytes = 3 << 20,
+                          .total_bytes = 3 << 20,
+                          .elapsed = seconds(99),
+                          .stalled_for = seconds(30)};
+  view_.groups[0].followers = {
+      {StoreId(1), 5, seconds(100), /*snapshot=*/true, copy, /*voter=*/false}};
+  EXPECT_THAT(NamesOf(view_), ElementsAre("snapshot-stuck"));
+  view_.groups[0].followers[0].snapshot = false;
+  EXPECT_THAT(NamesOf(view_), ElementsAre("replica-lags"));
+}
+
 TEST_F(StoreTroubles, OfTheDisk) {
   view_.disk = DiskState::kLow;
   view_.disk_free = 90 << 20;

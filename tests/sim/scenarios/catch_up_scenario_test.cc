@@ -164,6 +164,18 @@ TEST_F(CatchUp, AFollowerThatCannotApplyHoldsABoundedLogAndSlowsNobody) {
   EXPECT_EQ(Snapshots(), 0U);
 }
 
+TEST_F(CatchUp, AStalledReplayHasNoRemainingTime) {
+  Start(100 * kMiB);
+  MissWrites(15);
+  Return(4 * kMiB);
+  cluster_->Elapse(std::chrono::seconds(2));
+  EXPECT_TRUE(HostOf(first_).Copies().at(0).RemainingSeconds());
+  absent_->engine().SetStalled(true);
+  cluster_->Elapse(std::chrono::seconds(35));
+  EXPECT_FALSE(HostOf(first_).Copies().at(0).RemainingSeconds());
+  absent_->engine().SetStalled(false);
+}
+
 TEST_F(CatchUp, CompactionDebtSlowsWritesGraduallyToTheFloor) {
   Start(0);
   for (auto [debt, puts_per_second] : {std::pair(0.1, 32), {5.0 / 7, 16}, {1.0, 4}, {0.0, 32}}) {
