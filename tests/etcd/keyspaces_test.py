@@ -216,7 +216,8 @@ class SelectionTest(unittest.TestCase):
 
         red.etcdctl("role", "add", "red")
         red.etcdctl("role", "grant-permission", "red", "readwrite", "", "--prefix")
-        for user, flags in ("ann", ["--etcd-keyspace", "red"]), ("bob", []):
+        # The login follows the creation of its user at once, before the store's next poll.
+        for user, flags in ("bob", []), ("ann", ["--etcd-keyspace", "red"]):
             stores.ctl("user", "add", user, "--roles", "red", "--new-password-file", "-", *flags,
                        text="password\n")
         ann, bob = "--user=ann:password", "--user=bob:password"

@@ -1,5 +1,7 @@
 #include "server/cluster/records/access_role.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "mapreduce/messages/messages.h"
@@ -16,6 +18,13 @@ wire::StoreResponse Wrapped(const wire::AccessResponse& answer) {
   wire::StoreResponse response;
   response.set_access(answer.SerializeAsString());
   return response;
+}
+
+// Without authentication, stores still refuse the etcd login of a user who has another keyspace.
+bool AffectsRequests(const wire::AccessRecord& record) {
+  auto has_keyspace = [](const auto& user) { return !user.etcd_keyspace().empty(); };
+  const auto& users = record.rules().users();
+  return record.rules().enabled() || std::any_of(users.begin(), users.end(), has_keyspace);
 }
 
 }  // namespace
@@ -85,12 +94,12 @@ void AccessRole::Change(const wire::AccessCommand& command, const StoreDone& don
   };
   log_.Await(kPollSilenceMax, possible, [this, command, done](const absl::Status& status) {
     if (!status.ok()) return done(status);
-    bool was_enabled = machine_->record().rules().enabled();
+    bool affected = AffectsRequests(machine_->record());
     log_.Propose(acl::AccessMachine::kByte + command.SerializeAsString(),
-                 [this, was_enabled, done](const absl::Status& applied) {
+                 [this, affected, done](const absl::Status& applied) {
                    if (!applied.ok()) return done(applied);
-                   was_enabled || machine_->record().rules().enabled() ? AwaitStores(done)
-                                                                       : done(Wrapped({}));
+                   affected || AffectsRequests(machine_->record()) ? AwaitStores(done)
+                                                                   : done(Wrapped({}));
                  });
   });
 }
