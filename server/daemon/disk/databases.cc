@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/util/check.h"
+#include "proto/util/descriptor_limit.h"
 #include "server/daemon/identity/ending.h"
 #include "server/group/state/group_meta.h"
 #include "server/storage/layers/layered_engine.h"
@@ -159,6 +160,7 @@ absl::Status Databases::OpenEngine() {
   engine.overlap_bytes = std::min(room / 3, 25 * engine.file_bytes);
   engine.large_write_buffer_bytes = options_.large_write_buffer_mb << 20;
   engine.compaction_threads = static_cast<int>(std::clamp(CoresOf(options_) / 4, 1U, 8U));
+  engine.open_files = StateDescriptors(RaiseDescriptorLimit());
   engine.compaction_room = &compactions_;
   engine.uncompacted_bytes = marks_.low_water_bytes / 2;
   engine.safe_point = [](const storage::Engine& e, GroupId group) {

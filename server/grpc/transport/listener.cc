@@ -7,7 +7,6 @@
 #include <poll.h>
 #include <spdlog/spdlog.h>
 #include <sys/eventfd.h>
-#include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -17,6 +16,7 @@
 #include <utility>
 
 #include "proto/types/etcd_keyspace.h"
+#include "proto/util/descriptor_limit.h"
 #include "server/grpc/transport/first_bytes.h"
 #include "server/grpc/transport/response_batch.h"
 #include "server/grpc/transport/tls_credentials.h"
@@ -27,17 +27,6 @@ namespace {
 
 // Without descriptors there is nothing to accept with: tried again after this long.
 constexpr int kRetryMillis = 50;
-
-// Up to the hard limit; the soft one is often too low for many connections. Gives what holds now.
-int RaiseDescriptorLimit() {
-  constexpr rlim_t kEnough = 1 << 20;
-  rlimit limit = {};
-  if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return 1024;
-  rlimit raised = limit;
-  raised.rlim_cur = std::max(limit.rlim_cur, std::min(limit.rlim_max, kEnough));
-  if (setrlimit(RLIMIT_NOFILE, &raised) == 0) limit = raised;
-  return static_cast<int>(std::min(limit.rlim_cur, kEnough));
-}
 
 // poll reports the connection as readable once it has this many bytes.
 void WakeAt(int fd, int bytes) { setsockopt(fd, SOL_SOCKET, SO_RCVLOWAT, &bytes, sizeof bytes); }
@@ -82,7 +71,8 @@ absl::StatusOr<std::unique_ptr<Listener>> Listener::Bind(const std::string& addr
     for (int fd : *sockets) close(fd);
     return absl::UnavailableError(std::strerror(errno));
   }
-  int connection_descriptor_max = limit - std::min(limit / 2, ListenerLimits::kDescriptorsForFiles);
+  int connection_descriptor_max =
+      limit - std::min(limit / 2, StateDescriptors(limit) + ListenerLimits::kOtherDescriptors);
   return std::unique_ptr<Listener>(new Listener(*sockets, wake_event, connection_descriptor_max));
 }
 

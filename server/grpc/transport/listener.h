@@ -48,9 +48,8 @@ struct ListenerLimits {
   // Of gRPC's buffers for all connections together. What was answered and is not taken has a bound
   // of its own: answer_budget.h.
   static constexpr size_t kMemoryBytes = size_t{1} << 30;
-  // Descriptors kept for what is not a connection: the databases' files (1,024 and 256), their
-  // logs, sockets of our own. At most half of the process's limit.
-  static constexpr int kDescriptorsForFiles = 1536;
+  // Descriptors reserved for the Raft log, other files and outgoing connections.
+  static constexpr int kOtherDescriptors = 512;
 };
 
 // Those that a test may want smaller, to see what comes of them.

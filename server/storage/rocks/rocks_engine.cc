@@ -137,7 +137,7 @@ absl::StatusOr<std::unique_ptr<RocksEngine>> RocksEngine::Open(const std::string
   rocks.compression_per_level = {rocksdb::kNoCompression, rocksdb::kLZ4Compression};
   rocks.keep_log_file_num = 4;
   rocks.max_log_file_size = 1 << 20;
-  rocks.max_open_files = 1024;
+  rocks.max_open_files = options.open_files;
   rocks.bytes_per_sync = 1 << 20;
   rocks.prefix_extractor = std::make_shared<MvccPrefix>();
   rocks.memtable_factory = NewTreeMemtableFactory();
@@ -152,6 +152,9 @@ absl::StatusOr<std::unique_ptr<RocksEngine>> RocksEngine::Open(const std::string
   table.cache_index_and_filter_blocks = true;
   table.pin_l0_filter_and_index_blocks_in_cache = true;
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
+  // A cache miss reads 4 KiB of a file's index or filter, instead of up to a megabyte.
+  table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
+  table.partition_filters = true;
   table.whole_key_filtering = false;
   table.format_version = 5;
   rocks.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));

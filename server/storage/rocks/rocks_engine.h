@@ -56,6 +56,7 @@ struct RocksEngineOptions {
   std::function<void(const std::string&)> on_failed_write;
   size_t large_write_buffer_bytes = 64 << 20;  // see RocksEngine::SetLarge
   int compaction_threads = 1;
+  int open_files = 1024;
 };
 
 class RocksEngine : public Engine {

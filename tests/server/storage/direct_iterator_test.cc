@@ -159,6 +159,20 @@ TEST_F(DirectIteratorTest, SkipsTheFilesWithoutNewerVersions) {
   EXPECT_EQ(keys, (std::vector{flushed, unflushed}));
 }
 
+TEST_F(DirectIteratorTest, ReadsAnyPartOfAFileWithManyIndexPartitions) {
+  auto fill = [](WriteBatch& batch) {
+    for (uint64_t n = 0; n < kKeys; ++n) batch.Put(Key(n), std::string(1'000, 'v'));
+  };
+  Change(fill, /*flush=*/true);
+  rocksdb::TablePropertiesCollection files;
+  ASSERT_TRUE(engine_->db()->GetPropertiesOfAllTables(&files).ok());
+  EXPECT_GT(files.begin()->second->index_partitions, 10U);
+  for (int round = 0; round < 20; ++round) {
+    uint64_t from = random_.Below(kKeys / 2);
+    EXPECT_TRUE(Compare(*engine_->Snapshot(), from, from + random_.Between(kKeys / 4, kKeys)));
+  }
+}
+
 TEST_F(DirectIteratorTest, HandsOverASmallRange) {
   PutAll();
   EXPECT_FALSE(Compare(*engine_->Snapshot(), 100, 200));

@@ -1,5 +1,6 @@
 #include "server/storage/rocks/sst/table_block.h"
 
+#include <algorithm>
 #include <bit>
 #include <cstring>
 #include <utility>
@@ -18,6 +19,22 @@ std::optional<size_t> EntriesBytes(std::string_view block) {
   uint64_t tail = (LittleEndian(block.substr(block.size() - kRestartBytes)) + 1) * kRestartBytes;
   if (tail > block.size()) return std::nullopt;
   return block.size() - tail;
+}
+
+template <class Blocks>
+std::optional<size_t> FindBlock(const Blocks& index, std::string_view key) {
+  size_t low = 0;
+  for (size_t end = index.size(); low < end;) {
+    size_t middle = (low + end) / 2;
+    std::optional<BlockIndex::Entry> entry = index.At(middle);
+    if (!entry) return std::nullopt;
+    if (entry->bound < key) {
+      low = middle + 1;
+    } else {
+      end = middle;
+    }
+  }
+  return low;
 }
 
 }  // namespace
@@ -80,19 +97,18 @@ std::optional<BlockIndex::Entry> BlockIndex::At(size_t number) const {
   return entry;
 }
 
-std::optional<size_t> BlockIndex::Find(std::string_view key) const {
-  size_t low = 0;
-  for (size_t end = size_; low < end;) {
-    size_t middle = (low + end) / 2;
-    std::optional<Entry> entry = At(middle);
-    if (!entry) return std::nullopt;
-    if (entry->bound < key) {
-      low = middle + 1;
-    } else {
-      end = middle;
-    }
-  }
-  return low;
+std::optional<size_t> BlockIndex::Find(std::string_view key) const { return FindBlock(*this, key); }
+
+void TableIndex::Append(BlockIndex partition) {
+  starts_.push_back(size() + partition.size());
+  partitions_.push_back(std::move(partition));
 }
+
+std::optional<BlockIndex::Entry> TableIndex::At(size_t number) const {
+  auto start = std::ranges::upper_bound(starts_, number) - 1;
+  return partitions_[static_cast<size_t>(start - starts_.begin())].At(number - *start);
+}
+
+std::optional<size_t> TableIndex::Find(std::string_view key) const { return FindBlock(*this, key); }
 
 }  // namespace kvd::storage

@@ -13,6 +13,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace kvd::storage {
 
@@ -46,7 +47,7 @@ class BlockEntries {
   std::string_view value_;
 };
 
-// The data blocks of a file, in order.
+// One index block: the data blocks of a file or of a partition, or the partitions, in order.
 class BlockIndex {
  public:
   struct Entry {
@@ -69,6 +70,19 @@ class BlockIndex {
   bool tagged_ = false;
   size_t size_ = 0;
   size_t entries_bytes_ = 0;
+};
+
+// Consecutive partitions of an index, as one. Has the functions of BlockIndex.
+class TableIndex {
+ public:
+  void Append(BlockIndex partition);
+  size_t size() const { return starts_.back(); }
+  std::optional<BlockIndex::Entry> At(size_t number) const;
+  std::optional<size_t> Find(std::string_view key) const;
+
+ private:
+  std::vector<BlockIndex> partitions_;
+  std::vector<size_t> starts_ = {0};  // the number of each one's first entry, then size()
 };
 
 }  // namespace kvd::storage

@@ -97,6 +97,20 @@ bool TableFile::HasNoTombstone(BlockHandle handle, std::string_view lower, std::
   return entries.ok();
 }
 
+bool TableFile::ReadPartitions(const BlockIndex& top, bool tagged, std::string_view lower,
+                               std::string_view upper) {
+  std::optional<size_t> first = top.Find(lower), last = top.Find(upper);
+  if (!first || !last) return false;
+  for (size_t i = *first; i <= *last && i < top.size(); ++i) {
+    std::optional<BlockIndex::Entry> entry = top.At(i);
+    BlockIndex partition;
+    if (!entry || !partition.Open(std::string(ReadBlock(entry->handle).value_or("")), tagged))
+      return false;
+    index_.Append(std::move(partition));
+  }
+  return true;
+}
+
 bool TableFile::Open(rocksdb::FileSystem* files, const std::string& path, uint64_t bytes,
                      std::string_view lower, std::string_view upper) {
   bytes_ = bytes;
@@ -117,17 +131,25 @@ bool TableFile::Open(rocksdb::FileSystem* files, const std::string& path, uint64
     return false;
   std::optional<Named> properties = ReadNamed(HandleIn((*meta)["rocksdb.properties"]));
   if (!properties) return false;
-  // One index block (type 0, in 4 B), whose entries have no value sizes.
-  if ((*properties)[rocksdb::BlockBasedTablePropertyNames::kIndexType] != std::string(4, '\0') ||
+  // One index block (type 0, in 4 B) or partitions (type 2), whose entries have no value sizes.
+  const std::string& type = (*properties)[rocksdb::BlockBasedTablePropertyNames::kIndexType];
+  bool partitioned = type == std::string("\2\0\0\0", 4);
+  if ((!partitioned && type != std::string(4, '\0')) ||
       (*properties)[rocksdb::TablePropertiesNames::kIndexValueIsDeltaEncoded] != "\x01")
     return false;
   bool tagged = (*properties)[rocksdb::TablePropertiesNames::kIndexKeyIsUserKey] != "\x01";
-  bool opened = index_.Open(std::string(ReadBlock(index_handle).value_or("")), tagged);
+  BlockIndex top;
+  if (!top.Open(std::string(ReadBlock(index_handle).value_or("")), tagged)) return false;
+  if (!partitioned) {
+    index_.Append(std::move(top));
+  } else if (!ReadPartitions(top, tagged, lower, upper)) {
+    return false;
+  }
   // The buffers have the size of the index now, and data blocks are much smaller.
   window_ = {};
   std::string().swap(buffer_);
   std::string().swap(unpacked_);
-  return opened;
+  return true;
 }
 
 }  // namespace kvd::storage

@@ -26,7 +26,8 @@ class TableFile {
   bool Open(rocksdb::FileSystem* files, const std::string& path, uint64_t bytes,
             std::string_view lower, std::string_view upper);
 
-  const BlockIndex& index() const { return index_; }
+  // Has at least the blocks that overlap the range.
+  const TableIndex& index() const { return index_; }
   // Uncompressed, and valid until the next call. Nothing if it can't be read.
   std::optional<std::string_view> ReadBlock(BlockHandle handle);
 
@@ -36,11 +37,13 @@ class TableFile {
   // Valid until the next call. Reads ahead while the calls go through the file in order.
   std::optional<std::string_view> Read(uint64_t offset, uint64_t bytes);
   std::optional<Named> ReadNamed(BlockHandle handle);
+  bool ReadPartitions(const BlockIndex& top, bool tagged, std::string_view lower,
+                      std::string_view upper);
   bool HasNoTombstone(BlockHandle handle, std::string_view lower, std::string_view upper);
 
   std::unique_ptr<rocksdb::FSRandomAccessFile> file_;
   uint64_t bytes_ = 0;
-  BlockIndex index_;
+  TableIndex index_;
   // The bytes that were read last, from `window_offset_` on.
   std::string buffer_;
   std::string_view window_;
