@@ -35,7 +35,7 @@ class BackgroundThreads {
     // begins with the policy of the one that started it.
     waiting_[pool].erase(gettid());
     bool wait = !lags && hurries_ == 0;
-    if (SetPolicy(gettid(), wait ? SCHED_IDLE : SCHED_OTHER) && wait)
+    if (SetPolicy(gettid(), wait ? SCHED_IDLE : SCHED_OTHER) && !lags)
       waiting_[pool].insert(gettid());
   }
   void End(Pool pool) {
@@ -46,32 +46,30 @@ class BackgroundThreads {
   // Between Begin and End: sleeps for `time` at most. False if the thread is hurried.
   bool Sleep(Pool pool, Clock::duration time) {
     MutexLock lock(&mutex_);
-    if (waiting_[pool].contains(gettid())) raised_.WaitFor(&mutex_, time);
-    return waiting_[pool].contains(gettid());
+    if (hurries_ == 0 && waiting_[pool].contains(gettid())) raised_.WaitFor(&mutex_, time);
+    return hurries_ == 0 && waiting_[pool].contains(gettid());
   }
 
   void Raise(Pool pool) {
     MutexLock lock(&mutex_);
-    RaiseLocked(pool);
-  }
-  void AddHurry(int count) {
-    MutexLock lock(&mutex_);
-    hurries_ += count;
-    if (count < 0) return;
-    RaiseLocked(kFlushes);
-    RaiseLocked(kCompactions);
-  }
-
- private:
-  void RaiseLocked(Pool pool) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     for (pid_t thread : waiting_[pool]) SetPolicy(thread, SCHED_OTHER);
     waiting_[pool].clear();
     raised_.NotifyAll();
   }
+  void AddHurry(int count) {
+    MutexLock lock(&mutex_);
+    hurries_ += count;
+    // A compaction can last for a minute longer than the flush that was awaited.
+    for (const std::set<pid_t>& threads : waiting_) {
+      for (pid_t thread : threads) SetPolicy(thread, hurries_ == 0 ? SCHED_IDLE : SCHED_OTHER);
+    }
+    raised_.NotifyAll();
+  }
 
+ private:
   Mutex mutex_;
   ConditionVariable raised_;
-  std::array<std::set<pid_t>, 2> waiting_ ABSL_GUARDED_BY(mutex_);  // that run in spare time
+  std::array<std::set<pid_t>, 2> waiting_ ABSL_GUARDED_BY(mutex_);  // whose jobs do not lag
   int hurries_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 

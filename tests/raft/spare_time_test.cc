@@ -146,6 +146,7 @@ TEST_F(SpareTimeTest, NothingWaitsWhileSomebodyIsInAHurry) {
     listener_->OnCompactionBegin(nullptr, compaction_);
     EXPECT_EQ(sched_getscheduler(0), SCHED_OTHER);
   }
+  EXPECT_EQ(sched_getscheduler(0), SCHED_IDLE);
   listener_->OnCompactionCompleted(nullptr, compaction_);
   listener_->OnCompactionBegin(nullptr, compaction_);
   EXPECT_EQ(sched_getscheduler(0), SCHED_IDLE);
