@@ -54,6 +54,17 @@ bool AwaitsFullCompaction(rocksdb::DB* db) {
          std::ssize(tree.levels[0].files) >= db->GetOptions().level0_file_num_compaction_trigger;
 }
 
+// Whether a bulk change of the key's group will add enough files to repay a full compaction.
+bool HasManyStagedRows(rocksdb::DB* db, const std::string& key) {
+  if (!IsVersionKey(key)) return false;
+  std::string begin = SpacePrefix(GroupOf(key), Space::kBlocks);
+  std::string end = GroupBounds(GroupOf(key)).second;
+  rocksdb::Range range(begin, end);
+  uint64_t staged = 0, total = 0;
+  db->GetIntProperty(rocksdb::DB::Properties::kLiveSstFilesSize, &total);
+  return db->GetApproximateSizes(&range, 1, &staged).ok() && staged > total / 16;
+}
+
 }  // namespace
 
 void FileCuts::MakeGap(rocksdb::DB* db, const std::string& first, const std::string& last) {
@@ -62,7 +73,7 @@ void FileCuts::MakeGap(rocksdb::DB* db, const std::string& first, const std::str
     MutexLock lock(&mutex_);
     gap_ = first;
   }
-  if (AwaitsFullCompaction(db)) {
+  if (AwaitsFullCompaction(db) && HasManyStagedRows(db, first)) {
     rocksdb::CompactRangeOptions options;
     options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kSkip;
     (void)db->CompactRange(options, nullptr, nullptr);
@@ -70,7 +81,7 @@ void FileCuts::MakeGap(rocksdb::DB* db, const std::string& first, const std::str
   rocksdb::ColumnFamilyMetaData tree;
   db->GetColumnFamilyMetaData(&tree);
   for (const rocksdb::SstFileMetaData& file : tree.levels.back().files) {
-    if (file.smallestkey >= first || file.largestkey <= last) continue;
+    if (file.smallestkey >= first || file.largestkey < first) continue;
     rocksdb::CompactionOptions options;
     options.compression = rocksdb::kDisableCompressionOption;  // selects that of the level
     (void)db->CompactFiles(options, {file.name}, tree.levels.back().level);
