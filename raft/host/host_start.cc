@@ -92,6 +92,8 @@ absl::Status Host::StartGroup(GroupLog log, StateMachine* state_machine) {
     absl::Status wiped = state_machine->Wipe(log.replica);
     if (!wiped.ok()) return wiped;
   }
+  absl::Status recovered = log.removed ? absl::OkStatus() : state_machine->Recover(log);
+  if (!recovered.ok()) return recovered;
   SnapshotMeta applied = state_machine->applied();
   // A state in which no change of members was ever applied names none: the log's beginning does.
   if (applied.configuration.voters.empty()) applied.configuration = log.start.configuration;

@@ -10,6 +10,7 @@
 #include "absl/status/statusor.h"
 #include "absl/types/span.h"
 #include "raft/core/types.h"
+#include "raft/log/log_store.h"
 
 namespace kvd::raft {
 
@@ -69,6 +70,9 @@ class StateMachine {
   // An estimate of the size of a snapshot; 0 if it is not known.
   virtual uint64_t StateBytes() { return 0; }
 
+  // Makes the effects of the applied entries above DurableIndex() durable. Called once, at the
+  // start.
+  virtual absl::Status Recover(const GroupLog& /*log*/) { return absl::OkStatus(); }
   // The configuration at the applied position, as the log tells it. Called once, before Apply.
   virtual void OnStart(const Configuration& configuration) = 0;
 

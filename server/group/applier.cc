@@ -25,11 +25,12 @@ absl::StatusOr<size_t> Applier::Apply(absl::Span<const raft::ApplyItem> items) {
   KVD_CHECK_LOOP(replica_.loop);
   // Applying entries to a corrupt state would make it look intact at the next start.
   if (replica_.halted) return absl::DataLossError("the state is corrupt");
-  if (fetches_values_) return 0;
+  const ImportBuffer& imports = handlers_->shards.imports();
+  if (fetches_values_ || imports.delaying()) return 0;
   auto applied = ApplyUntilMissing(items);
   if (!applied.ok()) return replica_.Halt(applied.status());
   if (*applied < items.size()) {
-    FetchValues(items.subspan(*applied));
+    if (!imports.delaying()) FetchValues(items.subspan(*applied));
   } else if (replica_.meta.applied.index >= expected_upto_) {
     values_ = nullptr;
   }
@@ -44,7 +45,7 @@ absl::StatusOr<size_t> Applier::Apply(absl::Span<const raft::ApplyItem> items) {
 }
 
 // Returns the number of entries applied: all of them, or those before the first that needs the
-// disk.
+// disk or the rows of a move.
 absl::StatusOr<size_t> Applier::ApplyUntilMissing(absl::Span<const raft::ApplyItem> items) {
   // Versions are larger than the operations of their entry: reserve a quarter more, and 64 B.
   constexpr size_t kEach = 64;
@@ -66,6 +67,7 @@ absl::StatusOr<size_t> Applier::ApplyUntilMissing(absl::Span<const raft::ApplyIt
       break;
     }
     if (!status.ok()) return status;
+    if (handlers_->shards.imports().delaying()) break;
     ++applied;
   }
   if (!replica_.unwritten) return applied;
@@ -84,6 +86,7 @@ absl::Status Applier::ApplyOne(const raft::ApplyItem& item,
   } else if (entry.type == raft::EntryType::kCommand) {
     auto command = DecodeCommand(entry.data);
     if (!command.ok()) return command.status();
+    if (handlers_->shards.imports().Delays(*command)) return absl::OkStatus();
     CommandHandler& handler = handlers_->For(command->kind);
     if (replica_.unwritten && handler.Reads(*command) && replica_.touched.MayHaveKeyOf(*command)) {
       absl::Status written = WriteBatch(batch);

@@ -23,7 +23,7 @@ DataGroup::DataGroup(storage::Engine* engine, GroupId group, const DataGroupOpti
       handlers_(&state_, &proposer_),
       applier_(&state_, &handlers_),
       reads_(&state_, &timestamps_, &proposer_),
-      snapshots_(&state_, &handlers_.machine, &applier_),
+      snapshots_(&state_, &handlers_, &applier_),
       sizes_(&state_),
       layer_maintenance_(&state_),
       periodic_(&state_, &handlers_, &proposer_, &timestamps_, &sizes_, &layer_maintenance_) {}
@@ -50,6 +50,7 @@ void DataGroup::Detach() {
   state_.attached = false;
   state_.engine->CancelIngestions();
   layer_maintenance_.Stop();
+  handlers_.shards.imports().Clear();
   periodic_.Stop();
   proposer_.Detach();
 }
@@ -57,6 +58,17 @@ void DataGroup::Detach() {
 MonotonicTime DataGroup::LeaderExpectedBy() const {
   bool runs = state_.attached && state_.host->Has(state_.group);
   return runs ? state_.host->core(state_.group).LeaderExpectedBy() : kLongAgo;
+}
+
+absl::Status DataGroup::Recover(const raft::GroupLog& log) {
+  absl::Status status = handlers_.shards.imports().Recover(log);
+  if (!absl::IsDataLoss(status)) return status;
+  state_.halted = true;
+  // Whether another replica has the state is known only once the group has started.
+  state_.loop->Post([this, alive = state_.Alive(), status] {
+    if (!alive.expired() && state_.attached) (void)state_.Halt(status);
+  });
+  return absl::OkStatus();
 }
 
 void DataGroup::BoundResolve(OutputStep* step) const { shard::BoundResolve(state_, step); }

@@ -121,6 +121,7 @@ class DataGroup : public raft::StateMachine, public GroupEvents {
   raft::SnapshotMeta applied() const override { return state_.meta.applied; }
   Index DurableIndex() override { return snapshots_.DurableIndex(); }
   uint64_t StateBytes() override { return snapshots_.StateBytes(); }
+  absl::Status Recover(const raft::GroupLog& log) override;
   void OnStart(const raft::Configuration& configuration) override {
     state_.meta.applied.configuration = configuration;
   }

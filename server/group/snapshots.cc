@@ -85,6 +85,7 @@ class GroupSnapshotReader : public raft::SnapshotReader {
 absl::StatusOr<std::unique_ptr<raft::SnapshotReader>> Snapshots::Take() {
   if (replica_.halted) return absl::UnavailableError("the state is corrupt");
   if (replica_.installing) return absl::UnavailableError("the state is being replaced");
+  if (!imports_->Drain()) return absl::UnavailableError("a moving shard is being ingested");
   // Opening an iterator reads the indexes of files. One that lacks an index is unusable.
   std::unique_ptr<raft::SnapshotReader> reader;
   bool there = snapshot_look_up_.Try(
@@ -145,6 +146,7 @@ absl::Status Snapshots::TakeOver(SnapshotInstallation::Result& installed,
     return installed.status;
   }
   KVD_CHECK(installed.meta.applied.index == meta.index && installed.meta.replica == replica);
+  imports_->Clear();
   replica_.Reset(std::move(installed.meta));
   replica_.meta.applied.configuration = meta.configuration;
   if (replica_.events.on_shards_changed) replica_.events.on_shards_changed();
@@ -163,6 +165,7 @@ absl::Status Snapshots::Wipe(ReplicaId replica) {
   auto stored = replica_.engine->base().NewIterator({.lower = begin, .upper = end});
   stored->Seek(begin);
   if (stored->Valid() || !stored->status().ok()) batch->DeleteRange(begin, end);
+  imports_->Clear();
   replica_.Reset(GroupMeta());
   replica_.meta.replica = replica;
   replica_.meta.StoreApplied(*batch, replica_.group);
@@ -174,8 +177,7 @@ absl::Status Snapshots::Wipe(ReplicaId replica) {
 // An index that was durable stays so: the last one read serves until the record is in memory.
 Index Snapshots::DurableIndex() {
   durable_look_up_.Try(replica_.loop_disk, [this] {
-    auto bytes = replica_.engine->GetPersisted(AppliedKey(replica_.group));
-    auto index = bytes.ok() ? DecodeAppliedIndex(*bytes) : bytes.status();
+    auto index = ReadDurableIndex(*replica_.engine, replica_.group);
     if (!index.ok()) return replica_.Unread(index.status());
     if (!Attempt::HasMissed()) durable_index_ = *index;
   });

@@ -11,8 +11,11 @@ namespace kvd::shard {
 
 class Snapshots {
  public:
-  Snapshots(ReplicaState* replica, const MachineHandler* machine, Applier* applier)
-      : replica_(*replica), machine_(machine), applier_(applier) {}
+  Snapshots(ReplicaState* replica, Handlers* handlers, Applier* applier)
+      : replica_(*replica),
+        machine_(&handlers->machine),
+        imports_(&handlers->shards.imports()),
+        applier_(applier) {}
 
   // As in raft::StateMachine.
   absl::StatusOr<std::unique_ptr<raft::SnapshotReader>> Take();
@@ -33,6 +36,7 @@ class Snapshots {
 
   ReplicaState& replica_;
   const MachineHandler* const machine_;
+  ImportBuffer* const imports_;
   Applier* const applier_;
   uint64_t state_version_ = NewStateVersion();
   LookUp snapshot_look_up_;

@@ -39,6 +39,7 @@ kvd_test(controller_scenario_test SRCS scenarios/controller_scenario_test.cc DEP
 kvd_test(controller_operator_scenario_test SRCS scenarios/controller_operator_scenario_test.cc DEPS kvd_scenario_world)
 kvd_test(etcd_world_test SRCS etcd/etcd_calls.h etcd/etcd_history.cc etcd/etcd_history.h etcd/etcd_work.cc etcd/etcd_work.h etcd/etcd_world_test.cc
   DEPS kvd_scenario_world kvd_server_etcd_api TIMEOUT 900)
+kvd_test(import_scenario_test SRCS scenarios/import_scenario_test.cc DEPS kvd_scenario_world)
 kvd_test(move_scenario_test SRCS scenarios/move_scenario_test.cc DEPS kvd_scenario_world)
 kvd_test(slow_disk_scenario_test SRCS scenarios/slow_disk_scenario_test.cc DEPS kvd_scenario_world)
 kvd_test(lease_scenario_test SRCS scenarios/lease_scenario_test.cc DEPS kvd_scenario_world)

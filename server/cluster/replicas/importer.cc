@@ -99,9 +99,11 @@ void Importer::Step(const Key& key) {
                          "operation ", import.operation.value(), " is not importing shard ",
                          key.second.value(), " on this store")));
   }
-  // Between rounds.
-  if (!shard->copying && !Answer(key, *shard)) return;
-  Fetch(key, *shard);
+  // The chunk would bypass the SST file, or delay the group's other entries.
+  if (group.handlers().shards.imports().IsBehind(key.second)) {
+    import.pause = loop_->After(milliseconds(10), [this, key] { AfterPause(key);
+  });
+  return;
 }
 
 void Importer::Fetch(const Key& key, const shard::ShardDescriptor& shard) {

@@ -72,6 +72,7 @@ shard::DataGroupOptions GroupOptionsOf(const ServerOptions& options, Worker* sna
   group.snapshot_installer = snapshot_installer;
   group.copy_reader = copy_reader;
   group.layer_worker = layer_worker;
+  group.import_file_bytes = std::min(group.import_file_bytes, options.large_write_buffer_mb << 20);
   storage::LayerLimits& layers = group.layer_limits;
   layers.step_versions = Budget(layers.step_versions, 16);
   layers.expanded_bytes = Budget(layers.expanded_bytes, 1 << 10);

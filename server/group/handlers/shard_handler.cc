@@ -16,14 +16,29 @@ absl::StatusOr<CommandResult> ShardHandler::Execute(const Command& command,
     replica_.meta.StoreFence(entry.batch, replica_.group);
     return result;
   }
+  // Under a needless range tombstone, the files of an import would be ingested into level 0.
+  absl::StatusOr<bool> empty = Reads(command) ? IsEmpty(command.step->range) : false;
+  if (Attempt::HasMissed()) return result;
   // Imported keys have the timestamps of another group.
   replica_.applied_times.Clear();
-  result.status = ExecuteStep(command, entry.timestamp, &result, entry.batch);
+  result.status = ExecuteStep(command, entry, empty.value_or(false), &result);
   return result;
 }
 
-absl::Status ShardHandler::ExecuteStep(const Command& command, Timestamp timestamp,
-                                       CommandResult* result, storage::WriteBatch& batch) {
+absl::StatusOr<bool> ShardHandler::IsEmpty(const KeyRange& range) const {
+  auto [begin, end] = storage::VersionBounds(replica_.group, range);
+  // The seek would have to skip all deleted versions.
+  if (begin >= end || replica_.engine->base().ApproximateBytes(begin, end) > 1 << 20) return false;
+  auto it = replica_.engine->base().NewIterator({.lower = begin, .upper = end});
+  it->Seek(begin);
+  if (!it->status().ok()) return it->status();
+  return !it->Valid();
+}
+
+absl::Status ShardHandler::ExecuteStep(const Command& command, const EntryContext& entry,
+                                       bool range_is_empty, CommandResult* result) {
+  const Timestamp timestamp = entry.timestamp;
+  storage::WriteBatch& batch = entry.batch;
   const ShardStep& step = *command.step;
   absl::Status fits = CheckRows(step);
   if (fits.ok()) fits = CheckLeaves(step, timestamp);
@@ -44,13 +59,13 @@ absl::Status ShardHandler::ExecuteStep(const Command& command, Timestamp timesta
   if (effect->erased) {
     auto [begin, end] = storage::VersionBounds(replica_.group, *effect->erased);
     replica_.engine->Erase(*effect->erased, kTimestampMax, batch);
-    batch.DeleteRange(begin, end);
+    if (!range_is_empty) batch.DeleteRange(begin, end);
     replica_.row_cache.Clear();
   }
   // Staged rows of an output are useless once the group's part of its range has changed.
   bool moved = !effect->changed.empty() && (step.kind == StepKind::kFreeze || effect->completes);
   if (moved) outputs_->Store(replica_.meta.outputs.Moved(effect->shard->range), batch);
-  if (effect->takes_rows) TakeRows(step, command.expiring_ms, batch);
+  if (effect->takes_rows && !imports_.Add(step, entry)) TakeRows(step, command.expiring_ms, batch);
   if (effect->completes) {
     // The imported history may have writers that the table has never seen.
     replica_.writers.Restart(timestamp);

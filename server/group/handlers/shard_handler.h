@@ -2,6 +2,7 @@
 #pragma once
 
 #include "server/group/handlers/expiry_handler.h"
+#include "server/group/handlers/import_buffer.h"
 #include "server/group/handlers/output_handler.h"
 #include "server/group/maintenance/shard_export.h"
 
@@ -15,6 +16,10 @@ class ShardHandler final : public CommandHandler {
 
   // Of kShard and kFence.
   absl::StatusOr<CommandResult> Execute(const Command& command, const EntryContext& entry) override;
+  bool Reads(const Command& command) const override {
+    return command.kind == CommandKind::kShard && command.step->kind == StepKind::kBeginImport;
+  }
+  ImportBuffer& imports() { return imports_; }
 
   // A part of the history of a shard that is moving away. UNAVAILABLE if this replica has not
   // applied that part or the start of the move; OUT_OF_RANGE if `after` is below the safe point.
@@ -31,8 +36,9 @@ class ShardHandler final : public CommandHandler {
   // Checks the request, and sets its `upto` and `expiring_ms`.
   absl::StatusOr<ExportRequest> ResolveExport(ExportRequest request) const;
   bool ExportsNothing(const ExportRequest& request) const;
-  absl::Status ExecuteStep(const Command& command, Timestamp timestamp, CommandResult* result,
-                           storage::WriteBatch& batch);
+  absl::Status ExecuteStep(const Command& command, const EntryContext& entry, bool range_is_empty,
+                           CommandResult* result);
+  absl::StatusOr<bool> IsEmpty(const KeyRange& range) const;
   absl::Status CheckRows(const ShardStep& step) const;
   absl::Status CheckLeaves(const ShardStep& step, Timestamp now);
   void TakeRows(const ShardStep& step, uint64_t expiring_ms, storage::WriteBatch& batch);
@@ -41,6 +47,7 @@ class ShardHandler final : public CommandHandler {
   TransactionHandler* const transactions_;
   OutputHandler* const outputs_;
   const ExpiryHandler* const expiry_;
+  ImportBuffer imports_{&replica_};
 };
 
 }  // namespace kvd::shard

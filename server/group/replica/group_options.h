@@ -47,9 +47,12 @@ struct DataGroupOptions {
   Worker* snapshot_installer = nullptr;
   // Reads snapshots and moving shards. Null: the caller does, and blocks. Outlives the group.
   Worker* copy_reader = nullptr;
-  // Converts the rows of bulk changes to SST files. Null: the loop does. Outlives the group.
+  // Converts the rows of bulk changes and moves to SST files. Null: the loop does. Outlives the
+  // group.
   Worker* layer_worker = nullptr;
   storage::LayerLimits layer_limits;
+  // The rows of a moving shard in one SST file. A move buffers up to twice as much.
+  uint64_t import_file_bytes = Budget<uint64_t>(64 << 20, 4 << 10);
 };
 
 // Each callback may be empty.

@@ -27,6 +27,14 @@ bool DecodeApplied(Reader& r, GroupMeta* meta) {
   return r.Done();
 }
 
+bool DecodeEntryIds(Reader& r, EntryIds* ids) {
+  while (r.ok() && !r.rest().empty()) {
+    Index index(r.Fixed64());
+    (*ids)[index] = Term(r.Fixed64());
+  }
+  return r.ok() && !ids->empty() && ids->begin()->first;
+}
+
 constexpr char kShardRecord = 'd';
 constexpr char kFinishedRecord = 'f';
 constexpr char kOutputRecord = 'o';
@@ -45,6 +53,7 @@ struct Record {
 
 constexpr Record kRecords[] = {
     {"applied", DecodeApplied},
+    {"ingesting", [](Reader& r, GroupMeta* meta) { return DecodeEntryIds(r, &meta->ingesting); }},
     {"config",
      [](Reader& r, GroupMeta* meta) {
        return raft::Configuration::Decode(r.rest(), &meta->applied.configuration);
@@ -258,6 +267,16 @@ void GroupMeta::StoreConfiguration(storage::WriteBatch& batch, GroupId group) co
   batch.Put(ConfigurationKey(group), applied.configuration.Encode());
 }
 
+void GroupMeta::StoreIngesting(storage::WriteBatch& batch, GroupId group) const {
+  std::string key = MetaKey(group, "ingesting"), out;
+  Writer w(&out);
+  for (const auto& [index, term] : ingesting) {
+    w.Fixed64(index.value());
+    w.Fixed64(term.value());
+  }
+  out.empty() ? batch.Delete(key) : batch.Put(key, out);
+}
+
 void GroupMeta::StoreSafePoint(storage::WriteBatch& batch, GroupId group) const {
   std::string out;
   Writer w(&out);
@@ -351,6 +370,20 @@ void GroupMeta::StoreExpiring(storage::WriteBatch& batch, GroupId group) const {
 absl::StatusOr<Timestamp> DurableSafePoint(const storage::Engine& engine, GroupId group) {
   auto bytes = engine.GetPersisted(SafePointKey(group));
   return bytes.ok() ? DecodeSafePoint(*bytes) : bytes.status();
+}
+
+// The applied index is read first, so that a flush between the reads cannot hide an entry.
+absl::StatusOr<Index> ReadDurableIndex(const storage::Engine& engine, GroupId group) {
+  auto bytes = engine.GetPersisted(AppliedKey(group));
+  auto applied = bytes.ok() ? DecodeAppliedIndex(*bytes) : bytes.status();
+  if (!applied.ok()) return applied;
+  bytes = engine.GetPersisted(MetaKey(group, "ingesting"));
+  if (!bytes.ok()) return bytes.status();
+  if (!bytes->has_value()) return applied;
+  Reader reader(**bytes);
+  EntryIds ids;
+  if (!DecodeEntryIds(reader, &ids)) return Damaged("ingesting");
+  return std::min(*applied, ids.begin()->first - 1);
 }
 
 absl::StatusOr<Index> DecodeAppliedIndex(const std::optional<std::string>& bytes) {

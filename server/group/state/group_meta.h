@@ -22,6 +22,8 @@
 //   meta "y" end key   (end: milliseconds on the expiring clock, 8 B big-endian) the key may be due
 //                      then: a hint, the key's newest version decides
 //   meta "z" shard key (shard: 8 B big-endian) the key was due while nothing could be written there
+//   meta "ingesting"   { index, term } (8 B each) of the applied entries whose rows are not in the
+//                      engine yet. Local to the replica: handlers/import_buffer.h
 //   meta "E", "K", "L", "R"  etcd's keyspace: etcd/state/keyspace.h
 #pragma once
 
@@ -43,6 +45,9 @@
 #include "server/storage/layers/layer.h"
 
 namespace kvd::shard {
+
+// Log entries, by index and term.
+using EntryIds = std::map<Index, Term>;
 
 struct GroupMeta {
   ReplicaId replica;
@@ -66,6 +71,7 @@ struct GroupMeta {
   etcd::Keyspace etcd;
   // Not replicated. Load finds them, and the replica moves them to its storage::LayeredEngine.
   std::vector<storage::Layer> loaded_layers;
+  EntryIds ingesting;  // not replicated either
 
   // The history above must be kept; kTimestampMax: nothing depends on it.
   Timestamp pin() const {
@@ -89,6 +95,7 @@ struct GroupMeta {
   void StorePrepared(uint64_t run, storage::WriteBatch& batch, GroupId group) const;
   void StoreDecision(uint64_t run, storage::WriteBatch& batch, GroupId group) const;
   void StoreFence(storage::WriteBatch& batch, GroupId group) const;
+  void StoreIngesting(storage::WriteBatch& batch, GroupId group) const;
   void StoreExpiring(storage::WriteBatch& batch, GroupId group) const;
   // Has the key looked at once the expiring clock stands at `end_ms`.
   void StoreDue(storage::WriteBatch& batch, GroupId group, uint64_t end_ms,
@@ -120,6 +127,9 @@ std::string_view ParkedKeyOf(std::string_view name);
 
 // The safe point that has been flushed. Thread-safe.
 absl::StatusOr<Timestamp> DurableSafePoint(const storage::Engine& engine, GroupId group);
+
+// The index up to which the state survives a crash without the log.
+absl::StatusOr<Index> ReadDurableIndex(const storage::Engine& engine, GroupId group);
 
 // For what was read with Engine::GetPersisted; 0 if absent.
 absl::StatusOr<Index> DecodeAppliedIndex(const std::optional<std::string>& bytes);

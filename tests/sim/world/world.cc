@@ -95,6 +95,7 @@ void World::DrawLayerLimits() {
   if (random.Chance(0.7)) limits.expanded_bytes = random.Chance(0.6) ? 0 : random.Between(1, 2000);
   if (random.Chance(0.3)) limits.tombstones = random.Below(4);
   if (random.Chance(0.5)) limits.compacted_bytes = random.Below(500);
+  store_options_.group.import_file_bytes = random.Between(500, 6000);
 }
 
 bool World::Await(const std::function<bool()>& condition, Duration limit) {
