@@ -142,7 +142,8 @@ struct Message {
   // Of a rejected append: the last position that can match, and its term there. Of a repair: where
   // the asker's log begins to be in doubt. Of its reply: the entry that was asked for. Of a
   // heartbeat: the first entry that some member may need from the log; 0 from an older leader.
-  // hint_term is then 1 if a snapshot in progress needs it.
+  // hint_term is then 1 if a snapshot in progress needs it. Of a heartbeat's reply: the
+  // sender's compaction debt, in percent.
   Index hint_index;
   Term hint_term;
   RepairAnswer repair = RepairAnswer::kNone;

@@ -315,6 +315,8 @@ void Host::Queue(GroupId id, Message message) {
   if (HoldsBack(message, DiskOf(to), group->core.get())) return;
   message.from_store = options_.store;
   message.disk = disk_;
+  if (message.type == MessageType::kHeartbeatReply)
+    message.hint_index = Index(static_cast<uint64_t>(100 * pressure_.compaction_debt));
   if (message.type == MessageType::kHeartbeat) {
     message.hint_index = group->needed_after + 1;
     message.hint_term = Term(group->needed_by_snapshot ? 1 : 0);
@@ -346,6 +348,8 @@ void Host::OnMessages(std::vector<GroupMessage> messages) {
     group->core->Step(loop_->Now(), m);
     HearOfState(*group, m);
     HearNeeded(*group, m);
+    if (m.type == MessageType::kHeartbeatReply && m.hint_index && group->core->IsLeader())
+      group->follower_debts[m.from] = static_cast<double>(m.hint_index.value()) / 100;
     if (m.type == MessageType::kTimeoutNow) group->transfer_term = m.term + 1;
     Schedule(*group);
     for (const EntryPtr& entry : m.entries) NoteTakenIn(entry->Bytes());

@@ -43,6 +43,8 @@ struct HostOptions {
   uint64_t lag_bytes_max = 16 << 20;
   // The writes of a group are never slowed below this many bytes per second.
   uint64_t write_rate_floor = 1 << 20;
+  // A voter that has replayed the log more slowly than that for this long is a straggler.
+  Duration straggler_after = std::chrono::minutes(5);
   Duration truncate_interval = milliseconds(1000);
   size_t proposals_max = 65'536;  // waiting, per group
   // Fetches log entries that are no longer in memory. Null: the loop reads them, and waits for the
@@ -63,6 +65,14 @@ using ReadCallback = std::function<void(absl::StatusOr<ReadTicket>)>;
 struct DiskPressure {
   uint64_t spare_bytes = uint64_t{1} << 60;  // free space that the store does not need
   double compaction_debt = 0;                // see WriteLimit::ForCompactions
+};
+
+// The copies in which a store takes part.
+struct CopyDemand {
+  // Snapshots that it sends: to restore the redundancy of a group, and for other reasons.
+  size_t repair_snapshots = 0;
+  size_t balance_snapshots = 0;
+  bool catching_up = false;  // it sends a missed log, or receives a snapshot
 };
 
 struct HostCounters {
@@ -174,6 +184,12 @@ class Host : public TransportHandler {
   uint64_t UnappliedBytes() const;
   // host_catch_up.cc
   void SetPressure(const DiskPressure& pressure) { pressure_ = pressure; }
+  const DiskPressure& pressure() const { return pressure_; }
+  void AddCopyDemand(CopyDemand* demand) const;
+  // Sets the bytes per second of each snapshot in progress, by its kind.
+  void PaceSnapshots(uint64_t repair, uint64_t balance);
+  // Of a leader: the store of a voter that cannot keep up even with the lowest write rate, or 0.
+  StoreId Straggler(GroupId group) const;
   // The snapshots that this host sends, and the log replays of its leaders' followers.
   std::vector<CopyProgress> Copies() const;
   // Whether this replica is a voter with an intact state that was current within the last seconds.
@@ -314,7 +330,7 @@ class Host : public TransportHandler {
 
   // host_snapshot.cc
   void StartSnapshot(Group& group, ReplicaId to);
-  void PaceSnapshots();
+  bool IsRepair(const Group& group, ReplicaId receiver) const;
 
   // host_install.cc
   void OnStaged(StoreId from, const SnapshotChunk& chunk, const absl::Status& staged);
@@ -355,8 +371,6 @@ class Host : public TransportHandler {
   bool ticks_calmly_ = false;  // all groups are calm
   MonotonicTime next_truncate_;
   DiskPressure pressure_;
-  uint64_t applied_before_ = 0;  // entries, up to the last truncate_interval
-  bool applies_often_ = false;   // in that interval
   HostCounters counters_;
   // Completions that arrive after the host is gone find this expired.
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

@@ -52,6 +52,10 @@ void Host::WatchFollowers(Group& group, Duration elapsed) {
   PaceReplays(group, elapsed);
   WriteLimit limit(options_.write_rate_floor);
   limit.ForCompactions(pressure_.compaction_debt);
+  // A follower at the limit cannot keep up even with the floor, and must not slow the others.
+  for (const auto& [peer, debt] : std::exchange(group.follower_debts, {})) {
+    if (debt < 1 && core.configuration().IsVoter(peer)) limit.ForCompactions(debt);
+  }
   for (const auto& [peer, replay] : group.replays) {
     if (replay.copy.elapsed >= kRateKnownAfter && replay.copy.stalled_for < kRateKnownAfter)
       limit.ForReplay(static_cast<uint64_t>(replay.rate));
@@ -87,6 +91,8 @@ void Host::TrackReplay(Group& group, ReplicaId peer, Duration elapsed) {
   double rate = static_cast<double>(bytes - std::exchange(replay.copy.bytes, bytes)) /
                 std::chrono::duration<double>(elapsed).count();
   replay.rate = replay.rate == 0 ? rate : 0.8 * replay.rate + 0.2 * rate;
+  bool slow = replay.rate <= static_cast<double>(options_.write_rate_floor);
+  replay.slow_for = slow ? replay.slow_for + elapsed : Duration::zero();
   replay.copy.total_bytes = bytes + lag;
   replay.copy.elapsed += elapsed;
   replay.copy.stalled_for = rate == 0 ? replay.copy.stalled_for + elapsed : Duration::zero();
@@ -129,6 +135,17 @@ std::vector<CopyProgress> Host::Copies() const {
     }
   }
   return copies;
+}
+
+StoreId Host::Straggler(GroupId id) const {
+  const Group& group = *Find(id);
+  for (const auto& [peer, replay] : group.replays) {
+    // A full disk has its own remedy.
+    if (replay.slow_for >= options_.straggler_after && !replay.copy.RemainingSeconds() &&
+        group.core->configuration().IsVoter(peer) && DiskOf(replay.copy.to) == DiskState::kOk)
+      return replay.copy.to;
+  }
+  return StoreId();
 }
 
 bool Host::IsCaughtUp(GroupId id) const {

@@ -106,8 +106,10 @@ struct Host::Group : public LogReader {
     CopyProgress copy;
     uint64_t first_offset = 0;  // see LogSize::OffsetOf
     double rate = 0;            // bytes per second, recently
+    Duration slow_for{};        // since the rate last exceeded HostOptions::write_rate_floor
   };
   std::map<ReplicaId, Replay> replays;
+  std::map<ReplicaId, double> follower_debts;  // see DiskPressure::compaction_debt
   mutable ReplayPace replay_pace;
   Index watched_commit;                  // at the last WatchFollowers
   uint64_t write_limit = 0;              // bytes per second; 0: none

@@ -42,18 +42,26 @@ void Host::StartSnapshot(Group& group, ReplicaId to) {
       std::move(header), *std::move(reader), std::move(done));
 }
 
-void Host::PaceSnapshots() {
-  size_t senders = 0;
-  for (const auto& [id, group] : groups_) senders += group->senders.size();
-  if (senders == 0) return;
-  bool busy = applies_often_ || LeadsInUse();
-  const SnapshotOptions& options = options_.snapshot;
-  uint64_t rate = busy ? options.busy_bytes_per_second : options.bytes_per_second_max;
+bool Host::IsRepair(const Group& group, ReplicaId receiver) const {
+  return group.core->configuration().IsVoter(receiver) || IsDegraded(group.id);
+}
+
+void Host::AddCopyDemand(CopyDemand* demand) const {
   for (const auto& [id, group] : groups_) {
     for (const auto& [to, sender] : group->senders) {
-      sender->set_rate(std::max<uint64_t>(rate / senders, 1));
-      counters_.snapshot_bytes_sent += sender->TakeBytesSent();
+      if (sender->progress().bytes == 0) continue;  // only an offer
+      ++(IsRepair(*group, to) ? demand->repair_snapshots : demand->balance_snapshots);
     }
+    for (const auto& [peer, replay] : group->replays)
+      demand->catching_up |= replay.slow_for == Duration::zero();
+    demand->catching_up |= group->receiving.stage != nullptr;
+  }
+}
+
+void Host::PaceSnapshots(uint64_t repair, uint64_t balance) {
+  for (const auto& [id, group] : groups_) {
+    for (const auto& [to, sender] : group->senders)
+      sender->set_rate(IsRepair(*group, to) ? repair : balance);
   }
 }
 

@@ -11,13 +11,10 @@ void Host::Tick() {
   auto now = loop_->Now();
   bool truncate = now >= next_truncate_;
   Duration elapsed = now - next_truncate_ + options_.truncate_interval;
-  if (truncate) {
-    next_truncate_ = now + options_.truncate_interval;
-    applies_often_ = counters_.entries_applied >= applied_before_ + kBusyEntries;
-    applied_before_ = counters_.entries_applied;
-  }
-  PaceSnapshots();
+  if (truncate) next_truncate_ = now + options_.truncate_interval;
   for (auto& [id, group] : groups_) {
+    for (const auto& [to, sender] : group->senders)
+      counters_.snapshot_bytes_sent += sender->TakeBytesSent();
     if (group->installing || group->tombstone_written) continue;
     group->core->Tick(now);
     UpdateNeeded(*group);

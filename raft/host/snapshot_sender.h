@@ -21,9 +21,8 @@ struct SnapshotOptions {
   Duration resend_after = milliseconds(1000);
   // Without progress for this long the attempt has failed; the leader probes again.
   Duration give_up_after = milliseconds(15000);
-  // Of all snapshots that one loop sends: while it is idle, and while it serves requests.
-  uint64_t bytes_per_second_max = 512 << 20;
-  uint64_t busy_bytes_per_second = 48 << 20;
+  // Until SnapshotSender::set_rate is called.
+  uint64_t bytes_per_second = 48 << 20;
 };
 
 class SnapshotSender {
@@ -60,7 +59,7 @@ class SnapshotSender {
   std::optional<uint64_t> end_;  // the last chunk, once it was read
   uint64_t bytes_sent_ = 0;
   std::vector<uint64_t> offsets_ = {0};  // of each chunk read so far, and of the next one
-  uint64_t rate_ = options_.busy_bytes_per_second;
+  uint64_t rate_ = options_.bytes_per_second;
   const MonotonicTime begun_ = loop_->Now();
   MonotonicTime advanced_at_ = begun_;  // unlike last_progress_, not during the installation
   bool rejected_ = false;

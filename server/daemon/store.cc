@@ -49,6 +49,7 @@ node::NodeOptions NodeOptionsOf(const Store::Environment& e, const DiskRoom* dis
   node.invited_only = RequiresTls(e.options) && !e.options.join_by_certificate;
   node.cores = CoresOf(e.options);
   node.quota_period_us = OwnLimits().quota_period_us;
+  node.background_bytes_per_second = e.options.background_rate_mb << 20;
   node.labels = LabelsOf(e.options);
   node.disk_space = [disk] { return disk->Space(); };
   node.controller.silence_min = GoneAfter(e.options);

@@ -87,7 +87,12 @@ void StoreJobs::Watch() {
   loop->Post([ran = std::shared_ptr<Timer>(std::move(timer_))] {});
   timer_ = loop->After(UntilNext(loop->Now(), kPressureInterval), [this] { Watch(); });
   service::Metrics::Lateness lateness = environment_.metrics->TakeLateness();
-  local_->SetPressure(pressure_.Step(lateness.requests, lateness.late));
+  if (environment_.node->budget().throttles_jobs) {
+    pressure_.Saturate();
+  } else {
+    pressure_.Step(lateness.requests, lateness.late);
+  }
+  local_->SetPressure(pressure_.value());
   // Jobs stop before writes of data have to.
   local_->SetDiskRoom(environment_.disk->BytesToSpare());
 }

@@ -99,6 +99,7 @@ absl::Status Applier::ApplyOne(const raft::ApplyItem& item,
     result = *std::move(executed);
     replica_.meta.clock = timestamp;
     replica_.touched.Add(*command);
+    replica_.requests += command->kind != CommandKind::kShard ? 1 : 0;
     result.applied_at = timestamp;
     result.index = entry.index;
   }

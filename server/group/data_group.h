@@ -100,7 +100,10 @@ class DataGroup : public raft::StateMachine, public GroupEvents {
   // The shards' sizes and request rates since this replica became the leader.
   const ShardLoad& load() const { return state_.load; }
   ShardLoad& load() { return state_.load; }
+  // The reads and writes that this replica has executed since the last call.
+  uint64_t TakeRequests() { return std::exchange(state_.requests, 0); }
   void NoteRead(const ShardDescriptor& shard, std::string_view key) {
+    ++state_.requests;
     state_.load.read_keys().Note(key);
     if (state_.leads) state_.load.NoteRead(shard.id, key);
   }

@@ -170,6 +170,7 @@ void Node::Tick() {
     groups_->RemoveWhoLeft();
     groups_->ShareRowCache();
   }
+  PaceBackgroundWork();
   TellLanes();
   if (controller_ != nullptr) controller_->Tick();
   if (jobs_ != nullptr) jobs_->Tick();

@@ -23,6 +23,7 @@
 #include "server/cluster/replicas/load_report.h"
 #include "server/cluster/routing/group_caller.h"
 #include "server/cluster/routing/routing.h"
+#include "server/node/background_budget.h"
 #include "server/node/issued_timestamps.h"
 #include "server/node/lane.h"
 #include "server/node/node_router.h"
@@ -56,7 +57,8 @@ struct NodeOptions {
   // While this store leads the controller, a new store needs an invitation to join.
   bool invited_only = false;
   uint32_t cores = 1;
-  uint64_t quota_period_us = 0;  // of the CPU quota; 0: there is none
+  uint64_t quota_period_us = 0;              // of the CPU quota; 0: there is none
+  uint64_t background_bytes_per_second = 0;  // beside requests; 0: by the cores
   std::map<std::string, std::string> labels;
   Duration report_interval = milliseconds(1000);
   std::function<DiskSpace()> disk_space;  // may be empty
@@ -97,6 +99,7 @@ class Node {
   // On the store's loop.
   NodeRouter& router() { return *router_; }
   GroupCaller& caller() { return *caller_; }
+  const BackgroundBudget& budget() const { return budget_; }
   const NodeOptions& options() const { return options_; }
   // Null unless there is a replica of the controller's group here.
   ControllerRole* controller() { return controller_.get(); }
@@ -232,6 +235,9 @@ class Node {
   void SetRetention(Duration retention);
   Timestamp WantedSafePoint() const;
 
+  // node_background.cc
+  bool ServesRequests();
+  void PaceBackgroundWork();
   // node_join.cc
   void Join(const wire::JoinStoreRequest& request, const StoreDone& done);
   void LetIn(const wire::JoinStoreRequest& request, const StoreDone& done);
@@ -269,6 +275,9 @@ class Node {
   Timestamp granted_;                      // groups here may forget what is below
   Duration retention_{0};                  // the cluster's setting; zero: not set, or not known yet
   std::unique_ptr<Timer> tick_;
+  BackgroundBudget budget_;
+  bool serves_requests_ = false;
+  MonotonicTime next_request_count_ = kLongAgo;
   MonotonicTime next_report_ = kLongAgo;
   MonotonicTime next_removal_ = kLongAgo;
   bool reporting_ = false;

@@ -74,6 +74,30 @@ class CatchUp(unittest.TestCase):
         until(lambda: metric(cluster, 1, "kvd_migration_bytes_total") > 5e6)
         self.assertEqual(int(cluster.ctl("scan", "bench/", "--count")), 40_000)
 
+    def test_a_move_is_ingested_as_files_and_survives_a_kill(self):
+        cluster = self.enterContext(Cluster(1, "--cores", 8, "--write-buffer-mb", 4))
+        cluster.spread("m")
+        cluster.ctl("setting", "set", "auto-split", 0)
+        cluster.ctl("setting", "set", "migration-rate-mb", 8)
+        write_entries(cluster)
+        rows = cluster.ctl("scan", "bench/")
+        cluster.ctl("shard", "move", 1, 3, "--no-wait")
+        until(lambda: any("was ingested" in log.read_text(errors="replace")
+                          for log in cluster.home.glob("1/*/LOG")))
+        cluster.kill(1)
+        cluster.start(1)
+        until(lambda: int(cluster.json("shard", "list")[0]["shards"][0]["group_id"]) == 3)
+        self.assertTrue(cluster.ctl("scan", "bench/") == rows)
+
+    def test_requests_lower_the_budget_for_background_work(self):
+        cluster = self.enterContext(Cluster(1, "--background-rate-mb", 2))
+        limit = 'kvd_background_limit_bytes_per_second{kind="repair"'
+        until(lambda: metric(cluster, 1, limit) == 768 << 20)
+        cluster.spawn(BIN.parent / "tests/bench/kvbench", "--target", "kvd-pipeline", "--workload",
+                      "load", "--keys", 10**6, "--operations", 10**6, "--in-flight", 16,
+                      "--connect", cluster.address())
+        until(lambda: metric(cluster, 1, limit) == 2 << 20)
+
     def test_can_stop(self):
         cluster = self.enterContext(Cluster(3))
         cluster.kill(3)

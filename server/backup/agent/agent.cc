@@ -78,6 +78,7 @@ void Agent::Handle(const std::string& request, const node::StoreDone& done) {
   const bool starts = !running_.contains(id);
   if (starts) {
     Running running{.target = parsed.target(), .bytes_per_second = parsed.bytes_per_second()};
+    running.scans = parsed.has_copy() || (parsed.has_hash() && parsed.hash().chain() == 0);
     auto task = MakeTask(std::move(parsed));
     if (!task.ok()) return done(WithStore(task.status()));
     running.task = *std::move(task);
@@ -103,6 +104,11 @@ void Agent::Tick() {
     if (running.caller && now - running.called_at >= kCallWait) due.push_back(id);
   }
   for (uint64_t id : due) Respond(id);
+}
+
+bool Agent::scans() const {
+  return std::ranges::any_of(
+      running_, [](const auto& item) { return item.second.scans && !item.second.outcome; });
 }
 
 void Agent::Continue(uint64_t id) {
@@ -144,13 +150,17 @@ void Agent::OnStep(uint64_t id, const Task* task, const absl::StatusOr<uint64_t>
   Running& running = found->second;
   absl::Status status = running.task->AfterStep(bytes.status());
   if (!status.ok()) return End(id, status);
-  if (running.bytes_per_second == 0 || *bytes == 0) return Continue(id);
-  // Up to a quarter of a second is credited, so that the steps' own duration counts.
-  MonotonicTime now = sources_.loop->Now();
-  MonotonicTime& until =
-      paced_until_.try_emplace({running.target, running.bytes_per_second}, kLongAgo).first->second;
-  until = std::max(until, now - milliseconds(250)) +
-          std::chrono::microseconds(*bytes * 1'000'000 / running.bytes_per_second);
+  if (*bytes == 0) return Continue(id);
+  MonotonicTime now = sources_.loop->Now(), until = now;
+  auto charge = [&](MonotonicTime& paced, uint64_t rate) {
+    // Up to a quarter of a second is credited, so that the steps' own duration counts.
+    paced = std::max(paced, now - milliseconds(250)) +
+            std::chrono::microseconds(*bytes * 1'000'000 / rate);
+    until = std::max(until, paced);
+  };
+  if (uint64_t rate = running.bytes_per_second; rate != 0)
+    charge(paced_until_.try_emplace({running.target, rate}, kLongAgo).first->second, rate);
+  if (running.scans && share_ != 0) charge(share_paced_until_, share_);
   until <= now ? Continue(id) : ContinueAfter(id, until - now);
 }
 

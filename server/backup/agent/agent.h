@@ -36,12 +36,17 @@ class Agent {
   void Handle(const std::string& request, const node::StoreDone& done);
   // Several times a second.
   void Tick();
+  // Whether a task reads this store's replicas.
+  bool scans() const;
+  // The share of such tasks in the store's budget for background work.
+  void SetShare(uint64_t bytes_per_second) { share_ = bytes_per_second; }
 
  private:
   struct Running {
     std::shared_ptr<Task> task;
     std::string target;
     uint64_t bytes_per_second = 0;
+    bool scans = false;
     std::optional<absl::Status> outcome;
     node::StoreDone caller;  // null while no call waits
     MonotonicTime called_at = kLongAgo;
@@ -63,6 +68,8 @@ class Agent {
   // By target and rate, so that a slow restore does not delay a schedule: the time at which the
   // limit allows the next step, or the result of the last one.
   std::map<std::pair<std::string, uint64_t>, MonotonicTime> paced_until_;
+  uint64_t share_ = 0;  // 0: unlimited
+  MonotonicTime share_paced_until_ = kLongAgo;
   ChainCache chain_cache_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

@@ -105,6 +105,10 @@ void Importer::Step(const Key& key) {
   });
   return;
 }
+// Between rounds.
+if (!shard->copying && !Answer(key, *shard)) return;
+Fetch(key, *shard);
+}  // namespace kvd::node
 
 void Importer::Fetch(const Key& key, const shard::ShardDescriptor& shard) {
   Import& import = imports_.at(key);
@@ -143,8 +147,9 @@ void Importer::Fetch(const Key& key, const shard::ShardDescriptor& shard) {
 }
 
 // The time from `since` until the allowed rate has paid for the bytes.
-Duration Importer::PauseFor(uint64_t bytes, MonotonicTime since) {
-  uint64_t rate = rate_;
+Duration Importer::PauseFor(uint64_t bytes, MonotonicTime since, bool first_round) {
+  // Later rounds must outrun the writes to the shard, and one of them blocks its requests.
+  uint64_t rate = first_round ? std::min(rate_, share_) : rate_;
   if (options_.bytes_per_second != 0) rate = std::min(rate, options_.bytes_per_second);
   auto cost =
       Duration(static_cast<int64_t>(1e9 * static_cast<double>(bytes) / static_cast<double>(rate)));
@@ -179,7 +184,7 @@ void Importer::OnRows(const Key& key, Timestamp after, const std::string& from,
   step.rows = std::move(*rows.mutable_rows());
   KVD_FAULT_POINT(kRowsArrive);
   uint64_t bytes = step.rows.size();
-  Duration pause = PauseFor(bytes, import.fetched_at);
+  Duration pause = PauseFor(bytes, import.fetched_at, !after);
   shard::DataGroup* group = import.group;
   group->Submit(std::move(command),
                 [this, alive = std::weak_ptr<bool>(alive_), key, operation = import.operation,

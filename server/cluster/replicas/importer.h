@@ -38,6 +38,9 @@ class Importer {
   void Pull(shard::DataGroup* group, ShardId shard, OperationId operation, Timestamp at, Done done);
   // Of all imports of this store together, from now on.
   void SetRate(uint64_t bytes_per_second) { rate_ = bytes_per_second; }
+  // The imports' share of the BackgroundBudget.
+  void SetShare(uint64_t bytes_per_second) { share_ = bytes_per_second; }
+  bool active() const { return !imports_.empty(); }
   // Of rows that came, since the start.
   uint64_t bytes() const { return bytes_; }
   // The rounds in progress, without CopyProgress::to.
@@ -75,7 +78,7 @@ class Importer {
   // Answers those that have what they asked for. Whether somebody waits still.
   bool Answer(const Key& key, const shard::ShardDescriptor& shard);
   void Fail(const Key& key, const absl::Status& status);
-  Duration PauseFor(uint64_t bytes, MonotonicTime since);
+  Duration PauseFor(uint64_t bytes, MonotonicTime since, bool first_round);
   void AfterPause(const Key& key);
 
   Loop* const loop_;
@@ -84,6 +87,7 @@ class Importer {
   const ImporterOptions options_;
   // Until it is told another one.
   uint64_t rate_ = 32 << 20;
+  uint64_t share_ = UINT64_MAX;
   uint64_t bytes_ = 0;
   std::map<Key, Import> imports_;
   MonotonicTime paid_until_ = kLongAgo;

@@ -78,6 +78,10 @@ void AddResourceFlags(CLI::App& app, ServerOptions& o) {
   app.add_option("--write-buffer-mb", o.write_buffer_mb,
                  "Size of a write buffer, MiB; up to three are in memory")
       ->capture_default_str();
+  app.add_option("--background-rate-mb", o.background_rate_mb,
+                 "MiB per second for snapshots, backups and shard moves together, while the store "
+                 "serves requests (0: 12 for each core, at least 48)")
+      ->capture_default_str();
   app.add_option("--log-keep-mb", o.log_keep_mb,
                  "Raft log that each group retains for an absent replica, MiB (0: the size of the "
                  "group, at least 1024)")

@@ -116,6 +116,7 @@ std::string Validate(const ServerOptions& o) {
       CheckNumber("--block-cache-mb", o.block_cache_mb, 1, 1 << 20),
       CheckNumber("--row-cache-mb", o.row_cache_mb, 0, 1 << 20),
       CheckNumber("--write-buffer-mb", o.write_buffer_mb, 1, 1 << 14),
+      CheckNumber("--background-rate-mb", o.background_rate_mb, 0, 100'000),
       CheckNumber("--log-keep-mb", o.log_keep_mb, 0, 1 << 20),
       CheckNumber("--disk-reads", o.disk_reads, 1, 1024),
       CheckNumber("--cores", o.cores, 0, shardctrler::kCoresMax),

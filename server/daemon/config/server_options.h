@@ -42,6 +42,7 @@ struct ServerOptions {
   uint64_t row_cache_mb = 64;  // 0: none
   uint64_t write_buffer_mb = 16;
   uint64_t large_write_buffer_mb = 64;  // with much data; not a flag, see ParseFlags
+  uint64_t background_rate_mb = 0;      // 0: by the cores
   uint64_t log_keep_mb = 0;             // 0: by the size of each group
   uint64_t disk_reads = 64;             // of table files, at a time
   uint64_t cores = 0;                   // that it may use; 0: by its cgroup

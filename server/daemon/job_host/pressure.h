@@ -18,6 +18,9 @@ class Pressure {
     return value_;
   }
 
+  // More urgent background work is in progress.
+  void Saturate() { value_ = 1; }
+
   double value() const { return value_; }
 
  private:

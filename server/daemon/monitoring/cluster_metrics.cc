@@ -137,6 +137,14 @@ void CollectCluster(node::Node* node, const service::ClusterService& cluster,
   metrics->SetTotal("kvd_migration_bytes_total",
                     "Bytes of rows received with shards that moved to this store",
                     static_cast<double>(node->importer().bytes()));
+  const node::BackgroundBudget& budget = node->budget();
+  for (auto [kind, rate] : {std::pair("repair", budget.repair),
+                            {"backup", budget.backup},
+                            {"balance", budget.balance}}) {
+    metrics->Set("kvd_background_limit_bytes_per_second",
+                 "Rate that background work may use, by kind", static_cast<double>(rate),
+                 {{"kind", kind}});
+  }
   CollectCopies(node->DataCopies(), metrics);
   metrics->Set("kvd_clock_ahead_seconds",
                "This store's wall clock minus the median of its groups' voters",

@@ -98,6 +98,7 @@ struct ReplicaState {
   ShardLoad load;
   storage::Sweeper sweeper;
   AppliedTimes applied_times;
+  uint64_t requests = 0;  // reads, and applied commands other than the steps of shards
 
   bool halted = false;  // the memory is ahead of the corrupt engine: nothing is served
   bool installing = false;

@@ -18,6 +18,7 @@ class CatchUp : public testing::Test {
       store.host.log_bytes_retained = retained_bytes;
       store.host.lag_bytes_max = 4 * kMiB;
       store.host.write_rate_floor = kMiB / 4;
+      store.host.straggler_after = std::chrono::seconds(40);
       store.group.snapshot_chunk_bytes = kValueBytes;
       store.group.retention = std::chrono::minutes(10);
     };
@@ -173,6 +174,9 @@ TEST_F(CatchUp, AStalledReplayHasNoRemainingTime) {
   absent_->engine().SetStalled(true);
   cluster_->Elapse(std::chrono::seconds(35));
   EXPECT_FALSE(HostOf(first_).Copies().at(0).RemainingSeconds());
+  EXPECT_FALSE(HostOf(first_).Straggler(kGroup));
+  cluster_->Elapse(std::chrono::seconds(20));
+  EXPECT_EQ(HostOf(first_).Straggler(kGroup), absent_->id());
   absent_->engine().SetStalled(false);
 }
 
@@ -186,6 +190,15 @@ TEST_F(CatchUp, CompactionDebtSlowsWritesGraduallyToTheFloor) {
     EXPECT_NEAR(keys_ - before, 4 * puts_per_second, 5) << debt;
   }
   EXPECT_EQ(HostOf(first_).counters().elections_won, 1U);
+}
+
+TEST_F(CatchUp, AFollowersCompactionDebtSlowsWritesUnlessTheFloorIsTooFast) {
+  Start(0);
+  for (auto [debt, slowed] : {std::pair(0.9, true), {1.0, false}, {0.5, true}, {0.0, false}}) {
+    HostOf(second_).SetPressure({.compaction_debt = debt});
+    Write(3);
+    EXPECT_EQ(HostOf(first_).WriteLimitOf(kGroup) != 0, slowed) << debt;
+  }
 }
 
 }  // namespace
