@@ -53,6 +53,7 @@ struct StoreReport {
   // leaders would only overload the next store.
   double quota_period_ms = 0;
   std::set<GroupId> degraded;  // groups that it leads, with an unresponsive or lagging voter
+  std::map<GroupId, StoreId> stragglers;  // voters that cannot keep up with the lowest write rate
 };
 
 class ClusterLoad {
@@ -99,6 +100,8 @@ class ClusterLoad {
   std::string WhySlow(StoreId id) const;
   // Whether its disk has been short of room for a minute since a replica left it last.
   bool IsFull(StoreId id) const;
+  // The union of StoreReport::stragglers.
+  std::map<GroupId, StoreId> Stragglers() const;
   // The union of StoreReport::degraded.
   const std::multiset<GroupId>& degraded() const { return degraded_; }
   // It was not heard of for long: it leads nothing, and is compared with nobody.
@@ -108,6 +111,7 @@ class ClusterLoad {
 
  private:
   struct StoreEntry {
+    int straggled = 0;  // the reports for which it stays slow after it had a straggler
     StoreReport report;
     int bad = 0;   // reports in a row
     int good = 0;  // since it was slow

@@ -140,7 +140,15 @@ void ClusterLoad::Note(StoreId id, const StoreReport& report) {
   entry.report = report;
   // While nothing is written, what it took last stands; nobody is judged by it.
   if (report.syncs == 0) entry.report.sync_ms = last_sync_ms;
-  std::string why = Judge(id);
+  // Otherwise the replica balance would return a replica as soon as the straggler is replaced.
+  constexpr int kStraggledReports = 3600;
+  for (const auto& [group, store] : report.stragglers) {
+    if (stores_.contains(store)) stores_.at(store).straggled = kStraggledReports;
+  }
+  entry.straggled = std::max(entry.straggled - 1, 0);
+  std::string why = entry.straggled > 0
+                        ? "a replica could not keep up with its group within the last hour"
+                        : Judge(id);
   entry.bad = why.empty() ? 0 : entry.bad + 1;
   entry.good = why.empty() ? entry.good + 1 : 0;
   if (entry.bad >= kBadReports) entry.slow = true;
@@ -148,6 +156,14 @@ void ClusterLoad::Note(StoreId id, const StoreReport& report) {
   if (!why.empty()) entry.why = std::move(why);
   entry.low = report.disk_low ? std::min(entry.low + 1, kFullReports) : 0;
   if (entry.slow != was_slow || report.disk_low != was_low) ++version_;
+}
+
+std::map<GroupId, StoreId> ClusterLoad::Stragglers() const {
+  std::map<GroupId, StoreId> all;
+  if (degraded_.empty()) return all;
+  for (const auto& [id, entry] : stores_)
+    all.insert(entry.report.stragglers.begin(), entry.report.stragglers.end());
+  return all;
 }
 
 bool ClusterLoad::IsSlow(StoreId id) const {

@@ -12,6 +12,7 @@ bool Planner::ReplicasRest(const State& state, const View& view,
   ReplicaInputs seen{state.placement_version(), classes, VolumeOf(state, view.load)};
   if (view.load != nullptr) {
     seen.degraded = view.load->degraded();
+    seen.stragglers = view.load->Stragglers();
     size_t shards = state.shards().size();
     seen.unreported_shards = shards - std::min(shards, view.load->reported_shards());
   }

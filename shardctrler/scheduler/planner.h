@@ -38,6 +38,7 @@ class Planner {
     std::vector<uint8_t> classes;
     DataVolume volume;
     std::multiset<GroupId> degraded;
+    std::map<GroupId, StoreId> stragglers;
     size_t unreported_shards = 0;
     bool operator==(const ReplicaInputs&) const = default;
   };

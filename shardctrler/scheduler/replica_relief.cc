@@ -42,17 +42,30 @@ void Replicas::RelieveOne(StoreId from) {
   for (GroupId id : state_.group_table().On(from)) largest.emplace_back(load_->Of(id).bytes, id);
   std::sort(largest.rbegin(), largest.rend());
   for (const auto& [bytes, id] : largest) {
-    const Group& group = *state_.FindGroup(id);
-    if (bytes == 0 || !IsFree(id, group) || !placement_.HasQuorum(group)) continue;
-    std::vector<StoreId> out = StoresOf(group);
-    auto to = placement_.Best(out);
-    for (; to && !HasRoomFor(id, *to); to = placement_.Best(out)) out.push_back(*to);
-    if (!to) continue;
-    auto here = std::find_if(group.replicas.begin(), group.replicas.end(),
-                             [from](const Replica& r) { return r.store == from; });
-    return Change(id, {*to}, {*here},
-                  absl::StrCat("disk: the disk of store ", from.value(), " is nearly full"));
+    std::string reason = absl::StrCat("disk: the disk of store ", from.value(), " is nearly full");
+    if (bytes == 0 || MoveAway(id, from, std::move(reason))) return;
   }
+}
+
+void Replicas::ReplaceStragglers() {
+  if (load_ == nullptr) return;
+  for (const auto& [group, store] : load_->Stragglers()) {
+    if (left_ == 0) return;
+    MoveAway(group, store,
+             absl::StrCat("repair: the replica on store ", store.value(), " cannot keep up"));
+  }
+}
+
+bool Replicas::MoveAway(GroupId id, StoreId from, std::string reason) {
+  const Group* group = state_.FindGroup(id);
+  if (group == nullptr || !IsFree(id, *group) || !placement_.HasQuorum(*group)) return false;
+  auto here = std::ranges::find(group->replicas, from, &Replica::store);
+  std::vector<StoreId> excluded = StoresOf(*group);
+  auto to = placement_.Best(excluded);
+  for (; to && !HasRoomFor(id, *to); to = placement_.Best(excluded)) excluded.push_back(*to);
+  if (!to || here == group->replicas.end()) return false;
+  Change(id, {*to}, {*here}, std::move(reason));
+  return true;
 }
 
 }  // namespace kvd::shardctrler

@@ -48,6 +48,9 @@ class Replicas {
   // replica_relief.cc
   void RelieveStores();
   void RelieveOne(StoreId from);
+  void ReplaceStragglers();
+  // False if the group cannot change now, or no other store has room.
+  bool MoveAway(GroupId id, StoreId from, std::string reason);
   bool HasRoomFor(GroupId group, StoreId store) const;
   // replica_balance.cc
   void BalanceStores();

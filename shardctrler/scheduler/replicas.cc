@@ -8,6 +8,7 @@ namespace kvd::shardctrler {
 
 std::vector<Operation> Replicas::Run() {
   Repair();
+  ReplaceStragglers();
   RelieveStores();
   CreateGroups();
   if (state_.settings()[Setting::kAutoBalance] != 0) BalanceStores();

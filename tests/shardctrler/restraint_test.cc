@@ -77,6 +77,22 @@ TEST_F(Restraint, AFourthStoreGetsReplicasInsteadOfANewGroup) {
   EXPECT_EQ(changes_, 3U);
 }
 
+TEST_F(Restraint, AStragglerIsReplacedOnceThereIsAnotherStore) {
+  load_.Note(StoreId(3), StoreReport());
+  load_.Note(StoreId(1), StoreReport{.degraded = all_, .stragglers = {{GroupId(2), StoreId(3)}}});
+  EXPECT_EQ(Planned(), 0U);
+  Join({StoreNumber(4)});
+  std::vector<Operation> plan = planner_.Next(state(), view_);
+  ASSERT_EQ(plan.size(), 1U);
+  EXPECT_EQ(plan[0].added.at(0).store, StoreId(4));
+  EXPECT_EQ(plan[0].reason, "repair: the replica on store 3 cannot keep up");
+  ReportDegraded({});
+  for (bool slow : {true, false}) {
+    for (int i = 0; i < 2000; ++i) load_.Note(StoreId(3), StoreReport());
+    EXPECT_EQ(load_.IsSlow(StoreId(3)), slow);
+  }
+}
+
 TEST_F(Restraint, TheNumberOfGroupsGrowsWithTheData) {
   EXPECT_EQ(Planned(), 0U);
   Do(SetCommand("shard-size-max-mb", 2'048));

@@ -188,6 +188,11 @@ void LoadReport::Fill(const DiskSpace& disk, wire::ReportRequest* report) {
   }
   for (GroupId id : telling_leads_) {
     if (host_->HostOf(id)->IsDegraded(id)) load->add_degraded_group_ids(id.value());
+    if (StoreId store = host_->HostOf(id)->Straggler(id)) {
+      auto* straggler = load->add_stragglers();
+      straggler->set_group_id(id.value());
+      straggler->set_store_id(store.value());
+    }
   }
   load->set_disk_free(disk.free);
   load->set_disk_size(disk.size);
@@ -227,6 +232,8 @@ void TakeLoad(const wire::ReportRequest& report, shardctrler::ClusterLoad* load)
   of_store.disk_size = report.store_load().disk_size();
   of_store.disk_low = report.store_load().disk_low();
   for (uint64_t id : report.store_load().degraded_group_ids()) of_store.degraded.emplace(id);
+  for (const auto& straggler : report.store_load().stragglers())
+    of_store.stragglers.emplace(straggler.group_id(), straggler.store_id());
   load->Note(store, of_store);
 }
 
