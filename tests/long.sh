@@ -22,7 +22,7 @@
 #   python    the tests of the Python client with conda-forge's current packages, and more faults
 #   sql       20,000 random queries equal PostgreSQL's results, and TPC-H DuckDB's; joins with a frequent key
 #   backup    a cluster under load and faults is destroyed, and restored from rclone's S3 server; at most 60 s are lost
-#   endurance a cluster with 2 GB restarts, replaces a disk, grows and drains under load, and loses no write
+#   endurance a cluster with 2 GB restarts, replaces a disk, grows and drains under load, and loses no write; an hour of churn
 #
 # of other builds:
 #
@@ -99,7 +99,7 @@ step_mixed() {
     /usr/bin/python3 -B tests/builds/mixed_test.py
 }
 step_arm64() { python3 tests/released/ports.py tests/builds/arm64.sh; }
-step_endurance() { tests/bench/endurance/run.py; }
+step_endurance() { tests/bench/endurance/run.py && tests/bench/endurance/churn.py; }
 step_model() { tests/model/run.sh --first 100 --minutes 60; }
 step_fuzz() { FUZZ_SECONDS=300 tests/sanitizers.sh fuzz; }
 # Requests go one after the other, so the data is kept in memory, where a sync takes no time.

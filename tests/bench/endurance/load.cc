@@ -67,6 +67,7 @@ class Load {
             {"requests", s.latency.count()},
             {"per_second", s.per_second},
             {"longest_ms", s.longest_ms},
+            {"p50_ms", static_cast<double>(s.latency.At(0.5)) / 1e6},
             {"p99_ms", static_cast<double>(s.latency.At(0.99)) / 1e6},
             {"failed", s.failed},
             {"wrong", s.wrong},

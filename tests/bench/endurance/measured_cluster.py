@@ -3,6 +3,7 @@ import collections
 import json
 import os
 import pathlib
+import re
 import subprocess
 import urllib.request
 
@@ -16,9 +17,10 @@ COUNTERS = {"kvd_raft_elections_won_total": "elections",
 
 
 class MeasuredCluster(Cluster):
-    def __init__(self, programs, keys, flags):
+    def __init__(self, programs, keys, flags, memory_bytes=0):
         super().__init__(3, *flags)
         self.programs, self.keys = programs, keys
+        self.memory_bytes = memory_bytes
         self.counted = {}  # by process ID
 
     def __enter__(self):
@@ -30,7 +32,20 @@ class MeasuredCluster(Cluster):
         return self
 
     def kvd(self, n):
-        return [self.programs / "kvd", *super().kvd(n)[1:]]
+        return [*self.memory_limit(n), self.programs / "kvd", *super().kvd(n)[1:]]
+
+    def memory_limit(self, n):
+        """A command prefix that enters a cgroup (version 1) below that of this process."""
+        if not self.memory_bytes:
+            return []
+        own = re.search(r":memory:/(.*)", pathlib.Path("/proc/self/cgroup").read_text())
+        assert own, "a memory limit requires cgroup version 1"
+        group = pathlib.Path("/sys/fs/cgroup/memory", own[1], f"{self.home.name}-{n}")
+        if not group.exists():
+            group.mkdir()
+            self.callback(group.rmdir)
+            (group / "memory.limit_in_bytes").write_text(str(self.memory_bytes))
+        return ["sh", "-c", 'echo $$ >"$0" && exec "$@"', group / "cgroup.procs"]
 
     def load(self, **command):
         """Sends one of the commands of load.cc."""

@@ -151,6 +151,23 @@ class Endurance:
             copied = used["snapshot_bytes"] + 3 * used["moved_bytes"]
             figures["copied_per_byte"] = copied / max(int(self.cluster.status(4)["data_bytes"]), 1)
 
+    def step_move(self, load="half"):
+        """Moves six shards to other groups, limited only by the budget for background work."""
+        self.cluster.ctl("setting", "set", "auto-balance", 0)
+        self.cluster.ctl("setting", "set", "migration-rate-mb", 10_000)
+        self.wait(self.settled)
+        shards = self.cluster.json("shard", "list")[0]["shards"][:6]
+        with self.measure(f"move-{load}", load) as figures:
+            before, begin = self.cluster.counters(), time.monotonic()
+            for shard in shards:
+                target = 3 if int(shard["group_id"]) == 2 else 2
+                self.cluster.ctl("shard", "move", shard["shard_id"], target)
+            moved = (self.cluster.counters() - before)["moved_bytes"]
+            figures["copy_mib_s"] = moved / MIB / (time.monotonic() - begin)
+            if load == "idle":
+                self.await_compactions()
+        self.cluster.ctl("setting", "set", "auto-balance", 1)
+
     def step_drain(self, load="half"):
         with self.measure("drain", load) as figures:
             begin = time.monotonic()
@@ -175,6 +192,8 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--programs", type=pathlib.Path, default=BIN, help="the directory of kvd")
     parser.add_argument("--gb", type=float, default=2, help="the size of the values")
+    parser.add_argument("--memory-gb", type=float, default=0,
+                        help="for each store, including its page cache (default: no limit)")
     parser.add_argument("--half-rate", type=float, default=0,
                         help="requests per second at half load (default: half of the load's rate)")
     parser.add_argument("--absence", type=float, default=60, help="seconds that a store is down")
@@ -185,7 +204,8 @@ def main():
     parser.add_argument("--verbose", action="store_true", help="also the latency of each second")
     options = parser.parse_args()
     keys = int(options.gb * 1e9 / VALUE_BYTES)
-    with MeasuredCluster(options.programs.resolve(), keys, options.flags.split()) as cluster:
+    with MeasuredCluster(options.programs.resolve(), keys, options.flags.split(),
+                         int(options.memory_gb * 1e9)) as cluster:
         return 0 if Endurance(cluster, options).run() else 1
 
 
