@@ -38,6 +38,7 @@ bool HasKeysBetween(rocksdb::DB* db, const std::string& first, const std::string
   rocksdb::Slice upper(last);
   rocksdb::ReadOptions options;
   options.total_order_seek = true;
+  options.ignore_range_deletions = true;  // hidden keys keep a new file out of their level too
   options.iterate_upper_bound = &upper;
   std::unique_ptr<rocksdb::Iterator> it(db->NewIterator(options));
   it->Seek(first);
@@ -54,14 +55,16 @@ bool AwaitsFullCompaction(rocksdb::DB* db) {
          std::ssize(tree.levels[0].files) >= db->GetOptions().level0_file_num_compaction_trigger;
 }
 
-// Whether a bulk change of the key's group will add enough files to repay a full compaction.
-bool HasManyStagedRows(rocksdb::DB* db, const std::string& key) {
+// Whether the database is tiny, or a bulk change of the key's group will add many more files.
+bool RepaysFullCompaction(rocksdb::DB* db, const std::string& key) {
+  constexpr uint64_t kTinyBytes = 32 << 20;
+  uint64_t staged = 0, total = 0;
+  db->GetIntProperty(rocksdb::DB::Properties::kLiveSstFilesSize, &total);
+  if (total <= kTinyBytes) return true;
   if (!IsVersionKey(key)) return false;
   std::string begin = SpacePrefix(GroupOf(key), Space::kBlocks);
   std::string end = GroupBounds(GroupOf(key)).second;
   rocksdb::Range range(begin, end);
-  uint64_t staged = 0, total = 0;
-  db->GetIntProperty(rocksdb::DB::Properties::kLiveSstFilesSize, &total);
   return db->GetApproximateSizes(&range, 1, &staged).ok() && staged > total / 16;
 }
 
@@ -73,7 +76,7 @@ void FileCuts::MakeGap(rocksdb::DB* db, const std::string& first, const std::str
     MutexLock lock(&mutex_);
     gap_ = first;
   }
-  if (AwaitsFullCompaction(db) && HasManyStagedRows(db, first)) {
+  if (AwaitsFullCompaction(db) && RepaysFullCompaction(db, first)) {
     rocksdb::CompactRangeOptions options;
     options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kSkip;
     (void)db->CompactRange(options, nullptr, nullptr);

@@ -317,6 +317,7 @@ absl::Status RocksEngine::MakeWay(Staging* staging) {
   rocksdb::CompactRangeOptions options;
   options.exclusive_manual_compaction = false;
   rocksdb::Status compacted = db_->CompactRange(options, &first, &last);
+  if (compacted.ok()) cuts_->MakeGap(db_.get(), first.ToString(), last.ToString());
   bool skipped = compacted.IsCompactionTooLarge() || compacted.IsManualCompactionPaused();
   return skipped ? absl::OkStatus() : Convert(compacted);
 }

@@ -441,6 +441,22 @@ TEST(RocksEngine, IngestForANewReplicaCompactsNoOtherData) {
   EXPECT_EQ(*engine->Get("i"), "old");
 }
 
+TEST(RocksEngine, IngestCutsTheFileOfItsNeighbours) {
+  for (int old_keys : {1, 100}) {
+    ScratchDirectory directory;
+    auto engine = *RocksEngine::Open(directory.path() + "/data", {.file_bytes = kFileBytes});
+    auto batch = engine->NewBatch();
+    batch->Put("f", "old");
+    for (int i = 0; i < old_keys; ++i) batch->Put("gz" + std::to_string(i), "old");
+    if (old_keys > 1) batch->Put("i", "old");
+    ASSERT_TRUE(engine->Write(*batch).ok() && engine->CompactAll().ok());
+    auto staging = *engine->NewStaging("g", "h");
+    StageMany(*staging, nullptr);
+    ASSERT_TRUE(engine->Ingest(std::move(staging)).ok());
+    EXPECT_LE(FilesAtLevel(*engine, 0), 2U) << old_keys;
+  }
+}
+
 // As a loop does it. The neighbour's tombstones begin where the range ends: RocksDB takes no files
 // in before those are flushed.
 TEST(RocksEngine, OthersWriteWhileFilesAreTakenIn) {
