@@ -90,6 +90,7 @@ class Endurance:
             print(f"FAILED: {report['wrong']} wrong values; {report['error']}", flush=True)
 
     def fill(self):
+        self.wait(self.settled, 2)  # the first election of a new group does not count
         with self.measure("load", "puts") as figures:
             tenths, begin = 1, time.monotonic()
             while (writes := self.cluster.load()["writes"]) < self.cluster.keys:
