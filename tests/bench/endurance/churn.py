@@ -81,9 +81,10 @@ def main():
     with contextlib.ExitStack() as stack:
         pool = stack.enter_context(concurrent.futures.ThreadPoolExecutor())
         target = stack.enter_context(tempfile.TemporaryDirectory(prefix="kvd-backup-"))
-        flags = ["--cores", 4, "--memory-mb", 512, "--backup-target", target]
+        url = f"file://{target}"
+        flags = ["--cores", 4, "--memory-mb", 512, "--backup-target", url]
         cluster = stack.enter_context(MeasuredCluster(BIN, 50_000, flags))
-        cluster.ctl("backup", "schedule", target, "--every", "30s", "--full-every", "5m",
+        cluster.ctl("backup", "schedule", url, "--every", "30s", "--full-every", "5m",
                     "--keep", "10m")
         db = stack.enter_context(kvd.connect(cluster.address()))
         cluster.load(in_flight=4096, reads=0.2, rate=options.rate)
