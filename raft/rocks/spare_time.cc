@@ -8,10 +8,12 @@
 #include <array>
 #include <atomic>
 #include <chrono>
+#include <mutex>
 #include <set>
 #include <thread>
 #include <utility>
 
+#include "raft/rocks/starvation_guard.h"
 #include "raft/runtime/mutex.h"
 
 namespace kvd::raft {
@@ -34,6 +36,7 @@ class BackgroundThreads {
     // Whatever the thread's policy is: a job that is given up ends without a word, and a thread
     // begins with the policy of the one that started it.
     waiting_[pool].erase(gettid());
+    lags = lags || !guard_.Watch();
     bool wait = !lags && hurries_ == 0;
     if (SetPolicy(gettid(), wait ? SCHED_IDLE : SCHED_OTHER) && !lags)
       waiting_[pool].insert(gettid());
@@ -41,6 +44,17 @@ class BackgroundThreads {
   void End(Pool pool) {
     MutexLock lock(&mutex_);
     if (waiting_[pool].erase(gettid()) != 0) SetPolicy(gettid(), SCHED_OTHER);
+    guard_.Unwatch();
+  }
+
+  void StartGuard() {
+    guard_.Start([this](pid_t thread) {
+      if (!mutex_.TryLock()) return false;
+      bool waits = waiting_[kFlushes].contains(thread) || waiting_[kCompactions].contains(thread);
+      SetPolicy(thread, waits && hurries_ == 0 ? SCHED_IDLE : SCHED_OTHER);
+      mutex_.Unlock();
+      return true;
+    });
   }
 
   // Between Begin and End: sleeps for `time` at most. False if the thread is hurried.
@@ -67,6 +81,7 @@ class BackgroundThreads {
   }
 
  private:
+  StarvationGuard guard_;
   Mutex mutex_;
   ConditionVariable raised_;
   std::array<std::set<pid_t>, 2> waiting_ ABSL_GUARDED_BY(mutex_);  // whose jobs do not lag
@@ -181,6 +196,11 @@ void NoteRead(rocksdb::EventListener* listener) {
 
 void SetBuffersMax(rocksdb::EventListener* listener, int buffers) {
   static_cast<SpareTimeListener*>(listener)->set_buffers_max(buffers);
+}
+
+void GuardIdleThreads() {
+  static std::once_flag started;
+  std::call_once(started, [] { Threads().StartGuard(); });
 }
 
 Hurry::Hurry() { Threads().AddHurry(1); }

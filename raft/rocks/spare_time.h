@@ -47,6 +47,9 @@ void NoteRead(rocksdb::EventListener* listener);
 // Replaces kBuffersMax for the database. Requires: NewSpareTimeListener made `listener`.
 void SetBuffersMax(rocksdb::EventListener* listener, int buffers);
 
+// Starts a StarvationGuard for the flushes and compactions of the process.
+void GuardIdleThreads();
+
 // While one lives, nothing has to wait for spare time: somebody waits for a flush, or for the end.
 class Hurry {
  public:

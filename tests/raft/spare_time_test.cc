@@ -11,6 +11,7 @@
 #include <thread>
 
 #include "gtest/gtest.h"
+#include "raft/rocks/starvation_guard.h"
 
 namespace kvd::raft {
 namespace {
@@ -129,6 +130,31 @@ TEST_F(SpareTimeTest, ACompactionBeginsWhenTheLoadIsOver) {
   info.compaction_reason = rocksdb::CompactionReason::kLevelL0FilesNum;
   listener_->OnCompactionBegin(nullptr, info);
   EXPECT_EQ(sched_getscheduler(0), SCHED_IDLE);
+}
+
+TEST_F(SpareTimeTest, AStarvedThreadGetsTheNormalWeightUntilItHasRun) {
+  std::atomic<int> raised_to = -1;
+  StarvationGuard guard;
+  guard.Start([&](pid_t thread) {
+    raised_to = sched_getscheduler(thread);
+    return true;
+  });
+  cpu_set_t core = {};
+  CPU_SET(static_cast<size_t>(sched_getcpu()), &core);
+  auto end = std::chrono::steady_clock::now() + std::chrono::seconds(30);
+  auto spin = [&](int policy) {
+    sched_param parameters = {};
+    ASSERT_TRUE(guard.Watch());
+    ASSERT_EQ(sched_setaffinity(0, sizeof core, &core), 0);
+    ASSERT_EQ(sched_setscheduler(0, policy, &parameters), 0);
+    while (raised_to == -1 && std::chrono::steady_clock::now() < end) {
+    }
+    guard.Unwatch();
+  };
+  std::thread busy(spin, SCHED_OTHER), starved(spin, SCHED_IDLE);
+  busy.join();
+  starved.join();
+  EXPECT_EQ(raised_to, SCHED_BATCH);
 }
 
 TEST(UnreadBuffersIn, ASmallDiskGetsNoMoreThanADatabaseThatIsRead) {

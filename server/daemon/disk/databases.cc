@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/util/check.h"
 #include "proto/util/descriptor_limit.h"
+#include "raft/rocks/spare_time.h"
 #include "server/daemon/identity/ending.h"
 #include "server/group/state/group_meta.h"
 #include "server/storage/layers/layered_engine.h"
@@ -95,6 +96,7 @@ absl::Status Databases::PrepareDisk() {
 }
 
 absl::Status Databases::OpenLog() {
+  raft::GuardIdleThreads();
   const StoreIdentity& identity = files_->identity();
   // A store that bootstraps writes PEERS, with itself as the only voter, before it serves anybody.
   bool member = identity.state == StoreIdentity::State::kReady ||
