@@ -231,14 +231,17 @@ bool Dispatcher::IsHindered(const RequestPtr& request, const Route& route, bool*
     if (!locked && transactions.IsLocked(key)) locked = key;
   });
   if (missing) {
-    const shard::ShardDescriptor* arriving = shards.At(*missing);
+    const shard::ShardDescriptor* moving = shards.At(*missing);
+    // The source serves a shard during its copy, which can take minutes.
+    bool elsewhere = moving == nullptr || (moving->state == shard::ShardState::kImporting &&
+                                           router_->Find(*missing).group == moving->peer);
     if (!route.here->CanTransact()) {
       absl::Status across = CheckOneGroup(request->item, router_);
       if (!across.ok()) {
         Refuse(request->item, route, across, request->done);
         return true;
       }
-    } else if (arriving == nullptr && shards.Serving(request->key) != nullptr) {
+    } else if (elsewhere && shards.Serving(request->key) != nullptr) {
       // The map may not know yet that the key is another group's.
       ErrorInfo now = router_->WhoHas(*missing, /*before=*/false, route.group);
       if (now.group) router_->Note(*missing, /*before=*/false, route, now);

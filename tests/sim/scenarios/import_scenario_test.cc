@@ -63,6 +63,19 @@ TEST_P(BufferedImport, AVerificationWaitsForThem) {
   EXPECT_TRUE(Replica().meta().ingesting.empty() || FirstBuffered() > index);
 }
 
+TEST_P(BufferedImport, AWriteToTheTargetAndTheShardDoesNotWaitForTheCopy) {
+  client::RequestItem write;
+  for (const char* key : {"p", "b"}) {
+    v1::BatchOperation* op = write.mutable_batch()->add_operations();
+    op->set_key(key);
+    op->mutable_put()->set_value("both");
+  }
+  auto response = world_.asker().Ask(write, kLongMove);
+  ASSERT_TRUE(response.ok() && !response->has_error());
+  EXPECT_EQ(Replica().meta().shards.Serving("b"), nullptr);
+  EXPECT_EQ(world_.asker().Get("b").value_or(""), "both");
+}
+
 TEST_P(BufferedImport, ACancelledMoveLeavesNoRow) {
   world_.Do(AdvanceCommand(move_, shardctrler::Phase::kRunning, shardctrler::Phase::kCancelling));
   outcome_ = shardctrler::Phase::kCancelled;
