@@ -48,7 +48,12 @@ void RemotePort::Pull(GroupId group, ShardId shard, OperationId operation, Times
   request.mutable_pull()->set_at(at.value());
   caller_->ToLeader(
       group, std::move(request), kLongCallTimeout,
-      [done = std::move(done)](absl::StatusOr<wire::StoreResponse> answer) {
+      [loop = loop_, sent = loop_->Now(),
+       done = std::move(done)](absl::StatusOr<wire::StoreResponse> answer) {
+        // The leader continues a long round, and the followers that are asked next only redirect.
+        if (absl::IsUnavailable(answer.status()) && loop->Now() - sent >= kLongCallTimeout)
+          return done(
+              absl::UnavailableError("the copy has not finished; kvctl status shows its progress"));
         if (!answer.ok()) return done(answer.status());
         done(shardctrler::PullAnswer{Timestamp(answer->pull().copied()), answer->pull().bytes()});
       });

@@ -92,6 +92,8 @@ uint64_t RocksEngine::RawBytes(std::string_view begin, std::string_view end) con
   uint64_t rows = 0, bytes = 0;
   db_->GetApproximateMemTableStats(range, &rows, &bytes);
   double memory = rows == 0 ? 0 : static_cast<double>(rows) * MeanRowBytes(it.get());
+  // One large value would distort the mean.
+  memory = std::min(memory, static_cast<double>(Property("rocksdb.cur-size-all-mem-tables")));
   return static_cast<uint64_t>(files + memory);
 }
 
