@@ -321,9 +321,13 @@ void Node::TakeAnswer(const wire::ReportResponse& report) {
   for (const auto& transfer : report.transfers())
     HandOver(GroupId(transfer.group_id()), StoreId(transfer.store_id()));
   for (const auto& orphan : report.orphans()) {
+    const auto& ids = report.removed_replica_ids();
+    bool removed = std::find(ids.begin(), ids.end(), orphan.replica_id()) != ids.end();
     loop_->Post([this, alive = std::weak_ptr<bool>(alive_), group = GroupId(orphan.group_id()),
-                 replica = ReplicaId(orphan.replica_id())] {
-      if (!alive.expired()) groups_->Disown(group, replica, [](const absl::Status&) {});
+                 replica = ReplicaId(orphan.replica_id()), removed] {
+      if (alive.expired()) return;
+      auto done = [](const absl::Status&) {};
+      removed ? groups_->Remove(group, replica, done) : groups_->Disown(group, replica, done);
     });
   }
 }

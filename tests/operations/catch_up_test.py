@@ -65,6 +65,18 @@ class CatchUp(unittest.TestCase):
         for one in cluster.json("group", "list")[0]["groups"]:
             self.assertEqual({int(r["store_id"]) for r in one["group"]["replicas"]}, {1, 2, 4})
 
+    def test_a_replica_that_was_replaced_meanwhile_is_erased(self):
+        cluster = self.enterContext(Cluster(3))
+        cluster.ctl("setting", "set", "auto-balance", 0)
+        cluster.ctl("setting", "set", "store-down-s", 10)
+        cluster.kill(3)
+        cluster.start(4)
+        until(lambda: all({int(r["store_id"]) for r in one["group"]["replicas"]} == {1, 2, 4}
+                          for one in cluster.json("group", "list")[0]["groups"]))
+        cluster.start(3)
+        until(lambda: "kvd_raft_log_start_index{" not in page(cluster, 3, "metrics"))
+        self.assertFalse((cluster.home / "3/ASIDE").exists())
+
     def test_groups_grow_with_the_data(self):
         cluster = self.enterContext(Cluster(1))
         write_entries(cluster)

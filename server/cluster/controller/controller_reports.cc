@@ -83,7 +83,16 @@ void ControllerRole::FindOrphans(StoreId store, wire::ReportResponse* out) {
     ReplicaId replica(held.replica_id());
     // A controller that was lost may have begun it.
     bool known = replica < state().ids().next_replica && !state().ids().MayBeLost(replica);
-    if (known && !IsWanted(GroupId(held.group_id()), replica)) *out->add_orphans() = held;
+    if (!known || IsWanted(GroupId(held.group_id()), replica)) continue;
+    *out->add_orphans() = held;
+    bool removed = std::ranges::any_of(state().operations(), [replica](const auto& entry) {
+      const shardctrler::Operation& o = entry.second;
+      return o.kind == shardctrler::OperationKind::kChangeReplicas &&
+             o.phase == shardctrler::Phase::kDone && std::ranges::count(o.removed, replica) > 0;
+    });
+    // After a recovery, such a replica may have writes that its group lost.
+    if (removed && !state().ids().recovered_at && state().ids().lost_replicas.empty())
+      out->add_removed_replica_ids(replica.value());
   }
   // While there are some, it may miss what it is told.
   if (out->orphans().empty()) heard.checked = machine_->changes().upto();
