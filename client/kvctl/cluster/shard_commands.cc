@@ -32,8 +32,9 @@ void Begin(Context& context, const v1::BeginRequest& request, bool wait) {
   std::string phase = "running", trouble;
   while (wait && phase != "done" && phase != "cancelled") {
     if (Clock::now() > end) {
-      throw Failure{absl::DeadlineExceededError(absl::StrCat(
-          "operation ", id, " is still in progress", trouble.empty() ? "" : ": ", trouble))};
+      throw Failure{absl::DeadlineExceededError(
+          absl::StrCat("operation ", id, " is still in progress", trouble.empty() ? "" : ": ",
+                       trouble, "; it continues in the background: see kvctl op list"))};
     }
     std::this_thread::sleep_for(std::chrono::milliseconds(20));
     auto told = OrFail(ClientOf(context).Call(&Stub::ListOperations, look));
