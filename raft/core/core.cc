@@ -54,7 +54,8 @@ Core::Core(ReplicaId id, const CoreOptions& options, const InitialState& initial
   log_.Retain(initial.retained);
   TakeDamage(initial);
   life_ = random_.Next();
-  if (initial.restarted) no_votes_before_ = now + options_.election_timeout_min;
+  if (initial.restarted)
+    no_votes_before_ = std::max(now + options_.election_timeout_min, options_.earlier_promises_end);
   ResetElectionTimer();
 }
 

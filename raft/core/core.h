@@ -34,6 +34,8 @@ struct CoreOptions {
   // The lease that a promise of election_timeout_min gives, counted from the sending of the round.
   // The difference allows for clock drift. A shorter promise gives a proportional lease.
   Duration lease_duration = milliseconds(540);
+  // The end of any promise of an earlier process, which may have had a longer election timeout.
+  MonotonicTime earlier_promises_end = kLongAgo;
   // Whether a leader gives followers a read index, which relies on its lease.
   bool follower_reads = true;
   // How long a follower may reuse a read index while the log does not grow. 0: not at all.

@@ -28,8 +28,7 @@ void Core::StartElection(bool pre_vote, bool transfer) {
     hard_state_.term = asked;
     hard_state_.vote = id_;
   }
-  // Votes that were given whatever the voters had promised to a leader count for a while only.
-  votes_count_until_ = transfer ? now_ + options_.election_timeout_min : MonotonicTime::max();
+  votes_count_until_ = MonotonicTime::max();
   votes_[id_] = 1;
   for (const Member& m : configuration().Members()) {
     if (m.replica == id_ || !configuration().IsVoter(m.replica)) continue;
@@ -123,9 +122,13 @@ void Core::TallyVotes() {
 // One that comes late is of no use any more: its leader may trust its lease again.
 void Core::HandleTimeoutNow(const Message& m) {
   if (!MayCampaign() || role_ == Role::kLeader) return;
-  bool late = now_ >= m.follower_sent_at + options_.election_timeout_min;
+  Duration timeout = options_.election_timeout_min;
+  if (m.promise > Duration::zero()) timeout = std::min(timeout, m.promise);
+  bool late = now_ >= m.follower_sent_at + timeout;
   if (late || m.follower_life != life_) return;
   StartElection(/*pre_vote=*/false, /*transfer=*/true);
+  // The voters ignore their promises, so their votes count only while the lease is suspended.
+  votes_count_until_ = now_ + timeout;
 }
 
 // A leader that can't reach a quorum serves nobody and keeps others from trying: it steps down.
@@ -167,6 +170,7 @@ void Core::SendTimeoutNow(ReplicaId to, const Progress& progress) {
   Message m = Envelope(MessageType::kTimeoutNow, to);
   m.follower_sent_at = progress.peer_clock;
   m.follower_life = progress.peer_life;
+  if (short_leases_) m.promise = options_.election_timeout_min;
   Send(std::move(m));
 }
 

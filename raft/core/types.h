@@ -153,7 +153,7 @@ struct Message {
   MonotonicTime sent_at = kLongAgo;
   // Append and heartbeat: how long the receiver is asked not to vote. Their replies: how long it
   // has promised that. Zero: the election timeout. kReadIndex and its reply: the length of the read
-  // lease that is requested or granted. Zero: none.
+  // lease that is requested or granted. Zero: none. kTimeoutNow: the sender's election timeout.
   Duration promise = Duration::zero();
   // The follower's clock when it sent its last reply, echoed in heartbeats; with closed_index it
   // proves that everything committed before that moment is at or below that index.

@@ -12,13 +12,15 @@
 namespace kvd::server {
 namespace {
 
-raft::HostOptions HostOptionsOf(const ServerOptions& options, StoreId store, DiskReader* reader) {
+raft::HostOptions HostOptionsOf(const ServerOptions& options, StoreId store, DiskReader* reader,
+                                const PromiseLimit& promises) {
   raft::HostOptions host;
   host.store = store;
   host.disk_reader = reader;
   host.core.election_timeout_min = milliseconds(options.election_timeout_ms);
   host.core.heartbeat_interval = milliseconds(options.heartbeat_ms);
   host.core.lease_duration = milliseconds(options.election_timeout_ms * 9 / 10);
+  host.core.earlier_promises_end = promises.earlier_promises_end();
   host.core.follower_reads = options.read_mode == "lease";
   host.core.rounds.bytes_max = 256 << 10;
   host.core.cache_bytes_max = MemoryShare(options, 8 << 20, 128);
@@ -81,8 +83,10 @@ void LogUnrepairable(GroupId group, Index index) {
 
 Store::Store(const Environment& e)
     : environment_(e),
+      promise_limit_(e.files->path(), e.options.election_timeout_ms, e.loop->Now()),
       hosts_(e.group_loops, e.databases->log(), e.network->transport(),
-             HostOptionsOf(e.options, e.files->identity().store, e.databases->reader())),
+             HostOptionsOf(e.options, e.files->identity().store, e.databases->reader(),
+                           promise_limit_)),
       verifier_(e.loop, &worker_,
                 [databases = e.databases] {
                   return std::make_unique<FileCheck>(databases->log(), databases->engine());
@@ -106,6 +110,7 @@ Store::Store(const Environment& e)
 }
 
 absl::Status Store::Start() {
+  if (absl::Status raised = promise_limit_.Raise(); !raised.ok()) return raised;
   node_.groups().on_keyspace_erased = [this](GroupId group) { disk_.CompactErased(group); };
   auto logs = environment_.databases->TakeLogs();
   if (!logs.ok()) return logs.status();
@@ -141,6 +146,7 @@ void Store::Watch() {
               }));
   hosts_.SetPressure(disk_.Pressure(node_.identity().version));
   log_counts_.Keep();
+  promise_limit_.MaybeLower(loop->Now());
   status_log_.NoteCopies(node_.DataCopies());
   status_log_.NoteDisks(node_.routing(), hosts_, disk_.guard(),
                         environment_.databases->disk()->ReserveBytes());

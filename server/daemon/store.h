@@ -17,6 +17,7 @@
 #include "server/daemon/disk/state_rebuild.h"
 #include "server/daemon/identity/identity_watch.h"
 #include "server/daemon/identity/log_counts.h"
+#include "server/daemon/identity/promise_limit.h"
 #include "server/daemon/identity/store_membership.h"
 #include "server/daemon/monitoring/status_log.h"
 #include "server/daemon/quota_pacer.h"
@@ -70,6 +71,7 @@ class Store {
  private:
   const Environment environment_;
   // Each uses only those above it.
+  PromiseLimit promise_limit_;
   raft::HostSet hosts_;
   ThreadWorker worker_;  // verifies, and removes files
   shard::Verifier verifier_;

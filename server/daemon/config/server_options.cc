@@ -110,7 +110,8 @@ std::string Validate(const ServerOptions& o) {
           ? ""
           : CheckAddress("--http-listen", o.http_listen),
       CheckNumber("--heartbeat-ms", o.heartbeat_ms, 10, 10'000),
-      CheckNumber("--election-timeout-ms", o.election_timeout_ms, 3 * o.heartbeat_ms, 60'000),
+      CheckNumber("--election-timeout-ms", o.election_timeout_ms, 3 * o.heartbeat_ms,
+                  kElectionTimeoutMsMax),
       CheckNumber("--retention-s", o.retention_s, 1, uint64_t{365} * 24 * 3600),
       o.memory_mb == 0 ? "" : CheckNumber("--memory-mb", o.memory_mb, 256, 1 << 20),
       CheckNumber("--block-cache-mb", o.block_cache_mb, 1, 1 << 20),

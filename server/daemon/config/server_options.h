@@ -11,6 +11,8 @@
 
 namespace kvd::server {
 
+inline constexpr uint64_t kElectionTimeoutMsMax = 60'000;
+
 // The flags that begin with --etcd-. The defaults are etcd's.
 struct EtcdOptions {
   std::string listen;     // empty: the store does not serve etcd's API

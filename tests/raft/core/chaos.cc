@@ -1,6 +1,7 @@
 #include "tests/raft/core/chaos.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "proto/util/check.h"
@@ -83,6 +84,20 @@ MonotonicTime Chaos::Now(const Node& node) const {
   return MonotonicTime(Duration(static_cast<int64_t>(passed * node.rate)));
 }
 
+CoreOptions Chaos::OptionsAtStart(Node& node) {
+  CoreOptions options = options_;
+  if (!VariesTimeouts()) return options;
+  if (late_random_.Chance(0.5)) {
+    for (Duration* timeout :
+         {&options.election_timeout_min, &options.heartbeat_interval, &options.lease_duration})
+      *timeout *= 8;
+  }
+  Duration earlier = std::exchange(node.election_timeout, options.election_timeout_min);
+  node.earlier_promises_end = std::max(node.earlier_promises_end, Now(node) + earlier);
+  options.earlier_promises_end = node.earlier_promises_end;
+  return options;
+}
+
 void Chaos::Start(ReplicaId id) {
   Node& node = nodes_.at(id);
   if (node.ran && random_.Chance(0.1) && MayLoseState(id)) node.durable = Index();
@@ -92,10 +107,10 @@ void Chaos::Start(ReplicaId id) {
   node.ran = true;
   node.paused = node.led = false;
   node.reads.clear();
-  node.core = std::make_unique<Core>(id, options_, std::move(initial), &node.disk, Now(node),
-                                     random_.Next());
+  node.core = std::make_unique<Core>(id, OptionsAtStart(node), std::move(initial), &node.disk,
+                                     Now(node), random_.Next());
   // Some replicas run a version that has neither short leases nor follower reads.
-  node.old_version = late_random_.Chance(0.15);
+  node.old_version = late_random_.Chance(0.15) && !VariesTimeouts();
   if (!node.old_version) node.core->EnableShortLeases();
   Note(absl::StrCat("start ", id.value(), " applied ", node.applied.value()));
 }

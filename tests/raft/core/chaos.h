@@ -50,9 +50,15 @@ class Chaos {
     bool old_version = false;
     bool led = false;
     double rate = 1;
+    Duration election_timeout = Duration::zero();  // of its latest process
+    MonotonicTime earlier_promises_end = kLongAgo;
     uint64_t next_read = 1;
     std::map<uint64_t, Index> reads;  // by id: what was acknowledged when it was asked
   };
+
+  // In such runs, each start of a replica chooses its timeouts.
+  bool VariesTimeouts() const { return seed_ % 4 == 1; }
+  CoreOptions OptionsAtStart(Node& node);
 
   // What can happen.
   void Event();
