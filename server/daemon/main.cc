@@ -1,4 +1,5 @@
 // The kvd daemon: its start, signals, and what it tells a service manager.
+#include <pthread.h>
 #include <spdlog/spdlog.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -9,6 +10,7 @@
 #include <utility>
 
 #include "absl/synchronization/mutex.h"
+#include "proto/util/check.h"
 #include "server/daemon/config/flags.h"
 #include "server/daemon/identity/found_cluster.h"
 #include "server/daemon/server.h"
@@ -65,6 +67,17 @@ void StartAnew(char** argv) {
   execv("/proc/self/exe", argv);
 }
 
+// glibc derives the default from `ulimit -s`, and uses only 2 MiB if that is unlimited. The size
+// limits of statements and requests bound the depth of their parsers, and assume this stack.
+void SetThreadStackSize() {
+  constexpr size_t kStackBytes = 8 << 20;
+  pthread_attr_t attributes;
+  KVD_CHECK(pthread_attr_init(&attributes) == 0);
+  KVD_CHECK(pthread_attr_setstacksize(&attributes, kStackBytes) == 0);
+  KVD_CHECK(pthread_setattr_default_np(&attributes) == 0);
+  pthread_attr_destroy(&attributes);
+}
+
 int Found(const kvd::server::ServerOptions& options) {
   auto cluster = kvd::server::FoundCluster(options);
   if (!cluster.ok()) {
@@ -79,6 +92,7 @@ int Found(const kvd::server::ServerOptions& options) {
 }  // namespace
 
 int main(int argc, char** argv) {
+  SetThreadStackSize();
   if (argc > 1 && std::strcmp(argv[1], "demo") == 0)
     return kvd::demo::RunDemo({argv + 2, argv + argc});
   auto flags = kvd::server::ParseFlags(argc, argv);
