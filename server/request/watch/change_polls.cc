@@ -58,7 +58,24 @@ void ChangePolls::Begin(GroupId group, v1::ChangesRequest request, Done done) {
   auto poll = std::make_shared<Poll>(group, std::move(request), std::move(done), budgets_);
   uint64_t watch = poll->request.watch_id();
   poll->owner = {group, watch != 0 ? watch : loop_->random().Next()};
-  poll->from.at ? Look(poll) : TellHowFar(poll);
+  poll->from.at ? CheckStart(poll) : TellHowFar(poll);
+}
+
+void ChangePolls::CheckStart(const PollPtr& poll) {
+  // Only a reader's first request to a group lacks the mark of its shards.
+  shard::DataGroup* here = poll->request.shards() == 0 ? Leader(poll->group) : nullptr;
+  Timestamp start = poll->from.resolved();
+  if (here == nullptr || !here->timestamps().IsAhead(start, here->timestamps().PhysicalMillis()))
+    return Look(poll);
+  here->timestamps().CheckAhead(
+      "the watch's start", start,
+      [this, alive = std::weak_ptr<bool>(alive_), poll](const absl::Status& issued) {
+        if (alive.expired()) return poll->done(absl::UnavailableError("the store is stopping"));
+        if (issued.ok()) return Look(poll);
+        // Readers take INVALID_ARGUMENT for the response of a store without watches.
+        Finish(poll,
+               absl::IsInvalidArgument(issued) ? absl::OutOfRangeError(issued.message()) : issued);
+      });
 }
 
 void ChangePolls::TellHowFar(const PollPtr& poll) {

@@ -61,6 +61,8 @@ class ChangePolls {
 
   // Starts the poll at the group's clock, which is first raised to the request's `reach`.
   void TellHowFar(const PollPtr& poll);
+  // Starts the poll at its position, unless that is in the future: it would skip all changes.
+  void CheckStart(const PollPtr& poll);
   // Answers, or leaves the poll waiting.
   void Look(const PollPtr& poll);
   // Calls `what`, or the poll's callback if this has ended by then.
