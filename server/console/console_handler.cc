@@ -5,6 +5,7 @@
 #include "proto/types/error.h"
 #include "server/console/api_task.h"
 #include "server/console/assets.h"
+#include "server/console/query_check.h"
 #include "server/console/request_guard.h"
 
 namespace kvd::console {
@@ -68,6 +69,8 @@ ConsoleHandler::Result ConsoleHandler::StartCall(const std::string& route,
         absl::StrCat("the limit of ", kOpenCallsMax, " open HTTP calls is reached"), 1000));
   auto message = ParseRequest(*method, request.body);
   if (!message.ok()) return ErrorResponse(message.status());
+  if (absl::Status valid = CheckQuery(request.query, **message); !valid.ok())
+    return ErrorResponse(valid);
   if (read_only_ && HasEffect(**message))
     return ErrorResponse(absl::PermissionDeniedError(
         route + " is refused: this store runs with --console read-only"));
