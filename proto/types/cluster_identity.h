@@ -25,7 +25,7 @@ namespace kvd {
 //  11  named etcd keyspaces, the index of etcd's keys, user names with any characters
 //  12  SQL queries: jobs with a graph of stages
 //  13  backup schedules
-//  14  the setting group-size-max-mb
+//  14  the settings group-size-max-mb and require-encryption; stores may exchange addresses
 inline constexpr uint32_t kFirstClusterVersion = 1;
 inline constexpr uint32_t kAccessClusterVersion = 6;
 inline constexpr uint32_t kEtcdClusterVersion = 7;
@@ -38,6 +38,7 @@ inline constexpr uint32_t kKeyspacesClusterVersion = 11;
 inline constexpr uint32_t kSqlClusterVersion = 12;
 inline constexpr uint32_t kBackupScheduleClusterVersion = 13;
 inline constexpr uint32_t kGroupSizeClusterVersion = 14;
+inline constexpr uint32_t kAddressSwapClusterVersion = 14;
 inline constexpr uint32_t kProgramClusterVersion = 14;
 
 struct ClusterIdentity {

@@ -134,9 +134,12 @@ absl::Status Machine::UpdateStore(const Command& command, const Context& context
   if (known == nullptr) return UnknownStore(command.store);
   if (known->state == StoreState::kGone) return Removed(command.store);
   const JoiningStore& now = command.joining[0];
+  // Two stores that exchange their addresses are updated one after the other. The leader checks
+  // that the previous holder has left the address.
+  bool may_share = state_.identity().version >= kAddressSwapClusterVersion;
   for (const auto& [id, other] : state_.stores()) {
     if (id == command.store || other.state == StoreState::kGone) continue;
-    if (other.address == now.address) {
+    if (other.address == now.address && !may_share) {
       return absl::AlreadyExistsError(absl::StrCat("address ", Printable(now.address),
                                                    " is in use by store ", id.value(),
                                                    ": one of the two needs a different address"));

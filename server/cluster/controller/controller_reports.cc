@@ -135,8 +135,13 @@ bool ControllerRole::Take(const wire::ReportRequest& report, Heard* heard) {
   if (report.whole()) {
     heard->held.assign(report.held().begin(), report.held().end());
     heard->checked = Timestamp();
-    UpdateStore(report);
+    heard->description.address = report.address();
+    heard->description.nonce = report.join_nonce();
+    heard->description.cores = report.cores();
+    heard->description.labels.clear();
+    for (const auto& [name, value] : report.labels()) heard->description.labels[name] = value;
   }
+  UpdateStore(StoreId(report.store_id()), heard);
   for (const auto& told : report.members()) AdoptMembers(told);
   TakeLoad(report, &load_);
   return true;

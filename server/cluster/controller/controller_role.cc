@@ -206,18 +206,29 @@ void ControllerRole::Join(const shardctrler::JoiningStore& joining, Done<StoreId
   });
 }
 
-// A store may have been started elsewhere, or on another machine.
-void ControllerRole::UpdateStore(const wire::ReportRequest& report) {
-  StoreId id(report.store_id());
+bool ControllerRole::IsAddressInUse(const std::string& address, StoreId except) const {
+  for (const auto& [id, store] : state().stores()) {
+    if (id == except || store.state == shardctrler::StoreState::kGone || store.address != address)
+      continue;
+    if (state().identity().version < kAddressSwapClusterVersion) return true;
+    auto heard = heard_.find(id);
+    bool moved = heard != heard_.end() && !heard->second.description.address.empty() &&
+                 heard->second.description.address != address;
+    if (!moved && SilenceOf(id) < options_.silence_min) return true;
+  }
+  return false;
+}
+
+// A store may have been started elsewhere, or on another machine. Runs for each report, because the
+// new address may become free only later.
+void ControllerRole::UpdateStore(StoreId id, Heard* heard) {
   const shardctrler::Store* known = state().FindStore(id);
-  if (known == nullptr || report.join_nonce() != known->nonce) return;
-  shardctrler::JoiningStore now;
-  now.address = report.address();
-  now.nonce = known->nonce;
-  now.cores = report.cores();
-  for (const auto& [name, value] : report.labels()) now.labels[name] = value;
+  const shardctrler::JoiningStore& now = heard->description;
+  if (known == nullptr || now.address.empty() || now.nonce != known->nonce) return;
   if (now.address == known->address && now.cores == known->cores && now.labels == known->labels)
     return;
+  if (loop_->Now() < heard->next_update || IsAddressInUse(now.address, id)) return;
+  heard->next_update = loop_->Now() + milliseconds(500);
   Command command;
   command.kind = CommandKind::kUpdateStore;
   command.store = id;

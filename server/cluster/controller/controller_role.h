@@ -109,6 +109,9 @@ class ControllerRole {
     uint32_t serves = kFirstClusterVersion;  // the store's program, at most
     uint32_t marked = kFirstClusterVersion;  // the store's data directory
     std::vector<internal::v1::ReportRequest::Held> held;
+    // Its address, cores and labels; empty until it has reported them.
+    shardctrler::JoiningStore description;
+    MonotonicTime next_update = kLongAgo;  // of its record
     internal::v1::Authorities authorities;
     uint64_t routing_version = 0;
     internal::v1::KeyspacesReport keyspaces;
@@ -125,7 +128,8 @@ class ControllerRole {
   void Begin();
   void NoteEnd(const shardctrler::Command& command);
   absl::Status CheckPlace(const shardctrler::JoiningStore& joining) const;
-  void UpdateStore(const internal::v1::ReportRequest& report);
+  bool IsAddressInUse(const std::string& address, StoreId except) const;
+  void UpdateStore(StoreId id, Heard* heard);
 
   // controller_version.cc
   uint32_t VersionServed() const;
