@@ -63,8 +63,12 @@ size_t ReplicasWanted(const shardctrler::State& state, GroupId id) {
   auto stays = [](const auto& item) { return item.second.state == StoreState::kServing; };
   const auto& stores = state.stores();
   auto staying = static_cast<size_t>(std::count_if(stores.begin(), stores.end(), stays));
-  uint64_t wanted = id == shardctrler::kControllerGroup ? 5 : state.settings()[Setting::kReplicas];
-  return shardctrler::VotersFor(wanted, staying);
+  if (id == shardctrler::kControllerGroup) return shardctrler::VotersFor(5, staying);
+  // A cluster that never had enough machines is small by choice; one that lost some is degraded.
+  std::set<std::string_view> machines;
+  for (const auto& [store_id, store] : stores) machines.insert(store.address);
+  return shardctrler::VotersFor(state.settings()[Setting::kReplicas],
+                                std::max(staying, machines.size()));
 }
 
 void AddGroup(const ClusterView& view, GroupId id, const Group& group, size_t wanted,

@@ -57,7 +57,8 @@ constexpr std::array<TroubleInfo, kTroubleKinds> kTable = {{
      "kvctl group show {group}", "5m", ""},
     {Kind::kReplicasMissing, "replicas-missing", kWarning, Scope::kGroup,
      "The group has fewer replicas than the settings require, so one more failure may make it "
-     "unavailable or lose data. The controller adds replicas automatically.",
+     "unavailable or lose data. The controller adds replicas automatically. If too few "
+     "stores are left, add one, or lower the setting replicas.",
      "kvctl op list", "5m", ""},
     {Kind::kNoRoomToRepair, "no-room-to-repair", kWarning, Scope::kStore,
      "The store is down, and no other store can take over its replicas. Add a store, or free disk "

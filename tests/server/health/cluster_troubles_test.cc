@@ -89,6 +89,12 @@ TEST_F(ClusterTroubles, AGroupWhoseStoresAreGoneIsLost) {
   EXPECT_THAT(Names(), testing::Contains("group-lost"));
 }
 
+TEST_F(ClusterTroubles, ReplicasAreMissingAlthoughNoStoreCanTakeThem) {
+  Grow(3);
+  Do(StateCommand(3, StoreState::kGone, /*lost=*/true));
+  EXPECT_THAT(Names(), testing::Contains("replicas-missing"));
+}
+
 TEST_F(ClusterTroubles, AGroupThatNobodyLeads) {
   Grow(3);
   load_.NoteLeads(StoreId(1), {shardctrler::kControllerGroup});
