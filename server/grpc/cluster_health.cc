@@ -14,6 +14,8 @@ namespace {
 constexpr Duration kControllerPatience = std::chrono::seconds(4);
 constexpr Duration kPause = milliseconds(250);
 constexpr milliseconds kHealthTimeout{2000};
+// A new cluster reaches the version of its stores sooner.
+constexpr std::chrono::seconds kVersionKnownAfter(10);
 
 }  // namespace
 
@@ -88,6 +90,14 @@ v1::ListTroublesResponse ClusterService::OwnTroubles() const {
     for (const auto& seen : {health::TroublesOf(view), health::TroublesOf(background, view)})
       troubles.insert(troubles.end(), seen.begin(), seen.end());
     troubles = health::Summarize(troubles);
+  } else if (node_->identity().version < kProgramClusterVersion &&
+             std::chrono::steady_clock::now() - started_at_ > kVersionKnownAfter) {
+    // A leader that runs an older release does not know that there is a newer one.
+    troubles.push_back(health::MakeTrouble(
+        health::TroubleKind::kUpgradeUnfinished, {},
+        absl::StrCat("the cluster has version ", node_->identity().version, ", and store ",
+                     node_->options().store.value(), " supports version ", kProgramClusterVersion,
+                     ": some stores run an older release")));
   }
   for (health::Trouble& trouble : troubles) *response.add_troubles() = std::move(trouble);
   return response;

@@ -122,6 +122,7 @@ class ClusterService {
   std::set<grpc::ClientContext*> forwarded_;
   // Groups that no store tells the controller's leader, if that is here, to lead; and since when.
   std::map<GroupId, MonotonicTime> leaderless_;
+  const std::chrono::steady_clock::time_point started_at_ = std::chrono::steady_clock::now();
   // When health_ looked last.
   std::atomic<std::chrono::steady_clock::time_point> looked_at_;
   health::HealthWatch health_;

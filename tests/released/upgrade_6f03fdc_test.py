@@ -32,6 +32,13 @@ class MixedStores(Stores):
 
 
 class Upgrade(unittest.TestCase):
+    def test_health_reports_the_upgrade_under_a_released_controller(self):
+        cluster = self.enterContext(MixedStores(unpack(self, "6f03fdc")))
+        cluster.ctl("setting", "set", "auto-balance", 0)
+        cluster.stop_safely(3)
+        cluster.start_as(3, upgraded=True)
+        until(lambda: "upgrade-unfinished" in cluster.ctl("health", code=None))
+
     def test_store_by_store(self):
         cluster = self.enterContext(MixedStores(unpack(self, "6f03fdc")))
         for n in (2, 1):
