@@ -39,6 +39,7 @@ inline constexpr uint32_t kSqlClusterVersion = 12;
 inline constexpr uint32_t kBackupScheduleClusterVersion = 13;
 inline constexpr uint32_t kGroupSizeClusterVersion = 14;
 inline constexpr uint32_t kAddressSwapClusterVersion = 14;
+inline constexpr uint32_t kEncryptionReportClusterVersion = 14;
 inline constexpr uint32_t kProgramClusterVersion = 14;
 
 struct ClusterIdentity {

@@ -6,6 +6,7 @@
 #include <thread>
 #include <utility>
 
+#include "raft/encryption/file_cipher.h"
 #include "raft/runtime/attempt.h"
 #include "server/daemon/backup_host/store_backups.h"
 #include "server/daemon/disk/database_metrics.h"
@@ -109,6 +110,7 @@ absl::Status Server::Parts::Serve(std::unique_ptr<service::HttpServer> http) {
   if (!connected.ok()) return connected;
   store->node()->on_report = [this](auto* report) {
     security->FillReport(report);
+    report->set_encrypted(EncryptsFiles());
     if (etcd != nullptr) etcd->FillReport(report);
   };
   StoreServices::Sources sources{on,

@@ -254,6 +254,7 @@ void ClusterService::Join(v1::JoinRequest* request, const Answer<v1::JoinRespons
   join->set_lost_store_id(request->lost_store_id());
   join->set_version(request->version());
   join->set_invitation(request->invitation());
+  join->set_encrypted(request->encrypted());
   node_->caller().ToLeader(
       shardctrler::kControllerGroup, std::move(wire), milliseconds(2000),
       [answer, strict = options_.strict](absl::StatusOr<internal::v1::StoreResponse> joined) {

@@ -180,6 +180,19 @@ void AddStore(const ClusterView& view, StoreId id, const Store& store, std::vect
                                           id.value(), ", which is draining")));
 }
 
+void AddUnencrypted(const ClusterView& view, std::vector<Trouble>* out) {
+  bool required = view.state->settings()[Setting::kRequireEncryption] != 0;
+  if (!required && std::ranges::none_of(view.encrypts, [](const auto& of) { return of.second; }))
+    return;
+  for (const auto& [id, encrypts] : view.encrypts) {
+    if (encrypts) continue;
+    out->push_back(MakeTrouble(
+        TroubleKind::kStoreUnencrypted, {.store = id},
+        absl::StrCat("store ", id.value(), " has no encryption key, although ",
+                     required ? "require-encryption is set" : "other stores have one")));
+  }
+}
+
 bool Trusts(const Authorities& verifier, const Authorities& peer) {
   return std::any_of(peer.chain.begin(), peer.chain.end(),
                      [&verifier](uint64_t ca) { return verifier.trusted.contains(ca); });
@@ -299,6 +312,7 @@ std::vector<Trouble> TroublesOf(const ClusterView& view) {
     if (shardctrler::IsOpen(o.phase)) AddOperation(view, id, o, &out);
   }
   AddCertificates(view, &out);
+  AddUnencrypted(view, &out);
   for (const auto& entry : view.keyspaces.keyspaces()) AddKeyspace(entry, &out);
   if (state.identity().version < view.program_version) {
     out.push_back(

@@ -36,6 +36,8 @@ struct ClusterView {
   std::map<OperationId, std::string> obstacles;
   // Of the stores that report a certificate and are not silent.
   std::map<StoreId, Authorities> authorities;
+  // Whether each store encrypts its files, as far as that is known.
+  std::map<StoreId, bool> encrypts;
   v1::ListEtcdKeyspacesResponse keyspaces;
   uint64_t now_ms = 0;  // since the Unix epoch, by the clock that operations are dated with
   uint32_t program_version = 0;  // cluster version that the leader's program serves

@@ -177,6 +177,11 @@ constexpr std::array<TroubleInfo, kTroubleKinds> kTable = {{
      "A store cannot listen on the port of an etcd keyspace. Free the port, or choose another one "
      "with kvctl etcd keyspace set.",
      "kvctl etcd keyspace list", "1m", ""},
+    {Kind::kStoreUnencrypted, "store-unencrypted", kWarning, Scope::kStore,
+     "The store keeps its replicas in plain text. Stop it, erase its data directory, and let it "
+     "join again with an encryption key. The setting require-encryption refuses new stores "
+     "without a key.",
+     "kvctl store can-stop {store}", "1m", ""},
 }};
 
 constexpr bool InOrder() {

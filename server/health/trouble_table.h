@@ -55,8 +55,9 @@ enum class TroubleKind : uint8_t {
   kPinHoldsHistory,
   kKeyspaceQuota,
   kKeyspacePort,
+  kStoreUnencrypted,
 };
-inline constexpr size_t kTroubleKinds = 37;
+inline constexpr size_t kTroubleKinds = 38;
 
 // What a trouble is about. The series of kvd_trouble, and so its alert, have a label for each part.
 enum class Scope : uint8_t {

@@ -32,6 +32,12 @@ void Node::LetIn(const wire::JoinStoreRequest& request, const StoreDone& done) {
   absl::Status serves =
       controller_->CheckVersion(std::max(request.version(), kFirstClusterVersion));
   if (!serves.ok()) return done(serves);
+  const shardctrler::Settings& settings = controller_->state().settings();
+  if (settings[shardctrler::Setting::kRequireEncryption] != 0 && !request.encrypted()) {
+    return done(absl::FailedPreconditionError(
+        "the cluster has the setting require-encryption: start this store with "
+        "--encryption-key-file or --encryption-key-command"));
+  }
   controller_->Join(joining, [this, done](const absl::StatusOr<StoreId>& id) {
     if (!id.ok()) return done(id.status());
     KVD_FAULT_POINT(kStoreLetIn);

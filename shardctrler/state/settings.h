@@ -34,11 +34,12 @@ enum class Setting : uint8_t {
   kHistoryRetentionSeconds,
   kUndoWindowSeconds,
   kGroupMegabytesMax,
+  kRequireEncryption,
 };
 
 inline constexpr std::string_view kClientAheadSetting = "client-ahead-max-ms";
 
-inline constexpr std::array<SettingInfo<Setting>, 22> kSettings = {{
+inline constexpr std::array<SettingInfo<Setting>, 23> kSettings = {{
     {Setting::kReplicas, "replicas", 3, 1, 7,
      "number of voters in each data group, if there are enough stores"},
     {Setting::kCoresPerGroup, "cores-per-group", 4, 1, 4096,
@@ -82,6 +83,8 @@ inline constexpr std::array<SettingInfo<Setting>, 22> kSettings = {{
      "seconds for which the history before a bulk change is kept, unless disk space is low"},
     {Setting::kGroupMegabytesMax, "group-size-max-mb", 16'384, 1, 16'777'216,
      "mean size in MiB of the data groups above which another group is created"},
+    {Setting::kRequireEncryption, "require-encryption", 0, 0, 1,
+     "1: a store without an encryption key cannot join the cluster"},
 }};
 
 // The cluster version, from 8 on, below which programs refuse the setting as unknown; otherwise 0.

@@ -21,6 +21,16 @@ def revealing(directory):
 
 
 class Encryption(unittest.TestCase):
+    def test_a_store_without_a_key_is_reported_or_refused(self):
+        keyed = ["--encryption-key-command", f"echo {OLD}"]
+        cluster = self.enterContext(Cluster(1, *keyed))
+        cluster.flags = []
+        cluster.start(2)
+        until(lambda: "store 2 has no encryption key" in cluster.ctl("health", code=None))
+        until(lambda: "OK" in cluster.ctl("setting", "set", "require-encryption", 1, code=None))
+        self.assertIn("require-encryption", run(*cluster.kvd(3), code=1))
+        cluster.start(3, *keyed)
+
     def test_no_file_shows_the_data_and_only_the_right_key_opens_it(self):
         keyed = ["--encryption-key-command", f"echo {OLD}"]
         for flags, shown in (([], {".sst", ".log", ".data"}), (keyed, set())):

@@ -47,6 +47,8 @@ health::ClusterView HealthOf(const ControllerRole& role) {
     if (!WasHeard(role, id)) view.unheard.insert(id);
   }
   for (const auto& [id, store] : role.state().stores()) {
+    std::optional<bool> encrypts = role.Encrypts(id);
+    if (encrypts && store.state != shardctrler::StoreState::kGone) view.encrypts[id] = *encrypts;
     const internal::v1::Authorities* cas = role.AuthoritiesOf(id);
     if (cas == nullptr || store.state == shardctrler::StoreState::kGone || view.silent.contains(id))
       continue;

@@ -162,6 +162,7 @@ absl::StatusOr<wire::ReportResponse> ControllerRole::Report(const wire::ReportRe
   heard.serves = std::max(report.version(), kFirstClusterVersion);
   heard.marked = std::max(report.noted_version(), kFirstClusterVersion);
   heard.authorities = report.authorities();
+  if (heard.serves >= kEncryptionReportClusterVersion) heard.encrypted = report.encrypted();
   TakeKeyspaces(report, &heard);
   bool taken = Take(report, &heard);
   FindOrphans(id, &out);

@@ -92,6 +92,10 @@ Duration ControllerRole::SilenceOf(StoreId store) const {
   return loop_->Now() - (it == heard_.end() ? led_since_ : it->second.at);
 }
 
+std::optional<bool> ControllerRole::Encrypts(StoreId store) const {
+  return HasHeardOf(store) ? heard_.at(store).encrypted : std::nullopt;
+}
+
 const wire::Authorities* ControllerRole::AuthoritiesOf(StoreId store) const {
   auto it = heard_.find(store);
   if (it == heard_.end() || it->second.authorities.chain().empty()) return nullptr;

@@ -5,6 +5,7 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <vector>
 
@@ -57,6 +58,8 @@ class ControllerRole {
   bool HasHeardOf(StoreId store) const { return TermHasBegun() && heard_.contains(store); }
   // The CAs in the store's last report. Null if it had none.
   const internal::v1::Authorities* AuthoritiesOf(StoreId store) const;
+  // Whether the store encrypts its files, if it has reported that.
+  std::optional<bool> Encrypts(StoreId store) const;
   // By which operators' commands come to the log. Requires: ready().
   OperatorGate& gate() {
     // Who was heard of counts since this replica leads.
@@ -113,6 +116,7 @@ class ControllerRole {
     shardctrler::JoiningStore description;
     MonotonicTime next_update = kLongAgo;  // of its record
     internal::v1::Authorities authorities;
+    std::optional<bool> encrypted;
     uint64_t routing_version = 0;
     internal::v1::KeyspacesReport keyspaces;
     Timestamp checked;  // for orphans, with what was known up to here

@@ -190,6 +190,7 @@ absl::Status StoreFiles::Join() {
   for (const auto& [name, value] : LabelsOf(options_)) (*request.mutable_labels())[name] = value;
   bool again = identity.lost || identity.rejoins || directory_->HoldsLost();
   request.set_exposed(IsExposed(options_));
+  request.set_encrypted(EncryptsFiles());
   if (!options_.invitation_file.empty()) {
     auto invitation = tls::ReadSecret(options_.invitation_file);
     // A member that takes its own place needs none.
