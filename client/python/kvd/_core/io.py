@@ -1,5 +1,5 @@
 """The core's only access to the network, the clock and randomness."""
-from collections.abc import Coroutine, Sequence
+from collections.abc import Callable, Coroutine, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Protocol, TypeVar
 
@@ -58,6 +58,10 @@ class IO(Protocol):
 
     def spawn(self, task: Coroutine[Any, Any, None]) -> None:
         """Runs the task in the background."""
+
+    def on_new_loop(self, method: Callable[[], None]) -> None:
+        """Calls the method whenever the background tasks have ended with their event loop, and the
+        client is used in another one. Does not keep the method's object alive."""
 
     async def close(self) -> None: ...
 

@@ -4,7 +4,7 @@ import contextlib
 import functools
 import math
 import weakref
-from collections.abc import Coroutine
+from collections.abc import Callable, Coroutine
 from typing import Any
 
 import grpc
@@ -75,6 +75,7 @@ class AsyncIO(System, Window):
         self._outgoing: dict[tuple[Target, float], Outgoing] = {}
         self._tasks: set[asyncio.Task[None]] = set()
         self._streams: weakref.WeakSet[AsyncStream] = weakref.WeakSet()
+        self._on_new_loop: weakref.WeakMethod[Callable[[], None]] | None = None
         self._closed = False
 
     def _bind(self) -> asyncio.AbstractEventLoop:
@@ -86,6 +87,9 @@ class AsyncIO(System, Window):
             if not self._loop.is_closed():
                 raise RuntimeError("the client belongs to another event loop")
             self._channels, self._outgoing = Channels(self._settings, grpc.aio), {}
+            self._loop, self._tasks = loop, set()
+            if self._on_new_loop and (method := self._on_new_loop()):
+                method()
         self._loop = loop
         _retain_poller()
         return loop
@@ -165,15 +169,19 @@ class AsyncIO(System, Window):
         self._tasks.add(running)
         running.add_done_callback(self._tasks.discard)
 
+    def on_new_loop(self, method: Callable[[], None]) -> None:
+        self._on_new_loop = weakref.WeakMethod(method)
+
     async def close(self) -> None:
         self._closed = True
         # A task that is cancelled before its start would leave its requests unanswered.
         await asyncio.sleep(0)
         for stream in self._streams:
             stream.close()
-        for task in self._tasks:
+        tasks = [task for task in self._tasks if not task.get_loop().is_closed()]
+        for task in tasks:
             task.cancel()
-        await asyncio.gather(*self._tasks, return_exceptions=True)
+        await asyncio.gather(*tasks, return_exceptions=True)
         await asyncio.sleep(0)  # runs the cancellations of the streams
         for channel in self._channels.close():
             # An expired call completes after the cancelled ones. gRPC logs an error for each

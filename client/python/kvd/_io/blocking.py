@@ -2,7 +2,7 @@
 import queue
 import threading
 import time
-from collections.abc import Awaitable, Coroutine
+from collections.abc import Awaitable, Callable, Coroutine
 from typing import Any
 
 import grpc
@@ -117,6 +117,9 @@ class BlockingIO(System):
 
     def spawn(self, task: Coroutine[Any, Any, None]) -> None:
         threading.Thread(target=run, args=[task], name="kvd-background", daemon=True).start()
+
+    def on_new_loop(self, method: Callable[[], None]) -> None:
+        """Threads do not depend on an event loop."""
 
     async def close(self) -> None:
         for channel in self.channels.close():

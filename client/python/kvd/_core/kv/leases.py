@@ -59,6 +59,7 @@ class LeaseKeeper:
         self._leases: dict[int, Lease] = {}
         self._inherited: set[int] = set()
         self._mutex, self._running = threading.Lock(), False
+        self._runs = 0
 
     def after_fork(self) -> None:
         """The leases remain the parent's."""
@@ -81,9 +82,13 @@ class LeaseKeeper:
             if keep_alive:
                 self._leases[lease.id] = lease
             if not self._running:
-                self._running = True
-                self.io.spawn(self._run())
+                self._start()
         return lease
+
+    def _start(self) -> None:
+        self._running, self._runs = True, self._runs + 1
+        self.io.on_new_loop(self._start)
+        self.io.spawn(self._run(self._runs))
 
     async def revoke(self, id: int, timeout: float | None = None) -> None:
         if lease := self._leases.pop(id, None):
@@ -114,7 +119,7 @@ class LeaseKeeper:
             lease._ended = True
             reachable = reachable and await self.abandon(lease)
 
-    async def _run(self) -> None:
+    async def _run(self, number: int) -> None:
         checked_at = self.io.now()
         try:
             while leases := self._kept():
@@ -130,7 +135,11 @@ class LeaseKeeper:
                         self._report_loss(lease)
                 await self.io.sleep(TICK_SECONDS)
         except BaseException:
-            self._running = False
+            # The task of a closed loop gets here when it is collected, beside its successor.
+            if number == self._runs:
+                self._running = False
+                if self._leases:
+                    log.warning("the renewal of %d leases has stopped", len(self._leases))
             raise
 
     def _kept(self) -> list[Lease]:
@@ -167,8 +176,13 @@ class LeaseKeeper:
     def _report_loss(self, lease: Lease) -> None:
         lease._ended = True
         log.warning("lease %d is lost: it has expired, or it or its key was removed", lease.id)
-        try:
-            if lease._on_lost:
-                lease._on_lost()
-        except Exception:
-            log.exception("on_lost of lease %d has failed", lease.id)
+        if lease._on_lost:
+            # A callback that blocks or exits must not end the renewal of the other leases.
+            self.io.spawn(_call_on_lost(lease._on_lost, lease.id))
+
+
+async def _call_on_lost(on_lost: OnLost, id: int) -> None:
+    try:
+        on_lost()
+    except Exception:
+        log.exception("on_lost of lease %d has failed", id)
