@@ -5,6 +5,7 @@ import shutil
 import pytest
 
 import kvd
+from drivers import blocking, cpp
 from stores import Cluster
 
 
@@ -57,6 +58,25 @@ def test_a_revoked_token_is_replaced(cluster, monkeypatch):
         monkeypatch.delenv("KVD_PASSWORD_FILE")
         cluster.ctl("user", "set", "app", "--new-password-file", cluster.home / "password")
         assert db.append("app/k", "v") == 2
+
+
+@pytest.mark.parametrize("client", [blocking, cpp])
+def test_a_client_follows_its_password_file(cluster, monkeypatch, tmp_path, client):
+    file, user = tmp_path / "password", client.__name__
+
+    def administer(*words):
+        cluster.ctl("user", *words, "--new-password-file", file, env={})
+
+    file.write_text("the first password")
+    administer("add", user, "--roles", "app")
+    monkeypatch.setenv("KVD_USER", user)
+    monkeypatch.setenv("KVD_PASSWORD_FILE", str(file))
+    with client(cluster.address()) as execute:
+        assert execute("increment", f"app/{user}", 1) == 1
+        file.write_text("the second password")
+        assert execute("increment", f"app/{user}", 1) == 2
+        administer("set", user)
+        assert execute("increment", f"app/{user}", 1) == 3
 
 
 def test_a_certificate_names_the_user(cluster):

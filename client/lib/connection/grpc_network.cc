@@ -180,8 +180,16 @@ class GrpcNetwork::Stream : public std::enable_shared_from_this<Stream> {
         auto it = pending_.find(item.id());
         if (it == pending_.end()) continue;
         item.set_id(it->second.caller_id);
-        rejected_ = rejected_ || item.error().code() == grpc::StatusCode::UNAUTHENTICATED;
-        pending_.extract(it).mapped().done(std::move(item));
+        bool rejected = item.error().code() == grpc::StatusCode::UNAUTHENTICATED;
+        rejected_ = rejected_ || rejected;
+        accepted_ = accepted_ || (!rejected_ && !item.has_error());
+        auto call = pending_.extract(it);
+        if (rejected && accepted_ && !sealed_) {
+          // The credentials of this stream were revoked. The next stream may have new ones.
+          call.mapped().done(absl::UnavailableError(item.error().message()));
+        } else {
+          call.mapped().done(std::move(item));
+        }
       }
       if (rejected_ && pending_.empty()) return Close();
       if (!closed_) Read();
@@ -217,6 +225,7 @@ class GrpcNetwork::Stream : public std::enable_shared_from_this<Stream> {
   bool closed_ = false;
   // The store does not accept the token that the stream began with. A new stream has a new one.
   bool rejected_ = false;
+  bool accepted_ = false;  // a request has succeeded with the stream's credentials
   uint64_t next_id_ = 1;
   std::map<uint64_t, Pending> pending_;
   std::unique_ptr<Timer> timer_;

@@ -3,6 +3,7 @@
 #include <grpcpp/security/credentials.h>
 
 #include <cstdlib>
+#include <filesystem>
 
 #include "kvd/v1/access.grpc.pb.h"
 #include "proto/types/user_names.h"
@@ -12,14 +13,27 @@
 namespace kvd::client {
 namespace {
 
+// The file that the password came from, if it can be read again; otherwise empty. Credentials has
+// no field for it, because its layout is part of the library's binary interface.
+std::string PasswordFileOf(const Credentials& credentials) {
+  const char* path = std::getenv("KVD_PASSWORD_FILE");
+  const char* user = std::getenv("KVD_USER");
+  std::error_code error;
+  if (path == nullptr || (user != nullptr && credentials.user != user) ||
+      !std::filesystem::is_regular_file(path, error))
+    return "";
+  return tls::ReadSecret(path).value_or("") == credentials.password ? path : "";
+}
+
 // Logs in when a call needs a token; all channels of a client share it.
 class PasswordSecurity : public ChannelSecurity,
                          public std::enable_shared_from_this<PasswordSecurity> {
  public:
-  PasswordSecurity(Security tls, const Credentials& credentials) : tls_(std::move(tls)) {
-    login_.set_user(credentials.user);
-    login_.set_password(credentials.password);
-  }
+  PasswordSecurity(Security tls, const Credentials& credentials)
+      : tls_(std::move(tls)),
+        user_(credentials.user),
+        password_file_(PasswordFileOf(credentials)),
+        password_(credentials.password) {}
 
   std::shared_ptr<grpc::ChannelCredentials> CredentialsFor(const std::string& address) override {
     return grpc::CompositeChannelCredentials(
@@ -46,27 +60,54 @@ class PasswordSecurity : public ChannelSecurity,
     const std::string address_;
   };
 
+  // Changes nothing if it fails.
+  grpc::Status LogIn(const std::string& address, const std::string& password)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    grpc::ClientContext context;
+    context.set_deadline(Clock::now() + kConnectMax);
+    v1::LoginRequest request;
+    request.set_user(user_);
+    request.set_password(password);
+    v1::LoginResponse response;
+    grpc::Status status =
+        v1::Access::Stub(MakeChannel(address, tls_)).Login(&context, request, &response);
+    if (!status.ok()) return status;
+    password_ = password;
+    token_ = response.token();
+    renew_at_ = Clock::now() + std::chrono::seconds(1 + response.seconds() / 2);
+    return status;
+  }
+
+  // The file may change before the cluster's password does: the old one stays in use until then.
+  void FollowPasswordFile(const std::string& address) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    if (password_file_.empty() || Clock::now() < next_file_login_) return;
+    auto password = tls::ReadSecret(password_file_);
+    if (password.ok() && *password != password_ && !LogIn(address, *password).ok())
+      next_file_login_ = Clock::now() + std::chrono::seconds(1);
+  }
+
   grpc::Status AddToken(const std::string& address, Metadata* metadata) {
     MutexLock lock(&mutex_);
-    if (Clock::now() >= renew_at_) {
-      grpc::ClientContext context;
-      context.set_deadline(Clock::now() + kConnectMax);
-      v1::LoginResponse response;
-      grpc::Status status =
-          v1::Access::Stub(MakeChannel(address, tls_)).Login(&context, login_, &response);
-      if (!status.ok() && status.error_code() != grpc::StatusCode::UNAUTHENTICATED) return status;
+    FollowPasswordFile(address);
+    grpc::Status status = Clock::now() < renew_at_ ? grpc::Status::OK : LogIn(address, password_);
+    if (status.error_code() == grpc::StatusCode::UNAUTHENTICATED) {
       // gRPC turns a plugin's error into UNAVAILABLE, which callers retry until their deadline.
       // With an invalid token the store refuses the call at once.
-      token_ = status.ok() ? response.token() : "refused";
-      renew_at_ = Clock::now() + std::chrono::seconds(1 + response.seconds() / 2);
+      token_ = "refused";
+      renew_at_ = Clock::now() + std::chrono::seconds(1);
+    } else if (!status.ok()) {
+      return status;
     }
     metadata->emplace("authorization", "Bearer " + token_);
     return grpc::Status::OK;
   }
 
   const Security tls_;
-  v1::LoginRequest login_;
+  const std::string user_;
+  const std::string password_file_;
   Mutex mutex_;
+  std::string password_ ABSL_GUARDED_BY(mutex_);
+  Clock::time_point next_file_login_ ABSL_GUARDED_BY(mutex_);
   std::string token_ ABSL_GUARDED_BY(mutex_);
   Clock::time_point renew_at_ ABSL_GUARDED_BY(mutex_);
 };

@@ -19,6 +19,8 @@ class Settings:
     tls_dir: str = ""
     user: str = ""
     password: bytes = field(default=b"", repr=False)
+    reread_password: Callable[[], bytes] | None = None
+    """The current password of the file that `password` came from; empty if it is unreadable."""
 
 
 class Stream(Protocol):

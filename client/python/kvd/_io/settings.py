@@ -23,12 +23,18 @@ def read_file(path: pathlib.Path, name: str) -> bytes:
         raise InvalidArgument(f"{name}: {error}") from None
 
 
-def _password_from_file() -> bytes:
-    path = os.environ.get("KVD_PASSWORD_FILE")
+def _password_from_file(path: str) -> bytes:
     data = read_file(pathlib.Path(path), "KVD_PASSWORD_FILE") if path else b""
     if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
         raise InvalidArgument(f"{path} is UTF-16: save it as UTF-8")
     return b"".join(data.removeprefix(codecs.BOM_UTF8).splitlines()[:1])
+
+
+def _reread_password(path: str) -> bytes:
+    try:
+        return _password_from_file(path) if os.path.isfile(path) else b""
+    except InvalidArgument:
+        return b""
 
 
 def read_settings(addresses: str | Iterable[str] | None = None, *, timeout: Duration | None = 10,
@@ -46,11 +52,13 @@ def read_settings(addresses: str | Iterable[str] | None = None, *, timeout: Dura
     for address in listed or [""]:
         if not (match := ADDRESS.fullmatch(address)) or not 0 < int(match[2]) < 65536:
             raise InvalidArgument(f"address {address!r} is not of the form HOST:PORT")
+    path = os.environ.get("KVD_PASSWORD_FILE", "") if password is None else ""
     settings = Settings(
         listed, seconds(timeout, "timeout"), cluster_id,
         os.environ.get("KVD_TLS_DIR", "") if tls_dir is None else os.fspath(tls_dir),
         os.environ.get("KVD_USER", "") if user is None else user,
-        _password_from_file() if password is None else to_bytes(password, "password"))
+        _password_from_file(path) if password is None else to_bytes(password, "password"),
+        functools.partial(_reread_password, os.path.abspath(path)) if path else None)
     if bool(settings.user) != bool(settings.password):
         raise InvalidArgument("give both user and password, or neither")
     if settings.user and not settings.tls_dir:

@@ -3,7 +3,7 @@ import math
 
 from kvd._core.connection.failure import UNAUTHENTICATED, Failure
 from kvd._core.io import IO, Metadata, Settings, Target
-from kvd._core.protocol import v1
+from kvd._core.protocol import Message, v1
 
 
 class Login:
@@ -13,6 +13,7 @@ class Login:
         self._renew_at = -math.inf if settings.user else math.inf
         self._busy_until = self._refused_until = -math.inf
         self._refusal = ""
+        self._password = settings.password
 
     async def target(self, address: str, timeout: float) -> Target:
         # A login is expensive for the store, so concurrent calls share one.
@@ -31,9 +32,8 @@ class Login:
         return address, self._metadata
 
     async def _log_in(self, address: str, timeout: float) -> None:
-        request = v1.LoginRequest(user=self._settings.user, password=self._settings.password)
         try:
-            response = await self._io.call((address, ()), "Access/Login", request, timeout)
+            response = await self._request_token(address, timeout)
         except Failure as failure:
             failure.sent = False
             if failure.code == UNAUTHENTICATED:
@@ -41,6 +41,23 @@ class Login:
             raise
         self._metadata = (("authorization", f"Bearer {response.token}"),)
         self._renew_at = self._io.now() + 1 + response.seconds / 2
+
+    async def _request_token(self, address: str, timeout: float) -> Message:
+        async def attempt(password: bytes) -> Message:
+            request = v1.LoginRequest(user=self._settings.user, password=password)
+            response = await self._io.call((address, ()), "Access/Login", request, timeout)
+            self._password = password
+            return response
+
+        reread = self._settings.reread_password
+        if reread and (changed := reread()) not in (b"", self._password):
+            try:
+                return await attempt(changed)
+            except Failure as failure:
+                # The file may change before the cluster's password does.
+                if failure.code != UNAUTHENTICATED:
+                    raise
+        return await attempt(self._password)
 
     def discard_token(self, failure: Failure) -> bool:
         """Returns whether a new login may cure the failure."""
