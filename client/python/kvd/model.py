@@ -114,6 +114,8 @@ class Changes:
     """All changes up to this timestamp have been delivered."""
     resume: bytes
     """For `watch(resume=...)`, to continue after these changes."""
+    error: str | None = None
+    """The last failure, while the watch is reconnecting: changes may then be outstanding."""
 
 
 @dataclass(frozen=True)

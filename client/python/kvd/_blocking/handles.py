@@ -23,6 +23,7 @@ class Scan(Facade[aio.Scan]):
 
 class Watcher(Context[aio.Watcher]):
     __doc__ = aio.Watcher.__doc__
+    resume = Attribute[bytes]()
     poll = blocking(aio.Watcher.poll)
     close = plain(aio.Watcher.close)
 

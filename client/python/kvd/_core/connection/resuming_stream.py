@@ -2,10 +2,12 @@
 import math
 
 from kvd._core.connection.failure import UNAVAILABLE, Failure
-from kvd._core.connection.stores import ATTEMPT_SECONDS, Stores
+from kvd._core.connection.stores import ATTEMPT_SECONDS, Stores, log
 from kvd._core.io import Stream
 from kvd._core.protocol import Message
 from kvd.errors import ClientClosed
+
+FAILURES_BEFORE_WARNING = 10
 
 
 class ResumingStream:
@@ -20,6 +22,8 @@ class ResumingStream:
         self.opened = 0
         """The number of streams so far."""
         self.closed = False
+        self.error: str | None = None
+        """The last failure, until a store responds again."""
 
     async def read(self, timeout: float, wait: float = math.inf,
                    may_end: bool = False) -> Message | None:
@@ -32,26 +36,32 @@ class ResumingStream:
             try:
                 response = await self._read_once(deadline, until)
                 if response is not None or may_end:
-                    self._failures, self._silent_for = 0, 0.0
+                    self._failures, self._silent_for, self.error = 0, 0.0, None
                     return response
                 failure = Failure(UNAVAILABLE, "the stream has ended early")
             except TimeoutError:
                 if io.now() >= until and self._silent_for < self._silence:
                     return None
-                failure = Failure(UNAVAILABLE, f"no response{cause}")
+                failure = Failure(UNAVAILABLE, f"no response{cause}", lost=True)
             except Failure as caught:
                 failure, cause = caught, f"; before that, {self._address}: {caught}"
             except ClientClosed:
                 self.close()
                 raise
             self._disconnect()
-            self._failures += 1
             if not self.closed:
+                self._note(failure)
                 await self._stores.pause(failure, self._address, self._failures, deadline)
             if io.now() >= until:
                 break
         self._disconnect()
         return None
+
+    def _note(self, failure: Failure) -> None:
+        self._failures += 1
+        self.error = f"{self._address}: {failure}"
+        if self._failures == FAILURES_BEFORE_WARNING:
+            log.warning("%s is interrupted and keeps retrying: %s", self._method, self.error)
 
     async def _read_once(self, deadline: float, until: float) -> Message | None:
         stores, io, stream = self._stores, self._stores.io, self._stream

@@ -27,6 +27,16 @@ class Watcher:
                                       SILENCE_SECONDS)
         self._events: deque[Message] = deque()
         self._resolved = 0
+        self._iterating = False
+
+    @property
+    def resume(self) -> bytes:
+        """For `watch(resume=...)`, to continue after the last change that was returned."""
+        if not self._events:
+            return bytes(self._request.resume)
+        # The encoding of change_point.h: a store sends only the token for the end of a response.
+        event = self._events[0]
+        return b"\x01%b%b" % (event.version.version.to_bytes(8, "big"), event.key)
 
     async def _receive(self, timeout: float, wait: float) -> None:
         response = await self._stream.read(timeout, wait)
@@ -43,9 +53,14 @@ class Watcher:
             version.expires_at or None)
 
     async def poll(self, wait: Duration | None = None) -> Changes:
-        """Returns the next changes with their resume token; after `wait`, without changes."""
+        """Returns the next changes with their resume token; after `wait`, without changes. Directly
+        after an iteration, `poll(0)` returns only the position of that iteration."""
         if self._stream.closed:
             raise ClientClosed("the watch is closed")
+        iterated, self._iterating = self._iterating, False
+        if iterated and seconds(wait, "wait") == 0:
+            resolved = self._events[0].version.version - 1 if self._events else self._resolved
+            return Changes([], resolved, self.resume, self._stream.error)
         until = self._io.now() + seconds(wait, "wait")
         while not self._events and not self._stream.closed:
             await self._receive(math.inf, until - self._io.now())
@@ -53,12 +68,13 @@ class Watcher:
                 break
         changes = [self._to_change(event) for event in self._events]
         self._events.clear()
-        return Changes(changes, self._resolved, self._request.resume)
+        return Changes(changes, self._resolved, self.resume, self._stream.error)
 
     def __aiter__(self) -> Watcher:
         return self
 
     async def __anext__(self) -> Change:
+        self._iterating = True
         while not self._stream.closed:
             if self._events:
                 return self._to_change(self._events.popleft())
