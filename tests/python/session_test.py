@@ -96,6 +96,30 @@ def test_a_read_has_no_unknown_outcome():
         run(ScriptedIO(LOST).db.get("k"))
 
 
+def test_scans_do_not_return_to_a_frozen_leader():
+    io, addresses = ScriptedIO(APPLIED), []
+
+    class Stream:
+        def __init__(self, target, method, request):
+            addresses.append(target[0])
+
+        async def read(self, timeout):
+            if addresses[-1] == "a:1":
+                io.time += timeout
+                raise TimeoutError
+            return v1.ScanResponse(done=True, read_timestamp=1, count=5)
+
+        def close(self):
+            pass
+
+    io.stream = Stream
+    run(io.db.increment("k"))
+    for _ in range(30):
+        assert run(io.db.count("k")) == 5
+        io.time += 1
+    assert addresses.count("a:1") == 1
+
+
 def test_a_corrupt_value_is_not_returned():
     io = ScriptedIO({"get": {"found": True, "version": {"value": b"w", "crc32c": crc32c(b"kv")}}})
     with pytest.raises(kvd.Corruption):

@@ -37,8 +37,12 @@ class Routing:
         if group:
             self._leaders[group] = address
 
-    def note_failure(self, address: str, now: float) -> None:
+    def note_failure(self, address: str, now: float, lost: bool) -> None:
+        """`lost`: the store has not responded, so its groups will elect other leaders."""
         self._failed_at[address] = now
+        if lost:
+            self._leaders = {group: leader for group, leader in self._leaders.copy().items()
+                             if leader != address}
 
     def forget(self, key: bytes) -> None:
         if self.group_of(key):

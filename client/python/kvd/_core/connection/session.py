@@ -115,6 +115,4 @@ class Session(Stores):
         elif failure.kind == "not_leader":
             self.routing.note_leader(group, failure.detail.leader_address)
             return bool(group and failure.detail.leader_address)
-        elif failure.lost:
-            self.routing.note_leader(group, "")
         return False

@@ -42,8 +42,8 @@ class Stores:
         try:
             target = await self.login.target(address, timeout)
             self.routing.note_located((await self.io.exchange(target, item, timeout)).locate)
-        except Failure:
-            self.routing.note_failure(address, self.io.now())
+        except Failure as failure:
+            self.routing.note_failure(address, self.io.now(), failure.lost)
         self._located_at = self.io.now()
         return self.routing.group_of(key)
 
@@ -53,7 +53,7 @@ class Stores:
             raise failure.to_error() from None
         log.debug("attempt %d at %s has failed: %s", attempt, address, failure)
         if failure.kind != "busy":
-            self.routing.note_failure(address, self.io.now())
+            self.routing.note_failure(address, self.io.now(), failure.lost)
         ceiling = min(0.005 * 2 ** min(attempt, 16), BACKOFF_SECONDS_MAX)
         delay = max(ceiling * (1 + self.io.random() / 2**64) / 2,
                     getattr(failure.detail, "retry_after_ms", 0) / 1000)
