@@ -27,7 +27,7 @@ release=(dpkg-dev file patchelf)
 tests=(libhttp-parser2.9 libgtest-dev libgmock-dev libbenchmark-dev python3 python3-grpcio python3-protobuf git prometheus
   xz-utils zstd iproute2 nftables iptables strace e2fsprogs mount util-linux openssl jq
   etcd-server etcd-client golang-go golang-etcd-server-dev python3-etcd3
-  python3-pytest python3-build python3-setuptools python3-wheel python3-venv python3-pandas
+  python3-pytest python3-build python3-setuptools python3-wheel python3-venv python3-pandas python3-gevent
   chromium chromium-driver python3-selenium postgresql python3-psycopg2)
 lint=(git clang-format clang-tidy shellcheck flake8 mypy python3-pytest golang-go protobuf-compiler libprotobuf-dev python3-protobuf)
 bench=(redis-server redis-tools)

@@ -5,6 +5,6 @@ cd "$(dirname "$0")"
 command -v micromamba >/dev/null || { echo "skipped: micromamba is not installed"; exit 0; }
 build=$(realpath ../../.build)
 [ -x "$build/python/bin/python" ] || micromamba create -q -y -p "$build/python" -c conda-forge \
-  python grpcio protobuf pandas pytest python-build setuptools wheel pip
+  python grpcio protobuf pandas gevent pytest python-build setuptools wheel pip
 "$build/python/bin/python" -m pip list --disable-pip-version-check | grep -E '^(grpcio|protobuf|pandas) '
 KVD_BIN=$build/tests/bin exec "$build/python/bin/python" -B -m pytest "$@"

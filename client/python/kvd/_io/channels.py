@@ -1,6 +1,9 @@
 """The gRPC channels of one client."""
+import functools
+import importlib
 import os
 import pathlib
+import sys
 import threading
 import weakref
 from typing import Any
@@ -27,6 +30,12 @@ NOT_SENT = ("failed to connect to all addresses", "DNS resolution failed", "erro
 REFUSALS = (failure.INVALID_ARGUMENT, failure.NOT_FOUND, failure.PERMISSION_DENIED,
             failure.FAILED_PRECONDITION, failure.ABORTED, failure.OUT_OF_RANGE, failure.DATA_LOSS,
             failure.UNIMPLEMENTED, failure.UNAUTHENTICATED)
+
+
+@functools.cache
+def _enable_gevent() -> None:
+    """gRPC's threads are greenlets then, and would otherwise block the whole process."""
+    importlib.import_module("grpc.experimental.gevent").init_gevent()
 
 
 class Channel:
@@ -78,6 +87,9 @@ class Channels:
                 "survive a fork: make the first call after the fork, or use "
                 'multiprocessing.get_context("spawn")')
         Channels._grpc_process = os.getpid()
+        monkey = sys.modules.get("gevent.monkey")
+        if self._module is grpc and monkey and monkey.is_module_patched("threading"):
+            _enable_gevent()
         if not (files := self._tls_files()):
             return Channel(self._module.insecure_channel(address, OPTIONS), files)
         credentials = grpc.ssl_channel_credentials(*files)
