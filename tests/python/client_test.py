@@ -3,13 +3,14 @@ import asyncio
 import concurrent.futures
 import datetime
 import random
+import sys
 import threading
 
 import pytest
 
 import kvd
 import ports
-from stores import until
+from stores import Cluster, until
 
 
 @pytest.mark.parametrize("name", set(kvd.aio.__all__) - {"connect"})
@@ -111,6 +112,79 @@ def test_a_lease_outlives_its_ttl_only_if_it_is_kept(db):
         until(lambda: db.get("dropped") is None)
         assert kept.alive and db.lease_info(kept).keys == [b"kept"]
     assert db.get("kept") is None and db.lease_info(kept) is None
+
+
+@pytest.mark.parametrize("token_of", [lambda w: w.resume, lambda w: w.poll(wait=0).resume])
+def test_a_token_continues_where_an_iteration_has_stopped(db, token_of):
+    with db.watch("k") as watch:
+        db.batch([kvd.Operation.put(f"k{n}", "") for n in range(3)])
+        next(watch)
+        token = token_of(watch)
+        db.put("k3", "")
+        assert [change.key for change in watch.poll().changes][:2] == [b"k1", b"k2"]
+    with db.watch("k", resume=token) as watch:
+        assert [next(watch).key for _ in range(3)] == [b"k1", b"k2", b"k3"]
+
+
+def test_a_watch_in_the_future_is_refused(db):
+    with pytest.raises(kvd.FailedPrecondition, match="ahead of the cluster's clock"):
+        db.watch("k", after=db.put("k", "") * 4)
+
+
+def test_a_poll_reports_an_outage(caplog):
+    with Cluster(1) as cluster, kvd.connect(cluster.address()) as db, db.watch("k") as watch:
+        assert watch.poll(0.1).error is None
+        cluster.kill(1)
+        until(lambda: watch.poll(0.1).error and "interrupted" in caplog.text)
+        cluster.start(1)
+        db.put("k", "", timeout=60)
+        assert watch.poll().error is None
+
+
+@pytest.mark.filterwarnings("ignore::pytest.PytestUnhandledThreadExceptionWarning")
+@pytest.mark.parametrize("exits", [True, False])
+def test_an_on_lost_that_exits_or_blocks_does_not_stop_the_others(db, exits):
+    first, second = threading.Event(), threading.Event()
+
+    def on_lost():
+        first.set()
+        sys.exit(1) if exits else second.wait(90)
+
+    db.lock("one", on_lost=on_lost).acquire()
+    db.lock("two", on_lost=second.set).acquire()
+    for name, lost in (("one", first), ("two", second)):
+        db.delete_range(name)
+        assert lost.wait(60)
+
+
+@pytest.mark.parametrize("cancels_tasks", [True, False])
+def test_leases_are_kept_in_the_next_event_loop(kvd_store, db, cancels_tasks):
+    client, lost = kvd.aio.connect(kvd_store.address), asyncio.Event()
+    acquire = client.lock("lock", ttl=3600, on_lost=lost.set).acquire()
+    if cancels_tasks:
+        asyncio.run(acquire)
+    else:
+        loop = asyncio.new_event_loop()
+        loop.run_until_complete(acquire)
+        loop.close()
+
+    async def lose():
+        async with client:
+            await client.delete_range("lock")
+            await asyncio.wait_for(lost.wait(), 60)
+
+    asyncio.run(lose())
+
+
+def test_greenlets_scan_watch_and_lock(db, python):
+    assert python("-c", """if True:
+        import gevent.monkey; gevent.monkey.patch_all()
+        import kvd
+        with kvd.connect() as db, db.watch("g/") as watch, db.lock("lock"):
+            waiting = gevent.spawn(next, watch)
+            gevent.joinall([gevent.spawn(db.increment, "g/n") for _ in range(30)])
+            print(waiting.get().value, dict(db.scan("g/")))
+        """) == "b'1' {b'g/n': b'30'}\n"
 
 
 def test_a_deleted_lock_is_reported_as_lost(db):
