@@ -89,7 +89,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Group {{ $labels.group }}: The group has fewer replicas than the settings require, so one more failure may make it unavailable or lose data. The controller adds replicas automatically."
+          summary: "Group {{ $labels.group }}: The group has fewer replicas than the settings require, so one more failure may make it unavailable or lose data. The controller adds replicas automatically. If too few stores are left, add one, or lower the setting replicas."
           command: "kvctl op list"
           runbook: "runbook.md#replicasmissing"
       - alert: NoRoomToRepair
@@ -335,3 +335,12 @@ groups:
           summary: "A store cannot listen on the port of an etcd keyspace. Free the port, or choose another one with kvctl etcd keyspace set."
           command: "kvctl etcd keyspace list"
           runbook: "runbook.md#keyspaceport"
+      - alert: StoreUnencrypted
+        expr: max by (job, store) (kvd_trouble{trouble="store-unencrypted"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Store {{ $labels.store }}: The store keeps its replicas in plain text. Stop it, erase its data directory, and let it join again with an encryption key. The setting require-encryption refuses new stores without a key."
+          command: "kvctl store can-stop {{ $labels.store }}"
+          runbook: "runbook.md#storeunencrypted"
