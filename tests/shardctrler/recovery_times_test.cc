@@ -11,9 +11,10 @@ namespace {
 
 class RecoveryTimes : public testing::Test {
  protected:
-  // Assumed for a store at half load. A store sends, and receives, at most at this rate.
-  static constexpr double kCopyBytesPerSecond = 40 << 20;
-  static constexpr int kCatchUpSeconds = 10;
+  // A store at half load sends, and receives, at most at these rates: docs/performance.md.
+  static constexpr double kRepairBytesPerSecond = 33 << 20;
+  static constexpr double kBalanceBytesPerSecond = 24 << 20;
+  static constexpr int kCatchUpSeconds = 20;
   static constexpr int kTurnSeconds = 10;
 
   RecoveryTimes() {
@@ -21,6 +22,8 @@ class RecoveryTimes : public testing::Test {
       return copied_[id] >= static_cast<double>(cluster_.load().Of(o.group).bytes);
     };
   }
+
+  double CopyRate() const { return lost_ ? kRepairBytesPerSecond : kBalanceBytesPerSecond; }
 
   StoreId SenderOf(GroupId id) const {
     const std::vector<Replica>& replicas = cluster_.state().FindGroup(id)->replicas;
@@ -40,8 +43,8 @@ class RecoveryTimes : public testing::Test {
       senders_.insert(from);
     }
     for (const auto& [id, stores] : copies) {
-      copied_[id] += kTurnSeconds * kCopyBytesPerSecond /
-                     std::max(sends[stores.first], receives[stores.second]);
+      copied_[id] +=
+          kTurnSeconds * CopyRate() / std::max(sends[stores.first], receives[stores.second]);
     }
     seconds_ += kTurnSeconds;
     return cluster_.Turn(&effort_);
@@ -51,7 +54,7 @@ class RecoveryTimes : public testing::Test {
   }
   // The time in which one store would have copied everything, over the simulated time.
   double Parallelism() const {
-    return static_cast<double>(effort_.replica_bytes) / kCopyBytesPerSecond / seconds_;
+    return static_cast<double>(effort_.replica_bytes) / CopyRate() / seconds_;
   }
   void TearDown() override {
     EXPECT_EQ(effort_.moves, 0U);
