@@ -87,7 +87,7 @@ MonotonicTime Chaos::Now(const Node& node) const {
 CoreOptions Chaos::OptionsAtStart(Node& node) {
   CoreOptions options = options_;
   if (!VariesTimeouts()) return options;
-  if (late_random_.Chance(0.5)) {
+  if (!healed_ && late_random_.Chance(0.5)) {
     for (Duration* timeout :
          {&options.election_timeout_min, &options.heartbeat_interval, &options.lease_duration})
       *timeout *= 8;

@@ -111,6 +111,7 @@ class Chaos {
   const uint64_t seed_;
   Random random_;
   CoreOptions options_;
+  bool healed_ = false;
   MonotonicTime now_{std::chrono::hours(1)};
   std::map<ReplicaId, Node> nodes_;
   std::vector<Message> network_;

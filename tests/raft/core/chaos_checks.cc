@@ -132,8 +132,11 @@ void Chaos::Heal() {
   for (auto& [due, message] : held_up_) network_.push_back(std::move(message));
   held_up_.clear();
   Note("heal");
+  healed_ = true;
   bool whole = true;
   for (auto& [id, node] : nodes_) {
+    // A leader is stable only if its heartbeats suit the timeouts of all replicas.
+    if (node.core && node.election_timeout > options_.election_timeout_min) CrashNode(id);
     if (!node.core) Start(id);
     node.paused = false;
     whole = whole && !node.core->NeedsState() && node.disk.damaged.empty();
