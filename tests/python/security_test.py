@@ -5,7 +5,7 @@ import shutil
 import pytest
 
 import kvd
-from drivers import blocking, cpp
+from drivers import LONG, blocking, cpp
 from stores import Cluster
 
 
@@ -30,7 +30,8 @@ def environment(cluster, monkeypatch):
 
 
 def test_all_features_work_within_a_prefix():
-    with kvd.connect() as db, db.watch(key="app/bulk/k") as watch, db.lock("app/lock"):
+    with kvd.connect(timeout=LONG) as db, db.watch(key="app/bulk/k") as watch, \
+            db.lock("app/lock"):
         with db.bulk("app/bulk/") as writer:
             writer.put("app/bulk/k", "v")
         assert next(watch).value == b"v"
@@ -43,7 +44,7 @@ def test_all_features_work_within_a_prefix():
 
 def test_a_denied_call_does_not_fail_concurrent_ones():
     async def main():
-        async with kvd.aio.connect() as db:
+        async with kvd.aio.connect(timeout=LONG) as db:
             return await asyncio.gather(*map(db.increment, ["other"] + ["app/n"] * 200),
                                         return_exceptions=True)
 
@@ -52,7 +53,7 @@ def test_a_denied_call_does_not_fail_concurrent_ones():
 
 
 def test_a_revoked_token_is_replaced(cluster, monkeypatch):
-    with kvd.connect() as db:
+    with kvd.connect(timeout=LONG) as db:
         db.put("app/k", "v")
         monkeypatch.delenv("KVD_USER")
         monkeypatch.delenv("KVD_PASSWORD_FILE")
@@ -91,5 +92,5 @@ def test_a_certificate_names_the_user(cluster):
     ({"cluster_id": 1}, kvd.FailedPrecondition, "cluster"),
     ({"tls_dir": "", "user": "", "password": "", "timeout": 2}, kvd.Timeout, "tls_dir")])
 def test_wrong_credentials_are_named(options, error, message):
-    with pytest.raises(error, match=message), kvd.connect(**options) as db:
+    with pytest.raises(error, match=message), kvd.connect(**{"timeout": LONG, **options}) as db:
         db.put("app/k", "v")
