@@ -24,4 +24,5 @@ class Memory(unittest.TestCase):
         until(lambda: metric(cluster, BLOCKS) > 8 << 20)
         self.assertLess(metric(cluster, BLOCKS), 20 << 20)
         self.assertLessEqual(metric(cluster, "kvd_row_cache_bytes"), 4 << 20)
-        until(lambda: metric(cluster, BLOCKS) < 4 << 20)
+        # Frequent scrapes would keep the store from counting as idle.
+        until(lambda: metric(cluster, BLOCKS) < 4 << 20, interval=2)

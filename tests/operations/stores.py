@@ -13,12 +13,12 @@ BIN = pathlib.Path(os.environ["KVD_BIN"])
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
 
 
-def until(condition, seconds=60):
+def until(condition, seconds=60, interval=0.05):
     """The first true result of `condition`."""
     end = time.monotonic() + seconds
     while not (result := condition()):
         assert time.monotonic() < end, f"not within {seconds} s"
-        time.sleep(0.05)
+        time.sleep(interval)
     return result
 
 
