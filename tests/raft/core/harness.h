@@ -42,6 +42,8 @@ class Harness {
   void AddNode(uint64_t id, Configuration configuration);
   // Ends and starts it again from its disk.
   void Restart(uint64_t id);
+  // For the replicas that start from now on.
+  void SetOptions(const CoreOptions& options) { options_ = options; }
   void Stop(uint64_t id) { node(id).core.reset(); }
 
   // Moves output of all cores to disks, state machines and the network.

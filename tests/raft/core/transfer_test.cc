@@ -7,9 +7,18 @@
 namespace kvd::raft {
 namespace {
 
+CoreOptions SlowOptions() {
+  return {.election_timeout_min = milliseconds(15'000), .lease_duration = milliseconds(13'500)};
+}
+
 class Transfer : public testing::Test {
  protected:
-  Transfer() : h_(3) {
+  explicit Transfer(bool slow_target = false) : h_(3) {
+    if (slow_target) {
+      h_.SetOptions(SlowOptions());
+      h_.Restart(3);
+      h_.core(1).EnableShortLeases();
+    }
     h_.Campaign(1);
     h_.Stabilize();
     h_.Elapse(milliseconds(500));
@@ -47,6 +56,35 @@ TEST_F(Transfer, TimeoutNowOfLongAgoIsNotObeyed) {
   h_.network().push_back(late);
   h_.Stabilize();
   ExpectServing();
+}
+
+class TransferToASlowTarget : public Transfer {
+ protected:
+  TransferToASlowTarget() : Transfer(/*slow_target=*/true) {}
+};
+
+TEST_F(TransferToASlowTarget, EndsWithTheLeadersTimeout) {
+  Message late = Take(MessageType::kTimeoutNow, 3);
+  h_.Elapse(milliseconds(3000));
+  ExpectServing();
+  h_.network().push_back(late);
+  h_.Stabilize();
+  ExpectServing();
+}
+
+TEST(LowerElectionTimeout, ElectsNoLeaderDuringAnEarlierLease) {
+  Harness h(3, SlowOptions());
+  h.Campaign(1);
+  h.Elapse(milliseconds(500));
+  h.Isolate(1);
+  h.SetOptions({.earlier_promises_end = h.now() + SlowOptions().election_timeout_min});
+  h.Restart(2);
+  h.Restart(3);
+  h.Elapse(milliseconds(12'000));
+  ASSERT_TRUE(h.core(1).HoldsLease(h.now()));
+  EXPECT_FALSE(h.core(2).IsLeader() || h.core(3).IsLeader());
+  h.Elapse(milliseconds(8'000));
+  EXPECT_TRUE(h.core(2).IsLeader() || h.core(3).IsLeader());
 }
 
 // The candidate was away meanwhile, and has not noticed yet for how long.
