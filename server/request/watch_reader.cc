@@ -252,7 +252,7 @@ void WatchReader::StartOver(const absl::Status& why) {
   clocks_behind_ = 0;
   ++round_;
   if (!begun_) told_ = StartOf(request_);
-  if (absl::IsInvalidArgument(why)) {
+  if (absl::IsInvalidArgument(why) && InfoOf(why).kind != ErrorKind::kLimitExceeded) {
     return Finish(absl::UnavailableError(
         "a store that runs an earlier version does not support watches: finish the upgrade first"));
   }

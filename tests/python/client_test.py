@@ -127,8 +127,10 @@ def test_a_token_continues_where_an_iteration_has_stopped(db, token_of):
 
 
 def test_a_watch_in_the_future_is_refused(db):
-    with pytest.raises(kvd.FailedPrecondition, match="ahead of the cluster's clock"):
+    with pytest.raises(kvd.InvalidArgument, match="ahead of the cluster's clock"):
         db.watch("k", after=db.put("k", "") * 4)
+    with pytest.raises(kvd.FailedPrecondition, match="ahead of the cluster's clock"):
+        db.watch("k", resume=b"\x01\x20" + bytes(7))
 
 
 def test_a_poll_reports_an_outage(caplog):

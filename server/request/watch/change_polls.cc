@@ -72,9 +72,9 @@ void ChangePolls::CheckStart(const PollPtr& poll) {
       [this, alive = std::weak_ptr<bool>(alive_), poll](const absl::Status& issued) {
         if (alive.expired()) return poll->done(absl::UnavailableError("the store is stopping"));
         if (issued.ok()) return Look(poll);
-        // Readers take INVALID_ARGUMENT for the response of a store without watches.
-        Finish(poll,
-               absl::IsInvalidArgument(issued) ? absl::OutOfRangeError(issued.message()) : issued);
+        // A token from the future belongs to another history: its holder must read again.
+        bool foreign = absl::IsInvalidArgument(issued) && !poll->request.watch().resume().empty();
+        Finish(poll, foreign ? absl::OutOfRangeError(issued.message()) : issued);
       });
 }
 
