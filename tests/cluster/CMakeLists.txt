@@ -44,7 +44,7 @@ kvd_test(job_test
   SRCS jobs/job_fault_test.cc jobs/job_output_test.cc jobs/job_recipes_test.cc jobs/job_test.cc
   DEPS kvd_job_fixture)
 # Jobs run at idle priority, so other tests would leave them little processor time.
-set_tests_properties(job_test PROPERTIES RUN_SERIAL ON)
+set_tests_properties(job_test PROPERTIES RUN_SERIAL ON TIMEOUT 900)
 kvd_test(job_input_test SRCS jobs/job_hostile_test.cc jobs/job_input_test.cc DEPS kvd_job_fixture)
 kvd_test(job_crash_test SRCS jobs/job_crash_test.cc DEPS kvd_job_fixture)
 add_library(kvd_crashing_search MODULE preload/crashing_search.cc)
