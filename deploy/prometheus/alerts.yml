@@ -341,6 +341,6 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Store {{ $labels.store }}: The store keeps its replicas in plain text. Stop it, erase its data directory, and let it join again with an encryption key. The setting require-encryption refuses new stores without a key."
-          command: "kvctl store can-stop {{ $labels.store }}"
+          summary: "Store {{ $labels.store }}: The store keeps its replicas in plain text. Add a store with an encryption key, and then drain and remove this one. The setting require-encryption refuses new stores without a key."
+          command: "kvctl store drain {{ $labels.store }}"
           runbook: "runbook.md#storeunencrypted"

@@ -178,10 +178,10 @@ constexpr std::array<TroubleInfo, kTroubleKinds> kTable = {{
      "with kvctl etcd keyspace set.",
      "kvctl etcd keyspace list", "1m", ""},
     {Kind::kStoreUnencrypted, "store-unencrypted", kWarning, Scope::kStore,
-     "The store keeps its replicas in plain text. Stop it, erase its data directory, and let it "
-     "join again with an encryption key. The setting require-encryption refuses new stores "
+     "The store keeps its replicas in plain text. Add a store with an encryption key, and then "
+     "drain and remove this one. The setting require-encryption refuses new stores "
      "without a key.",
-     "kvctl store can-stop {store}", "1m", ""},
+     "kvctl store drain {store}", "1m", ""},
 }};
 
 constexpr bool InOrder() {
