@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <iostream>
 
+#include "client/lib/network/queue_progress.h"
 #include "proto/items/items.h"
 #include "proto/types/error.h"
 #include "proto/types/request_id.h"
@@ -75,10 +76,9 @@ class GrpcNetwork::Stream : public std::enable_shared_from_this<Stream> {
     item.set_id(id);
     size_t early_min = item.has_get() ? kEarlyGetsMin : kEarlyRequestsMin;
     if (sealed_) Seal(&item);
-    MonotonicTime now = loop_->Now();
-    pending.end = now + timeout;
-    pending.connect_end = std::min<MonotonicTime>(pending.end, now + kConnectPatience);
-    ExpireAt(EndOf(pending));
+    pending.begin = loop_->Now();
+    pending.timeout = timeout;
+    ExpireAt(pending.begin + TimeoutOf(pending));
     waiting_.push_back(std::move(item));
     // If all requests travelled in one message, the client and the store would work only in turns.
     bool half = waiting_.size() >= std::max(early_min, pending_.size() / 2);
@@ -92,8 +92,8 @@ class GrpcNetwork::Stream : public std::enable_shared_from_this<Stream> {
   struct Pending {
     uint64_t caller_id = 0;
     bool sent = false;
-    MonotonicTime end;
-    MonotonicTime connect_end;
+    MonotonicTime begin;
+    Duration timeout;
     std::function<void(absl::StatusOr<ResponseItem>)> done;
   };
 
@@ -102,8 +102,8 @@ class GrpcNetwork::Stream : public std::enable_shared_from_this<Stream> {
   }
 
   // Another store may respond while this connection is still being established.
-  MonotonicTime EndOf(const Pending& call) const {
-    return established_ ? call.end : call.connect_end;
+  Duration TimeoutOf(const Pending& call) const {
+    return established_ ? call.timeout : std::min<Duration>(call.timeout, kConnectPatience);
   }
 
   // One timer serves all calls. Timeouts are rare, so it is not reset when a call completes.
@@ -119,10 +119,15 @@ class GrpcNetwork::Stream : public std::enable_shared_from_this<Stream> {
     MonotonicTime now = loop_->Now(), next = MonotonicTime::max();
     std::vector<Pending> expired;
     for (auto it = pending_.begin(); it != pending_.end();) {
-      if (EndOf(it->second) <= now) {
+      const auto& [id, call] = *it;
+      // A call that is not sent in time must never be sent: its deadline may have passed.
+      MonotonicTime since = call.sent ? std::max(call.begin, progress_.AdvancedAt(id)) : call.begin;
+      MonotonicTime end = since + TimeoutOf(call);
+      if (end <= now) {
         expired.push_back(std::move(pending_.extract(it++).mapped()));
       } else {
-        next = std::min(next, EndOf((it++)->second));
+        next = std::min(next, end);
+        ++it;
       }
     }
     if (!pending_.empty()) ExpireAt(std::max(next, now + kScanIntervalMin));
@@ -175,8 +180,12 @@ class GrpcNetwork::Stream : public std::enable_shared_from_this<Stream> {
     stream_->Read(&response_, Tag([this](bool ok) {
       reading_ = false;
       if (!ok) return Close();
+      MonotonicTime now = loop_->Now();
+      progress_.ForgetBefore(pending_.empty() ? next_id_ : pending_.begin()->first);
       for (ResponseItem& item : *response_.mutable_items()) {
         if (sealed_ && !(item.has_sealed() && Unseal(&item))) return Close();
+        // A poll of a watch waits for changes, not in the queue.
+        if (!item.has_error() && !item.has_changes()) progress_.NoteResponse(item.id(), now);
         auto it = pending_.find(item.id());
         if (it == pending_.end()) continue;
         item.set_id(it->second.caller_id);
@@ -228,6 +237,7 @@ class GrpcNetwork::Stream : public std::enable_shared_from_this<Stream> {
   bool accepted_ = false;  // a request has succeeded with the stream's credentials
   uint64_t next_id_ = 1;
   std::map<uint64_t, Pending> pending_;
+  QueueProgress progress_;
   std::unique_ptr<Timer> timer_;
   MonotonicTime timer_due_;
   std::vector<RequestItem> waiting_;

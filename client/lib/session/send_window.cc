@@ -22,7 +22,9 @@ void SendWindow::NoteAnswer(MonotonicTime sent_at, MonotonicTime now) {
   if (now - sent_at > attempt_timeout_ / 2) return NoteTimeout(sent_at, now);
   if (now - sent_at > attempt_timeout_ / 4 || ++quick_answers_ < calls_max_) return;
   quick_answers_ = 0;
-  calls_max_ = std::min(calls_max_ + calls_max_ / 8, kCallsMax);
+  // After a stall, a small window would keep the throughput low while the backlog grows.
+  size_t restored = std::min(2 * calls_max_, kCallsAtFirst);
+  calls_max_ = std::clamp(calls_max_ + calls_max_ / 8, restored, kCallsMax);
 }
 
 void SendWindow::NoteTimeout(MonotonicTime sent_at, MonotonicTime now) {
