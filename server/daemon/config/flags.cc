@@ -231,7 +231,7 @@ void FitMemory(const CLI::App& app, ServerOptions& o) {
   fit("--block-cache-mb", o.block_cache_mb, 8);
   fit("--row-cache-mb", o.row_cache_mb, 64);
   fit("--write-buffer-mb", o.write_buffer_mb, 64);
-  fit("--write-buffer-mb", o.large_write_buffer_mb, 64);
+  fit("--write-buffer-mb", o.large_write_buffer_mb, o.memory_mb != 0 ? 64 : 32);
   if (app.count("--write-buffer-mb") != 0) o.large_write_buffer_mb = o.write_buffer_mb;
   // The program, the log's buffers and the requests in progress do not shrink with the target.
   constexpr uint64_t kFixedMb = 224;
