@@ -17,11 +17,21 @@ namespace {
 // How much of a file a scan reads from the disk at a time.
 constexpr size_t kScanReadBytes = 32 << 10;
 
-// The same for a range of etcd's keyspace, which is usually long.
-constexpr size_t kEtcdRangeReadBytes = 512 << 10;
+// The same for a long range. Each read from the disk repeats the work on the page.
+constexpr size_t kLongRangeReadBytes = 512 << 10;
 
 // Clients that have tried for longer get their turn at a key earlier, up to this age.
 constexpr uint64_t kTriedMillisMax = 60'000;
+
+// `partial`: the response up to the first block that is not in memory. A scan that gets some rows
+// until then usually continues an earlier page.
+bool ReadsLongRange(const RequestItem& item, const ResponseItem& partial) {
+  constexpr uint64_t kRowsMin = 16, kShortLimitMax = 1000;
+  if (!item.has_scan()) return etcd::ReadsRange(item.etcd_read().query());
+  const v1::ScanRequest& scan = item.scan();
+  return partial.scan().count() >= kRowsMin && !scan.reverse() &&
+         (scan.limit() == 0 || scan.limit() > kShortLimitMax);
+}
 
 // A key that the group does not serve.
 absl::Status Elsewhere(std::string_view key) {
@@ -165,8 +175,8 @@ void Dispatcher::Read(const RequestPtr& request, const Route& route,
     status = ReadAny(request->item, route, point->at, &out);
     whole = attempt.whole();
   }
-  if (!whole && first && etcd::ReadsRange(request->item.etcd_read().query())) {
-    request->pieces = std::make_shared<Pieces>(kEtcdRangeReadBytes);
+  if (!whole && first && ReadsLongRange(request->item, out)) {
+    request->pieces = std::make_shared<Pieces>(kLongRangeReadBytes);
     return Read(request, route, point);
   }
   // The leader learns first that a lock is released or a shard has arrived. Its caches are warmer,

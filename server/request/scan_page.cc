@@ -78,9 +78,9 @@ class PageFiller {
         break;
       }
       absl::Status read = Read(*std::move(part.range));
+      page_->set_count(rows_);
       if (!read.ok()) return read;
     }
-    page_->set_count(rows_);
     page_->set_done(!more_);
     return absl::OkStatus();
   }

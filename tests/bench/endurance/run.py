@@ -182,10 +182,12 @@ class Endurance:
         for step in filter(None, self.options.steps.split(",")):
             name, *load = step.split("-")
             getattr(self, f"step_{name}")(*load)
+        begin = time.monotonic()
         checked = self.cluster.load(check=True)
         self.judge(checked)
         self.judge(self.cluster.load(report=True))
-        print(f"{'check':10} keys={checked['keys']} wrong={checked['wrong']}")
+        print(f"{'check':10} keys={checked['keys']} wrong={checked['wrong']}",
+              f"seconds={time.monotonic() - begin:.0f}")
         return self.passed
 
 
