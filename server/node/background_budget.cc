@@ -14,18 +14,22 @@ BackgroundBudget DivideBudget(uint64_t busy_rate, const BackgroundDemand& demand
   bool idle = !demand.serves_requests && demand.compaction_debt == 0;
   uint64_t rate = idle ? std::max(kIdleRateMin, kIdleFactor * busy_rate) : busy_rate;
   double total = static_cast<double>(rate) * (1 - std::clamp(demand.compaction_debt, 0.0, 1.0));
-  double weights = (demand.repair ? kRepair : 0) + (demand.backup ? kBackup : 0) +
-                   (demand.balance ? kBalance : 0);
-  auto share = [&](double weight, bool active, uint64_t floor) {
-    return std::max(floor,
-                    static_cast<uint64_t>(total * weight / (weights + (active ? 0 : weight))));
+  bool repair = demand.repair || demand.catching_up;
+  auto share = [&](double weight, bool active, uint64_t floor, bool beside_repair) {
+    double weights = (beside_repair ? kRepair : 0) + (demand.backup ? kBackup : 0) +
+                     (demand.balance ? kBalance : 0) + (active ? 0 : weight);
+    return std::max(floor, static_cast<uint64_t>(total * weight / weights));
   };
-  // A store receives two replicas at a time, and neither is urgent.
-  uint64_t balance_max = idle ? rate : rate / 2;
-  return {.repair = share(kRepair, demand.repair, busy_rate / 3),
-          .backup = share(kBackup, demand.backup, busy_rate / 12),
-          .balance = std::min(share(kBalance, demand.balance, busy_rate / 48), balance_max),
-          .throttles_jobs = demand.repair || demand.compaction_debt > 0};
+  auto balance = [&](bool beside_repair) {
+    // A store receives two replicas at a time, and neither is urgent.
+    return std::min(share(kBalance, demand.balance, busy_rate / 48, beside_repair),
+                    idle ? rate : rate / 2);
+  };
+  return {.repair = share(kRepair, repair, busy_rate / 3, repair),
+          .backup = share(kBackup, demand.backup, busy_rate / 12, repair),
+          .balance = balance(repair),
+          .balance_snapshots = balance(demand.repair),
+          .throttles_jobs = repair || demand.compaction_debt > 0};
 }
 
 }  // namespace kvd::node

@@ -13,6 +13,8 @@ struct BackgroundDemand {
   bool repair = false;
   bool backup = false;
   bool balance = false;
+  // The store receives a snapshot, or sends a missed log. Either may be a repair.
+  bool catching_up = false;
 };
 
 struct BackgroundBudget {
@@ -20,6 +22,9 @@ struct BackgroundBudget {
   uint64_t repair = 0;
   uint64_t backup = 0;
   uint64_t balance = 0;
+  // As `balance`, but not reduced by `catching_up`: two stores that exchange replicas, as in a
+  // drain, would otherwise yield to each other.
+  uint64_t balance_snapshots = 0;
   bool throttles_jobs = false;
 };
 

@@ -24,14 +24,15 @@ void Node::PaceBackgroundWork() {
   budget_ = DivideBudget(rate != 0 ? rate : DefaultBackgroundRate(options_.cores),
                          {.serves_requests = ServesRequests(),
                           .compaction_debt = host_->host(0)->pressure().compaction_debt,
-                          .repair = copies.repair_snapshots > 0 || copies.catching_up,
+                          .repair = copies.repair_snapshots > 0,
                           .backup = backup_agent_ != nullptr && backup_agent_->scans(),
-                          .balance = balancing > 0});
+                          .balance = balancing > 0,
+                          .catching_up = copies.catching_up});
   auto each = [](uint64_t share, size_t count) { return share / std::max<size_t>(count, 1) + 1; };
   uint64_t repair = each(budget_.repair, copies.repair_snapshots);
-  uint64_t balance = each(budget_.balance, balancing);
+  uint64_t balance = each(budget_.balance_snapshots, balancing);
   for (size_t i = 0; i < host_->size(); ++i) host_->host(i)->PaceSnapshots(repair, balance);
-  importer_->SetShare(balance);
+  importer_->SetShare(each(budget_.balance, balancing));
   if (backup_agent_ != nullptr) backup_agent_->SetShare(budget_.backup);
 }
 

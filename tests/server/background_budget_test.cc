@@ -33,5 +33,14 @@ TEST(BackgroundBudgetTest, CompactionsComeFirstButNothingStarves) {
   EXPECT_EQ(budget.balance, 1U << 20);
 }
 
+TEST(BackgroundBudget, StoresThatExchangeReplicasDoNotYieldToEachOther) {
+  constexpr uint64_t kBusyRate = 48 << 20;
+  BackgroundDemand demand{.serves_requests = true, .balance = true, .catching_up = true};
+  EXPECT_EQ(DivideBudget(kBusyRate, demand).balance_snapshots, kBusyRate / 2);
+  EXPECT_EQ(DivideBudget(kBusyRate, demand).balance, kBusyRate / 17);
+  demand.repair = true;
+  EXPECT_EQ(DivideBudget(kBusyRate, demand).balance_snapshots, kBusyRate / 17);
+}
+
 }  // namespace
 }  // namespace kvd::node
