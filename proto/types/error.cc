@@ -2,6 +2,7 @@
 
 #include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "kvd/v1/common.pb.h"
 #include "proto/util/bytes.h"
 
@@ -69,7 +70,10 @@ absl::Status LimitError(std::string_view field, uint64_t limit, uint64_t seen,
 absl::Status OutcomeUnknownError(std::string_view why) {
   v1::ErrorDetail detail;
   detail.mutable_outcome_unknown();
-  return With(absl::UnknownError(absl::StrCat(ToAbsl(why), "; the outcome is unknown")), detail);
+  // `why` may quote such an error.
+  constexpr char kSuffix[] = "; the outcome is unknown";
+  return With(absl::UnknownError(absl::StrReplaceAll(ToAbsl(why), {{kSuffix, ""}}) + kSuffix),
+              detail);
 }
 
 absl::Status BusyError(std::string_view what, uint64_t retry_after_ms) {
