@@ -55,6 +55,9 @@ kvd_folder(request/protocol DEPS kvd_proto_items kvd_server_group PRIVATE_DEPS $
 # Reads of etcd's keyspace.
 kvd_folder(request/etcd DEPS kvd_proto_items kvd_server_group)
 
+# Forwards requests to other stores, and detects frozen ones.
+kvd_folder(request/forward DEPS kvd_server_request_protocol)
+
 # Leases.
 kvd_folder(request/lease DEPS kvd_server_request_protocol)
 
@@ -66,7 +69,7 @@ kvd_folder(request/watch DEPS kvd_server_request_protocol PRIVATE_DEPS kvd_serve
 
 # Dispatches requests to groups. No gRPC.
 kvd_folder(request
-  DEPS kvd_server_request_lease kvd_server_request_txn kvd_server_request_watch
+  DEPS kvd_server_request_forward kvd_server_request_lease kvd_server_request_txn kvd_server_request_watch
   PRIVATE_DEPS kvd_server_request_etcd)
 
 # Users, roles, and the permissions that requests need.

@@ -12,7 +12,9 @@ namespace kvd::service {
 
 void PipelineForwarder::Forward(const std::string& address, RequestItem item,
                                 std::function<void(absl::StatusOr<ResponseItem>)> done) {
-  client::GrpcNetwork* network = item.has_transaction_step() ? steps_ : network_;
+  // A locate is a probe, which must not queue behind requests either.
+  client::GrpcNetwork* network =
+      item.has_transaction_step() || item.has_locate() ? steps_ : network_;
   network->Call(address, std::move(item), std::chrono::seconds(10), std::move(done));
 }
 

@@ -16,10 +16,6 @@
 namespace kvd::service {
 namespace {
 
-// A larger request is not kept to be sent on elsewhere.
-constexpr size_t kKeptBytesMax = 256 << 10;
-constexpr Duration kLeaderNewsDelay = milliseconds(50);
-
 // One log entry is one group's: what names keys of several can't be done at once.
 absl::Status CheckOneGroup(const RequestItem& item, Router* router) {
   absl::Status status;
@@ -47,6 +43,8 @@ Dispatcher::Dispatcher(Loop* loop, Router* router, Forwarder* forwarder, Identit
       forwarder_(forwarder),
       identity_(std::move(identity)),
       options_(options),
+      forward_monitor_(loop, router, forwarder),
+      proxy_writer_(loop),
       transactions_(std::make_unique<Transactions>(
           loop, router,
           [this](const std::string& key, const shard::Command& step, Transactions::Answer answer) {
@@ -395,82 +393,6 @@ void Dispatcher::OnShardsChanged() {
     held_bytes_ = 0;
     for (Held& h : held) Dispatch(h.request);
   });
-}
-
-bool Dispatcher::CanForward(const Request& request, const Route& route) const {
-  if (forwarder_ == nullptr || HeaderOf(request.item)->forwarded()) return false;
-  return route.leader != identity_.store && !route.address.empty();
-}
-
-RequestItem Dispatcher::PassedOn(const RequestPtr& request, const Route& route, bool kept) {
-  RequestItem item;
-  if (kept) {
-    item = request->item;
-  } else {
-    item.set_id(request->item.id());
-    item.Swap(&request->item);
-    request->item.set_id(item.id());
-  }
-  MutableHeaderOf(&item)->set_forwarded(true);
-  MutableHeaderOf(&item)->set_group_id(route.group.value());
-  return item;
-}
-
-// As to another store: the group there decides, and what it refuses may go on from here.
-void Dispatcher::ToOtherLoop(const RequestPtr& request, const Route& route) {
-  KVD_FAULT_POINT(kCrossesLoops);
-  bool kept = request->hops > 0 && request->item.ByteSizeLong() <= kKeptBytesMax;
-  loops_->Carry(
-      route.group, PassedOn(request, route, kept),
-      [this, alive = std::weak_ptr<bool>(alive_), request, route, kept](ResponseItem answer) {
-        if (!alive.expired()) return OnForwarded(request, route, kept, std::move(answer));
-        answer.set_id(request->item.id());
-        request->done(std::move(answer));
-      });
-}
-
-void Dispatcher::Forward(const RequestPtr& request, const Route& route) {
-  KVD_FAULT_POINT(kForwarding);
-  ++forwarded_;
-  bool kept = request->hops > 0 && request->item.ByteSizeLong() <= kKeptBytesMax;
-  bool read = IsRead(request->item);
-  RequestItem item = PassedOn(request, route, kept);
-  forwarder_->Forward(route.address, std::move(item),
-                      [this, request, route, kept, read](absl::StatusOr<ResponseItem> answer) {
-                        // Whether a read was executed is all the same.
-                        if (!answer.ok() && read) {
-                          answer = absl::UnavailableError(absl::StrCat(
-                              "store ", route.leader.value(),
-                              " did not respond: ", std::string(answer.status().message())));
-                        }
-                        OnForwarded(request, route, kept, std::move(answer));
-                      });
-}
-
-void Dispatcher::OnForwarded(const RequestPtr& request, const Route& route, bool kept,
-                             absl::StatusOr<ResponseItem> answer) {
-  ErrorInfo info = InfoOf(answer.ok() ? ErrorOf(*answer) : answer.status());
-  bool elsewhere = info.kind == ErrorKind::kNotLeader || info.kind == ErrorKind::kShardMoved;
-  if (!answer.ok()) router_->NoteLost(route);
-  if (elsewhere) router_->Note(request->key, request->reverse, route, info);
-  // Certainly not executed there.
-  bool free = elsewhere || (!answer.ok() && absl::IsUnavailable(answer.status()));
-  if (free && kept && request->hops > 0) {
-    Route next = RouteOf(*request);
-    bool other = next.group != route.group || next.leader != route.leader;
-    --request->hops;
-    if (other && next.group) return Dispatch(request);
-    // The replica here is about to learn that its leader is gone.
-    bool first = request->leader_deadline == kLongAgo;
-    if (first && next.here != nullptr && info.kind != ErrorKind::kShardMoved && !next.guessed &&
-        AwaitLeader(request, next.group, loop_->Now() + kLeaderNewsDelay))
-      return;
-  }
-  // A guess that was wrong tells the client nothing: the group has no known leader.
-  if (!answer.ok() && free && route.guessed) answer = NotLeadingError(route, identity_.store);
-  if (!answer.ok()) return Refuse(request->item, route, answer.status(), request->done);
-  answer->set_id(request->item.id());
-  request->done(*std::move(answer));
 }
 
 }  // namespace kvd::service

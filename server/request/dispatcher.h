@@ -1,7 +1,8 @@
 // Executes requests in the form in which the pipeline carries them: on the group here that serves
 // the key, or at the store that leads the one that does. A request that was certainly not executed
-// because it came to the wrong place goes on to where it was sent; nothing else is tried twice. The
-// one way in for unary calls, pipelines, and the simulator. Lives on the store's loop.
+// because it came to the wrong place goes on to where it was sent; a forwarded write with an
+// unknown outcome is retried under its writer identity. The one way in for unary calls, pipelines,
+// and the simulator. Lives on the store's loop.
 #pragma once
 
 #include <deque>
@@ -11,6 +12,8 @@
 #include <string>
 
 #include "raft/host/host.h"
+#include "server/request/forward/forward_monitor.h"
+#include "server/request/forward/proxy_writer.h"
 #include "server/request/leader_wait.h"
 #include "server/request/lease/lease_keeper.h"
 #include "server/request/protocol/router.h"
@@ -22,16 +25,6 @@
 namespace kvd::service {
 
 using ItemCallback = std::function<void(ResponseItem)>;
-
-// Carries a request to another store.
-class Forwarder {
- public:
-  virtual ~Forwarder() = default;
-  // Calls back once: with the answer, or with why there is none. UNAVAILABLE only if the request
-  // certainly was not executed.
-  virtual void Forward(const std::string& address, RequestItem item,
-                       std::function<void(absl::StatusOr<ResponseItem>)> done) = 0;
-};
 
 // Carries a request to the loop of this store on which a group lives.
 class LoopSwitch {
@@ -118,6 +111,8 @@ class Dispatcher {
     bool in_turn = false;                      // a read that has waited for its turn
     bool needs_leader = false;                 // a read that a follower could not serve
     MonotonicTime leader_deadline = kLongAgo;  // if it has waited for a leader
+    MonotonicTime forwarded_at = kLongAgo;     // of a write, before any retry
+    int retries = 0;                           // of a write, after an unknown outcome
   };
   using RequestPtr = std::shared_ptr<Request>;
   struct Held {
@@ -151,13 +146,21 @@ class Dispatcher {
   static bool Lasts(const lease::Office& office, const shard::DataGroup& group);
   // Has the leader of the group that serves `key` carry out a step of a write over several groups.
   void SendStep(const std::string& key, const shard::Command& step, Transactions::Answer answer);
+  // dispatcher_forward.cc
   bool CanForward(const Request& request, const Route& route) const;
   void Forward(const RequestPtr& request, const Route& route);
+  // Whether the write is sent again, because its outcome is unknown.
+  bool RetryWrite(const RequestPtr& request, const Route& route,
+                  const absl::StatusOr<ResponseItem>& answer);
+  // Makes the write anonymous again. True if it was refused only because of this store's token.
+  bool ReleaseIdentity(const RequestPtr& request, const Route& route,
+                       const absl::StatusOr<ResponseItem>& answer);
   // The item to pass on, for the group that the route names. A copy if `kept`.
   static RequestItem PassedOn(const RequestPtr& request, const Route& route, bool kept);
   void ToOtherLoop(const RequestPtr& request, const Route& route);
   void OnForwarded(const RequestPtr& request, const Route& route, bool kept,
                    absl::StatusOr<ResponseItem> answer);
+
   // Whether the request now waits for a new leader of the group, until `until` at the latest.
   bool AwaitLeader(const RequestPtr& request, GroupId group, MonotonicTime until);
   void Hold(const RequestPtr& request, absl::Status late);
@@ -220,6 +223,8 @@ class Dispatcher {
   uint64_t forwarded_ = 0;
   const Identity identity_;
   const DispatcherOptions options_;
+  ForwardMonitor forward_monitor_;
+  ProxyWriter proxy_writer_;
   std::unique_ptr<Transactions> transactions_;
   Turns turns_;
   LeaderWait leader_wait_;

@@ -1,10 +1,19 @@
 #include "server/cluster/routing/group_caller.h"
 
+#include <utility>
+
 #include "absl/strings/str_cat.h"
 #include "raft/runtime/running_loop.h"
 #include "shardctrler/state/types.h"
 
 namespace kvd::node {
+namespace {
+
+constexpr Duration kCallTick = milliseconds(250);
+// A former leader that is still running responds within so many ticks.
+constexpr int kCallTicksMin = 6;
+
+}  // namespace
 
 StoreDone GroupCaller::Guard(StoreDone done) const {
   return [alive = std::weak_ptr<bool>(alive_),
@@ -90,6 +99,40 @@ StoreId GroupCaller::NextFor(const Search& search) const {
   return StoreId();
 }
 
+StoreId GroupCaller::BelievedLeader(GroupId group) const {
+  StoreId leader = leader_here_(group);
+  return leader ? leader : routing_->LeaderOf(group);
+}
+
+StoreDone GroupCaller::UntilDeposed(const Search& search, StoreId store, StoreDone done) {
+  if (search.once || store == self_ || search.timeout <= kCallTick * kCallTicksMin ||
+      alive_ == nullptr)
+    return done;
+  auto call = std::make_shared<Call>(
+      Call{search.group, store, BelievedLeader(search.group), std::move(done)});
+  calls_.push_back(call);
+  if (timer_ == nullptr) timer_ = loop_->After(kCallTick, [this] { AbandonDeposed(); });
+  return [call](absl::StatusOr<wire::StoreResponse> answer) {
+    if (call->done) std::exchange(call->done, nullptr)(std::move(answer));
+  };
+}
+
+void GroupCaller::AbandonDeposed() {
+  std::vector<StoreDone> abandoned;
+  std::erase_if(calls_, [&](const std::weak_ptr<Call>& weak) {
+    std::shared_ptr<Call> call = weak.lock();
+    if (call == nullptr || !call->done) return true;
+    if (++call->ticks < kCallTicksMin) return false;
+    StoreId leader = BelievedLeader(call->group);
+    if (!leader || leader == call->store || leader == call->believed) return false;
+    abandoned.push_back(Guard(std::exchange(call->done, nullptr)));
+    return true;
+  });
+  timer_ = calls_.empty() ? nullptr : loop_->After(kCallTick, [this] { AbandonDeposed(); });
+  for (const StoreDone& done : abandoned)
+    done(absl::DeadlineExceededError("another store has become the leader"));
+}
+
 void GroupCaller::Try(const std::shared_ptr<Search>& search) {
   KVD_CHECK_LOOP(loop_);
   constexpr int kUnreachableMax = 2;
@@ -102,36 +145,34 @@ void GroupCaller::Try(const std::shared_ptr<Search>& search) {
     return search->done(search->last);
   }
   search->asked.insert(store);
-  ToStore(store, search->request, search->timeout,
-          [this, search, store](absl::StatusOr<wire::StoreResponse> answer) {
-            if (answer.ok()) {
-              routing_->NoteLeader(search->group, store);
-              return search->done(std::move(answer));
-            }
-            ErrorInfo info = InfoOf(answer.status());
-            bool elsewhere = info.kind == ErrorKind::kNotLeader;
-            // At the store's address another cluster has one: the store itself is away.
-            bool lost =
-                info.kind == ErrorKind::kOutcomeUnknown || info.kind == ErrorKind::kWrongCluster ||
+  auto done = [this, search, store](absl::StatusOr<wire::StoreResponse> answer) {
+    if (answer.ok()) {
+      routing_->NoteLeader(search->group, store);
+      return search->done(std::move(answer));
+    }
+    ErrorInfo info = InfoOf(answer.status());
+    bool elsewhere = info.kind == ErrorKind::kNotLeader;
+    // At the store's address another cluster has one: the store itself is away.
+    bool lost = info.kind == ErrorKind::kOutcomeUnknown || info.kind == ErrorKind::kWrongCluster ||
                 (info.kind == ErrorKind::kNone && (absl::IsUnavailable(answer.status()) ||
                                                    absl::IsDeadlineExceeded(answer.status())));
-            if (!elsewhere && (!lost || search->once)) return search->done(std::move(answer));
-            search->last = answer.status();
-            // A bare connection error would seem to be about the store that the client has asked.
-            if (info.kind == ErrorKind::kNone) {
-              search->last = absl::Status(
-                  answer.status().code(),
-                  absl::StrCat(
-                      "no leader of group ", search->group.value(),
-                      search->group == shardctrler::kControllerGroup ? " (the controller)" : "",
-                      " has responded; store ", store.value(), ": ", answer.status().message()));
-            }
-            search->hint = info.leader;
-            if (lost) ++search->unreachable;
-            if (info.leader) routing_->NoteAddress(info.leader, info.leader_address);
-            routing_->NoteUnhelpful(search->group, store);
-            Try(search);
-          });
+    if (!elsewhere && (!lost || search->once)) return search->done(std::move(answer));
+    search->last = answer.status();
+    // A bare connection error would seem to be about the store that the client has asked.
+    if (info.kind == ErrorKind::kNone) {
+      search->last = absl::Status(
+          answer.status().code(),
+          absl::StrCat("no leader of group ", search->group.value(),
+                       search->group == shardctrler::kControllerGroup ? " (the controller)" : "",
+                       " has responded; store ", store.value(), ": ", answer.status().message()));
+    }
+    search->hint = info.leader;
+    if (lost) ++search->unreachable;
+    if (info.leader) routing_->NoteAddress(info.leader, info.leader_address);
+    routing_->NoteUnhelpful(search->group, store);
+    Try(search);
+  };
+  ToStore(store, search->request, search->timeout, UntilDeposed(*search, store, std::move(done)));
 }
 
 }  // namespace kvd::node

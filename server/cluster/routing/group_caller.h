@@ -5,6 +5,7 @@
 
 #include <memory>
 #include <set>
+#include <vector>
 
 #include "proto/types/error.h"
 #include "raft/runtime/loop.h"
@@ -41,7 +42,10 @@ class GroupCaller {
   // Adds to each request who the sender is.
   void set_who(std::function<void(wire::Who*)> who) { who_ = std::move(who); }
   // Nobody is called back any more.
-  void Close() { alive_.reset(); }
+  void Close() {
+    alive_.reset();
+    timer_.reset();
+  }
 
  private:
   // A search for a group's leader.
@@ -56,6 +60,18 @@ class GroupCaller {
     int unreachable = 0;  // of those asked
     absl::Status last;
   };
+  // A call to one of the group's stores.
+  struct Call {
+    GroupId group;
+    StoreId store;
+    StoreId believed;  // the leader when the call began
+    StoreDone done;    // null after it has run
+    int ticks = 0;
+  };
+  // Wraps `done`, so that it runs early if another store takes over the group.
+  StoreDone UntilDeposed(const Search& search, StoreId store, StoreDone done);
+  void AbandonDeposed();
+  StoreId BelievedLeader(GroupId group) const;
   void ProbeController(const std::shared_ptr<Search>& search);
   void Try(const std::shared_ptr<Search>& search);
   // `done`, unless this is gone by then.
@@ -70,6 +86,8 @@ class GroupCaller {
   const Handler here_;
   const std::function<StoreId(GroupId)> leader_here_;
   std::function<void(wire::Who*)> who_;
+  std::vector<std::weak_ptr<Call>> calls_;
+  std::unique_ptr<Timer> timer_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -46,6 +46,42 @@ TEST_P(FailoverScenario, PutWaitsForTheNewLeaderOfACrashedOne) {
   EXPECT_LT(world_.scheduler().now() - crashed, raft::CoreOptions().election_timeout_min);
 }
 
+TEST_P(FailoverScenario, AnonymousWriteIsRetriedAtTheSuccessorOfASilentLeader) {
+  world_.Isolate(leader_);
+  MonotonicTime isolated = world_.scheduler().now();
+  service::RequestItem append;
+  append.mutable_append()->set_key("k");
+  append.mutable_append()->set_suffix("+");
+  EXPECT_EQ(service::ErrorOf(AskOnce(follower_, append)), absl::OkStatus());
+  EXPECT_LT(world_.scheduler().now() - isolated, std::chrono::seconds(3));
+  EXPECT_EQ(world_.asker().Get("k").value_or(""), "v+");
+}
+
+TEST_P(FailoverScenario, AnonymousWriteWhoseResponseIsLostIsAppliedOnce) {
+  world_.network().Cut(leader_, follower_);
+  world_.scheduler().After(milliseconds(300), [this] { world_.Isolate(leader_); });
+  service::RequestItem append;
+  append.mutable_append()->set_key("k");
+  append.mutable_append()->set_suffix("+");
+  EXPECT_EQ(service::ErrorOf(AskOnce(follower_, append)), absl::OkStatus());
+  EXPECT_EQ(world_.asker().Get("k").value_or(""), "v+");
+}
+
+TEST_P(FailoverScenario, CallLeavesASilentControllerLeader) {
+  uint64_t silent = Host(1).LeaderStore(shardctrler::kControllerGroup).value();
+  world_.Isolate(silent);
+  NodeStore& store = world_.store(silent % 3 + 1);
+  std::optional<absl::Status> status;
+  store.process().loop->Post([&] {
+    internal::v1::StoreRequest request;
+    request.mutable_list_settings();
+    store.node().caller().ToLeader(shardctrler::kControllerGroup, request, std::chrono::seconds(30),
+                                   [&](const auto& response) { status = response.status(); });
+  });
+  ASSERT_TRUE(world_.Await([&] { return status.has_value(); }, std::chrono::seconds(3)));
+  EXPECT_TRUE(status->ok() || InfoOf(*status).kind == ErrorKind::kNotLeader) << *status;
+}
+
 TEST_P(FailoverScenario, CrashedStoreIsNotReadyToLead) {
   const raft::Core& core = Host(leader_).core(kData);
   auto ready = [&] {

@@ -1,0 +1,141 @@
+// Passes requests on to other stores and loops, and follows their redirects.
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "proto/util/fault_point.h"
+#include "server/request/dispatcher.h"
+
+namespace kvd::service {
+namespace {
+
+// A larger request is not kept to be sent on elsewhere.
+constexpr size_t kKeptBytesMax = 256 << 10;
+constexpr Duration kLeaderNewsDelay = milliseconds(50);
+
+}  // namespace
+
+bool Dispatcher::CanForward(const Request& request, const Route& route) const {
+  if (forwarder_ == nullptr || HeaderOf(request.item)->forwarded()) return false;
+  return route.leader != identity_.store && !route.address.empty();
+}
+
+RequestItem Dispatcher::PassedOn(const RequestPtr& request, const Route& route, bool kept) {
+  RequestItem item;
+  if (kept) {
+    item = request->item;
+  } else {
+    item.set_id(request->item.id());
+    item.Swap(&request->item);
+    request->item.set_id(item.id());
+  }
+  MutableHeaderOf(&item)->set_forwarded(true);
+  MutableHeaderOf(&item)->set_group_id(route.group.value());
+  return item;
+}
+
+// As to another store: the group there decides, and what it refuses may go on from here.
+void Dispatcher::ToOtherLoop(const RequestPtr& request, const Route& route) {
+  KVD_FAULT_POINT(kCrossesLoops);
+  bool kept = request->hops > 0 && request->item.ByteSizeLong() <= kKeptBytesMax;
+  loops_->Carry(
+      route.group, PassedOn(request, route, kept),
+      [this, alive = std::weak_ptr<bool>(alive_), request, route, kept](ResponseItem answer) {
+        if (!alive.expired()) return OnForwarded(request, route, kept, std::move(answer));
+        answer.set_id(request->item.id());
+        request->done(std::move(answer));
+      });
+}
+
+void Dispatcher::Forward(const RequestPtr& request, const Route& route) {
+  KVD_FAULT_POINT(kForwarding);
+  ++forwarded_;
+  bool write = IsRetriableWrite(request->item);
+  bool anonymous = write && HeaderOf(request->item)->writer().client_id() == 0 && request->hops > 0;
+  if (anonymous) proxy_writer_.Identify(route, MutableHeaderOf(&request->item)->mutable_writer());
+  // Only this store can retry an anonymous write.
+  bool kept = anonymous || (request->hops > 0 && (request->retries > 0 ||
+                                                  request->item.ByteSizeLong() <= kKeptBytesMax));
+  if (write && request->retries == 0) request->forwarded_at = loop_->Now();
+  bool read = IsRead(request->item);
+  auto done = [=, this](absl::StatusOr<ResponseItem> answer) {
+    if (!answer.ok()) {
+      std::string why = absl::StrCat("store ", route.leader.value(), " at ", route.address,
+                                     " did not respond: ", answer.status().message());
+      // It does not matter whether a read was executed.
+      answer = read || absl::IsUnavailable(answer.status()) ? absl::UnavailableError(why)
+                                                            : OutcomeUnknownError(why);
+    }
+    if (write && kept && RetryWrite(request, route, answer)) return;
+    if (anonymous && ReleaseIdentity(request, route, answer)) return Dispatch(request);
+    OnForwarded(request, route, kept, std::move(answer));
+  };
+  forward_monitor_.Forward(route, PassedOn(request, route, kept), std::move(done));
+}
+
+bool Dispatcher::RetryWrite(const RequestPtr& request, const Route& route,
+                            const absl::StatusOr<ResponseItem>& answer) {
+  constexpr int kRetriesMax = 2;
+  absl::Status error = answer.ok() ? ErrorOf(*answer) : answer.status();
+  if (InfoOf(error).kind != ErrorKind::kOutcomeUnknown || request->retries == kRetriesMax)
+    return false;
+  // After the forwarder's timeout, the client is unlikely to be waiting still.
+  constexpr Duration kAgeMax = std::chrono::seconds(5);
+  if (loop_->Now() > request->forwarded_at + kAgeMax) return false;
+  if (request->retries++ == 0) {
+    request->done = [error, done = std::move(request->done)](ResponseItem response) {
+      AllowForEarlierAttempt(error, &response);
+      done(std::move(response));
+    };
+  }
+  // Only a later attempt always records its result, which stops the earlier one.
+  v1::Writer* writer = MutableHeaderOf(&request->item)->mutable_writer();
+  writer->set_attempt(std::max(writer->attempt(), 2U));
+  router_->NoteLost(route);
+  request->hops = kHopsMax;
+  request->leader_deadline = kLongAgo;
+  Dispatch(request);
+  return true;
+}
+
+bool Dispatcher::ReleaseIdentity(const RequestPtr& request, const Route& route,
+                                 const absl::StatusOr<ResponseItem>& answer) {
+  v1::Writer* writer = MutableHeaderOf(&request->item)->mutable_writer();
+  writer->clear_client_id();
+  writer->clear_sequence();
+  if (!answer.ok()) return false;
+  if (const v1::ResponseHeader* header = HeaderOf(*answer))
+    proxy_writer_.NoteToken(route.group, Timestamp(header->token()));
+  ErrorInfo info = InfoOf(ErrorOf(*answer));
+  if (info.kind != ErrorKind::kSessionExpired) return false;
+  proxy_writer_.NoteToken(route.group, info.fresh_token);
+  --request->hops;
+  return true;
+}
+
+void Dispatcher::OnForwarded(const RequestPtr& request, const Route& route, bool kept,
+                             absl::StatusOr<ResponseItem> answer) {
+  ErrorInfo info = InfoOf(answer.ok() ? ErrorOf(*answer) : answer.status());
+  bool elsewhere = info.kind == ErrorKind::kNotLeader || info.kind == ErrorKind::kShardMoved;
+  if (!answer.ok()) router_->NoteLost(route);
+  if (elsewhere) router_->Note(request->key, request->reverse, route, info);
+  // Certainly not executed there.
+  bool free = elsewhere || (!answer.ok() && absl::IsUnavailable(answer.status()));
+  if (free && kept && request->hops > 0) {
+    Route next = RouteOf(*request);
+    bool other = next.group != route.group || next.leader != route.leader;
+    --request->hops;
+    if (other && next.group) return Dispatch(request);
+    // The replica here is about to learn that its leader is gone.
+    bool first = request->leader_deadline == kLongAgo;
+    if (first && next.here != nullptr && info.kind != ErrorKind::kShardMoved && !next.guessed &&
+        AwaitLeader(request, next.group, loop_->Now() + kLeaderNewsDelay))
+      return;
+  }
+  // A guess that was wrong tells the client nothing: the group has no known leader.
+  if (!answer.ok() && free && route.guessed) answer = NotLeadingError(route, identity_.store);
+  if (!answer.ok()) return Refuse(request->item, route, answer.status(), request->done);
+  answer->set_id(request->item.id());
+  request->done(*std::move(answer));
+}
+
+}  // namespace kvd::service
