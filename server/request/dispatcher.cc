@@ -45,10 +45,13 @@ Dispatcher::Dispatcher(Loop* loop, Router* router, Forwarder* forwarder, Identit
       options_(options),
       forward_monitor_(loop, router, forwarder),
       proxy_writer_(loop),
+      reservations_(loop),
+      reservation_wait_(loop, options.held_max, options.held_bytes_max),
       transactions_(std::make_unique<Transactions>(
           loop, router,
-          [this](const std::string& key, const shard::Command& step, Transactions::Answer answer) {
-            SendStep(key, step, std::move(answer));
+          [this](const std::string& key, const shard::Command& step,
+                 const v1::Reservation& reservation, Transactions::Answer answer) {
+            SendStep(key, step, reservation, std::move(answer));
           })),
       turns_(loop),
       leader_wait_(loop, options.held_max, options.held_bytes_max),
@@ -66,6 +69,7 @@ Dispatcher::~Dispatcher() {
   leases_.reset();
   // A live transaction would follow a refused step with another one, which cannot be routed now.
   leader_wait_.ResumeAll();
+  reservation_wait_.ResumeAll();
   std::deque<Held> held;
   held.swap(held_);
   for (auto& [id, awaiting] : std::exchange(awaiting_, {})) held.push_back({awaiting.request});
@@ -259,6 +263,7 @@ bool Dispatcher::IsHindered(const RequestPtr& request, const Route& route, bool*
 void Dispatcher::ExecuteWrite(const RequestPtr& request, const Route& route) {
   bool several = false;
   if (route.here->ready() && IsHindered(request, route, &several)) return;
+  if (!reservations_.empty() && AwaitReservation(request, route.group)) return;
   std::function<void()> end_turns = EndOfTurns(request->item);
   auto command = ToCommand(&request->item);
   if (!command.ok()) return Refuse(request->item, route, command.status(), request->done);
@@ -281,6 +286,8 @@ void Dispatcher::ExecuteWrite(const RequestPtr& request, const Route& route) {
                                    end_turns](absl::StatusOr<shard::CommandResult> result) {
     // A write that changed nothing leaves the turn as it is.
     if (end_turns && !alive.expired() && result.ok() && result->conditions_held) end_turns();
+    if (!alive.expired() && result.ok() && result->conditions_held)
+      EndReservation(route.group, request->item.batch().reservation().id());
     // While this is being destroyed nothing can be looked up any more.
     if (!result.ok() && alive.expired())
       return Refuse(request->item, Route(), result.status(), request->done);
@@ -294,31 +301,20 @@ void Dispatcher::ExecuteWrite(const RequestPtr& request, const Route& route) {
     FillHeader(MutableHeaderOf(&out), route, result->applied_at);
     request->done(std::move(out));
   };
+  if (command->kind == shard::CommandKind::kTransaction)
+    return ExecuteStep(route, *std::move(command), request->item.transaction_step().reservation(),
+                       std::move(answer));
+  const v1::Reservation& reservation = request->item.batch().reservation();
+  reservations_.Add(route.group, reservation, command->conditions);
   several = several || HasRangeElsewhere(*command, route);
   if (several) {
     std::function<bool(const shard::DataGroup&)> may_begin;
     if (request->office)
       may_begin = [office = *request->office](const auto& group) { return Lasts(office, group); };
-    return transactions_->Begin(route.group, *std::move(command), std::move(answer),
+    return transactions_->Begin(route.group, *std::move(command), reservation, std::move(answer),
                                 std::move(may_begin));
   }
   route.here->Submit(*std::move(command), std::move(answer));
-}
-
-void Dispatcher::SendStep(const std::string& key, const shard::Command& step,
-                          Transactions::Answer answer) {
-  auto request = std::make_shared<Request>();
-  request->key = key;
-  request->hops = kHopsMax;
-  request->item.mutable_transaction_step()->set_key(key);
-  request->item.mutable_transaction_step()->set_step(shard::Encode(step));
-  request->done = [answer = std::move(answer)](const ResponseItem& out) {
-    if (out.has_error()) return answer(ErrorOf(out));
-    if (!out.has_transaction_step())
-      return answer(absl::InternalError("the response type does not match the request"));
-    answer(out.transaction_step().answer());
-  };
-  Dispatch(request);
 }
 
 bool Dispatcher::HasRangeElsewhere(const shard::Command& command, const Route& route) {

@@ -18,6 +18,7 @@
 #include "server/request/lease/lease_keeper.h"
 #include "server/request/protocol/router.h"
 #include "server/request/protocol/translate.h"
+#include "server/request/txn/reservations.h"
 #include "server/request/txn/transactions.h"
 #include "server/request/txn/turns.h"
 #include "server/request/watch/change_polls.h"
@@ -113,6 +114,7 @@ class Dispatcher {
     MonotonicTime leader_deadline = kLongAgo;  // if it has waited for a leader
     MonotonicTime forwarded_at = kLongAgo;     // of a write, before any retry
     int retries = 0;                           // of a write, after an unknown outcome
+    MonotonicTime reservation_deadline = kLongAgo;  // if it has waited for a reservation
   };
   using RequestPtr = std::shared_ptr<Request>;
   struct Held {
@@ -145,7 +147,13 @@ class Dispatcher {
   void ExecuteIn(const lease::Office& office, RequestItem item, ItemCallback done);
   static bool Lasts(const lease::Office& office, const shard::DataGroup& group);
   // Has the leader of the group that serves `key` carry out a step of a write over several groups.
-  void SendStep(const std::string& key, const shard::Command& step, Transactions::Answer answer);
+  void SendStep(const std::string& key, const shard::Command& step,
+                const v1::Reservation& reservation, Transactions::Answer answer);
+  // Whether the write now waits for another transaction's reservation.
+  bool AwaitReservation(const RequestPtr& request, GroupId group);
+  void ExecuteStep(const Route& route, shard::Command step, const v1::Reservation& reservation,
+                   shard::CommandCallback done);
+  void EndReservation(GroupId group, uint64_t id);
   // dispatcher_forward.cc
   bool CanForward(const Request& request, const Route& route) const;
   void Forward(const RequestPtr& request, const Route& route);
@@ -163,6 +171,8 @@ class Dispatcher {
 
   // Whether the request now waits for a new leader of the group, until `until` at the latest.
   bool AwaitLeader(const RequestPtr& request, GroupId group, MonotonicTime until);
+  // Dispatches the request again, or refuses it if the store is stopping.
+  Task Redispatch(const RequestPtr& request);
   void Hold(const RequestPtr& request, absl::Status late);
   // The group here does not serve `key`: waits, goes on elsewhere, or refuses.
   void NotServed(const RequestPtr& request, const Route& route, std::string_view key);
@@ -225,6 +235,8 @@ class Dispatcher {
   const DispatcherOptions options_;
   ForwardMonitor forward_monitor_;
   ProxyWriter proxy_writer_;
+  Reservations reservations_;
+  LeaderWait reservation_wait_;
   std::unique_ptr<Transactions> transactions_;
   Turns turns_;
   LeaderWait leader_wait_;

@@ -14,11 +14,15 @@ bool Dispatcher::AwaitLeader(const RequestPtr& request, GroupId group, Monotonic
   MonotonicTime now = loop_->Now();
   if (request->leader_deadline == kLongAgo) request->leader_deadline = now + kWaitMax;
   until = std::min(until, request->leader_deadline);
-  auto resume = [this, request] {
+  return now < until &&
+         leader_wait_.Add(group, until, request->item.ByteSizeLong(), Redispatch(request));
+}
+
+Task Dispatcher::Redispatch(const RequestPtr& request) {
+  return [this, request] {
     if (alive_ != nullptr) return Dispatch(request);
     Refuse(request->item, Route(), absl::UnavailableError("the store is stopping"), request->done);
   };
-  return now < until && leader_wait_.Add(group, until, request->item.ByteSizeLong(), resume);
 }
 
 void Dispatcher::AwaitChanges(const RequestPtr& request, const Route& route) {

@@ -1,5 +1,5 @@
-// Requests that wait for the new leader of their group, so that clients need not back off and
-// retry. Lives on one loop.
+// Requests that wait for their group: for its new leader, or for the end of a reservation there.
+// Their clients then need not back off and retry. Lives on one loop.
 #pragma once
 
 #include <map>

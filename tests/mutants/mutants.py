@@ -218,7 +218,7 @@ MUTANTS = [
      "ended->set_key(EndedKey(lease_));", "ended->set_key(OwnKeysStart() + 'x');"),
     ("a key is put with a lease that has ended", "server/request/lease/attach.cc",
      "there->set_absent(false);", "there->set_key(LeaseKey(id) + 'x');\n    there->set_absent(true);"),
-    ("a condition on a range looks at one group alone", "server/request/txn/transactions.cc",
+    ("a condition on a range looks at one group alone", "server/request/txn/write_parts.cc",
      "part->ranges.push_back(std::move(range));", "part->ranges.push_back(std::move(range));\n      break;"),
     ("a range that a condition is on is not locked", "server/group/state/transaction_table.cc",
      "return locks_.contains(key) ||", "return locks_.contains(key) || false &&"),

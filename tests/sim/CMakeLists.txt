@@ -44,6 +44,7 @@ kvd_test(move_scenario_test SRCS scenarios/move_scenario_test.cc DEPS kvd_scenar
 kvd_test(slow_disk_scenario_test SRCS scenarios/slow_disk_scenario_test.cc DEPS kvd_scenario_world)
 kvd_test(lease_scenario_test SRCS scenarios/lease_scenario_test.cc DEPS kvd_scenario_world)
 kvd_test(transaction_scenario_test SRCS scenarios/transaction_scenario_test.cc DEPS kvd_scenario_world)
+kvd_test(contention_scenario_test SRCS scenarios/contention_scenario_test.cc DEPS kvd_scenario_world)
 kvd_test(shard_scenario_test SRCS scenarios/shard_scenario_test.cc DEPS kvd_scenario_world)
 kvd_test(controller_change_scenario_test SRCS scenarios/controller_change_scenario_test.cc DEPS kvd_scenario_world)
 kvd_test(controller_race_scenario_test SRCS scenarios/controller_race_scenario_test.cc DEPS kvd_scenario_world)

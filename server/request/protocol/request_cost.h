@@ -46,7 +46,9 @@ RequestCost CostOf(const Request& request) {
 }
 
 inline RequestCost CostOf(const RequestItem& item) {
-  if (Waits(item)) return {0, 0};
+  // Steps that wait for a lock must not delay the step that releases it. Their coordinators have
+  // admitted them.
+  if (Waits(item) || item.has_transaction_step()) return {0, 0};
   size_t extra =
       WithOperation(item, [&](auto operation) { return ExtraCostOf(operation.RequestOf(item)); });
   return {1 + extra, item.ByteSizeLong()};

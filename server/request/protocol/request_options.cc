@@ -1,6 +1,7 @@
 #include "server/request/protocol/request_options.h"
 
 #include "absl/strings/str_cat.h"
+#include "proto/items/reservation.h"
 #include "proto/types/error.h"
 #include "proto/util/bytes.h"
 
@@ -51,6 +52,12 @@ absl::Status CheckWriter(const v1::Writer& writer) {
 }  // namespace
 
 absl::Status CheckOptions(const RequestItem& item) {
+  const v1::Reservation& reservation = item.batch().reservation();
+  if (reservation.duration_ms() > kReservationMillisMax)
+    return LimitError("reservation.duration_ms", kReservationMillisMax, reservation.duration_ms(),
+                      "ms");
+  if (reservation.duration_ms() != 0 && reservation.id() == 0)
+    return NoEffect("reservation.duration_ms", reservation.duration_ms(), "without reservation.id");
   return IsRead(item) ? CheckReadOptions(ReadOptionsOf(item))
                       : CheckWriter(HeaderOf(item)->writer());
 }

@@ -5,14 +5,14 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "proto/items/reservation.h"
 #include "proto/types/error.h"
-#include "proto/util/limits.h"
+#include "proto/util/bytes.h"
 #include "server/group/state/transaction_codec.h"
 
 namespace kvd::service {
 
 using shard::Command;
-using shard::CommandKind;
 using shard::CommandResult;
 using shard::TransactionStepKind;
 
@@ -20,21 +20,15 @@ namespace {
 
 // How long a write over several groups may meet others' locks before the client is told.
 constexpr Duration kPatience = milliseconds(2000);
+// A client with a writer identity retries. It must learn that its write is still queued before its
+// attempt times out, or it could not rule out that the write was applied.
+constexpr Duration kQueuedAttemptMax = milliseconds(1000);
 // All groups have to vote within this time.
 constexpr Duration kVotesMax = milliseconds(1000);
 // So long the coordinator is left to resolve parts, and to tell decisions, before others do.
 constexpr Duration kLeftAlone = milliseconds(300);
 constexpr Duration kPauseMin = milliseconds(1);
 constexpr Duration kPauseMax = milliseconds(50);
-
-Command StepOf(TransactionStepKind kind, uint64_t run, const std::string& key) {
-  Command command;
-  command.kind = CommandKind::kTransaction;
-  command.transaction->kind = kind;
-  command.transaction->run = run;
-  command.transaction->key = key;
-  return command;
-}
 
 Command ResolveStep(uint64_t run, const std::string& key, Timestamp at, bool otherwise) {
   Command command = StepOf(TransactionStepKind::kResolve, run, key);
@@ -60,46 +54,25 @@ bool MaySucceedLater(const absl::Status& status) {
 
 }  // namespace
 
-// What one group has of a write, by places in its lists.
-struct Transactions::Part {
-  std::string key;
-  std::vector<uint32_t> conditions;
-  std::vector<KeyRange> ranges;  // of each of those: what of it this group has
-  std::vector<uint32_t> operations;
-  std::vector<uint32_t> otherwise;
-
-  // The part alone, as a step of the run.
-  Command Of(const Command& write, TransactionStepKind kind, uint64_t run) const {
-    Command part = StepOf(kind, run, write.PrimaryKey());
-    part.writer = write.writer;
-    part.attempt = write.attempt;
-    part.token = write.token;
-    for (size_t i = 0; i < conditions.size(); ++i) {
-      shard::Condition& condition = part.conditions.emplace_back(write.conditions[conditions[i]]);
-      if (!condition.on_range()) continue;
-      condition.key = ranges[i].start;
-      condition.end = ranges[i].end;
-    }
-    for (uint32_t place : operations) part.operations.push_back(write.operations[place]);
-    for (uint32_t place : otherwise) part.otherwise.push_back(write.otherwise[place]);
-    return part;
-  }
-};
-
 struct Transactions::Run {
   GroupId group;  // that coordinates
   Command write;
   shard::CommandCallback done;
   std::function<bool(const shard::DataGroup&)> may_begin;  // null: always
-  MonotonicTime until;
+  v1::Reservation reservation;
+  MonotonicTime began;
+  LockQueue::Ticket admission = 0;
   int attempts = 0;
 
   // Of the attempt that is under way.
   uint64_t id = 0;
   Term term;
   Epoch epoch;
-  Part own;
-  std::vector<Part> others;
+  WritePart own;
+  std::vector<WritePart> others;  // by group ID
+  size_t sent = 0;                // prepare steps
+  bool locks_own = false;         // it queues for the keys of `own` too
+  LockQueue::Ticket own_ticket = 0;
   shard::TransactionVote vote;
   size_t missing = 0;  // votes
   bool deciding = false;
@@ -117,60 +90,23 @@ Transactions::~Transactions() {
   }
 }
 
-void Transactions::Begin(GroupId group, Command write, shard::CommandCallback done,
+void Transactions::Begin(GroupId group, Command write, const v1::Reservation& reservation,
+                         shard::CommandCallback done,
                          std::function<bool(const shard::DataGroup&)> may_begin) {
   auto run = std::make_shared<Run>();
   run->group = group;
   run->may_begin = std::move(may_begin);
   run->write = std::move(write);
   run->done = std::move(done);
-  run->until = loop_->Now() + kPatience;
+  run->reservation = reservation;
+  run->began = loop_->Now();
   runs_.insert(run);
   Start(run);
 }
 
-// Which groups have the keys that the condition is on; group 0 has what is not known.
-std::vector<std::pair<GroupId, KeyRange>> Transactions::PiecesOf(
-    Router* router, const shard::Condition& condition) {
-  if (!condition.on_range()) return {{router->Find(condition.key).group, condition.range()}};
-  std::vector<std::pair<GroupId, KeyRange>> pieces;
-  std::string next = condition.key;
-  for (const LocatedShard& shard : router->Locate(condition.key, condition.end, kLocateShardsMax)) {
-    std::string end = shard.range.end;
-    bool last = end.empty() || (!condition.end.empty() && condition.end <= end);
-    if (last) end = condition.end;
-    if (!pieces.empty() && pieces.back().first == shard.route.group) {
-      pieces.back().second.end = end;
-    } else {
-      pieces.push_back({shard.route.group, {next, end}});
-    }
-    if (last) return pieces;
-    next = end;
-  }
-  return {{GroupId(), condition.range()}};
-}
-
 // Whether it is known which groups have the keys.
 bool Transactions::Divide(Router* router, Run* run) {
-  std::map<GroupId, Part> parts;
-  auto part_of = [&](GroupId group, const std::string& key) {
-    Part* part = &parts[group];
-    if (part->key.empty()) part->key = key;
-    return part;
-  };
-  auto add = [&](const auto& named, std::vector<uint32_t> Part::*places) {
-    for (uint32_t i = 0; i < named.size(); ++i)
-      (part_of(router->Find(named[i].key).group, named[i].key)->*places).push_back(i);
-  };
-  for (uint32_t i = 0; i < run->write.conditions.size(); ++i) {
-    for (auto& [group, range] : PiecesOf(router, run->write.conditions[i])) {
-      Part* part = part_of(group, range.start);
-      part->conditions.push_back(i);
-      part->ranges.push_back(std::move(range));
-    }
-  }
-  add(run->write.operations, &Part::operations);
-  add(run->write.otherwise, &Part::otherwise);
+  std::map<GroupId, WritePart> parts = PartsOf(router, run->write);
   if (parts.contains(GroupId()) || !parts.contains(run->group)) return false;
   run->own = std::move(parts.extract(run->group).mapped());
   run->others.clear();
@@ -184,8 +120,6 @@ void Transactions::Start(const RunPtr& run) {
       group != nullptr && group->leads() && (run->may_begin == nullptr || run->may_begin(*group));
   if (!may) return Finish(run, NotLeaderError(run->group, StoreId(), ""));
   const shard::ShardDescriptor* shard = group->meta().shards.Serving(run->write.PrimaryKey());
-  ++run->attempts;
-  run->id = loop_->random().Next() | 1;
   run->term = group->term();
   run->vote = shard::TransactionVote();
   run->vote.operations.items.resize(run->write.operations.size());
@@ -197,36 +131,101 @@ void Transactions::Start(const RunPtr& run) {
   // Others would be locked in vain.
   for (const auto* operations : {&run->write.operations, &run->write.otherwise}) {
     for (const shard::Operation& op : *operations) {
-      if (group->meta().transactions.IsLocked(op.key))
-        return GiveUp(run, shard::LockedError(op.key));
       if (group->handlers().transactions.IsKeptClear(op.key))
         return GiveUp(run, BusyError("the shard is about to leave the group", 50));
     }
   }
   if (run->others.empty()) {
     // The map has been corrected meanwhile.
+    admissions_.Release(std::exchange(run->admission, 0));
     runs_.erase(run);
     return group->Submit(std::move(run->write), std::move(run->done));
   }
+  if (run->admission == 0 && !Admit(run)) return;
+  run->locks_own = run->attempts > 0 || !participant_.locks().IsFree(OwnClaim(*run));
+  bool ordered = run->locks_own || run->others.size() == 1;
+  run->id = (loop_->random().Next() | 3) - (ordered ? 1 : 0);
   open_.insert(run->id);
   run->missing = run->others.size();
+  run->sent = 0;
+  Advance(run);
+}
+
+// Only one write for each contended key then waits at that key's group.
+bool Transactions::Admit(const RunPtr& run) {
+  LockClaim claim;
+  for (const WritePart& part : run->others) part.AddKeysTo(run->write, &claim);
+  run->admission =
+      admissions_.Enqueue(std::move(claim), run->write.attempt, Resume(run, &Transactions::Start));
+  if (admissions_.IsGranted(run->admission)) return true;
+  run->timer = loop_->After(
+      run->write.writer ? kQueuedAttemptMax : kPatience, [this, weak = std::weak_ptr<Run>(run)] {
+        if (RunPtr late = weak.lock();
+            runs_.contains(late) && !admissions_.IsGranted(late->admission))
+          Finish(late,
+                 BusyError(absl::StrCat("earlier writes are queued for the same keys, such as ",
+                                        Printable(late->others.front().key)),
+                           5));
+      });
+  return false;
+}
+
+LockClaim Transactions::OwnClaim(const Run& run) {
+  LockClaim claim;
+  claim.single_entry = true;
+  run.own.AddKeysTo(run.write, &claim);
+  return claim;
+}
+
+std::function<void()> Transactions::Resume(const RunPtr& run,
+                                           void (Transactions::*next)(const RunPtr&)) {
+  return [this, next, weak = std::weak_ptr<Run>(run), id = run->id] {
+    loop_->Post([this, next, weak, id, alive = std::weak_ptr<bool>(alive_)] {
+      RunPtr waiting = weak.lock();
+      if (!alive.expired() && runs_.contains(waiting) && waiting->id == id) (this->*next)(waiting);
+    });
+  };
+}
+
+void Transactions::Advance(const RunPtr& run) {
   uint64_t id = run->id;
-  run->timer = loop_->After(kVotesMax, [this, weak = std::weak_ptr<Run>(run), id] {
-    RunPtr late = weak.lock();
-    if (late == nullptr || late->id != id || late->missing == 0) return;
-    GiveUp(late, BusyError("a group that owns some of the write's keys did not respond", 50));
-  });
-  for (const Part& part : run->others) {
-    send_(part.key, part.Of(run->write, TransactionStepKind::kPrepare, id),
-          [this, alive = std::weak_ptr<bool>(alive_), run, id, part](const auto& answer) {
-            if (!alive.expired() && run->id == id && run->missing > 0) OnVote(run, part, answer);
+  auto give_up_later = [&](const char* why) {
+    run->timer = loop_->After(kVotesMax, [this, weak = std::weak_ptr<Run>(run), id, why] {
+      RunPtr late = weak.lock();
+      if (runs_.contains(late) && late->id == id && !late->deciding)
+        GiveUp(late, BusyError(why, 50));
+    });
+  };
+  bool all_sent = run->sent == run->others.size();
+  if (run->locks_own && run->own_ticket == 0 &&
+      (all_sent || run->group < run->others[run->sent].group)) {
+    LockQueue& locks = participant_.locks();
+    run->own_ticket =
+        locks.Enqueue(OwnClaim(*run), run->write.attempt, Resume(run, &Transactions::Advance));
+    if (!locks.IsGranted(run->own_ticket))
+      return give_up_later("other writes have locked some of the write's keys");
+  }
+  if (all_sent) return Decide(run);
+  give_up_later("a group that owns some of the write's keys did not respond");
+  v1::Reservation reservation = run->reservation;
+  if (loop_->Now() > run->began + milliseconds(kReservationMillisMax)) {
+    reservation.Clear();
+    reservation.set_id(kOldestReservationId);
+  }
+  size_t end = MayWaitForLocks(id) ? run->sent + 1 : run->others.size();
+  // A response that comes at once may end this attempt.
+  while (run->id == id && run->sent < end) {
+    size_t index = run->sent++;
+    const WritePart& part = run->others[index];
+    send_(part.key, part.Of(run->write, TransactionStepKind::kPrepare, id), reservation,
+          [this, alive = std::weak_ptr<bool>(alive_), run, id, index](const auto& answer) {
+            if (!alive.expired() && run->id == id && run->missing > 0)
+              OnVote(run, run->others[index], answer);
           });
-    // An answer that came at once may have ended this attempt.
-    if (run->id != id) return;
   }
 }
 
-void Transactions::OnVote(const RunPtr& run, const Part& part,
+void Transactions::OnVote(const RunPtr& run, const WritePart& part,
                           const absl::StatusOr<std::string>& answer) {
   if (!answer.ok()) return GiveUp(run, answer.status());
   auto vote = shard::DecodeTransactionVote(*answer);
@@ -243,7 +242,7 @@ void Transactions::OnVote(const RunPtr& run, const Part& part,
   }
   all.operations.Merge(vote->operations, part.operations);
   all.otherwise.Merge(vote->otherwise, part.otherwise);
-  if (--run->missing == 0) Decide(run);
+  if (--run->missing == 0 || MayWaitForLocks(run->id)) Advance(run);
 }
 
 void Transactions::Decide(const RunPtr& run) {
@@ -258,7 +257,7 @@ void Transactions::Decide(const RunPtr& run) {
   step.condition_places = run->own.conditions;
   step.operation_places = run->own.operations;
   step.otherwise_places = run->own.otherwise;
-  for (const Part& part : run->others) step.parts.push_back(part.key);
+  for (const WritePart& part : run->others) step.parts.push_back(part.key);
   run->deciding = true;
   group->Submit(std::move(command), [this, alive = std::weak_ptr<bool>(alive_), run](auto result) {
     if (!alive.expired()) OnDecided(run, std::move(result));
@@ -275,7 +274,7 @@ void Transactions::OnDecided(const RunPtr& run, absl::StatusOr<CommandResult> re
   shard::TransactionDecision decision;
   decision.run = run->id;
   decision.otherwise = !result->conditions_held;
-  for (const Part& part : run->others) decision.parts.push_back(part.key);
+  for (const WritePart& part : run->others) decision.parts.push_back(part.key);
   bool now = !result->duplicate;
   if (now) decision.at = result->applied_at;
   // An earlier attempt was one group's: what others' operations gave, beside puts, is not known.
@@ -290,23 +289,27 @@ void Transactions::OnDecided(const RunPtr& run, absl::StatusOr<CommandResult> re
         "operations are not available");
   }
   Finish(run, std::move(result));
-  Tell(run->group, decision);
+  Tell(run->group, decision, run->reservation);
 }
 
 void Transactions::GiveUp(const RunPtr& run, const absl::Status& why) {
-  if (open_.erase(run->id) != 0) {
-    for (const Part& part : run->others)
-      send_(part.key, ResolveStep(run->id, part.key, Timestamp(), false), [](const auto&) {});
+  // Late responses belong to another attempt from now on.
+  uint64_t id = std::exchange(run->id, 0);
+  if (open_.erase(id) != 0) {
+    for (size_t i = 0; i < run->sent; ++i) {
+      const std::string& key = run->others[i].key;
+      send_(key, ResolveStep(id, key, Timestamp(), false), {}, [](const auto&) {});
+    }
   }
-  // Late answers are another attempt's.
-  run->id = 0;
+  participant_.locks().Release(std::exchange(run->own_ticket, 0));
+  ++run->attempts;
   // This may be its call.
   loop_->Post([ended = std::shared_ptr<Timer>(std::move(run->timer))] {});
   Duration pause =
       std::min<Duration>(kPauseMin * (int64_t{1} << std::min(run->attempts, 10)), kPauseMax);
   pause = Duration(static_cast<int64_t>(loop_->random().Between(
       static_cast<uint64_t>(pause.count()) / 2, static_cast<uint64_t>(pause.count()))));
-  if (MaySucceedLater(why) && loop_->Now() + pause < run->until) {
+  if (MaySucceedLater(why) && loop_->Now() + pause < run->began + kPatience) {
     run->timer = loop_->After(pause, [this, weak = std::weak_ptr<Run>(run)] {
       RunPtr again = weak.lock();
       if (again == nullptr) return;
@@ -322,15 +325,18 @@ void Transactions::GiveUp(const RunPtr& run, const absl::Status& why) {
 
 void Transactions::Finish(const RunPtr& run, absl::StatusOr<CommandResult> result) {
   loop_->Post([ended = std::shared_ptr<Timer>(std::move(run->timer))] {});
+  participant_.locks().Release(std::exchange(run->own_ticket, 0));
+  admissions_.Release(std::exchange(run->admission, 0));
   runs_.erase(run);
   run->done(std::move(result));
 }
 
 // Of a write that is not committed, too.
-void Transactions::Tell(GroupId group, const shard::TransactionDecision& decision) {
+void Transactions::Tell(GroupId group, const shard::TransactionDecision& decision,
+                        const v1::Reservation& reservation) {
   auto left = std::make_shared<size_t>(decision.parts.size());
   for (const std::string& key : decision.parts) {
-    send_(key, ResolveStep(decision.run, key, decision.at, decision.otherwise),
+    send_(key, ResolveStep(decision.run, key, decision.at, decision.otherwise), reservation,
           [this, alive = std::weak_ptr<bool>(alive_), left, group, run = decision.run,
            committed = static_cast<bool>(decision.at)](const absl::StatusOr<std::string>& answer) {
             if (alive.expired() || !answer.ok() || --*left != 0 || !committed) return;
@@ -366,11 +372,11 @@ void Transactions::Tend(shard::DataGroup* group) {
   }
   // Answers come later: none changes the table here.
   for (const auto* part : parts) Settle(id, *part);
-  for (const auto* decision : decisions) Tell(id, *decision);
+  for (const auto* decision : decisions) Tell(id, *decision, {});
 }
 
 void Transactions::Settle(GroupId group, const shard::PreparedPart& part) {
-  send_(part.primary, StepOf(TransactionStepKind::kSettle, part.run, part.primary),
+  send_(part.primary, StepOf(TransactionStepKind::kSettle, part.run, part.primary), {},
         [this, alive = std::weak_ptr<bool>(alive_), group, run = part.run](const auto& answer) {
           if (alive.expired() || !answer.ok()) return;
           auto fate = shard::DecodeTransactionFate(*answer);
@@ -383,8 +389,9 @@ void Transactions::Settle(GroupId group, const shard::PreparedPart& part) {
 
 void Transactions::Resolve(GroupId group, const shard::PreparedPart& part,
                            const shard::TransactionFate& fate) {
-  router_->To(group).here->Submit(ResolveStep(part.run, KeyOf(part), fate.at, fate.otherwise),
-                                  [](const auto&) {});
+  participant_.Resolve(router_->To(group).here,
+                       ResolveStep(part.run, KeyOf(part), fate.at, fate.otherwise), /*yields=*/true,
+                       [](const auto&) {});
 }
 
 }  // namespace kvd::service

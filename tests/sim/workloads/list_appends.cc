@@ -119,6 +119,10 @@ void ListAppends::Commit(const v1::MultiGetResponse& read, const std::set<std::s
                          const std::set<std::string>& appends, check::ListTransaction transaction) {
   client::RequestItem item;
   v1::BatchRequest* batch = item.mutable_batch();
+  if (loop_.random().Chance(0.1)) {
+    batch->mutable_reservation()->set_id(read.read_timestamp() + 1);
+    batch->mutable_reservation()->set_duration_ms(30);
+  }
   int place = 0;
   for (const std::string& key : reads) {
     const auto& row = read.items(place++);

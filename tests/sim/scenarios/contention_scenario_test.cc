@@ -1,0 +1,129 @@
+// Conflicting writes over several groups make progress, in simulated time.
+#include "absl/strings/str_cat.h"
+#include "gtest/gtest.h"
+#include "tests/sim/harness/sim_session.h"
+#include "tests/sim/scenarios/scenario_world.h"
+
+namespace kvd::sim {
+namespace {
+
+class ContentionScenario : public testing::TestWithParam<uint64_t> {
+ protected:
+  static constexpr Node kClient = 3000;
+
+  // The keys "a", "k" and "t" are in three groups.
+  ContentionScenario()
+      : world_(Layout{
+            .seed = GetParam(), .groups = {{1, 2, 3}, {1, 2, 3}, {1, 2, 3}}, .cuts = {"h", "p"}}),
+        loop_(&world_.scheduler(), 1.0, 0),
+        caller_(&world_.network(), &loop_, kClient),
+        session_(&loop_, &caller_, {.addresses = SessionOptionsFor(3).addresses}) {
+    for (const char* key : {"a", "k", "t"}) EXPECT_TRUE(world_.asker().Put(key, "0").ok());
+  }
+
+  static client::RequestItem Increments(const std::vector<std::string>& keys) {
+    client::RequestItem item;
+    for (const std::string& key : keys) {
+      v1::BatchOperation* operation = item.mutable_batch()->add_operations();
+      operation->set_key(key);
+      operation->mutable_increment()->set_delta(1);
+    }
+    return item;
+  }
+
+  // With `repeats`, until stopping_ is set.
+  void Increment(const std::vector<std::string>& keys, bool repeats = false) {
+    ++pending_;
+    loop_.Post([=, this] {
+      session_.Submit(Increments(keys), loop_.Now() + std::chrono::seconds(30),
+                      [=, this](const auto& response) {
+                        EXPECT_TRUE(response.ok()) << response.status();
+                        --pending_;
+                        if (repeats && !stopping_) Increment(keys, true);
+                      });
+    });
+  }
+
+  void AwaitAll() {
+    stopping_ = true;
+    EXPECT_TRUE(world_.Await([this] { return pending_ == 0; }, std::chrono::seconds(40)));
+  }
+
+  uint64_t EntriesOf(const std::string& key) {
+    GroupId id = world_.OwnerOf(key);
+    return world_.Leader(id)->node().groups().Find(id)->group->applied().index.value();
+  }
+
+  // Reads the three keys, works for a while, and commits if they are unchanged.
+  bool TrySlowTransaction(uint64_t reservation) {
+    client::RequestItem commit = Increments({"b"});
+    for (const char* key : {"a", "k", "t"}) {
+      v1::Condition* condition = commit.mutable_batch()->add_conditions();
+      condition->set_key(key);
+      condition->set_value_equals(world_.asker().Get(key).value());
+    }
+    world_.Elapse(milliseconds(200));
+    commit.mutable_batch()->mutable_reservation()->set_id(reservation);
+    commit.mutable_batch()->mutable_reservation()->set_duration_ms(reservation != 0 ? 1000 : 0);
+    return world_.asker().Ask(commit, std::chrono::seconds(10)).value().batch().conditions_held();
+  }
+
+  ScenarioWorld world_;
+  SimLoop loop_;
+  SimCaller caller_;
+  client::Session session_;
+  int pending_ = 0;
+  bool stopping_ = false;
+};
+
+TEST_P(ContentionScenario, WritesToAHotCounterQueueInsteadOfRestarting) {
+  uint64_t before = EntriesOf("t");
+  for (int i = 0; i < 300; ++i) Increment({absl::StrCat(i % 2 == 0 ? "a" : "k", i), "t"});
+  AwaitAll();
+  EXPECT_EQ(world_.asker().Get("t").value_or(""), "300");
+  EXPECT_LT(EntriesOf("t") - before, 3U * 300) << "each needs a prepare and a resolve step";
+  world_.Finish();
+}
+
+TEST_P(ContentionScenario, OppositeKeyOrdersDoNotDeadlock) {
+  std::vector<std::string> keys = {"a", "k", "t"};
+  for (int i = 0; i < 90; ++i, std::next_permutation(keys.begin(), keys.end())) Increment(keys);
+  AwaitAll();
+  for (const std::string& key : keys) EXPECT_EQ(world_.asker().Get(key).value_or(""), "90");
+  world_.Finish();
+}
+
+TEST_P(ContentionScenario, AnEndlessQueueAdmitsReadsPlainWritesAndAMove) {
+  for (int i = 0; i < 20; ++i) Increment({absl::StrCat("a", i), "t"}, /*repeats=*/true);
+  for (int i = 0; i < 5; ++i) {
+    world_.Elapse(milliseconds(100));
+    EXPECT_EQ(world_.asker().Get("t", std::chrono::seconds(1)).status(), absl::OkStatus());
+    EXPECT_EQ(world_.asker().Put("t", "0", std::chrono::seconds(1)), absl::OkStatus());
+  }
+  shardctrler::Operation move;
+  move.kind = shardctrler::OperationKind::kMove;
+  move.shard = world_.ShardAt("t");
+  move.to = world_.OwnerOf("k");
+  EXPECT_TRUE(world_.Carry(move));
+  AwaitAll();
+  world_.Finish();
+}
+
+TEST_P(ContentionScenario, AReservationEndsStarvationAndExpires) {
+  Increment({"a"}, /*repeats=*/true);
+  Increment({"k"}, /*repeats=*/true);
+  Increment({"k1", "t"}, /*repeats=*/true);
+  for (int i = 0; i < 3; ++i) EXPECT_FALSE(TrySlowTransaction(0));
+  EXPECT_FALSE(TrySlowTransaction(7));
+  EXPECT_TRUE(TrySlowTransaction(7) || TrySlowTransaction(7));
+  EXPECT_FALSE(TrySlowTransaction(8));
+  world_.Elapse(milliseconds(1100));
+  EXPECT_EQ(world_.asker().Put("k", "0", milliseconds(300)), absl::OkStatus());
+  AwaitAll();
+  world_.Finish();
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, ContentionScenario, testing::Range<uint64_t>(1, 5));
+
+}  // namespace
+}  // namespace kvd::sim
