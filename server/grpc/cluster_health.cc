@@ -27,6 +27,7 @@ struct ClusterService::Survey {
   v1::ListTroublesResponse of_leader;  // without its troubles; empty until the leader responds
   bool has_leader = false;             // the controller has served a request
   size_t awaited = 0;
+  std::map<StoreId, absl::Status> timed_out;  // not asked again
 
   void Add(const v1::ListTroublesResponse& response) {
     troubles.insert(troubles.end(), response.troubles().begin(), response.troubles().end());
@@ -124,6 +125,10 @@ void ClusterService::AskStores(const std::shared_ptr<Survey>& survey) {
   for (const auto& [id, store] : node_->routing().stores()) {
     if (store.gone || id == node_->options().store || store.address.empty()) continue;
     ++survey->awaited;
+    if (survey->timed_out.contains(id)) {
+      OnStore(survey, id, store.address, survey->timed_out.at(id), {});
+      continue;
+    }
     Ask<v1::ListTroublesResponse>(
         store.address, kHealthTimeout,
         [&own](auto* stub, auto* context, auto* queue) {
@@ -159,6 +164,7 @@ void ClusterService::OnStore(const std::shared_ptr<Survey>& survey, StoreId id,
         health::TroubleKind::kUpgradeUnfinished, {},
         absl::StrCat(store, " runs an older release, which does not report health problems")));
   } else {
+    if (absl::IsDeadlineExceeded(status)) survey->timed_out.try_emplace(id, status);
     survey->troubles.push_back(health::MakeTrouble(
         health::TroubleKind::kStoreUnreachable, {.store = id},
         absl::StrCat(store, " did not respond: ", std::string(status.message()))));
