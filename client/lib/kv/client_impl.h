@@ -98,6 +98,8 @@ class ClientImpl : public Client {
     bool in_turn = false;           // transactions that want the key take turns
     LockedReads locked;             // by the last commit, if it had no writes
     bool may_lock_prefixes = true;  // false: a commit with LockedReads::WidenToPrefixes has failed
+    uint64_t first_snapshot = 0;
+    v1::Reservation reservation;  // set once the transaction starves
   };
   absl::Status TryToTransact(const std::function<absl::Status(Transaction&)>& body,
                              Attempts* attempts);

@@ -8,6 +8,7 @@
 #include "client/lib/kv/convert.h"
 #include "client/lib/kv/transaction_keys.h"
 #include "client/lib/session/steady_reads.h"
+#include "proto/items/reservation.h"
 #include "proto/types/error.h"
 #include "proto/util/bytes.h"
 #include "proto/util/limits.h"
@@ -20,6 +21,9 @@ using Clock = std::chrono::steady_clock;
 
 constexpr milliseconds kPauseMax{100};
 constexpr uint64_t kScannedRowsMax = 10'000;
+// A transaction reserves its keys after so many failed attempts and so much time.
+constexpr int kStarvingAttempts = 5;
+constexpr milliseconds kStarvingTime{200};
 
 // The key that this thread's previous transaction wrote in its turn. If the next one reads the key
 // too, it waits for its turn at once, instead of after a failed commit.
@@ -28,17 +32,30 @@ std::string& ContendedKey() {
   return key;
 }
 
+// A key that is updated without being read is probably contended. As the first key of a write it
+// needs no lock, so concurrent commits share a sync.
+void LeadWithBlindUpdate(std::vector<Operation>* operations) {
+  auto blind = std::ranges::find_if(*operations, [](const Operation& op) {
+    return op.type == Operation::Type::kIncrement || op.type == Operation::Type::kAppend;
+  });
+  if (blind == operations->end()) return;
+  std::stable_partition(operations->begin(), operations->end(),
+                        [key = blind->key](const Operation& op) { return op.key == key; });
+}
+
 RequestItem CommitItem(const TransactionKeys& keys, const std::vector<Operation>& operations,
-                       const WriteOptions& commit) {
+                       const WriteOptions& commit, const v1::Reservation& reservation) {
   // A single put costs less than a batch of one.
   if (operations.size() == 1 && operations[0].type == Operation::Type::kPut &&
-      !keys.KeepsLifetime(operations[0].key)) {
+      !keys.KeepsLifetime(operations[0].key) && reservation.id() == 0) {
     RequestItem item = PutItem(operations[0].key, operations[0].value, commit);
     item.mutable_put()->set_lease_id(keys.LeaseOf(operations[0].key));
     item.mutable_put()->set_ttl_ms(keys.TtlOf(operations[0].key));
     return item;
   }
   RequestItem item = BatchItem(operations, commit, {});
+  if (reservation.id() != 0 && !operations.empty())
+    *item.mutable_batch()->mutable_reservation() = reservation;
   for (v1::BatchOperation& op : *item.mutable_batch()->mutable_operations()) {
     if (!op.has_put()) continue;
     op.mutable_put()->set_lease_id(keys.LeaseOf(op.key()));
@@ -65,11 +82,24 @@ absl::Status ClientImpl::Transact(const std::function<absl::Status(Transaction&)
   attempts.end = attempts.began + *time;
   attempts.changed = std::exchange(ContendedKey(), "");
   for (int attempt = 1;; ++attempt) {
+    Clock::time_point attempt_began = Clock::now();
     absl::Status done = TryToTransact(body, &attempts);
     if (InfoOf(done).kind != ErrorKind::kConflict) return done;
     // Longer each time, and each client for another time; where the store has them take turns, it
     // is for the store to say when.
     milliseconds longest = std::min(kPauseMax, milliseconds(1 << std::min(attempt, 10)));
+    // Other writers are waiting if the failed commit has reserved its keys.
+    if (attempts.reservation.id() != 0) longest = milliseconds(10);
+    if (attempt >= kStarvingAttempts && Clock::now() - attempts.began >= kStarvingTime &&
+        attempts.first_snapshot != 0) {
+      int64_t needed = 50 + 3 * (Clock::now() - attempt_began) / milliseconds(1);
+      // Many transactions can have the same snapshot.
+      attempts.reservation.set_id(
+          attempts.first_snapshot +
+          static_cast<uint64_t>(attempts.began.time_since_epoch().count() % 4093));
+      attempts.reservation.set_duration_ms(
+          static_cast<uint32_t>(std::min<int64_t>(needed, kReservationMillisMax)));
+    }
     milliseconds pause = attempts.in_turn ? milliseconds(0) : RandomPause(longest);
     if (Clock::now() + pause >= attempts.end) {
       return absl::DeadlineExceededError(
@@ -144,6 +174,7 @@ absl::Status ClientImpl::TryToTransact(const std::function<absl::Status(Transact
   absl::Status told = body(keys);
   if (!keys.failure().ok()) return keys.failure();
   if (!told.ok()) return told;
+  if (attempts->first_snapshot == 0) attempts->first_snapshot = snapshot;
   auto committed = Commit(keys, steady.AtOneInstant(), left(), attempts);
   if (!committed.ok()) return committed.status();
   // A turn without a write delays the next one.
@@ -178,7 +209,8 @@ absl::StatusOr<uint64_t> ClientImpl::Commit(const TransactionKeys& keys, bool re
   }
   const size_t reads = commit.conditions.size();
   commit.conditions.insert(commit.conditions.end(), keys.required().begin(), keys.required().end());
-  RequestItem item = CommitItem(keys, operations, commit);
+  if (commit.conditions.empty()) LeadWithBlindUpdate(&operations);
+  RequestItem item = CommitItem(keys, operations, commit, attempts->reservation);
   const bool put = item.has_put();
   auto answer = Call({"Transact", absl::OkStatus(), commit.deadline}, std::move(item));
   // A prefix may exceed the user's permissions, or span too many groups.

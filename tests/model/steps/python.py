@@ -30,6 +30,19 @@ def python_scan_and_job(world, prefix):
                   "the result of a job in Python")
 
 
+@step("Kv.Pipeline", first=KEYS, second=KEYS)
+def python_contended_appends(world, first, second):
+    """Concurrent batches name two keys in both orders."""
+    keys = sorted({first, second})
+    python(world, f"""
+        db.batch([kvd.Operation.put(key, "") for key in {keys!r}])
+        import concurrent.futures
+        def append(order):
+            db.batch([kvd.Operation.append(key, "x") for key in {keys!r}[::order]])
+        result = [*concurrent.futures.ThreadPoolExecutor(20).map(append, [1, -1] * 10)]""")
+    world.data.apply([("put", key, "x" * 20) for key in keys])
+
+
 @step("Kv.Pipeline", key=KEYS, value=VALUES)
 def python_retried_work(world, key, value):
     """The second attempt of a work item writes a key, in a transaction with many reads."""

@@ -9,9 +9,20 @@ from kvd._core.kv.locked_reads import LockedReads
 from kvd._core.kv.messages import batch_item, condition_error
 from kvd._core.kv.snapshot import Snapshot
 from kvd._core.kv.transaction import Transaction
+from kvd._core.protocol import v1
 from kvd.model import Operation
 
 PAUSE_SECONDS_MAX = 0.1
+PAUSE_SECONDS_RESERVED = 0.01
+STARVING_ATTEMPTS, STARVING_SECONDS = 5, 0.2
+RESERVATION_MS_MAX = 1000
+
+
+def _lead_with_blind_update(operations: list[Operation]) -> list[Operation]:
+    """A key that is updated without being read is probably contended. As the first key of a write
+    it needs no lock, so concurrent commits share a sync."""
+    key = next((one.key for one in operations if one.kind in ("increment", "append")), None)
+    return sorted(operations, key=lambda one: one.key != key)
 
 
 class Committer:
@@ -20,6 +31,15 @@ class Committer:
     def __init__(self, session: Session) -> None:
         self._session, self._may_lock_prefixes = session, True
         self.locked, self.turn_key, self.conflict = LockedReads(), b"", ""
+        self._first_snapshot = 0
+        self.reservation = v1.Reservation()
+
+    def reserve(self, attempt_seconds: float) -> None:
+        """Later commits that fail delay other writes to the keys that they have read."""
+        if not self.reservation.id:
+            # Many transactions can have the same snapshot.
+            self.reservation.id = self._first_snapshot + self._session.io.random() % 4093
+        self.reservation.duration_ms = min(50 + int(3000 * attempt_seconds), RESERVATION_MS_MAX)
 
     async def commit(self, txn: Transaction, operations: list[Operation]) -> int | None:
         """Returns the commit timestamp, or None after a conflict."""
@@ -32,9 +52,14 @@ class Committer:
                 return snapshot.timestamp
             added = locked.widen(reads, snapshot.requested_ranges, self._may_lock_prefixes)
         conditions = reads + added + txn._required
+        if not conditions:
+            operations = _lead_with_blind_update(operations)
+        item, key = batch_item(conditions, operations)
+        self._first_snapshot = self._first_snapshot or snapshot.timestamp
+        if operations and self.reservation.id:
+            item.batch.reservation.CopyFrom(self.reservation)
         try:
-            response = await self._session.execute(*batch_item(conditions, operations),
-                                                   snapshot.remaining())
+            response = await self._session.execute(item, key, snapshot.remaining())
         except errors.Error as error:
             self.conflict = str(error)
             # A prefix may exceed the user's permissions.
@@ -64,7 +89,7 @@ async def transact(session: Session, function: Callable[[Transaction], Awaitable
     began, attempt = io.now(), 0
     deadline = began + session.timeout(timeout)
     while True:
-        attempt += 1
+        attempt, attempt_began = attempt + 1, io.now()
         snapshot = Snapshot(session, began, deadline, committer.locked.timestamp,
                             committer.turn_key)
         txn = Transaction(snapshot)
@@ -82,6 +107,10 @@ async def transact(session: Session, function: Callable[[Transaction], Awaitable
                 callback(timestamp)
             return result
         longest = 0 if snapshot.in_turn else min(PAUSE_SECONDS_MAX, 2 ** min(attempt, 10) / 1000)
+        if committer.reservation.id:
+            longest = min(longest, PAUSE_SECONDS_RESERVED)
+        if attempt >= STARVING_ATTEMPTS and io.now() - began >= STARVING_SECONDS:
+            committer.reserve(io.now() - attempt_began)
         if longest >= snapshot.remaining():
             raise errors.Timeout(f"not committed after {attempt} attempts: {committer.conflict}")
         await io.sleep(longest * io.random() / 2**64)
