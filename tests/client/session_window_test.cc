@@ -3,6 +3,7 @@
 #include <deque>
 #include <map>
 
+#include "client/lib/network/queue_progress.h"
 #include "client/lib/session/session.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -229,6 +230,35 @@ TEST_F(SessionWindow, AStoreThatAnswersTooLateIsSentLess) {
   EXPECT_EQ(store_.under_way(), SendWindow::kCallsAtFirst / 2);
   while (store_.under_way() > 0) store_.Answer();
   EXPECT_EQ(Succeeded(), 3000u);
+}
+
+TEST(SendWindow, RecoversFromAStallInFewRounds) {
+  SendWindow window(std::chrono::seconds(2));
+  MonotonicTime now;
+  for (; window.calls_max() > SendWindow::kCallsMin; now += milliseconds(1))
+    window.NoteTimeout(now, now);
+  for (int round = 0; round < 6; ++round) {
+    for (size_t calls = window.calls_max(); calls > 0; --calls) window.NoteAnswer(now, now);
+  }
+  EXPECT_EQ(window.calls_max(), SendWindow::kCallsAtFirst);
+}
+
+TEST(QueueProgress, OnlyResponsesToEarlierCallsCount) {
+  Random random(1);
+  QueueProgress progress;
+  std::map<uint64_t, MonotonicTime> responses;
+  MonotonicTime now;
+  for (uint64_t oldest = 1; oldest < 300; ++oldest) {
+    now += milliseconds(random.Below(2));
+    uint64_t answered = oldest + random.Below(10);
+    progress.NoteResponse(answered, responses[answered] = now);
+    progress.ForgetBefore(oldest);
+    uint64_t call = oldest + random.Below(12);
+    MonotonicTime expected = kLongAgo;
+    for (auto it = responses.begin(); it != responses.lower_bound(call); ++it)
+      expected = std::max(expected, it->second);
+    ASSERT_EQ(progress.AdvancedAt(call), expected);
+  }
 }
 
 }  // namespace

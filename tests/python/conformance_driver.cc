@@ -2,6 +2,7 @@
 #include <iostream>
 #include <map>
 
+#include "absl/strings/str_split.h"
 #include "kvd/bulk.h"
 #include "kvd/jobs.h"
 #include "kvd/queue.h"
@@ -93,7 +94,8 @@ int IncrementAll(Transaction& t, const std::string& prefix, size_t count) {
 class Driver {
  public:
   explicit Driver(const std::string& address)
-      : options_{.addresses = {address}, .deadline = kLong}, db_(Ok(Client::Connect(options_))) {}
+      : options_{.addresses = absl::StrSplit(address, ','), .deadline = kLong},
+        db_(Ok(Client::Connect(options_))) {}
 
   Json Execute(const Json& s) {
     const Json options = OptionsOf(s);

@@ -31,7 +31,7 @@ class ScriptedIO:
 
     def __init__(self, *outcomes):
         self.outcomes, self.time, self.attempts = outcomes, 0, []
-        self.chance = random.Random(1)
+        self.chance, self.frozen = random.Random(1), None
         self.db = kvd.aio.Client(self, Settings(["a:1", "b:1"]))
 
     def now(self):
@@ -49,7 +49,12 @@ class ScriptedIO:
     def release(self, size):
         pass
 
+    def spawn(self, task):
+        run(task)
+
     async def exchange(self, target, item, timeout):
+        if target[0] == self.frozen:
+            raise Failure(failure.DEADLINE_EXCEEDED, "silent", lost=True)
         outcome = {"get": {"header": {"token": 7, "group_id": 2, "leader_address": "a:1"}}}
         if item.HasField("locate"):
             outcome = {"locate": {"shards": [{"group_id": 2}]}}
@@ -114,6 +119,8 @@ def test_scans_do_not_return_to_a_frozen_leader():
 
     io.stream = Stream
     run(io.db.increment("k"))
+    io.frozen = "a:1"
+    assert run(io.db.count("k")) == 5 and io.time < 3
     for _ in range(30):
         assert run(io.db.count("k")) == 5
         io.time += 1

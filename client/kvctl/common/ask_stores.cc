@@ -106,7 +106,7 @@ std::vector<std::string> AnsweringFirst(std::vector<std::string> addresses,
 
 StoreAnswers AskStatus(const v1::MembersResponse& members, std::chrono::milliseconds patience,
                        const Security& security) {
-  constexpr std::chrono::milliseconds kPatienceMax(3'000);
+  constexpr std::chrono::milliseconds kPatienceMax(2'000);
   Questions<v1::StatusRequest, v1::StatusResponse> questions(std::min(patience, kPatienceMax),
                                                              security);
   for (const auto& store : members.stores())

@@ -75,13 +75,22 @@ std::shared_ptr<grpc::Channel> AnyStore::Connect(const std::string& address, Tim
   if (channel == nullptr) channel = MakeChannel(address, security_);
   Time limit = std::min<Time>(until, steady_clock::now() + kConnectMax);
   auto state = channel->GetState(/*try_to_connect=*/true);
+  LivenessCheck check = NewLivenessCheck();
+  check.Adopt(channel);
   while (state != GRPC_CHANNEL_READY) {
     // One that refuses is not waited for.
     if (state == GRPC_CHANNEL_TRANSIENT_FAILURE || state == GRPC_CHANNEL_SHUTDOWN) return nullptr;
-    if (!channel->WaitForStateChange(state, limit)) return nullptr;
+    if (steady_clock::now() >= limit || check.IsFrozen()) return nullptr;
+    channel->WaitForStateChange(
+        state, std::min<Time>(limit, steady_clock::now() + LivenessCheck::kPollInterval));
     state = channel->GetState(/*try_to_connect=*/true);
   }
   return channel;
+}
+
+LivenessCheck AnyStore::NewLivenessCheck() {
+  MutexLock lock(&mutex_);
+  return {addresses_[first_], addresses_, security_};
 }
 
 std::pair<std::string, size_t> AnyStore::Next() {

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "client/lib/connection/liveness_check.h"
 #include "client/lib/connection/process_mark.h"
 #include "client/lib/connection/time_max.h"
 #include "raft/runtime/grpc/channel.h"
@@ -51,7 +52,9 @@ class AnyStore {
         [&](const std::shared_ptr<grpc::Channel>& channel, Time until) {
           grpc::ClientContext context;
           context.set_deadline(until);
-          return (Stub(channel).*method)(&context, request, &response);
+          if (!options.repeatable) return (Stub(channel).*method)(&context, request, &response);
+          CallWatchdog watchdog(NewLivenessCheck(), &context);
+          return watchdog.Finish((Stub(channel).*method)(&context, request, &response));
         },
         std::max(Deadline(), std::chrono::steady_clock::now() + options.takes), options);
     if (!status.ok()) return status;
@@ -64,6 +67,8 @@ class AnyStore {
   // As above. FAILED_PRECONDITION in a process that was forked since.
   absl::Status Try(const Attempt& attempt, Time end, const CallOptions& options = {});
 
+  // For the store of the current attempt.
+  LivenessCheck NewLivenessCheck();
   // The one that answered last did not go on: another one is tried first.
   void Skip();
 

@@ -31,6 +31,7 @@ class GrpcNetwork : public Network {
   std::shared_ptr<grpc::Channel> ChannelTo(const std::string& address);
   // Whether a call to an address would wait for a connection that does not come about soon.
   bool WouldWait(const std::string& address);
+  const Security& security() const { return security_; }
   // Ends all streams; their calls fail.
   void Stop();
 

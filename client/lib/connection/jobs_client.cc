@@ -48,7 +48,7 @@ absl::StatusOr<v1::JobStatus> JobsClient::Watch(
               [&](auto* context, auto* queue) {
                 return stub.PrepareAsyncWatchJob(context, request, queue);
               },
-              until, &stream, &told);
+              until, stores_.NewLivenessCheck(), &stream, &told);
         },
         std::min(end, stores_.Deadline()));
     if (!status.ok()) return status;
@@ -93,7 +93,7 @@ bool ResultReader::Open(v1::FetchResultResponse* page) {
             [&](auto* context, auto* queue) {
               return stub.PrepareAsyncFetchResult(context, request_, queue);
             },
-            until, &stream_, page);
+            until, client_->stores_.NewLivenessCheck(), &stream_, page);
       },
       client_->stores_.Deadline());
   return status_.ok();

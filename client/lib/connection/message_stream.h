@@ -6,10 +6,12 @@
 #include <grpcpp/completion_queue.h>
 #include <grpcpp/support/async_stream.h>
 
+#include <algorithm>
 #include <chrono>
 #include <functional>
 #include <memory>
 
+#include "client/lib/connection/liveness_check.h"
 #include "client/lib/connection/process_mark.h"
 #include "raft/runtime/grpc/channel.h"  // deadlines by the steady clock
 
@@ -24,7 +26,8 @@ class MessageStream {
       std::function<std::unique_ptr<Reader>(grpc::ClientContext*, grpc::CompletionQueue*)>;
 
   // `prepare`: the stub's call of that name. `until`: for the call to begin.
-  MessageStream(const Prepare& prepare, Time until) : call_(std::make_unique<Call>()) {
+  MessageStream(const Prepare& prepare, Time until, LivenessCheck liveness)
+      : call_(std::make_unique<Call>(std::move(liveness))) {
     call_->reader = prepare(&call_->context, &call_->queue);
     call_->reader->StartCall(nullptr);
     open_ = Await(until);
@@ -70,11 +73,16 @@ class MessageStream {
     call_->reader->Finish(&status_, nullptr);
     Complete();
     if (late_) status_ = {grpc::StatusCode::DEADLINE_EXCEEDED, "the store did not respond"};
+    if (frozen_) status_ = LivenessCheck::FrozenError();
     return status_;
   }
+  // Whether the stream has ended because its store is frozen.
+  bool frozen() const { return frozen_; }
 
  private:
   struct Call {
+    explicit Call(LivenessCheck check) : liveness(std::move(check)) {}
+    LivenessCheck liveness;
     grpc::CompletionQueue queue;
     grpc::ClientContext context;
     std::unique_ptr<Reader> reader;
@@ -84,7 +92,11 @@ class MessageStream {
   bool Await(Time until) {
     void* tag = nullptr;
     bool ok = false;
-    if (call_->queue.AsyncNext(&tag, &ok, until) == grpc::CompletionQueue::GOT_EVENT) return ok;
+    call_->liveness.Reset();
+    for (Time poll; poll < until && !frozen_; frozen_ = call_->liveness.IsFrozen()) {
+      poll = std::min<Time>(until, std::chrono::steady_clock::now() + LivenessCheck::kPollInterval);
+      if (call_->queue.AsyncNext(&tag, &ok, poll) == grpc::CompletionQueue::GOT_EVENT) return ok;
+    }
     late_ = true;
     call_->context.TryCancel();
     Complete();
@@ -100,6 +112,7 @@ class MessageStream {
   std::unique_ptr<Call> call_;
   bool open_ = false;
   bool late_ = false;
+  bool frozen_ = false;
   bool finished_ = false;
   grpc::Status status_;
 };
@@ -107,9 +120,9 @@ class MessageStream {
 // As grpc's own calls have it, but for a stream and its first message.
 template <class Message>
 grpc::Status ReadFirst(const typename MessageStream<Message>::Prepare& prepare,
-                       typename MessageStream<Message>::Time until,
+                       typename MessageStream<Message>::Time until, LivenessCheck liveness,
                        std::unique_ptr<MessageStream<Message>>* stream, Message* message) {
-  *stream = std::make_unique<MessageStream<Message>>(prepare, until);
+  *stream = std::make_unique<MessageStream<Message>>(prepare, until, std::move(liveness));
   if ((*stream)->Read(message, until)) return grpc::Status::OK;
   grpc::Status status = (*stream)->Finish();
   stream->reset();

@@ -91,10 +91,14 @@ class StreamScanner : public LeaseAwareScanner {
       request_.mutable_read()->set_consistency(v1::ReadOptions::SNAPSHOT);
       request_.mutable_read()->clear_staleness_ms_max();
       request_.mutable_read()->set_timestamp(page_.read_timestamp());
+      // Later scans stay at this store, instead of trying the failed one again.
+      if (failures_ > 0) (void)thread_->Run([&] { thread_->session()->NoteLeader(address_); });
       failures_ = 0;
       return;
     }
     absl::Status status = FromGrpc(stream_->Finish());
+    if (stream_->frozen())
+      (void)thread_->Run([&] { thread_->session()->NoteUnresponsive(address_); });
     stream_.reset();
     if (status.ok()) status = absl::UnavailableError("the stream ended early");
     Retry(status);
@@ -108,20 +112,23 @@ class StreamScanner : public LeaseAwareScanner {
     absl::Status may = thread_->CheckMayWait("Scanner::Next");
     if (!may.ok()) return Fail(may);
     std::shared_ptr<grpc::Channel> channel;
+    std::optional<LivenessCheck> liveness;
     bool runs = thread_->Run([&] {
       Session* session = thread_->session();
+      session->DiscoverStores();
       address_ = session->leader();
       if (failures_ > 0 || address_.empty()) address_ = session->NextAddress();
       channel = thread_->network()->ChannelTo(address_);
+      liveness.emplace(address_, session->addresses(), thread_->network()->security());
     });
-    if (!runs) return Fail(absl::CancelledError("the scan's client was destroyed"));
+    if (!runs || !liveness) return Fail(absl::CancelledError("the scan's client was destroyed"));
     v1::ScanRequest request = request_;
     if (request.limit() != 0) request.set_limit(request.limit() - rows_);
     stream_ = std::make_unique<Stream>(
         [&](grpc::ClientContext* context, grpc::CompletionQueue* queue) {
           return v1::Kv::Stub(channel).PrepareAsyncScan(context, request, queue);
         },
-        page_end_);
+        page_end_, *std::move(liveness));
     return true;
   }
 

@@ -37,8 +37,8 @@ class SendWindow {
   void Left(size_t bytes);
 
   // Of a call that was sent at `sent_at`. Answers within a quarter of their time let the window
-  // grow by an eighth a round; one that took over half of it, or did not come, halves the window,
-  // once for all calls that were on their way together.
+  // grow by an eighth a round, or double up to its first size; one that took over half of it, or
+  // did not come, halves the window, once for all calls that were on their way together.
   void NoteAnswer(MonotonicTime sent_at, MonotonicTime now);
   void NoteTimeout(MonotonicTime sent_at, MonotonicTime now);
 

@@ -25,10 +25,7 @@ Session::Session(Loop* loop, Network* network, const SessionOptions& options)
 
 Session::~Session() = default;
 
-const std::string& Session::NextAddress() {
-  next_address_ = (next_address_ + 1) % addresses_.size();
-  return addresses_[next_address_];
-}
+const std::string& Session::NextAddress() { return Rotate(&next_address_); }
 
 void Session::NoteLeader(const std::string& address) {
   if (address.empty()) return;
@@ -101,8 +98,7 @@ void Session::OnAnswer(uint64_t id, uint32_t attempt, absl::StatusOr<ResponseIte
   }
   if (!answer.ok()) {
     // The store did not answer: another may.
-    if (leader_ == call.address) leader_.clear();
-    ranges_.NoteLost(call.address);
+    NoteUnresponsive(call.address);
     if (!absl::IsUnavailable(answer.status())) call.maybe_applied = true;
     if (!SaysPermissionsUnknown(call.last_error))
       call.last_error = absl::StrCat(call.address, ": ", std::string(answer.status().message()));

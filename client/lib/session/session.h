@@ -67,6 +67,12 @@ class Session {
   const std::string& leader() const { return leader_; }
   // A store to try when the believed leader did not answer.
   const std::string& NextAddress();
+  // The store is avoided for a while, unless another one names it as a leader.
+  void NoteUnresponsive(const std::string& address);
+  // Fetches the list of stores in the background, unless it is recent.
+  void DiscoverStores() {
+    if (StoresAreOld()) Locate("");
+  }
   void NoteLeader(const std::string& address);
   // `fresh`: it is at or above the group's clock when the call was made.
   void NoteToken(Timestamp token, bool fresh);
@@ -90,6 +96,8 @@ class Session {
   void FetchTokens();
   void SendWaiting();
   absl::Status Unsent(const Call& call) const;
+  // Advances `turn` to the next store that is not avoided.
+  const std::string& Rotate(size_t* turn);
   std::string AddressFor(Call& call);
   void Locate(const std::string& key);
   bool StoresAreOld() const { return loop_->Now() - stores_at_ >= options_.stores_age_max; }
@@ -136,6 +144,7 @@ class Session {
   std::vector<std::string> addresses_;  // those of the options, then those that stores told
   MonotonicTime stores_at_ = kLongAgo;  // when addresses were asked for
   size_t next_address_ = 0;
+  std::map<std::string, MonotonicTime> avoided_until_;  // by address
   absl::btree_map<uint64_t, std::unique_ptr<Call>> calls_;
   std::unique_ptr<Timer> new_calls_timer_;     // see WatchDeadline
   std::map<std::string, SendWindow> windows_;  // by address

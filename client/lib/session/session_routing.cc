@@ -26,8 +26,25 @@ std::string Session::AddressFor(Call& call) {
   if (!leader_.empty()) return leader_;
   // Locates have a turn of their own: with one for each attempt of a request, a shared turn would
   // never send a request to every second store.
-  if (call.item.has_locate()) return addresses_[++locates_ % addresses_.size()];
+  if (call.item.has_locate()) return Rotate(&locates_);
   return NextAddress();
+}
+
+const std::string& Session::Rotate(size_t* turn) {
+  MonotonicTime now = loop_->Now();
+  std::erase_if(avoided_until_, [now](const auto& entry) { return entry.second <= now; });
+  // If all are avoided, the loop ends one store further than it began.
+  for (size_t step = 0; step <= addresses_.size(); ++step) {
+    *turn = (*turn + 1) % addresses_.size();
+    if (!avoided_until_.contains(addresses_[*turn])) break;
+  }
+  return addresses_[*turn];
+}
+
+void Session::NoteUnresponsive(const std::string& address) {
+  if (leader_ == address) leader_.clear();
+  ranges_.NoteLost(address);
+  avoided_until_[address] = loop_->Now() + options_.attempt_timeout * 3 / 2;
 }
 
 void Session::Locate(const std::string& key) {

@@ -20,6 +20,7 @@ class StoreList {
   ~StoreList();
 
   const std::string& current() const { return addresses_[current_]; }
+  const std::vector<std::string>& all() const { return addresses_; }
   void Advance() { current_ = (current_ + 1) % addresses_.size(); }
   // Asks the store for the cluster's members in the background, unless the list is recent.
   void Refresh(const std::shared_ptr<CqLoop>& loop, const std::shared_ptr<grpc::Channel>& channel);

@@ -6,8 +6,6 @@
 namespace kvd::client {
 namespace {
 
-constexpr uint64_t kWatchProgressMillis = 2'000;
-
 absl::Status CheckValue(const std::string& key, const v1::Version& version) {
   if (ValueChecksum(key, version.value()) == version.crc32c()) return absl::OkStatus();
   return CorruptionError("the value received does not match its checksum", key);
@@ -26,7 +24,6 @@ v1::WatchRequest WatchRequestOf(uint64_t cluster_id, const WatchOptions& options
   request.set_keys_only(options.keys_only);
   request.set_only(static_cast<v1::WatchRequest::Kind>(options.only));
   request.set_value_matches(options.value_matches);
-  request.set_progress_ms(kWatchProgressMillis);
   return request;
 }
 

@@ -10,7 +10,9 @@
 namespace kvd::client {
 namespace {
 
-// A store reports each watch's progress every two seconds.
+// So many watches get a progress report every second, which shows that the store is alive. The
+// others get one every two seconds.
+constexpr size_t kFrequentWatchesMax = 8;
 constexpr Duration kWatchSilenceMax = std::chrono::seconds(10);
 // The timeout of a first response doubles whenever it expires: it needs every group's leader.
 constexpr Duration kOpenTimeoutMin = std::chrono::seconds(1);
@@ -67,6 +69,7 @@ void WatchSet::Advance(Watch& watch) {
     watch.unacknowledged = 0;
     watch.active_at = loop_->Now();
     started_[watch.id] = &watch;
+    watch.request.set_progress_ms(started_.size() <= kFrequentWatchesMax ? 1000 : 2000);
     link_->Start(watch.id, watch.request);
   } else if (watch.unacknowledged >= kMultiWatchWindow / 2) {
     watch.active_at = loop_->Now();
@@ -84,6 +87,7 @@ void WatchSet::Stop(Watch& watch) {
 }
 
 void WatchSet::OnResponse(uint64_t id, const v1::WatchResponse& response) {
+  liveness_.reset();
   auto it = started_.find(id);
   if (it == started_.end()) return;
   Watch& watch = *it->second;
@@ -141,6 +145,7 @@ void WatchSet::Connect() {
   link_ = OpenMultiWatchLink({loop_, this}, channel_);
   connected_at_ = loop_->Now();
   last_opened_ = kLongAgo;
+  CheckLiveness();
   check_ = loop_->After(kSilenceCheckInterval, [this] { CheckSilence(); });
 }
 
@@ -150,6 +155,8 @@ void WatchSet::Disconnect() {
   link_ = nullptr;
   channel_ = nullptr;
   check_ = nullptr;
+  liveness_poll_ = nullptr;
+  liveness_.reset();
 }
 
 void WatchSet::ChangeStore() {
@@ -164,6 +171,12 @@ void WatchSet::RetrySoon() {
     retry_ = nullptr;
     AdvanceAll();
   });
+}
+
+void WatchSet::CheckLiveness() {
+  if (!liveness_) liveness_.emplace(stores_.current(), stores_.all(), security_);
+  if (liveness_->IsFrozen()) return ChangeStore();
+  liveness_poll_ = loop_->After(LivenessCheck::kPollInterval, [this] { CheckLiveness(); });
 }
 
 void WatchSet::CheckSilence() {

@@ -6,6 +6,7 @@
 #include <memory>
 #include <unordered_map>
 
+#include "client/lib/connection/liveness_check.h"
 #include "client/lib/watch/store_list.h"
 #include "client/lib/watch/watch_feed.h"
 #include "client/lib/watch/watch_link.h"
@@ -49,6 +50,7 @@ class WatchSet : private WatchLink::Handler {
   void ChangeStore();
   void RetrySoon();
   void CheckSilence();
+  void CheckLiveness();
 
   const std::shared_ptr<CqLoop> loop_;
   const Security security_;
@@ -63,6 +65,8 @@ class WatchSet : private WatchLink::Handler {
   Duration open_timeout_;
   std::unique_ptr<Timer> retry_;
   std::unique_ptr<Timer> check_;
+  std::optional<LivenessCheck> liveness_;  // since the first poll after a response
+  std::unique_ptr<Timer> liveness_poll_;
 };
 
 }  // namespace kvd::client

@@ -75,7 +75,8 @@ absl::Status Follow(AnyStore* stores, Method method, const Request& request, Tak
       auto prepare = [&](auto* context, auto* queue) {
         return (v1::Kv::Stub(channel).*method)(context, request, queue);
       };
-      return client::ReadFirst<Response>(prepare, until, &stream, &page);
+      return client::ReadFirst<Response>(prepare, until, stores->NewLivenessCheck(), &stream,
+                                         &page);
     };
     absl::Status status = stores->Try(open, end);
     if (status.ok()) {

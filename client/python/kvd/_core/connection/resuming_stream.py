@@ -2,12 +2,15 @@
 import math
 
 from kvd._core.connection.failure import UNAVAILABLE, Failure
+from kvd._core.connection.liveness import CHECK_SECONDS
 from kvd._core.connection.stores import ATTEMPT_SECONDS, Stores, log
-from kvd._core.io import Stream
+from kvd._core.io import Stream, Target
 from kvd._core.protocol import Message
 from kvd.errors import ClientClosed
 
 FAILURES_BEFORE_WARNING = 10
+FROZEN_INTERVAL_SECONDS = 10.0
+"""On a slow link, probes queue behind the stream's data, and would end it again and again."""
 
 
 class ResumingStream:
@@ -17,6 +20,8 @@ class ResumingStream:
         self._stores, self._method, self._request, self._key = stores, method, request, key
         self._stream: Stream | None = None
         self._address = ""
+        self._target: Target = "", ()
+        self._silent_since = self._frozen_at = -math.inf
         self._silence, self._silent_for = silence, 0.0
         self._failures = 0
         self.opened = 0
@@ -68,19 +73,44 @@ class ResumingStream:
         if stream is None:
             group = await stores.locate(self._key, deadline)
             self._address = stores.routing.address_for(group, io.now())
-            target = await stores.login.target(self._address, ATTEMPT_SECONDS)
+            self._target = await stores.login.target(self._address, ATTEMPT_SECONDS)
             if hasattr(self._request, "header"):
                 self._request.header.cluster_id = stores.cluster_id
-            stream = self._stream = io.stream(target, self._method, self._request)
+            stream = self._stream = io.stream(self._target, self._method, self._request)
             self.opened += 1
+            self._silent_since = io.now()
             # A page that is merely slow gets more time in later attempts.
             self._silent_for = -self._silence * min(self._failures, 4)
         began = io.now()
         try:
-            return await stream.read(
-                max(0, min(self._silence - self._silent_for, deadline - began, until - began)))
+            return await self._read_unless_frozen(
+                stream, min(began + self._silence - self._silent_for, deadline, until))
         finally:
             self._silent_for += io.now() - began
+
+    async def _read_unless_frozen(self, stream: Stream, end: float) -> Message | None:
+        io = self._stores.io
+        while True:
+            remaining = max(0, end - io.now())
+            try:
+                response = await stream.read(min(remaining, CHECK_SECONDS))
+            except TimeoutError:
+                if self._is_frozen():
+                    self._frozen_at = io.now()
+                    raise Failure(UNAVAILABLE, "the store has stopped responding",
+                                  lost=True) from None
+                if remaining <= CHECK_SECONDS:
+                    raise
+            else:
+                self._silent_since = io.now()
+                return response
+
+    def _is_frozen(self) -> bool:
+        stores, now = self._stores, self._stores.io.now()
+        return (now >= self._silent_since + CHECK_SECONDS / 2
+                and now >= self._frozen_at + FROZEN_INTERVAL_SECONDS
+                and stores.routing.has_several_stores()
+                and stores.liveness.is_frozen(self._target, self._silent_since))
 
     def _disconnect(self) -> None:
         stream, self._stream = self._stream, None

@@ -33,6 +33,9 @@ class Routing:
             return leader
         return min(self._addresses, key=lambda address: self._failed_at.get(address, -math.inf))
 
+    def has_several_stores(self) -> bool:
+        return len(self._addresses) > 1
+
     def note_leader(self, group: int, address: str) -> None:
         if group:
             self._leaders[group] = address

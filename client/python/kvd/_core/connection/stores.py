@@ -5,6 +5,7 @@ import math
 from kvd import errors
 from kvd._core.arguments import Duration, seconds
 from kvd._core.connection.failure import Failure
+from kvd._core.connection.liveness import Liveness
 from kvd._core.connection.login import Login
 from kvd._core.connection.routing import Routing
 from kvd._core.io import IO, Settings, Target
@@ -23,6 +24,7 @@ class Stores:
         self.io, self.settings = io, settings
         self.routing = Routing(settings.addresses, io.random())
         self.login = Login(io, settings)
+        self.liveness = Liveness(io)
         self.cluster_id = settings.cluster_id
         self._located_at = -math.inf
 

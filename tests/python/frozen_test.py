@@ -1,0 +1,130 @@
+"""Each operation of each client succeeds although it begins just as a store freezes.
+
+With -s it prints the seconds that each one took.
+"""
+import base64
+import concurrent.futures
+import contextlib
+import json
+import signal
+import threading
+import time
+import urllib.request
+
+import pytest
+
+import drivers
+import kvd
+from stores import BIN, Cluster, run, until
+
+CONTROLLER, LEADER, FOLLOWER = 1, 2, 3
+
+
+def sdk_operations(key, version=0):
+    """The steps before the freeze, those after it, and the last result. The key's value is 1."""
+    return {
+        "get": ([], [("get", key)], "1"),
+        "increment": ([], [("increment", key, 1)], 2),
+        "scan": ([], [("scan", key, key + "!")], [[key, "1"]]),
+        "delete_range": ([], [("delete_range", key, key + "!")], 1),
+        "transact": ([], [("transact", [["get", key], ["append", key, "x"]]), ("get", key)], "1x"),
+        "watch": ([("watch", "w", version)], [("next", "w", 1)], [["frozen", ""]]),
+        "lock": ([("lock", "first", key + "L")],
+                 [("release", "first"), ("lock", "second", key + "L", {"wait": 60_000})], True),
+        "queue": ([("push", key + "Q", "x", 0)], [("take", "item", key + "Q", 60_000)], ["x", 1])}
+
+
+def commands(key):
+    """The arguments of kvctl, and a part of its output."""
+    return {"increment": (["incr", key, 41], "42"), "scan": (["scan", key], key),
+            "delete --prefix": (["delete", "--prefix", key], "1"),
+            "sql": (["sql", f"SELECT value::bigint + 4710 FROM kv('{key}')"], "4711"),
+            "status": (["status"], "127.0.0.1"), "health": (["health"], "store-unreachable"),
+            "shard list": (["shard", "list"], "GROUP")}
+
+
+def requests(key):
+    """The body of each HTTP call, and a part of its response."""
+    start, end = (base64.b64encode(text.encode()).decode() for text in (key, key + "!"))
+    return {"Kv/Get": ({"key": start}, '"MQ=="'),
+            "Kv/Increment": ({"key": start, "delta": 41}, '"42"'),
+            "Kv/Scan": ({"range": {"start": start, "end": end}}, '"MQ=="'),
+            "Controller/ListStores": ({}, "127.0.0.1")}
+
+
+class Trial:
+    """Each method prepares an operation on its own connection, and runs it within `frozen`."""
+
+    def __init__(self, cluster, victim):
+        self.cluster, self.healthy = cluster, victim % 3 + 1
+        self.addresses = ",".join(cluster.address((victim + n - 1) % 3 + 1) for n in range(3))
+        self.ready, self.go, self.seconds = [], threading.Event(), {}
+
+    @contextlib.contextmanager
+    def frozen(self, client, name):
+        self.ready.append(name)
+        self.go.wait()
+        began = time.monotonic()
+        yield
+        self.seconds.setdefault(client, {})[name] = round(time.monotonic() - began, 1)
+
+    def sdk(self, key, name, driver):
+        with driver(self.addresses) as execute:
+            before, after, expected = sdk_operations(key, execute("put", key, "1"))[name]
+            for step in before:
+                execute(*step)
+            with self.frozen(driver.__name__, name):
+                assert [execute(*step) for step in after][-1] == expected, (driver, name)
+
+    def kvctl(self, key, name):
+        words, expected = commands(key)[name]
+        self.cluster.ctl("put", key, 1)
+        with self.frozen("kvctl", name):
+            assert expected in run(BIN / "kvctl", "--timeout-ms", 60_000, "--connect",
+                                   self.addresses, *words,
+                                   code=None if name in ("status", "health") else 0)
+
+    def http(self, key, name):
+        body, expected = requests(key)[name]
+        self.cluster.ctl("put", key, 1)
+        url = f"http://127.0.0.1:{self.cluster.port(self.healthy) + 1}/api/v1/{name}"
+        with self.frozen("http", name), \
+                urllib.request.urlopen(url, json.dumps(body).encode()) as response:
+            assert expected in response.read().decode()
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with Cluster(3) as cluster:
+        cluster.ctl("setting", "set", "auto-balance", 0)
+        yield cluster
+
+
+@pytest.mark.parametrize("victim", [CONTROLLER, LEADER, FOLLOWER],
+                         ids=["controller", "leader", "follower"])
+def test_operations_bypass_a_frozen_store(cluster, victim):
+    for group, store in ((1, CONTROLLER), (2, LEADER)):
+        until(lambda: "OK" in cluster.ctl("member", "transfer", store, "--group", group, code=None))
+    trial = Trial(cluster, victim)
+    cases = [(trial.sdk, name, driver) for name in sdk_operations("")
+             for driver in (drivers.cpp, drivers.blocking)]
+    cases += [(trial.sdk, "watch", drivers.asynchronous)]
+    cases += [(trial.kvctl, name) for name in commands("")]
+    cases += [(trial.http, name) for name in requests("")]
+    with concurrent.futures.ThreadPoolExecutor(len(cases)) as pool, \
+            kvd.connect(trial.addresses, timeout=60) as db:
+        # The watches cover lowercase keys only.
+        tasks = [pool.submit(method, f"K{victim}-{n:02}", *rest)
+                 for n, (method, *rest) in enumerate(cases)]
+        try:
+            until(lambda: len(trial.ready) + sum(task.done() for task in tasks) == len(cases))
+            cluster.processes[victim].send_signal(signal.SIGSTOP)
+            trial.go.set()
+            db.put("frozen", "")
+            assert not concurrent.futures.wait(tasks, 120).not_done
+        finally:
+            trial.go.set()
+            cluster.processes[victim].send_signal(signal.SIGCONT)
+    print("", *sorted(trial.seconds.items()), sep="\n")
+    for task in tasks:
+        task.result()
