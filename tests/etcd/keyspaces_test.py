@@ -92,6 +92,18 @@ class KeyspacesTest(unittest.TestCase):
         until(lambda: caller.call("Maintenance.Status").dbSize == 2 * (1 + 100_000 + 64))
         space.etcdctl("put", "k", "v")
 
+    def test_a_prefix_without_its_colon_names_both_keyspaces_and_an_undo(self):
+        ctl, backup = self.stores.ctl, self.stores.home / "slip"
+        Caller(Keyspace(self.stores, "slip").endpoint()).call("KV.Put", key=b"k", value=b"1")
+        ctl("backup", "create", backup)
+        Caller(Keyspace(self.stores, "slip-prod").endpoint()).call("KV.Put", key=b"k", value=b"2")
+        for words in ["delete"], ["restore", backup, "--replace"]:
+            told = ctl(*words, "--prefix", ".etcd/slip", code=None)
+            self.assertIn("affected etcd keyspaces: slip-prod slip\n", told)
+            self.assertEqual(ctl("scan", ".etcd/slip-prod:"), "")
+            ctl("undo", *told.rpartition(" undo ")[2].split()[:3])
+            self.assertEqual(ctl("scan", ".etcd/slip").split()[1::2], ["2", "1"])
+
     def test_restores_and_imports_check_the_quota_before_they_write(self):
         space = Keyspace(self.stores, "tight")
         for n in range(12):

@@ -56,6 +56,42 @@ class SeveralGroups(unittest.TestCase):
         result, = self.cluster.json("undo", *words)
         return result["written"], result["deleted"], result["skipped"]
 
+    def test_the_hint_of_an_import_keeps_later_writes(self):
+        for environment in ({}, SMALL_BUDGETS):
+            self.ctl("delete", "--all")
+            before = {f"a/{n:02}": "old" for n in range(30)}
+            load(self.cluster, {**before, "n/1": "open"})
+            rows = "".join(f'{{"key": "{key}", "value": "new"}}\n' for key in [*before, "z/9"])
+            imported = self.ctl("import", "-", text=rows, code=None)
+            later = {"a/03": "later", "n/1": "paid", "n/2": "open"}
+            load(self.cluster, later)
+            self.ctl("delete", "a/04")
+            with unittest.mock.patch.dict(os.environ, environment):
+                undone = follow_hint(imported)
+            self.assertIn("OK 28 written, 1 deleted, 2 skipped", undone)
+            self.assertIn("skipped a/03", undone)
+            del before["a/04"]
+            self.assertEqual({key: row.value.decode() for key, row in self.versions().items()},
+                             {**before, **later})
+
+    def test_an_undo_until_a_time_never_mixes_two_layouts(self):
+        def import_csv(text, *words):
+            return self.ctl("import", "-", "--format", "csv", "--prefix", "t/", "--key", "id",
+                            *words, text=text, code=None)
+        created = import_csv("id,a\n1,x\n")
+        import_csv("id,a\n2,y\n")
+        self.assertIn("1 deleted", follow_hint(created))
+        self.assertEqual(self.ctl("sql", "--format", "csv", "SELECT a FROM t").split(), ["a", "y"])
+        self.assertIn("1 written", follow_hint(import_csv("b,id\nz,3\n", "--replace")))
+        self.assertEqual(self.ctl("sql", "--format", "csv", "SELECT a FROM t").split(), ["a", "y"])
+        replaced = import_csv("b,id\nz,3\n", "--replace")
+        import_csv("b,id\nz,4\n")
+        self.assertIn("nothing was changed", follow_hint(replaced))
+        told = self.ctl("delete", "--prefix", "t", "--dry-run", code=None)
+        self.assertEqual(told, "dry run: 2 deleted; nothing was changed\n"
+                               "kvctl: affected tables: t/\n")
+        self.assertEqual(list(self.versions())[-2:], ["t/3", "t/4"])
+
     def test_a_delete_is_one_change_and_its_hint_reverts_it(self):
         keys = sorted(f"{group}/{n}" for group in "anz" for n in range(1500))
         load(self.cluster, dict.fromkeys([*keys, "zz"], "v"))

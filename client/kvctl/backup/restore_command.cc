@@ -14,6 +14,7 @@
 #include "client/kvctl/common/context.h"
 #include "client/kvctl/common/time_option.h"
 #include "client/kvctl/text/format.h"
+#include "client/kvctl/transfer/affected_objects.h"
 #include "client/kvctl/transfer/presplit.h"
 #include "client/kvctl/transfer/restore_checks.h"
 #include "client/kvctl/transfer/transfer_progress.h"
@@ -256,6 +257,8 @@ void RunRestore(Context& context, const RestoreWords& words) {
   // A restore that will be refused must create no keyspace, and split no shard.
   OrFail(backup::CheckRestore(chain, options, OrFail(context.client()), &etcd_leases));
   WarnOfStaleOutputs(manifest, options.range, &stores);
+  std::optional<AffectedObjects> affected;
+  if (words.replace) affected.emplace(context, options.range).Print();
   bool new_keyspaces = RestoreKeyspaces(chain, contents, options, &stores);
   std::unique_ptr<Bulk> bulk = BulkForRestore(context, words, options.range);
   options.bulk = bulk.get();
@@ -291,6 +294,7 @@ void RunRestore(Context& context, const RestoreWords& words) {
     RestoreAllRecords(manifest, &stores);
   }
   ShowRestoreSummary(context, summary);
+  if (affected && result.committed.timestamp == 0) affected->PrintKeyspaceUndoHint();
   PrintNextSteps(manifest, records,
                  (other || new_keyspaces) && options.range.Overlaps(EtcdRegion()));
 }

@@ -44,7 +44,8 @@ void ShowRestoreSummary(const Context& context, const RestoreSummary& summary) {
   bool changed = result.changes ? result.changes->written + result.changes->deleted != 0
                                 : summary.versions != 0;
   if (result.committed.timestamp != 0 && (changed || result.committed.rows != 0))
-    PrintUndoHint(context, summary.range, result.committed.timestamp, result.committed.undo_window);
+    PrintUndoHint(context, summary.range, result.committed.timestamp, result.committed.undo_window,
+                  /*single_change=*/false);
 }
 
 void ShowRestoreDryRun(Context& context, const RestoreSummary& summary) {

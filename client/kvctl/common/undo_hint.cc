@@ -32,12 +32,13 @@ std::vector<std::string> UndoWords(const Context& context, const KeyRange& range
 }  // namespace
 
 void PrintUndoHint(const Context& context, const KeyRange& range, uint64_t committed,
-                   std::chrono::seconds window) {
+                   std::chrono::seconds window, bool single_change) {
   if (committed == 0) return;
   std::vector<std::string> words = UndoWords(context, range);
   words.insert(words.end(), {"--to", std::to_string(committed - 1)});
+  if (single_change) words.insert(words.end(), {"--until", std::to_string(committed)});
   std::cout.flush();
-  std::cerr << "to undo this (and later writes in its range; "
+  std::cerr << "to undo this (" << (single_change ? "" : "and later writes in its range; ")
             << (window.count() == 0 ? "while the history is retained"
                                     : "within " + absl::FormatDuration(absl::FromChrono(window)) +
                                           ", unless disk space runs low")

@@ -93,13 +93,15 @@ std::optional<DeletedRange> DeleteAtomically(Context& context, const KeyRange& r
     backup::AdvanceGroups(&stores, change.timestamp, etcd).IgnoreError();
     etcd_keys = OrFail(client->DeleteRange(etcd->start, etcd->end)).deleted;
   }
+  deleted.single_change = etcd_keys == 0;
   auto counted = std::async(std::launch::async, [&] {
     return count ? CountDeleted(client, parts, change.timestamp) : std::nullopt;
   });
   while (!*cancel.flag() &&
          counted.wait_for(std::chrono::milliseconds(20)) == std::future_status::timeout) {
   }
-  if (*cancel.flag()) PrintUndoHint(context, range, change.timestamp, change.undo_window);
+  if (*cancel.flag())
+    PrintUndoHint(context, range, change.timestamp, change.undo_window, deleted.single_change);
   cancel.ExitIfInterrupted(absl::OkStatus());
   deleted.keys = counted.get();
   if (deleted.keys) *deleted.keys += etcd_keys;

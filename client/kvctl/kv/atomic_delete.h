@@ -14,6 +14,7 @@ struct DeletedRange {
   std::optional<uint64_t> keys;  // nothing: not counted
   uint64_t committed = 0;        // the timestamp of the bulk change; 0: there was none
   std::chrono::seconds undo_window{0};
+  bool single_change = false;  // no ordinary deletes have followed the commit
 };
 
 // The part in etcd's keyspace is deleted afterwards, in steps. Returns nothing, and changes

@@ -3,6 +3,8 @@
 #include "client/kvctl/common/undo_hint.h"
 #include "client/kvctl/kv/atomic_delete.h"
 #include "client/kvctl/kv/kv_commands.h"
+#include "client/kvctl/transfer/affected_objects.h"
+#include "client/kvctl/transfer/restore_checks.h"
 #include "proto/types/etcd_keyspace.h"
 #include "proto/types/key_range.h"
 
@@ -17,6 +19,7 @@ struct DeleteArgs {
   bool atomic = false;
   bool no_atomic = false;
   bool no_count = false;
+  bool dry_run = false;
   std::optional<uint64_t> if_version;
   // Whether they were given: each may be empty.
   const CLI::Option* has_key = nullptr;
@@ -59,8 +62,20 @@ uint64_t DeleteByOrdinaryWrites(Client* client, const KeyRange& range, bool atom
   return keys;
 }
 
+void ShowDeleteDryRun(const Context& context, uint64_t keys) {
+  if (context.json()) {
+    std::cout << "{\"deleted\": " << keys << ", \"dry_run\": true}\n";
+  } else {
+    std::cout << "dry run: " << keys << " deleted; nothing was changed\n";
+  }
+}
+
 void RunDeleteRange(Context& context, const DeleteArgs& args) {
   KeyRange range = RangeOf(context, args);
+  AffectedObjects affected(context, range);
+  affected.Print();
+  if (args.dry_run)
+    return ShowDeleteDryRun(context, OrFail(CountKeysIn(OrFail(context.client()), range)));
   // Only a transaction covers etcd's keyspace and other keys atomically.
   bool ordinary = args.no_atomic || (args.atomic && range.Overlaps(EtcdRegion()));
   std::optional<DeletedRange> deleted;
@@ -73,8 +88,9 @@ void RunDeleteRange(Context& context, const DeleteArgs& args) {
   } else {
     std::cout << "OK deleted " << *deleted->keys << "\n";
   }
-  if (deleted->keys.value_or(1) != 0)
-    PrintUndoHint(context, range, deleted->committed, deleted->undo_window);
+  if (deleted->keys.value_or(1) == 0) return;
+  if (deleted->committed == 0) return affected.PrintKeyspaceUndoHint();
+  PrintUndoHint(context, range, deleted->committed, deleted->undo_window, deleted->single_change);
 }
 
 void RunDelete(Context& context, const DeleteArgs& args, int* exit_code) {
@@ -86,6 +102,11 @@ void RunDelete(Context& context, const DeleteArgs& args, int* exit_code) {
         absl::InvalidArgumentError("specify exactly one of: a key, --prefix, --range, --all")};
   if (!with_key) return RunDeleteRange(context, args);
   std::string key = OrFail(context.Bytes(args.key));
+  if (args.dry_run) {
+    auto value = OrFail(OrFail(context.client())->Get(key));
+    return ShowDeleteDryRun(
+        context, value && args.if_version.value_or(value->version) == value->version ? 1 : 0);
+  }
   WriteOptions options;
   if (args.if_version)
     options.conditions.push_back(Condition::VersionEquals(key, *args.if_version));
@@ -123,6 +144,8 @@ void AddDeleteCommand(CLI::App& app, Context& context, int* exit_code) {
       ->excludes(atomic);
   command->add_flag("--no-count", args->no_count,
                     "Do not count the deleted keys, so that a bulk change takes constant time");
+  command->add_flag("--dry-run", args->dry_run,
+                    "Count the keys, and name their tables and etcd keyspaces; change nothing");
   command->callback([&context, args, exit_code] { RunDelete(context, *args, exit_code); });
 }
 

@@ -21,6 +21,7 @@ struct UndoArgs {
   std::string prefix;
   std::vector<std::string> range;
   uint64_t to = 0;
+  uint64_t until = 0;
   bool all = false;
   bool dry_run = false;
 };
@@ -68,8 +69,14 @@ void ShowUndo(const Context& context, const UndoArgs& args, const history::UndoR
 }
 
 void RunUndo(Context& context, const UndoArgs& args) {
-  history::UndoOptions options{
-      .range = RangeToUndo(context, args), .to = args.to, .dry_run = args.dry_run};
+  history::UndoOptions options{.range = RangeToUndo(context, args),
+                               .to = args.to,
+                               .until = args.until,
+                               .dry_run = args.dry_run};
+  if (args.until != 0 && args.until <= args.to) {
+    OrFail(absl::InvalidArgumentError(
+        absl::StrCat("--until ", args.until, " must be after --to ", args.to)));
+  }
   client::AnyStore stores = context.stores();
   std::unique_ptr<Bulk> bulk = OrFail(context.bulk());
   absl::Status supported = bulk->CheckSupported();
@@ -84,7 +91,7 @@ void RunUndo(Context& context, const UndoArgs& args) {
   if (!args.dry_run) cancel.ExitIfInterrupted(result.status());
   OrFail(ExplainUndoError(result.status(), args.to));
   ShowUndo(context, args, *result);
-  PrintUndoHint(context, options.range, result->first_write, result->window);
+  PrintUndoHint(context, options.range, result->first_write, result->window, result->single_change);
 }
 
 }  // namespace
@@ -105,6 +112,9 @@ void AddUndoCommand(CLI::App& app, Context& context) {
   AddTimeOption(command, "--to", "The earlier time, such as 5m or 14:30", SmallNumbers::kRefused,
                 &args->to)
       ->required();
+  AddTimeOption(command, "--until",
+                "Revert only the writes up to this time, and skip keys that were written later",
+                SmallNumbers::kRefused, &args->until);
   command->add_flag("--dry-run", args->dry_run, "Count the keys that differ; change nothing");
   command->footer(
       "Writes only the keys that differ, atomically. kvctl diff --since lists changed values.\n"

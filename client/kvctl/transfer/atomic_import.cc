@@ -124,7 +124,7 @@ void AtomicImport::PrintUndo(const std::string& prefix) const {
       std::all_of(extent.end.begin(), extent.end.end() - 1, absl::ascii_isprint))
     extent.end.back() = ' ';
   PrintUndoHint(context_, covers ? PrefixRange(prefix) : extent, result_.timestamp,
-                result_.undo_window);
+                result_.undo_window, /*single_change=*/true);
 }
 
 }  // namespace kvd::kvctl

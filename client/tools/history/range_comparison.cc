@@ -25,9 +25,31 @@ KeyState StateOf(const Scanner& scanner) {
   return {value.bytes, value.version, value.expires_at, client::IsLeased(scanner)};
 }
 
+class LatestVersions {
+ public:
+  explicit LatestVersions(std::unique_ptr<Scanner> scan)
+      : scan_(std::move(scan)), valid_(scan_->Next()) {}
+
+  // Sets `superseded`. Requires: the keys ascend.
+  absl::Status Mark(ChangedKey* changed) {
+    while (valid_ && scan_->key() < changed->key) valid_ = scan_->Next();
+    uint64_t version = valid_ && scan_->key() == changed->key ? scan_->value().version : 0;
+    changed->superseded = version != (changed->after ? changed->after->version : 0);
+    return scan_->status();
+  }
+
+ private:
+  const std::unique_ptr<Scanner> scan_;
+  bool valid_;
+};
+
 }  // namespace
 
 void RangeComparison::Add(v1::WatchEvent& event) {
+  if (event.version().version() > limit_) {
+    if (auto known = keys_.find(event.key()); known != keys_.end()) known->second.superseded = true;
+    return;
+  }
   auto [at, is_new] = keys_.try_emplace(std::move(*event.mutable_key()));
   States& states = at->second;
   if (is_new && event.has_previous()) states.before = std::move(*event.mutable_previous());
@@ -64,7 +86,8 @@ absl::Status RangeComparison::AdvanceToNow() {
 absl::Status RangeComparison::ForEach(const Take& take) const {
   if (scans_) return CompareScans(take);
   for (const auto& [key, states] : keys_) {
-    absl::Status taken = take({key, StateOf(states.before), StateOf(states.after)});
+    absl::Status taken =
+        take({key, StateOf(states.before), StateOf(states.after), states.superseded});
     if (!taken.ok()) return taken;
   }
   return absl::OkStatus();
@@ -72,7 +95,9 @@ absl::Status RangeComparison::ForEach(const Take& take) const {
 
 absl::Status RangeComparison::CompareScans(const Take& take) const {
   std::unique_ptr<Scanner> before = reader_->ScanAt(range_, since_);
-  std::unique_ptr<Scanner> after = reader_->ScanAt(range_, until_);
+  std::unique_ptr<Scanner> after = reader_->ScanAt(range_, std::min(until_, limit_));
+  std::optional<LatestVersions> latest;
+  if (limit_ < until_) latest.emplace(reader_->ScanAt(range_, until_));
   bool has_before = before->Next(), has_after = after->Next();
   while (true) {
     // The keys that a failed scan lacks are not differences.
@@ -86,7 +111,8 @@ absl::Status RangeComparison::CompareScans(const Take& take) const {
     if (in_before) changed.before = StateOf(*before);
     if (in_after) changed.after = StateOf(*after);
     if (!in_before || !in_after || changed.before->version != changed.after->version) {
-      absl::Status taken = take(changed);
+      absl::Status taken = latest ? latest->Mark(&changed) : absl::OkStatus();
+      if (taken.ok()) taken = take(changed);
       if (!taken.ok()) return taken;
     }
     if (in_before) has_before = before->Next();

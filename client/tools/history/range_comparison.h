@@ -29,6 +29,7 @@ struct ChangedKey {
   std::string_view key;
   std::optional<KeyState> before;
   std::optional<KeyState> after;
+  bool superseded = false;  // written again after the comparison's limit
 };
 
 class RangeComparison {
@@ -36,9 +37,13 @@ class RangeComparison {
   // An error ends the iteration, and is its result.
   using Take = std::function<absl::Status(const ChangedKey&)>;
 
-  // `reader` outlives it.
-  RangeComparison(HistoryReader* reader, KeyRange range, uint64_t since)
-      : reader_(reader), range_(std::move(range)), since_(since), until_(since) {}
+  // `reader` outlives it. With a `limit`, later changes only mark a key as superseded.
+  RangeComparison(HistoryReader* reader, KeyRange range, uint64_t since, uint64_t limit = 0)
+      : reader_(reader),
+        range_(std::move(range)),
+        since_(since),
+        limit_(limit != 0 ? limit : ~uint64_t{0}),
+        until_(since) {}
 
   // Raises the later timestamp to `until`, and reads only the changes since the previous call.
   // OUT_OF_RANGE if the history is not retained.
@@ -55,6 +60,7 @@ class RangeComparison {
  private:
   struct States {
     std::optional<v1::Version> before, after;
+    bool superseded = false;
   };
 
   void Add(v1::WatchEvent& event);
@@ -63,6 +69,7 @@ class RangeComparison {
   HistoryReader* const reader_;
   const KeyRange range_;
   const uint64_t since_;
+  const uint64_t limit_;
   uint64_t until_;
   std::map<std::string, States> keys_;  // empty if scans_
   size_t bytes_ = 0;

@@ -1,10 +1,12 @@
 #include "client/tools/history/undo.h"
 
 #include <algorithm>
+#include <set>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "client/tools/history/guarded_batches.h"
+#include "client/tools/history/undo_tables.h"
 #include "client/tools/tables/table_transfer.h"
 #include "proto/types/timestamp.h"
 #include "proto/types/timestamp_text.h"
@@ -26,6 +28,7 @@ class Reversion {
   absl::StatusOr<UndoResult> Run() {
     std::optional<KeyRange> etcd = backup::EtcdPartOf(options_.range);
     absl::Status status = reader_.Settle(options_.range, options_.to);
+    if (status.ok() && options_.until != 0) status = reader_.Settle(options_.range, options_.until);
     if (status.ok()) status = RevertInBulk();
     if (status.ok() && etcd) status = RevertInBatches(*etcd);
     for (const SinglePut& put : single_puts_) {
@@ -33,14 +36,16 @@ class Reversion {
     }
     if (status.ok()) return result_;
     if (result_.first_write == 0) return status;
-    return absl::Status(status.code(),
-                        absl::StrCat(status.message(), "; the undo is incomplete: run it again ",
-                                     "with --to ", options_.to));
+    return absl::Status(
+        status.code(),
+        absl::StrCat(status.message(), "; the undo is incomplete: run it again ", "with --to ",
+                     options_.to,
+                     options_.until != 0 ? absl::StrCat(" --until ", options_.until) : ""));
   }
 
  private:
   // The descriptors whose keys lie in the range are reverted like all other keys.
-  absl::StatusOr<DescriptorRows> PlanDescriptors() {
+  absl::StatusOr<DescriptorRows> PlanDescriptors(uint64_t now) {
     if (PrefixRange(".kvd").Contains(options_.range)) return DescriptorRows();
     auto catalog = tables::ReadCatalog(client_, options_.range, options_.to);
     if (!catalog.ok()) return catalog.status();
@@ -52,7 +57,16 @@ class Reversion {
     absl::Status planned = transfer.Plan();
     if (!planned.ok()) return planned;
     DescriptorRows rows = transfer.ChangedDescriptors();
-    std::erase_if(rows, [this](const auto& row) { return options_.range.Contains(row.first); });
+    kept_descriptors_.clear();
+    for (const auto& [key, value] : rows) {
+      if (options_.until == 0) break;
+      auto keeps = KeepsDescriptor(client_, &reader_, options_, std::string(TableOfKey(key)), now);
+      if (!keeps.ok()) return keeps.status();
+      if (*keeps) kept_descriptors_.insert(key);
+    }
+    std::erase_if(rows, [this](const auto& row) {
+      return options_.range.Contains(row.first) || kept_descriptors_.contains(row.first);
+    });
     return rows;
   }
 
@@ -63,7 +77,8 @@ class Reversion {
     return comparison.ForEach([&](const ChangedKey& changed) {
       absl::Status status =
           backup::CheckNotCancelled(result_.first_write == 0 ? options_.cancel : nullptr);
-      return status.ok() ? rows->Revert(changed, now_, add) : status;
+      if (!status.ok() || kept_descriptors_.contains(changed.key)) return status;
+      return rows->Revert(changed, now_, add);
     });
   }
 
@@ -73,6 +88,7 @@ class Reversion {
   }
 
   void NoteWrite(uint64_t version) {
+    if (version != 0) result_.single_change = false;
     if (version != 0 && (result_.first_write == 0 || version < result_.first_write))
       result_.first_write = version;
   }
@@ -81,7 +97,7 @@ class Reversion {
   absl::Status RevertInBulk() {
     std::vector<RangeComparison> parts;
     for (const KeyRange& part : backup::BulkPartsOf(options_.range))
-      parts.emplace_back(&reader_, part, options_.to);
+      parts.emplace_back(&reader_, part, options_.to, options_.until);
     if (parts.empty()) return absl::OkStatus();
     UndoRows rows(&leases_);
     bool may_differ = false;
@@ -92,7 +108,7 @@ class Reversion {
       if (!status.ok()) return status;
       may_differ = may_differ || deferred || rows.counts().written + rows.counts().deleted > 0;
     }
-    auto descriptors = PlanDescriptors();
+    auto descriptors = PlanDescriptors(std::max(parts.front().until(), parts.back().until()));
     if (!descriptors.ok()) return descriptors.status();
     result_.descriptors = static_cast<uint64_t>(std::ranges::count_if(
         *descriptors, [](const auto& row) { return !IsTypesKey(row.first); }));
@@ -105,7 +121,7 @@ class Reversion {
   absl::Status Commit(std::vector<RangeComparison>& parts, const DescriptorRows& descriptors) {
     UndoRows rows(&leases_);
     auto produce = [&](uint64_t opened, const backup::AddRow& add) {
-      auto locked = PlanDescriptors();
+      auto locked = PlanDescriptors(opened);
       if (!locked.ok()) return locked.status();
       if (*locked != descriptors)
         return absl::AbortedError("a table descriptor has changed during the undo: run it again");
@@ -126,6 +142,7 @@ class Reversion {
     auto committed = backup::RunAtomicChange(bulk_, change, produce);
     if (!committed.ok()) return committed.status();
     NoteWrite(committed->timestamp);
+    result_.single_change = true;
     result_.window = committed->undo_window;
     Accept(rows);
     return absl::OkStatus();
@@ -134,7 +151,7 @@ class Reversion {
   // After a conflict, the keys of the applied batches no longer differ.
   absl::Status RevertInBatches(const KeyRange& range) {
     constexpr int kAttemptsMax = 20;
-    RangeComparison comparison(&reader_, range, options_.to);
+    RangeComparison comparison(&reader_, range, options_.to, options_.until);
     for (int attempt = 1;; ++attempt) {
       absl::Status status = comparison.AdvanceToNow();
       if (!status.ok()) return status;
@@ -194,6 +211,7 @@ class Reversion {
   uint64_t now_ = 0;  // the cluster's time at now_read_at_
   std::chrono::steady_clock::time_point now_read_at_;
   std::vector<SinglePut> single_puts_;
+  std::set<std::string, std::less<>> kept_descriptors_;  // their keys
   UndoResult result_;
 };
 

@@ -13,6 +13,7 @@ namespace kvd::history {
 struct UndoOptions {
   KeyRange range;
   uint64_t to = 0;       // a timestamp
+  uint64_t until = 0;    // reverts only the writes up to this timestamp; 0: all
   bool dry_run = false;  // only counts
   // As BulkOptions::cancel. It has no effect once a key is written.
   const std::atomic<bool>* cancel = nullptr;
@@ -22,6 +23,7 @@ struct UndoResult {
   UndoCounts counts;
   uint64_t descriptors = 0;        // of tables outside the range: written or deleted
   uint64_t first_write = 0;        // the lowest timestamp that the undo wrote at; 0: none
+  bool single_change = false;      // all writes have that timestamp
   std::chrono::seconds window{0};  // as BulkResult::undo_window
 };
 

@@ -46,9 +46,10 @@ bool WouldLowerCounter(const ChangedKey& changed) {
 }  // namespace
 
 UndoAction UndoActionFor(const ChangedKey& changed, uint64_t now) {
-  const auto& [key, before, after] = changed;
+  const auto& [key, before, after, superseded] = changed;
   if (before && after ? AreEquivalent(*before, *after) : !before && !after)
     return UndoAction::kNone;
+  if (superseded) return UndoAction::kKeepLater;
   if (IsPlaceOrClaim(key, before) || IsPlaceOrClaim(key, after)) return UndoAction::kKeepLock;
   if (WouldLowerCounter(changed)) return UndoAction::kKeepCounter;
   if (!before) return UndoAction::kDelete;

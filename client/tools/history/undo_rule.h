@@ -15,6 +15,7 @@ enum class UndoAction {
   kExpire,        // the earlier value has expired since: the key must not exist
   kKeepLock,      // a holder, waiter or claim of a recipe: neither revived nor removed
   kKeepCounter,   // a recipe's counter, which must not fall
+  kKeepLater,     // written again after the interval that is undone
 };
 
 // `now` is the cluster's time, as a timestamp.

@@ -43,6 +43,19 @@ def undo(world, prefix, delete, value, redo):
         revert(world, prefix, later, changed)
 
 
+@step("delete, undo", prefix=DATA, value=VALUES)
+def undo_one_delete(world, prefix, value):
+    """A write after the delete survives its undo."""
+    time, saved = mark(world, prefix), copy.deepcopy(world.data)
+    world.kvctl("delete", "--prefix", prefix, "--no-count")
+    world.data.delete_prefix(prefix)
+    until = mark(world, prefix)
+    world.kvctl("put", "--", f"{prefix}k0", value)
+    world.kvctl("undo", prefix, "--to", time, "--until", until)
+    world.data.restore(saved, prefix)
+    world.data.keys[f"{prefix}k0"] = Entry(value)
+
+
 @step("import, undo", 2, table=IMPORTED, layout=LAYOUTS, replace=FLAG)
 def undo_import(world, table, layout, replace):
     time, saved = mark(world, table), copy.deepcopy(world.data)

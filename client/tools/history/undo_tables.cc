@@ -1,0 +1,52 @@
+#include "client/tools/history/undo_tables.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "client/tools/tables/descriptors.h"
+#include "proto/util/bytes.h"
+
+namespace kvd::history {
+namespace {
+
+absl::StatusOr<bool> HasChanges(HistoryReader* reader, const KeyRange& range, uint64_t after,
+                                uint64_t until) {
+  if (until <= after) return false;
+  bool found = false;
+  absl::Status status = reader->Settle(range, until);
+  if (!status.ok()) return status;
+  status = reader->Changes(range, after, until, /*previous=*/false, [&found](v1::WatchEvent&) {
+    found = true;
+    return absl::CancelledError();
+  });
+  if (!found && !status.ok()) return status;
+  return found;
+}
+
+}  // namespace
+
+absl::StatusOr<bool> KeepsDescriptor(Client* client, HistoryReader* reader,
+                                     const UndoOptions& options, const std::string& table,
+                                     uint64_t now) {
+  KeyRange rows = PrefixRange(table);
+  rows.start = std::max(rows.start, options.range.start);
+  if (!options.range.Contains(rows)) rows.end = options.range.end;
+  auto then = tables::ReadCatalog(client, rows, options.until);
+  if (!then.ok()) return then.status();
+  auto present = tables::ReadDescriptor(client, table);
+  if (!present.ok()) return present.status();
+  bool redefined = then->contains(table) ? *present != then->at(table) : present->has_value();
+  absl::StatusOr<bool> used_later = redefined ? true : HasChanges(reader, rows, options.until, now);
+  if (!used_later.ok() || !*used_later) return used_later;
+  absl::StatusOr<bool> restores_rows = HasChanges(reader, rows, options.to, options.until);
+  if (restores_rows.ok() && *restores_rows)
+    restores_rows = tables::HasKeys(client, rows, options.to);
+  if (!restores_rows.ok()) return restores_rows;
+  if (!*restores_rows) return true;
+  return absl::FailedPreconditionError(absl::StrCat(
+      "the table ", Printable(table),
+      " had other columns or types at --to, and was changed after --until; "
+      "nothing was changed. Without --until, the undo reverts all later writes in its range too"));
+}
+
+}  // namespace kvd::history
