@@ -2,6 +2,7 @@
 import asyncio
 import concurrent.futures
 import contextlib
+import os
 import pathlib
 import random
 import threading
@@ -19,8 +20,8 @@ KEYS = [f"{prefix}/{n}" for prefix in ("b", "w") for n in range(150)]
 @contextlib.contextmanager
 def measured(cluster, name):
     def cpu():
-        threads = pathlib.Path(f"/proc/{cluster.processes[1].pid}/task").glob("*/schedstat")
-        return sum(int(thread.read_text().split()[0]) for thread in threads) / 1e9
+        stat = pathlib.Path(f"/proc/{cluster.processes[1].pid}/stat").read_text()
+        return sum(map(int, stat.rsplit(")", 1)[1].split()[11:13])) / os.sysconf("SC_CLK_TCK")
     before, began = cpu(), time.monotonic()
     yield
     print(f"\n{name}: {cpu() - before:.2f} s of CPU in {time.monotonic() - began:.2f} s")

@@ -34,12 +34,12 @@ def sdk_operations(key, version=0):
         "queue": ([("push", key + "Q", "x", 0)], [("take", "item", key + "Q", 60_000)], ["x", 1])}
 
 
-def commands(key):
+def commands(key, victim=0):
     """The arguments of kvctl, and a part of its output."""
     return {"increment": (["incr", key, 41], "42"), "scan": (["scan", key], key),
             "delete --prefix": (["delete", "--prefix", key], "1"),
             "sql": (["sql", f"SELECT value::bigint + 4710 FROM kv('{key}')"], "4711"),
-            "status": (["status"], "127.0.0.1"), "health": (["health"], "store-unreachable"),
+            "status": (["status"], "127.0.0.1"), "health": (["health"], f"store {victim} at"),
             "shard list": (["shard", "list"], "GROUP")}
 
 
@@ -56,7 +56,7 @@ class Trial:
     """Each method prepares an operation on its own connection, and runs it within `frozen`."""
 
     def __init__(self, cluster, victim):
-        self.cluster, self.healthy = cluster, victim % 3 + 1
+        self.cluster, self.victim, self.healthy = cluster, victim, victim % 3 + 1
         self.addresses = ",".join(cluster.address((victim + n - 1) % 3 + 1) for n in range(3))
         self.ready, self.go, self.seconds = [], threading.Event(), {}
 
@@ -77,7 +77,7 @@ class Trial:
                 assert [execute(*step) for step in after][-1] == expected, (driver, name)
 
     def kvctl(self, key, name):
-        words, expected = commands(key)[name]
+        words, expected = commands(key, self.victim)[name]
         self.cluster.ctl("put", key, 1)
         with self.frozen("kvctl", name):
             assert expected in run(BIN / "kvctl", "--timeout-ms", 60_000, "--connect",
@@ -88,9 +88,17 @@ class Trial:
         body, expected = requests(key)[name]
         self.cluster.ctl("put", key, 1)
         url = f"http://127.0.0.1:{self.cluster.port(self.healthy) + 1}/api/v1/{name}"
-        with self.frozen("http", name), \
-                urllib.request.urlopen(url, json.dumps(body).encode()) as response:
-            assert expected in response.read().decode()
+
+        def post():
+            try:
+                with urllib.request.urlopen(url, json.dumps(body).encode()) as response:
+                    return response.read().decode()
+            except urllib.error.HTTPError as error:
+                assert error.code == 503, error.read()  # not executed: an election is in progress
+                return None
+
+        with self.frozen("http", name):
+            assert expected in until(post)
 
 
 @pytest.fixture(scope="module")
