@@ -2,6 +2,7 @@
 // Lives on its loop.
 #pragma once
 
+#include <grpcpp/channel.h>
 #include <grpcpp/client_context.h>
 
 #include <memory>
