@@ -1,8 +1,7 @@
-// Executes requests in the form in which the pipeline carries them: on the group here that serves
-// the key, or at the store that leads the one that does. A request that was certainly not executed
-// because it came to the wrong place goes on to where it was sent; a forwarded write with an
-// unknown outcome is retried under its writer identity. The one way in for unary calls, pipelines,
-// and the simulator. Lives on the store's loop.
+// Executes each request on the local replica that serves its key, or forwards it to the group's
+// leader. It follows redirects, and retries a forwarded write with an unknown outcome under its
+// writer identity. The entry point for unary calls, pipelines and the simulator. Lives on the
+// store's loop.
 #pragma once
 
 #include <deque>

@@ -8,7 +8,7 @@
 namespace kvd::service {
 namespace {
 
-// A larger request is not kept to be sent on elsewhere.
+// A larger request is not copied for a redirect or a retry.
 constexpr size_t kKeptBytesMax = 256 << 10;
 constexpr Duration kLeaderNewsDelay = milliseconds(50);
 
@@ -33,7 +33,7 @@ RequestItem Dispatcher::PassedOn(const RequestPtr& request, const Route& route, 
   return item;
 }
 
-// As to another store: the group there decides, and what it refuses may go on from here.
+// As with another store, the target group decides, and this dispatcher follows its redirects.
 void Dispatcher::ToOtherLoop(const RequestPtr& request, const Route& route) {
   KVD_FAULT_POINT(kCrossesLoops);
   bool kept = request->hops > 0 && request->item.ByteSizeLong() <= kKeptBytesMax;
