@@ -98,6 +98,9 @@ kvd_folder(cluster/records
 # Bulk changes: their records, their driver on the controller's leader, and the staging of blocks.
 kvd_folder(cluster/bulk DEPS kvd_server_cluster_records kvd_shardctrler_scheduler PRIVATE_DEPS kvd_server_storage_records)
 
+# Publishes the outputs of jobs as bulk changes.
+kvd_folder(cluster/output DEPS kvd_server_cluster_bulk)
+
 # The replicas of a store.
 kvd_folder(cluster/replicas
   DEPS kvd_mapreduce_coordinator_state kvd_server_cluster_routing kvd_server_group kvd_server_storage_records
@@ -125,7 +128,7 @@ kvd_folder(backup/targets DEPS kvd_server_backup_s3)
 kvd_folder(node
   DEPS kvd_server_cluster_controller kvd_server_cluster_jobs kvd_server_cluster_replicas kvd_server_request
   PRIVATE_DEPS kvd_raft_transport_wire kvd_server_backup_agent kvd_server_cluster_backup kvd_server_cluster_bulk
-               kvd_server_cluster_records)
+               kvd_server_cluster_output kvd_server_cluster_records)
 
 # The HTTP server and the metrics registry.
 kvd_folder(http DEPS kvd_proto_items kvd_raft_tls prometheus-cpp::core PRIVATE_DEPS kvd_boost)

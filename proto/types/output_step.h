@@ -10,7 +10,7 @@
 //
 // A bulk change takes the same steps, with an owner for each of its ranges. It stages blocks of
 // sorted rows, and kCommit ends its lock at once (server/storage/layers). kResolve only tells its
-// commit timestamp.
+// commit timestamp. From cluster version 15 a job's output is a bulk change too.
 //
 // Each step may come twice, or late. A group that the controller has retired meanwhile has nothing
 // left to do: it will never answer.
@@ -75,6 +75,8 @@ struct OutputStep {
   bool merge = false;
   // kOpen of a bulk change: writes to the range wait from now on, and its shards do not leave.
   bool exclusive = false;
+  // kOpen of a bulk change that is a job's output: the job's submission, which marks the rows.
+  Timestamp writer;
 
   Timestamp token;  // kStage, kPrepare: that kOpen has answered
   std::string

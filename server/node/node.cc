@@ -7,6 +7,7 @@
 #include "server/backup/agent/agent.h"
 #include "server/cluster/backup/schedule_role.h"
 #include "server/cluster/bulk/bulk_role.h"
+#include "server/cluster/output/output_role.h"
 #include "server/cluster/records/access_role.h"
 #include "server/cluster/records/background_role.h"
 #include "server/cluster/records/pins.h"
@@ -116,7 +117,14 @@ void Node::MakeRoles(const LocalGroup& local) {
                                &local.machine->state()});
   bulk_ = std::make_unique<BulkRole>(BulkRole::Sources{loop_, local.group.get(), caller_.get(),
                                                        local.bulk.get(), &local.machine->state(),
-                                                       &controller_->load()});
+                                                       &controller_->load(), &local.jobs->state()});
+  outputs_ = std::make_unique<OutputRole>(OutputRole::Sources{
+      loop_, local.group.get(), caller_.get(), bulk_.get(), &local.jobs->state(),
+      [cluster = &local.machine->state()] {
+        return Timestamp(cluster->identity().version >= kClusterVersion15 ? 1 : 0);
+      }});
+  outputs_->set_store(job_store_);
+  jobs_->set_publisher(outputs_.get());
   auto warn = [this](const std::string& message) {
     if (backup_environment_ != nullptr) backup_environment_->Warn(message);
   };
@@ -135,6 +143,8 @@ void Node::DestroyRoles() {
   schedules_.reset();
   access_.reset();
   background_.reset();
+  if (jobs_ != nullptr) jobs_->set_publisher(nullptr);
+  outputs_.reset();
   bulk_.reset();
   pins_.reset();
   jobs_.reset();
@@ -151,6 +161,7 @@ void Node::RunBackups(backup::Environment* environment) {
 void Node::RunJobs(JobStore* store) {
   job_store_ = store;
   if (jobs_ != nullptr) jobs_->set_store(store);
+  if (outputs_ != nullptr) outputs_->set_store(store);
   station_ = std::make_unique<JobStation>(loop_, caller_.get(), store, options_.store);
 }
 
@@ -178,6 +189,7 @@ void Node::Tick() {
   if (pins_ != nullptr) pins_->Tick();
   if (background_ != nullptr) background_->Tick();
   if (bulk_ != nullptr) bulk_->Tick();
+  if (outputs_ != nullptr) outputs_->Tick();
   if (schedules_ != nullptr) schedules_->Tick();
   if (backup_agent_ != nullptr) backup_agent_->Tick();
   if (station_ != nullptr) station_->Tick();

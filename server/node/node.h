@@ -39,6 +39,7 @@ namespace kvd::node {
 class AccessRole;
 class BackgroundRole;
 class BulkRole;
+class OutputRole;
 class PinRole;
 class ScheduleRole;
 
@@ -262,6 +263,7 @@ class Node {
   std::unique_ptr<PinRole> pins_;
   std::unique_ptr<BackgroundRole> background_;
   std::unique_ptr<BulkRole> bulk_;
+  std::unique_ptr<OutputRole> outputs_;
   std::unique_ptr<ScheduleRole> schedules_;
   backup::Environment* backup_environment_ = nullptr;
   std::unique_ptr<backup::Agent> backup_agent_;

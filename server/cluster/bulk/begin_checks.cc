@@ -7,6 +7,7 @@
 #include "proto/types/error.h"
 #include "proto/types/etcd_keyspace.h"
 #include "proto/types/own_keys.h"
+#include "proto/types/table_descriptor.h"
 #include "proto/util/bytes.h"
 #include "proto/util/limits.h"
 #include "server/cluster/bulk/bulk_record.h"
@@ -82,6 +83,16 @@ absl::Status CheckDiskSpace(uint64_t bytes, const std::vector<GroupId>& groups,
   return absl::OkStatus();
 }
 
+// An undo of nothing but the output would be reverted at once.
+bool MayRevertView(const v1::BeginChangeRequest& request, const std::string& output_prefix) {
+  auto has_other_rows = [&output_prefix](const v1::ChangeRange& range) {
+    return !range.range().start().starts_with(kDescriptorPrefix) &&
+           !PrefixRange(output_prefix).Contains(ToKeyRange(range.range()));
+  };
+  return request.kind() == "restore" ||
+         (request.kind() == "undo" && std::ranges::any_of(request.ranges(), has_other_rows));
+}
+
 }  // namespace
 
 absl::StatusOr<v1::BeginChangeRequest> NormalizeBegin(v1::BeginChangeRequest request) {
@@ -124,6 +135,26 @@ absl::Status CheckBeginFits(const v1::BeginChangeRequest& request,
     }
   }
   return CheckDiskSpace(request.expected_bytes(), GroupsServing(cluster, ranges), cluster, load);
+}
+
+absl::Status CheckNoJobReplaces(const v1::BeginChangeRequest& request, const jobs::State& jobs) {
+  if (request.kind() == "delete") return absl::OkStatus();
+  for (const auto& [id, entry] : jobs.jobs()) {
+    const jobs::JobSpec& spec = *entry.spec;
+    if (IsOver(entry.job.state) || spec.output.kind != jobs::OutputKind::kReplace) continue;
+    // Any other job fails instead of replacing keys that a client has written.
+    bool replaces_all = spec.output.replace_all || !spec.version_2;
+    if (spec.standing ? MayRevertView(request, spec.output.prefix) : !replaces_all) continue;
+    for (const v1::ChangeRange& range : request.ranges()) {
+      if (!PrefixRange(spec.output.prefix).Overlaps(ToKeyRange(range.range()))) continue;
+      std::string message = absl::StrCat(spec.standing ? "continuous job " : "job ", id.value(),
+                                         " is going to replace all keys with the prefix ",
+                                         Printable(spec.output.prefix), ": see kvctl job cancel");
+      return spec.standing ? absl::FailedPreconditionError(message)
+                           : ConflictError(spec.output.prefix, message);
+    }
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace kvd::node

@@ -3,6 +3,7 @@
 
 #include "absl/status/statusor.h"
 #include "kvd/v1/bulk.pb.h"
+#include "mapreduce/coordinator/state/state.h"
 #include "shardctrler/scheduler/load.h"
 #include "shardctrler/state/state.h"
 
@@ -17,5 +18,10 @@ absl::StatusOr<v1::BeginChangeRequest> NormalizeBegin(v1::BeginChangeRequest req
 absl::Status CheckBeginFits(const v1::BeginChangeRequest& request,
                             const shardctrler::State& cluster,
                             const shardctrler::ClusterLoad& load);
+
+// Refuses a change whose rows an unfinished job is going to replace: ABORTED if the job will end,
+// FAILED_PRECONDITION if it is continuous. Deletes are exempt, and so are a restore and a wider
+// undo under a continuous job, which then computes its output again.
+absl::Status CheckNoJobReplaces(const v1::BeginChangeRequest& request, const jobs::State& jobs);
 
 }  // namespace kvd::node

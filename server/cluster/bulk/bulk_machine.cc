@@ -44,13 +44,22 @@ bool Fits(const BulkCommand& command, const BulkRecord& record) {
     case BulkCommand::kCommit:
       return command.commit().round() == record.round() && record.phase() == BulkRecord::STAGING;
     case BulkCommand::kReopen: return current && IsUndecided(record);
-    case BulkCommand::kDecide: return current && record.phase() == BulkRecord::LOCKING;
+    case BulkCommand::kDecide:
+      return current && record.phase() == BulkRecord::LOCKING &&
+             record.has_job() != command.job_decision().empty();
     case BulkCommand::kPublished: return record.phase() == BulkRecord::DECIDED;
     case BulkCommand::kCancel:
     case BulkCommand::kRecovered: return IsUndecided(record);
     case BulkCommand::kCleaned: return record.phase() >= BulkRecord::COMMITTED;
     default: return false;
   }
+}
+
+// Whether the begin command replaces the change: both are outputs of the same job.
+bool Supersedes(const BulkCommand& begin, const BulkRecord& record,
+                const shardctrler::State& cluster) {
+  return begin.has_job() && begin.job().job_id() == record.job().job_id() && IsUndecided(record) &&
+         !IsInDoubt(record, cluster);
 }
 
 }  // namespace
@@ -92,6 +101,15 @@ const BulkRecord* BulkMachine::FindByRequest(uint64_t request_id) const {
   return it != by_request_.end() ? Find(it->second) : nullptr;
 }
 
+const BulkRecord* BulkMachine::FindByJob(uint64_t job_id, Timestamp submitted) const {
+  for (auto it = changes_.rbegin(); it != changes_.rend(); ++it) {
+    const BulkRecord& record = it->second;
+    if (record.job().job_id() == job_id && record.job().submitted() == submitted.value())
+      return &record;
+  }
+  return nullptr;
+}
+
 Timestamp BulkMachine::ClosedBelow() const {
   return active_.empty() ? kTimestampMax : Timestamp(changes_.at(*active_.begin()).begun());
 }
@@ -106,25 +124,53 @@ absl::StatusOr<std::string> BulkMachine::Apply(std::string_view command, const P
     if (!begun.ok()) return begun;
     return std::string();
   }
-  if (!active_.contains(parsed.change_id())) return std::string();
+  std::string result;
+  if (!parsed.job_decision().empty()) {
+    absl::StatusOr<std::string> decided = DecideJob(parsed, position, records);
+    if (!decided.ok()) return decided;
+    result = *std::move(decided);
+  }
+  if (!active_.contains(parsed.change_id())) return result;
   BulkRecord& record = changes_.at(parsed.change_id());
   bool was_undecided = IsUndecided(record);
-  if (!Update(parsed, position.timestamp, &record)) return std::string();
-  if (was_undecided && record.phase() == BulkRecord::DECIDED) {
+  if (!Update(parsed, position.timestamp, &record)) return result;
+  if (was_undecided && record.phase() == BulkRecord::DECIDED && !record.job().repeated()) {
     AddToUndoWindow(Timestamp(record.committed()),
                     cluster_->settings()[shardctrler::Setting::kUndoWindowSeconds],
                     position.timestamp, &undo_);
     records->Put(UndoRecordKey(), undo_.SerializeAsString());
   }
   Store(&record, position.timestamp, records);
-  return std::string();
+  return result;
 }
 
-absl::Status BulkMachine::CheckNoOverlap(const v1::BeginChangeRequest& request) const {
+// One entry decides the job and its change, so a job is never cancelled with a published output,
+// or done without one.
+absl::StatusOr<std::string> BulkMachine::DecideJob(const BulkCommand& command,
+                                                   const Position& position, RecordSink* records) {
+  const BulkRecord* record = Find(command.change_id());
+  if (record == nullptr || !command.has_decide() || !Fits(command, *record) ||
+      IsInDoubt(*record, *cluster_))
+    return absl::AbortedError("the output's range was unlocked before the decision");
+  return jobs_->Apply(command.job_decision(), position, records);
+}
+
+void BulkMachine::CancelEarlierOutputs(const BulkCommand& command, Timestamp now,
+                                       RecordSink* records) {
+  for (uint64_t id : std::set<uint64_t>(active_)) {
+    BulkRecord& earlier = changes_.at(id);
+    if (!Supersedes(command, earlier, *cluster_)) continue;
+    MarkCancelled("the job has begun its output again", &earlier);
+    Store(&earlier, now, records);
+  }
+}
+
+absl::Status BulkMachine::CheckNoOverlap(const BulkCommand& command) const {
+  const v1::BeginChangeRequest& request = command.begin();
   for (uint64_t id : active_) {
     const BulkRecord& other = changes_.at(id);
     // The groups order a new change behind one that is decided.
-    if (!IsUndecided(other)) continue;
+    if (!IsUndecided(other) || Supersedes(command, other, *cluster_)) continue;
     for (const v1::ChangeRange& theirs : other.request().ranges()) {
       KeyRange taken = ToKeyRange(theirs.range());
       for (const v1::ChangeRange& ours : request.ranges()) {
@@ -145,14 +191,16 @@ absl::Status BulkMachine::Begin(const BulkCommand& command, const Position& posi
   if (cluster_->shards().empty()) return absl::UnavailableError("there is no data group yet");
   if (active_.size() >= kActiveMax)
     return BusyError(absl::StrCat(kActiveMax, " bulk changes are in progress"), 100);
-  absl::Status free = CheckNoOverlap(request);
+  absl::Status free = CheckNoOverlap(command);
   if (!free.ok()) return free;
+  CancelEarlierOutputs(command, position.timestamp, records);
   // All operations are numbered by the entry that begins them.
   uint64_t id = cluster_->ids().operations_from + position.index.value();
   BulkRecord& record = changes_[id];
   record.set_change_id(id);
   *record.mutable_request() = request;
   record.set_user(command.user());
+  if (command.has_job()) *record.mutable_job() = command.job();
   record.set_round(1);
   record.set_attempt(position.timestamp.value());
   record.set_begun(position.timestamp.value());
@@ -190,8 +238,8 @@ bool BulkMachine::Update(const BulkCommand& command, Timestamp now, BulkRecord* 
 // An attempt is in the log before any group hears of it. A late open step of a deposed leader can
 // therefore never supersede the attempt that was decided.
 void BulkMachine::Reopen(Timestamp now, BulkRecord* record) const {
-  bool needs_client =
-      !record->commit_requested() || record->rows() > 0 || record->request().exclusive();
+  bool needs_client = !record->commit_requested() || record->rows() > 0 ||
+                      record->request().exclusive() || record->has_job();
   if (record->phase() != BulkRecord::OPENING && needs_client) {
     record->set_round(record->round() + 1);
     record->set_commit_requested(false);
@@ -217,18 +265,16 @@ void BulkMachine::Store(BulkRecord* record, Timestamp now, RecordSink* records) 
   records->Put(ChangeRecordKey(record->change_id()), record->SerializeAsString());
   if (!IsClean(*record)) return;
   active_.erase(record->change_id());
+  // The runs of a continuous job would displace the records of all other changes.
+  if (record->job().repeated()) return Erase(record->change_id(), records);
   clean_.emplace(record->changed(), record->change_id());
-  Prune(records);
+  while (clean_.size() > kCleanMax) Erase(clean_.extract(clean_.begin()).value().second, records);
 }
 
-void BulkMachine::Prune(RecordSink* records) {
-  while (clean_.size() > kCleanMax) {
-    uint64_t id = clean_.begin()->second;
-    clean_.erase(clean_.begin());
-    by_request_.erase(changes_.at(id).request().request_id());
-    changes_.erase(id);
-    records->Delete(ChangeRecordKey(id));
-  }
+void BulkMachine::Erase(uint64_t change_id, RecordSink* records) {
+  by_request_.erase(changes_.at(change_id).request().request_id());
+  changes_.erase(change_id);
+  records->Delete(ChangeRecordKey(change_id));
 }
 
 }  // namespace kvd::node

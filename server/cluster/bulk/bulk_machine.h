@@ -22,8 +22,9 @@ class BulkMachine : public RecordMachine {
   // Clean records are kept for repeated requests and for the list of operations.
   static constexpr size_t kCleanMax = 1024;
 
-  // `cluster` belongs to the same group, and outlives this.
-  explicit BulkMachine(const shardctrler::State* cluster) : cluster_(cluster) {}
+  // Both belong to the same group, and outlive this. `jobs` receives the decisions on job outputs.
+  BulkMachine(const shardctrler::State* cluster, RecordMachine* jobs)
+      : cluster_(cluster), jobs_(jobs) {}
 
   absl::Status Load(const RecordReader& reader, Timestamp at) override;
   absl::StatusOr<std::string> Apply(std::string_view command, const Position& position,
@@ -36,20 +37,26 @@ class BulkMachine : public RecordMachine {
   // Null if there is none. Valid until the next command.
   const BulkRecord* Find(uint64_t change_id) const;
   const BulkRecord* FindByRequest(uint64_t request_id) const;
+  // The newest change of that run.
+  const BulkRecord* FindByJob(uint64_t job_id, Timestamp submitted) const;
   // All changes that began earlier are clean. kTimestampMax if none is active.
   Timestamp ClosedBelow() const;
 
  private:
   absl::Status Begin(const BulkCommand& command, const Position& position, RecordSink* records);
-  absl::Status CheckNoOverlap(const v1::BeginChangeRequest& request) const;
+  absl::Status CheckNoOverlap(const BulkCommand& command) const;
+  void CancelEarlierOutputs(const BulkCommand& command, Timestamp now, RecordSink* records);
+  absl::StatusOr<std::string> DecideJob(const BulkCommand& command, const Position& position,
+                                        RecordSink* records);
   // Returns whether the command has changed the record.
   bool Update(const BulkCommand& command, Timestamp now, BulkRecord* record) const;
   void Reopen(Timestamp now, BulkRecord* record) const;
   void Recover(Timestamp committed, BulkRecord* record) const;
   void Store(BulkRecord* record, Timestamp now, RecordSink* records);
-  void Prune(RecordSink* records);
+  void Erase(uint64_t change_id, RecordSink* records);
 
   const shardctrler::State* const cluster_;
+  RecordMachine* const jobs_;
   std::map<uint64_t, BulkRecord> changes_;
   std::set<uint64_t> active_;
   std::map<uint64_t, uint64_t> by_request_;

@@ -12,6 +12,8 @@ using internal::v1::BulkCommand;
 using internal::v1::BulkPart;
 using internal::v1::BulkRecord;
 
+inline constexpr char kCancelledByOperator[] = "cancelled by an operator";
+
 // Whether the change can still be either committed or cancelled.
 inline bool IsUndecided(const BulkRecord& record) { return record.phase() < BulkRecord::DECIDED; }
 // Whether the change is over, and no group holds staged rows or a lock of it.

@@ -64,8 +64,13 @@ bool IsSettled(const BulkRequest& request, const BulkRecord& record) {
 BulkRole::BulkRole(const Sources& sources)
     : group_(sources.group),
       load_(sources.load),
-      context_{sources.loop, sources.caller, sources.machine, sources.cluster,
-               std::bind_front(&BulkRole::Propose, this)},
+      jobs_(sources.jobs),
+      context_{sources.loop,
+               sources.caller,
+               sources.machine,
+               sources.cluster,
+               std::bind_front(&BulkRole::Propose, this),
+               [this] { ReportProgress(); }},
       log_(sources.loop, sources.group, sources.cluster) {}
 
 void BulkRole::Tick() {
@@ -122,7 +127,20 @@ void BulkRole::Propose(const BulkCommand& command, const MachineLog::Done& done)
                  if (!status.ok()) return;
                  Advance(id);
                  log_.Tick();
+                 ReportProgress();
                });
+}
+
+void BulkRole::ReportProgress() const {
+  if (on_progress) on_progress();
+}
+
+absl::StatusOr<v1::BeginChangeRequest> BulkRole::CheckOutput(
+    const v1::BeginChangeRequest& request) const {
+  absl::StatusOr<v1::BeginChangeRequest> begin = NormalizeBegin(request);
+  if (!begin.ok()) return begin;
+  absl::Status fits = CheckBeginFits(*begin, *context_.cluster, *load_);
+  return fits.ok() ? begin : absl::InvalidArgumentError(fits.message());
 }
 
 void BulkRole::Handle(const std::string& request, const StoreDone& done) {
@@ -160,6 +178,7 @@ void BulkRole::Begin(const Request& request, const StoreDone& done) {
   if (context_.machine->FindByRequest(begin->request_id()) != nullptr) return log_.Confirm(resume);
   absl::Status fits = CheckBeginFits(*begin, *context_.cluster, *load_);
   if (!fits.ok()) return done(fits);
+  if (absl::Status kept = CheckNoJobReplaces(*begin, *jobs_); !kept.ok()) return done(kept);
   BulkCommand command;
   *command.mutable_begin() = *std::move(begin);
   command.set_user(request.user());
@@ -169,6 +188,10 @@ void BulkRole::Begin(const Request& request, const StoreDone& done) {
 void BulkRole::Continue(const Request& request, uint64_t change_id, const StoreDone& done) {
   const BulkRecord* record = context_.machine->Find(change_id);
   if (record == nullptr) return done(UnknownChange(change_id));
+  if (record->has_job()) {
+    return done(absl::FailedPreconditionError(
+        absl::StrCat("bulk change ", change_id, " is the output of job ", record->job().job_id())));
+  }
   if (request.restricted() && request.user() != record->user()) {
     return done(absl::PermissionDeniedError(absl::StrCat("user ", request.user(),
                                                          " did not begin bulk change ", change_id,
@@ -227,7 +250,7 @@ void BulkRole::Respond(const Request& request, uint64_t change_id, const StoreDo
 void BulkRole::CancelOperation(uint64_t operation_id, const StoreDone& done) {
   BulkCommand command;
   command.set_change_id(operation_id);
-  command.set_cancel("cancelled by an operator");
+  command.set_cancel(kCancelledByOperator);
   Propose(command, [this, operation_id, done](const absl::Status& status) {
     if (!status.ok()) return done(status);
     const BulkRecord* record = context_.machine->Find(operation_id);

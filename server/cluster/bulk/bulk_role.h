@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 
+#include "mapreduce/coordinator/state/state.h"
 #include "server/cluster/bulk/change_driver.h"
 #include "server/cluster/records/machine_log.h"
 #include "shardctrler/scheduler/load.h"
@@ -21,6 +22,7 @@ class BulkRole {
     const BulkMachine* machine;
     const shardctrler::State* cluster;
     const shardctrler::ClusterLoad* load;
+    const jobs::State* jobs;
   };
   explicit BulkRole(const Sources& sources);
 
@@ -39,6 +41,24 @@ class BulkRole {
   void List(const v1::ListOperationsRequest& request, v1::ListOperationsResponse* out) const;
   // The highest safe point that the undo window and the open changes allow.
   Timestamp HighestSafePoint() const;
+  // The length of the undo window; 0 while disk space is low.
+  uint64_t UndoSeconds() const;
+
+  // The functions below serve the outputs of jobs, whose client runs on this loop.
+
+  const BulkMachine& machine() const { return *context_.machine; }
+  // Returns the request with its defaults. INVALID_ARGUMENT if no change can write its ranges.
+  absl::StatusOr<v1::BeginChangeRequest> CheckOutput(const v1::BeginChangeRequest& request) const;
+  void Propose(const BulkCommand& command, const MachineLog::Done& done);
+  // As MachineLog::Await. The condition is also tested after each command.
+  void Await(Duration timeout, std::function<absl::Status()> condition, MachineLog::Done done) {
+    log_.Await(timeout, std::move(condition), std::move(done));
+  }
+  // Null unless the change is active and this replica leads.
+  ChangeDriver* DriverOf(uint64_t change_id);
+  void Advance(uint64_t change_id);
+  // Called after each command, and when a job's output is locked. May be empty.
+  std::function<void()> on_progress;
 
  private:
   using Request = internal::v1::BulkRequest;
@@ -48,16 +68,13 @@ class BulkRole {
   // Responds when the request has had its effect, or after about a second.
   void RespondSoon(const Request& request, uint64_t change_id, const StoreDone& done);
   void Respond(const Request& request, uint64_t change_id, const StoreDone& done) const;
-  void Propose(const BulkCommand& command, const MachineLog::Done& done);
-  // Null unless the change is active and this replica leads.
-  ChangeDriver* DriverOf(uint64_t change_id);
-  void Advance(uint64_t change_id);
+  void ReportProgress() const;
   void SweepAfterRecovery();
   bool IsDiskLow() const;
-  uint64_t UndoSeconds() const;
 
   shard::DataGroup* const group_;
   const shardctrler::ClusterLoad* const load_;
+  const jobs::State* const jobs_;
   const ChangeDriver::Context context_;
   Term term_;  // of the drivers and the sweep
   std::map<uint64_t, ChangeDriver> drivers_;

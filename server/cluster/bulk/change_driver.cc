@@ -66,7 +66,7 @@ void ChangeDriver::StartPhase(bool was_staging) {
   reopen_at_.reset();
   opened_.Clear();
   prepared_rows_ = 0;
-  highest_ = Timestamp();
+  highest_ = prepared_at_ = Timestamp();
   problem_.clear();
   if (IsInDoubt(record(), *context_->cluster)) return FindDecision();
   switch (record().phase()) {
@@ -163,6 +163,11 @@ void ChangeDriver::Prepare() {
       return Cancel(absl::StrCat("rows is ", record().rows(), ", but ", prepared_rows_,
                                  " rows are staged: blocks were missing or out of order"));
     }
+    if (record().has_job()) {
+      prepared_at_ = highest_;
+      reopen_at_ = context_->loop->Now() + kLockTimeMax;
+      return context_->on_prepared();
+    }
     BulkCommand command;
     command.set_decide(highest_.value());
     Propose(std::move(command));
@@ -215,7 +220,10 @@ OutputStep ChangeDriver::StepFor(OutputStepKind kind, const BulkPart& part) cons
     step.round = record().attempt();
     step.range = ToKeyRange(range.range());
     step.merge = !range.replace();
-    step.exclusive = record().request().exclusive();
+    const internal::v1::BulkJob& job = record().job();
+    step.exclusive = record().request().exclusive() ||
+                     (job.has_descriptor_range() && job.descriptor_range() == part.range_index());
+    step.writer = Timestamp(job.submitted());
     // Staged rows delay a move for a limited time from the first round.
     if (record().attempt() != record().begun()) step.at = Timestamp(record().begun());
   }

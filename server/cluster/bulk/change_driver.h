@@ -25,6 +25,8 @@ class ChangeDriver {
     const shardctrler::State* cluster;
     // Logs a command. Never calls back before it returns.
     std::function<void(const BulkCommand&, std::function<void(const absl::Status&)>)> propose;
+    // Called when prepared_at() of a job's output becomes known.
+    std::function<void()> on_prepared;
   };
 
   ChangeDriver(const Context* context, uint64_t change_id)
@@ -39,6 +41,9 @@ class ChangeDriver {
 
   // As far as stores have reported them to this leader.
   uint64_t staged_rows() const;
+  // Of a job's output, whose job logs the decision: the commit timestamp while all parts are
+  // locked, and otherwise 0.
+  Timestamp prepared_at() const { return IsCurrent() && !proposing_ ? prepared_at_ : Timestamp(); }
   // The last error of a step in this phase; empty if there was none.
   const std::string& problem() const { return problem_; }
 
@@ -89,6 +94,7 @@ class ChangeDriver {
   BulkCommand::Opened opened_;
   uint64_t prepared_rows_ = 0;
   Timestamp highest_;
+  Timestamp prepared_at_;
   std::string problem_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

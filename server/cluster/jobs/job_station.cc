@@ -1,5 +1,6 @@
 #include "server/cluster/jobs/job_station.h"
 
+#include "kvd/internal/v1/bulk_store.pb.h"
 #include "mapreduce/coordinator/protocol_codec.h"
 #include "shardctrler/state/types.h"
 
@@ -17,6 +18,32 @@ jobs::AgentOptions OptionsOf(const JobStore& store) {
   jobs::AgentOptions options;
   options.slots = store.slots();
   return options;
+}
+
+void ReadOutputPage(JobStore* store, const std::string& serialized, const StoreDone& done) {
+  wire::OutputPageRequest request;
+  if (!request.ParseFromString(serialized))
+    return done(absl::InvalidArgumentError("output_page: malformed"));
+  OutputPageRequest read{.attempt = {jobs::JobId(request.job_id()),
+                                     {static_cast<jobs::Phase>(request.phase()), request.task()},
+                                     request.attempt()},
+                         .from = request.from(),
+                         .prefix = request.prefix(),
+                         .last_key = request.last_key(),
+                         .ranges = std::make_shared<std::vector<KeyRange>>(1),
+                         .bytes_max = request.bytes_max(),
+                         .at_least_one = request.at_least_one()};
+  store->ReadOutput(read, [done](absl::StatusOr<OutputPage> page) {
+    if (!page.ok()) return done(page.status());
+    wire::OutputPageResponse out;
+    if (!page->parts.empty()) out.set_rows(std::move(page->parts.front().second));
+    out.set_count(page->rows);
+    out.set_last_key(page->last_key);
+    if (!page->done) out.set_next_key(page->next_key);
+    wire::StoreResponse response;
+    response.set_output_page(out.SerializeAsString());
+    done(std::move(response));
+  });
 }
 
 }  // namespace
@@ -65,6 +92,7 @@ bool JobStation::Takes(const wire::StoreRequest& request) {
   switch (request.request_case()) {
     case Case::kJobPoll: return request.job_poll().poll().empty();
     case Case::kJobStage:
+    case Case::kOutputPage:
     case Case::kJobPart:
     case Case::kJobRows:
     case Case::kJobLog: return true;
@@ -75,6 +103,7 @@ bool JobStation::Takes(const wire::StoreRequest& request) {
 void JobStation::Handle(const wire::StoreRequest& request, const StoreDone& done) {
   switch (request.request_case()) {
     case Case::kJobStage: return stager_.Stage(request.job_stage(), done);
+    case Case::kOutputPage: return ReadOutputPage(store_, request.output_page(), done);
     case Case::kJobPart:
       return store_->ReadPart(request.job_part(), [done](absl::StatusOr<std::string> bytes) {
         if (!bytes.ok()) return done(bytes.status());

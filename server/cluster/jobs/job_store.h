@@ -24,6 +24,7 @@ struct OutputPage {
   uint64_t rows = 0;
   std::string last_key;  // with its prefix
   bool done = false;     // there are no more
+  std::string next_key;  // unless done: of the row after the page, with its prefix
 };
 
 struct OutputPageRequest {
@@ -33,6 +34,9 @@ struct OutputPageRequest {
   std::string last_key;  // of the page before
   // In order, without gaps, from the prefix's first key to its last.
   std::shared_ptr<const std::vector<KeyRange>> ranges;
+  // The page ends before a row that would take it beyond this size.
+  uint64_t bytes_max = UINT64_MAX;
+  bool at_least_one = true;  // the first row is exempt from bytes_max
 };
 
 class JobStore {
@@ -63,7 +67,7 @@ class JobStore {
                    Done<internal::v1::JobCutResponse> done) = 0;
   // Whether the job's code can be run: as FunctionCatalog::Check says of each.
   virtual void Check(const jobs::JobSpec& spec, Done<jobs::Nothing> done) = 0;
-  // Calls `compile`, which parses or plans a query, on another thread.
+  // Calls `compile`, which parses or plans a query or merges rows, on another thread.
   virtual void Compile(std::function<absl::Status()> compile, Done<jobs::Nothing> done) = 0;
   virtual void DryRun(const jobs::JobSpec& spec, uint32_t records,
                       Done<v1::DryRunResponse> done) = 0;

@@ -13,6 +13,7 @@
 #include "mapreduce/coordinator/state/state.h"
 #include "proto/types/output_step.h"
 #include "server/cluster/jobs/job_store.h"
+#include "server/cluster/jobs/output_publisher.h"
 #include "server/cluster/jobs/table_reader.h"
 #include "server/cluster/routing/group_caller.h"
 #include "shardctrler/state/state.h"
@@ -35,6 +36,9 @@ class JobsPort : public jobs::Port {
 
   // Queries are compiled on a thread of `store`, which outlives the port. Without one, on the loop.
   void set_store(JobStore* store) { store_ = store; }
+  // `publisher` must be replaced, by null, before it is destroyed.
+  void set_publisher(OutputPublisher* publisher) { publisher_ = publisher; }
+  bool IsBulkChange(const jobs::JobKey& job, const jobs::JobSpec& spec) const;
   // Plans a query at `at` without a job. Requires: `spec` is valid, and `at` is not in the future.
   void Explain(const jobs::JobSpec& spec, Timestamp at, Done<v1::ExplainQueryResponse> done);
 
@@ -88,6 +92,8 @@ class JobsPort : public jobs::Port {
   // jobs_port_rows.cc: INVALID_ARGUMENT if the output would replace keys that no job has
   // written, and may not.
   void CheckReplaced(const jobs::JobKey& job, const jobs::JobSpec& spec, Done<jobs::Nothing> done);
+  // Whether CheckReplaced has anything to check.
+  bool ProtectsOtherKeys(const jobs::JobKey& job, const jobs::JobSpec& spec) const;
   void LookFrom(const std::shared_ptr<Looking>& looking, GroupId group, const std::string& from);
 
   // jobs_port_query.cc
@@ -99,7 +105,11 @@ class JobsPort : public jobs::Port {
   void Compile(const std::shared_ptr<Planning>& planning, std::function<absl::Status()> step,
                std::function<void()> next);
 
-  // jobs_port_output.cc
+  // jobs_port_bulk.cc
+  void StageAsBulkChange(const jobs::JobKey& job, const jobs::JobSpec& spec,
+                         const std::vector<Winner>& winners, Done<jobs::Staged> done);
+
+  // jobs_port_output.cc: the commit protocol of clusters below version 15.
   OutputStep StepOf(OutputStepKind kind, const jobs::JobKey& job) const;
   using StepAnswers = std::map<GroupId, OutputAnswer>;
   void StepAll(std::map<GroupId, OutputStep> steps, Done<StepAnswers> done);
@@ -138,7 +148,7 @@ class JobsPort : public jobs::Port {
   template <class T>
   Done<T> InRound(const std::shared_ptr<Staging>& staging, std::function<void(const T&)> next);
   // As PlanDescriptors, with the types of copied rows and of the rows that a merge keeps.
-  void PlanTypedDescriptors(const std::shared_ptr<Staging>& staging, Timestamp at,
+  void PlanTypedDescriptors(const jobs::JobKey& job, const jobs::JobSpec& spec, Timestamp at,
                             Done<TableCatalog> done);
   // Of the round that OpenSteps has just begun.
   std::map<GroupId, OutputStep> OpenDescriptorSteps(const Staging& staging) const;
@@ -155,6 +165,7 @@ class JobsPort : public jobs::Port {
   const std::function<Term()> term_;
   const ExecuteRequest execute_;
   JobStore* store_ = nullptr;
+  OutputPublisher* publisher_ = nullptr;
   uint64_t round_ = 0;  // of the last output that was opened: the term, and how many in it
   std::map<uint64_t, Timestamp> opened_;  // when a job's first round was, until it is published
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

@@ -54,34 +54,32 @@ void AddKeptTypes(const std::vector<TablePart>& present, TableCatalog* output) {
 
 }  // namespace
 
-void JobsPort::PlanTypedDescriptors(const std::shared_ptr<Staging>& staging, Timestamp at,
-                                    Done<TableCatalog> done) {
+void JobsPort::PlanTypedDescriptors(const jobs::JobKey& job, const jobs::JobSpec& spec,
+                                    Timestamp at, Done<TableCatalog> done) {
   using Parts = absl::StatusOr<std::vector<TablePart>>;
-  auto add_kept = [this, staging, at, done](const TableCatalog& output) {
-    if (staging->spec.output.kind != jobs::OutputKind::kMerge || output.empty())
-      return done(output);
-    ReadParts({jobs::OutputRanges(staging->spec), at, TableRead::Probe::kAlways},
+  auto add_kept = [this, spec, at, done](const TableCatalog& output) {
+    if (spec.output.kind != jobs::OutputKind::kMerge || output.empty()) return done(output);
+    ReadParts({jobs::OutputRanges(spec), at, TableRead::Probe::kAlways},
               [output = TableCatalog(output), done](const Parts& present) mutable {
                 if (!present.ok()) return done(present.status());
                 AddKeptTypes(*present, &output);
                 done(output);
               });
   };
-  auto add_copied = [this, staging, add_kept,
+  auto add_copied = [this, job, spec, add_kept,
                      done = std::move(done)](const absl::StatusOr<TableCatalog>& planned) {
     if (!planned.ok()) return done(planned);
-    const jobs::Entry* entry = jobs_->Find(staging->job.id);
-    if (entry == nullptr || planned->empty() || !jobs::CopiesRows(staging->spec))
-      return add_kept(*planned);
-    ReadParts({jobs::InputRanges(staging->spec), entry->job.pin},
-              [staging, add_kept, done, output = *planned](const Parts& input) mutable {
+    const jobs::Entry* entry = jobs_->Find(job.id);
+    if (entry == nullptr || planned->empty() || !jobs::CopiesRows(spec)) return add_kept(*planned);
+    ReadParts({jobs::InputRanges(spec), entry->job.pin},
+              [spec, add_kept, done, output = *planned](const Parts& input) mutable {
                 // If the input's history is gone, the copy has no types.
                 if (!input.ok() && !absl::IsOutOfRange(input.status())) return done(input.status());
-                if (input.ok()) AddCopiedTypes(staging->spec, *input, &output);
+                if (input.ok()) AddCopiedTypes(spec, *input, &output);
                 add_kept(output);
               });
   };
-  PlanDescriptors(staging->job, staging->spec, at, std::move(add_copied));
+  PlanDescriptors(job, spec, at, std::move(add_copied));
 }
 
 template <class T>
@@ -119,7 +117,8 @@ void JobsPort::OpenDescriptors(const std::shared_ptr<Staging>& staging,
     auto targets = TargetsOf(answers, *staging->descriptor_keys);
     if (!targets.ok()) return Fail(staging, targets.status());
     staging->descriptor_targets = *std::move(targets);
-    PlanTypedDescriptors(staging, Timestamp(), InRound<TableCatalog>(staging, planned));
+    PlanTypedDescriptors(staging->job, staging->spec, Timestamp(),
+                         InRound<TableCatalog>(staging, planned));
   };
   StepAll(std::move(steps), InRound<StepAnswers>(staging, opened));
 }
@@ -152,7 +151,8 @@ void JobsPort::PrepareDescriptors(const std::shared_ptr<Staging>& staging) {
       staging->descriptors_prepared = std::max(staging->descriptors_prepared, answer.prepared);
     }
     // Reads just below the lock don't wait for it, and see the descriptors that will be replaced.
-    PlanTypedDescriptors(staging, first - 1, InRound<TableCatalog>(staging, checked));
+    PlanTypedDescriptors(staging->job, staging->spec, first - 1,
+                         InRound<TableCatalog>(staging, checked));
   };
   auto staged = [this, staging, prepared](const StepAnswers&) {
     StepAll(DescriptorSteps(OutputStepKind::kPrepare, *staging),
@@ -166,6 +166,7 @@ void JobsPort::Publish(const jobs::JobKey& job, const jobs::JobSpec& spec, Times
   opened_.erase(job.id.value());
   if (!spec.output.IsKeys())
     return loop_->Post([done = std::move(done)] { done(jobs::Nothing()); });
+  if (IsBulkChange(job, spec)) return publisher_->Finish(job, std::move(done));
   std::optional<KeyRange> descriptors = DescriptorKeysOf(spec);
   if (!descriptors) return PublishRange(job, PrefixRange(spec.output.prefix), at, done);
   // Readers of the descriptors don't wait for the rows. The commit is repeated below, so its result

@@ -1,4 +1,5 @@
-// How a job's output becomes part of the data: the controller's side of proto/types/output_step.h.
+// Publishes a job's output below cluster version 15, where older stores cannot treat it as a bulk
+// change: the controller's side of proto/types/output_step.h.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
@@ -68,6 +69,7 @@ void JobsPort::Stage(const jobs::JobKey& job, const jobs::JobSpec& spec,
     bool all = spec.output.kind == jobs::OutputKind::kInline;
     return GatherRows(caller_, winners, all, spec.version_2, std::move(done));
   }
+  if (IsBulkChange(job, spec)) return StageAsBulkChange(job, spec, winners, std::move(done));
   auto staging = std::make_shared<Staging>();
   staging->job = job;
   staging->spec = spec;
@@ -328,6 +330,7 @@ void JobsPort::Sweep(const jobs::JobKey& job, const jobs::JobSpec& spec, bool pu
   opened_.erase(job.id.value());
   if (!spec.output.IsKeys() || published)
     return loop_->Post([done = std::move(done)] { done(jobs::Nothing()); });
+  if (IsBulkChange(job, spec)) return publisher_->Finish(job, std::move(done));
   std::map<GroupId, OutputStep> rows, descriptors;
   for (GroupId group : GroupsOf({RangeOf(spec)}))
     rows[group] = StepOf(OutputStepKind::kDiscard, job);

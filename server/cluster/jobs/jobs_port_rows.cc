@@ -115,11 +115,14 @@ struct JobsPort::Looking {
   }
 };
 
+bool JobsPort::ProtectsOtherKeys(const jobs::JobKey& job, const jobs::JobSpec& spec) const {
+  return spec.version_2 && spec.output.kind == jobs::OutputKind::kReplace &&
+         !spec.output.replace_all && !HasPublished(job);
+}
+
 void JobsPort::CheckReplaced(const jobs::JobKey& job, const jobs::JobSpec& spec,
                              Done<jobs::Nothing> done) {
-  bool guarded =
-      spec.version_2 && spec.output.kind == jobs::OutputKind::kReplace && !spec.output.replace_all;
-  if (!guarded || HasPublished(job)) return done(jobs::Nothing());
+  if (!ProtectsOtherKeys(job, spec)) return done(jobs::Nothing());
   if (spec.query) return CheckAbsent(spec.output.prefix, std::move(done));
   auto looking = std::make_shared<Looking>();
   looking->prefix = spec.output.prefix;

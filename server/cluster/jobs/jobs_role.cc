@@ -79,6 +79,12 @@ void JobsRole::Propose(const jobs::Command& command,
   shard::Command logged;
   logged.kind = shard::CommandKind::kMachine;
   logged.payload = Encode(command);
+  const jobs::Entry* entry = state().Find(command.job);
+  if (command.kind == jobs::CommandKind::kDecide && entry != nullptr) {
+    jobs::JobKey job{command.job, entry->job.run_submitted()};
+    if (port_.IsBulkChange(job, *entry->spec))
+      logged.payload = publisher_->WithCommit(job, command.at, std::move(logged.payload));
+  }
   auto answered = [this, alive = std::weak_ptr<bool>(alive_),
                    done = std::move(done)](const absl::StatusOr<shard::CommandResult>& result) {
     if (alive.expired()) return;

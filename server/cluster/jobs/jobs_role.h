@@ -24,6 +24,11 @@ class JobsRole {
 
   // `store`, which outlives it, compiles queries. May be null.
   void set_store(JobStore* store) { port_.set_store(store); }
+  // `publisher` must be replaced, by null, before it is destroyed.
+  void set_publisher(OutputPublisher* publisher) {
+    publisher_ = publisher;
+    port_.set_publisher(publisher);
+  }
 
   // Several times a second.
   void Tick();
@@ -74,6 +79,7 @@ class JobsRole {
   const client::Routing* const routing_;
   GroupCaller* const caller_;
   JobsPort port_;
+  OutputPublisher* publisher_ = nullptr;
   Term term_;
   std::unique_ptr<jobs::Coordinator> coordinator_;  // while it leads
   bool granting_ = false;

@@ -117,6 +117,11 @@ void JobsRole::Get(const v1::GetJobRequest& request, const StoreDone& done) {
   if (!status.ok()) return done(status.status());
   wire::StoreResponse response;
   *response.mutable_get_job()->mutable_job() = ToMessage(*status, /*brief=*/false);
+  if (const jobs::Entry* entry = state().Find(status->id);
+      entry != nullptr && publisher_ != nullptr) {
+    response.mutable_get_job()->mutable_job()->set_undo_seconds(
+        publisher_->UndoSeconds({status->id, entry->job.submitted}));
+  }
   if (request.attempts()) {
     for (const auto& [number, record] : coordinator_->attempt_log().records()) {
       if (record.id.job == status->id)

@@ -21,8 +21,13 @@ absl::Status OutputPageMaker::Check(std::string_view value) const {
 }
 
 bool OutputPageMaker::Add(std::string_view key, std::string_view value) {
-  if (bytes_ >= bytes_max_ || page_.rows == rows_max_) return false;
   key_.assign(request_.prefix).append(key);
+  bool exempt = page_.rows == 0 && request_.at_least_one;
+  bool too_large = !exempt && bytes_ + key_.size() + value.size() > request_.bytes_max;
+  if (too_large || bytes_ >= bytes_max_ || page_.rows == rows_max_) {
+    page_.next_key = key_;
+    return false;
+  }
   status_ = Check(value);
   if (!status_.ok()) return false;
   page_.last_key = key_;

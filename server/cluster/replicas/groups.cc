@@ -33,8 +33,9 @@ absl::StatusOr<LocalGroup> OpenOne(storage::Engine* engine, shard::DataGroupOpti
     local.background = std::make_shared<BackgroundMachine>(local.jobs.get());
     local.machines->Add(BackgroundMachine::kByte, {&BackgroundMachine::kByte, 1},
                         local.background.get());
-    local.bulk = std::make_shared<BulkMachine>(&local.machine->state());
+    local.bulk = std::make_shared<BulkMachine>(&local.machine->state(), local.jobs.get());
     local.machines->Add(BulkMachine::kByte, {&BulkMachine::kByte, 1}, local.bulk.get());
+    local.machines->AllowNesting(BulkMachine::kByte, jobs::kCommandFormat);
     local.schedules = std::make_shared<ScheduleMachine>();
     local.machines->Add(ScheduleMachine::kByte, {&ScheduleMachine::kByte, 1},
                         local.schedules.get());

@@ -24,7 +24,8 @@ void PublishLayers(ReplicaState& replica, const OutputRecord& record, const Entr
   if (record.rows != 0) {
     replica.engine->Add({{record.at, LayerKind::kRows, record.token},
                          record.ranges,
-                         record.expiry_offset_ms.value_or(0)},
+                         record.expiry_offset_ms.value_or(0),
+                         record.writer},
                         entry.batch);
   }
   if (!record.merge) {

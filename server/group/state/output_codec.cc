@@ -20,6 +20,7 @@ constexpr uint8_t kMerge = 1;
 constexpr uint8_t kDistinct = 2;
 constexpr uint8_t kExclusive = 4;
 constexpr uint8_t kHasExpiryOffset = 8;
+constexpr uint8_t kHasWriter = 16;
 
 void EncodeBlocks(Writer& w, const std::vector<CheckedBlock>& blocks) {
   w.Varint(blocks.size());
@@ -57,12 +58,13 @@ void EncodeOutputStep(Writer& w, const OutputStep& s) {
   w.Varint(s.round);
   EncodeRange(w, s.range);
   w.Byte(static_cast<uint8_t>((s.merge ? kMerge : 0) | (s.distinct ? kDistinct : 0) |
-                              (s.exclusive ? kExclusive : 0)));
+                              (s.exclusive ? kExclusive : 0) | (s.writer ? kHasWriter : 0)));
   w.Fixed64(s.token.value());
   w.Bytes(s.rows);
   w.Fixed64(s.at.value());
   w.Varint(s.limit);
   if (s.owner.bulk()) EncodeBlocks(w, s.blocks);
+  if (s.writer) w.Fixed64(s.writer.value());
 }
 
 bool DecodeOutputStep(Reader& r, OutputStep* s) {
@@ -81,7 +83,9 @@ bool DecodeOutputStep(Reader& r, OutputStep* s) {
   s->limit = static_cast<uint32_t>(r.Varint());
   s->exclusive = (flags & kExclusive) != 0;
   if (s->owner.bulk()) s->blocks = DecodeBlocks(r);
-  int known = kMerge | kDistinct | (s->owner.bulk() ? kExclusive : 0);
+  if ((flags & kHasWriter) != 0) s->writer = Timestamp(r.Fixed64());
+  int known = kMerge | kDistinct | (s->owner.bulk() ? kExclusive : 0) |
+              (s->owner.bulk() && s->writer ? kHasWriter : 0);
   return r.ok() && (flags & ~known) == 0 && s->kind >= OutputStepKind::kOpen &&
          s->kind <= OutputStepKind::kDiscard;
 }
@@ -160,10 +164,12 @@ std::string Encode(const OutputRecord& record) {
   w.Fixed64(record.since.value());
   if (!record.owner.bulk()) return out;
   w.Byte(static_cast<uint8_t>((record.exclusive ? kExclusive : 0) |
-                              (record.expiry_offset_ms ? kHasExpiryOffset : 0)));
+                              (record.expiry_offset_ms ? kHasExpiryOffset : 0) |
+                              (record.writer ? kHasWriter : 0)));
   w.Varint(record.rows);
   w.Bytes(record.last_key);
   if (record.expiry_offset_ms) w.SignedVarint(*record.expiry_offset_ms);
+  if (record.writer) w.Fixed64(record.writer.value());
   return out;
 }
 
@@ -189,6 +195,7 @@ std::optional<OutputRecord> DecodeOutputRecord(std::string_view bytes) {
     record.rows = r.Varint();
     record.last_key = r.Bytes();
     if ((flags & kHasExpiryOffset) != 0) record.expiry_offset_ms = r.SignedVarint();
+    if ((flags & kHasWriter) != 0) record.writer = Timestamp(r.Fixed64());
   }
   bool known = record.phase >= OutputPhase::kStaging && record.phase <= OutputPhase::kCommitted;
   if (!known || !r.Done()) return std::nullopt;
@@ -203,14 +210,19 @@ void AppendOutputRow(std::string* rows, const OutputRow& row) {
   w.Bytes(row.value);
 }
 
+OutputRow ReadOutputRow(Reader& r) {
+  OutputRow row;
+  row.key = r.Bytes();
+  row.partition = static_cast<uint32_t>(r.Varint());
+  row.crc32c = r.Fixed32();
+  row.value = r.Bytes();
+  return row;
+}
+
 bool ForEachOutputRow(std::string_view rows, const std::function<bool(const OutputRow&)>& row) {
   Reader r(rows);
   while (!r.Done()) {
-    OutputRow next;
-    next.key = r.Bytes();
-    next.partition = static_cast<uint32_t>(r.Varint());
-    next.crc32c = r.Fixed32();
-    next.value = r.Bytes();
+    OutputRow next = ReadOutputRow(r);
     if (!r.ok() || !row(next)) return false;
   }
   return true;

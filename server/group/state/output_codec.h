@@ -40,6 +40,8 @@ struct OutputRow {
   std::string_view value;
 };
 void AppendOutputRow(std::string* rows, const OutputRow& row);
+// The result is valid only if the reader is still ok().
+OutputRow ReadOutputRow(Reader& r);
 // Calls `row` for each until it returns false. False if it did, or if the bytes are malformed.
 bool ForEachOutputRow(std::string_view rows, const std::function<bool(const OutputRow&)>& row);
 
@@ -49,7 +51,7 @@ std::string EncodeLiveKeys(const std::vector<std::string>& keys);
 std::optional<std::vector<std::string>> DecodeLiveKeys(std::string_view bytes);
 
 // Whether a job has published the version, not a client. Its writer has the time of the job's
-// submission as client id, and the partition, from 1, as sequence (output_rows.cc). The
+// submission as client id, and 1, or in older versions the partition from 1, as sequence. The
 // SDK's ids are too large for a time; of other clients' random ones one in 25,000 looks like one.
 bool IsOutputRow(const storage::Version& version, Timestamp written);
 

@@ -43,6 +43,7 @@ struct OutputRecord {
 
   // Of a bulk change.
   bool exclusive = false;
+  Timestamp writer;
   uint64_t rows = 0;     // staged so far
   std::string last_key;  // of those rows
   // Set by the first staged row with an expiry: see storage::Layer.

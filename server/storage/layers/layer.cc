@@ -54,6 +54,7 @@ std::string EncodeLayer(const Layer& layer) {
     w.Bytes(range.start);
     w.Bytes(range.end);
   }
+  if (layer.writer) w.Fixed64(layer.writer.value());
   return value;
 }
 
@@ -75,6 +76,7 @@ std::optional<Layer> DecodeLayer(std::string_view engine_key, std::string_view v
       return std::nullopt;
     layer.ranges.push_back(std::move(range));
   }
+  if (!r.Done()) layer.writer = Timestamp(r.Fixed64());
   bool known = layer.id.kind == LayerKind::kRows || layer.id.kind == LayerKind::kTombstone;
   if (!key.Done() || !r.Done() || !known || !layer.id.at || layer.ranges.empty())
     return std::nullopt;

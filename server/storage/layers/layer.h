@@ -3,7 +3,8 @@
 //
 //   block   = group | space 3 | token (8 B) | unprefixed version key of the last row at time 0
 //   record  = group | space 4 | timestamp (8 B) | kind (1 B) | token (8 B)
-//             -> expiry offset (signed varint), count (varint), { start (bytes), end (bytes) }
+//             -> expiry offset (signed varint), count (varint), { start (bytes), end (bytes) },
+//                [writer (8 B)]
 //   pin     = group | space 4  -> the timestamp just below the oldest layer (8 B)
 #pragma once
 
@@ -39,6 +40,8 @@ struct Layer {
   std::vector<KeyRange> ranges;
   // Added to the expiry of a row, it gives milliseconds on the group's expiry clock.
   int64_t expiry_offset_ms = 0;
+  // The submission of the job that has written the rows; 0: a client has.
+  Timestamp writer;
 
   bool operator==(const Layer&) const = default;
 };

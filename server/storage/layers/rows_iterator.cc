@@ -152,6 +152,7 @@ std::string_view RowsIterator::value() const {
     version.kind = VersionKind::kTombstone;
   } else {
     version.value = row.value;
+    if (rows_.writer) version.writer = {ClientId(rows_.writer.value()), Sequence(1)};
     version.crc32c = ValueChecksum(row.key, row.value);
     if (row.expires_at_ms != 0)
       version.expiry = ExpiryAt(ShiftExpiry(row.expires_at_ms, rows_.expiry_offset_ms));

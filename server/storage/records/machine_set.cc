@@ -1,5 +1,7 @@
 #include "server/storage/records/machine_set.h"
 
+#include <algorithm>
+
 #include "proto/util/bytes.h"
 #include "proto/util/check.h"
 
@@ -39,6 +41,13 @@ void MachineSet::Add(char command_byte, std::string_view record_bytes, RecordMac
     KVD_CHECK(m.record_bytes.find_first_of(record_bytes) == std::string::npos);
   }
   members_.push_back({command_byte, std::string(record_bytes), machine});
+}
+
+void MachineSet::AllowNesting(char outer_command_byte, char inner_command_byte) {
+  auto outer = std::ranges::find(members_, outer_command_byte, &Member::command_byte);
+  auto inner = std::ranges::find(members_, inner_command_byte, &Member::command_byte);
+  KVD_CHECK(outer != members_.end() && inner != members_.end());
+  outer->record_bytes += inner->record_bytes;
 }
 
 absl::Status MachineSet::Load(const RecordReader& reader, Timestamp at) {

@@ -15,6 +15,9 @@ class MachineSet : public RecordMachine {
   // Commands that begin with `command_byte` are the machine's, which outlives the set, and so are
   // records whose keys begin with one of `record_bytes`. No two machines share one of them.
   void Add(char command_byte, std::string_view record_bytes, RecordMachine* machine);
+  // Lets the commands of the first machine change the records of the second one too, by passing a
+  // command on to it. Requires: both have been added.
+  void AllowNesting(char outer_command_byte, char inner_command_byte);
 
   // Each reads its own records and leaves others' alone. The first error ends it.
   absl::Status Load(const RecordReader& reader, Timestamp at) override;

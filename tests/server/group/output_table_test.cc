@@ -239,6 +239,8 @@ TEST(OutputCodec, WhatIsEncodedComesBack) {
           {"a", std::string("b\0", 2)},
           true,
           /*exclusive=*/false,
+          /*allows_expiry=*/false,
+          /*writer=*/Timestamp(),
           Timestamp(5),
           "",
           true,
