@@ -25,20 +25,45 @@ struct ChangePoint {
   auto operator<=>(const ChangePoint&) const = default;
 };
 
-// As clients keep it: WatchRequest.resume.
-inline std::string Encode(const ChangePoint& point) {
+// Names the history to which a position belongs, from cluster version 15.
+struct HistoryName {
+  uint64_t nonce = 0;  // of the cluster
+  Timestamp mark;      // the latest one that the store knew; 0: the position has no name
+
+  bool operator==(const HistoryName&) const = default;
+};
+
+// WatchRequest.resume.
+//
+//   token = 1 (1 B) timestamp (8 B) key
+//         | 2 (1 B) nonce (8 B) mark (8 B) timestamp (8 B) key
+inline std::string Encode(const ChangePoint& point, const HistoryName& name = {}) {
   std::string out;
   Writer w(&out);
-  w.Byte(1);
+  w.Byte(name.mark ? 2 : 1);
+  if (name.mark) {
+    w.Fixed64(name.nonce);
+    w.Fixed64(name.mark.value());
+  }
   w.Fixed64(point.at.value());
   w.Raw(point.key);
   return out;
 }
 
+// The empty name if the token has none.
+inline HistoryName DecodeHistoryName(std::string_view bytes) {
+  Reader r(bytes);
+  if (r.Byte() != 2) return {};
+  HistoryName name{r.Fixed64(), Timestamp(r.Fixed64())};
+  return r.ok() && name.mark ? name : HistoryName();
+}
+
 // Nothing if it is malformed.
 inline std::optional<ChangePoint> DecodeChangePoint(std::string_view bytes) {
   Reader r(bytes);
-  bool known = r.Byte() == 1;
+  bool named = static_cast<bool>(DecodeHistoryName(bytes).mark);
+  bool known = r.Byte() == 1 || named;
+  if (named) r.Raw(16);
   ChangePoint point{Timestamp(r.Fixed64()), std::string(r.rest())};
   if (!r.ok() || !known || !point.at || point.key.size() > kKeyBytesMax + 1) return std::nullopt;
   return point;

@@ -71,4 +71,10 @@ inline constexpr std::string_view kEtcdUrlLabel = "etcd-url";
 // gRPC metadata that selects the keyspace of a call.
 inline constexpr char kKeyspaceMetadata[] = "kvd-etcd-keyspace";
 
+// A revision above all that any keyspace can have reached at this Unix time, provided that it has
+// made fewer than a million revisions a second since its last jump to such a revision.
+constexpr int64_t RevisionAboveAllAt(uint64_t millis) {
+  return static_cast<int64_t>(millis) * 1000;
+}
+
 }  // namespace kvd

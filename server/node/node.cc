@@ -10,6 +10,7 @@
 #include "server/cluster/output/output_role.h"
 #include "server/cluster/records/access_role.h"
 #include "server/cluster/records/background_role.h"
+#include "server/cluster/records/history_role.h"
 #include "server/cluster/records/pins.h"
 
 namespace kvd::node {
@@ -118,11 +119,11 @@ void Node::MakeRoles(const LocalGroup& local) {
   bulk_ = std::make_unique<BulkRole>(BulkRole::Sources{loop_, local.group.get(), caller_.get(),
                                                        local.bulk.get(), &local.machine->state(),
                                                        &controller_->load(), &local.jobs->state()});
+  history_ = std::make_unique<HistoryRole>(loop_, local.group.get(), local.history.get(),
+                                           &local.machine->state());
   outputs_ = std::make_unique<OutputRole>(OutputRole::Sources{
       loop_, local.group.get(), caller_.get(), bulk_.get(), &local.jobs->state(),
-      [cluster = &local.machine->state()] {
-        return Timestamp(cluster->identity().version >= kClusterVersion15 ? 1 : 0);
-      }});
+      [history = local.history.get()] { return history->since(); }});
   outputs_->set_store(job_store_);
   jobs_->set_publisher(outputs_.get());
   auto warn = [this](const std::string& message) {
@@ -145,6 +146,7 @@ void Node::DestroyRoles() {
   background_.reset();
   if (jobs_ != nullptr) jobs_->set_publisher(nullptr);
   outputs_.reset();
+  history_.reset();
   bulk_.reset();
   pins_.reset();
   jobs_.reset();
@@ -183,6 +185,7 @@ void Node::Tick() {
   }
   PaceBackgroundWork();
   TellLanes();
+  if (history_ != nullptr) history_->Tick();
   if (controller_ != nullptr) controller_->Tick();
   if (jobs_ != nullptr) jobs_->Tick();
   if (access_ != nullptr) access_->Tick();
@@ -243,6 +246,9 @@ void Node::Report() {
                     request.mutable_report());
   request.mutable_report()->mutable_store_load()->set_quota_period_us(options_.quota_period_us);
   FillMembers(request.mutable_report());
+  for (auto& lane : lanes_) {
+    if (lane->dispatcher().TakeWatched()) request.mutable_report()->set_watched(true);
+  }
   keyspace_sync_.Fill(request.mutable_report()->mutable_keyspaces());
   request.mutable_report()->set_wanted_safe_point(WantedSafePoint().value());
   request.mutable_report()->set_issued(issued_->Highest().value());
@@ -323,6 +329,7 @@ Timestamp Node::WantedSafePoint() const {
 
 void Node::TakeAnswer(const wire::ReportResponse& report) {
   TakeIdentity(report);
+  TakeHistory(report.history());
   Grant(Timestamp(report.granted_safe_point()));
   issued_->Hear(Timestamp(report.issued()));
   if (report.has_limits()) {
@@ -382,6 +389,8 @@ void Node::Bootstrap(std::function<void(absl::Status)> done) {
     wire::ReportResponse report;
     ToWire(controller_->identity(), report.mutable_who());
     TakeIdentity(report);
+    // Before the creation of the first data group ends.
+    history_->Tick();
   });
 }
 

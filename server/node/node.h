@@ -21,6 +21,7 @@
 #include "server/cluster/replicas/importer.h"
 #include "server/cluster/replicas/keyspace_sync.h"
 #include "server/cluster/replicas/load_report.h"
+#include "server/cluster/replicas/recovery_marks.h"
 #include "server/cluster/routing/group_caller.h"
 #include "server/cluster/routing/routing.h"
 #include "server/node/background_budget.h"
@@ -39,6 +40,7 @@ namespace kvd::node {
 class AccessRole;
 class BackgroundRole;
 class BulkRole;
+class HistoryRole;
 class OutputRole;
 class PinRole;
 class ScheduleRole;
@@ -181,6 +183,8 @@ class Node {
 
   // node_identity.cc
   void TakeIdentity(const wire::ReportResponse& report);
+  void TakeHistory(const std::string& serialized);
+  absl::Status CheckJobTimestamp(const v1::JobSpec& spec);
   absl::Status CheckWho(const wire::StoreRequest& request) const;
 
   // node_copies.cc
@@ -254,6 +258,7 @@ class Node {
   std::unique_ptr<IssuedTimestamps> issued_;
   LoadReport load_report_;
   KeyspaceSync keyspace_sync_{groups_, &routing_};
+  RecoveryMarks recovery_marks_{groups_};
   std::unique_ptr<NodeRouter> router_;
   std::vector<std::unique_ptr<Lane>> lanes_;
   std::unique_ptr<ControllerRole> controller_;
@@ -263,6 +268,7 @@ class Node {
   std::unique_ptr<PinRole> pins_;
   std::unique_ptr<BackgroundRole> background_;
   std::unique_ptr<BulkRole> bulk_;
+  std::unique_ptr<HistoryRole> history_;
   std::unique_ptr<OutputRole> outputs_;
   std::unique_ptr<ScheduleRole> schedules_;
   backup::Environment* backup_environment_ = nullptr;

@@ -10,6 +10,7 @@
 #include "server/cluster/bulk/bulk_role.h"
 #include "server/cluster/records/access_role.h"
 #include "server/cluster/records/background_role.h"
+#include "server/cluster/records/history_role.h"
 #include "server/cluster/records/pins.h"
 #include "server/group/state/output_codec.h"
 #include "server/group/state/shard_codec.h"
@@ -247,10 +248,13 @@ void Node::TakeReport(const wire::StoreRequest& asked, const StoreDone& done) {
   if (!local.ok()) return done(local.status());
   if (controller_ == nullptr || !controller_->ready())
     return done(absl::UnavailableError("the controller's new leader is not ready yet"));
-  auto report = controller_->Report(request);
+  wire::ReportRequest recorded = request;
+  history_->TakeReport(&recorded);
+  auto report = controller_->Report(recorded);
   if (!report.ok()) return done(report.status());
   wire::StoreResponse response;
   *response.mutable_report() = *std::move(report);
+  response.mutable_report()->set_history(history_->Describe());
   background_->NoteWanted(Timestamp(request.wanted_safe_point()));
   schedules_->NoteWanted(Timestamp(request.wanted_safe_point()));
   jobs_->Want(std::min({Timestamp(request.wanted_safe_point()), pins_->Lowest(),
@@ -296,6 +300,8 @@ void Node::AskJobs(const wire::StoreRequest& request, const StoreDone& done) {
   jobs::JobId cancelled(request.cancel_job().job_id());
   if (cancelled && background_->HasFailed(cancelled))
     return background_->DismissJob(cancelled, done);
+  if (absl::Status covered = CheckJobTimestamp(request.submit_job().spec()); !covered.ok())
+    return done(covered);
   jobs_->Handle(request, done);
 }
 

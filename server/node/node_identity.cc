@@ -50,4 +50,31 @@ void Node::TakeIdentity(const wire::ReportResponse& report) {
   if (on_identity) on_identity(identity_);
 }
 
+void Node::TakeHistory(const std::string& serialized) {
+  wire::HistoryRecord record;
+  if (serialized.empty() || !record.ParseFromString(serialized)) return;
+  auto view = std::make_shared<const service::HistoryView>(std::move(record));
+  // A deposed leader can respond with an older copy.
+  const service::HistoryView& known = dispatcher().history();
+  if (view->name().mark < known.name().mark &&
+      view->record().recovery_epoch() <= known.record().recovery_epoch())
+    return;
+  for (auto& lane : lanes_) lane->dispatcher().set_history(view);
+  recovery_marks_.Follow(view->record());
+}
+
+absl::Status Node::CheckJobTimestamp(const v1::JobSpec& spec) {
+  const service::HistoryView& history = dispatcher().history();
+  Timestamp at(spec.timestamp());
+  if (!at) return absl::OkStatus();
+  absl::Status status = spec.inputs().empty() ? history.CheckTimestamp({}, at) : absl::OkStatus();
+  for (const v1::JobInput& input : spec.inputs()) {
+    status.Update(history.CheckTimestamp(input.has_range()
+                                             ? KeyRange{input.range().start(), input.range().end()}
+                                             : PrefixRange(input.prefix()),
+                                         at));
+  }
+  return status;
+}
+
 }  // namespace kvd::node

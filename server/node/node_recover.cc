@@ -92,8 +92,12 @@ void Node::Recover(const v1::RecoverGroupRequest& request, std::function<void(ab
   alone.replica = ReplicaId(request.replica_id());
   alone.last_index = Index(request.last_index());
   alone.last_term = Term(request.last_term());
-  if (group == shardctrler::kControllerGroup)
+  if (group == shardctrler::kControllerGroup) {
     alone.commands.push_back(RecoverCommand(request, loop_->WallMillis()));
+  } else if (identity_.version >= kClusterVersion15) {
+    alone.commands = recovery_marks_.Begin(
+        group, std::max(TimestampFromMillis(loop_->WallMillis()), issued_->Highest()));
+  }
   host_->StandAlone(group, alone, std::move(done));
 }
 
@@ -119,6 +123,7 @@ void Node::FillMembers(wire::ReportRequest* report) const {
     }
     if (!differs && told.expelled().empty()) continue;
     told.set_group_id(id.value());
+    recovery_marks_.Describe(&told);
     *report->add_members() = std::move(told);
     if (report->members_size() == kMembersToldMax) return;
   }

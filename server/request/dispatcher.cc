@@ -101,6 +101,7 @@ absl::Status Dispatcher::Check(const RequestItem& item) const {
   // What a store passes on was checked there, or comes from an older one that lets more through.
   if (!header->forwarded()) {
     absl::Status options = CheckOptions(item);
+    if (options.ok()) options = history_->CheckRequest(item);
     if (!options.ok()) return options;
   }
   return CheckRead(item);

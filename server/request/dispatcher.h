@@ -15,6 +15,7 @@
 #include "server/request/forward/proxy_writer.h"
 #include "server/request/leader_wait.h"
 #include "server/request/lease/lease_keeper.h"
+#include "server/request/protocol/history_view.h"
 #include "server/request/protocol/router.h"
 #include "server/request/protocol/translate.h"
 #include "server/request/txn/reservations.h"
@@ -90,6 +91,14 @@ class Dispatcher {
   void TendTransactions(GroupId group);
   // Tells those who watch keys of the group, and who looks after leases: DataGroup::on_changes.
   void OnChanges(GroupId group);
+
+  // Valid until the loop's next task.
+  const HistoryView& history() const { return *history_; }
+  void set_history(std::shared_ptr<const HistoryView> history) { history_ = std::move(history); }
+  // Records that a resume token was issued.
+  void NoteWatched() { watched_ = true; }
+  // Whether any was issued since the last call.
+  bool TakeWatched() { return std::exchange(watched_, false); }
 
   const Identity& identity() const { return identity_; }
   Router* router() const { return router_; }
@@ -230,6 +239,8 @@ class Dispatcher {
   Forwarder* const forwarder_;
   LoopSwitch* loops_ = nullptr;
   uint64_t forwarded_ = 0;
+  std::shared_ptr<const HistoryView> history_ = std::make_shared<HistoryView>();
+  bool watched_ = false;
   const Identity identity_;
   const DispatcherOptions options_;
   ForwardMonitor forward_monitor_;

@@ -88,6 +88,8 @@ void SharedWatch::OnResponse(absl::StatusOr<v1::WatchResponse> response) {
   header->set_store_id(dispatcher_->identity().store.value());
   header->set_token(page->response.resolved());
   page->end = *DecodeChangePoint(page->response.resume());
+  page->response.set_resume(Encode(page->end, dispatcher_->history().name()));
+  dispatcher_->NoteWatched();
   page->bytes = page->response.ByteSizeLong();
   position_ = page->end;
   searching_ = page->response.searching();

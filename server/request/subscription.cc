@@ -38,18 +38,32 @@ void Subscription::ChooseReader() {
     (*directory_)[key_] = reader_;
 }
 
+absl::StatusOr<WatchPagePtr> Subscription::Named(const WatchPagePtr& page) {
+  absl::Status covered = guard_.Advance(dispatcher_->history(), page->end);
+  if (!covered.ok()) return covered;
+  if (DecodeHistoryName(page->response.resume()) == guard_.name()) return page;
+  auto renamed = std::make_shared<WatchPage>(*page);
+  renamed->response.set_resume(Encode(page->end, guard_.name()));
+  return renamed;
+}
+
 void Subscription::Next(SharedWatch::Callback callback) {
+  if (absl::Status covered = guard_.Check(dispatcher_->history()); !covered.ok())
+    return callback(covered);
   if (position_.at) ChooseReader();
   if (position_ < reader_->position()) {
     WatchPagePtr page = reader_->Retained(position_);
     position_ = page->end;
-    return callback(page);
+    return callback(Named(page));
   }
   reader_->Await(position_, [weak = weak_from_this(), callback = std::move(callback)](
                                 const absl::StatusOr<WatchPagePtr>& page) {
     auto self = weak.lock();
     if (self == nullptr) return;
-    if (page.ok()) self->position_ = (*page)->end;
+    if (page.ok()) {
+      self->position_ = (*page)->end;
+      return callback(self->Named(*page));
+    }
     // The reader may lack history that this watcher does not need.
     const ChangePoint& read = self->reader_->position();
     bool ahead = read.at && read < self->position_;

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "server/request/shared_watch.h"
+#include "server/request/watch/history_guard.h"
 
 namespace kvd::watch {
 
@@ -27,12 +28,15 @@ class Subscription : public std::enable_shared_from_this<Subscription> {
 
  private:
   void ChooseReader();
+  // Returns the page with this watch's name in its token, unless the history has forked.
+  absl::StatusOr<WatchPagePtr> Named(const WatchPagePtr& page);
   void Use(std::shared_ptr<SharedWatch> reader);
 
   Loop* const loop_;
   service::Dispatcher* const dispatcher_;
   const std::shared_ptr<WatchDirectory> directory_;
   v1::WatchRequest request_;
+  HistoryGuard guard_{request_};
   std::string key_;  // in the directory
   std::shared_ptr<SharedWatch> reader_;
   ChangePoint position_;  // zero before the first response

@@ -228,7 +228,10 @@ void Driver::Regroup(OperationId id, const Operation& o) {
       if (!o.shard) return port_->CreateGroup(o.group, o.added, std::move(end));
       return port_->CreateGroup(
           o.group, o.added, Then<StepOutcome>(id, [=, this](const StepOutcome&) {
-            Step(id, o.group, StepOf(id, o, StepKind::kInstall),
+            ShardStep install = StepOf(id, o, StepKind::kInstall);
+            // Stores refuse timestamps before the cluster's creation, whatever their clocks say.
+            if (state_->identity().version >= kClusterVersion15) install.at = o.opened;
+            Step(id, o.group, install,
                  [this, id](const StepAnswer&) { Advance(id, Phase::kDone); });
           }));
     case OperationKind::kChangeReplicas:

@@ -162,11 +162,15 @@ void RunChanges(Context& context, const ChangesArgs& args) {
     absl::Status status = FollowChanges(context, args, options, &files, &written);
     if (status.ok()) return;
     if (!absl::IsOutOfRange(status)) throw Failure{status};
-    if (args.resync) continue;
+    if (args.resync) {
+      std::cerr << "kvctl: writing a snapshot: " << status.message() << "\n";
+      continue;
+    }
     throw Failure{absl::OutOfRangeError(absl::StrCat(
         "the feed in ", args.directory,
-        " needs changes that the cluster no longer keeps (history-retention-s): add --resync to "
-        "continue from a snapshot of the keys"))};
+        " needs changes that the cluster does not have: add --resync to continue from a snapshot "
+        "of the keys. The cause: ",
+        status.message()))};
   }
 }
 
@@ -188,7 +192,7 @@ void AddChangesCommand(CLI::App& app, Context& context) {
                       "Exit after at least this many changes (0: unlimited)");
   command->add_flag("--previous", args->previous, "Include each key's previous value");
   command->add_flag("--resync", args->resync,
-                    "If the feed is behind the retained history, continue from a snapshot");
+                    "If the history does not cover the feed, continue from a snapshot");
   command->footer(
       "DIRECTORY/changes-00000001.jsonl and so on contain one change per line, in the format of\n"
       "watch -o json, exactly once and in order. CHECKPOINT records the position at which the "

@@ -8,6 +8,7 @@
 #include "server/auth/access_machine.h"
 #include "server/cluster/bulk/bulk_machine.h"
 #include "server/cluster/records/background_machine.h"
+#include "server/cluster/records/history_machine.h"
 #include "server/cluster/records/pins.h"
 #include "server/cluster/records/schedule_machine.h"
 #include "server/storage/mvcc/mvcc_key.h"
@@ -36,6 +37,8 @@ absl::StatusOr<LocalGroup> OpenOne(storage::Engine* engine, shard::DataGroupOpti
     local.bulk = std::make_shared<BulkMachine>(&local.machine->state(), local.jobs.get());
     local.machines->Add(BulkMachine::kByte, {&BulkMachine::kByte, 1}, local.bulk.get());
     local.machines->AllowNesting(BulkMachine::kByte, jobs::kCommandFormat);
+    local.history = std::make_shared<HistoryMachine>(&local.machine->state());
+    local.machines->Add(HistoryMachine::kByte, {&HistoryMachine::kByte, 1}, local.history.get());
     local.schedules = std::make_shared<ScheduleMachine>();
     local.machines->Add(ScheduleMachine::kByte, {&ScheduleMachine::kByte, 1},
                         local.schedules.get());

@@ -22,6 +22,7 @@ namespace kvd::node {
 
 class BackgroundMachine;
 class BulkMachine;
+class HistoryMachine;
 class PinMachine;
 class ScheduleMachine;
 
@@ -34,6 +35,7 @@ struct LocalGroup {
   std::shared_ptr<PinMachine> pins;
   std::shared_ptr<BackgroundMachine> background;
   std::shared_ptr<BulkMachine> bulk;
+  std::shared_ptr<HistoryMachine> history;
   std::shared_ptr<ScheduleMachine> schedules;
   std::unique_ptr<storage::MachineSet> machines;  // all of these
   std::unique_ptr<shard::DataGroup> group;

@@ -35,8 +35,9 @@ class Watcher:
         if not self._events:
             return bytes(self._request.resume)
         # The encoding of change_point.h: a store sends only the token for the end of a response.
-        event = self._events[0]
-        return b"\x01%b%b" % (event.version.version.to_bytes(8, "big"), event.key)
+        event, token = self._events[0], bytes(self._request.resume)
+        history = token[:17] if token.startswith(b"\x02") else b"\x01"
+        return b"%b%b%b" % (history, event.version.version.to_bytes(8, "big"), event.key)
 
     async def _receive(self, timeout: float, wait: float) -> None:
         response = await self._stream.read(timeout, wait)

@@ -1,0 +1,137 @@
+#include "server/request/protocol/history_view.h"
+
+#include <algorithm>
+
+#include "absl/strings/cord.h"
+#include "absl/strings/str_cat.h"
+#include "proto/items/items.h"
+#include "proto/types/error.h"
+#include "proto/types/etcd_keyspace.h"
+#include "proto/types/history_error.h"
+#include "proto/types/timestamp_text.h"
+
+namespace kvd::service {
+namespace {
+
+using internal::v1::HistoryFork;
+
+// Clients recognise the detail as they do for discarded history.
+absl::Status NotCoveredError(const std::string& cause) {
+  v1::ErrorDetail detail;
+  detail.mutable_limit_exceeded()->set_field("history");
+  absl::Status status =
+      absl::OutOfRangeError(cause + ": read the keys again, and continue from that read");
+  status.SetPayload(kErrorDetailUrl, absl::Cord(detail.SerializeAsString()));
+  return status;
+}
+
+bool ForkAffects(const HistoryFork& fork, const KeyRange& range) {
+  return std::ranges::any_of(fork.ranges(), [&range](const v1::KeyRange& lost) {
+    return range.Overlaps({lost.start(), lost.end()});
+  });
+}
+
+bool IsInLostInterval(const HistoryFork& fork, Timestamp at) {
+  return at.value() > fork.kept() && at.value() < fork.resumed();
+}
+
+// Clients pass 1 for the beginning of the history. No cluster has issued such a timestamp.
+bool IsBeforeCreation(const internal::v1::HistoryRecord& record, Timestamp at) {
+  return MillisOf(at) != 0 && at.value() < record.created();
+}
+
+absl::Status LostBranchError(const HistoryFork& fork, Timestamp at) {
+  return NotCoveredError(absl::StrCat(
+      "timestamp ", at.value(), " (", TimeText(at),
+      ") may include writes that the recovery of group ", fork.group_id(),
+      " has discarded, which had timestamps between ", fork.kept(), " and ", fork.resumed()));
+}
+
+const google::protobuf::RepeatedPtrField<v1::Condition>& ConditionsOfItem(const RequestItem& item) {
+  if (item.has_put()) return item.put().conditions();
+  if (item.has_delete_()) return item.delete_().conditions();
+  if (item.has_increment()) return item.increment().conditions();
+  return item.has_append() ? item.append().conditions() : item.batch().conditions();
+}
+
+}  // namespace
+
+watch::HistoryName HistoryView::name() const {
+  if (record_.eras().empty()) return {};
+  return {record_.nonce(), Timestamp(record_.eras().rbegin()->last())};
+}
+
+bool HistoryView::IsDoubtful(Timestamp at) const {
+  return IsBeforeCreation(record_, at) ||
+         std::ranges::any_of(record_.forks(),
+                             [at](const HistoryFork& fork) { return IsInLostInterval(fork, at); });
+}
+
+absl::Status HistoryView::CheckTimestamp(const KeyRange& range, Timestamp at) const {
+  if (IsBeforeCreation(record_, at))
+    return HistoryDiscardedError(at, Timestamp(record_.created()), "the cluster was created then");
+  for (const HistoryFork& fork : record_.forks()) {
+    if (IsInLostInterval(fork, at) && ForkAffects(fork, range)) return LostBranchError(fork, at);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status HistoryView::CheckRequest(const RequestItem& item) const {
+  absl::Status status;
+  for (const v1::Condition& condition : ConditionsOfItem(item)) {
+    Timestamp since(condition.unchanged().since());
+    if (since) status.Update(CheckTimestamp({condition.key(), condition.unchanged().end()}, since));
+  }
+  Timestamp at(ReadOptionsOf(item).timestamp());
+  if (!at || !IsDoubtful(at)) return status;
+  auto check_key = [&](const std::string& key) {
+    status.Update(CheckTimestamp({key, key + '\0'}, at));
+  };
+  if (item.has_get()) check_key(item.get().key());
+  for (const std::string& key : item.multi_get().keys()) check_key(key);
+  if (item.has_scan())
+    status.Update(CheckTimestamp({item.scan().range().start(), item.scan().range().end()}, at));
+  return status;
+}
+
+// A mark above the latest known one comes from a store with a newer copy. After a rollback, the
+// first copy already has a later mark than all lost ones.
+bool HistoryView::HasMark(Timestamp mark) const {
+  return mark > name().mark || std::ranges::any_of(record_.eras(), [mark](const auto& era) {
+           return era.first() <= mark.value() && mark.value() <= era.last();
+         });
+}
+
+absl::Status HistoryView::CheckPosition(const KeyRange& range, const watch::HistoryName& name,
+                                        Timestamp resolved, Timestamp start) const {
+  if (record_.eras().empty()) return absl::OkStatus();
+  if (name.nonce != record_.nonce()) {
+    return NotCoveredError(absl::StrCat(
+        "resume: the token is from another cluster, such as one that a backup has replaced"));
+  }
+  if (!HasMark(name.mark)) {
+    return NotCoveredError(absl::StrCat(
+        "resume: the cluster has no record of the time at which the token was issued (",
+        TimeText(name.mark), "), as after a rollback of its data directories"));
+  }
+  for (const HistoryFork& fork : record_.forks()) {
+    bool may_have_seen_it = name.mark.value() < fork.mark() && resolved.value() > fork.kept() &&
+                            start.value() < fork.resumed();
+    if (may_have_seen_it && ForkAffects(fork, range)) return LostBranchError(fork, resolved);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status HistoryView::CheckKeyspaceAge(const KeyRange& range, Timestamp at) const {
+  if (!EtcdRegion().Contains(range)) return absl::OkStatus();
+  for (const auto& keyspace : record_.keyspaces()) {
+    if (at.value() >= keyspace.created() || !EtcdRangeOf(keyspace.name()).Overlaps(range)) continue;
+    return HistoryDiscardedError(
+        at, Timestamp(keyspace.created()),
+        absl::StrCat("etcd keyspace ", keyspace.name(),
+                     " was created then, and earlier times need the role admin"));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace kvd::service
