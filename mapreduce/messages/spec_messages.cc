@@ -2,6 +2,7 @@
 #include "absl/strings/str_cat.h"
 #include "mapreduce/messages/messages.h"
 #include "mapreduce/messages/recipe.h"
+#include "proto/types/user_names.h"
 #include "proto/util/bytes.h"
 
 namespace kvd::jobs {
@@ -202,7 +203,7 @@ absl::StatusOr<JobSpec> FromMessage(const v1::JobSpec& message) {
   spec.limits = FromLimits(message.limits());
   spec.priority = message.priority();
   spec.slice_bytes = message.slice_bytes();
-  spec.submitter = message.submitter();
+  spec.submitter = MakeOwner(message.submitter(), message.submitter_id());
   spec.allow_empty = message.allow_empty();
   spec.standing = message.standing();
   status = ReadQuery(message, &spec);
@@ -247,7 +248,8 @@ v1::JobSpec ToMessage(const JobSpec& spec) {
   if (!(spec.limits == JobLimits())) WriteLimits(spec.limits, out.mutable_limits());
   out.set_priority(spec.priority);
   out.set_slice_bytes(spec.slice_bytes);
-  out.set_submitter(spec.submitter);
+  out.set_submitter(NameOfOwner(spec.submitter));
+  out.set_submitter_id(IdOfOwner(spec.submitter));
   out.set_allow_empty(spec.allow_empty);
   out.set_standing(spec.standing);
   if (spec.query) WriteQuery(spec.query, out.mutable_query());

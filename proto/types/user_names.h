@@ -2,6 +2,8 @@
 #pragma once
 
 #include <algorithm>
+#include <cstdint>
+#include <cstdlib>
 #include <string>
 
 #include "absl/status/status.h"
@@ -42,6 +44,27 @@ inline absl::Status CheckPlainUserName(const char* field, const std::string& nam
   if (!name.empty() && IsPlainUserName(name)) return CheckUserName(field, name);
   return absl::InvalidArgumentError(
       absl::StrCat(field, " ", Printable(name), " must have 1 to 64 letters, digits and . _ - @"));
+}
+
+// The owner of a job, a lease or a bulk change, as records store it. A user that is removed and
+// created again has the same name and another ID.
+//
+//   owner = name                     a user whose ID is 0
+//         | name 0x01 decimal ID     no name has a control character
+inline constexpr char kOwnerIdSeparator = '\x01';
+inline constexpr size_t kOwnerBytesMax = kUserNameBytesMax + 1 + 20;
+
+inline std::string MakeOwner(const std::string& name, uint64_t id) {
+  return id == 0 ? name : name + kOwnerIdSeparator + std::to_string(id);
+}
+
+inline std::string NameOfOwner(const std::string& owner) {
+  return owner.substr(0, owner.find(kOwnerIdSeparator));
+}
+
+inline uint64_t IdOfOwner(const std::string& owner) {
+  size_t separator = owner.find(kOwnerIdSeparator);
+  return separator == std::string::npos ? 0 : std::strtoull(&owner[separator + 1], nullptr, 10);
 }
 
 }  // namespace kvd

@@ -49,6 +49,15 @@ absl::Status CheckBeforeVersion11(const v1::ChangeAccessRequest& change) {
   return absl::OkStatus();
 }
 
+// While authentication is off, clients own leases under their certificates' names alone. The first
+// users keep those leases, so their ID is 0.
+void AssignUserId(const AccessCommand& command, Timestamp now, const AccessRecord& record,
+                  v1::ChangeAccessRequest::SetUser* user) {
+  if (!command.version_15() || !user->create()) return user->clear_id();
+  bool first = !record.rules().enabled() && !record.has_removed_user();
+  if (!user->has_id()) user->set_id(first ? 0 : now.value());
+}
+
 absl::Status Execute(const AccessCommand& command, Timestamp now, AccessRecord* record) {
   auto* all = record->mutable_invitations();
   auto expired = [now](const Invitation& one) { return Timestamp(one.ends()) <= now; };
@@ -62,6 +71,8 @@ absl::Status Execute(const AccessCommand& command, Timestamp now, AccessRecord* 
     if (absl::Status valid = CheckBeforeVersion11(change); !valid.ok()) return valid;
     if (change.has_set_user()) change.mutable_set_user()->clear_etcd_keyspace();
   }
+  if (change.has_set_user()) AssignUserId(command, now, *record, change.mutable_set_user());
+  if (command.version_15() && change.has_remove_user()) record->set_has_removed_user(true);
   return ApplyChange(change, record->mutable_rules());
 }
 

@@ -69,6 +69,7 @@ absl::Status SetUser(const Change::SetUser& set, All* all) {
   }
   v1::User* user = Slot(all->mutable_users(), set.name());
   user->set_name(set.name());
+  if (set.has_id()) user->set_id(set.id());
   for (const std::string& role : set.remove_roles()) {
     if (!Erase(user->mutable_roles(), role))
       return absl::NotFoundError(

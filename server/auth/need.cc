@@ -12,6 +12,7 @@
 #include "kvd/v1/jobs.pb.h"
 #include "kvd/v1/kv.pb.h"
 #include "kvd/v1/monitor.pb.h"
+#include "proto/types/change_point.h"
 #include "proto/util/limits.h"
 
 namespace kvd::acl {
@@ -104,6 +105,11 @@ void Add(const v1::PinRequest& request, Need* need) {
                   request.backup().state() == v1::BackupReport::DISMISSED;
 }
 
+void Add(const v1::WatchRequest& request, Need* need) {
+  std::optional<watch::ChangePoint> resume = watch::DecodeChangePoint(request.resume());
+  need->reads_at = resume ? resume->at.value() : request.after();
+}
+
 // Only the controller writes and prunes chains.
 void Add(const internal::v1::BackupTask& task, Need* need) {
   need->changes = task.has_prepare() || task.has_put() || task.has_erase();
@@ -127,6 +133,7 @@ void Add(const v1::BeginChangeRequest& request, Need* need) {
 }
 
 void Add(const v1::JobSpec& spec, Need* need) {
+  need->reads_at = spec.timestamp();
   for (Right right : {Right::kJob, Right::kRead}) {
     // A query scans only its inputs (jobs::ValidateGraph), and SELECT 1 has none.
     if (spec.inputs().empty() && !spec.has_query())
@@ -156,6 +163,8 @@ void AddFields(const Message& message, Need* need) {
   }
   if constexpr (requires { request.range(); })
     AddRange(need->changes ? Right::kWrite : Right::kRead, request.range(), need);
+  if constexpr (requires { request.read().timestamp(); })
+    need->reads_at = request.read().timestamp();
   if constexpr (requires { request.spec(); }) Add(request.spec(), need);
   if constexpr (requires { request.job_id(); }) {
     need->job = request.job_id();

@@ -30,7 +30,8 @@ struct Peer {
   acl::Level level = acl::Level::kAnybody;    // calls up to this level need no further check
   std::shared_ptr<const acl::Rights> rights;  // null unless it is a user, and users are on
   absl::Status refusal;                       // of other calls, without `rights`
-  std::string etcd_keyspace;                  // of its user; empty: any
+  uint64_t user_id = 0;
+  std::string etcd_keyspace;  // of its user; empty: any
   std::string audit_fields;
 };
 

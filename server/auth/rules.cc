@@ -40,6 +40,7 @@ std::string KeysOf(const Use& use) {
 
 Rights::Rights(const v1::User& user, const std::map<std::string, const v1::Role*>& roles)
     : name_(user.name()),
+      id_(user.id()),
       password_hash_(user.password_hash()),
       etcd_keyspace_(user.etcd_keyspace()),
       requests_(user.requests_per_second()),

@@ -14,6 +14,7 @@
 #include "absl/status/status.h"
 #include "kvd/internal/v1/rules.pb.h"
 #include "proto/types/key_range.h"
+#include "proto/types/user_names.h"
 #include "server/auth/need.h"
 #include "server/auth/rate_limit.h"
 
@@ -34,6 +35,9 @@ class Rights {
   void CountBytes(size_t bytes, MonotonicTime now) const { bytes_.Charge(bytes, now); }
 
   const std::string& name() const { return name_; }
+  uint64_t id() const { return id_; }
+  std::string owner() const { return MakeOwner(name_, id_); }
+  bool Is(const std::string& name, uint64_t id) const { return name == name_ && id == id_; }
   const std::string& password_hash() const { return password_hash_; }
   const std::string& etcd_keyspace() const { return etcd_keyspace_; }
   bool admin() const { return admin_; }
@@ -50,6 +54,7 @@ class Rights {
   bool AllowsDescriptors(const Use& use) const;
 
   const std::string name_;
+  const uint64_t id_;
   const std::string password_hash_;
   const std::string etcd_keyspace_;
   bool admin_ = false;

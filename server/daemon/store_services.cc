@@ -60,7 +60,7 @@ monitor::LoadSampler LoadSamplerOf(const StoreServices::Sources& sources) {
 StoreServices::StoreServices(const Sources& s)
     : loops_(s.loops),
       policy_(s.security->policy()),
-      gate_(s.loop, policy_, nullptr, &s.node->caller()),
+      gate_(s.loop, policy_, &s.node->dispatcher(), &s.node->caller()),
       access_(s.loop, &s.node->caller(), policy_),
       cluster_(s.loop, s.hosts, s.node, s.network->requests(), ClusterOptionsOf(s)),
       controller_(s.node),

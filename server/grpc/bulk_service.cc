@@ -20,7 +20,7 @@ using internal::v1::BulkResponse;
 BulkRequest BulkRequestOf(const Peer& peer) {
   BulkRequest request;
   if (peer.rights == nullptr) return request;
-  request.set_user(peer.rights->name());
+  request.set_user(peer.rights->owner());
   request.set_restricted(!peer.rights->admin());
   return request;
 }

@@ -176,8 +176,7 @@ class KeyspacesTest(unittest.TestCase):
         self.assertIn("cannot listen", self.stores.ctl("etcd", "keyspace", "set", "taken", "--port",
                                                        self.stores.port(1) + 1, code=None))
         delete(self.stores, "taken")
-        self.assertIn("--inherit-history",
-                      self.stores.ctl("etcd", "keyspace", "create", "taken", code=None))
+        self.stores.ctl("etcd", "keyspace", "create", "taken")
 
 
 class DeletionTest(unittest.TestCase):

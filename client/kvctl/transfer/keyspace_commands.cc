@@ -8,7 +8,9 @@
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/text/message_json.h"
 #include "client/tools/etcd_import/keyspaces.h"
+#include "kvd/v1/cluster.grpc.pb.h"
 #include "kvd/v1/controller.grpc.pb.h"
+#include "proto/types/cluster_identity.h"
 #include "proto/types/etcd_keyspace.h"
 #include "proto/util/bytes.h"
 
@@ -70,8 +72,11 @@ void RunKeyspaceChange(const Context& context, const KeyspaceChange& change) {
     std::cerr << "kvctl: warning: no store serves etcd's API: start them with --etcd-listen\n";
 }
 
+// From cluster version 15 the stores hide that history from the new keyspace's users.
 void RefuseRetainedHistory(const Context& context, const std::string& name) {
   client::AnyStore stores = context.stores();
+  if (OrFail(stores.Call(&v1::Cluster::Stub::Status, {})).cluster_version() >= kClusterVersion15)
+    return;
   auto list = OrFail(etcd_import::ListKeyspaces(&stores));
   if (!list.contains(name) || !list.at(name).keyspace().deleted()) return;
   throw Failure{absl::FailedPreconditionError(
@@ -101,7 +106,8 @@ void AddDefineKeyspace(CLI::App* command, const Context& context, KeyspaceChange
   if (action == KeyspaceChange::CREATE) {
     inherit =
         command->add_flag("--inherit-history")
-            ->description("Reuse the name of a deleted keyspace whose history is still readable");
+            ->description(
+                "Below cluster version 15: reuse a deleted keyspace's name, exposing its history");
   }
   command->callback([&context, change, size, quota, port, offset, inherit] {
     if (inherit != nullptr && !*inherit) RefuseRetainedHistory(context, change->name());

@@ -143,6 +143,7 @@ class RecordPlanner {
             .mutable_set_user();
     set->set_name(user.name());
     set->set_create(live == nullptr);
+    if (live == nullptr) set->set_id(user.id());
     set->set_password_hash(user.password_hash());
     set->set_requests_per_second(user.requests_per_second());
     set->set_bytes_per_second(user.bytes_per_second());

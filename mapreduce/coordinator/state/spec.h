@@ -113,7 +113,7 @@ struct JobSpec {
   // Submitted while the cluster had version 2 or later. Only then are inputs and replaced keys
   // checked, and may what the job writes have forms that version 1 can't read.
   bool version_2 = false;
-  std::string submitter;  // a user's name; empty: users were off. Requires version_2
+  std::string submitter;  // see user_names.h; empty without authentication. Requires version_2
   bool standing = false;  // runs again when its input changes. Requires version_2
   // Not submitted: the descriptors at the timestamp that the current run reads, in key order. Empty
   // if the job needs none, and always below cluster version 8.

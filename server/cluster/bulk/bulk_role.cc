@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/types/cluster_identity.h"
+#include "proto/types/user_names.h"
 #include "server/cluster/bulk/begin_checks.h"
 #include "server/cluster/bulk/undo_window.h"
 #include "server/group/state/output_codec.h"
@@ -193,7 +194,7 @@ void BulkRole::Continue(const Request& request, uint64_t change_id, const StoreD
         absl::StrCat("bulk change ", change_id, " is the output of job ", record->job().job_id())));
   }
   if (request.restricted() && request.user() != record->user()) {
-    return done(absl::PermissionDeniedError(absl::StrCat("user ", request.user(),
+    return done(absl::PermissionDeniedError(absl::StrCat("user ", NameOfOwner(request.user()),
                                                          " did not begin bulk change ", change_id,
                                                          ", and is not an admin")));
   }

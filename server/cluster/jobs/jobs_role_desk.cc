@@ -5,6 +5,7 @@
 #include "mapreduce/coordinator/protocol_codec.h"
 #include "mapreduce/messages/messages.h"
 #include "proto/types/error.h"
+#include "proto/types/user_names.h"
 #include "proto/util/bytes.h"
 #include "server/cluster/jobs/job_store.h"
 #include "server/cluster/jobs/jobs_role.h"
@@ -21,6 +22,11 @@ constexpr Duration kJobWaitMax = std::chrono::seconds(1);
 bool IsOpenJob(const jobs::State& state, uint64_t id) {
   const jobs::Entry* entry = state.Find(jobs::JobId(id));
   return entry != nullptr && !IsOver(entry->job.state);
+}
+
+bool IsSubmitter(const v1::ListJobsRequest& request, const std::string& owner) {
+  return NameOfOwner(owner) == request.submitter() &&
+         (!request.has_submitter_id() || IdOfOwner(owner) == request.submitter_id());
 }
 
 }  // namespace
@@ -188,7 +194,7 @@ void JobsRole::List(const v1::ListJobsRequest& request, const StoreDone& done) {
     --it;
     if (request.open() && IsOver(it->second.job.state)) continue;
     const auto& spec = it->second.spec;
-    if (!request.submitter().empty() && (spec == nullptr || spec->submitter != request.submitter()))
+    if (!request.submitter().empty() && (spec == nullptr || !IsSubmitter(request, spec->submitter)))
       continue;
     auto status = coordinator_->Status(it->first, loop_->Now());
     if (status.ok()) *out->add_jobs() = ToMessage(*status, /*brief=*/true);

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "mapreduce/messages/messages.h"
+#include "proto/types/user_names.h"
 #include "server/auth/secrets.h"
 
 namespace kvd::node {
@@ -48,6 +49,7 @@ void AccessRole::Handle(const std::string& request, const StoreDone& done) {
   if (!parsed.has_command()) return Read(parsed, done);
   parsed.mutable_command()->set_version_11(cluster_->identity().version >=
                                            kKeyspacesClusterVersion);
+  parsed.mutable_command()->set_version_15(cluster_->identity().version >= kClusterVersion15);
   if (!parsed.command().version_11() &&
       !parsed.command().change().set_user().etcd_keyspace().empty())
     return done(absl::FailedPreconditionError(
@@ -139,9 +141,10 @@ void AccessRole::CancelJobsWithoutRights() {
     rules_ = std::make_unique<acl::Rules>(machine_->record());
   for (const auto& [id, entry] : jobs_->state().jobs()) {
     if (IsOver(entry.job.state) || entry.spec->submitter.empty()) continue;
-    const acl::Rights* user = rules_->Find(entry.spec->submitter);
+    const acl::Rights* user = rules_->Find(NameOfOwner(entry.spec->submitter));
     v1::JobSpec spec = jobs::ToMessage(*entry.spec);
-    if (user != nullptr && user->Check(acl::NeedOf(spec)).ok()) continue;
+    if (user != nullptr && user->id() == spec.submitter_id() && user->Check(acl::NeedOf(spec)).ok())
+      continue;
     wire::StoreRequest cancel;
     cancel.mutable_cancel_job()->set_job_id(id.value());
     cancel.mutable_cancel_job()->set_reason(LostPermissionReason(spec.submitter()));

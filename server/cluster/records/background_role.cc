@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/types/cluster_identity.h"
 #include "proto/types/error.h"
+#include "proto/types/user_names.h"
 #include "proto/util/utf8.h"
 #include "server/cluster/records/access_role.h"
 
@@ -42,7 +43,7 @@ bool IsFailedStandingJob(const jobs::Entry& entry) {
   if (!entry.spec->standing) return false;
   return entry.job.state == jobs::JobState::kFailed ||
          (entry.job.state == jobs::JobState::kCancelled &&
-          entry.job.reason == LostPermissionReason(entry.spec->submitter));
+          entry.job.reason == LostPermissionReason(NameOfOwner(entry.spec->submitter)));
 }
 
 }  // namespace

@@ -16,6 +16,7 @@
 #include "server/cluster/records/rules_copy.h"
 #include "server/grpc/auth/audit_log.h"
 #include "server/grpc/auth/relayed_peer.h"
+#include "server/request/dispatcher.h"
 
 namespace kvd::service {
 namespace {
@@ -83,10 +84,12 @@ std::string StatementOf(const Gate::Message& request) {
 
 void NameSubmitter(const acl::Rights* user, const acl::Need& need, Gate::Message* request) {
   if (need.action == "SubmitJob") {
-    static_cast<v1::SubmitJobRequest*>(request)->mutable_spec()->set_submitter(
-        user != nullptr ? user->name() : "");
+    v1::JobSpec* spec = static_cast<v1::SubmitJobRequest*>(request)->mutable_spec();
+    spec->set_submitter(user != nullptr ? user->name() : "");
+    spec->set_submitter_id(user != nullptr ? user->id() : 0);
   } else if (need.action == "ListJobs" && user != nullptr && !user->admin()) {
     static_cast<v1::ListJobsRequest*>(request)->set_submitter(user->name());
+    static_cast<v1::ListJobsRequest*>(request)->set_submitter_id(user->id());
   }
 }
 
@@ -94,7 +97,7 @@ void NameLeaseUser(const Peer& peer, const acl::Need& need, Gate::Message* reque
   if (need.forwarded || request->GetDescriptor() != v1::LeaseRequest::descriptor()) return;
   auto* lease = static_cast<v1::LeaseRequest*>(request);
   // With authentication off, a certificate may have any name.
-  lease->set_user(CheckUserName("user", peer.name).ok() ? peer.name : "");
+  lease->set_user(CheckUserName("user", peer.name).ok() ? MakeOwner(peer.name, peer.user_id) : "");
   lease->set_restricted(peer.rights != nullptr && !peer.rights->admin());
 }
 
@@ -134,6 +137,7 @@ void Gate::Resolve(Peer* peer) const {
                ? rules->Find(peer->certified)
                : rules->FindByToken(peer->token, policy_.rules->MillisAt(peer->began));
   peer->name = user != nullptr ? user->name() : peer->token.empty() ? peer->certified : "";
+  peer->user_id = user != nullptr ? user->id() : 0;
   peer->etcd_keyspace = user != nullptr ? user->etcd_keyspace() : "";
   peer->level = Level::kAnybody;
   peer->rights = nullptr;
@@ -165,7 +169,22 @@ absl::Status Gate::Decide(Peer* peer, const acl::Need& need) const {
         "refused, including those of administrators. A store's certificate still works: give kvctl "
         "the --tls-dir of any store, without --user"));
   if (need.level <= peer->level) return absl::OkStatus();
-  return peer->rights != nullptr ? peer->rights->Check(need) : peer->refusal;
+  if (peer->rights == nullptr) return peer->refusal;
+  absl::Status allowed = peer->rights->Check(need);
+  return allowed.ok() && need.reads_at != 0 && !peer->rights->admin() ? CheckKeyspaceAges(need)
+                                                                      : allowed;
+}
+
+absl::Status Gate::CheckKeyspaceAges(const acl::Need& need) const {
+  absl::Status status;
+  for (const acl::Use& use : need.uses) {
+    if (use.right != acl::Right::kRead || dispatcher_ == nullptr) continue;
+    KeyRange range{std::string(use.start), std::string(use.end)};
+    if (use.shape == acl::Use::Shape::kKey) range.end = range.start + '\0';
+    if (use.shape == acl::Use::Shape::kPrefix) range.end = PrefixEnd(range.start);
+    status.Update(dispatcher_->history().CheckKeyspaceAge(range, Timestamp(need.reads_at)));
+  }
+  return status;
 }
 
 void Gate::Record(const Peer& peer, const acl::Need& need, const Message* request,

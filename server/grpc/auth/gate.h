@@ -37,8 +37,8 @@ class Gate {
   using Message = google::protobuf::Message;
   using Done = std::function<void(const absl::Status&)>;
 
-  // `dispatcher` looks up leases, `caller` jobs; null on a loop without such calls. All
-  // given outlive it.
+  // `dispatcher` belongs to the loop. `caller` looks up jobs, and is null on a loop without such
+  // calls. All given outlive it.
   Gate(Loop* loop, const GatePolicy& policy, Dispatcher* dispatcher, node::GroupCaller* caller)
       : loop_(loop), policy_(policy), dispatcher_(dispatcher), caller_(caller) {}
 
@@ -70,6 +70,7 @@ class Gate {
 
  private:
   absl::Status Decide(Peer* peer, const acl::Need& need) const;
+  absl::Status CheckKeyspaceAges(const acl::Need& need) const;
   absl::Status Count(const Peer& peer, const Message& request) const;
   void Record(const Peer& peer, const acl::Need& need, const Message* request,
               const absl::Status& verdict) const;

@@ -16,7 +16,8 @@ namespace kvd::service {
 namespace {
 
 absl::Status CheckJob(const acl::Rights& user, const v1::JobStatus& job) {
-  if (job.spec().submitter() == user.name()) return user.Check(acl::NeedOf(job.spec()));
+  if (user.Is(job.spec().submitter(), job.spec().submitter_id()))
+    return user.Check(acl::NeedOf(job.spec()));
   return absl::PermissionDeniedError(
       absl::StrCat("user ", user.name(), " has not submitted job ", job.job_id()));
 }

@@ -45,13 +45,14 @@ absl::Status CheckLeaseKeys(const acl::Rights& user, LeaseUse use,
 bool AccessDependsOnKeys(const acl::Rights& user, LeaseUse use,
                          const v1::LeaseResponse::Lease& lease) {
   if (lease.ttl_ms() == 0) return use == LeaseUse::kShowKeys;  // its keys may still be there
-  return lease.owner().empty() || (lease.owner() == user.name() && use == LeaseUse::kShowKeys);
+  return lease.owner().empty() ||
+         (user.Is(lease.owner(), lease.owner_id()) && use == LeaseUse::kShowKeys);
 }
 
 absl::Status CheckLeaseAccess(const acl::Rights& user, LeaseUse use,
                               const v1::LeaseResponse::Lease& lease) {
   if (lease.ttl_ms() == 0 && use == LeaseUse::kAttach) return lease::NoLeaseToAttachError();
-  if (!lease.owner().empty() && lease.owner() != user.name())
+  if (!lease.owner().empty() && !user.Is(lease.owner(), lease.owner_id()))
     return lease::NotOwnerError(user.name(), lease.lease_id());
   return AccessDependsOnKeys(user, use, lease) ? CheckLeaseKeys(user, use, lease)
                                                : absl::OkStatus();

@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
 #include "proto/types/lease_records.h"
+#include "proto/types/user_names.h"
 #include "proto/util/limits.h"
 #include "server/request/lease/lease_keeper.h"
 #include "server/request/protocol/lease_check.h"
@@ -56,7 +57,7 @@ absl::Status LeaseKeeper::CheckOwner(const v1::LeaseRequest& request) const {
   for (uint64_t id : request.lease_ids()) {
     const LeaseTerms::Lease* lease = terms_.Find(id);
     if (lease != nullptr && !lease->owner.empty() && lease->owner != request.user())
-      return NotOwnerError(request.user(), id);
+      return NotOwnerError(NameOfOwner(request.user()), id);
   }
   return absl::OkStatus();
 }
@@ -85,7 +86,8 @@ void LeaseKeeper::Tell(uint64_t id, v1::LeaseResponse* response) const {
   const LeaseTerms::Lease* lease = terms_.Find(id);
   if (lease == nullptr) return;
   told->set_ttl_ms(lease->ttl_ms);
-  told->set_owner(lease->owner);
+  told->set_owner(NameOfOwner(lease->owner));
+  told->set_owner_id(IdOfOwner(lease->owner));
   Duration left = std::max<Duration>(lease->until - loop_->Now(), Duration::zero());
   told->set_left_ms(static_cast<uint64_t>(std::chrono::duration_cast<milliseconds>(left).count()));
 }
@@ -162,7 +164,8 @@ void LeaseKeeper::Grant(const v1::LeaseRequest& request, const Done& done) {
     const std::string& restored = request.restore().owner();
     if (!restored.empty() && !lease->owner.empty() && lease->owner != restored) {
       return done(absl::AlreadyExistsError(
-          absl::StrCat("lease ", id, " is owned by user ", lease->owner, ", not ", restored)));
+          absl::StrCat("lease ", id, " is owned by user ", NameOfOwner(lease->owner),
+                       ", not by the backup's user ", NameOfOwner(restored))));
     }
     v1::LeaseRequest keep;
     keep.add_lease_ids(id);
@@ -215,7 +218,8 @@ void LeaseKeeper::WriteGrant(const v1::LeaseRequest& request, uint64_t id, uint6
       lease->set_lease_id(id);
       lease->set_ttl_ms(ttl_ms);
       lease->set_left_ms(ttl_ms);
-      lease->set_owner(owner);
+      lease->set_owner(NameOfOwner(owner));
+      lease->set_owner_id(IdOfOwner(owner));
     }
     done(std::move(response));
   });

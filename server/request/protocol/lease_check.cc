@@ -36,8 +36,8 @@ absl::Status CheckLease(const v1::LeaseRequest& request) {
     return absl::InvalidArgumentError("keys has no effect unless action is SHOW");
   if (request.has_restore() && request.action() != v1::LeaseRequest::GRANT)
     return absl::InvalidArgumentError("restore has no effect unless action is GRANT");
-  if (size_t bytes = request.restore().owner().size(); bytes > kUserNameBytesMax)
-    return LimitError("restore.owner", kUserNameBytesMax, bytes, "bytes");
+  if (size_t bytes = request.restore().owner().size(); bytes > kOwnerBytesMax)
+    return LimitError("restore.owner", kOwnerBytesMax, bytes, "bytes");
   return CheckTtl(request);
 }
 
