@@ -140,7 +140,7 @@ target_compile_definitions(kvd_server_http PRIVATE BOOST_ASIO_DISABLE_STD_ALIGNE
 # Authentication, authorisation and the audit log.
 kvd_folder(grpc/auth
   DEPS kvd_server_auth gRPC::grpc++ spdlog::spdlog
-  PRIVATE_DEPS kvd_server_cluster_records kvd_server_request absl::time)
+  PRIVATE_DEPS kvd_server_cluster_bulk kvd_server_cluster_records kvd_server_node kvd_server_request absl::time)
 
 # Listeners, credentials and unary calls.
 kvd_folder(grpc/transport DEPS kvd_server_grpc_auth kvd_server_http kvd_server_request_protocol)

@@ -8,6 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "proto/util/files.h"
 #include "proto/version/version.h"
+#include "server/grpc/auth/delete_all_guard.h"
 #include "server/grpc/transport/unary.h"
 
 namespace kvd::server {
@@ -84,6 +85,7 @@ StoreServices::StoreServices(const Sources& s)
         service::AnswerBudget::kBytesMax / loops_->size(), s.slow_request}));
     gates_.push_back(std::make_unique<service::Gate>(loops_->at(i).loop(), policy_,
                                                      &s.node->lane(i).dispatcher(), nullptr));
+    kv_.back()->set_delete_all_guard(std::bind_front(service::GuardDeleteAll, s.loop, s.node));
     kv_.back()->set_round_trips([hosts = s.hosts, i] { return hosts->host(i)->RoundTrips(); });
   }
   raft_.set_caller_check([this](const grpc::ServerContext& context) {

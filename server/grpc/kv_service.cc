@@ -2,9 +2,11 @@
 
 #include <spdlog/spdlog.h>
 
+#include "absl/strings/str_cat.h"
 #include "proto/items/items.h"
 #include "proto/types/error.h"
 #include "proto/types/request_id.h"
+#include "proto/util/bytes.h"
 #include "server/grpc/transport/unary.h"
 #include "server/request/txn.h"
 
@@ -18,12 +20,35 @@ void PipelineForwarder::Forward(const std::string& address, RequestItem item,
   network->Call(address, std::move(item), std::chrono::seconds(10), std::move(done));
 }
 
-void KvService::Execute(RequestItem item, ItemCallback done) {
+void KvService::Refuse(const RequestItem& item, const absl::Status& status,
+                       const ItemCallback& done) {
+  metrics_->Observe(item.request_case(), static_cast<int>(status.code()), 0);
+  ResponseItem out;
+  SetError(status, &out);
+  done(std::move(out));
+}
+
+void KvService::ExecuteDeleteAll(const Peer& peer, RequestItem item, ItemCallback done) {
+  item.mutable_delete_range()->mutable_range();
+  auto decided = [this, peer, item = std::move(item),
+                  done = std::move(done)](const absl::Status& allowed) {
+    allowed.ok() ? Execute(peer, item, done) : Refuse(item, allowed, done);
+  };
+  delete_all_guard_(absl::StrCat("user=", Printable(peer.name), " from=", peer.address),
+                    [loop = loop_, decided](const absl::Status& allowed) {
+                      loop->Post([decided, allowed] { decided(allowed); });
+                    });
+}
+
+void KvService::Execute(const Peer& peer, RequestItem item, ItemCallback done) {
   if (stopped_) {
     ResponseItem out;
     SetError(absl::UnavailableError("the store is stopping"), &out);
     return done(std::move(out));
   }
+  if (item.has_delete_range() && !item.delete_range().has_range() && delete_all_guard_ &&
+      !item.delete_range().header().forwarded())
+    return ExecuteDeleteAll(peer, std::move(item), std::move(done));
   RequestItem::RequestCase operation = item.request_case();
   auto start = loop_->Now();
   bool token_only = item.get().token_only();
@@ -59,14 +84,10 @@ void KvService::ExecuteFor(Peer* peer, RequestItem item, ItemCallback done) {
   Gate::Message* request = gate_ != nullptr ? request_of(&item) : nullptr;
   std::optional<absl::Status> verdict =
       request != nullptr ? gate_->Check(peer, request) : absl::OkStatus();
-  if (verdict && verdict->ok()) return Execute(std::move(item), std::move(done));
+  if (verdict && verdict->ok()) return Execute(*peer, std::move(item), std::move(done));
   auto kept = std::make_shared<RequestItem>(std::move(item));
-  auto decided = [this, kept, done = std::move(done)](const absl::Status& allowed) {
-    if (allowed.ok()) return Execute(std::move(*kept), done);
-    metrics_->Observe(kept->request_case(), static_cast<int>(allowed.code()), 0);
-    ResponseItem out;
-    SetError(allowed, &out);
-    done(std::move(out));
+  auto decided = [this, peer, kept, done = std::move(done)](const absl::Status& allowed) {
+    allowed.ok() ? Execute(*peer, std::move(*kept), done) : Refuse(*kept, allowed, done);
   };
   verdict ? decided(*verdict) : gate_->LookUp(peer, *request_of(kept.get()), decided);
 }
@@ -95,7 +116,7 @@ void KvService::ServeUnary(Accept accept) {
   auto handle = [this](const Peer& peer, Request* request, auto answer) {
     RequestItem item;
     Operation::MutableRequestOf(&item)->Swap(request);
-    Execute(std::move(item), [this, &peer, answer = std::move(answer)](ResponseItem out) {
+    Execute(peer, std::move(item), [this, &peer, answer = std::move(answer)](ResponseItem out) {
       absl::Status status = ErrorOf(out);
       // Else the client would get an empty response, as if the key were missing.
       if (status.ok() && !Operation::HasResponse(out))

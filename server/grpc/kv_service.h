@@ -61,6 +61,11 @@ class KvService {
     round_trips_ = std::move(round_trips);
   }
 
+  // Decides on a DeleteRange without a range. Receives a description of the caller, and may call
+  // back on any thread. Call it before Start.
+  using DeleteAllGuard = std::function<void(std::string, Gate::Done)>;
+  void set_delete_all_guard(DeleteAllGuard guard) { delete_all_guard_ = std::move(guard); }
+
   void Start(grpc::ServerCompletionQueue* queue, Gate* gate);
   void Stop() {
     stopped_ = true;
@@ -74,7 +79,10 @@ class KvService {
   class MultiWatchStream;
 
   // Has the dispatcher execute the request, and counts it in the metrics.
-  void Execute(RequestItem item, ItemCallback done);
+  void Execute(const Peer& peer, RequestItem item, ItemCallback done);
+  void ExecuteDeleteAll(const Peer& peer, RequestItem item, ItemCallback done);
+  // Responds with the error, and counts it in the metrics.
+  void Refuse(const RequestItem& item, const absl::Status& status, const ItemCallback& done);
   // The same for an item of a pipeline, if the gate admits it. `peer` lives until `done`.
   void ExecuteFor(Peer* peer, RequestItem item, ItemCallback done);
   void LogSlow(RequestItem::RequestCase operation, storage::WriterId id, Duration took,
@@ -104,6 +112,7 @@ class KvService {
   const std::shared_ptr<ResponseBatch> batch_;
   const std::shared_ptr<watch::WatchDirectory> watches_ = std::make_shared<watch::WatchDirectory>();
   std::function<std::map<StoreId, Duration>()> round_trips_;
+  DeleteAllGuard delete_all_guard_;
   std::unique_ptr<Timer> duty_;
   bool stopped_ = false;
 };

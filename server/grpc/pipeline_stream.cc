@@ -46,6 +46,7 @@ class KvService::PipelineStream : public std::enable_shared_from_this<PipelineSt
 
   void Begin() {
     connection_ = requests_->Of(context_.peer());
+    peer_.address = context_.peer();
     if (owner_->gate_ != nullptr) peer_ = owner_->gate_->Identify(context_);
     // Tells the client that from now on requests may be executed.
     writing_ = true;

@@ -35,11 +35,12 @@ enum class Setting : uint8_t {
   kUndoWindowSeconds,
   kGroupMegabytesMax,
   kRequireEncryption,
+  kRequireDeleteRange,
 };
 
 inline constexpr std::string_view kClientAheadSetting = "client-ahead-max-ms";
 
-inline constexpr std::array<SettingInfo<Setting>, 23> kSettings = {{
+inline constexpr std::array<SettingInfo<Setting>, 24> kSettings = {{
     {Setting::kReplicas, "replicas", 3, 1, 7,
      "number of voters in each data group, if there are enough stores"},
     {Setting::kCoresPerGroup, "cores-per-group", 4, 1, 4096,
@@ -85,12 +86,15 @@ inline constexpr std::array<SettingInfo<Setting>, 23> kSettings = {{
      "mean size in MiB of the data groups above which another group is created"},
     {Setting::kRequireEncryption, "require-encryption", 0, 0, 1,
      "1: a store without an encryption key cannot join the cluster"},
+    {Setting::kRequireDeleteRange, "require-delete-range", 0, 0, 1,
+     "1: refuse a request that would delete all keys because it has no range (recommended)"},
 }};
 
 // The cluster version, from 8 on, below which programs refuse the setting as unknown; otherwise 0.
 constexpr uint32_t VersionNeededBy(std::string_view name) {
   for (const SettingInfo<Setting>& info : kSettings) {
     if (info.name != name || info.setting <= Setting::kEtcdGroup) continue;
+    if (info.setting >= Setting::kRequireDeleteRange) return kClusterVersion15;
     if (info.setting >= Setting::kGroupMegabytesMax) return kGroupSizeClusterVersion;
     return info.setting >= Setting::kUndoWindowSeconds ? kBulkClusterVersion : kClusterVersion8;
   }

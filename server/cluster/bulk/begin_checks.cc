@@ -137,6 +137,13 @@ absl::Status CheckBeginFits(const v1::BeginChangeRequest& request,
   return CheckDiskSpace(request.expected_bytes(), GroupsServing(cluster, ranges), cluster, load);
 }
 
+absl::Status CheckAbsentRangeAllowed(const shardctrler::State& cluster) {
+  if (cluster.settings()[shardctrler::Setting::kRequireDeleteRange] == 0) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      "range is missing, and the setting require-delete-range is 1; to delete all keys, send a "
+      "range with an empty start and end");
+}
+
 absl::Status CheckNoJobReplaces(const v1::BeginChangeRequest& request, const jobs::State& jobs) {
   if (request.kind() == "delete") return absl::OkStatus();
   for (const auto& [id, entry] : jobs.jobs()) {

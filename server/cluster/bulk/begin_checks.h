@@ -19,6 +19,10 @@ absl::Status CheckBeginFits(const v1::BeginChangeRequest& request,
                             const shardctrler::State& cluster,
                             const shardctrler::ClusterLoad& load);
 
+// For a request that deletes all keys because it has no range: INVALID_ARGUMENT if the setting
+// require-delete-range forbids that.
+absl::Status CheckAbsentRangeAllowed(const shardctrler::State& cluster);
+
 // Refuses a change whose rows an unfinished job is going to replace: ABORTED if the job will end,
 // FAILED_PRECONDITION if it is continuous. Deletes are exempt, and so are a restore and a wider
 // undo under a continuous job, which then computes its output again.

@@ -125,6 +125,7 @@ absl::StatusOr<std::string> BulkMachine::Apply(std::string_view command, const P
     return std::string();
   }
   std::string result;
+  if (parsed.open_undo_window()) OpenUndoWindow(position.timestamp, position.timestamp, records);
   if (!parsed.job_decision().empty()) {
     absl::StatusOr<std::string> decided = DecideJob(parsed, position, records);
     if (!decided.ok()) return decided;
@@ -134,14 +135,16 @@ absl::StatusOr<std::string> BulkMachine::Apply(std::string_view command, const P
   BulkRecord& record = changes_.at(parsed.change_id());
   bool was_undecided = IsUndecided(record);
   if (!Update(parsed, position.timestamp, &record)) return result;
-  if (was_undecided && record.phase() == BulkRecord::DECIDED && !record.job().repeated()) {
-    AddToUndoWindow(Timestamp(record.committed()),
-                    cluster_->settings()[shardctrler::Setting::kUndoWindowSeconds],
-                    position.timestamp, &undo_);
-    records->Put(UndoRecordKey(), undo_.SerializeAsString());
-  }
+  if (was_undecided && record.phase() == BulkRecord::DECIDED && !record.job().repeated())
+    OpenUndoWindow(Timestamp(record.committed()), position.timestamp, records);
   Store(&record, position.timestamp, records);
   return result;
+}
+
+void BulkMachine::OpenUndoWindow(Timestamp committed, Timestamp now, RecordSink* records) {
+  AddToUndoWindow(committed, cluster_->settings()[shardctrler::Setting::kUndoWindowSeconds], now,
+                  &undo_);
+  records->Put(UndoRecordKey(), undo_.SerializeAsString());
 }
 
 // One entry decides the job and its change, so a job is never cancelled with a published output,

@@ -50,6 +50,7 @@ class BulkMachine : public RecordMachine {
                                         RecordSink* records);
   // Returns whether the command has changed the record.
   bool Update(const BulkCommand& command, Timestamp now, BulkRecord* record) const;
+  void OpenUndoWindow(Timestamp committed, Timestamp now, RecordSink* records);
   void Reopen(Timestamp now, BulkRecord* record) const;
   void Recover(Timestamp committed, BulkRecord* record) const;
   void Store(BulkRecord* record, Timestamp now, RecordSink* records);

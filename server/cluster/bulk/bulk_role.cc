@@ -160,6 +160,7 @@ void BulkRole::Handle(const std::string& request, const StoreDone& done) {
   Duration wait = is_new ? milliseconds(2'000) : milliseconds(0);
   log_.Await(wait, has_version, [this, parsed, done](const absl::Status& supported) {
     if (!supported.ok()) return done(supported);
+    if (parsed.delete_all()) return PrepareDeleteAll(done);
     if (parsed.has_begin()) return Begin(parsed, done);
     log_.Confirm([this, parsed, done](const absl::Status& leads) {
       leads.ok() ? Continue(parsed, ChangeIdOf(parsed), done) : done(leads);
@@ -168,6 +169,11 @@ void BulkRole::Handle(const std::string& request, const StoreDone& done) {
 }
 
 void BulkRole::Begin(const Request& request, const StoreDone& done) {
+  for (const v1::ChangeRange& range : request.begin().ranges()) {
+    if (range.has_range() || !range.replace()) continue;
+    if (absl::Status allowed = CheckAbsentRangeAllowed(*context_.cluster); !allowed.ok())
+      return done(allowed);
+  }
   auto begin = NormalizeBegin(request.begin());
   if (!begin.ok()) return done(begin.status());
   auto resume = [this, request, done](const absl::Status& status) {
@@ -184,6 +190,22 @@ void BulkRole::Begin(const Request& request, const StoreDone& done) {
   *command.mutable_begin() = *std::move(begin);
   command.set_user(request.user());
   Propose(command, resume);
+}
+
+void BulkRole::PrepareDeleteAll(const StoreDone& done) {
+  if (absl::Status allowed = CheckAbsentRangeAllowed(*context_.cluster); !allowed.ok())
+    return done(allowed);
+  BulkCommand command;
+  command.set_open_undo_window(true);
+  Propose(command, [this, done](const absl::Status& status) {
+    if (!status.ok()) return done(status);
+    internal::v1::BulkResponse response;
+    response.mutable_change()->set_committed(group_->meta().clock.value());
+    response.mutable_change()->set_undo_seconds(UndoSeconds());
+    wire::StoreResponse out;
+    out.set_bulk(response.SerializeAsString());
+    done(std::move(out));
+  });
 }
 
 void BulkRole::Continue(const Request& request, uint64_t change_id, const StoreDone& done) {

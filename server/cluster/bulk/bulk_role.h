@@ -64,6 +64,7 @@ class BulkRole {
   using Request = internal::v1::BulkRequest;
 
   void Begin(const Request& request, const StoreDone& done);
+  void PrepareDeleteAll(const StoreDone& done);
   void Continue(const Request& request, uint64_t change_id, const StoreDone& done);
   // Responds when the request has had its effect, or after about a second.
   void RespondSoon(const Request& request, uint64_t change_id, const StoreDone& done);
