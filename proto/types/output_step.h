@@ -75,6 +75,8 @@ struct OutputStep {
   bool merge = false;
   // kOpen of a bulk change: writes to the range wait from now on, and its shards do not leave.
   bool exclusive = false;
+  // With `exclusive`, from cluster version 15: keys still expire until the range is prepared.
+  bool allows_expiry = false;
   // kOpen of a bulk change that is a job's output: the job's submission, which marks the rows.
   Timestamp writer;
 

@@ -220,6 +220,7 @@ class Dispatcher {
   std::function<void()> EndOfTurns(const RequestItem& write);
   bool FollowerMayServe(const Request& request, const Route& route) const;
   void ExecuteRead(const RequestPtr& request, const Route& route, bool read_index);
+  static absl::Status CheckScanExpiry(const RequestItem& item, const Route& route);
   void Read(const RequestPtr& request, const Route& route,
             const absl::StatusOr<shard::ReadPoint>& point);
   absl::Status ReadGet(const RequestItem& item, const Route& route, Timestamp at,

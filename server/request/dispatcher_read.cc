@@ -3,6 +3,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/types/history_error.h"
+#include "proto/types/own_keys.h"
 #include "proto/util/bytes.h"
 #include "proto/util/fault_point.h"
 #include "proto/util/limits.h"
@@ -39,10 +40,21 @@ absl::Status Elsewhere(std::string_view key) {
   return ShardMovedError(std::string(key), none);
 }
 
-// A job's output is being published at the key, and may yet become visible at the read's timestamp.
+// A write has locked the key, and may yet become visible at the read's timestamp.
 absl::Status Undecided(std::string_view key) {
-  return BusyError(absl::StrCat("the output of a job is being published at key ", Printable(key)),
+  return BusyError(
+      absl::StrCat("a transaction or a bulk change is being committed at key ", Printable(key)),
+      50);
+}
+
+absl::Status ExpiryOverdue(std::string_view key) {
+  return BusyError(absl::StrCat("expired keys at ", Printable(key), " are still being deleted"),
                    50);
+}
+
+bool ReadsPresent(const v1::ReadOptions& read) {
+  return read.consistency() == v1::ReadOptions::LINEARIZABLE ||
+         (read.consistency() == v1::ReadOptions::SNAPSHOT && read.timestamp() == 0);
 }
 
 }  // namespace
@@ -153,6 +165,15 @@ void Dispatcher::ExecuteRead(const RequestPtr& request, const Route& route, bool
       });
 }
 
+// Later pages use this page's timestamp, so the whole range must be free of overdue keys.
+absl::Status Dispatcher::CheckScanExpiry(const RequestItem& item, const Route& route) {
+  const v1::KeyRange& range = item.scan().range();
+  bool waits = item.has_scan() && ReadsPresent(item.scan().read()) && route.here->leads() &&
+               !IsOwnKey(range.start()) &&
+               route.here->handlers().expiry.MustAwait({range.start(), range.end()});
+  return waits ? ExpiryOverdue(range.start()) : absl::OkStatus();
+}
+
 void Dispatcher::Read(const RequestPtr& request, const Route& route,
                       const absl::StatusOr<shard::ReadPoint>& point) {
   if (!point.ok()) {
@@ -167,9 +188,9 @@ void Dispatcher::Read(const RequestPtr& request, const Route& route,
   KVD_FAULT_POINT(kReadPrepared);
   ResponseItem out;
   out.set_id(request->item.id());
-  absl::Status status;
-  bool whole, first = request->pieces == nullptr;
-  {
+  absl::Status status = CheckScanExpiry(request->item, route);
+  bool whole = true, first = request->pieces == nullptr;
+  if (status.ok()) {
     bool scan = request->item.has_scan() && !request->item.scan().probe();
     Attempt attempt(&request->pieces, scan ? kScanReadBytes : 0);
     status = ReadAny(request->item, route, point->at, &out);
@@ -190,7 +211,8 @@ void Dispatcher::Read(const RequestPtr& request, const Route& route,
   // A held read gets a new timestamp later, so that it sees all writes acknowledged by then.
   if (InfoOf(status).kind == ErrorKind::kBusy) {
     route.here->HurryResolves();
-    return Hold(request, status);
+    Hold(request, status);
+    return route.here->handlers().expiry.Hurry();
   }
   if (!status.ok()) return Refuse(request->item, route, status, request->done);
   KVD_FAULT_POINT(kReadDone);
@@ -217,6 +239,9 @@ absl::Status Dispatcher::ReadGet(const RequestItem& item, const Route& route, Ti
   if (route.here->MustWait(key, at)) return Undecided(key);
   auto found = route.here->reads().Get(key, at);
   if (!found.ok()) return route.here->Unreadable(found.status());
+  if (found->has_value() && ReadsPresent(item.get().read()) && !item.get().token_only() &&
+      route.here->handlers().expiry.MustAwait(key, (*found)->version))
+    return ExpiryOverdue(key);
   // Count the load once: in the attempt that had all of its blocks in memory.
   if (!Attempt::HasMissed() && !item.get().token_only()) route.here->NoteRead(*shard, key);
   v1::GetResponse* response = out->mutable_get();
@@ -234,6 +259,7 @@ absl::Status Dispatcher::ReadMultiGet(const RequestItem& item, const Route& rout
   response->set_read_timestamp(at.value());
   Duration unchanged = Duration::max();
   size_t bytes = 0;
+  absl::Status overdue;
   for (const std::string& key : request.keys()) {
     const shard::ShardDescriptor* shard = route.here->meta().shards.Serving(key);
     if (shard == nullptr) return Elsewhere(key);
@@ -245,6 +271,9 @@ absl::Status Dispatcher::ReadMultiGet(const RequestItem& item, const Route& rout
       unchanged = std::min(unchanged, route.here->reads().UnchangedFor(key, at, *found));
     auto* row = response->add_items();
     if (!found->has_value()) continue;
+    if (ReadsPresent(request.read()) &&
+        route.here->handlers().expiry.MustAwait(key, (*found)->version) && overdue.ok())
+      overdue = ExpiryOverdue(key);
     row->set_found(true);
     ToVersion((*found)->timestamp, (*found)->version, false, row->mutable_version());
     bytes += (*found)->version.value.size();
@@ -257,7 +286,7 @@ absl::Status Dispatcher::ReadMultiGet(const RequestItem& item, const Route& rout
     response->set_one_instant(request.read().timestamp() == 0 &&
                               request.read().consistency() != v1::ReadOptions::BOUNDED_STALE);
   }
-  return absl::OkStatus();
+  return overdue;
 }
 
 namespace {
@@ -281,9 +310,7 @@ bool HasEnough(const v1::ScanRequest& request, const v1::ScanResponse& response)
 // `served`: later pages use the same timestamp, and must have all writes acknowledged before it.
 KeyRange Told(const v1::ScanRequest& request, const v1::ScanResponse& page,
               const KeyRange& served) {
-  const v1::ReadOptions& read = request.read();
-  bool now = read.consistency() == v1::ReadOptions::LINEARIZABLE ||
-             (read.consistency() == v1::ReadOptions::SNAPSHOT && read.timestamp() == 0);
+  bool now = ReadsPresent(request.read());
   bool enough = HasEnough(request, page) && page.rows_size() > 0;
   bool ends = enough || (!now && !page.done());
   if (request.probe() || !ends) return served;

@@ -294,12 +294,12 @@ MUTANTS = [
      "step.at >= record.prepared && now > step.at;", "step.at >= record.prepared;",
      "record.at = step.at;", "record.at = std::min(step.at, now);"),
     ("a read that has waited is as of when it began", "server/request/dispatcher_read.cc",
-     "route.here->HurryResolves();\n    return Hold(request, status);",
+     "route.here->HurryResolves();\n    Hold(request, status);",
      "auto* read = request->item.has_get() ? "
      "request->item.mutable_get()->mutable_read()\n                 : request->item.has_scan() ? "
      "request->item.mutable_scan()->mutable_read()\n                 : "
      "request->item.mutable_multi_get()->mutable_read();\n    read->set_consistency(v1::ReadOptions::SNAPSHOT);\n"
-     "    read->set_timestamp(point->at.value());\n    return Hold(request, status);"),
+     "    read->set_timestamp(point->at.value());\n    Hold(request, status);"),
     ("what an output replaces gets no tombstone", "server/group/handlers/output_rows.cc",
      "bool replaced = timestamp != record.at;", "bool replaced = timestamp != record.at;\n    if (replaced) return true;"),
     ("what is staged survives a move", "server/group/handlers/shard_handler.cc",

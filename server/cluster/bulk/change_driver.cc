@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "proto/types/cluster_identity.h"
 #include "proto/util/utf8.h"
 #include "server/cluster/jobs/output_targets.h"
 #include "server/group/state/output_codec.h"
@@ -223,6 +224,8 @@ OutputStep ChangeDriver::StepFor(OutputStepKind kind, const BulkPart& part) cons
     const internal::v1::BulkJob& job = record().job();
     step.exclusive = record().request().exclusive() ||
                      (job.has_descriptor_range() && job.descriptor_range() == part.range_index());
+    step.allows_expiry =
+        step.exclusive && context_->cluster->identity().version >= kClusterVersion15;
     step.writer = Timestamp(job.submitted());
     // Staged rows delay a move for a limited time from the first round.
     if (record().attempt() != record().begun()) step.at = Timestamp(record().begun());

@@ -15,7 +15,7 @@ constexpr uint32_t kKeysMax = 1'000;
 constexpr size_t kValueBytesReadMax = 4 << 20;
 
 bool IsBlocked(const GroupMeta& meta, const ShardDescriptor& shard) {
-  return shard.state != ShardState::kServing || meta.outputs.LockOn(shard.range) != nullptr ||
+  return shard.state != ShardState::kServing || meta.outputs.BlocksExpiry(shard.range) ||
          meta.outputs.HasExpiringRows(shard.range);
 }
 
@@ -58,6 +58,7 @@ absl::StatusOr<CommandResult> Expirer::Run(const Command& command, Timestamp tim
   meta_->expiring.marks = command.marks;
   absl::Status taken = TakeParked();
   if (taken.ok()) taken = TakeDue();
+  if (taken.ok()) taken = TakeAwaited(command.awaited_keys);
   if (!taken.ok()) return taken;
   // What was read does not count, and the command is executed again.
   if (Attempt::HasMissed()) return std::move(result_);
@@ -125,12 +126,21 @@ absl::Status Expirer::TakeDue() {
   return absl::OkStatus();
 }
 
+absl::Status Expirer::TakeAwaited(const std::vector<std::string>& keys) {
+  for (const std::string& key : keys) {
+    if (bytes_ >= 2 * kValueBytesReadMax) break;
+    if (std::ranges::any_of(due_, [&key](const auto& row) { return row.first == key; })) continue;
+    if (absl::Status taken = Take(key); !taken.ok()) return taken;
+  }
+  return absl::OkStatus();
+}
+
 // A record is a hint: the key may have been written anew, deleted, or moved away since.
 absl::Status Expirer::Take(std::string_view key) {
   ++looked_;
   const ShardDescriptor* shard = meta_->shards.At(key);
   if (shard == nullptr) return absl::OkStatus();
-  bool locked = meta_->outputs.LockOn(key) != nullptr || meta_->transactions.IsLocked(key);
+  bool locked = meta_->outputs.BlocksExpiry(key) || meta_->transactions.IsLocked(key);
   bool blocked = shard->state != ShardState::kServing || locked;
   // The hint may belong to a staged row, which must be examined again after its commit.
   if (blocked || meta_->outputs.HasExpiringRows(shard->range)) {

@@ -46,6 +46,7 @@ class Expirer {
  private:
   absl::Status TakeParked();
   absl::Status TakeDue();
+  absl::Status TakeAwaited(const std::vector<std::string>& keys);
   absl::Status Take(std::string_view key);
   void Delete(const std::string& key, std::string_view stamp);
   bool full() const;

@@ -1,5 +1,6 @@
 #include "server/group/handlers/expiry_handler.h"
 
+#include "proto/types/cluster_identity.h"
 #include "server/group/apply/expirer.h"
 #include "server/group/state/shard_codec.h"
 
@@ -9,6 +10,10 @@ namespace {
 // How long a new leader that has just started waits for voters that may know how much time has
 // passed, before it relies on wall clocks.
 constexpr Duration kVotersTimeout = milliseconds(2000);
+
+// A read of the present never returns a key whose expiry is overdue by more than this.
+constexpr uint64_t kOverdueMillisMax = 1'000;
+constexpr size_t kAwaitedKeysMax = 200;
 
 }  // namespace
 
@@ -53,7 +58,9 @@ void ExpiryHandler::ExecuteClock(Timestamp timestamp, storage::WriteBatch& batch
 void ExpiryHandler::OnRoleChange() {
   expiring_.Restart();
   peer_clocks_.Clear();
-  expire_proposed_ = false;
+  expire_proposed_ = reads_wait_ = false;
+  awaited_keys_.clear();
+  overdue_.Clear();
   led_since_ = replica_.loop->Now();
 }
 
@@ -62,9 +69,11 @@ void ExpiryHandler::Tick() {
   // The rows of a shard that moves away carry their remaining TTL, even if none has one:
   // without the clock the move would wait for ever.
   bool exports = replica_.meta.expiring.millis != 0 && replica_.meta.shards.pin() != kTimestampMax;
-  if ((!NextDue() && !exports) || !ResumeExpiringClock()) return;
+  if ((!NextDue() && !exports && !reads_wait_) || !ResumeExpiringClock()) return;
+  if (reads_wait_ && !expire_proposed_) return ProposeExpire();
   if (expire_proposed_ || !NextDue()) return;
   bool due = *NextDue() <= expiring_.Millis(replica_.loop->Now());
+  if (!due) overdue_.Clear();
   if (due || expiring_.IsOutdated(replica_.meta.expiring, ReadClocks())) ProposeExpire();
 }
 
@@ -92,6 +101,37 @@ std::optional<uint64_t> ExpiryHandler::ExpiringMillis() const {
   if (replica_.leads && expiring_.known()) return expiring_.Millis(now);
   const raft::Core& core = replica_.host->core(replica_.group);
   return ExpiringClock::MillisBy(replica_.meta.expiring, core.id(), core.life(), now);
+}
+
+bool ExpiryHandler::MustAwait(const std::string& key, const storage::Version& version) {
+  uint64_t end_ms = EndOf(version.expiry);
+  if (end_ms == 0 || replica_.cluster_version < kClusterVersion15) return false;
+  std::optional<uint64_t> now_ms = ExpiringMillis();
+  if (now_ms && *now_ms <= end_ms + kOverdueMillisMax) return false;
+  if (!replica_.leads) return true;
+  reads_wait_ = true;
+  if (awaited_keys_.size() < kAwaitedKeysMax) awaited_keys_.insert(key);
+  return true;
+}
+
+bool ExpiryHandler::MustAwait(const KeyRange& range) {
+  if (replica_.meta.expiring.millis == 0 || replica_.cluster_version < kClusterVersion15)
+    return false;
+  std::optional<uint64_t> next = NextDue();
+  std::optional<uint64_t> now_ms = ExpiringMillis();
+  if (!due_look_up_.fetching() && (!next || (now_ms && *now_ms <= *next + kOverdueMillisMax))) {
+    overdue_.Clear();
+    return false;
+  }
+  // Parked keys have lost their times, and are deleted first.
+  bool unknown = !now_ms || next.value_or(0) == 0;
+  bool waits = unknown || overdue_.MayOverlap(replica_, range, *now_ms - kOverdueMillisMax);
+  reads_wait_ = reads_wait_ || waits;
+  return waits;
+}
+
+void ExpiryHandler::Hurry() {
+  if (reads_wait_) Tick();
 }
 
 bool ExpiryHandler::NeedsExpiringClock(const Command& command) const {
@@ -143,6 +183,8 @@ void ExpiryHandler::ProposeExpire() {
   command.wall_ms = readings.wall_ms;
   command.marks = expiring_.Marks(replica_.meta.expiring, readings);
   command.limit = replica_.options.expired_keys_max;
+  command.awaited_keys.assign(awaited_keys_.begin(), awaited_keys_.end());
+  awaited_keys_.clear();
   expire_proposed_ = true;
   auto at_once = std::make_shared<bool>(true);
   log_->Propose(std::move(command), [this, at_once, alive = replica_.Alive(), term = replica_.term](
@@ -151,6 +193,8 @@ void ExpiryHandler::ProposeExpire() {
     expire_proposed_ = false;
     // Rejected: the log may know nothing of the clock yet.
     if (*at_once) return expiring_.Restart();
+    if (std::exchange(reads_wait_, false) && replica_.events.on_shards_changed)
+      replica_.events.on_shards_changed();
     if (!result.ok() || !result->more) return;
     // Other requests run before the next deletions.
     replica_.loop->Post([this, alive] {

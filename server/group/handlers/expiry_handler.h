@@ -3,7 +3,9 @@
 #pragma once
 
 #include <optional>
+#include <set>
 
+#include "server/group/handlers/overdue_span.h"
 #include "server/group/replica/replica_state.h"
 #include "server/group/state/expiring_clock.h"
 
@@ -30,6 +32,13 @@ class ExpiryHandler final : public CommandHandler {
   bool Stamp(Command* command);
   // The expiry clock's time, if this replica knows it. It need not lead.
   std::optional<uint64_t> ExpiringMillis() const;
+  // Whether a read of the present must wait, because the expiry of the key's version may be more
+  // than a second overdue. Always false below cluster version 15.
+  bool MustAwait(const std::string& key, const storage::Version& version);
+  // Likewise for any key of the range. Requires: this replica leads.
+  bool MustAwait(const KeyRange& range);
+  // Has the keys deleted that reads wait for. The event on_shards_changed follows each entry.
+  void Hurry();
   // How often, since this replica started, the expiry clock was resumed from wall clocks because no
   // reachable replica had been running without interruption.
   uint64_t resumed_by_wall() const { return resumed_by_wall_; }
@@ -53,6 +62,9 @@ class ExpiryHandler final : public CommandHandler {
   ExpiringClock expiring_;
   PeerClocks peer_clocks_;
   bool expire_proposed_ = false;
+  bool reads_wait_ = false;
+  std::set<std::string> awaited_keys_;
+  OverdueSpan overdue_;
   MonotonicTime led_since_ = kLongAgo;
   uint64_t resumed_by_wall_ = 0;
   // The next expiry on the expiry clock, and the applied index at which it was read; 0: not yet.

@@ -164,7 +164,10 @@ bool DecodeFields(Reader& r, Command* c) {
     case CommandKind::kExpire:
       c->limit = static_cast<uint32_t>(r.Varint());
       c->wall_ms = r.Fixed64();
-      return c->expiring_ms != 0 && DecodeMarks(r, &c->marks);
+      if (c->expiring_ms == 0 || !DecodeMarks(r, &c->marks)) return false;
+      for (uint64_t left = r.Done() ? 0 : r.Count(); left > 0 && r.ok(); --left)
+        c->awaited_keys.emplace_back(r.Bytes());
+      return true;
   }
   return false;
 }
@@ -308,6 +311,8 @@ std::string Encode(const Command& c) {
       w.Varint(c.limit);
       w.Fixed64(c.wall_ms);
       EncodeMarks(w, c.marks);
+      if (!c.awaited_keys.empty()) w.Varint(c.awaited_keys.size());
+      for (const std::string& key : c.awaited_keys) w.Bytes(key);
       break;
   }
   return out;

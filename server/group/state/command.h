@@ -16,6 +16,7 @@
 //   fields of kFence = operation (varint)
 //   fields of kOutput = output_codec.h
 //   fields of kExpire = limit (varint) wall clock (8 B) marks (expiring_clock.h)
+//                       [count (varint) { key (bytes) }]          from cluster version 15 on
 //   fields of kTransaction = as of kWrite, then transaction_codec.h; from cluster version 3 on
 //   fields of kEtcd = a kvd.internal.v1.EtcdCommand, to the end; from cluster version 7 on
 #pragma once
@@ -145,6 +146,8 @@ struct Command {
   // kExpire: the voters' median wall clock, in milliseconds, and the replicas' own clocks.
   uint64_t wall_ms = 0;
   std::vector<ClockMark> marks;
+  // kExpire: keys that reads wait for. They are deleted if they are due, whatever their turn.
+  std::vector<std::string> awaited_keys;
 
   // The first key named: holds the outcome that later attempts find. Requires: a write.
   const std::string& PrimaryKey() const;

@@ -21,6 +21,7 @@ constexpr uint8_t kDistinct = 2;
 constexpr uint8_t kExclusive = 4;
 constexpr uint8_t kHasExpiryOffset = 8;
 constexpr uint8_t kHasWriter = 16;
+constexpr uint8_t kAllowsExpiry = 32;
 
 void EncodeBlocks(Writer& w, const std::vector<CheckedBlock>& blocks) {
   w.Varint(blocks.size());
@@ -58,7 +59,8 @@ void EncodeOutputStep(Writer& w, const OutputStep& s) {
   w.Varint(s.round);
   EncodeRange(w, s.range);
   w.Byte(static_cast<uint8_t>((s.merge ? kMerge : 0) | (s.distinct ? kDistinct : 0) |
-                              (s.exclusive ? kExclusive : 0) | (s.writer ? kHasWriter : 0)));
+                              (s.exclusive ? kExclusive : 0) | (s.writer ? kHasWriter : 0) |
+                              (s.allows_expiry ? kAllowsExpiry : 0)));
   w.Fixed64(s.token.value());
   w.Bytes(s.rows);
   w.Fixed64(s.at.value());
@@ -82,9 +84,10 @@ bool DecodeOutputStep(Reader& r, OutputStep* s) {
   s->at = Timestamp(r.Fixed64());
   s->limit = static_cast<uint32_t>(r.Varint());
   s->exclusive = (flags & kExclusive) != 0;
+  s->allows_expiry = (flags & kAllowsExpiry) != 0;
   if (s->owner.bulk()) s->blocks = DecodeBlocks(r);
   if ((flags & kHasWriter) != 0) s->writer = Timestamp(r.Fixed64());
-  int known = kMerge | kDistinct | (s->owner.bulk() ? kExclusive : 0) |
+  int known = kMerge | kDistinct | (s->owner.bulk() ? kExclusive | kAllowsExpiry : 0) |
               (s->owner.bulk() && s->writer ? kHasWriter : 0);
   return r.ok() && (flags & ~known) == 0 && s->kind >= OutputStepKind::kOpen &&
          s->kind <= OutputStepKind::kDiscard;
@@ -163,9 +166,9 @@ std::string Encode(const OutputRecord& record) {
   EncodeRanges(w, record.ranges);
   w.Fixed64(record.since.value());
   if (!record.owner.bulk()) return out;
-  w.Byte(static_cast<uint8_t>((record.exclusive ? kExclusive : 0) |
-                              (record.expiry_offset_ms ? kHasExpiryOffset : 0) |
-                              (record.writer ? kHasWriter : 0)));
+  w.Byte(static_cast<uint8_t>(
+      (record.exclusive ? kExclusive : 0) | (record.expiry_offset_ms ? kHasExpiryOffset : 0) |
+      (record.writer ? kHasWriter : 0) | (record.allows_expiry ? kAllowsExpiry : 0)));
   w.Varint(record.rows);
   w.Bytes(record.last_key);
   if (record.expiry_offset_ms) w.SignedVarint(*record.expiry_offset_ms);
@@ -192,6 +195,7 @@ std::optional<OutputRecord> DecodeOutputRecord(std::string_view bytes) {
   if (record.owner.bulk()) {
     uint8_t flags = r.Byte();
     record.exclusive = (flags & kExclusive) != 0;
+    record.allows_expiry = (flags & kAllowsExpiry) != 0;
     record.rows = r.Varint();
     record.last_key = r.Bytes();
     if ((flags & kHasExpiryOffset) != 0) record.expiry_offset_ms = r.SignedVarint();

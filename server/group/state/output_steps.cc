@@ -167,6 +167,7 @@ absl::Status OutputTable::Open(const OutputStep& step, Timestamp now, const Shar
   record.range = step.range;
   record.merge = step.merge;
   record.exclusive = step.exclusive;
+  record.allows_expiry = step.allows_expiry;
   record.writer = step.writer;
   record.ranges = Served(shards, step.range);
   if (record.ranges.empty()) return absl::OkStatus();

@@ -10,6 +10,10 @@ namespace {
 bool IsPrepared(const OutputRecord& record) { return record.phase != OutputPhase::kStaging; }
 bool IsLock(const OutputRecord& record) { return IsPrepared(record) || record.exclusive; }
 
+bool IsExpiryLock(const OutputRecord& record) {
+  return IsPrepared(record) || (record.exclusive && !record.allows_expiry);
+}
+
 // The first of the ranges that ends behind the key. Requires: they are in order.
 std::vector<KeyRange>::const_iterator FirstBehind(const std::vector<KeyRange>& ranges,
                                                   std::string_view key) {
@@ -64,6 +68,17 @@ const OutputRecord* OutputTable::LockOn(const KeyRange& range) const {
     if (IsLock(record) && Has(record, range)) return &record;
   }
   return nullptr;
+}
+
+bool OutputTable::BlocksExpiry(const KeyRange& range) const {
+  return locks() && std::ranges::any_of(records_, [&range](const auto& entry) {
+           return IsExpiryLock(entry.second) && Has(entry.second, range);
+         });
+}
+
+bool OutputTable::BlocksExpiry(std::string_view key) const {
+  const OutputRecord* lock = LockOn(key);
+  return lock != nullptr && IsExpiryLock(*lock);
 }
 
 const OutputRecord* OutputTable::StagedOn(const KeyRange& range, Timestamp now) const {

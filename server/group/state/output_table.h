@@ -43,6 +43,7 @@ struct OutputRecord {
 
   // Of a bulk change.
   bool exclusive = false;
+  bool allows_expiry = false;
   Timestamp writer;
   uint64_t rows = 0;     // staged so far
   std::string last_key;  // of those rows
@@ -82,6 +83,9 @@ class OutputTable {
   // none.
   const OutputRecord* LockOn(const KeyRange& range) const;
   const OutputRecord* LockOn(std::string_view key) const;
+  // Whether a lock keeps due keys from being deleted.
+  bool BlocksExpiry(const KeyRange& range) const;
+  bool BlocksExpiry(std::string_view key) const;
   // An output that is being staged there and that shards which leave now would spoil; null: none,
   // or they have waited for it long enough.
   const OutputRecord* StagedOn(const KeyRange& range, Timestamp now) const;
