@@ -344,3 +344,21 @@ groups:
           summary: "Store {{ $labels.store }}: The store keeps its replicas in plain text. Add a store with an encryption key, and then drain and remove this one. The setting require-encryption refuses new stores without a key."
           command: "kvctl store drain {{ $labels.store }}"
           runbook: "runbook.md#storeunencrypted"
+      - alert: RequestsFailing
+        expr: max by (job, group, store) (kvd_trouble{trouble="requests-failing"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Replica of group {{ $labels.group }} on store {{ $labels.store }}: For at least 10 seconds, the store has kept refusing requests for keys of the group, or has made them wait in vain. The message has the latest key and its error. Typical causes are a bulk change or a transaction that holds the keys, a shard move that is stuck, and overload."
+          command: "kvctl op list"
+          runbook: "runbook.md#requestsfailing"
+      - alert: UndoWindowEnded
+        expr: max by (job) (kvd_trouble{trouble="undo-window-ended"}) > 0
+        for: 1m
+        labels:
+          severity: notice
+        annotations:
+          summary: "Disk space was low, so the cluster has discarded history that the setting undo-window-s promises. Recent bulk changes can no longer be undone; use a backup instead. The notice ends when their windows would have ended."
+          command: "kvctl op list --all"
+          runbook: "runbook.md#undowindowended"

@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/util/bytes.h"
 #include "server/cluster/backup/schedule_role.h"
+#include "server/cluster/bulk/bulk_role.h"
 #include "server/cluster/controller/controller_health.h"
 #include "server/cluster/records/background_role.h"
 #include "server/grpc/cluster_forward.h"
@@ -50,6 +51,12 @@ void ClusterService::FillHealth(health::StoreView* view) {
   } else {
     leaderless_.clear();
   }
+  for (size_t i = 0; i < node_->lanes(); ++i) {
+    for (const auto& streak : node_->lane(i).dispatcher().refusals().Lasting(loop_->Now())) {
+      view->refusals.push_back(
+          {streak.group, streak.last - streak.first, streak.refusals, streak.key, streak.cause});
+    }
+  }
   v1::StatusResponse disk;
   options_.fill_disk(&disk);
   view->disk = disk.disk_state() == v1::StatusResponse::DISK_LOW        ? DiskState::kLow
@@ -87,6 +94,8 @@ v1::ListTroublesResponse ClusterService::OwnTroubles() const {
     for (const auto& [group, since] : leaderless_) view.leaderless[group] = loop_->Now() - since;
     health::BackgroundView background = node_->background()->View();
     background.schedules = node_->schedules()->List();
+    background.undo_from = node_->bulk()->PromisedUndo();
+    background.safe_point = node_->jobs()->granted();
     health::FillAges(background, &response);
     for (const auto& seen : {health::TroublesOf(view), health::TroublesOf(background, view)})
       troubles.insert(troubles.end(), seen.begin(), seen.end());

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "proto/types/timestamp_text.h"
 #include "proto/util/bytes.h"
 #include "server/health/schedule_troubles.h"
 
@@ -125,6 +126,12 @@ std::vector<Trouble> TroublesOf(const BackgroundView& view, const ClusterView& c
     AddBackup(backup, view.now, stall_s, &out);
   AddBackupAge(view, settings[shardctrler::Setting::kBackupAgeSecondsMax], &out);
   AddPins(view, cluster, &out);
+  if (view.safe_point > view.undo_from) {
+    out.push_back(
+        MakeTrouble(TroubleKind::kUndoWindowEnded, {},
+                    absl::StrCat("the bulk changes from ", TimeText(view.undo_from), " to ",
+                                 TimeText(view.safe_point), " can no longer be undone")));
+  }
   return out;
 }
 

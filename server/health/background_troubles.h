@@ -37,6 +37,9 @@ struct BackgroundView {
   std::vector<FailedJob> failed_jobs;
   std::vector<StandingJob> standing_jobs;
   std::vector<Pin> pins;
+  // The oldest timestamp that an undo window promises, and the oldest one that groups must keep.
+  Timestamp undo_from = kTimestampMax;
+  Timestamp safe_point;
 };
 
 // `cluster` has the settings and the stores' disks.

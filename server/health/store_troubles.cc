@@ -2,6 +2,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "proto/util/bytes.h"
+#include "proto/util/utf8.h"
 
 namespace kvd::health {
 namespace {
@@ -107,6 +109,17 @@ void AddSecurity(StoreId store, const StoreView::Security& view, std::vector<Tro
     add(TroubleKind::kWithoutTls, "accepts connections without TLS on a non-loopback address");
 }
 
+void AddRefusals(StoreId store, const StoreView::Refusals& refusals, std::vector<Trouble>* out) {
+  // The key of a write that was refused after a wait is unknown.
+  std::string key = refusals.key.empty() ? "" : ", the latest for key " + Printable(refusals.key);
+  out->push_back(
+      MakeTrouble(TroubleKind::kRequestsFailing, {.store = store, .group = refusals.group},
+                  ToUtf8(absl::StrCat("store ", store.value(), " has refused ", refusals.count,
+                                      " requests to group ", refusals.group.value(), " in ",
+                                      refusals.length / std::chrono::seconds(1), " s", key, ": ",
+                                      refusals.cause))));
+}
+
 }  // namespace
 
 std::vector<Trouble> TroublesOf(const StoreView& view) {
@@ -127,6 +140,7 @@ std::vector<Trouble> TroublesOf(const StoreView& view) {
                                  ahead ? "ahead of" : "behind", " those of most stores")));
   }
   for (const GroupView& group : view.groups) AddGroup(view.store, group, &out);
+  for (const StoreView::Refusals& refusals : view.refusals) AddRefusals(view.store, refusals, &out);
   for (const StoreView::SetAside& aside : view.set_aside) {
     out.push_back(MakeTrouble(
         TroubleKind::kReplicaSetAside, {.store = view.store, .group = aside.group},

@@ -47,6 +47,14 @@ struct StoreView {
     uint64_t until_ms = 0;  // since the Unix epoch
   };
   std::vector<SetAside> set_aside;
+  struct Refusals {
+    GroupId group;
+    Duration length{0};
+    uint64_t count = 0;
+    std::string key;
+    std::string cause;
+  };
+  std::vector<Refusals> refusals;  // that have not stopped
   struct Security {
     std::optional<int64_t> certificate_left_s;  // until it or its CA expires; nothing: no TLS
     std::string certificate_problem;  // why the files on disk are not in use; empty: they are

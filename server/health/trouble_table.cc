@@ -182,6 +182,16 @@ constexpr std::array<TroubleInfo, kTroubleKinds> kTable = {{
      "drain and remove this one. The setting require-encryption refuses new stores "
      "without a key.",
      "kvctl store drain {store}", "1m", ""},
+    {Kind::kRequestsFailing, "requests-failing", kWarning, Scope::kReplica,
+     "For at least 10 seconds, the store has kept refusing requests for keys of the group, or has "
+     "made them wait in vain. The message has the latest key and its error. Typical causes are a "
+     "bulk change or a transaction that holds the keys, a shard move that is stuck, and overload.",
+     "kvctl op list", "1m", ""},
+    {Kind::kUndoWindowEnded, "undo-window-ended", kNotice, Scope::kCluster,
+     "Disk space was low, so the cluster has discarded history that the setting undo-window-s "
+     "promises. Recent bulk changes can no longer be undone; use a backup instead. The notice ends "
+     "when their windows would have ended.",
+     "kvctl op list --all", "1m", ""},
 }};
 
 constexpr bool InOrder() {
@@ -196,6 +206,11 @@ static_assert(InOrder(), "the table is looked up by kind");
 constexpr std::pair<Kind, Kind> kConsequences[] = {
     {Kind::kGroupWithoutLeader, Kind::kGroupLost},
     {Kind::kGroupWithoutLeader, Kind::kGroupWithoutMajority},
+    {Kind::kRequestsFailing, Kind::kGroupLost},
+    {Kind::kRequestsFailing, Kind::kGroupWithoutMajority},
+    {Kind::kRequestsFailing, Kind::kGroupWithoutLeader},
+    {Kind::kRequestsFailing, Kind::kDiskCritical},
+    {Kind::kRequestsFailing, Kind::kDiskLow},
     {Kind::kDiskLow, Kind::kDiskCritical},
     {Kind::kReplicaLags, Kind::kStoreDown},
     {Kind::kSnapshotStuck, Kind::kStoreDown},

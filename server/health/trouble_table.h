@@ -56,8 +56,10 @@ enum class TroubleKind : uint8_t {
   kKeyspaceQuota,
   kKeyspacePort,
   kStoreUnencrypted,
+  kRequestsFailing,
+  kUndoWindowEnded,
 };
-inline constexpr size_t kTroubleKinds = 38;
+inline constexpr size_t kTroubleKinds = 40;
 
 // What a trouble is about. The series of kvd_trouble, and so its alert, have a label for each part.
 enum class Scope : uint8_t {

@@ -98,6 +98,7 @@ class Node {
   Groups& groups() { return *groups_; }
   // Of each of the hosts' loops; the first one by default.
   Lane& lane(size_t i) { return *lanes_[i]; }
+  size_t lanes() const { return lanes_.size(); }
   service::Dispatcher& dispatcher() { return lanes_[0]->dispatcher(); }
   // On the store's loop.
   NodeRouter& router() { return *router_; }
@@ -115,6 +116,8 @@ class Node {
   const BackgroundRole* background() const { return background_.get(); }
   // Null unless there is a replica of the controller's group here.
   const ScheduleRole* schedules() const { return schedules_.get(); }
+  // Null unless there is a replica of the controller's group here.
+  const BulkRole* bulk() const { return bulk_.get(); }
   // Null if this store has no part in jobs.
   const JobStation* station() const { return station_.get(); }
   // A store has said where it is.

@@ -108,12 +108,16 @@ absl::Status Dispatcher::Check(const RequestItem& item) const {
 }
 
 void Dispatcher::Refuse(const RequestItem& item, const Route& route, const absl::Status& status,
-                        const ItemCallback& done) const {
+                        const ItemCallback& done) {
   ResponseItem out;
   out.set_id(item.id());
   absl::Status told = status;
   // Who is in the way here knows of no addresses.
   if (InfoOf(status).kind == ErrorKind::kNotLeader) told = NotLeadingError(route, identity_.store);
+  // A replica that is too stale refuses a bounded-stale read, and the client asks another one.
+  if (route.group && HeaderOf(item) != nullptr &&
+      ReadOptionsOf(item).consistency() != v1::ReadOptions::BOUNDED_STALE)
+    refusals_.Note(loop_->Now(), route.group, RoutingKey(item), told);
   SetError(told, &out);
   done(std::move(out));
 }
@@ -357,7 +361,7 @@ void Dispatcher::NotServed(const RequestPtr& request, const Route& route, std::s
 void Dispatcher::Hold(const RequestPtr& request, absl::Status late) {
   size_t bytes = request->item.ByteSizeLong();
   if (held_.size() >= options_.held_max || held_bytes_ + bytes > options_.held_bytes_max) {
-    return Refuse(request->item, Route(),
+    return Refuse(request->item, RouteOf(*request),
                   BusyError("too many requests are waiting on this store", 50), request->done);
   }
   uint64_t id = next_held_++;
@@ -372,7 +376,7 @@ void Dispatcher::Hold(const RequestPtr& request, absl::Status late) {
     held_.erase(it);
     held_bytes_ -= late.bytes;
     loop_->Post([timer = std::shared_ptr<Timer>(std::move(late.timer))] {});
-    Refuse(late.request->item, Route(), late.late, late.request->done);
+    Refuse(late.request->item, RouteOf(*late.request), late.late, late.request->done);
   });
   held_.push_back(std::move(held));
   held_bytes_ += bytes;

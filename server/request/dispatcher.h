@@ -16,6 +16,7 @@
 #include "server/request/leader_wait.h"
 #include "server/request/lease/lease_keeper.h"
 #include "server/request/protocol/history_view.h"
+#include "server/request/protocol/refusal_streaks.h"
 #include "server/request/protocol/router.h"
 #include "server/request/protocol/translate.h"
 #include "server/request/txn/reservations.h"
@@ -103,6 +104,7 @@ class Dispatcher {
   const Identity& identity() const { return identity_; }
   Router* router() const { return router_; }
   uint64_t held() const { return held_.size(); }
+  const RefusalStreaks& refusals() const { return refusals_; }
 
  private:
   // Places that a request goes on to.
@@ -185,7 +187,7 @@ class Dispatcher {
   // The group here does not serve `key`: waits, goes on elsewhere, or refuses.
   void NotServed(const RequestPtr& request, const Route& route, std::string_view key);
   void Refuse(const RequestItem& item, const Route& route, const absl::Status& status,
-              const ItemCallback& done) const;
+              const ItemCallback& done);
   void FillHeader(v1::ResponseHeader* header, const Route& route, Timestamp token) const;
   Route RouteOf(const Request& request);
   // What was passed on to a group here is for that group, though the map here may not know yet that
@@ -242,6 +244,7 @@ class Dispatcher {
   uint64_t forwarded_ = 0;
   std::shared_ptr<const HistoryView> history_ = std::make_shared<HistoryView>();
   bool watched_ = false;
+  RefusalStreaks refusals_;
   const Identity identity_;
   const DispatcherOptions options_;
   ForwardMonitor forward_monitor_;

@@ -330,6 +330,12 @@ uint64_t BulkRole::UndoSeconds() const {
   return IsDiskLow() ? 0 : context_.cluster->settings()[shardctrler::Setting::kUndoWindowSeconds];
 }
 
+Timestamp BulkRole::PromisedUndo() const {
+  return UndoWindowStart(context_.machine->undo(),
+                         context_.cluster->settings()[shardctrler::Setting::kUndoWindowSeconds],
+                         group_->timestamps().Now());
+}
+
 Timestamp BulkRole::HighestSafePoint() const {
   const BulkMachine& machine = *context_.machine;
   if (machine.undo().intervals().empty() && machine.active().empty()) return kTimestampMax;

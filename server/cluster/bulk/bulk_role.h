@@ -41,6 +41,8 @@ class BulkRole {
   void List(const v1::ListOperationsRequest& request, v1::ListOperationsResponse* out) const;
   // The highest safe point that the undo window and the open changes allow.
   Timestamp HighestSafePoint() const;
+  // The oldest timestamp that the undo window promises, even if disk space is low.
+  Timestamp PromisedUndo() const;
   // The length of the undo window; 0 while disk space is low.
   uint64_t UndoSeconds() const;
 
