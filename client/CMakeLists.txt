@@ -104,15 +104,15 @@ kvd_folder(kvctl/auth PRIVATE_DEPS kvd_client_kvctl_common kvd_client_kvctl_text
 # Commands for stores, groups, shards and repairs.
 kvd_folder(kvctl/cluster DEPS kvd_client_kvctl_common PRIVATE_DEPS kvd_client_kvctl_text)
 
-# Commands for jobs and SQL.
-kvd_folder(kvctl/jobs
-  DEPS kvd_client_kvctl_common kvd_client_kvctl_text
-  PRIVATE_DEPS kvd_client_tools_tables kvd_mapreduce_functions_query_syntax)
-
 # Commands for import and export.
 kvd_folder(kvctl/transfer
   DEPS kvd_client_kvctl_common kvd_client_kvctl_text kvd_client_tools_file_import
   PRIVATE_DEPS kvd_client_lib_kv kvd_client_tools_etcd_import)
+
+# Commands for jobs and SQL.
+kvd_folder(kvctl/jobs
+  DEPS kvd_client_kvctl_common kvd_client_kvctl_text
+  PRIVATE_DEPS kvd_client_kvctl_transfer kvd_client_tools_tables kvd_mapreduce_functions_query_syntax)
 
 # Commands for backups and restores.
 kvd_folder(kvctl/backup

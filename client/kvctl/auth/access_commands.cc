@@ -3,11 +3,13 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "client/kvctl/common/context.h"
+#include "client/kvctl/common/dry_run.h"
 #include "client/kvctl/common/password.h"
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/text/message_json.h"
 #include "client/tools/etcd_import/keyspaces.h"
 #include "kvd/v1/access.grpc.pb.h"
+#include "kvd/v1/jobs.grpc.pb.h"
 #include "proto/types/user_names.h"
 
 namespace kvd::kvctl {
@@ -159,6 +161,38 @@ AccessChange* AddChange(CLI::App* command, const Context& context) {
   return change.get();
 }
 
+void ShowRemovalDryRun(const Context& context, const AccessChange& change) {
+  AccessRules rules = OrFail(context.stores().Call(&v1::Access::Stub::ShowAccess, {}));
+  if (change.has_remove_role()) {
+    const std::string& role = change.remove_role();
+    if (std::ranges::count(rules.roles(), role, &v1::Role::name) == 0)
+      throw Failure{absl::NotFoundError("there is no role " + Escape(role))};
+    auto has_role = [&role](const v1::User& user) {
+      return std::ranges::count(user.roles(), role) > 0;
+    };
+    return ShowDryRun(context,
+                      {{"users_with_the_role", std::ranges::count_if(rules.users(), has_role)}});
+  }
+  auto user = std::ranges::find(rules.users(), change.remove_user(), &v1::User::name);
+  if (user == rules.users().end())
+    throw Failure{absl::NotFoundError("there is no user " + Escape(change.remove_user()))};
+  v1::ListJobsRequest open;
+  open.set_open(true);
+  open.set_submitter(user->name());
+  open.set_submitter_id(user->id());
+  auto jobs = OrFail(context.stores().Call(&v1::Jobs::Stub::ListJobs, open));
+  ShowDryRun(context, {{"jobs_to_cancel", jobs.jobs_size()}});
+}
+
+AccessChange* AddRemoval(CLI::App* command, const Context& context, const char* dry_run_help) {
+  auto change = std::make_shared<AccessChange>();
+  auto* dry_run = command->add_flag("--dry-run")->description(dry_run_help);
+  command->callback([&context, change, dry_run] {
+    (*dry_run ? ShowRemovalDryRun : ChangeAccess)(context, *change);
+  });
+  return change.get();
+}
+
 }  // namespace
 
 void AddAccessCommands(CLI::App& app, Context& context) {
@@ -186,7 +220,11 @@ void AddAccessCommands(CLI::App& app, Context& context) {
              /*create=*/false);
   CLI::App* remove =
       user->add_subcommand("remove", "Remove a user, and terminate the user's streams and jobs");
-  remove->add_option("name", *AddChange(remove, context)->mutable_remove_user(), "The user")
+  remove
+      ->add_option("name",
+                   *AddRemoval(remove, context, "Count the user's unfinished jobs; change nothing")
+                        ->mutable_remove_user(),
+                   "The user")
       ->required();
 
   CLI::App* role = app.add_subcommand("role", "Manage roles and their permissions on keys")
@@ -198,7 +236,11 @@ void AddAccessCommands(CLI::App& app, Context& context) {
   AddSetRights(role->add_subcommand("revoke", "Revoke permissions on a prefix"), context,
                /*give=*/false);
   remove = role->add_subcommand("remove", "Remove a role, and revoke it from its users");
-  remove->add_option("role", *AddChange(remove, context)->mutable_remove_role(), "The role")
+  remove
+      ->add_option("role",
+                   *AddRemoval(remove, context, "Count the users of the role; change nothing")
+                        ->mutable_remove_role(),
+                   "The role")
       ->required();
 
   CLI::App* invite = app.get_subcommand("store")->add_subcommand(

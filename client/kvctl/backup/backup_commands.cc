@@ -1,6 +1,7 @@
 // The command backup, and its subcommands list, prune, rekey and pins.
 #include "absl/strings/str_cat.h"
 #include "client/kvctl/backup/backup_target.h"
+#include "client/kvctl/common/dry_run.h"
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/text/message_json.h"
 #include "client/tools/backup/file_lock.h"
@@ -33,6 +34,19 @@ void ListBackups(const Context& context, const BackupTarget& target) {
     if (absl::IsFailedPrecondition(link.damage))
       return PrintBackupNote(std::string(link.damage.message()));
   }
+}
+
+void ShowPruneDryRun(const Context& context, const BackupTarget& target, uint64_t keep) {
+  std::vector<backup::Link> links = target.List();
+  std::set<std::string> folders;
+  OrFail(backup::PruneLinks(target.archive(), links, keep, &folders).status());
+  uint64_t removed = 0;
+  for (const backup::Link& link : links) {
+    if (!folders.contains(link.folder)) continue;
+    ++removed;
+    PrintBackupNote("would remove the backup of " + backup::TimeOf(link.timestamp));
+  }
+  ShowDryRun(context, {{"removed", removed}, {"kept", links.size() - removed}});
 }
 
 void PruneBackups(const Context& context, const BackupTarget& target, uint64_t keep) {
@@ -120,8 +134,11 @@ void AddBackupCommands(CLI::App& app, Context& context) {
                    "verified first")
       ->required()
       ->check(CLI::Range(1, 1'000'000));
-  prune->callback(
-      [&context, words, keep] { PruneBackups(context, BackupTarget(context, *words), *keep); });
+  auto* dry_run =
+      prune->add_flag("--dry-run")->description("List the backups to remove; change nothing");
+  prune->callback([&context, words, keep, dry_run] {
+    (*dry_run ? ShowPruneDryRun : PruneBackups)(context, BackupTarget(context, *words), *keep);
+  });
   AddBackupPins(group->add_subcommand("pins", "Show the history that stores keep for backups"),
                 context);
   AddBackupStatusCommand(group, context);

@@ -3,6 +3,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/kvctl/jobs/job_view.h"
+#include "client/kvctl/jobs/output_effects.h"
 #include "client/kvctl/text/cluster/controller_text.h"
 #include "client/kvctl/text/job_spec.h"
 #include "client/kvctl/text/job_text.h"
@@ -63,6 +64,7 @@ void AddLookCommands(CLI::App* job, Context& context, int* exit_code) {
     client::JobsClient client = JobsOf(context);
     v1::JobStatus status = AwaitJob(context, &client, *id);
     Show(context, status, JobText(status));
+    if (status.spec().output().replace_all()) PrintOutputUndo(context, status);
     *exit_code = ExitCodeOf(status);
   });
 }

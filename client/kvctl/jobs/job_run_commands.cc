@@ -4,6 +4,7 @@
 #include "client/kvctl/jobs/job_options.h"
 #include "client/kvctl/jobs/job_tables.h"
 #include "client/kvctl/jobs/job_view.h"
+#include "client/kvctl/jobs/output_effects.h"
 #include "client/kvctl/text/job_rows.h"
 #include "client/kvctl/text/job_text.h"
 #include "client/kvctl/text/message_json.h"
@@ -90,10 +91,16 @@ void AddRun(CLI::App* job, Context& context, int* exit_code) {
   run->add_option("--limit", *limit, "Maximum number of rows of an inline output to print");
   auto verbose = std::make_shared<bool>(false);
   run->add_flag("--verbose", *verbose, "For a query, print the full report instead of one line");
-  run->callback([&context, options, limit, verbose, exit_code] {
+  auto* dry_run = run->add_flag("--dry-run")->description(kOutputDryRunHelp);
+  run->callback([&context, options, limit, verbose, dry_run, exit_code] {
     std::vector<v1::JobSpec> chain = options->Chain(context);
     client::JobsClient client = JobsOf(context);
     for (v1::JobSpec& spec : chain) {
+      OutputEffects effects(context, spec);
+      if (*dry_run) {
+        effects.ShowDryRunResult();
+        continue;
+      }
       AddLayouts(context, &spec);
       v1::JobStatus over = AwaitJob(context, &client, OrFail(SubmitJob(&client, spec)));
       *exit_code = ExitCodeOf(over);
@@ -107,6 +114,7 @@ void AddRun(CLI::App* job, Context& context, int* exit_code) {
         ShowEnd(context, &client, over, report, is_inline, *limit);
       }
       if (*exit_code != 0) return;
+      effects.PrintUndo(over);
       SaveResultLayout(context, over.spec());
     }
   });
@@ -116,8 +124,11 @@ void AddSubmit(CLI::App* job, Context& context) {
   CLI::App* submit = job->add_subcommand("submit", "Submit a job and print its id");
   submit->footer("The options are those of job run. Follow the job with: kvctl job watch N");
   auto options = JobOptions::AddTo(submit);
-  submit->callback([&context, options] {
+  auto* dry_run = submit->add_flag("--dry-run")->description(kOutputDryRunHelp);
+  submit->callback([&context, options, dry_run] {
     v1::JobSpec spec = options->Spec(context);
+    OutputEffects effects(context, spec);
+    if (*dry_run) return effects.ShowDryRunResult();
     client::JobsClient client = JobsOf(context);
     uint64_t id = OrFail(SubmitJob(&client, spec));
     if (!spec.output().prefix().empty() && IsQuery(spec) && !StoresResolveTables(context))

@@ -7,6 +7,7 @@
 #include "client/kvctl/common/time_option.h"
 #include "client/kvctl/jobs/job_options.h"
 #include "client/kvctl/jobs/job_view.h"
+#include "client/kvctl/jobs/output_effects.h"
 #include "client/kvctl/jobs/sql_result.h"
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/text/job_text.h"
@@ -38,6 +39,7 @@ struct SqlArgs {
   v1::JobLimits limits;
   bool verbatim = false;
   bool detach = false;
+  bool dry_run = false;
 };
 
 std::string ReadStatement(const Context& context, const SqlArgs& args) {
@@ -65,7 +67,7 @@ RowFormat SqlFormatOf(const Context& context, const SqlArgs& args) {
 
 class SqlCommand {
  public:
-  SqlCommand(const Context& context, const SqlArgs& args)
+  SqlCommand(Context& context, const SqlArgs& args)
       : context_(context),
         args_(args),
         format_(SqlFormatOf(context, args)),
@@ -78,6 +80,8 @@ class SqlCommand {
     v1::JobSpec* spec = prepared->mutable_spec();
     spec->mutable_limits()->MergeFrom(args_.limits);
     if (prepared->explain()) return Explain(*spec);
+    OutputEffects effects(context_, *spec);
+    if (args_.dry_run) return effects.ShowDryRunResult();
     auto id = SubmitJob(&client_, *spec);
     if (!id.ok()) Fail(id.status());
     if (args_.detach) {
@@ -85,7 +89,9 @@ class SqlCommand {
                                                 : absl::StrCat(*id, "\n"));
       return;
     }
-    ShowResult(AwaitJob(context_, &client_, *id));
+    v1::JobStatus job = AwaitJob(context_, &client_, *id);
+    ShowResult(job);
+    effects.PrintUndo(job);
   }
 
  private:
@@ -149,7 +155,7 @@ class SqlCommand {
     }
   }
 
-  const Context& context_;
+  Context& context_;
   const SqlArgs& args_;
   const RowFormat format_;
   const std::string statement_;
@@ -180,6 +186,7 @@ void AddSqlCommand(CLI::App& app, Context& context) {
                 "In CSV, do not put ' before text that a spreadsheet would evaluate as a formula");
   sql->add_flag("--replace", args->options.replace,
                 "For CREATE: replace all keys under the prefix, instead of failing");
+  sql->add_flag("--dry-run", args->dry_run, kOutputDryRunHelp);
   sql->add_flag("--detach", args->detach,
                 "Print the job's id and exit; job result prints the rows later");
   sql->add_option("--name", args->options.name, "Display name of the job");

@@ -1,5 +1,6 @@
 // delete.
 #include "absl/strings/str_cat.h"
+#include "client/kvctl/common/dry_run.h"
 #include "client/kvctl/common/undo_hint.h"
 #include "client/kvctl/kv/atomic_delete.h"
 #include "client/kvctl/kv/kv_commands.h"
@@ -62,20 +63,12 @@ uint64_t DeleteByOrdinaryWrites(Client* client, const KeyRange& range, bool atom
   return keys;
 }
 
-void ShowDeleteDryRun(const Context& context, uint64_t keys) {
-  if (context.json()) {
-    std::cout << "{\"deleted\": " << keys << ", \"dry_run\": true}\n";
-  } else {
-    std::cout << "dry run: " << keys << " deleted; nothing was changed\n";
-  }
-}
-
 void RunDeleteRange(Context& context, const DeleteArgs& args) {
   KeyRange range = RangeOf(context, args);
   AffectedObjects affected(context, range);
   affected.Print();
   if (args.dry_run)
-    return ShowDeleteDryRun(context, OrFail(CountKeysIn(OrFail(context.client()), range)));
+    return ShowDryRun(context, {{"deleted", OrFail(CountKeysIn(OrFail(context.client()), range))}});
   // Only a transaction covers etcd's keyspace and other keys atomically.
   bool ordinary = args.no_atomic || (args.atomic && range.Overlaps(EtcdRegion()));
   std::optional<DeletedRange> deleted;
@@ -104,8 +97,8 @@ void RunDelete(Context& context, const DeleteArgs& args, int* exit_code) {
   std::string key = OrFail(context.Bytes(args.key));
   if (args.dry_run) {
     auto value = OrFail(OrFail(context.client())->Get(key));
-    return ShowDeleteDryRun(
-        context, value && args.if_version.value_or(value->version) == value->version ? 1 : 0);
+    bool deletes = value && args.if_version.value_or(value->version) == value->version;
+    return ShowDryRun(context, {{"deleted", deletes ? 1 : 0}});
   }
   WriteOptions options;
   if (args.if_version)

@@ -3,6 +3,7 @@
 #include <thread>
 
 #include "absl/strings/str_cat.h"
+#include "client/kvctl/common/dry_run.h"
 #include "client/kvctl/kv/kv_commands.h"
 #include "client/kvctl/text/format.h"
 #include "client/tools/backup/orphaned_keys.h"
@@ -69,7 +70,16 @@ void AddRevoke(CLI::App* group, Context& context) {
   auto id = std::make_shared<uint64_t>();
   CLI::App* command = group->add_subcommand("revoke", "Revoke a lease, and delete its keys");
   command->add_option("id", *id, "Lease id")->required();
-  command->callback([&context, id] {
+  auto* dry_run =
+      command->add_flag("--dry-run")->description("Count the keys, up to 1,000; change nothing");
+  command->callback([&context, id, dry_run] {
+    if (*dry_run) {
+      if (*id == 0) throw Failure{absl::InvalidArgumentError("0 is not a valid lease id")};
+      std::vector<LeaseInfo> shown = OrFail(OrFail(context.client())->Leases(*id));
+      if (shown.empty() || shown[0].ttl.count() == 0)
+        throw Failure{absl::NotFoundError(absl::StrCat("there is no lease ", *id))};
+      return ShowDryRun(context, {{"deleted", shown[0].keys.size()}});
+    }
     absl::Status over = OrFail(context.client())->Revoke(*id);
     if (!over.ok()) throw Failure{over};
   });

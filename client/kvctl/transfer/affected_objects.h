@@ -19,6 +19,7 @@ class AffectedObjects {
   void Print() const;
   // For a command that has made no bulk change: keyspaces take only ordinary writes.
   void PrintKeyspaceUndoHint() const;
+  bool has_keyspace_keys() const { return before_ != 0; }
 
  private:
   void FindTables(Client* client);

@@ -8,8 +8,10 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "client/kvctl/common/context.h"
+#include "client/kvctl/common/dry_run.h"
 #include "client/kvctl/common/password.h"
 #include "client/kvctl/text/format.h"
+#include "client/kvctl/transfer/restore_checks.h"
 #include "client/tools/etcd_import/keyspaces.h"
 #include "client/tools/etcd_import/live_copy.h"
 #include "client/tools/etcd_import/snapshots.h"
@@ -34,6 +36,7 @@ struct EtcdImportWords {
   etcd_import::SourceOptions source;  // `endpoints` may name a file
   std::string password_file;
   bool follow = false;
+  bool dry_run = false;
   etcd_import::TargetOptions target;
   std::string wal_directory;
   bool force = false;
@@ -143,10 +146,16 @@ bool BeginsWithEndpoint(const std::string& source) {
   return first.find("://") != std::string::npos || ParseHostPort(first).ok();
 }
 
-void RunEtcdImport(const Context& context, const EtcdImportWords& words) {
+void RunEtcdImport(Context& context, const EtcdImportWords& words) {
   if (words.target.metadata.contains(kKeyspaceMetadata)) {
     client::AnyStore stores = context.stores();
     OrFail(etcd_import::CheckKeyspaceExists(&stores, words.target.metadata.at(kKeyspaceMetadata)));
+  }
+  if (words.dry_run) {
+    auto named = words.target.metadata.find(kKeyspaceMetadata);
+    KeyRange keys =
+        EtcdRangeOf(named != words.target.metadata.end() ? named->second : kDefaultKeyspace);
+    return ShowDryRun(context, {{"deleted", OrFail(CountKeysIn(OrFail(context.client()), keys))}});
   }
   std::optional<EtcdProgressLine> line(std::in_place);
   etcd_import::Target target(context.addresses, std::chrono::milliseconds(context.timeout_ms),
@@ -211,6 +220,10 @@ void AddEtcdCommands(CLI::App& app, Context& context) {
   command->add_flag("--follow", words->follow, "Continue copying changes until interrupted");
   command->add_flag("--replace", words->target.replace,
                     "First delete the existing keys and leases");
+  command
+      ->add_flag("--dry-run", words->dry_run,
+                 "Count the keys that --replace would delete; change nothing")
+      ->needs("--replace");
   command
       ->add_option("--bump-revision", words->target.bump_revision,
                    "Continue at least this far above the source's revision, for clients that have "

@@ -2,8 +2,10 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "client/kvctl/common/dry_run.h"
 #include "client/kvctl/common/input_files.h"
 #include "client/kvctl/text/format.h"
+#include "client/kvctl/transfer/affected_objects.h"
 #include "client/kvctl/transfer/atomic_import.h"
 #include "client/kvctl/transfer/import_interrupt.h"
 #include "client/kvctl/transfer/transfer_commands.h"
@@ -22,6 +24,7 @@ struct ImportArgs {
   PairImport pairs;
   files::Hints hints;
   files::LoadOptions load;
+  bool dry_run = false;
   files::Omissions omissions;  // of the files that were read
 };
 
@@ -82,6 +85,9 @@ absl::Status LoadFiles(Context& context, ImportArgs& args,
         return absl::InvalidArgumentError(path + " has its own keys: --key needs --format jsonl");
       if (!args.types.empty())
         return absl::InvalidArgumentError(path + " has its own keys: --type needs --format jsonl");
+      if (args.dry_run)
+        return absl::InvalidArgumentError(path +
+                                          " has its own keys: --dry-run needs --format jsonl");
       args.pairs.file = path;
       ImportPairs(context, args.pairs, &file->bytes());
       continue;
@@ -102,6 +108,10 @@ int ImportRecords(Context& context, ImportArgs& args) {
   args.load.types = OrFail(tables::ParseDeclarations(args.types));
   std::vector<files::NamedPath> paths = OrFail(files::ListFiles(args.paths));
   std::unique_ptr<AtomicImport> atomic = OpenRecordImport(context, args, paths.size());
+  if (args.dry_run && !atomic)
+    throw Failure{absl::InvalidArgumentError("--dry-run is possible only for an atomic import")};
+  if (args.load.replace && !args.load.key.empty())
+    AffectedObjects(context, PrefixRange(args.load.prefix)).Print();
   TransferProgress progress("imported", 0);
   args.load.progress = [&](uint64_t records, uint64_t bytes) {
     if (!atomic) ImportInterruptNote::SetRecords(records);
@@ -114,10 +124,17 @@ int ImportRecords(Context& context, ImportArgs& args) {
   files::Loader loader(OrFail(context.client()), args.load, atomic ? &atomic->change() : nullptr);
   absl::Status status = loader.Finish(LoadFiles(context, args, paths, &loader));
   progress.Clear();
+  if (args.dry_run) {
+    OrFail(status);
+    ShowDryRun(context, {{"imported", loader.records()},
+                         {"refused", loader.refused()},
+                         {"deleted", loader.replaced_keys()}});
+    return loader.refused() > 0 ? kFileFailed : 0;
+  }
   OrFail(atomic ? atomic->Finish(status) : status);
   uint64_t records = loader.records();
   uint64_t repeats = atomic ? atomic->repeated_keys() : loader.repeated_keys();
-  if (loader.replaced_keys() > 0)
+  if (loader.replaced_keys() > 0 && !args.load.key.empty())
     std::cerr << "--replace deleted the " << loader.replaced_keys() << " keys of the prefix\n";
   if (records + loader.refused() == 0 && !args.pairs.file.empty()) return 0;
   for (const std::string& line : loader.TypeNotes()) std::cerr << line << "\n";
@@ -188,6 +205,9 @@ void AddRecordOptions(CLI::App* command, ImportArgs* args) {
         command->add_option("--name", args->name, "Name to use in keys instead of the file's name"),
         command->add_flag("--replace", args->load.replace,
                           "Delete an earlier file of the same name; with --key, the whole prefix"),
+        command->add_flag(
+            "--dry-run", args->dry_run,
+            "Read the files, and count the keys that --replace would delete; change nothing"),
         command->add_option("--bad-records", args->load.bad_records,
                             "Stop when more than this many records are rejected (default: 100)")})
     option->group(kWithPrefix);

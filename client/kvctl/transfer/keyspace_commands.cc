@@ -5,8 +5,11 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "client/kvctl/common/context.h"
+#include "client/kvctl/common/dry_run.h"
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/text/message_json.h"
+#include "client/kvctl/transfer/affected_objects.h"
+#include "client/kvctl/transfer/restore_checks.h"
 #include "client/tools/etcd_import/keyspaces.h"
 #include "kvd/v1/cluster.grpc.pb.h"
 #include "kvd/v1/controller.grpc.pb.h"
@@ -118,24 +121,37 @@ void AddDefineKeyspace(CLI::App* command, const Context& context, KeyspaceChange
   });
 }
 
-void AddDeleteKeyspace(CLI::App* command, const Context& context) {
+void AddDeleteKeyspace(CLI::App* command, Context& context) {
   auto change = std::make_shared<KeyspaceChange>();
   change->set_action(KeyspaceChange::DELETE);
   command->add_option("name", *change->mutable_name(), "The keyspace")->required();
   auto* yes = command->add_flag("--yes")->description("Confirm the deletion");
-  command->callback([&context, change, yes] {
+  auto* dry_run = command->add_flag("--dry-run")->description("Count the keys; change nothing");
+  command->callback([&context, change, yes, dry_run] {
+    OrFail(CheckKeyspaceName(change->name()));
+    KeyRange keys = EtcdRangeOf(change->name());
+    if (*dry_run) {
+      client::AnyStore stores = context.stores();
+      OrFail(etcd_import::CheckKeyspaceExists(&stores, change->name()));
+      return ShowDryRun(context,
+                        {{"deleted", OrFail(CountKeysIn(OrFail(context.client()), keys))}});
+    }
     if (!*yes) {
       throw Failure{absl::FailedPreconditionError("this deletes all keys and leases of keyspace " +
                                                   Printable(change->name()) +
                                                   ": confirm with --yes")};
     }
+    AffectedObjects affected(context, keys);
     RunKeyspaceChange(context, *change);
+    if (!affected.has_keyspace_keys()) return;
+    std::cerr << "an undo needs kvctl etcd keyspace create " << change->name() << " first\n";
+    affected.PrintKeyspaceUndoHint();
   });
 }
 
 }  // namespace
 
-void AddKeyspaceCommands(CLI::App* etcd, const Context& context) {
+void AddKeyspaceCommands(CLI::App* etcd, Context& context) {
   CLI::App* group =
       etcd->add_subcommand("keyspace", "Manage keyspaces, each a separate etcd to its clients")
           ->require_subcommand(1);

@@ -132,13 +132,13 @@ absl::Status Loader::Prepare(const NamedPath& source, const Shape& shape) {
   begun_ = loading_ = true;
   if (change_ != nullptr && !*replaced && options_.key.empty())
     change_->edits().RequireEmpty(KeysOfFile(source.name, shape));
-  if (change_ != nullptr && *replaced && !options_.key.empty()) {
+  if (change_ != nullptr && *replaced) {
     auto keys =
         client_->Scan({.start = (*replaced)->start, .end = (*replaced)->end, .count_only = true});
     while (keys->Next()) {
     }
     if (!keys->status().ok()) return keys->status();
-    replaced_keys_ = keys->count();
+    replaced_keys_ += keys->count();
   }
   absl::StatusOr<uint64_t> deleted = *replaced ? table_.DeleteRows(**replaced) : uint64_t{0};
   changed_ = !deleted.ok() || *deleted > 0;

@@ -48,7 +48,7 @@ class Loader {
   uint64_t records() const { return records_; }
   uint64_t bytes() const { return bytes_; }
   uint64_t refused() const { return refused_; }
-  // With a change: the number of keys that `replace` with `key` deletes.
+  // With a change: the number of keys that `replace` deletes.
   uint64_t replaced_keys() const { return replaced_keys_; }
   // Without a change.
   uint64_t repeated_keys() const { return seen_.repeats(); }

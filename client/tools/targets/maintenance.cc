@@ -9,6 +9,7 @@
 #include "client/archive/frame_reader.h"
 #include "client/archive/marker.h"
 #include "client/archive/parallel.h"
+#include "raft/runtime/mutex.h"
 
 namespace kvd::backup {
 namespace {
@@ -100,7 +101,7 @@ absl::Status VerifyLinks(std::vector<Link>* links) {
 }
 
 absl::StatusOr<std::vector<Link>> PruneLinks(const Archive& archive, const std::vector<Link>& links,
-                                             uint64_t keep) {
+                                             uint64_t keep, std::set<std::string>* planned) {
   absl::StatusOr<uint64_t> oldest_kept = VerifyNewestFull(links, keep);
   if (!oldest_kept.ok()) return oldest_kept.status();
   auto is_kept = [&oldest_kept](const Link& link) {
@@ -120,6 +121,10 @@ absl::StatusOr<std::vector<Link>> PruneLinks(const Archive& archive, const std::
     const uint64_t timestamp = TimestampIn(*folder, kChainSuffix) +
                                TimestampIn(*folder, ".backup/") + TimestampIn(*folder, ".partial/");
     if (timestamp == 0 || timestamp >= *oldest_kept || spared.contains(*folder)) continue;
+    if (planned != nullptr) {
+      planned->insert(*folder);
+      continue;
+    }
     absl::Status status = RemoveFolder(archive.objects.get(), *folder);
     if (!status.ok()) return status;
   }

@@ -2,6 +2,8 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
+#include <string>
 #include <vector>
 
 #include "client/archive/catalog.h"
@@ -14,8 +16,10 @@ absl::Status VerifyLinks(std::vector<Link>* links);
 
 // Deletes all backups before the newest `keep` complete full ones, which must pass VerifyRows. An
 // older chain is spared while it reaches further than the kept ones; returns its newest backup.
+// With `planned`, nothing is deleted, and it receives the folders that would be.
 absl::StatusOr<std::vector<Link>> PruneLinks(const Archive& archive, const std::vector<Link>& links,
-                                             uint64_t keep);
+                                             uint64_t keep,
+                                             std::set<std::string>* planned = nullptr);
 
 struct RekeyCounts {
   uint64_t rekeyed = 0;
