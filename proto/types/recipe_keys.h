@@ -59,4 +59,14 @@ inline std::optional<std::string_view> NameOfPlace(std::string_view key, std::st
   return prefix.substr(0, prefix.size() - 1);
 }
 
+// The key of the work item, if `key` has the form of a claim.
+inline std::optional<std::string> ItemOfClaim(std::string_view key) {
+  if (key.size() <= kNumberDigits) return std::nullopt;
+  std::string_view prefix = key.substr(0, key.size() - kNumberDigits);
+  if (!prefix.ends_with('!') || !NumberIn(prefix, key)) return std::nullopt;
+  std::string item(key);
+  item[prefix.size() - 1] = '/';
+  return item;
+}
+
 }  // namespace kvd::recipes

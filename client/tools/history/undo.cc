@@ -8,6 +8,7 @@
 #include "client/tools/history/guarded_batches.h"
 #include "client/tools/history/undo_tables.h"
 #include "client/tools/tables/table_transfer.h"
+#include "proto/types/recipe_keys.h"
 #include "proto/types/timestamp.h"
 #include "proto/types/timestamp_text.h"
 
@@ -78,8 +79,29 @@ class Reversion {
       absl::Status status =
           backup::CheckNotCancelled(result_.first_write == 0 ? options_.cancel : nullptr);
       if (!status.ok() || kept_descriptors_.contains(changed.key)) return status;
-      return rows->Revert(changed, now_, add);
+      absl::StatusOr<bool> misdirected = ClaimsReplacedItem(changed, comparison.until());
+      if (!misdirected.ok()) return misdirected.status();
+      return *misdirected ? rows->Delete(changed.key, add) : rows->Revert(changed, now_, add);
     });
+  }
+
+  // Whether the key is a live claim, and the undo puts another work item in the place of its own.
+  // The worker would then remove that item undelivered. Released clients repeat item numbers.
+  absl::StatusOr<bool> ClaimsReplacedItem(const ChangedKey& claim, uint64_t now) {
+    std::optional<std::string> item = recipes::ItemOfClaim(claim.key);
+    if (!item || !claim.after || !claim.after->leased || !options_.range.Contains(*item))
+      return false;
+    auto read_at = [&](uint64_t at) {
+      return client_->Get(*item, {.consistency = Consistency::kSnapshot, .timestamp = at});
+    };
+    auto earlier = read_at(options_.to);
+    if (!earlier.ok() || !earlier->has_value())
+      return earlier.ok() ? absl::StatusOr<bool>(false) : earlier.status();
+    auto present = read_at(now);
+    if (!present.ok()) return present.status();
+    if (!present->has_value()) return true;
+    bool superseded = options_.until != 0 && (*present)->version > options_.until;
+    return !superseded && (*present)->bytes != (*earlier)->bytes;
   }
 
   void Accept(const UndoRows& rows) {

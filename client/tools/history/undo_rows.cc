@@ -56,7 +56,7 @@ absl::Status UndoRows::Revert(const ChangedKey& changed, uint64_t now, const bac
       counts_.Skip(changed.key, "its expiry time has passed");
       if (!changed.after) break;
       [[fallthrough]];
-    case UndoAction::kDelete: ++counts_.deleted; return add({.key = changed.key, .deletes = true});
+    case UndoAction::kDelete: return Delete(changed.key, add);
     case UndoAction::kPut:
       // etcd's keyspace is written in batches, which have no TTLs.
       if (changed.before->expires_at != 0 && IsInEtcdRegion(changed.key)) {

@@ -48,6 +48,12 @@ class UndoRows {
   // Passes the key's row, if it needs one, to `add`. `now` is the cluster's time, as a timestamp.
   absl::Status Revert(const ChangedKey& changed, uint64_t now, const backup::AddRow& add);
 
+  // Instead of Revert: deletes the key.
+  absl::Status Delete(std::string_view key, const backup::AddRow& add) {
+    ++counts_.deleted;
+    return add({.key = key, .deletes = true});
+  }
+
   // Without the single puts.
   const UndoCounts& counts() const { return counts_; }
   const std::vector<SinglePut>& single_puts() const { return single_puts_; }

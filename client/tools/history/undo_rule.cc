@@ -18,10 +18,8 @@ bool AreEquivalent(const KeyState& a, const KeyState& b) {
 }
 
 bool IsPlaceOrClaim(std::string_view key, const std::optional<KeyState>& state) {
-  if (!state || !state->leased || key.size() <= recipes::kNumberDigits) return false;
-  std::string_view prefix = key.substr(0, key.size() - recipes::kNumberDigits);
-  return recipes::NameOfPlace(key, state->value) ||
-         (prefix.ends_with('!') && recipes::NumberIn(prefix, key));
+  return state && state->leased &&
+         (recipes::NameOfPlace(key, state->value) || recipes::ItemOfClaim(key));
 }
 
 std::optional<uint64_t> DecimalOf(const std::optional<KeyState>& state) {
