@@ -49,7 +49,7 @@ class Backup(unittest.TestCase):
         self.assertEqual(self.create()["kind"], "incremental")
         with Stores(1) as target:
             told = target.ctl("restore", self.directory, code=None)
-            self.assertIn("restart the clients of etcd's API", told)
+            self.assertIn("watches from earlier revisions are cancelled", told)
             self.assertEqual(leases(target), leases(self.source))
             self.assertEqual(*(values(one, "--prefix", "") for one in (target, self.source)))
             self.assertEqual([granted_ttl(target, lease) for lease in (kept, other)], [600, 700])

@@ -9,6 +9,7 @@
 #include "client/kvctl/backup/backup_target.h"
 #include "client/kvctl/backup/restore_keyspaces.h"
 #include "client/kvctl/backup/restore_records.h"
+#include "client/kvctl/backup/restore_revisions.h"
 #include "client/kvctl/backup/restore_summary.h"
 #include "client/kvctl/common/cancel_on_signal.h"
 #include "client/kvctl/common/context.h"
@@ -220,13 +221,10 @@ void RestoreRecordsAt(const Context& context, const RestoreWords& words,
   RestoreOnlyRecords(context, manifest, words.only, words.replace, words.dry_run);
 }
 
-void PrintNextSteps(const backup::Manifest& manifest, bool records, bool new_etcd_revisions) {
+void PrintNextSteps(const backup::Manifest& manifest, bool records) {
   if (records && manifest.access().enabled())
     std::cerr << "kvctl: the backup's cluster had authentication enabled; a restore does not "
                  "enable it. Unless it is enabled already: kvctl auth enable\n";
-  if (new_etcd_revisions && manifest.settings().contains(std::string(kEtcdKeyspaceSetting)))
-    std::cerr << "kvctl: etcd's keys have new revisions, which may be lower than before: restart "
-                 "the clients of etcd's API\n";
 }
 
 void RunRestore(Context& context, const RestoreWords& words) {
@@ -259,7 +257,7 @@ void RunRestore(Context& context, const RestoreWords& words) {
   WarnOfStaleOutputs(manifest, options.range, &stores);
   std::optional<AffectedObjects> affected;
   if (words.replace) affected.emplace(context, options.range).Print();
-  bool new_keyspaces = RestoreKeyspaces(chain, contents, options, &stores);
+  RestoreKeyspaces(chain, contents, options, &stores);
   std::unique_ptr<Bulk> bulk = BulkForRestore(context, words, options.range);
   options.bulk = bulk.get();
   if (bulk != nullptr) {
@@ -273,6 +271,7 @@ void RunRestore(Context& context, const RestoreWords& words) {
     if ((rows = so_far) % 256 == 0) progress.Show(rows, bytes);
   };
   options.stores = &stores;
+  RaiseRestoredRevisions(manifest, options, other, etcd_leases);
   std::optional<KeyRange> etcd = bulk != nullptr ? backup::EtcdPartOf(options.range) : std::nullopt;
   if (etcd && !contents.etcd_keys && !OrFail(FirstKeyIn(OrFail(context.client()), *etcd)))
     etcd.reset();
@@ -295,8 +294,7 @@ void RunRestore(Context& context, const RestoreWords& words) {
   }
   ShowRestoreSummary(context, summary);
   if (affected && result.committed.timestamp == 0) affected->PrintKeyspaceUndoHint();
-  PrintNextSteps(manifest, records,
-                 (other || new_keyspaces) && options.range.Overlaps(EtcdRegion()));
+  PrintNextSteps(manifest, records);
 }
 
 }  // namespace

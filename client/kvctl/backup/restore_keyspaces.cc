@@ -66,29 +66,26 @@ void CreateFromBackup(const v1::EtcdKeyspace& keyspace, client::AnyStore* stores
 
 }  // namespace
 
-bool RestoreKeyspaces(const std::vector<backup::Link>& chain, const backup::Contents& contents,
+void RestoreKeyspaces(const std::vector<backup::Link>& chain, const backup::Contents& contents,
                       const backup::RestoreOptions& options, client::AnyStore* stores) {
   auto needed = NeededKeyspaces(chain, contents, options);
-  if (needed.empty()) return false;
+  if (needed.empty()) return;
   auto existing = OrFail(etcd_import::ListKeyspaces(stores));
   std::erase_if(existing, [](const auto& entry) { return entry.second.keyspace().deleted(); });
   for (const auto& [name, bytes] : contents.keyspaces) {
     if (needed.contains(name))
       FitQuota(bytes, existing.contains(name) ? &existing.at(name) : nullptr, &needed.at(name));
   }
-  bool missing = false;
   for (const auto& [name, keyspace] : needed) {
     if (keyspace.deleted() && keyspace.version() <= options.at) {
       std::cerr << "kvctl: warning: etcd keyspace " << name
                 << " was being deleted at that time, so some of its keys may be missing\n";
     }
     if (existing.contains(name)) continue;
-    missing = true;
     if (!options.dry_run) CreateFromBackup(keyspace, stores);
     std::cerr << "kvctl: " << (options.dry_run ? "would create" : "created") << " etcd keyspace "
               << name << "\n";
   }
-  return missing;
 }
 
 }  // namespace kvd::kvctl

@@ -9,8 +9,8 @@
 
 namespace kvd::kvctl {
 
-// Keyspaces that exist keep their definitions. Returns whether any was missing. Throws a Failure.
-bool RestoreKeyspaces(const std::vector<backup::Link>& chain, const backup::Contents& contents,
+// Keyspaces that exist keep their definitions. Throws a Failure.
+void RestoreKeyspaces(const std::vector<backup::Link>& chain, const backup::Contents& contents,
                       const backup::RestoreOptions& options, client::AnyStore* stores);
 
 }  // namespace kvd::kvctl

@@ -109,7 +109,7 @@ void AddAccessCommands(CLI::App& app, Context& context);
 void AddBackupCommands(CLI::App& app, Context& context);
 void AddRestoreCommand(CLI::App& app, Context& context);
 void AddEtcdCommands(CLI::App& app, Context& context);
-void AddKeyspaceCommands(CLI::App* etcd, const Context& context);
+void AddKeyspaceCommands(CLI::App* etcd, Context& context);
 void AddDoctorCommand(CLI::App& app, Context& context, int* exit_code);
 void AddDebugCommand(CLI::App& app, Context& context);
 void AddShellCommand(CLI::App& app, Context& context, int* exit_code);

@@ -4,6 +4,7 @@
 #include <map>
 #include <set>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "client/archive/frame_reader.h"
 #include "client/archive/narrow_chain.h"
@@ -209,12 +210,31 @@ class Restoration {
       leased_[row.key()] = row.version();
       row.set_deleted(true);
     }
+    // A revived holder of an etcd lock could act beside the holders that have followed it.
+    if (IsEtcdLockKey(row)) {
+      ++result_.ended;
+      row.set_deleted(true);
+    }
     if (etcd_leases_->Hold(row)) row.set_deleted(true);
+    if (absl::Status kept = KeepHigherCounter(row); !kept.ok()) return kept;
     if (at_once || add_) return Write(row);
     // Only the last change of each key is written.
     changes_[row.key()].Swap(&row);
     change_bytes_ += bytes + sizeof(Row) + sizeof(v1::Version);
     return change_bytes_ < Budget(size_t{64} << 20, 4096) ? absl::OkStatus() : WriteChanges();
+  }
+
+  // The numbers of a queue's items must not repeat.
+  absl::Status KeepHigherCounter(Row& row) {
+    uint64_t saved = 0, present = 0;
+    if (!options_.replace || row.deleted() || !row.key().ends_with('#') ||
+        !absl::SimpleAtoi(row.version().value(), &saved))
+      return absl::OkStatus();
+    auto live = client_->Get(row.key());
+    if (live.ok() && live->has_value() && absl::SimpleAtoi((*live)->bytes, &present) &&
+        present > saved)
+      row.mutable_version()->set_value((*live)->bytes);
+    return live.status();
   }
 
   // The time left until the version expires; zero if it never does. A version that has expired
@@ -257,9 +277,12 @@ class Restoration {
     return status.ok() ? writer_.Flush() : status;
   }
 
-  // Whether a key with a lease is the holder or a waiter of a lock, election or barrier.
+  // Whether a key with a lease is the holder or a waiter of a lock, election or barrier, or the
+  // claim of a work item.
   bool IsPlace(const std::string& key, const v1::Version& version) const {
     auto name = recipes::NameOfPlace(key, version.value());
+    if (recipes::ItemOfClaim(key))
+      name = std::string_view(key).substr(0, key.size() - recipes::kNumberDigits - 1);
     return name && counters_.contains(recipes::CounterOf(*name));
   }
 

@@ -25,6 +25,9 @@ class EtcdLeases {
   // Grants the leases under their ids, and puts their keys. Gives the number of keys that were left
   // out because their lease has ended.
   absl::StatusOr<uint64_t> Write() const;
+  // Raises the keyspace's revision above all that a lost cluster can have reached by the timestamp
+  // `now`, and cancels its watches as compacted. Requires: Check has succeeded.
+  absl::Status RaiseRevision(const std::string& keyspace, uint64_t now) const;
   // The held keys whose lease had ended when the backup read them, so that its TTL is unknown.
   std::vector<std::string> KeysWithoutLease() const;
 
@@ -45,5 +48,9 @@ class EtcdLeases {
   const size_t store_count_;
   Held held_;
 };
+
+// Whether the row is a holder or waiter of etcd's locks and elections, whose key ends with the ID
+// of its lease.
+bool IsEtcdLockKey(const Row& row);
 
 }  // namespace kvd::backup
