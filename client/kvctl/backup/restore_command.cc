@@ -285,6 +285,7 @@ void RunRestore(Context& context, const RestoreWords& words) {
     RestoreEtcdKeys(context, chain, rest, &etcd_leases, &progress, &result);
     rows += earlier_rows;
   }
+  for (const std::string& change : result.type_changes) PrintBackupNote("warning: " + change);
   RestoreSummary summary{options.at, options.range, contents, result, rows, records};
   if (words.dry_run) return ShowRestoreDryRun(context, summary);
   WarnOfOmittedKeys(etcd_leases.KeysWithoutLease());

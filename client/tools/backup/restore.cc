@@ -46,6 +46,7 @@ class Restoration {
                                           : WriteInBatches(chain);
     }
     if (!status.ok()) return status;
+    result_.type_changes = tables_.TypeChanges();
     if (options_.dry_run) return result_;
     status = WriteLeases();
     absl::StatusOr<uint64_t> etcd_ended = status.ok() ? etcd_leases_->Write() : status;

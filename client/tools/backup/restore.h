@@ -40,6 +40,7 @@ struct RestoreChanges {
 };
 
 struct RestoreResult {
+  std::vector<std::string> type_changes;  // for the user
   uint64_t ended = 0;  // rows that were left out because their TTL or their lease has ended
   std::optional<RestoreChanges> changes;  // if the chain was compared with the live keys
   BulkResult committed;                   // its timestamp is 0 without a bulk change

@@ -34,6 +34,35 @@ absl::StatusOr<bool> BackupHasRows(const std::vector<Link>& chain, uint64_t at,
   return false;
 }
 
+// Visits the rows that are live at `at`. If the incremental backups change very many keys of the
+// range, it also visits versions that these have replaced.
+absl::Status VisitBackupRows(const std::vector<Link>& chain, uint64_t at, const KeyRange& range,
+                             const tables::TransferSource::RowVisitor& visit) {
+  constexpr size_t kTrackedKeysMax = 1'000'000;
+  std::map<std::string, uint64_t> newest;
+  auto selected = [&](const Row& row) {
+    return range.Contains(row.key()) && row.version().version() <= at;
+  };
+  absl::Status status;
+  for (const Link& link : chain) {
+    if (link.full()) continue;
+    status.Update(ReadRows(link, [&](Row& row) {
+      if (selected(row) && (newest.size() < kTrackedKeysMax || newest.contains(row.key())))
+        newest[row.key()] = row.version().version();
+      return absl::OkStatus();
+    }));
+  }
+  for (const Link& link : chain) {
+    status.Update(ReadRows(link, [&](Row& row) {
+      auto known = newest.find(row.key());
+      bool replaced = known != newest.end() && known->second > row.version().version();
+      if (selected(row) && !row.deleted() && !replaced) visit(row.key(), row.version().value());
+      return absl::OkStatus();
+    }));
+  }
+  return status;
+}
+
 std::string RestoreOperationName(const KeyRange& range) {
   if (range == KeyRange()) return "restore of all keys";
   if (range == PrefixRange(range.start)) return "restore of " + Printable(range.start);
@@ -72,9 +101,10 @@ absl::Status RestoredTables::Plan(const std::vector<Link>& chain) {
   auto has_rows = [&chain, at = options_.at](const KeyRange& range) {
     return BackupHasRows(chain, at, range);
   };
-  transfer_.emplace(client_,
-                    tables::TransferSource{RestoreOperationName(options_.range), options_.range,
-                                           std::move(catalog), /*replaces=*/true, has_rows});
+  transfer_.emplace(client_, tables::TransferSource{
+                                 RestoreOperationName(options_.range), options_.range,
+                                 std::move(catalog), /*replaces=*/true, has_rows,
+                                 std::bind_front(VisitBackupRows, std::cref(chain), options_.at)});
   return transfer_->Plan();
 }
 

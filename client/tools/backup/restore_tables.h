@@ -27,6 +27,9 @@ class RestoredTables {
   // Whether the key is a descriptor that must not be restored like other keys.
   bool Handles(const std::string& key) const;
   absl::Status Finish() { return transfer_ ? transfer_->Finish() : absl::OkStatus(); }
+  std::vector<std::string> TypeChanges() const {
+    return transfer_ ? transfer_->TypeChanges() : std::vector<std::string>();
+  }
   // For an atomic restore, in place of Begin and Finish.
   DescriptorRows Changed() const {
     return transfer_ ? transfer_->ChangedDescriptors() : DescriptorRows();

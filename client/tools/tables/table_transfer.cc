@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "client/tools/tables/row_scan.h"
 #include "proto/util/bytes.h"
 #include "proto/util/limits.h"
 
@@ -122,10 +123,44 @@ absl::Status TableTransfer::WidenTypes() {
         has_rows = source_.has_rows(part.range);
       }
       if (!has_rows.ok()) return has_rows.status();
-      if (*has_rows) table.types = std::move(types);
+      if (!*has_rows) continue;
+      absl::StatusOr<std::vector<ColumnType>> needed =
+          origin == &before_ ? std::move(types)
+                             : TypesWithSourceRows(table, part.range, std::move(types));
+      if (!needed.ok()) return needed.status();
+      table.types = *std::move(needed);
     }
   }
   return absl::OkStatus();
+}
+
+// The source's types also cover its rows outside the range.
+absl::StatusOr<std::vector<ColumnType>> TableTransfer::TypesWithSourceRows(
+    const TableDescriptor& table, const KeyRange& range, std::vector<ColumnType> widest) const {
+  bool typed = table.layout.format == "csv" || table.layout.format == "json";
+  if (!source_.visit_rows || !typed) return widest;
+  RowScan scan(table, {});
+  absl::Status visited = source_.visit_rows(range, std::bind_front(&RowScan::Add, &scan));
+  if (!visited.ok()) return visited;
+  if (scan.rows() == 0) return table.types;
+  return scan.inference().TypesWith(table.types).value_or(widest);
+}
+
+std::vector<std::string> TableTransfer::TypeChanges() const {
+  std::vector<std::string> lines;
+  for (const auto& [prefix, table] : after_) {
+    auto old = before_.find(prefix);
+    if (IsInside(prefix) || old == before_.end() || old->second.layout != table.layout) continue;
+    for (const ColumnType& column : old->second.types) {
+      auto now = std::ranges::find(table.types, column.name, &ColumnType::name);
+      if (column.empty || (now != table.types.end() && now->type == column.type)) continue;
+      lines.push_back(absl::StrCat("column ", Printable(column.name), " of the table ",
+                                   Printable(prefix), " changes from ", column.type, " to ",
+                                   now != table.types.end() ? now->type : "no type",
+                                   ", because the ", source_.operation, " has other values"));
+    }
+  }
+  return lines;
 }
 
 void TableTransfer::ChooseMarks() {

@@ -19,6 +19,10 @@ struct TransferSource {
   bool replaces = false;
   // With `replaces`: whether the source has rows in a part of the range. Rarely called.
   std::function<absl::StatusOr<bool>(const KeyRange&)> has_rows;
+  // Optional: visits the source's rows in a part of the range. Called if the source's types would
+  // widen those of a table that keeps other rows.
+  using RowVisitor = std::function<void(const std::string& key, const std::string& value)>;
+  std::function<absl::Status(const KeyRange&, const RowVisitor&)> visit_rows = nullptr;
 };
 
 class TableTransfer {
@@ -36,6 +40,9 @@ class TableTransfer {
   // In place of Begin and Finish: records the final descriptors for a bulk change.
   absl::Status Record(PendingEdits* edits) const;
 
+  // After Plan: a line for each column that gets another type although its table extends beyond
+  // the range.
+  std::vector<std::string> TypeChanges() const;
   // Whether Finish writes or deletes the descriptor of this prefix.
   bool Changes(const std::string& prefix) const { return marked_.contains(prefix); }
   // After Plan, in place of Begin and Finish: the keys and values of the descriptors that a bulk
@@ -52,6 +59,11 @@ class TableTransfer {
   absl::Status TakeOuterTable(const TablePart& part);
   absl::Status CheckLayouts() const;
   absl::Status WidenTypes();
+  // The types of `table` once it has received the source's rows in `range`. They are `widest` if
+  // these rows cannot be examined.
+  absl::StatusOr<std::vector<ColumnType>> TypesWithSourceRows(const TableDescriptor& table,
+                                                              const KeyRange& range,
+                                                              std::vector<ColumnType> widest) const;
   void ChooseMarks();
   std::optional<TableDescriptor> FinalDescriptor(const std::string& prefix) const;
 

@@ -4,72 +4,23 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/tools/tables/row_scan.h"
 #include "client/tools/types/declarations.h"
 #include "client/tools/types/type_inference.h"
 #include "proto/util/bytes.h"
-#include "proto/util/csv.h"
 
 namespace kvd::tables {
 namespace {
 
-// Rows with a common problem.
-struct RowFaults {
-  void Add(const std::string& key, const std::string& fault) {
-    if (count++ == 0) first = absl::StrCat("key ", Printable(key, /*bytes_max=*/200), ": ", fault);
+absl::Status ScanStoredRows(Client* client, const KeyRange& range, const TypeScanOptions& options,
+                            RowScan* scan) {
+  auto scanner = client->Scan({.start = range.start, .end = range.end});
+  while (scanner->Next()) {
+    scan->Add(scanner->key(), scanner->value().bytes);
+    options.progress(scan->rows(), scan->bytes());
   }
-
-  uint64_t count = 0;
-  std::string first;
-};
-
-class RowScan {
- public:
-  RowScan(const TableDescriptor& table, const std::vector<ColumnType>& declarations)
-      : layout_(table.layout), parser_({layout_.delimiter}), inference_(table, declarations) {}
-
-  absl::Status Read(Client* client, const KeyRange& range, const TypeScanOptions& options) {
-    auto scanner = client->Scan({.start = range.start, .end = range.end});
-    while (scanner->Next()) {
-      Add(scanner->key(), scanner->value().bytes);
-      bytes_ += scanner->value().bytes.size();
-      options.progress(++rows_, bytes_);
-    }
-    return scanner->status();
-  }
-
-  const TypeInference& inference() const { return inference_; }
-  const RowFaults& malformed() const { return malformed_; }
-  const RowFaults& misfits() const { return misfits_; }
-  uint64_t rows() const { return rows_; }
-
- private:
-  void Add(const std::string& key, const std::string& value) {
-    TypedRow row{.text = value, .source = key};
-    if (layout_.format == "json") {
-      if (!ClassifyJson(value, &json_)) return malformed_.Add(key, "the value is not valid JSON");
-      row.json = &json_;
-    } else if (parser_.Feed(value) != CsvParser::Row::kWhole) {
-      parser_ = CsvParser({layout_.delimiter});
-      return malformed_.Add(key, "the value is not a valid row of CSV");
-    } else if (parser_.fields().size() != layout_.columns.size()) {
-      return malformed_.Add(key, absl::StrCat("the row has ", parser_.fields().size(),
-                                              " fields, the table has ", layout_.columns.size()));
-    } else {
-      row.cells = parser_.fields();
-    }
-    std::string fault;
-    if (inference_.Add(row, &fault) == TypeInference::Outcome::kRejected) misfits_.Add(key, fault);
-  }
-
-  const TableLayout layout_;
-  CsvParser parser_;
-  JsonRow json_;
-  TypeInference inference_;
-  RowFaults malformed_;
-  RowFaults misfits_;
-  uint64_t rows_ = 0;
-  uint64_t bytes_ = 0;
-};
+  return scanner->status();
+}
 
 // Nothing if the prefix is not in any table.
 absl::StatusOr<std::optional<TableDescriptor>> TableToScan(const TableCatalog& catalog,
@@ -147,7 +98,7 @@ absl::StatusOr<TypeScanResult> ScanTypes(Client* client, const TypeScanOptions& 
   absl::Status status;
   for (const TablePart& part : SplitByTable(*catalog, PrefixRange(options.prefix))) {
     if (status.ok() && part.prefix.size() <= options.prefix.size())
-      status = scan.Read(client, part.range, options);
+      status = ScanStoredRows(client, part.range, options, &scan);
   }
   if (status.ok()) status = CheckScannedRows(scan, options, stored->has_value(), &result.notes);
   if (!status.ok()) return status;
