@@ -99,6 +99,7 @@ class ClientImpl : public Client {
     LockedReads locked;             // by the last commit, if it had no writes
     bool may_lock_prefixes = true;  // false: a commit with LockedReads::WidenToPrefixes has failed
     uint64_t first_snapshot = 0;
+    bool first_commit = true;
     v1::Reservation reservation;  // set once the transaction starves
   };
   absl::Status TryToTransact(const std::function<absl::Status(Transaction&)>& body,

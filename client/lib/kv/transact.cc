@@ -10,6 +10,7 @@
 #include "client/lib/session/steady_reads.h"
 #include "proto/items/reservation.h"
 #include "proto/types/error.h"
+#include "proto/types/timestamp.h"
 #include "proto/util/bytes.h"
 #include "proto/util/limits.h"
 
@@ -41,6 +42,19 @@ void LeadWithBlindUpdate(std::vector<Operation>* operations) {
   if (blind == operations->end()) return;
   std::stable_partition(operations->begin(), operations->end(),
                         [key = blind->key](const Operation& op) { return op.key == key; });
+}
+
+// Conditions precede operations, so in a transaction with reads a condition that always holds must
+// name the counter first. Returns whether it has added one.
+bool LeadWithCounter(const std::vector<Operation>& operations, std::vector<Condition>* conditions) {
+  constexpr size_t kLedConditionsMax = 32;
+  auto counter = std::ranges::find(operations, Operation::Type::kIncrement, &Operation::type);
+  if (counter == operations.end() || conditions->empty() ||
+      conditions->size() > kLedConditionsMax || conditions->front().key == counter->key)
+    return false;
+  conditions->insert(conditions->begin(), Condition::Unchanged(counter->key, counter->key + '\0',
+                                                               kTimestampMax.value() - 1));
+  return true;
 }
 
 RequestItem CommitItem(const TransactionKeys& keys, const std::vector<Operation>& operations,
@@ -207,6 +221,9 @@ absl::StatusOr<uint64_t> ClientImpl::Commit(const TransactionKeys& keys, bool re
     prefixes = attempts->may_lock_prefixes && locked.WidenToPrefixes(&commit.conditions);
     locked.Widen(keys.scanned(), &commit.conditions);
   }
+  // After a conflict, a key that was read is the contended one.
+  bool led = std::exchange(attempts->first_commit, false) &&
+             LeadWithCounter(operations, &commit.conditions);
   const size_t reads = commit.conditions.size();
   commit.conditions.insert(commit.conditions.end(), keys.required().begin(), keys.required().end());
   if (commit.conditions.empty()) LeadWithBlindUpdate(&operations);
@@ -218,6 +235,10 @@ absl::StatusOr<uint64_t> ClientImpl::Commit(const TransactionKeys& keys, bool re
     attempts->may_lock_prefixes = false;
     return ConflictError("", std::string(answer.status().message()));
   }
+  // The first release refuses conditions on ranges.
+  if (led &&
+      (absl::IsInvalidArgument(answer.status()) || absl::IsFailedPrecondition(answer.status())))
+    return ConflictError("", std::string(answer.status().message()));
   if (!answer.ok()) return answer.status();
   if (put ? answer->write().applied() : answer->batch().conditions_held())
     return CommitTimestamp(*answer);

@@ -10,12 +10,13 @@ from kvd._core.kv.messages import batch_item, condition_error
 from kvd._core.kv.snapshot import Snapshot
 from kvd._core.kv.transaction import Transaction
 from kvd._core.protocol import v1
-from kvd.model import Operation
+from kvd.model import Condition, Operation
 
 PAUSE_SECONDS_MAX = 0.1
 PAUSE_SECONDS_RESERVED = 0.01
 STARVING_ATTEMPTS, STARVING_SECONDS = 5, 0.2
 RESERVATION_MS_MAX = 1000
+LED_CONDITIONS_MAX = 32
 
 
 def _lead_with_blind_update(operations: list[Operation]) -> list[Operation]:
@@ -25,13 +26,22 @@ def _lead_with_blind_update(operations: list[Operation]) -> list[Operation]:
     return sorted(operations, key=lambda one: one.key != key)
 
 
+def _counter_lead(operations: list[Operation], reads: list[Condition]) -> list[Condition]:
+    """Conditions precede operations, so in a transaction with reads a condition that always holds
+    must name the counter first."""
+    key = next((one.key for one in operations if one.kind == "increment"), None)
+    if key is None or not 0 < len(reads) <= LED_CONDITIONS_MAX or reads[0].key == key:
+        return []
+    return [Condition.unchanged(key, key + b"\0", 2**64 - 2)]
+
+
 class Committer:
     """Commits attempts, and remembers the cause of the last conflict."""
 
     def __init__(self, session: Session) -> None:
         self._session, self._may_lock_prefixes = session, True
         self.locked, self.turn_key, self.conflict = LockedReads(), b"", ""
-        self._first_snapshot = 0
+        self._first_snapshot, self._first_commit = 0, True
         self.reservation = v1.Reservation()
 
     def reserve(self, attempt_seconds: float) -> None:
@@ -51,6 +61,9 @@ class Committer:
             if snapshot.was_current() or locked.cover(reads):
                 return snapshot.timestamp
             added = locked.widen(reads, snapshot.requested_ranges, self._may_lock_prefixes)
+        # After a conflict, a key that was read is the contended one.
+        lead = _counter_lead(operations, reads) if self._first_commit else []
+        self._first_commit, reads = False, lead + reads
         conditions = reads + added + txn._required
         if not conditions:
             operations = _lead_with_blind_update(operations)
@@ -67,6 +80,8 @@ class Committer:
                 self._may_lock_prefixes = False
             elif not operations and isinstance(error, errors.OutcomeUnknown):
                 raise errors.Timeout("the transaction's reads were not validated") from error
+            elif lead and isinstance(error, (errors.InvalidArgument, errors.FailedPrecondition)):
+                pass  # the first release refuses conditions on ranges
             elif not isinstance(error, errors.Aborted):
                 raise
             return None
