@@ -196,7 +196,7 @@ void Node::Tick() {
   if (schedules_ != nullptr) schedules_->Tick();
   if (backup_agent_ != nullptr) backup_agent_->Tick();
   if (station_ != nullptr) station_->Tick();
-  if (keyspace_sync_.Tick(loop_->Now())) next_report_ = kLongAgo;
+  if (keyspace_sync_.Tick(loop_->Now(), identity_.version)) next_report_ = kLongAgo;
   if (loop_->Now() >= next_report_) Report();
   // The controller may be away, or be this store's own idea.
   if (loop_->Now() < next_standing_) return;

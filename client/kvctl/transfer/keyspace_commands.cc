@@ -144,7 +144,8 @@ void AddDeleteKeyspace(CLI::App* command, Context& context) {
     AffectedObjects affected(context, keys);
     RunKeyspaceChange(context, *change);
     if (!affected.has_keyspace_keys()) return;
-    std::cerr << "an undo needs kvctl etcd keyspace create " << change->name() << " first\n";
+    std::cerr << "an undo needs kvctl etcd keyspace create " << change->name()
+              << " first, with the port and quota that it had\n";
     affected.PrintKeyspaceUndoHint();
   });
 }

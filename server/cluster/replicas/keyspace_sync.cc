@@ -3,10 +3,11 @@
 #include <utility>
 
 #include "kvd/internal/v1/etcd.pb.h"
+#include "proto/types/cluster_identity.h"
 
 namespace kvd::node {
 
-bool KeyspaceSync::Tick(MonotonicTime now) {
+bool KeyspaceSync::Tick(MonotonicTime now, uint32_t cluster_version) {
   constexpr Duration kCreationTimeMax = std::chrono::seconds(3);
   bool creating = false;
   for (const auto& [name, keyspace] : routing_->keyspaces()) {
@@ -17,13 +18,14 @@ bool KeyspaceSync::Tick(MonotonicTime now) {
     }
     creating = creating || !keyspace.group;
     if (LocalGroup* local = groups_->Find(keyspace.group))
-      Configure(keyspace.spec, local->group.get());
+      Configure(keyspace.spec, cluster_version, local->group.get());
   }
   return std::exchange(progress_->unreported, false) ||
          (creating && now < changed_at_ + kCreationTimeMax);
 }
 
-void KeyspaceSync::Configure(const KeyspaceSpec& spec, shard::DataGroup* group) {
+void KeyspaceSync::Configure(const KeyspaceSpec& spec, uint32_t cluster_version,
+                             shard::DataGroup* group) {
   const etcd::Keyspace& keyspace = group->meta().etcd;
   if (keyspace.spec.version >= spec.version || !group->ready() || keyspace.purging()) return;
   if (!progress_->proposing.insert(group->group()).second) return;
@@ -31,6 +33,7 @@ void KeyspaceSync::Configure(const KeyspaceSpec& spec, shard::DataGroup* group) 
   command.set_keyspace(spec.name);
   Writer w(command.mutable_configure());
   spec.Encode(w);
+  if (cluster_version >= kClusterVersion15) w.Byte(1);
   group->Submit(shard::EtcdHandler::Wrap(command),
                 [progress = progress_, id = group->group()](const auto& result) {
                   progress->proposing.erase(id);

@@ -18,7 +18,7 @@ class KeyspaceSync {
       : groups_(groups), routing_(routing) {}
 
   // Returns whether the store should report early, because a change is waiting for that.
-  bool Tick(MonotonicTime now);
+  bool Tick(MonotonicTime now, uint32_t cluster_version);
   void Fill(internal::v1::KeyspacesReport* report) const;
 
  private:
@@ -27,7 +27,7 @@ class KeyspaceSync {
     bool unreported = false;
   };
 
-  void Configure(const KeyspaceSpec& spec, shard::DataGroup* group);
+  void Configure(const KeyspaceSpec& spec, uint32_t cluster_version, shard::DataGroup* group);
 
   Groups* const groups_;
   const client::Routing* const routing_;

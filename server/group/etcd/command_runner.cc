@@ -157,8 +157,10 @@ bool CommandRunner::Commit(
     absl::FunctionRef<void(const std::string&, const storage::Version&)> put) {
   if (command_.has_configure()) {
     Reader r(command_.configure());
-    return !ConfigureKeyspace(KeyspaceSpec::Decode(r), reader_.group(), reader_.now(), keyspace,
-                              batch);
+    KeyspaceSpec spec = KeyspaceSpec::Decode(r);
+    // From cluster version 15, one byte follows the definition.
+    return !ConfigureKeyspace(spec, /*continues_revisions=*/!r.Done(), reader_.group(),
+                              reader_.now(), keyspace, batch);
   }
   NextRevision revision(reader_.group(), keyspace, reader_.now(), batch);
   bool all_events = !answer_.load().applied();

@@ -12,8 +12,8 @@ void OpenKeyspace(Timestamp now, Keyspace* keyspace) {
   keyspace->oldest_at = now;
 }
 
-bool ConfigureKeyspace(const KeyspaceSpec& spec, GroupId group, Timestamp now, Keyspace* keyspace,
-                       storage::WriteBatch* batch) {
+bool ConfigureKeyspace(const KeyspaceSpec& spec, bool continues_revisions, GroupId group,
+                       Timestamp now, Keyspace* keyspace, storage::WriteBatch* batch) {
   if (spec.version <= keyspace->spec.version) return false;
   bool restarts = spec.id != keyspace->spec.id;
   if (restarts && keyspace->open()) {
@@ -22,7 +22,14 @@ bool ConfigureKeyspace(const KeyspaceSpec& spec, GroupId group, Timestamp now, K
     std::string leases = storage::MetaKey(group, {&Keyspace::kLeaseRecord, 1});
     batch->DeleteRange(leases, PrefixEnd(leases));
     batch->DeleteRange(EventKey(group, 0, 0), EventKey(group, keyspace->revision + 1, 0));
+    // A watch of the earlier keyspace resumes at most one revision above its last one.
+    int64_t revision = keyspace->revision + 2;
     *keyspace = {.index = {.started = true, .complete_at = now}};
+    if (continues_revisions) {
+      keyspace->revision = keyspace->compacted = revision;
+      keyspace->events_from = revision + 1;
+      keyspace->oldest_at = now;
+    }
   }
   // A recovered controller may have lost the deletion, which cannot be undone.
   bool deleted = keyspace->spec.deleted || spec.deleted;

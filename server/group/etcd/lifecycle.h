@@ -9,8 +9,9 @@ namespace kvd::etcd {
 void OpenKeyspace(Timestamp now, Keyspace* keyspace);
 
 // Ignores an outdated definition. One with a new ID first deletes the present keyspace, and takes
-// effect only when it is applied again after the purge. Returns true if the revisions restart.
-bool ConfigureKeyspace(const KeyspaceSpec& spec, GroupId group, Timestamp now, Keyspace* keyspace,
-                       storage::WriteBatch* batch);
+// effect only when it is applied again after the purge. Returns true if a new keyspace begins.
+// With `continues_revisions`, its revisions lie above those of the keyspace that it replaces.
+bool ConfigureKeyspace(const KeyspaceSpec& spec, bool continues_revisions, GroupId group,
+                       Timestamp now, Keyspace* keyspace, storage::WriteBatch* batch);
 
 }  // namespace kvd::etcd

@@ -8,8 +8,9 @@ namespace {
 using Keys = std::map<std::string, mvccpb::KeyValue>;
 
 // The keys at each revision; empty if the events contradict each other, and `wrong` says how.
-std::vector<Keys> Replay(const std::vector<mvccpb::Event>& events, std::string* wrong) {
-  std::vector<Keys> states(2);
+std::vector<Keys> Replay(const std::vector<mvccpb::Event>& events, int64_t first_revision,
+                         std::string* wrong) {
+  std::vector<Keys> states(static_cast<size_t>(first_revision) + 1);
   for (const mvccpb::Event& event : events) {
     const mvccpb::KeyValue& kv = event.kv();
     auto revision = static_cast<size_t>(kv.mod_revision());
@@ -85,7 +86,7 @@ bool Fits(const EtcdHistory::Answered& a, const std::vector<Keys>& states) {
 
 std::string EtcdHistory::Check() const {
   std::string wrong;
-  std::vector<Keys> states = Replay(watches[0].events, &wrong);
+  std::vector<Keys> states = Replay(watches[0].events, first_revision, &wrong);
   if (!wrong.empty()) return wrong;
   for (const Answered& a : answered) {
     if (Fits(a, states)) continue;

@@ -25,6 +25,7 @@ struct EtcdHistory {
     std::vector<mvccpb::Event> events;
   };
 
+  int64_t first_revision = 1;  // of the empty keyspace
   std::vector<Answered> answered;
   // The first has all keys and previous values. Each has all events up to the last revision.
   std::vector<Watched> watches;

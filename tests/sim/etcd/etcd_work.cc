@@ -68,7 +68,9 @@ void EtcdWork::PrepareNamed(const shardctrler::State& state, NodeStore& store) {
   spec_ = record->spec;
   SimEtcd::Post(store, spec_, [this](const auto& etcd) {
     etcd->api.client().Read({}, etcd::Freshness::kLinearizable, [this](auto& answer) {
-      if (answer.ok()) known_ = std::max(known_, answer->revision());
+      if (!answer.ok() || open()) return;
+      known_ = history_.first_revision = answer->revision();
+      for (Watcher& w : watchers_) w.next = known_ + 1;
     });
   });
 }
@@ -127,7 +129,8 @@ void EtcdWork::Range(NodeStore& store) {
   range.set_key(AnyKey());
   if (random_.Chance(0.5)) range.set_range_end("z");
   if (random_.Chance(0.3))
-    range.set_revision(std::max<int64_t>(known_ - static_cast<int64_t>(random_.Below(30)), 1));
+    range.set_revision(std::max<int64_t>(known_ - static_cast<int64_t>(random_.Below(30)),
+                                         history_.first_revision));
   range.set_serializable(random_.Chance(0.3));
   read.known = range.serializable() ? 0 : known_;
   CallEtcd<pb::RangeResponse>(store, spec_, "Range", range,
