@@ -194,7 +194,10 @@ void ClusterService::FinishSurvey(const std::shared_ptr<Survey>& survey) {
       *response.add_troubles() = std::move(trouble);
     survey->answer(absl::OkStatus(), &response);
   };
-  if (survey->of_leader.whole() || loop_->Now() >= survey->patience) return finish();
+  // A new leader gives its view only after it has waited for the frozen store as well.
+  bool waited_for_frozen = survey->has_leader && !survey->timed_out.empty();
+  if (survey->of_leader.whole() || waited_for_frozen || loop_->Now() >= survey->patience)
+    return finish();
   if (!survey->has_leader && !stopped_) ProbeController(survey);
   Later([this, survey] { AskStores(survey); }, finish, kPause);
 }
