@@ -113,8 +113,8 @@ TEST_F(Flood, WithoutTurnsLeadersAreLost) {
 TEST_F(Flood, WithTurnsTheyStay) {
   Begin({.request = milliseconds(1)});
   Ask(LeaderOfA(), 3'000, PutOf);
-  world_->Elapse(seconds(4));
-  EXPECT_EQ(answered_, 3'000);
+  EXPECT_TRUE(world_->Await([&] { return answered_ + failed_ == 3'000; }));
+  EXPECT_EQ(failed_, 0);
   EXPECT_EQ(Terms(), terms_);
 }
 

@@ -48,6 +48,8 @@ class Leases : public testing::TestWithParam<uint64_t> {
 
 TEST_P(Leases, AreNotKeptAliveByAFormerLeader) {
   ASSERT_TRUE(Lasts(v1::LeaseRequest::GRANT));
+  // The transfer needs the acknowledgement of the slower follower too.
+  world_.Elapse(milliseconds(200));
   NodeStore* former = world_.Leader(records_);
   // It does not hear that another one leads.
   for (uint64_t store : {7, 8, 9}) world_.network().Cut(store, former->id().value());
