@@ -53,6 +53,23 @@ def use_password(world, as_admin):
     world.kvctl(*login, "get", "a/k0", user="ca", codes=[8])
 
 
+@step("user add, user remove", 0.5)
+def recreate_user(world):
+    """A new user of the same name does not own the earlier one's lease."""
+    world.shell.run("echo erins-password >password; mkdir -p certs/user-ca;"
+                    " cp certs/ca.crt certs/user-ca")
+    add = ["user", "add", "erin", "--new-password-file", "password"]
+    erin = world.words("ca", "kvctl", "--user", "erin", "--password-file", "password")
+    world.kvctl(*add)
+    world.shell.assign("erins", f"{erin} lease grant --ttl-ms 600000")
+    world.shell.run(f'{erin} lease show "$erins"')
+    world.kvctl("user", "remove", "erin")
+    world.kvctl(*add)
+    require(not world.shell.holds(f'{erin} lease revoke "$erins"'), "a new user inherits a lease")
+    world.kvctl("lease", "revoke", world.variable("erins"))
+    world.kvctl("user", "remove", "erin")
+
+
 @step("Auth.RoleAdd, Auth.RoleGrantPermission, Auth.UserGrantRole, Auth.RoleGet, Auth.UserGet", 2,
       role=[*ROLES, "admin", "guest"], user=NAMED_USERS)
 def grant_through_etcd(world, role, user):

@@ -1,5 +1,6 @@
 """Shard operations, failures of stores, and an operator's read-only commands."""
 import copy
+import random
 
 from registry import ANY, FLAG, KEYS, step
 from shell import eventually, require
@@ -67,7 +68,10 @@ def stop_store(world, store, signal, stays_down):
     restart_stopped_store(world)
     world.shell.run(f"finish store{store} {signal}", [0] if signal == "TERM" else None)
     world.model.stopped = store
-    if not stays_down:
+    if stays_down:
+        eventually(lambda: require(world.shell.holds(f"kvctl health | grep -q 'store {store} '"),
+                                   "health hides a stopped store"))
+    else:
         restart_stopped_store(world)
 
 
@@ -86,6 +90,21 @@ def pause_store(world, store, seconds, key):
                     f' put {key} paused; sleep {seconds}; kill -CONT "${{pid[store{store}]}}"')
     world.shell.run("finish during")
     world.data.apply([("put", key, "paused")])
+
+
+@step("health", 0.2)
+def block_a_range(world):
+    """Health names the cause of requests that keep failing, and recovers when it is gone."""
+    if world.model.stopped:
+        return
+    change = world.call("Bulk.BeginChange", request_id=random.getrandbits(63) + 1, exclusive=True,
+                        timeout_ms=120_000,
+                        ranges=[{"range": {"start": b"blocked/", "end": b"blocked0"}}]).change_id
+    world.shell.run("spawn blocked kvctl --timeout-ms 90000 put blocked/k v")
+    eventually(lambda: require(world.shell.holds(f"kvctl health | grep -q 'change {change} has'"),
+                               "health hides requests that keep failing"), 60)
+    world.kvctl("op", "cancel", change)
+    world.shell.run("finish blocked; kvctl delete blocked/k")
 
 
 @step("backup create", 0.3, key=KEYS)
@@ -107,7 +126,12 @@ def roll_back_all_disks(world, key):
     world.kvctl("put", key, "lost")
     world.data.apply([("put", key, "lost")])
     backup(world, "")
+    world.shell.run(f"rm -rf lost-feed; spawn lost-feed kvctl changes {key} --to lost-feed;"
+                    f" await 'kvctl put {key} lost && grep -qs lost lost-feed/*.jsonl';"
+                    " await '[ -s lost-feed/CHECKPOINT ]'; finish lost-feed KILL", None)
     restart_all("rm -r store? && mv disks/* . && rmdir disks")
+    require(world.shell.holds(f"timeout 60 kvctl changes {key} --to lost-feed 2>&1 |"
+                              " grep -q 'add --resync'"), "a feed continues after a rollback")
     world.model.data = saved
     world.shell.run("start_sdk")
     world.watchers.start()

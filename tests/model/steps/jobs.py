@@ -44,6 +44,20 @@ def copy_by_job(world, prefix):
             world.data.keys.update({f"c/copy/{key}": entry for key, entry in entries.items()})
 
 
+@step("job run, undo", prefix=["a/", "b/"])
+def undo_job_output(world, prefix):
+    """A dry run, and then the printed undo, leave the keys as they were."""
+    entries = under(world.data.keys, prefix)
+    if entries and not any(entry.ttl or entry.lease for entry in entries.values()):
+        world.kvctl("put", "c/copy/precious", "kept")
+        world.data.apply([("put", "c/copy/precious", "kept")])
+        job = ["job", "run", "copy", "--input", f"prefix:{prefix}", "--replace",
+               "--output", "prefix:c/copy/"]
+        world.kvctl(*job, "--dry-run")
+        world.shell.run(line("kvctl", *job) + " 2>&1 | grep -o 'undo c/copy/ .*' >undo")
+        world.shell.run("xargs kvctl <undo")
+
+
 def cancel_standing_job(world):
     if world.model.standing:
         world.kvctl("job", "cancel", world.variable(world.model.standing))

@@ -109,3 +109,14 @@ def take_work(world, queue, done):
         note_fence(world, *taken)
         if done:
             values.pop(0)
+
+
+@step("undo", 0.7)
+def undo_deleted_queue(world):
+    """The undo brings back each item, although a later one may have taken its number."""
+    queue = QUEUES[1]
+    push_work(world, queue)
+    hint = f"grep -o 'undo {queue} --to [0-9]*'"
+    world.shell.run(f"kvctl delete --prefix {queue} 2>&1 | {hint} >undo")
+    world.sdk("push", queue, "later")
+    world.shell.run("xargs kvctl <undo")
