@@ -1,6 +1,7 @@
 kvd_test_program(etcd_tests)
 # etcd's API under its real clients, and beside real etcd: docs/internals/testing/testing-etcd.md.
-foreach(TEST auth backup current_clients differential etcdctl go_client keyspaces own_api python_client robustness)
+foreach(TEST auth backup current_clients differential etcdctl go_client keyspaces own_api python_client revisions
+    robustness)
   add_test(NAME etcd_${TEST}_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.sh ${TEST})
   set_tests_properties(etcd_${TEST}_test PROPERTIES TIMEOUT 900 SKIP_RETURN_CODE 77 LABELS "cluster;grpc"
     ENVIRONMENT "KVD_BIN=${CMAKE_BINARY_DIR}/bin")

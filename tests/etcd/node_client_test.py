@@ -10,6 +10,6 @@ with tempfile.TemporaryDirectory() as directory:
     run("npm", "install", "--prefix", directory, "--no-package-lock", "--ignore-scripts",
         "--no-audit", "--no-fund", "etcd3@1.1.2")
     with cluster.tested(3) as tested:
-        subprocess.run(["node", HERE / "node_client.js"], check=True, timeout=300,
+        subprocess.run(["node", HERE / "clients" / "node_client.js"], check=True, timeout=300,
                        env=cluster.ENVIRONMENT | {"KVD_TEST_ENDPOINTS": tested.endpoints(),
                                                   "NODE_PATH": f"{directory}/node_modules"})

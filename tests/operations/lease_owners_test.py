@@ -93,3 +93,34 @@ class LeaseOwners(unittest.TestCase):
         until(lambda: slow.code("Kv.Put", key=b"slow/k", value=bytes(1 << 20)) != "OK")
         self.assertEqual(slow.code("Kv.Lease", action="KEEP_ALIVE", lease_ids=[lease]), "OK")
         self.assertNotEqual(slow.code("Kv.Get", key=b"slow/k"), "OK")
+
+
+class RecreatedUser(unittest.TestCase):
+    def test_a_new_user_of_the_same_name_inherits_nothing(self):
+        cluster = self.enterContext(Cluster(tls=True))
+        cluster.issue("--users", "ann")
+        cluster.ctl("role", "grant", "shop", "read,write,job", "shop/")
+        cluster.ctl("auth", "enable")
+        ann, backups = as_user(cluster, "ann"), cluster.home / "backups"
+        for generation in range(2):
+            cluster.ctl("user", "add", "ann", "--roles", "shop")
+            lease = int(cluster.ctl("lease", "grant", "--ttl-ms", 600_000, user="ann"))
+            cluster.ctl("put", "shop/up", 1, "--lease", lease, user="ann")
+            job = int(cluster.ctl("sql", "--detach", "SELECT * FROM kv('shop/')", user="ann"))
+            change = ann.call("Bulk.BeginChange", request_id=1 + generation, ranges=[
+                {"range": {"start": b"shop/%d" % generation, "end": b"shop/%d~" % generation}}])
+            requests = [("Kv.Lease", {"lease_ids": [lease], "action": "KEEP_ALIVE"}),
+                        ("Jobs.GetJob", {"job_id": job}),
+                        ("Bulk.KeepChange", {"change_id": change.change_id})]
+            for method, fields in requests:
+                self.assertEqual(ann.code(method, **fields), "OK", method)
+            self.assertEqual([one.job_id for one in ann.call("Jobs.ListJobs").jobs], [job])
+            cluster.ctl("backup", "create", backups, "--full")
+            cluster.ctl("user", "remove", "ann")
+            cluster.ctl("user", "add", "ann", "--roles", "shop")
+            for method, fields in requests:
+                self.assertEqual(ann.code(method, **fields), DENIED, method)
+            self.assertFalse(ann.call("Jobs.ListJobs").jobs)
+            cluster.ctl("user", "remove", "ann")
+        cluster.ctl("restore", backups, "--only", "users")
+        self.assertEqual(ann.code("Kv.Lease", lease_ids=[lease], action="KEEP_ALIVE"), "OK")

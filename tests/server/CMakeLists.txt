@@ -17,7 +17,8 @@ kvd_test(disk_guard_test SRCS storage/disk_guard_test.cc DEPS kvd_server_storage
 kvd_test(mvcc_test SRCS storage/mvcc_test.cc DEPS kvd_server_storage_memory kvd_raft_runtime)
 kvd_test(row_cache_test SRCS storage/row_cache_test.cc DEPS kvd_server_storage_memory kvd_raft_runtime)
 kvd_test(empty_ranges_test SRCS storage/empty_ranges_test.cc DEPS kvd_server_storage_memory kvd_raft_runtime)
-kvd_test(dispatch_test SRCS request/attach_test.cc request/lock_queue_test.cc request/request_test.cc request/scan_page_test.cc request/history_scan_test.cc request/range_index_test.cc DEPS kvd_server_request)
+kvd_test(dispatch_test SRCS request/attach_test.cc request/lock_queue_test.cc request/request_test.cc request/scan_page_test.cc request/history_scan_test.cc request/range_index_test.cc
+  request/history_guard_test.cc request/refusal_streaks_test.cc DEPS kvd_server_request)
 kvd_test(tree_memtable_test SRCS storage/tree_memtable_test.cc DEPS kvd_server_storage_rocks kvd_raft_runtime RocksDB::rocksdb-shared)
 kvd_test(layers_test SRCS storage/layers_test.cc DEPS kvd_server_storage_layers kvd_server_storage_memory kvd_server_storage_rocks)
 kvd_test(sweeper_test SRCS storage/sweeper_test.cc DEPS kvd_server_storage_rocks kvd_raft_runtime)
@@ -31,7 +32,8 @@ kvd_test(rules_test SRCS auth/rules_test.cc DEPS kvd_server_auth)
 kvd_test(state_files_test SRCS state_files_test.cc DEPS kvd_server_daemon)
 kvd_test(file_check_test SRCS file_check_test.cc DEPS kvd_server_daemon kvd_raft_log_rocks kvd_server_storage_rocks RocksDB::rocksdb-shared)
 kvd_test(background_budget_test SRCS background_budget_test.cc DEPS kvd_server_node)
-kvd_test(store_jobs_test SRCS jobs/pressure_test.cc jobs/job_cut_test.cc DEPS kvd_server_node)
+kvd_test(store_jobs_test SRCS jobs/pressure_test.cc jobs/job_cut_test.cc jobs/output_merger_test.cc
+  DEPS kvd_server_node kvd_server_cluster_output)
 kvd_test(health_test
   SRCS health/cluster_troubles_test.cc health/store_troubles_test.cc health/trouble_table_test.cc
   DEPS kvd_server_health)
