@@ -141,7 +141,9 @@ void Transactions::Start(const RunPtr& run) {
     runs_.erase(run);
     return group->Submit(std::move(run->write), std::move(run->done));
   }
-  if (run->admission == 0 && !Admit(run)) return;
+  // The holder of the admission may be a write that this run's reservation delays.
+  bool reserves = run->reservation.id() != 0;
+  if (!reserves && run->admission == 0 && !Admit(run)) return;
   run->locks_own = run->attempts > 0 || !participant_.locks().IsFree(OwnClaim(*run));
   bool ordered = run->locks_own || run->others.size() == 1;
   run->id = (loop_->random().Next() | 3) - (ordered ? 1 : 0);

@@ -110,7 +110,6 @@ TEST_P(ContentionScenario, AnEndlessQueueAdmitsReadsPlainWritesAndAMove) {
 }
 
 TEST_P(ContentionScenario, AReservationEndsStarvationAndExpires) {
-  if (GetParam() == 4) GTEST_SKIP() << "known failure: the reserving transaction starves";
   Increment({"a"}, /*repeats=*/true);
   Increment({"k"}, /*repeats=*/true);
   Increment({"k1", "t"}, /*repeats=*/true);
