@@ -232,10 +232,11 @@ void Dispatcher::Dispatch(const RequestPtr& request) {
 bool Dispatcher::IsHindered(const RequestPtr& request, const Route& route, bool* several) {
   const shard::ShardTable& shards = route.here->meta().shards;
   const shard::TransactionTable& transactions = route.here->meta().transactions;
+  const Participant& participant = transactions_->participant();
   std::optional<std::string> missing, locked;
   ForEachKey(request->item, [&](const std::string& key) {
     if (!missing && shards.Serving(key) == nullptr) missing = key;
-    if (!locked && transactions.IsLocked(key)) locked = key;
+    if (!locked && (transactions.IsLocked(key) || participant.IsAboutToLock(key))) locked = key;
   });
   if (missing) {
     const shard::ShardDescriptor* moving = shards.At(*missing);
@@ -382,10 +383,14 @@ void Dispatcher::Hold(const RequestPtr& request, absl::Status late) {
   held_bytes_ += bytes;
 }
 
-// Not within the turn that applies the change.
 void Dispatcher::OnShardsChanged() {
   watches_->OnShardsChanged();
   leases_->LookAgain();
+  ResumeHeld();
+}
+
+// Not within the turn that applies the change.
+void Dispatcher::ResumeHeld() {
   if (held_.empty()) return;
   loop_->Post([this, alive = std::weak_ptr<bool>(alive_)] {
     if (alive.expired()) return;

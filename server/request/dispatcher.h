@@ -184,6 +184,7 @@ class Dispatcher {
   // Dispatches the request again, or refuses it if the store is stopping.
   Task Redispatch(const RequestPtr& request);
   void Hold(const RequestPtr& request, absl::Status late);
+  void ResumeHeld();
   // The group here does not serve `key`: waits, goes on elsewhere, or refuses.
   void NotServed(const RequestPtr& request, const Route& route, std::string_view key);
   void Refuse(const RequestItem& item, const Route& route, const absl::Status& status,

@@ -41,7 +41,13 @@ void Dispatcher::ExecuteStep(const Route& route, shard::Command step,
       return done(shard::LockedError(operation.key));
   }
   reservations_.Add(route.group, reservation, step.conditions);
-  participant.Prepare(route.here, std::move(step), std::move(done));
+  participant.Prepare(route.here, std::move(step),
+                      [this, alive = std::weak_ptr<bool>(alive_),
+                       done = std::move(done)](absl::StatusOr<shard::CommandResult> result) {
+                        // No resolve step will resume the writes that have waited for its locks.
+                        if (!alive.expired() && !result.ok()) ResumeHeld();
+                        done(std::move(result));
+                      });
 }
 
 bool Dispatcher::AwaitReservation(const RequestPtr& request, GroupId group) {

@@ -51,10 +51,19 @@ void Participant::Submit(const PartId& id) {
   auto it = parts_.find(id);
   if (it == parts_.end() || !it->second.done) return;
   shard::Command step = std::move(it->second.step);
-  auto finish = [this, id, alive = std::weak_ptr<bool>(alive_),
+  std::vector<std::multiset<std::string>::iterator> keys;
+  for (const shard::Condition& condition : step.conditions) {
+    if (!condition.on_range()) keys.push_back(preparing_.insert(condition.key));
+  }
+  for (const auto* operations : {&step.operations, &step.otherwise}) {
+    for (const shard::Operation& op : *operations) keys.push_back(preparing_.insert(op.key));
+  }
+  auto finish = [this, id, alive = std::weak_ptr<bool>(alive_), keys = std::move(keys),
                  done = std::exchange(it->second.done, nullptr)](
                     absl::StatusOr<shard::CommandResult> result) {
-    if (!alive.expired() && parts_.contains(id)) {
+    if (alive.expired()) return done(std::move(result));
+    for (auto key : keys) preparing_.erase(key);
+    if (parts_.contains(id)) {
       parts_.at(id).applied = true;
       if (!result.ok()) Release(id);
     }

@@ -4,6 +4,8 @@
 
 #include <map>
 #include <memory>
+#include <set>
+#include <string>
 #include <utility>
 
 #include "server/request/protocol/router.h"
@@ -30,6 +32,8 @@ class Participant {
 
   // A coordinator queues here for the keys of its own group.
   LockQueue& locks() { return locks_; }
+  // Whether a submitted prepare step will lock the key before a later entry is applied.
+  bool IsAboutToLock(const std::string& key) const { return preparing_.contains(key); }
 
  private:
   using PartId = std::pair<GroupId, uint64_t>;  // with the run
@@ -52,6 +56,7 @@ class Participant {
   Router* const router_;
   LockQueue locks_;
   std::map<PartId, Part> parts_;
+  std::multiset<std::string> preparing_;  // the keys of submitted steps that are not applied yet
   std::unique_ptr<Timer> timer_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

@@ -123,7 +123,7 @@ TEST_P(ContentionScenario, AReservationEndsStarvationAndExpires) {
   world_.Finish();
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, ContentionScenario, testing::Range<uint64_t>(1, 5));
+INSTANTIATE_TEST_SUITE_P(Seeds, ContentionScenario, testing::Range<uint64_t>(1, 33));
 
 }  // namespace
 }  // namespace kvd::sim
