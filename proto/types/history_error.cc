@@ -3,6 +3,7 @@
 #include <string>
 
 #include "absl/strings/cord.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "kvd/v1/common.pb.h"
 #include "proto/types/error.h"
@@ -12,6 +13,7 @@ namespace kvd {
 namespace {
 
 constexpr char kField[] = "timestamp";
+constexpr char kCreationAdvice[] = "the cluster was created then";
 
 }  // namespace
 
@@ -26,6 +28,15 @@ absl::Status HistoryDiscardedError(Timestamp asked, Timestamp oldest, absl::stri
                                          oldest.value(), " (", TimeText(oldest), "): ", advice));
   status.SetPayload(kErrorDetailUrl, absl::Cord(detail.SerializeAsString()));
   return status;
+}
+
+absl::Status BeforeCreationError(Timestamp asked, Timestamp created) {
+  return HistoryDiscardedError(asked, created, kCreationAdvice);
+}
+
+std::optional<Timestamp> CreationNamedBy(const absl::Status& status) {
+  if (!absl::StrContains(status.message(), kCreationAdvice)) return std::nullopt;
+  return OldestRetained(status);
 }
 
 std::optional<Timestamp> OldestRetained(const absl::Status& status) {

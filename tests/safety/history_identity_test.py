@@ -62,6 +62,11 @@ class NewCluster(unittest.TestCase):
                       ["undo", "c/", "--to"], ["sql", "SELECT * FROM kv('c/')", "--timestamp"]):
             self.assertRegex(new.ctl(*words, version, code=None), "retained history", words)
         self.assertEqual(new.ctl("scan", "--keys-only").split(), ["c/kept"])
+        for words in (["diff", "c/", "--since"], ["history", "c/kept", "--since"],
+                      ["watch", "c/", "--limit", 1, "--after"]):
+            self.assertRegex(new.ctl(*words, "5m"), r"^(added|put|\d+)\t", words)
+        new.ctl("changes", "c/", "--to", new.home / "feed", "--limit", 1, "--after", "5m")
+        self.assertIn("retained history", new.ctl("undo", "c/", "--to", "5m", code=None))
         self.assertIn("another cluster", new.ctl("changes", "c/", "--to", feed, code=None))
         new.spawn(*new.kvctl(), "changes", "c/", "--to", feed, "--resync")
         until(lambda: '"snapshot": "end"' in (feed / "changes-00000001.jsonl").read_text())

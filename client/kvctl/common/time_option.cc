@@ -43,4 +43,11 @@ CLI::Option* AddTimeOption(CLI::App* command, const std::string& name,
                        [target](const TimeArgument& time) { *target = time.timestamp.value(); });
 }
 
+CLI::Option* AddTimeOption(CLI::App* command, const std::string& name,
+                           const std::string& description, SmallNumbers small_numbers,
+                           TimeArgument* target) {
+  return AddTimeOption(command, name, description, small_numbers,
+                       [target](const TimeArgument& time) { *target = time; });
+}
+
 }  // namespace kvd::kvctl

@@ -3,9 +3,11 @@
 
 #include <CLI/CLI.hpp>
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "client/kvctl/text/time_argument.h"
+#include "proto/types/history_error.h"
 
 namespace kvd::kvctl {
 
@@ -20,5 +22,18 @@ CLI::Option* AddTimeOption(CLI::App* command, const std::string& name,
 CLI::Option* AddTimeOption(CLI::App* command, const std::string& name,
                            const std::string& description, SmallNumbers small_numbers,
                            uint64_t* target);
+CLI::Option* AddTimeOption(CLI::App* command, const std::string& name,
+                           const std::string& description, SmallNumbers small_numbers,
+                           TimeArgument* target);
+
+// Returns `read(start)`, a StatusOr, for the changes since a time. A duration is no position in an
+// earlier cluster's history: if it exceeds this cluster's age, the read starts at the creation.
+template <class Read>
+auto ReadSince(const TimeArgument& since, const Read& read) {
+  auto result = read(since.timestamp.value());
+  std::optional<Timestamp> created = CreationNamedBy(result.status());
+  if (since.relative && created) result = read(created->value());
+  return result;
+}
 
 }  // namespace kvd::kvctl

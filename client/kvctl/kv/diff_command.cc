@@ -14,7 +14,8 @@ namespace {
 
 struct DiffArgs {
   std::string prefix, start, end;
-  uint64_t since = 0, until = 0;
+  TimeArgument since;
+  uint64_t until = 0;
   bool keys_only = false, count = false;
 };
 
@@ -44,19 +45,19 @@ void ShowDifference(const Context& context, const char* kind, history::Differenc
   }
 }
 
-void ShowCounts(const Context& context, const DiffArgs& args, const Counts& counts,
+void ShowCounts(const Context& context, const DiffArgs& args, const Counts& counts, uint64_t since,
                 uint64_t until) {
   if (context.json()) {
     if (!args.count) return;
     std::cout << "{\"added\": " << counts.added << ", \"changed\": " << counts.changed
-              << ", \"deleted\": " << counts.deleted << ", " << JsonNumber("since", args.since)
-              << ", " << JsonNumber("until", until) << "}\n";
+              << ", \"deleted\": " << counts.deleted << ", " << JsonNumber("since", since) << ", "
+              << JsonNumber("until", until) << "}\n";
     return;
   }
   std::cout.flush();
   (args.count ? std::cout : std::cerr)
       << counts.added << " added, " << counts.changed << " changed, " << counts.deleted
-      << " deleted since " << TimeText(Timestamp(args.since))
+      << " deleted since " << TimeText(Timestamp(since))
       << (args.until == 0 ? "" : ", until " + TimeText(Timestamp(until))) << "\n";
 }
 
@@ -70,10 +71,10 @@ KeyRange RangeOf(const Context& context, const DiffArgs& args) {
 
 void RunDiff(Context& context, const DiffArgs& args) {
   KeyRange range = RangeOf(context, args);
-  if (args.until != 0 && args.until < args.since) {
+  if (args.until != 0 && args.until < args.since.timestamp.value()) {
     OrFail(absl::InvalidArgumentError(absl::StrCat("--until (", TimeText(Timestamp(args.until)),
                                                    ") is before --since (",
-                                                   TimeText(Timestamp(args.since)), ")")));
+                                                   TimeText(args.since.timestamp), ")")));
   }
   client::AnyStore stores = context.stores();
   history::HistoryReader reader(OrFail(context.client()), &stores);
@@ -82,10 +83,14 @@ void RunDiff(Context& context, const DiffArgs& args) {
     const char* kind = counts.Add(difference);
     if (!args.count) ShowDifference(context, kind, difference, args.keys_only);
   };
-  absl::StatusOr<uint64_t> until = history::Diff(&reader, range, args.since, args.until, show);
+  uint64_t since = 0;
+  absl::StatusOr<uint64_t> until = ReadSince(args.since, [&](uint64_t start) {
+    since = start;
+    return history::Diff(&reader, range, since, args.until, show);
+  });
   if (!until.ok() && !args.count && counts.added + counts.changed + counts.deleted > 0)
     std::cerr << "kvctl: the list of differences is incomplete\n";
-  ShowCounts(context, args, counts, OrFail(until));
+  ShowCounts(context, args, counts, since, OrFail(until));
 }
 
 }  // namespace

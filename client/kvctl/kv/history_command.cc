@@ -13,7 +13,7 @@ namespace {
 
 struct HistoryArgs {
   std::string key;
-  uint64_t since = 0;
+  TimeArgument since;
 };
 
 void ShowVersion(const Context& context, const v1::WatchEvent& event) {
@@ -41,11 +41,13 @@ int RunHistory(Context& context, const HistoryArgs& args) {
   client::AnyStore stores = context.stores();
   history::HistoryReader reader(OrFail(context.client()), &stores);
   bool any = false;
-  uint64_t complete_from = OrFail(reader.Versions(key, args.since, [&](v1::WatchEvent& event) {
+  auto show = [&](v1::WatchEvent& event) {
     any = true;
     ShowVersion(context, event);
     return absl::OkStatus();
-  }));
+  };
+  uint64_t complete_from = OrFail(
+      ReadSince(args.since, [&](uint64_t start) { return reader.Versions(key, start, show); }));
   std::cout.flush();
   std::string time = TimeText(Timestamp(complete_from));
   if (!any) {
@@ -53,7 +55,7 @@ int RunHistory(Context& context, const HistoryArgs& args) {
               << (complete_from == 0 ? "" : " after " + time)
               << (key.ends_with('/') ? "; for the changes under a prefix, use diff or watch" : "")
               << "\n";
-  } else if (complete_from != 0 && args.since == 0) {
+  } else if (complete_from != 0 && !args.since.timestamp) {
     std::cerr << "kvctl: the retained history begins at " << time << "\n";
   }
   return any ? 0 : kNothing;

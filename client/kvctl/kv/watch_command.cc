@@ -36,9 +36,21 @@ absl::StatusOr<Changes> StartWatch(Context& context, const WatchOptions& options
                                                   ": is one running there?"));
 }
 
+// Starts at `after`, unless the options have a position.
+absl::StatusOr<Changes> StartWatchAfter(Context& context, WatchOptions options,
+                                        const TimeArgument& after,
+                                        std::unique_ptr<Watcher>* watcher) {
+  if (!options.resume.empty() || options.after != 0) return StartWatch(context, options, watcher);
+  return ReadSince(after, [&](uint64_t start) {
+    options.after = start;
+    return StartWatch(context, options, watcher);
+  });
+}
+
 struct WatchArgs {
   std::string prefix, start, end, only, value_matches;
-  uint64_t after = 0, limit = 0;
+  TimeArgument after;
+  uint64_t limit = 0;
   bool previous = false, keys_only = false, progress = false;
 };
 
@@ -64,7 +76,6 @@ void RunWatch(Context& context, const WatchArgs& args) {
   std::string prefix = OrFail(context.Bytes(args.prefix));
   options.start = prefix.empty() ? range.start : prefix;
   options.end = prefix.empty() ? range.end : PrefixEnd(prefix);
-  options.after = args.after;
   options.previous = args.previous;
   options.keys_only = args.keys_only;
   options.value_matches = args.value_matches;
@@ -72,7 +83,7 @@ void RunWatch(Context& context, const WatchArgs& args) {
   if (args.only == "deletes") options.only = WatchOptions::Only::kDeletes;
   std::unique_ptr<Watcher> watcher;
   uint64_t shown = 0, resolved = 0;
-  for (Changes next = OrFail(StartWatch(context, options, &watcher));;
+  for (Changes next = OrFail(StartWatchAfter(context, options, args.after, &watcher));;
        next = OrFail(watcher->Next(kPositionInterval))) {
     for (const Change& change : next.changes) {
       if (context.json()) {
@@ -93,7 +104,8 @@ void RunWatch(Context& context, const WatchArgs& args) {
 
 struct ChangesArgs {
   std::string prefix, directory;
-  uint64_t after = 0, file_mib = 64, limit = 0;
+  TimeArgument after;
+  uint64_t file_mib = 64, limit = 0;
   bool previous = false, resync = false;
 };
 
@@ -132,7 +144,7 @@ uint64_t WriteSnapshot(Context& context, const WatchOptions& range, ChangeFiles*
 absl::Status FollowChanges(Context& context, const ChangesArgs& args, const WatchOptions& options,
                            ChangeFiles* files, uint64_t* written) {
   std::unique_ptr<Watcher> watcher;
-  auto next = StartWatch(context, options, &watcher);
+  auto next = StartWatchAfter(context, options, args.after, &watcher);
   for (; next.ok(); next = watcher->Next(kPositionInterval)) {
     std::string lines;
     for (const Change& change : next->changes) lines += JsonOf(change, /*keys_only=*/false);
@@ -152,7 +164,6 @@ void RunChanges(Context& context, const ChangesArgs& args) {
   options.end = PrefixEnd(prefix);
   options.previous = args.previous;
   options.resume = files.resume();
-  if (options.resume.empty()) options.after = args.after;
   uint64_t written = 0;
   for (bool behind = options.resume == kResyncing;; behind = true) {
     if (behind) {

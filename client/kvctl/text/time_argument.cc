@@ -109,8 +109,9 @@ absl::StatusOr<TimeArgument> Parse(const std::string& text, const TimeContext& c
   if (*time > context.now + kClockSkewMax)
     return Invalid(absl::StrCat("is in the future: the time is ",
                                 absl::FormatTime(absl::RFC3339_sec, context.now, context.zone)));
-  return TimeArgument{
-      Timestamp(TimestampFromMillis(static_cast<uint64_t>(millis) + 1).value() - 1)};
+  Timestamp next = TimestampFromMillis(static_cast<uint64_t>(millis) + 1);
+  return TimeArgument{.timestamp = Timestamp(next.value() - 1),
+                      .relative = ParseAge(text).has_value()};
 }
 
 }  // namespace

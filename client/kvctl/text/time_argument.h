@@ -14,6 +14,7 @@ struct TimeArgument {
   Timestamp timestamp;
   // False: the text named a millisecond, and `timestamp` is the last one in it.
   bool exact = false;
+  bool relative = false;  // the text was a duration
 };
 
 struct TimeContext {

@@ -68,8 +68,7 @@ bool HistoryView::IsDoubtful(Timestamp at) const {
 }
 
 absl::Status HistoryView::CheckTimestamp(const KeyRange& range, Timestamp at) const {
-  if (IsBeforeCreation(record_, at))
-    return HistoryDiscardedError(at, Timestamp(record_.created()), "the cluster was created then");
+  if (IsBeforeCreation(record_, at)) return BeforeCreationError(at, Timestamp(record_.created()));
   for (const HistoryFork& fork : record_.forks()) {
     if (IsInLostInterval(fork, at) && ForkAffects(fork, range)) return LostBranchError(fork, at);
   }
