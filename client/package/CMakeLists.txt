@@ -24,6 +24,7 @@ endforeach()
 set_source_files_properties(${GENERATED} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 set(SRCS proto/util/bytes.cc proto/util/check.cc proto/util/crc32c.cc proto/types/error.cc proto/util/host_port.cc
+  proto/types/history_error.cc
   proto/types/row_block.cc proto/items/items.cc proto/util/utf8.cc raft/runtime/grpc/channel.cc raft/runtime/grpc/cq_loop.cc
   raft/runtime/request_queue.cc raft/runtime/running_loop.cc raft/tls/pem.cc raft/tls/tls_files.cc)
 list(TRANSFORM SRCS PREPEND ${PROJECT_SOURCE_DIR}/)
@@ -31,7 +32,7 @@ file(GLOB_RECURSE LIBRARY CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/client/lib/*.c
 add_library(kvd_client_objects OBJECT ${SRCS} ${LIBRARY} ${GENERATED})
 target_include_directories(kvd_client_objects PRIVATE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/client/include)
 target_include_directories(kvd_client_objects SYSTEM PRIVATE ${GEN})
-set(NEEDS gRPC::grpc++ OpenSSL::SSL protobuf::libprotobuf Threads::Threads absl::any_invocable absl::hash absl::strings)
+set(NEEDS gRPC::grpc++ OpenSSL::SSL protobuf::libprotobuf Threads::Threads absl::any_invocable absl::hash absl::strings absl::time)
 target_link_libraries(kvd_client_objects PRIVATE absl::status absl::statusor ${NEEDS} kvd_options)
 target_compile_options(kvd_client_objects PRIVATE ${KVD_BUILD_WELL})
 

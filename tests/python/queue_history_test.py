@@ -20,12 +20,30 @@ def test_an_undo_under_a_worker_loses_no_item(db, kvctl):
     for value in ("a", "b", "c"):
         queue.push(value)
     before = re.search(r"--to (\d+)", kvctl("delete", "--prefix", "shop/", code=None))[1]
+    db.put("shop/mail#", "0")  # earlier releases count from 0 again
     queue.push("new")
     work = queue.take(wait=30)
     kvctl("undo", "shop/", "--to", before)
     with pytest.raises(kvd.LeaseLost):
         work.done()
     assert drain(queue) == [b"a", b"b", b"c"]
+
+
+@pytest.mark.parametrize("in_transaction", [False, True])
+def test_the_printed_undo_brings_back_items_beside_later_ones(db, kvctl, in_transaction):
+    shop = f"shop{in_transaction}/"
+    queue = db.queue(shop + "mail")
+    for value in ("a", "b", "c"):
+        queue.push(value)
+    assert db.get(shop + "mail#") == b"3"
+    undo = re.search(r"undo \S+ --to \d+.*", kvctl("delete", "--prefix", shop, code=None))[0]
+    if in_transaction:
+        db.transact(lambda txn: queue.push_in(txn, "new"))
+    else:
+        queue.push("new")
+    kvctl(*undo.split())
+    queue.push("last")
+    assert drain(queue) == [b"a", b"b", b"c", b"new", b"last"]
 
 
 def test_a_restore_revives_no_claim_and_repeats_no_number(db, kvctl, tmp_path):

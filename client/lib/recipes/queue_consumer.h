@@ -15,7 +15,7 @@ class QueueConsumer {
   QueueConsumer(Client* client, std::string_view queue, HoldOptions hold,
                 std::optional<QueueOptions> retries)
       : client_(client),
-        keys_(std::string(queue)),
+        keys_(client, std::string(queue)),
         hold_(std::move(hold)),
         retries_(std::move(retries)) {}
 

@@ -26,11 +26,6 @@ absl::StatusOr<uint64_t> PutAtFreeNumber(Transaction& t, const std::string& pref
 
 }  // namespace
 
-uint64_t WallMicros() {
-  return static_cast<uint64_t>(std::chrono::system_clock::now().time_since_epoch() /
-                               std::chrono::microseconds(1));
-}
-
 absl::Status QueueKeys::Add(Transaction& t, std::string_view value, uint64_t attempts,
                             std::chrono::milliseconds delay) const {
   if (delay.count() > 0) {
@@ -43,7 +38,11 @@ absl::Status QueueKeys::Add(Transaction& t, std::string_view value, uint64_t att
   auto counter = t.Get(CounterOf(name_));
   if (!counter.ok()) return counter.status();
   uint64_t last = 0;
-  if (!absl::SimpleAtoi(counter->value_or("0"), &last)) {
+  if (!counter->has_value()) {
+    auto initial = InitialCount(client_, CounterOf(name_));
+    if (!initial.ok()) return initial.status();
+    last = *initial;
+  } else if (!absl::SimpleAtoi(**counter, &last)) {
     return absl::FailedPreconditionError(absl::StrCat("key ", Printable(CounterOf(name_)),
                                                       " has the value ", Printable(**counter),
                                                       ", not a number"));
@@ -63,7 +62,7 @@ absl::Status QueueKeys::Requeue(Transaction& t, const Entry& item, uint64_t atte
                                 const QueueOptions& options) const {
   Remove(t, item.number);
   if (options.max_attempts != 0 && attempts >= options.max_attempts)
-    return QueueKeys(options.dead_letter).Add(t, item.value.bytes, 0, {});
+    return QueueKeys(client_, options.dead_letter).Add(t, item.value.bytes, 0, {});
   return Add(t, item.value.bytes, attempts, options.retry_delay);
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/lib/recipes/entries.h"
+#include "client/lib/recipes/queue_counter.h"
 #include "kvd/queue.h"
 
 namespace kvd::recipes {
@@ -12,12 +13,9 @@ namespace kvd::recipes {
 // Ends the attempt count of an item that has been taken.
 inline constexpr char kTakenMark = '!';
 
-// The Unix time in microseconds.
-uint64_t WallMicros();
-
 class QueueKeys {
  public:
-  explicit QueueKeys(std::string name) : name_(std::move(name)) {}
+  QueueKeys(Client* client, std::string name) : client_(client), name_(std::move(name)) {}
 
   const std::string& name() const { return name_; }
   std::string items() const { return name_ + '/'; }
@@ -38,6 +36,7 @@ class QueueKeys {
   absl::Status Promote(Transaction& t, const std::string& key) const;
 
  private:
+  Client* client_;
   std::string name_;
 };
 

@@ -13,12 +13,12 @@ absl::Status PushWork(Client* client, std::string_view queue, std::string_view v
   std::string counter = recipes::CounterOf(queue);
   std::string line = recipes::LineOf(queue);
   for (int64_t step = 1;;) {
-    auto counted = client->Increment(counter, step);
+    auto counted = recipes::IncrementCounter(client, counter, step);
     if (!counted.ok()) return counted.status();
-    auto number = static_cast<uint64_t>(counted->counter);
+    auto number = static_cast<uint64_t>(*counted);
     if (number > recipes::kNumberMax) {
       return absl::FailedPreconditionError(absl::StrCat("key ", Printable(counter),
-                                                        " has the value ", counted->counter,
+                                                        " has the value ", *counted,
                                                         ", outside of 0 to ", recipes::kNumberMax));
     }
     std::string key = recipes::NumberedKey(line, number);
@@ -51,7 +51,7 @@ absl::Status WorkQueue::Push(std::string_view value, std::chrono::milliseconds d
 
 absl::Status WorkQueue::PushIn(Transaction& transaction, std::string_view value,
                                std::chrono::milliseconds delay) const {
-  return recipes::QueueKeys(name_).Add(transaction, value, 0, delay);
+  return recipes::QueueKeys(client_, name_).Add(transaction, value, 0, delay);
 }
 
 absl::StatusOr<std::unique_ptr<QueueItem>> WorkQueue::Take(const HoldOptions& options) const {

@@ -41,6 +41,9 @@ class ConditionFailed(FailedPrecondition):
 class HistoryDiscarded(FailedPrecondition):
     """The timestamp is older than the retained history."""
 
+    oldest = 0
+    """The oldest timestamp that can be read; 0 if the store has not named it."""
+
 
 class NotFound(Error, LookupError):
     """A lease or job does not exist. A missing key is not an error."""

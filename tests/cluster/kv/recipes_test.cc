@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
+#include "kvd/queue.h"
 #include "tests/cluster/harness/mini_cluster.h"
 
 namespace kvd {
@@ -152,9 +153,23 @@ TEST_F(Recipes, EachHolderOfWorkHasAHigherNumber) {
 
 TEST_F(Recipes, ALoweredCounterOverwritesNoWork) {
   for (const char* value : {"a", "b"}) ASSERT_TRUE(PushWork(client_.get(), "low", value).ok());
-  DeletePrefix("low#");
+  ASSERT_TRUE(client_->Put("low#", "0").ok());
   ASSERT_TRUE(PushWork(client_.get(), "low", "c").ok());
   EXPECT_EQ(Drain("low"), (std::vector<std::string>{"a", "b", "c"}));
+}
+
+TEST_F(Recipes, ADeletedQueueRepeatsNoNumber) {
+  WorkQueue queue(client_.get(), "again");
+  auto counter = [&] { return std::stoull(client_->Get("again#").value().value().bytes); };
+  ASSERT_TRUE(queue.Push("a").ok());
+  EXPECT_EQ(counter(), 1U);
+  DeletePrefix("again");
+  ASSERT_TRUE(queue.Push("b").ok());
+  uint64_t second = counter();
+  EXPECT_GT(second, 1U);
+  DeletePrefix("again");
+  ASSERT_TRUE(client_->Transact([&](Transaction& t) { return queue.PushIn(t, "c"); }).ok());
+  EXPECT_GT(counter(), second);
 }
 
 // Their keys sort before, among and behind those of the outer name.

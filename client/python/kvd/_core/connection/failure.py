@@ -48,9 +48,12 @@ class Failure(Exception):
         return not self.kind and self.code in (INVALID_ARGUMENT, FAILED_PRECONDITION, OUT_OF_RANGE)
 
     def to_error(self) -> errors.Error:
+        if self.kind == "limit_exceeded" and self.code == OUT_OF_RANGE:
+            discarded = errors.HistoryDiscarded(str(self))
+            discarded.oldest = self.detail.limit if self.detail.field == "timestamp" else 0
+            return discarded
         if self.kind == "limit_exceeded":
-            old = self.code == OUT_OF_RANGE
-            return errors.HistoryDiscarded(str(self)) if old else errors.LimitExceeded(str(self))
+            return errors.LimitExceeded(str(self))
         if self.kind == "disk_full":
             return errors.DiskFull(str(self))
         if self.code == UNIMPLEMENTED:

@@ -14,6 +14,7 @@ from kvd._core.kv.transact import transact
 from kvd._core.kv.transaction import Transaction
 from kvd._core.recipes.entries import (
     await_change, number_of, numbered, parse_counter, read_entries)
+from kvd._core.recipes.queue_counter import increment_counter
 from kvd._core.recipes.queue_keys import TAKEN_MARK, QueueKeys
 from kvd.model import Condition, Entry
 
@@ -102,7 +103,7 @@ class Queue:
     def __init__(self, session: Session, keeper: LeaseKeeper, name: bytes, dead_letter: bytes,
                  max_attempts: int | None, retry_delay: float) -> None:
         self._session, self._keeper = session, keeper
-        self._keys, self._dead = QueueKeys(session.io, name), QueueKeys(session.io, dead_letter)
+        self._keys, self._dead = QueueKeys(session, name), QueueKeys(session, dead_letter)
         self._max_attempts, self._retry_delay = max_attempts or math.inf, retry_delay
 
     async def push(self, value: Data, *, delay: Duration = 0) -> None:
@@ -110,7 +111,8 @@ class Queue:
         data, keys = to_bytes(value, "value"), Keys(self._session)
         if not seconds(delay, "delay"):
             # Unlike a transaction, this does not conflict with other producers.
-            key = numbered(self._keys.items, await keys.increment(self._keys.counter))
+            number = await increment_counter(self._session, self._keys.counter)
+            key = numbered(self._keys.items, number)
             with contextlib.suppress(errors.ConditionFailed):
                 try:
                     await keys.put(key, data, when=Condition.absent(key))

@@ -1,8 +1,9 @@
 """The keys of one queue, and the transactional steps that move an item between them."""
 from kvd._core.arguments import millis
-from kvd._core.io import IO
+from kvd._core.connection.session import Session
 from kvd._core.kv.transaction import Transaction
 from kvd._core.recipes.entries import NUMBER_MAX, numbered, parse_counter
+from kvd._core.recipes.queue_counter import initial_count
 from kvd.errors import LimitExceeded
 
 TAKEN_MARK = b"!"
@@ -23,8 +24,8 @@ async def _put_at_free_number(txn: Transaction, prefix: bytes, number: int, valu
 
 
 class QueueKeys:
-    def __init__(self, io: IO, name: bytes) -> None:
-        self._io, self.name, self.counter = io, name, name + b"#"
+    def __init__(self, session: Session, name: bytes) -> None:
+        self._session, self.name, self.counter = session, name, name + b"#"
         self.items, self.claims, self.delayed = name + b"/", name + b"!", name + b"/@"
 
     def of(self, number: int) -> list[bytes]:
@@ -34,10 +35,12 @@ class QueueKeys:
     async def add(self, txn: Transaction, value: bytes, attempts: int = 0,
                   delay: float = 0) -> None:
         if delay:
-            due = int(self._io.wall_time() * 1e6) + millis(delay, "delay") * 1000
+            due = int(self._session.io.wall_time() * 1e6) + millis(delay, "delay") * 1000
             await _put_at_free_number(txn, self.delayed, due, b"%d:%b" % (attempts, value))
             return
-        last = parse_counter(self.counter, await txn.get(self.counter))
+        stored = await txn.get(self.counter)
+        last = (await initial_count(self._session, self.counter) if stored is None
+                else parse_counter(self.counter, stored))
         number = await _put_at_free_number(txn, self.items, last + 1, value)
         txn.put(self.counter, b"%d" % number)
         if attempts:
