@@ -77,6 +77,7 @@ class Destructive(unittest.TestCase):
                 (["job", "submit", *job], "affected tables: shop/orders/"),
                 (["lease", "revoke", lease], "1 deleted"),
                 (["backup", "prune", self.cluster.home / backups, "--keep", 1], "1 removed"),
+                (["store", "remove", 1, "--lost"], "would lose their majority: 1, 2"),
                 (["user", "remove", "ann"], "0 jobs to cancel"),
                 (["role", "remove", "reader"], "1 users with the role")]:
             self.assertIn(expected, self.both(*words, "--dry-run"))
@@ -84,6 +85,7 @@ class Destructive(unittest.TestCase):
                       self.import_rows("shop/", "7,70\n", "--replace", "--dry-run"))
         self.assertIn("already exists",
                       self.ctl("sql", "CREATE TABLE shop AS SELECT 1", "--dry-run", code=5))
+        self.assertIn("still has replicas", self.ctl("store", "remove", 1, "--dry-run", code=5))
         self.assertEqual(state(), before)
 
     def test_rows_that_a_view_would_delete_are_refused(self):

@@ -2,6 +2,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/kvctl/cluster/can_stop_command.h"
 #include "client/kvctl/cluster/drain_command.h"
+#include "client/kvctl/cluster/removal_preview.h"
 #include "client/kvctl/common/controller_calls.h"
 
 namespace kvd::kvctl {
@@ -54,13 +55,17 @@ void AddStoreCommands(CLI::App& app, Context& context, int* exit_code) {
       bool lost = false;
       bool force = false;
       bool wait = false;
+      bool dry_run = false;
     };
     auto wanted = std::make_shared<Wanted>();
     CLI::App* command = store->add_subcommand(name, help);
     command->add_option("store", wanted->store, "Store id, as store list shows it")->required();
-    if (state == Store::GONE)
+    if (state == Store::GONE) {
       command->add_flag("--lost", wanted->lost,
                         "Remove the store although it has replicas: it is permanently lost");
+      command->add_flag("--dry-run", wanted->dry_run,
+                        "List the groups that would lose a replica; change nothing");
+    }
     if (state == Store::DRAINING)
       command->add_flag("--wait", wanted->wait,
                         "Show progress, and exit when the store has no replicas left");
@@ -68,6 +73,7 @@ void AddStoreCommands(CLI::App& app, Context& context, int* exit_code) {
       command->add_flag("--force", wanted->force,
                         "Proceed even if a group would lose configured replicas or its majority");
     command->callback([&context, wanted, state] {
+      if (wanted->dry_run) return PreviewRemoval(context, wanted->store, wanted->lost);
       v1::SetStoreStateRequest request;
       request.set_store_id(wanted->store);
       request.set_state(state);
