@@ -138,6 +138,11 @@ class RecordPlanner {
                        absl::StrJoin(user.roles(), ","), "), is not restored"));
       return absl::OkStatus();
     }
+    // A later user of this name must not pass on its jobs and leases. Administrators have them all.
+    if (live != nullptr && live->id() != user.id() && !HasRole(&user, kAdminRole)) {
+      AddAccessChange("remove the other user named " + user.name()).set_remove_user(user.name());
+      live = nullptr;
+    }
     auto* set =
         AddAccessChange(absl::StrCat(live == nullptr ? "add" : "overwrite", " user ", user.name()))
             .mutable_set_user();
