@@ -1,6 +1,7 @@
 // The named etcd keyspaces on the controller's leader: their state, and operators' changes.
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "proto/types/error.h"
 #include "server/cluster/controller/controller_desk.h"
 #include "server/cluster/controller/controller_role.h"
 #include "server/cluster/controller/routing_answer.h"
@@ -51,6 +52,15 @@ absl::Status CheckKeyspacePort(const shardctrler::State& state, const KeyspaceSp
     }
   }
   return absl::OkStatus();
+}
+
+// The users of a new keyspace can read from its creation on, so no earlier key may be left then.
+absl::Status CheckNameIsFree(const ControllerRole& role, const shardctrler::KeyspaceRecord& known) {
+  if (!known.spec.deleted || known.released || role.IsPurged(known.spec) ||
+      role.state().identity().version < kClusterVersion15)
+    return absl::OkStatus();
+  return ConflictError("", absl::StrCat("the keys of the deleted keyspace ", known.spec.name,
+                                        " are still being removed: try again"));
 }
 
 }  // namespace
@@ -104,6 +114,16 @@ ListedKeyspace ControllerRole::Describe(const shardctrler::KeyspaceRecord& recor
   return entry;
 }
 
+bool ControllerRole::IsPurged(const KeyspaceSpec& spec) const {
+  return std::ranges::any_of(heard_, [&](const auto& heard) {
+    const auto& all = heard.second.keyspaces.led();
+    auto led = all.find(spec.name);
+    return led != all.end() && led->second.version() == spec.version &&
+           led->second.purged_at() != 0 &&
+           MillisOf(Timestamp(led->second.purged_at())) < loop_->WallMillis();
+  });
+}
+
 v1::ListEtcdKeyspacesResponse ControllerRole::ListKeyspaces() const {
   v1::ListEtcdKeyspacesResponse list;
   if (state().settings()[shardctrler::Setting::kEtcdKeyspace] != 0)
@@ -130,10 +150,11 @@ absl::StatusOr<shardctrler::Command> ControllerDesk::ChangeKeyspace(
       .sets_port = request.listener_case() != Request::LISTENER_NOT_SET};
   absl::Status valid = Validate(change);
   valid.Update(CheckKeyspacePort(state, change.spec));
+  const shardctrler::KeyspaceRecord* known = state.FindKeyspace(request.name());
   switch (request.action()) {
     case Request::CREATE:
-      if (state.FindKeyspace(request.name()) == nullptr)
-        valid.Update(shardctrler::CheckStoresForKeyspace(state, role_->ViewNow()));
+      valid.Update(known == nullptr ? shardctrler::CheckStoresForKeyspace(state, role_->ViewNow())
+                                    : CheckNameIsFree(*role_, *known));
       break;
     case Request::UPDATE: change.action = KeyspaceAction::kUpdate; break;
     case Request::DELETE: change.action = KeyspaceAction::kDelete; break;

@@ -103,6 +103,8 @@ class ControllerRole {
   std::string Trouble(OperationId id) const { return driver_.Trouble(id); }
 
   v1::ListEtcdKeyspacesResponse ListKeyspaces() const;
+  // Whether the group of a deleted keyspace has removed all its keys before the present time.
+  bool IsPurged(const KeyspaceSpec& spec) const;
 
  private:
   // What a store has told this leader.

@@ -52,6 +52,7 @@ void KeyspaceSync::Fill(internal::v1::KeyspacesReport* report) const {
     led.set_revision(meta.etcd.revision);
     led.set_bytes(meta.etcd.index.bytes());
     led.set_expired(meta.etcd.HasExpired(meta.safe_point));
+    led.set_purged_at(meta.etcd.purged_at.value());
   }
 }
 
