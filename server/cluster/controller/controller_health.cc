@@ -22,9 +22,11 @@ bool IsSilent(const ControllerRole& role, StoreId store) {
 }  // namespace
 
 bool KnowsStores(const ControllerRole& role) {
-  if (LedFor(role) >= kReportsWithin) return true;
+  // After a pause of this process all stores seem silent, and another replica may lead.
+  Duration awake = std::min(LedFor(role), role.TimeSincePause());
+  if (awake >= kReportsWithin) return true;
   for (const auto& [id, store] : role.state().stores()) {
-    if (store.state != shardctrler::StoreState::kGone && !WasHeard(role, id)) return false;
+    if (store.state != shardctrler::StoreState::kGone && role.SilenceOf(id) >= awake) return false;
   }
   return true;
 }

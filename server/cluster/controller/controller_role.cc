@@ -42,7 +42,15 @@ void ControllerRole::NoteEnd(const Command& command) {
   if (over != nullptr) ++ended_[{over->kind, command.next}];
 }
 
+Duration ControllerRole::TimeSincePause() const {
+  constexpr Duration kPauseMin = std::chrono::seconds(2);
+  MonotonicTime now = loop_->Now();
+  return now - ticked_at_ >= kPauseMin ? Duration::zero() : now - resumed_at_;
+}
+
 void ControllerRole::Tick() {
+  if (TimeSincePause() == Duration::zero()) resumed_at_ = loop_->Now();
+  ticked_at_ = loop_->Now();
   NoteRole();
   gate_->Tick();
   if (!leads_) return;

@@ -54,6 +54,8 @@ class ControllerRole {
   const shardctrler::State& state() const { return machine_->state(); }
   // For how long a store was not heard of, as far as this leader can tell.
   Duration SilenceOf(StoreId store) const;
+  // For how long this process has run since it was last paused for seconds, as by SIGSTOP.
+  Duration TimeSincePause() const;
   // Whether the store has reported to this leader.
   bool HasHeardOf(StoreId store) const { return TermHasBegun() && heard_.contains(store); }
   // The CAs in the store's last report. Null if it had none.
@@ -163,6 +165,7 @@ class ControllerRole {
   bool leads_ = false;
   Term term_;
   MonotonicTime led_since_;
+  MonotonicTime ticked_at_ = loop_->Now(), resumed_at_ = kLongAgo;
   MonotonicTime next_schedule_;
   size_t beginning_ = 0;  // operations on their way to the log
   uint64_t birth_ = 0;
