@@ -17,8 +17,8 @@ void GrpcStoreCaller::Call(const std::string& address, internal::v1::StoreReques
                            Duration timeout, node::StoreDone done) {
   if (stopped_) return done(absl::UnavailableError("the store is stopping"));
   if (network_->WouldWait(address)) {
-    loop_->Post([done = std::move(done)]() mutable {
-      done(absl::UnavailableError("it cannot be reached"));
+    loop_->Post([address, done = std::move(done)]() mutable {
+      done(absl::UnavailableError("the store at " + address + " cannot be reached"));
     });
     return;
   }

@@ -2,6 +2,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <thread>
 
@@ -55,9 +56,16 @@ void Show(const Context& context, const std::vector<VerifiedReplica>& replicas,
   }
 }
 
+// The errors of the stores that have not responded for an earlier group, by store ID.
+using SilentStores = std::map<uint64_t, std::string>;
+
 // Until all have answered, or given no sign for long.
 void Await(const Context& context, const v1::GetVerificationRequest& request,
-           std::vector<VerifiedReplica>* replicas) {
+           std::vector<VerifiedReplica>* replicas, SilentStores* silent) {
+  for (VerifiedReplica& r : *replicas) {
+    r.settled = silent->contains(r.store);
+    if (r.settled) r.silent = silent->at(r.store);
+  }
   auto cluster = context.cluster();
   bool progress = !context.json() && isatty(STDERR_FILENO) != 0;
   while (true) {
@@ -71,10 +79,13 @@ void Await(const Context& context, const v1::GetVerificationRequest& request,
     std::this_thread::sleep_for(kVerifyPoll);
   }
   if (progress) std::cerr << "\r\x1b[K";
+  for (const VerifiedReplica& r : *replicas) {
+    if (!r.silent.empty()) silent->emplace(r.store, r.silent);
+  }
 }
 
 // Whether all of the group's replicas are as they should be.
-bool VerifyGroup(const Context& context, uint64_t group) {
+bool VerifyGroup(const Context& context, uint64_t group, SilentStores* silent) {
   auto started = context.cluster().StartVerification(group);
   if (!started.ok()) {
     std::cerr << "kvctl: group " << group << " cannot be verified: " << started.status().message()
@@ -92,7 +103,7 @@ bool VerifyGroup(const Context& context, uint64_t group) {
     r.id = member.replica_id();
     r.address = member.address();
   }
-  Await(context, request, &replicas);
+  Await(context, request, &replicas, silent);
   Judge(&replicas, started->index());
   bool ok = std::all_of(replicas.begin(), replicas.end(),
                         [](const VerifiedReplica& r) { return r.verdict == "ok"; });
@@ -112,7 +123,8 @@ void Verify(Context& context, uint64_t group, int* exit_code) {
     }
   }
   bool ok = true;
-  for (uint64_t id : groups) ok = VerifyGroup(context, id) && ok;
+  SilentStores silent;
+  for (uint64_t id : groups) ok = VerifyGroup(context, id, &silent) && ok;
   *exit_code = ok ? 0 : kNotVerified;
 }
 

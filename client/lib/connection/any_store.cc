@@ -88,9 +88,9 @@ std::shared_ptr<grpc::Channel> AnyStore::Connect(const std::string& address, Tim
   return channel;
 }
 
-LivenessCheck AnyStore::NewLivenessCheck() {
+LivenessCheck AnyStore::NewLivenessCheck(std::string address) {
   MutexLock lock(&mutex_);
-  return {addresses_[first_], addresses_, security_};
+  return {std::move(address), addresses_, security_};
 }
 
 std::pair<std::string, size_t> AnyStore::Next() {

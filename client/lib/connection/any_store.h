@@ -68,7 +68,8 @@ class AnyStore {
   absl::Status Try(const Attempt& attempt, Time end, const CallOptions& options = {});
 
   // For the store of the current attempt.
-  LivenessCheck NewLivenessCheck();
+  LivenessCheck NewLivenessCheck() { return NewLivenessCheck(Next().first); }
+  LivenessCheck NewLivenessCheck(std::string address);
   // The one that answered last did not go on: another one is tried first.
   void Skip();
 

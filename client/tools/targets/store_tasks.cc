@@ -20,24 +20,6 @@ constexpr int kTaskTimeoutsMax = 3;
 constexpr std::chrono::seconds kTaskCallDuration(5);
 constexpr std::chrono::seconds kAvoidedFor(10);
 
-// Repeats the call while the task is running.
-StoreTasks::Result RunOnce(const internal::v1::BackupTask& task, client::AnyStore* stores) {
-  internal::v1::BackupTaskResult result;
-  auto attempt = [&](const std::shared_ptr<grpc::Channel>& channel, Clock::time_point) {
-    grpc::Status status;
-    do {
-      grpc::ClientContext context;
-      context.set_deadline(std::max(stores->Deadline(), Clock::now() + kTaskCallDuration));
-      status = internal::v1::BackupTasks::Stub(channel).Run(&context, task, &result);
-    } while (status.ok() && result.running());
-    return status;
-  };
-  absl::Status status = stores->Try(attempt, stores->Deadline(), {.repeatable = false});
-  if (absl::IsDeadlineExceeded(status)) stores->Skip();
-  if (!status.ok()) return WithVersionAdvice(status);
-  return result;
-}
-
 }  // namespace
 
 absl::Status WithVersionAdvice(const absl::Status& status) {
@@ -61,6 +43,7 @@ absl::StatusOr<std::shared_ptr<StoreTasks>> StoreTasks::Create(const Connect& co
     if (store.address().empty()) continue;
     Member& member = tasks->members_.emplace_back();
     member.id = store.store_id();
+    member.address = store.address();
     member.connection = connect({store.address()});
     tasks->usable_.push_back(&member);
   }
@@ -77,6 +60,40 @@ std::vector<uint64_t> StoreTasks::store_ids() const {
 void StoreTasks::Exclude(uint64_t store_id) {
   if (usable_.size() > 1)
     std::erase_if(usable_, [store_id](const Member* member) { return member->id == store_id; });
+}
+
+StoreTasks::Result StoreTasks::RunOnce(const internal::v1::BackupTask& task,
+                                       client::AnyStore* stores) {
+  auto member = std::ranges::find(members_, task.store_id(), &Member::id);
+  bool named = member != members_.end();
+  auto frozen_error = [&member] {
+    return absl::UnavailableError("the store at " + member->address + " does not respond");
+  };
+  if (named && Clock::now() < member->frozen_until.load()) return frozen_error();
+  internal::v1::BackupTaskResult result;
+  bool frozen = false;
+  auto attempt = [&](const std::shared_ptr<grpc::Channel>& channel, Clock::time_point) {
+    grpc::Status status;
+    do {
+      grpc::ClientContext context;
+      context.set_deadline(std::max(stores->Deadline(), Clock::now() + kTaskCallDuration));
+      client::CallWatchdog watchdog(
+          named ? own_->NewLivenessCheck(member->address) : stores->NewLivenessCheck(), &context);
+      status = internal::v1::BackupTasks::Stub(channel).Run(&context, task, &result);
+      grpc::StatusCode code = status.error_code();
+      status = watchdog.Finish(status);
+      frozen = status.error_code() != code;
+    } while (status.ok() && result.running());
+    return status;
+  };
+  absl::Status status = stores->Try(attempt, stores->Deadline(), {.repeatable = false});
+  if (named && frozen) {
+    member->avoided_until = member->frozen_until = Clock::now() + kAvoidedFor;
+    return frozen_error();
+  }
+  if (absl::IsDeadlineExceeded(status)) stores->Skip();
+  if (!status.ok()) return WithVersionAdvice(status);
+  return result;
 }
 
 StoreTasks::Member* StoreTasks::Next() {

@@ -38,11 +38,15 @@ class StoreTasks {
  private:
   struct Member {
     uint64_t id = 0;
+    std::string address;
     // Another store forwards the tasks if this one is unreachable from here.
     std::unique_ptr<client::AnyStore> connection;
     std::atomic<client::AnyStore::Time> avoided_until = {};
+    std::atomic<client::AnyStore::Time> frozen_until = {};  // its tasks fail at once
   };
 
+  // Repeats the call while the task is running, unless the store that runs it freezes.
+  Result RunOnce(const internal::v1::BackupTask& task, client::AnyStore* stores);
   Member* Next();
 
   std::unique_ptr<client::AnyStore> own_;
