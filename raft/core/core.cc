@@ -121,6 +121,12 @@ void Core::ResetElectionTimer() {
 
 void Core::BecomeFollower(Term term, ReplicaId leader) {
   KVD_CHECK(term >= hard_state_.term);
+  // No later leader had been elected when it sent the last round that a quorum has answered.
+  if (KnowsCommitted()) {
+    fresh_pending_ = QuorumSentAt();
+    fresh_pending_index_ = commit_index();
+    OnApplied(applied_);
+  }
   if (term > hard_state_.term) {
     hard_state_.term = term;
     hard_state_.vote = ReplicaId();

@@ -39,6 +39,15 @@ TEST_F(Failover, ElectionStartsWhenThePromiseEnds) {
   EXPECT_TRUE(h_.core(2).IsLeader());
 }
 
+TEST_F(Failover, ALeaderThatStepsDownIsAsFreshAsItsLastRound) {
+  MonotonicTime isolated = h_.now();
+  h_.Isolate(1);
+  h_.Elapse(milliseconds(2000));
+  ASSERT_FALSE(h_.core(1).IsLeader());
+  EXPECT_GE(h_.core(1).fresh_as_of(), isolated - milliseconds(200));
+  EXPECT_LE(h_.core(1).fresh_as_of(), isolated);
+}
+
 TEST_F(Failover, VoterWithTheLongerLogWinsInOneTerm) {
   h_.Cut(1, 2);
   Commit("b");
