@@ -1,5 +1,6 @@
 // Where a session sends what: to the group that has the key, once it knows that.
 #include <set>
+#include <utility>
 #include <vector>
 
 #include "client/lib/session/session.h"
@@ -21,6 +22,7 @@ class Cluster : public Network {
     ResponseItem out;
     out.set_id(item.id());
     if (dead.contains(address)) return done(absl::UnavailableError("nobody listens"));
+    if (address == frozen) return;
     if (item.has_locate()) {
       ++locates;
       if (item.locate().stores()) {
@@ -57,7 +59,7 @@ class Cluster : public Network {
   }
   std::string LeaderOf(uint64_t group) const { return group == 2 ? two : three; }
 
-  std::string border = "m", two = "two:1", three = "three:1";
+  std::string border = "m", two = "two:1", three = "three:1", frozen;
   std::vector<std::string> stores, asked;
   std::set<std::string> dead;
   int locates = 0;
@@ -103,6 +105,20 @@ TEST_F(SessionRouting, EachKeyGoesToItsGroupsLeader) {
   EXPECT_THAT(Get("x"), ElementsAre("three:1"));
   EXPECT_THAT(Get("c"), ElementsAre("two:1"));
   EXPECT_EQ(cluster_.locates, 1);
+}
+
+TEST_F(SessionRouting, ACallWithAShortDeadlineLeavesAFrozenLeader) {
+  Get("a");
+  cluster_.frozen = std::exchange(cluster_.two, "four:1");
+  RequestItem item;
+  item.mutable_get()->set_key("a");
+  absl::Status status;
+  session_.Submit(item, loop_.now + milliseconds(100),
+                  [&](const auto& answer) { status = answer.status(); });
+  loop_.now += milliseconds(100);
+  loop_.RunRetries(kTries);
+  EXPECT_TRUE(absl::IsDeadlineExceeded(status)) << status;
+  EXPECT_THAT(Get("a"), ElementsAre("any:1"));
 }
 
 // What was passed on is noticed by who answered it.

@@ -68,6 +68,16 @@ RequestItem RevokeItem(uint64_t id) {
   return item;
 }
 
+// A grant that takes longer has probably waited for an election.
+constexpr std::chrono::milliseconds kFailoverMin(500);
+
+// A lock or a work item needs both sessions, which would each wait for a frozen store.
+void ShareFailover(SessionThread* from, SessionThread* to) {
+  std::string leader;
+  if (from->Run([&] { leader = from->session()->leader(); }))
+    (void)to->Run([&] { to->session()->ResetLeaders(leader); });
+}
+
 }  // namespace
 
 absl::StatusOr<v1::LeaseResponse> ClientImpl::AskOfLeases(SessionThread* thread,
@@ -132,6 +142,8 @@ absl::StatusOr<std::unique_ptr<Lease>> ClientImpl::Grant(const LeaseOptions& opt
   auto asked = LeaseKeeping::Clock::now();
   auto granted = AskOfLeases(thread, request, options_.deadline);
   if (!granted.ok()) return granted.status();
+  if (options.keep && LeaseKeeping::Clock::now() - asked > kFailoverMin)
+    ShareFailover(thread, thread_.get());
   std::shared_ptr<LeaseKeeping> keeping = options.keep ? leases_ : nullptr;
   if (keeping != nullptr) keeping->Add(id, options, asked);
   return std::make_unique<LeaseImpl>(id, std::move(keeping), this,

@@ -219,9 +219,13 @@ void Session::OnDeadline(uint64_t id) {
   auto it = calls_.find(id);
   if (it == calls_.end()) return;
   Call& call = *it->second;
-  if (EndOf(call) <= loop_->Now()) return Finish(id, Unanswered(call));
-  // The deadline moved while the call was queued.
-  SetDeadlineTimer(id, call);
+  // The deadline may have moved while the call was queued.
+  if (EndOf(call) > loop_->Now()) return SetDeadlineTimer(id, call);
+  // Otherwise calls with a deadline below the attempt timeout would never leave a frozen store.
+  constexpr Duration kSilenceMin = milliseconds(100);
+  if (call.waiting_answer && loop_->Now() - call.sent_at >= kSilenceMin)
+    NoteUnresponsive(call.address);
+  Finish(id, Unanswered(call));
 }
 
 void Session::FailAll() {

@@ -74,6 +74,8 @@ class Session {
     if (StoresAreOld()) Locate("");
   }
   void NoteLeader(const std::string& address);
+  // Also forgets the leaders of all groups: the store forwards requests, and names them again.
+  void ResetLeaders(const std::string& address);
   // `fresh`: it is at or above the group's clock when the call was made.
   void NoteToken(Timestamp token, bool fresh);
   // Calls `sent` once, when the next write is first sent. The versions of that write and of all

@@ -47,6 +47,11 @@ void Session::NoteUnresponsive(const std::string& address) {
   avoided_until_[address] = loop_->Now() + options_.attempt_timeout * 3 / 2;
 }
 
+void Session::ResetLeaders(const std::string& address) {
+  for (const std::string& known : addresses_) ranges_.NoteLost(known);
+  NoteLeader(address);
+}
+
 void Session::Locate(const std::string& key) {
   if (locating_) return;
   locating_ = true;
