@@ -55,6 +55,14 @@ class Destructive(unittest.TestCase):
         self.run_undo(output)
         self.assertEqual(self.value_of("SELECT sum(amount) FROM shop.orders"), "60")
 
+    def test_the_undo_of_a_table_with_the_same_columns_keeps_later_rows(self):
+        self.import_rows("t/", "1,10\n")
+        self.import_rows("u/", "1,20\n")
+        output = self.both("sql", "CREATE TABLE t AS SELECT * FROM u", "--replace")
+        self.ctl("put", "t/9", "9,5")
+        self.run_undo(output)
+        self.assertEqual(self.value_of("SELECT sum(amount) FROM t"), "15")
+
     def test_dry_runs_change_nothing(self):
         self.import_rows("shop/orders/", "1,10\n2,20\n")
         self.ctl("put", "in/a", "word")

@@ -23,6 +23,15 @@ absl::StatusOr<bool> HasChanges(HistoryReader* reader, const KeyRange& range, ui
   return found;
 }
 
+// Whether a type was declared or inferred does not affect the rows.
+bool DescribeSameRows(const TableDescriptor& a, const TableDescriptor& b) {
+  auto same = [](const ColumnType& x, const ColumnType& y) {
+    return x.name == y.name && x.type == y.type;
+  };
+  return a.layout == b.layout && a.pending == b.pending &&
+         std::ranges::equal(a.types, b.types, same);
+}
+
 }  // namespace
 
 absl::StatusOr<bool> KeepsDescriptor(Client* client, HistoryReader* reader,
@@ -43,6 +52,10 @@ absl::StatusOr<bool> KeepsDescriptor(Client* client, HistoryReader* reader,
     restores_rows = tables::HasKeys(client, rows, options.to);
   if (!restores_rows.ok()) return restores_rows;
   if (!*restores_rows) return true;
+  auto earlier = tables::ReadCatalog(client, rows, options.to);
+  if (!earlier.ok()) return earlier.status();
+  if (earlier->contains(table) && *present && DescribeSameRows(earlier->at(table), **present))
+    return redefined;
   return absl::FailedPreconditionError(absl::StrCat(
       "the table ", Printable(table),
       " had other columns or types at --to, and was changed after --until; "
