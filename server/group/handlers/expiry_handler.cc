@@ -1,5 +1,7 @@
 #include "server/group/handlers/expiry_handler.h"
 
+#include <algorithm>
+
 #include "proto/types/cluster_identity.h"
 #include "server/group/apply/expirer.h"
 #include "server/group/state/shard_codec.h"
@@ -10,6 +12,10 @@ namespace {
 // How long a new leader that has just started waits for voters that may know how much time has
 // passed, before it relies on wall clocks.
 constexpr Duration kVotersTimeout = milliseconds(2000);
+
+// Of a peer's response. The average round trip is seconds for a while after a pause of the peer,
+// which would then continue the clock from an earlier time.
+constexpr Duration kTransitMax = milliseconds(50);
 
 // A read of the present never returns a key whose expiry is overdue by more than this.
 constexpr uint64_t kOverdueMillisMax = 1'000;
@@ -158,9 +164,10 @@ ClockReadings ExpiryHandler::ReadClocks() {
   readings.now = replica_.loop->Now();
   readings.wall_ms = replica_.host->MedianWallMillis(replica_.group);
   for (const auto& [peer, progress] : core.progress()) {
-    readings.peers.push_back(peer_clocks_.Note(
-        {peer, progress.peer_life, progress.last_contact - progress.round_trip / 2,
-         progress.peer_clock, core.configuration().IsVoter(peer)}));
+    Duration transit = std::min(progress.round_trip / 2, kTransitMax);
+    readings.peers.push_back(
+        peer_clocks_.Note({peer, progress.peer_life, progress.last_contact - transit,
+                           progress.peer_clock, core.configuration().IsVoter(peer)}));
   }
   return readings;
 }

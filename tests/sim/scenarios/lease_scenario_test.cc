@@ -31,13 +31,17 @@ class Leases : public testing::TestWithParam<uint64_t> {
     EXPECT_TRUE(told.ok()) << told.status();
     return told.ok() && told->lease().leases(0).ttl_ms() == kTtlMillis;
   }
-  // Another store of the group leads it then.
-  void HandOver(NodeStore* from) {
-    raft::HostSet* host = from->process().host.get();
+  raft::Member Successor(NodeStore* from) {
     raft::Member to;
-    for (const raft::Member& voter : host->core(records_).configuration().voters) {
+    for (const raft::Member& voter : from->process().host->core(records_).configuration().voters) {
       if (voter.store != from->id()) to = voter;
     }
+    return to;
+  }
+  // The successor leads the group then.
+  void HandOver(NodeStore* from) {
+    raft::HostSet* host = from->process().host.get();
+    raft::Member to = Successor(from);
     from->process().loop->Post(
         [this, host, to] { (void)host->TransferLeadership(records_, to.replica); });
   }
@@ -45,6 +49,30 @@ class Leases : public testing::TestWithParam<uint64_t> {
   ScenarioWorld world_;
   const GroupId records_;
 };
+
+TEST_P(Leases, AFollowersPauseDoesNotSetTheExpiryClockBack) {
+  const std::string key = "z";
+  ASSERT_EQ(world_.OwnerOf(key), records_);
+  NodeStore* former = world_.Leader(records_);
+  // The distance in milliseconds between the expiry clock and the first leader's own clock.
+  auto clock_offset = [&] {
+    client::RequestItem put, get;
+    put.mutable_put()->set_key(key);
+    put.mutable_put()->set_ttl_ms(600'000);
+    get.mutable_get()->set_key(key);
+    EXPECT_TRUE(world_.asker().Ask(put, std::chrono::seconds(10)).ok());
+    int64_t now = former->process().loop->Now().time_since_epoch() / milliseconds(1);
+    auto read = world_.asker().Ask(get, std::chrono::seconds(10)).value();
+    return static_cast<int64_t>(MillisOf(Timestamp(read.get().version().expires_at()))) - now;
+  };
+  int64_t before = clock_offset();
+  NodeStore* next = world_.stores().at(Successor(former).store).get();
+  next->process().loop->Delay(std::chrono::seconds(7));
+  world_.Elapse(std::chrono::seconds(9));
+  HandOver(former);
+  ASSERT_TRUE(world_.Await([&] { return world_.Leader(records_) == next; }));
+  EXPECT_LT(std::abs(clock_offset() - before), 200);
+}
 
 TEST_P(Leases, AreNotKeptAliveByAFormerLeader) {
   ASSERT_TRUE(Lasts(v1::LeaseRequest::GRANT));
