@@ -6,6 +6,7 @@ import base64
 import concurrent.futures
 import contextlib
 import json
+import pathlib
 import signal
 import threading
 import time
@@ -15,6 +16,7 @@ import pytest
 
 import drivers
 import kvd
+from rpc import Caller
 from stores import BIN, Cluster, run, until
 
 CONTROLLER, LEADER, FOLLOWER = 1, 2, 3
@@ -34,6 +36,24 @@ def sdk_operations(key, version=0):
         "queue": ([("push", key + "Q", "x", 0)], [("take", "item", key + "Q", 60_000)], ["x", 1])}
 
 
+def long_sdk_operations(key):
+    """As above, for the operations that consist of many calls."""
+    return {
+        "bulk": ([], [("bulk", [["b" + key, "2"]], False)], 1),
+        "lease": ([("lease", "l")], [("revoke", "l"), ("get", key)], "1")}
+
+
+def long_commands(key, home=pathlib.Path()):
+    """As below. Standard input has a row."""
+    return {"import": (["import", "-", "--prefix", key + "/", "--format", "csv"], ""),
+            "job run": (["job", "run", "word-count", "--input", f"prefix:{key}"], "1\t1"),
+            "sql --replace": (["sql", f'CREATE TABLE "{key}" AS SELECT 1', "--replace"], "1 row"),
+            "backup": (["backup", "create", home / key], "full"),
+            "diff": (["diff", key, "--since", "5m"], "added"),
+            "changes": (["changes", key, "--to", home / key, "--after", "5m", "--limit", 1], ""),
+            "lock": (["lock", key + "L", "--", "echo", "held"], "held")}
+
+
 def commands(key, victim=0):
     """The arguments of kvctl, and a part of its output."""
     return {"increment": (["incr", key, 41], "42"), "scan": (["scan", key], key),
@@ -41,6 +61,11 @@ def commands(key, victim=0):
             "sql": (["sql", f"SELECT value::bigint + 4710 FROM kv('{key}')"], "4711"),
             "status": (["status"], "127.0.0.1"), "health": (["health"], f"store {victim} at"),
             "shard list": (["shard", "list"], "GROUP")}
+
+
+def etcd_commands(key):
+    return {"get": (["get", key], key), "put": (["put", key, 2], "OK"),
+            "lease": (["lease", "grant", 60], "granted")}
 
 
 def requests(key):
@@ -70,19 +95,29 @@ class Trial:
 
     def sdk(self, key, name, driver):
         with driver(self.addresses) as execute:
-            before, after, expected = sdk_operations(key, execute("put", key, "1"))[name]
+            version = execute("put", key, "1")
+            operations = sdk_operations(key, version) | long_sdk_operations(key)
+            before, after, expected = operations[name]
             for step in before:
                 execute(*step)
             with self.frozen(driver.__name__, name):
                 assert [execute(*step) for step in after][-1] == expected, (driver, name)
 
     def kvctl(self, key, name):
-        words, expected = commands(key, self.victim)[name]
+        words, expected = (commands(key, self.victim) | long_commands(key, self.cluster.home))[name]
         self.cluster.ctl("put", key, 1)
         with self.frozen("kvctl", name):
             assert expected in run(BIN / "kvctl", "--timeout-ms", 60_000, "--connect",
-                                   self.addresses, *words,
+                                   self.addresses, *words, text="id,n\n1,2\n",
                                    code=None if name in ("status", "health") else 0)
+
+    def etcd(self, key, name):
+        etcdctl = ["etcdctl", "--command-timeout", "60s", "--endpoints"]
+        endpoint = f"127.0.0.1:{self.cluster.port(('etcd', self.healthy))}"
+        until(lambda: "OK" in run(*etcdctl, endpoint, "put", key, 1, code=None))
+        words, expected = etcd_commands(key)[name]
+        with self.frozen("etcd", name):
+            until(lambda: expected in run(*etcdctl, endpoint, *words, code=None))
 
     def http(self, key, name):
         body, expected = requests(key)[name]
@@ -101,28 +136,47 @@ class Trial:
             assert expected in until(post)
 
 
+class EtcdCluster(Cluster):
+    def kvd(self, n):
+        return [*super().kvd(n), "--etcd-listen", f"127.0.0.1:{self.port(('etcd', n))}"]
+
+
+def short_cases(trial):
+    return [*((trial.sdk, name, driver) for name in sdk_operations("")
+              for driver in (drivers.cpp, drivers.blocking)),
+            (trial.sdk, "watch", drivers.asynchronous),
+            *((trial.kvctl, name) for name in commands("")),
+            *((trial.http, name) for name in requests(""))]
+
+
+def long_cases(trial):
+    return [*((trial.sdk, name, driver) for name in long_sdk_operations("")
+              for driver in (drivers.cpp, drivers.blocking)),
+            *((trial.kvctl, name) for name in long_commands("")),
+            *((trial.etcd, name) for name in etcd_commands(""))]
+
+
 @pytest.fixture(scope="module")
 def cluster():
-    with Cluster(3) as cluster:
+    with EtcdCluster(3) as cluster:
+        until(lambda: len(cluster.json("group", "list")[0]["groups"]) == 3, 120)
+        cluster.settle()
         cluster.ctl("setting", "set", "auto-balance", 0)
         yield cluster
 
 
 @pytest.mark.parametrize("victim", [CONTROLLER, LEADER, FOLLOWER],
                          ids=["controller", "leader", "follower"])
-def test_operations_bypass_a_frozen_store(cluster, victim):
-    for group, store in ((1, CONTROLLER), (2, LEADER)):
+@pytest.mark.parametrize("table", [short_cases, long_cases])
+def test_operations_bypass_a_frozen_store(cluster, victim, table):
+    for group, store in ((1, CONTROLLER), (2, LEADER), (3, LEADER)):
         until(lambda: "OK" in cluster.ctl("member", "transfer", store, "--group", group, code=None))
     trial = Trial(cluster, victim)
-    cases = [(trial.sdk, name, driver) for name in sdk_operations("")
-             for driver in (drivers.cpp, drivers.blocking)]
-    cases += [(trial.sdk, "watch", drivers.asynchronous)]
-    cases += [(trial.kvctl, name) for name in commands("")]
-    cases += [(trial.http, name) for name in requests("")]
+    cases = table(trial)
     with concurrent.futures.ThreadPoolExecutor(len(cases)) as pool, \
             kvd.connect(trial.addresses, timeout=60) as db:
         # The watches cover lowercase keys only.
-        tasks = [pool.submit(method, f"K{victim}-{n:02}", *rest)
+        tasks = [pool.submit(method, f"K{table.__name__}{victim}-{n:02}", *rest)
                  for n, (method, *rest) in enumerate(cases)]
         try:
             until(lambda: len(trial.ready) + sum(task.done() for task in tasks) == len(cases))
@@ -136,3 +190,20 @@ def test_operations_bypass_a_frozen_store(cluster, victim):
     print("", *sorted(trial.seconds.items()), sep="\n")
     for task in tasks:
         task.result()
+
+
+def test_a_resumed_controller_does_not_report_the_others_as_down(cluster):
+    until(lambda: "OK" in cluster.ctl("member", "transfer", CONTROLLER, "--group", 1, code=None))
+    caller = Caller(cluster.address(CONTROLLER))
+    caller.call("Cluster.ListTroubles")
+    cluster.processes[CONTROLLER].send_signal(signal.SIGSTOP)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        try:
+            until(lambda: "store-down" in cluster.ctl("health", code=None))
+            waiting = [pool.submit(caller.call, "Cluster.ListTroubles") for _ in range(3)]
+            cluster.ctl("put", "meanwhile", 1)
+        finally:
+            cluster.processes[CONTROLLER].send_signal(signal.SIGCONT)
+    for response in waiting:
+        assert not [trouble for trouble in response.result().troubles
+                    if "without-majority" in str(trouble)]
