@@ -215,11 +215,11 @@ def test_concurrent_pushes_in_one_transaction_get_consecutive_numbers(db, kvd_st
     async def main():
         async with kvd.aio.connect(kvd_store.address, timeout=60) as client:
             await client.transact(lambda txn: asyncio.gather(
-                *(client.queue("q").push_in(txn, "item") for _ in range(60))))
+                *(client.queue("new").push_in(txn, "item") for _ in range(60))))
 
     asyncio.run(main())
-    assert [row.key for row in db.scan("q/")] == [b"q/%016d" % n for n in range(1, 61)]
-    assert db.get("q#") == b"60"
+    assert [row.key for row in db.scan("new/")] == [b"new/%016d" % n for n in range(1, 61)]
+    assert db.get("new#") == b"60"
 
 
 def test_bulk_changes(db):

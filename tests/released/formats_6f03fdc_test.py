@@ -54,5 +54,8 @@ class Formats(unittest.TestCase):
         self.unpack("python.tar.xz")
         for root in self.files, SOURCE:
             path = f"{root}/client/python:{SOURCE}/tests/operations:{SOURCE}/tests/released"
-            run(sys.executable, "-B", "-m", "pytest", "-q", "--tb=short",
-                cwd=self.files / "tests/python", env={**os.environ, "PYTHONPATH": path})
+            # One test counts a queue's items from 1. It needs its own store, on which no other test
+            # has deleted that queue.
+            for selection in "not consecutive_numbers", "consecutive_numbers":
+                run(sys.executable, "-B", "-m", "pytest", "-q", "--tb=short", "-k", selection,
+                    cwd=self.files / "tests/python", env={**os.environ, "PYTHONPATH": path})
