@@ -5,12 +5,17 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "proto/types/error.h"
 #include "proto/types/own_keys.h"
 #include "proto/util/limits.h"
 #include "server/request/protocol/translate.h"
 
 namespace kvd::node {
 namespace {
+
+// The store's shard map learns of a move a moment after the groups.
+constexpr Duration kRedirectPause = milliseconds(20);
+constexpr int kRedirectsMax = 100;
 
 // One request at a time: for each range its own descriptors, then the one that it inherits. Last
 // come the types whose keys lie outside these scans.
@@ -119,6 +124,15 @@ class TablePartsReader : public std::enable_shared_from_this<TablePartsReader> {
               const std::function<void()>& next) {
     absl::Status status = service::ErrorOf(response);
     if (absl::IsOutOfRange(status)) return done_(status);
+    if (InfoOf(status).kind == ErrorKind::kShardMoved && redirects_++ < kRedirectsMax) {
+      timer_ = loop_->After(kRedirectPause, [self = shared_from_this(), request, next] {
+        self->loop_->Post([self, request, next] {
+          self->timer_.reset();
+          self->Send(request, next);
+        });
+      });
+      return;
+    }
     if (!status.ok()) {
       return done_(absl::UnavailableError(
           absl::StrCat("the table descriptors cannot be read: ", status.message())));
@@ -143,6 +157,8 @@ class TablePartsReader : public std::enable_shared_from_this<TablePartsReader> {
   const TableRead read_;
   const Done done_;
   size_t next_range_ = 0;
+  int redirects_ = 0;
+  std::unique_ptr<Timer> timer_;
   std::string last_key_;  // of the last page; empty: it had no rows
   DescriptorRows rows_;
   std::vector<std::string> missing_types_;  // keys that are still to be read
