@@ -17,7 +17,7 @@ cd "$(dirname "$0")/.." || exit
 case "${1:-}" in --help | -h) sed -n '2,16s/^# \{0,1\}//p' "$0"; exit 0 ;; esac
 released=d46fcbf
 # A commit of main that has passed the step tidy. Without it a new machine takes an hour for that step.
-tidied=817bdde3
+tidied=cfe71b33
 build=.build/tests
 
 # Paths of new files; the arguments are patterns of git's.
