@@ -7,7 +7,7 @@ import unittest
 import grpc
 
 from cluster import ENVIRONMENT, Keyspace, Stores
-from rpc import Caller
+from rpc import EtcdCaller as Caller
 from stores import run, until
 
 ALL = {"key": b"\0", "range_end": b"\0"}
