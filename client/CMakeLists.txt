@@ -3,15 +3,12 @@ add_library(kvd_client_headers INTERFACE)
 target_include_directories(kvd_client_headers INTERFACE include)
 target_link_libraries(kvd_client_headers INTERFACE absl::status absl::statusor)
 
-# The interface through which requests reach a store. Stores use it too.
-kvd_folder(lib/network DEPS kvd_proto kvd_raft_runtime)
-
 # Routing, retries and exactly-once tokens. No gRPC.
-kvd_folder(lib/session DEPS kvd_client_lib_network kvd_proto_items kvd_proto_types)
+kvd_folder(lib/session DEPS kvd_proto_network kvd_proto_items kvd_proto_types)
 
 # Connections to stores on gRPC.
 kvd_folder(lib/connection
-  DEPS kvd_client_lib_network kvd_grpc kvd_raft_runtime_grpc
+  DEPS kvd_proto_network_grpc
   PRIVATE_DEPS kvd_proto_items kvd_proto_types)
 
 # All watches of a client, on one stream.
@@ -19,7 +16,7 @@ kvd_folder(lib/watch DEPS kvd_client_headers kvd_client_lib_connection kvd_proto
 
 # The Client class: keys, transactions, leases and watches.
 kvd_folder(lib/kv DEPS kvd_client_headers kvd_client_lib_connection kvd_client_lib_session
-  PRIVATE_DEPS kvd_client_lib_watch kvd_raft_tls)
+  PRIVATE_DEPS kvd_client_lib_watch kvd_proto_foundation_tls)
 
 # The Jobs class.
 kvd_folder(lib/jobs DEPS kvd_client_headers kvd_proto PRIVATE_DEPS kvd_client_lib_kv)
@@ -39,11 +36,6 @@ target_link_libraries(kvd_client INTERFACE kvd_client_lib_bulk kvd_client_lib_re
   kvd_client_lib_kv)
 add_subdirectory(package)
 
-# The format of backups, and their targets. Stores use it too.
-kvd_folder(archive
-  DEPS kvd_proto kvd_proto_types kvd_raft_encryption kvd_raft_runtime
-  PRIVATE_DEPS OpenSSL::Crypto xxhash zstd)
-
 find_library(KVD_EDIT edit REQUIRED)
 # Clients of the Cluster and Controller services.
 kvd_folder(tools/admin DEPS kvd_client_lib_connection PRIVATE_DEPS kvd_proto_types)
@@ -58,13 +50,13 @@ kvd_folder(tools/tables DEPS kvd_client kvd_client_tools_types kvd_proto_types)
 # Copies a live etcd or a snapshot file into kvd.
 kvd_folder(tools/etcd_import
   DEPS kvd_client_lib_connection kvd_etcd_proto
-  PRIVATE_DEPS kvd_proto_types kvd_raft_tls absl::flat_hash_map)
+  PRIVATE_DEPS kvd_proto_types kvd_proto_foundation_tls absl::flat_hash_map)
 
 # Runs the bulk change of a delete, a restore or an undo.
 kvd_folder(tools/atomic DEPS kvd_client kvd_proto_types)
 
 # Restores leases and their keys.
-kvd_folder(tools/backup/leases DEPS kvd_client kvd_client_archive kvd_client_lib_connection PRIVATE_DEPS kvd_client_tools_etcd_import)
+kvd_folder(tools/backup/leases DEPS kvd_client kvd_proto_archive kvd_client_lib_connection PRIVATE_DEPS kvd_client_tools_etcd_import)
 
 # Creates and restores backups.
 kvd_folder(tools/backup
@@ -84,17 +76,17 @@ kvd_folder(tools/file_import DEPS kvd_client_tools_backup absl::flat_hash_set xx
 
 # Parses and formats keys, transactions and jobs.
 kvd_folder(kvctl/text
-  DEPS kvd_client_lib_sql kvd_proto kvd_proto_types kvd_proto_util absl::time
-  PRIVATE_DEPS kvd_client kvd_mapreduce_functions_query_syntax kvd_raft_runtime ${KVD_RE2})
+  DEPS kvd_client_lib_sql kvd_proto kvd_proto_types kvd_proto_foundation_encoding absl::time
+  PRIVATE_DEPS kvd_client kvd_mapreduce_functions_query_syntax kvd_proto_foundation_runtime ${KVD_RE2})
 
 # Formats the state of a cluster.
 kvd_folder(kvctl/text/cluster
   DEPS kvd_proto absl::time
-  PRIVATE_DEPS kvd_client_kvctl_text kvd_proto_types kvd_proto_version)
+  PRIVATE_DEPS kvd_client_kvctl_text kvd_proto_types kvd_proto_foundation_version)
 
 # The options and connections that all commands share.
 kvd_folder(kvctl/common
-  DEPS kvd_client kvd_client_kvctl_text kvd_client_kvctl_text_cluster kvd_client_tools_admin kvd_proto_types kvd_raft_tls
+  DEPS kvd_client kvd_client_kvctl_text kvd_client_kvctl_text_cluster kvd_client_tools_admin kvd_proto_types kvd_proto_foundation_tls
        CLI11::CLI11
   PRIVATE_DEPS kvd_client_lib_kv)
 
@@ -129,7 +121,7 @@ kvd_folder(kvctl/kv
 kvd_folder(kvctl MAIN main.cc
   DEPS CLI11::CLI11
   PRIVATE_DEPS kvd_client_kvctl_auth kvd_client_kvctl_backup kvd_client_kvctl_cluster kvd_client_kvctl_jobs
-               kvd_client_kvctl_kv kvd_client_kvctl_transfer kvd_grpc_logging kvd_proto_cli kvd_proto_version ${KVD_EDIT})
+               kvd_client_kvctl_kv kvd_client_kvctl_transfer kvd_grpc_logging kvd_proto_foundation_cli kvd_proto_foundation_version ${KVD_EDIT})
 
 add_executable(kvctl kvctl/main.cc)
 target_link_libraries(kvctl PRIVATE kvd_client_kvctl kvd_client_kvctl_common kvd_grpc_logging kvd_steady_wait kvd_options)

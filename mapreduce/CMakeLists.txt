@@ -7,10 +7,10 @@ find_library(KVD_RE2 re2 REQUIRED)
 find_library(KVD_SIMDJSON simdjson REQUIRED)
 
 # The interface of map and reduce functions, and their errors.
-kvd_folder(interface DEPS absl::status absl::statusor PRIVATE_DEPS kvd_proto_util)
+kvd_folder(interface DEPS absl::status absl::statusor PRIVATE_DEPS kvd_proto_foundation_encoding)
 
 # Blocks, shuffle files and memory accounting.
-kvd_folder(dataflow/files DEPS kvd_raft_encryption xxhash PRIVATE_DEPS kvd_proto_types ${KVD_LZ4})
+kvd_folder(dataflow/files DEPS kvd_proto_foundation_encryption xxhash PRIVATE_DEPS kvd_proto_types ${KVD_LZ4})
 
 # Aggregators and exact decimals.
 kvd_folder(dataflow/aggregate DEPS absl::statusor PRIVATE_DEPS kvd_mapreduce_dataflow_files kvd_proto_types)
@@ -21,24 +21,24 @@ kvd_folder(dataflow
   PRIVATE_DEPS kvd_proto_types)
 
 # Parsers of parameters, fields, JSON and words.
-kvd_folder(functions/parsing DEPS kvd_mapreduce_interface PRIVATE_DEPS kvd_proto_util ${KVD_SIMDJSON})
+kvd_folder(functions/parsing DEPS kvd_mapreduce_interface PRIVATE_DEPS kvd_proto_foundation_encoding ${KVD_SIMDJSON})
 
 # SQL's types, with their text forms, order and arithmetic.
-kvd_folder(sql/values DEPS absl::time PRIVATE_DEPS kvd_boost kvd_proto_util ${KVD_SIMDJSON})
+kvd_folder(sql/values DEPS absl::time PRIVATE_DEPS kvd_boost kvd_proto_foundation_encoding ${KVD_SIMDJSON})
 
 # SQL's scalar functions, operators and casts.
-kvd_folder(sql/functions DEPS kvd_mapreduce_sql_values PRIVATE_DEPS kvd_proto_util ${KVD_RE2} OpenSSL::Crypto)
+kvd_folder(sql/functions DEPS kvd_mapreduce_sql_values PRIVATE_DEPS kvd_proto_foundation_encoding ${KVD_RE2} OpenSSL::Crypto)
 
 # Typed expressions, and their evaluation over batches of rows.
-kvd_folder(sql/expression DEPS kvd_mapreduce_sql_functions PRIVATE_DEPS kvd_proto_util)
+kvd_folder(sql/expression DEPS kvd_mapreduce_sql_functions PRIVATE_DEPS kvd_proto_foundation_encoding)
 
 # The syntax of queries. kvctl takes the names of a result's columns from it.
-kvd_folder(functions/query/syntax DEPS absl::statusor PRIVATE_DEPS kvd_proto_util)
+kvd_folder(functions/query/syntax DEPS absl::statusor PRIVATE_DEPS kvd_proto_foundation_encoding)
 
 # Translates --select and --where into SQL expressions, and computes their aggregates.
 kvd_folder(functions/query
   DEPS kvd_mapreduce_dataflow_aggregate kvd_mapreduce_functions_parsing kvd_mapreduce_functions_query_syntax
-       kvd_mapreduce_sql_expression kvd_proto_util absl::flat_hash_set absl::time
+       kvd_mapreduce_sql_expression kvd_proto_foundation_encoding absl::flat_hash_set absl::time
   PRIVATE_DEPS ${KVD_RE2})
 
 # The built-in functions and job templates.
@@ -50,13 +50,13 @@ kvd_folder(functions
 kvd_folder(coordinator/state DEPS kvd_proto_types)
 
 # Schedules tasks, on the leader and on each store. No gRPC, files or threads.
-kvd_folder(coordinator DEPS kvd_mapreduce_coordinator_state kvd_raft_runtime PRIVATE_DEPS kvd_mapreduce_interface)
+kvd_folder(coordinator DEPS kvd_mapreduce_coordinator_state kvd_proto_foundation_runtime PRIVATE_DEPS kvd_mapreduce_interface)
 
 # PostgreSQL's parser, and access to its syntax tree.
-kvd_folder(sql/parser DEPS absl::statusor PRIVATE_DEPS kvd_proto_util ${KVD_PG_QUERY} ${KVD_SIMDJSON})
+kvd_folder(sql/parser DEPS absl::statusor PRIVATE_DEPS kvd_proto_foundation_encoding ${KVD_PG_QUERY} ${KVD_SIMDJSON})
 
 # The operators of a compiled query, and their encoding.
-kvd_folder(sql/program DEPS kvd_mapreduce_sql_expression kvd_proto_util absl::statusor)
+kvd_folder(sql/program DEPS kvd_mapreduce_sql_expression kvd_proto_foundation_encoding absl::statusor)
 
 # The relational operators of a query before it is planned.
 kvd_folder(sql/logical DEPS kvd_mapreduce_sql_program kvd_proto_types)
@@ -85,13 +85,13 @@ kvd_folder(query DEPS kvd_mapreduce_sql PRIVATE_DEPS kvd_mapreduce_tables)
 kvd_folder(messages DEPS kvd_mapreduce_coordinator kvd_mapreduce_functions kvd_proto PRIVATE_DEPS kvd_mapreduce_tables)
 
 # The protocol between a store and a worker process. It needs only the C++ library.
-kvd_folder(worker/protocol DEPS kvd_proto_util)
+kvd_folder(worker/protocol DEPS kvd_proto_foundation_encoding)
 
 include(worker/python/embed.cmake)
 
 # The store's side of worker processes.
 kvd_folder(worker/host
-  DEPS kvd_mapreduce_interface kvd_mapreduce_worker_protocol kvd_raft_runtime
+  DEPS kvd_mapreduce_interface kvd_mapreduce_worker_protocol kvd_proto_foundation_runtime
   PRIVATE_DEPS kvd_mapreduce_worker_python)
 
 # The threads, files, memory and CPU time of attempts.

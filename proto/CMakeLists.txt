@@ -67,21 +67,63 @@ set(VERSION_SOURCE ${CMAKE_CURRENT_BINARY_DIR}/version.cc)
 add_custom_target(kvd_commit BYPRODUCTS ${VERSION_SOURCE}
   COMMAND ${CMAKE_COMMAND} -DSOURCE_DIR=${PROJECT_SOURCE_DIR} -DVERSION=${PROJECT_VERSION} -DOUTPUT=${VERSION_SOURCE}
           -P ${PROJECT_SOURCE_DIR}/deploy/cmake/commit.cmake)
-add_library(kvd_proto_version STATIC ${VERSION_SOURCE} version/version.h)
-target_include_directories(kvd_proto_version PUBLIC ${PROJECT_SOURCE_DIR})
-add_dependencies(kvd_proto_version kvd_commit)
+add_library(kvd_proto_foundation_version STATIC ${VERSION_SOURCE} foundation/version/version.h)
+target_include_directories(kvd_proto_foundation_version PUBLIC ${PROJECT_SOURCE_DIR})
+add_dependencies(kvd_proto_foundation_version kvd_commit)
 
-# Encodings, checksums, identifiers and limits.
-kvd_folder(util
+# Checks, identifiers, limits and budgets.
+kvd_folder(foundation/base
   DEPS absl::status absl::statusor absl::strings absl::str_format absl::hash absl::cleanup absl::function_ref
-       absl::btree absl::inlined_vector absl::span
-  PRIVATE_DEPS ${KVD_ISAL})
+       absl::btree absl::inlined_vector absl::span)
+
+# Binary and text encodings, and checksums.
+kvd_folder(foundation/encoding DEPS kvd_proto_foundation_base PRIVATE_DEPS ${KVD_ISAL})
+
+# The syntax of network addresses and user names.
+kvd_folder(foundation/names DEPS kvd_proto_foundation_encoding)
+
+# Loops, workers, time, randomness, and disk reads that do not block a loop.
+kvd_folder(foundation/runtime DEPS kvd_proto_foundation_names absl::any_invocable absl::core_headers Threads::Threads)
+
+# The loop on gRPC's completion queue, and all channels.
+kvd_folder(foundation/runtime/grpc DEPS kvd_proto_foundation_runtime gRPC::grpc++)
+
+# Certificates and keys, for stores and clients.
+kvd_folder(foundation/tls DEPS kvd_proto_foundation_runtime_grpc OpenSSL::SSL)
+
+# Encryption at rest, for the databases and the files of jobs.
+kvd_folder(foundation/encryption DEPS absl::statusor PRIVATE_DEPS kvd_proto_foundation_runtime OpenSSL::Crypto)
+
+# The layout of the programs' help.
+kvd_folder(foundation/cli DEPS CLI11::CLI11)
 
 # The values that all modules share. No Protobuf header is visible to their users.
-kvd_folder(types DEPS kvd_proto_util absl::time PRIVATE_DEPS kvd_proto ${KVD_ISAL})
+kvd_folder(types DEPS kvd_proto_foundation_names absl::time PRIVATE_DEPS kvd_proto ${KVD_ISAL})
 
 # The operations of the Kv service, and the fields that their requests and responses share.
 kvd_folder(items DEPS kvd_proto PRIVATE_DEPS kvd_proto_types)
 
-# The layout of the programs' help.
-kvd_folder(cli DEPS CLI11::CLI11)
+# The interface through which the requests of clients and stores reach a store.
+kvd_folder(network DEPS kvd_proto kvd_proto_foundation_runtime)
+
+# That interface on gRPC's Pipeline streams.
+kvd_folder(network/grpc
+  DEPS kvd_proto_network kvd_grpc kvd_proto_foundation_runtime_grpc
+  PRIVATE_DEPS kvd_proto_items kvd_proto_types)
+
+# The format of backups, and their targets.
+kvd_folder(archive
+  DEPS kvd_proto kvd_proto_types kvd_proto_foundation_encryption kvd_proto_foundation_runtime
+  PRIVATE_DEPS OpenSSL::Crypto xxhash zstd)
+
+# For programs, not libraries: how all of a process waits.
+try_compile(KVD_STEADY_WAIT SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/foundation/runtime/steady_wait/steady_wait.cc
+  COMPILE_DEFINITIONS -DKVD_STEADY_WAIT_CHECK LINK_LIBRARIES absl::synchronization)
+if(KVD_STEADY_WAIT)
+  add_library(kvd_steady_wait OBJECT foundation/runtime/steady_wait/steady_wait.cc)
+  target_link_libraries(kvd_steady_wait PRIVATE absl::synchronization kvd_options)
+else()
+  message(WARNING "proto/foundation/runtime/steady_wait/steady_wait.cc does not compile with this Abseil, and is left out: "
+    "setting the wall clock back will delay gRPC's timers")
+  add_library(kvd_steady_wait INTERFACE)
+endif()

@@ -4,23 +4,23 @@
 kvd_folder(storage/engine DEPS kvd_proto_types)
 
 # Versions of keys on an engine: encoding, reads, caches and garbage collection.
-kvd_folder(storage/mvcc DEPS kvd_server_storage_engine absl::flat_hash_set PRIVATE_DEPS kvd_raft_runtime)
+kvd_folder(storage/mvcc DEPS kvd_server_storage_engine absl::flat_hash_set PRIVATE_DEPS kvd_proto_foundation_runtime)
 
 # The rows and range tombstones of bulk changes, shown as versions.
 kvd_folder(storage/layers DEPS kvd_server_storage_mvcc)
 
 # An engine in memory, for the simulator.
-kvd_folder(storage/memory DEPS kvd_server_storage_mvcc PRIVATE_DEPS kvd_raft_runtime)
+kvd_folder(storage/memory DEPS kvd_server_storage_mvcc PRIVATE_DEPS kvd_proto_foundation_runtime)
 
 # Several record machines in one group.
 kvd_folder(storage/records DEPS kvd_proto_types)
 
 # A memtable for RocksDB.
-kvd_folder(storage/rocks/memtable DEPS RocksDB::rocksdb-shared PRIVATE_DEPS kvd_raft_rocks kvd_raft_runtime)
+kvd_folder(storage/rocks/memtable DEPS RocksDB::rocksdb-shared PRIVATE_DEPS kvd_raft_rocks kvd_proto_foundation_runtime)
 
 # A reader of RocksDB's SST files.
 kvd_folder(storage/rocks/sst
-  DEPS kvd_raft_runtime RocksDB::rocksdb-shared
+  DEPS kvd_proto_foundation_runtime RocksDB::rocksdb-shared
   PRIVATE_DEPS kvd_server_storage_mvcc ${KVD_LZ4} xxhash)
 
 # The engine on RocksDB.
@@ -29,7 +29,7 @@ kvd_folder(storage/rocks
   PRIVATE_DEPS kvd_server_storage_rocks_memtable ${KVD_LZ4})
 
 # The replicated state of etcd's keyspace.
-kvd_folder(group/etcd DEPS kvd_etcd_proto kvd_raft_runtime kvd_server_storage_mvcc)
+kvd_folder(group/etcd DEPS kvd_etcd_proto kvd_proto_foundation_runtime kvd_server_storage_mvcc)
 
 # The commands of a data group, and the tables in its metadata.
 kvd_folder(group/state DEPS kvd_raft_core kvd_server_group_etcd kvd_server_storage_layers)
@@ -74,14 +74,14 @@ kvd_folder(request
 
 # Users, roles, and the permissions that requests need.
 kvd_folder(auth
-  DEPS kvd_proto kvd_proto_types kvd_raft_runtime
+  DEPS kvd_proto kvd_proto_types kvd_proto_foundation_runtime
   PRIVATE_DEPS kvd_server_storage_records OpenSSL::Crypto absl::flat_hash_map)
 
 # The table of health problems, and their detection.
 kvd_folder(health DEPS kvd_proto kvd_raft_host kvd_shardctrler_scheduler PRIVATE_DEPS absl::time)
 
 # The map of shards, and calls to other stores.
-kvd_folder(cluster/routing DEPS kvd_proto kvd_proto_types kvd_raft_runtime
+kvd_folder(cluster/routing DEPS kvd_proto kvd_proto_types kvd_proto_foundation_runtime
   PRIVATE_DEPS kvd_shardctrler_state)
 
 # Connects the job coordinator to the cluster's groups.
@@ -113,13 +113,13 @@ kvd_folder(cluster/controller
   PRIVATE_DEPS kvd_raft_transport_wire kvd_server_cluster_replicas)
 
 # Backup schedules on the controller's leader.
-kvd_folder(cluster/backup DEPS kvd_server_cluster_controller kvd_server_cluster_records PRIVATE_DEPS kvd_client_archive)
+kvd_folder(cluster/backup DEPS kvd_server_cluster_controller kvd_server_cluster_records PRIVATE_DEPS kvd_proto_archive)
 
 # The tasks of backups and verifications on a store.
-kvd_folder(backup/agent DEPS kvd_client_archive kvd_server_cluster_replicas kvd_server_request)
+kvd_folder(backup/agent DEPS kvd_proto_archive kvd_server_cluster_replicas kvd_server_request)
 
 # S3-compatible storage.
-kvd_folder(backup/s3 DEPS kvd_client_archive PRIVATE_DEPS CURL::libcurl EXPAT::EXPAT OpenSSL::Crypto absl::time)
+kvd_folder(backup/s3 DEPS kvd_proto_archive PRIVATE_DEPS CURL::libcurl EXPAT::EXPAT OpenSSL::Crypto absl::time)
 
 # The backup targets that the operator has allowed.
 kvd_folder(backup/targets DEPS kvd_server_backup_s3)
@@ -131,7 +131,7 @@ kvd_folder(node
                kvd_server_cluster_output kvd_server_cluster_records)
 
 # The HTTP server and the metrics registry.
-kvd_folder(http DEPS kvd_proto_items kvd_raft_tls prometheus-cpp::core PRIVATE_DEPS kvd_boost)
+kvd_folder(http DEPS kvd_proto_items kvd_proto_foundation_tls prometheus-cpp::core PRIVATE_DEPS kvd_boost)
 # Beast 1.74 has a wrong assertion, which an empty chunked body triggers if it arrives in pieces.
 target_compile_definitions(kvd_server_http PRIVATE BOOST_DISABLE_ASSERTS)
 # Asio would free memory from glibc's aligned_alloc with jemalloc, where that lacks the function, as conda-forge's does.
@@ -147,7 +147,7 @@ kvd_folder(grpc/transport DEPS kvd_server_grpc_auth kvd_server_http kvd_server_r
 
 # kvd's gRPC services.
 kvd_folder(grpc
-  DEPS kvd_client_lib_connection kvd_server_grpc_transport kvd_server_node
+  DEPS kvd_proto_network_grpc kvd_server_grpc_transport kvd_server_node
   PRIVATE_DEPS kvd_mapreduce_messages kvd_mapreduce_query kvd_mapreduce_tables kvd_server_cluster_backup
                kvd_server_cluster_bulk kvd_server_cluster_records)
 
@@ -155,14 +155,14 @@ kvd_folder(grpc
 kvd_folder(grpc/backup DEPS kvd_server_grpc_transport kvd_server_node)
 
 # The load history in memory.
-kvd_folder(monitor/history DEPS kvd_proto kvd_raft_runtime)
+kvd_folder(monitor/history DEPS kvd_proto kvd_proto_foundation_runtime)
 
 # The Monitor service, and the recording of the load history.
 kvd_folder(monitor DEPS kvd_server_grpc kvd_server_monitor_history)
 
 # The web console, and the public API as JSON on HTTP/1.1.
 include(console/bundle.cmake)
-kvd_folder(console DEPS kvd_client_lib_connection kvd_server_grpc_auth kvd_server_http PRIVATE_DEPS kvd_console_assets)
+kvd_folder(console DEPS kvd_proto_network_grpc kvd_server_grpc_auth kvd_server_http PRIVATE_DEPS kvd_console_assets)
 
 # etcd's services, independent of a transport.
 kvd_folder(etcd/api DEPS kvd_server_auth kvd_server_request_watch PRIVATE_DEPS OpenSSL::Crypto)
@@ -177,18 +177,18 @@ kvd_folder(etcd/grpc DEPS kvd_server_etcd_api kvd_server_grpc_transport)
 kvd_folder(etcd/gateway DEPS kvd_server_etcd_api kvd_server_http)
 
 # The identity, format and keys of a data directory.
-kvd_folder(datadir DEPS kvd_proto_types kvd_raft_encryption PRIVATE_DEPS kvd_raft_runtime OpenSSL::Crypto)
+kvd_folder(datadir DEPS kvd_proto_types kvd_proto_foundation_encryption PRIVATE_DEPS kvd_proto_foundation_runtime OpenSSL::Crypto)
 
 # kvd demo. It starts kvd and kvctl as processes.
 kvd_folder(demo DEPS absl::statusor absl::str_format absl::strings)
 
 # Logs and metrics.
-kvd_folder(daemon/monitoring DEPS kvd_server_grpc PRIVATE_DEPS kvd_grpc_logging kvd_proto_version kvd_server_cluster_backup)
+kvd_folder(daemon/monitoring DEPS kvd_server_grpc PRIVATE_DEPS kvd_grpc_logging kvd_proto_foundation_version kvd_server_cluster_backup)
 
 # Flags and the configuration file.
 kvd_folder(daemon/config
   DEPS kvd_server_daemon_monitoring kvd_server_etcd_admin CLI11::CLI11
-  PRIVATE_DEPS kvd_proto_cli kvd_proto_version kvd_raft_log_rocks absl::time)
+  PRIVATE_DEPS kvd_proto_foundation_cli kvd_proto_foundation_version kvd_raft_log_rocks absl::time)
 
 # Initialising and joining a cluster.
 kvd_folder(daemon/identity DEPS kvd_raft_log_rocks kvd_raft_transport_grpc kvd_server_daemon_config kvd_server_datadir)
@@ -206,7 +206,7 @@ kvd_folder(daemon/backup_host DEPS kvd_server_backup_agent kvd_server_backup_tar
 # Puts a store together.
 kvd_folder(daemon MAIN main.cc
   DEPS kvd_server_cluster_records kvd_server_daemon_disk kvd_server_daemon_job_host kvd_server_grpc_backup kvd_server_monitor
-  PRIVATE_DEPS kvd_proto_version kvd_server_console kvd_server_daemon_backup_host kvd_server_demo kvd_server_etcd_gateway
+  PRIVATE_DEPS kvd_proto_foundation_version kvd_server_console kvd_server_daemon_backup_host kvd_server_demo kvd_server_etcd_gateway
                kvd_server_etcd_grpc absl::time)
 
 add_executable(kvd daemon/main.cc)

@@ -4,7 +4,7 @@
 
 #include <memory>
 
-#include "raft/runtime/loop.h"
+#include "proto/foundation/runtime/loop.h"
 
 namespace kvd {
 

@@ -7,11 +7,15 @@ import re
 import unittest
 
 SOURCE = pathlib.Path(__file__).resolve().parents[1]
-MODULES = ("proto", "raft", "shardctrler", "mapreduce", "client", "server")
+# Each module, with the modules whose headers it may include.
+MODULES = {"proto": (), "raft": ("proto",), "shardctrler": ("proto",), "mapreduce": ("proto",),
+           "client": ("proto", "mapreduce"),
+           "server": ("proto", "raft", "shardctrler", "mapreduce")}
+FOUNDATION = "proto/foundation/"
 FILES_MAX = 30
 # Folders that are not built with kvd_folder(): public headers, examples, and the code of programs
 # that must not link the other libraries.
-OWN_RULES = re.compile(r"/(include|examples)/|proto/version/|/steady_wait/|worker/(guest|lua)/")
+OWN_RULES = re.compile(r"/(include|examples)/|/version/|/steady_wait/|worker/(guest|lua)/")
 
 
 def files_by_folder():
@@ -72,30 +76,27 @@ class LayoutTest(unittest.TestCase):
         sizes = {folder: len(names) for folder, names in self.folders.items()}
         self.assertEqual({name: size for name, size in sizes.items() if size > FILES_MAX}, {})
 
-    def assert_acyclic(self, edges):
-        try:
-            graphlib.TopologicalSorter(edges).prepare()
-        except graphlib.CycleError as error:
-            cycle = error.args[1]
-            self.fail("\n".join(edges[user][used] for used, user in zip(cycle, cycle[1:])))
-
     def test_no_include_cycle_between_folders(self):
         self.assertGreater(len(self.edges), 50)
-        self.assert_acyclic(self.edges)
+        try:
+            graphlib.TopologicalSorter(self.edges).prepare()
+        except graphlib.CycleError as error:
+            cycle = error.args[1]
+            self.fail("\n".join(self.edges[user][used] for used, user in zip(cycle, cycle[1:])))
 
-    def test_no_include_cycle_between_modules(self):
-        modules = collections.defaultdict(dict)
-        for folder, others in self.edges.items():
-            for other, example in others.items():
-                user, used = folder.split("/")[0], other.split("/")[0]
-                if user != used:
-                    modules[user][used] = example
-        self.assert_acyclic(modules)
+    def test_modules_include_only_the_modules_below_them(self):
+        def allowed(folder, other):
+            user, used = folder.split("/")[0], other.split("/")[0]
+            if folder.startswith(FOUNDATION):
+                return other.startswith(FOUNDATION)
+            return user == used or user not in MODULES or used in MODULES[user]
+        self.assertEqual([example for folder, others in self.edges.items()
+                          for other, example in others.items() if not allowed(folder, other)], [])
 
     def test_each_folder_is_a_library(self):
         for folder, names in self.folders.items():
             has_code = any(name.endswith((".h", ".cc")) for name in names)
-            if has_code and folder.startswith(MODULES) and not OWN_RULES.search(folder + "/"):
+            if has_code and folder.startswith((*MODULES,)) and not OWN_RULES.search(folder + "/"):
                 self.assertIn(library_of(folder), self.libraries.keys())
 
     def test_includes_are_declared_dependencies(self):

@@ -7,7 +7,7 @@
 #include "absl/strings/str_split.h"
 #include "client/kvctl/common/context.h"
 #include "client/kvctl/common/input_files.h"
-#include "proto/cli/help_layout.h"
+#include "proto/foundation/cli/help_layout.h"
 
 namespace kvd::kvctl {
 namespace {

@@ -12,8 +12,8 @@
 #include "client/kvctl/common/context.h"
 #include "client/kvctl/common/probe.h"
 #include "client/kvctl/text/format.h"
-#include "proto/cli/help_layout.h"
-#include "proto/version/version.h"
+#include "proto/foundation/cli/help_layout.h"
+#include "proto/foundation/version/version.h"
 
 namespace kvd::kvctl {
 namespace {

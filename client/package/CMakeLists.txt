@@ -23,11 +23,11 @@ foreach(M ${MESSAGES})
 endforeach()
 set_source_files_properties(${GENERATED} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
-set(SRCS proto/util/bytes.cc proto/util/check.cc proto/util/crc32c.cc proto/types/error.cc proto/util/host_port.cc
-  proto/types/history_error.cc
-  proto/types/row_block.cc proto/items/items.cc proto/util/utf8.cc raft/runtime/grpc/channel.cc raft/runtime/grpc/cq_loop.cc
-  raft/runtime/request_queue.cc raft/runtime/running_loop.cc raft/tls/pem.cc raft/tls/tls_files.cc)
-list(TRANSFORM SRCS PREPEND ${PROJECT_SOURCE_DIR}/)
+set(SRCS foundation/base/check.cc foundation/encoding/bytes.cc foundation/encoding/crc32c.cc foundation/encoding/utf8.cc
+  foundation/names/host_port.cc foundation/runtime/grpc/channel.cc foundation/runtime/grpc/cq_loop.cc
+  foundation/runtime/request_queue.cc foundation/runtime/running_loop.cc foundation/tls/pem.cc foundation/tls/tls_files.cc
+  items/items.cc network/grpc/grpc_network.cc types/error.cc types/history_error.cc types/row_block.cc)
+list(TRANSFORM SRCS PREPEND ${PROTO}/)
 file(GLOB_RECURSE LIBRARY CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/client/lib/*.cc)
 add_library(kvd_client_objects OBJECT ${SRCS} ${LIBRARY} ${GENERATED})
 target_include_directories(kvd_client_objects PRIVATE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/client/include)

@@ -13,12 +13,12 @@ function(kvd_describe_commit SOURCE_DIR)
   set(KVD_COMMIT_TIME "${TIME}" PARENT_SCOPE)
 endfunction()
 
-# cmake -DSOURCE_DIR=... -DVERSION=... -DOUTPUT=... -P commit.cmake: defines the constants of proto/version/version.h in OUTPUT,
+# cmake -DSOURCE_DIR=... -DVERSION=... -DOUTPUT=... -P commit.cmake: defines the constants of proto/foundation/version/version.h in OUTPUT,
 # which is rewritten only if they have changed.
 if(CMAKE_SCRIPT_MODE_FILE STREQUAL CMAKE_CURRENT_LIST_FILE)
   kvd_describe_commit(${SOURCE_DIR})
   file(CONFIGURE OUTPUT ${OUTPUT} CONTENT [[
-#include "proto/version/version.h"
+#include "proto/foundation/version/version.h"
 const char kvd::kProgramVersion[] = "${VERSION}";
 const char kvd::kProgramCommit[] = "${KVD_COMMIT}";
 ]])

@@ -3,7 +3,7 @@ set(COLD_LIBRARIES ${PRODUCT_LIBRARIES})
 set(COLD_FOLDERS client_kvctl "client_tools_(admin|backup|etcd_import|tables|targets)"
   "mapreduce_(coordinator|messages|runner|tables|worker)"
   "mapreduce_sql(_binder|_logical|_parser|_planner)?$"
-  mapreduce_functions_query_syntax raft_tls "server_(backup_s3|backup_targets|daemon|datadir|demo|etcd_gateway|grpc_backup|health|http)" shardctrler)
+  mapreduce_functions_query_syntax proto_foundation_tls "server_(backup_s3|backup_targets|daemon|datadir|demo|etcd_gateway|grpc_backup|health|http)" shardctrler)
 list(JOIN COLD_FOLDERS "|" COLD_FOLDERS)
 list(FILTER COLD_LIBRARIES INCLUDE REGEX "^kvd_(${COLD_FOLDERS})")
 foreach(COLD ${COLD_LIBRARIES} kvd kvctl)

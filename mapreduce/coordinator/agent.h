@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "mapreduce/coordinator/protocol.h"
-#include "raft/runtime/time.h"
+#include "proto/foundation/runtime/time.h"
 
 namespace kvd::jobs {
 

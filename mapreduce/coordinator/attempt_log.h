@@ -5,7 +5,7 @@
 #include <string>
 
 #include "mapreduce/coordinator/state/types.h"
-#include "raft/runtime/time.h"
+#include "proto/foundation/runtime/time.h"
 
 namespace kvd::jobs {
 

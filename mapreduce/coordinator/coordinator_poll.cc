@@ -3,7 +3,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/coordinator/coordinator.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::jobs {
 

@@ -5,7 +5,7 @@
 #include "mapreduce/coordinator/coordinator_then.h"
 #include "mapreduce/coordinator/input_check.h"
 #include "mapreduce/coordinator/state/stages.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::jobs {
 namespace {

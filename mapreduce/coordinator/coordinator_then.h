@@ -4,8 +4,8 @@
 #include <algorithm>
 
 #include "mapreduce/coordinator/coordinator.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "proto/types/error.h"
-#include "proto/util/bytes.h"
 
 namespace kvd::jobs {
 

@@ -4,8 +4,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/interface/field_counters.h"
-#include "proto/util/bytes.h"
-#include "proto/util/utf8.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/utf8.h"
 
 namespace kvd::jobs {
 namespace {

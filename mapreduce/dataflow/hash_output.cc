@@ -6,7 +6,7 @@
 #include "mapreduce/dataflow/files/hash.h"
 #include "mapreduce/dataflow/files/short_bytes.h"
 #include "mapreduce/dataflow/fold.h"
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 
 namespace kvd::mapreduce {
 namespace {

@@ -8,8 +8,8 @@
 #include "mapreduce/dataflow/files/shuffle_file.h"
 #include "mapreduce/dataflow/hash_output.h"
 #include "mapreduce/dataflow/sort_output.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "proto/types/error.h"
-#include "proto/util/bytes.h"
 
 namespace kvd::mapreduce {
 

@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "mapreduce/dataflow/files/short_bytes.h"
 #include "mapreduce/dataflow/fold.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::mapreduce {
 namespace {

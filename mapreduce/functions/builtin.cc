@@ -2,7 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/interface/bad_record.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::mapreduce {
 

@@ -2,7 +2,7 @@
 #include "absl/strings/str_cat.h"
 #include "mapreduce/functions/builtin.h"
 #include "mapreduce/functions/query/selection.h"
-#include "proto/util/csv.h"
+#include "proto/foundation/encoding/csv.h"
 
 namespace kvd::mapreduce {
 namespace {

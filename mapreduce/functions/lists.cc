@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/functions/builtin.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::mapreduce {
 namespace {

@@ -3,7 +3,7 @@
 #include "mapreduce/functions/builtin.h"
 #include "mapreduce/functions/query/selection.h"
 #include "mapreduce/functions/query/totals.h"
-#include "proto/util/csv.h"
+#include "proto/foundation/encoding/csv.h"
 
 namespace kvd::mapreduce {
 namespace {

@@ -10,7 +10,7 @@
 
 #include "mapreduce/functions/builtin.h"
 #include "mapreduce/functions/parsing/words.h"
-#include "proto/util/utf8.h"
+#include "proto/foundation/encoding/utf8.h"
 
 namespace kvd::mapreduce {
 namespace {

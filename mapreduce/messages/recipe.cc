@@ -7,8 +7,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/functions/registry.h"
-#include "proto/util/bytes.h"
-#include "proto/util/utf8.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/utf8.h"
 
 namespace kvd::jobs {
 namespace {

@@ -2,8 +2,8 @@
 #include "absl/strings/str_cat.h"
 #include "mapreduce/messages/messages.h"
 #include "mapreduce/messages/recipe.h"
-#include "proto/types/user_names.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/names/user_names.h"
 
 namespace kvd::jobs {
 namespace {

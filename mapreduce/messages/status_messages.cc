@@ -2,7 +2,7 @@
 #include "mapreduce/messages/messages.h"
 #include "mapreduce/tables/input_tables.h"
 #include "mapreduce/tables/output_tables.h"
-#include "proto/util/utf8.h"
+#include "proto/foundation/encoding/utf8.h"
 
 namespace kvd::jobs {
 namespace {

@@ -4,8 +4,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/tables/query_tables.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "proto/types/error.h"
-#include "proto/util/bytes.h"
 
 namespace kvd::jobs {
 namespace {

@@ -8,7 +8,7 @@
 #include "mapreduce/dataflow/sampler.h"
 #include "mapreduce/interface/bad_record.h"
 #include "mapreduce/interface/exception.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::jobs {
 namespace {

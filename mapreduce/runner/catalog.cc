@@ -7,7 +7,7 @@
 #include "mapreduce/functions/registry.h"
 #include "mapreduce/runner/guest_code.h"
 #include "mapreduce/worker/host/pipe_command.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::jobs {
 namespace {

@@ -12,9 +12,9 @@
 #include "absl/status/statusor.h"
 #include "mapreduce/coordinator/state/types.h"
 #include "mapreduce/interface/function.h"
+#include "proto/foundation/base/ids.h"
 #include "proto/types/key_range.h"
 #include "proto/types/timestamp.h"
-#include "proto/util/ids.h"
 
 namespace kvd::jobs {
 

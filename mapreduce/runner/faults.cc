@@ -7,7 +7,7 @@
 #include "mapreduce/dataflow/emitters.h"
 #include "mapreduce/dataflow/files/file.h"
 #include "mapreduce/interface/bad_record.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::jobs {
 namespace {

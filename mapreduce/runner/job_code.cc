@@ -14,7 +14,7 @@
 #include "mapreduce/worker/host/guest_functions.h"
 #include "mapreduce/worker/host/pipe_functions.h"
 #include "mapreduce/worker/host/python_worker.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::jobs {
 namespace {

@@ -9,7 +9,7 @@
 #include "mapreduce/dataflow/files/file.h"
 #include "mapreduce/interface/exception.h"
 #include "mapreduce/runner/faults.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::jobs {
 namespace {

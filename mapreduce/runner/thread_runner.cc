@@ -18,8 +18,8 @@
 #include "mapreduce/runner/part.h"
 #include "mapreduce/runner/resources/crash_marks.h"
 #include "mapreduce/runner/resources/worker_memory.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "proto/types/error.h"
-#include "proto/util/bytes.h"
 
 namespace kvd::jobs {
 namespace {

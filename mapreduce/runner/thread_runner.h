@@ -17,7 +17,7 @@
 #include "mapreduce/runner/dry_run.h"
 #include "mapreduce/runner/resources/job_logs.h"
 #include "mapreduce/worker/host/guest_session.h"
-#include "raft/runtime/loop.h"
+#include "proto/foundation/runtime/loop.h"
 
 namespace kvd::jobs {
 

@@ -9,9 +9,9 @@
 #include "mapreduce/sql/binder/tables.h"
 #include "mapreduce/sql/planner/planner.h"
 #include "mapreduce/sql/values/text_form.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/utf8.h"
 #include "proto/types/error.h"
-#include "proto/util/bytes.h"
-#include "proto/util/utf8.h"
 
 namespace kvd::sql {
 namespace {

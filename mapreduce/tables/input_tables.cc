@@ -8,9 +8,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "mapreduce/functions/query/syntax/syntax.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/csv.h"
 #include "proto/types/error.h"
-#include "proto/util/bytes.h"
-#include "proto/util/csv.h"
 
 namespace kvd::jobs {
 namespace {

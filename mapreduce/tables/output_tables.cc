@@ -5,8 +5,8 @@
 #include "absl/strings/str_cat.h"
 #include "mapreduce/functions/query/syntax/syntax.h"
 #include "mapreduce/tables/input_tables.h"
-#include "proto/util/bytes.h"
-#include "proto/util/limits.h"
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::jobs {
 

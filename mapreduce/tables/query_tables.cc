@@ -1,7 +1,7 @@
 #include "mapreduce/tables/query_tables.h"
 
+#include "proto/foundation/encoding/codec.h"
 #include "proto/types/error.h"
-#include "proto/util/codec.h"
 
 namespace kvd::jobs {
 namespace {

@@ -7,9 +7,9 @@
 #include <string>
 #include <string_view>
 
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/encoding/codec.h"
 #include "proto/types/timestamp.h"
-#include "proto/util/codec.h"
-#include "proto/util/limits.h"
 
 namespace kvd::watch {
 

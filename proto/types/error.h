@@ -8,8 +8,8 @@
 #include <string_view>
 
 #include "absl/status/status.h"
+#include "proto/foundation/base/ids.h"
 #include "proto/types/timestamp.h"
-#include "proto/util/ids.h"
 
 namespace kvd {
 

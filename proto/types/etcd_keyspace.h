@@ -6,8 +6,8 @@
 #include <string_view>
 
 #include "absl/status/status.h"
+#include "proto/foundation/encoding/codec.h"
 #include "proto/types/key_range.h"
-#include "proto/util/codec.h"
 
 namespace kvd {
 

@@ -16,9 +16,9 @@
 #include <string>
 #include <string_view>
 
+#include "proto/foundation/encoding/codec.h"
 #include "proto/types/key_range.h"
 #include "proto/types/own_keys.h"
-#include "proto/util/codec.h"
 
 namespace kvd::lease {
 

@@ -10,9 +10,9 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "proto/foundation/base/ids.h"
 #include "proto/types/key_range.h"
 #include "proto/types/timestamp.h"
-#include "proto/util/ids.h"
 
 namespace kvd {
 

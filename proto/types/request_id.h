@@ -5,7 +5,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/ids.h"
+#include "proto/foundation/base/ids.h"
 
 namespace kvd {
 

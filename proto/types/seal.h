@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "proto/util/crc32c.h"
+#include "proto/foundation/encoding/crc32c.h"
 
 namespace kvd {
 

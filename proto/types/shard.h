@@ -6,9 +6,9 @@
 #include <string>
 #include <string_view>
 
+#include "proto/foundation/base/ids.h"
 #include "proto/types/key_range.h"
 #include "proto/types/timestamp.h"
-#include "proto/util/ids.h"
 
 namespace kvd {
 

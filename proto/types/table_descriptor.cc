@@ -4,9 +4,9 @@
 #include <iterator>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/bytes.h"
-#include "proto/util/csv.h"
-#include "proto/util/limits.h"
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/csv.h"
 
 namespace kvd {
 namespace {

@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <optional>
 
-#include "proto/util/ids.h"
-#include "raft/runtime/time.h"
+#include "proto/foundation/base/ids.h"
+#include "proto/foundation/runtime/time.h"
 
 namespace kvd::raft {
 

@@ -1,7 +1,7 @@
 #include "raft/core/core.h"
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 
 namespace kvd::raft {
 

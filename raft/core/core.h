@@ -13,13 +13,13 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "proto/foundation/runtime/random.h"
 #include "raft/core/follower_reads.h"
 #include "raft/core/log.h"
 #include "raft/core/progress.h"
 #include "raft/core/quorum.h"
 #include "raft/core/rounds.h"
 #include "raft/core/types.h"
-#include "raft/runtime/random.h"
 
 namespace kvd::raft {
 

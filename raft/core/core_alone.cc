@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 #include "raft/core/core.h"
 
 namespace kvd::raft {

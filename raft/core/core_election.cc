@@ -1,5 +1,5 @@
 // Elections: pre-vote, vote, transfer, check-quorum (thesis, 3.4, 9.6, 3.10, 6.2).
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 #include "raft/core/core.h"
 
 namespace kvd::raft {

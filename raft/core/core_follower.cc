@@ -1,5 +1,5 @@
 // Following a leader: append, heartbeat, commit (thesis, 3.5).
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 #include "raft/core/core.h"
 
 namespace kvd::raft {

@@ -1,8 +1,8 @@
 // Leading: proposals, replication, commit (thesis, 3.5, 3.6.2, 10.2.1).
 #include <algorithm>
 
+#include "proto/foundation/base/check.h"
 #include "proto/types/error.h"
-#include "proto/util/check.h"
 #include "raft/core/core.h"
 
 namespace kvd::raft {

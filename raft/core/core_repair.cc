@@ -5,7 +5,7 @@
 // is it known to be uncommitted: then the leader's log replaces the doubtful part, all at once.
 #include <algorithm>
 
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 #include "raft/core/core.h"
 
 namespace kvd::raft {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 
 namespace kvd::raft {
 

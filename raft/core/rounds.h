@@ -17,8 +17,8 @@
 #include <algorithm>
 #include <cstddef>
 
-#include "proto/util/ids.h"
-#include "raft/runtime/time.h"
+#include "proto/foundation/base/ids.h"
+#include "proto/foundation/runtime/time.h"
 
 namespace kvd::raft {
 

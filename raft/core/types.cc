@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "proto/util/codec.h"
+#include "proto/foundation/encoding/codec.h"
 
 namespace kvd::raft {
 namespace {

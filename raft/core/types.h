@@ -8,9 +8,9 @@
 #include <string_view>
 #include <vector>
 
+#include "proto/foundation/base/ids.h"
+#include "proto/foundation/runtime/time.h"
 #include "proto/types/disk_state.h"
-#include "proto/util/ids.h"
-#include "raft/runtime/time.h"
 
 namespace kvd::raft {
 

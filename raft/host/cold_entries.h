@@ -8,8 +8,8 @@
 #include <optional>
 #include <vector>
 
+#include "proto/foundation/runtime/disk_reader.h"
 #include "raft/log/log_store.h"
-#include "raft/runtime/disk_reader.h"
 
 namespace kvd::raft {
 

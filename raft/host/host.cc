@@ -4,11 +4,11 @@
 
 #include "absl/container/inlined_vector.h"
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/base/fault_point.h"
+#include "proto/foundation/runtime/running_loop.h"
 #include "proto/types/error.h"
-#include "proto/util/check.h"
-#include "proto/util/fault_point.h"
 #include "raft/host/host_group.h"
-#include "raft/runtime/running_loop.h"
 
 namespace kvd::raft {
 

@@ -12,11 +12,11 @@
 #include <string>
 #include <vector>
 
+#include "proto/foundation/runtime/disk_reader.h"
 #include "raft/core/core.h"
 #include "raft/host/snapshot_sender.h"
 #include "raft/host/state_machine.h"
 #include "raft/log/log_store.h"
-#include "raft/runtime/disk_reader.h"
 #include "raft/transport/transport.h"
 
 namespace kvd::raft {

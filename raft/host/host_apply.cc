@@ -1,8 +1,8 @@
 // The host's dealings with state machines: apply and respond.
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/base/fault_point.h"
 #include "proto/types/error.h"
-#include "proto/util/check.h"
-#include "proto/util/fault_point.h"
 #include "raft/host/host_group.h"
 
 namespace kvd::raft {

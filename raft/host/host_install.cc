@@ -5,8 +5,8 @@
 // next start.
 #include <algorithm>
 
-#include "proto/util/crc32c.h"
-#include "proto/util/fault_point.h"
+#include "proto/foundation/base/fault_point.h"
+#include "proto/foundation/encoding/crc32c.h"
 #include "raft/host/host_group.h"
 
 namespace kvd::raft {

@@ -1,9 +1,9 @@
 // Linearizable reads: by lease, by ReadIndex, and on followers.
 #include <utility>
 
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/base/fault_point.h"
 #include "proto/types/error.h"
-#include "proto/util/check.h"
-#include "proto/util/fault_point.h"
 #include "raft/host/host_group.h"
 
 namespace kvd::raft {

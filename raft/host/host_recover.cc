@@ -1,7 +1,7 @@
 // The host's end of bringing a group back from the replica here (Core::StandAlone).
 #include "absl/strings/str_cat.h"
-#include "proto/util/check.h"
-#include "proto/util/fault_point.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/base/fault_point.h"
 #include "raft/host/host_group.h"
 
 namespace kvd::raft {

@@ -1,6 +1,6 @@
 #include "raft/host/host_set.h"
 
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 
 namespace kvd::raft {
 

@@ -2,8 +2,8 @@
 // for all. A group stays on its loop; what comes for it from the transport is handed over there.
 //
 // The store's own loop looks after all of them through this set, while the others stand between two
-// tasks (raft/runtime/loop_gate.h). It calls a group's host as if it were its own; callbacks come
-// back to the loop that asked.
+// tasks (proto/foundation/runtime/loop_gate.h). It calls a group's host as if it were its own;
+// callbacks come back to the loop that asked.
 #pragma once
 
 #include <map>

@@ -2,8 +2,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "proto/foundation/runtime/running_loop.h"
 #include "raft/host/host_set.h"
-#include "raft/runtime/running_loop.h"
 
 namespace kvd::raft {
 namespace {

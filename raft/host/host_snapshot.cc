@@ -1,6 +1,6 @@
 // The host's end of sending a group's state to followers that need compacted entries. They take it
 // in by host_install.cc.
-#include "proto/util/fault_point.h"
+#include "proto/foundation/base/fault_point.h"
 #include "raft/host/host_group.h"
 
 namespace kvd::raft {

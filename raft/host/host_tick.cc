@@ -1,7 +1,7 @@
 // What time brings: heartbeats and elections, and how long they take.
 #include <algorithm>
 
-#include "proto/util/fault_point.h"
+#include "proto/foundation/base/fault_point.h"
 #include "raft/host/host_group.h"
 
 namespace kvd::raft {

@@ -2,7 +2,7 @@
 // docs/internals/replication/catch-up.md.
 #include <algorithm>
 
-#include "proto/util/fault_point.h"
+#include "proto/foundation/base/fault_point.h"
 #include "raft/host/host_group.h"
 
 namespace kvd::raft {

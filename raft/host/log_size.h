@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <deque>
 
-#include "proto/util/ids.h"
+#include "proto/foundation/base/ids.h"
 
 namespace kvd::raft {
 

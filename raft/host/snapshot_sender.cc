@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "proto/util/crc32c.h"
+#include "proto/foundation/encoding/crc32c.h"
 
 namespace kvd::raft {
 

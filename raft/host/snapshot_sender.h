@@ -9,9 +9,9 @@
 #include <utility>
 #include <vector>
 
+#include "proto/foundation/runtime/loop.h"
 #include "raft/catchup/copy_progress.h"
 #include "raft/host/state_machine.h"
-#include "raft/runtime/loop.h"
 #include "raft/transport/transport.h"
 
 namespace kvd::raft {

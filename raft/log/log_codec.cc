@@ -1,7 +1,7 @@
 #include "raft/log/log_codec.h"
 
-#include "proto/util/codec.h"
-#include "proto/util/crc32c.h"
+#include "proto/foundation/encoding/codec.h"
+#include "proto/foundation/encoding/crc32c.h"
 
 namespace kvd::raft {
 namespace {

@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "proto/foundation/runtime/loop.h"
 #include "raft/core/log.h"
 #include "raft/core/types.h"
-#include "raft/runtime/loop.h"
 
 namespace kvd::raft {
 
@@ -67,7 +67,7 @@ class LogStore {
   virtual bool TryWriteNow(const std::vector<LogWrite>& writes) = 0;
 
   // Entries whose write is completed, as LogReader gives them; waits for the disk, unless it is
-  // called within an attempt (raft/runtime/attempt.h). Thread-safe.
+  // called within an attempt (proto/foundation/runtime/attempt.h). Thread-safe.
   virtual std::vector<EntryPtr> Read(GroupId group, Index from, Index end,
                                      size_t bytes_max) const = 0;
 };

@@ -5,7 +5,7 @@
 #include <sstream>
 #include <string>
 
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 
 namespace kvd::raft {
 

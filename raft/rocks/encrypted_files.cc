@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <string>
 
-#include "raft/encryption/file_cipher.h"
+#include "proto/foundation/encryption/file_cipher.h"
 #include "raft/rocks/log_records.h"
 
 namespace kvd::raft {

@@ -7,7 +7,7 @@
 
 namespace kvd::raft {
 
-// Gives `base` itself unless the process encrypts: see raft/encryption/file_cipher.h.
+// Gives `base` itself unless the process encrypts: see proto/foundation/encryption/file_cipher.h.
 std::shared_ptr<rocksdb::FileSystem> EncryptFiles(const std::shared_ptr<rocksdb::FileSystem>& base);
 
 }  // namespace kvd::raft

@@ -1,6 +1,6 @@
 #include "raft/rocks/fast_crc32c.h"
 
-#include "proto/util/crc32c.h"
+#include "proto/foundation/encoding/crc32c.h"
 
 namespace kvd::raft {
 

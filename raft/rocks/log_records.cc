@@ -1,6 +1,6 @@
 #include "raft/rocks/log_records.h"
 
-#include "proto/util/crc32c.h"
+#include "proto/foundation/encoding/crc32c.h"
 
 namespace kvd::raft {
 namespace {

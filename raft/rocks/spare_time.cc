@@ -13,8 +13,8 @@
 #include <thread>
 #include <utility>
 
+#include "proto/foundation/runtime/mutex.h"
 #include "raft/rocks/starvation_guard.h"
-#include "raft/runtime/mutex.h"
 
 namespace kvd::raft {
 namespace {

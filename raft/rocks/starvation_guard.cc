@@ -10,7 +10,7 @@
 #include <cstring>
 #include <utility>
 
-#include "raft/runtime/thread_name.h"
+#include "proto/foundation/runtime/thread_name.h"
 
 namespace kvd::raft {
 namespace {

@@ -13,8 +13,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "raft/runtime/attempt.h"
-#include "raft/runtime/mutex.h"
+#include "proto/foundation/runtime/attempt.h"
+#include "proto/foundation/runtime/mutex.h"
 
 namespace kvd::raft {
 namespace {

@@ -1,5 +1,6 @@
-// SST and blob files of a RocksDB database that a loop reads in attempts (raft/runtime/attempt.h):
-// from what the system has in memory, or from pieces that were fetched.
+// SST and blob files of a RocksDB database that a loop reads in attempts
+// (proto/foundation/runtime/attempt.h): from what the system has in memory, or from pieces that
+// were fetched.
 #pragma once
 
 #include <rocksdb/file_system.h>

@@ -12,8 +12,8 @@
 #include <map>
 #include <utility>
 
-#include "proto/util/ids.h"
-#include "raft/runtime/time.h"
+#include "proto/foundation/base/ids.h"
+#include "proto/foundation/runtime/time.h"
 
 namespace kvd::raft {
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "proto/foundation/names/user_names.h"
 #include "proto/types/error.h"
-#include "proto/types/user_names.h"
 #include "server/auth/change.h"
 #include "server/storage/records/message_record.h"
 

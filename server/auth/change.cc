@@ -3,10 +3,10 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/names/user_names.h"
 #include "proto/types/error.h"
 #include "proto/types/etcd_keyspace.h"
-#include "proto/types/user_names.h"
-#include "proto/util/limits.h"
 #include "server/auth/secrets.h"
 
 namespace kvd::acl {

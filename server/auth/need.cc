@@ -12,8 +12,8 @@
 #include "kvd/v1/jobs.pb.h"
 #include "kvd/v1/kv.pb.h"
 #include "kvd/v1/monitor.pb.h"
+#include "proto/foundation/base/limits.h"
 #include "proto/types/change_point.h"
-#include "proto/util/limits.h"
 
 namespace kvd::acl {
 namespace {

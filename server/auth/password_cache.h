@@ -5,7 +5,7 @@
 #include <set>
 #include <string>
 
-#include "raft/runtime/time.h"
+#include "proto/foundation/runtime/time.h"
 #include "server/auth/secrets.h"
 
 namespace kvd::acl {

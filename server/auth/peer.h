@@ -5,7 +5,7 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "raft/runtime/time.h"
+#include "proto/foundation/runtime/time.h"
 #include "server/auth/need.h"
 
 namespace kvd::acl {

@@ -6,7 +6,7 @@
 #include <atomic>
 #include <cstdint>
 
-#include "raft/runtime/time.h"
+#include "proto/foundation/runtime/time.h"
 
 namespace kvd::acl {
 

@@ -6,9 +6,9 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "proto/foundation/names/user_names.h"
 #include "proto/types/error.h"
 #include "proto/types/table_descriptor.h"
-#include "proto/types/user_names.h"
 #include "server/auth/secrets.h"
 
 namespace kvd::acl {

@@ -13,8 +13,8 @@
 
 #include "absl/status/status.h"
 #include "kvd/internal/v1/rules.pb.h"
+#include "proto/foundation/names/user_names.h"
 #include "proto/types/key_range.h"
-#include "proto/types/user_names.h"
 #include "server/auth/need.h"
 #include "server/auth/rate_limit.h"
 

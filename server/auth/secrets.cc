@@ -5,7 +5,7 @@
 #include <openssl/hmac.h>
 #include <openssl/rand.h>
 
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 
 namespace kvd::acl {
 namespace {

@@ -5,9 +5,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "kvd/v1/common.pb.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/utf8.h"
 #include "proto/types/error.h"
-#include "proto/util/bytes.h"
-#include "proto/util/utf8.h"
 #include "server/http/json_objects.h"
 
 namespace kvd::console {

@@ -4,8 +4,8 @@
 #include <memory>
 #include <utility>
 
-#include "proto/util/limits.h"
-#include "raft/runtime/grpc/cq_loop.h"
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/runtime/grpc/cq_loop.h"
 #include "server/http/http_pages.h"
 
 namespace kvd::console {

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "client/lib/connection/grpc_network.h"
+#include "proto/network/grpc/grpc_network.h"
 #include "server/grpc/auth/relayed_peer.h"
 
 namespace kvd::console {

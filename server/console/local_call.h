@@ -9,8 +9,8 @@
 #include <optional>
 #include <string>
 
-#include "raft/runtime/grpc/cq_loop.h"
-#include "raft/runtime/mutex.h"
+#include "proto/foundation/runtime/grpc/cq_loop.h"
+#include "proto/foundation/runtime/mutex.h"
 #include "server/auth/peer.h"
 
 namespace kvd::console {

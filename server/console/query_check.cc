@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "server/console/request_guard.h"
 
 namespace kvd::console {

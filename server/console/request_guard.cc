@@ -7,8 +7,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "kvd/v1/kv.pb.h"
-#include "proto/util/bytes.h"
-#include "proto/util/host_port.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/names/host_port.h"
 
 namespace kvd::console {
 namespace {

@@ -2,7 +2,7 @@
 // connections. There may be one: the store's own loop, which then is the only one.
 //
 // With several the store's own loop looks after all groups, in turns with the others
-// (raft/runtime/loop_gate.h).
+// (proto/foundation/runtime/loop_gate.h).
 #pragma once
 
 #include <cstddef>
@@ -10,7 +10,7 @@
 #include <memory>
 #include <vector>
 
-#include "raft/runtime/loop_gate.h"
+#include "proto/foundation/runtime/loop_gate.h"
 #include "server/daemon/grpc_port.h"
 #include "server/daemon/loop_thread.h"
 

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/check.h"
-#include "raft/runtime/grpc/channel.h"  // deadlines by the steady clock
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/runtime/grpc/channel.h"  // deadlines by the steady clock
 
 namespace kvd::server {
 

@@ -3,7 +3,7 @@
 #include <future>
 #include <utility>
 
-#include "raft/runtime/thread_name.h"
+#include "proto/foundation/runtime/thread_name.h"
 
 namespace kvd::server {
 

@@ -8,7 +8,7 @@
 #include <string>
 #include <thread>
 
-#include "raft/runtime/grpc/cq_loop.h"
+#include "proto/foundation/runtime/grpc/cq_loop.h"
 
 namespace kvd::server {
 

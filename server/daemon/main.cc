@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "absl/synchronization/mutex.h"
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 #include "server/daemon/config/flags.h"
 #include "server/daemon/identity/found_cluster.h"
 #include "server/daemon/server.h"

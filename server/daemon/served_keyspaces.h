@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "proto/util/host_port.h"
+#include "proto/foundation/names/host_port.h"
 #include "server/etcd/admin/keyspace_duty.h"
 #include "server/etcd/api/keyspace_router.h"
 #include "server/grpc/transport/listener.h"

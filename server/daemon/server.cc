@@ -6,8 +6,8 @@
 #include <thread>
 #include <utility>
 
-#include "raft/encryption/file_cipher.h"
-#include "raft/runtime/attempt.h"
+#include "proto/foundation/encryption/file_cipher.h"
+#include "proto/foundation/runtime/attempt.h"
 #include "server/daemon/backup_host/store_backups.h"
 #include "server/daemon/disk/database_metrics.h"
 #include "server/daemon/group_loops.h"

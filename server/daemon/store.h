@@ -9,9 +9,9 @@
 #include <memory>
 #include <vector>
 
+#include "proto/foundation/runtime/grpc/cq_loop.h"
+#include "proto/foundation/runtime/thread_worker.h"
 #include "raft/host/host_set.h"
-#include "raft/runtime/grpc/cq_loop.h"
-#include "raft/runtime/thread_worker.h"
 #include "server/daemon/disk/disk_room.h"
 #include "server/daemon/disk/group_states.h"
 #include "server/daemon/disk/state_rebuild.h"

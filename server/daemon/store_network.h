@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "client/lib/connection/grpc_network.h"
+#include "proto/network/grpc/grpc_network.h"
 #include "raft/log/rocks/rocks_log_store.h"
 #include "raft/transport/grpc/grpc_transport.h"
 #include "server/datadir/data_directory.h"

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "raft/runtime/grpc/cq_loop.h"
+#include "proto/foundation/runtime/grpc/cq_loop.h"
 #include "server/daemon/config/server_options.h"
 #include "server/daemon/group_loops.h"
 #include "server/grpc/cluster_service.h"

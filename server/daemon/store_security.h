@@ -3,7 +3,7 @@
 
 #include <memory>
 
-#include "raft/tls/tls_files.h"
+#include "proto/foundation/tls/tls_files.h"
 #include "server/cluster/records/rules_copy.h"
 #include "server/daemon/config/server_options.h"
 #include "server/daemon/identity/store_files.h"

@@ -6,8 +6,8 @@
 #include <string>
 
 #include "absl/strings/str_join.h"
-#include "proto/util/files.h"
-#include "proto/version/version.h"
+#include "proto/foundation/base/files.h"
+#include "proto/foundation/version/version.h"
 #include "server/grpc/auth/delete_all_guard.h"
 #include "server/grpc/transport/unary.h"
 

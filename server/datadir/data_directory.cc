@@ -14,10 +14,10 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "proto/util/bytes.h"
-#include "proto/util/crc32c.h"
-#include "proto/util/files.h"
-#include "raft/runtime/durable_file.h"
+#include "proto/foundation/base/files.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/crc32c.h"
+#include "proto/foundation/runtime/durable_file.h"
 
 namespace kvd::server {
 namespace {

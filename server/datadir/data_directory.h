@@ -18,8 +18,8 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "proto/foundation/base/ids.h"
 #include "proto/types/cluster_identity.h"
-#include "proto/util/ids.h"
 #include "server/datadir/peers.h"
 
 namespace kvd::server {

@@ -11,8 +11,8 @@
 #include <iterator>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/files.h"
-#include "raft/runtime/durable_file.h"
+#include "proto/foundation/base/files.h"
+#include "proto/foundation/runtime/durable_file.h"
 #include "server/datadir/data_directory.h"
 
 namespace kvd::server {

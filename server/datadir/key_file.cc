@@ -7,9 +7,9 @@
 #include <fstream>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/check.h"
-#include "proto/util/files.h"
-#include "raft/runtime/durable_file.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/base/files.h"
+#include "proto/foundation/runtime/durable_file.h"
 
 namespace kvd::server {
 namespace {

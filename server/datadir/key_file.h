@@ -3,7 +3,7 @@
 #pragma once
 
 #include "absl/status/statusor.h"
-#include "raft/encryption/file_cipher.h"
+#include "proto/foundation/encryption/file_cipher.h"
 
 namespace kvd::server {
 

@@ -7,9 +7,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "proto/util/crc32c.h"
-#include "proto/util/files.h"
-#include "raft/runtime/durable_file.h"
+#include "proto/foundation/base/files.h"
+#include "proto/foundation/encoding/crc32c.h"
+#include "proto/foundation/runtime/durable_file.h"
 
 namespace kvd::server {
 namespace {

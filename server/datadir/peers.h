@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "proto/util/ids.h"
+#include "proto/foundation/base/ids.h"
 
 namespace kvd::server {
 

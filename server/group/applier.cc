@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <optional>
 
-#include "proto/util/check.h"
-#include "proto/util/fault_point.h"
-#include "raft/runtime/running_loop.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/base/fault_point.h"
+#include "proto/foundation/runtime/running_loop.h"
 #include "server/group/command_proposal.h"
 
 namespace kvd::shard {

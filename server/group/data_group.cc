@@ -1,6 +1,6 @@
 #include "server/group/data_group.h"
 
-#include "proto/util/fault_point.h"
+#include "proto/foundation/base/fault_point.h"
 #include "server/group/handlers/output_rows.h"
 
 namespace kvd::shard {

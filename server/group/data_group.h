@@ -5,7 +5,7 @@
 
 #include <memory>
 
-#include "raft/runtime/running_loop.h"
+#include "proto/foundation/runtime/running_loop.h"
 #include "server/group/group_reads.h"
 #include "server/group/periodic_tasks.h"
 #include "server/group/snapshots.h"

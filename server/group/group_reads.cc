@@ -1,9 +1,9 @@
 #include "server/group/group_reads.h"
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/runtime/running_loop.h"
 #include "proto/types/history_error.h"
-#include "proto/util/check.h"
-#include "raft/runtime/running_loop.h"
 #include "server/storage/mvcc/cached_get.h"
 
 namespace kvd::shard {

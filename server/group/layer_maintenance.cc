@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "raft/runtime/loop_worker.h"
+#include "proto/foundation/runtime/loop_worker.h"
 #include "server/storage/layers/layer_file.h"
 
 namespace kvd::shard {

@@ -1,6 +1,6 @@
 #include "server/group/periodic_tasks.h"
 
-#include "proto/util/fault_point.h"
+#include "proto/foundation/base/fault_point.h"
 
 namespace kvd::shard {
 

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "proto/foundation/base/fault_point.h"
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/runtime/running_loop.h"
 #include "proto/types/error.h"
-#include "proto/util/fault_point.h"
-#include "proto/util/limits.h"
-#include "raft/runtime/running_loop.h"
 #include "server/group/command_proposal.h"
 #include "server/group/handlers/etcd_handler.h"
 

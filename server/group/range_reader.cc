@@ -6,11 +6,11 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/budget.h"
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "proto/types/error.h"
 #include "proto/types/etcd_keyspace.h"
-#include "proto/util/budget.h"
-#include "proto/util/bytes.h"
-#include "proto/util/limits.h"
 #include "server/group/apply/range_changes.h"
 #include "server/group/etcd/range_listing.h"
 

@@ -4,7 +4,7 @@
 #include <deque>
 #include <utility>
 
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 #include "server/group/maintenance/snapshot_scan.h"
 
 namespace kvd::shard {

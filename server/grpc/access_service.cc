@@ -1,8 +1,8 @@
 #include "server/grpc/access_service.h"
 
 #include "absl/strings/escaping.h"
+#include "proto/foundation/names/user_names.h"
 #include "proto/types/error.h"
-#include "proto/types/user_names.h"
 #include "server/auth/secrets.h"
 #include "server/cluster/records/rules_copy.h"
 #include "server/grpc/auth/audit_log.h"

@@ -7,7 +7,7 @@
 
 #include "kvd/internal/v1/rules.pb.h"
 #include "kvd/v1/access.grpc.pb.h"
-#include "raft/runtime/thread_worker.h"
+#include "proto/foundation/runtime/thread_worker.h"
 #include "server/auth/password_cache.h"
 #include "server/grpc/auth/gate.h"
 

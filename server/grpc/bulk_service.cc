@@ -4,8 +4,8 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/runtime/thread_worker.h"
 #include "proto/types/error.h"
-#include "raft/runtime/thread_worker.h"
 #include "server/auth/rules.h"
 #include "server/cluster/bulk/block_stager.h"
 #include "server/grpc/transport/unary.h"

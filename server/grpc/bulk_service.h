@@ -5,7 +5,7 @@
 #include <memory>
 
 #include "kvd/v1/bulk.grpc.pb.h"
-#include "raft/runtime/grpc/cq_loop.h"
+#include "proto/foundation/runtime/grpc/cq_loop.h"
 #include "server/grpc/auth/gate.h"
 
 namespace kvd::service {

@@ -1,7 +1,7 @@
 // What is wrong in the cluster. Each store tells what it sees by itself; the one that leads the
 // controller also tells what that sees.
 #include "absl/strings/str_cat.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "server/cluster/backup/schedule_role.h"
 #include "server/cluster/bulk/bulk_role.h"
 #include "server/cluster/controller/controller_health.h"

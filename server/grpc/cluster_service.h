@@ -9,8 +9,8 @@
 #include <memory>
 #include <set>
 
-#include "client/lib/connection/grpc_network.h"
 #include "kvd/v1/cluster.grpc.pb.h"
+#include "proto/network/grpc/grpc_network.h"
 #include "server/grpc/auth/gate.h"
 #include "server/health/health_watch.h"
 #include "server/node/node.h"

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "kvd/v1/controller.grpc.pb.h"
-#include "raft/runtime/grpc/cq_loop.h"
+#include "proto/foundation/runtime/grpc/cq_loop.h"
 #include "server/grpc/auth/gate.h"
 #include "server/node/node.h"
 

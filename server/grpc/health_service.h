@@ -6,7 +6,7 @@
 #include <set>
 
 #include "grpc/health/v1/health.grpc.pb.h"
-#include "raft/runtime/grpc/cq_loop.h"
+#include "proto/foundation/runtime/grpc/cq_loop.h"
 
 namespace kvd::service {
 

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "kvd/v1/jobs.grpc.pb.h"
-#include "raft/runtime/grpc/cq_loop.h"
+#include "proto/foundation/runtime/grpc/cq_loop.h"
 #include "server/cluster/jobs/job_store.h"
 #include "server/cluster/jobs/table_reader.h"
 #include "server/grpc/auth/gate.h"

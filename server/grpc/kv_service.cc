@@ -3,10 +3,10 @@
 #include <spdlog/spdlog.h>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "proto/items/items.h"
 #include "proto/types/error.h"
 #include "proto/types/request_id.h"
-#include "proto/util/bytes.h"
 #include "server/grpc/transport/unary.h"
 #include "server/request/txn.h"
 

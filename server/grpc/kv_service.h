@@ -6,8 +6,8 @@
 #include <map>
 #include <memory>
 
-#include "client/lib/connection/grpc_network.h"
 #include "kvd/v1/kv.grpc.pb.h"
+#include "proto/network/grpc/grpc_network.h"
 #include "server/grpc/auth/gate.h"
 #include "server/grpc/transport/answer_budget.h"
 #include "server/grpc/transport/response_batch.h"

@@ -4,9 +4,9 @@
 #include <map>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/base/limits.h"
 #include "proto/types/error.h"
-#include "proto/util/check.h"
-#include "proto/util/limits.h"
 #include "server/grpc/auth/stream_pass.h"
 #include "server/grpc/kv_service.h"
 #include "server/grpc/transport/unary.h"

@@ -3,9 +3,9 @@
 #include <vector>
 
 #include "absl/container/inlined_vector.h"
+#include "proto/foundation/base/limits.h"
 #include "proto/types/error.h"
 #include "proto/types/seal.h"
-#include "proto/util/limits.h"
 #include "server/grpc/kv_service.h"
 #include "server/grpc/transport/unary.h"
 

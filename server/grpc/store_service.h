@@ -5,8 +5,8 @@
 #include <memory>
 #include <set>
 
-#include "client/lib/connection/grpc_network.h"
 #include "kvd/internal/v1/store.grpc.pb.h"
+#include "proto/network/grpc/grpc_network.h"
 #include "server/grpc/auth/gate.h"
 #include "server/node/node.h"
 

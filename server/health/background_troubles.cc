@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "proto/types/timestamp_text.h"
-#include "proto/util/bytes.h"
 #include "server/health/schedule_troubles.h"
 
 namespace kvd::health {

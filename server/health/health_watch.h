@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "proto/foundation/runtime/mutex.h"
 #include "raft/host/host_set.h"
-#include "raft/runtime/mutex.h"
 #include "server/health/store_troubles.h"
 
 namespace kvd::health {

@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
+#include "proto/foundation/runtime/time.h"
 #include "proto/types/disk_state.h"
 #include "raft/catchup/copy_progress.h"
-#include "raft/runtime/time.h"
 #include "server/health/trouble_table.h"
 
 namespace kvd::health {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "kvd/v1/cluster.pb.h"
-#include "proto/util/ids.h"
+#include "proto/foundation/base/ids.h"
 
 namespace kvd::health {
 

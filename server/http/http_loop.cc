@@ -13,8 +13,8 @@
 #include <thread>
 
 #include "absl/strings/str_cat.h"
-#include "raft/runtime/thread_name.h"
-#include "raft/tls/tls_files.h"
+#include "proto/foundation/runtime/thread_name.h"
+#include "proto/foundation/tls/tls_files.h"
 
 namespace kvd::service {
 namespace {

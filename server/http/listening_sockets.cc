@@ -11,7 +11,7 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/host_port.h"
+#include "proto/foundation/names/host_port.h"
 
 namespace kvd::service {
 namespace {

@@ -1,6 +1,6 @@
 #include "server/monitor/monitor_service.h"
 
-#include "proto/util/utf8.h"
+#include "proto/foundation/encoding/utf8.h"
 #include "server/auth/rules.h"
 #include "server/grpc/replica_status.h"
 #include "server/grpc/transport/unary.h"

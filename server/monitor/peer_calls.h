@@ -6,8 +6,8 @@
 #include <memory>
 #include <set>
 
-#include "client/lib/connection/grpc_network.h"
 #include "kvd/v1/monitor.grpc.pb.h"
+#include "proto/network/grpc/grpc_network.h"
 #include "server/node/node.h"
 
 namespace kvd::monitor {

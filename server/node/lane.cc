@@ -2,8 +2,8 @@
 
 #include <utility>
 
+#include "proto/foundation/runtime/running_loop.h"
 #include "proto/types/error.h"
-#include "raft/runtime/running_loop.h"
 
 namespace kvd::node {
 

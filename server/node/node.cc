@@ -1,8 +1,8 @@
 #include "server/node/node.h"
 
+#include "proto/foundation/base/fault_point.h"
+#include "proto/foundation/runtime/running_loop.h"
 #include "proto/types/error.h"
-#include "proto/util/fault_point.h"
-#include "raft/runtime/running_loop.h"
 #include "raft/transport/wire/who.h"
 #include "server/backup/agent/agent.h"
 #include "server/cluster/backup/schedule_role.h"

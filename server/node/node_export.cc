@@ -1,8 +1,8 @@
 // Serves the rows of a shard that moves away, and lists the copies of data in progress.
 #include <algorithm>
 
-#include "proto/util/crc32c.h"
-#include "proto/util/fault_point.h"
+#include "proto/foundation/base/fault_point.h"
+#include "proto/foundation/encoding/crc32c.h"
 #include "server/node/node.h"
 
 namespace kvd::node {

@@ -2,9 +2,9 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/fault_point.h"
+#include "proto/foundation/runtime/running_loop.h"
 #include "proto/types/error.h"
-#include "proto/util/fault_point.h"
-#include "raft/runtime/running_loop.h"
 #include "server/backup/agent/agent.h"
 #include "server/cluster/backup/schedule_role.h"
 #include "server/cluster/bulk/bulk_role.h"

@@ -1,7 +1,7 @@
 // How the controller's leader lets a store join.
 #include <algorithm>
 
-#include "proto/util/fault_point.h"
+#include "proto/foundation/base/fault_point.h"
 #include "raft/transport/wire/who.h"
 #include "server/cluster/controller/routing_answer.h"
 #include "server/cluster/records/access_role.h"

@@ -1,7 +1,7 @@
 // What the store tells its other loops, on which groups live and clients' requests arrive.
 #include <algorithm>
 
-#include "raft/runtime/running_loop.h"
+#include "proto/foundation/runtime/running_loop.h"
 #include "server/node/node.h"
 
 namespace kvd::node {

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "proto/util/limits.h"
+#include "proto/foundation/base/limits.h"
 #include "server/request/scan_reader.h"
 
 namespace kvd::service {

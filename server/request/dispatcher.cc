@@ -3,10 +3,10 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/bytes.h"
-#include "proto/util/fault_point.h"
-#include "proto/util/limits.h"
-#include "raft/runtime/running_loop.h"
+#include "proto/foundation/base/fault_point.h"
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/runtime/running_loop.h"
 #include "server/group/state/transaction_codec.h"
 #include "server/request/atomic_deletion.h"
 #include "server/request/client_request.h"

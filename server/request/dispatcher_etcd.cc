@@ -1,5 +1,5 @@
 // The dispatcher's requests to etcd's keyspace. Its writes go the way of all others.
-#include "raft/runtime/running_loop.h"
+#include "proto/foundation/runtime/running_loop.h"
 #include "server/group/etcd/errors.h"
 #include "server/request/dispatcher.h"
 #include "server/request/etcd/answer_query.h"

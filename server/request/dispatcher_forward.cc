@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/fault_point.h"
+#include "proto/foundation/base/fault_point.h"
 #include "server/request/dispatcher.h"
 
 namespace kvd::service {

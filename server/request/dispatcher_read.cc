@@ -2,11 +2,11 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/fault_point.h"
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "proto/types/history_error.h"
 #include "proto/types/own_keys.h"
-#include "proto/util/bytes.h"
-#include "proto/util/fault_point.h"
-#include "proto/util/limits.h"
 #include "server/request/dispatcher.h"
 #include "server/request/etcd/answer_query.h"
 #include "server/request/protocol/request_keys.h"

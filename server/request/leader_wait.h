@@ -6,8 +6,8 @@
 #include <memory>
 #include <vector>
 
-#include "proto/util/ids.h"
-#include "raft/runtime/loop.h"
+#include "proto/foundation/base/ids.h"
+#include "proto/foundation/runtime/loop.h"
 
 namespace kvd::service {
 

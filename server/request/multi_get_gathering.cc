@@ -5,8 +5,8 @@
 #include <map>
 #include <memory>
 
-#include "proto/util/fault_point.h"
-#include "proto/util/limits.h"
+#include "proto/foundation/base/fault_point.h"
+#include "proto/foundation/base/limits.h"
 #include "server/request/dispatcher.h"
 #include "server/request/protocol/request_keys.h"
 

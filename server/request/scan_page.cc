@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "proto/util/budget.h"
-#include "proto/util/limits.h"
-#include "raft/runtime/attempt.h"
+#include "proto/foundation/base/budget.h"
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/runtime/attempt.h"
 #include "server/request/etcd/etcd_lease_note.h"
 
 namespace kvd::service {

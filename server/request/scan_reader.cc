@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
+#include "proto/foundation/base/fault_point.h"
+#include "proto/foundation/base/limits.h"
 #include "proto/types/error.h"
-#include "proto/util/fault_point.h"
-#include "proto/util/limits.h"
 
 namespace kvd::service {
 namespace {

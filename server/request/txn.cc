@@ -3,7 +3,7 @@
 #include <memory>
 #include <utility>
 
-#include "proto/util/limits.h"
+#include "proto/foundation/base/limits.h"
 
 namespace kvd::service {
 namespace {

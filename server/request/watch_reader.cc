@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "proto/foundation/base/fault_point.h"
+#include "proto/foundation/base/limits.h"
 #include "proto/types/error.h"
 #include "proto/types/own_keys.h"
-#include "proto/util/fault_point.h"
-#include "proto/util/limits.h"
 
 namespace kvd::watch {
 namespace {

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/bytes.h"
-#include "proto/util/fault_point.h"
+#include "proto/foundation/base/fault_point.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::shardctrler {
 

@@ -8,7 +8,7 @@
 #include <memory>
 #include <string>
 
-#include "raft/runtime/loop.h"
+#include "proto/foundation/runtime/loop.h"
 #include "shardctrler/driver/port.h"
 #include "shardctrler/state/command.h"
 #include "shardctrler/state/state.h"

@@ -1,6 +1,6 @@
 // Carries out the restart of a group whose replicas are all lost.
 #include "absl/strings/str_cat.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "shardctrler/driver/driver.h"
 
 namespace kvd::shardctrler {

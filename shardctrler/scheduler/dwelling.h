@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "absl/container/flat_hash_map.h"
-#include "raft/runtime/time.h"
+#include "proto/foundation/runtime/time.h"
 #include "shardctrler/state/state.h"
 
 namespace kvd::shardctrler {

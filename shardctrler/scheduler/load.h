@@ -11,7 +11,7 @@
 
 #include "absl/container/btree_set.h"
 #include "absl/container/flat_hash_map.h"
-#include "raft/runtime/time.h"
+#include "proto/foundation/runtime/time.h"
 #include "shardctrler/state/state.h"
 
 namespace kvd::shardctrler {

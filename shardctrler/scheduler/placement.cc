@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
-#include "raft/runtime/random.h"
+#include "proto/foundation/runtime/random.h"
 
 namespace kvd::shardctrler {
 

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "raft/runtime/time.h"
+#include "proto/foundation/runtime/time.h"
 #include "shardctrler/scheduler/dwelling.h"
 #include "shardctrler/scheduler/load.h"
 #include "shardctrler/state/state.h"

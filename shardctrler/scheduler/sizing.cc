@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "shardctrler/scheduler/etcd_group.h"
 #include "shardctrler/scheduler/standing.h"
 

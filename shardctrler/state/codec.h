@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "proto/util/codec.h"
+#include "proto/foundation/encoding/codec.h"
 #include "shardctrler/state/types.h"
 
 namespace kvd::shardctrler {

@@ -1,9 +1,9 @@
 #include "shardctrler/state/command.h"
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "proto/types/error.h"
-#include "proto/util/bytes.h"
-#include "proto/util/limits.h"
 #include "shardctrler/state/codec.h"
 #include "shardctrler/state/settings.h"
 

@@ -1,6 +1,6 @@
 #include "shardctrler/state/group_table.h"
 
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 
 namespace kvd::shardctrler {
 namespace {

@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
+#include "proto/foundation/base/ids.h"
 #include "proto/types/etcd_keyspace.h"
-#include "proto/util/ids.h"
 
 namespace kvd::shardctrler {
 

@@ -4,8 +4,8 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/bytes.h"
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::shardctrler {
 namespace {

@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
+#include "proto/foundation/base/ids.h"
 #include "proto/types/timestamp.h"
-#include "proto/util/ids.h"
 
 namespace kvd::shardctrler {
 

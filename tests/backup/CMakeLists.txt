@@ -1,7 +1,7 @@
 # Backups and their targets.
 kvd_test_program(backup_tests)
-kvd_test(backup_archive_test SRCS archive_test.cc DEPS kvd_client_archive)
-kvd_test(s3_backend_test SRCS s3_store_test.cc DEPS kvd_server_backup_s3 kvd_proto_util absl::time)
+kvd_test(backup_archive_test SRCS archive_test.cc DEPS kvd_proto_archive)
+kvd_test(s3_backend_test SRCS s3_store_test.cc DEPS kvd_server_backup_s3 kvd_proto_foundation_encoding absl::time)
 
 kvd_python_tests(s3_store)
 set_property(TEST s3_store_test APPEND PROPERTY ENVIRONMENT KVD_BACKUP_TESTS=$<TARGET_FILE:backup_tests>)

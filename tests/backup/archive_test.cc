@@ -1,19 +1,19 @@
 // Properties of the backup format, on seeded random input.
-#include "client/archive/archive.h"
+#include "proto/archive/archive.h"
 
 #include <google/protobuf/util/message_differencer.h>
 
 #include <fstream>
 
-#include "client/archive/cipher.h"
-#include "client/archive/frames.h"
-#include "client/archive/local_keyring.h"
-#include "client/archive/manifest.h"
-#include "client/archive/target_url.h"
 #include "gtest/gtest.h"
-#include "proto/util/codec.h"
-#include "proto/util/crc32c.h"
-#include "raft/runtime/random.h"
+#include "proto/archive/cipher.h"
+#include "proto/archive/frames.h"
+#include "proto/archive/local_keyring.h"
+#include "proto/archive/manifest.h"
+#include "proto/archive/target_url.h"
+#include "proto/foundation/encoding/codec.h"
+#include "proto/foundation/encoding/crc32c.h"
+#include "proto/foundation/runtime/random.h"
 #include "tests/scratch_directory.h"
 
 namespace kvd::backup {

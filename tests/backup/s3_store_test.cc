@@ -14,7 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "proto/util/utf8.h"
+#include "proto/foundation/encoding/utf8.h"
 #include "server/backup/s3/endpoint.h"
 #include "server/backup/s3/responses.h"
 #include "server/backup/s3/retry_policy.h"

@@ -2,7 +2,7 @@
 #include "tests/check/linearizability.h"
 
 #include "gtest/gtest.h"
-#include "raft/runtime/random.h"
+#include "proto/foundation/runtime/random.h"
 
 namespace kvd::check {
 namespace {

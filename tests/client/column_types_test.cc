@@ -9,7 +9,7 @@
 #include "gtest/gtest.h"
 #include "mapreduce/sql/values/json.h"
 #include "mapreduce/sql/values/text_form.h"
-#include "proto/util/limits.h"
+#include "proto/foundation/base/limits.h"
 
 namespace kvd::tables {
 namespace {

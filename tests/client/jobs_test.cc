@@ -11,7 +11,7 @@
 #include "kvd/sql.h"
 #include "kvd/v1/cluster.grpc.pb.h"
 #include "kvd/v1/jobs.grpc.pb.h"
-#include "raft/runtime/mutex.h"
+#include "proto/foundation/runtime/mutex.h"
 
 namespace kvd {
 namespace {

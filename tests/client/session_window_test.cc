@@ -3,10 +3,10 @@
 #include <deque>
 #include <map>
 
-#include "client/lib/network/queue_progress.h"
 #include "client/lib/session/session.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "proto/network/queue_progress.h"
 #include "proto/types/error.h"
 
 namespace kvd::client {

@@ -1,7 +1,7 @@
 kvd_test_program(cluster_tests)
 # Starts stores as processes, and runs load on them.
 kvd_folder(harness
-  DEPS kvd_client kvd_proto kvd_raft_runtime kvd_check GTest::gtest
+  DEPS kvd_client kvd_proto kvd_proto_foundation_runtime kvd_check GTest::gtest
   PRIVATE_DEPS kvd_client_tools_admin kvd_raft_rocks)
 target_compile_definitions(kvd_tests_cluster_harness PRIVATE KVD_BIN="${CMAKE_BINARY_DIR}/bin")
 add_dependencies(kvd_tests_cluster_harness kvd kvctl)

@@ -9,7 +9,7 @@ endforeach()
 
 # The JSON gateway, and kvctl etcd import.
 kvd_test(etcd_gateway_parsers_test SRCS gateway_parsers_test.cc
-  DEPS kvd_server_etcd_gateway kvd_etcd_proto kvd_server_daemon kvd_raft_tls)
+  DEPS kvd_server_etcd_gateway kvd_etcd_proto kvd_server_daemon kvd_proto_foundation_tls)
 foreach(TEST gateway import)
   add_test(NAME etcd_${TEST}_test COMMAND /usr/bin/python3 -B -m unittest -v ${TEST}_test
     WORKING_DIRECTORY ${CMAKE_CURRENT_LIST_DIR})

@@ -4,7 +4,7 @@
 #include <random>
 
 #include "etcd/kv.pb.h"
-#include "raft/tls/pem.h"
+#include "proto/foundation/tls/pem.h"
 #include "server/etcd/api/token_uses.h"
 #include "server/etcd/gateway/json.h"
 #include "server/etcd/gateway/routes.h"

@@ -4,7 +4,7 @@ set(FUZZ_SRCS target.cc codec_targets.cc raft_targets.cc storage_targets.cc shar
   store_targets.cc client_targets.cc client_stream_targets.cc service_targets.cc worker_targets.cc fuzz_store.cc
   raw_call.cc functions_targets.cc jobs_targets.cc)
 set(FUZZ_DEPS kvd_core_harness kvd_tests_sim_world kvd_raft_transport_wire kvd_raft_log_rocks kvd_server_datadir kvd_client_kvctl_text_cluster kvd_client
-  kvd_client_tools_admin kvd_function_checks kvd_mapreduce_worker_host kvd_raft_runtime kvd_raft_transport_grpc kvd_server_grpc kvd_shardctrler_driver kvd_mapreduce_coordinator kvd_mapreduce_messages
+  kvd_client_tools_admin kvd_function_checks kvd_mapreduce_worker_host kvd_proto_foundation_runtime kvd_raft_transport_grpc kvd_server_grpc kvd_shardctrler_driver kvd_mapreduce_coordinator kvd_mapreduce_messages
   RocksDB::rocksdb-shared)
 set(FUZZ_TARGETS client_response client_stream codec command configuration controller data_directory error_status functions
   group_meta import_record job_polls job_spec jobs kvctl_jobs kvctl_text kvctl_words log_record members mvcc_key peers raft_message raft_store request

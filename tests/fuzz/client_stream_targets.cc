@@ -8,9 +8,9 @@
 
 #include "client/tools/admin/cluster_client.h"
 #include "kvd/client.h"
-#include "proto/util/check.h"
-#include "proto/util/codec.h"
-#include "raft/runtime/mutex.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/encoding/codec.h"
+#include "proto/foundation/runtime/mutex.h"
 #include "tests/fuzz/target.h"
 
 namespace kvd::client {

@@ -13,9 +13,9 @@
 #include "client/kvctl/text/words.h"
 #include "client/lib/kv/convert.h"
 #include "client/lib/session/session.h"
-#include "proto/util/bytes.h"
-#include "proto/util/check.h"
-#include "proto/util/codec.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/codec.h"
 #include "tests/fuzz/fuzz_store.h"
 #include "tests/fuzz/target.h"
 

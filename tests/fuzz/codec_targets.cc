@@ -1,9 +1,9 @@
 // The vocabulary: the binary codec, typed errors, row blocks.
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/encoding/codec.h"
+#include "proto/foundation/encoding/crc32c.h"
 #include "proto/types/error.h"
 #include "proto/types/row_block.h"
-#include "proto/util/check.h"
-#include "proto/util/codec.h"
-#include "proto/util/crc32c.h"
 #include "tests/fuzz/target.h"
 
 namespace kvd {

@@ -2,8 +2,8 @@
 #include <map>
 #include <optional>
 
-#include "proto/util/check.h"
-#include "proto/util/codec.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/encoding/codec.h"
 #include "shardctrler/state/machine.h"
 #include "tests/fuzz/records.h"
 #include "tests/fuzz/target.h"

@@ -1,7 +1,7 @@
 // Built-in functions of jobs, over rows and with parameters that are anything.
 #include <algorithm>
 
-#include "proto/util/codec.h"
+#include "proto/foundation/encoding/codec.h"
 #include "tests/fuzz/target.h"
 #include "tests/mapreduce/function_checks.h"
 

@@ -1,8 +1,8 @@
 #include "tests/fuzz/fuzz_store.h"
 
-#include "proto/util/check.h"
-#include "proto/util/crc32c.h"
-#include "proto/util/limits.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/encoding/crc32c.h"
 #include "tests/first_shard.h"
 
 namespace kvd::fuzz {

@@ -2,7 +2,7 @@
 // shaped like real ones, with values at and beyond every limit.
 #pragma once
 
-#include "proto/util/codec.h"
+#include "proto/foundation/encoding/codec.h"
 #include "tests/sim/harness/sim_store.h"
 
 namespace kvd::fuzz {

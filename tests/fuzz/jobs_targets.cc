@@ -4,8 +4,8 @@
 #include "mapreduce/coordinator/protocol_codec.h"
 #include "mapreduce/coordinator/state/machine.h"
 #include "mapreduce/messages/messages.h"
-#include "proto/util/check.h"
-#include "proto/util/codec.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/encoding/codec.h"
 #include "tests/fuzz/records.h"
 #include "tests/fuzz/target.h"
 

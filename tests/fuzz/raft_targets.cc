@@ -2,8 +2,8 @@
 #include <fstream>
 
 #include "kvd/internal/v1/raft.pb.h"
-#include "proto/util/check.h"
-#include "proto/util/codec.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/encoding/codec.h"
 #include "raft/core/core.h"
 #include "raft/log/log_codec.h"
 #include "raft/log/rocks/side_file.h"

@@ -9,7 +9,7 @@
 #include <memory>
 #include <string>
 
-#include "raft/runtime/grpc/cq_loop.h"
+#include "proto/foundation/runtime/grpc/cq_loop.h"
 
 namespace kvd::fuzz {
 

@@ -1,9 +1,9 @@
 // The gRPC services as callers reach them: any bytes as the messages of any method.
 #include <grpcpp/server_builder.h>
 
-#include "client/lib/connection/grpc_network.h"
-#include "proto/util/check.h"
-#include "proto/util/limits.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/base/limits.h"
+#include "proto/network/grpc/grpc_network.h"
 #include "raft/transport/grpc/grpc_transport.h"
 #include "raft/transport/wire/wire.h"
 #include "server/grpc/cluster_service.h"

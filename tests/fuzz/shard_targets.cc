@@ -1,6 +1,6 @@
 // What the state machine reads: commands from the log, its own records, snapshots.
-#include "proto/util/check.h"
-#include "proto/util/codec.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/encoding/codec.h"
 #include "server/group/data_group.h"
 #include "server/group/state/command.h"
 #include "server/group/state/group_meta.h"

@@ -1,11 +1,11 @@
 // What the engine holds: keys and versions, and the store's own file.
 #include <fstream>
 
-#include "proto/util/check.h"
-#include "proto/util/codec.h"
-#include "proto/util/crc32c.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/encoding/codec.h"
+#include "proto/foundation/encoding/crc32c.h"
+#include "proto/foundation/runtime/durable_file.h"
 #include "raft/log/rocks/rocks_log_options.h"
-#include "raft/runtime/durable_file.h"
 #include "server/datadir/data_directory.h"
 #include "server/datadir/peers.h"
 #include "server/datadir/state_files.h"

@@ -1,6 +1,6 @@
 // A whole store: what clients ask, what operators ask, what other stores send.
 #include "kvd/internal/v1/raft.pb.h"
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 #include "raft/transport/wire/wire.h"
 #include "server/request/scan_reader.h"
 #include "tests/fuzz/fuzz_store.h"

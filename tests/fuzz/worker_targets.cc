@@ -4,7 +4,7 @@
 
 #include "mapreduce/worker/host/answer.h"
 #include "mapreduce/worker/host/host_channel.h"
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 #include "tests/fuzz/target.h"
 
 namespace kvd {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "mapreduce/functions/parsing/parameters.h"
-#include "raft/runtime/random.h"
+#include "proto/foundation/runtime/random.h"
 
 namespace kvd::mapreduce {
 

@@ -5,7 +5,7 @@
 
 #include <random>
 
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::mapreduce {
 namespace {

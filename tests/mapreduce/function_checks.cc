@@ -7,8 +7,8 @@
 #include "mapreduce/dataflow/aggregate/aggregator.h"
 #include "mapreduce/dataflow/emitters.h"
 #include "mapreduce/interface/bad_record.h"
-#include "proto/util/bytes.h"
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::mapreduce {
 namespace {

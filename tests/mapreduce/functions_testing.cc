@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "mapreduce/functions/registry.h"
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 #include "tests/scratch_directory.h"
 
 namespace kvd::mapreduce {

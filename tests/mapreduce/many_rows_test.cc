@@ -5,7 +5,7 @@
 #include "mapreduce/dataflow/aggregate/number_key.h"
 #include "mapreduce/functions/registry.h"
 #include "mapreduce/interface/bad_record.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "tests/mapreduce/functions_testing.h"
 
 namespace kvd::mapreduce {

@@ -9,7 +9,7 @@
 
 #include "absl/strings/str_format.h"
 #include "mapreduce/dataflow/aggregate/aggregator.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::mapreduce {
 namespace {

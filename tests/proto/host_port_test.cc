@@ -1,5 +1,5 @@
 // HOST:PORT as flags and clients are given it.
-#include "proto/util/host_port.h"
+#include "proto/foundation/names/host_port.h"
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"

@@ -1,11 +1,11 @@
 // The vocabulary: codec, ranges, checksums, typed errors.
 #include "gtest/gtest.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/codec.h"
+#include "proto/foundation/encoding/crc32c.h"
 #include "proto/types/error.h"
 #include "proto/types/key_range.h"
 #include "proto/types/timestamp.h"
-#include "proto/util/bytes.h"
-#include "proto/util/codec.h"
-#include "proto/util/crc32c.h"
 
 namespace kvd {
 namespace {

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "gtest/gtest.h"
-#include "raft/runtime/random.h"
+#include "proto/foundation/runtime/random.h"
 
 // RocksDB installs no header for it.
 namespace rocksdb::crc32c {

@@ -8,8 +8,8 @@
 #include <thread>
 
 #include "gtest/gtest.h"
+#include "proto/foundation/runtime/grpc/cq_loop.h"
 #include "raft/log/rocks/rocks_log_store.h"
-#include "raft/runtime/grpc/cq_loop.h"
 #include "tests/scratch_directory.h"
 
 namespace kvd::raft {

@@ -4,8 +4,8 @@
 #include <future>
 #include <thread>
 
-#include "raft/runtime/attempt.h"
-#include "raft/runtime/running_loop.h"
+#include "proto/foundation/runtime/attempt.h"
+#include "proto/foundation/runtime/running_loop.h"
 #include "tests/raft/log_store_fixture.h"
 
 namespace kvd::raft {

@@ -1,8 +1,8 @@
 // The zeroes that are written ahead of the write-ahead log never replace a record.
 #include "raft/log/rocks/prewritten_wal.h"
 
-#include "proto/util/files.h"
-#include "raft/encryption/file_cipher.h"
+#include "proto/foundation/base/files.h"
+#include "proto/foundation/encryption/file_cipher.h"
 #include "tests/raft/log_store_fixture.h"
 
 namespace kvd::raft {

@@ -5,7 +5,7 @@
 #include <fstream>
 
 #include "gtest/gtest.h"
-#include "raft/runtime/durable_file.h"
+#include "proto/foundation/runtime/durable_file.h"
 #include "tests/scratch_directory.h"
 
 namespace kvd::server {

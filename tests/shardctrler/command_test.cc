@@ -3,7 +3,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "proto/util/limits.h"
+#include "proto/foundation/base/limits.h"
 #include "shardctrler/state/records.h"
 #include "tests/shardctrler/commands.h"
 

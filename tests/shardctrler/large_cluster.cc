@@ -6,8 +6,8 @@
 #include <ctime>
 
 #include "absl/strings/str_format.h"
-#include "proto/util/check.h"
-#include "proto/util/crc32c.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/encoding/crc32c.h"
 #include "server/storage/memory/memory_engine.h"
 #include "server/storage/mvcc/mvcc_reader.h"
 #include "tests/shardctrler/commands.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 #include "server/group/state/shard_codec.h"
 #include "tests/shardctrler/commands.h"
 

@@ -50,7 +50,7 @@ kvd_test(controller_change_scenario_test SRCS scenarios/controller_change_scenar
 kvd_test(controller_race_scenario_test SRCS scenarios/controller_race_scenario_test.cc DEPS kvd_scenario_world)
 kvd_test(shard_workload_scenario_test SRCS scenarios/shard_workload_scenario_test.cc DEPS kvd_scenario_world)
 kvd_test(shard_fault_scenario_test SRCS scenarios/shard_fault_scenario_test.cc DEPS kvd_scenario_world)
-kvd_library(kvd_busy_store SRCS scenarios/busy_store.cc HDRS scenarios/busy_store.h DEPS kvd_tests_sim_world kvd_raft_runtime)
+kvd_library(kvd_busy_store SRCS scenarios/busy_store.cc HDRS scenarios/busy_store.h DEPS kvd_tests_sim_world kvd_proto_foundation_runtime)
 kvd_test(flood_scenario_test SRCS scenarios/flood_scenario_test.cc DEPS kvd_scenario_world kvd_busy_store)
 kvd_test(bad_input_scenario_test SRCS scenarios/bad_input_scenario_test.cc DEPS kvd_scenario_world)
 kvd_test(catch_up_scenario_test SRCS scenarios/catch_up_scenario_test.cc DEPS kvd_tests_sim_world)

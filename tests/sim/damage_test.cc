@@ -2,7 +2,7 @@
 // comes back with a state from the others, and nobody is told anything wrong. And where nobody
 // could help, it stays.
 #include "gtest/gtest.h"
-#include "proto/util/crc32c.h"
+#include "proto/foundation/encoding/crc32c.h"
 #include "server/storage/mvcc/mvcc_key.h"
 #include "tests/sim/world/cluster.h"
 

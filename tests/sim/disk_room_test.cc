@@ -1,7 +1,7 @@
 // Stores near the end of their disks come back after a crash of all: what their logs hold that is
 // applied promises no room, and what all of them hold can be committed however little is left.
 #include "gtest/gtest.h"
-#include "proto/util/crc32c.h"
+#include "proto/foundation/encoding/crc32c.h"
 #include "server/health/health_watch.h"
 #include "tests/sim/world/cluster.h"
 

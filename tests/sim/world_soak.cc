@@ -6,7 +6,7 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/budget.h"
+#include "proto/foundation/base/budget.h"
 #include "tests/sim/backup/schedule_work.h"
 #include "tests/sim/seed_blocks.h"
 #include "tests/sim/world/world.h"

@@ -10,7 +10,7 @@
 #include "client/tools/etcd_import/keyspaces.h"
 #include "kvd/v1/access.grpc.pb.h"
 #include "kvd/v1/jobs.grpc.pb.h"
-#include "proto/types/user_names.h"
+#include "proto/foundation/names/user_names.h"
 
 namespace kvd::kvctl {
 namespace {

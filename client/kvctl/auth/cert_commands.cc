@@ -9,9 +9,9 @@
 #include "absl/strings/str_replace.h"
 #include "client/kvctl/auth/certificates.h"
 #include "client/kvctl/common/context.h"
-#include "proto/types/user_names.h"
-#include "raft/runtime/durable_file.h"
-#include "raft/tls/pem.h"
+#include "proto/foundation/names/user_names.h"
+#include "proto/foundation/runtime/durable_file.h"
+#include "proto/foundation/tls/pem.h"
 
 namespace kvd::kvctl {
 namespace {

@@ -9,8 +9,8 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
-#include "proto/util/bytes.h"
-#include "raft/tls/pem.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/tls/pem.h"
 
 namespace kvd::kvctl {
 namespace {

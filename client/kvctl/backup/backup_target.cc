@@ -4,15 +4,15 @@
 #include <filesystem>
 
 #include "absl/strings/str_cat.h"
-#include "client/archive/folder_store.h"
-#include "client/archive/local_keyring.h"
-#include "client/archive/target_url.h"
 #include "client/kvctl/backup/schedule_text.h"
 #include "client/kvctl/text/format.h"
 #include "client/tools/backup/history.h"
 #include "client/tools/targets/remote_archive.h"
 #include "client/tools/targets/target_checks.h"
 #include "kvd/v1/backups.grpc.pb.h"
+#include "proto/archive/folder_store.h"
+#include "proto/archive/local_keyring.h"
+#include "proto/archive/target_url.h"
 
 namespace kvd::kvctl {
 

@@ -6,11 +6,11 @@
 #include <string>
 #include <vector>
 
-#include "client/archive/catalog.h"
 #include "client/kvctl/common/context.h"
 #include "client/kvctl/text/time_argument.h"
 #include "client/tools/targets/store_tasks.h"
 #include "kvd/v1/backups.pb.h"
+#include "proto/archive/catalog.h"
 
 namespace kvd::kvctl {
 

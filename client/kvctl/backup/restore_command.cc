@@ -5,7 +5,6 @@
 #include <csignal>
 
 #include "absl/strings/str_cat.h"
-#include "client/archive/narrow_chain.h"
 #include "client/kvctl/backup/backup_target.h"
 #include "client/kvctl/backup/restore_keyspaces.h"
 #include "client/kvctl/backup/restore_records.h"
@@ -26,6 +25,7 @@
 #include "client/tools/backup/restore.h"
 #include "client/tools/backup/source.h"
 #include "kvd/v1/cluster.grpc.pb.h"
+#include "proto/archive/narrow_chain.h"
 #include "proto/types/etcd_keyspace.h"
 #include "proto/types/timestamp.h"
 

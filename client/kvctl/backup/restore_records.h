@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "client/archive/manifest.h"
 #include "client/kvctl/common/context.h"
+#include "proto/archive/manifest.h"
 #include "proto/types/key_range.h"
 
 namespace kvd::kvctl {

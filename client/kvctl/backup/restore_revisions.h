@@ -1,9 +1,9 @@
 // Keeps the revisions of restored etcd keyspaces from falling.
 #pragma once
 
-#include "client/archive/manifest.h"
 #include "client/tools/backup/leases/etcd_leases.h"
 #include "client/tools/backup/restore.h"
+#include "proto/archive/manifest.h"
 
 namespace kvd::kvctl {
 

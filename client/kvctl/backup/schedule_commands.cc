@@ -1,12 +1,12 @@
 // backup schedule, unschedule.
 #include "absl/strings/str_cat.h"
-#include "client/archive/target_url.h"
 #include "client/kvctl/backup/backup_target.h"
 #include "client/kvctl/backup/schedule_text.h"
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/text/message_json.h"
 #include "client/tools/targets/target_checks.h"
 #include "kvd/v1/backups.grpc.pb.h"
+#include "proto/archive/target_url.h"
 
 namespace kvd::kvctl {
 namespace {

@@ -7,13 +7,13 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "client/archive/target_url.h"
 #include "client/kvctl/backup/backup_target.h"
 #include "client/kvctl/backup/schedule_text.h"
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/text/message_json.h"
 #include "client/tools/backup/report.h"
 #include "kvd/v1/controller.grpc.pb.h"
+#include "proto/archive/target_url.h"
 
 namespace kvd::kvctl {
 namespace {

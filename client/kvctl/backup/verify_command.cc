@@ -9,8 +9,8 @@
 #include "client/tools/targets/deep_verification.h"
 #include "client/tools/targets/maintenance.h"
 #include "kvd/v1/backups.grpc.pb.h"
-#include "proto/util/bytes.h"
-#include "proto/util/utf8.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/utf8.h"
 
 namespace kvd::kvctl {
 namespace {

@@ -10,7 +10,7 @@
 #include "client/kvctl/text/cluster/health_text.h"
 #include "client/kvctl/text/format.h"
 #include "client/lib/connection/any_store.h"
-#include "proto/util/utf8.h"
+#include "proto/foundation/encoding/utf8.h"
 
 namespace kvd::kvctl {
 namespace {

@@ -14,9 +14,9 @@
 #include "client/kvctl/common/context.h"
 #include "client/kvctl/common/probe.h"
 #include "client/kvctl/text/format.h"
-#include "proto/util/host_port.h"
-#include "raft/tls/pem.h"
-#include "raft/tls/tls_files.h"
+#include "proto/foundation/names/host_port.h"
+#include "proto/foundation/tls/pem.h"
+#include "proto/foundation/tls/tls_files.h"
 
 namespace kvd::kvctl {
 namespace {

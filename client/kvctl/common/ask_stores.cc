@@ -8,9 +8,9 @@
 #include <memory>
 #include <utility>
 
-#include "client/lib/connection/grpc_network.h"
 #include "kvd/v1/cluster.grpc.pb.h"
-#include "raft/runtime/grpc/channel.h"
+#include "proto/foundation/runtime/grpc/channel.h"
+#include "proto/network/grpc/grpc_network.h"
 
 namespace kvd::kvctl {
 namespace {

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "client/kvctl/text/cluster/cluster_text.h"
-#include "raft/runtime/grpc/channel.h"
+#include "proto/foundation/runtime/grpc/channel.h"
 
 namespace kvd::kvctl {
 

@@ -10,7 +10,7 @@
 #include "client/kvctl/common/password.h"
 #include "client/kvctl/text/words.h"
 #include "client/lib/kv/security.h"
-#include "proto/util/hex.h"
+#include "proto/foundation/encoding/hex.h"
 
 namespace kvd::kvctl {
 

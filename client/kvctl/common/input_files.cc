@@ -5,7 +5,7 @@
 #include <fstream>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/files.h"
+#include "proto/foundation/base/files.h"
 
 namespace kvd::kvctl {
 

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "raft/tls/pem.h"
+#include "proto/foundation/tls/pem.h"
 
 namespace kvd::kvctl {
 

@@ -7,9 +7,9 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
-#include "proto/util/host_port.h"
-#include "raft/tls/pem.h"
-#include "raft/tls/tls_files.h"
+#include "proto/foundation/names/host_port.h"
+#include "proto/foundation/tls/pem.h"
+#include "proto/foundation/tls/tls_files.h"
 
 namespace kvd::kvctl {
 namespace {

@@ -9,7 +9,7 @@
 #include "client/kvctl/jobs/job_options.h"
 #include "client/kvctl/jobs/job_tables.h"
 #include "client/kvctl/text/job_spec.h"
-#include "proto/util/files.h"
+#include "proto/foundation/base/files.h"
 
 namespace kvd::kvctl {
 namespace {

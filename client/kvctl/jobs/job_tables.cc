@@ -11,7 +11,7 @@
 #include "client/kvctl/text/table_text.h"
 #include "client/tools/tables/descriptors.h"
 #include "mapreduce/functions/query/syntax/syntax.h"
-#include "proto/util/csv.h"
+#include "proto/foundation/encoding/csv.h"
 
 namespace kvd::kvctl {
 namespace {

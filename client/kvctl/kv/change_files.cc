@@ -16,7 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
-#include "raft/runtime/durable_file.h"
+#include "proto/foundation/runtime/durable_file.h"
 
 namespace kvd::kvctl {
 namespace {

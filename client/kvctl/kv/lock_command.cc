@@ -20,7 +20,7 @@
 #include "client/kvctl/kv/lock_options.h"
 #include "client/kvctl/text/format.h"
 #include "client/lib/recipes/place.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::kvctl {
 namespace {

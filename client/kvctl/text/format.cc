@@ -9,8 +9,8 @@
 #include "absl/strings/str_cat.h"
 #include "client/kvctl/text/transfer_record.h"
 #include "kvd/client.h"
-#include "proto/util/bytes.h"
-#include "proto/util/utf8.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/utf8.h"
 
 namespace kvd::kvctl {
 

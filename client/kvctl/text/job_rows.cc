@@ -15,9 +15,9 @@
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/text/sql_rows.h"
 #include "client/kvctl/text/table_text.h"
-#include "proto/util/csv.h"
-#include "proto/util/files.h"
-#include "raft/runtime/durable_file.h"
+#include "proto/foundation/base/files.h"
+#include "proto/foundation/encoding/csv.h"
+#include "proto/foundation/runtime/durable_file.h"
 
 namespace kvd::kvctl {
 namespace {

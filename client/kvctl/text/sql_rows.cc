@@ -9,8 +9,8 @@
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/text/sql_text.h"
 #include "client/kvctl/text/table_text.h"
-#include "proto/util/bytes.h"
-#include "proto/util/utf8.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/utf8.h"
 
 namespace kvd::kvctl {
 namespace {

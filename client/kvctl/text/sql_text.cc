@@ -7,8 +7,8 @@
 #include "absl/strings/str_split.h"
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/text/typed_line.h"
-#include "proto/util/bytes.h"
-#include "proto/util/utf8.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/utf8.h"
 #include "re2/re2.h"
 
 namespace kvd::kvctl {

@@ -7,8 +7,8 @@
 #include "absl/strings/str_join.h"
 #include "client/kvctl/text/format.h"
 #include "mapreduce/functions/query/syntax/syntax.h"
-#include "proto/util/bytes.h"
-#include "proto/util/csv.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/csv.h"
 
 namespace kvd::kvctl {
 

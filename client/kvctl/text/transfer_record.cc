@@ -11,7 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "client/kvctl/text/format.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::kvctl {
 namespace {

@@ -10,7 +10,7 @@
 #include "client/kvctl/text/decimal_text.h"
 #include "client/kvctl/text/typed_line.h"
 #include "client/kvctl/text/words.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::kvctl {
 namespace {

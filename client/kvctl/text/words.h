@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "proto/util/split_words.h"
+#include "proto/foundation/encoding/split_words.h"
 
 namespace kvd::kvctl {
 

@@ -15,8 +15,8 @@
 #include "client/tools/etcd_import/keyspaces.h"
 #include "client/tools/etcd_import/live_copy.h"
 #include "client/tools/etcd_import/snapshots.h"
+#include "proto/foundation/names/host_port.h"
 #include "proto/types/etcd_keyspace.h"
-#include "proto/util/host_port.h"
 
 namespace kvd::kvctl {
 namespace {

@@ -11,7 +11,7 @@
 #include "client/lib/kv/leased_rows.h"
 #include "client/tools/file_import/json.h"
 #include "client/tools/tables/descriptors.h"
-#include "proto/util/csv.h"
+#include "proto/foundation/encoding/csv.h"
 
 namespace kvd::kvctl {
 namespace {

@@ -14,7 +14,7 @@
 #include "client/kvctl/transfer/transfer_progress.h"
 #include "client/tools/file_import/seen_keys.h"
 #include "client/tools/tables/table_transfer.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::kvctl {
 namespace {

@@ -9,7 +9,7 @@
 #include "absl/status/status.h"
 #include "client/kvctl/text/transfer_record.h"
 #include "kvd/client.h"
-#include "raft/runtime/mutex.h"
+#include "proto/foundation/runtime/mutex.h"
 
 namespace kvd::kvctl {
 

@@ -13,9 +13,9 @@
 #include "client/tools/etcd_import/keyspaces.h"
 #include "kvd/v1/cluster.grpc.pb.h"
 #include "kvd/v1/controller.grpc.pb.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "proto/types/cluster_identity.h"
 #include "proto/types/etcd_keyspace.h"
-#include "proto/util/bytes.h"
 
 namespace kvd::kvctl {
 namespace {

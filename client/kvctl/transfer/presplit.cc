@@ -6,8 +6,8 @@
 
 #include "client/kvctl/common/controller_calls.h"
 #include "client/tools/tables/descriptors.h"
+#include "proto/foundation/base/budget.h"
 #include "proto/types/error.h"
-#include "proto/util/budget.h"
 
 namespace kvd::kvctl {
 namespace {

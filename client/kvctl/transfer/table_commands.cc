@@ -7,7 +7,7 @@
 #include "client/tools/tables/type_scan.h"
 #include "client/tools/types/declarations.h"
 #include "client/tools/types/table_names.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::kvctl {
 namespace {

@@ -6,8 +6,8 @@
 
 #include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/encoding/utf8.h"
 #include "proto/types/error.h"
-#include "proto/util/utf8.h"
 
 namespace kvd::client {
 namespace {

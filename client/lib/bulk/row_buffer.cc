@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstring>
 
-#include "raft/runtime/cooperative_yield.h"
+#include "proto/foundation/runtime/cooperative_yield.h"
 
 namespace kvd::client {
 

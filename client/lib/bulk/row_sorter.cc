@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/bytes.h"
-#include "raft/runtime/cooperative_yield.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/runtime/cooperative_yield.h"
 
 namespace kvd::client {
 

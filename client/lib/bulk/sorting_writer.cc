@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "proto/types/error.h"
-#include "proto/util/bytes.h"
-#include "proto/util/limits.h"
 
 namespace kvd::client {
 namespace {

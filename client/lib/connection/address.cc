@@ -1,7 +1,7 @@
 #include "client/lib/connection/address.h"
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/host_port.h"
+#include "proto/foundation/names/host_port.h"
 
 namespace kvd::client {
 

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <thread>
 
-#include "client/lib/connection/grpc_network.h"
+#include "proto/foundation/runtime/grpc/channel.h"
+#include "proto/network/grpc/grpc_network.h"
 #include "proto/types/error.h"
 #include "proto/types/permissions_unknown.h"
-#include "raft/runtime/grpc/channel.h"
 
 namespace kvd::client {
 namespace {

@@ -15,8 +15,8 @@
 #include "client/lib/connection/liveness_check.h"
 #include "client/lib/connection/process_mark.h"
 #include "client/lib/connection/time_max.h"
-#include "raft/runtime/grpc/channel.h"
-#include "raft/runtime/mutex.h"
+#include "proto/foundation/runtime/grpc/channel.h"
+#include "proto/foundation/runtime/mutex.h"
 
 namespace kvd::client {
 

@@ -5,7 +5,7 @@
 #include <thread>
 
 #include "absl/strings/str_cat.h"
-#include "client/lib/connection/grpc_network.h"
+#include "proto/network/grpc/grpc_network.h"
 #include "proto/types/error.h"
 
 namespace kvd::client {

@@ -16,7 +16,7 @@
 #include <thread>
 #include <vector>
 
-#include "raft/runtime/grpc/channel.h"
+#include "proto/foundation/runtime/grpc/channel.h"
 
 namespace kvd::client {
 

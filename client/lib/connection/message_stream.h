@@ -13,7 +13,7 @@
 
 #include "client/lib/connection/liveness_check.h"
 #include "client/lib/connection/process_mark.h"
-#include "raft/runtime/grpc/channel.h"  // deadlines by the steady clock
+#include "proto/foundation/runtime/grpc/channel.h"  // deadlines by the steady clock
 
 namespace kvd::client {
 

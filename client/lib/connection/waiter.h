@@ -4,7 +4,7 @@
 #include <optional>
 #include <utility>
 
-#include "raft/runtime/mutex.h"
+#include "proto/foundation/runtime/mutex.h"
 
 namespace kvd::client {
 

@@ -1,9 +1,9 @@
 #include "client/lib/jobs/job_convert.h"
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/utf8.h"
 #include "proto/types/key_range.h"
-#include "proto/util/bytes.h"
-#include "proto/util/utf8.h"
 
 namespace kvd::client {
 namespace {

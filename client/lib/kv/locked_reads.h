@@ -14,9 +14,9 @@
 #include <vector>
 
 #include "kvd/client.h"
+#include "proto/foundation/base/limits.h"
 #include "proto/types/key_range.h"
 #include "proto/types/timestamp.h"
-#include "proto/util/limits.h"
 
 namespace kvd::client {
 

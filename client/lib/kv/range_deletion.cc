@@ -1,6 +1,6 @@
 #include "client/lib/kv/range_deletion.h"
 
-#include "proto/util/limits.h"
+#include "proto/foundation/base/limits.h"
 
 namespace kvd::client {
 namespace {

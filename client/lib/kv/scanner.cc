@@ -8,8 +8,8 @@
 #include "client/lib/kv/convert.h"
 #include "client/lib/kv/leased_rows.h"
 #include "kvd/v1/kv.grpc.pb.h"
+#include "proto/foundation/encoding/crc32c.h"
 #include "proto/types/error.h"
-#include "proto/util/crc32c.h"
 
 namespace kvd::client {
 namespace {

@@ -6,9 +6,9 @@
 #include <filesystem>
 
 #include "kvd/v1/access.grpc.pb.h"
-#include "proto/types/user_names.h"
-#include "raft/tls/pem.h"
-#include "raft/tls/tls_files.h"
+#include "proto/foundation/names/user_names.h"
+#include "proto/foundation/tls/pem.h"
+#include "proto/foundation/tls/tls_files.h"
 
 namespace kvd::client {
 namespace {

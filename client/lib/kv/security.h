@@ -2,7 +2,7 @@
 #pragma once
 
 #include "kvd/client.h"
-#include "raft/runtime/grpc/channel.h"
+#include "proto/foundation/runtime/grpc/channel.h"
 
 namespace kvd::client {
 

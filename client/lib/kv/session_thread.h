@@ -8,11 +8,11 @@
 #include <string_view>
 #include <thread>
 
-#include "client/lib/connection/grpc_network.h"
 #include "client/lib/connection/process_mark.h"
 #include "client/lib/session/session.h"
-#include "raft/runtime/grpc/cq_loop.h"
-#include "raft/runtime/mutex.h"
+#include "proto/foundation/runtime/grpc/cq_loop.h"
+#include "proto/foundation/runtime/mutex.h"
+#include "proto/network/grpc/grpc_network.h"
 
 namespace kvd::client {
 

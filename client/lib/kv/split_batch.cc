@@ -4,8 +4,8 @@
 #include <map>
 
 #include "client/lib/kv/convert.h"
+#include "proto/foundation/base/limits.h"
 #include "proto/types/error.h"
-#include "proto/util/limits.h"
 
 namespace kvd::client {
 

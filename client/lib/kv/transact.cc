@@ -8,11 +8,11 @@
 #include "client/lib/kv/convert.h"
 #include "client/lib/kv/transaction_keys.h"
 #include "client/lib/session/steady_reads.h"
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "proto/items/reservation.h"
 #include "proto/types/error.h"
 #include "proto/types/timestamp.h"
-#include "proto/util/bytes.h"
-#include "proto/util/limits.h"
 
 namespace kvd::client {
 namespace {

@@ -6,8 +6,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/lib/recipes/place.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "proto/types/error.h"
-#include "proto/util/bytes.h"
 
 namespace kvd {
 namespace {

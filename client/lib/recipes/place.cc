@@ -6,8 +6,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/lib/kv/kept_lease.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "proto/types/timestamp.h"
-#include "proto/util/bytes.h"
 
 namespace kvd::recipes {
 namespace {

@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/lib/recipes/place.h"
 #include "client/lib/recipes/queue_consumer.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd {
 

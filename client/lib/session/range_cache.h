@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "kvd/v1/kv.pb.h"
-#include "proto/util/ids.h"
+#include "proto/foundation/base/ids.h"
 
 namespace kvd::client {
 

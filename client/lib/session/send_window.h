@@ -7,8 +7,8 @@
 #include <cstdint>
 #include <deque>
 
-#include "proto/util/limits.h"
-#include "raft/runtime/time.h"
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/runtime/time.h"
 
 namespace kvd::client {
 

@@ -4,10 +4,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/lib/session/session_call.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/base/limits.h"
 #include "proto/types/error.h"
 #include "proto/types/permissions_unknown.h"
-#include "proto/util/check.h"
-#include "proto/util/limits.h"
 
 namespace kvd::client {
 

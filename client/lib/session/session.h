@@ -12,13 +12,13 @@
 
 #include "absl/container/btree_map.h"
 #include "absl/status/statusor.h"
-#include "client/lib/network/network.h"
 #include "client/lib/session/range_cache.h"
 #include "client/lib/session/send_window.h"
+#include "proto/foundation/base/ids.h"
+#include "proto/foundation/runtime/loop.h"
 #include "proto/items/items.h"
+#include "proto/network/network.h"
 #include "proto/types/timestamp.h"
-#include "proto/util/ids.h"
-#include "raft/runtime/loop.h"
 
 namespace kvd::client {
 

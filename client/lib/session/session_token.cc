@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/lib/session/session_call.h"
-#include "proto/util/limits.h"
+#include "proto/foundation/base/limits.h"
 
 namespace kvd::client {
 namespace {

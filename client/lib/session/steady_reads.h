@@ -6,7 +6,7 @@
 #include <limits>
 
 #include "kvd/v1/kv.pb.h"
-#include "raft/runtime/time.h"
+#include "proto/foundation/runtime/time.h"
 
 namespace kvd::client {
 

@@ -1,7 +1,7 @@
 #include "client/lib/sql/row_parser.h"
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::client {
 

@@ -1,8 +1,8 @@
 #include <deque>
 #include <utility>
 
-#include "client/lib/connection/grpc_network.h"
 #include "client/lib/watch/watch_link.h"
+#include "proto/network/grpc/grpc_network.h"
 #include "proto/types/error.h"
 
 namespace kvd::client {

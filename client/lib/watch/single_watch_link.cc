@@ -1,9 +1,9 @@
 #include <map>
 #include <utility>
 
-#include "client/lib/connection/grpc_network.h"
 #include "client/lib/watch/watch_link.h"
-#include "proto/util/limits.h"
+#include "proto/foundation/base/limits.h"
+#include "proto/network/grpc/grpc_network.h"
 
 namespace kvd::client {
 namespace {

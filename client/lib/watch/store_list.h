@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "raft/runtime/grpc/cq_loop.h"
+#include "proto/foundation/runtime/grpc/cq_loop.h"
 
 namespace kvd::client {
 

@@ -6,7 +6,7 @@
 
 #include "absl/status/status.h"
 #include "kvd/v1/kv.grpc.pb.h"
-#include "raft/runtime/grpc/cq_loop.h"
+#include "proto/foundation/runtime/grpc/cq_loop.h"
 
 namespace kvd::client {
 

@@ -1,7 +1,7 @@
 #include "client/lib/watch/watch_messages.h"
 
+#include "proto/foundation/encoding/crc32c.h"
 #include "proto/types/error.h"
-#include "proto/util/crc32c.h"
 
 namespace kvd::client {
 namespace {

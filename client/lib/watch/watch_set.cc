@@ -5,7 +5,7 @@
 
 #include "client/lib/connection/any_store.h"
 #include "client/lib/watch/watch_messages.h"
-#include "proto/util/limits.h"
+#include "proto/foundation/base/limits.h"
 
 namespace kvd::client {
 namespace {

@@ -10,7 +10,7 @@
 #include "client/lib/watch/store_list.h"
 #include "client/lib/watch/watch_feed.h"
 #include "client/lib/watch/watch_link.h"
-#include "raft/runtime/grpc/channel.h"
+#include "proto/foundation/runtime/grpc/channel.h"
 
 namespace kvd::client {
 

@@ -1,9 +1,9 @@
 #include "client/lib/watch/watch_thread.h"
 
 #include "client/lib/watch/watch_messages.h"
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/encoding/utf8.h"
 #include "proto/types/error.h"
-#include "proto/util/limits.h"
-#include "proto/util/utf8.h"
 
 namespace kvd::client {
 

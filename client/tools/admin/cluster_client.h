@@ -11,7 +11,7 @@
 #include "absl/status/statusor.h"
 #include "client/lib/connection/time_max.h"
 #include "kvd/v1/cluster.grpc.pb.h"
-#include "raft/runtime/grpc/channel.h"
+#include "proto/foundation/runtime/grpc/channel.h"
 
 namespace kvd::client {
 

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "kvd/client.h"
+#include "proto/foundation/base/budget.h"
 #include "proto/types/etcd_keyspace.h"
-#include "proto/util/budget.h"
 
 namespace kvd::backup {
 

@@ -6,10 +6,10 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/hash/hash.h"
 #include "client/tools/tables/descriptors.h"
+#include "proto/foundation/base/budget.h"
 #include "proto/types/etcd_keyspace.h"
 #include "proto/types/etcd_quota.h"
 #include "proto/types/own_keys.h"
-#include "proto/util/budget.h"
 
 namespace kvd::backup {
 namespace {

@@ -5,9 +5,9 @@
 #include <map>
 #include <vector>
 
-#include "client/archive/catalog.h"
-#include "client/archive/frame_reader.h"
 #include "client/lib/bulk/key_sample.h"
+#include "proto/archive/catalog.h"
+#include "proto/archive/frame_reader.h"
 #include "proto/types/key_range.h"
 
 namespace kvd::backup {

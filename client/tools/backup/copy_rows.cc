@@ -2,10 +2,10 @@
 
 #include <thread>
 
-#include "client/archive/row_hash.h"
 #include "client/tools/backup/source.h"
 #include "kvd/v1/kv.grpc.pb.h"
-#include "proto/util/budget.h"
+#include "proto/archive/row_hash.h"
+#include "proto/foundation/base/budget.h"
 
 namespace kvd::backup {
 namespace {

@@ -4,13 +4,13 @@
 #include <random>
 
 #include "absl/strings/str_cat.h"
-#include "client/archive/cipher.h"
 #include "client/tools/backup/cluster_records.h"
 #include "client/tools/backup/copy_rows.h"
 #include "client/tools/backup/history.h"
 #include "client/tools/backup/report.h"
 #include "client/tools/backup/source.h"
 #include "kvd/v1/cluster.grpc.pb.h"
+#include "proto/archive/cipher.h"
 
 namespace kvd::backup {
 namespace {

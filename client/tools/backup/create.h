@@ -5,9 +5,9 @@
 #include <memory>
 #include <string>
 
-#include "client/archive/catalog.h"
 #include "client/lib/connection/any_store.h"
 #include "client/tools/backup/local_files.h"
+#include "proto/archive/catalog.h"
 
 namespace kvd::backup {
 

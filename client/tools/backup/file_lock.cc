@@ -6,7 +6,7 @@
 
 #include <cerrno>
 
-#include "raft/runtime/durable_file.h"
+#include "proto/foundation/runtime/durable_file.h"
 
 namespace kvd::backup {
 

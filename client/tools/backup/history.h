@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "client/archive/catalog.h"
 #include "client/lib/connection/any_store.h"
+#include "proto/archive/catalog.h"
 
 namespace kvd::backup {
 

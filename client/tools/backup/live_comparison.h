@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
-#include "client/archive/frame_reader.h"
 #include "client/tools/backup/restore.h"
+#include "proto/archive/frame_reader.h"
 
 namespace kvd::backup {
 

@@ -9,8 +9,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/crc32c.h"
-#include "raft/runtime/durable_file.h"
+#include "proto/foundation/encoding/crc32c.h"
+#include "proto/foundation/runtime/durable_file.h"
 
 namespace kvd::backup {
 namespace {

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "client/archive/frame_reader.h"
+#include "proto/archive/frame_reader.h"
 
 namespace kvd::backup {
 

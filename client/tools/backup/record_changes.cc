@@ -5,8 +5,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "proto/types/etcd_keyspace.h"
-#include "proto/util/bytes.h"
 
 namespace kvd::backup {
 namespace {

@@ -5,9 +5,9 @@
 #include <variant>
 #include <vector>
 
-#include "client/archive/manifest.h"
 #include "kvd/v1/controller.pb.h"
 #include "kvd/v1/jobs.pb.h"
+#include "proto/archive/manifest.h"
 
 namespace kvd::backup {
 

@@ -9,7 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "kvd/v1/controller.grpc.pb.h"
-#include "proto/util/utf8.h"
+#include "proto/foundation/encoding/utf8.h"
 
 namespace kvd::backup {
 namespace {

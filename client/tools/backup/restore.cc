@@ -6,20 +6,20 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "client/archive/frame_reader.h"
-#include "client/archive/narrow_chain.h"
 #include "client/tools/atomic/atomic_change.h"
 #include "client/tools/backup/bulk_writer.h"
 #include "client/tools/backup/leases/kvd_leases.h"
 #include "client/tools/backup/live_comparison.h"
 #include "client/tools/backup/restore_tables.h"
+#include "proto/archive/frame_reader.h"
+#include "proto/archive/narrow_chain.h"
+#include "proto/foundation/base/budget.h"
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "proto/types/etcd_keyspace.h"
 #include "proto/types/lease_records.h"
 #include "proto/types/recipe_keys.h"
 #include "proto/types/timestamp.h"
-#include "proto/util/budget.h"
-#include "proto/util/bytes.h"
-#include "proto/util/limits.h"
 
 namespace kvd::backup {
 namespace {

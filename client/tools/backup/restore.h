@@ -7,11 +7,11 @@
 #include <span>
 #include <vector>
 
-#include "client/archive/catalog.h"
 #include "client/lib/connection/any_store.h"
 #include "client/tools/backup/leases/etcd_leases.h"
 #include "kvd/bulk.h"
 #include "kvd/client.h"
+#include "proto/archive/catalog.h"
 #include "proto/types/key_range.h"
 
 namespace kvd::backup {

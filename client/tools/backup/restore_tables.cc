@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/archive/frame_reader.h"
-#include "proto/util/bytes.h"
+#include "proto/archive/frame_reader.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::backup {
 namespace {

@@ -6,15 +6,15 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/lib/connection/grpc_network.h"
 #include "client/lib/connection/message_stream.h"
 #include "kvd/v1/cluster.grpc.pb.h"
 #include "kvd/v1/controller.grpc.pb.h"
+#include "proto/foundation/base/budget.h"
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/network/grpc/grpc_network.h"
 #include "proto/types/own_keys.h"
 #include "proto/types/timestamp.h"
-#include "proto/util/budget.h"
-#include "proto/util/bytes.h"
-#include "proto/util/limits.h"
 
 namespace kvd::backup {
 namespace {

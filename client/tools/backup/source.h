@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "client/archive/frame_reader.h"
 #include "client/lib/connection/any_store.h"
+#include "proto/archive/frame_reader.h"
 #include "proto/types/key_range.h"
 
 namespace kvd::backup {

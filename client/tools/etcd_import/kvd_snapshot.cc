@@ -2,7 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/tools/etcd_import/snapshots.h"
-#include "proto/util/limits.h"
+#include "proto/foundation/base/limits.h"
 
 namespace kvd::etcd_import {
 namespace {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "client/tools/etcd_import/generic_call.h"
-#include "raft/runtime/mutex.h"
+#include "proto/foundation/runtime/mutex.h"
 
 namespace kvd::etcd_import {
 

@@ -9,8 +9,8 @@
 #include "client/tools/etcd_import/target.h"
 #include "etcd/auth.pb.h"
 #include "etcd/lease.pb.h"
-#include "proto/util/host_port.h"
-#include "raft/tls/pem.h"
+#include "proto/foundation/names/host_port.h"
+#include "proto/foundation/tls/pem.h"
 
 namespace kvd::etcd_import {
 namespace {

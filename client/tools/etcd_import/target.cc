@@ -5,10 +5,10 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "etcd/cluster.pb.h"
+#include "proto/foundation/base/budget.h"
+#include "proto/foundation/base/limits.h"
 #include "proto/types/etcd_keyspace.h"
 #include "proto/types/etcd_quota.h"
-#include "proto/util/budget.h"
-#include "proto/util/limits.h"
 
 namespace kvd::etcd_import {
 namespace {

@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/tools/etcd_import/input_file.h"
 #include "client/tools/etcd_import/message_fields.h"
-#include "proto/util/crc32c.h"
+#include "proto/foundation/encoding/crc32c.h"
 
 namespace kvd::etcd_import {
 namespace {

@@ -11,8 +11,8 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "proto/util/bytes.h"
-#include "proto/util/utf8.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/utf8.h"
 
 namespace kvd::files {
 namespace {

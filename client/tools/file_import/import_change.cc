@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "proto/foundation/base/limits.h"
 #include "proto/types/etcd_keyspace.h"
-#include "proto/util/limits.h"
 
 namespace kvd::files {
 namespace {

@@ -6,9 +6,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "client/tools/file_import/json.h"
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "proto/types/key_range.h"
-#include "proto/util/bytes.h"
-#include "proto/util/limits.h"
 
 namespace kvd::files {
 namespace {

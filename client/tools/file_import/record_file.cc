@@ -6,9 +6,9 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "client/tools/file_import/json.h"
-#include "proto/util/bytes.h"
-#include "proto/util/limits.h"
-#include "proto/util/utf8.h"
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/utf8.h"
 
 namespace kvd::files {
 namespace {

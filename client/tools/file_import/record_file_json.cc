@@ -5,8 +5,8 @@
 #include "absl/strings/str_join.h"
 #include "client/tools/file_import/json.h"
 #include "client/tools/file_import/record_file.h"
-#include "proto/util/bytes.h"
-#include "proto/util/limits.h"
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::files {
 

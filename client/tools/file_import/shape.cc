@@ -9,7 +9,7 @@
 #include "absl/strings/str_split.h"
 #include "client/tools/file_import/bytes.h"
 #include "client/tools/file_import/json.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::files {
 namespace {

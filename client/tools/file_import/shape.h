@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "proto/util/csv.h"
+#include "proto/foundation/encoding/csv.h"
 
 namespace kvd::files {
 

@@ -1,7 +1,7 @@
 #include "client/tools/history/guarded_batches.h"
 
+#include "proto/foundation/base/limits.h"
 #include "proto/types/etcd_keyspace.h"
-#include "proto/util/limits.h"
 
 namespace kvd::history {
 

@@ -4,7 +4,7 @@
 #include <memory>
 
 #include "client/lib/kv/leased_rows.h"
-#include "proto/util/budget.h"
+#include "proto/foundation/base/budget.h"
 
 namespace kvd::history {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/tools/tables/descriptors.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::history {
 namespace {

@@ -6,8 +6,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/tools/types/type_inference.h"
-#include "proto/util/bytes.h"
-#include "proto/util/csv.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/csv.h"
 
 namespace kvd::tables {
 

@@ -6,8 +6,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/tools/tables/row_scan.h"
-#include "proto/util/bytes.h"
-#include "proto/util/limits.h"
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::tables {
 

@@ -7,7 +7,7 @@
 #include "client/tools/tables/row_scan.h"
 #include "client/tools/types/declarations.h"
 #include "client/tools/types/type_inference.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::tables {
 namespace {

@@ -5,11 +5,11 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
-#include "client/archive/chain_hasher.h"
-#include "client/archive/parallel.h"
 #include "client/tools/backup/history.h"
 #include "client/tools/backup/source.h"
 #include "kvd/v1/backups.grpc.pb.h"
+#include "proto/archive/chain_hasher.h"
+#include "proto/archive/parallel.h"
 
 namespace kvd::backup {
 namespace {

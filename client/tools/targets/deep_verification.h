@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "client/archive/catalog.h"
 #include "client/tools/targets/store_tasks.h"
+#include "proto/archive/catalog.h"
 
 namespace kvd::backup {
 

@@ -6,10 +6,10 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
-#include "client/archive/frame_reader.h"
-#include "client/archive/marker.h"
-#include "client/archive/parallel.h"
-#include "raft/runtime/mutex.h"
+#include "proto/archive/frame_reader.h"
+#include "proto/archive/marker.h"
+#include "proto/archive/parallel.h"
+#include "proto/foundation/runtime/mutex.h"
 
 namespace kvd::backup {
 namespace {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "client/archive/catalog.h"
+#include "proto/archive/catalog.h"
 
 namespace kvd::backup {
 

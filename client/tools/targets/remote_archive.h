@@ -4,8 +4,8 @@
 #include <memory>
 #include <string>
 
-#include "client/archive/archive.h"
 #include "client/tools/targets/store_tasks.h"
+#include "proto/archive/archive.h"
 
 namespace kvd::backup {
 

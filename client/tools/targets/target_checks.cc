@@ -4,8 +4,8 @@
 #include <random>
 
 #include "absl/strings/str_cat.h"
-#include "client/archive/parallel.h"
 #include "client/tools/targets/remote_archive.h"
+#include "proto/archive/parallel.h"
 
 namespace kvd::backup {
 namespace {

@@ -9,7 +9,7 @@
 
 #include "absl/strings/match.h"
 #include "mapreduce/sql/values/text_form.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::tables {
 namespace {

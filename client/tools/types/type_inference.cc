@@ -7,7 +7,7 @@
 #include "client/tools/types/declarations.h"
 #include "mapreduce/sql/values/json.h"
 #include "mapreduce/sql/values/text_form.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::tables {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "mapreduce/coordinator/state/spec.h"
 #include "mapreduce/coordinator/state/types.h"
-#include "proto/util/codec.h"
+#include "proto/foundation/encoding/codec.h"
 
 namespace kvd::jobs {
 

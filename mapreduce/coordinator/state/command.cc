@@ -1,8 +1,8 @@
 #include "mapreduce/coordinator/state/command.h"
 
 #include "mapreduce/coordinator/state/codec.h"
+#include "proto/foundation/base/limits.h"
 #include "proto/types/error.h"
-#include "proto/util/limits.h"
 
 namespace kvd::jobs {
 namespace {

@@ -4,7 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "mapreduce/coordinator/state/machine.h"
 #include "mapreduce/coordinator/state/stages.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::jobs {
 namespace {

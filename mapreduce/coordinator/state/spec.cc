@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "proto/types/error.h"
-#include "proto/util/bytes.h"
-#include "proto/util/limits.h"
 
 namespace kvd::jobs {
 namespace {

@@ -11,9 +11,9 @@
 #include "absl/status/status.h"
 #include "mapreduce/coordinator/state/graph.h"
 #include "mapreduce/coordinator/state/settings.h"
+#include "proto/foundation/encoding/codec.h"
 #include "proto/types/key_range.h"
 #include "proto/types/timestamp.h"
-#include "proto/util/codec.h"
 
 namespace kvd::jobs {
 

@@ -4,7 +4,7 @@
 
 #include "mapreduce/coordinator/state/stages.h"
 #include "mapreduce/coordinator/state/state.h"
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 
 namespace kvd::jobs {
 namespace {

@@ -9,9 +9,9 @@
 #include <string_view>
 #include <vector>
 
+#include "proto/foundation/base/ids.h"
 #include "proto/types/key_range.h"
 #include "proto/types/timestamp.h"
-#include "proto/util/ids.h"
 
 namespace kvd::jobs {
 

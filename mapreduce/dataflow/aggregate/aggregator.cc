@@ -9,9 +9,9 @@
 #include "mapreduce/dataflow/aggregate/hyperloglog.h"
 #include "mapreduce/dataflow/aggregate/top_values.h"
 #include "mapreduce/dataflow/files/limits.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/codec.h"
 #include "proto/types/error.h"
-#include "proto/util/bytes.h"
-#include "proto/util/codec.h"
 
 namespace kvd::mapreduce {
 namespace {

@@ -5,7 +5,7 @@
 #include <cmath>
 
 #include "mapreduce/dataflow/files/hash.h"
-#include "proto/util/codec.h"
+#include "proto/foundation/encoding/codec.h"
 
 namespace kvd::mapreduce {
 namespace {

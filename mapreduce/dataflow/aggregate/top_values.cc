@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/dataflow/files/limits.h"
-#include "proto/util/codec.h"
+#include "proto/foundation/encoding/codec.h"
 
 namespace kvd::mapreduce {
 

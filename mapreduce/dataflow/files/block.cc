@@ -6,9 +6,9 @@
 #include <cstring>
 
 #include "mapreduce/dataflow/files/short_bytes.h"
-#include "proto/util/check.h"
-#include "proto/util/codec.h"
-#include "proto/util/crc32c.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/encoding/codec.h"
+#include "proto/foundation/encoding/crc32c.h"
 
 namespace kvd::mapreduce {
 namespace {

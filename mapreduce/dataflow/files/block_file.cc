@@ -4,10 +4,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/codec.h"
 #include "proto/types/error.h"
-#include "proto/util/bytes.h"
-#include "proto/util/check.h"
-#include "proto/util/codec.h"
 
 namespace kvd::mapreduce {
 namespace {

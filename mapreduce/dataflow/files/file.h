@@ -10,7 +10,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "raft/encryption/file_cipher.h"
+#include "proto/foundation/encryption/file_cipher.h"
 
 namespace kvd::mapreduce {
 

@@ -8,7 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/dataflow/files/file.h"
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 
 namespace kvd::mapreduce {
 

@@ -2,8 +2,8 @@
 #include <algorithm>
 
 #include "mapreduce/dataflow/files/shuffle_file.h"
-#include "proto/util/codec.h"
-#include "proto/util/crc32c.h"
+#include "proto/foundation/encoding/codec.h"
+#include "proto/foundation/encoding/crc32c.h"
 
 namespace kvd::mapreduce {
 namespace {

@@ -8,8 +8,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "mapreduce/functions/parsing/column_position.h"
-#include "proto/util/bytes.h"
-#include "proto/util/csv.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/csv.h"
 
 namespace kvd::mapreduce {
 namespace {

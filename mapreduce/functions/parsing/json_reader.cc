@@ -15,7 +15,7 @@
 #include "absl/strings/str_split.h"
 #include "mapreduce/functions/parsing/field_reader.h"
 #include "mapreduce/interface/field_counters.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::mapreduce {
 namespace {

@@ -6,7 +6,7 @@
 
 #include <algorithm>
 
-#include "proto/util/utf8.h"
+#include "proto/foundation/encoding/utf8.h"
 
 namespace kvd::mapreduce {
 namespace {

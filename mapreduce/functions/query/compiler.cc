@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "mapreduce/dataflow/aggregate/wide_decimal.h"
 #include "mapreduce/functions/parsing/column_position.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::mapreduce {
 namespace {

@@ -10,7 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "mapreduce/dataflow/aggregate/wide_decimal.h"
 #include "mapreduce/sql/values/text_form.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::mapreduce {
 namespace {

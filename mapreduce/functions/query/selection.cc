@@ -6,9 +6,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "mapreduce/functions/parsing/column_position.h"
-#include "proto/util/bytes.h"
-#include "proto/util/csv.h"
-#include "proto/util/utf8.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/csv.h"
+#include "proto/foundation/encoding/utf8.h"
 
 namespace kvd::mapreduce {
 namespace {

@@ -7,7 +7,7 @@
 #include "absl/container/flat_hash_set.h"
 #include "mapreduce/dataflow/aggregate/wide_decimal.h"
 #include "mapreduce/functions/query/compiler.h"
-#include "proto/util/codec.h"
+#include "proto/foundation/encoding/codec.h"
 
 namespace kvd::mapreduce {
 

@@ -4,7 +4,7 @@
 #include <atomic>
 #include <chrono>
 
-#include "raft/runtime/mutex.h"
+#include "proto/foundation/runtime/mutex.h"
 
 namespace kvd::jobs {
 

@@ -19,7 +19,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "mapreduce/coordinator/protocol.h"
-#include "raft/runtime/mutex.h"
+#include "proto/foundation/runtime/mutex.h"
 
 namespace kvd::jobs {
 

@@ -10,7 +10,7 @@
 #include <thread>
 
 #include "absl/base/thread_annotations.h"
-#include "raft/runtime/mutex.h"
+#include "proto/foundation/runtime/mutex.h"
 
 namespace kvd::jobs {
 

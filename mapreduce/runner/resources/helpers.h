@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
-#include "raft/runtime/loop.h"
-#include "raft/runtime/mutex.h"
+#include "proto/foundation/runtime/loop.h"
+#include "proto/foundation/runtime/mutex.h"
 
 namespace kvd::jobs {
 

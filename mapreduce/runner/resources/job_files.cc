@@ -10,7 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/dataflow/files/file.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::jobs {
 namespace {

@@ -22,7 +22,7 @@
 #include "absl/status/statusor.h"
 #include "mapreduce/coordinator/state/types.h"
 #include "mapreduce/dataflow/files/shuffle_file.h"
-#include "raft/runtime/mutex.h"
+#include "proto/foundation/runtime/mutex.h"
 
 namespace kvd::jobs {
 

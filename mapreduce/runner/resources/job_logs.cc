@@ -11,7 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/runner/resources/job_files.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::jobs {
 namespace {

@@ -17,7 +17,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "mapreduce/coordinator/state/types.h"
-#include "raft/runtime/mutex.h"
+#include "proto/foundation/runtime/mutex.h"
 
 namespace kvd::jobs {
 

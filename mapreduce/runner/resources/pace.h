@@ -8,7 +8,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "mapreduce/runner/resources/cancellation.h"
-#include "raft/runtime/mutex.h"
+#include "proto/foundation/runtime/mutex.h"
 
 namespace kvd::jobs {
 

@@ -11,7 +11,7 @@
 
 #include "mapreduce/coordinator/state/spec.h"
 #include "mapreduce/runner/resources/cancellation.h"
-#include "raft/runtime/mutex.h"
+#include "proto/foundation/runtime/mutex.h"
 
 namespace kvd::jobs {
 

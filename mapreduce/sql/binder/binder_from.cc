@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "mapreduce/sql/binder/binder.h"
 #include "mapreduce/sql/binder/tables.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::sql {
 namespace {

@@ -11,7 +11,7 @@
 #include "absl/strings/str_join.h"
 #include "mapreduce/sql/expression/evaluator.h"
 #include "mapreduce/sql/values/text_form.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::sql {
 namespace {

@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "mapreduce/dataflow/files/shuffle_file.h"
 #include "mapreduce/sql/values/text_form.h"
-#include "proto/util/limits.h"
+#include "proto/foundation/base/limits.h"
 
 namespace kvd::sql {
 namespace {

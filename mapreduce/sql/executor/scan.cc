@@ -8,8 +8,8 @@
 #include "mapreduce/sql/executor/csv_cursor.h"
 #include "mapreduce/sql/values/json.h"
 #include "mapreduce/sql/values/text_form.h"
-#include "proto/util/bytes.h"
-#include "proto/util/utf8.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/utf8.h"
 
 namespace kvd::sql {
 namespace {

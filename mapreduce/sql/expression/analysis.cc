@@ -9,8 +9,8 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "mapreduce/sql/values/text_form.h"
-#include "proto/util/bytes.h"
-#include "proto/util/utf8.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/utf8.h"
 
 namespace kvd::sql {
 namespace {

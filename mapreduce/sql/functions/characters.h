@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "mapreduce/sql/values/context.h"
-#include "proto/util/utf8.h"
+#include "proto/foundation/encoding/utf8.h"
 
 namespace kvd::sql {
 

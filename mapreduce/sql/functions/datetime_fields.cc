@@ -6,7 +6,7 @@
 #include "mapreduce/sql/values/interval.h"
 #include "mapreduce/sql/values/numeric.h"
 #include "mapreduce/sql/values/scanner.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::sql {
 namespace {

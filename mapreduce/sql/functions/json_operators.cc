@@ -4,7 +4,7 @@
 #include "mapreduce/sql/functions/catalog.h"
 #include "mapreduce/sql/values/jsonb.h"
 #include "mapreduce/sql/values/scanner.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::sql {
 namespace {

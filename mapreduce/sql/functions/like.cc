@@ -2,7 +2,7 @@
 // no backtracking across parts.
 #include "mapreduce/sql/functions/catalog.h"
 #include "mapreduce/sql/functions/characters.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::sql {
 namespace {

@@ -6,7 +6,7 @@
 #include "mapreduce/sql/functions/catalog.h"
 #include "mapreduce/sql/functions/characters.h"
 #include "mapreduce/sql/values/scanner.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::sql {
 namespace {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <string>
 
+#include "proto/foundation/base/limits.h"
 #include "proto/types/table_descriptor.h"
-#include "proto/util/limits.h"
 
 namespace kvd::sql {
 namespace {

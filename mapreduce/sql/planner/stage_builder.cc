@@ -6,8 +6,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "proto/types/table_descriptor.h"
-#include "proto/util/bytes.h"
 
 namespace kvd::sql {
 namespace {

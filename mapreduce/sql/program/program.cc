@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "mapreduce/sql/program/row_codec.h"
-#include "proto/util/codec.h"
+#include "proto/foundation/encoding/codec.h"
 
 namespace kvd::sql {
 namespace {

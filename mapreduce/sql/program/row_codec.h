@@ -6,7 +6,7 @@
 #include <string>
 
 #include "mapreduce/sql/values/value.h"
-#include "proto/util/codec.h"
+#include "proto/foundation/encoding/codec.h"
 
 namespace kvd::sql {
 

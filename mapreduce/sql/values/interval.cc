@@ -7,7 +7,7 @@
 #include "mapreduce/sql/values/datetime.h"
 #include "mapreduce/sql/values/numeric_digits.h"
 #include "mapreduce/sql/values/scanner.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::sql {
 namespace {

@@ -11,7 +11,7 @@
 #include "mapreduce/sql/values/numeric.h"
 #include "mapreduce/sql/values/scanner.h"
 #include "mapreduce/sql/values/text_form.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::sql {
 namespace {

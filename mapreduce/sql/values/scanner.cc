@@ -2,7 +2,7 @@
 
 #include <charconv>
 
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::sql {
 

@@ -8,7 +8,7 @@
 #include "mapreduce/sql/values/jsonb.h"
 #include "mapreduce/sql/values/numeric.h"
 #include "mapreduce/sql/values/scanner.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::sql {
 namespace {

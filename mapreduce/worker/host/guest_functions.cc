@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/codec.h"
+#include "proto/foundation/encoding/codec.h"
 
 namespace kvd::mapreduce {
 namespace {

@@ -15,7 +15,7 @@
 #include "absl/status/statusor.h"
 #include "mapreduce/interface/function.h"
 #include "mapreduce/worker/host/guest_session.h"
-#include "raft/runtime/mutex.h"
+#include "proto/foundation/runtime/mutex.h"
 
 namespace kvd::mapreduce {
 

@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/worker/host/python_worker.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::mapreduce {
 namespace {

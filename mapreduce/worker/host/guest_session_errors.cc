@@ -7,7 +7,7 @@
 #include "mapreduce/interface/bad_record.h"
 #include "mapreduce/worker/host/guest_session.h"
 #include "mapreduce/worker/protocol/system_calls.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::mapreduce {
 namespace {

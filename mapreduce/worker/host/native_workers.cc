@@ -9,7 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/worker/protocol/protocol.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::mapreduce {
 namespace {

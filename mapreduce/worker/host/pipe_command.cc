@@ -5,8 +5,8 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "proto/util/bytes.h"
-#include "proto/util/split_words.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/split_words.h"
 
 namespace kvd::mapreduce {
 

@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/worker/host/pipe_process.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::mapreduce {
 namespace {

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "mapreduce/worker/lua/lua_to_json.h"
-#include "proto/util/csv.h"
+#include "proto/foundation/encoding/csv.h"
 
 namespace kvd::mapreduce {
 namespace {

@@ -1,6 +1,6 @@
 #include "mapreduce/worker/protocol/protocol.h"
 
-#include "proto/util/codec.h"
+#include "proto/foundation/encoding/codec.h"
 
 namespace kvd::mapreduce::wire {
 

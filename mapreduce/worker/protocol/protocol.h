@@ -1,9 +1,9 @@
 // What a store and a worker process say to each other over a socketpair, and what they share in
 // memory. Frames: payload's length (4 B, big-endian) | type (1 B) | payload; the numbers and
-// strings in it are those of proto/util/codec.h. The store asks, one request at a time; the worker
-// answers with any number of kEmits, kCounts and kLog and then one frame that ends the answer. The
-// grammar is in docs/internals/jobs/job-worker-protocol.md. Used by both sides, so nothing here
-// needs more than the C++ library.
+// strings in it are those of proto/foundation/encoding/codec.h. The store asks, one request at a
+// time; the worker answers with any number of kEmits, kCounts and kLog and then one frame that ends
+// the answer. The grammar is in docs/internals/jobs/job-worker-protocol.md. Used by both sides, so
+// nothing here needs more than the C++ library.
 #pragma once
 
 #include <atomic>
@@ -14,8 +14,8 @@
 #include <utility>
 #include <vector>
 
-#include "proto/util/codec.h"
-#include "proto/util/limits.h"
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/encoding/codec.h"
 
 namespace kvd::mapreduce {
 

@@ -8,8 +8,9 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "proto/util/check.h"
-#include "proto/util/files.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/base/files.h"
+#include "proto/foundation/runtime/durable_file.h"
 #include "raft/log/log_recovery.h"
 #include "raft/log/rocks/log_file_system.h"
 #include "raft/log/rocks/rocks_log_options.h"
@@ -17,7 +18,6 @@
 #include "raft/log/rocks/side_file.h"
 #include "raft/log/rocks/wal_tail.h"
 #include "raft/rocks/open_database.h"
-#include "raft/runtime/durable_file.h"
 
 namespace kvd::raft {
 namespace {

@@ -6,9 +6,9 @@
 #include <rocksdb/table.h>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/runtime/durable_file.h"
 #include "raft/rocks/buffer_size.h"
 #include "raft/rocks/spare_time.h"
-#include "raft/runtime/durable_file.h"
 
 namespace kvd::raft {
 namespace {

@@ -9,11 +9,11 @@
 #include <chrono>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/check.h"
-#include "proto/util/codec.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/encoding/codec.h"
+#include "proto/foundation/runtime/thread_name.h"
 #include "raft/log/rocks/side_file.h"
 #include "raft/rocks/spare_time.h"
-#include "raft/runtime/thread_name.h"
 
 namespace kvd::raft {
 namespace {

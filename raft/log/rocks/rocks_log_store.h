@@ -14,10 +14,10 @@
 #include <string>
 #include <thread>
 
+#include "proto/foundation/runtime/mutex.h"
 #include "raft/log/log_codec.h"
 #include "raft/log/log_store.h"
 #include "raft/rocks/database_load.h"
-#include "raft/runtime/mutex.h"
 
 namespace rocksdb {
 class DB;

@@ -10,9 +10,9 @@
 #include <cstring>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/check.h"
-#include "proto/util/codec.h"
-#include "proto/util/crc32c.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/encoding/codec.h"
+#include "proto/foundation/encoding/crc32c.h"
 
 namespace kvd::raft {
 namespace {

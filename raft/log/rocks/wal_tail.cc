@@ -13,8 +13,8 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "proto/util/files.h"
-#include "raft/encryption/file_cipher.h"
+#include "proto/foundation/base/files.h"
+#include "proto/foundation/encryption/file_cipher.h"
 #include "raft/rocks/log_records.h"
 
 namespace kvd::raft {

@@ -7,7 +7,7 @@
 #include <memory>
 
 #include "kvd/internal/v1/raft.grpc.pb.h"
-#include "raft/runtime/grpc/cq_loop.h"
+#include "proto/foundation/runtime/grpc/cq_loop.h"
 #include "raft/transport/grpc/stream_patience.h"
 #include "raft/transport/transport.h"
 

@@ -3,8 +3,8 @@
 #include <optional>
 #include <utility>
 
-#include "raft/runtime/grpc/channel.h"
-#include "raft/runtime/running_loop.h"
+#include "proto/foundation/runtime/grpc/channel.h"
+#include "proto/foundation/runtime/running_loop.h"
 #include "raft/transport/wire/who.h"
 #include "raft/transport/wire/wire.h"
 

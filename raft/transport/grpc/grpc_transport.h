@@ -11,9 +11,9 @@
 #include <string>
 
 #include "kvd/internal/v1/raft.grpc.pb.h"
+#include "proto/foundation/runtime/grpc/channel.h"
+#include "proto/foundation/runtime/grpc/cq_loop.h"
 #include "proto/types/cluster_identity.h"
-#include "raft/runtime/grpc/channel.h"
-#include "raft/runtime/grpc/cq_loop.h"
 #include "raft/transport/grpc/chunk_stream.h"
 #include "raft/transport/grpc/outgoing_link.h"
 #include "raft/transport/store_copies.h"

@@ -2,7 +2,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/limits.h"
+#include "proto/foundation/base/limits.h"
 #include "raft/transport/grpc/grpc_transport.h"
 #include "raft/transport/wire/who.h"
 #include "raft/transport/wire/wire.h"

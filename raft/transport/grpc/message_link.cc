@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "proto/foundation/runtime/running_loop.h"
 #include "raft/core/types.h"
-#include "raft/runtime/running_loop.h"
 #include "raft/transport/wire/wire.h"
 
 namespace kvd::raft {

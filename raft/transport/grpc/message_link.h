@@ -19,7 +19,7 @@
 #include <string>
 
 #include "kvd/internal/v1/raft.pb.h"
-#include "raft/runtime/grpc/cq_loop.h"
+#include "proto/foundation/runtime/grpc/cq_loop.h"
 #include "raft/transport/grpc/message_outbox.h"
 #include "raft/transport/grpc/stream_patience.h"
 

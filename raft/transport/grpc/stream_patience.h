@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "raft/runtime/time.h"
+#include "proto/foundation/runtime/time.h"
 
 namespace kvd::raft {
 

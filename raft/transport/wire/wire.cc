@@ -1,8 +1,8 @@
 #include "raft/transport/wire/wire.h"
 
+#include "proto/foundation/encoding/codec.h"
+#include "proto/foundation/encoding/crc32c.h"
 #include "proto/types/timestamp.h"
-#include "proto/util/codec.h"
-#include "proto/util/crc32c.h"
 
 namespace kvd::raft {
 namespace {

@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "client/archive/target_url.h"
-#include "proto/util/bytes.h"
-#include "proto/util/utf8.h"
+#include "proto/archive/target_url.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/utf8.h"
 #include "server/backup/agent/scan_task.h"
 #include "server/backup/agent/target_task.h"
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "client/archive/chain_hasher.h"
+#include "proto/archive/chain_hasher.h"
 #include "server/backup/agent/task.h"
 
 namespace kvd::backup {

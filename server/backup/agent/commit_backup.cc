@@ -4,7 +4,7 @@
 #include <numeric>
 
 #include "absl/strings/str_cat.h"
-#include "client/archive/manifest.h"
+#include "proto/archive/manifest.h"
 #include "server/backup/agent/target_claim.h"
 
 namespace kvd::backup {

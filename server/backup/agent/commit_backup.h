@@ -1,7 +1,7 @@
 // Completes a backup. Blocks.
 #pragma once
 
-#include "client/archive/archive.h"
+#include "proto/archive/archive.h"
 #include "server/backup/agent/task.h"
 
 namespace kvd::backup {

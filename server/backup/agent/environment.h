@@ -4,8 +4,8 @@
 #include <cstddef>
 #include <string>
 
-#include "client/archive/archive.h"
-#include "raft/runtime/worker.h"
+#include "proto/archive/archive.h"
+#include "proto/foundation/runtime/worker.h"
 
 namespace kvd::backup {
 

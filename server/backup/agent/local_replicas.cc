@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "proto/types/own_keys.h"
 #include "proto/types/timestamp_text.h"
-#include "proto/util/bytes.h"
 
 namespace kvd::backup {
 namespace {

@@ -5,7 +5,7 @@
 
 #include <optional>
 
-#include "raft/runtime/loop.h"
+#include "proto/foundation/runtime/loop.h"
 #include "server/backup/agent/local_replicas.h"
 #include "server/backup/agent/segment_writer.h"
 #include "server/backup/agent/task.h"

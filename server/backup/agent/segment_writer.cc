@@ -3,10 +3,10 @@
 #include <google/protobuf/io/coded_stream.h>
 
 #include "absl/strings/str_cat.h"
-#include "client/archive/cipher.h"
-#include "proto/util/budget.h"
-#include "proto/util/check.h"
-#include "proto/util/crc32c.h"
+#include "proto/archive/cipher.h"
+#include "proto/foundation/base/budget.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/encoding/crc32c.h"
 #include "server/backup/agent/target_claim.h"
 
 namespace kvd::backup {

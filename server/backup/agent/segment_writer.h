@@ -4,9 +4,9 @@
 
 #include <string>
 
-#include "client/archive/archive.h"
-#include "client/archive/frames.h"
-#include "client/archive/manifest.h"
+#include "proto/archive/archive.h"
+#include "proto/archive/frames.h"
+#include "proto/archive/manifest.h"
 #include "server/backup/agent/task.h"
 
 namespace kvd::backup {

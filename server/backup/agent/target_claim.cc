@@ -1,7 +1,7 @@
 #include "server/backup/agent/target_claim.h"
 
 #include "absl/strings/str_cat.h"
-#include "client/archive/catalog.h"
+#include "proto/archive/catalog.h"
 
 namespace kvd::backup {
 namespace {

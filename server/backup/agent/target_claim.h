@@ -1,7 +1,7 @@
 // The checks that precede a store's writes to a target. Blocks.
 #pragma once
 
-#include "client/archive/marker.h"
+#include "proto/archive/marker.h"
 #include "server/backup/agent/task.h"
 
 namespace kvd::backup {

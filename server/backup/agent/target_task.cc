@@ -1,8 +1,8 @@
 #include "server/backup/agent/target_task.h"
 
-#include "client/archive/manifest.h"
+#include "proto/archive/manifest.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "proto/types/error.h"
-#include "proto/util/bytes.h"
 #include "server/backup/agent/commit_backup.h"
 #include "server/backup/agent/target_claim.h"
 

@@ -1,7 +1,7 @@
 // The tasks that only access the target and the keys, in one step.
 #pragma once
 
-#include "client/archive/archive.h"
+#include "proto/archive/archive.h"
 #include "server/backup/agent/task.h"
 
 namespace kvd::backup {

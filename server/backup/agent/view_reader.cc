@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "proto/util/budget.h"
+#include "proto/foundation/base/budget.h"
 #include "server/group/etcd/stamp.h"
 #include "server/request/protocol/translate.h"
 

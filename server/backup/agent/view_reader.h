@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/archive/row_hash.h"
+#include "proto/archive/row_hash.h"
 #include "server/storage/mvcc/mvcc_reader.h"
 
 namespace kvd::backup {

@@ -14,9 +14,9 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "proto/util/bytes.h"
-#include "proto/util/files.h"
-#include "proto/util/utf8.h"
+#include "proto/foundation/base/files.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/utf8.h"
 
 namespace kvd::backup::s3 {
 namespace {

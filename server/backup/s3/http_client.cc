@@ -11,8 +11,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/budget.h"
-#include "proto/util/check.h"
+#include "proto/foundation/base/budget.h"
+#include "proto/foundation/base/check.h"
 
 namespace kvd::backup::s3 {
 namespace {

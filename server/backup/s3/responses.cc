@@ -7,8 +7,8 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "proto/util/hex.h"
-#include "proto/util/utf8.h"
+#include "proto/foundation/encoding/hex.h"
+#include "proto/foundation/encoding/utf8.h"
 #include "server/backup/s3/retry_policy.h"
 #include "server/backup/s3/xml.h"
 

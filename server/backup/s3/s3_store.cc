@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/check.h"
-#include "proto/util/utf8.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/encoding/utf8.h"
 #include "server/backup/s3/bucket_client.h"
 #include "server/backup/s3/signature.h"
 #include "server/backup/s3/upload.h"

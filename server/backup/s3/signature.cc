@@ -7,7 +7,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 
 namespace kvd::backup::s3 {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/budget.h"
+#include "proto/foundation/base/budget.h"
 #include "server/backup/s3/signature.h"
 #include "server/backup/s3/xml.h"
 

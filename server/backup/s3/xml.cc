@@ -9,9 +9,9 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "proto/util/bytes.h"
-#include "proto/util/check.h"
-#include "proto/util/utf8.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/utf8.h"
 
 namespace kvd::backup::s3 {
 namespace {

@@ -5,8 +5,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "client/archive/folder_store.h"
-#include "client/archive/target_url.h"
+#include "proto/archive/folder_store.h"
+#include "proto/archive/target_url.h"
 
 namespace kvd::backup {
 namespace {

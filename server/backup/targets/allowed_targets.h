@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "client/archive/object_store.h"
+#include "proto/archive/object_store.h"
 #include "server/backup/s3/s3_store.h"
 #include "server/backup/targets/timed_store.h"
 

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/budget.h"
+#include "proto/foundation/base/budget.h"
 
 namespace kvd::backup {
 namespace {

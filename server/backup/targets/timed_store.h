@@ -7,7 +7,7 @@
 #include <memory>
 #include <string>
 
-#include "client/archive/object_store.h"
+#include "proto/archive/object_store.h"
 
 namespace kvd::backup {
 

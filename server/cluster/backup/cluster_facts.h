@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "kvd/internal/v1/backup.pb.h"
+#include "proto/foundation/base/ids.h"
 #include "proto/types/key_range.h"
 #include "proto/types/timestamp.h"
-#include "proto/util/ids.h"
 
 namespace kvd::node {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "client/archive/target_url.h"
+#include "proto/archive/target_url.h"
 #include "proto/types/error.h"
 #include "server/cluster/backup/schedule_rules.h"
 

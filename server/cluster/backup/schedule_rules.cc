@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "client/archive/row_hash.h"
+#include "proto/archive/row_hash.h"
 
 namespace kvd::node {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "client/archive/manifest.h"
+#include "proto/archive/manifest.h"
 #include "server/cluster/backup/schedule_rules.h"
 
 namespace kvd::node {

@@ -4,12 +4,12 @@
 #include <map>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "proto/types/error.h"
 #include "proto/types/etcd_keyspace.h"
 #include "proto/types/own_keys.h"
 #include "proto/types/table_descriptor.h"
-#include "proto/util/bytes.h"
-#include "proto/util/limits.h"
 #include "server/cluster/bulk/bulk_record.h"
 #include "server/cluster/jobs/output_targets.h"
 

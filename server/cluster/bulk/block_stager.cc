@@ -1,7 +1,7 @@
 #include "server/cluster/bulk/block_stager.h"
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/limits.h"
+#include "proto/foundation/base/limits.h"
 
 namespace kvd::node {
 namespace {

@@ -7,7 +7,7 @@
 #include <map>
 #include <memory>
 
-#include "raft/runtime/worker.h"
+#include "proto/foundation/runtime/worker.h"
 #include "server/cluster/bulk/ask_bulk.h"
 #include "server/cluster/bulk/stage_plan.h"
 #include "server/cluster/bulk/step_sender.h"

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/names/user_names.h"
 #include "proto/types/cluster_identity.h"
-#include "proto/types/user_names.h"
 #include "server/cluster/bulk/begin_checks.h"
 #include "server/cluster/bulk/undo_window.h"
 #include "server/group/state/output_codec.h"

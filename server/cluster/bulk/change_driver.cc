@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/encoding/utf8.h"
 #include "proto/types/cluster_identity.h"
-#include "proto/util/utf8.h"
 #include "server/cluster/jobs/output_targets.h"
 #include "server/group/state/output_codec.h"
 

@@ -1,7 +1,7 @@
 // What people ask the controller to do, as commands.
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "proto/types/error.h"
-#include "proto/util/bytes.h"
 #include "server/cluster/controller/controller_desk.h"
 #include "shardctrler/driver/scatter.h"
 

@@ -2,7 +2,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "server/cluster/controller/controller_desk.h"
 #include "server/cluster/controller/controller_health.h"
 #include "shardctrler/scheduler/sizing.h"

@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/fault_point.h"
+#include "proto/foundation/base/fault_point.h"
 #include "server/cluster/controller/controller_role.h"
 #include "server/cluster/controller/routing_answer.h"
 #include "server/cluster/replicas/load_report.h"

@@ -3,10 +3,10 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/fault_point.h"
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "proto/types/error.h"
-#include "proto/util/bytes.h"
-#include "proto/util/fault_point.h"
-#include "proto/util/limits.h"
 #include "server/cluster/controller/operator_gate.h"
 #include "shardctrler/scheduler/sizing.h"
 

@@ -10,7 +10,7 @@
 #include <optional>
 
 #include "absl/status/statusor.h"
-#include "raft/runtime/loop.h"
+#include "proto/foundation/runtime/loop.h"
 #include "shardctrler/scheduler/scheduler.h"
 #include "shardctrler/state/command.h"
 

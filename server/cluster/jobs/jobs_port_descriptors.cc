@@ -7,7 +7,7 @@
 
 #include "mapreduce/tables/input_tables.h"
 #include "mapreduce/tables/output_tables.h"
-#include "proto/util/crc32c.h"
+#include "proto/foundation/encoding/crc32c.h"
 #include "server/cluster/jobs/jobs_port_staging.h"
 #include "server/group/state/output_codec.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "server/cluster/jobs/job_store.h"
 #include "server/cluster/jobs/jobs_port.h"
 #include "server/cluster/jobs/jobs_port_rows.h"

@@ -3,8 +3,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/query/query_job.h"
-#include "proto/util/bytes.h"
-#include "proto/util/utf8.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/utf8.h"
 #include "server/cluster/jobs/jobs_port.h"
 
 namespace kvd::node {

@@ -2,7 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/coordinator/state/command.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "server/cluster/jobs/job_store.h"
 #include "server/cluster/jobs/jobs_port.h"
 

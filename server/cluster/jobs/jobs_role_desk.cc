@@ -4,9 +4,9 @@
 #include "absl/strings/str_cat.h"
 #include "mapreduce/coordinator/protocol_codec.h"
 #include "mapreduce/messages/messages.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/names/user_names.h"
 #include "proto/types/error.h"
-#include "proto/types/user_names.h"
-#include "proto/util/bytes.h"
 #include "server/cluster/jobs/job_store.h"
 #include "server/cluster/jobs/jobs_role.h"
 

@@ -1,10 +1,10 @@
 #include "server/cluster/jobs/output_page.h"
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/crc32c.h"
 #include "proto/types/error.h"
-#include "proto/util/bytes.h"
-#include "proto/util/crc32c.h"
-#include "proto/util/limits.h"
 #include "server/group/state/output_codec.h"
 
 namespace kvd::node {

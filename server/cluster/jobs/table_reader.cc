@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/limits.h"
 #include "proto/types/error.h"
 #include "proto/types/own_keys.h"
-#include "proto/util/limits.h"
 #include "server/request/protocol/translate.h"
 
 namespace kvd::node {

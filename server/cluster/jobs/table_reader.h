@@ -6,10 +6,10 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "proto/foundation/runtime/loop.h"
 #include "proto/items/items.h"
 #include "proto/types/table_descriptor.h"
 #include "proto/types/timestamp.h"
-#include "raft/runtime/loop.h"
 
 namespace kvd::node {
 

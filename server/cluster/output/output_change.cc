@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/utf8.h"
+#include "proto/foundation/encoding/utf8.h"
 
 namespace kvd::node {
 namespace {

@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "mapreduce/messages/messages.h"
-#include "proto/types/user_names.h"
+#include "proto/foundation/names/user_names.h"
 #include "server/auth/secrets.h"
 
 namespace kvd::node {

@@ -4,7 +4,7 @@
 #include <map>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "server/storage/records/message_record.h"
 
 namespace kvd::node {

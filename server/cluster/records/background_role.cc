@@ -3,10 +3,10 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/encoding/utf8.h"
+#include "proto/foundation/names/user_names.h"
 #include "proto/types/cluster_identity.h"
 #include "proto/types/error.h"
-#include "proto/types/user_names.h"
-#include "proto/util/utf8.h"
 #include "server/cluster/records/access_role.h"
 
 namespace kvd::node {

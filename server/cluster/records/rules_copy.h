@@ -7,7 +7,7 @@
 #include <memory>
 #include <optional>
 
-#include "raft/runtime/mutex.h"
+#include "proto/foundation/runtime/mutex.h"
 #include "server/auth/rules.h"
 #include "server/cluster/routing/group_caller.h"
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/fault_point.h"
 #include "proto/types/error.h"
-#include "proto/util/fault_point.h"
 
 namespace kvd::node {
 namespace {

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "raft/runtime/running_loop.h"
+#include "proto/foundation/runtime/running_loop.h"
 #include "shardctrler/state/types.h"
 
 namespace kvd::node {

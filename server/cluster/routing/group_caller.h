@@ -7,8 +7,8 @@
 #include <set>
 #include <vector>
 
+#include "proto/foundation/runtime/loop.h"
 #include "proto/types/error.h"
-#include "raft/runtime/loop.h"
 #include "server/cluster/routing/routing.h"
 #include "server/cluster/routing/store_caller.h"
 

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "raft/runtime/loop.h"
+#include "proto/foundation/runtime/loop.h"
 
 namespace kvd::node {
 

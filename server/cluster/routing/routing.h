@@ -10,10 +10,10 @@
 #include <vector>
 
 #include "kvd/v1/routing.pb.h"
+#include "proto/foundation/base/ids.h"
 #include "proto/types/etcd_keyspace.h"
 #include "proto/types/key_range.h"
 #include "proto/types/timestamp.h"
-#include "proto/util/ids.h"
 
 namespace kvd::client {
 

@@ -6,7 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "kvd/internal/v1/store.pb.h"
-#include "raft/runtime/time.h"
+#include "proto/foundation/runtime/time.h"
 
 namespace kvd::node {
 

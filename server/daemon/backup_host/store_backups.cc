@@ -2,7 +2,7 @@
 
 #include <spdlog/spdlog.h>
 
-#include "client/archive/local_keyring.h"
+#include "proto/archive/local_keyring.h"
 
 namespace kvd::server {
 

@@ -6,7 +6,7 @@
 #include <memory>
 #include <optional>
 
-#include "raft/runtime/thread_worker.h"
+#include "proto/foundation/runtime/thread_worker.h"
 #include "server/backup/agent/environment.h"
 #include "server/backup/targets/allowed_targets.h"
 #include "server/daemon/config/server_options.h"

@@ -4,7 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "absl/time/time.h"
-#include "proto/util/host_port.h"
+#include "proto/foundation/names/host_port.h"
 #include "shardctrler/state/command.h"
 
 namespace kvd::server {

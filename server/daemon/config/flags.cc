@@ -5,8 +5,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/strip.h"
-#include "proto/cli/help_layout.h"
-#include "proto/version/version.h"
+#include "proto/foundation/cli/help_layout.h"
+#include "proto/foundation/version/version.h"
 #include "server/daemon/config/machine_limits.h"
 #include "server/daemon/config/toml_file.h"
 

@@ -6,8 +6,8 @@
 #include <chrono>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/names/host_port.h"
 #include "proto/types/etcd_keyspace.h"
-#include "proto/util/host_port.h"
 #include "raft/log/rocks/rocks_log_store.h"
 #include "server/daemon/config/etcd_options.h"
 #include "server/daemon/config/machine_limits.h"

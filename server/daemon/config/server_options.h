@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "raft/runtime/time.h"
+#include "proto/foundation/runtime/time.h"
 
 namespace kvd::server {
 

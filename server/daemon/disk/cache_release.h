@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <ctime>
 
-#include "raft/runtime/thread_worker.h"
+#include "proto/foundation/runtime/thread_worker.h"
 #include "server/daemon/disk/databases.h"
 
 namespace kvd::server {

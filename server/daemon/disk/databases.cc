@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/check.h"
-#include "proto/util/descriptor_limit.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/base/descriptor_limit.h"
 #include "raft/rocks/spare_time.h"
 #include "server/daemon/identity/ending.h"
 #include "server/group/state/group_meta.h"

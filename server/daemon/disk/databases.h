@@ -7,8 +7,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "proto/foundation/runtime/disk_reader_threads.h"
 #include "raft/log/rocks/rocks_log_store.h"
-#include "raft/runtime/disk_reader_threads.h"
 #include "server/daemon/config/server_options.h"
 #include "server/daemon/disk/data_disk.h"
 #include "server/daemon/identity/store_files.h"

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "kvd/v1/cluster.pb.h"
-#include "raft/runtime/thread_worker.h"
+#include "proto/foundation/runtime/thread_worker.h"
 #include "server/cluster/replicas/load_report.h"
 #include "server/daemon/disk/cache_release.h"
 #include "server/daemon/disk/databases.h"

@@ -4,7 +4,7 @@
 
 #include <rocksdb/db.h>
 
-#include "raft/runtime/thread_worker.h"
+#include "proto/foundation/runtime/thread_worker.h"
 #include "server/daemon/disk/databases.h"
 #include "server/storage/mvcc/mvcc_key.h"
 

@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/budget.h"
+#include "proto/foundation/base/check.h"
 #include "proto/types/request_id.h"
-#include "proto/util/budget.h"
-#include "proto/util/check.h"
 #include "server/daemon/identity/ending.h"
 #include "server/datadir/number_file.h"
 #include "server/datadir/state_files.h"

@@ -9,7 +9,7 @@
 #include <memory>
 
 #include "absl/status/status.h"
-#include "raft/runtime/thread_worker.h"
+#include "proto/foundation/runtime/thread_worker.h"
 #include "server/cluster/replicas/groups.h"
 #include "server/daemon/config/server_options.h"
 #include "server/daemon/disk/databases.h"

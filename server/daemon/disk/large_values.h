@@ -7,8 +7,8 @@
 #include <memory>
 #include <vector>
 
-#include "raft/runtime/loop.h"
-#include "raft/runtime/worker.h"
+#include "proto/foundation/runtime/loop.h"
+#include "proto/foundation/runtime/worker.h"
 #include "server/daemon/disk/databases.h"
 
 namespace kvd::server {

@@ -4,7 +4,7 @@
 
 #include <cstdint>
 
-#include "raft/runtime/worker.h"
+#include "proto/foundation/runtime/worker.h"
 #include "server/daemon/disk/databases.h"
 
 namespace kvd::server {

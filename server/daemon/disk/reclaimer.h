@@ -8,9 +8,9 @@
 #include <functional>
 #include <memory>
 
+#include "proto/foundation/runtime/loop.h"
+#include "proto/foundation/runtime/worker.h"
 #include "raft/log/rocks/rocks_log_store.h"
-#include "raft/runtime/loop.h"
-#include "raft/runtime/worker.h"
 #include "server/storage/engine/disk_guard.h"
 #include "server/storage/rocks/rocks_engine.h"
 

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "raft/runtime/worker.h"
+#include "proto/foundation/runtime/worker.h"
 #include "server/daemon/monitoring/host_view.h"
 #include "server/datadir/state_files.h"
 #include "server/group/maintenance/rebuilder.h"

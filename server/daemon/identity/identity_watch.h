@@ -8,8 +8,8 @@
 #include <map>
 #include <string>
 
+#include "proto/foundation/runtime/loop.h"
 #include "raft/log/rocks/rocks_log_store.h"
-#include "raft/runtime/loop.h"
 #include "raft/transport/grpc/grpc_transport.h"
 #include "server/daemon/identity/store_files.h"
 #include "server/node/node.h"

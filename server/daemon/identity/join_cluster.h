@@ -6,8 +6,8 @@
 
 #include "absl/status/statusor.h"
 #include "kvd/v1/cluster.pb.h"
-#include "raft/runtime/grpc/channel.h"
-#include "raft/runtime/time.h"
+#include "proto/foundation/runtime/grpc/channel.h"
+#include "proto/foundation/runtime/time.h"
 
 namespace kvd::server {
 

@@ -5,8 +5,8 @@
 #include <map>
 #include <string>
 
-#include "raft/runtime/loop.h"
-#include "raft/runtime/thread_worker.h"
+#include "proto/foundation/runtime/loop.h"
+#include "proto/foundation/runtime/thread_worker.h"
 #include "raft/transport/store_copies.h"
 
 namespace kvd::server {

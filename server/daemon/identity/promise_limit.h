@@ -7,7 +7,7 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "raft/runtime/time.h"
+#include "proto/foundation/runtime/time.h"
 
 namespace kvd::server {
 

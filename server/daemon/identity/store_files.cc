@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "raft/encryption/master_keys.h"
-#include "raft/tls/pem.h"
+#include "proto/foundation/encryption/master_keys.h"
+#include "proto/foundation/tls/pem.h"
 #include "server/daemon/identity/found_cluster.h"
 #include "server/daemon/identity/join_cluster.h"
 #include "server/daemon/identity/random_id.h"

@@ -7,8 +7,8 @@
 #include <cstdint>
 #include <vector>
 
-#include "raft/runtime/loop.h"
-#include "raft/runtime/worker.h"
+#include "proto/foundation/runtime/loop.h"
+#include "proto/foundation/runtime/worker.h"
 #include "raft/transport/grpc/grpc_transport.h"
 #include "server/daemon/identity/store_files.h"
 #include "server/daemon/monitoring/host_view.h"

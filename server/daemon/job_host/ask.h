@@ -8,8 +8,8 @@
 #include <optional>
 
 #include "absl/status/statusor.h"
-#include "raft/runtime/loop.h"
-#include "raft/runtime/mutex.h"
+#include "proto/foundation/runtime/loop.h"
+#include "proto/foundation/runtime/mutex.h"
 
 namespace kvd::jobs {
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "mapreduce/runner/thread_runner.h"
-#include "raft/runtime/thread_worker.h"
+#include "proto/foundation/runtime/thread_worker.h"
 #include "server/cluster/jobs/job_store.h"
 #include "server/daemon/job_host/cluster_reader.h"
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "proto/version/version.h"
+#include "proto/foundation/version/version.h"
 #include "server/cluster/backup/schedule_role.h"
 #include "server/cluster/controller/controller_health.h"
 #include "server/health/trouble_table.h"

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <set>
 
+#include "proto/foundation/names/user_names.h"
 #include "proto/types/etcd_keyspace.h"
-#include "proto/types/user_names.h"
 #include "server/group/etcd/errors.h"
 
 namespace kvd::etcd {

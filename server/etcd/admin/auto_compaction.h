@@ -7,7 +7,7 @@
 #include <deque>
 #include <utility>
 
-#include "raft/runtime/time.h"
+#include "proto/foundation/runtime/time.h"
 
 namespace kvd::etcd {
 

@@ -2,8 +2,8 @@
 
 #include <vector>
 
-#include "proto/util/budget.h"
-#include "proto/util/check.h"
+#include "proto/foundation/base/budget.h"
+#include "proto/foundation/base/check.h"
 #include "server/etcd/api/methods.h"
 #include "server/etcd/api/services.h"
 #include "server/group/etcd/errors.h"

@@ -5,9 +5,9 @@
 #include <string_view>
 #include <vector>
 
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "proto/types/etcd_keyspace.h"
-#include "proto/util/bytes.h"
-#include "proto/util/limits.h"
 #include "server/group/etcd/errors.h"
 
 namespace kvd::etcd {

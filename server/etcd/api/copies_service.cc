@@ -2,9 +2,9 @@
 #include <openssl/evp.h>
 
 #include "etcd/cluster.pb.h"
+#include "proto/foundation/encoding/codec.h"
+#include "proto/foundation/encoding/crc32c.h"
 #include "proto/types/timestamp.h"
-#include "proto/util/codec.h"
-#include "proto/util/crc32c.h"
 #include "server/etcd/api/check_request.h"
 #include "server/etcd/api/services.h"
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "proto/foundation/base/limits.h"
 #include "proto/types/error.h"
-#include "proto/util/limits.h"
 #include "server/group/etcd/errors.h"
 
 namespace kvd::etcd {

@@ -10,10 +10,10 @@
 
 #include "absl/status/statusor.h"
 #include "kvd/internal/v1/etcd.pb.h"
+#include "proto/foundation/base/ids.h"
+#include "proto/foundation/runtime/loop.h"
 #include "proto/items/kv_operations.h"
 #include "proto/types/etcd_keyspace.h"
-#include "proto/util/ids.h"
-#include "raft/runtime/loop.h"
 
 namespace kvd::etcd {
 

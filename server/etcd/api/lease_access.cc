@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "proto/util/budget.h"
+#include "proto/foundation/base/budget.h"
 
 namespace kvd::etcd {
 namespace {

@@ -6,7 +6,7 @@
 #include <memory>
 #include <utility>
 
-#include "proto/util/budget.h"
+#include "proto/foundation/base/budget.h"
 #include "server/etcd/api/ranges.h"
 #include "server/group/etcd/range_builder.h"
 

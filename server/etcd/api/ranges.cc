@@ -2,7 +2,7 @@
 
 #include <optional>
 
-#include "proto/util/budget.h"
+#include "proto/foundation/base/budget.h"
 #include "server/group/etcd/errors.h"
 #include "server/group/etcd/range_builder.h"
 

@@ -4,8 +4,8 @@
 #include <map>
 #include <string>
 
-#include "raft/runtime/mutex.h"
-#include "raft/runtime/time.h"
+#include "proto/foundation/runtime/mutex.h"
+#include "proto/foundation/runtime/time.h"
 
 namespace kvd::etcd {
 

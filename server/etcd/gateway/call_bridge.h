@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "raft/runtime/loop.h"
-#include "raft/runtime/mutex.h"
+#include "proto/foundation/runtime/loop.h"
+#include "proto/foundation/runtime/mutex.h"
 #include "server/etcd/api/call.h"
 
 namespace kvd::etcd {

@@ -4,8 +4,8 @@
 #include <functional>
 #include <string>
 
-#include "proto/util/limits.h"
-#include "raft/runtime/loop.h"
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/runtime/loop.h"
 #include "server/etcd/api/call.h"
 #include "server/etcd/gateway/probes.h"
 #include "server/http/http_handler.h"

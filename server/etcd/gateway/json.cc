@@ -5,7 +5,7 @@
 #include <google/protobuf/util/type_resolver_util.h>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/utf8.h"
+#include "proto/foundation/encoding/utf8.h"
 #include "server/etcd/api/methods.h"
 
 namespace kvd::etcd {

@@ -4,7 +4,7 @@
 #include <memory>
 #include <optional>
 
-#include "raft/runtime/loop.h"
+#include "proto/foundation/runtime/loop.h"
 #include "server/http/http_handler.h"
 
 namespace kvd::etcd {

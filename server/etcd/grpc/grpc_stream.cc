@@ -3,7 +3,7 @@
 
 #include <optional>
 
-#include "raft/runtime/grpc/cq_loop.h"
+#include "proto/foundation/runtime/grpc/cq_loop.h"
 #include "server/etcd/grpc/grpc_call.h"
 
 namespace kvd::etcd {

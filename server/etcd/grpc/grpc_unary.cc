@@ -1,7 +1,7 @@
 // A call with one request and one response. It waits for its turn like kvd's own calls.
 #include <grpcpp/support/async_unary_call.h>
 
-#include "raft/runtime/grpc/cq_loop.h"
+#include "proto/foundation/runtime/grpc/cq_loop.h"
 #include "server/etcd/grpc/grpc_call.h"
 
 namespace kvd::etcd {

@@ -4,14 +4,14 @@
 #include <charconv>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/base/fault_point.h"
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/codec.h"
+#include "proto/foundation/encoding/crc32c.h"
+#include "proto/foundation/runtime/attempt.h"
 #include "proto/types/error.h"
-#include "proto/util/bytes.h"
-#include "proto/util/check.h"
-#include "proto/util/codec.h"
-#include "proto/util/crc32c.h"
-#include "proto/util/fault_point.h"
-#include "proto/util/limits.h"
-#include "raft/runtime/attempt.h"
 #include "server/group/state/transaction_codec.h"
 #include "server/storage/mvcc/cached_get.h"
 

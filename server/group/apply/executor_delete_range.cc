@@ -5,9 +5,9 @@
 #include <utility>
 #include <vector>
 
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/runtime/attempt.h"
 #include "proto/types/error.h"
-#include "proto/util/limits.h"
-#include "raft/runtime/attempt.h"
 #include "server/group/apply/executor.h"
 
 namespace kvd::shard {

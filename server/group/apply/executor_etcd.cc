@@ -1,6 +1,6 @@
 // Commands of etcd's keyspace, and the revisions that kvd's own writes get there.
+#include "proto/foundation/runtime/attempt.h"
 #include "proto/types/etcd_keyspace.h"
-#include "raft/runtime/attempt.h"
 #include "server/group/apply/executor.h"
 #include "server/group/etcd/command_runner.h"
 #include "server/group/etcd/errors.h"

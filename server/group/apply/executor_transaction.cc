@@ -1,10 +1,10 @@
 // Steps of a write whose keys several groups own.
 #include <algorithm>
 
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/base/fault_point.h"
+#include "proto/foundation/runtime/attempt.h"
 #include "proto/types/error.h"
-#include "proto/util/check.h"
-#include "proto/util/fault_point.h"
-#include "raft/runtime/attempt.h"
 #include "server/group/apply/executor.h"
 #include "server/group/state/transaction_codec.h"
 

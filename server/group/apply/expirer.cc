@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "proto/foundation/runtime/attempt.h"
 #include "proto/types/key_range.h"
-#include "raft/runtime/attempt.h"
 #include "server/group/etcd/stamp.h"
 #include "server/storage/mvcc/mvcc_key.h"
 

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "raft/runtime/random.h"
+#include "proto/foundation/runtime/random.h"
 
 namespace kvd::shard {
 

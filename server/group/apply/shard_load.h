@@ -12,9 +12,9 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
-#include "proto/util/ids.h"
-#include "raft/runtime/random.h"
-#include "raft/runtime/time.h"
+#include "proto/foundation/base/ids.h"
+#include "proto/foundation/runtime/random.h"
+#include "proto/foundation/runtime/time.h"
 #include "server/group/apply/key_reservoir.h"
 
 namespace kvd::shard {

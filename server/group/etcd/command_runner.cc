@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <set>
 
-#include "proto/util/crc32c.h"
+#include "proto/foundation/encoding/crc32c.h"
 #include "server/group/etcd/errors.h"
 #include "server/group/etcd/lifecycle.h"
 

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
+#include "proto/foundation/encoding/crc32c.h"
 #include "proto/types/etcd_keyspace.h"
 #include "proto/types/etcd_quota.h"
-#include "proto/util/crc32c.h"
 #include "server/storage/mvcc/mvcc_key.h"
 
 namespace kvd::etcd {

@@ -9,8 +9,8 @@
 #include <string>
 #include <string_view>
 
-#include "proto/util/codec.h"
-#include "proto/util/ids.h"
+#include "proto/foundation/base/ids.h"
+#include "proto/foundation/encoding/codec.h"
 #include "server/storage/engine/engine.h"
 #include "server/storage/mvcc/version.h"
 

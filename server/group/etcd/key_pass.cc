@@ -1,6 +1,6 @@
 #include "server/group/etcd/key_pass.h"
 
-#include "proto/util/budget.h"
+#include "proto/foundation/base/budget.h"
 #include "server/group/etcd/errors.h"
 
 namespace kvd::etcd {

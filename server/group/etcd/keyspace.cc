@@ -1,7 +1,7 @@
 #include "server/group/etcd/keyspace.h"
 
+#include "proto/foundation/encoding/codec.h"
 #include "proto/types/etcd_keyspace.h"
-#include "proto/util/codec.h"
 #include "server/group/etcd/errors.h"
 #include "server/storage/mvcc/mvcc_key.h"
 

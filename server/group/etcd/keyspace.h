@@ -16,9 +16,9 @@
 #include <string>
 #include <string_view>
 
+#include "proto/foundation/base/ids.h"
 #include "proto/types/etcd_keyspace.h"
 #include "proto/types/timestamp.h"
-#include "proto/util/ids.h"
 #include "server/group/etcd/key_index.h"
 #include "server/storage/engine/engine.h"
 

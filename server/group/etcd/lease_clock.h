@@ -9,8 +9,8 @@
 #include <set>
 #include <utility>
 
-#include "proto/util/ids.h"
-#include "raft/runtime/time.h"
+#include "proto/foundation/base/ids.h"
+#include "proto/foundation/runtime/time.h"
 #include "server/group/etcd/keyspace.h"
 
 namespace kvd::etcd {

@@ -4,8 +4,8 @@
 #include <set>
 #include <utility>
 
-#include "proto/util/budget.h"
-#include "raft/runtime/attempt.h"
+#include "proto/foundation/base/budget.h"
+#include "proto/foundation/runtime/attempt.h"
 #include "server/group/etcd/errors.h"
 #include "server/group/etcd/transaction.h"
 

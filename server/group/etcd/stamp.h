@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "proto/util/codec.h"
+#include "proto/foundation/encoding/codec.h"
 
 namespace kvd::etcd {
 

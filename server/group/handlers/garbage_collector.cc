@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "proto/util/fault_point.h"
+#include "proto/foundation/base/fault_point.h"
 
 namespace kvd::shard {
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/check.h"
-#include "raft/runtime/loop_worker.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/runtime/loop_worker.h"
 #include "server/group/state/shard_codec.h"
 
 namespace kvd::shard {

@@ -1,6 +1,6 @@
 #include "server/group/handlers/machine_handler.h"
 
-#include "proto/util/crc32c.h"
+#include "proto/foundation/encoding/crc32c.h"
 
 namespace kvd::shard {
 namespace {

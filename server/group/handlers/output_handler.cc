@@ -1,7 +1,7 @@
 #include "server/group/handlers/output_handler.h"
 
+#include "proto/foundation/base/fault_point.h"
 #include "proto/types/error.h"
-#include "proto/util/fault_point.h"
 #include "server/group/handlers/bulk_rows.h"
 #include "server/group/handlers/output_rows.h"
 #include "server/group/state/output_codec.h"

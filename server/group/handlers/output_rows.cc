@@ -4,9 +4,9 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/bytes.h"
-#include "proto/util/fault_point.h"
-#include "proto/util/limits.h"
+#include "proto/foundation/base/fault_point.h"
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "server/group/state/output_codec.h"
 
 namespace kvd::shard {

@@ -5,8 +5,8 @@
 #include <optional>
 #include <string>
 
+#include "proto/foundation/runtime/disk_reader.h"
 #include "proto/types/key_range.h"
-#include "raft/runtime/disk_reader.h"
 #include "server/group/replica/replica_state.h"
 
 namespace kvd::shard {

@@ -1,8 +1,8 @@
 #include "server/group/handlers/transaction_handler.h"
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "proto/types/error.h"
-#include "proto/util/bytes.h"
 #include "server/group/state/transaction_codec.h"
 
 namespace kvd::shard {

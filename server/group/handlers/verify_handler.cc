@@ -1,6 +1,6 @@
 #include "server/group/handlers/verify_handler.h"
 
-#include "proto/util/limits.h"
+#include "proto/foundation/base/limits.h"
 
 namespace kvd::shard {
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "raft/runtime/running_loop.h"
+#include "proto/foundation/runtime/running_loop.h"
 
 namespace kvd::shard {
 

@@ -1,7 +1,7 @@
 #include "server/group/maintenance/rebuilder.h"
 
-#include "proto/util/fault_point.h"
-#include "raft/runtime/running_loop.h"
+#include "proto/foundation/base/fault_point.h"
+#include "proto/foundation/runtime/running_loop.h"
 
 namespace kvd::shard {
 namespace {

@@ -1,6 +1,6 @@
 #include "server/group/maintenance/snapshot_pairs.h"
 
-#include "proto/util/codec.h"
+#include "proto/foundation/encoding/codec.h"
 #include "server/storage/mvcc/mvcc_reader.h"
 
 namespace kvd::shard {

@@ -7,8 +7,8 @@
 #include <string_view>
 #include <utility>
 
+#include "proto/foundation/runtime/loop_worker.h"
 #include "raft/host/state_machine.h"
-#include "raft/runtime/loop_worker.h"
 #include "server/group/state/group_meta.h"
 #include "server/storage/engine/engine.h"
 

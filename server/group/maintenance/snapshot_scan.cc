@@ -1,6 +1,6 @@
 #include "server/group/maintenance/snapshot_scan.h"
 
-#include "proto/util/codec.h"
+#include "proto/foundation/encoding/codec.h"
 #include "server/storage/layers/layer.h"
 #include "server/storage/mvcc/mvcc_reader.h"
 

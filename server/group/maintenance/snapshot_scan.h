@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "proto/util/ids.h"
+#include "proto/foundation/base/ids.h"
 #include "server/storage/engine/engine.h"
 
 namespace kvd::shard {

@@ -12,8 +12,8 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "proto/foundation/base/ids.h"
 #include "proto/types/timestamp.h"
-#include "proto/util/ids.h"
 #include "server/storage/engine/engine.h"
 #include "server/storage/mvcc/version.h"
 

@@ -10,9 +10,9 @@
 #include <string>
 #include <vector>
 
-#include "proto/util/ids.h"
-#include "raft/runtime/loop.h"
-#include "raft/runtime/worker.h"
+#include "proto/foundation/base/ids.h"
+#include "proto/foundation/runtime/loop.h"
+#include "proto/foundation/runtime/worker.h"
 #include "server/group/maintenance/state_hash.h"
 
 namespace kvd::shard {

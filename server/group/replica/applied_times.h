@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <deque>
 
+#include "proto/foundation/runtime/time.h"
 #include "proto/types/timestamp.h"
-#include "raft/runtime/time.h"
 
 namespace kvd::shard {
 

@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "proto/foundation/runtime/time.h"
 #include "proto/types/timestamp.h"
-#include "raft/runtime/time.h"
 
 namespace kvd::shard {
 

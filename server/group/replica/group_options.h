@@ -3,10 +3,10 @@
 
 #include <functional>
 
+#include "proto/foundation/base/budget.h"
+#include "proto/foundation/runtime/worker.h"
 #include "proto/types/record_machine.h"
-#include "proto/util/budget.h"
 #include "raft/host/host.h"
-#include "raft/runtime/worker.h"
 #include "server/group/state/command.h"
 #include "server/storage/layers/layer_limits.h"
 

@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/base/fault_point.h"
 #include "proto/types/error.h"
-#include "proto/util/check.h"
-#include "proto/util/fault_point.h"
 
 namespace kvd::shard {
 

@@ -4,8 +4,8 @@
 
 #include <memory>
 
+#include "proto/foundation/runtime/disk_reader.h"
 #include "proto/types/cluster_identity.h"
-#include "raft/runtime/disk_reader.h"
 #include "server/group/apply/executor.h"
 #include "server/group/maintenance/rebuilder.h"
 #include "server/group/maintenance/verifier.h"

@@ -4,12 +4,12 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/codec.h"
+#include "proto/foundation/encoding/crc32c.h"
 #include "proto/types/error.h"
-#include "proto/util/bytes.h"
-#include "proto/util/check.h"
-#include "proto/util/codec.h"
-#include "proto/util/crc32c.h"
-#include "proto/util/limits.h"
 #include "server/group/state/output_codec.h"
 #include "server/group/state/shard_codec.h"
 #include "server/group/state/transaction_codec.h"

@@ -29,9 +29,9 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "proto/foundation/base/ids.h"
 #include "proto/types/key_range.h"
 #include "proto/types/timestamp.h"
-#include "proto/util/ids.h"
 #include "server/group/etcd/command_keys.h"
 #include "server/group/state/boxed.h"
 #include "server/group/state/expiring_clock.h"
@@ -159,7 +159,8 @@ absl::StatusOr<Command> DecodeCommand(std::string_view bytes);
 // The timestamp alone; 0 if malformed.
 Timestamp TimestampOfCommand(std::string_view bytes);
 
-// Whether the limits of proto/util/limits.h hold; the error names field, limit and value seen.
+// Whether the limits of proto/foundation/base/limits.h hold; the error names field, limit and value
+// seen.
 absl::Status Validate(const Command& command);
 
 struct CommandResult {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstdlib>
 
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 
 namespace kvd::shard {
 namespace {

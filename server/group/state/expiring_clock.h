@@ -16,10 +16,10 @@
 #include <string>
 #include <vector>
 
+#include "proto/foundation/base/ids.h"
+#include "proto/foundation/encoding/codec.h"
+#include "proto/foundation/runtime/time.h"
 #include "proto/types/timestamp.h"
-#include "proto/util/codec.h"
-#include "proto/util/ids.h"
-#include "raft/runtime/time.h"
 #include "server/storage/mvcc/version.h"
 
 namespace kvd::shard {

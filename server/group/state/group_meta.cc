@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "proto/util/codec.h"
+#include "proto/foundation/encoding/codec.h"
 #include "server/group/state/output_codec.h"
 #include "server/group/state/shard_codec.h"
 #include "server/group/state/transaction_codec.h"

@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "proto/util/codec.h"
+#include "proto/foundation/encoding/codec.h"
 #include "server/group/state/output_table.h"
 #include "server/storage/mvcc/version.h"
 

@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-#include "proto/util/codec.h"
+#include "proto/foundation/encoding/codec.h"
 #include "server/group/state/shard_table.h"
 
 namespace kvd::shard {

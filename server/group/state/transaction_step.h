@@ -20,8 +20,8 @@
 #include <string>
 #include <vector>
 
+#include "proto/foundation/base/ids.h"
 #include "proto/types/timestamp.h"
-#include "proto/util/ids.h"
 #include "server/group/state/write_outcome.h"
 
 namespace kvd::shard {

@@ -7,8 +7,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
-#include "proto/util/bytes.h"
-#include "raft/runtime/thread_name.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/runtime/thread_name.h"
 
 namespace kvd::service {
 namespace {

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "raft/runtime/loop.h"
+#include "proto/foundation/runtime/loop.h"
 
 namespace kvd::node {
 class Node;

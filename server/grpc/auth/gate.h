@@ -10,7 +10,7 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "raft/runtime/loop.h"
+#include "proto/foundation/runtime/loop.h"
 #include "server/auth/peer.h"
 
 namespace kvd::node {

@@ -1,6 +1,6 @@
 #include "server/grpc/auth/relayed_peer.h"
 
-#include "proto/util/codec.h"
+#include "proto/foundation/encoding/codec.h"
 #include "server/auth/secrets.h"
 
 namespace kvd::service {

@@ -1,8 +1,8 @@
 #include "server/grpc/transport/answer_budget.h"
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/check.h"
 #include "proto/types/error.h"
-#include "proto/util/check.h"
 
 namespace kvd::service {
 namespace {

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "raft/runtime/mutex.h"
+#include "proto/foundation/runtime/mutex.h"
 
 namespace kvd::service {
 

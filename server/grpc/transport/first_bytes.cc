@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "raft/tls/pem.h"
+#include "proto/foundation/tls/pem.h"
 #include "server/http/port_security.h"
 
 namespace kvd::server {

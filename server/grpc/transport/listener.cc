@@ -15,8 +15,8 @@
 #include <cstring>
 #include <utility>
 
+#include "proto/foundation/base/descriptor_limit.h"
 #include "proto/types/etcd_keyspace.h"
-#include "proto/util/descriptor_limit.h"
 #include "server/grpc/transport/first_bytes.h"
 #include "server/grpc/transport/response_batch.h"
 #include "server/grpc/transport/tls_credentials.h"

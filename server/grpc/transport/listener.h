@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "proto/util/limits.h"
+#include "proto/foundation/base/limits.h"
 #include "server/grpc/transport/connection_keyspaces.h"
 #include "server/http/port_security.h"
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "raft/runtime/loop.h"
+#include "proto/foundation/runtime/loop.h"
 
 namespace kvd::service {
 

@@ -5,7 +5,7 @@
 
 #include <memory>
 
-#include "raft/tls/tls_files.h"
+#include "proto/foundation/tls/tls_files.h"
 
 namespace kvd::server {
 

@@ -1,8 +1,8 @@
 #include "server/grpc/transport/unary.h"
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/limits.h"
 #include "proto/types/error.h"
-#include "proto/util/limits.h"
 
 namespace kvd::service {
 

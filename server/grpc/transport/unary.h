@@ -9,7 +9,7 @@
 #include <memory>
 
 #include "absl/status/status.h"
-#include "raft/runtime/grpc/cq_loop.h"
+#include "proto/foundation/runtime/grpc/cq_loop.h"
 #include "server/grpc/auth/gate.h"
 #include "server/grpc/transport/answer_budget.h"
 #include "server/request/protocol/request_cost.h"

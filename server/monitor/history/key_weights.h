@@ -5,7 +5,7 @@
 #include <string>
 
 #include "kvd/v1/monitor.pb.h"
-#include "raft/runtime/random.h"
+#include "proto/foundation/runtime/random.h"
 
 namespace kvd::monitor {
 

@@ -1,7 +1,7 @@
 #include "server/request/etcd/answer_query.h"
 
+#include "proto/foundation/base/budget.h"
 #include "proto/types/etcd_keyspace.h"
-#include "proto/util/budget.h"
 #include "server/group/etcd/errors.h"
 #include "server/group/etcd/range_listing.h"
 #include "server/group/etcd/transaction.h"

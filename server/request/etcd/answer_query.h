@@ -1,12 +1,12 @@
 // Answers a read of etcd's keyspace from a replica of its group. Runs on the group's loop, within
-// an attempt (raft/runtime/attempt.h).
+// an attempt (proto/foundation/runtime/attempt.h).
 #pragma once
 
 #include <string>
 
 #include "absl/status/status.h"
 #include "kvd/internal/v1/etcd.pb.h"
-#include "raft/runtime/time.h"
+#include "proto/foundation/runtime/time.h"
 #include "server/group/data_group.h"
 
 namespace kvd::etcd {

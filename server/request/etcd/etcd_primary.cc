@@ -4,9 +4,9 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "proto/types/etcd_keyspace.h"
 #include "proto/types/timestamp.h"
-#include "proto/util/bytes.h"
 #include "server/group/etcd/errors.h"
 
 namespace kvd::service {

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/budget.h"
-#include "proto/util/check.h"
+#include "proto/foundation/base/budget.h"
+#include "proto/foundation/base/check.h"
 
 namespace kvd::etcd {
 namespace {

@@ -4,11 +4,11 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "proto/types/error.h"
 #include "proto/types/lease_records.h"
-#include "proto/util/bytes.h"
-#include "proto/util/check.h"
-#include "proto/util/limits.h"
 #include "server/request/protocol/lease_check.h"
 
 namespace kvd::lease {

@@ -2,10 +2,10 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/names/user_names.h"
 #include "proto/types/error.h"
 #include "proto/types/lease_records.h"
-#include "proto/types/user_names.h"
-#include "proto/util/limits.h"
 #include "server/request/lease/lease_keeper.h"
 #include "server/request/protocol/lease_check.h"
 #include "server/request/protocol/translate.h"

@@ -1,7 +1,7 @@
 #include "server/request/lease/lease_ending.h"
 
+#include "proto/foundation/base/fault_point.h"
 #include "proto/types/lease_records.h"
-#include "proto/util/fault_point.h"
 #include "server/request/protocol/translate.h"
 
 namespace kvd::lease {

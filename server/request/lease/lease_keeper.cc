@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
+#include "proto/foundation/base/fault_point.h"
 #include "proto/types/error.h"
 #include "proto/types/lease_records.h"
-#include "proto/util/fault_point.h"
 #include "server/request/lease/lease_ending.h"
 #include "server/request/protocol/translate.h"
 

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "raft/runtime/time.h"
+#include "proto/foundation/runtime/time.h"
 
 namespace kvd::lease {
 

@@ -6,7 +6,7 @@
 #include <memory>
 #include <string>
 
-#include "raft/runtime/loop.h"
+#include "proto/foundation/runtime/loop.h"
 #include "server/request/lease/attached_keys.h"
 
 namespace kvd::lease {

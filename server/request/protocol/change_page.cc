@@ -3,9 +3,9 @@
 #include <re2/re2.h>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/limits.h"
 #include "proto/types/error.h"
 #include "proto/types/own_keys.h"
-#include "proto/util/limits.h"
 #include "server/request/protocol/translate.h"
 
 namespace kvd::watch {

@@ -3,8 +3,8 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "proto/types/own_keys.h"
-#include "proto/util/bytes.h"
 
 namespace kvd::service {
 namespace {

@@ -1,9 +1,9 @@
 #include "server/request/protocol/lease_check.h"
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/names/user_names.h"
 #include "proto/types/error.h"
-#include "proto/types/user_names.h"
-#include "proto/util/limits.h"
 
 namespace kvd::lease {
 namespace {

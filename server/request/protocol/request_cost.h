@@ -6,10 +6,10 @@
 #include <map>
 #include <vector>
 
+#include "proto/foundation/base/ids.h"
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/runtime/request_queue.h"
 #include "proto/items/kv_operations.h"
-#include "proto/util/ids.h"
-#include "proto/util/limits.h"
-#include "raft/runtime/request_queue.h"
 
 namespace kvd::service {
 

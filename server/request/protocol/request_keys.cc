@@ -1,9 +1,9 @@
 #include "server/request/protocol/request_keys.h"
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "proto/types/error.h"
-#include "proto/util/bytes.h"
-#include "proto/util/limits.h"
 #include "server/request/protocol/change_page.h"
 #include "server/request/protocol/lease_check.h"
 

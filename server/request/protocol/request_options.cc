@@ -1,9 +1,9 @@
 #include "server/request/protocol/request_options.h"
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "proto/items/reservation.h"
 #include "proto/types/error.h"
-#include "proto/util/bytes.h"
 
 namespace kvd::service {
 namespace {

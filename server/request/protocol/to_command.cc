@@ -3,10 +3,10 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/crc32c.h"
 #include "proto/types/error.h"
 #include "proto/types/lease_records.h"
-#include "proto/util/bytes.h"
-#include "proto/util/crc32c.h"
 #include "server/request/protocol/translate.h"
 
 namespace kvd::service {

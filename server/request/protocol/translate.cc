@@ -1,10 +1,10 @@
 #include "server/request/protocol/translate.h"
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "proto/types/error.h"
-#include "proto/util/bytes.h"
-#include "proto/util/check.h"
-#include "proto/util/limits.h"
 #include "server/group/apply/version_lifetime.h"
 
 namespace kvd::service {

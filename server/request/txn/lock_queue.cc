@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 
 namespace kvd::service {
 namespace {

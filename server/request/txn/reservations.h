@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "kvd/v1/kv.pb.h"
-#include "raft/runtime/loop.h"
+#include "proto/foundation/runtime/loop.h"
 #include "server/group/state/command.h"
 
 namespace kvd::service {

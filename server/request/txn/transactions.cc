@@ -5,9 +5,9 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "proto/items/reservation.h"
 #include "proto/types/error.h"
-#include "proto/util/bytes.h"
 #include "server/group/state/transaction_codec.h"
 
 namespace kvd::service {

@@ -1,6 +1,6 @@
 #include "server/request/txn/turns.h"
 
-#include "proto/util/fault_point.h"
+#include "proto/foundation/base/fault_point.h"
 
 namespace kvd::service {
 namespace {

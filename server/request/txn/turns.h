@@ -12,7 +12,7 @@
 #include <string>
 #include <utility>
 
-#include "raft/runtime/loop.h"
+#include "proto/foundation/runtime/loop.h"
 
 namespace kvd::service {
 

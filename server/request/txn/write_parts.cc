@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "proto/util/limits.h"
+#include "proto/foundation/base/limits.h"
 
 namespace kvd::service {
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "proto/foundation/runtime/attempt.h"
 #include "proto/types/error.h"
-#include "raft/runtime/attempt.h"
 #include "server/request/etcd/etcd_lease_note.h"
 #include "server/request/protocol/translate.h"
 

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "raft/runtime/disk_reader.h"
+#include "proto/foundation/runtime/disk_reader.h"
 #include "server/request/watch/change_polls.h"
 
 namespace kvd::watch {

@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/fault_point.h"
 #include "proto/types/error.h"
 #include "proto/types/history_error.h"
-#include "proto/util/fault_point.h"
 #include "server/request/watch/change_poll.h"
 
 namespace kvd::watch {

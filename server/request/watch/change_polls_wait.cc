@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/fault_point.h"
 #include "proto/types/error.h"
-#include "proto/util/fault_point.h"
 #include "server/request/watch/change_poll.h"
 #include "server/request/watch/change_polls.h"
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "raft/runtime/attempt.h"
+#include "proto/foundation/runtime/attempt.h"
 #include "server/storage/mvcc/version.h"
 
 namespace kvd::watch {

@@ -10,7 +10,7 @@
 #include <memory>
 #include <utility>
 
-#include "raft/runtime/loop.h"
+#include "proto/foundation/runtime/loop.h"
 #include "server/request/watch/history_scan.h"
 #include "server/request/watch/watch_budgets.h"
 

@@ -3,8 +3,8 @@
 
 #include <cstddef>
 
-#include "proto/util/budget.h"
-#include "proto/util/limits.h"
+#include "proto/foundation/base/budget.h"
+#include "proto/foundation/base/limits.h"
 
 namespace kvd::watch {
 

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
+#include "proto/foundation/encoding/codec.h"
 #include "proto/types/row_block.h"
 #include "proto/types/table_descriptor.h"
-#include "proto/util/codec.h"
 #include "server/storage/mvcc/mvcc_key.h"
 
 namespace kvd::storage {

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "proto/foundation/encoding/codec.h"
 #include "proto/types/row_block.h"
-#include "proto/util/codec.h"
 
 namespace kvd::storage {
 namespace {

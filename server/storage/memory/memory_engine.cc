@@ -2,11 +2,11 @@
 
 #include <vector>
 
-#include "proto/util/bytes.h"
-#include "proto/util/check.h"
-#include "proto/util/crc32c.h"
-#include "proto/util/fault_point.h"
-#include "raft/runtime/attempt.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/base/fault_point.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/crc32c.h"
+#include "proto/foundation/runtime/attempt.h"
 #include "server/storage/engine/checked_iterator.h"
 #include "server/storage/mvcc/mvcc_key.h"
 

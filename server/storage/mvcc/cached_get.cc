@@ -1,6 +1,6 @@
 #include "server/storage/mvcc/cached_get.h"
 
-#include "raft/runtime/attempt.h"
+#include "proto/foundation/runtime/attempt.h"
 
 namespace kvd::storage {
 

@@ -9,8 +9,8 @@
 #include <string>
 #include <string_view>
 
+#include "proto/foundation/base/ids.h"
 #include "proto/types/timestamp.h"
-#include "proto/util/ids.h"
 #include "server/storage/mvcc/version.h"
 
 namespace kvd::storage {

@@ -2,8 +2,8 @@
 
 #include <endian.h>
 
-#include "proto/util/check.h"
-#include "proto/util/codec.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/encoding/codec.h"
 #include "server/storage/engine/overwrite.h"
 
 namespace kvd::storage {

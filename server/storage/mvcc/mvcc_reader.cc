@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <limits>
 
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/crc32c.h"
 #include "proto/types/error.h"
-#include "proto/util/bytes.h"
-#include "proto/util/check.h"
-#include "proto/util/crc32c.h"
 #include "server/storage/engine/overwrite.h"
 #include "server/storage/mvcc/gc_filter.h"
 

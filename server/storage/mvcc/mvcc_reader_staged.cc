@@ -1,8 +1,8 @@
 // Reading what is to become versions: rows of outputs that count already.
 #include <algorithm>
 
+#include "proto/foundation/encoding/bytes.h"
 #include "proto/types/error.h"
-#include "proto/util/bytes.h"
 #include "server/storage/mvcc/mvcc_reader.h"
 
 namespace kvd::storage {

@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "absl/hash/hash.h"
-#include "proto/util/bytes.h"
-#include "proto/util/check.h"
-#include "proto/util/prefetch.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/base/prefetch.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::storage {
 namespace {

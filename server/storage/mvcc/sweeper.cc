@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/runtime/attempt.h"
 #include "proto/types/error.h"
-#include "proto/util/bytes.h"
-#include "raft/runtime/attempt.h"
 #include "server/storage/mvcc/gc_filter.h"
 #include "server/storage/mvcc/version.h"
 

@@ -1,6 +1,6 @@
 #include "server/storage/mvcc/version.h"
 
-#include "proto/util/codec.h"
+#include "proto/foundation/encoding/codec.h"
 
 namespace kvd::storage {
 namespace {

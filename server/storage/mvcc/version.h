@@ -18,8 +18,8 @@
 #include <string>
 #include <string_view>
 
+#include "proto/foundation/base/ids.h"
 #include "proto/types/timestamp.h"
-#include "proto/util/ids.h"
 
 namespace kvd::storage {
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "proto/util/bytes.h"
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::storage {
 namespace {

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "proto/util/codec.h"
+#include "proto/foundation/encoding/codec.h"
 
 namespace kvd::storage {
 namespace {

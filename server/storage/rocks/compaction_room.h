@@ -8,7 +8,7 @@
 #include <string>
 #include <utility>
 
-#include "raft/runtime/mutex.h"
+#include "proto/foundation/runtime/mutex.h"
 
 namespace rocksdb {
 class EventListener;

@@ -4,7 +4,7 @@
 #include <set>
 #include <utility>
 
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 #include "server/storage/engine/overwrite.h"
 #include "server/storage/rocks/newest_note.h"
 #include "server/storage/rocks/rocks_adapters.h"

@@ -9,7 +9,7 @@
 #include <memory>
 #include <string>
 
-#include "raft/runtime/mutex.h"
+#include "proto/foundation/runtime/mutex.h"
 
 namespace kvd::storage {
 

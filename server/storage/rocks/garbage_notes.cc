@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "proto/util/codec.h"
+#include "proto/foundation/encoding/codec.h"
 #include "server/storage/mvcc/mvcc_key.h"
 
 namespace kvd::storage {

@@ -7,8 +7,8 @@
 #include <functional>
 #include <memory>
 
+#include "proto/foundation/base/ids.h"
 #include "proto/types/timestamp.h"
-#include "proto/util/ids.h"
 
 namespace kvd::storage {
 

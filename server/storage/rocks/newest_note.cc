@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <string_view>
 
-#include "proto/util/codec.h"
+#include "proto/foundation/encoding/codec.h"
 #include "server/storage/mvcc/mvcc_key.h"
 
 namespace kvd::storage {

@@ -18,7 +18,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 #include "server/storage/engine/engine.h"
 #include "server/storage/mvcc/mvcc_key.h"
 #include "server/storage/rocks/sst/unflushed_deletes.h"

@@ -3,7 +3,7 @@
 #include <filesystem>
 #include <utility>
 
-#include "raft/runtime/cooperative_yield.h"
+#include "proto/foundation/runtime/cooperative_yield.h"
 #include "server/storage/rocks/rocks_adapters.h"
 
 namespace kvd::storage {

@@ -10,8 +10,9 @@
 #include <atomic>
 #include <filesystem>
 
-#include "proto/util/check.h"
-#include "proto/util/files.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/base/files.h"
+#include "proto/foundation/runtime/running_loop.h"
 #include "raft/rocks/buffer_size.h"
 #include "raft/rocks/encrypted_files.h"
 #include "raft/rocks/open_database.h"
@@ -19,7 +20,6 @@
 #include "raft/rocks/spare_time.h"
 #include "raft/rocks/table_files.h"
 #include "raft/rocks/watched_files.h"
-#include "raft/runtime/running_loop.h"
 #include "server/storage/rocks/blob_note.h"
 #include "server/storage/rocks/deleted_files.h"
 #include "server/storage/rocks/file_cuts.h"

@@ -10,9 +10,9 @@
 #include <string>
 #include <vector>
 
+#include "proto/foundation/runtime/loop.h"
 #include "proto/types/timestamp.h"
 #include "raft/rocks/database_load.h"
-#include "raft/runtime/loop.h"
 #include "server/storage/engine/engine.h"
 #include "server/storage/rocks/compaction_room.h"
 #include "server/storage/rocks/sst/unflushed_deletes.h"

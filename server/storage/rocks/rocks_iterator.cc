@@ -5,9 +5,9 @@
 
 #include <cstdlib>
 
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/runtime/attempt.h"
 #include "raft/rocks/rocks_internals.h"
-#include "raft/runtime/attempt.h"
 #include "server/storage/mvcc/mvcc_key.h"
 #include "server/storage/rocks/direct_iterator.h"
 #include "server/storage/rocks/newest_note.h"

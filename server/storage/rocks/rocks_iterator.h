@@ -12,7 +12,7 @@
 #include <string>
 #include <string_view>
 
-#include "raft/runtime/mutex.h"
+#include "proto/foundation/runtime/mutex.h"
 #include "server/storage/engine/checked_iterator.h"
 #include "server/storage/engine/engine.h"
 #include "server/storage/rocks/sst/unflushed_deletes.h"

@@ -5,10 +5,10 @@
 #include <memory>
 #include <vector>
 
-#include "client/lib/connection/grpc_network.h"
 #include "client/lib/kv/convert.h"
 #include "client/lib/kv/security.h"
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
+#include "proto/network/grpc/grpc_network.h"
 #include "tests/bench/kvbench/unary_target.h"
 
 namespace kvd::bench {

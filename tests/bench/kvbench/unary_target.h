@@ -6,7 +6,7 @@
 #include <memory>
 #include <thread>
 
-#include "raft/runtime/grpc/cq_loop.h"
+#include "proto/foundation/runtime/grpc/cq_loop.h"
 #include "tests/bench/kvbench/target.h"
 
 namespace kvd::bench {

@@ -3,8 +3,8 @@
 #include <benchmark/benchmark.h>
 #include <rocksdb/db.h>
 
-#include "proto/util/check.h"
-#include "proto/util/crc32c.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/encoding/crc32c.h"
 #include "raft/core/core.h"
 #include "server/group/state/command.h"
 #include "server/storage/mvcc/mvcc_reader.h"

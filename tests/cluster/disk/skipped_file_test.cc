@@ -12,7 +12,7 @@
 #include "client/tools/admin/cluster_client.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "raft/runtime/random.h"
+#include "proto/foundation/runtime/random.h"
 #include "server/storage/mvcc/mvcc_key.h"
 #include "server/storage/rocks/rocks_engine.h"
 #include "tests/cluster/harness/mini_cluster.h"

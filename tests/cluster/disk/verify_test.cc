@@ -10,7 +10,7 @@
 #include "client/tools/admin/cluster_client.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "proto/util/crc32c.h"
+#include "proto/foundation/encoding/crc32c.h"
 #include "server/storage/mvcc/mvcc_key.h"
 #include "server/storage/mvcc/version.h"
 #include "server/storage/rocks/rocks_engine.h"

@@ -7,7 +7,7 @@
 #include <filesystem>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 #include "tests/cluster/faults/fault.h"
 #include "tests/cluster/nemesis/damage.h"
 #include "tests/cluster/nemesis/disk_image.h"

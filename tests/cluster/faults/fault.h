@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "raft/runtime/random.h"
+#include "proto/foundation/runtime/random.h"
 #include "tests/cluster/nemesis/fault_cluster.h"
 
 namespace kvd {

@@ -8,7 +8,7 @@
 #include <fstream>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 #include "raft/rocks/spare_time.h"
 
 namespace kvd {

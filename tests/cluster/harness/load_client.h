@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "raft/runtime/random.h"
+#include "proto/foundation/runtime/random.h"
 #include "tests/cluster/harness/load.h"
 
 namespace kvd {

@@ -11,7 +11,7 @@
 
 #include "kvd/client.h"
 #include "kvd/v1/cluster.pb.h"
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 #include "tests/cluster/harness/process.h"
 #include "tests/scratch_directory.h"
 

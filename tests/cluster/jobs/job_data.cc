@@ -6,8 +6,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "proto/foundation/base/check.h"
 #include "proto/types/key_range.h"
-#include "proto/util/check.h"
 #include "tests/cluster/harness/process.h"
 #include "tests/mapreduce/bench_data.h"
 

@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/tools/admin/cluster_client.h"
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 
 namespace kvd {
 namespace {

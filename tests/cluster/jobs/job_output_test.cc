@@ -3,7 +3,7 @@
 #include <thread>
 
 #include "absl/strings/str_cat.h"
-#include "raft/runtime/random.h"
+#include "proto/foundation/runtime/random.h"
 #include "tests/cluster/jobs/job_fixture.h"
 
 namespace kvd {

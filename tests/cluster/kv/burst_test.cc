@@ -7,7 +7,7 @@
 
 #include "gtest/gtest.h"
 #include "kvd/v1/kv.grpc.pb.h"
-#include "raft/runtime/mutex.h"
+#include "proto/foundation/runtime/mutex.h"
 #include "tests/cluster/harness/mini_cluster.h"
 
 namespace kvd {

@@ -5,13 +5,13 @@
 #include <future>
 #include <thread>
 
-#include "client/lib/connection/grpc_network.h"
 #include "client/tools/admin/cluster_client.h"
 #include "gmock/gmock.h"
 #include "grpc/health/v1/health.grpc.pb.h"
 #include "grpc/reflection/v1alpha/reflection.grpc.pb.h"
 #include "gtest/gtest.h"
 #include "kvd/v1/kv.grpc.pb.h"
+#include "proto/network/grpc/grpc_network.h"
 #include "proto/types/error.h"
 #include "proto/types/seal.h"
 #include "tests/cluster/harness/mini_cluster.h"

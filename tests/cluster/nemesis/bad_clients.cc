@@ -9,7 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "kvd/v1/kv.grpc.pb.h"
-#include "raft/runtime/random.h"
+#include "proto/foundation/runtime/random.h"
 
 namespace kvd {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 #include "tests/cluster/harness/process.h"
 
 namespace kvd {

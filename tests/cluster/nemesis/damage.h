@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "raft/runtime/random.h"
+#include "proto/foundation/runtime/random.h"
 
 namespace kvd {
 

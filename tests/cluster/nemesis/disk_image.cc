@@ -10,7 +10,7 @@
 #include <filesystem>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 #include "tests/cluster/harness/process.h"
 #include "tests/cluster/nemesis/fault_cluster.h"
 

@@ -2,7 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 #include "tests/cluster/harness/process.h"
 
 namespace kvd {

@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/tools/admin/cluster_client.h"
 #include "kvd/v1/kv.grpc.pb.h"
-#include "proto/util/crc32c.h"
+#include "proto/foundation/encoding/crc32c.h"
 
 namespace kvd {
 namespace {

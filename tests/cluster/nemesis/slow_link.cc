@@ -13,7 +13,7 @@
 #include <algorithm>
 #include <cstring>
 
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 
 namespace kvd {
 namespace {

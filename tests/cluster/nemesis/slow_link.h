@@ -11,7 +11,7 @@
 #include <thread>
 #include <vector>
 
-#include "raft/runtime/random.h"
+#include "proto/foundation/runtime/random.h"
 
 namespace kvd {
 

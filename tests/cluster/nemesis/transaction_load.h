@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "kvd/client.h"
-#include "raft/runtime/random.h"
+#include "proto/foundation/runtime/random.h"
 #include "tests/check/dependency_cycles.h"
 
 namespace kvd {

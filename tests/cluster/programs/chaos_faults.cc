@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "client/tools/admin/cluster_client.h"
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 #include "tests/cluster/jobs/job_fixture.h"
 #include "tests/cluster/programs/chaos_jobs.h"
 

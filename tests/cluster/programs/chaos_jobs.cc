@@ -6,8 +6,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "client/tools/admin/cluster_client.h"
+#include "proto/foundation/base/check.h"
 #include "proto/types/key_range.h"
-#include "proto/util/check.h"
 #include "tests/cluster/jobs/job_fixture.h"
 
 namespace kvd {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "client/tools/admin/controller_client.h"
-#include "raft/runtime/random.h"
+#include "proto/foundation/runtime/random.h"
 #include "tests/cluster/harness/mini_cluster.h"
 #include "tests/cluster/jobs/job_data.h"
 

@@ -13,8 +13,8 @@
 #include <filesystem>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/check.h"
-#include "raft/runtime/random.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/runtime/random.h"
 #include "tests/cluster/harness/process.h"
 #include "tests/cluster/programs/sequence_writer.h"
 #include "tests/scratch_directory.h"

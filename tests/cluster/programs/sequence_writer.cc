@@ -6,8 +6,8 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "proto/util/check.h"
-#include "raft/runtime/random.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/runtime/random.h"
 #include "tests/inline_loop.h"
 
 namespace kvd {

@@ -12,7 +12,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "kvd/client.h"
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 #include "tests/closed_port.h"
 #include "tests/cluster/harness/mini_cluster.h"
 #include "tests/cluster/nemesis/fault_cluster.h"

@@ -5,8 +5,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/coordinator/protocol_codec.h"
-#include "proto/util/check.h"
-#include "proto/util/crc32c.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/encoding/crc32c.h"
 #include "server/storage/mvcc/mvcc_key.h"
 #include "server/storage/mvcc/mvcc_reader.h"
 #include "server/storage/mvcc/version.h"

@@ -2,7 +2,7 @@
 #include <cstdio>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "tests/mapreduce/coordinator/world_port.h"
 
 namespace kvd::jobs {

@@ -7,7 +7,7 @@
 
 #include "gtest/gtest.h"
 #include "mapreduce/coordinator/state/machine.h"
-#include "proto/util/crc32c.h"
+#include "proto/foundation/encoding/crc32c.h"
 #include "server/storage/memory/memory_engine.h"
 #include "server/storage/mvcc/mvcc_reader.h"
 #include "server/storage/records/machine_set.h"

@@ -4,7 +4,7 @@
 #include <functional>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 #include "tests/mapreduce/coordinator/model_query.h"
 
 namespace kvd::jobs {

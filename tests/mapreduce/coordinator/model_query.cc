@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "raft/runtime/random.h"
+#include "proto/foundation/runtime/random.h"
 
 namespace kvd::jobs {
 namespace {

@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 #include "tests/mapreduce/coordinator/jobs_world.h"
 
 namespace kvd::jobs {

@@ -9,7 +9,7 @@
 #include <mutex>
 #include <utility>
 
-#include "raft/runtime/loop.h"
+#include "proto/foundation/runtime/loop.h"
 
 namespace kvd {
 

@@ -8,7 +8,7 @@
 
 #include "gmock/gmock.h"
 #include "mapreduce/interface/bad_record.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "tests/mapreduce/worker/worker_fixture.h"
 
 namespace kvd::mapreduce {

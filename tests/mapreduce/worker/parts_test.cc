@@ -10,7 +10,7 @@
 #include "mapreduce/interface/bad_record.h"
 #include "mapreduce/worker/host/native_workers.h"
 #include "mapreduce/worker/protocol/protocol.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "tests/scratch_directory.h"
 
 namespace kvd::mapreduce {

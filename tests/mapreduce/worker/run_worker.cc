@@ -15,7 +15,7 @@
 
 #include "absl/strings/match.h"
 #include "mapreduce/worker/host/guest_functions.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "tests/scratch_directory.h"
 
 namespace kvd::mapreduce {

@@ -6,7 +6,7 @@
 
 #include "gmock/gmock.h"
 #include "mapreduce/interface/bad_record.h"
-#include "proto/util/bytes.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::mapreduce {
 

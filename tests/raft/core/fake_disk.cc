@@ -1,6 +1,6 @@
 #include "tests/raft/core/fake_disk.h"
 
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 #include "raft/log/log_recovery.h"
 
 namespace kvd::raft {

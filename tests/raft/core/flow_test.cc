@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "gtest/gtest.h"
-#include "proto/util/check.h"
-#include "raft/runtime/random.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/runtime/random.h"
 #include "tests/raft/core/harness.h"
 
 namespace kvd::raft {

@@ -1,7 +1,7 @@
 #include "tests/raft/core/harness.h"
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 
 namespace kvd::raft {
 

@@ -2,7 +2,7 @@
 #include "raft/core/log.h"
 
 #include "gtest/gtest.h"
-#include "raft/runtime/random.h"
+#include "proto/foundation/runtime/random.h"
 
 namespace kvd::raft {
 namespace {

@@ -1,5 +1,5 @@
 // What commands go by is read from disk: they give the same as from memory.
-#include "proto/util/crc32c.h"
+#include "proto/foundation/encoding/crc32c.h"
 #include "server/group/apply/executor.h"
 #include "tests/server/storage/cold_files.h"
 

@@ -3,10 +3,10 @@
 
 #include "absl/strings/str_format.h"
 #include "gtest/gtest.h"
+#include "proto/foundation/base/limits.h"
+#include "proto/foundation/encoding/crc32c.h"
+#include "proto/foundation/runtime/random.h"
 #include "proto/types/error.h"
-#include "proto/util/crc32c.h"
-#include "proto/util/limits.h"
-#include "raft/runtime/random.h"
 #include "server/storage/memory/memory_engine.h"
 #include "server/storage/rocks/rocks_engine.h"
 #include "tests/scratch_directory.h"

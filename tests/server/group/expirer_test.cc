@@ -4,7 +4,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "raft/runtime/random.h"
+#include "proto/foundation/runtime/random.h"
 #include "server/group/maintenance/state_hash.h"
 #include "tests/server/group/output_replica.h"
 

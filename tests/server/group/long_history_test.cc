@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
-#include "proto/util/crc32c.h"
+#include "proto/foundation/encoding/crc32c.h"
 #include "server/group/apply/range_changes.h"
 #include "server/group/etcd/range_listing.h"
 #include "server/storage/memory/memory_engine.h"

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "proto/util/crc32c.h"
+#include "proto/foundation/encoding/crc32c.h"
 #include "server/group/data_group.h"
 #include "server/group/state/output_codec.h"
 #include "server/group/state/shard_codec.h"

@@ -4,9 +4,9 @@
 #include <map>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/runtime/random.h"
 #include "proto/types/error.h"
-#include "proto/util/bytes.h"
-#include "raft/runtime/random.h"
 #include "tests/server/group/output_replica.h"
 
 namespace kvd::shard {

@@ -4,8 +4,8 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "proto/foundation/encoding/crc32c.h"
 #include "proto/types/error.h"
-#include "proto/util/crc32c.h"
 #include "server/group/state/command.h"
 #include "server/group/state/output_codec.h"
 

@@ -2,8 +2,8 @@
 // give what the engine gives.
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
-#include "proto/util/crc32c.h"
-#include "raft/runtime/random.h"
+#include "proto/foundation/encoding/crc32c.h"
+#include "proto/foundation/runtime/random.h"
 #include "server/group/data_group.h"
 #include "server/storage/memory/memory_engine.h"
 #include "tests/first_shard.h"

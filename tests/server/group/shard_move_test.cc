@@ -2,9 +2,9 @@
 // is what the old one had, with its history, its writers, its deaths to come.
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
+#include "proto/foundation/encoding/crc32c.h"
+#include "proto/foundation/runtime/random.h"
 #include "proto/types/error.h"
-#include "proto/util/crc32c.h"
-#include "raft/runtime/random.h"
 #include "server/group/data_group.h"
 #include "server/group/state/shard_codec.h"
 #include "server/storage/memory/memory_engine.h"

@@ -2,7 +2,7 @@
 #include "server/cluster/jobs/job_cut.h"
 
 #include "gtest/gtest.h"
-#include "raft/runtime/random.h"
+#include "proto/foundation/runtime/random.h"
 #include "server/storage/memory/memory_engine.h"
 #include "server/storage/mvcc/mvcc_key.h"
 

@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
-#include "proto/util/crc32c.h"
+#include "proto/foundation/encoding/crc32c.h"
 #include "server/group/state/output_codec.h"
 
 namespace kvd::node {

@@ -1,7 +1,7 @@
 // Changes that are read from the engine, a few at a time, and the places between them.
 #include "server/request/watch/history_scan.h"
 
-#include "raft/runtime/random.h"
+#include "proto/foundation/runtime/random.h"
 #include "tests/server/group/output_replica.h"
 
 namespace kvd::watch {

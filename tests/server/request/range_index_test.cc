@@ -2,7 +2,7 @@
 #include "server/request/watch/range_index.h"
 
 #include "gtest/gtest.h"
-#include "raft/runtime/random.h"
+#include "proto/foundation/runtime/random.h"
 
 namespace kvd::watch {
 namespace {

@@ -7,9 +7,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
+#include "proto/foundation/encoding/crc32c.h"
 #include "proto/types/error.h"
 #include "proto/types/own_keys.h"
-#include "proto/util/crc32c.h"
 #include "server/request/protocol/request_cost.h"
 #include "server/request/protocol/request_keys.h"
 #include "server/request/protocol/request_options.h"

@@ -3,7 +3,7 @@
 #include "server/request/scan_page.h"
 
 #include "absl/strings/str_cat.h"
-#include "raft/runtime/random.h"
+#include "proto/foundation/runtime/random.h"
 #include "tests/install_snapshot.h"
 #include "tests/server/group/output_replica.h"
 

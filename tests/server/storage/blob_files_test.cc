@@ -8,7 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
-#include "raft/runtime/random.h"
+#include "proto/foundation/runtime/random.h"
 #include "server/storage/engine/middle.h"
 #include "server/storage/mvcc/mvcc_key.h"
 #include "server/storage/mvcc/version.h"

@@ -7,11 +7,11 @@
 #include <string>
 
 #include "gtest/gtest.h"
-#include "proto/util/check.h"
-#include "raft/runtime/attempt.h"
-#include "raft/runtime/disk_reader.h"
-#include "raft/runtime/random.h"
-#include "raft/runtime/running_loop.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/runtime/attempt.h"
+#include "proto/foundation/runtime/disk_reader.h"
+#include "proto/foundation/runtime/random.h"
+#include "proto/foundation/runtime/running_loop.h"
 #include "server/storage/memory/memory_engine.h"
 #include "server/storage/mvcc/mvcc_reader.h"
 #include "server/storage/rocks/rocks_engine.h"

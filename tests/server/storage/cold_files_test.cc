@@ -2,7 +2,7 @@
 // compacted meanwhile, or DATA_LOSS where the disk can't be read.
 #include "tests/server/storage/cold_files.h"
 
-#include "proto/util/crc32c.h"
+#include "proto/foundation/encoding/crc32c.h"
 #include "server/storage/mvcc/mvcc_key.h"
 
 namespace kvd::storage {

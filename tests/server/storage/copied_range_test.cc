@@ -2,7 +2,7 @@
 #include "server/storage/engine/copied_range.h"
 
 #include "gtest/gtest.h"
-#include "raft/runtime/random.h"
+#include "proto/foundation/runtime/random.h"
 #include "server/storage/memory/memory_engine.h"
 
 namespace kvd::storage {

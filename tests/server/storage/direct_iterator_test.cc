@@ -6,8 +6,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
-#include "raft/encryption/file_cipher.h"
-#include "raft/runtime/random.h"
+#include "proto/foundation/encryption/file_cipher.h"
+#include "proto/foundation/runtime/random.h"
 #include "server/storage/mvcc/mvcc_key.h"
 #include "server/storage/rocks/rocks_engine.h"
 #include "tests/scratch_directory.h"

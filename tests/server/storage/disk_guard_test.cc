@@ -2,7 +2,7 @@
 #include "server/storage/engine/disk_guard.h"
 
 #include "gtest/gtest.h"
-#include "raft/runtime/random.h"
+#include "proto/foundation/runtime/random.h"
 
 namespace kvd::storage {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
-#include "raft/runtime/random.h"
+#include "proto/foundation/runtime/random.h"
 
 namespace kvd::storage {
 namespace {

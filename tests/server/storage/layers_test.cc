@@ -7,8 +7,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
-#include "proto/util/crc32c.h"
-#include "raft/runtime/random.h"
+#include "proto/foundation/encoding/crc32c.h"
+#include "proto/foundation/runtime/random.h"
 #include "server/storage/layers/layer_file.h"
 #include "server/storage/layers/layer_steps.h"
 #include "server/storage/memory/memory_engine.h"

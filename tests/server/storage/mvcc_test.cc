@@ -2,8 +2,8 @@
 #include <map>
 
 #include "gtest/gtest.h"
-#include "proto/util/crc32c.h"
-#include "raft/runtime/random.h"
+#include "proto/foundation/encoding/crc32c.h"
+#include "proto/foundation/runtime/random.h"
 #include "server/storage/memory/memory_engine.h"
 #include "server/storage/mvcc/gc_filter.h"
 #include "server/storage/mvcc/mvcc_reader.h"

@@ -14,8 +14,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
+#include "proto/foundation/runtime/random.h"
 #include "raft/rocks/open_database.h"
-#include "raft/runtime/random.h"
 #include "server/storage/rocks/memtable/row_tree.h"
 #include "tests/scratch_directory.h"
 

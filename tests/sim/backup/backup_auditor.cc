@@ -4,9 +4,9 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "client/archive/frame_reader.h"
-#include "proto/util/bytes.h"
-#include "proto/util/check.h"
+#include "proto/archive/frame_reader.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::sim {
 namespace {

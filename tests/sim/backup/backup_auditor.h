@@ -15,7 +15,7 @@
 #include <string>
 #include <vector>
 
-#include "client/archive/catalog.h"
+#include "proto/archive/catalog.h"
 #include "server/cluster/records/schedule_machine.h"
 #include "tests/sim/backup/version_ledger.h"
 #include "tests/sim/world/world.h"

@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "proto/util/fault_point.h"
-#include "raft/runtime/random.h"
-#include "raft/runtime/time.h"
+#include "proto/foundation/base/fault_point.h"
+#include "proto/foundation/runtime/random.h"
+#include "proto/foundation/runtime/time.h"
 #include "tests/sim/harness/scheduler.h"
 
 namespace kvd::sim {

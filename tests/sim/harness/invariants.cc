@@ -3,10 +3,10 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/bytes.h"
-#include "proto/util/check.h"
-#include "proto/util/codec.h"
-#include "proto/util/crc32c.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/codec.h"
+#include "proto/foundation/encoding/crc32c.h"
 
 namespace kvd::sim {
 namespace {

@@ -1,6 +1,6 @@
 #include "tests/sim/harness/scheduler.h"
 
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 
 namespace kvd::sim {
 

@@ -9,9 +9,9 @@
 #include <queue>
 #include <vector>
 
-#include "raft/runtime/attempt.h"
-#include "raft/runtime/loop.h"
-#include "raft/runtime/running_loop.h"
+#include "proto/foundation/runtime/attempt.h"
+#include "proto/foundation/runtime/loop.h"
+#include "proto/foundation/runtime/running_loop.h"
 
 namespace kvd::sim {
 

@@ -4,7 +4,7 @@
 
 #include <memory>
 
-#include "raft/runtime/disk_reader.h"
+#include "proto/foundation/runtime/disk_reader.h"
 #include "tests/sim/harness/scheduler.h"
 
 namespace kvd::sim {

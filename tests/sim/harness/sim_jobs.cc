@@ -4,9 +4,9 @@
 #include <optional>
 
 #include "mapreduce/coordinator/agent.h"
-#include "proto/util/check.h"
-#include "proto/util/codec.h"
-#include "proto/util/crc32c.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/encoding/codec.h"
+#include "proto/foundation/encoding/crc32c.h"
 #include "server/cluster/jobs/output_page.h"
 
 namespace kvd::sim {

@@ -7,9 +7,9 @@
 #include <memory>
 #include <set>
 
+#include "proto/foundation/runtime/attempt.h"
 #include "raft/log/log_recovery.h"
 #include "raft/log/log_store.h"
-#include "raft/runtime/attempt.h"
 #include "tests/sim/harness/scheduler.h"
 
 namespace kvd::sim {

@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "raft/runtime/request_queue.h"
+#include "proto/foundation/runtime/request_queue.h"
 #include "tests/sim/harness/node_store.h"
 
 namespace kvd::sim {

@@ -2,7 +2,7 @@
 #include <utility>
 
 #include "gtest/gtest.h"
-#include "proto/util/crc32c.h"
+#include "proto/foundation/encoding/crc32c.h"
 #include "server/group/state/output_codec.h"
 #include "tests/sim/scenarios/scenario_world.h"
 

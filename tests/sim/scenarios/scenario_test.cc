@@ -1,8 +1,8 @@
 // The lineage's scenarios of the replicated state machine and the key-value service (MIT 6.824,
 // labs 3 and 4), by name, on whole simulated clusters.
 #include "gtest/gtest.h"
+#include "proto/foundation/encoding/crc32c.h"
 #include "proto/types/error.h"
-#include "proto/util/crc32c.h"
 #include "tests/sim/world/cluster.h"
 
 namespace kvd::sim {

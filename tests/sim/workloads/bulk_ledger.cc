@@ -1,8 +1,8 @@
 #include "tests/sim/workloads/bulk_ledger.h"
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/bytes.h"
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::sim {
 

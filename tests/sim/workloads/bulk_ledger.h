@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
+#include "proto/foundation/runtime/time.h"
 #include "proto/types/key_range.h"
 #include "proto/types/timestamp.h"
-#include "raft/runtime/time.h"
 
 namespace kvd::sim {
 

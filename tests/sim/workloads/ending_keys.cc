@@ -3,10 +3,10 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/encoding/crc32c.h"
 #include "proto/types/error.h"
 #include "proto/types/timestamp.h"
-#include "proto/util/check.h"
-#include "proto/util/crc32c.h"
 #include "tests/sim/harness/sim_session.h"
 
 namespace kvd::sim {

@@ -1,9 +1,9 @@
 #include "tests/sim/workloads/shard_oracle.h"
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/bytes.h"
-#include "proto/util/check.h"
-#include "proto/util/crc32c.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/crc32c.h"
 
 namespace kvd::sim {
 

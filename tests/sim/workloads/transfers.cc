@@ -2,8 +2,8 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/check.h"
 #include "proto/types/error.h"
-#include "proto/util/check.h"
 #include "tests/sim/harness/sim_session.h"
 
 namespace kvd::sim {

@@ -4,7 +4,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 #include "tests/sim/world/world.h"
 
 namespace kvd::sim {

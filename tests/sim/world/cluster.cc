@@ -1,9 +1,9 @@
 #include "tests/sim/world/cluster.h"
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/check.h"
-#include "proto/util/codec.h"
-#include "proto/util/crc32c.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/encoding/codec.h"
+#include "proto/foundation/encoding/crc32c.h"
 #include "tests/first_shard.h"
 
 namespace kvd::sim {

@@ -1,6 +1,6 @@
 // Lost disks of a simulated cluster. The store comes back at its address under new ids, and takes
 // the place of the replica that was lost, by a change of replicas as the controller has it done.
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 #include "tests/sim/world/cluster.h"
 
 namespace kvd::sim {

@@ -3,9 +3,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "proto/types/own_keys.h"
-#include "proto/util/bytes.h"
-#include "proto/util/check.h"
 #include "server/cluster/bulk/bulk_machine.h"
 #include "server/group/maintenance/state_hash.h"
 #include "shardctrler/scheduler/scheduler.h"

@@ -1,7 +1,7 @@
 // What is done to the processes, the network and the clocks of a simulated cluster that looks after
 // itself.
 #include "absl/strings/str_cat.h"
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 #include "tests/sim/world/world.h"
 
 namespace kvd::sim {

@@ -1,7 +1,7 @@
 // Lost disks of a simulated cluster that looks after itself. The replicas that were there are dead:
 // the controller has others take their place, once it knows.
 #include "absl/strings/str_cat.h"
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 #include "tests/sim/world/world.h"
 
 namespace kvd::sim {

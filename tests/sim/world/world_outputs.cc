@@ -1,5 +1,5 @@
 // What everyone does to a simulated cluster who writes outputs of jobs into it.
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 #include "server/group/state/output_codec.h"
 #include "tests/sim/world/world.h"
 

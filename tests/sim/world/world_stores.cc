@@ -1,7 +1,7 @@
 // The stores of a world: how they come, and how many there are.
 #include <algorithm>
 
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
 #include "tests/sim/world/world.h"
 
 namespace kvd::sim {

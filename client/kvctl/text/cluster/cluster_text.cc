@@ -6,8 +6,8 @@
 #include "absl/strings/str_cat.h"
 #include "client/kvctl/text/cluster/controller_text.h"
 #include "client/kvctl/text/format.h"
+#include "proto/foundation/version/version.h"
 #include "proto/types/permissions_unknown.h"
-#include "proto/version/version.h"
 
 namespace kvd::kvctl {
 namespace {

@@ -10,9 +10,9 @@
 #include "etcd/import.pb.h"
 #include "etcd/kv.pb.h"
 #include "etcd/lease.pb.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "proto/types/etcd_keyspace.h"
 #include "proto/types/timestamp.h"
-#include "proto/util/bytes.h"
 
 namespace kvd::backup {
 

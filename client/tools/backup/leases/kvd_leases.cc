@@ -4,8 +4,8 @@
 #include <future>
 #include <utility>
 
-#include "client/archive/parallel.h"
 #include "kvd/v1/kv.grpc.pb.h"
+#include "proto/archive/parallel.h"
 
 namespace kvd::backup {
 namespace {

@@ -4,7 +4,7 @@
 #include <new>
 #include <thread>
 
-#include "proto/util/prefetch.h"
+#include "proto/foundation/base/prefetch.h"
 #include "server/storage/rocks/memtable/row_tree_node.h"
 
 namespace kvd::storage {

@@ -3,8 +3,8 @@
 #include <new>
 #include <type_traits>
 
-#include "proto/util/check.h"
-#include "proto/util/prefetch.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/base/prefetch.h"
 #include "server/storage/rocks/memtable/row_tree.h"
 #include "server/storage/rocks/memtable/row_tree_node.h"
 

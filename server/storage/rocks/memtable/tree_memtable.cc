@@ -8,9 +8,9 @@
 #include <thread>
 #include <vector>
 
-#include "proto/util/check.h"
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/runtime/mutex.h"
 #include "raft/rocks/rocks_internals.h"
-#include "raft/runtime/mutex.h"
 #include "server/storage/rocks/memtable/row_tree.h"
 
 namespace kvd::storage {

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "absl/strings/str_cat.h"
-#include "proto/util/crc32c.h"
+#include "proto/foundation/encoding/crc32c.h"
 #include "server/storage/rocks/sst/table_block.h"
 
 namespace kvd::storage {

@@ -5,7 +5,7 @@
 #include <cstring>
 #include <utility>
 
-#include "proto/util/codec.h"
+#include "proto/foundation/encoding/codec.h"
 
 namespace kvd::storage {
 namespace {

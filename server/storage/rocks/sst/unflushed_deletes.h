@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "raft/runtime/mutex.h"
+#include "proto/foundation/runtime/mutex.h"
 
 namespace kvd::storage {
 

@@ -1,0 +1,188 @@
+#include "proto/archive/catalog.h"
+
+#include <algorithm>
+#include <map>
+#include <tuple>
+
+#include "absl/strings/str_cat.h"
+#include "proto/archive/parallel.h"
+#include "proto/types/timestamp_text.h"
+
+namespace kvd::backup {
+namespace {
+
+absl::Status LoadLink(Link* link) {
+  if (link->loaded) return absl::OkStatus();
+  ObjectStore* objects = link->archive.objects.get();
+  std::string path = objects->PathOf(link->manifest_name());
+  absl::StatusOr<std::string> bytes = ReadObject(objects, link->manifest_name());
+  if (!bytes.ok() && !absl::IsNotFound(bytes.status())) return bytes.status();
+  absl::StatusOr<Manifest> manifest = bytes.ok()
+                                          ? DecodeManifest(*bytes, path, link->archive.keys.get())
+                                          : absl::DataLossError(path + " is missing");
+  if (manifest.ok()) {
+    link->manifest = *std::move(manifest);
+    if (link->manifest.timestamp() != link->timestamp ||
+        (link->chain != 0 && link->full() != (link->manifest.after() == 0)))
+      link->damage = absl::DataLossError(path + " belongs to another backup");
+  } else if (absl::IsDataLoss(manifest.status()) || absl::IsFailedPrecondition(manifest.status())) {
+    link->damage = manifest.status();
+  } else {
+    return manifest.status();
+  }
+  link->loaded = true;
+  return absl::OkStatus();
+}
+
+// Loads in batches, so that the users of only a few manifests are in memory.
+absl::Status LoadChain(std::vector<Link>* chain) {
+  constexpr size_t kBatch = 64;
+  for (size_t i = 0; i < chain->size(); ++i) {
+    Link& link = (*chain)[i];
+    absl::Status status;
+    if (i % kBatch == 0) status = LoadLinks({&link, std::min(kBatch, chain->size() - i)});
+    status.Update(link.damage);
+    if (status.ok() && !link.full()) status = CheckFollows(link, i == 0 ? nullptr : &link - 1);
+    if (!status.ok()) return status;
+    if (i + 1 < chain->size()) link.manifest.clear_access();
+  }
+  return absl::OkStatus();
+}
+
+// An incremental backup covers the time since its predecessor, even if that one is missing.
+bool Covers(const std::vector<Link>& chain, uint64_t at) {
+  const Link& first = chain.front();
+  uint64_t from = first.chain != 0 ? first.chain : first.full() ? first.timestamp : 0;
+  return from <= at && at <= chain.back().timestamp;
+}
+
+}  // namespace
+
+absl::StatusOr<std::vector<Link>> ListChain(const Archive& archive, uint64_t chain) {
+  auto names = archive.objects->List(ManifestFolder(chain), "");
+  if (!names.ok()) return names.status();
+  std::vector<Link> links;
+  for (const std::string& name : *names) {
+    Link link{.archive = archive,
+              .folder = ChainFolder(chain),
+              .path = archive.objects->PathOf(ManifestFolder(chain) + name),
+              .chain = chain,
+              .timestamp = TimestampIn(name, "")};
+    if (link.timestamp != 0) links.push_back(std::move(link));
+  }
+  return links;
+}
+
+absl::StatusOr<std::vector<Link>> ListLinks(const Archive& archive) {
+  auto names = archive.objects->List("", "");
+  if (!names.ok()) return names.status();
+  std::vector<Link> links;
+  for (const std::string& name : *names) {
+    uint64_t whole = TimestampIn(name, ".backup/"), partial = TimestampIn(name, ".partial/");
+    if (whole == 0 && partial == 0) continue;
+    links.push_back({.archive = archive,
+                     .folder = name,
+                     .path = archive.objects->PathOf(name.substr(0, name.size() - 1)),
+                     .timestamp = whole + partial,
+                     .partial = partial != 0});
+  }
+  absl::Status loaded = LoadLinks(links);
+  if (!loaded.ok()) return loaded;
+  for (const std::string& name : *names) {
+    if (TimestampIn(name, kChainSuffix) == 0) continue;
+    auto chain = ListChain(archive, TimestampIn(name, kChainSuffix));
+    if (!chain.ok()) return chain;
+    std::move(chain->begin(), chain->end(), std::back_inserter(links));
+  }
+  auto is_inside = [](const std::string& name) {
+    return name == "MANIFEST" || name == "manifests/";
+  };
+  if (links.empty() && std::any_of(names->begin(), names->end(), is_inside)) {
+    return absl::InvalidArgumentError(
+        archive.objects->PathOf("") +
+        " is a single backup: name its parent directory, and select it with --at");
+  }
+  std::sort(links.begin(), links.end(), [](const Link& a, const Link& b) {
+    return std::tie(a.timestamp, a.chain) < std::tie(b.timestamp, b.chain);
+  });
+  return links;
+}
+
+absl::Status LoadLinks(std::span<Link> links) {
+  return ForEachInParallel(links.size(), links.empty() ? 0 : links.front().archive.reads_ahead,
+                           [links](size_t i) { return LoadLink(&links[i]); });
+}
+
+void KeepSummary(Link* link) {
+  link->manifest.clear_access();
+  link->manifest.clear_segments();
+  link->manifest.clear_hashes();
+  // A cleared repeated field keeps its memory.
+  link->manifest = Manifest(link->manifest);
+}
+
+absl::Status LoadSummaries(std::span<Link> links) {
+  return ForEachInParallel(links.size(), links.empty() ? 0 : links.front().archive.reads_ahead,
+                           [links](size_t i) {
+                             absl::Status loaded = LoadLink(&links[i]);
+                             KeepSummary(&links[i]);
+                             return loaded;
+                           });
+}
+
+absl::Status CheckFollows(const Link& link, const Link* previous) {
+  if (previous == nullptr || previous->timestamp != link.manifest.after()) {
+    return absl::DataLossError(absl::StrCat(link.path, " follows the backup ",
+                                            link.manifest.after(), ", which is missing"));
+  }
+  if (IsEncrypted(link.manifest) != IsEncrypted(previous->manifest)) {
+    return absl::DataLossError(
+        absl::StrCat("only one of ", previous->path, " and ", link.path, " is encrypted"));
+  }
+  return absl::OkStatus();
+}
+
+std::vector<std::vector<Link>> SplitIntoChains(const std::vector<Link>& links) {
+  std::vector<std::vector<Link>> chains;
+  std::map<uint64_t, size_t> open;  // index in `chains`, by Link::chain
+  for (const Link& link : links) {
+    if (link.partial) continue;
+    if (!open.contains(link.chain) || (link.chain == 0 && link.full())) {
+      open[link.chain] = chains.size();
+      chains.emplace_back();
+    }
+    chains[open[link.chain]].push_back(link);
+  }
+  return chains;
+}
+
+absl::StatusOr<std::vector<Link>> ChainTo(const std::vector<Link>& links, uint64_t at) {
+  std::vector<std::vector<Link>> chains = SplitIntoChains(links);
+  if (chains.empty()) {
+    return absl::NotFoundError(
+        absl::StrCat(links.empty() ? "the target" : links.front().archive.objects->PathOf(""),
+                     " holds no complete backup"));
+  }
+  uint64_t newest = 0;
+  for (const auto& chain : chains) newest = std::max(newest, chain.back().timestamp);
+  if (at == 0) at = newest;
+  auto covering = std::find_if(chains.rbegin(), chains.rend(),
+                               [at](const auto& chain) { return Covers(chain, at); });
+  auto reaches = [at](const Link& link) { return !link.partial && link.timestamp >= at; };
+  if (covering == chains.rend()) {
+    uint64_t nearest =
+        at > newest ? newest : std::find_if(links.begin(), links.end(), reaches)->timestamp;
+    return absl::OutOfRangeError(
+        absl::StrCat("no backup covers ", TimeOf(at), "; the ", at > newest ? "newest" : "next",
+                     " one has the timestamp ", nearest, ", ", TimeOf(nearest)));
+  }
+  std::vector<Link> chain = std::move(*covering);
+  chain.erase(std::find_if(chain.begin(), chain.end(), reaches) + 1, chain.end());
+  absl::Status loaded = LoadChain(&chain);
+  if (!loaded.ok()) return loaded;
+  return chain;
+}
+
+std::string TimeOf(uint64_t timestamp) { return TimeText(Timestamp(timestamp)); }
+
+}  // namespace kvd::backup

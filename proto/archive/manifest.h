@@ -1,0 +1,31 @@
+// The stored form of manifests, and of the indexes and hashes that share it. Thread-safe.
+//
+//   file = crc32c (4 B) BackupManifest
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "kvd/internal/v1/backup.pb.h"
+#include "proto/archive/keyring.h"
+
+namespace kvd::backup {
+
+using Manifest = internal::v1::BackupManifest;
+// One unencrypted file DATA. Released programs read this format.
+inline constexpr uint32_t kPlainFormat = 1;
+inline constexpr uint32_t kFormat = 2;
+
+// Encrypted if `keys` is not null: FAILED_PRECONDITION if it then has no key.
+absl::StatusOr<std::string> EncodeManifest(const Manifest& manifest, Keyring* keys);
+
+// The fields that can be read without a key. Errors begin with `path`: DATA_LOSS, or
+// FAILED_PRECONDITION for a newer format.
+absl::StatusOr<Manifest> DecodeEnvelope(std::string_view bytes, const std::string& path);
+// All fields. `wrapped_key` remains set if the manifest was encrypted. Also fails as Unwrap does.
+absl::StatusOr<Manifest> DecodeManifest(std::string_view bytes, const std::string& path,
+                                        Keyring* keys);
+
+inline bool IsEncrypted(const Manifest& manifest) { return !manifest.wrapped_key().empty(); }
+
+}  // namespace kvd::backup

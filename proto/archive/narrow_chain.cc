@@ -1,0 +1,30 @@
+#include "proto/archive/narrow_chain.h"
+
+#include "proto/types/own_keys.h"
+#include "proto/types/recipe_keys.h"
+#include "proto/types/table_descriptor.h"
+
+namespace kvd::backup {
+namespace {
+
+std::vector<KeyRange> RangesToRead(const KeyRange& range) {
+  std::vector<KeyRange> ranges = {
+      range, PrefixRange(std::string(kDescriptorPrefix)), {OwnKeysStart(), ""}};
+  // The range can begin between a lock's counter, NAME#, and its holder, NAME/NUMBER.
+  for (size_t size = 0; size < range.start.size(); ++size) {
+    if (range.start[size] < '#' || range.start[size] > '/') continue;
+    const std::string counter = recipes::CounterOf(range.start.substr(0, size));
+    ranges.push_back({counter, counter + '\0'});
+  }
+  return ranges;
+}
+
+}  // namespace
+
+std::vector<Link> NarrowChain(std::vector<Link> chain, const KeyRange& range) {
+  const std::vector<KeyRange> ranges = RangesToRead(range);
+  for (Link& link : chain) link.wanted = ranges;
+  return chain;
+}
+
+}  // namespace kvd::backup

@@ -1,0 +1,15 @@
+// The part of a chain that a restore of a key range reads. Pure.
+#pragma once
+
+#include <vector>
+
+#include "proto/archive/catalog.h"
+#include "proto/types/key_range.h"
+
+namespace kvd::backup {
+
+// Lets readers skip the objects that have no keys of `range`, and none that describe them: table
+// descriptors, leases, and the counters of locks. A local backup has only one object.
+std::vector<Link> NarrowChain(std::vector<Link> chain, const KeyRange& range);
+
+}  // namespace kvd::backup

@@ -1,0 +1,152 @@
+// The production loop: a thread that turns a gRPC completion queue, so that network events, timers
+// and posted tasks run one after the other without a hand-off.
+//
+// Each turn takes the network's events, runs due timers, then requests of clients for 1 ms at
+// most, then posted tasks for 1 ms: a store's heartbeats, elections and log never wait for all the
+// requests that are queued, nor a request that needs no disk for all that did.
+#pragma once
+
+#include <grpcpp/alarm.h>
+#include <grpcpp/completion_queue.h>
+
+#include <atomic>
+#include <deque>
+#include <memory>
+#include <thread>
+
+#include "absl/container/btree_map.h"
+#include "proto/foundation/runtime/loop.h"
+#include "proto/foundation/runtime/loop_gate.h"
+#include "proto/foundation/runtime/mutex.h"
+#include "proto/foundation/runtime/patience.h"
+#include "proto/foundation/runtime/request_queue.h"
+
+namespace kvd {
+
+// What a gRPC operation started on the loop's queue is tagged with; called on the loop.
+class CqTag {
+ public:
+  virtual ~CqTag() = default;
+  virtual void Proceed(bool ok) = 0;
+};
+
+// A tag for one operation: calls the function and is gone.
+class CqOnce : public CqTag {
+ public:
+  static CqTag* Make(absl::AnyInvocable<void(bool)> callback) {
+    return new CqOnce(std::move(callback));
+  }
+  void Proceed(bool ok) override {
+    callback_(ok);
+    delete this;
+  }
+
+ private:
+  explicit CqOnce(absl::AnyInvocable<void(bool)> callback) : callback_(std::move(callback)) {}
+  absl::AnyInvocable<void(bool)> callback_;
+};
+
+class CqLoop : public Loop {
+ public:
+  // Takes the queue: a server's, or a plain one.
+  explicit CqLoop(std::unique_ptr<grpc::CompletionQueue> queue);
+  // Requires: not running.
+  ~CqLoop() override;
+
+  grpc::CompletionQueue* queue() { return queue_.get(); }
+  // Held while tasks run. Before Run; outlives the loop. Null: no other loop takes turns with this
+  // one.
+  void set_gate(LoopGate* gate) { gate_ = gate; }
+
+  // The loop that is running on this thread; null if there is none.
+  static CqLoop* Current() { return current_; }
+  // Clients' requests. Only from the loop itself.
+  RequestQueue* requests() { return &requests_; }
+
+  // Runs the loop on the calling thread until Stop.
+  void Run();
+  // Makes Run return soon. Thread-safe.
+  void Stop();
+  // After Run has returned: lets every operation under way end with ok = false. Tags still live.
+  // Servers that use the queue must have been shut down. `quiet`: without an event for so long, no
+  // operation is taken to start another one.
+  void Drain(Duration quiet = milliseconds(100));
+
+  // Thread-safe, unlike other loops'.
+  MonotonicTime Now() const override;
+  std::unique_ptr<Timer> After(Duration delay, Task task) override;
+  uint64_t WallMillis() const override;
+  void Post(Task task) override;
+  Random& random() override { return random_; }
+  void ExpectSoon(bool expected) override { expected_ = expected; }
+  bool IsRunning() const override { return is_running_; }
+  bool TryHold() override { return gate_ != nullptr && gate_->TryEnter(); }
+  void Release() override { gate_->Leave(); }
+
+  // How often it was away from its queue for longer than kLate: nothing was answered meanwhile.
+  // Thread-safe.
+  uint64_t late_turns() const { return late_turns_; }
+  static constexpr Duration kLate = milliseconds(100);
+
+ private:
+  class CqTimer;
+  class Wakeup : public CqTag {
+   public:
+    void Proceed(bool) override {}
+  };
+
+  // Between two tasks: lets another loop have its turn.
+  void GiveWay();
+  Task TakeFirstTimer();
+  void RunDueTimers();
+  void RunPosted();
+  // Takes events, waiting up to `wait` for the first one.
+  void TakeEvents(Duration wait);
+  // Runs clients' requests for a while.
+  void RunRequests();
+  // How long the loop may sleep.
+  Duration UntilWork() const;
+  void Proceed(void* tag, bool ok);
+  // The next event, or none within `wait`.
+  bool Next(Duration wait, void** tag, bool* ok);
+  // The same, while other loops may have their turn.
+  bool NextOutside(Duration wait, void** tag, bool* ok);
+  // Returns whether an event has arrived.
+  bool YieldForBatch(MonotonicTime began, void** tag, bool* ok);
+  // Whether the caller must now Wake: nobody else has.
+  bool MustWake() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void Wake() ABSL_LOCKS_EXCLUDED(mutex_);
+  bool OnLoop() const { return std::this_thread::get_id() == thread_.load(); }
+
+  static thread_local CqLoop* current_;
+  const std::unique_ptr<grpc::CompletionQueue> queue_;
+  LoopGate* gate_ = nullptr;
+  std::atomic<std::thread::id> thread_{};
+  std::atomic<bool> is_running_{false};
+  std::atomic<bool> stopped_{false};
+  std::atomic<uint64_t> late_turns_{0};
+  Random random_;
+
+  // Owned by the loop.
+  uint64_t next_timer_ = 1;
+  absl::btree_map<std::pair<MonotonicTime, uint64_t>, CqTimer*> timers_;
+  std::deque<Task> local_;
+  std::deque<Task> running_;  // posted tasks whose turn it is
+  RequestQueue requests_{this};
+  MonotonicTime woken_;  // when the turn began
+  bool expected_ = false;
+  Patience patience_;
+  MonotonicTime concurrent_at_ = kLongAgo;  // when a turn last had several requests
+  Patience yield_backoff_;
+
+  // From other threads.
+  Mutex mutex_;
+  std::deque<Task> posted_ ABSL_GUARDED_BY(mutex_);
+  // An alarm is set, or about to be, and not yet seen.
+  bool waking_ ABSL_GUARDED_BY(mutex_) = false;
+  std::atomic<int> setting_{0};  // how many raised waking_ and are not done with the alarm
+  grpc::Alarm alarm_;            // belongs to whoever raised waking_
+  Wakeup wakeup_;
+};
+
+}  // namespace kvd
