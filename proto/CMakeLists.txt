@@ -33,7 +33,12 @@ list(REMOVE_ITEM GRPC_SRCS ${GEN}/kvd/v1/common.grpc.pb.cc ${GEN}/kvd/v1/routing
   ${GEN}/kvd/internal/v1/rules.grpc.pb.cc ${GEN}/kvd/internal/v1/backup.grpc.pb.cc ${GEN}/kvd/internal/v1/bulk_store.grpc.pb.cc
   ${GEN}/kvd/internal/v1/history.grpc.pb.cc)
 
-add_library(kvd_proto STATIC ${PB_SRCS})
+file(GLOB_RECURSE DECLARING CONFIGURE_DEPENDS kvd/*.proto)
+add_custom_command(OUTPUT ${GEN}/kvd/methods.h
+  COMMAND ${CMAKE_COMMAND} -P ${CMAKE_CURRENT_SOURCE_DIR}/methods.cmake ${GEN}/kvd/methods.h ${DECLARING}
+  DEPENDS methods.cmake ${DECLARING})
+
+add_library(kvd_proto STATIC ${PB_SRCS} ${GEN}/kvd/methods.h)
 target_include_directories(kvd_proto SYSTEM PUBLIC ${GEN})
 target_link_libraries(kvd_proto PUBLIC protobuf::libprotobuf)
 

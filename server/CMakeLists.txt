@@ -143,7 +143,9 @@ kvd_folder(grpc/auth
   PRIVATE_DEPS kvd_server_cluster_bulk kvd_server_cluster_records kvd_server_node kvd_server_request absl::time)
 
 # Listeners, credentials and unary calls.
-kvd_folder(grpc/transport DEPS kvd_server_grpc_auth kvd_server_http kvd_server_request_protocol)
+kvd_folder(grpc/transport
+  DEPS kvd_server_cluster_routing kvd_server_grpc_auth kvd_server_http kvd_server_request_protocol
+  PRIVATE_DEPS kvd_shardctrler_state)
 
 # kvd's gRPC services.
 kvd_folder(grpc

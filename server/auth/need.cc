@@ -4,6 +4,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "kvd/internal/v1/backup_tasks.pb.h"
+#include "kvd/methods.h"
 #include "kvd/v1/access.pb.h"
 #include "kvd/v1/backups.pb.h"
 #include "kvd/v1/bulk.pb.h"
@@ -91,6 +92,7 @@ void Add(const v1::LeaseRequest& request, Need* need) {
   bool revokes = request.action() == v1::LeaseRequest::REVOKE;
   bool grants = request.action() == v1::LeaseRequest::GRANT;
   need->changes = revokes || grants;
+  need->has_effect = request.action() != v1::LeaseRequest::SHOW;
   if (need->changes) need->action = revokes ? "RevokeLease" : "GrantLease";
   if (request.action() == v1::LeaseRequest::SHOW && request.lease_ids().empty())
     need->level = Level::kAdmin;
@@ -180,45 +182,43 @@ void AddFields(const Message& message, Need* need) {
   if (need->forwarded) need->level = Level::kStore;
 }
 
+// The words of the declarations beside the RPCs.
+enum class Permission : uint8_t { kAnybody, kUser, kKeys, kAdmin, kStore };
+enum class Audit : uint8_t { kRead, kEffect, kChange };
+
 struct Row {
   Level level;
-  bool changes;
+  Audit audit;
   void (*add)(const Message&, Need*);
 };
 using Table = absl::flat_hash_map<const google::protobuf::Descriptor*, Row>;
 
-template <class... Requests>
-void AddRows(Level level, bool changes, Table* table) {
-  (table->emplace(Requests::descriptor(), Row{level, changes, AddFields<Requests>}), ...);
+template <class Request>
+concept HasCheckedKeys = requires(const Request& request) {
+  request.conditions();
+}
+|| requires(const Request& request) { request.range(); }
+|| requires(const Request& request) { request.spec(); }
+|| requires(const Request& request) { request.job_id(); }
+|| requires(const Request& request, Need* need) { Add(request, need); };
+
+template <class Request, Permission kPermission>
+void AddRow(Audit audit, Table* table) {
+  static_assert(kPermission != Permission::kKeys || HasCheckedKeys<Request>,
+                "nothing checks the keys of this request: write an overload of Add");
+  constexpr Level kLevels[] = {Level::kAnybody, Level::kUser, Level::kUser, Level::kAdmin,
+                               Level::kStore};
+  table->emplace(Request::descriptor(),
+                 Row{kLevels[static_cast<size_t>(kPermission)], audit, AddFields<Request>});
 }
 
 Table* MakeTable() {
-  using namespace v1;
-  constexpr bool kReads = false, kChanges = true;
   auto* table = new Table;
-  AddRows<LoginRequest>(Level::kAnybody, kReads, table);
-  AddRows<GetRequest, MultiGetRequest, ScanRequest, WatchRequest, LeaseRequest, LocateRequest,
-          MembersRequest, HealthRequest, GetJobRequest, ListJobsRequest, FetchResultRequest,
-          FetchLogRequest, DryRunRequest, ListFunctionsRequest, ListJobSettingsRequest, JobSpec>(
-      Level::kUser, kReads, table);
-  AddRows<PutRequest, AppendRequest, DeleteRequest, IncrementRequest, DeleteRangeRequest,
-          BatchRequest, TxnRequest, SubmitJobRequest, CancelJobRequest>(Level::kUser, kChanges,
-                                                                        table);
-  AddRows<PrepareQueryRequest, ExplainQueryRequest>(Level::kUser, kReads, table);
-  AddRows<KeepChangeRequest, GetCallerRequest>(Level::kUser, kReads, table);
-  AddRows<BeginChangeRequest, StageBlocksRequest, CommitChangeRequest, CancelChangeRequest>(
-      Level::kUser, kChanges, table);
-  AddRows<StatusRequest, StartVerificationRequest, GetVerificationRequest, ListTroublesRequest,
-          ListStoresRequest, ListGroupsRequest, QueryRequest, DescribeShardRequest,
-          ListConfigsRequest, ListOperationsRequest, ListSettingsRequest, ExplainRequest,
-          PinRequest, ShowAccessRequest, ListReplicasRequest, GetLoadRequest,
-          ListEtcdKeyspacesRequest, ListSchedulesRequest, internal::v1::BackupTask>(Level::kAdmin,
-                                                                                    kReads, table);
-  AddRows<TransferLeadershipRequest, ChangeMembershipRequest, RecoverGroupRequest, BeginRequest,
-          CancelRequest, SetStoreStateRequest, SetSettingRequest, ScatterRequest,
-          SetStoreLabelRequest, SetJobSettingRequest, ChangeAccessRequest,
-          ChangeEtcdKeyspaceRequest, ChangeScheduleRequest>(Level::kAdmin, kChanges, table);
-  AddRows<JoinRequest>(Level::kStore, kChanges, table);
+#define KVD_ROW(Request, permission, audit) \
+  AddRow<Request, Permission::permission>(Audit::audit, table);
+  KVD_REQUESTS(KVD_ROW)
+  KVD_ROW(v1::JobSpec, kKeys, kRead)
+#undef KVD_ROW
   return table;
 }
 
@@ -234,7 +234,8 @@ Need NeedOf(const Message& request) {
   auto row = table->find(type);
   if (row == table->end()) return need;
   need.level = row->second.level;
-  need.changes = row->second.changes;
+  need.changes = row->second.audit == Audit::kChange;
+  need.has_effect = row->second.audit == Audit::kEffect;
   row->second.add(request, &need);
   return need;
 }

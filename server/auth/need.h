@@ -1,4 +1,4 @@
-// The rights that a request needs: one table for all services. Pure.
+// The rights that a request needs: from the declaration beside its RPC, and from its fields. Pure.
 #pragma once
 
 #include <google/protobuf/message.h>
@@ -33,8 +33,9 @@ enum class LeaseUse : uint8_t { kShow, kShowKeys, kKeepAlive, kGrant, kAttach, k
 struct Need {
   std::string_view action;  // the message's name without "Request"
   Level level = Level::kStore;
-  bool changes = false;    // data or the cluster
-  bool forwarded = false;  // by a store, which has checked and audited the request
+  bool changes = false;     // data or the cluster
+  bool has_effect = false;  // although the audit log may treat it as a read
+  bool forwarded = false;   // by a store, which has checked and audited the request
   absl::InlinedVector<Use, 2> uses;
   uint64_t reads_at = 0;  // the timestamp from which it reads the history; 0: the present
   uint64_t job = 0;       // the caller must have submitted this job, and still have its rights
@@ -42,7 +43,7 @@ struct Need {
   LeaseUse lease_use = LeaseUse::kAttach;
 };
 
-// A message without a row in the table is for stores alone. A JobSpec needs what its job does.
+// A message that is no declared request is for stores alone. A JobSpec needs what its job does.
 Need NeedOf(const google::protobuf::Message& request);
 
 }  // namespace kvd::acl

@@ -6,7 +6,6 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
-#include "kvd/v1/kv.pb.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/foundation/names/host_port.h"
 
@@ -62,12 +61,8 @@ absl::StatusOr<service::Peer> AdmitRequest(const service::HttpRequest& request) 
 }
 
 bool HasEffect(const google::protobuf::Message& request) {
-  if (const auto* lease = dynamic_cast<const v1::LeaseRequest*>(&request))
-    return lease->action() != v1::LeaseRequest::SHOW;
   const acl::Need need = acl::NeedOf(request);
-  // These calls have effects, although the audit log treats them as reads.
-  return need.changes || need.action == "Pin" || need.action == "KeepChange" ||
-         need.action == "StartVerification" || need.action == "DryRun";
+  return need.changes || need.has_effect;
 }
 
 }  // namespace kvd::console

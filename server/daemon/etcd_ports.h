@@ -47,8 +47,8 @@ class OwnStore : public etcd::StorePort {
     auto request = std::make_shared<v1::TransferLeadershipRequest>();
     request->set_group_id(sources_.node->router().Find(prefix).group.value());
     request->set_store_id(to.value());
-    services_->cluster().Transfer(request.get(),
-                                  [request, done](const auto& status, auto*) { done(status); });
+    services_->cluster().TransferLeadership(
+        request.get(), [request, done](const auto& status, auto*) { done(status); });
   }
   bool LacksRoom() const override { return sources_.disk->guard().state() != DiskState::kOk; }
 
@@ -65,11 +65,11 @@ class OwnStore : public etcd::StorePort {
     services_->access().Login(peer, request, answer);
   }
   void ShowAccess(const Answer<v1::ShowAccessResponse>& answer) override {
-    services_->access().Show({}, answer);
+    services_->access().ShowAccess({}, answer);
   }
   void ChangeAccess(v1::ChangeAccessRequest* request,
                     const Answer<v1::ChangeAccessResponse>& answer) override {
-    services_->access().Change(request, answer);
+    services_->access().ChangeAccess(request, answer);
   }
 
  private:

@@ -64,7 +64,7 @@ StoreServices::StoreServices(const Sources& s)
       gate_(s.loop, policy_, &s.node->dispatcher(), &s.node->caller()),
       access_(s.loop, &s.node->caller(), policy_),
       cluster_(s.loop, s.hosts, s.node, s.network->requests(), ClusterOptionsOf(s)),
-      controller_(s.node),
+      controller_(&s.node->caller()),
       bulk_(s.loop, &s.node->caller(), s.metrics),
       backups_(s.node),
       jobs_(s.loop, s.node, s.jobs),
@@ -74,11 +74,9 @@ StoreServices::StoreServices(const Sources& s)
             [node = s.node](StoreId store, const std::string& address) {
               node->NoteAddress(store, address);
             }),
-      health_({"kvd.v1.Kv", "kvd.v1.Cluster", "kvd.v1.Controller", "kvd.v1.Jobs", "kvd.v1.Access",
-               "kvd.v1.Bulk", "kvd.v1.Monitor", "kvd.v1.Backups"}),
-      reflection_({"kvd.v1.Kv", "kvd.v1.Cluster", "kvd.v1.Controller", "kvd.v1.Jobs",
-                   "kvd.v1.Access", "kvd.v1.Bulk", "kvd.v1.Monitor", "kvd.v1.Backups",
-                   "grpc.health.v1.Health", "grpc.reflection.v1alpha.ServerReflection"}) {
+      health_({KVD_PUBLIC_SERVICES}),
+      reflection_({KVD_PUBLIC_SERVICES "grpc.health.v1.Health",
+                   "grpc.reflection.v1alpha.ServerReflection"}) {
   for (size_t i = 0; i < loops_->size(); ++i) {
     kv_.push_back(std::make_unique<service::KvService>(service::KvService::Surroundings{
         loops_->at(i).loop(), &s.node->lane(i).dispatcher(), s.metrics, &kv_methods_,

@@ -75,7 +75,7 @@ class StoreServices {
   service::Gate gate_;                                 // of the store's loop
   std::vector<std::unique_ptr<service::Gate>> gates_;  // of each of the groups' loops
   service::AccessService access_;
-  v1::Kv::AsyncService kv_methods_;
+  service::KvMethods kv_methods_;
   std::vector<std::unique_ptr<service::KvService>> kv_;  // on each of the groups' loops
   service::ClusterService cluster_;
   service::ControllerService controller_;

@@ -6,7 +6,6 @@
 #include "server/auth/secrets.h"
 #include "server/cluster/records/rules_copy.h"
 #include "server/grpc/auth/audit_log.h"
-#include "server/grpc/transport/unary.h"
 
 namespace kvd::service {
 namespace {
@@ -39,23 +38,8 @@ class HashJob : public Job {
 }  // namespace
 
 void AccessService::Start(grpc::ServerCompletionQueue* queue, Gate* gate) {
-  auto accept = [this, queue](auto method) {
-    return [this, queue, method](auto* context, auto* request, auto* responder, void* tag) {
-      (service_.*method)(context, request, responder, queue, queue, tag);
-    };
-  };
-  using Service = v1::Access::AsyncService;
-  Serve<v1::LoginRequest, v1::LoginResponse>(
-      4, &stopped_, gate, accept(&Service::RequestLogin),
-      [this](const Peer& peer, auto* request, const auto& answer) {
-        Login(peer, *request, answer);
-      });
-  Serve<v1::ShowAccessRequest, v1::ShowAccessResponse>(
-      2, &stopped_, gate, accept(&Service::RequestShowAccess),
-      [this](auto* request, const auto& answer) { Show(*request, answer); });
-  Serve<v1::ChangeAccessRequest, v1::ChangeAccessResponse>(
-      2, &stopped_, gate, accept(&Service::RequestChangeAccess),
-      [this](auto* request, const auto& answer) { Change(request, answer); });
+  UnaryServer<decltype(service_)> server{&service_, queue, {&stopped_, gate}};
+  KVD_SERVE_ACCESS(server)
 }
 
 void AccessService::Stop() {
@@ -110,8 +94,8 @@ void AccessService::Login(const Peer& peer, const v1::LoginRequest& request,
   });
 }
 
-void AccessService::Show(const v1::ShowAccessRequest& request,
-                         const Answer<v1::ShowAccessResponse>& answer) {
+void AccessService::ShowAccess(const v1::ShowAccessRequest& request,
+                               const Answer<v1::ShowAccessResponse>& answer) {
   node::AskAccess(caller_, {}, milliseconds(3000),
                   [hashes = request.password_hashes(), answer](auto told) {
                     if (!told.ok()) return answer(told.status(), nullptr);
@@ -123,8 +107,8 @@ void AccessService::Show(const v1::ShowAccessRequest& request,
                   });
 }
 
-void AccessService::Change(v1::ChangeAccessRequest* request,
-                           const Answer<v1::ChangeAccessResponse>& answer) {
+void AccessService::ChangeAccess(v1::ChangeAccessRequest* request,
+                                 const Answer<v1::ChangeAccessResponse>& answer) {
   if (!request->set_user().has_password()) return Propose(*request, answer);
   auto* user = request->mutable_set_user();
   size_t bytes = user->password().size();

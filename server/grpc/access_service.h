@@ -9,7 +9,7 @@
 #include "kvd/v1/access.grpc.pb.h"
 #include "proto/foundation/runtime/thread_worker.h"
 #include "server/auth/password_cache.h"
-#include "server/grpc/auth/gate.h"
+#include "server/grpc/transport/unary.h"
 
 namespace kvd::service {
 
@@ -24,12 +24,12 @@ class AccessService {
   void Stop();
 
   // The methods, for a caller that the gate has admitted.
-  template <class Response>
-  using Answer = std::function<void(const absl::Status&, Response*)>;
   void Login(const Peer& peer, const v1::LoginRequest& request,
              const Answer<v1::LoginResponse>& answer);
-  void Show(const v1::ShowAccessRequest& request, const Answer<v1::ShowAccessResponse>& answer);
-  void Change(v1::ChangeAccessRequest* request, const Answer<v1::ChangeAccessResponse>& answer);
+  void ShowAccess(const v1::ShowAccessRequest& request,
+                  const Answer<v1::ShowAccessResponse>& answer);
+  void ChangeAccess(v1::ChangeAccessRequest* request,
+                    const Answer<v1::ChangeAccessResponse>& answer);
 
  private:
   void Propose(const v1::ChangeAccessRequest& change,
@@ -40,7 +40,7 @@ class AccessService {
   Loop* const loop_;
   node::GroupCaller* const caller_;
   const GatePolicy policy_;
-  v1::Access::AsyncService service_;
+  KVD_SERVICE_ACCESS service_;
   bool stopped_ = false;
   size_t hashing_ = 0;
   acl::PasswordCache passwords_;          // the worker's

@@ -8,7 +8,6 @@
 #include "proto/types/error.h"
 #include "server/auth/rules.h"
 #include "server/cluster/bulk/block_stager.h"
-#include "server/grpc/transport/unary.h"
 #include "server/http/metrics.h"
 
 namespace kvd::service {
@@ -45,7 +44,12 @@ class BulkService::Handlers {
   Handlers(Loop* loop, node::GroupCaller* caller, Metrics* metrics)
       : loop_(loop), caller_(caller), metrics_(metrics) {}
 
-  void set_gate(Gate* gate) { gate_ = gate; }
+  void Start(KVD_SERVICE_BULK* service, grpc::ServerCompletionQueue* queue,
+             const UnaryOptions& options) {
+    gate_ = options.gate;
+    UnaryServer<KVD_SERVICE_BULK> server{service, queue, options};
+    KVD_SERVE_BULK(server)
+  }
 
   void Stop() {
     if (stager_ != nullptr) stager_->Stop();
@@ -53,13 +57,13 @@ class BulkService::Handlers {
     worker_.reset();
   }
 
-  void Handle(const Peer& peer, v1::BeginChangeRequest* begin, const Answer& answer) {
+  void BeginChange(const Peer& peer, v1::BeginChangeRequest* begin, const Answer& answer) {
     BulkRequest request = BulkRequestOf(peer);
     request.mutable_begin()->Swap(begin);
     node::AskBulk(caller_, request, Counted("begin", answer));
   }
 
-  void Handle(const Peer& peer, v1::StageBlocksRequest* stage, const Answer& answer) {
+  void StageBlocks(const Peer& peer, v1::StageBlocksRequest* stage, const Answer& answer) {
     if (stager_ == nullptr) {
       worker_ = std::make_unique<ThreadWorker>();
       stager_ = std::make_unique<node::BlockStager>(loop_, caller_, worker_.get());
@@ -70,7 +74,7 @@ class BulkService::Handlers {
     stager_->Stage(BulkRequestOf(peer), std::move(*stage), Counted("stage", advised));
   }
 
-  void Handle(const Peer& peer, v1::CommitChangeRequest* commit, const Answer& answer) {
+  void CommitChange(const Peer& peer, v1::CommitChangeRequest* commit, const Answer& answer) {
     BulkRequest request = BulkRequestOf(peer);
     request.mutable_commit()->Swap(commit);
     node::BulkDone done = Counted("commit", answer);
@@ -84,13 +88,13 @@ class BulkService::Handlers {
     });
   }
 
-  void Handle(const Peer& peer, v1::CancelChangeRequest* cancel, const Answer& answer) {
+  void CancelChange(const Peer& peer, v1::CancelChangeRequest* cancel, const Answer& answer) {
     BulkRequest request = BulkRequestOf(peer);
     request.mutable_cancel()->Swap(cancel);
     node::AskBulk(caller_, request, Counted("cancel", answer));
   }
 
-  void Handle(const Peer& peer, v1::KeepChangeRequest* keep, const Answer& answer) {
+  void KeepChange(const Peer& peer, v1::KeepChangeRequest* keep, const Answer& answer) {
     BulkRequest request = BulkRequestOf(peer);
     request.mutable_keep()->Swap(keep);
     node::AskBulk(caller_, request, Counted("keep", answer));
@@ -131,23 +135,7 @@ BulkService::BulkService(Loop* loop, node::GroupCaller* caller, Metrics* metrics
 BulkService::~BulkService() = default;
 
 void BulkService::Start(grpc::ServerCompletionQueue* queue, Gate* gate) {
-  handlers_->set_gate(gate);
-  auto serve = [this, queue, gate]<class Request>(std::type_identity<Request>, auto method) {
-    Serve<Request, v1::ChangeResponse>(
-        4, &stopped_, gate,
-        [this, queue, method](auto* context, auto* request, auto* responder, void* tag) {
-          (service_.*method)(context, request, responder, queue, queue, tag);
-        },
-        [this](const Peer& peer, Request* request, const Handlers::Answer& answer) {
-          handlers_->Handle(peer, request, answer);
-        });
-  };
-  using Service = v1::Bulk::AsyncService;
-  serve(std::type_identity<v1::BeginChangeRequest>(), &Service::RequestBeginChange);
-  serve(std::type_identity<v1::StageBlocksRequest>(), &Service::RequestStageBlocks);
-  serve(std::type_identity<v1::CommitChangeRequest>(), &Service::RequestCommitChange);
-  serve(std::type_identity<v1::CancelChangeRequest>(), &Service::RequestCancelChange);
-  serve(std::type_identity<v1::KeepChangeRequest>(), &Service::RequestKeepChange);
+  handlers_->Start(&service_, queue, {&stopped_, gate});
 }
 
 void BulkService::Stop() {

@@ -6,7 +6,7 @@
 
 #include "kvd/v1/bulk.grpc.pb.h"
 #include "proto/foundation/runtime/grpc/cq_loop.h"
-#include "server/grpc/auth/gate.h"
+#include "server/grpc/transport/unary.h"
 
 namespace kvd::service {
 
@@ -26,7 +26,7 @@ class BulkService {
  private:
   class Handlers;
 
-  v1::Bulk::AsyncService service_;
+  KVD_SERVICE_BULK service_;
   std::unique_ptr<Handlers> handlers_;
   bool stopped_ = false;
 };

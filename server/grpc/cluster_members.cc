@@ -3,8 +3,8 @@
 #include "server/grpc/cluster_service.h"
 
 namespace kvd::service {
-void ClusterService::Change(v1::ChangeMembershipRequest* request,
-                            const Answer<v1::ChangeMembershipResponse>& answer) {
+void ClusterService::ChangeMembership(v1::ChangeMembershipRequest* request,
+                                      const Answer<v1::ChangeMembershipResponse>& answer) {
   using Request = v1::ChangeMembershipRequest;
   GroupId group = GroupOf(request->group_id());
   internal::v1::StoreRequest wire;

@@ -13,8 +13,8 @@ absl::Status ClusterService::MayRecover(GroupId group) const {
   return host_->MayStandAlone(group);
 }
 
-void ClusterService::Recover(v1::RecoverGroupRequest* request,
-                             const Answer<v1::RecoverGroupResponse>& answer) {
+void ClusterService::RecoverGroup(v1::RecoverGroupRequest* request,
+                                  const Answer<v1::RecoverGroupResponse>& answer) {
   GroupId group(request->group_id());
   absl::Status may = MayRecover(group);
   // Where there is no replica, the node knows whether there is a group.

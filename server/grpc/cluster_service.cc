@@ -4,7 +4,6 @@
 #include "proto/types/error.h"
 #include "server/grpc/cluster_forward.h"
 #include "server/grpc/replica_status.h"
-#include "server/grpc/transport/unary.h"
 
 namespace kvd::service {
 
@@ -20,32 +19,11 @@ ClusterService::ClusterService(CqLoop* loop, raft::HostSet* host, node::Node* no
       health_(loop, host, node->options().store,
               [this](health::StoreView* view) { FillHealth(view); }) {}
 
-#define KVD_UNARY(Method, In, Out, handler)                                         \
-  Serve<v1::In, v1::Out>(                                                           \
-      4, &stopped_, gate_,                                                          \
-      [this](auto* context, auto* request, auto* responder, void* tag) {            \
-        service_.Request##Method(context, request, responder, queue_, queue_, tag); \
-      },                                                                            \
-      [this](v1::In* request, auto answer) { handler(request, std::move(answer)); })
-
 void ClusterService::Start(grpc::ServerCompletionQueue* queue, Gate* gate) {
-  queue_ = queue;
-  gate_ = gate;
-  KVD_UNARY(Status, StatusRequest, StatusResponse, Status);
-  KVD_UNARY(Members, MembersRequest, MembersResponse, Members);
-  KVD_UNARY(Health, HealthRequest, HealthResponse, Health);
-  KVD_UNARY(TransferLeadership, TransferLeadershipRequest, TransferLeadershipResponse, Transfer);
-  KVD_UNARY(ChangeMembership, ChangeMembershipRequest, ChangeMembershipResponse, Change);
-  KVD_UNARY(Join, JoinRequest, JoinResponse, Join);
-  KVD_UNARY(StartVerification, StartVerificationRequest, StartVerificationResponse,
-            StartVerification);
-  KVD_UNARY(GetVerification, GetVerificationRequest, GetVerificationResponse, GetVerification);
-  KVD_UNARY(RecoverGroup, RecoverGroupRequest, RecoverGroupResponse, Recover);
-  KVD_UNARY(ListTroubles, ListTroublesRequest, ListTroublesResponse, ListTroubles);
+  UnaryServer<decltype(service_)> server{&service_, queue, {&stopped_, gate}};
+  KVD_SERVE_CLUSTER(server)
   health_.Start();
 }
-
-#undef KVD_UNARY
 
 GroupId ClusterService::GroupOf(uint64_t group_id) const {
   if (group_id != 0) return GroupId(group_id);
@@ -166,8 +144,8 @@ void ClusterService::Health(v1::HealthRequest*, const Answer<v1::HealthResponse>
   answer(absl::OkStatus(), &response);
 }
 
-void ClusterService::Transfer(v1::TransferLeadershipRequest* request,
-                              const Answer<v1::TransferLeadershipResponse>& answer) {
+void ClusterService::TransferLeadership(v1::TransferLeadershipRequest* request,
+                                        const Answer<v1::TransferLeadershipResponse>& answer) {
   GroupId group = GroupOf(request->group_id());
   if (Forwarded(group, request, answer, [](auto* stub, auto* context, const auto& r, auto* queue) {
         return stub->AsyncTransferLeadership(context, r, queue);

@@ -11,7 +11,7 @@
 
 #include "kvd/v1/cluster.grpc.pb.h"
 #include "proto/network/grpc/grpc_network.h"
-#include "server/grpc/auth/gate.h"
+#include "server/grpc/transport/unary.h"
 #include "server/health/health_watch.h"
 #include "server/node/node.h"
 
@@ -48,11 +48,9 @@ class ClusterService {
   // Whether the loop has not come round for 10 s: nothing is answered. Thread-safe.
   bool IsStalled() const;
 
-  template <class Response>
-  using Answer = std::function<void(const absl::Status&, Response*)>;
-  // The method TransferLeadership, for a caller that the gate has admitted.
-  void Transfer(v1::TransferLeadershipRequest* request,
-                const Answer<v1::TransferLeadershipResponse>& answer);
+  // Also for a caller that the gate has admitted.
+  void TransferLeadership(v1::TransferLeadershipRequest* request,
+                          const Answer<v1::TransferLeadershipResponse>& answer);
 
  private:
   void Status(v1::StatusRequest* request, const Answer<v1::StatusResponse>& answer);
@@ -71,8 +69,8 @@ class ClusterService {
   void FillHealth(health::StoreView* view);
   void NoteLeaderless(const node::ControllerRole& role);
   // cluster_members.cc
-  void Change(v1::ChangeMembershipRequest* request,
-              const Answer<v1::ChangeMembershipResponse>& answer);
+  void ChangeMembership(v1::ChangeMembershipRequest* request,
+                        const Answer<v1::ChangeMembershipResponse>& answer);
   void AwaitOperation(OperationId id, GroupId group, MonotonicTime deadline,
                       const Answer<v1::ChangeMembershipResponse>& answer);
   // cluster_verification.cc
@@ -82,7 +80,8 @@ class ClusterService {
                        const Answer<v1::GetVerificationResponse>& answer);
 
   // cluster_recovery.cc
-  void Recover(v1::RecoverGroupRequest* request, const Answer<v1::RecoverGroupResponse>& answer);
+  void RecoverGroup(v1::RecoverGroupRequest* request,
+                    const Answer<v1::RecoverGroupResponse>& answer);
   // Why a group can't be brought back from the replica here; OK if it can.
   absl::Status MayRecover(GroupId group) const;
 
@@ -109,9 +108,7 @@ class ClusterService {
   client::GrpcNetwork* const network_;
   const Options options_;
   const MonotonicTime started_;
-  v1::Cluster::AsyncService service_;
-  grpc::ServerCompletionQueue* queue_ = nullptr;
-  Gate* gate_ = nullptr;
+  KVD_SERVICE_CLUSTER service_;
   bool stopped_ = false;
   struct Waiting {
     std::function<void()> stopped;

@@ -2,25 +2,26 @@
 #pragma once
 
 #include "kvd/v1/controller.grpc.pb.h"
-#include "proto/foundation/runtime/grpc/cq_loop.h"
-#include "server/grpc/auth/gate.h"
-#include "server/node/node.h"
+#include "server/grpc/transport/controller_route.h"
 
 namespace kvd::service {
 
 class ControllerService {
  public:
-  explicit ControllerService(node::Node* node) : node_(node) {}
+  explicit ControllerService(node::GroupCaller* caller) : caller_(caller) {}
 
   grpc::Service* service() { return &service_; }
-  void Start(grpc::ServerCompletionQueue* queue, Gate* gate);
+  void Start(grpc::ServerCompletionQueue* queue, Gate* gate) {
+    UnaryServer<decltype(service_)> server{&service_, queue, {&stopped_, gate}};
+    KVD_SERVE_CONTROLLER(server)
+  }
   void Stop() { stopped_ = true; }
 
  private:
-  node::Node* const node_;
-  v1::Controller::AsyncService service_;
-  grpc::ServerCompletionQueue* queue_ = nullptr;
-  Gate* gate_ = nullptr;
+  node::GroupCaller* caller() const { return caller_; }
+
+  node::GroupCaller* const caller_;
+  KVD_SERVICE_CONTROLLER service_;
   bool stopped_ = false;
 };
 

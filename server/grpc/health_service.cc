@@ -71,20 +71,18 @@ class HealthService::Watch : public std::enable_shared_from_this<Watch> {
 
 void HealthService::Start(grpc::ServerCompletionQueue* queue) {
   queue_ = queue;
-  Serve<HealthCheckRequest, HealthCheckResponse>(
-      1, &stopped_, /*gate=*/nullptr,
-      [this](auto* context, auto* request, auto* responder, void* tag) {
-        service_.RequestCheck(context, request, responder, queue_, queue_, tag);
-      },
-      [this](HealthCheckRequest* request, auto answer) {
-        HealthCheckResponse response;
-        if (!request->service().empty() && !services_.contains(request->service())) {
-          return answer(absl::NotFoundError("unknown service " + request->service()), &response);
-        }
-        response.set_status(serving_ ? HealthCheckResponse::SERVING
-                                     : HealthCheckResponse::NOT_SERVING);
-        answer(absl::OkStatus(), &response);
-      });
+  UnaryServer<decltype(service_)> server{
+      &service_, queue, {.stopped = &stopped_, .gate = nullptr, .ahead = 1}};
+  auto check = [this](HealthCheckRequest* request, const Answer<HealthCheckResponse>& answer) {
+    HealthCheckResponse response;
+    if (!request->service().empty() && !services_.contains(request->service())) {
+      return answer(absl::NotFoundError("unknown service " + request->service()), &response);
+    }
+    response.set_status(serving_ ? HealthCheckResponse::SERVING : HealthCheckResponse::NOT_SERVING);
+    answer(absl::OkStatus(), &response);
+  };
+  server.Serve(KVD_ACCEPT(server, Check),
+               HandlerOf<HealthCheckRequest, HealthCheckResponse>(check));
   std::make_shared<Watch>(this)->Accept();
 }
 

@@ -23,9 +23,10 @@ class HealthService {
 
  private:
   class Watch;
+  using Health = grpc::health::v1::Health;
 
   const std::set<std::string> services_;  // full names
-  grpc::health::v1::Health::AsyncService service_;
+  Health::WithRawMethod_Check<Health::WithAsyncMethod_Watch<Health::Service>> service_;
   grpc::ServerCompletionQueue* queue_ = nullptr;
   bool stopped_ = false;
   bool serving_ = false;

@@ -12,8 +12,8 @@ constexpr Duration kExplainTimeout = std::chrono::seconds(20);
 
 }  // namespace
 
-void JobsService::Prepare(const v1::PrepareQueryRequest& request,
-                          const Answer<v1::PrepareQueryResponse>& answer) {
+void JobsService::PrepareQuery(const v1::PrepareQueryRequest& request,
+                               const Answer<v1::PrepareQueryResponse>& answer) {
   absl::Status supported = jobs::CheckQueriesSupported(node_->identity().version);
   if (!supported.ok()) return answer(supported, nullptr);
   auto response = std::make_shared<v1::PrepareQueryResponse>();
@@ -29,8 +29,8 @@ void JobsService::Prepare(const v1::PrepareQueryRequest& request,
   });
 }
 
-void JobsService::Explain(v1::ExplainQueryRequest* request,
-                          const Answer<v1::ExplainQueryResponse>& answer) {
+void JobsService::ExplainQuery(v1::ExplainQueryRequest* request,
+                               const Answer<v1::ExplainQueryResponse>& answer) {
   absl::Status supported = jobs::CheckQueriesSupported(node_->identity().version);
   if (!supported.ok()) return answer(supported, nullptr);
   internal::v1::StoreRequest wire;

@@ -5,7 +5,7 @@
 #include "mapreduce/messages/messages.h"
 #include "mapreduce/tables/input_tables.h"
 #include "server/cluster/jobs/table_reader.h"
-#include "server/grpc/transport/unary.h"
+#include "server/grpc/transport/controller_route.h"
 #include "server/request/protocol/translate.h"
 
 namespace kvd::service {
@@ -16,67 +16,19 @@ constexpr Duration kStoreTimeout = milliseconds(3'000);
 
 }  // namespace
 
-#define KVD_ACCEPT(Method)                                                      \
-  [this](auto* context, auto* request, auto* responder, void* tag) {            \
-    service_.Request##Method(context, request, responder, queue_, queue_, tag); \
-  }
-
-// Passed on as it is; all of them may be asked twice.
-#define KVD_TO_LEADER(Method, field)                                                               \
-  Serve<v1::Method##Request, v1::Method##Response>(                                                \
-      4, &stopped_, gate_, KVD_ACCEPT(Method), [this](v1::Method##Request* request, auto answer) { \
-        internal::v1::StoreRequest wire;                                                           \
-        wire.mutable_##field()->Swap(request);                                                     \
-        node_->caller().ToLeader(                                                                  \
-            shardctrler::kControllerGroup, std::move(wire), kLeaderTimeout,                        \
-            [answer = std::move(answer)](absl::StatusOr<internal::v1::StoreResponse> told) {       \
-              if (!told.ok()) return answer(told.status(), nullptr);                               \
-              answer(absl::OkStatus(), told->mutable_##field());                                   \
-            });                                                                                    \
-      })
-
-void JobsService::ServeLeaders() {
-  KVD_TO_LEADER(GetJob, get_job);
-  KVD_TO_LEADER(ListJobs, list_jobs);
-  KVD_TO_LEADER(CancelJob, cancel_job);
-  KVD_TO_LEADER(ListJobSettings, list_job_settings);
-  KVD_TO_LEADER(SetJobSetting, set_job_setting);
+void JobsService::ListFunctions(const v1::ListFunctionsRequest& /*request*/,
+                                const Answer<v1::ListFunctionsResponse>& answer) {
+  v1::ListFunctionsResponse response = jobs::FunctionsMessage();
+  for (std::string& name : store_->NativeWorkers()) response.add_native(std::move(name));
+  response.set_resolves_tables(node_->identity().version >= kClusterVersion8);
+  answer(absl::OkStatus(), &response);
 }
-
-void JobsService::ServeOwn() {
-  Serve<v1::SubmitJobRequest, v1::SubmitJobResponse>(
-      4, &stopped_, gate_, KVD_ACCEPT(SubmitJob),
-      [this](v1::SubmitJobRequest* request, auto answer) { Submit(request, answer); });
-  Serve<v1::DryRunRequest, v1::DryRunResponse>(
-      2, &stopped_, gate_, KVD_ACCEPT(DryRun),
-      [this](v1::DryRunRequest* request, auto answer) { DryRun(*request, answer); });
-  Serve<v1::PrepareQueryRequest, v1::PrepareQueryResponse>(
-      4, &stopped_, gate_, KVD_ACCEPT(PrepareQuery),
-      [this](v1::PrepareQueryRequest* request, auto answer) { Prepare(*request, answer); });
-  Serve<v1::ExplainQueryRequest, v1::ExplainQueryResponse>(
-      2, &stopped_, gate_, KVD_ACCEPT(ExplainQuery),
-      [this](v1::ExplainQueryRequest* request, auto answer) { Explain(request, answer); });
-  Serve<v1::FetchLogRequest, v1::FetchLogResponse>(
-      2, &stopped_, gate_, KVD_ACCEPT(FetchLog),
-      [this](v1::FetchLogRequest* request, auto answer) { FetchLog(*request, answer); });
-  Serve<v1::ListFunctionsRequest, v1::ListFunctionsResponse>(
-      2, &stopped_, gate_, KVD_ACCEPT(ListFunctions),
-      [this](v1::ListFunctionsRequest*, auto answer) {
-        v1::ListFunctionsResponse response = jobs::FunctionsMessage();
-        for (std::string& name : store_->NativeWorkers()) response.add_native(std::move(name));
-        response.set_resolves_tables(node_->identity().version >= kClusterVersion8);
-        answer(absl::OkStatus(), &response);
-      });
-}
-
-#undef KVD_TO_LEADER
-#undef KVD_ACCEPT
 
 void JobsService::Start(grpc::ServerCompletionQueue* queue, Gate* gate) {
   queue_ = queue;
   gate_ = gate;
-  ServeLeaders();
-  ServeOwn();
+  UnaryServer<decltype(service_)> server{&service_, queue, {&stopped_, gate}};
+  KVD_SERVE_JOBS(server)
   AcceptWatch();
   AcceptResult();
 }
@@ -122,8 +74,8 @@ void JobsService::ReadParts(node::TableRead read,
 }
 
 // What can be told to be wrong with the code is told before there is a job.
-void JobsService::Submit(v1::SubmitJobRequest* request,
-                         const Answer<v1::SubmitJobResponse>& answer) {
+void JobsService::SubmitJob(v1::SubmitJobRequest* request,
+                            const Answer<v1::SubmitJobResponse>& answer) {
   auto spec = jobs::FromMessage(request->spec());
   if (!spec.ok()) return answer(spec.status(), nullptr);
   auto wire = std::make_shared<internal::v1::StoreRequest>();

@@ -6,7 +6,7 @@
 #include "proto/foundation/runtime/grpc/cq_loop.h"
 #include "server/cluster/jobs/job_store.h"
 #include "server/cluster/jobs/table_reader.h"
-#include "server/grpc/auth/gate.h"
+#include "server/grpc/transport/unary.h"
 #include "server/node/node.h"
 
 namespace kvd::service {
@@ -25,29 +25,28 @@ class JobsService {
   class WatchStream;   // job_streams.cc
   class ResultStream;  // job_streams.cc
 
-  template <class Response>
-  using Answer = std::function<void(const absl::Status&, Response*)>;
-
-  void ServeLeaders();
-  void ServeOwn();
+  node::GroupCaller* caller() const { return &node_->caller(); }
   // Checks the job's code against the present descriptors of its input. Gives the spec with them.
   void Check(const jobs::JobSpec& spec, const node::JobStore::Done<jobs::JobSpec>& done);
   // Binds a query to the present descriptors of its input.
   void CheckQuery(const jobs::JobSpec& spec, const node::JobStore::Done<jobs::JobSpec>& done);
   void ReadParts(node::TableRead read, const node::JobStore::Done<std::vector<TablePart>>& done);
-  void Prepare(const v1::PrepareQueryRequest& request,
-               const Answer<v1::PrepareQueryResponse>& answer);
-  void Explain(v1::ExplainQueryRequest* request, const Answer<v1::ExplainQueryResponse>& answer);
-  void Submit(v1::SubmitJobRequest* request, const Answer<v1::SubmitJobResponse>& answer);
+  void PrepareQuery(const v1::PrepareQueryRequest& request,
+                    const Answer<v1::PrepareQueryResponse>& answer);
+  void ExplainQuery(v1::ExplainQueryRequest* request,
+                    const Answer<v1::ExplainQueryResponse>& answer);
+  void SubmitJob(v1::SubmitJobRequest* request, const Answer<v1::SubmitJobResponse>& answer);
   void DryRun(const v1::DryRunRequest& request, const Answer<v1::DryRunResponse>& answer);
   void FetchLog(const v1::FetchLogRequest& request, const Answer<v1::FetchLogResponse>& answer);
+  void ListFunctions(const v1::ListFunctionsRequest& request,
+                     const Answer<v1::ListFunctionsResponse>& answer);
   void AcceptWatch();
   void AcceptResult();
 
   CqLoop* const loop_;
   node::Node* const node_;
   node::JobStore* const store_;
-  v1::Jobs::AsyncService service_;
+  KVD_SERVICE_JOBS service_;
   grpc::ServerCompletionQueue* queue_ = nullptr;
   Gate* gate_ = nullptr;
   bool stopped_ = false;

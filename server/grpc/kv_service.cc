@@ -7,7 +7,6 @@
 #include "proto/items/items.h"
 #include "proto/types/error.h"
 #include "proto/types/request_id.h"
-#include "server/grpc/transport/unary.h"
 #include "server/request/txn.h"
 
 namespace kvd::service {
@@ -105,15 +104,11 @@ void KvService::LogSlow(RequestItem::RequestCase operation, storage::WriterId id
                id ? RequestId(id.client, id.sequence) : "-");
 }
 
-// Further calls wait in gRPC. Debian's gRPC searches all acceptors of a queue at each event.
-constexpr int kAcceptedAhead = 4;
-
-// A unary call is a pipeline of one item.
-template <class Operation, class Accept>
-void KvService::ServeUnary(Accept accept) {
+template <class Operation>
+void KvService::ServeItem(UnaryServer<KvMethods> server, UnaryServer<KvMethods>::Accept accept) {
   using Request = typename Operation::Request;
   using Response = typename Operation::Response;
-  auto handle = [this](const Peer& peer, Request* request, auto answer) {
+  auto handle = [this](const Peer& peer, Request* request, Answer<Response> answer) {
     RequestItem item;
     Operation::MutableRequestOf(&item)->Swap(request);
     Execute(peer, std::move(item), [this, &peer, answer = std::move(answer)](ResponseItem out) {
@@ -125,27 +120,12 @@ void KvService::ServeUnary(Accept accept) {
       answer(status, Operation::MutableResponseOf(&out));
     });
   };
-  bool large = Operation::kKind == KvKind::kReadsValues;
-  Serve<Request, Response>(kAcceptedAhead, &stopped_, gate_, std::move(accept), std::move(handle),
-                           large ? budget_ : nullptr);
+  if (Operation::kKind != KvKind::kReadsValues) server.options.budget = nullptr;
+  server.Serve(accept, HandlerOf<Request, Response>(std::move(handle)));
 }
 
-void KvService::StartUnary() {
-#define KVD_ACCEPT(name, Method, request, response, kind)                              \
-  ServeUnary<kv::Method>([this](auto* context, auto* in, auto* responder, void* tag) { \
-    service_.Request##Method(context, in, responder, queue_, queue_, tag);             \
-  });
-  KVD_UNARY_OPERATIONS(KVD_ACCEPT)
-#undef KVD_ACCEPT
-  Serve<v1::TxnRequest, v1::TxnResponse>(
-      kAcceptedAhead, &stopped_, gate_,
-      [this](auto* context, auto* in, auto* responder, void* tag) {
-        service_.RequestTxn(context, in, responder, queue_, queue_, tag);
-      },
-      [this](v1::TxnRequest* request, auto answer) {
-        RunTxn(dispatcher_, request, std::move(answer));
-      },
-      budget_);
+void KvService::Txn(v1::TxnRequest* request, Answer<v1::TxnResponse> answer) {
+  RunTxn(dispatcher_, request, std::move(answer));
 }
 
 void KvService::Duty() {
@@ -159,7 +139,11 @@ void KvService::Start(grpc::ServerCompletionQueue* queue, Gate* gate) {
   queue_ = queue;
   gate_ = gate;
   if (round_trips_) Duty();
-  StartUnary();
+  UnaryServer<KvMethods> server{&service_, queue, {&stopped_, gate, budget_, /*ahead=*/4}};
+#define KVD_ROUTE_PIPELINE(server, Method, Request, Response) \
+  ServeItem<kv::Method>(server, KVD_ACCEPT(server, Method));
+  KVD_SERVE_KV(server)
+#undef KVD_ROUTE_PIPELINE
   AcceptPipeline();
   AcceptScan();
   AcceptWatch();

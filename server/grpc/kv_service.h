@@ -8,9 +8,9 @@
 
 #include "kvd/v1/kv.grpc.pb.h"
 #include "proto/network/grpc/grpc_network.h"
-#include "server/grpc/auth/gate.h"
 #include "server/grpc/transport/answer_budget.h"
 #include "server/grpc/transport/response_batch.h"
+#include "server/grpc/transport/unary.h"
 #include "server/http/metrics.h"
 #include "server/request/dispatcher.h"
 #include "server/request/subscription.h"
@@ -32,6 +32,8 @@ class PipelineForwarder : public Forwarder {
   client::GrpcNetwork* const steps_;
 };
 
+using KvMethods = KVD_SERVICE_KV;
+
 class KvService {
  public:
   // What answers on one of the store's loops: calls of `service`, which several may share.
@@ -39,7 +41,7 @@ class KvService {
     CqLoop* loop;
     Dispatcher* dispatcher;
     Metrics* metrics;
-    v1::Kv::AsyncService* service;
+    KvMethods* service;
     // What answers may wait to be taken by clients.
     size_t answer_bytes_max = AnswerBudget::kBytesMax;
     // Requests that take longer are logged; zero: none.
@@ -87,10 +89,10 @@ class KvService {
   void ExecuteFor(Peer* peer, RequestItem item, ItemCallback done);
   void LogSlow(RequestItem::RequestCase operation, storage::WriterId id, Duration took,
                const ResponseItem& answer);
-  // Takes calls of the operation's method from now on; `accept` asks gRPC for the next one.
-  template <class Operation, class Accept>
-  void ServeUnary(Accept accept);
-  void StartUnary();
+  // A unary call is a pipeline of one item.
+  template <class Operation>
+  void ServeItem(UnaryServer<KvMethods> server, UnaryServer<KvMethods>::Accept accept);
+  void Txn(v1::TxnRequest* request, Answer<v1::TxnResponse> answer);
   // Once a second: sets how many requests may be under way, by the other stores' round trips.
   void Duty();
   // In the files *_stream.cc: accept streams from now on.
@@ -104,7 +106,7 @@ class KvService {
   Metrics* const metrics_;
   const Duration slow_after_;
   int slow_ = 0;  // requests since the last Duty
-  v1::Kv::AsyncService& service_;
+  KvMethods& service_;
   grpc::ServerCompletionQueue* queue_ = nullptr;
   Gate* gate_ = nullptr;  // null: nothing is checked or audited
   // Calls may outlive the service.

@@ -1,7 +1,5 @@
 #include "server/grpc/store_service.h"
 
-#include "server/grpc/transport/unary.h"
-
 namespace kvd::service {
 
 struct GrpcStoreCaller::State {
@@ -42,22 +40,17 @@ void GrpcStoreCaller::Stop() {
 }
 
 void StoreService::Start(grpc::ServerCompletionQueue* queue, Gate* gate) {
-  queue_ = queue;
-  gate_ = gate;
-  using Request = internal::v1::StoreRequest;
-  using Response = internal::v1::StoreResponse;
-  Serve<Request, Response>(
-      16, &stopped_, gate_,
-      [this](auto* context, auto* request, auto* responder, void* tag) {
-        service_.RequestCall(context, request, responder, queue_, queue_, tag);
-      },
-      [this](Request* request, auto answer) {
-        node_->Handle(std::move(*request), [answer](absl::StatusOr<Response> response) {
-          if (!response.ok()) return answer(response.status(), nullptr);
-          answer(absl::OkStatus(), &*response);
-        });
-      },
-      /*budget=*/nullptr, Caller::kStore);
+  UnaryServer<decltype(service_)> server{
+      &service_, queue, {.stopped = &stopped_, .gate = gate, .ahead = 16}};
+  KVD_SERVE_STORES(server)
+}
+
+void StoreService::Call(internal::v1::StoreRequest* request,
+                        Answer<internal::v1::StoreResponse> answer) {
+  node_->Handle(std::move(*request),
+                [answer = std::move(answer)](absl::StatusOr<internal::v1::StoreResponse> response) {
+                  answer(response.status(), response.ok() ? &*response : nullptr);
+                });
 }
 
 }  // namespace kvd::service

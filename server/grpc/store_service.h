@@ -7,7 +7,7 @@
 
 #include "kvd/internal/v1/store.grpc.pb.h"
 #include "proto/network/grpc/grpc_network.h"
-#include "server/grpc/auth/gate.h"
+#include "server/grpc/transport/unary.h"
 #include "server/node/node.h"
 
 namespace kvd::service {
@@ -40,10 +40,10 @@ class StoreService {
   void Stop() { stopped_ = true; }
 
  private:
+  void Call(internal::v1::StoreRequest* request, Answer<internal::v1::StoreResponse> answer);
+
   node::Node* const node_;
-  internal::v1::Stores::AsyncService service_;
-  grpc::ServerCompletionQueue* queue_ = nullptr;
-  Gate* gate_ = nullptr;
+  KVD_SERVICE_STORES service_;
   bool stopped_ = false;
 };
 

@@ -3,48 +3,40 @@
 #include "proto/foundation/encoding/utf8.h"
 #include "server/auth/rules.h"
 #include "server/grpc/replica_status.h"
-#include "server/grpc/transport/unary.h"
 
 namespace kvd::monitor {
 
 void MonitorService::Start(grpc::ServerCompletionQueue* queue, service::Gate* gate) {
-  auto accept = [this, queue](auto method) {
-    return [this, queue, method](auto* context, auto* request, auto* responder, void* tag) {
-      (service_.*method)(context, request, responder, queue, queue, tag);
-    };
-  };
-  using Service = v1::Monitor::AsyncService;
-  service::Serve<v1::GetCallerRequest, v1::GetCallerResponse>(
-      2, &stopped_, gate, accept(&Service::RequestGetCaller),
-      [this](const service::Peer& peer, auto* /*request*/, const auto& respond) {
-        v1::GetCallerResponse response = Describe(peer);
+  service::UnaryServer<decltype(service_)> server{&service_, queue, {&stopped_, gate}};
+  KVD_SERVE_MONITOR(server)
+  recorder_.Start();
+}
+
+void MonitorService::GetCaller(const service::Peer& peer, v1::GetCallerRequest* /*request*/,
+                               const service::Answer<v1::GetCallerResponse>& respond) const {
+  v1::GetCallerResponse response = Describe(peer);
+  respond(absl::OkStatus(), &response);
+}
+
+void MonitorService::ListReplicas(v1::ListReplicasRequest* request,
+                                  const service::Answer<v1::ListReplicasResponse>& respond) {
+  std::set<StoreId> stores = request->own() ? std::set<StoreId>() : peers_.AllStores();
+  request->set_own(true);
+  peers_.Call<v1::ListReplicasResponse>(
+      std::move(stores), &v1::Monitor::Stub::AsyncListReplicas, *request,
+      [this, respond](auto results) {
+        if (stopped_) return respond(absl::UnavailableError("the store is stopping"), nullptr);
+        v1::ListReplicasResponse response = AllReplicas(std::move(results));
         respond(absl::OkStatus(), &response);
       });
-  service::Serve<v1::ListReplicasRequest, v1::ListReplicasResponse>(
-      2, &stopped_, gate, accept(&Service::RequestListReplicas),
-      [this](auto* request, const auto& respond) {
-        std::set<StoreId> stores = request->own() ? std::set<StoreId>() : peers_.AllStores();
-        request->set_own(true);
-        peers_.Call<v1::ListReplicasResponse>(
-            std::move(stores), &v1::Monitor::Stub::AsyncListReplicas, *request,
-            [this, respond](auto results) {
-              if (stopped_)
-                return respond(absl::UnavailableError("the store is stopping"), nullptr);
-              v1::ListReplicasResponse response = AllReplicas(std::move(results));
-              respond(absl::OkStatus(), &response);
-            });
-      },
-      nullptr, service::Caller::kStore);
-  service::Serve<v1::GetLoadRequest, v1::GetLoadResponse>(
-      2, &stopped_, gate, accept(&Service::RequestGetLoad),
-      [this](auto* request, const auto& respond) {
-        recorder_.Read(*request, [respond](v1::GetLoadResponse response) {
-          for (double bound : service::Metrics::kLatencyBounds) response.add_latency_bounds(bound);
-          respond(absl::OkStatus(), &response);
-        });
-      },
-      nullptr, service::Caller::kStore);
-  recorder_.Start();
+}
+
+void MonitorService::GetLoad(v1::GetLoadRequest* request,
+                             const service::Answer<v1::GetLoadResponse>& respond) {
+  recorder_.Read(*request, [respond](v1::GetLoadResponse response) {
+    for (double bound : service::Metrics::kLatencyBounds) response.add_latency_bounds(bound);
+    respond(absl::OkStatus(), &response);
+  });
 }
 
 void MonitorService::Stop() {

@@ -1,7 +1,7 @@
 // The public Monitor service. Lives on the store's loop.
 #pragma once
 
-#include "server/grpc/auth/gate.h"
+#include "server/grpc/transport/unary.h"
 #include "server/monitor/load_recorder.h"
 
 namespace kvd::monitor {
@@ -22,6 +22,11 @@ class MonitorService {
   void Stop();
 
  private:
+  void GetCaller(const service::Peer& peer, v1::GetCallerRequest* request,
+                 const service::Answer<v1::GetCallerResponse>& respond) const;
+  void ListReplicas(v1::ListReplicasRequest* request,
+                    const service::Answer<v1::ListReplicasResponse>& respond);
+  void GetLoad(v1::GetLoadRequest* request, const service::Answer<v1::GetLoadResponse>& respond);
   v1::GetCallerResponse Describe(const service::Peer& peer) const;
   v1::ListReplicasResponse OwnReplicas() const;
   v1::ListReplicasResponse AllReplicas(PeerCalls::Results<v1::ListReplicasResponse> results) const;
@@ -31,7 +36,7 @@ class MonitorService {
   node::Node* const node_;
   PeerCalls peers_;
   LoadRecorder recorder_;
-  v1::Monitor::AsyncService service_;
+  KVD_SERVICE_MONITOR service_;
   bool stopped_ = false;
 };
 

@@ -230,7 +230,7 @@ class ServedStore {
   service::Metrics metrics_;
   client::GrpcNetwork network_{server_.loop()};
   service::Gate gate_{server_.loop(), {}, nullptr, nullptr};
-  v1::Kv::AsyncService kv_methods_;
+  service::KvMethods kv_methods_;
   service::KvService kv_{{server_.loop(), &process_.node->dispatcher(), &metrics_, &kv_methods_}};
   service::ClusterService cluster_{server_.loop(), process_.host.get(), process_.node.get(),
                                    &network_, ClusterOptions(process_)};

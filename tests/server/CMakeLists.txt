@@ -29,6 +29,7 @@ kvd_test(shard_test
 kvd_test(data_directory_test SRCS data_directory_test.cc DEPS kvd_server_daemon)
 kvd_test(server_options_test SRCS machine_limits_test.cc server_options_test.cc DEPS kvd_server_daemon)
 kvd_test(rules_test SRCS auth/rules_test.cc DEPS kvd_server_auth)
+kvd_test(need_test SRCS auth/need_test.cc DEPS kvd_server_auth)
 kvd_test(state_files_test SRCS state_files_test.cc DEPS kvd_server_daemon)
 kvd_test(file_check_test SRCS file_check_test.cc DEPS kvd_server_daemon kvd_raft_log_rocks kvd_server_storage_rocks RocksDB::rocksdb-shared)
 kvd_test(background_budget_test SRCS background_budget_test.cc DEPS kvd_server_node)

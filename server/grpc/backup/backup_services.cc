@@ -58,51 +58,51 @@ void RouteTask(node::Node* node, const BackupTask& task, node::StoreDone done) {
 }  // namespace
 
 struct BackupServices::Services {
-  v1::Backups::AsyncService schedules;
-  internal::v1::BackupTasks::AsyncService tasks;
+  void Start(grpc::ServerCompletionQueue* queue, const UnaryOptions& options) {
+    UnaryServer<decltype(schedules)> schedule_server{&schedules, queue, options};
+    KVD_SERVE_BACKUPS(schedule_server)
+    UnaryServer<decltype(tasks)> task_server{&tasks, queue, options};
+    KVD_SERVE_BACKUPTASKS(task_server)
+  }
+
+  void ListSchedules(v1::ListSchedulesRequest* /*request*/,
+                     const Answer<v1::ListSchedulesResponse>& answer) const {
+    AskSchedules(node, {}, [answer](absl::StatusOr<ScheduleResponse> response) {
+      answer(response.status(), response.ok() ? response->mutable_list() : nullptr);
+    });
+  }
+
+  void ChangeSchedule(v1::ChangeScheduleRequest* change,
+                      const Answer<v1::ChangeScheduleResponse>& answer) const {
+    internal::v1::ScheduleRequest request;
+    request.mutable_change()->Swap(change);
+    AskSchedules(node, request, [answer](absl::StatusOr<ScheduleResponse> response) {
+      answer(response.status(), response.ok() ? response->mutable_change() : nullptr);
+    });
+  }
+
+  void Run(BackupTask* task, const Answer<BackupTaskResult>& answer) const {
+    RouteTask(node, *task, [answer](const absl::StatusOr<node::wire::StoreResponse>& response) {
+      auto result = Unwrap<BackupTaskResult>(response, &node::wire::StoreResponse::backup_task);
+      answer(result.status(), result.ok() ? &*result : nullptr);
+    });
+  }
+
+  node::Node* node = nullptr;
+  KVD_SERVICE_BACKUPS schedules;
+  KVD_SERVICE_BACKUPTASKS tasks;
 };
 
-BackupServices::BackupServices(node::Node* node)
-    : node_(node), services_(std::make_unique<Services>()) {}
+BackupServices::BackupServices(node::Node* node) : services_(std::make_unique<Services>()) {
+  services_->node = node;
+}
 BackupServices::~BackupServices() = default;
 
 grpc::Service* BackupServices::schedules() { return &services_->schedules; }
 grpc::Service* BackupServices::tasks() { return &services_->tasks; }
 
 void BackupServices::Start(grpc::ServerCompletionQueue* queue, Gate* gate) {
-  auto accept = [queue](auto* service, auto method) {
-    return [=](auto* context, auto* request, auto* responder, void* tag) {
-      (service->*method)(context, request, responder, queue, queue, tag);
-    };
-  };
-  using Schedules = v1::Backups::AsyncService;
-  Serve<v1::ListSchedulesRequest, v1::ListSchedulesResponse>(
-      2, &stopped_, gate, accept(&services_->schedules, &Schedules::RequestListSchedules),
-      [this](v1::ListSchedulesRequest*, const auto& answer) {
-        AskSchedules(node_, {}, [answer](absl::StatusOr<ScheduleResponse> response) {
-          answer(response.status(), response.ok() ? response->mutable_list() : nullptr);
-        });
-      });
-  Serve<v1::ChangeScheduleRequest, v1::ChangeScheduleResponse>(
-      2, &stopped_, gate, accept(&services_->schedules, &Schedules::RequestChangeSchedule),
-      [this](v1::ChangeScheduleRequest* change, const auto& answer) {
-        internal::v1::ScheduleRequest request;
-        request.mutable_change()->Swap(change);
-        AskSchedules(node_, request, [answer](absl::StatusOr<ScheduleResponse> response) {
-          answer(response.status(), response.ok() ? response->mutable_change() : nullptr);
-        });
-      });
-  Serve<BackupTask, BackupTaskResult>(
-      4, &stopped_, gate,
-      accept(&services_->tasks, &internal::v1::BackupTasks::AsyncService::RequestRun),
-      [this](BackupTask* task, const auto& answer) {
-        RouteTask(node_, *task,
-                  [answer](const absl::StatusOr<node::wire::StoreResponse>& response) {
-                    auto result =
-                        Unwrap<BackupTaskResult>(response, &node::wire::StoreResponse::backup_task);
-                    answer(result.status(), result.ok() ? &*result : nullptr);
-                  });
-      });
+  services_->Start(queue, {&stopped_, gate});
 }
 
 }  // namespace kvd::service

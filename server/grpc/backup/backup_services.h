@@ -30,7 +30,6 @@ class BackupServices {
  private:
   struct Services;
 
-  node::Node* const node_;
   const std::unique_ptr<Services> services_;
   bool stopped_ = false;
 };

@@ -1,14 +1,19 @@
-// One asynchronous unary call on the loop's queue. It passes the gate, waits for its connection's
-// turn, hands the request to a function, and answers once. It owns itself.
+// Serves the unary methods of gRPC services on a loop's queue. The generated macro
+// KVD_SERVE_<SERVICE>(server) registers each method of a service by its declared route, so a method
+// without a handler does not compile. See docs/internals/extending.md.
 #pragma once
 
 #include <grpcpp/server_context.h>
 #include <grpcpp/support/async_unary_call.h>
+#include <grpcpp/support/byte_buffer.h>
 
 #include <functional>
 #include <memory>
+#include <type_traits>
+#include <utility>
 
 #include "absl/status/status.h"
+#include "kvd/methods.h"
 #include "proto/foundation/runtime/grpc/cq_loop.h"
 #include "server/grpc/auth/gate.h"
 #include "server/grpc/transport/answer_budget.h"
@@ -18,115 +23,97 @@ namespace kvd::service {
 
 grpc::Status ToGrpc(const absl::Status& status);
 
-// Whose calls a method takes.
-enum class Caller {
-  kClient,  // its calls wait for the turn of their connection, and for room
-  kStore,   // its calls run at once: reports to the controller must not wait for clients
+// Completes a call, and must be called exactly once. The response may be null with an error.
+template <class Response>
+using Answer = std::function<void(const absl::Status&, Response*)>;
+
+class UnaryCall;
+// Converts to the Answer of any response type.
+struct Responder {
+  void operator()(const absl::Status& status, const Gate::Message* response) const;
+  UnaryCall* call;
 };
 
-// The state that all calls of one method share.
-struct UnaryMethod {
-  const bool* stopped;
-  Gate* gate;                            // null: anybody may call
-  std::shared_ptr<AnswerBudget> budget;  // null: its answers are small
-  Caller caller;
-  size_t accepted = 0;   // calls that are not over
-  size_t not_asked = 0;  // accepts that were put off because `accepted` was at its limit
+struct UnaryHandler {
+  const Gate::Message* request_type;
+  // The peer and the request live until the call is answered.
+  std::function<void(const Peer&, Gate::Message*, Responder)> run;
+  RequestCost (*cost)(const Gate::Message&) = CostOf<Gate::Message>;
 };
 
-// The part of a call that does not depend on its message types, so that it is compiled only once.
-class UnaryCall : public CqTag {
- public:
-  // Calls of one method that are accepted at a time; further ones wait in gRPC, in order.
-  static constexpr size_t kAcceptedMax = 16'384;
-
-  ~UnaryCall() override;
-  void Proceed(bool ok) final;
-
- protected:
-  explicit UnaryCall(std::shared_ptr<UnaryMethod> method);
-
-  // Ends the call's turn. Returns true if the caller must now send `response`; otherwise the call
-  // has been answered with an error. `response` may be null unless `status` is OK.
-  bool Conclude(absl::Status status, const Gate::Message* response);
-
-  const std::shared_ptr<UnaryMethod> method_;
-  grpc::ServerContext context_;
-  Peer peer_;
-
- private:
-  // Makes another call of the same method, which waits for the next client.
-  virtual void AcceptNext() = 0;
-  virtual Gate::Message* request() = 0;
-  virtual RequestCost Cost() const = 0;
-  // Hands the request to the method's function, whose answer leads to Conclude.
-  virtual void Execute() = 0;
-  virtual void Fail(const grpc::Status& status) = 0;
-
-  void Enqueue();
-  void Handle();
-  void Stop();
-  void End();
-  absl::Status TakeBudget(size_t bytes);
-  void NoteSize(size_t bytes);
-
-  RequestQueue* queue_ = nullptr;  // null: the call takes no turn
-  RequestQueue::ConnectionPtr connection_;
-  RequestCost cost_;
-  bool taken_ = false;  // a client has made this call
-  size_t counted_ = 0;  // bytes taken from the budget
-};
-
-// A call of one method; Serve describes `Accept` and `Handler`.
-template <class Request, class Response, class Accept, class Handler>
-class TypedCall final : public UnaryCall {
- public:
-  struct Method : UnaryMethod {
-    Accept accept;
-    Handler handle;
-  };
-
-  explicit TypedCall(std::shared_ptr<UnaryMethod> method)
-      : UnaryCall(std::move(method)), responder_(&context_) {
-    functions().accept(&context_, &request_, &responder_, this);
-  }
-
- private:
-  using Answer = std::function<void(const absl::Status&, Response*)>;
-
-  Method& functions() { return static_cast<Method&>(*method_); }
-  void AcceptNext() override { new TypedCall(method_); }
-  Gate::Message* request() override { return &request_; }
-  RequestCost Cost() const override { return CostOf(request_); }
-  void Fail(const grpc::Status& status) override { responder_.FinishWithError(status, this); }
-
-  void Execute() override {
-    Answer answer = [this](const absl::Status& status, Response* response) {
-      if (Conclude(status, response)) responder_.Finish(*response, grpc::Status::OK, this);
-    };
-    if constexpr (std::is_invocable_v<Handler, const Peer&, Request*, Answer>) {
-      functions().handle(peer_, &request_, std::move(answer));
+// `handle` takes the request, as a pointer or a reference, and an Answer. It may take the peer
+// before them.
+template <class Request, class Response, class Handle>
+UnaryHandler HandlerOf(Handle handle) {
+  auto run = [handle](const Peer& peer, Gate::Message* message, Responder respond) {
+    auto* request = static_cast<Request*>(message);
+    Answer<Response> answer = respond;
+    if constexpr (std::is_invocable_v<const Handle&, const Peer&, Request*, Answer<Response>>) {
+      handle(peer, request, std::move(answer));
+    } else if constexpr (std::is_invocable_v<const Handle&, Request*, Answer<Response>>) {
+      handle(request, std::move(answer));
+    } else if constexpr (std::is_invocable_v<const Handle&, const Request&, Answer<Response>>) {
+      handle(*request, std::move(answer));
     } else {
-      functions().handle(&request_, std::move(answer));
+      handle(peer, *request, std::move(answer));
     }
-  }
+  };
+  return {&Request::default_instance(), std::move(run), [](const Gate::Message& request) {
+            return CostOf(static_cast<const Request&>(request));
+          }};
+}
 
-  Request request_;
-  grpc::ServerAsyncResponseWriter<Response> responder_;
+struct UnaryOptions {
+  const bool* stopped;
+  Gate* gate;  // null: anybody may call
+  // Large responses take from it, and without room the call fails. Null: responses are small.
+  std::shared_ptr<AnswerBudget> budget = nullptr;
+  // Calls that gRPC may deliver at a time; further ones wait there. Debian's gRPC searches all
+  // acceptors of a queue at each event.
+  int ahead = 2;
+  // Calls do not wait for the turn of their connection: requests of stores must not wait for
+  // clients.
+  bool immediate = false;
 };
 
-// Accepts calls of one method from now on, `ahead` of them at a time. `accept` asks gRPC for one
-// call, given its context, request, responder and tag. `handle` takes the request and the function
-// that answers, and may take the peer before them. Large answers take from `budget`: give one only
-// for methods that change nothing, since without room the answer is an error.
-template <class Request, class Response, class Accept, class Handler>
-void Serve(int ahead, const bool* stopped, Gate* gate, Accept accept, Handler handle,
-           const std::shared_ptr<AnswerBudget>& budget = nullptr, Caller caller = Caller::kClient) {
-  using Call = TypedCall<Request, Response, Accept, Handler>;
-  using Method = typename Call::Method;
-  std::shared_ptr<UnaryMethod> method = std::make_shared<Method>(
-      Method{{stopped, gate, budget, caller}, std::move(accept), std::move(handle)});
-  for (int i = 0; i < ahead; ++i) new Call(method);
-}
+// Messages are untyped at this level, so that gRPC's templates are compiled only once.
+using UnaryWriter = grpc::ServerAsyncResponseWriter<grpc::ByteBuffer>;
+using UnaryAccept =
+    std::function<void(grpc::ServerContext*, grpc::ByteBuffer*, UnaryWriter*, void* tag)>;
+
+// Accepts calls of one method from now on. `accept` asks gRPC for the next call.
+void ServeUnary(UnaryAccept accept, UnaryHandler handler, const UnaryOptions& options);
+
+// The unary methods of one service, whose class is a generated KVD_SERVICE_<SERVICE>.
+template <class Generated>
+struct UnaryServer {
+  using Service = Generated;
+  using Accept = void (Service::*)(grpc::ServerContext*, grpc::ByteBuffer*, UnaryWriter*,
+                                   grpc::CompletionQueue*, grpc::ServerCompletionQueue*, void*);
+
+  void Serve(Accept accept, UnaryHandler handler, bool immediate = false) const {
+    UnaryOptions own = options;
+    own.immediate = immediate;
+    ServeUnary([service = service, queue = queue, accept](
+                   auto* context, auto* request, auto* writer,
+                   void* tag) { (service->*accept)(context, request, writer, queue, queue, tag); },
+               std::move(handler), own);
+  }
+
+  Service* service;
+  grpc::ServerCompletionQueue* queue;
+  UnaryOptions options;
+};
+
+#define KVD_ACCEPT(server, Method) (&decltype(server)::Service::Request##Method)
+
+// The handler is the member function of `this` that has the name of the method.
+#define KVD_ROUTE_TO_MEMBER(server, Method, Request, Response, immediate)                    \
+  (server).Serve(KVD_ACCEPT(server, Method),                                                 \
+                 kvd::service::HandlerOf<Request, Response>(                                 \
+                     std::bind_front(&std::remove_pointer_t<decltype(this)>::Method, this)), \
+                 immediate);
+#define KVD_ROUTE_LOCAL(...) KVD_ROUTE_TO_MEMBER(__VA_ARGS__, false)
+#define KVD_ROUTE_IMMEDIATE(...) KVD_ROUTE_TO_MEMBER(__VA_ARGS__, true)
 
 }  // namespace kvd::service
