@@ -22,5 +22,8 @@ kvd_folder(transport/wire DEPS kvd_proto kvd_raft_transport)
 # The network between stores on gRPC.
 kvd_folder(transport/grpc DEPS kvd_grpc kvd_proto_foundation_runtime_grpc kvd_raft_transport PRIVATE_DEPS kvd_raft_transport_wire)
 
+# The parts of one replica on a host, and the interface of its state machine.
+kvd_folder(host/replica DEPS kvd_raft_catchup kvd_raft_log kvd_raft_transport)
+
 # Runs the groups of a store. Knows the disk and the network only by their interfaces.
-kvd_folder(host DEPS kvd_raft_catchup kvd_raft_log kvd_raft_transport)
+kvd_folder(host DEPS kvd_raft_host_replica)

@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "raft/host/state_machine.h"
+#include "raft/host/replica/state_machine.h"
 
 namespace kvd {
 

@@ -4,7 +4,7 @@
 
 #include <memory>
 
-#include "raft/host/state_machine.h"
+#include "raft/host/replica/state_machine.h"
 #include "server/group/handlers/handlers.h"
 
 namespace kvd::shard {

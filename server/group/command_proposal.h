@@ -3,7 +3,7 @@
 
 #include <utility>
 
-#include "raft/host/state_machine.h"
+#include "raft/host/replica/state_machine.h"
 #include "server/group/state/command.h"
 
 namespace kvd::shard {

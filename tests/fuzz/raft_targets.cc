@@ -108,9 +108,9 @@ Configuration ThreeVoters() {
 }
 
 // A core with a disk, to which any message may come.
-class Replica {
+class FuzzedReplica {
  public:
-  Replica() {
+  FuzzedReplica() {
     disk_.start.configuration = ThreeVoters();
     InitialState initial;
     initial.start = disk_.start;
@@ -193,7 +193,7 @@ class Replica {
 // Steps: a byte says what happens; a message is length-prefixed protobuf bytes as they come from a
 // peer. Nothing may make the core break an invariant.
 KVD_FUZZ_TARGET(raft_message) {
-  Replica replica;
+  FuzzedReplica replica;
   Reader r(input);
   for (int steps = 0; steps < 64 && r.ok() && !r.rest().empty(); ++steps) {
     uint8_t step = r.Byte();

@@ -1,5 +1,5 @@
 // Entries that are in no cache, for several followers at a time.
-#include "raft/host/cold_entries.h"
+#include "raft/host/replica/cold_entries.h"
 
 #include <deque>
 

@@ -1,5 +1,5 @@
 // The size of a log as its bounds see it.
-#include "raft/host/log_size.h"
+#include "raft/host/replica/log_size.h"
 
 #include "gtest/gtest.h"
 

@@ -7,7 +7,7 @@
 
 namespace kvd::raft {
 
-// Over every field; of a chunk's data over its own checksum, which Host::OnChunk compares.
+// Over every field; of a chunk's data over its own checksum, which the receiver compares.
 uint32_t Checksum(const internal::v1::MessageBatch& batch);
 uint32_t Checksum(const internal::v1::SnapshotChunk& chunk);
 

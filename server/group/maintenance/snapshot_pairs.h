@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "proto/foundation/runtime/loop_worker.h"
-#include "raft/host/state_machine.h"
+#include "raft/host/replica/state_machine.h"
 #include "server/group/state/group_meta.h"
 #include "server/storage/engine/engine.h"
 

@@ -1,4 +1,4 @@
-#include "raft/host/cold_entries.h"
+#include "raft/host/replica/cold_entries.h"
 
 #include <utility>
 

@@ -11,7 +11,7 @@
 
 #include "proto/foundation/runtime/loop.h"
 #include "raft/catchup/copy_progress.h"
-#include "raft/host/state_machine.h"
+#include "raft/host/replica/state_machine.h"
 #include "raft/transport/transport.h"
 
 namespace kvd::raft {

@@ -1,4 +1,4 @@
-#include "raft/host/log_size.h"
+#include "raft/host/replica/log_size.h"
 
 #include <algorithm>
 

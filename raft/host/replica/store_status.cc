@@ -1,6 +1,9 @@
-// Room on the stores' disks: each tells its own in every message.
+#include "raft/host/replica/store_status.h"
+
+#include <algorithm>
+
+#include "absl/container/inlined_vector.h"
 #include "raft/core/quorum.h"
-#include "raft/host/host_group.h"
 
 namespace kvd::raft {
 
@@ -25,46 +28,21 @@ size_t Spared(const Message& append) {
 }
 }  // namespace
 
-void Host::SetDisk(DiskState state) {
-  disk_ = state;
-  if (state == DiskState::kOk) return;
-  // What has come of a snapshot holds room until the rest comes: it is sent anew when there is
-  // enough.
-  for (auto& [id, group] : groups_) group->receiving = {};
-}
-
-DiskState Host::DiskOf(StoreId store) const {
-  if (store == options_.store) return disk_;
+DiskState StoreStatus::DiskOf(StoreId store) const {
+  if (store == self_) return disk_;
   auto it = disks_.find(store);
   return it == disks_.end() ? DiskState::kOk : it->second;
 }
 
-void Host::NoteTakenIn(uint64_t bytes) {
-  turn_bytes_ += bytes;
-  if (on_taken_in) on_taken_in(bytes);
-}
-
-uint64_t Host::UnappliedBytes() const {
-  uint64_t bytes = turn_bytes_;
-  for (const auto& [id, group] : groups_) {
-    const Core& core = *group->core;
-    if (core.applied_index() >= core.log().last_index()) continue;
-    bytes += group->log_size.BytesBehind(core.applied_index());
-  }
-  return bytes;
-}
-
-bool Host::HasRoom(GroupId id) const {
-  const Group* group = Find(id);
-  if (group == nullptr) return false;
-  const Configuration& configuration = group->core->configuration();
+bool StoreStatus::HasRoom(const Core& core) const {
+  const Configuration& configuration = core.configuration();
   if (configuration.voters.empty()) return true;
   if (std::all_of(configuration.voters.begin(), configuration.voters.end(),
                   [&](const Member& m) { return DiskOf(m.store) == DiskState::kOk; })) {
     return true;
   }
   // One that is away is no help to those that are short.
-  const auto& peers = group->core->progress();
+  const auto& peers = core.progress();
   return QuorumValue(configuration, [&](ReplicaId replica) {
     auto peer = peers.find(replica);
     bool away = peer != peers.end() && loop_->Now() - peer->second.last_contact > kAwayAfter;
@@ -72,10 +50,7 @@ bool Host::HasRoom(GroupId id) const {
   });
 }
 
-ReplicaId Host::CaughtUpVoterWithRoom(GroupId id) const {
-  const Group* group = Find(id);
-  if (group == nullptr) return ReplicaId();
-  const Core& core = *group->core;
+ReplicaId StoreStatus::CaughtUpVoterWithRoom(const Core& core) const {
   for (const auto& [peer, progress] : core.progress()) {
     if (!core.configuration().IsVoter(peer) || progress.match() < core.commit_index()) continue;
     if (DiskOf(core.configuration().StoreOf(peer)) == DiskState::kOk) return peer;
@@ -83,7 +58,20 @@ ReplicaId Host::CaughtUpVoterWithRoom(GroupId id) const {
   return ReplicaId();
 }
 
-bool Host::HoldsBack(Message& message, DiskState receiver, const Core* sender) const {
+uint64_t StoreStatus::MedianWallMillis(const Configuration& configuration) const {
+  absl::InlinedVector<uint64_t, 7> walls = {loop_->WallMillis()};
+  auto now = loop_->Now();
+  for (const Member& m : configuration.voters) {
+    auto it = walls_.find(m.store);
+    if (m.store == self_ || it == walls_.end()) continue;
+    auto age = std::chrono::duration_cast<milliseconds>(now - it->second.at).count();
+    walls.push_back(it->second.millis + static_cast<uint64_t>(age));
+  }
+  std::sort(walls.begin(), walls.end());
+  return walls[(walls.size() - 1) / 2];
+}
+
+bool HoldsBack(Message& message, DiskState receiver, const Core* sender) {
   if (receiver != DiskState::kCritical || message.type != MessageType::kAppend) return false;
   if (message.entries.empty()) return false;
   message.entries.resize(Spared(message));

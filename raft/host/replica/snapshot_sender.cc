@@ -1,4 +1,4 @@
-#include "raft/host/snapshot_sender.h"
+#include "raft/host/replica/snapshot_sender.h"
 
 #include <algorithm>
 

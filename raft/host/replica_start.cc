@@ -1,11 +1,9 @@
-// The host's beginnings of a group: a new one, or one that its log and its state tell of. The two
-// are not written together (two instances, no atomicity between them), and either may be
-// damaged.
+// Starts a replica from its log and its state. The two are not written together (two instances, no
+// atomicity between them), and either may be corrupt.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "proto/foundation/base/check.h"
-#include "raft/host/host_group.h"
+#include "raft/host/replica.h"
 
 namespace kvd::raft {
 namespace {
@@ -70,24 +68,21 @@ absl::Status CheckNotAlone(const Core& core, const SnapshotMeta& applied) {
 
 }  // namespace
 
-void Host::CreateGroup(GroupId group, ReplicaId replica, const Configuration& configuration,
-                       Task done) {
-  LogWrite write;
-  write.group = group;
-  write.replica = replica;
-  write.reset = SnapshotMeta{Index(), Term(), configuration};
-  write.hard_state = HardState();
-  InFlightWrite flight;
-  flight.then.push_back([this, group, done = std::move(done)]() mutable {
-    AfterInstallation(group, std::move(done));
-  });
-  std::vector<LogWrite> writes;
-  writes.push_back(std::move(write));
-  SubmitWrite(std::move(writes), std::move(flight));
+Replica::Replica(HostContext* host, const GroupLog& log, StateMachine* state_machine)
+    : host_(*host),
+      state_{.host = *host,
+             .id = log.group,
+             .state_machine = state_machine,
+             .tombstone_written = log.removed},
+      truncator_(&state_, &outgoing_, log.retained.StartOr(log.start.index)),
+      log_end_at_start_(log.start.index + log.entries.size()) {
+  state_.log_size.Begin(log.retained.StartOr(log.start.index));
+  state_.log_size.AddEvenly(log.start.index, log.retained.bytes);
+  for (const EntryPtr& entry : log.entries) state_.log_size.Add(entry->index, entry->Bytes());
 }
 
-absl::Status Host::StartGroup(GroupLog log, StateMachine* state_machine) {
-  KVD_CHECK(!groups_.contains(log.group));
+absl::StatusOr<std::unique_ptr<Replica>> Replica::Start(HostContext* host, GroupLog log,
+                                                        StateMachine* state_machine) {
   if (state_machine->replica() != log.replica) {
     absl::Status wiped = state_machine->Wipe(log.replica);
     if (!wiped.ok()) return wiped;
@@ -99,28 +94,15 @@ absl::Status Host::StartGroup(GroupLog log, StateMachine* state_machine) {
   if (applied.configuration.voters.empty()) applied.configuration = log.start.configuration;
   bool behind = applied.index < log.start.index;
   bool damaged = std::any_of(log.entries.begin(), log.entries.end(), IsDamaged);
-  std::vector<LogWrite> writes;
-  if (!behind && !Agree(log, applied)) {
-    writes.push_back(BeginBehindState(log, applied));
-  } else if (!behind && damaged) {
-    writes.push_back(ForgetWhatIsApplied(log, applied));
+  bool diverged = !behind && !Agree(log, applied);
+  if (diverged || (!behind && damaged)) {
+    host->owner.WriteLog(diverged ? BeginBehindState(log, applied)
+                                  : ForgetWhatIsApplied(log, applied));
+    log.retained = {};
   }
-  if (!writes.empty()) log.retained = {};
-  if (!writes.empty()) SubmitWrite(std::move(writes), {});
-  auto group = std::make_unique<Group>();
-  group->id = log.group;
-  group->cold_entries =
-      std::make_unique<ColdEntries>(log_store_, log.group, LoopDisk(loop_, options_.disk_reader),
-                                    [this, started = group.get()] { Schedule(*started); });
-  group->state_machine = state_machine;
-  group->tombstone_written = log.removed;
-  group->needed_after = log.retained.StartOr(log.start.index);
-  group->log_size.Begin(group->needed_after);
-  group->log_size.AddEvenly(log.start.index, log.retained.bytes);
-  group->log_end_at_start = log.start.index + log.entries.size();
-  for (const EntryPtr& entry : log.entries) group->log_size.Add(entry->index, entry->Bytes());
+  std::unique_ptr<Replica> replica(new Replica(host, log, state_machine));
   if (damaged)
-    counters_.entries_damaged +=
+    host->counters.entries_damaged +=
         static_cast<uint64_t>(std::count_if(log.entries.begin(), log.entries.end(), IsDamaged));
   InitialState initial;
   initial.hard_state = log.hard_state;
@@ -130,16 +112,15 @@ absl::Status Host::StartGroup(GroupLog log, StateMachine* state_machine) {
   initial.retained = std::move(log.retained);
   initial.applied = applied.index;
   initial.restarted = log.hard_state.term > Term();
-  group->core = std::make_unique<Core>(log.replica, options_.core, std::move(initial), group.get(),
-                                       loop_->Now(), loop_->random().Next());
-  if (short_leases_) group->core->EnableShortLeases();
-  absl::Status alone = CheckNotAlone(*group->core, applied);
+  replica->state_.core =
+      std::make_unique<Core>(log.replica, host->options.core, std::move(initial),
+                             &replica->catch_up_, host->loop->Now(), host->loop->random().Next());
+  const Core& core = replica->core();
+  absl::Status alone = CheckNotAlone(core, applied);
   if (!alone.ok()) return alone;
-  state_machine->OnStart(
-      group->core->ConfigurationAt(std::max(applied.index, group->core->log().start())));
-  if (!log.removed) Schedule(*group);
-  groups_.emplace(log.group, std::move(group));
-  return absl::OkStatus();
+  state_machine->OnStart(core.ConfigurationAt(std::max(applied.index, core.log().start())));
+  if (!log.removed) replica->state_.Schedule();
+  return replica;
 }
 
 }  // namespace kvd::raft
