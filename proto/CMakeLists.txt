@@ -99,6 +99,9 @@ kvd_folder(foundation/tls DEPS kvd_proto_foundation_runtime_grpc OpenSSL::SSL)
 # Encryption at rest, for the databases and the files of jobs.
 kvd_folder(foundation/encryption DEPS absl::statusor PRIVATE_DEPS kvd_proto_foundation_runtime OpenSSL::Crypto)
 
+# The syntax of sizes, rates and durations in options.
+kvd_folder(foundation/units DEPS absl::statusor absl::time PRIVATE_DEPS kvd_proto_foundation_encoding)
+
 # The layout of the programs' help.
 kvd_folder(foundation/cli DEPS CLI11::CLI11)
 

@@ -190,7 +190,7 @@ kvd_folder(daemon/monitoring DEPS kvd_server_grpc PRIVATE_DEPS kvd_grpc_logging 
 # Flags and the configuration file.
 kvd_folder(daemon/config
   DEPS kvd_server_daemon_monitoring kvd_server_etcd_admin CLI11::CLI11
-  PRIVATE_DEPS kvd_proto_foundation_cli kvd_proto_foundation_version kvd_raft_log_rocks absl::time)
+  PRIVATE_DEPS kvd_proto_foundation_cli kvd_proto_foundation_units kvd_proto_foundation_version kvd_raft_log_rocks absl::time)
 
 # Initialising and joining a cluster.
 kvd_folder(daemon/identity DEPS kvd_raft_log_rocks kvd_raft_transport_grpc kvd_server_daemon_config kvd_server_datadir)

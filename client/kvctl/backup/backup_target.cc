@@ -4,7 +4,6 @@
 #include <filesystem>
 
 #include "absl/strings/str_cat.h"
-#include "client/kvctl/backup/schedule_text.h"
 #include "client/kvctl/text/format.h"
 #include "client/tools/backup/history.h"
 #include "client/tools/targets/remote_archive.h"
@@ -13,6 +12,7 @@
 #include "proto/archive/folder_store.h"
 #include "proto/archive/local_keyring.h"
 #include "proto/archive/target_url.h"
+#include "proto/foundation/units/size.h"
 
 namespace kvd::kvctl {
 
@@ -34,9 +34,9 @@ void AddTargetOptions(CLI::App* command, TargetWords* words) {
 void AddReadRateOption(CLI::App* command, const std::string& initial, TargetWords* words) {
   // At lower rates, a step of a deep verification could outlast its pin.
   constexpr uint64_t kReadRateMin = 1'000'000;
-  words->bytes_per_second = OrFail(ParseRate(initial));
+  words->bytes_per_second = OrFail(units::ParseRate("--rate", initial));
   auto take = [words](const std::string& text) {
-    words->bytes_per_second = OrFail(ParseRate(text));
+    words->bytes_per_second = OrFail(units::ParseRate("--rate", text));
     words->has_rate_option = true;
     if (words->bytes_per_second != 0 && words->bytes_per_second < kReadRateMin)
       throw Failure{absl::InvalidArgumentError("--rate " + text + " is below the minimum of 1MB")};

@@ -15,6 +15,7 @@
 #include "client/tools/tables/descriptors.h"
 #include "client/tools/targets/target_checks.h"
 #include "kvd/v1/backups.grpc.pb.h"
+#include "proto/foundation/units/duration.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -154,10 +155,15 @@ void AddBackupCreateCommand(CLI::App* group, Context& context) {
           [options](uint64_t hours) { options->keep_history_s = hours * 3600; },
           "Retain history for this many hours, so that the next backup can be incremental")
       ->check(CLI::Range(0, 31 * 24));
-  command
-      ->add_option("--every-s", options->every_s,
-                   "Run until interrupted, with a backup at this interval in seconds")
-      ->check(CLI::Range(1, 86'400));
+  auto set_every = [options](const std::string& text) {
+    absl::Duration every = OrFail(units::ParseDuration(
+        "--every", text,
+        {.max = absl::Hours(24), .default_unit = absl::Seconds(1), .whole_seconds = true}));
+    options->every_s = static_cast<uint64_t>(absl::ToInt64Seconds(every));
+  };
+  command->add_option_function<std::string>(
+      "--every,--every-s", set_every,
+      "Run until interrupted, with a backup at this interval, from 1s to 1d");
   command->callback([&context, words, options] { RunBackupCreate(context, *words, *options); });
 }
 

@@ -7,6 +7,8 @@
 #include "client/tools/targets/target_checks.h"
 #include "kvd/v1/backups.grpc.pb.h"
 #include "proto/archive/target_url.h"
+#include "proto/foundation/units/duration.h"
+#include "proto/foundation/units/size.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -25,17 +27,26 @@ v1::BackupSchedule DefaultSchedule() {
   return schedule;
 }
 
+uint64_t WholeSeconds(const std::string& option, const std::string& text,
+                      units::DurationRule rule) {
+  rule.whole_seconds = true;
+  return static_cast<uint64_t>(
+      absl::ToInt64Seconds(OrFail(units::ParseDuration(option, text, rule))));
+}
+
 // Options that are not given keep their values.
 v1::BackupSchedule WithOptions(const ScheduleWords& words, v1::BackupSchedule schedule) {
-  if (words.every) schedule.set_every_s(OrFail(ParseInterval("--every", *words.every, "")));
+  if (words.every)
+    schedule.set_every_s(WholeSeconds("--every", *words.every, {.default_unit = absl::Seconds(1)}));
   schedule.set_full_every_s(words.full_every
-                                ? OrFail(ParseInterval("--full-every", *words.full_every, ""))
+                                ? WholeSeconds("--full-every", *words.full_every, {})
                                 : std::max(schedule.full_every_s(), schedule.every_s()));
-  if (words.keep) schedule.set_keep_s(OrFail(ParseInterval("--keep", *words.keep, "forever")));
+  if (words.keep)
+    schedule.set_keep_s(WholeSeconds("--keep", *words.keep, {.zero_word = "forever"}));
   if (words.verify_every)
     schedule.set_verify_every_s(
-        OrFail(ParseInterval("--verify-every", *words.verify_every, "never")));
-  if (words.rate) schedule.set_bytes_per_second(OrFail(ParseRate(*words.rate)));
+        WholeSeconds("--verify-every", *words.verify_every, {.zero_word = "never"}));
+  if (words.rate) schedule.set_bytes_per_second(OrFail(units::ParseRate("--rate", *words.rate)));
   if (words.history_max) schedule.set_history_percent(OrFail(ParseDiskShare(*words.history_max)));
   return schedule;
 }

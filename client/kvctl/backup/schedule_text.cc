@@ -1,13 +1,9 @@
 #include "client/kvctl/backup/schedule_text.h"
 
-#include <CLI/CLI.hpp>
-
-#include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "client/kvctl/text/format.h"
-#include "client/kvctl/text/time_argument.h"
 #include "proto/types/timestamp_text.h"
 
 namespace kvd::kvctl {
@@ -27,47 +23,14 @@ std::string TimeAndAgeText(uint64_t timestamp, uint64_t now) {
   return absl::StrCat(TimeText(Timestamp(timestamp)), " (", IntervalText(age_ms / 1000), " ago)");
 }
 
-absl::Status BadOption(const std::string& option, const std::string& text, absl::string_view form) {
-  return absl::InvalidArgumentError(absl::StrCat(option, " \"", Escape(text), "\" is not ", form));
-}
-
 }  // namespace
-
-absl::StatusOr<uint64_t> ParseInterval(const std::string& option, const std::string& text,
-                                       const std::string& zero) {
-  if (!zero.empty() && absl::AsciiStrToLower(text) == zero) return 0;
-  std::optional<absl::Duration> duration = ParseDurationArgument(text);
-  if (duration && *duration >= absl::Seconds(1) &&
-      *duration % absl::Seconds(1) == absl::ZeroDuration())
-    return static_cast<uint64_t>(absl::ToInt64Seconds(*duration));
-  return BadOption(
-      option, text,
-      absl::StrCat("a duration of whole seconds from 1s on, such as 30s, 5m, 12h or 14d",
-                   zero.empty() ? "" : ", or the word ", zero));
-}
-
-absl::StatusOr<uint64_t> ParseRate(const std::string& text) {
-  if (absl::AsciiStrToLower(text) == "unlimited") return 0;
-  std::string size(absl::StripSuffix(text, "/s"));
-  bool has_unit = !size.empty() && absl::ascii_isalpha(static_cast<unsigned char>(size.back()));
-  uint64_t bytes = 0;
-  try {
-    // The validator replaces the text by the number of bytes.
-    if (has_unit && CLI::AsSizeValue(/*kb_is_1000=*/true)(size).empty() &&
-        absl::SimpleAtoi(size, &bytes) && bytes != 0)
-      return bytes;
-  } catch (const CLI::ValidationError&) {
-    // Its message does not name the option.
-  }
-  return BadOption("--rate", text,
-                   "a whole size per second, such as 32MiB or 5MB, or the word unlimited");
-}
 
 absl::StatusOr<double> ParseDiskShare(const std::string& text) {
   double percent = 0;
   if (absl::SimpleAtod(absl::StripSuffix(text, "%"), &percent) && percent > 0 && percent <= 100)
     return percent;
-  return BadOption("--history-max", text, "a percentage above 0% and up to 100%");
+  return absl::InvalidArgumentError(absl::StrCat("--history-max \"", Escape(text),
+                                                 "\" is not a percentage above 0% and up to 100%"));
 }
 
 std::string ScheduleText(const v1::BackupSchedule& schedule) {

@@ -24,11 +24,12 @@ absl::TimeZone LocalZone() {
 CLI::Option* AddTimeOption(CLI::App* command, const std::string& name,
                            const std::string& description, SmallNumbers small_numbers,
                            std::function<void(const TimeArgument&)> set) {
-  auto parse = [name, small_numbers, set = std::move(set)](const std::string& text) {
+  auto parse = [first = name.substr(0, name.find(',')), small_numbers,
+                set = std::move(set)](const std::string& text) {
     TimeContext context{absl::Now(), LocalZone(), small_numbers == SmallNumbers::kAccepted};
-    TimeArgument time = OrFail(ParseTimeArgument(name, text, context));
+    TimeArgument time = OrFail(ParseTimeArgument(first, text, context));
     context.small_numbers = false;
-    absl::Status strict = ParseTimeArgument(name, text, context).status();
+    absl::Status strict = ParseTimeArgument(first, text, context).status();
     if (!strict.ok() && time.timestamp.value() > 1)
       std::cerr << "kvctl: warning: " << strict.message() << "\n";
     set(time);

@@ -14,7 +14,7 @@ namespace kvd::kvctl {
 enum class SmallNumbers { kRefused, kAccepted };  // see TimeContext::small_numbers
 
 // Calls `set` while the command line is parsed. Durations and times of day refer to this machine's
-// clock and time zone.
+// clock and time zone. `name` may have aliases after commas; errors use the first name.
 CLI::Option* AddTimeOption(CLI::App* command, const std::string& name,
                            const std::string& description, SmallNumbers small_numbers,
                            std::function<void(const TimeArgument&)> set);

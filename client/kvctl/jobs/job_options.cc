@@ -100,7 +100,7 @@ std::shared_ptr<JobOptions> JobOptions::AddTo(CLI::App* command) {
   command->add_option("--name", o->name_, "Display name (default: the template's name)");
   command->add_option("--priority", o->priority_, "Jobs with a higher priority run first")
       ->check(CLI::Range(0, 10));
-  AddTimeOption(command, "--timestamp",
+  AddTimeOption(command, "--at,--timestamp",
                 "Read the input at this timestamp or time, such as the \"read at\" of job show "
                 "(default: now)",
                 SmallNumbers::kAccepted, [options = &*o](const TimeArgument& time) {

@@ -177,7 +177,7 @@ void AddSqlCommand(CLI::App& app, Context& context) {
                          ->allow_extra_args(false);
   sql->add_option("--time-zone", args->options.time_zone,
                   "Time zone of the statement, such as Europe/Oslo (default: UTC)");
-  AddTimeOption(sql, "--timestamp", "Read all tables at this timestamp or time (default: now)",
+  AddTimeOption(sql, "--at,--timestamp", "Read all tables at this timestamp or time (default: now)",
                 SmallNumbers::kAccepted, &args->options.timestamp);
   sql->add_option("--format", args->format,
                   "Row format; json is one object per line (default: table, or json with -o json)")

@@ -195,9 +195,11 @@ void AddChangesCommand(CLI::App& app, Context& context) {
   command
       ->add_option("--to", args->directory, "Output directory; an existing feed in it is resumed")
       ->required();
-  AddTimeOption(command, "--after", "Start a new feed after this timestamp or time (default: now)",
+  AddTimeOption(command, "--since,--after",
+                "Start a new feed after this timestamp or time (default: now)",
                 SmallNumbers::kAccepted, &args->after);
-  command->add_option("--file-mib", args->file_mib, "Start a new file after this many MiB")
+  command
+      ->add_option("--file-mb,--file-mib", args->file_mib, "Start a new file after this many MiB")
       ->check(CLI::Range(1, 1 << 20));
   command->add_option("--limit", args->limit,
                       "Exit after at least this many changes (0: unlimited)");
@@ -223,7 +225,7 @@ void AddWatchCommand(CLI::App& app, Context& context) {
   auto* prefix = command->add_option("prefix", args->prefix, "Only keys that start with this");
   command->add_option("--start", args->start, "Start key (inclusive)")->excludes(prefix);
   command->add_option("--end", args->end, "End key (exclusive)")->excludes(prefix);
-  AddTimeOption(command, "--after",
+  AddTimeOption(command, "--since,--after",
                 "Start after this timestamp or time, such as a key's version or 5m (default: now)",
                 SmallNumbers::kAccepted, &args->after);
   command->add_option("--limit", args->limit, "Exit after this many changes (0: unlimited)");

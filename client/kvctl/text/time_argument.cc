@@ -2,13 +2,13 @@
 
 #include <optional>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "absl/time/civil_time.h"
 #include "client/kvctl/text/format.h"
+#include "proto/foundation/units/duration.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -47,7 +47,7 @@ absl::StatusOr<TimeArgument> FromNumber(uint64_t number, const TimeContext& cont
 
 std::optional<absl::Duration> ParseAge(absl::string_view text) {
   if (!absl::ConsumeSuffix(&text, " ago")) absl::ConsumePrefix(&text, "-");
-  return ParseDurationArgument(text);
+  return units::DurationFromText(text);
 }
 
 // Tries the format with and without seconds. A text without an offset is read as UTC.
@@ -115,24 +115,6 @@ absl::StatusOr<TimeArgument> Parse(const std::string& text, const TimeContext& c
 }
 
 }  // namespace
-
-std::optional<absl::Duration> ParseDurationArgument(absl::string_view text) {
-  auto parse = [](absl::string_view part) -> std::optional<absl::Duration> {
-    absl::Duration duration;
-    if (part.empty() || !absl::ascii_isdigit(static_cast<unsigned char>(part.front())) ||
-        !absl::ascii_isalpha(static_cast<unsigned char>(part.back())) ||
-        !absl::ParseDuration(part, &duration))
-      return std::nullopt;
-    return duration;
-  };
-  size_t days_end = text.find('d');
-  if (days_end == text.npos) return parse(text);
-  if (text.find_first_not_of("0123456789.") != days_end) return std::nullopt;
-  auto days_as_hours = parse(absl::StrCat(text.substr(0, days_end), "h"));
-  auto rest = days_end + 1 == text.size() ? absl::ZeroDuration() : parse(text.substr(days_end + 1));
-  if (!days_as_hours || !rest) return std::nullopt;
-  return *days_as_hours * 24 + *rest;
-}
 
 absl::StatusOr<TimeArgument> ParseTimeArgument(const std::string& option, const std::string& text,
                                                const TimeContext& context) {

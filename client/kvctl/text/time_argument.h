@@ -1,7 +1,6 @@
 // Parses a point in time on the command line. Pure.
 #pragma once
 
-#include <optional>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -24,9 +23,6 @@ struct TimeContext {
   // the beginning". Otherwise they are taken for a duration without its unit.
   bool small_numbers = false;
 };
-
-// Abseil's durations, after an optional number of days: 90s, 1h30m, 14d.
-std::optional<absl::Duration> ParseDurationArgument(absl::string_view text);
 
 // Accepts a timestamp, a time in RFC 3339, a time of day (14:02), a duration before now (5m), and
 // "now". A time of day means its nearest occurrence. A time in the future is refused, because a

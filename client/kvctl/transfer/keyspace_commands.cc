@@ -1,8 +1,6 @@
 // etcd keyspace.
 #include <iostream>
 
-#include "absl/strings/ascii.h"
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "client/kvctl/common/context.h"
 #include "client/kvctl/common/dry_run.h"
@@ -14,6 +12,7 @@
 #include "kvd/v1/cluster.grpc.pb.h"
 #include "kvd/v1/controller.grpc.pb.h"
 #include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/units/size.h"
 #include "proto/types/cluster_identity.h"
 #include "proto/types/etcd_keyspace.h"
 
@@ -21,24 +20,6 @@ namespace kvd::kvctl {
 namespace {
 
 using KeyspaceChange = v1::ChangeEtcdKeyspaceRequest;
-
-// Units follow Kubernetes: G is a power of 1,000, and Gi one of 1,024.
-uint64_t ParseQuota(const std::string& text) {
-  static const std::map<std::string, double> units = {
-      {"", 1},        {"k", 1e3},     {"m", 1e6},     {"g", 1e9},    {"t", 1e12},
-      {"ki", 0x1p10}, {"mi", 0x1p20}, {"gi", 0x1p30}, {"ti", 0x1p40}};
-  size_t digits = std::min(text.find_first_not_of("0123456789. "), text.size());
-  std::string name = absl::AsciiStrToLower(text.substr(digits));
-  if (name.ends_with('b')) name.pop_back();
-  auto unit = units.find(name);
-  double number = 0;
-  if (unit == units.end() || !absl::SimpleAtod(text.substr(0, digits), &number) ||
-      number * unit->second >= 0x1p63) {
-    throw Failure{absl::InvalidArgumentError("--quota " + Printable(text) +
-                                             " is not a size such as 500MiB or 1.5GB, or 0")};
-  }
-  return static_cast<uint64_t>(std::ceil(number * unit->second));
-}
 
 void WarnOfPorts(const etcd_import::KeyspaceEntry& entry) {
   for (const std::string& error : entry.port_errors())
@@ -114,7 +95,7 @@ void AddDefineKeyspace(CLI::App* command, const Context& context, KeyspaceChange
   }
   command->callback([&context, change, size, quota, port, offset, inherit] {
     if (inherit != nullptr && !*inherit) RefuseRetainedHistory(context, change->name());
-    if (*quota) change->set_quota_bytes(ParseQuota(*size));
+    if (*quota) change->set_quota_bytes(OrFail(units::ParseSize("--quota", *size)));
     if (change->action() == KeyspaceChange::UPDATE && !*quota && !*port && !*offset)
       throw Failure{absl::InvalidArgumentError("specify --quota, --port or --port-offset")};
     RunKeyspaceChange(context, *change);

@@ -5,6 +5,7 @@
 #include "absl/strings/strip.h"
 #include "absl/time/time.h"
 #include "proto/foundation/names/host_port.h"
+#include "proto/foundation/units/duration.h"
 #include "shardctrler/state/command.h"
 
 namespace kvd::server {
@@ -37,12 +38,8 @@ std::string CheckEtcd(const ServerOptions& options) {
     return absl::StrCat("--etcd-compaction-mode ", o.compaction_mode,
                         " is not one of: periodic, revision");
   }
-  if (!AutoCompactionOf(o)) {
-    return absl::StrCat("--etcd-compaction-retention ", o.compaction_retention, " is not ",
-                        o.compaction_mode == "revision"
-                            ? "a number of revisions"
-                            : "a number of hours, or a duration from 1s to one year, such as 30m");
-  }
+  if (auto compaction = AutoCompactionOf(o); !compaction.ok())
+    return std::string(compaction.status().message());
   return CheckEtcdUrl(EtcdUrlOf(options));
 }
 
@@ -53,15 +50,20 @@ std::string EtcdUrlOf(const ServerOptions& options) {
   return absl::StrCat(options.tls_dir.empty() ? "http://" : "https://", address.ToString());
 }
 
-std::optional<etcd::AutoCompaction> AutoCompactionOf(const EtcdOptions& options) {
+absl::StatusOr<etcd::AutoCompaction> AutoCompactionOf(const EtcdOptions& options) {
+  constexpr char kFlag[] = "--etcd-compaction-retention";
+  const std::string& text = options.compaction_retention;
   int64_t number = 0;
-  bool plain = absl::SimpleAtoi(options.compaction_retention, &number) && number >= 0;
-  if (options.compaction_mode == "revision" || (plain && number == 0))
-    return plain ? std::optional(etcd::AutoCompaction{.revisions = number}) : std::nullopt;
-  absl::Duration period = absl::Hours(number);
-  if (!plain && !absl::ParseDuration(options.compaction_retention, &period)) return std::nullopt;
-  if (period < absl::Seconds(1) || period > absl::Hours(24 * 365)) return std::nullopt;
-  return etcd::AutoCompaction{.period = absl::ToChronoMilliseconds(period)};
+  bool plain = absl::SimpleAtoi(text, &number) && number >= 0;
+  if (plain && (options.compaction_mode == "revision" || number == 0))
+    return etcd::AutoCompaction{.revisions = number};
+  if (options.compaction_mode == "revision")
+    return absl::InvalidArgumentError(
+        absl::StrCat(kFlag, " ", text, " is not a number of revisions"));
+  auto period = units::ParseDuration(
+      kFlag, text, {.max = absl::Hours(24 * 365), .default_unit = absl::Hours(1)});
+  if (!period.ok()) return period.status();
+  return etcd::AutoCompaction{.period = absl::ToChronoMilliseconds(*period)};
 }
 
 }  // namespace kvd::server

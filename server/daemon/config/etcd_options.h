@@ -1,9 +1,9 @@
 // What follows from the flags of etcd's API.
 #pragma once
 
-#include <optional>
 #include <string>
 
+#include "absl/status/statusor.h"
 #include "server/daemon/config/server_options.h"
 #include "server/etcd/admin/auto_compaction.h"
 
@@ -13,7 +13,7 @@ namespace kvd::server {
 std::string CheckEtcd(const ServerOptions& options);
 // The URL that the member list tells. Requires: there is a valid --etcd-listen.
 std::string EtcdUrlOf(const ServerOptions& options);
-// Nothing if the flags are malformed.
-std::optional<etcd::AutoCompaction> AutoCompactionOf(const EtcdOptions& options);
+// The error names the flag, its value and the accepted values.
+absl::StatusOr<etcd::AutoCompaction> AutoCompactionOf(const EtcdOptions& options);
 
 }  // namespace kvd::server

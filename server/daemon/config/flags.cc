@@ -178,7 +178,7 @@ void AddEtcdFlags(CLI::App& app, EtcdOptions& o) {
                  "Mode of automatic compaction of etcd's history: periodic or revision")
       ->capture_default_str();
   app.add_option("--etcd-compaction-retention", o.compaction_retention,
-                 "History that automatic compaction retains: hours or a duration such as 30m "
+                 "History that automatic compaction retains: hours or a duration such as 30m or 1d "
                  "(periodic), or a number of revisions (revision); 0: all")
       ->capture_default_str();
   app.add_option("--etcd-progress-ms", o.progress_ms,
