@@ -55,12 +55,15 @@ kvd_folder(tools/etcd_import
 # Runs the bulk change of a delete, a restore or an undo.
 kvd_folder(tools/atomic DEPS kvd_client kvd_proto_types)
 
+# Compares sorted rows, and writes rows in batches.
+kvd_folder(tools/rows DEPS kvd_client kvd_proto_types)
+
 # Restores leases and their keys.
 kvd_folder(tools/backup/leases DEPS kvd_client kvd_proto_archive kvd_client_lib_connection PRIVATE_DEPS kvd_client_tools_etcd_import)
 
 # Creates and restores backups.
 kvd_folder(tools/backup
-  DEPS kvd_client_lib_bulk kvd_client_tools_atomic kvd_client_tools_backup_leases kvd_client_tools_tables
+  DEPS kvd_client_lib_bulk kvd_client_tools_atomic kvd_client_tools_backup_leases kvd_client_tools_rows kvd_client_tools_tables
   PRIVATE_DEPS kvd_client_tools_etcd_import absl::flat_hash_map absl::time xxhash)
 
 # Accesses backup targets through the stores, and verifies, prunes and rekeys backups.

@@ -11,7 +11,7 @@
 #include "client/kvctl/transfer/importer.h"
 #include "client/kvctl/transfer/presplit.h"
 #include "client/tools/atomic/atomic_change.h"
-#include "client/tools/backup/bulk_writer.h"
+#include "client/tools/rows/batch_writer.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -95,7 +95,7 @@ absl::Status AtomicImport::WriteSeparately(std::string_view cause) {
   partial_ = true;
   ImportInterruptNote::BeginPairs();
   Client* client = OrFail(context_.client());
-  backup::BulkWriter batches(client);
+  backup::BatchWriter batches(client);
   ClusterTime time(client);
   uint64_t keys = 0;
   absl::Status status = change_->writer().ForEachRow([&](const BulkRow& row) {

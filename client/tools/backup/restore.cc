@@ -7,10 +7,10 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "client/tools/atomic/atomic_change.h"
-#include "client/tools/backup/bulk_writer.h"
 #include "client/tools/backup/leases/kvd_leases.h"
 #include "client/tools/backup/live_comparison.h"
 #include "client/tools/backup/restore_tables.h"
+#include "client/tools/rows/batch_writer.h"
 #include "proto/archive/frame_reader.h"
 #include "proto/archive/narrow_chain.h"
 #include "proto/foundation/base/budget.h"
@@ -317,7 +317,7 @@ class Restoration {
   Client* const client_;
   EtcdLeases* const etcd_leases_;
   const std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
-  BulkWriter writer_;
+  BatchWriter writer_;
   AddRow add_;  // if set, it receives the rows instead of writer_; the last row of a key counts
   RestoredTables tables_{options_, client_};
   std::map<uint64_t, milliseconds> ttls_;  // by lease

@@ -4,11 +4,11 @@
 #include <map>
 #include <set>
 
-#include "client/tools/backup/bulk_writer.h"
 #include "client/tools/file_import/import_change.h"
 #include "client/tools/file_import/paths.h"
 #include "client/tools/file_import/record_file.h"
 #include "client/tools/file_import/seen_keys.h"
+#include "client/tools/rows/batch_writer.h"
 #include "client/tools/tables/table_import.h"
 
 namespace kvd::files {
@@ -70,7 +70,7 @@ class Loader {
   Client* const client_;
   ImportChange* const change_;
   const LoadOptions options_;
-  backup::BulkWriter writer_;
+  backup::BatchWriter writer_;
   std::optional<bool> had_keys_;  // the prefix, before the first file
   tables::TableImport table_;
   bool begun_ = false;               // a file has been prepared

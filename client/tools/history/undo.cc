@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "client/tools/history/guarded_batches.h"
 #include "client/tools/history/undo_tables.h"
+#include "client/tools/rows/batch_writer.h"
 #include "client/tools/tables/table_transfer.h"
 #include "proto/types/recipe_keys.h"
 #include "proto/types/timestamp.h"
@@ -178,16 +178,19 @@ class Reversion {
       absl::Status status = comparison.AdvanceToNow();
       if (!status.ok()) return status;
       UndoRows rows(&leases_);
-      GuardedBatches batches(client_, range, comparison.until());
+      backup::BatchWriter batches(client_, range, comparison.until());
       status = Compare(comparison, &rows, [&](const BulkRow& row) {
-        return options_.dry_run ? absl::OkStatus() : batches.Add(row);
+        if (options_.dry_run) return absl::OkStatus();
+        std::string key(row.key);
+        return batches.Add(row.deletes ? Operation::Delete(key)
+                                       : Operation::Put(key, std::string(row.value)));
       });
-      if (status.ok()) status = batches.Finish();
-      NoteWrite(batches.first_version());
+      if (status.ok()) status = batches.Flush();
+      NoteWrite(batches.applied().first_version);
       if (status.ok()) Accept(rows);
       if (!absl::IsAborted(status) || attempt == kAttemptsMax) return status;
-      result_.counts.written += batches.written();
-      result_.counts.deleted += batches.deleted();
+      result_.counts.written += batches.applied().written;
+      result_.counts.deleted += batches.applied().deleted;
     }
   }
 
