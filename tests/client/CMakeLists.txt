@@ -8,5 +8,6 @@ kvd_test(job_text_test SRCS job_spec_test.cc job_text_test.cc DEPS kvd_client_kv
 kvd_test(sql_text_test SRCS sql_text_test.cc DEPS kvd_client_kvctl_text GTest::gmock)
 kvd_test(kvctl_text_test SRCS kvctl_text_test.cc txn_script_test.cc DEPS kvd_client_kvctl_text_cluster GTest::gmock)
 kvd_test(time_argument_test SRCS time_argument_test.cc DEPS kvd_client_kvctl_text GTest::gmock)
+kvd_test(sorted_comparison_test SRCS sorted_comparison_test.cc DEPS kvd_client_tools_rows)
 kvd_test(record_file_test SRCS record_file_test.cc DEPS kvd_client_tools_file_import)
 kvd_test(column_types_test SRCS column_types_test.cc DEPS kvd_client_tools_types GTest::gmock)

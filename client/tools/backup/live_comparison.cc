@@ -6,6 +6,7 @@
 #include <iterator>
 
 #include "client/tools/backup/source.h"
+#include "client/tools/rows/sorted_comparison.h"
 #include "proto/types/lease_records.h"
 #include "proto/types/own_keys.h"
 #include "proto/types/recipe_keys.h"
@@ -111,33 +112,37 @@ KeyRange LiveComparison::RangeOfFrame(const std::string& first_key) const {
 
 absl::Status LiveComparison::CompareFrame(Rows& frame, const KeyRange& range, const TakeRow& take,
                                           const TakeSurplus& surplus) {
-  auto next = frame.mutable_rows()->begin();
-  const auto end = frame.mutable_rows()->end();
-  auto take_absent = [&](Row& row) {
-    bool last = IsSelected(row) && (changes_.empty() || !changes_.contains(DigestOf(row.key())));
-    return take(row, last ? Verdict::kAbsent : Verdict::kSkip);
+  Row* saved = nullptr;
+  auto next = [&, index = 0]() mutable -> SortedComparison::Key {
+    if (index == frame.rows_size()) return nullptr;
+    saved = frame.mutable_rows(index++);
+    return &saved->key();
   };
-  auto compare = [this](const KeyState& saved, const KeyState& live) {
-    if (!AreEqual(saved, live)) return Verdict::kDiffers;
+  SortedComparison with_frame(next, [&] {
+    bool last =
+        IsSelected(*saved) && (changes_.empty() || !changes_.contains(DigestOf(saved->key())));
+    return take(*saved, last ? Verdict::kAbsent : Verdict::kSkip);
+  });
+  auto compare = [this](const KeyState& restored, const KeyState& live) {
+    if (!AreEqual(restored, live)) return Verdict::kDiffers;
     ++unchanged_;
     return Verdict::kSkip;
   };
   absl::Status status = ScanLiveKeys(options_.stores, range, [&](const Row& live) {
-    for (; next != end && next->key() < live.key(); ++next) {
-      absl::Status taken = take_absent(*next);
-      if (!taken.ok()) return taken;
-    }
+    absl::StatusOr<bool> in_frame = with_frame.Match(live.key());
+    if (!in_frame.ok()) return in_frame.status();
     KeyState state = StateOf(live, live_attached_);
+    absl::Status reported;
     if (auto change = changes_.find(DigestOf(live.key())); change != changes_.end()) {
       change->second.verdict = compare(change->second.state, state);
-      return absl::OkStatus();
+    } else if (*in_frame && IsSelected(*saved)) {
+      return take(*saved, compare(StateOf(*saved, attached_), state));
+    } else {
+      reported = surplus(live.key());
     }
-    if (next == end || next->key() != live.key() || !IsSelected(*next)) return surplus(live.key());
-    Row& saved = *next++;
-    return take(saved, compare(StateOf(saved, attached_), state));
+    return reported.ok() && *in_frame ? take(*saved, Verdict::kSkip) : reported;
   });
-  for (; status.ok() && next != end; ++next) status = take_absent(*next);
-  return status;
+  return status.ok() ? with_frame.Finish() : status;
 }
 
 absl::Status LiveComparison::Run(const TakeRow& take, const TakeSurplus& surplus) {

@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "client/lib/kv/leased_rows.h"
+#include "client/tools/rows/sorted_comparison.h"
 #include "proto/foundation/base/budget.h"
 
 namespace kvd::history {
@@ -25,23 +26,15 @@ KeyState StateOf(const Scanner& scanner) {
   return {value.bytes, value.version, value.expires_at, client::IsLeased(scanner)};
 }
 
-class LatestVersions {
- public:
-  explicit LatestVersions(std::unique_ptr<Scanner> scan)
-      : scan_(std::move(scan)), valid_(scan_->Next()) {}
-
-  // Sets `superseded`. Requires: the keys ascend.
-  absl::Status Mark(ChangedKey* changed) {
-    while (valid_ && scan_->key() < changed->key) valid_ = scan_->Next();
-    uint64_t version = valid_ && scan_->key() == changed->key ? scan_->value().version : 0;
-    changed->superseded = version != (changed->after ? changed->after->version : 0);
-    return scan_->status();
-  }
-
- private:
-  const std::unique_ptr<Scanner> scan_;
-  bool valid_;
-};
+// `scan` outlives the result.
+backup::SortedComparison CompareWith(Scanner* scan, std::function<absl::Status()> only_in_scan) {
+  auto next = [scan]() -> backup::SortedComparison::Key {
+    if (scan->Next()) return &scan->key();
+    if (!scan->status().ok()) return scan->status();
+    return nullptr;
+  };
+  return {next, std::move(only_in_scan)};
+}
 
 }  // namespace
 
@@ -96,28 +89,29 @@ absl::Status RangeComparison::ForEach(const Take& take) const {
 absl::Status RangeComparison::CompareScans(const Take& take) const {
   std::unique_ptr<Scanner> before = reader_->ScanAt(range_, since_);
   std::unique_ptr<Scanner> after = reader_->ScanAt(range_, std::min(until_, limit_));
-  std::optional<LatestVersions> latest;
-  if (limit_ < until_) latest.emplace(reader_->ScanAt(range_, until_));
-  bool has_before = before->Next(), has_after = after->Next();
-  while (true) {
-    // The keys that a failed scan lacks are not differences.
-    if (!has_before && !before->status().ok()) return before->status();
-    if (!has_after && !after->status().ok()) return after->status();
-    if (!has_before && !has_after) return absl::OkStatus();
-    bool in_before = has_before && (!has_after || before->key() <= after->key());
-    bool in_after = has_after && (!has_before || after->key() <= before->key());
-    ChangedKey changed;
-    changed.key = in_before ? before->key() : after->key();
-    if (in_before) changed.before = StateOf(*before);
-    if (in_after) changed.after = StateOf(*after);
-    if (!in_before || !in_after || changed.before->version != changed.after->version) {
-      absl::Status taken = latest ? latest->Mark(&changed) : absl::OkStatus();
-      if (taken.ok()) taken = take(changed);
-      if (!taken.ok()) return taken;
-    }
-    if (in_before) has_before = before->Next();
-    if (in_after) has_after = after->Next();
+  std::unique_ptr<Scanner> latest = limit_ < until_ ? reader_->ScanAt(range_, until_) : nullptr;
+  std::optional<backup::SortedComparison> with_latest;
+  if (latest) with_latest.emplace(CompareWith(latest.get(), absl::OkStatus));
+  auto report = [&](ChangedKey changed) {
+    if (!latest) return take(changed);
+    absl::StatusOr<bool> exists = with_latest->Match(changed.key);
+    if (!exists.ok()) return exists.status();
+    changed.superseded =
+        (*exists ? latest->value().version : 0) != (changed.after ? changed.after->version : 0);
+    return take(changed);
+  };
+  backup::SortedComparison with_before = CompareWith(before.get(), [&] {
+    return report({before->key(), StateOf(*before), std::nullopt});
+  });
+  while (after->Next()) {
+    absl::StatusOr<bool> existed = with_before.Match(after->key());
+    if (!existed.ok()) return existed.status();
+    if (*existed && before->value().version == after->value().version) continue;
+    absl::Status taken = report(
+        {after->key(), *existed ? std::optional(StateOf(*before)) : std::nullopt, StateOf(*after)});
+    if (!taken.ok()) return taken;
   }
+  return after->status().ok() ? with_before.Finish() : after->status();
 }
 
 }  // namespace kvd::history
