@@ -21,18 +21,6 @@ absl::StatusOr<v1::PinResponse> RequestHistory(client::AnyStore* stores, const s
   return response;
 }
 
-absl::StatusOr<uint64_t> CountRemovedStores(client::AnyStore* stores) {
-  v1::ListStoresRequest request;
-  request.set_gone(true);
-  auto listed = stores->Call(&v1::Controller::Stub::ListStores, request);
-  if (!listed.ok()) return listed.status();
-  uint64_t removed = 0;
-  for (const auto& store : listed->stores()) {
-    if (store.store().state() == v1::RoutingResponse::Store::GONE) ++removed;
-  }
-  return removed;
-}
-
 }  // namespace
 
 absl::StatusOr<History> History::Fetch(client::AnyStore* stores, const std::string& pin,
@@ -48,21 +36,13 @@ absl::StatusOr<History> History::Fetch(client::AnyStore* stores, const std::stri
     response = RequestHistory(stores, pin, 0);
   }
   if (!response.ok()) return response.status();
+  if (!response->has_history()) return FetchBelowVersion8(stores, pin, *response);
+  const v1::PinResponse::History& reported = response->history();
   History history;
-  if (response->has_history()) {
-    const v1::PinResponse::History& reported = response->history();
-    history.record_.set_marked(true);
-    history.record_.set_nonce(reported.nonce());
-    history.record_.set_recovered_at(reported.recovered_at());
-    history.marks_.insert(reported.marks().begin(), reported.marks().end());
-    return history;
-  }
-  auto removed = CountRemovedStores(stores);
-  if (!removed.ok()) return removed.status();
-  history.record_.set_removed_stores(*removed);
-  for (const auto& held : response->pins()) {
-    if (held.name() == pin) history.marks_.insert(held.timestamp());
-  }
+  history.record_.set_marked(true);
+  history.record_.set_nonce(reported.nonce());
+  history.record_.set_recovered_at(reported.recovered_at());
+  history.marks_.insert(reported.marks().begin(), reported.marks().end());
   return history;
 }
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "client/lib/connection/any_store.h"
+#include "kvd/v1/controller.pb.h"
 #include "proto/archive/catalog.h"
 
 namespace kvd::backup {
@@ -33,6 +34,10 @@ class History {
   absl::Status CheckUnchangedSince(const Link& link) const;
 
  private:
+  static absl::StatusOr<History> FetchBelowVersion8(client::AnyStore* stores,
+                                                    const std::string& pin,
+                                                    const v1::PinResponse& response);
+
   internal::v1::BackupHistory record_;
   // Timestamps that the cluster has marks of. Below version 8: the timestamp of the pin.
   std::set<uint64_t> marks_;
