@@ -51,9 +51,7 @@ FrameReader::FrameReader(const Link& link, const KeyRange& range) : link_(link) 
 void FrameReader::AddObject(const std::string& name, FramePlace place, uint64_t bytes,
                             uint32_t crc32c) {
   if (!IsArchiveName(name)) failed_ = absl::DataLossError(link_.path + " is malformed");
-  do {
-    chunks_.push_back({name, place, bytes, crc32c});
-  } while ((place.offset += kReadBytesMax) < bytes);
+  unrequested_.push_back({name, place, bytes, crc32c});
 }
 
 std::launch FrameReader::Launch() const {
@@ -62,14 +60,20 @@ std::launch FrameReader::Launch() const {
 
 absl::Status FrameReader::SplitNextChunk() {
   ObjectStore* objects = link_.archive.objects.get();
-  for (; requested_ < chunks_.size() && fetching_.size() <= link_.archive.reads_ahead;
-       ++requested_) {
-    fetching_.push_back(std::async(Launch(), [objects, chunk = &chunks_[requested_]] {
-      return objects->Get(chunk->name, chunk->place.offset, std::max<uint64_t>(chunk->bytes(), 1));
-    }));
+  while (!unrequested_.empty() && fetching_.size() <= link_.archive.reads_ahead) {
+    Chunk& next = unrequested_.front();
+    auto fetch = [objects, next] {
+      return objects->Get(next.name, next.place.offset, std::max<uint64_t>(next.bytes(), 1));
+    };
+    fetching_.emplace_back(next, std::async(Launch(), std::move(fetch)));
+    if (next.last()) {
+      unrequested_.pop_front();
+    } else {
+      next.place.offset += kReadBytesMax;
+    }
   }
-  const Chunk& chunk = chunks_[split_++];
-  absl::StatusOr<std::string> fetched = fetching_.front().get();
+  const Chunk chunk = std::move(fetching_.front().first);
+  absl::StatusOr<std::string> fetched = fetching_.front().second.get();
   fetching_.pop_front();
   std::string path = objects->PathOf(chunk.name);
   if (absl::IsNotFound(fetched.status())) return absl::DataLossError(path + " is missing");
@@ -106,7 +110,7 @@ absl::StatusOr<std::unique_ptr<UnpackedFrame>> FrameReader::Next() {
     if (!waiting_.empty()) {
       unpacking_.push_back(std::async(Launch(), std::move(waiting_.front())));
       waiting_.pop_front();
-    } else if (failed_.ok() && split_ < chunks_.size()) {
+    } else if (failed_.ok() && (!fetching_.empty() || !unrequested_.empty())) {
       failed_ = SplitNextChunk();
     } else {
       break;

@@ -7,7 +7,7 @@
 #include <future>
 #include <memory>
 #include <string>
-#include <vector>
+#include <utility>
 
 #include "proto/archive/catalog.h"
 #include "proto/archive/frames.h"
@@ -44,10 +44,9 @@ class FrameReader {
   std::launch Launch() const;
 
   const Link& link_;
-  std::vector<Chunk> chunks_;
-  size_t requested_ = 0;  // of chunks_
-  size_t split_ = 0;      // of chunks_
-  std::deque<std::future<absl::StatusOr<std::string>>> fetching_;
+  // Only the next chunk of each object: a manifest can claim any size.
+  std::deque<Chunk> unrequested_;
+  std::deque<std::pair<Chunk, std::future<absl::StatusOr<std::string>>>> fetching_;
   std::string rest_;     // the beginning of a frame that continues in the next chunk
   uint32_t crc32c_ = 0;  // of the current object so far
   std::deque<std::function<Unpacked()>> waiting_;

@@ -7,7 +7,8 @@
 
 #include "gtest/gtest.h"
 #include "proto/archive/cipher.h"
-#include "proto/archive/frames.h"
+#include "proto/archive/folder_store.h"
+#include "proto/archive/frame_reader.h"
 #include "proto/archive/local_keyring.h"
 #include "proto/archive/manifest.h"
 #include "proto/archive/target_url.h"
@@ -80,6 +81,32 @@ TEST(BackupFrameTest, AnEncryptedFrameCannotBeChangedOrMoved) {
     EXPECT_EQ(UnpackFrame(frame.substr(0, random.Below(frame.size())), {key, 1, 2}), nullptr);
     frame[kFrameHeadBytes + random.Below(frame.size() - kFrameHeadBytes)] ^= 1;
     EXPECT_EQ(UnpackFrame(WithNewChecksum(frame, 4), {key, 1, 2}), nullptr);
+  }
+}
+
+TEST(BackupFrameTest, AnObjectIsReadInChunksWhateverSizeItsManifestClaims) {
+  Random random(4);
+  std::string serialized, frame, data;
+  for (int i = 0; i < 50; ++i) RandomRows(random, &serialized);
+  AppendFrame(RowCompressor().Compress(serialized), {}, &frame);
+  while (data.size() <= 2 * kReadBytesMax) data += frame;
+  ScratchDirectory directory;
+  Link link{.archive = {.objects = std::make_shared<FolderStore>(directory.path(), "")},
+            .folder = TimestampName(1) + ".backup/"};
+  ASSERT_TRUE(link.archive.objects->Put(link.folder + "DATA", data).ok());
+  link.manifest.set_crc32c(Crc32c(data));
+  for (size_t reads_ahead : {0, 1, 8}) {
+    link.archive.reads_ahead = reads_ahead;
+    link.manifest.set_bytes(data.size());
+    size_t frames = 0;
+    absl::Status read = ReadFrames(link, [&frames](Rows&) {
+      ++frames;
+      return absl::OkStatus();
+    });
+    EXPECT_TRUE(read.ok()) << read;
+    EXPECT_EQ(frames, data.size() / frame.size());
+    link.manifest.set_bytes(UINT64_MAX);
+    EXPECT_TRUE(absl::IsDataLoss(VerifyRows(link)));
   }
 }
 
