@@ -10,6 +10,11 @@
 #include "kvd/v1/cluster.pb.h"
 #include "mapreduce/coordinator/protocol_codec.h"
 #include "mapreduce/worker/protocol/protocol.h"
+#include "proto/archive/cipher.h"
+#include "proto/archive/frames.h"
+#include "proto/archive/manifest.h"
+#include "proto/archive/marker.h"
+#include "proto/foundation/base/check.h"
 #include "proto/foundation/encoding/codec.h"
 #include "proto/foundation/encoding/crc32c.h"
 #include "proto/types/error.h"
@@ -25,6 +30,7 @@
 #include "shardctrler/state/command.h"
 #include "tests/fuzz/fuzz_store.h"
 #include "tests/scratch_directory.h"
+#include "tests/sim/harness/sim_backups.h"
 
 namespace kvd::fuzz {
 namespace {
@@ -631,6 +637,90 @@ void JobSeeds(const Seeds& seeds) {
   seeds.Add("job_polls", "answer", Encode(answer));
 }
 
+// Adds a full and an incremental backup as the stores write them, and a full one as kvctl does.
+void AddBackups(const backup::Archive& archive, bool encrypted, const std::string& packed) {
+  auto put = [&](const std::string& name, const std::string& bytes) {
+    KVD_CHECK(archive.objects->Put(name, bytes).ok());
+  };
+  const std::string key = encrypted ? backup::RandomKey() : "";
+  std::string frame;
+  backup::AppendFrame(packed, {key}, &frame);
+  for (uint64_t timestamp : {10, 20, 30}) {
+    backup::Manifest manifest;
+    manifest.set_format(backup::kFormat);
+    manifest.set_after(timestamp == 20 ? 10 : 0);
+    manifest.set_timestamp(timestamp);
+    const std::string name = backup::TimestampName(timestamp);
+    const bool local = timestamp == 30;
+    if (local) {
+      manifest.set_data_key(key);
+      manifest.set_bytes(frame.size());
+      manifest.set_crc32c(Crc32c(frame));
+    } else {
+      internal::v1::BackupSegment* segment = manifest.add_segments();
+      segment->set_name(name);
+      segment->set_data_key(key);
+      segment->add_bytes(frame.size());
+      segment->add_crc32c(Crc32c(frame));
+      segment->add_first_keys("a");
+    }
+    put(local ? name + ".backup/DATA" : backup::DataFolder(10) + name + "-0", frame);
+    put(local ? name + ".backup/MANIFEST" : backup::ManifestFolder(10) + name,
+        backup::EncodeManifest(manifest, encrypted ? archive.keys.get() : nullptr).value());
+  }
+  backup::Marker marker;
+  marker.set_token(7);
+  KVD_CHECK(backup::WriteMarker(archive, &marker).ok());
+}
+
+void BackupSeeds(const Seeds& seeds) {
+  std::string rows, frame;
+  v1::Version version;
+  version.set_version(5);
+  version.set_crc32c(ValueChecksum("a", "value"));
+  KVD_CHECK(backup::AppendRow("a", /*deleted=*/false, "value", version, &rows).ok());
+  KVD_CHECK(backup::AppendRow("b", /*deleted=*/true, "", version, &rows).ok());
+  const std::string packed(backup::RowCompressor().Compress(rows));
+  backup::AppendFrame(packed, {}, &frame);
+  seeds.Add("backup_frames", "rows", rows);
+  seeds.Add("backup_frames", "payload", packed);
+  seeds.Add("backup_frames", "file", frame + frame);
+  for (const std::string kind : {"plain", "encrypted"}) {
+    sim::SimTargets targets(1);
+    targets.encrypted = kind == "encrypted";
+    AddBackups(targets.Inspect("s3://seeds"), targets.encrypted, packed);
+    Pieces objects;
+    for (const auto& [name, bytes] : targets.bucket("s3://seeds").objects()) {
+      const bool is_data = name.ends_with("DATA") || name.ends_with("-0");
+      objects.Bytes(name).Byte(!is_data).Bytes(bytes.substr(is_data ? 0 : 4));
+      if (name.ends_with("20")) seeds.Add("backup_manifest", kind, bytes.substr(4));
+    }
+    seeds.Add("backup_catalog", kind, objects.out());
+  }
+}
+
+void S3Seeds(const Seeds& seeds) {
+  auto add = [&seeds](const std::string& name, const std::string& root, const std::string& fields) {
+    seeds.Add("s3_document", name,
+              "<?xml version='1.0' encoding='UTF-8'?>\n<" + root +
+                  " xmlns='http://s3.amazonaws.com/doc/2006-03-01/'>" + fields + "</" + root + ">");
+  };
+  add("listing", "ListBucketResult",
+      "<EncodingType>url</EncodingType><IsTruncated>true</IsTruncated>"
+      "<NextContinuationToken>a+b</NextContinuationToken>"
+      "<Contents><Key>p/a+%2B</Key><Size>1</Size></Contents>"
+      "<CommonPrefixes><Prefix>p/b/</Prefix></CommonPrefixes>");
+  add("upload", "InitiateMultipartUploadResult", "<UploadId>7</UploadId>");
+  add("completion", "CompleteMultipartUploadResult", "<ETag>&quot;1-2&quot;</ETag>");
+  add("deletions", "DeleteResult",
+      "<Error><Key>a</Key><Code>NoSuchKey</Code></Error>"
+      "<Error><Key>b</Key><Code>SlowDown</Code></Error><Deleted><Key>c</Key></Deleted>");
+  add("error", "Error", "<Code>Odd</Code><Message>KEY\nSECRET TOKEN é</Message>");
+  add("region", "Error", "<Code>AuthorizationHeaderMalformed</Code><Region>north</Region>");
+  seeds.Add("s3_range", "exact", Pieces().Byte(2, 3, 2, 3).Bytes("bytes 2-4/9").out() + "cde");
+  seeds.Add("s3_range", "short", Pieces().Byte(2, 3, 1, 2).Bytes("bytes 0-5/*").out() + "abcdef");
+}
+
 }  // namespace
 }  // namespace kvd::fuzz
 
@@ -654,5 +744,7 @@ int main(int argc, char** argv) {
   kvd::fuzz::WorkerSeeds(seeds);
   kvd::fuzz::FunctionSeeds(seeds);
   kvd::fuzz::JobSeeds(seeds);
+  kvd::fuzz::BackupSeeds(seeds);
+  kvd::fuzz::S3Seeds(seeds);
   return 0;
 }

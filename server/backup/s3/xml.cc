@@ -73,7 +73,8 @@ std::optional<XmlElement> ParseXml(std::string_view document) {
 }
 
 bool IsXmlText(std::string_view text) {
-  return IsUtf8(text) && std::none_of(text.begin(), text.end(), absl::ascii_iscntrl);
+  return IsUtf8(text) && std::none_of(text.begin(), text.end(), absl::ascii_iscntrl) &&
+         text.find("\uFFFE") == text.npos && text.find("\uFFFF") == text.npos;
 }
 
 std::string XmlField(const std::string& name, const std::string& text) {

@@ -20,7 +20,8 @@ struct XmlElement {
 // Returns the root; nothing if the document is malformed, deeply nested, or has a DTD.
 std::optional<XmlElement> ParseXml(std::string_view document);
 
-// Whether `text` is UTF-8 without control characters, which XML forbids or normalises.
+// Whether `text` is UTF-8 without the characters that XML forbids or normalises: control
+// characters, U+FFFE and U+FFFF.
 bool IsXmlText(std::string_view text);
 // Returns <name>text</name>, with `text` escaped.
 std::string XmlField(const std::string& name, const std::string& text);
