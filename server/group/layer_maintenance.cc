@@ -16,13 +16,6 @@ using storage::LayerKind;
 constexpr Duration kLayerStepPause = milliseconds(2);
 constexpr Duration kFullDiskPause = std::chrono::seconds(5);
 
-bool HasOlderRows(const storage::LayerSet& layers, const Layer& tombstone) {
-  auto overlaps = [&](const KeyRange& range) { return range.Overlaps(tombstone.ranges.front()); };
-  return std::ranges::any_of(layers.rows(), [&](const Layer& rows) {
-    return rows.id.at < tombstone.id.at && std::ranges::any_of(rows.ranges, overlaps);
-  });
-}
-
 }  // namespace
 
 bool LayerMaintenance::CanWrite() const {
@@ -65,7 +58,7 @@ const Layer* LayerMaintenance::TombstoneToExpand(const storage::LayerSet& layers
   const Layer* newest = nullptr;
   bool too_many = layers.layers().size() - layers.rows().size() > limits().tombstones;
   for (const Layer& layer : layers.layers()) {
-    if (layer.id.kind != LayerKind::kTombstone || HasOlderRows(layers, layer)) continue;
+    if (layer.id.kind != LayerKind::kTombstone || layers.HasOlderRows(layer)) continue;
     // The newest is likely to hide the least live data.
     if (too_many) newest = &layer;
     if (large_.contains(layer.id)) continue;

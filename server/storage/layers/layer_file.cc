@@ -1,6 +1,9 @@
 #include "server/storage/layers/layer_file.h"
 
+#include <algorithm>
 #include <utility>
+
+#include "proto/foundation/base/check.h"
 
 namespace kvd::storage {
 
@@ -10,9 +13,13 @@ LayerFile::LayerFile(std::shared_ptr<LayeredEngine> engine, SharedLayers layers,
       layers_(std::move(layers)),
       rows_(*rows),
       limits_(limits),
-      generation_(engine_->generation()) {}
+      generation_(engine_->generation()) {
+  // Only `layers_` keeps the rows alive while the loop changes the layers.
+  KVD_CHECK(std::ranges::any_of(layers_->rows(), [rows](const auto& own) { return &own == rows; }));
+}
 
 bool LayerFile::Step() {
+  KVD_CHECK(!result_.ok());
   absl::Status status;
   if (engine_->generation() != generation_) {
     status = absl::AbortedError("the layer has changed");

@@ -51,6 +51,13 @@ std::span<const LayerSet::Fragment> LayerSet::FragmentsIn(std::string_view lower
   return Overlapping(fragments_, lower, upper);
 }
 
+bool LayerSet::HasOlderRows(const Layer& layer) const {
+  auto overlaps = [&](const KeyRange& range) { return range.Overlaps(layer.ranges.front()); };
+  return std::ranges::any_of(rows_, [&](const Layer& rows) {
+    return rows.id.at < layer.id.at && std::ranges::any_of(rows.ranges, overlaps);
+  });
+}
+
 absl::StatusOr<std::vector<Layer>> LayerSet::Load(const View& view, GroupId group) {
   IterateOptions options;
   options.lower = LayerPinKey(group) + '\0';

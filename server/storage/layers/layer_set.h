@@ -41,6 +41,8 @@ class LayerSet {
   const std::vector<Rows>& rows() const { return rows_; }
   // The fragments that overlap [lower, upper), in order. An empty `upper` means no bound.
   std::span<const Fragment> FragmentsIn(std::string_view lower, std::string_view upper) const;
+  // Whether an older layer has rows in the first range of `layer`.
+  bool HasOlderRows(const Layer& layer) const;
 
  private:
   void IndexTombstones();

@@ -4,6 +4,7 @@
 #include <tuple>
 #include <vector>
 
+#include "proto/foundation/base/check.h"
 #include "proto/types/error.h"
 #include "server/storage/layers/rows_iterator.h"
 #include "server/storage/mvcc/mvcc_key.h"
@@ -96,6 +97,10 @@ absl::StatusOr<std::optional<KeyRange>> WriteRows(const LayeredEngine& engine,
 
 absl::StatusOr<KeyRange> ExpandTombstone(const LayeredEngine& engine, const Layer& tombstone,
                                          const LayerLimits& limits, WriteBatch& batch) {
+  KVD_CHECK(tombstone.id.kind == LayerKind::kTombstone);
+  // The scan below sees only stored keys: the rows of an older layer would reappear.
+  const SharedLayers layers = engine.layers();
+  KVD_CHECK(layers == nullptr || !layers->HasOlderRows(tombstone));
   const KeyRange& range = tombstone.ranges.front();
   IterateOptions options{.fill_cache = false};
   std::tie(options.lower, options.upper) = VersionBounds(engine.group(), range);
@@ -117,6 +122,7 @@ absl::StatusOr<KeyRange> ExpandTombstone(const LayeredEngine& engine, const Laye
 
 absl::StatusOr<Purged> PurgeHidden(const LayeredEngine& engine, const Layer& tombstone,
                                    const LayerLimits& limits, WriteBatch& batch) {
+  KVD_CHECK(tombstone.id.kind == LayerKind::kTombstone);
   const KeyRange& range = tombstone.ranges.front();
   const Timestamp at = tombstone.id.at;
   StepScan scan(engine, range, limits);

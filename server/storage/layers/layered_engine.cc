@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "proto/foundation/base/check.h"
 #include "proto/foundation/encoding/codec.h"
 #include "proto/types/row_block.h"
 
@@ -106,6 +107,9 @@ void LayeredEngine::DropBlocks(Timestamp token, WriteBatch& batch) {
 void LayeredEngine::DeleteAndNote(Extent extent, WriteBatch& batch) {
   // Beyond it the space returns with RocksDB's own compactions.
   constexpr size_t kNotedMax = 1'024;
+  // All groups of the store share the base engine.
+  const std::string own = SpacePrefix(group_, Space::kBlocks).substr(0, kSpacePrefixBytes - 1);
+  KVD_CHECK(extent.lower.starts_with(own) && extent.upper.starts_with(own));
   batch.DeleteRange(extent.lower, extent.upper);
   if (!deleted_.empty() && deleted_.back().upper == extent.lower) {
     deleted_.back().upper = std::move(extent.upper);
@@ -121,6 +125,7 @@ void LayeredEngine::CancelIngestions() {
 
 absl::Status LayeredEngine::IngestRows(std::unique_ptr<Staging> addition, uint64_t generation) {
   std::lock_guard lock(ingestion_mutex_);
+  KVD_CHECK(generation <= generation_);
   if (generation != generation_) return absl::AbortedError("the layer has changed");
   return base_->IngestAddition(std::move(addition));
 }

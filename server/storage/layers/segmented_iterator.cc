@@ -3,7 +3,19 @@
 #include <algorithm>
 #include <string>
 
+#include "proto/foundation/base/check.h"
+
 namespace kvd::storage {
+
+SegmentedIterator::SegmentedIterator(std::vector<IterateOptions> segments, Open open)
+    : segments_(std::move(segments)), open_(std::move(open)) {
+  KVD_CHECK(!segments_.empty());
+  for (size_t i = 1; i < segments_.size(); ++i) {
+    KVD_CHECK(segments_[i - 1].lower < segments_[i].lower);
+    KVD_CHECK(segments_[i - 1].upper == segments_[i].lower);
+  }
+  it_ = open_(segments_[0]);
+}
 
 size_t SegmentedIterator::SegmentOf(std::string_view key) const {
   auto after = std::partition_point(segments_.begin() + 1, segments_.end(),

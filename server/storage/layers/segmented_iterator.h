@@ -16,8 +16,7 @@ class SegmentedIterator final : public Iterator {
 
   // Opens the first segment at once, and the others when it reaches them. Requires: there is a
   // segment, and each begins where the previous one ends.
-  SegmentedIterator(std::vector<IterateOptions> segments, Open open)
-      : segments_(std::move(segments)), open_(std::move(open)), it_(open_(segments_[0])) {}
+  SegmentedIterator(std::vector<IterateOptions> segments, Open open);
 
   bool Valid() const override { return it_->Valid(); }
   void Seek(std::string_view key) override;
