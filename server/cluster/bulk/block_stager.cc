@@ -1,6 +1,7 @@
 #include "server/cluster/bulk/block_stager.h"
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/check.h"
 #include "proto/foundation/base/limits.h"
 
 namespace kvd::node {
@@ -131,6 +132,7 @@ void BlockStager::OnStaged(uint64_t id, uint32_t part, const absl::StatusOr<Outp
   if (!answer.ok()) return Finish(id, answer.status());
   uint64_t& rows = (*call.report.mutable_report()->mutable_rows())[part];
   rows = std::max(rows, answer->rows);
+  KVD_CHECK(call.steps_in_flight > 0);
   --call.steps_in_flight;
   FinishIfStaged(id);
 }

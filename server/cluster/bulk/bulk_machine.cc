@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/check.h"
 #include "proto/types/error.h"
 #include "server/cluster/bulk/undo_window.h"
 #include "server/storage/records/message_record.h"
@@ -134,7 +135,14 @@ absl::StatusOr<std::string> BulkMachine::Apply(std::string_view command, const P
   if (!active_.contains(parsed.change_id())) return result;
   BulkRecord& record = changes_.at(parsed.change_id());
   bool was_undecided = IsUndecided(record);
+  const uint64_t committed = record.committed();
+  const bool was_cancelled = record.phase() == BulkRecord::CANCELLED;
   if (!Update(parsed, position.timestamp, &record)) return result;
+  if (!was_undecided) {
+    // A decision is final, whatever commands follow it.
+    KVD_CHECK(!IsUndecided(record) && record.committed() == committed);
+    KVD_CHECK((record.phase() == BulkRecord::CANCELLED) == was_cancelled);
+  }
   if (was_undecided && record.phase() == BulkRecord::DECIDED && !record.job().repeated())
     OpenUndoWindow(Timestamp(record.committed()), position.timestamp, records);
   Store(&record, position.timestamp, records);

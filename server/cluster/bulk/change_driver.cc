@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/check.h"
 #include "proto/foundation/encoding/utf8.h"
 #include "proto/types/cluster_identity.h"
 #include "server/cluster/jobs/output_targets.h"
@@ -35,6 +36,19 @@ bool CoverChange(const BulkCommand::Opened& opened, const BulkRecord& record) {
 bool IsRefusal(const absl::Status& status) {
   return !IsTransientStepError(status) && (absl::IsNotFound(status) || absl::IsAborted(status) ||
                                            absl::IsFailedPrecondition(status));
+}
+
+// Groups must not commit a change before its decision is logged, or discard one that may still be
+// committed. Only the stores that receive the rows send kStage.
+bool MaySend(OutputStepKind kind, const BulkRecord& record, bool in_doubt) {
+  switch (kind) {
+    case OutputStepKind::kOpen: return IsUndecided(record) && !in_doubt;
+    case OutputStepKind::kPrepare: return record.phase() == BulkRecord::LOCKING && !in_doubt;
+    case OutputStepKind::kCommit: return record.phase() == BulkRecord::DECIDED;
+    case OutputStepKind::kResolve: return in_doubt;
+    case OutputStepKind::kDiscard: return !IsUndecided(record);
+    default: return false;
+  }
 }
 
 }  // namespace
@@ -237,6 +251,7 @@ OutputStep ChangeDriver::StepFor(OutputStepKind kind, const BulkPart& part) cons
 
 void ChangeDriver::SendAll(OutputStepKind kind, const Parts& parts, const OnAnswer& each,
                            const std::function<void()>& all) {
+  KVD_CHECK(MaySend(kind, record(), IsInDoubt(record(), *context_->cluster)));
   if (parts.empty()) return all();
   auto pending = std::make_shared<int>(parts.size());
   for (const BulkPart& part : parts) {
@@ -256,6 +271,8 @@ void ChangeDriver::SendAll(OutputStepKind kind, const Parts& parts, const OnAnsw
 }
 
 void ChangeDriver::Propose(BulkCommand command) {
+  // A phase has one outcome: a decision and a cancellation must not race for the log.
+  KVD_CHECK(!proposing_);
   proposing_ = true;
   command.set_change_id(change_id_);
   command.set_attempt(record().attempt());
