@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/check.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/foundation/encoding/utf8.h"
 #include "server/cluster/backup/schedule_rules.h"
@@ -52,6 +53,8 @@ void ScheduleDriver::Tick() {
   store_checks_.Tick(record_, facts);
   if (changed_ && !logging_) Log();
   if (logging_ || ended_) return;
+  // A task must not rely on a change that the next leader could lack.
+  KVD_CHECK(!changed_);
   std::vector<BackupTaskKey> started;
   for (auto& [key, slot] : slots_) {
     if (slot.id != 0 || context_.loop->Now() < slot.retry_at) continue;

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/archive/row_hash.h"
+#include "proto/foundation/base/check.h"
 
 namespace kvd::node {
 namespace {
@@ -22,6 +23,8 @@ void CutIntoParts(const ClusterFacts& facts, BackupParts* parts) {
 }
 
 void BeginBackup(const ClusterFacts& facts, uint64_t timestamp, ChainRecord* chain) {
+  KVD_CHECK(!chain->has_run());
+  KVD_CHECK(timestamp > chain->last());
   internal::v1::BackupRun* run = chain->mutable_run();
   run->set_after(chain->last());
   run->set_timestamp(timestamp);
@@ -148,6 +151,7 @@ bool BeginVerification(const ClusterFacts& facts, ScheduleRecord* record) {
 
 bool CompareVerification(Timestamp now, ScheduleRecord* record) {
   const internal::v1::VerificationRun& run = record->verification();
+  KVD_CHECK(run.chain_parts_size() == run.cluster_parts_size());
   for (int i = 0; i < run.chain_parts_size(); ++i) {
     const auto& of_chain = run.chain_parts(i);
     const auto& of_cluster = run.cluster_parts(i);

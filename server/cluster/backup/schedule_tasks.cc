@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "proto/archive/manifest.h"
+#include "proto/foundation/base/check.h"
 #include "server/cluster/backup/schedule_rules.h"
 
 namespace kvd::node {
@@ -19,6 +20,31 @@ const ChainRecord& ChainOf(const ScheduleRecord& record, const Key& key) {
 ChainRecord* ChainOf(ScheduleRecord* record, const Key& key) {
   return record->chain().handle().id() == key.chain ? record->mutable_chain()
                                                     : record->mutable_next();
+}
+
+// Whether the record still lacks the result of the task. The result of a task of an earlier backup
+// or verification would mark work as done that was never done.
+bool IsOpen(const ScheduleRecord& record, const Key& key) {
+  auto has_part = [&key](const BackupParts& parts) {
+    return key.part < parts.size() && !parts[key.part].done();
+  };
+  const ChainRecord& chain = ChainOf(record, key);
+  const internal::v1::VerificationRun& run = record.verification();
+  const bool of_backup = chain.has_run() && chain.handle().id() == key.chain &&
+                         chain.run().timestamp() == key.timestamp;
+  const bool of_verification = run.chain() == key.chain && run.began() == key.timestamp;
+  switch (key.kind) {
+    case Key::kPrepare: return !record.has_next();
+    case Key::kCopy: return of_backup && has_part(chain.run().parts());
+    case Key::kCommit: return of_backup && AreDone(chain.run().parts());
+    case Key::kHashCluster: return of_verification && has_part(run.cluster_parts());
+    case Key::kHashChain: return of_verification && has_part(run.chain_parts());
+    case Key::kSaveHashes:
+      return of_verification && AreDone(run.cluster_parts()) && AreDone(run.chain_parts());
+    case Key::kFindExpired: return key.chain == record.chain().handle().id();
+    case Key::kPrune: return key.chain == record.prune_below();
+  }
+  return false;
 }
 
 void AddOpenParts(Key key, const BackupParts& parts, std::vector<Key>* keys) {
@@ -72,6 +98,8 @@ void TakeClaim(const internal::v1::ChainHandle& handle, Timestamp now, ScheduleR
 }
 
 void TakeCommit(ChainRecord* chain, ScheduleRecord* record) {
+  // A chain has no gaps.
+  KVD_CHECK(chain->run().after() == chain->last());
   if (chain->last() == 0) record->clear_new_history();
   chain->set_last(chain->run().timestamp());
   chain->clear_run();
@@ -123,6 +151,7 @@ std::optional<std::string> FirstKeyOf(const ScheduleRecord& record, const Key& k
 }
 
 BackupTask MakeBackupTask(const ScheduleRecord& record, const ClusterFacts& facts, const Key& key) {
+  KVD_CHECK(IsOpen(record, key));
   BackupTask task;
   task.set_target(record.schedule().target());
   task.set_bytes_per_second(record.schedule().bytes_per_second());
@@ -164,6 +193,7 @@ BackupTask MakeBackupTask(const ScheduleRecord& record, const ClusterFacts& fact
 
 bool TakeTaskResult(const Key& key, const internal::v1::BackupTaskResult& result, Timestamp now,
                     ScheduleRecord* record) {
+  KVD_CHECK(IsOpen(*record, key));
   switch (key.kind) {
     case Key::kPrepare: TakeClaim(result.chain(), now, record); break;
     case Key::kCopy:
