@@ -7,6 +7,7 @@
 #include "mapreduce/dataflow/files/hash.h"
 #include "mapreduce/dataflow/files/short_bytes.h"
 #include "mapreduce/dataflow/fold.h"
+#include "proto/foundation/base/check.h"
 
 namespace kvd::sql {
 namespace {
@@ -50,8 +51,11 @@ bool GroupTable::IsFull(size_t more_bytes, size_t more_entries, size_t other_byt
 }
 
 void GroupTable::Reserve(size_t more_bytes, size_t more_entries) {
-  if (used_ + more_bytes > entries_.size())
+  if (used_ + more_bytes > entries_.size()) {
+    // The entries are not copied.
+    KVD_CHECK(count_ == 0);
     entries_ = mapreduce::Region(std::max<size_t>(memory_bytes_, more_bytes));
+  }
   size_t wanted = SlotsFor(count_ + more_entries);
   if (wanted == slot_count_) return;
   mapreduce::Region old = std::exchange(slots_, mapreduce::Region(wanted * sizeof(uint64_t)));
@@ -87,6 +91,8 @@ Value* GroupTable::FindOne(const Key& key, uint32_t hash, size_t states) {
 // A large table misses the cache twice for each key, so slots and entries are fetched ahead.
 void GroupTable::Find(std::span<const Key> keys, size_t states, Value** out) {
   constexpr size_t kAhead = 16;
+  // Probing ends at a free slot, and WriteMemory needs two slots for each entry.
+  KVD_CHECK(2 * (count_ + keys.size()) <= slot_count_);
   size_t mask = slot_count_ - 1;
   // The padding prefetches slot 0.
   hashes_.assign(keys.size() + 2 * kAhead, 0);
@@ -100,6 +106,7 @@ void GroupTable::Find(std::span<const Key> keys, size_t states, Value** out) {
     mapreduce::PrefetchPair(EntryAt(offset - static_cast<uint32_t>(offset != 0)));
     out[i] = FindOne(keys[i], hashes_[i], states);
   }
+  KVD_CHECK(used_ <= entries_.size());
 }
 
 absl::Status GroupTable::WriteMemory(mapreduce::BlockFileWriter* out) {

@@ -1,6 +1,7 @@
 #include "mapreduce/sql/executor/join_matcher.h"
 
 #include "mapreduce/sql/program/row_codec.h"
+#include "proto/foundation/base/check.h"
 
 namespace kvd::sql {
 
@@ -35,6 +36,7 @@ void JoinMatcher::AddPair(uint32_t left, const Value* right) {
 }
 
 absl::Status JoinMatcher::Match(const RightRows& right, std::span<const RowRange> ranges) {
+  KVD_CHECK(ranges.size() == left_.rows);
   for (uint32_t left = 0; left < ranges.size(); ++left) {
     for (size_t row = ranges[left].begin; row < ranges[left].end; ++row) {
       if (needs_one_row()) matched_[left] = Value::Boolean(true);
@@ -49,6 +51,7 @@ absl::Status JoinMatcher::Match(const RightRows& right, std::span<const RowRange
 }
 
 absl::Status JoinMatcher::FlushPairs() {
+  KVD_CHECK(left_of_pair_.size() == pairs_.rows());
   if (pairs_.rows() == 0) return absl::OkStatus();
   absl::Status status = task_.options.pause();
   if (status.ok() && condition_) status = condition_->Evaluate(pairs_.View());

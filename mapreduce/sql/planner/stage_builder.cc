@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "proto/foundation/base/check.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/types/table_descriptor.h"
 
@@ -109,6 +110,8 @@ Stream StageBuilder::Scan(const TableScan& scan, const KeyRange& range,
     stream.lines = {"No key of " + Printable(scan.prefix) + " meets the conditions"};
     return stream;
   }
+  // Conditions only narrow a scan: no stage reads keys outside its table.
+  KVD_CHECK(PrefixRange(scan.prefix).Contains(range));
   stream.shape.scan = range;
   stream.code.source = std::move(source);
   std::string line = "Scan " + Printable(scan.prefix);
@@ -226,6 +229,8 @@ Stream StageBuilder::JoinStreams(Stream left, Stream right, const Joined& join,
 
 Stream StageBuilder::Group(Stream input, const Grouping& grouping) {
   Aggregation code = grouping.aggregation;
+  KVD_CHECK(grouping.columns.size() ==
+            code.keys.size() + code.accumulators.size() + code.ordered.size());
   bool one_row = code.keys.empty();
   std::string by = one_row ? "" : " by " + List(code.keys);
   for (ExpressionPtr& key : code.keys) key = Localize(&input, key);
@@ -298,6 +303,12 @@ uint32_t StageBuilder::Close(Stream stream, Sink sink, std::string line) {
         absl::StrCat("the query needs more than ", jobs::kStagesMax,
                      " stages: store a part of it with CREATE TABLE AS")));
   }
+  const jobs::Stage& shape = stream.shape;
+  KVD_CHECK(shape.scan.has_value() == std::holds_alternative<ScanSource>(stream.code.source));
+  KVD_CHECK(!shape.scan || shape.inputs.empty());
+  // A stage reads only earlier stages, so the graph has no cycle.
+  for (uint32_t input : shape.inputs) KVD_CHECK(input < stages_.size());
+  for (uint32_t input : shape.broadcasts) KVD_CHECK(input < stages_.size());
   stream.code.sink = std::move(sink);
   stream.lines.push_back(std::move(line));
   stages_.push_back(std::move(stream));
