@@ -11,6 +11,8 @@ clusters, of one group and those that look after themselves, and of jobs, run un
 which is all that counts as found. A mutant that no seed within the limit finds is a hole in the checkers, and so
 is one whose runs hang, unless it may: the exit code is 1.
 
+Mutants of code that the simulators do not reach, or reach rarely, name the CTest test that must detect them.
+
 --check builds and runs nothing: it tells whether the code that each mutant replaces is still there, in a second.
 """
 import argparse
@@ -40,6 +42,10 @@ TARGETS = {"transfers": "raft_tests", "failover": "raft_tests", "read-leases": "
            "transactions": "sim_tests", "watches": "sim_tests", "schedules": "sim_tests",
            "cores": "core_chaos", "scenarios": "sim_tests", "jobs": "jobs_soak", "cluster": "soak",
            "backups": "world_soak", "bulk": "world_soak", "world": "world_soak"}
+# The CTest tests that mutants name, and the build targets of each.
+TESTS = {"layers_test": "server_tests", "sql_differential_test": "run_sql kvd kvctl kvd-worker",
+         "sql_golden_test": "run_sql", "sql_skew_test": "run_sql", "backup_test": "kvd kvctl",
+         "partial_restore_test": "kvd kvctl kvd-worker"}
 
 # name, file, original code, mutated code. More pairs may follow, in this file or with a tuple of one file for each.
 MUTANTS = [
@@ -419,6 +425,53 @@ MUTANTS = [
      "    if (!recent->empty()) continue;\n", ""),
 ]
 
+# Mutants in the same form, by the test that must detect them.
+TESTED_MUTANTS = {
+    "layers_test": [
+        ("layers: a range tombstone deletes the rows of its own change", "server/storage/layers/tombstone_iterator.cc",
+         "std::upper_bound(tombstones.begin(),", "std::lower_bound(tombstones.begin(),"),
+        ("layers: a scan skips the rows that replace a range", "server/storage/layers/layered_view.cc",
+         "above = *std::prev(later) - 1;", "above = *std::prev(later);"),
+        ("layers: a row that was ingested before a crash is read twice", "server/storage/layers/merged_iterator.cc",
+         "if (shadowed) source->Next();", "(void)shadowed;"),
+        ("layers: a layer ends with its first file", "server/storage/layers/layer_file.cc",
+         'KeyRange{"", std::string(it_->Valid() ? it_->user_key() : "")}', "KeyRange()"),
+        ("layers: a compaction drops a tombstone above a layer", "server/storage/layers/layered_engine.cc",
+         "  batch.Put(LayerPinKey(group_), pin);\n", ""),
+    ],
+    "sql_differential_test": [
+        ("sql: a narrowed scan omits the key at its upper bound", "mapreduce/sql/planner/key_range.cc",
+         "range.end = (outcomes & kEqual) != 0 ? after : bound;", "range.end = bound;"),
+        ("sql: a partial sort keeps no rows for OFFSET", "mapreduce/sql/planner/stage_builder.cc",
+         "std::min(ordering.offset + ordering.limit, kNoLimit)", "ordering.limit"),
+    ],
+    "sql_golden_test": [
+        ("sql: a sum does not rescale its earlier terms", "mapreduce/sql/executor/accumulators.cc",
+         "Rescale(&sum, scale - state->scale) && ", ""),
+    ],
+    "sql_skew_test": [
+        ("sql: a join reads only the first part of its spilled rows", "mapreduce/sql/executor/merge_join.cc",
+         "more && status.ok();)", "more && status.ok(); more = false)"),
+        ("sql: EXISTS ignores a condition beside its keys", "mapreduce/sql/executor/join_matcher.h",
+         "join_.kind == JoinKind::kMark && !condition_;", "join_.kind == JoinKind::kMark;"),
+    ],
+    "backup_test": [
+        ("restore: a time between two backups selects the earlier one", "proto/archive/catalog.cc",
+         "std::find_if(chain.begin(), chain.end(), reaches) + 1",
+         "std::find_if(chain.begin() + 1, chain.end(), [at](const Link& link) { return link.timestamp > at; })"),
+        ("restore: a chain may lack a backup in its middle", "proto/archive/catalog.cc",
+         " || previous->timestamp != link.manifest.after()", ""),
+        ("restore: a key loses its lease", "client/tools/backup/leases/kvd_leases.cc",
+         "PutWithLease(key.key, key.value, leases_[index].id, ", "Put(key.key, key.value, "),
+        ("restore: a key loses its TTL", "client/tools/backup/restore.cc",
+         "MillisOf(Timestamp(row.version().expires_at())), latest_ms", "uint64_t{0}, latest_ms"),
+    ],
+    "partial_restore_test": [
+        ("restore: the holder of a lock is restored without its counter", "proto/archive/narrow_chain.cc",
+         "    ranges.push_back({counter, counter + '\\0'});\n", ""),
+    ],
+}
+
 
 def run(words, **options):
     return subprocess.run(words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, **options)
@@ -433,7 +486,7 @@ def copy_tree():
             continue
         to.parent.mkdir(parents=True, exist_ok=True)
         if not to.exists() or to.read_bytes() != (ROOT / name).read_bytes():
-            shutil.copyfile(ROOT / name, to)
+            shutil.copy(ROOT / name, to)
     return source
 
 
@@ -441,7 +494,8 @@ def build(source, chosen):
     directory = SCRATCH / "build"
     if not (directory / "build.ninja").exists():
         run(["cmake", "-S", source, "-B", directory, "-G", "Ninja", "-DCMAKE_BUILD_TYPE=Release", "-DKVD_UNITY=ON"], check=True)
-    return run(["cmake", "--build", directory, "--target", *(TARGETS[by] for by in chosen)]), directory
+    targets = {target for by in chosen for target in (TARGETS | TESTS)[by].split()}
+    return run(["cmake", "--build", directory, "--target", *sorted(targets)]), directory
 
 
 def failing_seed(output):
@@ -468,6 +522,8 @@ def simulators(directory, core_seeds, seeds, chosen):
              ("backups", [directory / "tests/sim/world_soak", "--backups", "--stop", "--seeds", str(seeds)], seeds),
              ("bulk", [directory / "tests/sim/world_soak", "--bulk", "--stop", "--seeds", str(seeds)], seeds),
              ("world", [directory / "tests/sim/world_soak", "--stop", "--seeds", str(seeds)], seeds)]
+    found += [(test, ["ctest", "--test-dir", directory, "--no-tests=error", "--output-on-failure", "-R", f"^{test}$"], 1)
+              for test in TESTS]
     return [simulator for simulator in found if simulator[0] in chosen]
 
 
@@ -491,6 +547,8 @@ def hunt(directory, seeds, core_seeds, took, chosen):
         try:
             ran = run(command, timeout=60 + SLOWDOWN_MAX * took[by] * count)
         except subprocess.TimeoutExpired:
+            return "hung", by, None
+        if by in TESTS and "***Timeout" in ran.stdout:
             return "hung", by, None
         seed = failing_seed(ran.stdout)
         # Runs of whole systems also fail for what never happened in them, which is no find.
@@ -522,8 +580,8 @@ def seeds_up_to(most):
 def parse_arguments():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", nargs="*", default=[], help="parts of names")
-    parser.add_argument("--by", nargs="+", choices=list(TARGETS), default=list(TARGETS),
-                        help="the simulators that look for it")
+    parser.add_argument("--by", nargs="+", choices=[*TARGETS, *TESTS], default=[*TARGETS, *TESTS],
+                        help="the simulators and tests to run; other mutants are left out")
     parser.add_argument("--seeds", type=seeds_up_to(SEEDS_MAX), default=SEEDS_MAX,
                         help=f"of each kind of simulated cluster, at most {SEEDS_MAX}")
     parser.add_argument("--core-seeds", type=seeds_up_to(CORE_SEEDS_MAX), default=CORE_SEEDS_MAX,
@@ -532,34 +590,41 @@ def parse_arguments():
     return parser.parse_args()
 
 
+def choose(only, by):
+    """The selected mutants, each preceded by the simulators or the test that must detect it."""
+    mutants = [([name for name in by if name in TARGETS], *mutant) for mutant in MUTANTS]
+    mutants += [([test], *mutant) for test in TESTS if test in by for mutant in TESTED_MUTANTS[test]]
+    return [m for m in mutants if m[0] and (not only or any(part in m[1] for part in only))]
+
+
 def main():
     arguments = parse_arguments()
-    chosen = [m for m in MUTANTS if not arguments.only or any(part in m[0] for part in arguments.only)]
+    chosen = choose(arguments.only, arguments.by)
     if not chosen:
-        sys.exit(f"--only {' '.join(arguments.only)}: no mutant has that in its name")
+        sys.exit(f"--only {' '.join(arguments.only)}: no mutant that --by selects has that in its name")
     if arguments.check:
-        for name, file, *replacements in chosen:
+        for _, name, file, *replacements in chosen:
             mutate(ROOT, name, file, replacements)
         return
     source = copy_tree()
-    built, directory = build(source, arguments.by)
+    needed = {by for detectors, *_ in chosen for by in detectors}
+    built, directory = build(source, needed)
     if built.returncode != 0:
         sys.exit(built.stdout)
     print(f"{'MUTANT':62} {'FOUND BY':9} {'SEEDS':>6}  SECONDS")
-    took = control(directory, arguments.seeds, arguments.core_seeds, arguments.by)
+    took = control(directory, arguments.seeds, arguments.core_seeds, needed)
     holes = 0
-    for name, file, *replacements in chosen:
+    for detectors, name, file, *replacements in chosen:
         start = time.monotonic()
         mutated = mutate(source, name, file, replacements)
         originals = {path: path.read_text() for path in mutated}
         for path, text in mutated.items():
             path.write_text(text)
         try:
-            built, _ = build(source, arguments.by)
+            built, _ = build(source, detectors)
             if built.returncode != 0:
                 sys.exit(f"{name}: does not build\n{built.stdout}")
-            verdict, by, seed = hunt(directory, arguments.seeds, arguments.core_seeds, took,
-                                      arguments.by)
+            verdict, by, seed = hunt(directory, arguments.seeds, arguments.core_seeds, took, detectors)
         finally:
             for path, text in originals.items():
                 path.write_text(text)
