@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# Builds kvd with conda-forge's current compiler and libraries, in .build/conda, and runs the tests there. Skipped without
+# Builds kvd with conda-forge's current compiler and libraries, in .build/conda, and runs the tests there. Exit code 77 without
 # micromamba. The arguments go to ctest.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-command -v micromamba >/dev/null || { echo "$0: skipped: micromamba is not on the PATH"; exit 0; }
+source tests/tools/steps.sh
+command -v micromamba >/dev/null || { echo "$0: skipped: micromamba is not on the PATH"; exit 77; }
 deploy/install-packages.sh test
 prefix=${KVD_CONDA_PREFIX:-$PWD/.build/conda-libraries}
 if [ ! -e "$prefix/include/boost/beast.hpp" ] || [ ! -e "$prefix/include/expat.h" ] || [ ! -e "$prefix/lib/liblua5.4.a" ]; then
@@ -22,5 +23,4 @@ export PATH=$prefix/bin:$PATH CMAKE_PREFIX_PATH=$prefix
 cmake --preset tests -B .build/conda -DKVD_WERROR=OFF >/dev/null
 cmake --build .build/conda
 # Two tests link with the released SDK's binaries, which need Debian 12's libraries.
-ctest --test-dir .build/conda -j $(($(nproc) * 3 / 2)) --output-on-failure --no-tests=error \
-  -E '^released_(programs|.*_sdk)_test$' "$@"
+run_ctest .build/conda -E '^released_(programs|.*_sdk)_test$' "$@"

@@ -1,8 +1,13 @@
 kvd_test_program(etcd_tests)
 # etcd's API under its real clients, and beside real etcd: docs/internals/testing/testing-etcd.md.
-foreach(TEST auth backup current_clients differential etcdctl go_client keyspaces own_api python_client revisions
-    robustness)
-  add_test(NAME etcd_${TEST}_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.sh ${TEST})
+foreach(TEST auth backup current_clients differential etcdctl go_client history import_history keyspaces own_api
+    permissions python_client revisions robustness shutdown)
+  # With -v, unittest names the cases that it skips. The other three have options of their own.
+  set(VERBOSE -v)
+  if("${TEST}" MATCHES "^(differential|go_client|robustness)$")
+    set(VERBOSE "")
+  endif()
+  add_test(NAME etcd_${TEST}_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.sh ${TEST} ${VERBOSE})
   set_tests_properties(etcd_${TEST}_test PROPERTIES TIMEOUT 900 SKIP_RETURN_CODE 77 LABELS "cluster;grpc"
     ENVIRONMENT "KVD_BIN=${CMAKE_BINARY_DIR}/bin")
 endforeach()
@@ -15,11 +20,4 @@ foreach(TEST gateway import)
     WORKING_DIRECTORY ${CMAKE_CURRENT_LIST_DIR})
   set_tests_properties(etcd_${TEST}_test PROPERTIES TIMEOUT 600 LABELS "cluster;grpc"
     ENVIRONMENT "KVD_BIN=${CMAKE_BINARY_DIR}/bin;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/released:${PROJECT_SOURCE_DIR}/tests/operations")
-endforeach()
-
-# Ranges over deleted data; imports under open watches and from a member's files; permissions of roles and on leases; streams at a shutdown.
-foreach(TEST history import_history permissions shutdown)
-  add_test(NAME etcd_${TEST}_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.sh ${TEST})
-  set_tests_properties(etcd_${TEST}_test PROPERTIES TIMEOUT 600 LABELS "cluster;grpc"
-    ENVIRONMENT "KVD_BIN=${CMAKE_BINARY_DIR}/bin")
 endforeach()

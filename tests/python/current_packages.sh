@@ -2,7 +2,7 @@
 # Runs the tests of the Python client with conda-forge's current packages. Arguments go to pytest.
 set -euo pipefail
 cd "$(dirname "$0")"
-command -v micromamba >/dev/null || { echo "skipped: micromamba is not installed"; exit 0; }
+command -v micromamba >/dev/null || { echo "skipped: micromamba is not installed"; exit 77; }
 build=$(realpath ../../.build)
 [ -x "$build/python/bin/python" ] || micromamba create -q -y -p "$build/python" -c conda-forge \
   python grpcio protobuf pandas gevent pytest python-build setuptools wheel pip

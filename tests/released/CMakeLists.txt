@@ -1,6 +1,6 @@
 kvd_test_program(released_tests)
 # What the released version promises: docs/internals/testing/testing-releases.md.
-set(KVD_RELEASED "" CACHE PATH "Folder with released programs, as COMMIT/bin/*.xz; else ../shared/released beside the repository")
+set(KVD_RELEASED "" CACHE PATH "Folder with released programs, as COMMIT/bin/*.xz; else ../shared/released or .build/released")
 set(RELEASED ${CMAKE_CURRENT_SOURCE_DIR}/d46fcbf)
 set(ON_A_PORT ${KVD_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/ports.py)
 add_test(NAME released_interface_test
@@ -20,7 +20,7 @@ target_compile_definitions(released_tests PRIVATE
   UNPACK_PROGRAMS="${CMAKE_CURRENT_SOURCE_DIR}/programs.sh")
 set(RELEASED_TESTS released_interface_test released_data_test released_examples_test released_programs_test
   released_upgrade_test)
-set_tests_properties(${RELEASED_TESTS} PROPERTIES SKIP_RETURN_CODE 77 SKIP_REGULAR_EXPRESSION "\\[  SKIPPED \\]")
+set_tests_properties(${RELEASED_TESTS} PROPERTIES SKIP_RETURN_CODE 77)
 set_tests_properties(released_interface_test released_data_test released_examples_test released_programs_test
   PROPERTIES TIMEOUT 300 LABELS "cluster;grpc")
 
@@ -41,7 +41,7 @@ endforeach()
 foreach(TEST 7f2fab7_interface 7f2fab7_sdk 7f2fab7_formats 7f2fab7_features_upgrade
     6f03fdc_interface 6f03fdc_sdk 6f03fdc_formats 6f03fdc_upgrade)
   set_tests_properties(released_${TEST}_test PROPERTIES TIMEOUT 600 LABELS "cluster;grpc"
-    SKIP_RETURN_CODE 77 SKIP_REGULAR_EXPRESSION "OK \\(skipped"
+    SKIP_RETURN_CODE 77
     ENVIRONMENT "KVD_BIN=${CMAKE_BINARY_DIR}/bin;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/operations:${PROJECT_SOURCE_DIR}/tests/etcd")
   list(APPEND RELEASED_TESTS released_${TEST}_test)
 endforeach()
