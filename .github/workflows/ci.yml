@@ -25,7 +25,7 @@ jobs:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
       - uses: actions/checkout@v4
         with:
-          # The linters compare the tree with a released commit.
+          # clang-tidy checks the files that have changed since a commit that passed it.
           fetch-depth: 0
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
