@@ -2,17 +2,20 @@
 # Runs what finds what tests alone do not: sanitizers, clang's analyses, fuzzing. All steps, or those
 # named; a step that fails is named, and the others run on.
 #
-#   tests/sanitizers.sh [format] [asan] [tsan] [threads] [tidy] [fuzz]
+#   tests/sanitizers.sh [format] [asan] [stores] [tsan] [threads] [tidy] [fuzz] [coverage]
 #
 #   format    the sources are as clang-format leaves them
 #   asan      unit and simulation tests under ASan and UBSan, 60 simulator seeds
+#   stores    the model test for MODEL_MINUTES (10) minutes, on real stores under ASan and UBSan
 #   tsan      those that use no gRPC (which is not instrumented) under TSan, 30 simulator seeds
 #   threads   everything built by clang with -Wthread-safety, warnings are errors
 #   tidy      clang-tidy over our sources: TIDY_FILES='raft/core/*.cc' names fewer
 #   fuzz      every fuzz target for FUZZ_SECONDS (10) seconds
+#   coverage  the line coverage of the tests, and the folders and files with the most lines that they do not reach
 set -uo pipefail
-cd "$(dirname "$0")/.."
-case "${1:-}" in --help | -h) sed -n '2,12s/^# \{0,1\}//p' "$0"; exit 0 ;; esac
+cd "$(dirname "$0")/.." || exit
+source tests/tools/steps.sh
+show_help "${1:-}"
 
 configure() { cmake --preset "$1" >/dev/null; }
 
@@ -20,14 +23,26 @@ step_format() { tests/lint.sh format; }
 
 step_asan() {
   configure asan && cmake --build --preset asan --target unit_tests &&
-    ASAN_OPTIONS=detect_stack_use_after_return=1 \
-      ctest --test-dir .build/asan --output-on-failure --no-tests=error -L unit
+    ASAN_OPTIONS=detect_stack_use_after_return=1 run_ctest .build/asan -L unit
+}
+
+# The model test kills and restarts stores, so it could overlook one that aborts. Each finding therefore leaves a file.
+# gcc's UBSan ignores log_path beside ASan: it aborts instead, and ASan records the stack.
+step_stores() {
+  local findings=$PWD/.build/asan/findings status=0
+  configure asan && cmake --build --preset asan --target kvd kvctl kvd-worker sdk_shell || return
+  rm -rf "$findings" && mkdir "$findings" || return
+  ASAN_OPTIONS="detect_stack_use_after_return=1:handle_abort=1:log_path='$findings/report'" \
+    UBSAN_OPTIONS="abort_on_error=1:print_stacktrace=1:log_path='$findings/report'" KVD_BIN=.build/asan/bin \
+    tests/model/run.sh --minutes "${MODEL_MINUTES:-10}" --shrink-s 0 || status=1
+  if grep -r -A 30 -E 'ERROR: |runtime error: ' "$findings"; then status=1; fi
+  return $status
 }
 
 step_tsan() {
   configure tsan && cmake --build --preset tsan --target unit_tests_without_grpc &&
     TSAN_OPTIONS="halt_on_error=1 suppressions=$PWD/tests/tsan.supp" \
-      ctest --test-dir .build/tsan --output-on-failure --no-tests=error -L unit -LE grpc
+      run_ctest .build/tsan -L unit -LE grpc
 }
 
 step_threads() {
@@ -48,13 +63,14 @@ step_fuzz() {
   tests/fuzz/run.sh --seconds "${FUZZ_SECONDS:-10}"
 }
 
-deploy/install-packages.sh sanitizers || exit 1
-[ $# -gt 0 ] || set -- format asan tsan threads tidy fuzz
-failed=()
-for step in "$@"; do
-  declare -F "step_$step" >/dev/null || { echo "$0: no step $step; see --help" >&2; exit 2; }
-  began=$SECONDS
-  if "step_$step"; then verdict=passed; else verdict=FAILED; failed+=("$step"); fi
-  echo "sanitizers: $step $verdict after $((SECONDS - began)) s"
-done
-[ ${#failed[@]} -eq 0 ] || { echo "sanitizers: failed: ${failed[*]}" >&2; exit 1; }
+# The counters are mapped files (%c in the preset), so that stores that are killed count too. The excluded tests link
+# programs of their own, which lack the profiling runtime.
+step_coverage() {
+  local build=.build/coverage status=0
+  configure coverage && cmake --build --preset coverage || return
+  rm -rf $build/profiles && mkdir -m 777 $build/profiles || return
+  run_ctest $build -E '^(install_|released_(examples|programs|.*_sdk)_test)' || status=1
+  tests/tools/line_coverage.py $build && return $status
+}
+
+run_steps sanitizers "format asan stores tsan threads tidy fuzz coverage" "$@"
