@@ -52,7 +52,7 @@ case "${1:-}" in
     command -v node >/dev/null && command -v npm >/dev/null && exit 0
     wanted=("${node[@]}")
     ;;
-  machines) wanted=(debootstrap systemd-container python3-yaml) ;;
+  machines) wanted=(buildah debootstrap systemd-container python3-yaml) ;;
   arm64) wanted=("${build[@]}" "${release[@]}" "${tests[@]}" g++-aarch64-linux-gnu mmdebstrap qemu-user) ;;
   sanitizers) wanted=("${build[@]}" "${release[@]}" "${tests[@]}" "${sanitizers[@]}") ;;
   *) echo "usage: $0 [--list] build|release|test|lint|bench|mrmpi|postgres|patroni|node|machines|arm64|sanitizers" >&2; exit 2 ;;

@@ -3,8 +3,8 @@
 # step that fails is named, and the others run on. About seven hours on two cores.
 #
 #   tests/long.sh [seeds] [worlds] [jobs] [cores] [mutants] [nemesis] [kills] [places] [fuzz] [scale] [manual] [fetch]
-#                 [model] [python] [sql] [backup] [endurance] [release] [debian13] [current] [mixed] [arm64]
-#                 [differential] [robustness] [clients] [patroni] [kubernetes]
+#                 [model] [python] [sql] [backup] [endurance] [released] [release] [container] [debian13] [current]
+#                 [mixed] [arm64] [differential] [robustness] [clients] [patroni] [kubernetes]
 #
 #   seeds     20,000 seeds of the simulated cluster, with the coverage that they must have
 #   worlds    5,000 seeds of clusters that look after themselves
@@ -26,9 +26,11 @@
 #
 # of other builds:
 #
+#   released  the tests that run released programs; builds those from git history if this machine has none
 #   release   the artifacts of deploy/build-release.sh run on minimal Debian 12 and 13
+#   container the image of the Containerfile is built from these artifacts, and runs a job
 #   debian13  the README's two commands on a minimal Debian 13
-#   current   all tests with conda-forge's current compiler and libraries; skipped without micromamba
+#   current   all tests with conda-forge's current compiler and libraries; not run without micromamba
 #   mixed     data directories move between this build and those of the two steps above, in one cluster
 #   arm64     a cross build, with the unit tests and a job under qemu-user
 #
@@ -40,8 +42,9 @@
 #   patroni       a fail-over of PostgreSQL while a store is down
 #   kubernetes    Kubernetes' API server and controllers keep their state in three stores; its scheduler spreads kvd's pods
 set -uo pipefail
-cd "$(dirname "$0")/.."
-case "${1:-}" in --help | -h) sed -n '2,/^set /s/^# \{0,1\}//p' "$0"; exit 0 ;; esac
+cd "$(dirname "$0")/.." || exit
+source tests/tools/steps.sh
+show_help "${1:-}"
 bin=.build/tests/tests
 
 step_seeds() { $bin/sim/soak --seeds 20000; }
@@ -84,19 +87,29 @@ step_fetch() {
     cmake --build .build/fetched &&
     .build/tests/bin/kvd demo <<<".build/fetched/app \${KVCTL_CONNECT%%,*}" | grep -x 'visits: 1'
 }
+step_released() {
+  local folder
+  for folder in tests/released/*/; do
+    [ ! -e "$folder/interface.txt" ] || tests/released/build.sh "$(basename "$folder")" || return
+  done
+  run_ctest .build/tests -R '^(released_|diagnosis_test|types_test)'
+}
+step_container() { tests/install/container.sh .build/artifacts; }
 step_release() {
+  rm -rf .build/artifacts
   deploy/build-release.sh .build/artifacts && (cd .build/artifacts && sha256sum --quiet -c SHA256SUMS) &&
     tests/install/bare_roots.sh .build/artifacts
 }
 step_debian13() { tests/builds/debian13.sh; }
 step_current() { tests/builds/current_libraries.sh; }
 step_mixed() {
-  local builds=() build
+  local builds=() missing=() build
   for build in .build/{tests,debian13,conda}/bin; do
-    if [ -x "$build/kvd" ]; then builds+=("$build"); else echo "$0: without $build, which is not built"; fi
+    if [ -x "$build/kvd" ]; then builds+=("$build"); else missing+=("$build"); fi
   done
-  KVD_BUILDS=$(IFS=:; echo "${builds[*]}") KVD_BIN=$PWD/.build/tests/bin PYTHONPATH=tests/operations:tests/released \
-    /usr/bin/python3 -B tests/builds/mixed_test.py
+  [ ${#builds[@]} -lt 2 ] || KVD_BUILDS=$(IFS=:; echo "${builds[*]}") KVD_BIN=$PWD/.build/tests/bin PYTHONPATH=tests/operations:tests/released \
+    /usr/bin/python3 -B tests/builds/mixed_test.py || return
+  [ ${#missing[@]} = 0 ] || not_run "not built: ${missing[*]}"
 }
 step_arm64() { python3 tests/released/ports.py tests/builds/arm64.sh; }
 step_endurance() { tests/bench/endurance/run.py && tests/bench/endurance/churn.py; }
@@ -119,13 +132,5 @@ step_kubernetes() {
   deploy/install-packages.sh machines && tests/etcd/run.sh kubernetes && tests/etcd/run.sh scheduler
 }
 
-[ $# -gt 0 ] || set -- seeds worlds jobs cores mutants nemesis kills places fuzz scale manual fetch model python sql \
-  backup endurance release debian13 current mixed arm64 differential robustness clients patroni kubernetes
-failed=()
-for step in "$@"; do
-  declare -F "step_$step" >/dev/null || { echo "$0: no step $step; see --help" >&2; exit 2; }
-  began=$SECONDS
-  if "step_$step"; then verdict=passed; else verdict=FAILED; failed+=("$step"); fi
-  echo "long: $step $verdict after $((SECONDS - began)) s"
-done
-[ ${#failed[@]} -eq 0 ] || { echo "long: failed: ${failed[*]}" >&2; exit 1; }
+run_steps "" "seeds worlds jobs cores mutants nemesis kills places fuzz scale manual fetch model python sql backup endurance
+  released release container debian13 current mixed arm64 differential robustness clients patroni kubernetes" "$@"

@@ -3,14 +3,10 @@
 # .build/debian13/bin, changed so that they run from here. Needs root.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
+source tests/tools/steps.sh
 deploy/install-packages.sh machines
 root=$PWD/.build/debian13/root
-if [ ! -e "$root/done" ]; then
-  rm -rf --one-file-system "$root"
-  mkdir -p "$root"
-  debootstrap --variant=minbase trixie "$root" >/dev/null
-  touch "$root/done"
-fi
+minimal_debian trixie "$root"
 cp -L /etc/hosts /etc/resolv.conf "$root/etc"
 mkdir -p "$root/src"
 git ls-files -z | tar -c --null -T - | tar -x -C "$root/src"

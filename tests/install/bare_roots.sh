@@ -5,6 +5,7 @@
 set -euo pipefail
 artifacts=$(realpath "$1")
 cd "$(dirname "$0")/../.."
+source tests/tools/steps.sh
 deploy/install-packages.sh machines
 own_suite=$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)
 root=$PWD/.build/bare-root
@@ -18,11 +19,7 @@ inside() {
 
 for suite in bookworm trixie; do
   base=.build/bare-$suite
-  if [ ! -e "$base/done" ]; then
-    rm -rf --one-file-system "$base"
-    debootstrap --variant=minbase "$suite" "$base" >/dev/null
-    touch "$base/done"
-  fi
+  minimal_debian "$suite" "$base"
   rm -rf --one-file-system "$root"
   cp -a "$base" "$root"
   cp -L /etc/hosts /etc/resolv.conf "$root/etc"

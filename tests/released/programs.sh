@@ -4,12 +4,15 @@
 #   programs.sh COMMIT DIRECTORY
 #
 # They are taken from COMMIT/bin/*.xz in the folder that KVD_RELEASED names; without it from
-# ../shared/released beside the repository. Exit code 77, and a line that says so, if there are none or they cannot run here.
+# ../shared/released beside the repository. If that has none, from .build/released, where build.sh leaves them.
+# Exit code 77, and a line that says so, if there are none or they cannot run here.
 set -euo pipefail
 commit=$1 directory=$2
-released=${KVD_RELEASED:-$(cd "$(dirname "$0")/../.." && pwd)/../shared/released}
+root=$(cd "$(dirname "$0")/../.." && pwd)
+released=${KVD_RELEASED:-$root/../shared/released}
+[ -e "$released/$commit/bin/kvd.xz" ] || released=$root/.build/released
 if [ ! -e "$released/$commit/bin/kvd.xz" ]; then
-  echo "skipped: no programs of the released version $commit in $released; KVD_RELEASED names their folder"
+  echo "skipped: no programs of the released version $commit; tests/long.sh released builds them"
   exit 77
 fi
 for packed in "$released/$commit"/bin/*.xz; do
