@@ -25,6 +25,7 @@ add_subdirectory(server)
 add_subdirectory(shardctrler)
 add_subdirectory(sim)
 add_subdirectory(sql)
+add_subdirectory(tools)
 
 # Soaks, checkers and benchmarks spend their time in these.
 set(SIMULATOR kvd_tests_sim_harness kvd_tests_sim_workloads kvd_tests_sim_world)
@@ -49,6 +50,10 @@ set_tests_properties(install_example_test PROPERTIES TIMEOUT 600)
 if(RocksDB_DIR MATCHES "^/usr/lib/" AND EXISTS /etc/debian_version)
   add_test(NAME install_archive_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/install/archive_test.sh ${CMAKE_BINARY_DIR})
   set_tests_properties(install_archive_test PROPERTIES TIMEOUT 300)
+else()
+  add_test(NAME install_archive_test COMMAND sh -c "echo 'needs the libraries of Debian' && exit 77"
+    ${CMAKE_CURRENT_SOURCE_DIR}/install/archive_test.sh)
+  set_tests_properties(install_archive_test PROPERTIES SKIP_RETURN_CODE 77)
 endif()
 add_test(NAME bench_test
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/bench/bench_test.sh ${CMAKE_BINARY_DIR} ${PROJECT_SOURCE_DIR})
