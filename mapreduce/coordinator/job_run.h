@@ -34,26 +34,16 @@ struct TaskRun {
   MonotonicTime waits_since = kLongAgo;
 };
 
-struct PhaseRun {
-  Repeats repeats;
-  uint64_t mark = 0;  // bytes: the most that was ever told
-};
-
 struct StageRun {
   std::vector<double> rates;  // bytes a second of attempts that ended
   uint32_t backups = 0;
 };
 
 struct JobRun {
-  // A call or a proposal that a step of the job waits for.
-  bool busy = false;
-  MonotonicTime retry_at = kLongAgo;
-  Duration pause = Duration::zero();
-  std::string trouble;       // why the last step failed
   uint64_t rests_after = 0;  // Standing::runs when this was last reset
 
   std::map<TaskId, TaskRun> tasks;
-  std::map<Phase, PhaseRun> phases;
+  std::map<Phase, Repeats> repeats;
   std::map<TaskRange, StageRun> stages;
   std::map<uint32_t, std::vector<SampledKey>> samples;
   // Tasks of `waiting_stage` that had no attempt and no output when it was filled, or lost them
@@ -62,13 +52,8 @@ struct JobRun {
   TaskRange waiting_stage;
   bool stale = true;  // there may be more than `waiting` says
   MonotonicTime refill_at = kLongAgo;
-  MonotonicTime end_at = kLongAgo;  // not before that it is asked again to end
 
   uint32_t running = 0;  // attempts, ended ones aside
-  // For the estimate: bytes done of the phase, and when, when it was first looked at.
-  Phase seen_phase = Phase::kPlan;
-  uint64_t seen_bytes = 0;
-  MonotonicTime seen_at = kLongAgo;
 };
 
 }  // namespace kvd::jobs

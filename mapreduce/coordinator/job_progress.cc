@@ -1,8 +1,9 @@
-// Status and progress of jobs.
+#include "mapreduce/coordinator/job_progress.h"
+
 #include <algorithm>
+#include <set>
 
 #include "absl/strings/str_cat.h"
-#include "mapreduce/coordinator/coordinator.h"
 
 namespace kvd::jobs {
 namespace {
@@ -25,19 +26,11 @@ std::vector<PhaseStatus> PhasesOf(const Job& job) {
 
 }  // namespace
 
-uint64_t Coordinator::TaskBytes(const Entry& entry, const TaskId& task) const {
-  const Task* known = entry.Find(task);
-  if (known == nullptr) return 0;
-  if (task.phase == Phase::kSample) return std::min(known->slice.bytes, options_.sample_bytes);
-  if (task.phase == Phase::kMap) return known->slice.bytes;
-  return entry.ReduceInputBytes()[task.number];
-}
-
-PhaseStatus Coordinator::StatusOf(JobId id, const Entry& entry, Phase phase) {
+PhaseStatus JobProgress::StatusOf(JobId id, const Entry& entry, Phase phase) {
   PhaseStatus status;
   status.phase = phase;
-  JobRun& run = runs_[id];
-  status.repeats = run.phases[phase].repeats;
+  const std::map<Phase, Repeats>& repeats = attempts_->run(id).repeats;
+  if (auto it = repeats.find(phase); it != repeats.end()) status.repeats = it->second;
   const std::vector<Task>& tasks = phase == Phase::kReduce ? entry.reduces : entry.maps;
   std::vector<uint64_t> shuffled;
   if (phase == Phase::kReduce) shuffled = entry.ReduceInputBytes();
@@ -60,7 +53,8 @@ PhaseStatus Coordinator::StatusOf(JobId id, const Entry& entry, Phase phase) {
     if (of != nullptr && !of->output) status.bytes_done += std::min(best, bytes_of(task.number));
     best = 0;
   };
-  for (auto it = First(id, task); it != attempts_.end() && it->first.job == id; ++it) {
+  for (auto it = attempts_->First(id, task); it != attempts_->all().end() && it->first.job == id;
+       ++it) {
     if (it->first.task.phase != phase) break;
     if (it->first.task != task) add();
     task = it->first.task;
@@ -68,16 +62,15 @@ PhaseStatus Coordinator::StatusOf(JobId id, const Entry& entry, Phase phase) {
     status.tasks_running += !it->second.finished;
   }
   add();
-  uint64_t& mark = run.phases[phase].mark;
+  uint64_t& mark = jobs_[id].marks[phase];
   mark = std::max(mark, status.bytes_done);
   status.bytes = std::max(status.bytes, mark);
   status.bytes_done = mark;
   return status;
 }
 
-absl::StatusOr<JobStatus> Coordinator::Status(JobId id, MonotonicTime now) {
-  now_ = std::max(now_, now);
-  const Entry* entry = state_->Find(id);
+absl::StatusOr<JobStatus> JobProgress::Status(JobId id) {
+  const Entry* entry = leader_.state->Find(id);
   if (entry == nullptr) {
     return absl::NotFoundError(absl::StrCat("there is no job ", id.value()));
   }
@@ -98,17 +91,17 @@ absl::StatusOr<JobStatus> Coordinator::Status(JobId id, MonotonicTime now) {
       }
     }
   }
-  const JobRun& run = runs_[id];
+  const std::string& error = steps_->LastError(id);
   if (entry->job.IsResting()) {
-    status.reason = run.trouble.empty() ? "waiting for its input to change" : run.trouble;
+    status.reason = error.empty() ? "waiting for its input to change" : error;
     return status;
   }
   if (entry->job.state == JobState::kPending) {
-    status.reason = run.trouble.empty() ? "waiting in the queue" : run.trouble;
-  } else if (Waits(id, now_)) {
+    status.reason = error.empty() ? "waiting in the queue" : error;
+  } else if (leader_.Waits(id, leader_.now)) {
     status.reason = "the coordinator has changed and is waiting for stores to report their tasks";
   } else {
-    status.reason = run.trouble.empty() ? WhyWaits(id, *entry) : run.trouble;
+    status.reason = error.empty() ? workers_->WhyWaits(id, *entry) : error;
   }
   if (!entry->job.planned) return status;
   if (entry->job.maps != 0) status.phases.push_back(StatusOf(id, *entry, Phase::kMap));
@@ -119,18 +112,18 @@ absl::StatusOr<JobStatus> Coordinator::Status(JobId id, MonotonicTime now) {
 
 // Estimated from the pace of the present phase under this leader. While maps run, the input of
 // reduces is estimated from the outputs of the maps so far.
-uint64_t Coordinator::LeftMillis(JobId id, const Entry& entry, const JobStatus& status) {
-  JobRun& run = runs_[id];
+uint64_t JobProgress::LeftMillis(JobId id, const Entry& entry, const JobStatus& status) {
+  Progress& progress = jobs_[id];
   Phase phase = entry.phase();
   if (phase != Phase::kMap && phase != Phase::kReduce) return 0;
   const PhaseStatus& now = phase == Phase::kMap ? status.phases.front() : status.phases.back();
-  if (run.seen_phase != phase || run.seen_at == kLongAgo) {
-    run.seen_phase = phase;
-    run.seen_bytes = now.bytes_done;
-    run.seen_at = now_;
+  if (progress.seen_phase != phase || progress.seen_at == kLongAgo) {
+    progress.seen_phase = phase;
+    progress.seen_bytes = now.bytes_done;
+    progress.seen_at = leader_.now;
   }
-  double seconds = std::chrono::duration<double>(now_ - run.seen_at).count();
-  double did = static_cast<double>(now.bytes_done - std::min(now.bytes_done, run.seen_bytes));
+  double seconds = std::chrono::duration<double>(leader_.now - progress.seen_at).count();
+  double did = static_cast<double>(now.bytes_done - std::min(now.bytes_done, progress.seen_bytes));
   if (seconds < 1 || did <= 0) return 0;
   double left = static_cast<double>(now.bytes - now.bytes_done);
   if (phase == Phase::kMap && status.phases.size() > 1 && now.bytes_done > 0) {
@@ -141,26 +134,26 @@ uint64_t Coordinator::LeftMillis(JobId id, const Entry& entry, const JobStatus& 
 }
 
 // Stores that work for a job carry its shown progress to the next leader.
-void Coordinator::TellMarks(const Poll& poll, PollAnswer* answer) {
+void JobProgress::TellMarks(const Poll& poll, PollAnswer* answer) const {
   std::set<JobId> jobs(poll.jobs.begin(), poll.jobs.end());
-  for (const auto& [id, attempt] : attempts_) {
+  for (const auto& [id, attempt] : attempts_->all()) {
     if (attempt.store == poll.store) jobs.insert(id.job);
   }
   for (JobId id : jobs) {
-    const Entry* entry = state_->Find(id);
-    auto run = runs_.find(id);
-    if (entry == nullptr || run == runs_.end() || IsOver(entry->job.state)) continue;
-    for (const auto& [phase, known] : run->second.phases) {
-      if (known.mark != 0) answer->marks.push_back({id, phase, known.mark});
+    const Entry* entry = leader_.state->Find(id);
+    auto progress = jobs_.find(id);
+    if (entry == nullptr || progress == jobs_.end() || IsOver(entry->job.state)) continue;
+    for (const auto& [phase, mark] : progress->second.marks) {
+      if (mark != 0) answer->marks.push_back({id, phase, mark});
     }
   }
 }
 
-void Coordinator::TakeMarks(const Poll& poll) {
+void JobProgress::TakeMarks(const Poll& poll) {
   for (const ProgressMark& mark : poll.marks) {
-    const Entry* entry = state_->Find(mark.job);
+    const Entry* entry = leader_.state->Find(mark.job);
     if (entry == nullptr || IsOver(entry->job.state) || entry->job.IsResting()) continue;
-    uint64_t& known = runs_[mark.job].phases[mark.phase].mark;
+    uint64_t& known = jobs_[mark.job].marks[mark.phase];
     known = std::max(known, mark.bytes);
   }
 }

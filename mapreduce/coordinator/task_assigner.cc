@@ -1,7 +1,6 @@
-// Which store runs which task.
-#include <algorithm>
+#include "mapreduce/coordinator/task_assigner.h"
 
-#include "mapreduce/coordinator/coordinator.h"
+#include <algorithm>
 
 namespace kvd::jobs {
 namespace {
@@ -19,9 +18,9 @@ size_t BytesOf(const Assignment& a) {
 
 }  // namespace
 
-void Coordinator::Assign(const Poll& poll, PollAnswer* answer) {
+void TaskAssigner::Assign(const Poll& poll, PollAnswer* answer) {
   uint32_t taken = 0;
-  for (const auto& [id, attempt] : attempts_) {
+  for (const auto& [id, attempt] : attempts_->all()) {
     taken += attempt.store == poll.store && !attempt.finished;
   }
   // A suspect runs alone on its store, so that a second crash is its own. Until it can begin, the
@@ -30,7 +29,8 @@ void Coordinator::Assign(const Poll& poll, PollAnswer* answer) {
   if (auto suspect = NextSuspect(poll.store)) {
     auto [id, task] = *suspect;
     if (taken > 0 || poll.slots == 0) return;
-    answer->start.push_back(Begin(id, *state_->Find(id), task, poll.store, /*backup=*/false));
+    answer->start.push_back(
+        Begin(id, *leader_.state->Find(id), task, poll.store, /*backup=*/false));
     return;
   }
   std::set<JobId> without;
@@ -45,7 +45,7 @@ void Coordinator::Assign(const Poll& poll, PollAnswer* answer) {
       without.clear();
       continue;
     }
-    const Entry& entry = *state_->Find(id);
+    const Entry& entry = *leader_.state->Find(id);
     auto task = backups ? NextBackup(id, entry, poll.store) : NextTask(id, entry, poll.store);
     if (!task) {
       without.insert(id);
@@ -57,23 +57,21 @@ void Coordinator::Assign(const Poll& poll, PollAnswer* answer) {
   }
 }
 
-bool Coordinator::TakesAttempts(JobId id, const Entry& entry) const {
-  if (entry.job.state != JobState::kRunning || Waits(id, now_)) return false;
+bool TaskAssigner::TakesAttempts(JobId id, const Entry& entry) const {
+  if (entry.job.state != JobState::kRunning || leader_.Waits(id, leader_.now)) return false;
   Phase phase = entry.phase();
   if (phase == Phase::kPlan || phase == Phase::kPublish) return false;
-  auto run = runs_.find(id);
   uint32_t most = entry.spec->limits.concurrency;
-  return most == 0 || run == runs_.end() || run->second.running < most;
+  return most == 0 || attempts_->run(id).running < most;
 }
 
 // The job with the highest priority; of equal ones the job with the fewest attempts.
-JobId Coordinator::NextJob(const std::set<JobId>& without) const {
+JobId TaskAssigner::NextJob(const std::set<JobId>& without) const {
   JobId best;
   std::pair<int64_t, uint32_t> best_rank;
-  for (const auto& [id, entry] : state_->jobs()) {
+  for (const auto& [id, entry] : leader_.state->jobs()) {
     if (without.count(id) != 0 || !TakesAttempts(id, entry)) continue;
-    auto run = runs_.find(id);
-    uint32_t running = run == runs_.end() ? 0 : run->second.running;
+    uint32_t running = attempts_->run(id).running;
     std::pair<int64_t, uint32_t> rank{-int64_t{entry.spec->priority}, running};
     if (best && rank >= best_rank) continue;
     best = id;
@@ -82,24 +80,23 @@ JobId Coordinator::NextJob(const std::set<JobId>& without) const {
   return best;
 }
 
-bool Coordinator::IsWaiting(JobId id, const Entry& entry, const TaskId& task) const {
-  if (HasAttempt(id, task)) return false;
+bool TaskAssigner::IsWaiting(JobId id, const Entry& entry, const TaskId& task) const {
+  if (attempts_->HasAttempt(id, task)) return false;
   if (task.phase != Phase::kSample) return !entry.Find(task)->available;
-  auto run = runs_.find(id);
-  return run == runs_.end() || run->second.samples.count(task.number) == 0;
+  return attempts_->run(id).samples.count(task.number) == 0;
 }
 
-void Coordinator::FillWaiting(JobId id, const Entry& entry, JobRun* run) {
+void TaskAssigner::FillWaiting(JobId id, const Entry& entry, JobRun* run) {
   TaskRange stage = entry.current_stage();
   // A proposal that failed may have been applied: look through all tasks now and then.
-  bool old = run->waiting.empty() && now_ >= run->refill_at;
+  bool old = run->waiting.empty() && leader_.now >= run->refill_at;
   if (stage == run->waiting_stage && !run->stale && !old) return;
-  run->refill_at = now_ + std::chrono::seconds(1);
+  run->refill_at = leader_.now + std::chrono::seconds(1);
   run->waiting.clear();
   run->waiting_stage = stage;
   run->stale = false;
   if (stage.phase == Phase::kSample) {
-    for (uint32_t task : SampleTasks(entry)) run->waiting.insert(task);
+    for (uint32_t task : leader_.SampleTasks(entry)) run->waiting.insert(task);
     return;
   }
   for (uint32_t i = stage.first; i < stage.end(); ++i) {
@@ -107,14 +104,14 @@ void Coordinator::FillWaiting(JobId id, const Entry& entry, JobRun* run) {
   }
 }
 
-bool Coordinator::IsNear(const Entry& entry, const TaskId& task, StoreId store) const {
+bool TaskAssigner::IsNear(const Entry& entry, const TaskId& task, StoreId store) const {
   if (task.phase == Phase::kReduce) return true;
-  std::vector<StoreId> holders = port_->Holders(entry.Find(task)->slice);
+  std::vector<StoreId> holders = leader_.port->Holders(entry.Find(task)->slice);
   return std::find(holders.begin(), holders.end(), store) != holders.end();
 }
 
-std::optional<TaskId> Coordinator::NextTask(JobId id, const Entry& entry, StoreId store) {
-  JobRun& run = runs_[id];
+std::optional<TaskId> TaskAssigner::NextTask(JobId id, const Entry& entry, StoreId store) {
+  JobRun& run = attempts_->MutableRun(id);
   FillWaiting(id, entry, &run);
   std::optional<TaskId> far;
   size_t looked = 0;
@@ -129,37 +126,38 @@ std::optional<TaskId> Coordinator::NextTask(JobId id, const Entry& entry, StoreI
     if (!MayRunHere(id, entry, task, store)) continue;
     if (IsNear(entry, task, store)) return task;
     TaskRun& waits = run.tasks[task];
-    if (waits.waits_since == kLongAgo) waits.waits_since = now_;
-    if (!far && now_ >= waits.waits_since + options_.locality_wait) far = task;
+    if (waits.waits_since == kLongAgo) waits.waits_since = leader_.now;
+    if (!far && leader_.now >= waits.waits_since + leader_.options.locality_wait) far = task;
   }
   return far;
 }
 
 // When most tasks of a stage are done, a task at under half the median pace gets a second attempt
 // on another store. The first of both that ends counts.
-std::optional<TaskId> Coordinator::NextBackup(JobId id, const Entry& entry, StoreId store) {
+std::optional<TaskId> TaskAssigner::NextBackup(JobId id, const Entry& entry, StoreId store) {
   TaskRange stage = entry.current_stage();
-  uint64_t percent = state_->settings()[Setting::kBackupPercent];
+  uint64_t percent = leader_.state->settings()[Setting::kBackupPercent];
   if (stage.phase == Phase::kSample || percent == 0) return std::nullopt;
   uint32_t tasks = stage.count;
   uint32_t done = entry.AvailableIn(stage);
-  const StageRun& run = runs_[id].stages[stage];
+  const StageRun& run = attempts_->MutableRun(id).stages[stage];
   bool nearly = uint64_t{done} * 5 > uint64_t{tasks} * 4 || (tasks > 1 && tasks - done == 1);
   uint64_t most = std::max<uint64_t>(1, tasks * percent / 100);
   if (!nearly || run.rates.empty() || run.backups >= most) return std::nullopt;
   std::vector<double> rates = run.rates;
   auto middle = rates.begin() + static_cast<ptrdiff_t>(rates.size() / 2);
   std::nth_element(rates.begin(), middle, rates.end());
-  for (auto it = First(id, {stage.phase, stage.first}); it != attempts_.end(); ++it) {
+  for (auto it = attempts_->First(id, {stage.phase, stage.first}); it != attempts_->all().end();
+       ++it) {
     if (it->first.job != id || !stage.Contains(it->first.task)) break;
     const Attempt& attempt = it->second;
     if (attempt.finished || attempt.store == store) continue;
-    if (now_ < attempt.begun + options_.backup_after) continue;
-    double seconds = std::chrono::duration<double>(now_ - attempt.begun).count();
+    if (leader_.now < attempt.begun + leader_.options.backup_after) continue;
+    double seconds = std::chrono::duration<double>(leader_.now - attempt.begun).count();
     if (static_cast<double>(attempt.bytes_done) / seconds * 2 >= *middle) continue;
-    auto first = First(id, it->first.task);
+    auto first = attempts_->First(id, it->first.task);
     auto second = std::next(first);
-    bool alone = second == attempts_.end() || second->first.job != id ||
+    bool alone = second == attempts_->all().end() || second->first.job != id ||
                  second->first.task != it->first.task;
     // A second attempt of a suspect could crash a second store at the same time.
     const Task& task = *entry.Find(it->first.task);
@@ -169,13 +167,58 @@ std::optional<TaskId> Coordinator::NextBackup(JobId id, const Entry& entry, Stor
   return std::nullopt;
 }
 
-Assignment Coordinator::Begin(JobId id, const Entry& entry, const TaskId& task, StoreId store,
-                              bool backup) {
-  JobRun& run = runs_[id];
+// A store whose output of the task was damaged, or that crashed while it ran the task, runs it
+// again only if there is no other store.
+bool TaskAssigner::MayRunHere(JobId id, const Entry& entry, const TaskId& task,
+                              StoreId store) const {
+  const std::map<TaskId, TaskRun>& tasks = attempts_->run(id).tasks;
+  auto found = tasks.find(task);
+  const TaskRun* known = found == tasks.end() ? nullptr : &found->second;
+  if (known != nullptr && leader_.now < known->not_before) return false;
+  if (!workers_->WaitsFor(id, entry, task).empty()) return false;
+  const std::vector<Crash>& crashes = entry.Find(task)->crashes;
+  auto is_harmed = [&](StoreId it) {
+    return (known != nullptr && known->avoid.count(it) != 0) ||
+           std::any_of(crashes.begin(), crashes.end(),
+                       [it](const Crash& crash) { return crash.store == it; });
+  };
+  return !is_harmed(store) || workers_->AllLive(is_harmed);
+}
+
+bool TaskAssigner::RunsSuspect(StoreId store) const {
+  return std::any_of(attempts_->all().begin(), attempts_->all().end(), [&](const auto& item) {
+    const auto& [id, attempt] = item;
+    if (attempt.store != store || attempt.finished) return false;
+    const Entry* entry = leader_.state->Find(id.job);
+    return entry != nullptr && entry->suspects.count(CodeTask(id.task)) != 0;
+  });
+}
+
+std::optional<std::pair<JobId, TaskId>> TaskAssigner::NextSuspect(StoreId store) const {
+  for (const auto& [id, entry] : leader_.state->jobs()) {
+    if (entry.suspects.empty() || !TakesAttempts(id, entry)) continue;
+    TaskRange stage = entry.current_stage();
+    for (const TaskId& suspect : entry.suspects) {
+      TaskId task{stage.phase, suspect.number};
+      if (CodeTask(task) != suspect || !stage.Contains(task) || !IsWaiting(id, entry, task))
+        continue;
+      if (task.phase == Phase::kSample) {
+        std::vector<uint32_t> samples = leader_.SampleTasks(entry);
+        if (std::find(samples.begin(), samples.end(), task.number) == samples.end()) continue;
+      }
+      if (MayRunHere(id, entry, task, store)) return std::pair(id, task);
+    }
+  }
+  return std::nullopt;
+}
+
+Assignment TaskAssigner::Begin(JobId id, const Entry& entry, const TaskId& task, StoreId store,
+                               bool backup) {
+  JobRun& run = attempts_->MutableRun(id);
   Assignment a;
-  a.id = {id, task, next_attempt_++};
+  a.id = {id, task, attempts_->TakeNumber()};
   a.spec = entry.spec;
-  a.limits = Effective(entry.spec->limits, state_->settings());
+  a.limits = Effective(entry.spec->limits, leader_.state->settings());
   a.at = entry.job.pin;
   const Task& known = *entry.Find(task);
   for (const TaskRange& stage : entry.SourcesOf(task)) {
@@ -187,26 +230,25 @@ Assignment Coordinator::Begin(JobId id, const Entry& entry, const TaskId& task, 
   if (task.phase != Phase::kReduce) {
     a.slice = known.slice;
     a.splitters = entry.job.splitters;
-    if (task.phase == Phase::kSample) a.sample_bytes = options_.sample_bytes;
+    if (task.phase == Phase::kSample) a.sample_bytes = leader_.options.sample_bytes;
   }
   for (const BadRecord& bad : known.skipped) a.skip.push_back(bad.key);
   Attempt attempt;
   attempt.store = store;
-  attempt.begun = now_;
+  attempt.begun = leader_.now;
   attempt.skipped = known.skipped.size();
   attempt.backup = backup;
-  attempts_.emplace(a.id, attempt);
-  ++run.running;
+  attempts_->Add(a.id, attempt);
   run.waiting.erase(task.number);
-  PhaseRun& phase = run.phases[task.phase];
+  Repeats& repeats = run.repeats[task.phase];
   TaskRun& seen = run.tasks[task];
   bool retry = !backup && (seen.attempts != 0 || known.output);
   if (backup) {
-    ++phase.repeats.backups;
+    ++repeats.backups;
     ++run.stages[entry.StageOf(task)].backups;
   }
-  if (retry) ++phase.repeats.reruns;
-  attempt_log_.Start({a.id, store, now_, retry, backup});
+  if (retry) ++repeats.reruns;
+  attempts_->log().Start({a.id, store, leader_.now, retry, backup});
   ++seen.attempts;
   return a;
 }
