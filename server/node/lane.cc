@@ -54,4 +54,68 @@ bool Lane::Answer(GroupId group, const service::RequestItem& item, service::Resp
   return answered;
 }
 
+LaneSet::LaneSet(const NodeContext& node, const std::vector<service::Forwarder*>& forwarders)
+    : node_(node) {
+  Lane::Surroundings surroundings;
+  surroundings.host = node_.host;
+  surroundings.groups = node_.groups;
+  surroundings.routing = node_.routing;
+  surroundings.store_loop = node_.loop;
+  surroundings.identity = {node_.options.cluster, node_.options.store, node_.options.address};
+  surroundings.options = node_.options.dispatcher;
+  for (size_t i = 0; i < node_.host->size(); ++i) {
+    lanes_.push_back(std::make_unique<Lane>(i, surroundings, forwarders[i]));
+    lanes_.back()->router().on_outdated = [this, alive = node_.alive] {
+      if (!IsElsewhere(node_.loop)) return node_.report_soon();
+      node_.loop->Post([this, alive] {
+        if (!alive.expired()) node_.report_soon();
+      });
+    };
+  }
+  for (auto& lane : lanes_) lane->Connect(lanes_);
+}
+
+void LaneSet::TakeRouting(const v1::RoutingResponse& routing) {
+  KVD_CHECK_LOOP(node_.loop);
+  node_.routing->Take(routing);
+  for (auto& lane : lanes_) {
+    if (lane->has_copy()) lane->copy()->Take(routing);
+  }
+}
+
+void LaneSet::NoteAddress(StoreId store, const std::string& address) {
+  if (IsElsewhere(node_.loop)) {
+    node_.loop->Post([this, alive = node_.alive, store, address] {
+      if (!alive.expired()) NoteAddress(store, address);
+    });
+    return;
+  }
+  node_.routing->NoteAddress(store, address, /*itself=*/true);
+  for (auto& lane : lanes_) {
+    if (lane->has_copy()) lane->copy()->NoteAddress(store, address, /*itself=*/true);
+  }
+}
+
+void LaneSet::TellLanes() {
+  KVD_CHECK_LOOP(node_.loop);
+  if (!lanes_[0]->has_copy()) return;
+  node_.issued->Look();
+  bool mapped = !node_.routing->shards().empty();
+  for (auto& lane : lanes_) {
+    for (const auto& [id, local] : node_.groups->all()) {
+      StoreId leader = node_.host->LeaderStore(id);
+      bool hidden = node_.host->LoopOf(id) != lane->loop();
+      if (hidden && leader && lane->copy()->LeaderOf(id) != leader)
+        lane->copy()->NoteLeader(id, leader);
+    }
+    std::vector<NodeRouter::Served> served;
+    for (auto& other : lanes_) {
+      if (mapped || other == lane) continue;
+      std::vector<NodeRouter::Served> there = other->router().ServedHere();
+      served.insert(served.end(), there.begin(), there.end());
+    }
+    lane->router().SetServedElsewhere(std::move(served));
+  }
+}
+
 }  // namespace kvd::node

@@ -11,6 +11,7 @@
 
 #include "server/cluster/routing/loop_mail.h"
 #include "server/cluster/routing/routing.h"
+#include "server/node/node_context.h"
 #include "server/node/node_router.h"
 #include "server/request/dispatcher.h"
 
@@ -59,6 +60,29 @@ class Lane : public service::LoopSwitch {
   NodeRouter router_;
   std::unique_ptr<service::Dispatcher> dispatcher_;
   std::vector<Other> others_;  // by number; none for itself
+};
+
+// The lanes of all loops on which groups live. Keeps their copies of the shard map current. Lives
+// on the store's loop.
+class LaneSet {
+ public:
+  // `forwarders`: one for each of the hosts' loops.
+  LaneSet(const NodeContext& node, const std::vector<service::Forwarder*>& forwarders);
+
+  const std::vector<std::unique_ptr<Lane>>& all() const { return lanes_; }
+  service::Dispatcher& first_dispatcher() { return lanes_[0]->dispatcher(); }
+
+  // Updates the store's routing and each copy of it.
+  void TakeRouting(const v1::RoutingResponse& routing);
+  // The same for the address of one store. Any loop may call it.
+  void NoteAddress(StoreId store, const std::string& address);
+  // Tells lanes on other loops who leads the groups that they can't see, and, before there is a
+  // map, what those serve.
+  void TellLanes();
+
+ private:
+  const NodeContext& node_;
+  std::vector<std::unique_ptr<Lane>> lanes_;
 };
 
 }  // namespace kvd::node

@@ -1,8 +1,7 @@
-// What a group's leader tells the coordinator about a job's input.
+#include "server/node/node_job_input.h"
+
 #include "server/cluster/jobs/job_changes.h"
 #include "server/cluster/jobs/job_cut.h"
-#include "server/cluster/jobs/job_station.h"
-#include "server/node/node.h"
 
 namespace kvd::node {
 namespace {
@@ -17,16 +16,14 @@ std::function<absl::StatusOr<wire::JobCutResponse>()> CutWork(const shard::DataG
   };
 }
 
-}  // namespace
-
-void Node::CutRange(const shard::DataGroup& group, const wire::JobCutRequest& request,
-                    const StoreDone& done) {
-  if (station_ == nullptr) return done(absl::NotFoundError("this store does not run jobs"));
-  auto answer = [this, alive = std::weak_ptr<bool>(alive_), id = request.group_id(),
+void CutRange(const NodeContext& node, JobStation* station, const shard::DataGroup& group,
+              const wire::JobCutRequest& request, const StoreDone& done) {
+  if (station == nullptr) return done(absl::NotFoundError("this store does not run jobs"));
+  auto answer = [&node, alive = node.alive, id = request.group_id(),
                  compares = !request.compared().empty(), state = group.state_version(),
                  done](absl::StatusOr<wire::JobCutResponse> cut) {
     if (alive.expired()) return;
-    auto local = Leading(id);
+    auto local = node.Leading(id);
     if (!cut.ok())
       return done(local.ok() && !absl::IsUnavailable(cut.status())
                       ? (*local)->group->Unreadable(cut.status())
@@ -37,15 +34,19 @@ void Node::CutRange(const shard::DataGroup& group, const wire::JobCutRequest& re
     response.mutable_job_cut()->Swap(&*cut);
     done(std::move(response));
   };
-  station_->store()->Cut(CutWork(group, request), std::move(answer));
+  station->store()->Cut(CutWork(group, request), std::move(answer));
 }
 
+}  // namespace
+
 // Read as of `at`, the group lets nothing be written there any more.
-void Node::CutJob(const wire::JobCutRequest& request, const StoreDone& done) {
-  auto local = Leading(request.group_id());
+void CutJob(const NodeContext& node, JobStation* station, const wire::JobCutRequest& request,
+            const StoreDone& done) {
+  auto local = node.Leading(request.group_id());
   if (!local.ok()) return done(local.status());
   shard::DataGroup* group = (*local)->group.get();
-  if (request.has_range() || !request.compared().empty()) return CutRange(*group, request, done);
+  if (request.has_range() || !request.compared().empty())
+    return CutRange(node, station, *group, request, done);
   shard::ReadSpec read;
   read.consistency = shard::Consistency::kSnapshot;
   read.timestamp = Timestamp(request.at());

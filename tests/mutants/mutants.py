@@ -391,8 +391,8 @@ MUTANTS = [
      "  if (shard == nullptr && !Attempt::IsAgain()) return Elsewhere(key);\n"
      "  if (route.here->MustWait(key, at)) return Undecided(key);\n  auto found",
      "!item.get().token_only()) route", "!item.get().token_only() && shard != nullptr) route"),
-    ("rows fetched from disk for the store's loop are handled on the group's", "server/node/node_handle.cc",
-     "ComesHome<>(host_->LoopOf(group.group()), std::move(fetched))", "std::move(fetched)"),
+    ("rows fetched from disk for the store's loop are handled on the group's", "server/node/group_requests.cc",
+     "ComesHome<>(node_.host->LoopOf(group.group()), std::move(fetched))", "std::move(fetched)"),
     ("a condition goes by a value that was fetched before others changed it", "server/group/apply/executor.cc",
      "auto found = Get(condition.key, at);",
      "auto fetched = Timestamp(at.value() - (Attempt::IsAgain() ? uint64_t{50} << kTimestampCounterBits : 0));\n"

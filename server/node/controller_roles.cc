@@ -1,0 +1,218 @@
+#include "server/node/controller_roles.h"
+
+#include <algorithm>
+
+#include "proto/foundation/base/fault_point.h"
+#include "raft/transport/wire/who.h"
+#include "server/backup/agent/agent.h"
+#include "server/cluster/backup/schedule_role.h"
+#include "server/cluster/bulk/bulk_role.h"
+#include "server/cluster/controller/routing_answer.h"
+#include "server/cluster/output/output_role.h"
+#include "server/cluster/records/access_role.h"
+#include "server/cluster/records/background_role.h"
+#include "server/cluster/records/history_role.h"
+#include "server/cluster/records/pins.h"
+
+namespace kvd::node {
+
+ControllerRoles::ControllerRoles(const NodeContext& node, RemotePort* port,
+                                 service::Dispatcher* dispatcher)
+    : node_(node), port_(port), dispatcher_(dispatcher) {}
+
+ControllerRoles::~ControllerRoles() = default;
+
+void ControllerRoles::Create(const LocalGroup& local, uint64_t birth) {
+  controller_ = std::make_unique<ControllerRole>(node_.loop, local.group.get(), local.machine.get(),
+                                                 port_, node_.options.controller);
+  controller_->set_birth(birth);
+  desk_ = std::make_unique<ControllerDesk>(controller_.get(), local.group.get());
+  jobs_ = std::make_unique<JobsRole>(node_.loop, local.group.get(), local.jobs.get(),
+                                     &local.machine->state(), node_.caller, node_.routing,
+                                     std::bind_front(&service::Dispatcher::Execute, dispatcher_));
+  jobs_->set_store(job_store_);
+  access_ = std::make_unique<AccessRole>(node_.loop, local.group.get(), local.access.get(),
+                                         &local.machine->state(), jobs_.get());
+  pins_ = std::make_unique<PinRole>(node_.loop, local.group.get(), local.pins.get(),
+                                    &local.machine->state());
+  background_ = std::make_unique<BackgroundRole>(
+      node_.loop, local.group.get(),
+      BackgroundRole::Machines{local.background.get(), local.pins.get(), &local.jobs->state(),
+                               &local.machine->state()});
+  bulk_ = std::make_unique<BulkRole>(BulkRole::Sources{node_.loop, local.group.get(), node_.caller,
+                                                       local.bulk.get(), &local.machine->state(),
+                                                       &controller_->load(), &local.jobs->state()});
+  history_ = std::make_unique<HistoryRole>(node_.loop, local.group.get(), local.history.get(),
+                                           &local.machine->state());
+  outputs_ = std::make_unique<OutputRole>(OutputRole::Sources{
+      node_.loop, local.group.get(), node_.caller, bulk_.get(), &local.jobs->state(),
+      [history = local.history.get()] { return history->since(); }});
+  outputs_->set_store(job_store_);
+  jobs_->set_publisher(outputs_.get());
+  auto warn = [this](const std::string& message) {
+    if (backup_environment_ != nullptr) backup_environment_->Warn(message);
+  };
+  schedules_ = std::make_unique<ScheduleRole>(ScheduleRole::Sources{
+      node_.loop,
+      local.group.get(),
+      node_.caller,
+      local.schedules.get(),
+      {node_.options.cluster, controller_.get(), &local.jobs->state(), local.access.get(),
+       local.pins.get(), [this] { return node_.issued->Highest(); }},
+      warn,
+      [this](Timestamp issued) { node_.issued->Hear(issued); }});
+}
+
+void ControllerRoles::Destroy() {
+  schedules_.reset();
+  access_.reset();
+  background_.reset();
+  if (jobs_ != nullptr) jobs_->set_publisher(nullptr);
+  outputs_.reset();
+  history_.reset();
+  bulk_.reset();
+  pins_.reset();
+  jobs_.reset();
+  desk_.reset();
+  controller_.reset();
+}
+
+void ControllerRoles::Tick() {
+  if (history_ != nullptr) history_->Tick();
+  if (controller_ != nullptr) controller_->Tick();
+  if (jobs_ != nullptr) jobs_->Tick();
+  if (access_ != nullptr) access_->Tick();
+  if (pins_ != nullptr) pins_->Tick();
+  if (background_ != nullptr) background_->Tick();
+  if (bulk_ != nullptr) bulk_->Tick();
+  if (outputs_ != nullptr) outputs_->Tick();
+  if (schedules_ != nullptr) schedules_->Tick();
+}
+
+void ControllerRoles::SetJobStore(JobStore* store) {
+  job_store_ = store;
+  if (jobs_ != nullptr) jobs_->set_store(store);
+  if (outputs_ != nullptr) outputs_->set_store(store);
+}
+
+void ControllerRoles::TakeReport(const wire::ReportRequest& request, const StoreDone& done) {
+  auto local = node_.Leading(shardctrler::kControllerGroup.value());
+  if (!local.ok()) return done(local.status());
+  if (controller_ == nullptr || !controller_->ready())
+    return done(absl::UnavailableError("the controller's new leader is not ready yet"));
+  wire::ReportRequest recorded = request;
+  history_->TakeReport(&recorded);
+  auto report = controller_->Report(recorded);
+  if (!report.ok()) return done(report.status());
+  wire::StoreResponse response;
+  *response.mutable_report() = *std::move(report);
+  response.mutable_report()->set_history(history_->Describe());
+  background_->NoteWanted(Timestamp(request.wanted_safe_point()));
+  schedules_->NoteWanted(Timestamp(request.wanted_safe_point()));
+  jobs_->Want(std::min({Timestamp(request.wanted_safe_point()), pins_->Lowest(),
+                        bulk_->HighestSafePoint(), schedules_->HighestSafePoint()}));
+  response.mutable_report()->set_granted_safe_point(jobs_->granted().value());
+  node_.issued->Hear(Timestamp(request.issued()));
+  response.mutable_report()->set_issued(node_.issued->Highest().value());
+  done(std::move(response));
+}
+
+void ControllerRoles::Join(const wire::JoinStoreRequest& request, const StoreDone& done) {
+  if (!node_.options.invited_only) return LetIn(request, done);
+  auto local = node_.Leading(shardctrler::kControllerGroup.value());
+  if (!local.ok()) return done(local.status());
+  if (!controller_->ready())
+    return done(absl::UnavailableError("the controller's new leader is not ready yet"));
+  access_->CheckInvitation(request, [this, request, done](const absl::Status& invited) {
+    invited.ok() ? LetIn(request, done) : done(invited);
+  });
+}
+
+void ControllerRoles::LetIn(const wire::JoinStoreRequest& request, const StoreDone& done) {
+  auto local = node_.Leading(shardctrler::kControllerGroup.value());
+  if (!local.ok()) return done(local.status());
+  shardctrler::JoiningStore joining;
+  joining.address = request.address();
+  joining.nonce = request.join_nonce();
+  joining.cores = std::max<uint32_t>(request.cores(), 1);
+  for (const auto& [name, value] : request.labels()) joining.labels[name] = value;
+  joining.lost = StoreId(request.lost_store_id());
+  absl::Status serves =
+      controller_->CheckVersion(std::max(request.version(), kFirstClusterVersion));
+  if (!serves.ok()) return done(serves);
+  const shardctrler::Settings& settings = controller_->state().settings();
+  if (settings[shardctrler::Setting::kRequireEncryption] != 0 && !request.encrypted()) {
+    return done(absl::FailedPreconditionError(
+        "the cluster has the setting require-encryption: start this store with "
+        "--encryption-key-file or --encryption-key-command"));
+  }
+  controller_->Join(joining, [this, done](const absl::StatusOr<StoreId>& id) {
+    if (!id.ok()) return done(id.status());
+    KVD_FAULT_POINT(kStoreLetIn);
+    LocalGroup* local = node_.groups->Find(shardctrler::kControllerGroup);
+    if (local == nullptr) return done(node_.NotLeader(shardctrler::kControllerGroup));
+    wire::StoreResponse response;
+    auto* join = response.mutable_join();
+    join->set_cluster_id(node_.options.cluster.value());
+    join->set_store_id(id->value());
+    ToWire(controller_->identity(), join->mutable_who());
+    *join->mutable_routing() = AnswerRouting(*local->machine, {});
+    done(std::move(response));
+  });
+}
+
+void ControllerRoles::AskDesk(const wire::StoreRequest& request, const StoreDone& done) {
+  auto local = node_.Leading(shardctrler::kControllerGroup.value());
+  if (!local.ok()) return done(local.status());
+  if (desk_ == nullptr || !controller_->ready())
+    return done(absl::UnavailableError("the controller's new leader is not ready yet"));
+  if (request.has_access()) return access_->Handle(request.access(), done);
+  if (request.pin().has_backup()) return background_->HandleBackup(request.pin(), done);
+  if (request.has_pin()) return pins_->Handle(request.pin(), done);
+  if (request.has_backup_schedule()) return schedules_->Handle(request.backup_schedule(), done);
+  if (request.has_bulk()) return bulk_->Handle(request.bulk(), done);
+  if (request.has_list_operations()) return ListOperations(request, done);
+  uint64_t cancelled = request.cancel().operation_id();
+  if (bulk_->Has(cancelled)) return bulk_->CancelOperation(cancelled, done);
+  desk_->Handle(request, done);
+}
+
+void ControllerRoles::ListOperations(const wire::StoreRequest& request, const StoreDone& done) {
+  const v1::ListOperationsRequest& list = request.list_operations();
+  auto add_changes = [this, &list, &done](absl::StatusOr<wire::StoreResponse> response) {
+    if (response.ok()) bulk_->List(list, response->mutable_list_operations());
+    done(std::move(response));
+  };
+  if (bulk_->Has(list.operation_id())) return add_changes(wire::StoreResponse());
+  // It responds to this request before it returns.
+  desk_->Handle(request, add_changes);
+}
+
+void ControllerRoles::AskJobs(const wire::StoreRequest& request, const StoreDone& done) {
+  auto local = node_.Leading(shardctrler::kControllerGroup.value());
+  if (!local.ok()) return done(local.status());
+  if (jobs_ == nullptr || !jobs_->ready())
+    return done(absl::UnavailableError("the controller's new leader is not ready yet"));
+  jobs::JobId cancelled(request.cancel_job().job_id());
+  if (cancelled && background_->HasFailed(cancelled))
+    return background_->DismissJob(cancelled, done);
+  if (absl::Status covered = CheckJobTimestamp(request.submit_job().spec()); !covered.ok())
+    return done(covered);
+  jobs_->Handle(request, done);
+}
+
+absl::Status ControllerRoles::CheckJobTimestamp(const v1::JobSpec& spec) const {
+  const service::HistoryView& history = dispatcher_->history();
+  Timestamp at(spec.timestamp());
+  if (!at) return absl::OkStatus();
+  absl::Status status = spec.inputs().empty() ? history.CheckTimestamp({}, at) : absl::OkStatus();
+  for (const v1::JobInput& input : spec.inputs()) {
+    status.Update(history.CheckTimestamp(input.has_range()
+                                             ? KeyRange{input.range().start(), input.range().end()}
+                                             : PrefixRange(input.prefix()),
+                                         at));
+  }
+  return status;
+}
+
+}  // namespace kvd::node

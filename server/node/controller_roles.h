@@ -1,0 +1,78 @@
+// The roles of this store's replica of the controller's group, and the requests that they serve
+// while it leads. The roles exist only while the store has such a replica. Lives on the store's
+// loop.
+#pragma once
+
+#include <memory>
+
+#include "server/cluster/controller/controller_desk.h"
+#include "server/cluster/controller/remote_port.h"
+#include "server/cluster/jobs/jobs_role.h"
+#include "server/node/node_context.h"
+
+namespace kvd::backup {
+class Environment;
+}  // namespace kvd::backup
+
+namespace kvd::node {
+
+class AccessRole;
+class BackgroundRole;
+class BulkRole;
+class HistoryRole;
+class OutputRole;
+class PinRole;
+class ScheduleRole;
+
+class ControllerRoles {
+ public:
+  // The dispatcher is that of the first lane.
+  ControllerRoles(const NodeContext& node, RemotePort* port, service::Dispatcher* dispatcher);
+  ~ControllerRoles();
+
+  // `birth`: see ClusterIdentity.
+  void Create(const LocalGroup& local, uint64_t birth);
+  void Destroy();
+  void Tick();
+  void SetJobStore(JobStore* store);
+  void set_backup_environment(backup::Environment* environment) {
+    backup_environment_ = environment;
+  }
+
+  // Each is null unless there is a replica of the controller's group here.
+  ControllerRole* controller() { return controller_.get(); }
+  JobsRole* jobs() { return jobs_.get(); }
+  HistoryRole* history() { return history_.get(); }
+  const BackgroundRole* background() const { return background_.get(); }
+  const ScheduleRole* schedules() const { return schedules_.get(); }
+  const BulkRole* bulk() const { return bulk_.get(); }
+
+  // Each responds with NotLeader unless this store leads the controller.
+  void TakeReport(const wire::ReportRequest& request, const StoreDone& done);
+  void Join(const wire::JoinStoreRequest& request, const StoreDone& done);
+  void AskDesk(const wire::StoreRequest& request, const StoreDone& done);
+  void AskJobs(const wire::StoreRequest& request, const StoreDone& done);
+
+ private:
+  void LetIn(const wire::JoinStoreRequest& request, const StoreDone& done);
+  void ListOperations(const wire::StoreRequest& request, const StoreDone& done);
+  absl::Status CheckJobTimestamp(const v1::JobSpec& spec) const;
+
+  const NodeContext& node_;
+  RemotePort* const port_;
+  service::Dispatcher* const dispatcher_;
+  JobStore* job_store_ = nullptr;
+  backup::Environment* backup_environment_ = nullptr;
+  std::unique_ptr<ControllerRole> controller_;
+  std::unique_ptr<ControllerDesk> desk_;
+  std::unique_ptr<JobsRole> jobs_;
+  std::unique_ptr<AccessRole> access_;
+  std::unique_ptr<PinRole> pins_;
+  std::unique_ptr<BackgroundRole> background_;
+  std::unique_ptr<BulkRole> bulk_;
+  std::unique_ptr<HistoryRole> history_;
+  std::unique_ptr<OutputRole> outputs_;
+  std::unique_ptr<ScheduleRole> schedules_;
+};
+
+}  // namespace kvd::node
