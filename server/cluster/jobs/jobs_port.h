@@ -109,7 +109,12 @@ class JobsPort : public jobs::Port {
   void StageAsBulkChange(const jobs::JobKey& job, const jobs::JobSpec& spec,
                          const std::vector<Winner>& winners, Done<jobs::Staged> done);
 
-  // jobs_port_output.cc: the commit protocol of clusters below version 15.
+  // jobs_port_output_before_v15.cc: the commit protocol of clusters below version 15.
+  void StageBeforeV15(const jobs::JobKey& job, const jobs::JobSpec& spec,
+                      const std::vector<Winner>& winners, Done<jobs::Staged> done);
+  void PublishBeforeV15(const jobs::JobKey& job, const jobs::JobSpec& spec, Timestamp at,
+                        const Done<jobs::Nothing>& done);
+  void SweepBeforeV15(const jobs::JobKey& job, const jobs::JobSpec& spec, Done<jobs::Nothing> done);
   OutputStep StepOf(OutputStepKind kind, const jobs::JobKey& job) const;
   using StepAnswers = std::map<GroupId, OutputAnswer>;
   void StepAll(std::map<GroupId, OutputStep> steps, Done<StepAnswers> done);

@@ -161,27 +161,4 @@ void JobsPort::PrepareDescriptors(const std::shared_ptr<Staging>& staging) {
   StepAll(DescriptorSteps(OutputStepKind::kStage, *staging), InRound<StepAnswers>(staging, staged));
 }
 
-void JobsPort::Publish(const jobs::JobKey& job, const jobs::JobSpec& spec, Timestamp at,
-                       Done<jobs::Nothing> done) {
-  opened_.erase(job.id.value());
-  if (!spec.output.IsKeys())
-    return loop_->Post([done = std::move(done)] { done(jobs::Nothing()); });
-  if (IsBulkChange(job, spec)) return publisher_->Finish(job, std::move(done));
-  std::optional<KeyRange> descriptors = DescriptorKeysOf(spec);
-  if (!descriptors) return PublishRange(job, PrefixRange(spec.output.prefix), at, done);
-  // Readers of the descriptors don't wait for the rows. The commit is repeated below, so its result
-  // does not matter here.
-  std::map<GroupId, OutputStep> commits;
-  for (GroupId group : GroupsOf({*descriptors})) {
-    commits[group] = StepOf(OutputStepKind::kCommit, DescriptorOwner(job));
-    commits[group].at = at;
-  }
-  StepAll(std::move(commits), [](const absl::StatusOr<StepAnswers>&) {});
-  PublishRange(job, PrefixRange(spec.output.prefix), at,
-               [this, job, keys = *descriptors, at,
-                done = std::move(done)](const absl::StatusOr<jobs::Nothing>& rows) {
-                 rows.ok() ? PublishRange(DescriptorOwner(job), keys, at, done) : done(rows);
-               });
-}
-
 }  // namespace kvd::node

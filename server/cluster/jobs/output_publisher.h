@@ -34,7 +34,7 @@ class OutputPublisher {
   virtual ~OutputPublisher() = default;
 
   // False if the run was submitted before cluster version 15. It may then have staged rows by the
-  // protocol of jobs_port_output.cc, and must finish with that protocol.
+  // protocol of jobs_port_output_before_v15.cc, and must finish with that protocol.
   virtual bool Handles(const jobs::JobKey& job) const = 0;
   // As jobs::Port::Stage. Ends the job's earlier changes.
   virtual void Stage(Output output, Done<jobs::Staged> done) = 0;

@@ -63,13 +63,8 @@ void JobsPort::StepAll(std::map<GroupId, OutputStep> steps, Done<StepAnswers> do
          });
 }
 
-void JobsPort::Stage(const jobs::JobKey& job, const jobs::JobSpec& spec,
-                     const std::vector<Winner>& winners, Done<jobs::Staged> done) {
-  if (!spec.output.IsKeys()) {
-    bool all = spec.output.kind == jobs::OutputKind::kInline;
-    return GatherRows(caller_, winners, all, spec.version_2, std::move(done));
-  }
-  if (IsBulkChange(job, spec)) return StageAsBulkChange(job, spec, winners, std::move(done));
+void JobsPort::StageBeforeV15(const jobs::JobKey& job, const jobs::JobSpec& spec,
+                              const std::vector<Winner>& winners, Done<jobs::Staged> done) {
   auto staging = std::make_shared<Staging>();
   staging->job = job;
   staging->spec = spec;
@@ -287,6 +282,25 @@ void JobsPort::Prepare(const std::shared_ptr<Staging>& staging) {
   });
 }
 
+void JobsPort::PublishBeforeV15(const jobs::JobKey& job, const jobs::JobSpec& spec, Timestamp at,
+                                const Done<jobs::Nothing>& done) {
+  std::optional<KeyRange> descriptors = DescriptorKeysOf(spec);
+  if (!descriptors) return PublishRange(job, PrefixRange(spec.output.prefix), at, done);
+  // Readers of the descriptors don't wait for the rows. The commit is repeated below, so its result
+  // does not matter here.
+  std::map<GroupId, OutputStep> commits;
+  for (GroupId group : GroupsOf({*descriptors})) {
+    commits[group] = StepOf(OutputStepKind::kCommit, DescriptorOwner(job));
+    commits[group].at = at;
+  }
+  StepAll(std::move(commits), [](const absl::StatusOr<StepAnswers>&) {});
+  PublishRange(
+      job, PrefixRange(spec.output.prefix), at,
+      [this, job, keys = *descriptors, at, done](const absl::StatusOr<jobs::Nothing>& rows) {
+        rows.ok() ? PublishRange(DescriptorOwner(job), keys, at, done) : done(rows);
+      });
+}
+
 // Each group by itself: one that can't be reached keeps no other one locked.
 void JobsPort::PublishRange(const jobs::JobKey& owner, const KeyRange& range, Timestamp at,
                             const Done<jobs::Nothing>& done) {
@@ -325,12 +339,8 @@ void JobsPort::Resolve(GroupId group, const OutputStep& step,
   });
 }
 
-void JobsPort::Sweep(const jobs::JobKey& job, const jobs::JobSpec& spec, bool published,
-                     Done<jobs::Nothing> done) {
-  opened_.erase(job.id.value());
-  if (!spec.output.IsKeys() || published)
-    return loop_->Post([done = std::move(done)] { done(jobs::Nothing()); });
-  if (IsBulkChange(job, spec)) return publisher_->Finish(job, std::move(done));
+void JobsPort::SweepBeforeV15(const jobs::JobKey& job, const jobs::JobSpec& spec,
+                              Done<jobs::Nothing> done) {
   std::map<GroupId, OutputStep> rows, descriptors;
   for (GroupId group : GroupsOf({RangeOf(spec)}))
     rows[group] = StepOf(OutputStepKind::kDiscard, job);
