@@ -1,8 +1,6 @@
 // A lost disk is a lost replica: its store comes back by itself under new ids, as a learner that
 // votes once it has everything, and the old replica never counts again. With real stores; the
 // lineage's scenarios (MIT 6.824, lab 5 of 2015) by name.
-#include <signal.h>
-#include <sys/wait.h>
 
 #include <filesystem>
 #include <fstream>
@@ -258,20 +256,12 @@ TEST_F(LostDisk, ARemovedStoreStaysOutWithoutItsLog) {
 TEST_F(LostDisk, TwoLiveStoresWithOneAddress) {
   int n = Victim(cluster_);
   std::string directory = cluster_.DataDir(n) + "-twin";
-  std::string log = directory + ".log";
   std::string listen = "127.0.0.1:" + std::to_string(FreePortPair());
-  pid_t pid = Spawn({KvdPath(), "--listen", listen, "--advertise", cluster_.Address(n),
-                     "--data-dir", directory, "--join", cluster_.Address(1)},
-                    log);
-  int status = 0;
-  bool ended = MiniCluster::Await([&] { return waitpid(pid, &status, WNOHANG) == pid; }, 40);
-  if (!ended) {
-    kill(pid, SIGKILL);
-    waitpid(pid, &status, 0);
-  }
-  EXPECT_TRUE(ended);
-  EXPECT_EQ(ExitCode(status), 1);
-  EXPECT_THAT(ReadAll(log),
+  Finished twin = RunProgram({KvdPath(), "--listen", listen, "--advertise", cluster_.Address(n),
+                              "--data-dir", directory, "--join", cluster_.Address(1)},
+                             40);
+  EXPECT_EQ(twin.exit_code, 1);
+  EXPECT_THAT(twin.output,
               HasSubstr("address \"" + cluster_.Address(n) + "\" is in use by store " +
                         std::to_string(See(cluster_, n).store) + ", which was heard from"));
   EXPECT_EQ(See(cluster_, 1).voters, 3);

@@ -22,7 +22,7 @@ namespace kvd {
 namespace {
 
 bool PortIsFree(int port) {
-  int fd = socket(AF_INET, SOCK_STREAM, 0);
+  int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   int yes = 1;
   setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
   sockaddr_in address = {};
@@ -75,13 +75,17 @@ int FreePortPair() {
 MiniCluster::MiniCluster(int stores, std::vector<std::string> flags,
                          const std::function<void(const MiniCluster&)>& prepare)
     : flags_(std::move(flags)) {
-  for (int i = 0; i < stores; ++i) stores_.push_back({FreePortPair(), 0});
+  for (int i = 0; i < stores; ++i) stores_.push_back({{kLoopbackHost, FreePortPair(), ""}, 0});
   if (prepare) prepare(*this);
   for (int n = 1; n <= stores; ++n) {
     KVD_CHECK_MSG(Start(n), Log(n));
   }
   KVD_CHECK_MSG(Await([&] { return HasGrown(stores); }, 60),
                 absl::StrCat("the groups did not grow:\n", Log(1)));
+}
+
+MiniCluster::MiniCluster(const std::vector<Place>& places) {
+  for (const Place& place : places) stores_.push_back({place, 0});
 }
 
 // An even number of voters stands no more losses than the one below.
@@ -111,7 +115,7 @@ MiniCluster::~MiniCluster() {
 }
 
 std::string MiniCluster::Address(int n) const {
-  return absl::StrCat("127.0.0.1:", stores_[Slot(n)].port);
+  return absl::StrCat(stores_[Slot(n)].place.host, ":", stores_[Slot(n)].place.port);
 }
 
 std::string MiniCluster::Addresses() const {
@@ -121,16 +125,17 @@ std::string MiniCluster::Addresses() const {
 }
 
 std::string MiniCluster::HttpAddress(int n) const {
-  return absl::StrCat("127.0.0.1:", stores_[Slot(n)].port + 1);
+  return absl::StrCat(stores_[Slot(n)].place.host, ":", stores_[Slot(n)].place.port + 1);
 }
 
 std::string MiniCluster::DataDir(int n) const {
-  return absl::StrCat(directory_.path(), "/store-", n);
+  const std::string& given = stores_[Slot(n)].place.data_dir;
+  return given.empty() ? absl::StrCat(directory_.path(), "/store-", n) : given;
 }
-std::string MiniCluster::Log(int n) const { return ReadAll(DataDir(n) + ".log"); }
+std::string MiniCluster::Log(int n) const { return ReadAll(LogPath(n)); }
 
 void MiniCluster::Launch(int n) {
-  std::vector<std::string> words = {KvdPath(), "--listen", Address(n), "--data-dir", DataDir(n)};
+  std::vector<std::string> words;
   // The same number of groups on every machine.
   if (std::find(flags_.begin(), flags_.end(), "--cores") == flags_.end())
     words.insert(words.end(), {"--cores", "1"});
@@ -140,63 +145,73 @@ void MiniCluster::Launch(int n) {
     words.push_back(Addresses());
   }
   words.insert(words.end(), flags_.begin(), flags_.end());
-  stores_[Slot(n)].pid = Spawn(words, DataDir(n) + ".log");
+  LaunchWith(n, words);
+}
+
+void MiniCluster::LaunchWith(int n, const std::vector<std::string>& flags,
+                             std::vector<std::string> wrapper) {
+  std::vector<std::string> words = std::move(wrapper);
+  words.insert(words.end(), {KvdPath(), "--listen", Address(n), "--data-dir", DataDir(n)});
+  words.insert(words.end(), flags.begin(), flags.end());
+  stores_[Slot(n)].pid = Spawn(words, LogPath(n));
 }
 
 void MiniCluster::MoveAll() {
   JoinAlways();
   for (Store& store : stores_) {
     KVD_CHECK(store.pid == 0);
-    store.port = FreePortPair();
+    store.place.port = FreePortPair();
   }
 }
 
 int MiniCluster::Add() {
-  stores_.push_back({FreePortPair(), 0});
+  stores_.push_back({{kLoopbackHost, FreePortPair(), ""}, 0});
   KVD_CHECK_MSG(Start(size()), Log(size()));
   return size();
 }
 
 bool MiniCluster::Start(int n) {
   if (!Running(n)) Launch(n);
-  pid_t pid = Pid(n);
-  bool ended = false;
   Await(
       [&] {
-        int status = 0;
-        ended = waitpid(pid, &status, WNOHANG) == pid;
-        return ended ||
+        return Reap(n).has_value() ||
                client::ClusterClient({}, std::chrono::seconds(1)).StatusOf(Address(n)).ok();
       },
       70);
-  if (ended) stores_[Slot(n)].pid = 0;
-  return !ended;
+  return Running(n);
 }
 
-void MiniCluster::Kill(int n) {
-  kill(Pid(n), SIGKILL);
-  waitpid(Pid(n), nullptr, 0);
-  stores_[Slot(n)].pid = 0;
-  // A worker that the store has just forked holds its sockets until it is scheduled, at idle
-  // priority.
-  int port = stores_[Slot(n)].port;
-  Await([port] { return PortIsFree(port) && PortIsFree(port + 1); });
-}
-
-int MiniCluster::Terminate(int n) {
-  kill(Pid(n), SIGTERM);
+int MiniCluster::End(int n, int signal) {
+  kill(Pid(n), signal);
   int status = 0;
   waitpid(Pid(n), &status, 0);
   stores_[Slot(n)].pid = 0;
   return ExitCode(status);
 }
 
-std::optional<int> MiniCluster::AwaitEnd(int n, int seconds) {
+int MiniCluster::Kill(int n) {
+  int exit_code = End(n, SIGKILL);
+  // A worker that the store has just forked holds its sockets until it is scheduled, at idle
+  // priority.
+  const Place& place = stores_[Slot(n)].place;
+  if (place.host == kLoopbackHost)
+    Await([&] { return PortIsFree(place.port) && PortIsFree(place.port + 1); });
+  return exit_code;
+}
+
+int MiniCluster::Terminate(int n) { return End(n, SIGTERM); }
+
+std::optional<int> MiniCluster::Reap(int n) {
   int status = 0;
-  if (!Await([&] { return waitpid(Pid(n), &status, WNOHANG) == Pid(n); }, seconds))
-    return std::nullopt;
+  if (waitpid(Pid(n), &status, WNOHANG) != Pid(n)) return std::nullopt;
   stores_[Slot(n)].pid = 0;
   return ExitCode(status);
+}
+
+std::optional<int> MiniCluster::AwaitEnd(int n, int seconds) {
+  std::optional<int> exit_code;
+  Await([&] { return (exit_code = Reap(n)).has_value(); }, seconds);
+  return exit_code;
 }
 
 bool MiniCluster::Await(const std::function<bool()>& condition, int seconds) {

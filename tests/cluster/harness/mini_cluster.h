@@ -24,13 +24,24 @@ const v1::GroupStatus* DataGroupOf(const v1::StatusResponse& status);
 // processes as long as this one runs.
 int FreePortPair();
 
+inline constexpr char kLoopbackHost[] = "127.0.0.1";
+
 class MiniCluster {
  public:
+  // The address and the data directory of a store. An empty `data_dir` means a temporary one.
+  struct Place {
+    std::string host;
+    int port = 0;
+    std::string data_dir;
+  };
+
   // Starts `stores` stores, of one core each unless `flags` say otherwise, and waits until those
   // groups and the controller have grown to what they should be. `prepare` is called before the
   // first one starts: for what their data directories lie on.
   explicit MiniCluster(int stores, std::vector<std::string> flags = {},
                        const std::function<void(const MiniCluster&)>& prepare = nullptr);
+  // A cluster with a store at each place. It starts none of them.
+  explicit MiniCluster(const std::vector<Place>& places);
   ~MiniCluster();
 
   // All stores are started with --join from now on, the first one too.
@@ -44,16 +55,23 @@ class MiniCluster {
   bool Start(int n);
   // Starts store n and does not wait for it.
   void Launch(int n);
-  void Kill(int n);      // SIGKILL, and waits
+  // The same with --listen, --data-dir and `flags` only. `wrapper` is a command that executes the
+  // rest of its command line in the same process, such as env.
+  void LaunchWith(int n, const std::vector<std::string>& flags,
+                  std::vector<std::string> wrapper = {});
+  int Kill(int n);       // SIGKILL; its exit code
   int Terminate(int n);  // SIGTERM; its exit code
   // The exit code of store n, which ends by itself within `seconds`; nothing if it does not.
   std::optional<int> AwaitEnd(int n, int seconds = 30);
+  // The exit code of store n if it has exited. Does not wait. Requires: Running(n).
+  std::optional<int> Reap(int n);
   bool Running(int n) const { return stores_[Slot(n)].pid != 0; }
   pid_t Pid(int n) const { return stores_[Slot(n)].pid; }
   std::string Address(int n) const;
   std::string Addresses() const;  // comma-separated
   std::string HttpAddress(int n) const;
   std::string DataDir(int n) const;
+  std::string LogPath(int n) const { return DataDir(n) + ".log"; }
   std::string Log(int n) const;
 
   // What store n tells Prometheus.
@@ -74,9 +92,11 @@ class MiniCluster {
 
  private:
   struct Store {
-    int port = 0;
+    Place place;
     pid_t pid = 0;
   };
+  // Sends `signal` to store n and waits for its exit code.
+  int End(int n, int signal);
   // Whether the groups have as many voters as `stores` stores can give them.
   bool HasGrown(int stores) const;
   static size_t Slot(int n) {

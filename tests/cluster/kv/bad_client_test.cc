@@ -3,9 +3,6 @@
 #include <grpcpp/create_channel.h>
 #include <grpcpp/server_builder.h>
 #include <grpcpp/support/channel_arguments.h>
-#include <signal.h>
-#include <sys/resource.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <deque>
@@ -319,49 +316,17 @@ TEST_F(BadClientTest, AnswersThatNobodyReadsAreBounded) {
   EXPECT_TRUE(MiniCluster::Await(large));
 }
 
-// A store whose process may have few descriptors.
-class FewDescriptors {
- public:
-  static constexpr rlim_t kLimit = 300;
-
-  FewDescriptors() : address_("127.0.0.1:" + std::to_string(FreePortPair())) {
-    std::string data = directory_.path() + "/data";
-    pid_ = fork();
-    if (pid_ == 0) {
-      rlimit limit = {kLimit, kLimit};
-      setrlimit(RLIMIT_NOFILE, &limit);
-      execl(KvdPath().c_str(), "kvd", "--listen", address_.c_str(), "--data-dir", data.c_str(),
-            nullptr);
-      _exit(127);
-    }
-  }
-  ~FewDescriptors() {
-    kill(pid_, SIGKILL);
-    waitpid(pid_, nullptr, 0);
-  }
-  std::unique_ptr<Client> Connect() const {
-    ClientOptions options;
-    options.addresses = {address_};
-    options.deadline = std::chrono::seconds(30);
-    return *Client::Connect(options);
-  }
-  int port() const { return PortOf(address_); }
-  bool alive() const { return waitpid(pid_, nullptr, WNOHANG) == 0; }
-
- private:
-  ScratchDirectory directory_;
-  const std::string address_;
-  pid_t pid_ = 0;
-};
-
 TEST(ConnectionFlood, OtherClientsAreServedDuringAndAfterIt) {
-  FewDescriptors store;
-  auto early = store.Connect();
+  constexpr int kDescriptorsMax = 300;
+  int port = FreePortPair();
+  MiniCluster cluster(std::vector<MiniCluster::Place>{{kLoopbackHost, port, ""}});
+  cluster.LaunchWith(1, {}, {"/usr/bin/prlimit", "--nofile=" + std::to_string(kDescriptorsMax)});
+  auto early = cluster.Connect(std::chrono::seconds(30));
   ASSERT_TRUE(early->Put("before", "1").ok());
   {
     std::vector<std::unique_ptr<RawConnection>> flood;
-    for (rlim_t i = 0; i < 2 * FewDescriptors::kLimit; ++i) {
-      flood.push_back(std::make_unique<RawConnection>(store.port()));
+    for (int i = 0; i < 2 * kDescriptorsMax; ++i) {
+      flood.push_back(std::make_unique<RawConnection>(port));
       ASSERT_TRUE(flood.back()->connected());
       (void)flood.back()->Greet();
     }
@@ -369,10 +334,10 @@ TEST(ConnectionFlood, OtherClientsAreServedDuringAndAfterIt) {
     // Files are still to be had: enough is written to make some.
     for (int i = 0; i < 100; ++i)
       ASSERT_TRUE(early->Put("during" + std::to_string(i), std::string(100'000, 'v')).ok());
-    EXPECT_TRUE(store.alive());
+    ASSERT_EQ(cluster.Reap(1), std::nullopt);
   }
-  EXPECT_TRUE(store.Connect()->Put("after", "1").ok());
-  EXPECT_TRUE(store.alive());
+  EXPECT_TRUE(cluster.Connect(std::chrono::seconds(30))->Put("after", "1").ok());
+  EXPECT_EQ(cluster.Reap(1), std::nullopt);
 }
 
 // A server under the store's limits, some of them smaller, that answers the health protocol.

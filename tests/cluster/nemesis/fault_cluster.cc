@@ -1,12 +1,11 @@
 #include "tests/cluster/nemesis/fault_cluster.h"
 
 #include <signal.h>
-#include <sys/wait.h>
 
 #include <chrono>
 #include <cstdio>
 #include <filesystem>
-#include <thread>
+#include <optional>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -26,19 +25,19 @@ client::ClusterClient Patient(std::vector<std::string> addresses) {
 }  // namespace
 
 bool Await(const std::function<bool()>& condition, int seconds) {
-  auto end = std::chrono::steady_clock::now() + std::chrono::seconds(seconds);
-  while (!condition()) {
-    if (std::chrono::steady_clock::now() > end) return false;
-    std::this_thread::sleep_for(std::chrono::milliseconds(20));
-  }
-  return true;
+  return MiniCluster::Await(condition, seconds);
 }
 
 FaultCluster::FaultCluster(std::string directory, ClusterSetup setup)
     : directory_(std::move(directory)),
       setup_(std::move(setup)),
       network_(std::make_unique<Network>(setup_.stores, setup_.slow_links)),
-      stores_(static_cast<size_t>(setup_.stores)) {}
+      stores_(static_cast<size_t>(setup_.stores)) {
+  std::vector<MiniCluster::Place> places;
+  for (int n = 1; n <= size(); ++n)
+    places.push_back({Network::HostOf(n), 7480, absl::StrCat(directory_, "/store-", n)});
+  processes_ = std::make_unique<MiniCluster>(places);
+}
 
 FaultCluster::~FaultCluster() {
   for (int n = 1; n <= size(); ++n) {
@@ -66,7 +65,7 @@ absl::Status FaultCluster::StartAll() {
   return grown ? absl::OkStatus() : absl::DeadlineExceededError("the groups did not grow");
 }
 
-std::string FaultCluster::Address(int n) const { return absl::StrCat(Network::HostOf(n), ":7480"); }
+std::string FaultCluster::Address(int n) const { return processes_->Address(n); }
 
 std::vector<std::string> FaultCluster::Addresses() const {
   std::vector<std::string> addresses;
@@ -74,15 +73,17 @@ std::vector<std::string> FaultCluster::Addresses() const {
   return addresses;
 }
 
-std::string FaultCluster::DataDir(int n) const { return absl::StrCat(directory_, "/store-", n); }
+std::string FaultCluster::DataDir(int n) const { return processes_->DataDir(n); }
+std::string FaultCluster::LogPath(int n) const { return processes_->LogPath(n); }
+pid_t FaultCluster::Pid(int n) const { return processes_->Pid(n); }
+bool FaultCluster::Running(int n) const { return processes_->Running(n); }
 
-std::vector<std::string> FaultCluster::Words(int n) const {
-  std::vector<std::string> words = Network::In(n);
+void FaultCluster::Launch(int n) {
+  std::vector<std::string> wrapper = Network::In(n);
   if (setup_.launcher) {
-    for (std::string& word : setup_.launcher(n)) words.push_back(std::move(word));
+    for (std::string& word : setup_.launcher(n)) wrapper.push_back(std::move(word));
   }
-  words.insert(words.end(), {KvdPath(), "--listen", Address(n), "--data-dir", DataDir(n), "--cores",
-                             std::to_string(setup_.cores), "--insecure"});
+  std::vector<std::string> words = {"--cores", std::to_string(setup_.cores), "--insecure"};
   for (std::string& word : LoopFlags()) words.push_back(std::move(word));
   if (!bootstrapped_) {
     words.push_back("--bootstrap");
@@ -94,22 +95,21 @@ std::vector<std::string> FaultCluster::Words(int n) const {
     if (!others.empty()) words.insert(words.end(), {"--join", absl::StrJoin(others, ",")});
   }
   words.insert(words.end(), setup_.flags.begin(), setup_.flags.end());
-  return words;
+  processes_->LaunchWith(n, words, std::move(wrapper));
+  bootstrapped_ = true;
 }
 
 absl::Status FaultCluster::Start(int n) {
   Store& store = At(n);
-  if (store.pid != 0) return absl::OkStatus();
+  if (Running(n)) return absl::OkStatus();
   store.log_begin = ReadAll(LogPath(n)).size();
-  store.pid = Spawn(Words(n), LogPath(n));
-  bootstrapped_ = true;
-  int status = 0;
-  bool ended = false;
+  Launch(n);
+  std::optional<int> exit_code;
   bool answers = false;
   Await(
       [&] {
-        ended = waitpid(store.pid, &status, WNOHANG) == store.pid;
-        if (ended) return true;
+        exit_code = processes_->Reap(n);
+        if (exit_code) return true;
         auto told = client::ClusterClient({}, std::chrono::seconds(3)).StatusOf(Address(n));
         answers = told.ok();
         if (answers) store.id = told->store_id();
@@ -117,43 +117,34 @@ absl::Status FaultCluster::Start(int n) {
       },
       kStartSeconds);
   if (answers) return absl::OkStatus();
-  if (!ended)
+  if (!exit_code)
     return absl::DeadlineExceededError(absl::StrCat("store ", n, " runs but does not answer"));
-  store.pid = 0;
-  return absl::UnavailableError(absl::StrCat("store ", n, " ended with ", ExitCode(status), ": ",
+  return absl::UnavailableError(absl::StrCat("store ", n, " ended with ", *exit_code, ": ",
                                              absl::StrJoin(LastWords(n), " / ")));
 }
 
 void FaultCluster::Kill(int n) {
   if (!Running(n)) return;
-  int status = 0;
-  kill(Pid(n), SIGKILL);
-  waitpid(Pid(n), &status, 0);
-  At(n).pid = 0;
+  int exit_code = processes_->Kill(n);
   // It may have ended by itself just before.
-  if (ExitCode(status) != -SIGKILL) Ended(n, ExitCode(status));
+  if (exit_code != -SIGKILL) Ended(n, exit_code);
 }
 
 void FaultCluster::Stop(int n) {
   if (!Running(n)) return;
   kill(Pid(n), SIGTERM);
-  int status = 0;
-  pid_t pid = Pid(n);
-  bool ended = Await([&] { return waitpid(pid, &status, WNOHANG) == pid; }, 30);
-  if (!ended) {
+  std::optional<int> exit_code = processes_->AwaitEnd(n, 30);
+  if (!exit_code) {
     AddProblem(absl::StrCat("store ", n, " did not end within 30 s of SIGTERM"));
     return Kill(n);
   }
-  At(n).pid = 0;
-  if (ExitCode(status) != 0) Ended(n, ExitCode(status));
+  if (*exit_code != 0) Ended(n, *exit_code);
 }
 
 void FaultCluster::Poll() {
   for (int n = 1; n <= size(); ++n) {
-    int status = 0;
-    if (!Running(n) || waitpid(Pid(n), &status, WNOHANG) != Pid(n)) continue;
-    At(n).pid = 0;
-    Ended(n, ExitCode(status));
+    if (!Running(n)) continue;
+    if (std::optional<int> exit_code = processes_->Reap(n)) Ended(n, *exit_code);
   }
 }
 

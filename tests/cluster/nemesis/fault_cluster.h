@@ -15,6 +15,8 @@
 
 namespace kvd {
 
+class MiniCluster;
+
 // How a store may end without being told to.
 enum class Ending {
   kNone,     // it must go on
@@ -47,9 +49,9 @@ class FaultCluster {
   std::string Address(int n) const;
   std::vector<std::string> Addresses() const;
   std::string DataDir(int n) const;
-  std::string LogPath(int n) const { return DataDir(n) + ".log"; }
-  pid_t Pid(int n) const { return At(n).pid; }
-  bool Running(int n) const { return At(n).pid != 0; }
+  std::string LogPath(int n) const;
+  pid_t Pid(int n) const;
+  bool Running(int n) const;
   // The id of the store at place n; 0 if not known yet.
   uint64_t StoreIdOf(int n) const { return At(n).id; }
 
@@ -95,7 +97,6 @@ class FaultCluster {
 
  private:
   struct Store {
-    pid_t pid = 0;
     uint64_t id = 0;
     Ending may_end = Ending::kNone;
     size_t log_begin = 0;  // where its present life begins in its log
@@ -105,7 +106,7 @@ class FaultCluster {
   Store& At(int n) { return stores_[static_cast<size_t>(n - 1)]; }
   const Store& At(int n) const { return stores_[static_cast<size_t>(n - 1)]; }
   bool MayEndWithOneLine(int n) const;
-  std::vector<std::string> Words(int n) const;
+  void Launch(int n);
   void Ended(int n, int exit_code);
   // Lines of its present life that say why it ended.
   std::vector<std::string> LastWords(int n) const;
@@ -113,6 +114,7 @@ class FaultCluster {
   const std::string directory_;
   const ClusterSetup setup_;
   std::unique_ptr<Network> network_;
+  std::unique_ptr<MiniCluster> processes_;
   std::vector<Store> stores_;
   bool bootstrapped_ = false;
   std::vector<std::string> problems_;

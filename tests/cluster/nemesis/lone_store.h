@@ -1,8 +1,6 @@
 // A cluster of one store, on loopback: nobody can help it, what it answers is its own.
 #pragma once
 
-#include <sys/types.h>
-
 #include <chrono>
 #include <memory>
 #include <string>
@@ -12,10 +10,12 @@
 
 namespace kvd {
 
+class MiniCluster;
+
 class LoneStore {
  public:
-  LoneStore(std::string directory, int port) : directory_(std::move(directory)), port_(port) {}
-  ~LoneStore() { Kill(); }
+  LoneStore(const std::string& directory, int port);
+  ~LoneStore();
 
   // True once it takes writes, false if it ended.
   bool Start();
@@ -31,12 +31,7 @@ class LoneStore {
   std::unique_ptr<Client> Connect(std::chrono::milliseconds deadline) const;
 
  private:
-  std::string Address() const;
-  std::string LogPath() const { return directory_ + ".log"; }
-
-  const std::string directory_;
-  const int port_;
-  pid_t pid_ = 0;
+  const std::unique_ptr<MiniCluster> cluster_;
   int exit_code_ = 0;
 };
 

@@ -1,8 +1,6 @@
 // Stores and clients reach each other wherever they are: past a proxy of the environment, on other
 // continents, at an address that has changed, and whatever wall clocks did meanwhile.
-#include <signal.h>
 #include <sys/mount.h>
-#include <sys/wait.h>
 
 #include <fstream>
 #include <set>
@@ -168,32 +166,26 @@ TEST(Reach, ANameThatHasMovedIsFound) {
   InSandbox([] {
     ScratchDirectory scratch;
     ASSERT_EQ(RunProgram({"/usr/sbin/ip", "link", "set", "lo", "up"}).exit_code, 0);
-    std::string hosts = scratch.path() + "/hosts", log = scratch.path() + "/log";
+    std::string hosts = scratch.path() + "/hosts";
     std::ofstream(hosts) << "127.0.0.1 localhost\n127.0.0.2 7-moves\n";
     ASSERT_EQ(mount(hosts.c_str(), "/etc/hosts", nullptr, MS_BIND, nullptr), 0);
-    auto start = [&] {
-      return Spawn({KvdPath(), "--listen", "7-moves:7480", "--bootstrap", "--insecure",
-                    "--data-dir", scratch.path() + "/data", "--cores", "1"},
-                   log);
-    };
-    pid_t pid = start();
+    MiniCluster cluster(std::vector<MiniCluster::Place>{{"7-moves", 7480, ""}});
+    const std::vector<std::string> flags = {"--bootstrap", "--insecure", "--cores", "1"};
+    cluster.LaunchWith(1, flags);
     auto client = ConnectTo({"7-moves:7480"}, seconds(20));
-    EXPECT_TRUE(client->Put("k", "before").ok()) << ReadAll(log);
-    kill(pid, SIGKILL);
-    waitpid(pid, nullptr, 0);
+    EXPECT_TRUE(client->Put("k", "before").ok()) << cluster.Log(1);
+    cluster.Kill(1);
     // Looked for in vain: what was found last is the old address.
     EXPECT_FALSE(ConnectTo({"7-moves:7480"}, seconds(1))->Get("k").ok());
     EXPECT_FALSE(client->Get("k", {.deadline = seconds(1)}).ok());
     // In place: the mount is of this file.
     std::ofstream(hosts) << "127.0.0.1 localhost\n127.0.0.3 7-moves\n";
-    size_t so_far = ReadAll(log).size();
-    pid = start();
+    size_t so_far = cluster.Log(1).size();
+    cluster.LaunchWith(1, flags);
     EXPECT_TRUE(Await(
-        [&] { return ReadAll(log).find("serving address=", so_far) != std::string::npos; }, 60));
+        [&] { return cluster.Log(1).find("serving address=", so_far) != std::string::npos; }, 60));
     auto got = client->Get("k", {.deadline = seconds(10)});
-    EXPECT_TRUE(got.ok()) << got.status() << ReadAll(log);
-    kill(pid, SIGKILL);
-    waitpid(pid, nullptr, 0);
+    EXPECT_TRUE(got.ok()) << got.status() << cluster.Log(1);
   });
 }
 
