@@ -30,12 +30,16 @@ cmake --build $build --target kvd kvctl kvd-worker {check,client,etcd,mapreduce,
 ctest --test-dir $build -j "$(nproc)" --output-on-failure --no-tests=error -L unit \
   -E '_seed|^fuzz_|^worker_|^job_runner_guests'
 
-qemu=(qemu-aarch64 -L "$sysroot")
 work=$(mktemp -d)
-"${qemu[@]}" $build/bin/kvd --data-dir "$work/data" --listen "127.0.0.1:$PORT" 2>"$work/log" &
-trap 'kill -9 $!; rm -rf "$work"' EXIT
-kvctl() { "${qemu[@]}" $build/bin/kvctl --connect "127.0.0.1:$PORT" --timeout-ms 120000 "$@"; }
-until kvctl put text/1 'to be or not to be'; do kill -0 $! && sleep 1; done
+trap 'rm -rf "$work"' EXIT
+for program in kvd kvctl; do
+  printf '#!/bin/bash\nexec qemu-aarch64 -L %q %q "$@"\n' "$sysroot" "$PWD/$build/bin/$program" >"$work/$program"
+  chmod +x "$work/$program"
+done
+. tests/install/store.sh
+start_store "$work"
+kvctl() { "$work/kvctl" --connect "127.0.0.1:$PORT" --timeout-ms 120000 "$@"; }
+kvctl put text/1 'to be or not to be'
 [ "$(kvctl get text/1)" = 'to be or not to be' ]
 kvctl job run word-count --input prefix:text/ --output prefix:count/
 [ "$(kvctl get count/be)" = 2 ]

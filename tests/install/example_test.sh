@@ -6,13 +6,14 @@
 set -euo pipefail
 build=$1 source=$2 address=127.0.0.1:$PORT
 work=$(mktemp -d)
-pid=
-trap '[ -z "$pid" ] || kill -9 $pid 2>/dev/null; rm -rf "$work"' EXIT
+trap 'rm -rf "$work"' EXIT
+# shellcheck source=tests/install/store.sh
+. "$source/tests/install/store.sh"
 cmake --install "$build" --prefix "$work/prefix" >/dev/null
 cp -r "$source/client/examples/cpp" "$work/example"
 cmake -G Ninja -S "$work/example" -B "$work/built" -DCMAKE_PREFIX_PATH="$work/prefix" >/dev/null
 cmake --build "$work/built" >/dev/null
-"$work/prefix/bin/kvd" --listen "$address" --data-dir "$work/data" >"$work/log" 2>&1 & pid=$!
+start_store "$work/prefix/bin"
 export LD_LIBRARY_PATH=$work/prefix/lib:$work/prefix/lib/x86_64-linux-gnu
 first=$("$work/built/example" "$address")
 second=$("$work/built/example" "$address")

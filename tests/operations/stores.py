@@ -1,16 +1,21 @@
-"""Real stores on loopback, and kvctl, for tests. KVD_BIN names the directory of the programs."""
+"""Real stores on loopback, and kvctl, for tests. KVD_BIN names the directory of the programs.
+
+  stores.py PORT    runs one store for a shell script: see tests/install/store.sh
+"""
 import contextlib
+import functools
 import json
 import os
 import pathlib
 import subprocess
+import sys
 import tempfile
 import time
 
 import ports
 
-BIN = pathlib.Path(os.environ["KVD_BIN"])
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
+BIN = pathlib.Path(os.environ.get("KVD_BIN", SOURCE / ".build/tests/bin"))
 
 
 def until(condition, seconds=60, interval=0.05):
@@ -34,11 +39,10 @@ def run(*words, code=0, text="", **options):
 class Cluster(contextlib.ExitStack):
     """Stores are numbered from 1. All processes and files end with it."""
 
-    def __init__(self, size=1, *flags, tls=False):
+    def __init__(self, size=1, *flags, tls=False, binaries=BIN):
         super().__init__()
         self.home = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory(prefix="kvd-")))
-        self.certs = self.home / "certs"
-        self.store_tls = self.certs / "store-127.0.0.1"
+        self.binaries = binaries
         self.size = size
         self.flags = [*flags, *(["--tls-dir", self.store_tls] if tls else [])]
         self.user = "admin" if tls else None
@@ -47,8 +51,6 @@ class Cluster(contextlib.ExitStack):
     def __enter__(self):
         with contextlib.ExitStack() as on_failure:
             on_failure.callback(self.close)
-            run(BIN / "kvctl", "cert", "ca", self.certs)
-            self.issue("--stores", "127.0.0.1", "--users", "admin")
             for n in range(1, self.size + 1):
                 self.start(n, *(self.invitation() if self.user and n > 1 else []))
             if self.size:
@@ -56,8 +58,20 @@ class Cluster(contextlib.ExitStack):
             on_failure.pop_all()
         return self
 
+    @functools.cached_property
+    def certs(self):
+        """The directory of a CA, with certificates for the stores and admin. Made at first use."""
+        certs, cert = self.home / "certs", [self.binaries / "kvctl", "cert"]
+        run(*cert, "ca", certs)
+        run(*cert, "issue", certs, "--stores", "127.0.0.1", "--users", "admin")
+        return certs
+
+    @property
+    def store_tls(self):
+        return self.certs / "store-127.0.0.1"
+
     def issue(self, *words):
-        run(BIN / "kvctl", "cert", "issue", self.certs, *words)
+        run(self.binaries / "kvctl", "cert", "issue", self.certs, *words)
 
     def invitation(self, *words):
         (self.home / "invitation").write_text(self.ctl("store", "invite", *words))
@@ -76,8 +90,8 @@ class Cluster(contextlib.ExitStack):
         cores = [] if "--cores" in self.flags else ["--cores", 1]
         join = ["--join", self.address(1)] if n > 1 else []
         flags = [str(flag).replace("{store}", f"{self.home}/{n}") for flag in self.flags]
-        return [BIN / "kvd", "--listen", self.address(n), "--data-dir", self.home / str(n),
-                *cores, *join, *flags]
+        return [self.binaries / "kvd", "--listen", self.address(n), "--data-dir",
+                self.home / str(n), *cores, *join, *flags]
 
     def spawn(self, *words, **options):
         process = self.enter_context(subprocess.Popen([str(word) for word in words], **options))
@@ -87,7 +101,8 @@ class Cluster(contextlib.ExitStack):
     def start(self, n, *flags):
         with open(self.home / f"{n}.log", "w") as log:
             self.processes[n] = self.spawn(*self.kvd(n), *flags, stdout=log, stderr=log)
-        until(lambda: "serving address" in self.log(n) or self.processes[n].poll() is not None)
+        until(lambda: "serving address" in self.log(n) or self.processes[n].poll() is not None,
+              interval=0.01)
         assert self.processes[n].poll() is None, self.log(n)
 
     def stop(self, n):
@@ -104,7 +119,7 @@ class Cluster(contextlib.ExitStack):
     def kvctl(self, user=None):
         user = user or self.user
         tls = ["--tls-dir", self.certs / f"user-{user}"] if user else []
-        return [BIN / "kvctl", "--timeout-ms", 30_000, *tls,
+        return [self.binaries / "kvctl", "--timeout-ms", 30_000, *tls,
                 "--connect", ",".join(map(self.address, self.processes))]
 
     def ctl(self, *words, user=None, **options):
@@ -130,3 +145,19 @@ class Cluster(contextlib.ExitStack):
         until(grown)
         for n in range(1, self.size + 1):
             until(lambda: "\nversion 1\n" not in (self.home / f"{n}/KVD").read_text())
+
+
+def main():
+    """Prints the data directory when the store serves. A line of input stops the store, and the end
+    of the input removes it."""
+    cluster = Cluster()
+    cluster.ports[1] = int(sys.argv[1])
+    with cluster:
+        print(cluster.home / "1", flush=True)
+        for _ in sys.stdin:
+            cluster.stop(1)
+            print("stopped", flush=True)
+
+
+if __name__ == "__main__":
+    main()

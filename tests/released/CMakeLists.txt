@@ -22,7 +22,7 @@ set(RELEASED_TESTS released_interface_test released_data_test released_examples_
   released_upgrade_test)
 set_tests_properties(${RELEASED_TESTS} PROPERTIES SKIP_RETURN_CODE 77)
 set_tests_properties(released_interface_test released_data_test released_examples_test released_programs_test
-  PROPERTIES TIMEOUT 300 LABELS "cluster;grpc")
+  PROPERTIES TIMEOUT 300 LABELS "cluster;grpc" ENVIRONMENT PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/operations)
 
 foreach(COMMIT 7f2fab7 6f03fdc)
   add_test(NAME released_${COMMIT}_interface_test COMMAND ${KVD_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/interface.py

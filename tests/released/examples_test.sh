@@ -6,12 +6,13 @@
 set -euo pipefail
 build=$1 tests=$2/tests/released released=$2/tests/released/d46fcbf address=127.0.0.1:$PORT
 work=$(mktemp -d)
-pid=
-trap '[ -z "$pid" ] || kill -9 $pid 2>/dev/null; rm -rf "$work"' EXIT
+trap 'rm -rf "$work"' EXIT
+# shellcheck source=tests/install/store.sh
+. "$2/tests/install/store.sh"
 fail() { echo "FAILED: $*"; exit 1; }
 
 cmake --install "$build" --prefix "$work/prefix" >/dev/null
-"$work/prefix/bin/kvd" --listen "$address" --data-dir "$work/data" >"$work/log" 2>&1 & pid=$!
+start_store "$work/prefix/bin"
 cmake -G Ninja -S "$released/examples" -B "$work/built" -DCMAKE_PREFIX_PATH="$work/prefix" >/dev/null
 cmake --build "$work/built" || fail "the released examples do not build against this package"
 library=$(find "$work/prefix" -name libkvd_client.so)

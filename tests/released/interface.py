@@ -12,16 +12,13 @@ import argparse
 import json
 import pathlib
 import re
-import signal
-import subprocess
 import sys
-import tempfile
 import time
 import urllib.error
 import urllib.request
 
 import descriptors
-import ports
+from stores import Cluster, run, until
 
 ROUTES = ["/healthz", "/metrics"]
 # Of --help: "  -o,--output TEXT:{text,json}=text", "  --no-wait{false}   Only begin it" and
@@ -32,16 +29,11 @@ WORD = re.compile(r"^  ([a-z][a-z0-9_-]*)(?: |$)")
 NAMES = re.compile(r"^  ([a-z][a-z0-9-]*(?:, [a-z][a-z0-9-]*)*)(?: |$)")
 
 
-def run(words):
-    return subprocess.run([str(word) for word in words], check=True, timeout=60,
-                          stdout=subprocess.PIPE).stdout.decode()
-
-
 def command_line(program, path=(), aliases=True):
     """Commands, arguments and flags of a program, from the help texts of all its commands."""
     name = " ".join([program.name, *path])
     section = ""
-    for line in run([program, *path, "--help"]).splitlines():
+    for line in run(program, *path, "--help").splitlines():
         heading = re.match(r"^([A-Z].*):$", line)
         if heading:
             section = heading.group(1)
@@ -66,7 +58,7 @@ def command_line(program, path=(), aliases=True):
 
 def settings(kvctl, address):
     for group, command in (("setting", ["setting"]), ("job-setting", ["job", "setting"])):
-        told = json.loads(run([kvctl, "--connect", address, "-o", "json", *command, "list"]))
+        told = json.loads(run(kvctl, "--connect", address, "-o", "json", *command, "list"))
         for setting in told["settings"]:
             yield f"{group} {setting['name']}"
 
@@ -84,29 +76,13 @@ def served(http):
             yield f"metric {metric}"
 
 
-def interface(binaries, port):
-    address = f"127.0.0.1:{port}"
+def interface(binaries, address):
     lines = set()
     for program in ("kvd", "kvctl"):
         lines.update(command_line(binaries / program))
     lines.update(settings(binaries / "kvctl", address))
     lines.update(descriptors.describe(address))
     return lines
-
-
-def start(binaries, port, directory):
-    """A store that serves."""
-    with open(f"{directory}/log", "wb") as log:
-        store = subprocess.Popen([str(binaries / "kvd"), "--listen", f"127.0.0.1:{port}", "--cores",
-                                  "1", "--data-dir", f"{directory}/data"], stdout=log, stderr=log)
-    deadline = time.monotonic() + 60
-    put = [str(binaries / "kvctl"), "--connect", f"127.0.0.1:{port}", "put", "a", "b"]
-    while subprocess.run(put, capture_output=True, check=False).returncode != 0:
-        if store.poll() is not None or time.monotonic() > deadline:
-            store.kill()
-            sys.exit("kvd does not serve:\n" + pathlib.Path(directory, "log").read_text())
-        time.sleep(0.1)
-    return store
 
 
 def missing(released, lines, http):
@@ -127,21 +103,18 @@ def main():
     parser.add_argument("binaries", type=pathlib.Path, metavar="BIN")
     parser.add_argument("--covers", type=pathlib.Path, metavar="RELEASED")
     options = parser.parse_args()
-    with ports.pair() as port, tempfile.TemporaryDirectory() as directory:
-        http = f"127.0.0.1:{port + 1}"
-        store = start(options.binaries, port, directory)
-        try:
-            lines = interface(options.binaries, port)
-            if options.covers is None:
-                time.sleep(5)  # for figures that are not there from the start on
-                lines.update(served(http))
-                print("\n".join(sorted(lines)))
-                return 0
-            released = options.covers.read_text().splitlines()
-            lacks = missing(released, lines, http)
-        finally:
-            store.send_signal(signal.SIGTERM)
-            store.wait(60)
+    with Cluster(0, binaries=options.binaries) as cluster:
+        cluster.start(1)
+        until(lambda: "OK" in cluster.ctl("put", "a", "b", code=None))
+        http = f"127.0.0.1:{cluster.port(1) + 1}"
+        lines = interface(options.binaries, cluster.address())
+        if options.covers is None:
+            time.sleep(5)  # for figures that are not there from the start on
+            lines.update(served(http))
+            print("\n".join(sorted(lines)))
+            return 0
+        released = options.covers.read_text().splitlines()
+        lacks = missing(released, lines, http)
     for line in lacks:
         print("missing:", line)
     print(f"{len(released) - len(lacks)} of {len(released)} released items are there")

@@ -6,13 +6,14 @@
 set -euo pipefail
 build=$1 tests=$2/tests/released released=$2/tests/released/d46fcbf address=127.0.0.1:$PORT
 work=$(mktemp -d)
-pid=
-trap '[ -z "$pid" ] || kill -9 $pid 2>/dev/null; rm -rf "$work"' EXIT
+trap 'rm -rf "$work"' EXIT
+# shellcheck source=tests/install/store.sh
+. "$2/tests/install/store.sh"
 "$tests/programs.sh" d46fcbf "$work"
-"$build/bin/kvd" --listen "$address" --data-dir "$work/data" >"$work/log" 2>&1 & pid=$!
+start_store "$build/bin"
 for program in main word_count every_call fakes; do
-  g++ -std=c++20 -O0 "-I$released/include" "$released/examples/$program.cc" -o "$work/$program" \
-    "$work/libkvd_client.so.0" -labsl_status -labsl_statusor -labsl_strings -labsl_cord
+  g++ -std=c++20 -O0 "-I$released/include" -c "$released/examples/$program.cc" -o "$work/example.o"
+  g++ "$work/example.o" -o "$work/$program" "$work/libkvd_client.so.0" -labsl_status -labsl_statusor -labsl_strings -labsl_cord
 done
 "$tests/run_examples.sh" "$work" "$work" "$address"
 # Of another layout the library has another name.
@@ -27,15 +28,13 @@ timeout 60 "$work/kvd" --listen "127.0.0.1:$((PORT + 1))" --data-dir "$work/join
   { echo "FAILED: the released kvd joins a newer cluster: $(cat "$work/refusal")"; exit 1; }
 
 # An older program refuses a newer data directory by name, before it touches anything.
-kill $pid
-wait $pid
-pid=
-tree() { (cd "$work/data" && find . -type f -printf '%p %s %T@\n' | sort && cat KVD); }
+stop_store
+tree() { (cd "$store_data" && find . -type f -printf '%p %s %T@\n' | sort && cat KVD); }
 tree >"$work/before"
 status=0
-timeout 30 "$work/kvd" --listen "$address" --data-dir "$work/data" >"$work/refusal" 2>&1 || status=$?
+timeout 30 "$work/kvd" --listen "$address" --data-dir "$store_data" >"$work/refusal" 2>&1 || status=$?
 tree >"$work/after"
-if [ $status = 0 ] || ! grep -q -- "--data-dir $work/data: .*start a newer kvd" "$work/refusal" ||
+if [ $status = 0 ] || ! grep -q -- "--data-dir $store_data: .*start a newer kvd" "$work/refusal" ||
   ! diff "$work/before" "$work/after"; then
   echo "FAILED: the released kvd on a newer data directory: exit code $status: $(cat "$work/refusal")"
   exit 1
