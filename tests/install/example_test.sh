@@ -7,6 +7,8 @@ set -euo pipefail
 build=$1 source=$2 address=127.0.0.1:$PORT
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
+# shellcheck source=tests/install/compiler_cache.sh
+. "$source/tests/install/compiler_cache.sh"
 # shellcheck source=tests/install/store.sh
 . "$source/tests/install/store.sh"
 cmake --install "$build" --prefix "$work/prefix" >/dev/null

@@ -7,6 +7,8 @@ set -euo pipefail
 build=$1 tests=$2/tests/released released=$2/tests/released/d46fcbf address=127.0.0.1:$PORT
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
+# shellcheck source=tests/install/compiler_cache.sh
+. "$2/tests/install/compiler_cache.sh"
 # shellcheck source=tests/install/store.sh
 . "$2/tests/install/store.sh"
 fail() { echo "FAILED: $*"; exit 1; }
