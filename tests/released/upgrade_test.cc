@@ -13,7 +13,7 @@ using Program = UpgradedCluster::Program;
 class UpgradeTest : public testing::TestWithParam<std::vector<int>> {};
 
 TEST_P(UpgradeTest, StoreByStoreUnderLoad) {
-  ReleasedPrograms released;
+  static const ReleasedPrograms released;  // unpacked once for all cases
   if (!released.missing().empty()) GTEST_SKIP() << released.missing();
   const std::vector<int>& order = GetParam();
   UpgradedCluster cluster(&released);
