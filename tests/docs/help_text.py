@@ -7,7 +7,9 @@ Option = collections.namedtuple("Option", "name value default meaning notes")
 
 SECTION = re.compile(r"^(\S.*):\n((?:  .*\n)+)", re.MULTILINE)
 FIRST_COLUMN = re.compile(
-    r"(?P<name>[^ {]+)(?:\{\w+\})?(?P<value>.*?)(?:=(?P<default>\S+)| \[(?P<bracketed>\S+)\])? *"
+    r"(?P<name>[^ {]+)(?:\{\w+\})?(?P<value>.*?)"
+    # A word in capitals after "=" belongs to the value, as in COLUMN=TYPE.
+    r"(?:=(?![A-Z]+(?: |$))(?P<default>\S+)| \[(?P<bracketed>\S+)\])? *"
     r"(?P<count> \.\.\.| x \d+)?(?P<required> REQUIRED)?(?: \(Env:(?P<variable>\w+)\))?"
     r"(?: Needs: (?P<needs>.*?))?(?: Excludes: (?P<excludes>.*))?")
 
@@ -51,16 +53,18 @@ class Help:
         column = len(re.search(r"^  -h,--help +", rest, re.MULTILINE)[0])
         end = 0
         for section in SECTION.finditer(rest):
-            if rest[end:section.start()].strip() or section[1].startswith("Example"):
+            if rest[end:section.start()].strip():
                 break
             if section[1].endswith("commands"):
                 names = [left.split(", ") for left, _ in entries(section[2], column)]
                 self.topics[section[1]] = [name for name, *_ in names]
                 self.aliases.update((name, aliases) for name, *aliases in names)
                 self.commands += self.topics[section[1]]
-            else:
+            elif section[1] == "Positionals" or section[2].startswith("  -"):
                 self.options += [parse_option(*entry) for entry in entries(section[2], column)
                                  if entry[0] != "-h,--help"]
+            else:
+                break  # the footer begins with an indented example
             end = section.end()
         self.footer = rest[end:].strip("\n")
 

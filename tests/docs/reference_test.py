@@ -82,3 +82,14 @@ class Reference(unittest.TestCase):
         flag = flags["--encryption-key-file"]
         self.assertRegex(flag.meaning, "^Encrypt")
         self.assertEqual(flag.notes, ["Cannot be combined with `--encryption-key-command`."])
+
+    def test_examples_are_not_taken_for_arguments(self):
+        txn = Help(run(BIN / "kvctl", "txn", "--help"))
+        self.assertEqual([one.name for one in txn.options], ["script"])
+        self.assertRegex(txn.footer, "^One statement per line")
+
+    def test_a_value_with_an_equals_sign_has_no_default(self):
+        options = {one.name: one for one in Help(run(BIN / "kvctl", "import", "--help")).options}
+        self.assertEqual((options["--type"].value, options["--type"].default),
+                         ("COLUMN=TYPE ...", ""))
+        self.assertEqual(options["--window"].default, "4096")
