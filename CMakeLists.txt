@@ -12,7 +12,6 @@ option(KVD_SDK_ONLY "Build the C++ client library alone: it needs Abseil, gRPC, 
 option(KVD_TESTS "Build the tests" ON)
 option(KVD_WERROR "Treat warnings as errors" OFF)
 option(KVD_UNITY "Compile several files of the large targets at a time" OFF)
-option(KVD_PRECOMPILE "Precompile the headers of other libraries (with KVD_UNITY; clang-tidy can't read them)" OFF)
 option(KVD_STATIC "Link the daemon to archives and jemalloc where they are installed" ON)
 option(KVD_LTO "Compile the programs with -O2 throughout, and optimise them at link time" OFF)
 set(KVD_PROFILE "" CACHE STRING "Profile-guided optimisation with gcc: generate, then use, in the same build directory")

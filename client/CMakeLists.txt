@@ -127,7 +127,7 @@ kvd_folder(kvctl MAIN main.cc
                kvd_client_kvctl_kv kvd_client_kvctl_transfer kvd_grpc_logging kvd_proto_foundation_cli kvd_proto_foundation_version ${KVD_EDIT})
 
 add_executable(kvctl kvctl/main.cc)
-target_link_libraries(kvctl PRIVATE kvd_client_kvctl kvd_client_kvctl_common kvd_grpc_logging kvd_steady_wait kvd_options)
+target_link_libraries(kvctl PRIVATE kvd_client_kvctl kvd_steady_wait kvd_options)
 # Imports and restores allocate on one thread and free on another.
 target_link_libraries(kvctl PRIVATE ${KVD_JEMALLOC})
 set_target_properties(kvctl PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)

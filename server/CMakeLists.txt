@@ -133,9 +133,11 @@ kvd_folder(node
 # The HTTP server and the metrics registry.
 kvd_folder(http DEPS kvd_proto_items kvd_proto_foundation_tls prometheus-cpp::core PRIVATE_DEPS kvd_boost)
 # Beast 1.74 has a wrong assertion, which an empty chunked body triggers if it arrives in pieces.
-target_compile_definitions(kvd_server_http PRIVATE BOOST_DISABLE_ASSERTS)
+set(HTTP kvd_server_http)
+kvd_resolve_aliases(HTTP)
+target_compile_definitions(${HTTP} PRIVATE BOOST_DISABLE_ASSERTS)
 # Asio would free memory from glibc's aligned_alloc with jemalloc, where that lacks the function, as conda-forge's does.
-target_compile_definitions(kvd_server_http PRIVATE BOOST_ASIO_DISABLE_STD_ALIGNED_ALLOC)
+target_compile_definitions(${HTTP} PRIVATE BOOST_ASIO_DISABLE_STD_ALIGNED_ALLOC)
 
 # Authentication, authorisation and the audit log.
 kvd_folder(grpc/auth
@@ -206,12 +208,15 @@ kvd_folder(daemon/job_host DEPS kvd_mapreduce_runner kvd_server_node PRIVATE_DEP
 kvd_folder(daemon/backup_host DEPS kvd_server_backup_agent kvd_server_backup_targets kvd_server_daemon_config)
 
 # Puts a store together.
-kvd_folder(daemon MAIN main.cc
+kvd_folder(daemon
   DEPS kvd_server_cluster_records kvd_server_daemon_disk kvd_server_daemon_job_host kvd_server_grpc_backup kvd_server_monitor
-  PRIVATE_DEPS kvd_proto_foundation_version kvd_server_console kvd_server_daemon_backup_host kvd_server_demo kvd_server_etcd_gateway
+  PRIVATE_DEPS kvd_proto_foundation_version kvd_server_console kvd_server_daemon_backup_host kvd_server_etcd_gateway
                kvd_server_etcd_grpc absl::time)
 
-add_executable(kvd daemon/main.cc)
-target_link_libraries(kvd PRIVATE kvd_server_daemon kvd_server_demo kvd_steady_wait absl::synchronization kvd_options)
+# The start of the process, and its signals.
+kvd_folder(daemon/program MAIN main.cc PRIVATE_DEPS kvd_server_daemon kvd_server_demo absl::synchronization)
+
+add_executable(kvd daemon/program/main.cc)
+target_link_libraries(kvd PRIVATE kvd_server_daemon_program kvd_steady_wait kvd_options)
 set_target_properties(kvd PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 install(TARGETS kvd RUNTIME COMPONENT server)

@@ -1,16 +1,5 @@
-// kvctl: the command line of kvd.
-#include <cstdlib>
-#include <string_view>
-
-#include "client/kvctl/common/context.h"
-#include "client/kvctl/common/standard_output.h"
-#include "client/kvctl/kv/lock_guard.h"
-
-#ifdef KVD_GRPC_LOGS_THROUGH_ABSEIL
-#include "absl/log/globals.h"
-#else
-#include <grpc/support/log.h>
-#endif
+// The entry point of kvctl. It includes no library header, since it is compiled by itself.
+#include "client/kvctl/program.h"
 
 // Read by jemalloc, if it is the allocator: a thread's cache holds the small objects of a whole
 // batch, which it would else exchange with the arena under a lock. There is one arena, since
@@ -20,21 +9,4 @@ extern const char* malloc_conf;
 const char* malloc_conf = "narenas:1,lg_tcache_nslots_mul:4,tcache_nslots_small_max:4096";
 }
 
-int main(int argc, char** argv) {
-  if (argc > 0 && std::string_view(argv[0]) == kvd::kvctl::kLockGuardName)
-    return kvd::kvctl::RunLockGuard(argv);
-  // gRPC's own resolver asks a name server for the IPv6 address of a name that /etc/hosts has with
-  // an IPv4 address alone, and waits for it.
-  setenv("GRPC_DNS_RESOLVER", "native", /*overwrite=*/0);
-  // gRPC prints a line for each TLS handshake that fails; kvctl names the cause once.
-  if (std::getenv("GRPC_VERBOSITY") == nullptr) {
-#ifdef KVD_GRPC_LOGS_THROUGH_ABSEIL
-    absl::SetMinLogLevel(absl::LogSeverityAtLeast::kFatal);
-#else
-    gpr_set_log_function([](gpr_log_func_args*) {});
-#endif
-  }
-  kvd::kvctl::GuardStandardOutput();
-  kvd::kvctl::Context context;
-  return kvd::kvctl::RunCommand(std::vector<std::string>(argv + 1, argv + argc), context, false);
-}
+int main(int argc, char** argv) { return kvd::kvctl::RunProgram(argc, argv); }

@@ -21,7 +21,10 @@ foreach(M ${MESSAGES})
     DEPENDS ${PROTO}/kvd/v1/${M}.proto own_namespace.cmake)
   list(APPEND GENERATED ${OUT})
 endforeach()
-set_source_files_properties(${GENERATED} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+# The files that later versions of protoc generate have static names in common.
+if(Protobuf_VERSION VERSION_GREATER_EQUAL 3.22)
+  set_source_files_properties(${GENERATED} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+endif()
 
 set(SRCS foundation/base/check.cc foundation/encoding/bytes.cc foundation/encoding/crc32c.cc foundation/encoding/utf8.cc
   foundation/names/host_port.cc foundation/runtime/grpc/channel.cc foundation/runtime/grpc/cq_loop.cc

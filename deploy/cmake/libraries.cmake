@@ -13,11 +13,7 @@ function(kvd_library NAME)
   endif()
 endfunction()
 
-# With KVD_UNITY, each of these folders is compiled together with its subfolders, except for those that are listed too. The
-# compiler then parses their common headers once, and inlines calls between them.
-set(KVD_UNITY_FOLDERS client/kvctl client/kvctl/text mapreduce/coordinator mapreduce/dataflow mapreduce/functions
-  mapreduce/functions/query/syntax mapreduce/runner server/cluster server/daemon server/daemon/config server/group server/grpc
-  server/request server/storage server/storage/rocks shardctrler)
+include(${CMAKE_CURRENT_LIST_DIR}/units.cmake)
 
 # kvd_folder(FOLDER [MAIN FILE] DEPS ... PRIVATE_DEPS ...): the library of all C++ files in FOLDER, except for MAIN. It is named
 # after the path: server/group/state is kvd_server_group_state. tests/layout_test.py checks the includes against DEPS.
@@ -27,23 +23,27 @@ function(kvd_folder FOLDER)
   list(REMOVE_ITEM SRCS ${CMAKE_CURRENT_SOURCE_DIR}/${FOLDER}/${ARG_MAIN})
   file(RELATIVE_PATH PATH ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/${FOLDER})
   string(REPLACE / _ NAME kvd_${PATH})
-  while(PATH AND NOT PATH IN_LIST KVD_UNITY_FOLDERS)
+  set(ROW)
+  while(PATH AND NOT ROW)
+    get_property(ROW GLOBAL PROPERTY KVD_UNIT_OF_${PATH})
     cmake_path(GET PATH PARENT_PATH PATH)
   endwhile()
-  if(NOT KVD_UNITY OR NOT PATH)
+  list(POP_FRONT ROW UNIT LEVEL NO_EXCEPTIONS)
+  if(NOT KVD_UNITY OR NOT UNIT OR NOT SRCS)
+    set(UNIT ${NAME})
     kvd_library(${NAME} SRCS ${SRCS} DEPS ${ARG_DEPS} PRIVATE_DEPS ${ARG_PRIVATE_DEPS})
-    return()
-  endif()
-  string(REPLACE / _ UNIT kvd_${PATH}_unit)
-  if(TARGET ${UNIT})
-    target_sources(${UNIT} PRIVATE ${SRCS})
   else()
-    kvd_library(${UNIT} SRCS ${SRCS})
+    if(TARGET ${UNIT})
+      target_sources(${UNIT} PRIVATE ${SRCS})
+    else()
+      kvd_library(${UNIT} SRCS ${SRCS})
+    endif()
+    add_library(${NAME} ALIAS ${UNIT})
+    kvd_resolve_aliases(ARG_DEPS ${UNIT})
+    kvd_resolve_aliases(ARG_PRIVATE_DEPS ${UNIT})
+    target_link_libraries(${UNIT} PUBLIC ${ARG_DEPS} PRIVATE ${ARG_PRIVATE_DEPS})
   endif()
-  add_library(${NAME} ALIAS ${UNIT})
-  kvd_resolve_aliases(ARG_DEPS ${UNIT})
-  kvd_resolve_aliases(ARG_PRIVATE_DEPS ${UNIT})
-  target_link_libraries(${UNIT} PUBLIC ${ARG_DEPS} PRIVATE ${ARG_PRIVATE_DEPS})
+  set_target_properties(${UNIT} PROPERTIES KVD_LEVEL "${LEVEL}" KVD_NO_EXCEPTIONS "${NO_EXCEPTIONS}")
 endfunction()
 
 # kvd_resolve_aliases(LIST [WITHOUT]): replaces the folders' aliases in LIST by their targets, and removes WITHOUT.

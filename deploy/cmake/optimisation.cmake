@@ -1,23 +1,26 @@
-# How each library and program of the product is optimised. tests/bench/builds.py compares variants.
-set(COLD_LIBRARIES ${PRODUCT_LIBRARIES})
-set(COLD_FOLDERS client_kvctl "client_tools_(admin|backup|etcd_import|tables|targets)"
-  "mapreduce_(coordinator|messages|runner|tables|worker)"
-  "mapreduce_sql(_binder|_logical|_parser|_planner)?$"
-  mapreduce_functions_query_syntax proto_foundation_tls "server_(backup_s3|backup_targets|daemon|datadir|demo|etcd_gateway|grpc_backup|health|http)" shardctrler)
-list(JOIN COLD_FOLDERS "|" COLD_FOLDERS)
-list(FILTER COLD_LIBRARIES INCLUDE REGEX "^kvd_(${COLD_FOLDERS})")
-foreach(COLD ${COLD_LIBRARIES} kvd kvctl)
-  target_compile_options(${COLD} PRIVATE ${KVD_BUILD_FAST})
-endforeach()
+# Applies the optimisation levels of units.cmake, link-time optimisation and profiles to the product.
+set_target_properties(kvd kvctl PROPERTIES KVD_LEVEL COLD)
+set_target_properties(kvd_proto kvd_etcd_proto kvd_grpc PROPERTIES KVD_NO_EXCEPTIONS ON)
+# gcc then compiles 8 % faster, and removes fewer dead stores. clang-tidy does not know the flag.
+if(NOT KVD_TESTS)
+  set(NO_LIFETIMES $<$<CXX_COMPILER_ID:GNU>:-fno-lifetime-dse>)
+endif()
 # Without the installed libraries: users link those with compilers of their own.
 set(OPTIMISED ${PRODUCT_LIBRARIES} kvd_proto kvd_etcd_proto kvd_grpc kvd kvctl)
 foreach(TARGET ${OPTIMISED})
-  get_target_property(OPTIONS ${TARGET} COMPILE_OPTIONS)
-  if(NOT KVD_BUILD_FAST IN_LIST OPTIONS)
+  get_target_property(LEVEL ${TARGET} KVD_LEVEL)
+  if(LEVEL STREQUAL "COLD" AND NOT KVD_LTO)
+    target_compile_options(${TARGET} PRIVATE ${KVD_BUILD_FAST} ${NO_LIFETIMES})
+  else()
     target_compile_options(${TARGET} PRIVATE ${KVD_BUILD_WELL})
-  elseif(KVD_LTO)
-    list(REMOVE_ITEM OPTIONS ${KVD_BUILD_FAST})
-    set_target_properties(${TARGET} PROPERTIES COMPILE_OPTIONS "${OPTIONS};${KVD_BUILD_WELL}")
+  endif()
+  if(LEVEL STREQUAL "LOOPS")
+    target_compile_options(${TARGET} PRIVATE $<$<CONFIG:Release>:-O3>)
+  endif()
+  get_target_property(NO_EXCEPTIONS ${TARGET} KVD_NO_EXCEPTIONS)
+  # The simulator crashes a store by throwing from a fault point.
+  if(NO_EXCEPTIONS AND NOT KVD_TESTS)
+    target_compile_options(${TARGET} PRIVATE -fno-exceptions)
   endif()
   # A profile is recorded before the link-time passes, which would only make the instrumented build slow.
   if(KVD_LTO AND NOT KVD_PROFILE STREQUAL "generate")
@@ -35,15 +38,7 @@ foreach(TARGET ${OPTIMISED})
     target_compile_options(${TARGET} PRIVATE -fprofile-use -fprofile-correction -Wno-missing-profile)
   endif()
 endforeach()
-# The inner loops of jobs.
-foreach(LIBRARY ${PRODUCT_LIBRARIES})
-  if(LIBRARY MATCHES "^kvd_mapreduce_(dataflow|functions|sql_executor|sql_expression)" AND NOT LIBRARY IN_LIST COLD_LIBRARIES)
-    target_compile_options(${LIBRARY} PRIVATE $<$<CONFIG:Release>:-O3>)
-  endif()
-endforeach()
 
-# Most of the time to compile a file goes into headers that it shares with its neighbours, so each library is
-# compiled as one file. Names in unnamed namespaces must differ within a target.
 if(KVD_UNITY)
   set(WHOLE ${OPTIMISED} kvd-worker)
   # The files that later versions of protoc generate have further static names in common.
@@ -51,9 +46,5 @@ if(KVD_UNITY)
     list(REMOVE_ITEM WHOLE kvd_proto kvd_etcd_proto)
   endif()
   set_target_properties(${WHOLE} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
-  set_target_properties(kvd_client_objects PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 6)
-  if(KVD_PRECOMPILE)
-    include(${CMAKE_CURRENT_LIST_DIR}/precompiled_headers.cmake)
-    kvd_precompile(${PRODUCT_LIBRARIES} kvd kvctl kvd_grpc)
-  endif()
+  set_target_properties(kvd_client_objects PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
 endif()

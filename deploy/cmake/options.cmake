@@ -24,8 +24,7 @@ if(KVD_FUZZ)
 endif()
 
 find_program(KVD_CCACHE ccache)
-# With precompiled headers, checkouts could share no objects, and ccache would hash the headers for each file.
-if(KVD_CCACHE AND NOT KVD_PRECOMPILE)
+if(KVD_CCACHE)
   # Paths in the cache are relative to the checkout, so that all checkouts on a machine share it.
   set(CCACHE_SETTINGS CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1)
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env ${CCACHE_SETTINGS} ${KVD_CCACHE})

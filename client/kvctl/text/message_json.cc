@@ -22,7 +22,7 @@ using google::protobuf::FieldDescriptor;
 using google::protobuf::Message;
 using google::protobuf::Reflection;
 using google::protobuf::Struct;
-using google::protobuf::Value;
+using JsonValue = google::protobuf::Value;
 
 constexpr char kBase64[] = "_base64";
 
@@ -104,7 +104,8 @@ absl::Status Wrong(const std::string& where, const std::string& why) {
 absl::Status ToProtobufJson(const Descriptor* type, const std::string& where, Struct* object);
 
 // Bytes and what is in messages as Protobuf wants it.
-absl::Status ConvertValue(const FieldDescriptor* field, const std::string& where, Value* value) {
+absl::Status ConvertValue(const FieldDescriptor* field, const std::string& where,
+                          JsonValue* value) {
   if (value->has_list_value() && field->is_repeated()) {
     for (int i = 0; i < value->list_value().values_size(); ++i) {
       absl::Status status = ConvertValue(field, absl::StrCat(where, "[", i, "]"),

@@ -18,9 +18,9 @@ constexpr size_t kSkippedKeyBytesMax = 4 << 20;
 constexpr size_t kReasonsKept = 100;
 constexpr size_t kUnread = SIZE_MAX;
 
-class Scanner {
+class RecordScanner {
  public:
-  Scanner(const ScanSource& source, TaskContext& task, Consumer* next)
+  RecordScanner(const ScanSource& source, TaskContext& task, Consumer* next)
       : source_(source), task_(task), next_(next), rows_(source.columns.size()) {
     rows_.context() = task.NewContext();
     EnterPart(0);
@@ -195,7 +195,7 @@ class Scanner {
 }  // namespace
 
 absl::Status RunScan(const ScanSource& source, TaskContext& task, Consumer* next) {
-  Scanner scanner(source, task, next);
+  RecordScanner scanner(source, task, next);
   absl::Status status = task.options.scan(
       [&scanner](std::span<const mapreduce::Record> records) { return scanner.Add(records); });
   return status.ok() ? scanner.Finish() : status;

@@ -11,36 +11,37 @@
 namespace kvd::etcd {
 namespace {
 
-namespace pb = google::protobuf;
+namespace protobuf = google::protobuf;
 
 absl::Status ParseJson(std::string_view object, bool ignore_unknown, Message* message) {
   // Protobuf quotes the text that it can't parse, which may have megabytes.
   constexpr size_t kCauseBytesMax = 200;
-  pb::util::JsonParseOptions options;
+  protobuf::util::JsonParseOptions options;
   options.ignore_unknown_fields = ignore_unknown;
-  auto status = pb::util::JsonStringToMessage({object.data(), object.size()}, message, options);
+  auto status =
+      protobuf::util::JsonStringToMessage({object.data(), object.size()}, message, options);
   if (status.ok()) return absl::OkStatus();
   return absl::InvalidArgumentError(std::string(status.message().substr(0, kCauseBytesMax)));
 }
 
-absl::Status CheckEnums(const pb::Descriptor* type, const pb::Struct& object);
+absl::Status CheckEnums(const protobuf::Descriptor* type, const protobuf::Struct& object);
 
-absl::Status CheckEnums(const pb::FieldDescriptor* field, const pb::Value& value) {
-  for (const pb::Value& element : value.list_value().values()) {
+absl::Status CheckEnums(const protobuf::FieldDescriptor* field, const protobuf::Value& value) {
+  for (const protobuf::Value& element : value.list_value().values()) {
     if (absl::Status status = CheckEnums(field, element); !status.ok()) return status;
   }
   if (field->message_type() != nullptr)
     return CheckEnums(field->message_type(), value.struct_value());
-  const pb::EnumDescriptor* names = field->enum_type();
+  const protobuf::EnumDescriptor* names = field->enum_type();
   if (names == nullptr || !value.has_string_value()) return absl::OkStatus();
   if (names->FindValueByName(value.string_value()) != nullptr) return absl::OkStatus();
   return absl::InvalidArgumentError(absl::StrCat(
       "unknown value \"", value.string_value().substr(0, 100), "\" for enum ", names->full_name()));
 }
 
-absl::Status CheckEnums(const pb::Descriptor* type, const pb::Struct& object) {
+absl::Status CheckEnums(const protobuf::Descriptor* type, const protobuf::Struct& object) {
   for (const auto& [name, value] : object.fields()) {
-    const pb::FieldDescriptor* field = type->FindFieldByName(name);
+    const protobuf::FieldDescriptor* field = type->FindFieldByName(name);
     if (field == nullptr) field = type->FindFieldByCamelcaseName(name);
     if (field == nullptr) continue;
     if (absl::Status status = CheckEnums(field, value); !status.ok()) return status;
@@ -50,12 +51,12 @@ absl::Status CheckEnums(const pb::Descriptor* type, const pb::Struct& object) {
 
 }  // namespace
 
-absl::StatusOr<MessagePtr> ParseRequest(const pb::Descriptor* type, std::string_view object) {
+absl::StatusOr<MessagePtr> ParseRequest(const protobuf::Descriptor* type, std::string_view object) {
   MessagePtr request = NewMessage(type);
   if (ParseJson(object, /*ignore_unknown=*/false, request.get()).ok()) return request;
   // With unknown fields Protobuf ignores unknown names of enums too: a comparison with a misspelt
   // target would compare versions.
-  pb::Struct fields;
+  protobuf::Struct fields;
   absl::Status status = ParseJson(object, /*ignore_unknown=*/true, request.get());
   if (status.ok()) status = ParseJson(object, /*ignore_unknown=*/false, &fields);
   if (status.ok()) status = CheckEnums(type, fields);
@@ -63,15 +64,16 @@ absl::StatusOr<MessagePtr> ParseRequest(const pb::Descriptor* type, std::string_
   return request;
 }
 
-absl::StatusOr<std::string> FormatMessage(const pb::Descriptor* type,
+absl::StatusOr<std::string> FormatMessage(const protobuf::Descriptor* type,
                                           const std::string& serialized) {
-  static pb::util::TypeResolver* const resolver =
-      pb::util::NewTypeResolverForDescriptorPool("types", pb::DescriptorPool::generated_pool());
-  pb::util::JsonPrintOptions options;
+  static protobuf::util::TypeResolver* const resolver =
+      protobuf::util::NewTypeResolverForDescriptorPool("types",
+                                                       protobuf::DescriptorPool::generated_pool());
+  protobuf::util::JsonPrintOptions options;
   options.preserve_proto_field_names = true;
   std::string json;
-  auto status = pb::util::BinaryToJsonString(resolver, "types/" + std::string(type->full_name()),
-                                             serialized, &json, options);
+  auto status = protobuf::util::BinaryToJsonString(
+      resolver, "types/" + std::string(type->full_name()), serialized, &json, options);
   if (!status.ok()) return absl::InternalError(status.ToString());
   return json;
 }

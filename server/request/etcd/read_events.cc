@@ -10,7 +10,7 @@ namespace kvd::etcd {
 namespace {
 
 using Asked = internal::v1::EtcdQuery::Events;
-using Events = internal::v1::EtcdAnswer::Events;
+using AnswerEvents = internal::v1::EtcdAnswer::Events;
 
 size_t EventPageBytes() { return Budget<size_t>(1 << 20, 2 << 10); }
 int EventPageEvents() { return Budget(500, 5); }
@@ -19,7 +19,7 @@ int EventPageExaminedChanges() { return Budget(8'000, 20); }
 class EventPage {
  public:
   EventPage(const Asked& asked, const shard::DataGroup& group, const KeyspaceReader& reader,
-            Events* out)
+            AnswerEvents* out)
       : asked_(asked),
         group_(group),
         reader_(reader),
@@ -39,7 +39,7 @@ class EventPage {
   const shard::DataGroup& group_;
   const KeyspaceReader& reader_;
   const KeyRange range_;
-  Events* const out_;
+  AnswerEvents* const out_;
   size_t bytes_ = 0;
   int examined_ = 0;
 };
@@ -125,7 +125,7 @@ absl::Status EventPage::FromRecords(int64_t from) {
 }  // namespace
 
 absl::Status ReadEvents(const Asked& asked, const shard::DataGroup& group,
-                        const KeyspaceReader& reader, Events* out) {
+                        const KeyspaceReader& reader, AnswerEvents* out) {
   const Keyspace& keyspace = reader.keyspace();
   int64_t from = std::max(asked.from(), kFirstRevision + 1);
   out->set_upto(std::max(keyspace.revision, from - 1));

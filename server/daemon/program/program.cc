@@ -1,4 +1,5 @@
-// The kvd daemon: its start, signals, and what it tells a service manager.
+#include "server/daemon/program/program.h"
+
 #include <pthread.h>
 #include <spdlog/spdlog.h>
 #include <sys/stat.h>
@@ -17,19 +18,13 @@
 #include "server/daemon/service_manager.h"
 #include "server/demo/demo.h"
 
-// Read by jemalloc, if it is the allocator: one loop does nearly all the work, so more arenas would
-// only hold more, and what a burst has freed goes back within a second.
-extern "C" {
-extern const char* malloc_conf;
-const char* malloc_conf = "narenas:2,dirty_decay_ms:1000,muzzy_decay_ms:0";
-}
-
+namespace kvd::server {
 namespace {
 
-void ReopenLog(int argc, char** argv, kvd::server::LogOptions* log) {
-  auto flags = kvd::server::ParseFlags(argc, argv);
+void ReopenLog(int argc, char** argv, LogOptions* log) {
+  auto flags = ParseFlags(argc, argv);
   if (flags.ok()) *log = flags->log;
-  absl::Status status = kvd::server::SetUpLogging(*log);
+  absl::Status status = SetUpLogging(*log);
   status.Update(flags.status());
   if (!status.ok()) return spdlog::error("SIGHUP: {}", std::string(status.message()));
   spdlog::info("SIGHUP: reopened the log, level={}; other flags need a restart", log->level);
@@ -37,14 +32,13 @@ void ReopenLog(int argc, char** argv, kvd::server::LogOptions* log) {
 
 // Returns when the process is told to end. A terminal that closes sends SIGHUP, and tools that
 // rotate logs send it or SIGUSR1: these do not end a store.
-void AwaitEnd(const sigset_t& signals, kvd::server::Server* server,
-              const std::function<void()>& on_hangup) {
+void AwaitEnd(const sigset_t& signals, Server* server, const std::function<void()>& on_hangup) {
   constexpr timespec kSecond = {1, 0};
   bool warned = false;
   while (true) {
     // READY is repeated: systemd would wait for ever after one message that is lost.
     absl::Status sent;
-    if (!server->IsStalled()) sent = kvd::server::NotifyServiceManager("READY=1\nWATCHDOG=1");
+    if (!server->IsStalled()) sent = NotifyServiceManager("READY=1\nWATCHDOG=1");
     if (!sent.ok() && !std::exchange(warned, true))
       spdlog::warn("cannot notify the service manager: {}", std::string(sent.message()));
     int signal = sigtimedwait(&signals, nullptr, &kSecond);
@@ -78,8 +72,8 @@ void SetThreadStackSize() {
   pthread_attr_destroy(&attributes);
 }
 
-int Found(const kvd::server::ServerOptions& options) {
-  auto cluster = kvd::server::FoundCluster(options);
+int Found(const ServerOptions& options) {
+  auto cluster = FoundCluster(options);
   if (!cluster.ok()) {
     std::cerr << "kvd: " << cluster.status().message() << "\n";
     return 1;
@@ -91,11 +85,10 @@ int Found(const kvd::server::ServerOptions& options) {
 
 }  // namespace
 
-int main(int argc, char** argv) {
+int RunProgram(int argc, char** argv) {
   SetThreadStackSize();
-  if (argc > 1 && std::strcmp(argv[1], "demo") == 0)
-    return kvd::demo::RunDemo({argv + 2, argv + argc});
-  auto flags = kvd::server::ParseFlags(argc, argv);
+  if (argc > 1 && std::strcmp(argv[1], "demo") == 0) return demo::RunDemo({argv + 2, argv + argc});
+  auto flags = ParseFlags(argc, argv);
   if (!flags.ok()) {
     std::cerr << "kvd: " << flags.status().message() << "\nRun kvd --help for the flags.\n";
     return 2;
@@ -106,13 +99,13 @@ int main(int argc, char** argv) {
   }
   // Data and logs are readable by their owner alone.
   umask(S_IRWXG | S_IRWXO);
-  if (absl::Status logs = kvd::server::SetUpLogging(flags->log); !logs.ok()) {
+  if (absl::Status logs = SetUpLogging(flags->log); !logs.ok()) {
     std::cerr << "kvd: " << logs.message() << "\n";
     return 1;
   }
-  kvd::server::ServerOptions& options = flags->server;
+  ServerOptions& options = flags->server;
   if (flags->found) return Found(options);
-  kvd::server::LogGrpcMessages();
+  LogGrpcMessages();
 
   // Debian builds Abseil with its search for lock cycles: 2 % of the CPU time, all of it in gRPC.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
@@ -127,7 +120,7 @@ int main(int argc, char** argv) {
   std::signal(SIGXFSZ, SIG_IGN);
 
   options.start_anew = [argv] { StartAnew(argv); };
-  auto server = kvd::server::Server::Start(options);
+  auto server = Server::Start(options);
   if (absl::IsCancelled(server.status())) {
     spdlog::info("stopping: {}", std::string(server.status().message()));
     return 0;
@@ -137,7 +130,9 @@ int main(int argc, char** argv) {
     return server.status().code() == absl::StatusCode::kInvalidArgument ? 2 : 1;
   }
   AwaitEnd(signals, server->get(), [&] { ReopenLog(argc, argv, &flags->log); });
-  (void)kvd::server::NotifyServiceManager("STOPPING=1");
+  (void)NotifyServiceManager("STOPPING=1");
   (*server)->Stop();
   return 0;
 }
+
+}  // namespace kvd::server
