@@ -29,15 +29,14 @@ add_subdirectory(tools)
 
 # Soaks, checkers and benchmarks spend their time in these.
 set(SIMULATOR kvd_tests_sim_harness kvd_tests_sim_workloads kvd_tests_sim_world)
-foreach(HOT ${SIMULATOR} kvd_tests_bench_kvbench kvd_check kvd_core_harness kvd_core_chaos kvd_jobs_world kvbench micro
-    endurance_load)
+foreach(HOT ${SIMULATOR} kvd_tests_bench_kvbench kvd_check kvd_core_harness kvd_core_chaos kvd_jobs_world kvbench micro)
   target_compile_options(${HOT} PRIVATE ${KVD_BUILD_WELL})
 endforeach()
 if(KVD_UNITY)
   get_property(TEST_LIBRARIES GLOBAL PROPERTY KVD_LIBRARIES)
   list(REMOVE_ITEM TEST_LIBRARIES ${PRODUCT_LIBRARIES} kvd_check)
-  set_target_properties(${TEST_LIBRARIES} fuzz_replay PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
-  set_target_properties(${SIMULATOR} kvd_tests_bench_kvbench fuzz_replay PROPERTIES UNITY_BUILD_BATCH_SIZE 6)
+  set_target_properties(${TEST_LIBRARIES} fuzz_replay fuzz_seeds job_chaos kill_loop
+    PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
 endif()
 
 add_test(NAME layout_test COMMAND ${KVD_PYTHON} -B -m unittest layout_test WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
@@ -55,13 +54,9 @@ else()
     ${CMAKE_CURRENT_SOURCE_DIR}/install/archive_test.sh)
   set_tests_properties(install_archive_test PROPERTIES SKIP_RETURN_CODE 77)
 endif()
-add_test(NAME bench_test
-  COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/bench/bench_test.sh ${CMAKE_BINARY_DIR} ${PROJECT_SOURCE_DIR})
-set_tests_properties(bench_test PROPERTIES TIMEOUT 300)
-add_test(NAME endurance_test
-  COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/bench/endurance/run.py --gb 0.03 --half-rate 300 --absence 2 --timeout 120
-    --steps absence,disk,join,drain)
+set(SMOKE ${CMAKE_CURRENT_SOURCE_DIR}/bench/run.py --smoke)
+add_test(NAME bench_test COMMAND ${SMOKE} kvbench micro)
+add_test(NAME scale_test COMMAND ${SMOKE} groups shards moves replicate)
+add_test(NAME endurance_test COMMAND ${SMOKE} endurance)
+set_tests_properties(bench_test scale_test PROPERTIES TIMEOUT 300 ENVIRONMENT KVD_BIN=${CMAKE_BINARY_DIR}/bin)
 set_tests_properties(endurance_test PROPERTIES TIMEOUT 600 LABELS "cluster;grpc" ENVIRONMENT KVD_BIN=${CMAKE_BINARY_DIR}/bin)
-add_test(NAME scale_test
-  COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/bench/scale_test.sh ${CMAKE_BINARY_DIR} ${PROJECT_SOURCE_DIR})
-set_tests_properties(scale_test PROPERTIES TIMEOUT 300)

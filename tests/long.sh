@@ -112,7 +112,7 @@ step_mixed() {
   [ ${#missing[@]} = 0 ] || not_run "not built: ${missing[*]}"
 }
 step_arm64() { python3 tests/released/ports.py tests/builds/arm64.sh; }
-step_endurance() { tests/bench/endurance/run.py && tests/bench/endurance/churn.py; }
+step_endurance() { tests/bench/run.py endurance churn; }
 step_model() { tests/model/run.sh --first 100 --minutes 60; }
 step_fuzz() { FUZZ_SECONDS=300 tests/sanitizers.sh fuzz; }
 # Requests go one after the other, so the data is kept in memory, where a sync takes no time.

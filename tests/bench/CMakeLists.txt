@@ -16,25 +16,11 @@ target_compile_options(kvd_bench_etcd PRIVATE ${KVD_BUILD_FAST})
 set_target_properties(kvd_bench_etcd PROPERTIES UNITY_BUILD ${KVD_UNITY})
 
 kvd_folder(kvbench MAIN kvbench.cc
-  DEPS kvd_client kvd_client_lib_kv kvd_bench_etcd CLI11::CLI11)
+  DEPS kvd_client kvd_client_lib_kv kvd_client_tools_admin kvd_bench_etcd CLI11::CLI11)
 add_executable(kvbench kvbench/kvbench.cc)
 target_link_libraries(kvbench PRIVATE kvd_tests_bench_kvbench absl::synchronization kvd_options)
-add_executable(move_pauses move_pauses.cc watchers.cc watchers.h)
-target_link_libraries(move_pauses PRIVATE kvd_tests_bench_kvbench kvd_client_tools_admin kvd_options)
-add_executable(lease_bench lease_bench.cc)
-target_link_libraries(lease_bench PRIVATE kvd_tests_bench_kvbench kvd_options)
-add_executable(transaction_bench transaction_bench.cc)
-target_link_libraries(transaction_bench PRIVATE kvd_tests_bench_kvbench kvd_client kvd_options)
-add_executable(watch_bench watch_bench.cc)
-target_link_libraries(watch_bench PRIVATE kvd_tests_bench_kvbench kvd_options)
-add_executable(neighbours neighbours.cc)
-target_include_directories(neighbours PRIVATE ${PROJECT_SOURCE_DIR})
-target_link_libraries(neighbours PRIVATE kvd_client CLI11::CLI11 kvd_options)
-add_executable(endurance_load endurance/load.cc)
-target_include_directories(endurance_load PRIVATE ${PROJECT_SOURCE_DIR})
-target_link_libraries(endurance_load PRIVATE kvd_client CLI11::CLI11 kvd_options)
 
-# The data of compare_mapreduce.sh.
+# The data of the job benchmarks.
 add_executable(mapreduce_data mapreduce/data.cc)
 target_link_libraries(mapreduce_data PRIVATE kvd_bench_data kvd_options)
 
@@ -42,3 +28,7 @@ target_link_libraries(mapreduce_data PRIVATE kvd_bench_data kvd_options)
 find_package(benchmark REQUIRED)
 add_executable(micro micro/micro.cc)
 target_link_libraries(micro PRIVATE kvd_server_group kvd_server_storage_rocks benchmark::benchmark kvd_options)
+
+# The pages of docs/performance agree with results/.
+add_test(NAME performance_pages_test COMMAND /usr/bin/python3 -B -m unittest -v pages_test
+  WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})

@@ -11,7 +11,8 @@ namespace {
 
 class RecoveryTimes : public testing::Test {
  protected:
-  // A store at half load sends, and receives, at most at these rates: docs/performance.md.
+  // A store at half load sends, and receives, at most at these rates:
+  // docs/performance/endurance.md.
   static constexpr double kRepairBytesPerSecond = 33 << 20;
   static constexpr double kBalanceBytesPerSecond = 24 << 20;
   static constexpr int kCatchUpSeconds = 20;

@@ -4,15 +4,31 @@
 
 #include <CLI/CLI.hpp>
 #include <cstdio>
+#include <string_view>
 #include <thread>
 
 #include "absl/synchronization/mutex.h"
 #include "tests/bench/kvbench/report.h"
+#include "tests/bench/kvbench/subcommands.h"
 
 namespace {
 
 // kvd's pages are made once a second.
 constexpr auto kPageAge = std::chrono::milliseconds(1100);
+
+struct Subcommand {
+  std::string_view name;
+  int (*run)(int argc, char** argv);
+};
+
+constexpr Subcommand kSubcommands[] = {
+    {"endurance", kvd::bench::endurance::Main},
+    {"leases", kvd::bench::leases::Main},
+    {"moves", kvd::bench::moves::Main},
+    {"neighbours", kvd::bench::neighbours::Main},
+    {"transactions", kvd::bench::transactions::Main},
+    {"watches", kvd::bench::watches::Main},
+};
 
 int Fail(const absl::Status& status) {
   std::fprintf(stderr, "kvbench: %s\n", std::string(status.message()).c_str());
@@ -23,8 +39,14 @@ int Fail(const absl::Status& status) {
 
 int main(int argc, char** argv) {
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
+  std::string footer = "Subcommands, each with its own --help:";
+  for (const Subcommand& subcommand : kSubcommands) {
+    if (argc > 1 && subcommand.name == argv[1]) return subcommand.run(argc - 1, argv + 1);
+    footer.append(" ").append(subcommand.name);
+  }
   kvd::bench::Options options;
   CLI::App app("Puts load on a kvd or etcd cluster and measures.");
+  app.footer(footer);
   kvd::bench::AddFlags(app, &options);
   CLI11_PARSE(app, argc, argv);
   absl::Status complete = kvd::bench::Complete(app, &options);

@@ -1,4 +1,4 @@
-// Writes the data of compare_mapreduce.sh to standard output: the same bytes each time.
+// Writes the data of the job benchmarks to standard output: the same bytes each time.
 //
 //   mapreduce_data text BYTES        lines of 12 words, about 90 B, of tests/mapreduce/bench_data.h
 //   mapreduce_data rows ROWS GROUPS  lines "g012345,6789012345": a group, and up to ten digits

@@ -1,5 +1,5 @@
 // The jobs that kvd is held against, as programs of MR-MPI (Debian's libmrmpi-dev) are written:
-// compiled and run by compare_mapreduce.sh. Each process writes its own part of the result to
+// compiled and run by job_systems.py. Each process writes its own part of the result to
 // OUT.RANK.
 //
 //   mpirun -np N mrmpi_jobs word-count|group-by|sort FILE OUT SCRATCH
