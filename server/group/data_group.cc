@@ -1,7 +1,7 @@
 #include "server/group/data_group.h"
 
 #include "proto/foundation/base/fault_point.h"
-#include "server/group/handlers/output_rows.h"
+#include "server/group/handlers/output_rows_before_v15.h"
 
 namespace kvd::shard {
 

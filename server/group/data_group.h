@@ -33,7 +33,7 @@ class DataGroup : public raft::StateMachine, public GroupEvents {
   }
   // Proposes delayed resolve steps now, because a request has met their locks.
   void HurryResolves() { proposer_.HurryResolves(); }
-  // See handlers/output_rows.h.
+  // See handlers/output_rows_before_v15.h.
   void BoundResolve(OutputStep* step) const;
 
   GroupReads& reads() { return reads_; }

@@ -196,7 +196,7 @@ MUTANTS = [
      "{meta.clock, meta.transactions.SettledUpto(range)}"),
     ("a watch skips what a shard brought along", "server/group/handlers/shard_handler.cc",
      "replica_.recent.changes().Skip(timestamp);", ""),
-    ("a watch skips what a job's output was", "server/group/handlers/output_rows.cc",
+    ("a watch skips what a job's output was", "server/group/handlers/output_rows_before_v15.cc",
      "if (!resolved.empty()) replica.recent.changes().Skip(record.at);", ""),
     ("a watch skips what was before a leader's start", "server/group/replica/replica_state.cc",
      "writers.Restart(meta.clock);\n  recent.changes().Restart(meta.clock);", "writers.Restart(meta.clock);"),
@@ -307,7 +307,7 @@ MUTANTS = [
      "request->item.mutable_scan()->mutable_read()\n                 : "
      "request->item.mutable_multi_get()->mutable_read();\n    read->set_consistency(v1::ReadOptions::SNAPSHOT);\n"
      "    read->set_timestamp(point->at.value());\n    Hold(request, status);"),
-    ("what an output replaces gets no tombstone", "server/group/handlers/output_rows.cc",
+    ("what an output replaces gets no tombstone", "server/group/handlers/output_rows_before_v15.cc",
      "bool replaced = timestamp != record.at;", "bool replaced = timestamp != record.at;\n    if (replaced) return true;"),
     ("what is staged survives a move", "server/group/handlers/shard_handler.cc",
      "if (moved) outputs_->Store(replica_.meta.outputs.Moved(effect->shard->range), batch);", "(void)moved;"),
@@ -377,7 +377,7 @@ MUTANTS = [
     ("keys that end are passed over while they are read", "server/group/handlers/expiry_handler.cc",
      "if (Attempt::HasMissed()) {\n    replica_.meta.expiring", "if (false) {\n    replica_.meta.expiring"),
     ("an output leaves out the rows that are being read",
-     ("server/group/handlers/output_handler.cc", "server/group/handlers/output_rows.cc"),
+     ("server/group/handlers/output_handler.cc", "server/group/handlers/output_rows_before_v15.cc"),
      "if (Attempt::HasMissed()) {", "if (false) {",
      "  if (Attempt::HasMissed()) return absl::OkStatus();\n", ""),
     ("a get that waited for the disk is answered by who had the key before", "server/request/dispatcher_read.cc",

@@ -130,7 +130,7 @@ void AddDeleteCommand(CLI::App& app, Context& context, int* exit_code) {
   command->add_flag("--all", args->all, "Delete all keys");
   auto* atomic = command->add_flag(
       "--atomic", args->atomic,
-      "Fail unless the delete is atomic; without a bulk change, at most 1,024 keys");
+      "Fail unless the delete is atomic; without a bulk change, at most 10,000 keys");
   command
       ->add_flag("--no-atomic", args->no_atomic,
                  "Delete in steps of ordinary writes instead of one bulk change")

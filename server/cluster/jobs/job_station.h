@@ -7,7 +7,7 @@
 #include <string>
 
 #include "mapreduce/coordinator/agent.h"
-#include "server/cluster/jobs/job_stager.h"
+#include "server/cluster/jobs/job_stager_before_v15.h"
 #include "server/cluster/jobs/job_store.h"
 #include "server/cluster/routing/group_caller.h"
 

@@ -66,7 +66,7 @@ class JobsPort : public jobs::Port {
   struct Comparing;  // jobs_port_changes.cc
   struct Looking;    // jobs_port_rows.cc
   struct Planning;   // jobs_port_query.cc
-  struct Staging;    // jobs_port_staging.h
+  struct Staging;    // jobs_port_staging_before_v15.h
   class Rows;        // jobs_port_rows.cc
 
   // Groups that have keys of the ranges, or are about to.

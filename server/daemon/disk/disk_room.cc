@@ -45,7 +45,7 @@ int64_t DiskRoom::BytesToSpare() const {
 raft::DiskPressure DiskRoom::Pressure(uint32_t cluster_version) const {
   // Compactions that wait for space must not slow down the deletes that free it.
   if (guard().state() != DiskState::kOk) return {.spare_bytes = 0};
-  // After a downgrade, the older program reads the retained log into memory. A third of the spare
+  // After a downgrade, the older program reads the retained log into memory. A quarter of the spare
   // space is retained at most.
   int64_t most = cluster_version < kGroupSizeClusterVersion ? int64_t{3} << 30 : INT64_MAX;
   return {static_cast<uint64_t>(std::clamp<int64_t>(BytesToSpare(), 0, most)),

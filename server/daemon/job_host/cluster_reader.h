@@ -6,7 +6,7 @@
 
 #include "mapreduce/runner/cluster_data.h"
 #include "server/node/node.h"
-#include "server/storage/mvcc/staged_overlay.h"
+#include "server/storage/mvcc/staged_overlay_before_v15.h"
 
 namespace kvd::jobs {
 

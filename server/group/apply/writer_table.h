@@ -59,7 +59,6 @@ class WriterTable {
     complete_since_ = now;
   }
 
-  Timestamp complete_since() const { return complete_since_; }
   size_t size() const { return clients_.size(); }
 
  private:

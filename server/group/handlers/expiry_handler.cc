@@ -50,17 +50,6 @@ absl::StatusOr<CommandResult> ExpiryHandler::ExecuteExpire(const Command& comman
   return result;
 }
 
-// Reads of several groups advance the clock often. A range deletion each time, even of an empty
-// range, would slow down every iterator until the next flush.
-void ExpiryHandler::ExecuteClock(Timestamp timestamp, storage::WriteBatch& batch) {
-  if (replica_.no_expiries) return;
-  Timestamp first = FirstExpiry();
-  if (Attempt::HasMissed()) return;
-  replica_.no_expiries = !first && !replica_.damaged();
-  if (replica_.no_expiries || first >= timestamp) return;
-  batch.DeleteRange(ExpiryKey(replica_.group, Timestamp()), ExpiryKey(replica_.group, timestamp));
-}
-
 void ExpiryHandler::OnRoleChange() {
   expiring_.Restart();
   peer_clocks_.Clear();
@@ -81,12 +70,6 @@ void ExpiryHandler::Tick() {
   bool due = *NextDue() <= expiring_.Millis(replica_.loop->Now());
   if (!due) overdue_.Clear();
   if (due || expiring_.IsOutdated(replica_.meta.expiring, ReadClocks())) ProposeExpire();
-}
-
-std::optional<Command> ExpiryHandler::NextTask(Timestamp now) {
-  Timestamp expiry = NextExpiry();
-  if (!expiry || expiry >= now) return std::nullopt;
-  return Command{.kind = CommandKind::kClockAdvance};
 }
 
 bool ExpiryHandler::IsIdle() {
@@ -230,31 +213,6 @@ const std::optional<uint64_t>& ExpiryHandler::NextDue() {
         if (replica_.attached) Tick();
       });
   return next_due_;
-}
-
-Timestamp ExpiryHandler::NextExpiry() {
-  // It changes only with the state.
-  if (next_expiry_at_ == replica_.meta.applied.index && replica_.meta.applied.index)
-    return next_expiry_;
-  next_expiry_ = Timestamp();
-  expiry_look_up_.Try(replica_.loop_disk, [this] {
-    Timestamp first = FirstExpiry();
-    if (Attempt::HasMissed()) return;
-    next_expiry_ = first;
-    next_expiry_at_ = replica_.damaged() ? Index() : replica_.meta.applied.index;
-  });
-  return next_expiry_;
-}
-
-Timestamp ExpiryHandler::FirstExpiry() {
-  storage::IterateOptions options;
-  options.lower = ExpiryKey(replica_.group, Timestamp());
-  options.upper = ExpiryKey(replica_.group, kTimestampMax);
-  auto it = replica_.engine->NewIterator(options);
-  it->Seek(options.lower);
-  if (it->Valid()) return ExpiryOf(it->key());
-  if (!it->status().ok()) replica_.Unread(it->status());
-  return Timestamp();
 }
 
 }  // namespace kvd::shard

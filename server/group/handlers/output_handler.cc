@@ -3,7 +3,7 @@
 #include "proto/foundation/base/fault_point.h"
 #include "proto/types/error.h"
 #include "server/group/handlers/bulk_rows.h"
-#include "server/group/handlers/output_rows.h"
+#include "server/group/handlers/output_rows_before_v15.h"
 #include "server/group/state/output_codec.h"
 
 namespace kvd::shard {

@@ -15,7 +15,7 @@
 #include "absl/status/status.h"
 #include "proto/types/output_step.h"
 #include "server/group/state/shard_table.h"
-#include "server/storage/mvcc/staged_overlay.h"
+#include "server/storage/mvcc/staged_overlay_before_v15.h"
 
 namespace kvd::shard {
 

@@ -12,7 +12,7 @@
 #include "proto/types/record_machine.h"
 #include "server/storage/engine/engine.h"
 #include "server/storage/mvcc/mvcc_key.h"
-#include "server/storage/mvcc/staged_overlay.h"
+#include "server/storage/mvcc/staged_overlay_before_v15.h"
 #include "server/storage/mvcc/version.h"
 
 namespace kvd::storage {

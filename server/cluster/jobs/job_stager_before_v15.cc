@@ -1,4 +1,4 @@
-#include "server/cluster/jobs/job_stager.h"
+#include "server/cluster/jobs/job_stager_before_v15.h"
 
 #include <algorithm>
 

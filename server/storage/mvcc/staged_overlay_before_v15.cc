@@ -1,4 +1,4 @@
-#include "server/storage/mvcc/staged_overlay.h"
+#include "server/storage/mvcc/staged_overlay_before_v15.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "server/group/handlers/output_rows.h"
+#include "server/group/handlers/output_rows_before_v15.h"
 
 #include <optional>
 #include <vector>
