@@ -53,7 +53,6 @@ def run(one: Benchmark, settings: dict[str, str], smoke: bool, record: bool) -> 
         if EXTRA_FLAGS:
             result["remarks"].append(f"The stores had the flags `{' '.join(EXTRA_FLAGS)}`.")
         result = {"command": command} | origin | result
-        pages.render(pages.load() | {one.name: result})  # fails if a headline is missing
         pages.save(one.topic, one.name, result)
         pages.write()
 
@@ -71,6 +70,11 @@ def select(words: list[str], record: bool) -> tuple[list[Benchmark], dict[str, s
         if record and name not in published:
             raise ValueError(f"{name} has no table in docs/performance")
     chosen = [known[name] for name in names]
+    for one in chosen:
+        # The label of a headline figure states its workload.
+        fixed = (settings.keys() & one.defaults().keys()) - {"seconds", "rounds", "tries"}
+        if record and fixed and any(one.name == line[0] for line in pages.HEADLINES.values()):
+            raise ValueError(f"{one.name} has a headline figure: record it without {min(fixed)}")
     for option, text in settings.items():
         users = [one for one in chosen if option in one.defaults()]
         if not users:
