@@ -54,7 +54,7 @@ run_ctest() {
   local status=0 whole_output=100000000
   rm -f "$1/junit.xml"
   # Tests of real stores wait for timers about half of the time.
-  ctest --test-dir "$1" -j $(($(nproc) * 3 / 2)) --output-on-failure --no-tests=error --output-junit junit.xml \
+  ctest --test-dir "$1" -j $(($(nproc) * 2)) --output-on-failure --no-tests=error --output-junit junit.xml \
     --test-output-size-passed $whole_output --test-output-size-failed $whole_output "${@:2}" || status=$?
   # Options such as -N run no test.
   [ ! -e "$1/junit.xml" ] || python3 -B tests/tools/report.py "$1" || status=1
