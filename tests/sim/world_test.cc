@@ -115,8 +115,9 @@ TEST(World, RequestsGoWithAShardThatMoves) {
   }
 }
 
+// In seed 27, a store stops while it coordinates several transactions.
 TEST(World, ASeedReplaysExactly) {
-  for (uint64_t seed : {3, 17}) {
+  for (uint64_t seed : {3, 17, 27}) {
     WorldOptions options;
     options.seed = seed;
     std::string first = World(options).Run().ToString();

@@ -55,7 +55,8 @@ bool MaySucceedLater(const absl::Status& status) {
 }  // namespace
 
 struct Transactions::Run {
-  GroupId group;  // that coordinates
+  uint64_t sequence = 0;  // rises with each run of a thread
+  GroupId group;          // that coordinates
   Command write;
   shard::CommandCallback done;
   std::function<bool(const shard::DataGroup&)> may_begin;  // null: always
@@ -81,8 +82,10 @@ struct Transactions::Run {
 
 Transactions::~Transactions() {
   alive_.reset();
-  std::set<RunPtr> runs;
-  runs.swap(runs_);
+  // The order of addresses would differ between replays of a simulated run.
+  std::vector<RunPtr> runs(runs_.begin(), runs_.end());
+  runs_.clear();
+  std::ranges::sort(runs, {}, &Run::sequence);
   for (const RunPtr& run : runs) {
     run->timer.reset();
     run->done(run->deciding ? OutcomeUnknownError("the store is stopping")
@@ -93,7 +96,9 @@ Transactions::~Transactions() {
 void Transactions::Begin(GroupId group, Command write, const v1::Reservation& reservation,
                          shard::CommandCallback done,
                          std::function<bool(const shard::DataGroup&)> may_begin) {
+  thread_local uint64_t last_sequence = 0;
   auto run = std::make_shared<Run>();
+  run->sequence = ++last_sequence;
   run->group = group;
   run->may_begin = std::move(may_begin);
   run->write = std::move(write);
