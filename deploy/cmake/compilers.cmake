@@ -5,12 +5,12 @@ if(NOT KVD_TESTS AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   add_compile_options(--param=ggc-min-heapsize=1048576)
 endif()
 
-# One compiler for each core, as far as the memory allows: the largest unit takes about 1,900 MiB. Ninja would start more
+# One compiler for each core, as far as the memory allows: the largest unit takes about 3,000 MiB. Ninja would start more
 # compilers than there are cores, which on two cores takes 7 % longer.
 if(NOT CMAKE_JOB_POOL_COMPILE)
   cmake_host_system_information(RESULT KVD_CORES QUERY NUMBER_OF_LOGICAL_CORES)
   cmake_host_system_information(RESULT KVD_MEMORY_MIB QUERY TOTAL_PHYSICAL_MEMORY)
-  math(EXPR KVD_COMPILERS "${KVD_MEMORY_MIB} / 1900")
+  math(EXPR KVD_COMPILERS "${KVD_MEMORY_MIB} / 3000")
   if(KVD_COMPILERS GREATER KVD_CORES)
     set(KVD_COMPILERS ${KVD_CORES})
   endif()

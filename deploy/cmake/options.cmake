@@ -24,7 +24,8 @@ if(KVD_FUZZ)
 endif()
 
 find_program(KVD_CCACHE ccache)
-if(KVD_CCACHE)
+# A release is usually built once, and each cache miss costs another run of the preprocessor.
+if(KVD_CCACHE AND KVD_TESTS)
   # Paths in the cache are relative to the checkout, so that all checkouts on a machine share it.
   set(CCACHE_SETTINGS CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1)
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env ${CCACHE_SETTINGS} ${KVD_CCACHE})
