@@ -69,6 +69,7 @@ step_coverage() {
   local build=.build/coverage status=0
   configure coverage && cmake --build --preset coverage || return
   rm -rf $build/profiles && mkdir -m 777 $build/profiles || return
+  echo "skipped: the tests of installed and released programs, which would link with instrumented libraries"
   run_ctest $build -E '^(install_|released_(examples|programs|.*_sdk)_test)' || status=1
   tests/tools/line_coverage.py $build && return $status
 }

@@ -22,5 +22,5 @@ install -D -m 644 -t "$prefix/lib" "/usr/lib/$(gcc -print-multiarch)/libpg_query
 export PATH=$prefix/bin:$PATH CMAKE_PREFIX_PATH=$prefix
 cmake --preset tests -B .build/conda -DKVD_WERROR=OFF >/dev/null
 cmake --build .build/conda
-# Two tests link with the released SDK's binaries, which need Debian 12's libraries.
+echo "skipped: the tests that link with the released SDKs, which need Debian 12's libraries"
 run_ctest .build/conda -E '^released_(programs|.*_sdk)_test$' "$@"
