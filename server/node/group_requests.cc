@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "absl/strings/str_cat.h"
 #include "proto/foundation/base/fault_point.h"
 #include "proto/foundation/encoding/crc32c.h"
 #include "proto/foundation/runtime/running_loop.h"
@@ -17,8 +18,23 @@ constexpr size_t kReadBytes = 256 << 10;
 
 }  // namespace
 
+// The controller detects a recovery by the expelled replicas in its record of the group. An
+// operation that replaced them first, or moved the shards away, would hide the lost writes from
+// backups and watches.
+absl::StatusOr<LocalGroup*> GroupRequests::LeadingForOperation(uint64_t group_id) const {
+  auto local = node_.Leading(group_id);
+  auto recorded = node_.routing->groups().find(GroupId(group_id));
+  if (!local.ok() || recorded == node_.routing->groups().end()) return local;
+  const raft::Configuration& now = node_.host->core(recorded->first).configuration();
+  auto is_expelled = [&now](const auto& member) { return now.IsExpelled(member.replica); };
+  if (std::ranges::none_of(recorded->second, is_expelled)) return local;
+  node_.report_soon();
+  return absl::AbortedError(
+      absl::StrCat("group ", group_id, ": the controller has not recorded its recovery yet"));
+}
+
 void GroupRequests::ShardStep(const wire::ShardStepRequest& request, const StoreDone& done) {
-  auto local = node_.Leading(request.group_id());
+  auto local = LeadingForOperation(request.group_id());
   if (!local.ok()) return done(local.status());
   shard::Command command;
   command.kind = shard::CommandKind::kShard;
@@ -209,7 +225,7 @@ void GroupRequests::RemoveReplica(const wire::RemoveReplicaRequest& request,
 
 void GroupRequests::ChangeReplicas(const wire::ChangeReplicasRequest& request,
                                    const StoreDone& done) {
-  auto local = node_.Leading(request.group_id());
+  auto local = LeadingForOperation(request.group_id());
   if (!local.ok()) return done(local.status());
   ReplicaChange::Change change;
   change.operation = OperationId(request.operation_id());

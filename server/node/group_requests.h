@@ -27,6 +27,8 @@ class GroupRequests {
   void ChangeReplicas(const wire::ChangeReplicasRequest& request, const StoreDone& done);
 
  private:
+  // The leader replica here, unless the controller has yet to record a recovery of the group.
+  absl::StatusOr<LocalGroup*> LeadingForOperation(uint64_t group_id) const;
   void FetchOnWorker(const shard::DataGroup& group, const shard::ExportRequest& request,
                      const StoreDone& done);
   void RespondWithRows(const shard::DataGroup& group, absl::StatusOr<shard::ExportedRows> rows,

@@ -4,6 +4,7 @@ import fcntl
 import itertools
 import json
 import os
+import re
 import shlex
 import shutil
 import subprocess
@@ -263,6 +264,16 @@ class Recovery(BackupCase):
         for store in lost:
             cluster.kill(store)
         cluster.start(survivor)
+        # A change of replicas that finished after the recovery would remove the lost replicas from
+        # the controller's record, and with them the evidence. The scheduler may open one first.
+        spare = min(set(stores_of(1)) - {survivor, *lost})
+        change = {"group_id": group, "add_stores": [spare], "remove_stores": lost[:1]}
+
+        def open_change():
+            Caller(cluster.address(spare)).code("Controller.Begin", change_replicas=change)
+            return re.search(rf"(?m)^(\d+) +change-replicas +running +- +{group} ",
+                             self.ctl("op", "list"))
+        operation = until(open_change)[1]
         for store in lost:
             until(lambda: "OK" in self.ctl("store", "remove", store, "--lost", "--force",
                                            code=None))
@@ -274,5 +285,8 @@ class Recovery(BackupCase):
                        for command in plan["commands"] if f"recover --group {group} " in command)
         until(recover)
         self.create("full", "kvctl recover")
+        phase = until(lambda: re.search(rf"(?m)^{operation} +change-replicas +(done|cancelled) ",
+                                        self.ctl("op", "list", "--all")))[1]
+        self.assertEqual(phase, "cancelled")
         self.assertEqual(self.ctl("scan", "--keys-only").split(), ["keep"])
         self.expect_exact_restore()
