@@ -142,50 +142,83 @@ void Node::Handle(wire::StoreRequest request, StoreDone done) {
     return done(absl::UnavailableError(absl::StrCat(
         "store ", options_.store.value(), " is at this address, not store ", store.value())));
   }
+  Route(request, done);
+}
+
+// The switch has no default, so a field of StoreRequest without a case fails the build.
+void Node::Route(const wire::StoreRequest& request, const StoreDone& done) {
+  using Case = wire::StoreRequest;
   switch (request.request_case()) {
-    case wire::StoreRequest::kShardStep: return requests_.ShardStep(request.shard_step(), done);
-    case wire::StoreRequest::kOutputStep: return requests_.OutputStep(request.output_step(), done);
-    case wire::StoreRequest::kPull: return requests_.Pull(request.pull(), done);
-    case wire::StoreRequest::kFetch: return requests_.Fetch(request.fetch(), done);
-    case wire::StoreRequest::kCreateReplica:
-      return requests_.CreateReplica(request.create_replica(), done);
-    case wire::StoreRequest::kRemoveReplica:
-      return requests_.RemoveReplica(request.remove_replica(), done);
-    case wire::StoreRequest::kChangeReplicas:
-      return requests_.ChangeReplicas(request.change_replicas(), done);
-    case wire::StoreRequest::kReport: return TakeReport(request, done);
-    case wire::StoreRequest::kJoin: return roles_.Join(request.join(), done);
-    case wire::StoreRequest::kBackupTask:
+    case Case::kShardStep: return requests_.ShardStep(request.shard_step(), done);
+    case Case::kOutputStep: return requests_.OutputStep(request.output_step(), done);
+    case Case::kPull: return requests_.Pull(request.pull(), done);
+    case Case::kFetch: return requests_.Fetch(request.fetch(), done);
+    case Case::kCreateReplica: return requests_.CreateReplica(request.create_replica(), done);
+    case Case::kRemoveReplica: return requests_.RemoveReplica(request.remove_replica(), done);
+    case Case::kChangeReplicas: return requests_.ChangeReplicas(request.change_replicas(), done);
+    case Case::kReport: return TakeReport(request, done);
+    case Case::kJoin: return roles_.Join(request.join(), done);
+    case Case::kBackupTask:
       if (backup_agent_ != nullptr) return backup_agent_->Handle(request.backup_task(), done);
       return done(absl::FailedPreconditionError("this store does not run backups"));
-    case wire::StoreRequest::kAccess:
-    case wire::StoreRequest::kBackupSchedule:
-    case wire::StoreRequest::kBulk:
-    case wire::StoreRequest::kPin: return roles_.AskDesk(request, done);
-    case wire::StoreRequest::kStanding: {
-      StoreId asker(request.standing().store_id());
-      if (IsGone(asker)) return done(RemovedError(asker));
-      wire::StoreResponse response;
-      wire::StandingResponse* standing = response.mutable_standing();
-      if (!standing_.Admit(asker, request.who()))
-        standing_.TellRefused(asker, request.who(), standing);
-      return done(std::move(response));
-    }
-    case wire::StoreRequest::kIssued: {
+    case Case::kAccess:
+    case Case::kBackupSchedule:
+    case Case::kBulk:
+    case Case::kListStores:
+    case Case::kListGroups:
+    case Case::kQuery:
+    case Case::kDescribeShard:
+    case Case::kListConfigs:
+    case Case::kListOperations:
+    case Case::kListSettings:
+    case Case::kListKeyspaces:
+    case Case::kChangeKeyspace:
+    case Case::kBegin:
+    case Case::kCancel:
+    case Case::kSetStoreState:
+    case Case::kSetSetting:
+    case Case::kScatter:
+    case Case::kExplain:
+    case Case::kSetStoreLabel:
+    case Case::kPin: return roles_.AskDesk(request, done);
+    case Case::kStanding: return ReportStanding(request, done);
+    case Case::kIssued: {
       wire::StoreResponse response;
       response.mutable_issued()->set_issued(issued_.Highest().value());
       return done(std::move(response));
     }
-    default: break;
+    case Case::kJobCut: return CutJob(context_, station_.get(), request.job_cut(), done);
+    case Case::kJobOutput:
+    case Case::kSubmitJob:
+    case Case::kExplainQuery:
+    case Case::kGetJob:
+    case Case::kListJobs:
+    case Case::kCancelJob:
+    case Case::kListJobSettings:
+    case Case::kSetJobSetting: return roles_.AskJobs(request, done);
+    case Case::kJobPoll:
+      // A request without a poll wakes the store that receives it.
+      if (!request.job_poll().poll().empty()) return roles_.AskJobs(request, done);
+      [[fallthrough]];
+    case Case::kJobStage:
+    case Case::kOutputPage:
+    case Case::kJobPart:
+    case Case::kJobRows:
+    case Case::kJobLog:
+      if (station_ != nullptr) return station_->Handle(request, done);
+      return done(absl::NotFoundError("this store does not run jobs"));
+    case Case::REQUEST_NOT_SET: break;
   }
-  if (request.has_job_cut()) return CutJob(context_, station_.get(), request.job_cut(), done);
-  if (JobsRole::Takes(request)) return roles_.AskJobs(request, done);
-  if (JobStation::Takes(request)) {
-    if (station_ != nullptr) return station_->Handle(request, done);
-    return done(absl::NotFoundError("this store does not run jobs"));
-  }
-  if (ControllerDesk::Takes(request)) return roles_.AskDesk(request, done);
   done(absl::InvalidArgumentError("request: is empty"));
+}
+
+void Node::ReportStanding(const wire::StoreRequest& request, const StoreDone& done) {
+  StoreId asker(request.standing().store_id());
+  if (IsGone(asker)) return done(RemovedError(asker));
+  wire::StoreResponse response;
+  wire::StandingResponse* standing = response.mutable_standing();
+  if (!standing_.Admit(asker, request.who())) standing_.TellRefused(asker, request.who(), standing);
+  done(std::move(response));
 }
 
 void Node::TakeReport(const wire::StoreRequest& asked, const StoreDone& done) {

@@ -96,6 +96,8 @@ class Node : public NodeEvents {
  private:
   void OnGroupCreated(GroupId id);
   void Tick();
+  void Route(const wire::StoreRequest& request, const StoreDone& done);
+  void ReportStanding(const wire::StoreRequest& request, const StoreDone& done);
   void TakeReport(const wire::StoreRequest& asked, const StoreDone& done);
 
   const NodeOptions options_;

@@ -16,28 +16,6 @@ using Case = wire::StoreRequest;
 constexpr uint32_t kBusiestMax = 1'000;
 constexpr size_t kOperationIdsMax = 1'000;
 
-bool ControllerDesk::Takes(const wire::StoreRequest& request) {
-  switch (request.request_case()) {
-    case Case::kListStores:
-    case Case::kListGroups:
-    case Case::kQuery:
-    case Case::kDescribeShard:
-    case Case::kListConfigs:
-    case Case::kListOperations:
-    case Case::kListSettings:
-    case Case::kListKeyspaces:
-    case Case::kChangeKeyspace:
-    case Case::kBegin:
-    case Case::kCancel:
-    case Case::kSetStoreState:
-    case Case::kSetSetting:
-    case Case::kScatter:
-    case Case::kExplain:
-    case Case::kSetStoreLabel: return true;
-    default: return false;
-  }
-}
-
 void ControllerDesk::Handle(const wire::StoreRequest& request, const Done& done) {
   wire::StoreResponse out;
   absl::Status status;

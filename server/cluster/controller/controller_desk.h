@@ -15,9 +15,7 @@ class ControllerDesk {
   ControllerDesk(ControllerRole* role, const shard::DataGroup* group)
       : role_(role), group_(group) {}
 
-  // Whether the request is for the desk.
-  static bool Takes(const internal::v1::StoreRequest& request);
-  // Requires: Takes(request), and that the role is ready.
+  // Serves the requests that Node::Route assigns to it. Requires: the role is ready.
   void Handle(const internal::v1::StoreRequest& request, const Done& done);
 
  private:

@@ -88,18 +88,6 @@ void JobStation::Send(const jobs::Poll& poll) {
                     });
 }
 
-bool JobStation::Takes(const wire::StoreRequest& request) {
-  switch (request.request_case()) {
-    case Case::kJobPoll: return request.job_poll().poll().empty();
-    case Case::kJobStage:
-    case Case::kOutputPage:
-    case Case::kJobPart:
-    case Case::kJobRows:
-    case Case::kJobLog: return true;
-    default: return false;
-  }
-}
-
 void JobStation::Handle(const wire::StoreRequest& request, const StoreDone& done) {
   switch (request.request_case()) {
     case Case::kJobStage: return stager_.Stage(request.job_stage(), done);

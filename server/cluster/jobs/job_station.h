@@ -22,9 +22,7 @@ class JobStation {
   // What it was made with.
   JobStore* store() const { return store_; }
   void Tick();  // several times a second
-  // Whether the request is for a store, whichever group it leads.
-  static bool Takes(const wire::StoreRequest& request);
-  // Requires: Takes(request).
+  // Serves the requests that Node::Route assigns to it, whichever groups this store leads.
   void Handle(const wire::StoreRequest& request, const StoreDone& done);
 
   const jobs::Agent& agent() const { return agent_; }

@@ -40,9 +40,7 @@ class JobsRole {
   void Want(Timestamp safe_point);
   Timestamp granted() const { return state().ids().granted; }
 
-  // Whether the request is for the coordinator.
-  static bool Takes(const wire::StoreRequest& request);
-  // Requires: Takes(request), ready().
+  // Serves the requests that Node::Route assigns to the coordinator. Requires: ready().
   void Handle(const wire::StoreRequest& request, const StoreDone& done);
 
  private:

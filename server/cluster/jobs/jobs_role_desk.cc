@@ -31,22 +31,6 @@ bool IsSubmitter(const v1::ListJobsRequest& request, const std::string& owner) {
 
 }  // namespace
 
-bool JobsRole::Takes(const wire::StoreRequest& request) {
-  switch (request.request_case()) {
-    // Without a poll it is for the store that gets it.
-    case Case::kJobPoll: return !request.job_poll().poll().empty();
-    case Case::kJobOutput:
-    case Case::kSubmitJob:
-    case Case::kExplainQuery:
-    case Case::kGetJob:
-    case Case::kListJobs:
-    case Case::kCancelJob:
-    case Case::kListJobSettings:
-    case Case::kSetJobSetting: return true;
-    default: return false;
-  }
-}
-
 void JobsRole::Handle(const wire::StoreRequest& request, const StoreDone& done) {
   if (coordinator_ == nullptr) Tick();
   if (coordinator_ == nullptr)
