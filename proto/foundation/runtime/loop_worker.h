@@ -22,32 +22,21 @@ class LoopWorker {
   // Calls `step` on the worker until it has nothing more to do, behind all that was given to the
   // worker before, then `then` on the loop. Neither once they have stopped.
   void Run(Step step, Task then) const {
-    if (worker_ != nullptr)
-      return worker_->Run(std::make_unique<Steps>(loop_, std::move(step), std::move(then)));
-    while (step()) {
+    if (worker_ == nullptr) {
+      while (step()) {
+      }
+      return then();
     }
-    then();
+    worker_->Run(MakeJob([loop = loop_, step = std::move(step), then = std::move(then)]() mutable {
+      if (step()) return true;
+      // Releasing what the work holds may take long too, so it happens on the worker.
+      step = nullptr;
+      loop->Post(std::move(then));
+      return false;
+    }));
   }
 
  private:
-  class Steps : public Job {
-   public:
-    Steps(Loop* loop, LoopWorker::Step step, Task then)
-        : loop_(loop), step_(std::move(step)), then_(std::move(then)) {}
-    bool Step() override {
-      if (step_()) return true;
-      // What the work holds is given up here: that may take long too.
-      step_ = nullptr;
-      loop_->Post(std::move(then_));
-      return false;
-    }
-
-   private:
-    Loop* const loop_;
-    LoopWorker::Step step_;
-    Task then_;
-  };
-
   Loop* loop_ = nullptr;
   Worker* worker_ = nullptr;
 };

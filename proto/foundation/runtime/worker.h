@@ -3,6 +3,8 @@
 #pragma once
 
 #include <memory>
+#include <type_traits>
+#include <utility>
 
 namespace kvd {
 
@@ -12,6 +14,25 @@ class Job {
   // Does a slice, some milliseconds of work. False: it was the last one.
   virtual bool Step() = 0;
 };
+
+// A job whose slices are calls of `step`, until it returns false. A `step` without a result is
+// called once.
+template <class Function>
+std::unique_ptr<Job> MakeJob(Function step) {
+  struct FunctionJob : Job {
+    explicit FunctionJob(Function&& given) : function(std::move(given)) {}
+    bool Step() override {
+      if constexpr (std::is_void_v<std::invoke_result_t<Function&>>) {
+        function();
+        return false;
+      } else {
+        return function();
+      }
+    }
+    Function function;
+  };
+  return std::make_unique<FunctionJob>(std::move(step));
+}
 
 class Worker {
  public:

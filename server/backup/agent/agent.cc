@@ -17,18 +17,6 @@ constexpr Duration kCallWait = std::chrono::seconds(1);
 constexpr Duration kAbandonedAfter = std::chrono::seconds(15);
 constexpr Duration kNotReadyPause = milliseconds(10);
 
-class StepJob : public Job {
- public:
-  explicit StepJob(std::function<void()> step) : step_(std::move(step)) {}
-  bool Step() override {
-    step_();
-    return false;
-  }
-
- private:
-  const std::function<void()> step_;
-};
-
 node::wire::StoreResponse ResponseWith(const TaskResult& result) {
   node::wire::StoreResponse response;
   result.SerializeToString(response.mutable_backup_task());
@@ -129,7 +117,7 @@ void Agent::Continue(uint64_t id) {
       OnStep(id, task.get(), bytes);
     });
   };
-  sources_.environment->worker(worker)->Run(std::make_unique<StepJob>(std::move(step)));
+  sources_.environment->worker(worker)->Run(MakeJob(std::move(step)));
 }
 
 void Agent::ContinueAfter(uint64_t id, Duration delay) {

@@ -19,36 +19,26 @@ constexpr int kIdleSecondsMin = 5;
 constexpr uint64_t kRewrittenBytesMin = 16 << 20;
 
 // An arena returns free pages only while it is in use.
-class PurgeJob : public Job {
- public:
-  bool Step() override {
-    // 4096 is MALLCTL_ARENAS_ALL.
-    if (mallctl != nullptr) mallctl("arena.4096.purge", nullptr, nullptr, nullptr, 0);
-    return false;
-  }
-};
+void PurgeArenas() {
+  // 4096 is MALLCTL_ARENAS_ALL.
+  if (mallctl != nullptr) mallctl("arena.4096.purge", nullptr, nullptr, nullptr, 0);
+}
 
-class ReleaseJob : public Job {
- public:
-  explicit ReleaseJob(rocksdb::DB* db) : db_(db) {}
-
-  // In small steps, because reads wait for the cache's locks.
-  bool Step() override {
+// In small steps, because reads wait for the cache's locks.
+std::unique_ptr<Job> ReleaseJob(rocksdb::DB* db) {
+  return MakeJob([db, left = size_t{SIZE_MAX}]() mutable {
     constexpr size_t kStepBytes = 4 << 20;
-    auto* table = db_->GetOptions().table_factory->GetOptions<rocksdb::BlockBasedTableOptions>();
+    auto* table = db->GetOptions().table_factory->GetOptions<rocksdb::BlockBasedTableOptions>();
     rocksdb::Cache& cache = *table->block_cache;
     size_t capacity = cache.GetCapacity();
-    left_ = std::min(left_, cache.GetUsage());
-    left_ -= std::min(left_, kStepBytes);
-    cache.SetCapacity(left_);
+    left = std::min(left, cache.GetUsage());
+    left -= std::min(left, kStepBytes);
+    cache.SetCapacity(left);
     cache.SetCapacity(capacity);
-    return left_ != 0 || PurgeJob().Step();
-  }
-
- private:
-  rocksdb::DB* const db_;
-  size_t left_ = SIZE_MAX;
-};
+    if (left == 0) PurgeArenas();
+    return left != 0;
+  });
+}
 
 }  // namespace
 
@@ -60,9 +50,9 @@ void CacheRelease::Watch() {
   uint64_t log_bytes = databases_->log()->stats().bytes;
   uint64_t written = log_bytes - log_bytes_at_release_;
   if (written < kRewrittenBytesMin || written < databases_->engine()->DiskBytes() / 2)
-    return worker_->Run(std::make_unique<PurgeJob>());
+    return worker_->Run(MakeJob(PurgeArenas));
   log_bytes_at_release_ = log_bytes;
-  worker_->Run(std::make_unique<ReleaseJob>(databases_->engine()->db()));
+  worker_->Run(ReleaseJob(databases_->engine()->db()));
 }
 
 }  // namespace kvd::server

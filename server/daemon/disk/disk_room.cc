@@ -84,7 +84,7 @@ void DiskRoom::Collect(service::Metrics* metrics) const {
 void DiskRoom::CompactErased(GroupId group) {
   // With little free space the reclaimer decides which compactions fit.
   if (large_values_ != nullptr && guard().state() == DiskState::kOk)
-    worker_.Run(std::make_unique<CompactErasedGroup>(databases_, group));
+    worker_.Run(MakeJob([databases = databases_, group] { CompactErasedGroup(databases, group); }));
 }
 
 }  // namespace kvd::server

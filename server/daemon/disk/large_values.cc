@@ -30,15 +30,6 @@ uint64_t LiveBlobBytes(const storage::RocksEngine& engine) {
   return files - std::min(files, engine.Property("rocksdb.live-blob-file-garbage-size"));
 }
 
-class StepsJob : public Job {
- public:
-  explicit StepsJob(std::function<bool()> step) : step_(std::move(step)) {}
-  bool Step() override { return step_(); }
-
- private:
-  const std::function<bool()> step_;
-};
-
 }  // namespace
 
 LargeValues::LargeValues(Loop* loop, std::vector<Loop*> readers, Worker* worker,
@@ -49,14 +40,13 @@ void LargeValues::Watch(const Conditions& now) {
   *spare_bytes_ = static_cast<uint64_t>(std::max<int64_t>(now.spare_bytes, 0));
   if (now.cluster_version < kBulkClusterVersion) return;
   if (!std::exchange(enabled_, true)) {
-    worker_->Run(std::make_unique<StepsJob>([engine = databases_->engine()] {
+    worker_->Run(MakeJob([engine = databases_->engine()] {
       absl::Status status = engine->EnableBlobFiles();
       if (status.ok()) {
         spdlog::info("large values are stored in blob files");
       } else {
         spdlog::error("cannot enable blob files: {}", status.ToString());
       }
-      return false;
     }));
   }
   // While space is short, the Reclaimer collects the garbage.
@@ -72,9 +62,9 @@ void LargeValues::CollectGarbage() {
   examining_ = sequence != examined_sequence_ && loop_->Now() >= examined_at_ + backoff_ * pause_;
   if (examining_) examined_sequence_ = sequence;
   collecting_ = true;
-  worker_->Run(std::make_unique<StepsJob>(
-      [this, pass = storage::BlobGc(engine, {.find_garbage = examining_}), spare = spare_bytes_,
-       loop = loop_, alive = std::weak_ptr<bool>(alive_)]() mutable {
+  worker_->Run(
+      MakeJob([this, pass = storage::BlobGc(engine, {.find_garbage = examining_}),
+               spare = spare_bytes_, loop = loop_, alive = std::weak_ptr<bool>(alive_)]() mutable {
         if (*spare != 0 && pass.Step(*spare)) return true;
         loop->Post([this, alive, examined = pass.examined_bytes()] {
           if (!alive.expired()) OnCollected(examined);

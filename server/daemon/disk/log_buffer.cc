@@ -19,30 +19,19 @@ constexpr int kLingerSeconds = 10;
 constexpr int64_t kLargeBufferSpareBytes = int64_t{2} << 30;
 
 // Either size is correct, and a failed write to the directory is reported by the log itself.
-class ResizeJob : public Job {
- public:
-  ResizeJob(rocksdb::DB* db, uint64_t bytes, bool large) : db_(db), bytes_(bytes), large_(large) {}
-
-  bool Step() override {
-    // A compaction then rewrites only the newest file's entries, so rarer ones write less.
-    (void)db_->SetOptions(
-        {{"write_buffer_size", std::to_string(bytes_)},
-         {"max_bytes_for_level_base", std::to_string(raft::kLogLevelBuffers * bytes_)},
-         {"level0_file_num_compaction_trigger", large_ ? "12" : "4"}});
-    if (large_) return false;
-    // An idle store would keep the large buffer until its next write.
-    rocksdb::FlushOptions options;
-    options.wait = false;
-    options.allow_write_stall = true;
-    (void)db_->Flush(options);
-    return false;
-  }
-
- private:
-  rocksdb::DB* const db_;
-  const uint64_t bytes_;
-  const bool large_;
-};
+void ResizeLogBuffer(rocksdb::DB* db, uint64_t bytes, bool large) {
+  // A compaction then rewrites only the newest file's entries, so rarer ones write less.
+  (void)db->SetOptions(
+      {{"write_buffer_size", std::to_string(bytes)},
+       {"max_bytes_for_level_base", std::to_string(raft::kLogLevelBuffers * bytes)},
+       {"level0_file_num_compaction_trigger", large ? "12" : "4"}});
+  if (large) return;
+  // An idle store would keep the large buffer until its next write.
+  rocksdb::FlushOptions options;
+  options.wait = false;
+  options.allow_write_stall = true;
+  (void)db->Flush(options);
+}
 
 }  // namespace
 
@@ -56,7 +45,7 @@ void LogBuffer::Watch(bool replicated, int64_t spare_bytes) {
   if (std::exchange(large_, large) == large) return;
   uint64_t size = large ? databases_->large_log_buffer_bytes() : raft::kLogBufferBytes;
   if (replicated) size = raft::StaggeredBufferBytes(size);
-  worker_->Run(std::make_unique<ResizeJob>(log->db(), size, large));
+  worker_->Run(MakeJob([db = log->db(), size, large] { ResizeLogBuffer(db, size, large); }));
 }
 
 }  // namespace kvd::server

@@ -42,38 +42,6 @@ void SetAutomatic(rocksdb::DB* db, bool on) {
   (void)db->SetOptions({{"disable_auto_compactions", on ? "false" : "true"}});
 }
 
-class ResumeJob : public Job {
- public:
-  ResumeJob(raft::RocksLogStore* log, storage::RocksEngine* engine, std::function<void()> done)
-      : log_(log), engine_(engine), done_(std::move(done)) {}
-  bool Step() override {
-    SetAutomatic(engine_->db(), true);
-    SetAutomatic(log_->db(), true);
-    done_();
-    return false;
-  }
-
- private:
-  raft::RocksLogStore* const log_;
-  storage::RocksEngine* const engine_;
-  const std::function<void()> done_;
-};
-
-class DropJob : public Job {
- public:
-  DropJob(raft::RocksLogStore* log, std::function<void()> done)
-      : log_(log), done_(std::move(done)) {}
-  bool Step() override {
-    log_->DropCutFiles();
-    done_();
-    return false;
-  }
-
- private:
-  raft::RocksLogStore* const log_;
-  const std::function<void()> done_;
-};
-
 class ReclaimJob : public Job {
  public:
   ReclaimJob(raft::RocksLogStore* log, storage::RocksEngine* engine, storage::Disk* disk,
@@ -213,10 +181,18 @@ void Reclaimer::Rest() {
   *room_is_short_ = false;
   if (running_) return;
   if (!paused_) {
-    if (loop_->Now() >= next_) Run(std::make_unique<DropJob>(log_, WhenDone()));
+    if (loop_->Now() < next_) return;
+    Run(MakeJob([log = log_, done = WhenDone()] {
+      log->DropCutFiles();
+      done();
+    }));
   } else if (loop_->Now() >= wanted_ + kRestAfter) {
     paused_ = false;
-    Run(std::make_unique<ResumeJob>(log_, engine_, WhenDone()));
+    Run(MakeJob([log = log_, engine = engine_, done = WhenDone()] {
+      SetAutomatic(engine->db(), true);
+      SetAutomatic(log->db(), true);
+      done();
+    }));
   }
 }
 

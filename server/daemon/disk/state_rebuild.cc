@@ -19,18 +19,6 @@ namespace {
 // value that is wrong on every replica, is not helped by more.
 constexpr uint64_t kRebuildsAnHourMax = 10;
 
-class RemoveOldState : public Job {
- public:
-  explicit RemoveOldState(StateFiles files) : files_(std::move(files)) {}
-  bool Step() override {
-    files_.RemoveOld();
-    return false;
-  }
-
- private:
-  const StateFiles files_;
-};
-
 }  // namespace
 
 StateRebuild::StateRebuild(Loop* loop, raft::HostSet* host, Worker* worker, Options options)
@@ -89,7 +77,7 @@ void StateRebuild::Watch(const std::vector<GroupView>& groups) {
   waiting_ = false;
   seconds_waiting_ = 0;
   if (!std::exchange(old_state_kept_, false)) return;
-  worker_->Run(std::make_unique<RemoveOldState>(files_));
+  worker_->Run(MakeJob([files = files_] { files.RemoveOld(); }));
 }
 
 void StateRebuild::Collect(service::Metrics* metrics) const {

@@ -10,29 +10,15 @@ namespace {
 constexpr uint64_t kLargeStateBytes = 256 << 20;
 constexpr int64_t kLargeShapeSpareBytes = int64_t{12} << 30;
 
-class ReshapeJob : public Job {
- public:
-  ReshapeJob(storage::RocksEngine* engine, bool large) : engine_(engine), large_(large) {}
-
-  bool Step() override {
-    // Either shape is correct, and the engine itself reports a failed write to its directory.
-    (void)engine_->SetLarge(large_);
-    return false;
-  }
-
- private:
-  storage::RocksEngine* const engine_;
-  const bool large_;
-};
-
 }  // namespace
 
 void StateShape::Watch(int64_t spare_bytes) {
   int divisor = large_ ? 2 : 1;
   bool large = databases_->engine()->load().file_bytes() >= kLargeStateBytes / divisor &&
                spare_bytes >= kLargeShapeSpareBytes / divisor;
-  if (std::exchange(large_, large) != large)
-    worker_->Run(std::make_unique<ReshapeJob>(databases_->engine(), large));
+  if (std::exchange(large_, large) == large) return;
+  // Either shape is correct, and the engine itself reports a failed write to its directory.
+  worker_->Run(MakeJob([engine = databases_->engine(), large] { (void)engine->SetLarge(large); }));
 }
 
 }  // namespace kvd::server

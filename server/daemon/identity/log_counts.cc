@@ -13,23 +13,6 @@ namespace {
 
 constexpr char kCounts[] = "COUNTS";
 
-class WriteCounts : public Job {
- public:
-  WriteCounts(std::string directory, NumberRows rows, std::function<void()> done)
-      : directory_(std::move(directory)), rows_(std::move(rows)), done_(std::move(done)) {}
-  bool Step() override {
-    absl::Status written = WriteNumbers(directory_, kCounts, rows_);
-    if (!written.ok()) spdlog::error("{}", std::string(written.message()));
-    done_();
-    return false;
-  }
-
- private:
-  const std::string directory_;
-  const NumberRows rows_;
-  const std::function<void()> done_;
-};
-
 }  // namespace
 
 LogCounts::LogCounts(Loop* loop, std::string directory, raft::StoreCopies* copies)
@@ -46,7 +29,9 @@ void LogCounts::Keep() {
   NumberRows rows;
   for (const auto& [store, last] : counts)
     rows.push_back({store.value(), last.log_count, last.life});
-  worker_.Run(std::make_unique<WriteCounts>(directory_, std::move(rows), [this, counts] {
+  worker_.Run(MakeJob([this, directory = directory_, rows = std::move(rows), counts] {
+    absl::Status written = WriteNumbers(directory, kCounts, rows);
+    if (!written.ok()) spdlog::error("{}", std::string(written.message()));
     loop_->Post([this, counts] {
       writing_ = false;
       kept_ = counts;

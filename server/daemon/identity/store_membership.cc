@@ -13,21 +13,6 @@ namespace {
 
 using shardctrler::kControllerGroup;
 
-// Removes lost/, away from the loop, then tells `done`.
-class DropLost : public Job {
- public:
-  DropLost(const DataDirectory* directory, std::function<void(absl::Status)> done)
-      : directory_(directory), done_(std::move(done)) {}
-  bool Step() override {
-    done_(directory_->DropLost());
-    return false;
-  }
-
- private:
-  const DataDirectory* const directory_;
-  const std::function<void(absl::Status)> done_;
-};
-
 void LogIfFailed(const absl::Status& status) {
   if (!status.ok()) spdlog::error("{}", std::string(status.message()));
 }
@@ -154,12 +139,12 @@ void StoreMembership::FinishRejoin() {
     }
   }
   dropping_ = true;
-  worker_->Run(
-      std::make_unique<DropLost>(&files_->directory(), [this](const absl::Status& dropped) {
-        loop_->Post([this, dropped] {
-          if (!stopped_) OnLostDropped(dropped);
-        });
-      }));
+  worker_->Run(MakeJob([this, directory = &files_->directory()] {
+    absl::Status dropped = directory->DropLost();
+    loop_->Post([this, dropped] {
+      if (!stopped_) OnLostDropped(dropped);
+    });
+  }));
 }
 
 void StoreMembership::OnLostDropped(const absl::Status& dropped) {
