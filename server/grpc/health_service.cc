@@ -9,7 +9,7 @@ using grpc::health::v1::HealthCheckResponse;
 
 // One caller that wants to be told. Kept alive by its operations under way, of which one ends only
 // with the call.
-class HealthService::Watch : public std::enable_shared_from_this<Watch> {
+class HealthService::Watch : public StreamCall<Watch> {
  public:
   explicit Watch(HealthService* owner) : owner_(owner), writer_(&context_) {}
 
@@ -54,10 +54,6 @@ class HealthService::Watch : public std::enable_shared_from_this<Watch> {
   }
 
  private:
-  CqTag* Tag(std::function<void(bool)> f) {
-    return CqOnce::Make([self = shared_from_this(), f = std::move(f)](bool ok) { f(ok); });
-  }
-
   HealthService* const owner_;
   grpc::ServerContext context_;
   HealthCheckRequest request_;

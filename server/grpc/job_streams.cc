@@ -21,34 +21,50 @@ bool MayPass(const absl::Status& status) {
 }  // namespace
 
 // One message at a time: the next is made once this one is taken.
-template <class Request, class Response>
-class JobStream {
+template <class Stream, class Request, class Response>
+class JobsService::JobStream : public StreamCall<Stream> {
+ public:
+  explicit JobStream(JobsService* owner) : owner_(owner), writer_(&context_) {}
+
  protected:
-  using Tagged = std::function<void(bool)>;
-
-  explicit JobStream(node::Node* node) : node_(node), writer_(&context_) {}
-
   // Calls `then` if the caller may see the job, and else ends the stream. Asks the gate at the
-  // first call, and whenever the rules have changed. `self` keeps the stream alive.
-  void IfAllowed(Gate* gate, const std::shared_ptr<void>& self, const std::function<void()>& then) {
+  // first call, and whenever the rules have changed.
+  void IfAllowed(const std::function<void()>& then) {
+    Gate* gate = owner_->gate_;
     if (peer_.generation == 0) peer_ = gate->Identify(context_);
     if (!gate->Outdated(peer_)) return then();
-    gate->Admit(&peer_, &request_, [this, self, then](const absl::Status& allowed) {
-      allowed.ok() ? then() : writer_.Finish(ToGrpc(allowed), CqOnce::Make([self](bool) {}));
+    gate->Admit(&peer_, &request_,
+                [self = this->shared_from_this(), then](const absl::Status& allowed) {
+                  allowed.ok() ? then() : self->Finish(allowed);
+                });
+  }
+
+  // Calls a member function after the delay, outside of the timer's callback.
+  void After(Duration delay, void (Stream::*next)()) {
+    timer_ = owner_->loop_->After(delay, [self = this->shared_from_this(), next] {
+      self->owner_->loop_->Post([self, next] {
+        self->timer_.reset();
+        (self.get()->*next)();
+      });
     });
   }
 
-  node::Node* const node_;
+  void Finish(const absl::Status& status) {
+    writer_.Finish(ToGrpc(status), this->Tag([](bool) {}));
+  }
+
+  JobsService* const owner_;
   grpc::ServerContext context_;
   Request request_;
   Peer peer_;
   grpc::ServerAsyncWriter<Response> writer_;
+  std::unique_ptr<Timer> timer_;
 };
 
-class JobsService::WatchStream : public JobStream<v1::GetJobRequest, v1::GetJobResponse>,
-                                 public std::enable_shared_from_this<WatchStream> {
+class JobsService::WatchStream
+    : public JobStream<WatchStream, v1::GetJobRequest, v1::GetJobResponse> {
  public:
-  explicit WatchStream(JobsService* owner) : JobStream(owner->node_), owner_(owner) {}
+  using JobStream::JobStream;
 
   void Accept() {
     owner_->service_.RequestWatchJob(&context_, &request_, &writer_, owner_->queue_, owner_->queue_,
@@ -61,12 +77,8 @@ class JobsService::WatchStream : public JobStream<v1::GetJobRequest, v1::GetJobR
   }
 
  private:
-  CqTag* Tag(Tagged f) {
-    return CqOnce::Make([self = shared_from_this(), f = std::move(f)](bool ok) { f(ok); });
-  }
-
   void Look() {
-    IfAllowed(owner_->gate_, shared_from_this(), [this] { AskLeader(); });
+    IfAllowed([this] { AskLeader(); });
   }
 
   void AskLeader() {
@@ -77,7 +89,7 @@ class JobsService::WatchStream : public JobStream<v1::GetJobRequest, v1::GetJobR
     // finishes. The client then sees the end at once.
     if (!last_.empty()) wire.set_job_wait_ms(kLookInterval / milliseconds(1));
     next_look_ = owner_->loop_->Now() + (last_.empty() ? Duration::zero() : kLookInterval);
-    node_->caller().ToLeader(
+    owner_->node_->caller().ToLeader(
         shardctrler::kControllerGroup, std::move(wire), kCallTimeout,
         [self = shared_from_this()](auto told) { self->OnJob(std::move(told)); });
   }
@@ -106,57 +118,42 @@ class JobsService::WatchStream : public JobStream<v1::GetJobRequest, v1::GetJobR
     Duration left = next_look_ - owner_->loop_->Now();
     if (left <= Duration::zero())
       return owner_->loop_->Post([self = shared_from_this()] { self->Look(); });
-    timer_ = owner_->loop_->After(left, [self = shared_from_this()] {
-      self->owner_->loop_->Post([self] {
-        self->timer_.reset();
-        self->Look();
-      });
-    });
+    After(left, &WatchStream::Look);
   }
 
-  void Finish(const absl::Status& status) {
-    writer_.Finish(ToGrpc(status), Tag([](bool) {}));
-  }
-
-  JobsService* const owner_;
   v1::GetJobResponse response_;
   std::string last_;
   MonotonicTime heard_;
   MonotonicTime written_ = kLongAgo;
   MonotonicTime next_look_ = kLongAgo;
-  std::unique_ptr<Timer> timer_;
 };
 
 void JobsService::AcceptWatch() { std::make_shared<WatchStream>(this)->Accept(); }
 
-class JobsService::ResultStream : public JobStream<v1::FetchResultRequest, v1::FetchResultResponse>,
-                                  public std::enable_shared_from_this<ResultStream> {
+class JobsService::ResultStream
+    : public JobStream<ResultStream, v1::FetchResultRequest, v1::FetchResultResponse> {
  public:
-  explicit ResultStream(JobsService* owner) : JobStream(owner->node_), owner_(owner) {}
+  using JobStream::JobStream;
 
   void Accept() {
-    owner_->service_.RequestFetchResult(
-        &context_, &request_, &writer_, owner_->queue_, owner_->queue_, Tag([this](bool ok) {
-          if (!ok) return;
-          if (!owner_->stopped_) owner_->AcceptResult();
-          heard_ = owner_->loop_->Now();
-          IfAllowed(owner_->gate_, shared_from_this(), [this] { Find(); });
-        }));
+    owner_->service_.RequestFetchResult(&context_, &request_, &writer_, owner_->queue_,
+                                        owner_->queue_, Tag([this](bool ok) {
+                                          if (!ok) return;
+                                          if (!owner_->stopped_) owner_->AcceptResult();
+                                          heard_ = owner_->loop_->Now();
+                                          IfAllowed([this] { Find(); });
+                                        }));
   }
 
  private:
-  CqTag* Tag(Tagged f) {
-    return CqOnce::Make([self = shared_from_this(), f = std::move(f)](bool ok) { f(ok); });
-  }
-
   void Find() {
     internal::v1::StoreRequest wire;
     wire.mutable_job_output()->set_job_id(request_.job_id());
-    node_->caller().ToLeader(shardctrler::kControllerGroup, std::move(wire), kCallTimeout,
-                             [self = shared_from_this()](auto told) {
-                               if (!told.ok()) return self->Finish(told.status());
-                               self->OnFound(std::move(*told->mutable_job_output()));
-                             });
+    owner_->node_->caller().ToLeader(shardctrler::kControllerGroup, std::move(wire), kCallTimeout,
+                                     [self = shared_from_this()](auto told) {
+                                       if (!told.ok()) return self->Finish(told.status());
+                                       self->OnFound(std::move(*told->mutable_job_output()));
+                                     });
   }
 
   void OnFound(internal::v1::JobOutputResponse output) {
@@ -184,7 +181,7 @@ class JobsService::ResultStream : public JobStream<v1::FetchResultRequest, v1::F
     *wire.mutable_job_rows()->mutable_attempt() = file.attempt();
     wire.mutable_job_rows()->set_from(from_);
     wire.mutable_job_rows()->set_bytes_max(kPageBytes);
-    node_->caller().ToStore(
+    owner_->node_->caller().ToStore(
         StoreId(file.store_id()), std::move(wire), kRowsTimeout,
         [self = shared_from_this()](auto told) { self->OnRows(std::move(told)); });
   }
@@ -196,13 +193,7 @@ class JobsService::ResultStream : public JobStream<v1::FetchResultRequest, v1::F
                                    absl::StrCat("partition ", at_, " of the result, on store ",
                                                 output_.files(static_cast<int>(at_)).store_id(),
                                                 ": ", std::string(told.status().message()))));
-      timer_ = owner_->loop_->After(kLookInterval, [self = shared_from_this()] {
-        self->owner_->loop_->Post([self] {
-          self->timer_.reset();
-          self->Ask();
-        });
-      });
-      return;
+      return After(kLookInterval, &ResultStream::Ask);
     }
     response_.Clear();
     response_.mutable_rows()->Swap(told->mutable_job_rows()->mutable_rows());
@@ -222,22 +213,16 @@ class JobsService::ResultStream : public JobStream<v1::FetchResultRequest, v1::F
                     heard_ = owner_->loop_->Now();
                     owner_->gate_->CountBytes(peer_, response_);
                     if (last) return Finish(absl::OkStatus());
-                    IfAllowed(owner_->gate_, shared_from_this(), [this] { Ask(); });
+                    IfAllowed([this] { Ask(); });
                   }));
   }
 
-  void Finish(const absl::Status& status) {
-    writer_.Finish(ToGrpc(status), Tag([](bool) {}));
-  }
-
-  JobsService* const owner_;
   internal::v1::JobOutputResponse output_;
   v1::FetchResultResponse response_;
   uint32_t at_ = 0;
   uint32_t end_ = 0;
   uint64_t from_ = 0;
   MonotonicTime heard_;  // since then rows are waited for
-  std::unique_ptr<Timer> timer_;
 };
 
 void JobsService::AcceptResult() { std::make_shared<ResultStream>(this)->Accept(); }

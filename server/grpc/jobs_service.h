@@ -22,6 +22,8 @@ class JobsService {
   void Stop() { stopped_ = true; }
 
  private:
+  template <class Stream, class Request, class Response>
+  class JobStream;
   class WatchStream;   // job_streams.cc
   class ResultStream;  // job_streams.cc
 

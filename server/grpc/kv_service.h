@@ -76,6 +76,8 @@ class KvService {
 
  private:
   class PipelineStream;
+  template <class Stream, class Request, class Response>
+  class PagedStream;
   class ScanStream;
   class WatchStream;
   class MultiWatchStream;

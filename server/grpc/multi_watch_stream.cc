@@ -14,7 +14,7 @@
 namespace kvd::service {
 
 // A watch asks for its next response when the previous one is written and its window has room.
-class KvService::MultiWatchStream : public std::enable_shared_from_this<MultiWatchStream> {
+class KvService::MultiWatchStream : public StreamCall<MultiWatchStream> {
  public:
   explicit MultiWatchStream(KvService* owner)
       : owner_(owner), budget_(owner->budget_), stream_(&context_) {}
@@ -50,10 +50,6 @@ class KvService::MultiWatchStream : public std::enable_shared_from_this<MultiWat
     absl::StatusOr<watch::WatchPagePtr> page;
     std::vector<uint64_t> ids;
   };
-
-  CqTag* Tag(std::function<void(bool)> f) {
-    return CqOnce::Make([self = shared_from_this(), f = std::move(f)](bool ok) { f(ok); });
-  }
 
   // Runs the task in the connection's turn, unless the stream has ended.
   void InTurn(Task task) {

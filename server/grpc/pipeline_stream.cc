@@ -14,7 +14,7 @@ namespace kvd::service {
 // Many requests a message, answered out of order. Nothing more is read while requests of the last
 // message wait: for the connection's turn, for room under way, or until the client has taken
 // answers. HTTP/2's flow control then holds the client back.
-class KvService::PipelineStream : public std::enable_shared_from_this<PipelineStream> {
+class KvService::PipelineStream : public StreamCall<PipelineStream> {
  public:
   explicit PipelineStream(KvService* owner)
       : owner_(owner),
@@ -39,10 +39,6 @@ class KvService::PipelineStream : public std::enable_shared_from_this<PipelineSt
   static constexpr size_t kMessageBytesTarget = 1 << 20;
   // The estimate of a read's answer before the first one.
   static constexpr size_t kAnswerBytesAtFirst = 512 << 10;
-
-  CqTag* Tag(std::function<void(bool)> f) {
-    return CqOnce::Make([self = shared_from_this(), f = std::move(f)](bool ok) { f(ok); });
-  }
 
   void Begin() {
     connection_ = requests_->Of(context_.peer());

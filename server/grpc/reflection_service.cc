@@ -6,6 +6,8 @@
 
 #include <set>
 
+#include "server/grpc/transport/unary.h"
+
 namespace kvd::service {
 namespace {
 
@@ -53,7 +55,7 @@ void ReflectionService::Answer(const Request& request, Response* response) const
 }
 
 // One request at a time. Kept alive by its operation under way.
-class ReflectionService::Stream : public std::enable_shared_from_this<Stream> {
+class ReflectionService::Stream : public StreamCall<Stream> {
  public:
   explicit Stream(ReflectionService* owner) : owner_(owner), stream_(&context_) {}
 
@@ -79,9 +81,6 @@ class ReflectionService::Stream : public std::enable_shared_from_this<Stream> {
                       stream_.Finish(grpc::Status::OK, Tag([](bool) {}));
                     }));
     }));
-  }
-  CqTag* Tag(std::function<void(bool)> f) {
-    return CqOnce::Make([self = shared_from_this(), f = std::move(f)](bool ok) { f(ok); });
   }
 
   ReflectionService* const owner_;

@@ -23,6 +23,15 @@ namespace kvd::service {
 
 grpc::Status ToGrpc(const absl::Status& status);
 
+// The base of a streaming call, which its operations in flight keep alive.
+template <class Stream>
+class StreamCall : public std::enable_shared_from_this<Stream> {
+ protected:
+  CqTag* Tag(std::function<void(bool)> f) {
+    return CqOnce::Make([self = this->shared_from_this(), f = std::move(f)](bool ok) { f(ok); });
+  }
+};
+
 // Completes a call, and must be called exactly once. The response may be null with an error.
 template <class Response>
 using Answer = std::function<void(const absl::Status&, Response*)>;
