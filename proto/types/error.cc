@@ -67,6 +67,13 @@ absl::Status LimitError(std::string_view field, uint64_t limit, uint64_t seen,
               detail);
 }
 
+absl::Status CheckClusterVersion(std::string_view what_needs, uint32_t needed, uint32_t version) {
+  if (version >= needed) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(ToAbsl(what_needs), " cluster version ", needed,
+                                                    ", and the cluster has version ", version,
+                                                    ": upgrade all stores"));
+}
+
 absl::Status OutcomeUnknownError(std::string_view why) {
   v1::ErrorDetail detail;
   detail.mutable_outcome_unknown();

@@ -52,6 +52,9 @@ absl::Status AcrossGroupsError(std::string_view key, std::string_view why);
 // `limit`" if `seen` is below.
 absl::Status LimitError(std::string_view field, uint64_t limit, uint64_t seen,
                         std::string_view unit);
+// OK, or FAILED_PRECONDITION if the cluster's `version` is below `needed`. The message begins with
+// `what_needs`, such as "bulk changes need".
+absl::Status CheckClusterVersion(std::string_view what_needs, uint32_t needed, uint32_t version);
 absl::Status OutcomeUnknownError(std::string_view why);
 absl::Status BusyError(std::string_view what, uint64_t retry_after_ms);
 // The disk of the leading `store` is full; with store 0, the disks of too many followers are.

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/types/cluster_identity.h"
+#include "proto/types/error.h"
 
 namespace kvd::shardctrler {
 namespace {
@@ -78,11 +79,10 @@ absl::Status Machine::Handle(const Command& command, const Context& context, Res
         return absl::FailedPreconditionError(
             "setting client-ahead-max-ms can be set once all stores run this version of kvd");
       }
-      if (state_.identity().version < VersionNeededBy(command.name)) {
-        return absl::FailedPreconditionError(absl::StrCat(
-            "setting ", command.name, " needs cluster version ", VersionNeededBy(command.name),
-            ", and the cluster has version ", state_.identity().version, ": upgrade all stores"));
-      }
+      absl::Status supported =
+          CheckClusterVersion(absl::StrCat("setting ", command.name, " needs"),
+                              VersionNeededBy(command.name), state_.identity().version);
+      if (!supported.ok()) return supported;
       if (absl::Status fits = CheckEtcdSetting(command); !fits.ok()) return fits;
       state_.PutSetting(command.name, command.value, context.records);
       return absl::OkStatus();

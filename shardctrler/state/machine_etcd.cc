@@ -53,11 +53,9 @@ absl::Status Machine::CheckEtcdSetting(const Command& command) const {
     return absl::InvalidArgumentError(
         "setting etcd-group is managed by the controller: set etcd-keyspace instead");
   if (command.name != kEtcdKeyspaceSetting) return absl::OkStatus();
-  if (state_.identity().version < kEtcdClusterVersion) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        "etcd's keyspace needs cluster version ", kEtcdClusterVersion,
-        ", and the cluster has version ", state_.identity().version, ": upgrade all stores"));
-  }
+  absl::Status supported =
+      CheckClusterVersion("etcd's keyspace needs", kEtcdClusterVersion, state_.identity().version);
+  if (!supported.ok()) return supported;
   if (command.value != 0 || !state_.etcd_group()) return absl::OkStatus();
   return absl::FailedPreconditionError(absl::StrCat("setting etcd-keyspace must remain 1: group ",
                                                     state_.etcd_group().value(),

@@ -88,11 +88,9 @@ void ScheduleRole::Handle(const std::string& request, const StoreDone& done) {
   internal::v1::ScheduleRequest parsed;
   if (!parsed.ParseFromString(request))
     return done(absl::InvalidArgumentError("backup_schedule: malformed"));
-  if (uint32_t version = cluster_->identity().version; version < kBackupScheduleClusterVersion) {
-    return done(absl::FailedPreconditionError(
-        absl::StrCat("backups by the stores need cluster version ", kBackupScheduleClusterVersion,
-                     ", and the cluster has version ", version, ": upgrade all stores")));
-  }
+  absl::Status supported = CheckClusterVersion(
+      "backups by the stores need", kBackupScheduleClusterVersion, cluster_->identity().version);
+  if (!supported.ok()) return done(supported);
   // A deposed leader could miss a schedule, or list an old restorable time.
   log_.Confirm([this, parsed, done](const absl::Status& leads) {
     if (!leads.ok()) return done(leads);

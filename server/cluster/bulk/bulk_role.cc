@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/names/user_names.h"
 #include "proto/types/cluster_identity.h"
+#include "proto/types/error.h"
 #include "server/cluster/bulk/begin_checks.h"
 #include "server/cluster/bulk/undo_window.h"
 #include "server/group/state/output_codec.h"
@@ -149,11 +150,8 @@ void BulkRole::Handle(const std::string& request, const StoreDone& done) {
   if (!parsed.ParseFromString(request) || parsed.request_case() == Request::REQUEST_NOT_SET)
     return done(absl::InvalidArgumentError("bulk: malformed request"));
   auto has_version = [cluster = context_.cluster] {
-    uint32_t version = cluster->identity().version;
-    if (version >= kBulkClusterVersion) return absl::OkStatus();
-    return absl::FailedPreconditionError(
-        absl::StrCat("bulk changes need cluster version ", kBulkClusterVersion,
-                     ", and the cluster has version ", version, ": upgrade all stores"));
+    return CheckClusterVersion("bulk changes need", kBulkClusterVersion,
+                               cluster->identity().version);
   };
   // The version of a new cluster rises within seconds.
   bool is_new = context_.cluster->identity().version == kFirstClusterVersion;

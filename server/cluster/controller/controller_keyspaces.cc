@@ -136,11 +136,9 @@ absl::StatusOr<shardctrler::Command> ControllerDesk::ChangeKeyspace(
     const v1::ChangeEtcdKeyspaceRequest& request) const {
   using Request = v1::ChangeEtcdKeyspaceRequest;
   const shardctrler::State& state = role_->state();
-  if (uint32_t version = state.identity().version; version < kKeyspacesClusterVersion) {
-    return absl::FailedPreconditionError(
-        absl::StrCat("named keyspaces need cluster version ", kKeyspacesClusterVersion,
-                     ", and the cluster has version ", version, ": upgrade all stores"));
-  }
+  absl::Status supported = CheckClusterVersion("named keyspaces need", kKeyspacesClusterVersion,
+                                               state.identity().version);
+  if (!supported.ok()) return supported;
   shardctrler::KeyspaceChange change{
       .spec = {.name = request.name(),
                .quota_bytes = request.quota_bytes(),

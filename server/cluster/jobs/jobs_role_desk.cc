@@ -75,17 +75,15 @@ void JobsRole::Submit(const v1::SubmitJobRequest& request, const StoreDone& done
   if (cluster_->identity().version < kAccessClusterVersion) {
     spec->submitter.clear();
     if (spec->standing || spec->map.kind == jobs::CodeKind::kPipe)
-      return done(absl::FailedPreconditionError(absl::StrCat(
-          "continuous jobs and pipes need cluster version ", kAccessClusterVersion,
-          ", and the cluster has version ", cluster_->identity().version, ": upgrade all stores")));
+      return done(CheckClusterVersion("continuous jobs and pipes need", kAccessClusterVersion,
+                                      cluster_->identity().version));
   }
   for (const jobs::Code* code : {&spec->map, &spec->combine, &spec->reduce, &spec->partition}) {
     bool recent = code->kind == jobs::CodeKind::kPython ||
                   (code->kind == jobs::CodeKind::kPipe && code != &spec->map);
     if (!recent || cluster_->identity().version >= kPythonJobClusterVersion) continue;
-    return done(absl::FailedPreconditionError(absl::StrCat(
-        "Python, and pipes for combine and reduce, need cluster version ", kPythonJobClusterVersion,
-        ", and the cluster has version ", cluster_->identity().version, ": upgrade all stores")));
+    return done(CheckClusterVersion("Python, and pipes for combine and reduce, need",
+                                    kPythonJobClusterVersion, cluster_->identity().version));
   }
   const std::string& prefix = spec->output.prefix;
   std::string keyspace = cluster_->KeyspacePrefixIn({prefix, PrefixEnd(prefix)});

@@ -84,12 +84,9 @@ void BackgroundRole::RecordFailures() {
 
 void BackgroundRole::Propose(const internal::v1::BackgroundCommand& command,
                              const MachineLog::Done& done) {
-  uint32_t version = machines_.cluster->identity().version;
-  if (version < kClusterVersion8) {
-    return done(absl::FailedPreconditionError(
-        absl::StrCat("this needs cluster version ", kClusterVersion8,
-                     ", and the cluster has version ", version, ": upgrade all stores")));
-  }
+  absl::Status supported =
+      CheckClusterVersion("this needs", kClusterVersion8, machines_.cluster->identity().version);
+  if (!supported.ok()) return done(supported);
   log_.Propose(BackgroundMachine::kByte + command.SerializeAsString(), done);
 }
 

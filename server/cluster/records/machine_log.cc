@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/types/cluster_identity.h"
+#include "proto/types/error.h"
 
 namespace kvd::node {
 
@@ -39,11 +40,7 @@ void MachineLog::Propose(std::string command, const Done& done) {
   // The version of a cluster that was just founded rises within this time.
   constexpr Duration kRise = std::chrono::seconds(3);
   auto has_version = [this] {
-    uint32_t version = cluster_->identity().version;
-    if (version >= kAccessClusterVersion) return absl::OkStatus();
-    return absl::FailedPreconditionError(
-        absl::StrCat("this needs cluster version ", kAccessClusterVersion,
-                     ", and the cluster has version ", version, ": upgrade all stores"));
+    return CheckClusterVersion("this needs", kAccessClusterVersion, cluster_->identity().version);
   };
   Await(kRise, has_version, [this, command = std::move(command), done](const absl::Status& status) {
     if (!status.ok()) return done(status);
