@@ -18,6 +18,11 @@ struct KeyRange {
   bool Overlaps(const KeyRange& other) const {
     return (end.empty() || other.start < end) && (other.end.empty() || start < other.end);
   }
+  // The keys in both ranges; may be Empty().
+  KeyRange Intersection(const KeyRange& other) const {
+    bool ends_later = end.empty() || (!other.end.empty() && other.end < end);
+    return {start < other.start ? other.start : start, ends_later ? other.end : end};
+  }
   // Whether no key can be in the range.
   bool Empty() const { return !end.empty() && end <= start; }
 

@@ -18,13 +18,6 @@ constexpr int kShardsAtOnceMax = 500;
 constexpr uint64_t kVersionsAtOnceMax = 200'000;
 constexpr uint64_t kReadAtOnceMax = 64 << 20;
 
-// What two ranges have in common; perhaps nothing.
-KeyRange Common(const KeyRange& a, const KeyRange& b) {
-  KeyRange out{std::max(a.start, b.start), a.end};
-  if (out.end.empty() || (!b.end.empty() && b.end < out.end)) out.end = b.end;
-  return out;
-}
-
 void Add(const KeyRange& range, uint64_t bytes, internal::v1::JobCutResponse* out) {
   auto* slice = out->add_slices();
   slice->mutable_range()->set_start(range.start);
@@ -94,7 +87,7 @@ ServedPart FindServed(const shard::DataGroup& group, const KeyRange& range) {
       out.next_key = std::max(range.start, it->first);
       break;
     }
-    KeyRange served = Common(range, it->second.range);
+    KeyRange served = range.Intersection(it->second.range);
     if (it->second.state != ShardState::kServing || served.Empty()) continue;
     if (!out.stretches.empty() && out.stretches.back().end == served.start) {
       out.stretches.back().end = served.end;

@@ -24,26 +24,6 @@ absl::Status Gone(const OutputStep& step) {
                                           ": the staged rows are gone: open the output again"));
 }
 
-// What is served of the range, neighbours as one.
-std::vector<KeyRange> Served(const ShardTable& shards, const KeyRange& range) {
-  std::vector<KeyRange> served;
-  auto it = shards.shards().upper_bound(range.start);
-  if (it != shards.shards().begin()) --it;
-  for (; it != shards.shards().end(); ++it) {
-    const ShardDescriptor& shard = it->second;
-    if (!range.end.empty() && shard.range.start >= range.end) break;
-    if (shard.state != ShardState::kServing || !shard.range.Overlaps(range)) continue;
-    bool ends = shard.range.end.empty() || (!range.end.empty() && range.end < shard.range.end);
-    KeyRange part{std::max(shard.range.start, range.start), ends ? range.end : shard.range.end};
-    if (!served.empty() && served.back().end == part.start) {
-      served.back().end = part.end;
-    } else {
-      served.push_back(std::move(part));
-    }
-  }
-  return served;
-}
-
 }  // namespace
 
 bool OutputTable::IsOver(const OutputOwner& owner) const {
@@ -169,7 +149,7 @@ absl::Status OutputTable::Open(const OutputStep& step, Timestamp now, const Shar
   record.exclusive = step.exclusive;
   record.allows_expiry = step.allows_expiry;
   record.writer = step.writer;
-  record.ranges = Served(shards, step.range);
+  record.ranges = shards.ServedParts(step.range);
   if (record.ranges.empty()) return absl::OkStatus();
   record.token = now;
   record.since = step.at ? std::min(step.at, now) : now;

@@ -70,6 +70,23 @@ KeyRange ShardTable::ServedEnd(const KeyRange& range, size_t shards_max) const {
   return {std::max(*from, range.start), range.end};
 }
 
+std::vector<KeyRange> ShardTable::ServedParts(const KeyRange& range) const {
+  std::vector<KeyRange> served;
+  auto it = shards_.upper_bound(range.start);
+  if (it != shards_.begin()) --it;
+  for (; it != shards_.end() && (range.end.empty() || it->first < range.end); ++it) {
+    const ShardDescriptor& shard = it->second;
+    if (shard.state != ShardState::kServing || !shard.range.Overlaps(range)) continue;
+    KeyRange part = shard.range.Intersection(range);
+    if (!served.empty() && served.back().end == part.start) {
+      served.back().end = part.end;
+    } else {
+      served.push_back(std::move(part));
+    }
+  }
+  return served;
+}
+
 Timestamp ShardTable::pin() const {
   Timestamp pin = kTimestampMax;
   for (const auto& [start, shard] : shards_) {

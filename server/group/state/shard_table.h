@@ -66,6 +66,8 @@ class ShardTable {
   // at no more than `shards_max` of them, and so may end before the part does.
   KeyRange ServedStart(const KeyRange& range, size_t shards_max = ~size_t{0}) const;
   KeyRange ServedEnd(const KeyRange& range, size_t shards_max = ~size_t{0}) const;
+  // The parts of the range that serving shards hold, in order. Adjacent parts are joined.
+  std::vector<KeyRange> ServedParts(const KeyRange& range) const;
   // The history above must be kept: shards are being copied. kTimestampMax: none is.
   Timestamp pin() const;
 

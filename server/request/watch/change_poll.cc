@@ -28,22 +28,6 @@ v1::ChangesResponse ChangePolls::Poll::Position() const {
   return response;
 }
 
-std::vector<KeyRange> ChangePolls::Poll::Served(const shard::DataGroup& here) const {
-  const shard::ShardTable& shards = here.meta().shards;
-  std::vector<KeyRange> served;
-  for (const auto& [start, shard] : shards.shards()) {
-    if (!shard.range.Overlaps(range) || shards.Serving(start) == nullptr) continue;
-    KeyRange part{std::max(shard.range.start, range.start), shard.range.end};
-    if (part.end.empty() || (!range.end.empty() && range.end < part.end)) part.end = range.end;
-    if (!served.empty() && served.back().end == part.start) {
-      served.back().end = part.end;
-    } else {
-      served.push_back(std::move(part));
-    }
-  }
-  return served;
-}
-
 Timestamp ChangePolls::Poll::SettledUpto(const shard::DataGroup& here) const {
   const shard::GroupMeta& meta = here.meta();
   return std::min(

@@ -13,8 +13,6 @@ namespace kvd::watch {
 struct ChangePolls::Poll {
   Poll(GroupId group, v1::ChangesRequest request, Done done, const WatchBudgets& budgets);
 
-  // What the group serves of the range.
-  std::vector<KeyRange> Served(const shard::DataGroup& here) const;
   // Up to when nothing more can come into the range.
   Timestamp SettledUpto(const shard::DataGroup& here) const;
   // While it waited, every change of its keys was noted in `untold`: what came before needs not be

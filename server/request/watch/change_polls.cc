@@ -127,7 +127,7 @@ void ChangePolls::Look(const PollPtr& poll) {
   if (poll->request.shards() != mark) {
     v1::ChangesResponse response = poll->Position();
     response.set_shards(mark);
-    for (KeyRange& part : poll->Served(*here)) {
+    for (KeyRange& part : here->meta().shards.ServedParts(poll->range)) {
       auto* range = response.add_served();
       range->set_start(std::move(part.start));
       range->set_end(std::move(part.end));
