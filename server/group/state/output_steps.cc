@@ -125,6 +125,7 @@ Timestamp OutputTable::DecidedAt(const OutputOwner& owner) const {
 
 absl::Status OutputTable::Open(const OutputStep& step, Timestamp now, const ShardTable& shards,
                                OutputEffect* effect) {
+  if (step.range.Empty()) return Refused(step, "its range is empty");
   if (IsOver(step.owner)) return Refused(step, "it has already finished in this group");
   const OutputRecord* known = Find(step.owner);
   absl::Status status = known != nullptr ? CheckReopen(*known, step) : absl::OkStatus();

@@ -75,6 +75,19 @@ class OutputTableTest : public testing::Test {
   Timestamp now_{100};
 };
 
+TEST_F(OutputTableTest, AnEmptyOrInvertedRangeIsRefused) {
+  Do(OpenStep(kOlder, {"c", "f"}));
+  for (const KeyRange& range : {KeyRange{"e", "d"}, KeyRange{"d", "d"}}) {
+    Command command;
+    command.kind = CommandKind::kOutput;
+    *command.output = OpenStep(kJob, range);
+    EXPECT_EQ(Validate(command).code(), absl::StatusCode::kInvalidArgument);
+    EXPECT_EQ(Try(*command.output).status.code(), absl::StatusCode::kFailedPrecondition);
+    EXPECT_EQ(table_.Find(kJob), nullptr);
+    EXPECT_NE(table_.Find(kOlder), nullptr);
+  }
+}
+
 TEST_F(OutputTableTest, ItTellsWhatIsServed) {
   EXPECT_THAT(Do(OpenStep(kJob, {"b", "i"})).ranges,
               ElementsAre(KeyRange{"b", "f"}, KeyRange{"h", "i"}));
