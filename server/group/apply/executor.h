@@ -121,6 +121,8 @@ class Executor {
                             std::vector<Planned>* planned) const;
   Resume PlanListedDeletes(const Command& command, const KeyRange& range, Timestamp timestamp,
                            std::vector<Planned>* planned) const;
+  // Whether a step that has planned `keys` deletes and read `bytes` of values must end.
+  static bool IsStepFull(const Command& command, size_t keys, size_t bytes);
   static Planned Tombstone(const std::string& key);
   Timestamp ExpiryFor(const Command& command, uint64_t ttl_ms, Timestamp timestamp) const;
   // In etcd's keyspace: makes the planned versions the next revision, unless the attempt has

@@ -11,46 +11,17 @@
 #include "server/group/apply/executor.h"
 
 namespace kvd::shard {
-namespace {
 
-// Whether a step that has planned `keys` deletes and read `bytes` of values must end.
-bool IsStepFull(const Command& command, size_t keys, size_t bytes) {
+bool Executor::IsStepFull(const Command& command, size_t keys, size_t bytes) {
   size_t limit = command.limit == 0 ? kDeleteRangeKeysDefault : command.limit;
   return keys == limit || (command.limit_bytes != 0 && bytes >= command.limit_bytes);
 }
-
-}  // namespace
 
 Executor::Planned Executor::Tombstone(const std::string& key) {
   Planned plan;
   plan.key = key;
   plan.kind = storage::VersionKind::kTombstone;
   return plan;
-}
-
-// For entries written before cluster version 8, which have no listing.
-Executor::Resume Executor::PlanScannedDeletes(const Command& command, const KeyRange& range,
-                                              Timestamp timestamp,
-                                              std::vector<Planned>* planned) const {
-  storage::ScanOptions scan;
-  scan.range = range;
-  scan.at = timestamp;
-  scan.dead_max = kDeleteRangeDeadKeysMax;
-  scan.safe_point = meta_->safe_point;
-  size_t bytes = 0;
-  std::optional<std::string> resume;
-  auto scanned =
-      reader_.Scan(scan, [&](const std::string& key, Timestamp, const storage::Version& version) {
-        if (IsStepFull(command, planned->size(), bytes)) {
-          resume = key;
-          return false;
-        }
-        bytes += version.value.size();
-        planned->push_back(Tombstone(key));
-        return true;
-      });
-  if (!scanned.ok() || scanned->has_value()) return scanned;
-  return resume;
 }
 
 // A listed key that has not changed is still live. Only changed keys are read, so the step deletes

@@ -62,23 +62,6 @@ absl::StatusOr<CommandResult> OutputHandler::Execute(const Command& command,
   return result;
 }
 
-bool OutputHandler::Reads(const Command& command) const {
-  if (command.output->owner.bulk()) return false;
-  return command.output->kind == OutputStepKind::kResolve ||
-         (command.output->kind == OutputStepKind::kStage && command.output->distinct);
-}
-
-std::optional<Command> OutputHandler::NextTask(Timestamp) {
-  const OutputRecord* orphan = replica_.meta.outputs.Orphan();
-  if (orphan == nullptr) return std::nullopt;
-  Command command{.kind = CommandKind::kOutput};
-  command.output->kind = OutputStepKind::kResolve;
-  command.output->owner = orphan->owner;
-  if (!resolve_look_up_.Try(replica_.loop_disk, [&] { BoundResolve(replica_, &*command.output); }))
-    return std::nullopt;
-  return command;
-}
-
 void OutputHandler::Store(const OutputEffect& effect, storage::WriteBatch& batch) {
   replica_.meta.StoreOutputs(effect, batch, replica_.group);
   for (const KeyRange& range : effect.erased) {

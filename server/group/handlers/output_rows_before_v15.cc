@@ -7,6 +7,7 @@
 #include "proto/foundation/base/fault_point.h"
 #include "proto/foundation/base/limits.h"
 #include "proto/foundation/encoding/bytes.h"
+#include "server/group/handlers/output_handler.h"
 #include "server/group/state/output_codec.h"
 
 namespace kvd::shard {
@@ -196,6 +197,23 @@ absl::Status ResolveRows(ReplicaState& replica, const OutputStep& step, OutputEf
   KVD_FAULT_POINT(kOutputResolves);
   replica.meta.outputs.Resolve(step.owner, next, effect);
   return absl::OkStatus();
+}
+
+bool OutputHandler::Reads(const Command& command) const {
+  if (command.output->owner.bulk()) return false;
+  return command.output->kind == OutputStepKind::kResolve ||
+         (command.output->kind == OutputStepKind::kStage && command.output->distinct);
+}
+
+std::optional<Command> OutputHandler::NextTask(Timestamp) {
+  const OutputRecord* orphan = replica_.meta.outputs.Orphan();
+  if (orphan == nullptr) return std::nullopt;
+  Command command{.kind = CommandKind::kOutput};
+  command.output->kind = OutputStepKind::kResolve;
+  command.output->owner = orphan->owner;
+  if (!resolve_look_up_.Try(replica_.loop_disk, [&] { BoundResolve(replica_, &*command.output); }))
+    return std::nullopt;
+  return command;
 }
 
 }  // namespace kvd::shard

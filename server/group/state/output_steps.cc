@@ -4,7 +4,6 @@
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/types/error.h"
-#include "server/group/state/output_codec.h"
 #include "server/group/state/output_table.h"
 
 namespace kvd::shard {
@@ -18,13 +17,13 @@ absl::Status Refused(const OutputStep& step, std::string_view why) {
       "output of ", NameOf(step.owner), ", ", ToAbsl(ToString(step.kind)), ": ", ToAbsl(why)));
 }
 
-absl::Status Gone(const OutputStep& step) {
+}  // namespace
+
+absl::Status OutputTable::Gone(const OutputStep& step) {
   return absl::NotFoundError(absl::StrCat("output of ", NameOf(step.owner), ", ",
                                           ToAbsl(ToString(step.kind)),
                                           ": the staged rows are gone: open the output again"));
 }
-
-}  // namespace
 
 bool OutputTable::IsOver(const OutputOwner& owner) const {
   return IsClosed(owner) || over_.contains(owner);
@@ -162,27 +161,6 @@ absl::Status OutputTable::Open(const OutputStep& step, Timestamp now, const Shar
   return absl::OkStatus();
 }
 
-// All rows were in before it was prepared: those that come later came before.
-absl::Status OutputTable::Stage(const OutputStep& step, OutputEffect* effect) const {
-  const OutputRecord* record = Find(step.owner);
-  if (record == nullptr || record->token != step.token) return Gone(step);
-  effect->answer.token = record->token;
-  if (record->phase != OutputPhase::kStaging) return absl::OkStatus();
-  auto range = record->ranges.begin();
-  std::string outside;
-  bool inside = ForEachOutputRow(step.rows, [&](const OutputRow& row) {
-    while (range != record->ranges.end() && !range->end.empty() && range->end <= row.key) ++range;
-    if (range != record->ranges.end() && range->Contains(row.key)) return true;
-    outside = row.key;
-    return false;
-  });
-  if (!inside)
-    return absl::InvalidArgumentError(absl::StrCat("rows: key ", Printable(outside),
-                                                   " is not in what was opened here, or behind"));
-  effect->takes_rows = true;
-  return absl::OkStatus();
-}
-
 absl::Status OutputTable::StageBlocks(const OutputStep& step, Timestamp now, uint64_t expiring_ms,
                                       OutputEffect* effect) {
   auto it = records_.find(step.owner);
@@ -273,13 +251,6 @@ absl::Status OutputTable::Resolve(const OutputStep& step, OutputEffect* effect) 
   if (!record->at) return Refused(step, "it is not committed");
   effect->resolves = true;
   return absl::OkStatus();
-}
-
-void OutputTable::Resolve(const OutputOwner& owner, const std::string& next, OutputEffect* effect) {
-  if (next.empty()) return End(owner, records_.at(owner).at, effect);
-  records_.at(owner).resolved = next;
-  effect->changed.push_back(owner);
-  Note();
 }
 
 absl::Status OutputTable::Discard(const OutputStep& step, OutputEffect* effect) {

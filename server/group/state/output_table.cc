@@ -126,13 +126,6 @@ Timestamp OutputTable::pin() const {
   return pin;
 }
 
-const OutputRecord* OutputTable::Orphan() const {
-  for (const auto& [owner, record] : records_) {
-    if (IsClosed(owner)) return &record;
-  }
-  return nullptr;
-}
-
 // What follows from the records.
 void OutputTable::Note() {
   locks_ = 0;

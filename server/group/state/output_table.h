@@ -127,6 +127,7 @@ class OutputTable {
   void CheckState() const;
 
  private:
+  static absl::Status Gone(const OutputStep& step);
   bool IsOver(const OutputOwner& owner) const;
   bool IsClosed(const OutputOwner& owner) const {
     return owner.submitted < closed_below(owner.bulk());
