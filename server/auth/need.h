@@ -39,7 +39,7 @@ struct Need {
   absl::InlinedVector<Use, 2> uses;
   uint64_t reads_at = 0;  // the timestamp from which it reads the history; 0: the present
   uint64_t job = 0;       // the caller must have submitted this job, and still have its rights
-  std::vector<uint64_t> leases = {};  // the caller must have access to them: gate/lease_access.h
+  std::vector<uint64_t> leases = {};  // the caller must have access to them: lease_access.h
   LeaseUse lease_use = LeaseUse::kAttach;
 };
 

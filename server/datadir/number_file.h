@@ -3,7 +3,7 @@
 //
 //   COUNTS   store, the highest count of its log syncs that was heard, its life:
 //   raft/transport/store_copies.h ASIDE    group, replica, milliseconds since the Unix epoch at
-//   which it is erased: node/groups.h
+//   which it is erased: server/cluster/replicas/groups.h
 #pragma once
 
 #include <cstdint>

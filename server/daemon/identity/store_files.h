@@ -3,7 +3,7 @@
 // At a start it founds a cluster, joins one, goes on as who it was, or joins anew: if its Raft log
 // is lost, what its replicas had acknowledged and whom they had voted for can't be told any more.
 // They are dead then, and the store gets new ids and takes their place, as learners that vote once
-// they have everything (directory/data_directory_lost.cc has the durable steps).
+// they have everything (data_directory_lost.cc has the durable steps).
 #pragma once
 
 #include <memory>

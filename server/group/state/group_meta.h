@@ -9,22 +9,22 @@
 //   meta "f" shard     the last operation that is finished on the shard
 //   meta "closed"      below which operations are over
 //   meta "fence"       up to which operation changes of members are over
-//   meta "o" job       an output on its way into the data; job: time of submission, number (8 B)
-//   meta "p" job       1 B: that its output is published here, or given up
+//   meta "o" job       an open output of a job or bulk change; job: submission, number (8 B each)
+//   meta "p" job       its output is finished here: the commit timestamp (8 B), 0 if it was
+//                      discarded. Old records have 1 B: whether it was committed
 //   meta "outputs"     when the jobs were submitted before which all are over
 //   meta "bulk"        the same for bulk changes
 //   meta "t" run       part of a write over several groups that is prepared here; run: 8 B
 //   meta "u" run       decision on such a write, until all its groups know it
-//   meta "x" expiry    (8 B big-endian) one per expiry ahead: when the clock has to move. Of
-//   versions
-//                      that end by timestamps
+//   meta "x" expiry    (8 B big-endian) a pending expiry of versions that were written before
+//                      cluster version 2, and expire at a timestamp
 //   meta "expiring"    the expiring clock as of the last kExpire entry; where the next one goes on
 //   meta "y" end key   (end: milliseconds on the expiring clock, 8 B big-endian) the key may be due
 //                      then: a hint, the key's newest version decides
 //   meta "z" shard key (shard: 8 B big-endian) the key was due while nothing could be written there
 //   meta "ingesting"   { index, term } (8 B each) of the applied entries whose rows are not in the
-//                      engine yet. Local to the replica: handlers/import_buffer.h
-//   meta "E", "K", "L", "R"  etcd's keyspace: etcd/state/keyspace.h
+//                      engine yet. Local to the replica: see ImportBuffer
+//   meta "E", "K", "L", "R"  etcd's keyspace: server/group/etcd/keyspace.h
 #pragma once
 
 #include <algorithm>

@@ -32,7 +32,7 @@ std::optional<StepAnswer> DecodeStepAnswer(std::string_view bytes);
 struct ShardRow {
   std::string_view key;
   Timestamp timestamp;
-  std::string_view version;  // storage/version.h
+  std::string_view version;  // storage/mvcc/version.h
 };
 void AppendRow(std::string* rows, const ShardRow& row);
 // Whether a version among them ends by the expiring clock.

@@ -11,7 +11,7 @@
 
 namespace kvd::etcd {
 
-// Requires: the replica may answer the read now. An error that is no refusal (state/errors.h) means
+// Requires: the replica may answer the read now. An error that is no refusal (etcd/errors.h) means
 // that the state could not be read.
 absl::Status AnswerQuery(const internal::v1::EtcdQuery& query, shard::DataGroup* group,
                          MonotonicTime now, internal::v1::EtcdAnswer* answer);

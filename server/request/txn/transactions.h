@@ -1,5 +1,5 @@
 // Coordinates writes whose keys several groups own, where a group of this loop owns the primary
-// (shard/transaction_step.h), and finishes those whose coordinator has ended. Lives on the
+// (state/transaction_step.h), and finishes those whose coordinator has ended. Lives on the
 // dispatcher's loop.
 //
 // Conflicting writes queue: first at their coordinator, then at their groups in the order of the

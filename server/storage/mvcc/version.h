@@ -4,9 +4,9 @@
 //   flags    = 1 B: kind (bits 0, 1), bit 2 writer, bit 3 expiry, bit 4 outcome, bit 5 stamp,
 //              bit 6 put_at, bit 7 leased; the last two from cluster version 8 on
 //   writer   = client id (8 B), sequence (varint)
-//   expiry   = timestamp (8 B); its highest bit set: shard/expiring_clock.h
+//   expiry   = timestamp (8 B); its highest bit set: see kEndsByClock
 //   outcome  = length (varint), bytes: what the command answered, beyond what the versions tell
-//   stamp    = length (varint), bytes: etcd/state/stamp.h; from cluster version 7 on
+//   stamp    = length (varint), bytes: server/group/etcd/stamp.h; from cluster version 7 on
 //   put_at   = timestamp (8 B)
 //   crc32c   = 4 B, over the user key, then the value; made by the writer
 //
