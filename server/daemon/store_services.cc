@@ -14,18 +14,6 @@
 namespace kvd::server {
 namespace {
 
-uint64_t DirectoryBytes(const std::string& path) {
-  uint64_t bytes = 0;
-  std::error_code error;
-  for (const auto& entry : ListDirectory(path, error)) {
-    // Files come and go meanwhile; what has gone counts nothing.
-    std::error_code gone;
-    uint64_t size = entry.is_regular_file(gone) ? entry.file_size(gone) : 0;
-    if (!gone) bytes += size;
-  }
-  return bytes;
-}
-
 void LogRecovered(const v1::RecoverGroupRequest& request, const v1::GroupStatus& group) {
   spdlog::warn(
       "group={} was recovered by an operator from replica={} alone, term={}: stores {} are "

@@ -44,22 +44,11 @@ absl::Status RemoveAll(const std::string& path) {
   return absl::UnavailableError(absl::StrCat(path, " cannot be removed: ", error.message()));
 }
 
-uint64_t BytesOf(const std::string& directory) {
-  uint64_t bytes = 0;
-  std::error_code error;
-  for (const auto& entry : ListDirectory(directory, error)) {
-    std::error_code gone;
-    uint64_t size = entry.is_regular_file(gone) ? entry.file_size(gone) : 0;
-    if (!gone) bytes += size;
-  }
-  return bytes;
-}
-
 // Whether the disk holds as much again, and a tenth.
 bool HasRoomForAnother(const std::string& directory) {
   std::error_code error;
   fs::space_info space = fs::space(directory, error);
-  return !error && space.available / 11 * 10 > BytesOf(directory);
+  return !error && space.available / 11 * 10 > DirectoryBytes(directory);
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 // std::filesystem::directory_iterator throw where the disk can't be read, and nobody catches that.
 #pragma once
 
+#include <cstdint>
 #include <filesystem>
 #include <istream>
 #include <string>
@@ -30,6 +31,19 @@ inline std::vector<std::filesystem::directory_entry> ListDirectory(const std::st
     entries.push_back(*it);
   }
   return entries;
+}
+
+// The total size of the regular files in the directory.
+inline uint64_t DirectoryBytes(const std::string& path) {
+  uint64_t bytes = 0;
+  std::error_code error;
+  for (const auto& entry : ListDirectory(path, error)) {
+    // A file that is deleted meanwhile does not count.
+    std::error_code gone;
+    uint64_t size = entry.is_regular_file(gone) ? entry.file_size(gone) : 0;
+    if (!gone) bytes += size;
+  }
+  return bytes;
 }
 
 }  // namespace kvd

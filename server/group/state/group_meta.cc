@@ -95,15 +95,9 @@ constexpr Record kRecords[] = {
      }},
 };
 
-std::string ShardRecordKey(GroupId group, char kind, ShardId id) {
+std::string NumberedMetaKey(GroupId group, char kind, uint64_t number) {
   std::string key = MetaKey(group, std::string(1, kind));
-  Writer(&key).Fixed64(id.value());
-  return key;
-}
-
-std::string RunRecordKey(GroupId group, char kind, uint64_t run) {
-  std::string key = MetaKey(group, std::string(1, kind));
-  Writer(&key).Fixed64(run);
+  Writer(&key).Fixed64(number);
   return key;
 }
 
@@ -135,9 +129,7 @@ std::string ConfigurationKey(GroupId group) { return MetaKey(group, "config"); }
 std::string SafePointKey(GroupId group) { return MetaKey(group, "safe"); }
 
 std::string ExpiryKey(GroupId group, Timestamp expiry) {
-  std::string key = MetaKey(group, "x");
-  Writer(&key).Fixed64(expiry.value());
-  return key;
+  return NumberedMetaKey(group, 'x', expiry.value());
 }
 
 Timestamp ExpiryOf(std::string_view expiry_key) {
@@ -288,12 +280,12 @@ void GroupMeta::StoreSafePoint(storage::WriteBatch& batch, GroupId group) const 
 void GroupMeta::StoreShards(const StepEffect& effect, storage::WriteBatch& batch,
                             GroupId group) const {
   for (ShardId id : effect.changed) {
-    std::string key = ShardRecordKey(group, kShardRecord, id);
+    std::string key = NumberedMetaKey(group, kShardRecord, id.value());
     const ShardDescriptor* shard = shards.Find(id);
     shard != nullptr ? batch.Put(key, Encode(*shard)) : batch.Delete(key);
   }
   for (ShardId id : effect.told) {
-    std::string key = ShardRecordKey(group, kFinishedRecord, id);
+    std::string key = NumberedMetaKey(group, kFinishedRecord, id.value());
     auto finished = shards.finished().find(id);
     finished != shards.finished().end() ? batch.Put(key, Encode(finished->second))
                                         : batch.Delete(key);
@@ -332,13 +324,13 @@ void GroupMeta::StoreOutputs(const OutputEffect& effect, storage::WriteBatch& ba
 }
 
 void GroupMeta::StorePrepared(uint64_t run, storage::WriteBatch& batch, GroupId group) const {
-  std::string key = RunRecordKey(group, kPreparedRecord, run);
+  std::string key = NumberedMetaKey(group, kPreparedRecord, run);
   auto part = transactions.parts().find(run);
   part != transactions.parts().end() ? batch.Put(key, Encode(part->second)) : batch.Delete(key);
 }
 
 void GroupMeta::StoreDecision(uint64_t run, storage::WriteBatch& batch, GroupId group) const {
-  std::string key = RunRecordKey(group, kDecisionRecord, run);
+  std::string key = NumberedMetaKey(group, kDecisionRecord, run);
   auto decision = transactions.decisions().find(run);
   decision != transactions.decisions().end() ? batch.Put(key, Encode(decision->second))
                                              : batch.Delete(key);
