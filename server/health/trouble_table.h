@@ -105,21 +105,7 @@ Trouble MakeTrouble(TroubleKind kind, const Subject& subject, std::string what);
 inline constexpr size_t kListedMax = 100;
 std::vector<Trouble> Summarize(const std::vector<Trouble>& troubles);
 
-// The verdict: whether any trouble is more than a notice.
-template <class Troubles>
-bool InTrouble(const Troubles& troubles) {
-  for (const Trouble& trouble : troubles) {
-    if (trouble.severity() >= Trouble::WARNING) return true;
-  }
-  return false;
-}
-
 // A line for each: severity, name, what is the case, and the command.
 std::string TroubleLines(const std::vector<Trouble>& troubles);
-
-// The text of deploy/prometheus/alerts.yml.
-std::string AlertRules();
-// The text of deploy/runbook.md.
-std::string Runbook();
 
 }  // namespace kvd::health

@@ -36,6 +36,6 @@ kvd_test(background_budget_test SRCS background_budget_test.cc DEPS kvd_server_n
 kvd_test(store_jobs_test SRCS jobs/pressure_test.cc jobs/job_cut_test.cc jobs/output_merger_test.cc
   DEPS kvd_server_node kvd_server_cluster_output)
 kvd_test(health_test
-  SRCS health/cluster_troubles_test.cc health/store_troubles_test.cc health/trouble_table_test.cc
+  SRCS health/alerts.cc health/cluster_troubles_test.cc health/store_troubles_test.cc health/trouble_table_test.cc
   DEPS kvd_server_health)
 target_compile_definitions(server_tests PRIVATE KVD_DEPLOY="${PROJECT_SOURCE_DIR}/deploy")

@@ -206,7 +206,7 @@ TEST_F(ClusterTroubles, AnUpgradeThatIsNotFinishedIsANotice) {
   auto troubles = TroublesOf(health_);
   ASSERT_EQ(troubles.size(), 1u);
   EXPECT_EQ(troubles[0].name(), "upgrade-unfinished");
-  EXPECT_FALSE(InTrouble(troubles));
+  EXPECT_LT(troubles[0].severity(), Trouble::WARNING);
 }
 
 }  // namespace

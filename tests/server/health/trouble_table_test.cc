@@ -8,6 +8,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/server/health/alerts.h"
 
 namespace kvd::health {
 namespace {
@@ -97,10 +98,9 @@ TEST(Summary, IsShortInALargeCluster) {
   EXPECT_THAT(listed.back().what(), HasSubstr("; and 9900 more"));
 }
 
-TEST(Verdict, NoticesAreNoTrouble) {
-  EXPECT_FALSE(InTrouble(std::vector<Trouble>{}));
-  EXPECT_FALSE(InTrouble(std::vector<Trouble>{Of(TroubleKind::kUpgradeUnfinished, 0)}));
-  EXPECT_TRUE(InTrouble(std::vector<Trouble>{Of(TroubleKind::kStoreDown, 1)}));
+TEST(Severity, AnUnfinishedUpgradeIsLessThanAWarning) {
+  EXPECT_LT(Of(TroubleKind::kUpgradeUnfinished, 0).severity(), Trouble::WARNING);
+  EXPECT_GE(Of(TroubleKind::kStoreDown, 1).severity(), Trouble::WARNING);
 }
 
 }  // namespace

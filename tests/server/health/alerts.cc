@@ -1,4 +1,5 @@
-// Prometheus' alerts and their runbook, made from the table of troubles.
+#include "tests/server/health/alerts.h"
+
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
