@@ -9,9 +9,6 @@ kvd_folder(storage/mvcc DEPS kvd_server_storage_engine absl::flat_hash_set PRIVA
 # The rows and range tombstones of bulk changes, shown as versions.
 kvd_folder(storage/layers DEPS kvd_server_storage_mvcc)
 
-# An engine in memory, for the simulator.
-kvd_folder(storage/memory DEPS kvd_server_storage_mvcc PRIVATE_DEPS kvd_proto_foundation_runtime)
-
 # Several record machines in one group.
 kvd_folder(storage/records DEPS kvd_proto_types)
 

@@ -28,7 +28,7 @@ add_subdirectory(sql)
 add_subdirectory(tools)
 
 # Soaks, checkers and benchmarks spend their time in these.
-set(SIMULATOR kvd_tests_sim_harness kvd_tests_sim_workloads kvd_tests_sim_world)
+set(SIMULATOR kvd_tests_sim_harness kvd_tests_sim_memory kvd_tests_sim_workloads kvd_tests_sim_world)
 foreach(HOT ${SIMULATOR} kvd_tests_bench_kvbench kvd_check kvd_core_harness kvd_core_chaos kvd_jobs_world kvbench micro)
   target_compile_options(${HOT} PRIVATE ${KVD_BUILD_WELL})
 endforeach()

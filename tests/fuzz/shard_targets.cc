@@ -5,9 +5,9 @@
 #include "server/group/state/command.h"
 #include "server/group/state/group_meta.h"
 #include "server/group/state/output_codec.h"
-#include "server/storage/memory/memory_engine.h"
 #include "tests/fuzz/target.h"
 #include "tests/install_snapshot.h"
+#include "tests/sim/memory/memory_engine.h"
 
 namespace kvd::shard {
 namespace {

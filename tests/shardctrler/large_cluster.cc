@@ -8,9 +8,9 @@
 #include "absl/strings/str_format.h"
 #include "proto/foundation/base/check.h"
 #include "proto/foundation/encoding/crc32c.h"
-#include "server/storage/memory/memory_engine.h"
 #include "server/storage/mvcc/mvcc_reader.h"
 #include "tests/shardctrler/commands.h"
+#include "tests/sim/memory/memory_engine.h"
 
 namespace kvd::shardctrler {
 namespace {

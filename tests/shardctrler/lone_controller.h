@@ -8,9 +8,9 @@
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
 #include "proto/foundation/encoding/crc32c.h"
-#include "server/storage/memory/memory_engine.h"
 #include "server/storage/mvcc/mvcc_reader.h"
 #include "shardctrler/state/machine.h"
+#include "tests/sim/memory/memory_engine.h"
 
 namespace kvd::shardctrler {
 

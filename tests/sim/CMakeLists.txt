@@ -1,6 +1,9 @@
 kvd_test_program(sim_tests OPTIMISED)
+# A storage engine in memory.
+kvd_folder(memory DEPS kvd_server_storage_mvcc PRIVATE_DEPS kvd_proto_foundation_runtime)
+
 # The simulated scheduler, network, disks and stores.
-kvd_folder(harness DEPS kvd_client_lib_session kvd_server_backup_agent kvd_server_node kvd_server_storage_memory)
+kvd_folder(harness DEPS kvd_client_lib_session kvd_server_backup_agent kvd_server_node kvd_tests_sim_memory)
 
 # Clients that check one invariant each.
 kvd_folder(workloads DEPS kvd_check kvd_tests_sim_harness)

@@ -4,7 +4,7 @@ kvd_library(kvd_jobs_world
        jobs_world_standing.cc model.cc model_query.cc world_port.cc
        ../../sim/harness/scheduler.cc
   HDRS jobs_world.h model.h model_query.h world_port.h
-  DEPS kvd_mapreduce_coordinator kvd_server_storage_memory kvd_server_storage_records)
+  DEPS kvd_mapreduce_coordinator kvd_tests_sim_memory kvd_server_storage_records)
 add_executable(jobs_soak jobs_soak.cc ../../sim/seed_blocks.h)
 target_link_libraries(jobs_soak PRIVATE kvd_jobs_world CLI11::CLI11 kvd_options)
 add_test(NAME jobs_seeds COMMAND jobs_soak --seeds ${KVD_JOBS_SEEDS} --first 1)
@@ -17,4 +17,4 @@ add_test(NAME backup_after_crash_seed COMMAND jobs_soak --seeds 1 --first 200000
 kvd_label_test(backup_after_crash_seed jobs_soak "")
 set_tests_properties(jobs_seeds standing_seeds query_seeds PROPERTIES TIMEOUT 240)
 kvd_label_test(jobs_seeds jobs_soak "")
-kvd_test(jobs_test SRCS coordinator_test.cc machine_test.cc stages_test.cc DEPS kvd_mapreduce_coordinator kvd_server_storage_memory kvd_server_storage_records)
+kvd_test(jobs_test SRCS coordinator_test.cc machine_test.cc stages_test.cc DEPS kvd_mapreduce_coordinator kvd_tests_sim_memory kvd_server_storage_records)

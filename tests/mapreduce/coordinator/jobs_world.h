@@ -15,9 +15,9 @@
 #include "mapreduce/coordinator/agent.h"
 #include "mapreduce/coordinator/coordinator.h"
 #include "mapreduce/coordinator/state/machine.h"
-#include "server/storage/memory/memory_engine.h"
 #include "tests/mapreduce/coordinator/model.h"
 #include "tests/sim/harness/scheduler.h"
+#include "tests/sim/memory/memory_engine.h"
 
 namespace kvd::jobs {
 

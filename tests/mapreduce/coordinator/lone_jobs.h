@@ -8,9 +8,9 @@
 #include "gtest/gtest.h"
 #include "mapreduce/coordinator/state/machine.h"
 #include "proto/foundation/encoding/crc32c.h"
-#include "server/storage/memory/memory_engine.h"
 #include "server/storage/mvcc/mvcc_reader.h"
 #include "server/storage/records/machine_set.h"
+#include "tests/sim/memory/memory_engine.h"
 
 namespace kvd::jobs {
 

@@ -7,9 +7,9 @@
 #include "proto/foundation/encoding/crc32c.h"
 #include "proto/foundation/runtime/random.h"
 #include "proto/types/error.h"
-#include "server/storage/memory/memory_engine.h"
 #include "server/storage/rocks/rocks_engine.h"
 #include "tests/scratch_directory.h"
+#include "tests/sim/memory/memory_engine.h"
 
 namespace kvd::shard {
 namespace {

@@ -13,7 +13,7 @@
 #include "server/group/data_group.h"
 #include "server/group/state/output_codec.h"
 #include "server/group/state/shard_codec.h"
-#include "server/storage/memory/memory_engine.h"
+#include "tests/sim/memory/memory_engine.h"
 
 namespace kvd::shard {
 

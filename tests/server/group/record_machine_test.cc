@@ -4,8 +4,8 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "server/group/data_group.h"
-#include "server/storage/memory/memory_engine.h"
 #include "tests/install_snapshot.h"
+#include "tests/sim/memory/memory_engine.h"
 
 namespace kvd::shard {
 namespace {

@@ -5,9 +5,9 @@
 #include "proto/foundation/encoding/crc32c.h"
 #include "proto/foundation/runtime/random.h"
 #include "server/group/data_group.h"
-#include "server/storage/memory/memory_engine.h"
 #include "tests/first_shard.h"
 #include "tests/install_snapshot.h"
+#include "tests/sim/memory/memory_engine.h"
 
 namespace kvd::shard {
 namespace {

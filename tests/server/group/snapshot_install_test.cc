@@ -5,9 +5,9 @@
 
 #include "gtest/gtest.h"
 #include "server/group/data_group.h"
-#include "server/storage/memory/memory_engine.h"
 #include "tests/inline_loop.h"
 #include "tests/install_snapshot.h"
+#include "tests/sim/memory/memory_engine.h"
 
 namespace kvd::shard {
 namespace {

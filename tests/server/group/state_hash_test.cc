@@ -7,10 +7,10 @@
 #include "proto/foundation/encoding/crc32c.h"
 #include "proto/foundation/runtime/random.h"
 #include "server/group/data_group.h"
-#include "server/storage/memory/memory_engine.h"
 #include "server/storage/rocks/rocks_engine.h"
 #include "tests/install_snapshot.h"
 #include "tests/scratch_directory.h"
+#include "tests/sim/memory/memory_engine.h"
 
 namespace kvd::shard {
 namespace {

@@ -6,9 +6,9 @@
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
 #include "proto/foundation/encoding/crc32c.h"
-#include "server/storage/memory/memory_engine.h"
 #include "server/storage/mvcc/mvcc_key.h"
 #include "tests/inline_loop.h"
+#include "tests/sim/memory/memory_engine.h"
 
 namespace kvd::shard {
 namespace {

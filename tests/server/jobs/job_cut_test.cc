@@ -3,8 +3,8 @@
 
 #include "gtest/gtest.h"
 #include "proto/foundation/runtime/random.h"
-#include "server/storage/memory/memory_engine.h"
 #include "server/storage/mvcc/mvcc_key.h"
+#include "tests/sim/memory/memory_engine.h"
 
 namespace kvd::node {
 namespace {

@@ -12,11 +12,11 @@
 #include "proto/foundation/runtime/disk_reader.h"
 #include "proto/foundation/runtime/random.h"
 #include "proto/foundation/runtime/running_loop.h"
-#include "server/storage/memory/memory_engine.h"
 #include "server/storage/mvcc/mvcc_reader.h"
 #include "server/storage/rocks/rocks_engine.h"
 #include "tests/inline_loop.h"
 #include "tests/scratch_directory.h"
+#include "tests/sim/memory/memory_engine.h"
 
 namespace kvd::storage {
 

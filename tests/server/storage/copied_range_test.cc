@@ -3,7 +3,7 @@
 
 #include "gtest/gtest.h"
 #include "proto/foundation/runtime/random.h"
-#include "server/storage/memory/memory_engine.h"
+#include "tests/sim/memory/memory_engine.h"
 
 namespace kvd::storage {
 namespace {

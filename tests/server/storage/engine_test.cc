@@ -17,11 +17,11 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "server/storage/engine/middle.h"
-#include "server/storage/memory/memory_engine.h"
 #include "server/storage/mvcc/mvcc_key.h"
 #include "server/storage/mvcc/version.h"
 #include "server/storage/rocks/rocks_engine.h"
 #include "tests/scratch_directory.h"
+#include "tests/sim/memory/memory_engine.h"
 
 namespace kvd::storage {
 namespace {

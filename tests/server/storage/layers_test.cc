@@ -11,10 +11,10 @@
 #include "proto/foundation/runtime/random.h"
 #include "server/storage/layers/layer_file.h"
 #include "server/storage/layers/layer_steps.h"
-#include "server/storage/memory/memory_engine.h"
 #include "server/storage/mvcc/mvcc_reader.h"
 #include "server/storage/rocks/rocks_engine.h"
 #include "tests/scratch_directory.h"
+#include "tests/sim/memory/memory_engine.h"
 
 namespace kvd::storage {
 namespace {

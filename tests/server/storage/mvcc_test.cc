@@ -4,9 +4,9 @@
 #include "gtest/gtest.h"
 #include "proto/foundation/encoding/crc32c.h"
 #include "proto/foundation/runtime/random.h"
-#include "server/storage/memory/memory_engine.h"
 #include "server/storage/mvcc/gc_filter.h"
 #include "server/storage/mvcc/mvcc_reader.h"
+#include "tests/sim/memory/memory_engine.h"
 
 namespace kvd::storage {
 namespace {

@@ -5,10 +5,10 @@
 #include "gtest/gtest.h"
 #include "proto/foundation/encoding/crc32c.h"
 #include "proto/foundation/runtime/random.h"
-#include "server/storage/memory/memory_engine.h"
 #include "server/storage/mvcc/mvcc_reader.h"
 #include "server/storage/rocks/rocks_engine.h"
 #include "tests/scratch_directory.h"
+#include "tests/sim/memory/memory_engine.h"
 
 namespace kvd::storage {
 namespace {

@@ -10,10 +10,10 @@
 #include "server/node/node.h"
 #include "server/request/scan_reader.h"
 #include "server/request/subscription.h"
-#include "server/storage/memory/memory_engine.h"
 #include "tests/sim/harness/sim_backups.h"
 #include "tests/sim/harness/sim_jobs.h"
 #include "tests/sim/harness/sim_store.h"
+#include "tests/sim/memory/memory_engine.h"
 
 namespace kvd::sim {
 

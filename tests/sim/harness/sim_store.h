@@ -11,11 +11,11 @@
 #include "server/group/data_group.h"
 #include "server/group/maintenance/disk_watch.h"
 #include "server/request/dispatcher.h"
-#include "server/storage/memory/memory_engine.h"
 #include "tests/sim/harness/lone_router.h"
 #include "tests/sim/harness/sim_disk_reader.h"
 #include "tests/sim/harness/sim_log_store.h"
 #include "tests/sim/harness/sim_network.h"
+#include "tests/sim/memory/memory_engine.h"
 
 namespace kvd::sim {
 

@@ -1,4 +1,4 @@
-#include "server/storage/memory/memory_engine.h"
+#include "tests/sim/memory/memory_engine.h"
 
 #include <vector>
 
