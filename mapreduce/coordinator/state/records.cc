@@ -3,23 +3,6 @@
 #include "mapreduce/coordinator/state/codec.h"
 
 namespace kvd::jobs {
-namespace {
-
-// What is left of a value behind its format.
-Reader Open(std::string_view bytes) {
-  bool known = !bytes.empty() && static_cast<uint8_t>(bytes[0]) == kRecordFormat;
-  Reader r(known ? bytes.substr(1) : std::string_view());
-  if (!known) (void)r.Byte();  // fails
-  return r;
-}
-
-template <class T>
-std::optional<T> Checked(const Reader& r, bool valid, T value) {
-  if (!valid || !r.Done()) return std::nullopt;
-  return value;
-}
-
-}  // namespace
 
 std::string RecordKey(Table table) {
   return std::string(1, kRecordPrefix) + static_cast<char>(table);
@@ -58,142 +41,57 @@ std::optional<RecordName> ParseRecordKey(std::string_view key) {
     case Table::kResults: name.job = JobId(r.Fixed64()); break;
     case Table::kTasks:
       name.job = JobId(r.Fixed64());
-      if (!DecodeEnum(r, Phase::kMap, Phase::kReduce, &name.task.phase)) return std::nullopt;
+      Decoder(&r).Enum(name.task.phase, Phase::kMap, Phase::kReduce);
       name.task.number = r.Fixed32();
       break;
     default: return std::nullopt;
   }
-  return Checked(r, true, std::move(name));
+  if (!r.Done()) return std::nullopt;
+  return name;
 }
 
-std::string Encode(const Ids& ids) {
-  std::string out;
-  Writer w(&out);
-  w.Byte(kRecordFormat);
-  w.Varint(ids.next_job);
-  w.Fixed64(ids.granted.value());
-  return out;
+void Layout(auto& io, Is<Ids> auto& ids) { io(ids.next_job, ids.granted); }
+
+void Layout(auto& io, Is<Job> auto& job) {
+  io.Fixed64(job.nonce);
+  io.Enum(job.state, JobState::kPending, JobState::kCancelled);
+  io(job.reason, job.submitted, job.started, job.ended, job.pin, job.shown);
+  io.Flags(job.planned, job.split, job.clean, job.has_result);
+  io(job.maps, job.reducers, job.splitters, job.bad_count, job.counters, job.bad_records);
+  io(job.input_bytes, job.map_bytes, job.output_records, job.output_bytes);
+  io(job.repeats[0], job.repeats[1]);
+  auto& standing = job.standing;
+  if (!io.Continues(standing.runs > 0)) return;
+  io(standing.runs);
+  io.Require(standing.runs > 0);
+  io.Varint(standing.renewed);
+  io.Varint(standing.current);
+  io(standing.fence, standing.kept, standing.took_ms);
 }
 
-std::optional<Ids> DecodeIds(std::string_view bytes) {
-  Reader r = Open(bytes);
-  Ids ids;
-  ids.next_job = r.Id<JobId>();
-  ids.granted = Timestamp(r.Fixed64());
-  return Checked(r, true, ids);
+void Layout(auto& io, Is<Task> auto& task) {
+  bool has_output = task.output.has_value(), crashed = !task.crashes.empty();
+  io(task.slice);
+  io.Flags(has_output, task.available, crashed);
+  if (has_output) io.Value(task.output);
+  io(task.over_upto, task.losses, task.skipped);
+  if (crashed) io(task.crashes);
+  io.Require(crashed == !task.crashes.empty());
 }
 
-std::string Encode(const Job& job) {
-  std::string out;
-  Writer w(&out);
-  w.Byte(kRecordFormat);
-  w.Fixed64(job.nonce);
-  w.Byte(static_cast<uint8_t>(job.state));
-  w.Bytes(job.reason);
-  for (Timestamp t : {job.submitted, job.started, job.ended, job.pin, job.shown})
-    w.Fixed64(t.value());
-  w.Byte(static_cast<uint8_t>(job.planned | job.split << 1 | job.clean << 2 | job.has_result << 3));
-  w.Varint(job.maps);
-  w.Varint(job.reducers);
-  EncodeStrings(w, job.splitters);
-  w.Varint(job.bad_count);
-  EncodeCounters(w, job.counters);
-  EncodeBadRecords(w, job.bad_records);
-  for (uint64_t n : {job.input_bytes, job.map_bytes, job.output_records, job.output_bytes}) {
-    w.Varint(n);
-  }
-  EncodeRepeats(w, job.repeats);
-  const Standing& s = job.standing;
-  if (s.runs == 0) return out;
-  for (uint64_t n :
-       {s.runs, s.renewed.value(), s.current.value(), s.fence, uint64_t{s.kept}, s.took_ms})
-    w.Varint(n);
-  return out;
-}
+std::string Encode(const Ids& ids) { return EncodeRecord(ids); }
+std::string Encode(const Job& job) { return EncodeRecord(job); }
+std::string Encode(const Task& task) { return EncodeRecord(task); }
+std::string EncodeSpecRecord(const JobSpec& spec) { return EncodeRecord(spec); }
 
-std::optional<Job> DecodeJob(std::string_view bytes) {
-  Reader r = Open(bytes);
-  Job job;
-  job.nonce = r.Fixed64();
-  bool valid = DecodeEnum(r, JobState::kPending, JobState::kCancelled, &job.state);
-  job.reason = r.Bytes();
-  for (Timestamp* t : {&job.submitted, &job.started, &job.ended, &job.pin, &job.shown}) {
-    *t = Timestamp(r.Fixed64());
-  }
-  uint8_t flags = r.Byte();
-  job.planned = flags & 1;
-  job.split = flags & 2;
-  job.clean = flags & 4;
-  job.has_result = flags & 8;
-  job.maps = static_cast<uint32_t>(r.Varint());
-  job.reducers = static_cast<uint32_t>(r.Varint());
-  job.splitters = DecodeStrings(r);
-  job.bad_count = r.Varint();
-  job.counters = DecodeCounters(r);
-  job.bad_records = DecodeBadRecords(r);
-  for (uint64_t* n : {&job.input_bytes, &job.map_bytes, &job.output_records, &job.output_bytes}) {
-    *n = r.Varint();
-  }
-  job.repeats = DecodeRepeats(r);
-  if (!r.rest().empty()) {
-    job.standing = {r.Varint(),
-                    Timestamp(r.Varint()),
-                    Timestamp(r.Varint()),
-                    r.Varint(),
-                    static_cast<uint32_t>(r.Varint()),
-                    r.Varint()};
-    valid = valid && job.standing.runs > 0;
-  }
-  return Checked(r, valid && flags < 16, std::move(job));
-}
+std::optional<Ids> DecodeIds(std::string_view bytes) { return DecodeRecord<Ids>(bytes); }
 
-std::string Encode(const Task& task) {
-  std::string out;
-  Writer w(&out);
-  w.Byte(kRecordFormat);
-  EncodeSlice(w, task.slice);
-  w.Byte(static_cast<uint8_t>(task.output.has_value() | task.available << 1 |
-                              !task.crashes.empty() << 2));
-  if (task.output) EncodeOutput(w, *task.output);
-  w.Varint(task.over_upto);
-  w.Varint(task.losses);
-  EncodeBadRecords(w, task.skipped);
-  if (task.crashes.empty()) return out;
-  w.Varint(task.crashes.size());
-  for (const Crash& crash : task.crashes) EncodeCrash(w, crash);
-  return out;
-}
+std::optional<Job> DecodeJob(std::string_view bytes) { return DecodeRecord<Job>(bytes); }
 
-std::optional<Task> DecodeTask(std::string_view bytes) {
-  Reader r = Open(bytes);
-  Task task;
-  task.slice = DecodeSlice(r);
-  uint8_t flags = r.Byte();
-  if (flags & 1) task.output = DecodeOutput(r);
-  task.available = flags & 2;
-  task.over_upto = r.Varint();
-  task.losses = static_cast<uint32_t>(r.Varint());
-  task.skipped = DecodeBadRecords(r);
-  bool crashed = flags & 4;
-  if (crashed) task.crashes.resize(r.Count());
-  for (Crash& crash : task.crashes) crash = DecodeCrash(r);
-  bool valid = flags < 8 && crashed == !task.crashes.empty();
-  return Checked(r, valid, std::move(task));
-}
-
-std::string EncodeSpecRecord(const JobSpec& spec) {
-  std::string out;
-  Writer w(&out);
-  w.Byte(kRecordFormat);
-  EncodeSpec(w, spec);
-  return out;
-}
+std::optional<Task> DecodeTask(std::string_view bytes) { return DecodeRecord<Task>(bytes); }
 
 std::optional<JobSpec> DecodeSpecRecord(std::string_view bytes) {
-  Reader r = Open(bytes);
-  JobSpec spec;
-  bool valid = DecodeSpec(r, &spec);
-  return Checked(r, valid, std::move(spec));
+  return DecodeRecord<JobSpec>(bytes);
 }
 
 std::string EncodeNumber(uint64_t number) {
@@ -205,9 +103,11 @@ std::string EncodeNumber(uint64_t number) {
 }
 
 std::optional<uint64_t> DecodeNumber(std::string_view bytes) {
-  Reader r = Open(bytes);
+  Reader r(bytes);
+  uint8_t format = r.Byte();
   uint64_t number = r.Fixed64();
-  return Checked(r, true, number);
+  if (format != kRecordFormat || !r.Done()) return std::nullopt;
+  return number;
 }
 
 }  // namespace kvd::jobs

@@ -48,146 +48,51 @@ bool TakeOutputByte(uint8_t byte, JobSpec* spec) {
   return spec->output.kind >= OutputKind::kReplace && spec->output.kind <= OutputKind::kInline;
 }
 
-void EncodeCode(Writer& w, const Code& code) {
-  w.Byte(static_cast<uint8_t>(code.kind));
-  w.Bytes(code.text);
-  w.Varint(code.parameters.size());
-  for (const auto& [name, value] : code.parameters) {
-    w.Bytes(name);
-    w.Bytes(value);
-  }
-}
-
-bool DecodeCode(Reader& r, Code* code) {
-  if (!DecodeEnum(r, CodeKind::kNone, CodeKind::kPython, &code->kind)) return false;
-  code->text = r.Bytes();
-  for (uint64_t n = r.Count(); n > 0; --n) {
-    std::string name(r.Bytes());
-    code->parameters[std::move(name)] = r.Bytes();
-  }
-  return r.ok();
-}
-
-void EncodeQuery(Writer& w, const JobSpec& spec) {
-  w.Bytes(spec.query.text);
-  w.Bytes(spec.query.time_zone);
-  w.Varint(spec.query.parameters.size());
-  for (const std::optional<std::string>& parameter : spec.query.parameters) {
-    w.Byte(parameter ? 1 : 0);
-    if (parameter) w.Bytes(*parameter);
-  }
-  EncodeGraph(w, spec.graph);
-}
-
-bool DecodeQuery(Reader& r, JobSpec* spec) {
-  spec->query.text = r.Bytes();
-  spec->query.time_zone = r.Bytes();
-  spec->query.parameters.resize(r.Count());
-  for (std::optional<std::string>& parameter : spec->query.parameters) {
-    if (r.Byte() != 0) parameter = r.Bytes();
-  }
-  spec->graph = DecodeGraph(r);
-  return r.ok() && spec->query &&
-         (spec->graph == Graph() || ValidateGraph(spec->graph, *spec).ok());
-}
-
 }  // namespace
 
-void EncodeJobLimits(Writer& w, const JobLimits& limits) {
-  w.Varint(limits.memory_bytes);
-  w.Varint(limits.cpu_ms);
-  w.Varint(limits.spill_bytes);
-  w.Varint(limits.attempts);
-  w.Varint(limits.bad_records);
-  w.Varint(limits.deadline_ms);
-  w.Varint(limits.output_bytes);
-  w.Varint(limits.concurrency);
-}
+void Layout(auto& io, Is<Query> auto& x) { io(x.text, x.time_zone, x.parameters); }
 
-JobLimits DecodeJobLimits(Reader& r) {
-  JobLimits limits;
-  limits.memory_bytes = r.Varint();
-  limits.cpu_ms = r.Varint();
-  limits.spill_bytes = r.Varint();
-  limits.attempts = static_cast<uint32_t>(r.Varint());
-  limits.bad_records = r.Varint();
-  limits.deadline_ms = r.Varint();
-  limits.output_bytes = r.Varint();
-  limits.concurrency = static_cast<uint32_t>(r.Varint());
-  return limits;
-}
-
-void EncodeTables(Writer& w, const std::vector<InputTable>& tables) {
-  w.Varint(tables.size());
-  for (const InputTable& table : tables) {
-    w.Bytes(table.start);
-    w.Bytes(table.prefix);
-    w.Bytes(table.descriptor);
-  }
-}
-
-std::vector<InputTable> DecodeTables(Reader& r) {
-  std::vector<InputTable> tables(r.Count());
-  for (InputTable& table : tables) {
-    table.start = r.Bytes();
-    table.prefix = r.Bytes();
-    table.descriptor = r.Bytes();
-  }
-  return tables;
+void Layout(auto& io, Is<Code> auto& x) {
+  io.Enum(x.kind, CodeKind::kNone, CodeKind::kPython);
+  io(x.text, x.parameters);
 }
 
 void EncodeSpec(Writer& w, const JobSpec& spec) {
-  w.Bytes(spec.name);
-  w.Varint(spec.inputs.size());
-  for (const KeyRange& input : spec.inputs) EncodeRange(w, input);
-  w.Fixed64(spec.timestamp.value());
-  for (const Code* code : {&spec.map, &spec.combine, &spec.reduce, &spec.partition}) {
-    EncodeCode(w, *code);
-  }
-  w.Byte(static_cast<uint8_t>(spec.aggregator));
-  w.Varint(spec.top);
+  Encoder io(&w);
+  io(spec.name, spec.inputs, spec.timestamp, spec.map, spec.combine, spec.reduce, spec.partition);
+  io.Enum(spec.aggregator, Aggregator::kNone, Aggregator::kHll);
+  io(spec.top);
   w.Byte(static_cast<uint8_t>(spec.order) | (spec.tables.empty() ? 0 : kHasTables) |
          (spec.query ? kHasQuery : 0));
-  w.Varint(spec.reducers);
-  w.Byte(OutputByte(spec));
-  w.Bytes(spec.output.prefix);
-  EncodeJobLimits(w, spec.limits);
-  w.Varint(spec.priority);
-  w.Varint(spec.slice_bytes);
-  if ((OutputByte(spec) & kSubmitter) != 0) w.Bytes(spec.submitter);
-  if (!spec.tables.empty()) EncodeTables(w, spec.tables);
-  if (spec.query) EncodeQuery(w, spec);
+  uint8_t output = OutputByte(spec);
+  io(spec.reducers, output, spec.output.prefix, spec.limits, spec.priority, spec.slice_bytes);
+  if ((output & kSubmitter) != 0) io(spec.submitter);
+  if (!spec.tables.empty()) io(spec.tables);
+  if (spec.query) io(spec.query, spec.graph);
 }
 
 bool DecodeSpec(Reader& r, JobSpec* spec) {
-  spec->name = r.Bytes();
-  spec->inputs.resize(r.Count());
-  for (KeyRange& input : spec->inputs) input = DecodeRange(r);
-  spec->timestamp = Timestamp(r.Fixed64());
-  for (Code* code : {&spec->map, &spec->combine, &spec->reduce, &spec->partition}) {
-    if (!DecodeCode(r, code)) return false;
-  }
-  if (!DecodeEnum(r, Aggregator::kNone, Aggregator::kHll, &spec->aggregator)) return false;
-  spec->top = static_cast<uint32_t>(r.Varint());
-  uint8_t order = r.Byte();
+  Decoder io(&r);
+  io(spec->name, spec->inputs, spec->timestamp, spec->map, spec->combine, spec->reduce,
+     spec->partition);
+  io.Enum(spec->aggregator, Aggregator::kNone, Aggregator::kHll);
+  uint8_t order = 0, output = 0;
+  io(spec->top, order, spec->reducers, output, spec->output.prefix, spec->limits, spec->priority,
+     spec->slice_bytes);
   spec->order = static_cast<Order>(order & ~(kHasTables | kHasQuery));
-  if (spec->order > Order::kTotal) return false;
-  spec->reducers = static_cast<uint32_t>(r.Varint());
-  uint8_t output = r.Byte();
-  if (!TakeOutputByte(output, spec) || !r.ok()) return false;
-  spec->output.prefix = r.Bytes();
-  spec->limits = DecodeJobLimits(r);
-  spec->priority = static_cast<uint32_t>(r.Varint());
-  spec->slice_bytes = r.Varint();
+  if (spec->order > Order::kTotal || !TakeOutputByte(output, spec)) return false;
   if ((output & kSubmitter) != 0) {
-    spec->submitter = r.Bytes();
+    io(spec->submitter);
     if (spec->submitter.empty()) return false;
   }
   if ((order & kHasTables) != 0) {
-    spec->tables = DecodeTables(r);
+    io(spec->tables);
     if (spec->tables.empty()) return false;
   }
-  return (order & kHasQuery) == 0 ? r.ok() : DecodeQuery(r, spec);
+  if ((order & kHasQuery) == 0) return r.ok();
+  io(spec->query, spec->graph);
+  return r.ok() && spec->query &&
+         (spec->graph == Graph() || ValidateGraph(spec->graph, *spec).ok());
 }
 
 }  // namespace kvd::jobs

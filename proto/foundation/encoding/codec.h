@@ -104,13 +104,14 @@ class Reader {
     uint64_t n = Varint();
     return n > in_.size() ? Fail() : n;
   }
-
- private:
+  // Marks the input as malformed. Returns 0.
   uint8_t Fail() {
     ok_ = false;
     in_ = {};
     return 0;
   }
+
+ private:
   template <size_t kBytes>
   uint64_t Fixed() {
     std::string_view bytes = Raw(kBytes);
