@@ -44,21 +44,4 @@ std::vector<SampledKey> SamplingEmitter::Take() && {
   return std::move(kept_);
 }
 
-std::vector<SampledKey> MergeSamples(const std::vector<std::vector<SampledKey>>& samples,
-                                     size_t keep) {
-  std::vector<SampledKey> all;
-  for (const auto& sample : samples) all.insert(all.end(), sample.begin(), sample.end());
-  std::sort(all.begin(), all.end(), Before);
-  if (all.size() > keep) all.resize(keep);
-  return all;
-}
-
-std::vector<std::string> SortedKeys(const std::vector<SampledKey>& sample) {
-  std::vector<std::string> keys;
-  keys.reserve(sample.size());
-  for (const SampledKey& sampled : sample) keys.push_back(sampled.key);
-  std::sort(keys.begin(), keys.end());
-  return keys;
-}
-
 }  // namespace kvd::mapreduce

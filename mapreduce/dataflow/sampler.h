@@ -45,10 +45,4 @@ class SamplingEmitter final : public TaskEmitter {
   std::vector<SampledKey> kept_;
 };
 
-// Those of all samples that one sample of everything had taken, by priority.
-std::vector<SampledKey> MergeSamples(const std::vector<std::vector<SampledKey>>& samples,
-                                     size_t keep = kSampleKeys);
-// The keys alone, sorted, as ChooseSplitters takes them.
-std::vector<std::string> SortedKeys(const std::vector<SampledKey>& sample);
-
 }  // namespace kvd::mapreduce

@@ -1,15 +1,16 @@
 #include "tests/mapreduce/local_job.h"
 
+#include <algorithm>
 #include <atomic>
 #include <mutex>
 #include <thread>
+#include <tuple>
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/dataflow/files/shuffle_file.h"
 #include "mapreduce/dataflow/map_output.h"
 #include "mapreduce/dataflow/merge.h"
 #include "mapreduce/dataflow/partitioners.h"
-#include "mapreduce/dataflow/sampler.h"
 
 namespace kvd::mapreduce {
 namespace {
@@ -161,6 +162,25 @@ absl::StatusOr<std::vector<std::pair<std::string, std::string>>> ReadPairs(const
   while (pairs.Next()) all.emplace_back(pairs.key(), pairs.value());
   if (!pairs.status().ok()) return pairs.status();
   return all;
+}
+
+std::vector<SampledKey> MergeSamples(const std::vector<std::vector<SampledKey>>& samples,
+                                     size_t keep) {
+  std::vector<SampledKey> all;
+  for (const auto& sample : samples) all.insert(all.end(), sample.begin(), sample.end());
+  std::sort(all.begin(), all.end(), [](const SampledKey& a, const SampledKey& b) {
+    return std::tie(a.priority, a.key) < std::tie(b.priority, b.key);
+  });
+  if (all.size() > keep) all.resize(keep);
+  return all;
+}
+
+std::vector<std::string> SortedKeys(const std::vector<SampledKey>& sample) {
+  std::vector<std::string> keys;
+  keys.reserve(sample.size());
+  for (const SampledKey& sampled : sample) keys.push_back(sampled.key);
+  std::sort(keys.begin(), keys.end());
+  return keys;
 }
 
 }  // namespace kvd::mapreduce

@@ -15,6 +15,7 @@
 #include "mapreduce/dataflow/aggregate/aggregator.h"
 #include "mapreduce/dataflow/emitters.h"
 #include "mapreduce/dataflow/reduce_task.h"
+#include "mapreduce/dataflow/sampler.h"
 #include "mapreduce/interface/function.h"
 
 namespace kvd::mapreduce {
@@ -53,5 +54,11 @@ absl::StatusOr<LocalResult> RunLocally(const LocalJob& job, const std::vector<Sl
 // The pairs of a file of one partition.
 absl::StatusOr<std::vector<std::pair<std::string, std::string>>> ReadPairs(const std::string& path,
                                                                            uint32_t partition = 0);
+
+// The keys that one sample of all tasks would have kept, by priority.
+std::vector<SampledKey> MergeSamples(const std::vector<std::vector<SampledKey>>& samples,
+                                     size_t keep = kSampleKeys);
+// The keys alone, sorted, as ChooseSplitters takes them.
+std::vector<std::string> SortedKeys(const std::vector<SampledKey>& sample);
 
 }  // namespace kvd::mapreduce

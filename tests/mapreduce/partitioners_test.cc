@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/dataflow/sampler.h"
+#include "tests/mapreduce/local_job.h"
 
 namespace kvd::mapreduce {
 namespace {
