@@ -36,7 +36,9 @@ class Host : public TransportHandler, public HostEvents, private ReplicaOwner {
   // `replica`, which may never have been here, can't come back. Not from within a callback of the
   // host's.
   void RemoveGroup(GroupId group, ReplicaId replica, Task done);
-  // The same, but the log stays as it is, and the replica can be started from it again.
+  // The same, but the log stays as it is. Completions of log writes find a replica by its group, so
+  // this host may start the group again only after a later CreateGroup is done: log writes complete
+  // in order, and none of the stopped replica's is in flight then.
   void StopGroup(GroupId group);
 
   // Proposes a command. OK: `*proposal` was taken, and is finished later; else the caller keeps it.
