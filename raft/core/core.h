@@ -223,8 +223,6 @@ class Core {
   // The damaged entry of which every other voter has said that it can't give it, though it may have
   // been committed: nothing but an operator's decision can help.
   std::optional<Index> Unrepairable() const;
-  // When it became the leader; of use only while it leads.
-  MonotonicTime led_since() const { return led_since_; }
   bool transferring() const { return static_cast<bool>(transfer_target_); }
   const std::map<ReplicaId, Progress>& progress() const { return progress_; }
   uint64_t uncommitted_bytes() const { return uncommitted_bytes_; }
@@ -232,8 +230,8 @@ class Core {
   // Leads, and has committed an entry of its own term: knows everything that was committed before.
   bool KnowsCommitted() const;
   // Whether no other leader can have committed anything before `now` (thesis, 6.4.1): counted from
-  // the sending of the last round that a quorum answered. Never true again in a term in which
-  // TimeoutNow was sent.
+  // the sending of the last round that a quorum answered. After TimeoutNow was sent, it is false
+  // while the target may still win that election: see MaybeFinishTransfer.
   bool HoldsLease(MonotonicTime now) const;
   // On a follower: whether its applied state has all entries that are committed at `now`.
   bool HoldsReadLease(MonotonicTime now) const;

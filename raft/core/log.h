@@ -52,7 +52,6 @@ class Log {
   Term last_term() const;
   // Everything up to here is on this replica's disk.
   Index stable() const { return stable_; }
-  size_t cache_bytes() const { return cache_bytes_; }
 
   // Empty below start() and above last_index(), and where the entry is damaged and its term
   // unknown.

@@ -22,7 +22,6 @@ class Progress {
   State state() const { return state_; }
   Index match() const { return match_; }
   Index next() const { return next_; }
-  size_t inflight_bytes() const { return inflight_bytes_; }
 
   // Whether nothing more may be sent before an answer comes.
   bool IsPaused() const;
@@ -37,7 +36,6 @@ class Progress {
   bool Rejected(Index rejected, Index hint, MonotonicTime sent_at, MonotonicTime now);
   void BecomeProbe(MonotonicTime now);
   void BecomeSnapshot(Index snapshot);
-  Index snapshot() const { return snapshot_; }
 
   // The peer's last sign of life, on the leader's clock.
   MonotonicTime last_contact = kLongAgo;

@@ -34,7 +34,6 @@ class SnapshotSender {
                  std::function<void(bool installed)> done);
 
   void OnAck(const SnapshotAck& ack);
-  uint64_t snapshot_id() const { return header_.snapshot_id; }
   Index index() const { return header_.meta.index; }
   void set_rate(uint64_t bytes_per_second) { rate_ = bytes_per_second; }
   CopyProgress progress() const;
