@@ -14,16 +14,6 @@ namespace {
 
 namespace wire = mapreduce::wire;
 
-const char* NameOf(Role role) {
-  switch (role) {
-    case Role::kMap: return "map";
-    case Role::kCombine: return "combine";
-    case Role::kReduce: return "reduce";
-    case Role::kPartition: return "partition";
-  }
-  return "?";
-}
-
 wire::Role RoleOf(Role role) {
   switch (role) {
     case Role::kMap: return wire::Role::kMap;
@@ -51,7 +41,7 @@ absl::Status CheckBuiltin(Role role, const Code& code) {
 absl::Status CodeCatalog::CheckGuest(Role role, const Code& code) const {
   mapreduce::GuestSpec spec;
   spec.job = "check";
-  spec.task = NameOf(role);
+  spec.task = wire::NameOf(RoleOf(role));
   spec.role = RoleOf(role);
   SetGuestCode(code, &spec);
   if (code.kind == CodeKind::kPipe)
@@ -60,7 +50,7 @@ absl::Status CodeCatalog::CheckGuest(Role role, const Code& code) const {
   if (status.ok() || absl::IsUnavailable(status)) return status;
   // There is no job yet that could be named.
   std::string_view why = FromAbsl(status.message());
-  std::string where = absl::StrCat("job \"check\", task ", NameOf(role));
+  std::string where = absl::StrCat("job \"check\", task ", wire::NameOf(RoleOf(role)));
   if (why.substr(0, where.size()) == where) why.remove_prefix(where.size());
   for (std::string_view more : {", at no record", ": "}) {
     if (why.substr(0, more.size()) == more) why.remove_prefix(more.size());
@@ -72,7 +62,8 @@ absl::Status CodeCatalog::Check(Role role, const Code& code) const {
   absl::Status status =
       code.kind == CodeKind::kBuiltin ? CheckBuiltin(role, code) : CheckGuest(role, code);
   if (status.ok()) return status;
-  return absl::Status(status.code(), absl::StrCat(NameOf(role), ": ", status.message()));
+  return absl::Status(status.code(),
+                      absl::StrCat(wire::NameOf(RoleOf(role)), ": ", status.message()));
 }
 
 }  // namespace kvd::jobs

@@ -200,11 +200,11 @@ bool BlockReader::Next() {
       (rest == 0 || static_cast<uint8_t>(*at) <= static_cast<uint8_t>(key_[shared]))) {
     return Fail();
   }
-  same_key_ = !first && rest == 0;
-  if (shared == 0 && !same_key_) {
+  bool same_key = !first && rest == 0;
+  if (shared == 0 && !same_key) {
     key_ = at;
     key_bytes_ = rest;
-  } else if (!same_key_) {
+  } else if (!same_key) {
     if (size_t{shared} + rest > key_buffer_.capacity()) {
       Buffer longer;
       longer.Reserve(2 * (size_t{shared} + rest));

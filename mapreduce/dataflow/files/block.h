@@ -94,8 +94,6 @@ class BlockReader {
   // Valid until the next call.
   std::string_view key() const { return {key_, key_bytes_}; }
   std::string_view value() const { return value_; }
-  // Whether the key is that of the pair before, in this block.
-  bool same_key() const { return same_key_; }
 
  private:
   bool Fail();
@@ -104,7 +102,6 @@ class BlockReader {
   const char* end_ = nullptr;
   uint32_t left_ = 0;
   bool ok_ = true;
-  bool same_key_ = false;
   Buffer key_buffer_;
   // The key's bytes: in key_buffer_, or in the block if it shares none.
   const char* key_ = nullptr;

@@ -37,7 +37,6 @@ class GuestPort {
 
   // The record or group that user code is at now, from 1; 0: at none.
   void SetCurrent(uint64_t place) { slot_->current.store(place, std::memory_order_relaxed); }
-  uint64_t current() const { return slot_->current.load(std::memory_order_relaxed); }
 
   // Ends an answer: sends what was gathered and this frame.
   void Answer(wire::FrameType type, std::string_view payload = {});

@@ -4,16 +4,14 @@
 //
 // Errors, all of which name job, task and, if there is one, the record:
 //
-//   INVALID_ARGUMENT with BadRecordPayload  a record's fault: script error, crash, trap, no answer,
-//   memory FAILED_PRECONDITION   the code's fault whatever the input: syntax, a missing function or
-//   worker,
-//                         another version of the protocol, failing before the first record or after
-//                         the last
-//   RESOURCE_EXHAUSTED    a limit of the whole task: CPU time, output
-//   INTERNAL              the worker does not keep to the protocol
-//   UNAVAILABLE           the environment's: it can't be started,
-//                         was killed by somebody else,
-//                         or had no processor
+//   INVALID_ARGUMENT     with BadRecordPayload: a record caused a script error, a crash, a trap or
+//                        a timeout, or exceeded the memory limit
+//   FAILED_PRECONDITION  the code fails with any input: a syntax error, a missing function or
+//                        worker, another protocol version, or a failure before the first record or
+//                        after the last
+//   RESOURCE_EXHAUSTED   a limit of the whole task: CPU time, output
+//   INTERNAL             the worker violates the protocol
+//   UNAVAILABLE          the process cannot be started, was killed externally, or got no CPU time
 #pragma once
 
 #include <atomic>

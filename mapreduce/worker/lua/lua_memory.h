@@ -19,7 +19,6 @@ class LuaMemory {
 
   // As lua_Alloc: null if the limit would be exceeded.
   void* Resize(void* block, size_t old_bytes, size_t new_bytes);
-  uint64_t bytes_max() const { return bytes_max_; }
 
  private:
   static constexpr size_t kStep = 16;
