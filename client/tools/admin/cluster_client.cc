@@ -10,28 +10,34 @@
 #include "proto/types/permissions_unknown.h"
 
 namespace kvd::client {
-namespace {
 
-std::unique_ptr<v1::Cluster::Stub> StubTo(const std::string& address, const Security& security) {
-  return v1::Cluster::NewStub(MakeChannel(address, security));
+template <class Request, class Response>
+absl::StatusOr<Response> ClusterClient::CallAt(const std::string& address,
+                                               std::chrono::milliseconds timeout,
+                                               Method<Request, Response> method,
+                                               const Request& request) const {
+  grpc::ClientContext context;
+  context.set_deadline(std::chrono::steady_clock::now() + timeout);
+  v1::Cluster::Stub stub(MakeChannel(address, security_));
+  Response response;
+  absl::Status status = FromGrpc((stub.*method)(&context, request, &response));
+  if (!status.ok()) return status;
+  return response;
 }
 
-}  // namespace
-
-absl::Status ClusterClient::Anywhere(
-    const std::function<grpc::Status(v1::Cluster::Stub*, grpc::ClientContext*)>& call) {
+template <class Request, class Response>
+absl::StatusOr<Response> ClusterClient::Anywhere(Method<Request, Response> method,
+                                                 const Request& request) const {
   auto end = std::chrono::steady_clock::now() + deadline_;
   while (true) {
-    absl::Status last;
+    absl::StatusOr<Response> last = Response();
     bool moves = false;
     for (const std::string& address : addresses_) {
-      grpc::ClientContext context;
-      context.set_deadline(std::chrono::steady_clock::now() + deadline_);
-      auto stub = StubTo(address, security_);
-      absl::Status status = FromGrpc(call(stub.get(), &context));
-      if (!absl::IsUnavailable(status) && !absl::IsDeadlineExceeded(status)) return status;
+      absl::StatusOr<Response> response = CallAt(address, deadline_, method, request);
+      const absl::Status& status = response.status();
+      if (!absl::IsUnavailable(status) && !absl::IsDeadlineExceeded(status)) return response;
       moves = moves || InfoOf(status).kind == ErrorKind::kNotLeader;
-      if (SaysPermissionsUnknown(last.message())) continue;
+      if (SaysPermissionsUnknown(last.status().message())) continue;
       last =
           absl::Status(status.code(), absl::StrCat(address, ": ", std::string(status.message())));
     }
@@ -41,28 +47,16 @@ absl::Status ClusterClient::Anywhere(
   }
 }
 
-void ClusterClient::SetShortDeadline(grpc::ClientContext* context) const {
-  auto most = std::min<std::chrono::milliseconds>(deadline_, std::chrono::seconds(3));
-  context->set_deadline(std::chrono::steady_clock::now() + most);
+std::chrono::milliseconds ClusterClient::ShortTimeout() const {
+  return std::min<std::chrono::milliseconds>(deadline_, std::chrono::seconds(3));
 }
 
 absl::StatusOr<v1::StatusResponse> ClusterClient::StatusOf(const std::string& address) {
-  grpc::ClientContext context;
-  SetShortDeadline(&context);
-  v1::StatusResponse response;
-  absl::Status status =
-      FromGrpc(StubTo(address, security_)->Status(&context, v1::StatusRequest(), &response));
-  if (!status.ok()) return status;
-  return response;
+  return CallAt(address, ShortTimeout(), &v1::Cluster::Stub::Status, v1::StatusRequest());
 }
 
 absl::StatusOr<v1::MembersResponse> ClusterClient::Members() {
-  v1::MembersResponse response;
-  absl::Status status = Anywhere([&](auto* stub, auto* context) {
-    return stub->Members(context, v1::MembersRequest(), &response);
-  });
-  if (!status.ok()) return status;
-  return response;
+  return Anywhere(&v1::Cluster::Stub::Members, v1::MembersRequest());
 }
 
 absl::StatusOr<v1::GroupStatus> ClusterClient::Group(uint64_t group) {
@@ -92,55 +86,28 @@ absl::StatusOr<v1::GroupStatus> ClusterClient::Group(uint64_t group) {
 
 absl::StatusOr<v1::ChangeMembershipResponse> ClusterClient::Change(
     const v1::ChangeMembershipRequest& request) {
-  v1::ChangeMembershipResponse response;
-  absl::Status status = Anywhere([&](auto* stub, auto* context) {
-    return stub->ChangeMembership(context, request, &response);
-  });
-  if (!status.ok()) return status;
-  return response;
+  return Anywhere(&v1::Cluster::Stub::ChangeMembership, request);
 }
 
 absl::StatusOr<v1::TransferLeadershipResponse> ClusterClient::Transfer(
     const v1::TransferLeadershipRequest& request) {
-  v1::TransferLeadershipResponse response;
-  absl::Status status = Anywhere([&](auto* stub, auto* context) {
-    return stub->TransferLeadership(context, request, &response);
-  });
-  if (!status.ok()) return status;
-  return response;
+  return Anywhere(&v1::Cluster::Stub::TransferLeadership, request);
 }
 
 absl::StatusOr<v1::StartVerificationResponse> ClusterClient::StartVerification(uint64_t group) {
   v1::StartVerificationRequest request;
   request.set_group_id(group);
-  v1::StartVerificationResponse response;
-  absl::Status status = Anywhere([&](auto* stub, auto* context) {
-    return stub->StartVerification(context, request, &response);
-  });
-  if (!status.ok()) return status;
-  return response;
+  return Anywhere(&v1::Cluster::Stub::StartVerification, request);
 }
 
 absl::StatusOr<v1::GetVerificationResponse> ClusterClient::VerificationOf(
     const std::string& address, const v1::GetVerificationRequest& request) {
-  grpc::ClientContext context;
-  SetShortDeadline(&context);
-  v1::GetVerificationResponse response;
-  absl::Status status =
-      FromGrpc(StubTo(address, security_)->GetVerification(&context, request, &response));
-  if (!status.ok()) return status;
-  return response;
+  return CallAt(address, ShortTimeout(), &v1::Cluster::Stub::GetVerification, request);
 }
 
 absl::StatusOr<v1::RecoverGroupResponse> ClusterClient::Recover(
     const std::string& address, const v1::RecoverGroupRequest& request) {
-  grpc::ClientContext context;
-  context.set_deadline(std::chrono::steady_clock::now() + deadline_);
-  v1::RecoverGroupResponse response;
-  absl::Status status =
-      FromGrpc(StubTo(address, security_)->RecoverGroup(&context, request, &response));
-  if (!status.ok()) return status;
-  return response;
+  return CallAt(address, deadline_, &v1::Cluster::Stub::RecoverGroup, request);
 }
 
 }  // namespace kvd::client

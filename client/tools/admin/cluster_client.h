@@ -4,7 +4,6 @@
 #include <grpcpp/client_context.h>
 
 #include <chrono>
-#include <functional>
 #include <string>
 #include <vector>
 
@@ -42,13 +41,20 @@ class ClusterClient {
                                                    const v1::RecoverGroupRequest& request);
 
  private:
+  template <class Request, class Response>
+  using Method = grpc::Status (v1::Cluster::Stub::*)(grpc::ClientContext*, const Request&,
+                                                     Response*);
+
+  template <class Request, class Response>
+  absl::StatusOr<Response> CallAt(const std::string& address, std::chrono::milliseconds timeout,
+                                  Method<Request, Response> method, const Request& request) const;
   // Tries the addresses in turn until one can be reached; again, until the deadline, while the
   // one that is asked, and so did nothing, does not lead.
-  absl::Status Anywhere(
-      const std::function<grpc::Status(v1::Cluster::Stub*, grpc::ClientContext*)>& call);
+  template <class Request, class Response>
+  absl::StatusOr<Response> Anywhere(Method<Request, Response> method, const Request& request) const;
 
   // For a call to one store that may be down: at most three seconds.
-  void SetShortDeadline(grpc::ClientContext* context) const;
+  std::chrono::milliseconds ShortTimeout() const;
 
   const std::vector<std::string> addresses_;
   const std::chrono::milliseconds deadline_;
