@@ -2,7 +2,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/lib/bulk/sorting_writer.h"
-#include "client/lib/connection/address.h"
 #include "client/lib/kv/security.h"
 #include "kvd/v1/cluster.grpc.pb.h"
 #include "proto/types/cluster_identity.h"
@@ -70,10 +69,7 @@ absl::StatusOr<std::unique_ptr<Bulk>> Bulk::Connect(const ClientOptions& options
 
 absl::StatusOr<std::unique_ptr<Bulk>> Bulk::ConnectAs(const Credentials& credentials,
                                                       const ClientOptions& options) {
-  absl::Status valid = client::CheckAddresses(options.addresses);
-  valid.Update(client::CheckMayConnect());
-  if (!valid.ok()) return valid;
-  auto security = client::SecurityOf(credentials);
+  auto security = client::PrepareToConnect(credentials, options.addresses);
   if (!security.ok()) return security.status();
   return std::make_unique<client::BulkImpl>(options, *security);
 }

@@ -1,6 +1,5 @@
 #include "kvd/jobs.h"
 
-#include "client/lib/connection/address.h"
 #include "client/lib/connection/jobs_client.h"
 #include "client/lib/connection/time_max.h"
 #include "client/lib/jobs/job_convert.h"
@@ -197,10 +196,7 @@ absl::StatusOr<std::unique_ptr<Jobs>> Jobs::Connect(const ClientOptions& options
 
 absl::StatusOr<std::unique_ptr<Jobs>> Jobs::ConnectAs(const Credentials& credentials,
                                                       const ClientOptions& options) {
-  absl::Status valid = client::CheckAddresses(options.addresses);
-  valid.Update(client::CheckMayConnect());
-  if (!valid.ok()) return valid;
-  auto security = client::SecurityOf(credentials);
+  auto security = client::PrepareToConnect(credentials, options.addresses);
   if (!security.ok()) return security.status();
   return std::make_unique<client::JobsImpl>(options, *security);
 }

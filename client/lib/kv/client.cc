@@ -3,7 +3,6 @@
 #include <thread>
 
 #include "absl/strings/str_cat.h"
-#include "client/lib/connection/address.h"
 #include "client/lib/connection/waiter.h"
 #include "client/lib/kv/check_options.h"
 #include "client/lib/kv/client_impl.h"
@@ -53,10 +52,7 @@ absl::StatusOr<std::unique_ptr<Client>> Client::Connect(const ClientOptions& opt
 
 absl::StatusOr<std::unique_ptr<Client>> Client::ConnectAs(const Credentials& credentials,
                                                           const ClientOptions& options) {
-  absl::Status valid = client::CheckAddresses(options.addresses);
-  valid.Update(client::CheckMayConnect());
-  if (!valid.ok()) return valid;
-  auto security = client::SecurityOf(credentials);
+  auto security = client::PrepareToConnect(credentials, options.addresses);
   if (!security.ok()) return security.status();
   return std::make_unique<client::ClientImpl>(options, *security);
 }

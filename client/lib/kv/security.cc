@@ -5,7 +5,10 @@
 #include <cstdlib>
 #include <filesystem>
 
+#include "absl/strings/str_cat.h"
+#include "client/lib/connection/process_mark.h"
 #include "kvd/v1/access.grpc.pb.h"
+#include "proto/foundation/names/host_port.h"
 #include "proto/foundation/names/user_names.h"
 #include "proto/foundation/tls/pem.h"
 #include "proto/foundation/tls/tls_files.h"
@@ -129,6 +132,20 @@ absl::StatusOr<Security> SecurityOf(const Credentials& credentials) {
   absl::Status named = CheckUserName("user", credentials.user);
   if (!named.ok()) return named;
   return Security(std::make_shared<PasswordSecurity>(*files, credentials));
+}
+
+absl::StatusOr<Security> PrepareToConnect(const Credentials& credentials,
+                                          const std::vector<std::string>& addresses) {
+  if (addresses.empty()) return absl::InvalidArgumentError("addresses: none given");
+  for (const std::string& address : addresses) {
+    auto parsed = ParseHostPort(address);
+    if (!parsed.ok()) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("address ", std::string(parsed.status().message())));
+    }
+  }
+  if (absl::Status allowed = CheckMayConnect(); !allowed.ok()) return allowed;
+  return SecurityOf(credentials);
 }
 
 }  // namespace kvd::client

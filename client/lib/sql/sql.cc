@@ -1,7 +1,6 @@
 #include "kvd/sql.h"
 
 #include "absl/strings/str_cat.h"
-#include "client/lib/connection/address.h"
 #include "client/lib/connection/time_max.h"
 #include "client/lib/jobs/job_convert.h"
 #include "client/lib/kv/security.h"
@@ -155,10 +154,7 @@ absl::StatusOr<std::unique_ptr<Sql>> Sql::Connect(const ClientOptions& options) 
 
 absl::StatusOr<std::unique_ptr<Sql>> Sql::ConnectAs(const Credentials& credentials,
                                                     const ClientOptions& options) {
-  absl::Status valid = client::CheckAddresses(options.addresses);
-  valid.Update(client::CheckMayConnect());
-  if (!valid.ok()) return valid;
-  auto security = client::SecurityOf(credentials);
+  auto security = client::PrepareToConnect(credentials, options.addresses);
   if (!security.ok()) return security.status();
   return std::make_unique<client::SqlImpl>(options, *security);
 }
