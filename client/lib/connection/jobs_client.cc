@@ -41,16 +41,8 @@ absl::StatusOr<v1::JobStatus> JobsClient::Watch(
   v1::GetJobResponse told;
   while (true) {
     std::unique_ptr<MessageStream<v1::GetJobResponse>> stream;
-    status = stores_.Try(
-        [&](const auto& channel, Time until) {
-          v1::Jobs::Stub stub(channel);
-          return ReadFirst<v1::GetJobResponse>(
-              [&](auto* context, auto* queue) {
-                return stub.PrepareAsyncWatchJob(context, request, queue);
-              },
-              until, stores_.NewLivenessCheck(), &stream, &told);
-        },
-        std::min(end, stores_.Deadline()));
+    status = OpenStream(&stores_, std::min(end, stores_.Deadline()),
+                        &v1::Jobs::Stub::PrepareAsyncWatchJob, request, &stream, &told);
     if (!status.ok()) return status;
     do {
       if (!seen(told.job()) || IsOver(told.job().state())) return told.job();
@@ -86,16 +78,8 @@ bool ResultReader::Next(v1::FetchResultResponse* page) {
 
 bool ResultReader::Open(v1::FetchResultResponse* page) {
   read_ = 0;
-  status_ = client_->stores_.Try(
-      [&](const auto& channel, AnyStore::Time until) {
-        v1::Jobs::Stub stub(channel);
-        return ReadFirst<v1::FetchResultResponse>(
-            [&](auto* context, auto* queue) {
-              return stub.PrepareAsyncFetchResult(context, request_, queue);
-            },
-            until, client_->stores_.NewLivenessCheck(), &stream_, page);
-      },
-      client_->stores_.Deadline());
+  status_ = OpenStream(&client_->stores_, client_->stores_.Deadline(),
+                       &v1::Jobs::Stub::PrepareAsyncFetchResult, request_, &stream_, page);
   return status_.ok();
 }
 

@@ -11,6 +11,7 @@
 #include <functional>
 #include <memory>
 
+#include "client/lib/connection/any_store.h"
 #include "client/lib/connection/liveness_check.h"
 #include "client/lib/connection/process_mark.h"
 #include "proto/foundation/runtime/grpc/channel.h"  // deadlines by the steady clock
@@ -117,17 +118,26 @@ class MessageStream {
   grpc::Status status_;
 };
 
-// As grpc's own calls have it, but for a stream and its first message.
-template <class Message>
-grpc::Status ReadFirst(const typename MessageStream<Message>::Prepare& prepare,
-                       typename MessageStream<Message>::Time until, LivenessCheck liveness,
-                       std::unique_ptr<MessageStream<Message>>* stream, Message* message) {
-  *stream = std::make_unique<MessageStream<Message>>(prepare, until, std::move(liveness));
-  if ((*stream)->Read(message, until)) return grpc::Status::OK;
-  grpc::Status status = (*stream)->Finish();
-  stream->reset();
-  return status.ok() ? grpc::Status(grpc::StatusCode::UNAVAILABLE, "the store sent no response")
-                     : status;
+// Opens a stream at one of the stores, as AnyStore::Try does, and reads its first message.
+// `prepare` is the stub's PrepareAsync method.
+template <class Stub, class Request, class Message>
+absl::Status OpenStream(AnyStore* stores, AnyStore::Time end,
+                        std::unique_ptr<grpc::ClientAsyncReader<Message>> (Stub::*prepare)(
+                            grpc::ClientContext*, const Request&, grpc::CompletionQueue*),
+                        const Request& request, std::unique_ptr<MessageStream<Message>>* stream,
+                        Message* first) {
+  auto attempt = [&](const std::shared_ptr<grpc::Channel>& channel, AnyStore::Time until) {
+    auto call = [&](auto* context, auto* queue) {
+      return (Stub(channel).*prepare)(context, request, queue);
+    };
+    *stream = std::make_unique<MessageStream<Message>>(call, until, stores->NewLivenessCheck());
+    if ((*stream)->Read(first, until)) return grpc::Status::OK;
+    grpc::Status status = (*stream)->Finish();
+    stream->reset();
+    return status.ok() ? grpc::Status(grpc::StatusCode::UNAVAILABLE, "the store sent no response")
+                       : status;
+  };
+  return stores->Try(attempt, end);
 }
 
 }  // namespace kvd::client

@@ -71,14 +71,7 @@ absl::Status Follow(AnyStore* stores, Method method, const Request& request, Tak
   for (AnyStore::Time end = stores->Deadline();;) {
     std::unique_ptr<client::MessageStream<Response>> stream;
     Response page;
-    auto open = [&](const auto& channel, AnyStore::Time until) {
-      auto prepare = [&](auto* context, auto* queue) {
-        return (v1::Kv::Stub(channel).*method)(context, request, queue);
-      };
-      return client::ReadFirst<Response>(prepare, until, stores->NewLivenessCheck(), &stream,
-                                         &page);
-    };
-    absl::Status status = stores->Try(open, end);
+    absl::Status status = client::OpenStream(stores, end, method, request, &stream, &page);
     if (status.ok()) {
       do {
         absl::StatusOr<Progress> progress = take(page);
