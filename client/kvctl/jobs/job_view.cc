@@ -119,11 +119,8 @@ void LookForSlowCode(const Context& context, uint64_t job, const std::future<voi
 }  // namespace
 
 absl::StatusOr<uint64_t> SubmitJob(client::JobsClient* client, const v1::JobSpec& spec) {
-  v1::SubmitJobRequest request;
-  *request.mutable_spec() = spec;
-  auto response = client->Submit(std::move(request));
-  if (response.ok()) return response->job_id();
-  if (!client::IsPassing(response.status())) return response.status();
+  auto response = client->Submit(spec);
+  if (!client::IsPassing(response.status())) return response;
   return absl::Status(response.status().code(),
                       absl::StrCat(response.status().message(),
                                    "; to check whether the job was submitted: kvctl job list"));

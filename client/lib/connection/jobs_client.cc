@@ -27,9 +27,13 @@ uint64_t MakeNonce() {
 
 }  // namespace
 
-absl::StatusOr<v1::SubmitJobResponse> JobsClient::Submit(v1::SubmitJobRequest request) {
-  if (request.nonce() == 0) request.set_nonce(MakeNonce());
-  return Call(&v1::Jobs::Stub::SubmitJob, request);
+absl::StatusOr<uint64_t> JobsClient::Submit(const v1::JobSpec& spec, uint64_t nonce) {
+  v1::SubmitJobRequest request;
+  *request.mutable_spec() = spec;
+  request.set_nonce(nonce != 0 ? nonce : MakeNonce());
+  auto response = Call(&v1::Jobs::Stub::SubmitJob, request);
+  if (!response.ok()) return response.status();
+  return response->job_id();
 }
 
 absl::StatusOr<v1::JobStatus> JobsClient::Watch(

@@ -46,8 +46,8 @@ class JobsClient {
     if (std::is_same_v<Request, v1::FetchLogRequest>) options.takes = std::chrono::seconds(5);
     return stores_.Call(method, request, options);
   }
-  // With a nonce, if the request has none: however often it is sent, there is one job.
-  absl::StatusOr<v1::SubmitJobResponse> Submit(v1::SubmitJobRequest request);
+  // Returns the job's ID. Retries create no second job; `nonce` 0 selects a random one.
+  absl::StatusOr<uint64_t> Submit(const v1::JobSpec& spec, uint64_t nonce = 0);
 
   // Calls `seen` with the job at once and each time that something has changed, until it is over or
   // `seen` returns false; gives what it saw last. A store that goes away is replaced by another

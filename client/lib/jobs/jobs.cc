@@ -53,12 +53,7 @@ class JobsImpl : public Jobs {
   absl::StatusOr<uint64_t> Submit(const JobSpec& spec, uint64_t nonce) override {
     auto message = ToMessage(spec);
     if (!message.ok()) return message.status();
-    v1::SubmitJobRequest request;
-    *request.mutable_spec() = *std::move(message);
-    request.set_nonce(nonce);
-    auto answer = client_->Submit(std::move(request));
-    if (!answer.ok()) return answer.status();
-    return answer->job_id();
+    return client_->Submit(*message, nonce);
   }
 
   absl::StatusOr<JobStatus> Get(uint64_t job) override {

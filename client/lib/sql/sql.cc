@@ -90,7 +90,7 @@ class SqlImpl : public Sql {
       if (!plan.ok()) return plan.status();
       return std::make_unique<PlanResult>(*std::move(plan));
     }
-    auto job = Start(prepared->spec(), options.nonce);
+    auto job = client_->Submit(prepared->spec(), options.nonce);
     if (!job.ok()) return job.status();
     auto result = Wait(*job, {});
     if (!IsPassing(result.status())) return result;
@@ -103,7 +103,7 @@ class SqlImpl : public Sql {
     if (!prepared.ok()) return prepared.status();
     if (prepared->explain())
       return absl::InvalidArgumentError("EXPLAIN creates no job: use Execute instead of Submit");
-    return Start(prepared->spec(), options.nonce);
+    return client_->Submit(prepared->spec(), options.nonce);
   }
 
   absl::StatusOr<std::unique_ptr<SqlResult>> Wait(uint64_t job,
@@ -131,15 +131,6 @@ class SqlImpl : public Sql {
   }
 
  private:
-  absl::StatusOr<uint64_t> Start(const v1::JobSpec& spec, uint64_t nonce) {
-    v1::SubmitJobRequest request;
-    *request.mutable_spec() = spec;
-    request.set_nonce(nonce);
-    auto response = client_->Submit(std::move(request));
-    if (!response.ok()) return response.status();
-    return response->job_id();
-  }
-
   const std::shared_ptr<JobsClient> client_;  // shared with the results
 };
 
