@@ -43,32 +43,16 @@ absl::Status WriteCode(std::string_view field, const JobCode& code, const Add& a
 }
 
 JobCode FromCode(const v1::Code& message) {
-  JobCode code;
-  code.parameters.insert(message.parameters().begin(), message.parameters().end());
+  JobCode::Parameters parameters(message.parameters().begin(), message.parameters().end());
   switch (message.code_case()) {
-    case v1::Code::kBuiltin:
-      code.kind = JobCode::Kind::kBuiltin;
-      code.text = message.builtin();
-      break;
-    case v1::Code::kLua:
-      code.kind = JobCode::Kind::kLua;
-      code.text = message.lua();
-      break;
-    case v1::Code::kPython:
-      code.kind = JobCode::Kind::kPython;
-      code.text = message.python();
-      break;
-    case v1::Code::kPipe:
-      code.kind = JobCode::Kind::kPipe;
-      code.text = message.pipe();
-      break;
-    case v1::Code::kNative:
-      code.kind = JobCode::Kind::kNative;
-      code.text = message.native();
-      break;
+    case v1::Code::kBuiltin: return JobCode::Builtin(message.builtin(), parameters);
+    case v1::Code::kLua: return JobCode::Lua(message.lua(), parameters);
+    case v1::Code::kPython: return JobCode::Python(message.python(), parameters);
+    case v1::Code::kPipe: return JobCode::Pipe(message.pipe(), parameters);
+    case v1::Code::kNative: return JobCode::Native(message.native(), parameters);
     case v1::Code::CODE_NOT_SET: break;
   }
-  return code;
+  return {JobCode::Kind::kNone, "", parameters};
 }
 
 absl::Status CheckTime(const std::string& field, milliseconds time) {
