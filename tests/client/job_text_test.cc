@@ -8,6 +8,7 @@
 #include "absl/strings/match.h"
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/text/job_rows.h"
+#include "client/kvctl/text/transfer_record.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/scratch_directory.h"
@@ -178,10 +179,10 @@ TEST(JobRows, JsonLosesNothing) {
   std::string all;
   for (int c = 0; c < 256; ++c) all += static_cast<char>(c);
   for (const std::string& key : {std::string("a\tb\x01\"\\"), all, std::string("ä")}) {
-    auto again = ParseJsonRecord(RowText(RowFormat::kJson, key, all));
-    ASSERT_TRUE(again.has_value()) << Escape(key);
-    EXPECT_EQ(again->first, key);
-    EXPECT_EQ(again->second, all);
+    auto again = ParseRecord(RecordFormat::kJson, RowText(RowFormat::kJson, key, all));
+    ASSERT_TRUE(again.ok()) << Escape(key);
+    EXPECT_EQ(again->key, key);
+    EXPECT_EQ(again->value, all);
   }
 }
 

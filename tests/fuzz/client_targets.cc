@@ -10,6 +10,7 @@
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/text/job_text.h"
 #include "client/kvctl/text/message_json.h"
+#include "client/kvctl/text/transfer_record.h"
 #include "client/kvctl/text/words.h"
 #include "client/lib/kv/convert.h"
 #include "client/lib/session/session.h"
@@ -88,17 +89,12 @@ KVD_FUZZ_TARGET(client_response) {
 // A line of an import, in either form.
 KVD_FUZZ_TARGET(import_record) {
   std::string line(input);
-  auto raw = kvctl::ParseRawRecord(line);
-  if (raw) {
+  for (kvctl::RecordFormat format : {kvctl::RecordFormat::kRaw, kvctl::RecordFormat::kJson}) {
+    auto record = kvctl::ParseRecord(format, line);
+    if (!record.ok()) continue;
     auto again =
-        kvctl::ParseRawRecord(kvctl::Escape(raw->first) + "\t" + kvctl::Escape(raw->second));
-    KVD_CHECK(again == raw);
-  }
-  auto json = kvctl::ParseJsonRecord(line);
-  if (json) {
-    std::string made = "{" + kvctl::JsonBytes("key", json->first) + ", " +
-                       kvctl::JsonBytes("value", json->second) + "}";
-    KVD_CHECK(kvctl::ParseJsonRecord(made) == json);
+        kvctl::ParseRecord(format, kvctl::RecordText(format, {record->key, record->value}));
+    KVD_CHECK(again.ok() && again->key == record->key && again->value == record->value);
   }
   std::string text = kvctl::Escape(input);
   KVD_CHECK(kvctl::Unescape(text) == line);

@@ -7,7 +7,6 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "client/kvctl/text/transfer_record.h"
 #include "kvd/client.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/foundation/encoding/utf8.h"
@@ -104,24 +103,6 @@ std::string JsonNumber(const std::string& name, uint64_t value) {
 
 std::string JsonNumber(const std::string& name, int64_t value) {
   return absl::StrCat("\"", name, "\": ", value, ", \"", name, "_text\": \"", value, "\"");
-}
-
-namespace {
-
-std::optional<std::pair<std::string, std::string>> KeyAndValue(
-    absl::StatusOr<TransferRecord> record) {
-  if (!record.ok()) return std::nullopt;
-  return std::pair(std::move(record->key), std::move(record->value));
-}
-
-}  // namespace
-
-std::optional<std::pair<std::string, std::string>> ParseJsonRecord(const std::string& line) {
-  return KeyAndValue(ParseRecord(RecordFormat::kJson, line));
-}
-
-std::optional<std::pair<std::string, std::string>> ParseRawRecord(const std::string& line) {
-  return KeyAndValue(ParseRecord(RecordFormat::kRaw, line));
 }
 
 size_t WidthOf(const std::string& text) {

@@ -25,10 +25,6 @@ std::string JsonBytes(const std::string& name, std::string_view bytes);
 std::string JsonNumber(const std::string& name, uint64_t value);
 std::string JsonNumber(const std::string& name, int64_t value);
 
-// The key and the value of a record of an import (transfer_record.h).
-std::optional<std::pair<std::string, std::string>> ParseJsonRecord(const std::string& line);
-std::optional<std::pair<std::string, std::string>> ParseRawRecord(const std::string& line);
-
 // Columns that UTF-8 text takes on a terminal.
 size_t WidthOf(const std::string& text);
 
