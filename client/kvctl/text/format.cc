@@ -7,9 +7,12 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "kvd/client.h"
 #include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/hex.h"
 #include "proto/foundation/encoding/utf8.h"
+#include "proto/types/timestamp.h"
 
 namespace kvd::kvctl {
 
@@ -37,12 +40,6 @@ std::string Escape(std::string_view bytes) {
 
 std::optional<std::string> Unescape(std::string_view text) {
   std::string out;
-  auto digit = [](char c) {
-    if (c >= '0' && c <= '9') return c - '0';
-    if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-    if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-    return -1;
-  };
   for (size_t i = 0; i < text.size(); ++i) {
     if (text[i] != '\\') {
       out += text[i];
@@ -55,9 +52,9 @@ std::optional<std::string> Unescape(std::string_view text) {
       case 'n': out += '\n'; break;
       case 'x': {
         if (i + 2 >= text.size()) return std::nullopt;
-        int high = digit(text[i + 1]), low = digit(text[i + 2]);
-        if (high < 0 || low < 0) return std::nullopt;
-        out += static_cast<char>(high * 16 + low);
+        std::optional<std::string> byte = FromHex(text.substr(i + 1, 2));
+        if (!byte) return std::nullopt;
+        out += *byte;
         i += 2;
         break;
       }
@@ -168,6 +165,12 @@ std::string HumanBytes(uint64_t bytes) {
   char buffer[32];
   std::snprintf(buffer, sizeof buffer, unit == 0 ? "%.0f %s" : "%.1f %s", value, units[unit]);
   return buffer;
+}
+
+std::string TimeToSecond(uint64_t timestamp) {
+  if (timestamp == 0) return "-";
+  auto millis = static_cast<int64_t>(MillisOf(Timestamp(timestamp)));
+  return absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", absl::FromUnixMillis(millis), absl::UTCTimeZone());
 }
 
 int ExitCode(const absl::Status& status) {

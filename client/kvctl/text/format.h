@@ -36,6 +36,8 @@ std::string Record(const std::vector<std::pair<std::string, std::string>>& field
 
 // 1234567 -> "1.2 MiB".
 std::string HumanBytes(uint64_t bytes);
+// A timestamp as a time in UTC; "-" for 0.
+std::string TimeToSecond(uint64_t timestamp);
 
 // Exit code by class of error; the table is in --help.
 int ExitCode(const absl::Status& status);

@@ -10,6 +10,7 @@
 #include "absl/time/time.h"
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/text/sql_text.h"
+#include "client/lib/jobs/job_convert.h"
 #include "proto/types/timestamp.h"
 
 namespace kvd::kvctl {
@@ -18,17 +19,6 @@ namespace {
 using Phase = v1::JobStatus::Phase;
 using Rows = std::vector<std::vector<std::string>>;
 using Fields = std::vector<std::pair<std::string, std::string>>;
-
-std::string PhaseName(const Phase& phase) {
-  switch (phase.name()) {
-    case Phase::PLAN: return "plan";
-    case Phase::SAMPLE: return "sample";
-    case Phase::MAP: return "map";
-    case Phase::REDUCE: return "reduce";
-    case Phase::PUBLISH: return "publish";
-    default: return "?";
-  }
-}
 
 int Percent(const Phase& phase) {
   if (phase.tasks() != 0 && phase.tasks_done() >= phase.tasks()) return 100;
@@ -41,12 +31,6 @@ int Percent(const Phase& phase) {
 std::string DurationText(uint64_t millis) {
   if (millis < 10'000) return absl::StrFormat("%.1f s", static_cast<double>(millis) / 1'000);
   return absl::FormatDuration(absl::Seconds((millis + 500) / 1'000));
-}
-
-std::string JobTimeText(uint64_t timestamp) {
-  if (timestamp == 0) return "-";
-  auto millis = static_cast<int64_t>(MillisOf(Timestamp(timestamp)));
-  return absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", absl::FromUnixMillis(millis), absl::UTCTimeZone());
 }
 
 uint64_t MillisBetween(uint64_t from, uint64_t to) {
@@ -152,7 +136,7 @@ std::string PhasesText(const v1::JobStatus& job) {
   if (job.phases().empty()) return "";
   Rows rows = {{"PHASE", "DONE", "BYTES", "OF", "TASKS", "OF", "RUN", "AGAIN", "BACKUPS"}};
   for (const Phase& phase : job.phases()) {
-    rows.push_back({PhaseName(phase), absl::StrCat(Percent(phase), " %"),
+    rows.push_back({client::PhaseName(phase.name()), absl::StrCat(Percent(phase), " %"),
                     HumanBytes(phase.bytes_done()), HumanBytes(phase.bytes()),
                     std::to_string(phase.tasks_done()), std::to_string(phase.tasks()),
                     std::to_string(phase.tasks_running()), std::to_string(phase.reruns()),
@@ -228,8 +212,10 @@ std::string JobsText(const v1::ListJobsResponse& jobs) {
     const Phase* present = job.state() == v1::JobStatus::RUNNING ? Present(job) : nullptr;
     rows.push_back(
         {std::to_string(job.job_id()), Escape(job.spec().name()), StateText(job),
-         present == nullptr ? "-" : absl::StrCat(PhaseName(*present), " ", Percent(*present), " %"),
-         JobTimeText(job.submitted()),
+         present == nullptr
+             ? "-"
+             : absl::StrCat(client::PhaseName(present->name()), " ", Percent(*present), " %"),
+         TimeToSecond(job.submitted()),
          job.ended() == 0 ? "-" : DurationText(MillisBetween(job.started(), job.ended())),
          std::to_string(job.output_records()), OutputText(job.spec().output()),
          Escape(job.reason())});
@@ -248,7 +234,7 @@ std::string JobText(const v1::JobStatus& job) {
   AddShape(spec, &fields);
   AddLimits(spec.limits(), &fields);
   fields.emplace_back("output", OutputText(spec.output()));
-  fields.emplace_back("submitted", JobTimeText(job.submitted()));
+  fields.emplace_back("submitted", TimeToSecond(job.submitted()));
   if (job.ended() != 0) {
     // One that was cancelled may never have begun.
     uint64_t begun = job.started() == 0 ? job.ended() : job.started();
@@ -258,7 +244,7 @@ std::string JobText(const v1::JobStatus& job) {
   }
   if (job.has_standing()) {
     const auto& standing = job.standing();
-    fields.emplace_back("up to date", "as of " + JobTimeText(standing.current()));
+    fields.emplace_back("up to date", "as of " + TimeToSecond(standing.current()));
     fields.emplace_back(
         "runs", absl::StrCat(standing.runs(), "; the last took ", DurationText(standing.took_ms()),
                              " for ", standing.slices() - standing.slices_kept(), " of ",
@@ -361,10 +347,11 @@ std::vector<std::string> ProgressLines(const v1::JobStatus& job, size_t width) {
     int percent = Percent(phase);
     auto full = static_cast<size_t>(percent * kBar / 100);
     std::string bar = std::string(full, '#') + std::string(kBar - full, '.');
-    lines.push_back(Cut(absl::StrFormat("%-8s[%s] %3d %%  %s of %s, %s", PhaseName(phase), bar,
-                                        percent, HumanBytes(phase.bytes_done()),
-                                        HumanBytes(phase.bytes()), TasksText(phase)),
-                        width));
+    lines.push_back(
+        Cut(absl::StrFormat("%-8s[%s] %3d %%  %s of %s, %s", client::PhaseName(phase.name()), bar,
+                            percent, HumanBytes(phase.bytes_done()), HumanBytes(phase.bytes()),
+                            TasksText(phase)),
+            width));
   }
   return lines;
 }
@@ -372,8 +359,8 @@ std::vector<std::string> ProgressLines(const v1::JobStatus& job, size_t width) {
 std::string ProgressLine(const v1::JobStatus& job) {
   const Phase* present = Present(job);
   if (present == nullptr || job.state() != v1::JobStatus::RUNNING) return Headline(job);
-  return absl::StrCat(Headline(job), "; ", PhaseName(*present), " ", Percent(*present), " %, ",
-                      TasksText(*present));
+  return absl::StrCat(Headline(job), "; ", client::PhaseName(present->name()), " ",
+                      Percent(*present), " %, ", TasksText(*present));
 }
 
 }  // namespace kvd::kvctl

@@ -121,17 +121,6 @@ JobSpec FromSpec(const v1::JobSpec& message) {
   return spec;
 }
 
-std::string PhaseName(v1::JobStatus::Phase::Name name) {
-  switch (name) {
-    case v1::JobStatus::Phase::PLAN: return "plan";
-    case v1::JobStatus::Phase::SAMPLE: return "sample";
-    case v1::JobStatus::Phase::MAP: return "map";
-    case v1::JobStatus::Phase::REDUCE: return "reduce";
-    case v1::JobStatus::Phase::PUBLISH: return "publish";
-    default: return "?";
-  }
-}
-
 JobPhase FromPhase(const v1::JobStatus::Phase& message) {
   return {PhaseName(message.name()), message.tasks(),     message.tasks_done(),
           message.tasks_running(),   message.reruns(),    message.backups(),
@@ -155,6 +144,17 @@ static_assert(static_cast<int>(JobOutput::Kind::kInline) + 1 == v1::JobOutput::I
 static_assert(static_cast<int>(JobState::kCancelled) == v1::JobStatus::CANCELLED);
 
 }  // namespace
+
+std::string PhaseName(v1::JobStatus::Phase::Name name) {
+  switch (name) {
+    case v1::JobStatus::Phase::PLAN: return "plan";
+    case v1::JobStatus::Phase::SAMPLE: return "sample";
+    case v1::JobStatus::Phase::MAP: return "map";
+    case v1::JobStatus::Phase::REDUCE: return "reduce";
+    case v1::JobStatus::Phase::PUBLISH: return "publish";
+    default: return "?";
+  }
+}
 
 absl::StatusOr<v1::JobSpec> ToMessage(const JobSpec& spec) {
   v1::JobSpec out;

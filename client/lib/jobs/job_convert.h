@@ -9,6 +9,7 @@ namespace kvd::client {
 
 // INVALID_ARGUMENT for text that is no UTF-8.
 absl::StatusOr<v1::JobSpec> ToMessage(const JobSpec& spec);
+std::string PhaseName(v1::JobStatus::Phase::Name name);
 JobStatus FromMessage(const v1::JobStatus& message);
 JobDryRun FromMessage(const v1::DryRunResponse& message);
 JobLog FromMessage(const v1::FetchLogResponse& message);

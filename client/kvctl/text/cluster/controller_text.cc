@@ -33,13 +33,6 @@ void AddLoad(const v1::QueryResponse::Load& load, std::vector<std::string>* row)
 std::string KeyText(const std::string& key) { return key.empty() ? "-" : Escape(key); }
 std::string IdText(uint64_t id) { return id == 0 ? "-" : std::to_string(id); }
 
-// Of a timestamp, to the second.
-std::string TimeText(uint64_t timestamp) {
-  if (timestamp == 0) return "-";
-  auto millis = static_cast<int64_t>(MillisOf(Timestamp(timestamp)));
-  return absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", absl::FromUnixMillis(millis), absl::UTCTimeZone());
-}
-
 // Names the first range of a bulk change that holds rows, not table descriptors.
 std::string RangesText(const v1::ListOperationsResponse::Operation& operation) {
   const auto& ranges = operation.ranges();
@@ -170,7 +163,7 @@ std::string OperationsText(const v1::ListOperationsResponse& operations) {
   for (const auto& o : operations.operations()) {
     rows.push_back({std::to_string(o.operation_id()), Escape(o.kind()), Escape(o.phase()),
                     IdText(o.shard_id()), IdText(o.group_id()), IdText(o.to_group_id()),
-                    TimeText(o.opened()), TimeText(o.changed()), Escape(o.reason()),
+                    TimeToSecond(o.opened()), TimeToSecond(o.changed()), Escape(o.reason()),
                     Escape(o.trouble())});
     if (has_bulk) rows.back().insert(rows.back().end(), {RangesText(o), StagedRowsText(o)});
   }
