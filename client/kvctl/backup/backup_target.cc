@@ -122,8 +122,7 @@ absl::Status BackupTarget::CheckHasNewest(const std::vector<backup::Link>& links
 std::shared_ptr<backup::StoreTasks> ConnectToStores(const Context& context) {
   return OrFail(backup::StoreTasks::Create([&context](std::vector<std::string> addresses) {
     addresses.insert(addresses.end(), context.answering().begin(), context.answering().end());
-    return std::make_unique<client::AnyStore>(
-        addresses, std::chrono::milliseconds(context.timeout_ms), context.security());
+    return std::make_unique<client::AnyStore>(addresses, context.timeout(), context.security());
   }));
 }
 

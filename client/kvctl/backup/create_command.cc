@@ -41,7 +41,7 @@ absl::StatusOr<BackupLinks> CreateInDirectory(const Context& context, client::An
   options.note = PrintBackupNote;
   options.connect = [&context, security = context.security()](std::vector<std::string> addresses) {
     addresses.insert(addresses.end(), context.addresses.begin(), context.addresses.end());
-    return client::AnyStore(addresses, std::chrono::milliseconds(context.timeout_ms), security);
+    return client::AnyStore(addresses, context.timeout(), security);
   };
   return backup::Create(stores, options);
 }

@@ -145,20 +145,10 @@ void ReportInterruption(int signal_number) {
 // incomplete.
 class InterruptionNotice {
  public:
-  InterruptionNotice() { Replace(SIG_DFL, ReportInterruption); }
-  ~InterruptionNotice() { Replace(ReportInterruption, SIG_DFL); }
+  InterruptionNotice() { ReplaceSignalHandlers(SIG_DFL, ReportInterruption); }
+  ~InterruptionNotice() { ReplaceSignalHandlers(ReportInterruption, SIG_DFL); }
   InterruptionNotice(const InterruptionNotice&) = delete;
   InterruptionNotice& operator=(const InterruptionNotice&) = delete;
-
- private:
-  // Leaves other handlers, and ignored signals, as they are.
-  static void Replace(void (*from)(int), void (*to)(int)) {
-    for (int number : {SIGINT, SIGTERM, SIGHUP}) {
-      struct sigaction current = {};
-      if (sigaction(number, nullptr, &current) == 0 && current.sa_handler == from)
-        std::signal(number, to);
-    }
-  }
 };
 
 backup::RestoreResult RestoreKeys(Context& context, const std::vector<backup::Link>& chain,

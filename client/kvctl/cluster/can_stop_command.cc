@@ -34,9 +34,7 @@ std::vector<std::string> FindUnseenGroups(Context& context, uint64_t store,
 }
 
 std::vector<std::string> FindObstacles(Context& context, uint64_t store) {
-  StoreAnswers answers =
-      AskStatus(OrFail(context.cluster().Members()), std::chrono::milliseconds(context.timeout_ms),
-                context.security());
+  StoreAnswers answers = AskStatus(context, OrFail(context.cluster().Members()));
   if (!answers.contains(store)) {
     throw Failure{absl::InvalidArgumentError(
         absl::StrCat("store ", store, " is not in the cluster: see kvctl store list"))};

@@ -64,10 +64,7 @@ int ShowHealth(const Context& context) {
   v1::ListTroublesResponse troubles = OrFail(std::move(told));
   if (!context.tls_dir.empty()) {
     auto members = context.cluster().Members();
-    std::chrono::milliseconds timeout(context.timeout_ms);
-    if (members.ok())
-      AddTlsMismatches(context, *members, AskStatus(*members, timeout, context.security()),
-                       &troubles);
+    if (members.ok()) AddTlsMismatches(context, *members, AskStatus(context, *members), &troubles);
   }
   std::string text = context.json() ? HealthJson(troubles) : HealthText(troubles);
   std::cout << text << std::flush;
@@ -82,8 +79,7 @@ int ShowStatus(Context& context) {
   v1::MembersResponse members = OrFail(context.cluster().Members());
   // A store that hangs costs both the same time.
   auto told = std::async(std::launch::async, [&context] { return Troubles(context); });
-  StoreAnswers answers =
-      AskStatus(members, std::chrono::milliseconds(context.timeout_ms), context.security());
+  StoreAnswers answers = AskStatus(context, members);
   for (const auto& [store, answer] : answers) {
     if (absl::IsPermissionDenied(answer.status())) throw Failure{answer.status()};
   }

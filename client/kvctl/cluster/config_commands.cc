@@ -8,10 +8,15 @@
 namespace kvd::kvctl {
 namespace {
 
-// Adds what bounds the part; `from` as it is on the command line.
-void AddPartOptions(CLI::App* command, const std::shared_ptr<ConfigPart>& part) {
+// Adds the options that bound the part, and the callback that shows it.
+void AddPartOptions(CLI::App* command, Context& context, const std::shared_ptr<ConfigPart>& part) {
   command->add_option("--from", part->from, "Start key (default: the first shard)");
   command->add_option("--limit", part->limit, "Maximum number of shards (0: unlimited)");
+  command->callback([&context, part] {
+    ConfigPart wanted = *part;
+    wanted.from = OrFail(context.Bytes(part->from));
+    ShowConfig(context, wanted);
+  });
 }
 
 }  // namespace
@@ -50,13 +55,8 @@ void AddShardListCommand(CLI::App* shard, Context& context) {
   auto part = std::make_shared<ConfigPart>();
   CLI::App* list =
       shard->add_subcommand("list", "Show all shards, with their key ranges and groups");
-  AddPartOptions(list, part);
-  list->callback([&context, part] {
-    ConfigPart wanted = *part;
-    wanted.from = OrFail(context.Bytes(part->from));
-    wanted.loads = true;
-    ShowConfig(context, wanted);
-  });
+  part->loads = true;
+  AddPartOptions(list, context, part);
 }
 
 void AddConfigCommands(CLI::App& app, Context& context) {
@@ -67,12 +67,7 @@ void AddConfigCommands(CLI::App& app, Context& context) {
   auto part = std::make_shared<ConfigPart>();
   CLI::App* show = config->add_subcommand("show", "Show one version of the shard map");
   show->add_option("number", part->number, "Config number (default: the newest)");
-  AddPartOptions(show, part);
-  show->callback([&context, part] {
-    ConfigPart wanted = *part;
-    wanted.from = OrFail(context.Bytes(part->from));
-    ShowConfig(context, wanted);
-  });
+  AddPartOptions(show, context, part);
 }
 
 }  // namespace kvd::kvctl

@@ -22,8 +22,7 @@ void PrintBundle(const Context& context) {
   client::AnyStore stores = context.stores();
   v1::MembersResponse members = OrFail(stores.Call(&v1::Cluster::Stub::Members, {}));
   std::cout << "{\"members\": " << ToPlainJson(members);
-  for (const auto& [id, status] :
-       AskStatus(members, std::chrono::milliseconds(context.timeout_ms), context.security()))
+  for (const auto& [id, status] : AskStatus(context, members))
     PrintPart(absl::StrCat("store_", id), status);
   PrintPart("troubles", stores.Call(&v1::Cluster::Stub::ListTroubles, {}));
   auto listed = stores.Call(&Controller::ListStores, {});

@@ -100,8 +100,7 @@ void ExamineCluster(const Context& context, std::vector<Finding>* found) {
   auto members = context.cluster().Members();
   if (!members.ok())
     return found->push_back({"cluster", false, std::string(members.status().message())});
-  for (const auto& [id, status] :
-       AskStatus(*members, std::chrono::milliseconds(context.timeout_ms), context.security())) {
+  for (const auto& [id, status] : AskStatus(context, *members)) {
     found->push_back({absl::StrCat("store-", id), status.ok(),
                       status.ok() ? absl::StrCat(status->address(), " runs kvd ", status->version(),
                                                  ", cluster version ", status->cluster_version())

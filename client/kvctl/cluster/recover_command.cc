@@ -38,8 +38,7 @@ std::vector<v1::RoutingResponse::Shard> AllShards(const Context& context) {
 
 RecoveryPlan Plan(Context& context) {
   v1::MembersResponse members = OrFail(context.cluster().Members());
-  StoreAnswers answers =
-      AskStatus(members, std::chrono::milliseconds(context.timeout_ms), context.security());
+  StoreAnswers answers = AskStatus(context, members);
   // The plan would count a store that refuses the caller as lost.
   for (const auto& [store, answer] : answers) {
     if (!IsRefusal(answer.status())) continue;
@@ -73,7 +72,7 @@ void NoteRemoved(const Context& context, const LostGroup& lost, RecoveryPlan* pl
 
 // A store that was just removed is known as such where it matters within a second.
 void AwaitRemoved(Context& context, const LostGroup& lost, const std::string& address) {
-  auto end = std::chrono::steady_clock::now() + std::chrono::milliseconds(context.timeout_ms);
+  auto end = std::chrono::steady_clock::now() + context.timeout();
   while (std::chrono::steady_clock::now() < end) {
     auto status = context.cluster().StatusOf(address);
     if (!status.ok()) return;
@@ -88,8 +87,7 @@ void AwaitRemoved(Context& context, const LostGroup& lost, const std::string& ad
 void Recover(Context& context, RecoveryPlan plan, const RecoveryChoice& choice) {
   if (plan.Find(choice.group) != nullptr && choice.group != 1 && !plan.ControllerLost())
     NoteRemoved(context, *plan.Find(choice.group), &plan);
-  absl::Status may = CheckChoice(plan, choice);
-  if (!may.ok()) throw Failure{may};
+  OrFail(CheckChoice(plan, choice));
   const LostGroup& lost = *plan.Find(choice.group);
   auto from = std::find_if(lost.survivors.begin(), lost.survivors.end(),
                            [&](const Survivor& s) { return s.store == choice.store; });
@@ -120,15 +118,14 @@ void Recover(Context& context, RecoveryPlan plan, const RecoveryChoice& choice) 
 
 // Has the group served anew, without its data, and waits until it is.
 void ServeEmpty(Context& context, const RecoveryPlan& plan, uint64_t group) {
-  absl::Status may = CheckEmpty(plan, group);
-  if (!may.ok()) throw Failure{may};
+  OrFail(CheckEmpty(plan, group));
   v1::BeginRequest request;
   request.mutable_restart_group()->set_group_id(group);
   request.set_reason("an operator discarded the group's data");
   v1::ListOperationsRequest look;
   look.set_operation_id(
       OrFail(ClientOf(context).Call(&ControllerStub::Begin, request)).operation_id());
-  auto end = std::chrono::steady_clock::now() + std::chrono::milliseconds(context.timeout_ms);
+  auto end = std::chrono::steady_clock::now() + context.timeout();
   while (true) {
     auto told = OrFail(ClientOf(context).Call(&ControllerStub::ListOperations, look));
     const auto& operation = told.operations(0);
@@ -199,8 +196,7 @@ void RunRecover(Context& context, const Wanted& wanted) {
   bool refused = choice.group != 0 && plan.Find(choice.group) == nullptr;
   if (!refused) std::cout << PlanText(plan, choice.group, context.json());
   if (wanted.plan_only || choice.group == 0) return;
-  absl::Status may = wanted.empty ? CheckEmpty(plan, choice.group) : CheckChoice(plan, choice);
-  if (!may.ok()) throw Failure{may};
+  OrFail(wanted.empty ? CheckEmpty(plan, choice.group) : CheckChoice(plan, choice));
   throw Failure{absl::FailedPreconditionError("nothing was done: --yes is missing")};
 }
 

@@ -25,7 +25,7 @@ uint64_t BeginInTurn(Context& context, const v1::BeginRequest& request, Clock::t
 // Begins it, and waits until it is over unless told not to.
 void Begin(Context& context, const v1::BeginRequest& request, bool wait) {
   auto now = Clock::now();
-  auto end = now + std::chrono::milliseconds(context.timeout_ms);
+  auto end = now + context.timeout();
   uint64_t id = BeginInTurn(context, request, wait ? end : now);
   v1::ListOperationsRequest look;
   look.set_operation_id(id);
@@ -66,7 +66,7 @@ bool AwaitOver(Context& context, const v1::ScatterResponse& begun, Clock::time_p
 
 // Begins moves, waits for those, and asks for more, until every shard is where it should be.
 void Scatter(Context& context, const v1::ScatterRequest& request, bool wait) {
-  auto end = Clock::now() + std::chrono::milliseconds(context.timeout_ms);
+  auto end = Clock::now() + context.timeout();
   uint64_t moves = 0;
   while (true) {
     v1::ScatterResponse told = OrFail(ClientOf(context).Call(&Stub::Scatter, request));

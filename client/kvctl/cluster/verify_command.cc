@@ -71,7 +71,7 @@ void Await(const Context& context, const v1::GetVerificationRequest& request,
   while (true) {
     bool waiting = false;
     for (VerifiedReplica& r : *replicas) {
-      if (!r.settled) Poll(cluster, request, std::chrono::milliseconds(context.timeout_ms), &r);
+      if (!r.settled) Poll(cluster, request, context.timeout(), &r);
       waiting = waiting || !r.settled;
     }
     if (progress) ShowProgress(*replicas);

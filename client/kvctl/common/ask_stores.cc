@@ -104,11 +104,10 @@ std::vector<std::string> AnsweringFirst(std::vector<std::string> addresses,
   return addresses;
 }
 
-StoreAnswers AskStatus(const v1::MembersResponse& members, std::chrono::milliseconds patience,
-                       const Security& security) {
+StoreAnswers AskStatus(const Context& context, const v1::MembersResponse& members) {
   constexpr std::chrono::milliseconds kPatienceMax(2'000);
-  Questions<v1::StatusRequest, v1::StatusResponse> questions(std::min(patience, kPatienceMax),
-                                                             security);
+  Questions<v1::StatusRequest, v1::StatusResponse> questions(
+      std::min(context.timeout(), kPatienceMax), context.security());
   for (const auto& store : members.stores())
     questions.Ask(store.address(), &v1::Cluster::Stub::AsyncStatus);
   StoreAnswers answers;

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "client/kvctl/common/context.h"
 #include "client/kvctl/text/cluster/cluster_text.h"
 #include "proto/foundation/runtime/grpc/channel.h"
 
@@ -16,8 +17,7 @@ std::vector<std::string> AnsweringFirst(std::vector<std::string> addresses,
                                         std::chrono::milliseconds patience,
                                         const Security& security);
 
-// What each store says of itself within `patience`, and three seconds at most.
-StoreAnswers AskStatus(const v1::MembersResponse& members, std::chrono::milliseconds patience,
-                       const Security& security);
+// The status of each store, within the context's timeout and at most two seconds.
+StoreAnswers AskStatus(const Context& context, const v1::MembersResponse& members);
 
 }  // namespace kvd::kvctl

@@ -11,14 +11,6 @@ namespace {
 std::atomic<bool> signal_arrived = false;
 std::atomic<int> received_signal = 0;
 
-void ReplaceSignalHandlers(void (*from)(int), void (*to)(int)) {
-  for (int number : {SIGINT, SIGTERM, SIGHUP}) {
-    struct sigaction current = {};
-    if (sigaction(number, nullptr, &current) == 0 && current.sa_handler == from)
-      (void)std::signal(number, to);
-  }
-}
-
 void NoteSignal(int number) {
   received_signal = number;
   signal_arrived = true;
@@ -26,6 +18,14 @@ void NoteSignal(int number) {
 }
 
 }  // namespace
+
+void ReplaceSignalHandlers(void (*from)(int), void (*to)(int)) {
+  for (int number : {SIGINT, SIGTERM, SIGHUP}) {
+    struct sigaction current = {};
+    if (sigaction(number, nullptr, &current) == 0 && current.sa_handler == from)
+      (void)std::signal(number, to);
+  }
+}
 
 CancelOnSignal::CancelOnSignal() { ReplaceSignalHandlers(SIG_DFL, NoteSignal); }
 

@@ -7,6 +7,10 @@
 
 namespace kvd::kvctl {
 
+// Replaces the handler `from` of SIGINT, SIGTERM and SIGHUP. Leaves other handlers, and ignored
+// signals, as they are.
+void ReplaceSignalHandlers(void (*from)(int), void (*to)(int));
+
 // While it exists, SIGINT, SIGTERM and SIGHUP set a flag instead of terminating the process. A
 // second signal terminates it at once. Signals that are ignored or have a handler are left as they
 // are. One instance at a time.

@@ -31,7 +31,7 @@ absl::StatusOr<Client*> Context::client() {
   if (client_ == nullptr) {
     ClientOptions options;
     options.addresses = addresses;
-    options.deadline = std::chrono::milliseconds(timeout_ms);
+    options.deadline = timeout();
     auto connected = Client::ConnectAs(credentials(), options);
     if (!connected.ok()) return connected.status();
     client_ = *std::move(connected);
@@ -42,8 +42,7 @@ absl::StatusOr<Client*> Context::client() {
 const std::vector<std::string>& Context::answering() const {
   constexpr std::chrono::milliseconds kPatienceMax(1'000);
   if (answering_.empty()) {
-    answering_ = AnsweringFirst(
-        addresses, std::min(kPatienceMax, std::chrono::milliseconds(timeout_ms)), security());
+    answering_ = AnsweringFirst(addresses, std::min(kPatienceMax, timeout()), security());
   }
   return answering_;
 }

@@ -33,19 +33,18 @@ struct Context {
   std::vector<std::string> program;
 
   bool json() const { return output == "json"; }
+  std::chrono::milliseconds timeout() const { return std::chrono::milliseconds(timeout_ms); }
 
   // Connected at first use and kept: a shell runs many commands.
   absl::StatusOr<Client*> client();
   // A new connection for bulk changes.
   absl::StatusOr<std::unique_ptr<Bulk>> bulk() const {
-    return Bulk::ConnectAs(credentials(), {answering(), std::chrono::milliseconds(timeout_ms)});
+    return Bulk::ConnectAs(credentials(), {answering(), timeout()});
   }
   client::ClusterClient cluster() const {
-    return client::ClusterClient(answering(), std::chrono::milliseconds(timeout_ms), security());
+    return client::ClusterClient(answering(), timeout(), security());
   }
-  client::AnyStore stores() const {
-    return {answering(), std::chrono::milliseconds(timeout_ms), security()};
-  }
+  client::AnyStore stores() const { return {answering(), timeout(), security()}; }
   // Of all channels. Throws a Failure if the credentials can't be used.
   const Security& security() const;
   // Whether a command has tried to connect.

@@ -13,7 +13,7 @@ namespace kvd::kvctl {
 using ControllerStub = v1::Controller::Stub;
 
 inline client::ControllerClient ClientOf(const Context& context) {
-  return {context.answering(), std::chrono::milliseconds(context.timeout_ms), context.security()};
+  return {context.answering(), context.timeout(), context.security()};
 }
 
 template <class Response>

@@ -78,8 +78,7 @@ void AddCancelCommand(CLI::App* job, Context& context) {
   cancel->callback([&context, id, reason] {
     v1::CancelJobRequest request;
     request.set_job_id(*id);
-    absl::Status status = CheckUtf8("--reason", *reason);
-    if (!status.ok()) throw Failure{status};
+    OrFail(CheckUtf8("--reason", *reason));
     request.set_reason(*reason);
     (void)OrFail(JobsOf(context).Call(&JobsStub::CancelJob, request));
     std::cout << (context.json() ? "{}\n" : absl::StrCat("OK job ", *id, " is cancelled\n"));

@@ -188,8 +188,7 @@ void JobOptions::CheckTexts() const {
                                    {"--combine", &combine_},
                                    {"--reduce", &reduce_},
                                    {"--partition", &partition_}}) {
-    absl::Status status = CheckUtf8(flag, *text);
-    if (!status.ok()) throw Failure{status};
+    OrFail(CheckUtf8(flag, *text));
   }
 }
 
@@ -212,10 +211,7 @@ v1::JobSpec JobOptions::WithOptions(const Context& context, v1::JobSpec spec) co
   }
   if (allow_empty_) spec.set_allow_empty(true);
   if (standing_) spec.set_standing(true);
-  for (const std::string& text : parameters_) {
-    absl::Status status = ParseParameter(text, &spec);
-    if (!status.ok()) throw Failure{status};
-  }
+  for (const std::string& text : parameters_) OrFail(ParseParameter(text, &spec));
   if (select_) OrFail(ParseParameter("select=" + *select_, &spec));
   if (where_) OrFail(ParseParameter("where=" + *where_, &spec));
   SetCode(&spec);

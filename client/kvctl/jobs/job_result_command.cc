@@ -66,7 +66,7 @@ void Print(client::ResultReader* reader, RowFormat format, uint64_t limit) {
     // Whoever reads has enough.
     if (!std::cout) return;
   }
-  if (!reader->status().ok()) throw Failure{reader->status()};
+  OrFail(reader->status());
 }
 
 void Store(const Context& context, client::ResultReader* reader, RowFormat format,
@@ -78,7 +78,7 @@ void Store(const Context& context, client::ResultReader* reader, RowFormat forma
   while (status.ok() && reader->Next(&page)) status = directory.Add(page);
   if (status.ok()) status = reader->status();
   if (status.ok()) status = directory.Finish();
-  if (!status.ok()) throw Failure{status};
+  OrFail(status);
   std::cout << (context.json() ? absl::StrCat("{\"rows\": ", directory.rows(), "}\n")
                                : absl::StrCat("OK ", directory.rows(), " rows in ", to, "\n"));
 }

@@ -28,7 +28,7 @@ void ForRows(client::JobsClient* client, uint64_t job, uint64_t limit, const Sho
       if (++shown == limit) return;
     }
   }
-  if (!reader.status().ok()) throw Failure{reader.status()};
+  OrFail(reader.status());
 }
 
 // Rows are printed of an output that was to be inline, also if it became too large for that.

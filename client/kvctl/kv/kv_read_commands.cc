@@ -68,7 +68,7 @@ void RunScan(Context& context, const ScanArgs& args) {
       return ExportRows(context, {"-", context.json() ? "jsonl" : "table", range.start}, options);
     auto scanner = OrFail(context.client())->Scan(options);
     while (scanner->Next()) ShowRow(context, *scanner, args.keys_only);
-    if (!scanner->status().ok()) throw Failure{scanner->status()};
+    OrFail(scanner->status());
     count = scanner->count();
   }
   if (!args.count) return;

@@ -80,8 +80,7 @@ void AddRevoke(CLI::App* group, Context& context) {
         throw Failure{absl::NotFoundError(absl::StrCat("there is no lease ", *id))};
       return ShowDryRun(context, {{"deleted", shown[0].keys.size()}});
     }
-    absl::Status over = OrFail(context.client())->Revoke(*id);
-    if (!over.ok()) throw Failure{over};
+    OrFail(OrFail(context.client())->Revoke(*id));
   });
 }
 

@@ -106,7 +106,7 @@ void AddTxnCommand(CLI::App& app, Context& context, int* exit_code) {
     absl::Status done = OrFail(context.client())->Transact([&](Transaction& t) {
       return Run(t, parsed, &outcome);
     });
-    if (!done.ok()) throw Failure{done};
+    OrFail(done);
     Show(context, outcome);
     *exit_code = outcome.failed.empty() ? 0 : kNothing;
   });

@@ -135,7 +135,7 @@ uint64_t WriteSnapshot(Context& context, const WatchOptions& range, ChangeFiles*
     lines += JsonOf(row, /*keys_only=*/false);
     if (lines.size() >= kChunkBytes) AppendOrFail(files, std::exchange(lines, {}), kResyncing);
   }
-  if (!scanner->status().ok()) throw Failure{scanner->status()};
+  OrFail(scanner->status());
   AppendOrFail(files, lines + marker("end"), kResyncing);
   return scanner->timestamp();
 }

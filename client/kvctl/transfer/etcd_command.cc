@@ -113,7 +113,7 @@ absl::StatusOr<int64_t> ImportLiveEtcd(const Context& context, const EtcdImportW
   // Check kvd first, so that its error comes before the password prompt.
   uint64_t own_cluster = OrFail(target->Check());
   etcd_import::SourceOptions options = words.source;
-  options.timeout = std::chrono::milliseconds(context.timeout_ms);
+  options.timeout = context.timeout();
   if (!options.user.empty()) {
     options.password = OrFail(ReadPassword("--source-password-file", words.password_file,
                                            "Password for " + options.user + " at the source"));
@@ -158,8 +158,7 @@ void RunEtcdImport(Context& context, const EtcdImportWords& words) {
     return ShowDryRun(context, {{"deleted", OrFail(CountKeysIn(OrFail(context.client()), keys))}});
   }
   std::optional<EtcdProgressLine> line(std::in_place);
-  etcd_import::Target target(context.addresses, std::chrono::milliseconds(context.timeout_ms),
-                             context.security(), words.target,
+  etcd_import::Target target(context.addresses, context.timeout(), context.security(), words.target,
                              [&line](const etcd_import::Progress& now) { line->Show(now); });
   std::error_code error;
   bool is_file = std::filesystem::exists(words.source.endpoints, error) ||

@@ -33,13 +33,13 @@ class Exporter {
   void Run() {
     if (args_.resume && to_output_)
       throw Failure{absl::InvalidArgumentError("--resume: standard output cannot be resumed")};
-    if (args_.resume) Check(file_.Resume());
+    if (args_.resume) OrFail(file_.Resume());
     // The file stays as it is until there is an answer.
     auto [scanner, more] = tables::ScanTable(OrFail(context_.client()), Options());
     if (!more && !scanner->status().ok()) Interrupt(scanner->status());
     if (more && format_ == RecordFormat::kJson && file_.timestamp() == 0)
       ReadTables(scanner->timestamp());
-    if (!to_output_) Check(file_.Begin(scanner->timestamp()));
+    if (!to_output_) OrFail(file_.Begin(scanner->timestamp()));
     for (; more; more = scanner->Next()) Add(*scanner);
     if (!scanner->status().ok()) Interrupt(scanner->status());
     absl::Status written = to_output_ ? absl::OkStatus() : file_.Finish();
@@ -99,10 +99,6 @@ class Exporter {
       if (!written.ok()) Interrupt(written, kFileFailed);
     }
     progress_.Show(++records_, bytes_);
-  }
-
-  static void Check(const absl::Status& status) {
-    if (!status.ok()) throw Failure{status};
   }
 
   // Ends the export, and says how it goes on.

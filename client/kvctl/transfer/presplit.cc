@@ -17,7 +17,7 @@ class RangeSpreader {
   RangeSpreader(const Context& context, const std::atomic<bool>& cancel)
       : controller_(ClientOf(context)),
         cancel_(cancel),
-        end_(std::chrono::steady_clock::now() + std::chrono::milliseconds(context.timeout_ms)) {}
+        end_(std::chrono::steady_clock::now() + context.timeout()) {}
 
   absl::StatusOr<uint64_t> CountDataGroups() {
     constexpr uint64_t kControllerGroupId = 1;

@@ -31,8 +31,7 @@ absl::StatusOr<std::map<uint64_t, uint64_t>> UsableBytesByStore(const Context& c
   if (!listed.ok()) return listed.status();
   auto members = stores->Call(&v1::Cluster::Stub::Members, {});
   if (!members.ok()) return members.status();
-  StoreAnswers statuses =
-      AskStatus(*members, std::chrono::milliseconds(context.timeout_ms), context.security());
+  StoreAnswers statuses = AskStatus(context, *members);
   std::map<uint64_t, uint64_t> usable;
   for (const auto& store : listed->stores()) {
     uint64_t id = store.store().store_id();

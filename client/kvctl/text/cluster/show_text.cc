@@ -28,17 +28,6 @@ std::string StoreIds(const v1::RoutingResponse::Group& group) {
   });
 }
 
-// Those of one group, with their loads.
-v1::QueryResponse ShardsOf(const v1::QueryResponse& config, uint64_t group) {
-  v1::QueryResponse out;
-  for (int i = 0; i < config.shards_size(); ++i) {
-    if (config.shards(i).group_id() != group) continue;
-    *out.add_shards() = config.shards(i);
-    if (i < config.loads_size()) *out.add_loads() = config.loads(i);
-  }
-  return out;
-}
-
 std::string GroupJson(const v1::ListGroupsResponse::Group& group,
                       const absl::StatusOr<v1::GroupStatus>& status,
                       const v1::QueryResponse& shards) {
@@ -117,8 +106,7 @@ std::string StoreText(const v1::ListStoresResponse::Store& store,
 
 std::string OneGroupText(const v1::ListGroupsResponse::Group& group,
                          const absl::StatusOr<v1::GroupStatus>& status,
-                         const v1::QueryResponse& config, bool json) {
-  v1::QueryResponse shards = ShardsOf(config, group.group().group_id());
+                         const v1::QueryResponse& shards, bool json) {
   if (json) return GroupJson(group, status, shards);
   std::vector<std::pair<std::string, std::string>> fields = {
       {"group", std::to_string(group.group().group_id())},

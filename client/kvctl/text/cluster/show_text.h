@@ -16,11 +16,11 @@ namespace kvd::kvctl {
 std::string StoreText(const v1::ListStoresResponse::Store& store,
                       const v1::ListGroupsResponse& groups, bool json);
 
-// A group, what it says of its replicas, or why it says nothing, and its shards in `config`, which
-// has loads: in text the ten that are asked most often, in JSON all their ids.
+// A group, the status of its replicas or the error in its place, and its `shards`, which have
+// loads: in text the ten busiest, in JSON all their IDs.
 std::string OneGroupText(const v1::ListGroupsResponse::Group& group,
                          const absl::StatusOr<v1::GroupStatus>& status,
-                         const v1::QueryResponse& config, bool json);
+                         const v1::QueryResponse& shards, bool json);
 
 // A shard, its group, and what is open on it, if anything is. `group` may be empty.
 std::string OneShardText(const v1::DescribeShardResponse& shard,
