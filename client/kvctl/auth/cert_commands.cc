@@ -5,7 +5,6 @@
 #include <map>
 
 #include "absl/cleanup/cleanup.h"
-#include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "client/kvctl/auth/certificates.h"
 #include "client/kvctl/common/context.h"

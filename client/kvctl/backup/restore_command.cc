@@ -27,7 +27,6 @@
 #include "kvd/v1/cluster.grpc.pb.h"
 #include "proto/archive/narrow_chain.h"
 #include "proto/types/etcd_keyspace.h"
-#include "proto/types/timestamp.h"
 
 namespace kvd::kvctl {
 namespace {

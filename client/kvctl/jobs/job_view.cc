@@ -6,7 +6,6 @@
 #include <csignal>
 #include <cstring>
 #include <future>
-#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "client/kvctl/text/format.h"

@@ -1,7 +1,6 @@
 // A job that somebody waits for: how far it is, again and again, and what came of it.
 #pragma once
 
-#include <chrono>
 #include <string>
 
 #include "client/kvctl/common/context.h"

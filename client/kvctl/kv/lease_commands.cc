@@ -1,5 +1,4 @@
 // lease grant, lease keep, lease revoke, lease list, lease show.
-#include <atomic>
 #include <thread>
 
 #include "absl/strings/str_cat.h"

@@ -1,6 +1,5 @@
 // txn.
 #include <iterator>
-#include <set>
 
 #include "absl/strings/str_cat.h"
 #include "client/kvctl/kv/kv_commands.h"

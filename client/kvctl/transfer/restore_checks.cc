@@ -1,7 +1,6 @@
 #include "client/kvctl/transfer/restore_checks.h"
 
 #include <algorithm>
-#include <chrono>
 #include <cstdlib>
 #include <map>
 #include <vector>

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <charconv>
-#include <optional>
 
 #include "absl/strings/str_cat.h"
 #include "client/lib/kv/kept_lease.h"

@@ -5,7 +5,6 @@
 #include <array>
 #include <memory>
 #include <string>
-#include <vector>
 
 #include "client/tools/tables/pending_edits.h"
 #include "kvd/bulk.h"

@@ -8,11 +8,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
-#include "absl/time/time.h"
 #include "client/kvctl/text/cluster/health_text.h"
 #include "client/kvctl/text/format.h"
 #include "proto/types/table_descriptor.h"
-#include "proto/types/timestamp.h"
 
 namespace kvd::kvctl {
 namespace {
