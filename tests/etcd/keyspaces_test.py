@@ -1,13 +1,15 @@
 """Named keyspaces: selection, isolation, quota, deletion, and the other features on their keys."""
+import contextlib
 import json
 import os
 import socket
+import threading
 import unittest
 
 import grpc
 
 from cluster import ENVIRONMENT, Keyspace, Stores
-from rpc import EtcdCaller as Caller
+from rpc import Caller
 from stores import run, until
 
 ALL = {"key": b"\0", "range_end": b"\0"}
@@ -63,20 +65,6 @@ class KeyspacesTest(unittest.TestCase):
         self.assertIn("etcd", self.stores.ctl("put", ".etcd/own:l", "v", "--lease", lease, code=2))
         self.stores.ctl("put", ".etcd/no-keyspace:l", "v", "--lease", lease)
         self.stores.ctl("lease", "revoke", lease)
-
-    def test_one_client_address_never_stands_for_two_keyspaces(self):
-        space = Keyspace(self.stores, "address")
-
-        def connect(endpoint, own_port):
-            connection = self.enterContext(socket.socket())
-            connection.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            connection.bind(("127.0.0.1", own_port))
-            connection.connect(("127.0.0.1", int(endpoint.split(":")[1])))
-            connection.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0")
-            self.assertTrue(connection.recv(1))
-            return connection.getsockname()[1]
-        port = connect(self.stores.endpoint(), 0)
-        self.assertRaises(ConnectionResetError, connect, space.endpoint(), port)
 
     def test_the_quota_counts_history_and_a_compaction_clears_the_alarm(self):
         space = Keyspace(self.stores, "small", "--quota", "1MiB")
@@ -177,6 +165,65 @@ class KeyspacesTest(unittest.TestCase):
                                                        self.stores.port(1) + 1, code=None))
         delete(self.stores, "taken")
         self.stores.ctl("etcd", "keyspace", "create", "taken")
+
+
+class SourcePortTest(unittest.TestCase):
+    """The kernel may give one source port to connections that have different destinations."""
+
+    def bound_socket(self, port):
+        connection = self.enterContext(socket.socket())
+        connection.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        connection.bind(("127.0.0.1", port))
+        return connection
+
+    def caller_from(self, source_port, server):
+        """A gRPC client cannot choose its source port, so its one connection is relayed."""
+        entrance = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        outgoing = self.bound_socket(source_port)
+
+        def copy(source, target):
+            with contextlib.suppress(OSError):
+                while data := source.recv(65536):
+                    target.sendall(data)
+            with contextlib.suppress(OSError):
+                target.shutdown(socket.SHUT_RDWR)
+
+        def relay():
+            with entrance.accept()[0] as incoming:
+                entrance.close()
+                outgoing.connect(("127.0.0.1", int(server.endpoint().split(":")[1])))
+                threading.Thread(target=copy, args=(incoming, outgoing), daemon=True).start()
+                copy(outgoing, incoming)
+        threading.Thread(target=relay, daemon=True).start()
+        caller = Caller(f"127.0.0.1:{entrance.getsockname()[1]}", server.tls and server.certs)
+        self.addCleanup(caller.channel.close)
+        return caller
+
+    def check_eight_keyspaces_share_a_source_port(self, stores):
+        servers = [Keyspace(stores, f"space-{n}") for n in range(8)]
+        servers.insert(1, stores)
+        ninth = servers.pop()
+        port = self.bound_socket(0).getsockname()[1]
+        callers = []
+        for server in servers:
+            callers.append(self.caller_from(port, server))
+            callers[-1].call("KV.Put", key=b"first", value=server.endpoint().encode())
+        self.assertEqual(self.caller_from(port, ninth).code("KV.Put", key=b"k"), "UNAVAILABLE")
+        self.assertEqual(ninth.etcdctl("get", "", "--prefix"), "")
+        for server, caller in zip(servers, callers):
+            own = server.endpoint()
+            watch = caller.stream("Watch.Watch", [{"create_request": ALL}])
+            next(watch)
+            caller.call("KV.Put", key=b"second", value=own.encode())
+            self.assertEqual(next(watch).events[0].kv.value, own.encode())
+            self.assertEqual(server.etcdctl("get", "", "--prefix").split(),
+                             ["first", own, "second", own])
+
+    def test_without_tls(self):
+        self.check_eight_keyspaces_share_a_source_port(self.enterContext(Stores(1)))
+
+    def test_with_tls(self):
+        self.check_eight_keyspaces_share_a_source_port(self.enterContext(Stores(1, tls=True)))
 
 
 class DeletionTest(unittest.TestCase):

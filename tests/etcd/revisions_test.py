@@ -4,7 +4,7 @@ import shlex
 import unittest
 
 from cluster import Keyspace, Stores
-from rpc import EtcdCaller as Caller, as_user
+from rpc import Caller, as_user
 from stores import until
 
 ALL = {"key": b"\0", "range_end": b"\0"}

@@ -29,8 +29,6 @@ METHODS = dict(load_methods())
 class Caller:
     """With TLS if it has `ca`, a directory with ca.crt; `own` has tls.crt and tls.key."""
 
-    wait_for_ready = False
-
     def __init__(self, address, ca=None, own=None, token=None, server_name=None):
         options = [("grpc.enable_http_proxy", 0), ("grpc.use_local_subchannel_pool", 1)]
         if server_name:
@@ -49,8 +47,7 @@ class Caller:
         request, response = (FACTORY.GetPrototype(POOL.FindMessageTypeByName(full[1:]))
                              for full in (method.input_type, method.output_type))
         call = self.channel.stream_stream(path, request.SerializeToString, response.FromString)
-        return call((request(**fields) for fields in requests), metadata=self.metadata, timeout=60,
-                    wait_for_ready=self.wait_for_ready)
+        return call((request(**fields) for fields in requests), metadata=self.metadata, timeout=60)
 
     def call(self, method, /, **fields):
         """The first answer."""
@@ -64,13 +61,6 @@ class Caller:
             return error.code().name
         number = answer.items[0].error.code if method in ("Kv.Pipeline", "Kv.MultiWatch") else 0
         return next(code.name for code in grpc.StatusCode if code.value[0] == number)
-
-
-class EtcdCaller(Caller):
-    """Waits for its connection, as etcd's client does. A store closes a connection whose source
-    port is in use for another keyspace, and the kernel can choose such a port."""
-
-    wait_for_ready = True
 
 
 def as_user(cluster, user, n=1):

@@ -52,7 +52,7 @@ Caller CallerOf(const GrpcMethod& method, const grpc::ServerContext& context) {
   const auto& metadata = context.client_metadata();
   auto required = metadata.find("hasleader");
   caller.requires_leader = required != metadata.end() && required->second == "true";
-  std::optional<std::string> selected = method.lane->connections->Find(context.peer());
+  std::optional<std::string> selected = method.lane->connections->Find(context);
   caller.keyspace = selected.value_or("");
   if (!selected) caller.refusal = absl::UnavailableError("the connection is closed");
   if (auto named = metadata.find(kKeyspaceMetadata); named != metadata.end())

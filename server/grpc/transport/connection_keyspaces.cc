@@ -1,6 +1,7 @@
 #include "server/grpc/transport/connection_keyspaces.h"
 
 #include <arpa/inet.h>
+#include <grpcpp/server_context.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 
@@ -60,27 +61,35 @@ bool ConnectionKeyspaces::IsClosedFor(Entry* entry, std::chrono::seconds duratio
 ConnectionKeyspaces::Claim ConnectionKeyspaces::Add(int fd, const std::string& keyspace, Time now) {
   constexpr std::chrono::seconds kSweepInterval(5);
   std::optional<Address> address = AddressOf(fd);
-  if (!address) return Claim::kRefused;
+  if (!address) return {Claim::Result::kRefused};
   MutexLock lock(&mutex_);
   if (now >= next_sweep_) {
     next_sweep_ = now + kSweepInterval;
     for (auto it = entries_.begin(); it != entries_.end();)
       it = IsClosedFor(&it->second, kSweepInterval, now) ? entries_.erase(it) : std::next(it);
   }
-  Entry& entry = entries_.try_emplace(*address, Entry{keyspace, {}, now}).first->second;
-  if (entry.keyspace != keyspace && !IsClosedFor(&entry, kCallsBeginWithin, now))
-    return entry.sockets.empty() ? Claim::kWait : Claim::kRefused;
-  entry.keyspace = keyspace;
-  entry.sockets.emplace_back(fd, SocketInode(fd));
-  any_selected_ = any_selected_ || !keyspace.empty();
-  return Claim::kGranted;
+  bool closing = false;
+  for (int slot = 0; slot < kConnectionSlots; ++slot) {
+    Entry& entry = entries_.try_emplace({*address, slot}, Entry{keyspace, {}, now}).first->second;
+    if (entry.keyspace != keyspace && !IsClosedFor(&entry, kCallsBeginWithin, now)) {
+      closing = closing || entry.sockets.empty();
+      continue;
+    }
+    entry.keyspace = keyspace;
+    entry.sockets.emplace_back(fd, SocketInode(fd));
+    if (!keyspace.empty()) any_selected_ = true;
+    return {Claim::Result::kGranted, slot};
+  }
+  return {closing ? Claim::Result::kWait : Claim::Result::kRefused};
 }
 
-std::optional<std::string> ConnectionKeyspaces::Find(const std::string& peer) const {
-  MutexLock lock(&mutex_);
+std::optional<std::string> ConnectionKeyspaces::Find(const grpc::ServerContext& context) const {
   if (!any_selected_) return "";
-  std::optional<Address> address = AddressOf(peer);
-  auto found = address ? entries_.find(*address) : entries_.end();
+  std::optional<Address> address = AddressOf(context.peer());
+  if (!address) return std::nullopt;
+  int slot = SlotOf(context);
+  MutexLock lock(&mutex_);
+  auto found = entries_.find({*address, slot});
   if (found == entries_.end()) return std::nullopt;
   return found->second.keyspace;
 }

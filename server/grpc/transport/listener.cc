@@ -95,8 +95,11 @@ void Listener::AddTo(grpc::ServerBuilder& builder, const service::PortSecurity& 
         grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD,
         std::move(credentials));
   };
-  if (security.plain) plain_ = add(grpc::InsecureServerCredentials());
-  if (security.tls != nullptr) tls_ = add(ReloadingCredentials(security.tls));
+  int slots = keyspaces_ != nullptr ? service::kConnectionSlots : 1;
+  for (int slot = 0; slot < slots; ++slot) {
+    if (security.plain) plain_.push_back(add(PortCredentials(nullptr, slot)));
+    if (security.tls != nullptr) tls_.push_back(add(PortCredentials(security.tls, slot)));
+  }
 }
 
 absl::Status Listener::AddKeyspacePort(const std::string& keyspace, const std::string& address) {
@@ -203,8 +206,8 @@ bool Listener::HandOver(Accepted* accepted, bool readable) {
   char first[kFirstBytesMax];
   first[0] = '\0';
   Protocol protocol = Protocol::kGrpc;
-  bool inspects = http_ != nullptr || (keyspaces_ != nullptr && tls_ != nullptr);
-  if (inspects || (plain_ != nullptr && tls_ != nullptr)) {
+  bool inspects = http_ != nullptr || (keyspaces_ != nullptr && !tls_.empty());
+  if (inspects || (!plain_.empty() && !tls_.empty())) {
     ssize_t got = recv(accepted->fd, first, inspects ? sizeof first : 1, MSG_PEEK);
     bool ended = got == 0 || (got < 0 && errno != EAGAIN);
     size_t size = std::max<ssize_t>(got, 0);
@@ -232,23 +235,23 @@ bool Listener::HandOver(Accepted* accepted, bool readable) {
     http_(accepted->fd, accepted->keyspace);
     return true;
   }
-  return HandToGrpc(
-      accepted, plain_ == nullptr || (tls_ != nullptr && first[0] == service::kTlsHandshakeByte));
+  return HandToGrpc(accepted,
+                    plain_.empty() || (!tls_.empty() && first[0] == service::kTlsHandshakeByte));
 }
 
 bool Listener::HandToGrpc(Accepted* accepted, bool tls) {
   using Claim = service::ConnectionKeyspaces::Claim;
-  Claim claim = keyspaces_ == nullptr ? Claim::kGranted
-                                      : keyspaces_->Add(accepted->fd, accepted->keyspace,
-                                                        std::chrono::steady_clock::now());
-  accepted->held = claim == Claim::kWait;
-  if (claim == Claim::kRefused) close(accepted->fd);
-  if (claim != Claim::kGranted) return !accepted->held;
+  Claim claim{Claim::Result::kGranted};
+  if (keyspaces_ != nullptr)
+    claim = keyspaces_->Add(accepted->fd, accepted->keyspace, std::chrono::steady_clock::now());
+  accepted->held = claim.result == Claim::Result::kWait;
+  if (claim.result == Claim::Result::kRefused) close(accepted->fd);
+  if (claim.result != Claim::Result::kGranted) return !accepted->held;
   service::NoteSocket(accepted->fd);
   grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters connection;
   connection.listener_fd = accepted->socket;
   connection.fd = accepted->fd;
-  (tls ? tls_ : plain_)->HandleNewConnection(&connection);
+  (tls ? tls_ : plain_).at(claim.slot)->HandleNewConnection(&connection);
   return true;
 }
 

@@ -82,7 +82,7 @@ class Listener {
   // runs on the listener's thread and owns the descriptor. Before Start.
   using TakeHttp = std::function<void(int fd, const std::string& keyspace)>;
   void set_http(TakeHttp take) { http_ = std::move(take); }
-  // Records the etcd keyspace of each gRPC connection in `keyspaces`. Before Start.
+  // Records the etcd keyspace of each gRPC connection in `keyspaces`. Before AddTo.
   void set_keyspaces(service::ConnectionKeyspaces* keyspaces) { keyspaces_ = keyspaces; }
   // Also listens on HOST:PORT, for connections to this keyspace. Both are thread-safe.
   absl::Status AddKeyspacePort(const std::string& keyspace, const std::string& address);
@@ -104,7 +104,7 @@ class Listener {
     std::chrono::steady_clock::time_point end;  // closed then, if its kind is still unknown
     std::string keyspace;
     size_t seen_bytes = 0;
-    bool held = false;  // until its address is free: ConnectionKeyspaces::Claim::kWait
+    bool held = false;  // until a slot of its address is free (ConnectionKeyspaces)
   };
   // False if the connection has to wait: where several kinds are accepted, its first bytes tell TLS
   // from plain text, and gRPC from HTTP/1. `readable`: poll has reported it.
@@ -119,8 +119,8 @@ class Listener {
   service::ConnectionKeyspaces* keyspaces_ = nullptr;
   // Descriptors are given out lowest first: a connection with a higher one is one too many.
   const int connection_descriptor_max_;
-  // Null: that kind of connection is not accepted.
-  std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> plain_, tls_;
+  // By slot (connection_slot.h). Empty: that kind of connection is not accepted.
+  std::vector<std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor>> plain_, tls_;
   TakeHttp http_;                 // null: all connections are gRPC
   std::vector<Accepted> silent_;  // the thread's
   std::atomic<bool> serves_{false};
