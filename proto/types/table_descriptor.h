@@ -30,6 +30,10 @@ namespace kvd {
 inline constexpr std::string_view kDescriptorPrefix = ".kvd/tables/";
 inline constexpr std::string_view kTypesSuffix{"\0types", 6};
 
+// The longest identifier that SQL is certain to receive whole. The parser truncates identifiers to
+// 63 bytes at the boundary of a UTF-8 character, so one of 60 bytes or more may have been longer.
+inline constexpr size_t kSqlNameBytesMax = 59;
+
 struct TableLayout {
   std::string format;  // csv, json or text; empty: the rows are not a table
   char delimiter = ',';

@@ -221,6 +221,16 @@ class Types(unittest.TestCase):
                  "--output", "prefix:made/", "--replace")
         self.assertEqual(self.rows("SELECT v FROM made"), ["0.5"])
 
+    def test_sql_accepts_the_listed_names_of_long_prefixes(self):
+        for size in 59, 60, 63, 64:
+            for prefix, short in (("w" * size + "/", "w" * size),
+                                  ("long/" + "p" * size + "/", "long." + "p" * size),
+                                  ("q" * (size - 1) + ":", f'"{"q" * (size - 1)}:"')):
+                self.load(prefix, "a", INTEGERS)
+                table, = self.cluster.json("table", "list", prefix)[0]["tables"]
+                self.assertEqual(self.rows(f"SELECT sum(v) FROM {table['name']}"), ["30"])
+                self.assertEqual(table["name"], short if size == 59 else f"table_at('{prefix}')")
+
     def test_the_types_have_the_permissions_of_the_descriptor(self):
         self.load("acl/", "part/a", INTEGERS)
         self.cluster.issue("--users", "ann,bob")

@@ -10,12 +10,11 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "proto/foundation/encoding/bytes.h"
+#include "proto/types/table_descriptor.h"
 
 namespace kvd::tables {
 namespace {
 
-// The parser truncates longer identifiers.
-constexpr size_t kIdentifierBytesMax = 63;
 constexpr size_t kNamePartsMax = 2;
 
 // The keywords of PostgreSQL 15 that cannot name a table without quotes.
@@ -82,14 +81,14 @@ std::string SqlNameOfPrefix(std::string_view prefix) {
   parts.pop_back();
   for (std::string& part : parts) {
     dotted = dotted && IsWord(part) && absl::ascii_isascii(part.back()) &&
-             part.size() <= kIdentifierBytesMax;
+             part.size() <= kSqlNameBytesMax;
     if (!dotted) break;
     if (absl::ascii_isdigit(part[0]) || std::ranges::any_of(part, absl::ascii_isupper) ||
         absl::StrContains(kReservedWords, absl::StrCat(" ", part, " ")))
       part = QuotedWith("\"", part);
   }
   if (dotted) return absl::StrJoin(parts, ".");
-  if (!prefix.empty() && prefix.size() <= kIdentifierBytesMax && !IsWordCharacter(prefix.back()))
+  if (!prefix.empty() && prefix.size() <= kSqlNameBytesMax && !IsWordCharacter(prefix.back()))
     return QuotedWith("\"", prefix);
   return absl::StrCat("table_at(", QuotedWith("'", prefix), ")");
 }

@@ -7,8 +7,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
-#include "mapreduce/sql/binder/tables.h"
 #include "proto/foundation/encoding/bytes.h"
+#include "proto/types/table_descriptor.h"
 
 namespace kvd::sql {
 namespace {
@@ -20,7 +20,7 @@ bool IsVisible(const ScopeColumn& column, const std::string& table) {
 }  // namespace
 
 bool MatchesLoosely(const std::string& column, const std::string& name) {
-  std::string compared = name.size() > kNameBytesMax ? column.substr(0, name.size()) : column;
+  std::string compared = name.size() > kSqlNameBytesMax ? column.substr(0, name.size()) : column;
   return compared == name || absl::AsciiStrToLower(compared) == name;
 }
 

@@ -122,8 +122,8 @@ std::string PrefixOfName(const Syntax& name, Diagnostics& diagnostics) {
   for (const char* field : {"catalogname", "schemaname", "relname"}) {
     const std::string& part = name[field].text;
     if (part.empty()) continue;
-    if (part.size() > kNameBytesMax) {
-      diagnostics.Fail(name, absl::StrCat("the table name has more than ", kNameBytesMax,
+    if (part.size() > kSqlNameBytesMax) {
+      diagnostics.Fail(name, absl::StrCat("the table name has more than ", kSqlNameBytesMax,
                                           " bytes: read it as table_at('PREFIX')"));
     }
     char last = part.back();

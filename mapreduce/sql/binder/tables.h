@@ -14,9 +14,6 @@
 
 namespace kvd::sql {
 
-// The parser may have truncated a longer name.
-inline constexpr size_t kNameBytesMax = 59;
-
 // The prefix of a RangeVar.
 std::string PrefixOfName(const Syntax& name, Diagnostics& diagnostics);
 
