@@ -9,7 +9,7 @@ from machines import Machines, make_base
 from stores import BIN, SOURCE, run, until
 
 STORES = ["kvd1", "kvd2", "kvd3"]
-ADDRESSES = {name: f"10.74.80.{n}" for n, name in enumerate([*STORES, "solo"], 1)}
+ADDRESSES = {name: f"10.74.80.{n}" for n, name in enumerate([*STORES, "solo", "operator"], 1)}
 HOSTS = "".join(f"{address} {name} kvd-{n}.kvd.default.svc\n"
                 for n, (name, address) in enumerate(ADDRESSES.items()))
 TOOLS = ["g++", "cmake", "make", "kubernetes-client"]
@@ -100,13 +100,14 @@ def run_pods(machines):
                   for one in rendered if one["kind"] == "StatefulSet")
     build = re.search(r"^RUN \S+ ((?:.*\\\n)*.*)",
                       (SOURCE / "deploy/container/Containerfile").read_text(), re.MULTILINE)[1]
-    machines.shell("kvd1", """kvctl cert issue certs --stores '*.kvd.default.svc'
-                              export KVCTL_CONNECT=kvd-0.kvd.default.svc:7480""")
+    machines.shell("operator", "kvctl cert issue certs --stores '*.kvd.default.svc'")
+    machines.shell("kvd1", "export KVCTL_CONNECT=kvd-0.kvd.default.svc:7480")
     for name in STORES:
         machines.shell(name, f"""systemctl stop kvd; rm -r /var/lib/kvd /etc/kvd/tls
             apt-get purge -y kvd kvctl; ln -s /root /packages
             ({build})
-            scp -r kvd1:certs/store-all.kvd.default.svc /etc/kvd/tls; chown -R 748 /etc/kvd/tls""")
+            scp -r operator:certs/store-all.kvd.default.svc /etc/kvd/tls
+            chown -R 748 /etc/kvd/tls""")
     pods = [start_pod(machines, name, f"kvd-{n}", container) for n, name in enumerate(STORES)]
     run(*pods[0], "kvd", "--init", "--data-dir", "store")
     await_three_replicas(machines)
