@@ -18,6 +18,13 @@ int main(int argc, char** argv) {
   options.groups = argument(2, options.groups);
   options.shards = argument(3, options.shards);
   uint64_t turns = argument(4, 0);
+  // The last scenario adds 2 % of the stores, which must be at least one store.
+  if (options.stores < 50 || options.groups == 0) {
+    std::fprintf(stderr,
+                 "usage: scale [stores] [groups] [shards] [turns]\n"
+                 "It needs at least 50 stores and one group.\n");
+    return 2;
+  }
   LargeCluster cluster(options);
   std::printf("memory: state %.0f MB, loads %.0f MB\n",
               static_cast<double>(cluster.state_bytes()) / 1e6,
