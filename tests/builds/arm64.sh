@@ -6,6 +6,7 @@
 # stores; and the long runs of the simulator.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
+source tests/tools/steps.sh
 deploy/install-packages.sh arm64
 sysroot=$PWD/.build/arm64-root
 if [ ! -e "$sysroot/done" ]; then
@@ -27,8 +28,7 @@ fi
 build=.build/arm64
 cmake --preset tests -B $build --toolchain "$PWD/tests/builds/arm64.cmake" >/dev/null
 cmake --build $build --target kvd kvctl kvd-worker {check,client,etcd,mapreduce,proto,raft,server,shardctrler,sim}_tests
-ctest --test-dir $build -j "$(nproc)" --output-on-failure --no-tests=error -L unit \
-  -E '_seed|^fuzz_|^worker_|^job_runner_guests'
+run_ctest $build -j "$(nproc)" -L unit -E '_seed|^fuzz_|^worker_|^job_runner_guests'
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
