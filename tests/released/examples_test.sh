@@ -25,11 +25,7 @@ words=$(printf '1\tto be or\n2\tnot to be\n' | "$build/bin/run_worker" "$work/bu
 [ "$words" = $'be\t2\nnot\t1\nor\t1\nto\t2' ] || fail "words: $words"
 
 # While the layout is the released one, programs that were built then run with this library.
-layout() {
-  python3 "$tests/layout.py" |
-    g++ -std=c++20 -O0 -Wno-invalid-offsetof "-I$1" -x c++ - -o "$work/layout" -labsl_status -labsl_strings -labsl_cord
-  "$work/layout"
-}
+layout() { "$tests/layout.sh" "$work" "$1"; }
 layout "$released/include" >"$work/then"
 layout "$work/prefix/include" >"$work/now"
 soname=$(objdump -p "$library" | awk '$1 == "SONAME" {print $2}')

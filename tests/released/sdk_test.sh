@@ -11,10 +11,7 @@ trap 'rm -rf "$work"' EXIT
 . "$2/tests/install/compiler_cache.sh"
 absl=(-labsl_status -labsl_statusor -labsl_strings -labsl_cord)
 
-layout() {
-  python3 "$tests/layout.py" "$commit" | g++ -std=c++20 -O0 -Wno-invalid-offsetof "-I$1" -x c++ - -o "$work/layout" "${absl[@]}"
-  "$work/layout"
-}
+layout() { "$tests/layout.sh" "$work" "$1" "$commit"; }
 layout "$released/include" >"$work/then"
 layout "$2/client/include" | diff "$work/then" -
 for source in "$released"/examples/*.cc; do
