@@ -39,14 +39,15 @@ def require_equal(found, expected, rule):
 
 def eventually(check, seconds=BOUND_S):
     """Repeats a check of something asynchronous until it raises no Fault."""
-    end = time.monotonic() + seconds
+    end, pause = time.monotonic() + seconds, 0.03
     while True:
         try:
             return check()
         except Fault:
             if time.monotonic() > end:
                 raise
-        time.sleep(0.03)
+        time.sleep(pause)
+        pause = min(1.5 * pause, 0.25)  # many checks start a program
 
 
 class Raw(str):

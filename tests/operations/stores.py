@@ -142,7 +142,7 @@ class Cluster(contextlib.ExitStack):
             groups = self.json("group", "list")[0].get("groups", [])
             whole = all(len(one["group"]["replicas"]) >= min(self.size, 3) for one in groups)
             return len(groups) > 1 and whole and not self.json("op", "list")[0].get("operations")
-        until(grown)
+        until(grown, interval=0.2)  # each attempt starts kvctl up to twice
         for n in range(1, self.size + 1):
             until(lambda: "\nversion 1\n" not in (self.home / f"{n}/KVD").read_text())
 
