@@ -9,3 +9,4 @@ add_test(NAME model_coverage_test COMMAND /usr/bin/python3 -B -m unittest -v cov
   WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
 set_tests_properties(model_tour_test model_test model_coverage_test PROPERTIES TIMEOUT 1200 LABELS "cluster;grpc"
   ENVIRONMENT "KVD_BIN=${CMAKE_BINARY_DIR}/bin;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/released:${PROJECT_SOURCE_DIR}/tests/operations")
+set_tests_properties(model_tour_test model_test PROPERTIES COST 230)

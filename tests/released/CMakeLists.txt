@@ -45,6 +45,8 @@ foreach(TEST 7f2fab7_interface 7f2fab7_sdk 7f2fab7_formats 7f2fab7_features_upgr
     ENVIRONMENT "KVD_BIN=${CMAKE_BINARY_DIR}/bin;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/operations:${PROJECT_SOURCE_DIR}/tests/etcd")
   list(APPEND RELEASED_TESTS released_${TEST}_test)
 endforeach()
+set_tests_properties(released_upgrade_test PROPERTIES COST 200)
+set_tests_properties(released_7f2fab7_sdk_test released_6f03fdc_sdk_test PROPERTIES COST 120)
 
 if(KVD_RELEASED)
   set_property(TEST ${RELEASED_TESTS} APPEND PROPERTY ENVIRONMENT KVD_RELEASED=${KVD_RELEASED})
