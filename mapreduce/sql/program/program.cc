@@ -52,7 +52,7 @@ class ProgramEncoder {
     if constexpr (std::is_scalar_v<T>) {
       writer_.Varint(static_cast<uint64_t>(x));
     } else {
-      std::apply([this](auto&... fields) { (Put(fields), ...); }, Fields(x));
+      std::apply([this](auto&... fields) { (this->Put(fields), ...); }, Fields(x));
     }
   }
   template <class T>
@@ -96,7 +96,7 @@ class ProgramDecoder {
     if constexpr (std::is_scalar_v<T>) {
       x = static_cast<T>(reader_.Varint());
     } else {
-      std::apply([this](auto&... fields) { (Take(fields), ...); }, Fields(x));
+      std::apply([this](auto&... fields) { (this->Take(fields), ...); }, Fields(x));
     }
   }
   template <class T>
