@@ -32,6 +32,11 @@ CORE_SEEDS_MAX = 10000
 # What a run may take, for each second that the control took for as many seeds: no slow machine is a hang.
 SLOWDOWN_MAX = 20
 
+# A mutant can leave code unused, and the build treats warnings as errors.
+ALLOW_WARNINGS = "".join(f'#pragma GCC diagnostic ignored "-W{warning}"\n' for warning in (
+    "unused-variable", "unused-but-set-variable", "unused-parameter", "unused-but-set-parameter", "unused-function",
+    "unused-value", "empty-body", "parentheses", "type-limits", "misleading-indentation", "maybe-uninitialized"))
+
 # Names of mutants whose runs may go on for ever: of these alone a hang is a find.
 MAY_HANG = set()
 
@@ -491,9 +496,10 @@ def copy_tree():
 
 
 def build(source, chosen):
-    directory = SCRATCH / "build"
+    # With the preset and the relative paths of tests/run.sh, the compiler cache has all unchanged units.
+    directory = source / ".build" / "tests"
     if not (directory / "build.ninja").exists():
-        run(["cmake", "-S", source, "-B", directory, "-G", "Ninja", "-DCMAKE_BUILD_TYPE=Release", "-DKVD_UNITY=ON"], check=True)
+        run(["cmake", "--preset", "tests"], cwd=source, check=True)
     targets = {target for by in chosen for target in (TARGETS | TESTS)[by].split()}
     return run(["cmake", "--build", directory, "--target", *sorted(targets)]), directory
 
@@ -508,7 +514,7 @@ def simulators(directory, core_seeds, seeds, chosen):
     found = [("transfers", [directory / "tests/raft/raft_tests", "transfer_test.cc", "--gtest_brief=1"], 1),
              ("failover", [directory / "tests/raft/raft_tests", "failover_test.cc", "--gtest_brief=1"], 1),
              ("read-leases", [directory / "tests/raft/raft_tests", "read_lease_test.cc", "--gtest_brief=1"], 1),
-             ("groups", [directory / "tests/server/server_tests", "server/shard/", "--gtest_brief=1"], 1),
+             ("groups", [directory / "tests/server/server_tests", "server/group/", "--gtest_brief=1"], 1),
              ("outputs", [directory / "tests/sim/sim_tests", "output_scenario_test.cc", "--gtest_brief=1"], 1),
              ("disks", [directory / "tests/sim/sim_tests", "slow_disk_scenario_test.cc", "--gtest_brief=1"], 1),
              ("leases", [directory / "tests/sim/sim_tests", "lease_scenario_test.cc", "--gtest_brief=1"], 1),
@@ -619,7 +625,7 @@ def main():
         mutated = mutate(source, name, file, replacements)
         originals = {path: path.read_text() for path in mutated}
         for path, text in mutated.items():
-            path.write_text(text)
+            path.write_text(ALLOW_WARNINGS + text)
         try:
             built, _ = build(source, detectors)
             if built.returncode != 0:
