@@ -19,7 +19,7 @@ DataGroup::DataGroup(storage::Engine* engine, GroupId group, const DataGroupOpti
                      GroupMeta meta)
     : state_(engine, group, options, this, std::move(meta)),
       timestamps_(&state_),
-      proposer_(&state_, &timestamps_, &handlers_.expiry, [this] { periodic_.Wake(); }),
+      proposer_(&state_, &timestamps_, &handlers_, [this] { periodic_.Wake(); }),
       handlers_(&state_, &proposer_),
       applier_(&state_, &handlers_),
       reads_(&state_, &timestamps_, &proposer_),

@@ -80,7 +80,7 @@ void Proposer::Propose(Command&& command, CommandCallback callback) {
       Submit(std::move(held->first), std::move(held->second));
     });
   }
-  if (!expiry_->Stamp(&command)) {
+  if (!handlers_->expiry.Stamp(&command)) {
     Enqueue(std::move(command), std::move(callback));
     awaits_clock_ = true;
     return on_awaiting_clock_();

@@ -4,7 +4,7 @@
 #include <memory>
 #include <vector>
 
-#include "server/group/handlers/expiry_handler.h"
+#include "server/group/handlers/handlers.h"
 #include "server/group/range_reader.h"
 #include "server/group/replica/timestamps.h"
 
@@ -14,11 +14,11 @@ class Proposer final : public CommandSink {
  public:
   // `on_awaiting_clock` is called when a command is queued until the expiry clock is known: call
   // ProposeQueued periodically then.
-  Proposer(const ReplicaState* replica, Timestamps* timestamps, ExpiryHandler* expiry,
+  Proposer(const ReplicaState* replica, Timestamps* timestamps, Handlers* handlers,
            std::function<void()> on_awaiting_clock)
       : replica_(*replica),
         timestamps_(timestamps),
-        expiry_(expiry),
+        handlers_(handlers),
         on_awaiting_clock_(std::move(on_awaiting_clock)),
         ranges_(replica, this) {}
 
@@ -48,7 +48,7 @@ class Proposer final : public CommandSink {
 
   const ReplicaState& replica_;
   Timestamps* const timestamps_;
-  ExpiryHandler* const expiry_;
+  Handlers* const handlers_;  // constructed after the proposer
   const std::function<void()> on_awaiting_clock_;
   RangeReader ranges_;
   Timestamp last_assigned_;
