@@ -296,7 +296,8 @@ void OperationWorld::Lose() {
   // One that is just being created has nothing yet.
   const shardctrler::Group* record = state().FindGroup(id);
   if (record == nullptr || record->state != GroupState::kServing) return;
-  for (const auto& [start, shard] : lost->second.table.shards()) {
+  for (const auto& entry : lost->second.table.shards()) {
+    const auto& shard = entry.second;
     std::erase_if(acknowledged_, [&](const auto& write) {
       if (!shard.range.Contains(write.first) || shard.state == ShardState::kImporting) return false;
       return std::none_of(groups_.begin(), groups_.end(), [&](const auto& other) {

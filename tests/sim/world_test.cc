@@ -79,7 +79,8 @@ TEST(World, RequestsGoWithAShardThatMoves) {
     options.clients = 0;
     World world(options);
     world.Settle();
-    auto [start, shard] = *world.state()->shards().shards().begin();
+    std::string start = world.state()->shards().shards().begin()->first;
+    auto shard = world.state()->shards().shards().at(start);
     // Leaders spread within a while.
     NodeStore* from = nullptr;
     GroupId to;

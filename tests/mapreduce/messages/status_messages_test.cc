@@ -23,7 +23,7 @@ JobStatus Running() {
   status.job.bad_records = {{"\xff", "no \xe4 text"}};
   status.job.output_records = 6;
   status.reason = "waits";
-  status.phases = {{Phase::kMap, 10, 3, 2, 1, 1, 1000, 300}};
+  status.phases = {{Phase::kMap, 10, 3, 2, {1, 1}, 1000, 300}};
   status.left_ms = 8;
   return status;
 }
