@@ -130,7 +130,7 @@ absl::StatusOr<int> Demonstrate(bool with_load, StopSignals* signals) {
 int RunDemo(const std::vector<std::string>& arguments) {
   for (const std::string& argument : arguments) {
     if (argument == "--load") continue;
-    if (argument == "--help" || argument == "-h") return std::cout << kHelp ? 0 : 1;
+    if (argument == "--help" || argument == "-h") return (std::cout << kHelp) ? 0 : 1;
     std::cerr << "kvd demo: unknown argument " << argument << "\nRun kvd demo --help.\n";
     return 2;
   }
