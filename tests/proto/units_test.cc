@@ -78,7 +78,7 @@ TEST(Units, Rates) {
   const std::string too_large = "above the maximum of 18446744073709551615 bytes";
   ExpectBytes(ParseRate, {{"Unlimited", "0"},
                           {"5MB/s", "5000000"},
-                          {"010MB", "8000000"},
+                          {"010MB", "10000000"},
                           {"0x10MB", "16000000"},
                           {"MB", "1000000"},
                           {"15EiB", "17293822569102704640"},

@@ -58,12 +58,13 @@ absl::StatusOr<uint64_t> BytesOf(const SizeText& size, uint64_t bytes_max,
   return static_cast<uint64_t>(std::ceil(bytes));
 }
 
-// Version 0.3 reads the integer of a rate as C does (010MB is 8MB), and a missing one as 1.
+// Version 0.3 accepts a hexadecimal integer in a rate, and reads a missing one as 1.
 void ConvertReleasedRate(SizeText& size) {
   if (size.unit.empty() || size.number.find('-') != std::string::npos) return;
   char* end = nullptr;
   errno = 0;
-  uint64_t whole = std::strtoull(size.number.c_str(), &end, /*base=*/0);
+  int base = size.number.find('x') != std::string::npos ? 16 : 10;
+  uint64_t whole = std::strtoull(size.number.c_str(), &end, base);
   if (*end == '\0' && errno == 0) size.number = absl::StrCat(size.number.empty() ? 1 : whole);
 }
 

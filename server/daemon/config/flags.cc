@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/strip.h"
@@ -210,15 +211,17 @@ void AddLogFlags(CLI::App& app, Flags& flags) {
       ->capture_default_str();
 }
 
-// A negative number would be taken for a very large one.
-void RefuseNegative(CLI::App& app) {
-  CLI::Validator check(
-      [](const std::string& value) {
-        return value.rfind('-', 0) == 0 ? value + ", must be 0 or more" : std::string();
+// CLI11 would read a negative number as a very large one, and one with a leading zero as octal.
+void NormaliseNumbers(CLI::App& app) {
+  CLI::Validator normalise(
+      [](std::string& value) {
+        while (value.size() > 1 && value[0] == '0' && absl::ascii_isdigit(value[1]))
+          value.erase(0, 1);
+        return value.starts_with('-') ? value + ", must be 0 or more" : std::string();
       },
       "");
   for (CLI::Option* option : app.get_options()) {
-    if (option->get_type_name() == "UINT") option->check(check);
+    if (option->get_type_name().starts_with("UINT")) option->transform(normalise);
   }
 }
 
@@ -271,7 +274,7 @@ absl::StatusOr<Flags> ParseFlags(int argc, char** argv) {
   app.add_flag("--init,--found", flags.found,
                "Initialise a new cluster in the empty --data-dir, and exit")
       ->configurable(false);
-  RefuseNegative(app);
+  NormaliseNumbers(app);
   try {
     app.parse(argc, argv);
   } catch (const CLI::Success& e) {

@@ -181,6 +181,7 @@ TEST(Startup, WrongFlagsNameFlagValueAndRange) {
   result = run({"--heartbeat-ms", "1"});
   EXPECT_EQ(result.exit_code, 2);
   EXPECT_THAT(result.output, HasSubstr("--heartbeat-ms 1 is out of range: 10 to 10000"));
+  EXPECT_THAT(run({"--heartbeat-ms", "012345"}).output, HasSubstr("--heartbeat-ms 12345 is out"));
   result = run({"--row-cache-mb", "-1"});
   EXPECT_EQ(result.exit_code, 2);
   EXPECT_THAT(result.output, HasSubstr("--row-cache-mb: -1, must be 0 or more"));
