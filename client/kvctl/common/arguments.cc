@@ -47,12 +47,14 @@ std::string PlainNumber(const std::string& name, const std::string& text, bool i
   if (!decimal) return number;
   int64_t parsed = 0;
   uint64_t parsed_unsigned = 0;
+  // Durations are signed, so a larger number would become negative.
+  uint64_t unsigned_max = name.ends_with("-ms") ? INT64_MAX : UINT64_MAX;
   if (is_signed && absl::SimpleAtoi(number, &parsed)) return std::to_string(parsed);
-  if (!is_signed && absl::SimpleAtoi(number, &parsed_unsigned))
+  if (!is_signed && absl::SimpleAtoi(number, &parsed_unsigned) && parsed_unsigned <= unsigned_max)
     return std::to_string(parsed_unsigned);
-  throw Refusal(absl::StrCat(
-      name, ": ", number, " is out of range: ",
-      is_signed ? "-9223372036854775808 to 9223372036854775807" : "0 to 18446744073709551615"));
+  throw Refusal(absl::StrCat(name, ": ", number, " is out of range: ",
+                             is_signed ? absl::StrCat(INT64_MIN, " to ", INT64_MAX)
+                                       : absl::StrCat("0 to ", unsigned_max)));
 }
 
 class CommandLine {

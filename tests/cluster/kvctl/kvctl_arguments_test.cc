@@ -85,6 +85,8 @@ TEST_F(KvctlArguments, EmptyOptionsAreNotTheNextOnes) {
   EXPECT_THAT(Run({"scan", "--limit", "1", "--limit", "2"}).output,
               HasSubstr("--limit may be given only once"));
   EXPECT_THAT(Run({"put", "e/a", "1", "--ttl-ms", "5s"}).output, HasSubstr("without a unit"));
+  EXPECT_THAT(Run({"lock", "e/l", "--wait-ms", "18446744073709551615", "true"}).output,
+              HasSubstr("--wait-ms: 18446744073709551615 is out of range"));
   EXPECT_THAT(Run({"get", "e/a", "e/b"}).output, HasSubstr("unexpected argument: e/b"));
   EXPECT_THAT(Run({"put", "e/a", "1", "--ttl", "60"}).output, HasSubstr("did you mean --ttl-ms?"));
   EXPECT_THAT(Run({"scan", "--prefix", "e/"}).output, HasSubstr("give the prefix as an argument"));
