@@ -62,6 +62,15 @@ class Diagnosis(unittest.TestCase):
                     *kvctl, *credentials, *words, code=3))
         until(lambda: " up " in run(*kvctl, cluster.store_tls, "status", code=None))
 
+    def test_a_lost_majority_is_not_reported_as_one_unreachable_store(self):
+        cluster = self.enterContext(Cluster(3))
+        cluster.settle()
+        cluster.kill(2)
+        cluster.kill(3)
+        addresses = ",".join(cluster.address(n) for n in (1, 2, 3))
+        until(lambda: "no leader of group 1 (the controller)" in run(
+            BIN / "kvctl", "--connect", addresses, "store", "list", code=None))
+
     def test_a_drain_that_succeeds_does_not_suggest_force(self):
         cluster = self.enterContext(Cluster(4))
         for store in (1, 2):

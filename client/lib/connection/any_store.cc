@@ -6,7 +6,6 @@
 #include "proto/foundation/runtime/grpc/channel.h"
 #include "proto/network/grpc/grpc_network.h"
 #include "proto/types/error.h"
-#include "proto/types/permissions_unknown.h"
 
 namespace kvd::client {
 namespace {
@@ -36,6 +35,7 @@ absl::Status AnyStore::Try(const Attempt& attempt, Time end, const CallOptions& 
   if (process_.forked()) return process_.Check();
   constexpr std::chrono::milliseconds kPause(100);
   absl::Status last;
+  bool any_responded = false;
   do {
     size_t all = Next().second;
     for (size_t tried = 0; tried < all; ++tried) {
@@ -56,7 +56,9 @@ absl::Status AnyStore::Try(const Attempt& attempt, Time end, const CallOptions& 
       bool begun = channel != nullptr && InfoOf(status).kind != ErrorKind::kNotLeader;
       if (!options.repeatable && begun) return failed;
       bool responded = channel != nullptr && absl::IsUnavailable(status);
-      if (responded || !SaysPermissionsUnknown(last.message())) last = failed;
+      // A store's own error names the cause, which a store that is down cannot.
+      if (responded || !any_responded) last = failed;
+      any_responded = any_responded || responded;
       Leave(address);
     }
     std::this_thread::sleep_for(kPause);
