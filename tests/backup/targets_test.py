@@ -87,6 +87,14 @@ class Targets(TargetTest):
         write_keys(own_key, self.key)
         self.schedule(cluster, both)
 
+    def test_a_store_that_is_down_is_not_confused_with_the_one_that_relays(self):
+        cluster, target = self.enterContext(self.stores(size=3)), SharedFolder(self.shared / "down")
+        cluster.settle()
+        cluster.create(target)
+        cluster.kill(3)
+        until(lambda: "store 3 is not used: cannot connect"
+              in cluster.attempt("backup", "list", target).stderr)
+
     def test_a_read_only_bucket_is_refused_but_restores(self):
         target = Bucket(self.s3, "allowed/read-only")
         self.source.create(target)

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <random>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/tools/targets/remote_archive.h"
 #include "proto/archive/parallel.h"
@@ -73,10 +74,12 @@ absl::StatusOr<std::vector<std::string>> ExcludeUnfitStores(
     bool waits = client::IsPassing(filled[i].status()) && !target.starts_with("file:");
     if (waits || (filled[i].ok() && *filled[i] == any)) continue;
     tasks->Exclude(stores[i]);
-    warnings.push_back(absl::StrCat("store ", stores[i], " is not used: ",
-                                    filled[i].ok()
-                                        ? "it finds the target empty, unlike other stores"
-                                        : filled[i].status().message()));
+    absl::string_view why = filled[i].status().message();
+    if (filled[i].ok()) why = "it finds the target empty, unlike other stores";
+    // The error begins with the address of the store that relayed the request.
+    if (client::IsPassing(filled[i].status()) && absl::StrContains(why, ": cannot connect: "))
+      why.remove_prefix(why.find("cannot connect: "));
+    warnings.push_back(absl::StrCat("store ", stores[i], " is not used: ", why));
   }
   return warnings;
 }
