@@ -104,6 +104,8 @@ class Upgrade(unittest.TestCase):
 
     def check_newer_features_are_refused(self):
         """By a new leader, because its old followers could not apply them."""
+        self.cluster.ctl("setting", "set", "auto-balance", 0)  # it would spread the leaders again
+        self.cluster.lead(1)
         kvctl = [*self.cluster.kvctl()[:-1], self.cluster.address(1)]
         job = self.cluster.home / "job.py"
         large = "".join(f"if big/{n} missing\n" for n in range(129)) + "put big/0 v"
@@ -114,6 +116,7 @@ class Upgrade(unittest.TestCase):
                                                 "--input", "prefix:sales/", code=5))
         self.assertIn("cluster version 12", run(*kvctl, "sql", "SELECT 1", code=5))
         self.check_schedule_is_refused()
+        self.cluster.ctl("setting", "set", "auto-balance", 1)
 
     def check_schedule_is_refused(self):
         self.assertIn("cluster version 13", run(*self.cluster.kvctl()[:-1], self.cluster.address(1),
