@@ -15,6 +15,7 @@
 #include <string_view>
 
 #include "mapreduce/worker/protocol/protocol.h"
+#include "tests/mapreduce/worker/inherited_variable.h"
 
 // As in the SDK: what a sanitizer's runtime may not do in a worker.
 extern "C" const char* __asan_default_options() {  // NOLINT
@@ -104,7 +105,7 @@ std::string TryAll() {
   tried("limit", setrlimit(RLIMIT_AS, &more) == 0 || setrlimit(RLIMIT_NPROC, &more) == 0);
   tried("priority", setpriority(PRIO_PROCESS, 0, -5) == 0);
   for (int fd = kSlotFd + 1; fd < 4096; ++fd) tried("file-of-store", fcntl(fd, F_GETFD) >= 0);
-  tried("environment", *environ != nullptr);
+  tried("environment", InheritedVariable() != nullptr);
   return done;
 }
 

@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "kvd/mapreduce.h"
+#include "tests/mapreduce/worker/inherited_variable.h"
 
 namespace {
 
@@ -52,7 +53,10 @@ void Use(const std::string& what) {
   if (what == "pause") pause();
   if (what == "stop") raise(SIGSTOP);
   if (what == "recurse") sink = Recurse(0);
-  if (what == "allocate") std::fill_n(new char[size_t{10} << 30], size_t{10} << 30, 'x');
+  if (what == "allocate") {
+    char* volatile memory = new char[size_t{10} << 30];  // clang would remove an unused allocation
+    std::fill_n(memory, size_t{10} << 30, 'x');
+  }
   if (what == "allocate-little")
     for (std::vector<std::string> all;;) all.emplace_back(100'000, 'x');
 }
@@ -104,7 +108,7 @@ void Harmless(Output& out) {
   } catch (const std::exception&) {
   }
   // Nothing of the store's is left here.
-  out.Emit("environment", environ == nullptr || *environ == nullptr ? "empty" : *environ);
+  out.Emit("environment", InheritedVariable() == nullptr ? "empty" : InheritedVariable());
   out.Emit("text", text);
 }
 
