@@ -1,6 +1,10 @@
-"""A store in its environment: files after a power loss, cgroups, and spellings of addresses."""
+"""Programs in their environment: files after a power loss, cgroups, addresses and terminals."""
+import os
+import pty
+import select
 import socket
 import subprocess
+import termios
 import unittest
 
 from stores import Cluster, until
@@ -11,6 +15,29 @@ FAKE_CGROUPS = ["unshare", "--mount", "sh", "-ec", 'mount --bind "$0/fs" /sys/fs
 
 
 class Environment(unittest.TestCase):
+    def test_the_shell_on_a_terminal_completes_commands_and_keeps_a_history(self):
+        cluster = self.enterContext(Cluster(1))
+
+        def type_lines(*lines):
+            screen, terminal = pty.openpty()
+            self.addCleanup(os.close, screen)
+            shell = cluster.spawn(*cluster.kvctl(), "shell", stdin=terminal, stdout=terminal,
+                                  stderr=terminal, env={"HOME": cluster.home, "TERM": "xterm"})
+            self.addCleanup(os.close, terminal)
+            for line in (*lines, "exit"):
+                shown = b""
+                while b"kvctl> " not in shown.partition(b"\n")[2]:
+                    self.assertTrue(select.select([screen], [], [], 60)[0], shown)
+                    shown += os.read(screen, 4096)
+                # The prompt can appear before the terminal stops interpreting the keys itself.
+                until(lambda: not termios.tcgetattr(terminal)[3] & termios.ICANON)
+                os.write(screen, line.encode() + b"\n")
+            self.assertEqual(shell.wait(60), 0)
+        type_lines("inc\t counter")
+        self.assertEqual(cluster.ctl("get", "counter").strip(), "1")
+        type_lines("\x10\x10")  # Ctrl-P twice: the line before the last session's "exit"
+        self.assertEqual(cluster.ctl("get", "counter").strip(), "2")
+
     def test_a_manifest_that_ends_in_zeros_opens(self):
         for flags in ([], ["--encryption-key-command", f"echo {'5a' * 32}"]):
             cluster = self.enterContext(Cluster(1, *flags))

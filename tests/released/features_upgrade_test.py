@@ -122,8 +122,27 @@ class Upgrade(unittest.TestCase):
         self.assertIn("cluster version 13", run(*self.cluster.kvctl()[:-1], self.cluster.address(1),
                                                 "backup", "schedule", self.cluster.target, code=5))
 
+    def check_new_kvctl_on_old_stores(self):
+        """These stores have no MultiWatch, and read no table descriptors for a job."""
+        cluster = self.cluster
+        since = cluster.json("put", "watched/0", "before")[0]["version"]
+        for n in (1, 2):
+            cluster.ctl("put", f"watched/{n}", f"value{n}")
+        changes = cluster.json("watch", "watched/", "--since", since, "--limit", 2)
+        self.assertEqual([(one["key"], one["value"]) for one in changes],
+                         [("watched/1", "value1"), ("watched/2", "value2")])
+        shops = cluster.home / "shops.csv"
+        shops.write_text("city,country\nLima,Peru\nOslo,Norway\n")
+        cluster.ctl("import", shops, "--prefix", "shops/", "--header", "yes")
+        cluster.ctl("job", "run", "join-tables", "--input", "prefix:sales/", "--input",
+                    "prefix:shops/", "-p", "left-on=shop", "-p", "right-on=city",
+                    "--output", "prefix:joined/")
+        self.assertEqual([row["value"] for row in cluster.json("scan", "joined/")],
+                         ["Lima,100,1,Lima,Peru"])
+
     def test_store_by_store(self):
         cluster = self.cluster
+        self.check_new_kvctl_on_old_stores()
         cluster.restart(1, upgraded=True)
         self.use_both_versions(leader=1)
         self.check_newer_features_are_refused()

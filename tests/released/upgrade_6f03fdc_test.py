@@ -39,6 +39,36 @@ class Upgrade(unittest.TestCase):
         cluster.start_as(3, upgraded=True)
         until(lambda: "upgrade-unfinished" in cluster.ctl("health", code=None))
 
+    def test_an_upgraded_controller_publishes_tables_in_the_released_format(self):
+        cluster = self.enterContext(MixedStores(unpack(self, "6f03fdc")))
+        cluster.ctl("setting", "set", "auto-balance", 0)
+        cluster.stop_safely(3)
+        cluster.start_as(3, upgraded=True)
+        until(lambda: "OK" in cluster.ctl("member", "transfer", 3, "--group", 1, code=None))
+        sales = cluster.home / "sales.csv"
+        sales.write_text("shop,qty\nLima,9\nOslo,10\nOslo,1\n")
+        cluster.ctl("import", sales, "--prefix", "sales/")
+
+        def totals():
+            return cluster.ctl("sql", "SELECT * FROM totals ORDER BY 2", "--format", "csv").split()
+        # Without the column types, 11 would sort before 9.
+        cluster.ctl("sql", "CREATE TABLE totals AS SELECT shop, sum(qty) n FROM sales GROUP BY 1")
+        self.assertEqual(totals(), ["shop,n", "Lima,9", "Oslo,11"])
+        cluster.ctl("sql", "--replace", "CREATE TABLE totals AS SELECT shop, qty FROM sales")
+        replaced = ["shop,qty", "Oslo,1", "Lima,9", "Oslo,10"]
+        self.assertEqual(totals(), replaced)
+
+        # This job fails while its rows are staged. It must leave the table unchanged and unlocked.
+        twice = cluster.home / "twice.lua"
+        twice.write_text("function map(key, value) emit('same', value) end")
+        self.assertIn("one row for each key",
+                      cluster.ctl("job", "run", "--map", f"lua:{twice}", "--input", "prefix:sales/",
+                                  "--output", "prefix:totals/", code=1))
+        self.assertEqual(totals(), replaced)
+        cluster.ctl("sql", "--replace", "CREATE TABLE totals AS SELECT 'all' AS shop, 20 AS n")
+        self.assertEqual(totals(), ["shop,n", "all,20"])
+        cluster.ctl("verify")
+
     def test_store_by_store(self):
         cluster = self.enterContext(MixedStores(unpack(self, "6f03fdc")))
         for n in (2, 1):
