@@ -106,7 +106,7 @@ def run_pods(machines):
         machines.shell(name, f"""systemctl stop kvd; rm -r /var/lib/kvd /etc/kvd/tls
             apt-get purge -y kvd kvctl; ln -s /root /packages
             ({build})
-            scp -r operator:certs/store-all.kvd.default.svc /etc/kvd/tls
+            mkdir -p /etc/kvd; scp -r operator:certs/store-all.kvd.default.svc /etc/kvd/tls
             chown -R 748 /etc/kvd/tls""")
     pods = [start_pod(machines, name, f"kvd-{n}", container) for n, name in enumerate(STORES)]
     run(*pods[0], "kvd", "--init", "--data-dir", "store")
