@@ -12,18 +12,18 @@ void LocalCall::Start(const std::shared_ptr<grpc::Channel>& channel, const std::
   service::RelayPeer(peer, &context_);
   loop_->Post([this, self = shared_from_this(), channel, path, bytes = grpc::Slice(request)] {
     stream_ = grpc::GenericStub(channel).PrepareCall(&context_, path, loop_->queue());
-    stream_->StartCall(CqOnce::Make([this, self, bytes](bool started) {
+    stream_->StartCall(loop_->StreamTag([this, self, bytes](bool started) {
       if (!started) return Read();
       stream_->WriteLast(grpc::ByteBuffer(&bytes, 1), {},
-                         CqOnce::Make([self](bool) { self->Read(); }));
+                         loop_->StreamTag([self](bool) { self->Read(); }));
     }));
   });
 }
 
 void LocalCall::Read() {
-  stream_->Read(&buffer_, CqOnce::Make([this, self = shared_from_this()](bool read) {
+  stream_->Read(&buffer_, loop_->StreamTag([this, self = shared_from_this()](bool read) {
     if (!read) {
-      return stream_->Finish(&status_, CqOnce::Make([this, self](bool) {
+      return stream_->Finish(&status_, loop_->StreamTag([this, self](bool) {
         Deliver({.end = client::FromGrpc(status_)});
       }));
     }

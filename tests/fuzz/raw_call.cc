@@ -4,6 +4,7 @@ namespace kvd::fuzz {
 
 void RawCall::Start(CqLoop* loop, const std::shared_ptr<grpc::Channel>& channel,
                     const std::string& method, std::deque<std::string> messages, Duration limit) {
+  loop_ = loop;
   messages_ = std::move(messages);
   context_.set_deadline(std::chrono::system_clock::now() + limit);
   stream_ = grpc::GenericStub(channel).PrepareCall(&context_, method, loop->queue());

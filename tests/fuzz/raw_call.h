@@ -25,12 +25,13 @@ class RawCall : public std::enable_shared_from_this<RawCall> {
 
  private:
   CqTag* Tag(std::function<void(bool)> f) {
-    return CqOnce::Make([self = shared_from_this(), f = std::move(f)](bool ok) { f(ok); });
+    return loop_->StreamTag([self = shared_from_this(), f = std::move(f)](bool ok) { f(ok); });
   }
   void Write();
   void Read();
 
   const std::function<void()> ended_;
+  CqLoop* loop_ = nullptr;
   std::deque<std::string> messages_;
   grpc::ClientContext context_;
   grpc::ByteBuffer sent_;

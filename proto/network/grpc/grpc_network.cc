@@ -98,7 +98,7 @@ class GrpcNetwork::Stream : public std::enable_shared_from_this<Stream> {
   };
 
   CqTag* Tag(std::function<void(bool)> f) {
-    return CqOnce::Make([self = shared_from_this(), f = std::move(f)](bool ok) { f(ok); });
+    return loop_->StreamTag([self = shared_from_this(), f = std::move(f)](bool ok) { f(ok); });
   }
 
   // Another store may respond while this connection is still being established.

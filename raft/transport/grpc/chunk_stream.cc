@@ -35,7 +35,7 @@ void ChunkStream::Start() {
   writer_.reset();  // lives in the memory of its context's call
   context_ = std::make_unique<grpc::ClientContext>();
   writer_ = stub_->PrepareAsyncSnapshots(context_.get(), &end_, loop_->queue());
-  writer_->StartCall(CqOnce::Make([self = shared_from_this()](bool ok) {
+  writer_->StartCall(loop_->StreamTag([self = shared_from_this()](bool ok) {
     if (!ok) return self->Close();
     self->state_ = State::kOpen;
     self->first_ = true;
@@ -57,7 +57,7 @@ void ChunkStream::WriteNext() {
     context_->TryCancel();
   });
   writer_->Write(sending_,
-                 CqOnce::Make([self = shared_from_this()](bool ok) { self->OnWritten(ok); }));
+                 loop_->StreamTag([self = shared_from_this()](bool ok) { self->OnWritten(ok); }));
 }
 
 void ChunkStream::OnWritten(bool ok) {
@@ -70,7 +70,7 @@ void ChunkStream::OnWritten(bool ok) {
 
 void ChunkStream::Close() {
   state_ = State::kClosing;
-  writer_->Finish(&status_, CqOnce::Make([self = shared_from_this()](bool) { self->Pause(); }));
+  writer_->Finish(&status_, loop_->StreamTag([self = shared_from_this()](bool) { self->Pause(); }));
 }
 
 void ChunkStream::Pause() {

@@ -73,7 +73,7 @@ void MessageLink::Write() {
   outgoing_.set_checksum(Checksum(outgoing_));
   writing_ = true;
   writer_->Write(outgoing_,
-                 CqOnce::Make([self = shared_from_this()](bool ok) { self->OnWritten(ok); }));
+                 loop_->StreamTag([self = shared_from_this()](bool ok) { self->OnWritten(ok); }));
   if (put_off_ != nullptr) Read();
 }
 
@@ -123,7 +123,7 @@ void MessageLink::Read() {
   incoming_.Clear();
   reading_ = true;
   read_began_ = loop_->Now();
-  reader_->Read(&incoming_, CqOnce::Make([self](bool ok) { self->OnRead(ok); }));
+  reader_->Read(&incoming_, loop_->StreamTag([self](bool ok) { self->OnRead(ok); }));
 }
 
 void MessageLink::OnRead(bool ok) {

@@ -54,7 +54,9 @@ class MessageLink : public std::enable_shared_from_this<MessageLink> {
   using Batch = internal::v1::MessageBatch;
 
   // `damaged` counts the batches that arrive damaged; it outlives the link.
-  MessageLink(Loop* loop, uint64_t* damaged) : loop_(loop), damaged_(damaged) {}
+  MessageLink(CqLoop* loop, uint64_t* damaged) : loop_(loop), damaged_(damaged) {}
+
+  CqLoop* loop() const { return loop_; }
 
   // The stream is open: reads it, and sends. Both outlive the call to Ended.
   void Begin(grpc::internal::AsyncReaderInterface<Batch>* reader,
@@ -90,7 +92,7 @@ class MessageLink : public std::enable_shared_from_this<MessageLink> {
     size_t bytes;
   };
 
-  Loop* const loop_;
+  CqLoop* const loop_;
   uint64_t* const damaged_;
   PeerQueue* queue_ = nullptr;
   grpc::internal::AsyncReaderInterface<Batch>* reader_ = nullptr;

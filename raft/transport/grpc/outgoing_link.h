@@ -25,7 +25,6 @@ class OutgoingLink : public MessageLink {
   OutgoingLink(CqLoop* loop, uint64_t* damaged, std::shared_ptr<Stub> stub, PeerQueue* queue,
                std::function<internal::v1::Hello()> hello, TakeCallback take, EndedCallback ended)
       : MessageLink(loop, damaged),
-        completions_(loop->queue()),
         stub_(std::move(stub)),
         hello_(std::move(hello)),
         take_(std::move(take)),
@@ -35,8 +34,8 @@ class OutgoingLink : public MessageLink {
 
   // Sends what waits as soon as the stream is open.
   void Start() {
-    stream_ = stub_->PrepareAsyncMessages(&context_, completions_);
-    stream_->StartCall(CqOnce::Make([this, self = shared_from_this()](bool ok) {
+    stream_ = stub_->PrepareAsyncMessages(&context_, loop()->queue());
+    stream_->StartCall(loop()->StreamTag([this, self = shared_from_this()](bool ok) {
       if (!ok) return Finish();
       was_open_ = true;
       Begin(stream_.get(), stream_.get());
@@ -60,12 +59,11 @@ class OutgoingLink : public MessageLink {
     Finish();
   }
   void Finish() {
-    stream_->Finish(&status_, CqOnce::Make([this, self = shared_from_this()](bool) {
+    stream_->Finish(&status_, loop()->StreamTag([this, self = shared_from_this()](bool) {
       if (!stopped_) ended_(was_open_, status_.error_message());
     }));
   }
 
-  grpc::CompletionQueue* const completions_;
   const std::shared_ptr<Stub> stub_;
   const std::function<internal::v1::Hello()> hello_;
   const TakeCallback take_;

@@ -185,6 +185,18 @@ TEST_P(CqLoopTest, WhoHoldsItTakesTurnsWithItsTasks) {
   EXPECT_EQ(count, held + visits + tasks);
 }
 
+TEST(CqLoopDrainTest, ALateStreamOperationMayStartAnotherOne) {
+  CqLoop loop(std::make_unique<grpc::CompletionQueue>());
+  grpc::Alarm read, finish;
+  bool finished = false;
+  auto late = [] { return std::chrono::system_clock::now() + milliseconds(50); };
+  read.Set(loop.queue(), late(), loop.StreamTag([&](bool) {
+    finish.Set(loop.queue(), late(), loop.StreamTag([&](bool) { finished = true; }));
+  }));
+  loop.Drain(Duration::zero());
+  EXPECT_TRUE(finished);
+}
+
 INSTANTIATE_TEST_SUITE_P(, CqLoopTest, testing::Bool(),
                          [](const auto& info) { return info.param ? "Awake" : "Asleep"; });
 

@@ -290,11 +290,15 @@ void CqLoop::Drain(Duration quiet) {
   current_ = this;
   void* tag = nullptr;
   bool ok = false;
-  // Operations that end now may start others (a stream is finished after its last read failed),
-  // which a queue that is shut down does not allow: first until nothing more comes. Every call that
-  // was taken must be answered, or its server never ends.
+  // A completion may start another operation: a stream is finished after its last read has failed.
+  // gRPC aborts the process if the queue is shut down by then.
+  auto next = [&] {
+    if (stream_operations_ > 0) return queue_->Next(&tag, &ok);
+    return queue_->AsyncNext(&tag, &ok, FromNow(quiet)) == grpc::CompletionQueue::GOT_EVENT;
+  };
+  // Every accepted call needs a response, or its server never shuts down.
   requests_.RunAll();
-  while (queue_->AsyncNext(&tag, &ok, FromNow(quiet)) == grpc::CompletionQueue::GOT_EVENT) {
+  while (next()) {
     if (tag != static_cast<CqTag*>(&wakeup_)) static_cast<CqTag*>(tag)->Proceed(ok);
     requests_.RunAll();
   }

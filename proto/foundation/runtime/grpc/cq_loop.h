@@ -38,12 +38,16 @@ class CqOnce : public CqTag {
   }
   void Proceed(bool ok) override {
     callback_(ok);
+    if (pending_ != nullptr) --*pending_;
     delete this;
   }
 
  private:
-  explicit CqOnce(absl::AnyInvocable<void(bool)> callback) : callback_(std::move(callback)) {}
+  friend class CqLoop;
+  explicit CqOnce(absl::AnyInvocable<void(bool)> callback, std::atomic<size_t>* pending = nullptr)
+      : callback_(std::move(callback)), pending_(pending) {}
   absl::AnyInvocable<void(bool)> callback_;
+  std::atomic<size_t>* const pending_;  // null if the operation is not counted
 };
 
 class CqLoop : public Loop {
@@ -54,6 +58,12 @@ class CqLoop : public Loop {
   ~CqLoop() override;
 
   grpc::CompletionQueue* queue() { return queue_.get(); }
+  // The tag for an operation of an outgoing stream. Its callback may start the stream's next
+  // operation, so Drain keeps the queue open until the callback has run.
+  CqTag* StreamTag(absl::AnyInvocable<void(bool)> callback) {
+    ++stream_operations_;
+    return new CqOnce(std::move(callback), &stream_operations_);
+  }
   // Held while tasks run. Before Run; outlives the loop. Null: no other loop takes turns with this
   // one.
   void set_gate(LoopGate* gate) { gate_ = gate; }
@@ -67,9 +77,9 @@ class CqLoop : public Loop {
   void Run();
   // Makes Run return soon. Thread-safe.
   void Stop();
-  // After Run has returned: lets every operation under way end with ok = false. Tags still live.
-  // Servers that use the queue must have been shut down. `quiet`: without an event for so long, no
-  // operation is taken to start another one.
+  // Completes all operations in flight. The queue is shut down once no StreamTag is pending and no
+  // event has arrived for `quiet`.
+  // Requires: Run has returned, outgoing calls are cancelled, and the queue's server is shut down.
   void Drain(Duration quiet = milliseconds(100));
 
   // Thread-safe, unlike other loops'.
@@ -125,6 +135,7 @@ class CqLoop : public Loop {
   std::atomic<bool> is_running_{false};
   std::atomic<bool> stopped_{false};
   std::atomic<uint64_t> late_turns_{0};
+  std::atomic<size_t> stream_operations_{0};
   Random random_;
 
   // Owned by the loop.
