@@ -70,6 +70,9 @@ class Diagnosis(unittest.TestCase):
         addresses = ",".join(cluster.address(n) for n in (1, 2, 3))
         until(lambda: "no leader of group 1 (the controller)" in run(
             BIN / "kvctl", "--connect", addresses, "store", "list", code=None))
+        until(lambda: f"{cluster.address(1)}: " in run(
+            BIN / "kvctl", "--connect", addresses, "--timeout-ms", "1000", "member", "transfer",
+            "--group", "1", code=None))
 
     def test_a_drain_that_succeeds_does_not_suggest_force(self):
         cluster = self.enterContext(Cluster(4))

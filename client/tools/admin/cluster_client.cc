@@ -36,8 +36,10 @@ absl::StatusOr<Response> ClusterClient::Anywhere(Method<Request, Response> metho
       absl::StatusOr<Response> response = CallAt(address, deadline_, method, request);
       const absl::Status& status = response.status();
       if (!absl::IsUnavailable(status) && !absl::IsDeadlineExceeded(status)) return response;
-      moves = moves || InfoOf(status).kind == ErrorKind::kNotLeader;
-      if (SaysPermissionsUnknown(last.status().message())) continue;
+      bool not_leader = InfoOf(status).kind == ErrorKind::kNotLeader;
+      moves = moves || not_leader;
+      // A store's own error names the cause, which a store that is down cannot.
+      if ((moves && !not_leader) || SaysPermissionsUnknown(last.status().message())) continue;
       last =
           absl::Status(status.code(), absl::StrCat(address, ": ", std::string(status.message())));
     }
