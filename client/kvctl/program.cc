@@ -6,6 +6,7 @@
 #include "client/kvctl/common/context.h"
 #include "client/kvctl/common/standard_output.h"
 #include "client/kvctl/kv/lock_guard.h"
+#include "proto/foundation/tls/openssl_lifetime.h"
 
 #ifdef KVD_GRPC_LOGS_THROUGH_ABSEIL
 #include "absl/log/globals.h"
@@ -17,6 +18,7 @@ namespace kvd::kvctl {
 
 int RunProgram(int argc, char** argv) {
   if (argc > 0 && std::string_view(argv[0]) == kLockGuardName) return RunLockGuard(argv);
+  tls::DisableOpenSslCleanup();
   // gRPC's own resolver asks a name server for the IPv6 address of a name that /etc/hosts has with
   // an IPv4 address alone, and waits for it.
   setenv("GRPC_DNS_RESOLVER", "native", /*overwrite=*/0);

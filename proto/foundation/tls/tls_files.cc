@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/names/user_names.h"
+#include "proto/foundation/tls/openssl_lifetime.h"
 #include "proto/foundation/tls/pem.h"
 
 namespace kvd::tls {
@@ -124,6 +125,7 @@ std::string MakeContext(Material* material) {
 
 absl::StatusOr<std::shared_ptr<TlsFiles>> TlsFiles::Open(std::string directory,
                                                          std::string store_host) {
+  DisableOpenSslCleanup();
   std::shared_ptr<TlsFiles> files(new TlsFiles(std::move(directory), std::move(store_host)));
   files->Reload();
   if (files->current() == nullptr) return absl::InvalidArgumentError(files->problem());
