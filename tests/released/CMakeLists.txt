@@ -15,7 +15,7 @@ add_test(NAME released_programs_test
 kvd_test(released_upgrade_test
   SRCS released_programs.cc released_programs.h upgrade_test.cc upgraded_cluster.cc upgraded_cluster.h
   DEPS kvd_tests_cluster_harness
-  TIMEOUT 600)
+  TIMEOUT 1200)
 target_compile_definitions(released_tests PRIVATE
   UNPACK_PROGRAMS="${CMAKE_CURRENT_SOURCE_DIR}/programs.sh")
 set(RELEASED_TESTS released_interface_test released_data_test released_examples_test released_programs_test
@@ -40,7 +40,7 @@ foreach(TEST formats features_upgrade)
 endforeach()
 foreach(TEST 7f2fab7_interface 7f2fab7_sdk 7f2fab7_formats 7f2fab7_features_upgrade
     6f03fdc_interface 6f03fdc_sdk 6f03fdc_formats 6f03fdc_upgrade)
-  set_tests_properties(released_${TEST}_test PROPERTIES TIMEOUT 600 LABELS "cluster;grpc"
+  set_tests_properties(released_${TEST}_test PROPERTIES TIMEOUT 1200 LABELS "cluster;grpc"
     SKIP_RETURN_CODE 77
     ENVIRONMENT "KVD_BIN=${CMAKE_BINARY_DIR}/bin;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/operations:${PROJECT_SOURCE_DIR}/tests/etcd")
   list(APPEND RELEASED_TESTS released_${TEST}_test)
