@@ -38,7 +38,7 @@ class Space(unittest.TestCase):
         until(lambda: metric(cluster, 1, "kvd_range_tombstones") == 1)
         cluster.ctl("setting", "set", "undo-window-s", 0)
         until(lambda: state_bytes(cluster) < 4 * MIB)
-        self.assertEqual(cluster.ctl("scan"), "a/0010000\tlater\n")
+        self.assertEqual(cluster.long_scan(), "a/0010000\tlater\n")
 
     @unittest.skipUnless(os.geteuid() == 0, "a small disk can be mounted by root only")
     def test_a_full_disk_refuses_an_import_and_ends_the_undo_window(self):
@@ -58,7 +58,7 @@ class Space(unittest.TestCase):
             # Otherwise staged blocks would fill the disk, instead of the files of the rows.
             until(lambda: metric(cluster, 1, "kvd_bulk_ingestions_pending") == 0
                   or metric(cluster, 1, "kvd_disk_state") != 0)
-        self.assertEqual(int(cluster.ctl("scan", "--count")), imports * 16 * 1024)
+        self.assertEqual(int(cluster.long_scan("--count")), imports * 16 * 1024)
 
         cluster.ctl("delete", "--prefix", "a/", "--no-count")
         # A refused import can leave the disk just above its low-water mark of 64 MiB.
@@ -71,4 +71,4 @@ class Space(unittest.TestCase):
             ballast.truncate(0)
         text = rows("b/", 32)
         until(lambda: "no record is stored" not in load(cluster, text, code=None))
-        self.assertTrue(cluster.ctl("scan") == text)
+        self.assertTrue(cluster.long_scan() == text)

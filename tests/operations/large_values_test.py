@@ -84,4 +84,4 @@ class LargeValues(unittest.TestCase):
             cluster.ctl("put", "tick", "")  # the safe point of an idle group does not advance
             return metric(cluster, 1, "kvd_rocksdb_blob_bytes") < 16 * VALUE_BYTES
         until(collected, 120)
-        self.assertTrue(cluster.ctl("scan", "v/") == rows)
+        self.assertTrue(cluster.long_scan("v/") == rows)

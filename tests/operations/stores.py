@@ -129,6 +129,18 @@ class Cluster(contextlib.ExitStack):
         """An object for each line of the output."""
         return [json.loads(line) for line in self.ctl("-o", "json", *words, **options).splitlines()]
 
+    def long_scan(self, *words):
+        """The output of a scan that may outlast a short --retention-s. Extends the retention
+        meanwhile; the stores learn the setting with their next report."""
+        self.ctl("setting", "set", "history-retention-s", 3600)
+
+        def scanned():
+            output = self.ctl("scan", *words, code=None)
+            return "is older than the retained history" not in output and [output]
+        output, = until(scanned)
+        self.ctl("setting", "set", "history-retention-s", 0)
+        return output
+
     def spread(self, key):
         """Moves the keys from `key` on to a second group. Requires a new store with --cores 8."""
         self.ctl("setting", "set", "replicas", 1, "--force")

@@ -190,7 +190,7 @@ class SmallBudgets(unittest.TestCase):
 class Feeds(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(Cluster(1, "--retention-s", 1))
+        cls.cluster = cls.enterClassContext(Cluster(1))
 
     def test_a_second_feed_on_one_directory_is_refused(self):
         cluster, to = self.cluster, self.cluster.home / "one"
@@ -212,16 +212,18 @@ class Feeds(unittest.TestCase):
                          ["refused/a"])
 
     def test_a_feed_that_fell_behind_continues_from_a_snapshot(self):
-        cluster, to = self.cluster, self.cluster.home / "behind"
+        cluster = self.enterContext(Cluster(1))
+        to = cluster.home / "behind"
         command, file = ["changes", "f/", "--to", to], to / "changes-00000001.jsonl"
         first = put(cluster, "f/gone")
         cluster.ctl(*command, "--after", first - 1, "--limit", 1)
         cluster.ctl("delete", "f/gone")
         put(cluster, "f/kept")
         cluster.stop(1)
-        cluster.start(1)
+        cluster.start(1, "--retention-s", 1)
         until(lambda: put(cluster, "other") and "older than the retained history" in cluster.ctl(
             "watch", "--after", first, "--limit", 1, code=None))
+        cluster.ctl("setting", "set", "history-retention-s", 3600)
         self.assertIn("--resync", cluster.ctl(*command, "--limit", 1, code=None))
         feed = cluster.spawn(*cluster.kvctl(), *command, "--resync", "--limit", 1)
         until(lambda: len(lines(file)) == 4)
