@@ -72,6 +72,7 @@ class KvService {
   void Stop() {
     stopped_ = true;
     duty_.reset();
+    watches_->FailPending(absl::UnavailableError("the store is stopping"));
   }
 
  private:

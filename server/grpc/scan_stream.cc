@@ -32,7 +32,11 @@ class KvService::ScanStream : public PagedStream<ScanStream, v1::ScanRequest, v1
 
   void ReadPage() {
     if (owner_->stopped_) return Finish(absl::UnavailableError("the store is stopping"));
-    reader_->Next([self = shared_from_this()](absl::StatusOr<v1::ScanResponse> page) {
+    // The reader's pending request or timer owns it meanwhile. A reference from this stream would
+    // be a cycle that outlives a stopped loop.
+    std::shared_ptr<ScanReader> reader = std::move(reader_);
+    reader->Next([self = shared_from_this(), weak = std::weak_ptr(reader)](auto page) {
+      self->reader_ = weak.lock();
       if (!page.ok()) return self->Finish(page.status());
       self->response_ = *std::move(page);
       self->response_.clear_resume_key();

@@ -1,14 +1,27 @@
 #include "server/request/subscription.h"
 
 #include <utility>
+#include <vector>
 
 namespace kvd::watch {
+
+void WatchDirectory::FailPending(const absl::Status& error) const {
+  // A callback may destroy other subscriptions.
+  std::vector<std::weak_ptr<Subscription>> all;
+  all.reserve(subscriptions.size());
+  for (Subscription* subscription : subscriptions) all.push_back(subscription->weak_from_this());
+  for (const auto& weak : all) {
+    if (auto live = weak.lock(); live != nullptr && live->pending_ != nullptr)
+      std::exchange(live->pending_, nullptr)(error);
+  }
+}
 
 Subscription::Subscription(Loop* loop, service::Dispatcher* dispatcher,
                            std::shared_ptr<WatchDirectory> directory, v1::WatchRequest request)
     : loop_(loop),
       dispatcher_(dispatcher),
       directory_(std::move(directory)),
+      entry_(directory_->subscriptions.insert(directory_->subscriptions.end(), this)),
       request_(std::move(request)) {
   Use(std::make_shared<SharedWatch>(loop_, dispatcher_, request_));
   request_.clear_after();
@@ -16,26 +29,31 @@ Subscription::Subscription(Loop* loop, service::Dispatcher* dispatcher,
   key_ = request_.SerializeAsString();
 }
 
-Subscription::~Subscription() { Use(nullptr); }
+Subscription::~Subscription() {
+  directory_->subscriptions.erase(entry_);
+  Use(nullptr);
+}
 
 void Subscription::Use(std::shared_ptr<SharedWatch> reader) {
   if (reader != nullptr) reader->AddWatcher();
   std::shared_ptr<SharedWatch> previous = std::exchange(reader_, std::move(reader));
   if (previous == nullptr || previous->RemoveWatcher() != 0) return;
-  auto listed = directory_->find(key_);
-  if (listed != directory_->end() && listed->second.lock() == previous) directory_->erase(listed);
+  auto listed = directory_->readers.find(key_);
+  if (listed != directory_->readers.end() && listed->second.lock() == previous)
+    directory_->readers.erase(listed);
 }
 
 void Subscription::ChooseReader() {
-  auto entry = directory_->find(key_);
-  std::shared_ptr<SharedWatch> listed = entry != directory_->end() ? entry->second.lock() : nullptr;
+  auto entry = directory_->readers.find(key_);
+  std::shared_ptr<SharedWatch> listed =
+      entry != directory_->readers.end() ? entry->second.lock() : nullptr;
   if (listed != nullptr && listed->Suits(position_)) return Use(std::move(listed));
   if (!reader_->Suits(position_)) {
     request_.set_resume(Encode(position_));
     return Use(std::make_shared<SharedWatch>(loop_, dispatcher_, request_));
   }
   if (listed == nullptr || listed->failed() || listed->position() < reader_->position())
-    (*directory_)[key_] = reader_;
+    directory_->readers[key_] = reader_;
 }
 
 absl::StatusOr<WatchPagePtr> Subscription::Named(const WatchPagePtr& page) {
@@ -56,10 +74,11 @@ void Subscription::Next(SharedWatch::Callback callback) {
     position_ = page->end;
     return callback(Named(page));
   }
-  reader_->Await(position_, [weak = weak_from_this(), callback = std::move(callback)](
-                                const absl::StatusOr<WatchPagePtr>& page) {
+  pending_ = std::move(callback);
+  reader_->Await(position_, [weak = weak_from_this()](const absl::StatusOr<WatchPagePtr>& page) {
     auto self = weak.lock();
-    if (self == nullptr) return;
+    if (self == nullptr || self->pending_ == nullptr) return;
+    SharedWatch::Callback callback = std::exchange(self->pending_, nullptr);
     if (page.ok()) {
       self->position_ = (*page)->end;
       return callback(self->Named(*page));

@@ -3,6 +3,7 @@
 // shared_ptr.
 #pragma once
 
+#include <list>
 #include <map>
 #include <memory>
 #include <string>
@@ -12,8 +13,18 @@
 
 namespace kvd::watch {
 
-// For each request without its position, the reader that other watchers may join.
-using WatchDirectory = std::map<std::string, std::weak_ptr<SharedWatch>>;
+class Subscription;
+
+// The watches of one loop.
+struct WatchDirectory {
+  // Completes each pending Subscription::Next with the error. A callback usually owns its
+  // subscription, which is therefore never destroyed if the loop stops first.
+  void FailPending(const absl::Status& error) const;
+
+  // For each request without its position, the reader that other watchers may join.
+  std::map<std::string, std::weak_ptr<SharedWatch>> readers;
+  std::list<Subscription*> subscriptions;
+};
 
 class Subscription : public std::enable_shared_from_this<Subscription> {
  public:
@@ -27,6 +38,8 @@ class Subscription : public std::enable_shared_from_this<Subscription> {
   void Next(SharedWatch::Callback callback);
 
  private:
+  friend struct WatchDirectory;
+
   void ChooseReader();
   // Returns the page with this watch's name in its token, unless the history has forked.
   absl::StatusOr<WatchPagePtr> Named(const WatchPagePtr& page);
@@ -35,11 +48,13 @@ class Subscription : public std::enable_shared_from_this<Subscription> {
   Loop* const loop_;
   service::Dispatcher* const dispatcher_;
   const std::shared_ptr<WatchDirectory> directory_;
+  const std::list<Subscription*>::iterator entry_;  // in the directory
   v1::WatchRequest request_;
   HistoryGuard guard_{request_};
   std::string key_;  // in the directory
   std::shared_ptr<SharedWatch> reader_;
   ChangePoint position_;  // zero before the first response
+  SharedWatch::Callback pending_;
 };
 
 }  // namespace kvd::watch

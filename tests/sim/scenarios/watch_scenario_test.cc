@@ -2,6 +2,7 @@
 #include <chrono>
 #include <memory>
 #include <optional>
+#include <vector>
 
 #include "gtest/gtest.h"
 #include "tests/sim/scenarios/scenario_world.h"
@@ -58,6 +59,40 @@ TEST(IdleWatch, MayWaitForLongerThanAForwardedRequest) {
   ASSERT_TRUE(watch.Next().ok());
   auto progress = watch.Next();
   EXPECT_TRUE(progress.ok()) << progress.status();
+  world.Finish();
+}
+
+// Each callback owns its subscription, as in the gRPC streams.
+void WatchUntilError(const std::shared_ptr<watch::Subscription>& subscription,
+                     std::vector<absl::Status>* errors) {
+  subscription->Next([subscription, errors](const auto& page) {
+    page.ok() ? WatchUntilError(subscription, errors) : errors->push_back(page.status());
+  });
+}
+
+TEST(IdleWatch, FailsOnceAndIsDestroyedWhenItsStoreStops) {
+  ScenarioWorld world(Layout{});
+  NodeProcess& process = world.store(1).process();
+  auto directory = std::make_shared<watch::WatchDirectory>();
+  std::vector<absl::Status> errors;
+  process.loop->Post([&] {
+    for (int i = 0; i < 3; ++i) {
+      WatchUntilError(
+          std::make_shared<watch::Subscription>(process.loop.get(), &process.node->dispatcher(),
+                                                directory, v1::WatchRequest()),
+          &errors);
+    }
+  });
+  world.Elapse(seconds(1));
+  ASSERT_EQ(directory->subscriptions.size(), 3u);
+
+  const absl::Status stopping = absl::UnavailableError("stopping");
+  process.loop->Post([&] { directory->FailPending(stopping); });
+  ASSERT_TRUE(world.asker().Put("a", "after the stop").ok());
+  world.Elapse(seconds(10));
+  EXPECT_EQ(errors, std::vector(3, stopping));
+  EXPECT_TRUE(directory->subscriptions.empty());
+  EXPECT_TRUE(directory->readers.empty());
   world.Finish();
 }
 
