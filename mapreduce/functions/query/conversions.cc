@@ -15,6 +15,9 @@
 namespace kvd::mapreduce {
 namespace {
 
+// Debian 13's RE2 does not accept a std::string_view.
+re2::StringPiece ToRe2(std::string_view text) { return {text.data(), text.size()}; }
+
 // A call of `convert`, which maps a text that is not NULL and a context to a value.
 template <class Convert>
 sql::ExpressionPtr Conversion(const char* name, sql::Type result, sql::ExpressionPtr argument,
@@ -126,7 +129,7 @@ constexpr Period kPeriods[] = {
 
 bool IsIsoDay(std::string_view text) {
   static const auto* iso_day = new RE2(R"(\d{4}-\d\d-\d\d)");
-  return RE2::FullMatch(text, *iso_day);
+  return RE2::FullMatch(ToRe2(text), *iso_day);
 }
 
 template <class T>
@@ -180,7 +183,7 @@ sql::ExpressionPtr TrimmedCell(sql::ExpressionPtr cell) {
 sql::ExpressionPtr MatchesPattern(sql::ExpressionPtr cell, std::shared_ptr<const RE2> pattern) {
   return Conversion("matches", sql::Type::kBoolean, std::move(cell),
                     [pattern = std::move(pattern)](std::string_view text, sql::Context&) {
-                      return sql::Value::Boolean(RE2::PartialMatch(text, *pattern));
+                      return sql::Value::Boolean(RE2::PartialMatch(ToRe2(text), *pattern));
                     });
 }
 
@@ -188,7 +191,7 @@ sql::ExpressionPtr FirstCapture(sql::ExpressionPtr cell, std::shared_ptr<const R
   auto convert = [pattern = std::move(pattern)](std::string_view text, sql::Context&) {
     re2::StringPiece groups[2];
     int wanted = std::min(pattern->NumberOfCapturingGroups(), 1);
-    if (!pattern->Match(text, 0, text.size(), RE2::UNANCHORED, groups, wanted + 1))
+    if (!pattern->Match(ToRe2(text), 0, text.size(), RE2::UNANCHORED, groups, wanted + 1))
       return sql::Value();
     return TextOrNull({groups[wanted].data(), groups[wanted].size()});
   };
@@ -223,7 +226,7 @@ sql::ExpressionPtr CellInstant(sql::ExpressionPtr cell, const DateFormat& dates,
   auto convert = [dates, pattern, name](std::string_view text, sql::Context& context) {
     auto time = dates.Read(text);
     if (time.ok()) return InstantOf(*time, context.arena);
-    if (pattern != nullptr && RE2::FullMatch(text, *pattern)) {
+    if (pattern != nullptr && RE2::FullMatch(ToRe2(text), *pattern)) {
       if (auto start = DateFormat().ReadOperand(text); start.ok())
         return InstantOf(*start, context.arena);
     }
@@ -268,7 +271,7 @@ sql::ExpressionPtr DateOrTextOrder(sql::ExpressionPtr cell, const DateLiteral& l
 
 bool LooksLikeLocalDay(std::string_view text) {
   static const auto* local_day = new RE2(R"(^\d\d?[-/.]\d\d?[-/.]\d{4}\b)");
-  return RE2::PartialMatch(text, *local_day);
+  return RE2::PartialMatch(ToRe2(text), *local_day);
 }
 
 }  // namespace kvd::mapreduce
