@@ -76,8 +76,8 @@ absl::Status AppendRow(std::string_view key, bool deleted, std::string_view valu
   BeginField(v1::Version::kValueFieldNumber, value.size(), &writer);
   writer.Raw(value);
   rows->append(rest_bytes, '\0');
-  version.SerializeWithCachedSizesToArray(
-      reinterpret_cast<uint8_t*>(rows->data() + rows->size() - rest_bytes));
+  auto* end = reinterpret_cast<uint8_t*>(rows->data() + rows->size());
+  KVD_CHECK(version.SerializeWithCachedSizesToArray(end - rest_bytes) == end);
   return absl::OkStatus();
 }
 

@@ -91,10 +91,9 @@ ExpressionPtr Aggregates::AddUnary(const Syntax& at, const AggregateCall& call,
 }
 
 ExpressionPtr Aggregates::AddCount(const ExpressionPtr& value, bool distinct) {
-  ExpressionPtr count = distinct
-                            ? AddOrdered({OrderedAggregate::Kind::kCountDistinct, value, {{value}}},
-                                         "count", Type::kBigint)
-                            : Accumulated(Accumulator::Kind::kCount, value);
+  OrderedAggregate ordered{OrderedAggregate::Kind::kCountDistinct, value, {{value}}};
+  ExpressionPtr count = distinct ? AddOrdered(ordered, "count", Type::kBigint)
+                                 : Accumulated(Accumulator::Kind::kCount, value);
   counts_.insert(count->number);
   return count;
 }
@@ -102,10 +101,9 @@ ExpressionPtr Aggregates::AddCount(const ExpressionPtr& value, bool distinct) {
 ExpressionPtr Aggregates::AddSum(const Syntax& at, const AggregateCall& call,
                                  const ExpressionPtr& value) {
   if (!IsNumber(value->type) && value->type != Type::kInterval) return Mismatch(at, call);
-  ExpressionPtr sum = call.distinct
-                          ? AddOrdered({OrderedAggregate::Kind::kSumDistinct, value, {{value}}},
-                                       "sum", SumType(value->type))
-                          : Accumulated(Accumulator::Kind::kSum, value);
+  OrderedAggregate ordered{OrderedAggregate::Kind::kSumDistinct, value, {{value}}};
+  ExpressionPtr sum = call.distinct ? AddOrdered(ordered, "sum", SumType(value->type))
+                                    : Accumulated(Accumulator::Kind::kSum, value);
   if (call.name == "sum") return sum;
   return typing_.Call(at, "/", {sum, AddCount(value, call.distinct)});
 }

@@ -19,7 +19,7 @@ constexpr Duration kNotReadyPause = milliseconds(10);
 
 node::wire::StoreResponse ResponseWith(const TaskResult& result) {
   node::wire::StoreResponse response;
-  result.SerializeToString(response.mutable_backup_task());
+  response.set_backup_task(result.SerializeAsString());
   return response;
 }
 

@@ -19,8 +19,8 @@ constexpr size_t kFirstKeyBytesMax = 48;
 std::string FirstKeyOf(std::string_view rows) {
   google::protobuf::io::CodedInputStream input(reinterpret_cast<const uint8_t*>(rows.data()),
                                                static_cast<int>(rows.size()));
-  input.ReadTag();
-  input.ReadLengthAndPushLimit();
+  (void)input.ReadTag();
+  (void)input.ReadLengthAndPushLimit();
   Row row;
   KVD_CHECK(row.ParseFromCodedStream(&input));
   return row.key().substr(0, kFirstKeyBytesMax);
