@@ -12,7 +12,8 @@ std::shared_ptr<SessionThread> SessionThread::Start(const SessionOptions& option
   // In a forked process this copy stays, and with it all that must not be destroyed there.
   thread->thread_ = std::thread([thread] {
     thread->loop_.Run();
-    thread->loop_.Drain();
+    // All operations on this queue have a StreamTag, so no further event can arrive.
+    thread->loop_.Drain(Duration::zero());
   });
   return thread;
 }
