@@ -1,4 +1,5 @@
 kvd_test_program(sim_tests OPTIMISED)
+target_link_libraries(sim_tests PRIVATE ${KVD_JEMALLOC})
 # A storage engine in memory.
 kvd_folder(memory DEPS kvd_server_storage_mvcc PRIVATE_DEPS kvd_proto_foundation_runtime)
 
