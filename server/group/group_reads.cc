@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/base/check.h"
 #include "proto/foundation/runtime/running_loop.h"
+#include "proto/types/error.h"
 #include "proto/types/history_error.h"
 #include "server/storage/mvcc/cached_get.h"
 
@@ -111,7 +112,11 @@ void GroupReads::RaiseClock(Timestamp at, std::function<void(const absl::Status&
   command.timestamp = at;
   log_->Submit(std::move(command), [this, advance](const auto& result) {
     if (advance_ == advance) advance_ = nullptr;
-    for (const auto& waiting : advance->waiting) waiting(result.status());
+    // A read can be repeated at the next leader, whether or not the command is committed.
+    absl::Status status = result.status();
+    if (InfoOf(status).kind == ErrorKind::kOutcomeUnknown)
+      status = NotLeaderError(replica_.group, StoreId(), "");
+    for (const auto& waiting : advance->waiting) waiting(status);
   });
 }
 

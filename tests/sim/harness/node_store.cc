@@ -249,6 +249,14 @@ void NodeStore::AnswerNetwork() {
   };
   // Connections are spread over the loops.
   endpoint.on_request = [this, &p](service::RequestItem item, service::ItemCallback done) {
+    // The SDK retries such a read, which would hide the error that other clients see.
+    if (item.has_get() || item.has_multi_get() || item.has_scan()) {
+      done = [respond = std::move(done)](service::ResponseItem response) {
+        KVD_CHECK_MSG(InfoOf(service::ErrorOf(response)).kind != ErrorKind::kOutcomeUnknown,
+                      "a read has an unknown outcome: " + response.error().message());
+        respond(std::move(response));
+      };
+    }
     size_t i = p.host->size() == 1 ? 0 : scheduler_->random().Below(p.host->size());
     p.host->loop(i)->Post([&p, i, item = std::move(item), done = std::move(done)]() mutable {
       p.node->lane(i).dispatcher().Execute(std::move(item), std::move(done));

@@ -67,6 +67,18 @@ TEST_P(FailoverScenario, AnonymousWriteWhoseResponseIsLostIsAppliedOnce) {
   EXPECT_EQ(world_.asker().Get("k").value_or(""), "v+");
 }
 
+TEST_P(FailoverScenario, ReadThatRaisesTheClockOfADeposedLeaderCanBeRetried) {
+  Timestamp clock = world_.store(leader_).node().groups().Find(kData)->group->meta().clock;
+  service::RequestItem get;
+  get.mutable_get()->set_key("k");
+  get.mutable_get()->mutable_read()->set_consistency(v1::ReadOptions::SNAPSHOT);
+  get.mutable_get()->mutable_read()->set_timestamp(clock.value() + 1);
+  world_.Isolate(leader_);
+  absl::Status error = service::ErrorOf(AskOnce(leader_, get));
+  EXPECT_TRUE(absl::IsUnavailable(error)) << error;
+  EXPECT_EQ(service::ErrorOf(AskOnce(follower_, get)), absl::OkStatus());
+}
+
 TEST_P(FailoverScenario, CallLeavesASilentControllerLeader) {
   uint64_t silent = Host(1).LeaderStore(shardctrler::kControllerGroup).value();
   world_.Isolate(silent);
