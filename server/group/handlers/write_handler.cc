@@ -14,7 +14,7 @@ bool WriteHandler::Reads(const Command& command) const {
   if (command.kind == CommandKind::kDeleteRange) return true;
   if (!command.conditions.empty() || replica_.meta.etcd.open()) return true;
   for (const Operation& op : command.operations) {
-    if (op.type != Operation::Type::kPut) return true;
+    if (op.type != Operation::Type::kPut || op.keeps_lifetime) return true;
   }
   return command.writer && !replica_.writers.IsNew(command.writer, command.token);
 }

@@ -323,5 +323,17 @@ TEST(GroupRowCache, ReadsAreTheEngines) {
   }
 }
 
+TEST(UnwrittenBatch, APutKeepsTheLifetimeThatTheEntryBeforeItHasSet) {
+  Command first, second;
+  first.operations = {Op(Operation::Type::kPut, "k", "1")};
+  first.operations[0].ttl_ms = 1000;
+  second.operations = {Op(Operation::Type::kPut, "k", "2")};
+  second.operations[0].keeps_lifetime = true;
+  Replica together, apart;
+  ASSERT_TRUE(together.Apply({first, second}).ok());
+  ASSERT_TRUE(apart.Apply({first}).ok() && apart.Apply({second}).ok());
+  EXPECT_TRUE(together.engine.contents() == apart.engine.contents());
+}
+
 }  // namespace
 }  // namespace kvd::shard
