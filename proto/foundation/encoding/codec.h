@@ -45,6 +45,8 @@ class Writer {
   template <size_t kBytes>
   void Fixed(uint64_t v) {
     char bytes[kBytes];
+    // Unrolled, this compiles to one byte swap.
+#pragma GCC unroll 8
     for (size_t i = 0; i < kBytes; ++i) bytes[i] = static_cast<char>(v >> 8 * (kBytes - 1 - i));
     out_->append(bytes, kBytes);
   }
@@ -117,6 +119,7 @@ class Reader {
     std::string_view bytes = Raw(kBytes);
     if (bytes.size() != kBytes) return 0;
     uint64_t v = 0;
+#pragma GCC unroll 8
     for (size_t i = 0; i < kBytes; ++i) v = v << 8 | static_cast<uint8_t>(bytes[i]);
     return v;
   }
