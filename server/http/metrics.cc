@@ -23,7 +23,16 @@ bool UsesKeys(RequestItem::RequestCase operation) {
 
 }  // namespace
 
-Metrics::Metrics() {
+struct Metrics::Operation {
+  prometheus::Histogram* latency = nullptr;
+  std::array<prometheus::Counter*, std::size(kCodes)> codes{};  // by gRPC status code
+  // Not published yet.
+  RequestCounters<std::size(kCodes)> by_code;
+  RequestCounters<kLatencyBounds.size() + 1> by_latency;
+  RequestCounters<1> nanoseconds;
+};
+
+Metrics::Metrics() : operations_(kRequestCases) {
   auto& requests = prometheus::BuildCounter()
                        .Name("kvd_requests_total")
                        .Help("Requests ended, by operation and gRPC code")
@@ -49,25 +58,44 @@ Metrics::~Metrics() = default;
 
 void Metrics::Observe(RequestItem::RequestCase operation, int code, double seconds,
                       bool forwarded) {
-  const Operation& counted = operations_[operation];
-  counted.codes[static_cast<size_t>(code) % 17]->Increment();
-  counted.latency->Observe(seconds);
+  auto bucket = static_cast<size_t>(std::ranges::lower_bound(kLatencyBounds, seconds) -
+                                    kLatencyBounds.begin());
+  Operation& counted = operations_[operation];
+  counted.by_code.Add(static_cast<size_t>(code) % std::size(kCodes));
+  counted.by_latency.Add(bucket);
+  counted.nanoseconds.Add(0, static_cast<uint64_t>(seconds * 1e9));
   if (!forwarded && UsesKeys(operation)) {
-    auto bucket = std::ranges::lower_bound(kLatencyBounds, seconds) - kLatencyBounds.begin();
-    client_requests_[bucket].fetch_add(1, std::memory_order_relaxed);
+    client_requests_.Add(bucket);
     constexpr int kCancelled = 1;
     if (code > kCancelled) client_errors_.fetch_add(1, std::memory_order_relaxed);
   }
   KvKind kind = kKvOperations[operation].kind;
   if (kind == KvKind::kReadsRange || kind == KvKind::kWritesRange) return;
-  requests_.fetch_add(1, std::memory_order_relaxed);
-  if (seconds > late_after_.load(std::memory_order_relaxed))
-    late_.fetch_add(1, std::memory_order_relaxed);
+  lateness_.Add(seconds > late_after_.load(std::memory_order_relaxed) ? 1 : 0);
+}
+
+Metrics::Lateness Metrics::TakeLateness() {
+  uint64_t late = lateness_.Take(1);
+  return {lateness_.Take(0) + late, late};
+}
+
+void Metrics::PublishRequests() {
+  MutexLock lock(&publishing_);
+  std::vector<double> buckets(kLatencyBounds.size() + 1);
+  for (Operation& counted : operations_) {
+    for (size_t code = 0; code < counted.codes.size(); ++code)
+      counted.codes[code]->Increment(static_cast<double>(counted.by_code.Take(code)));
+    for (size_t i = 0; i < buckets.size(); ++i)
+      buckets[i] = static_cast<double>(counted.by_latency.Take(i));
+    counted.latency->ObserveMultiple(buckets,
+                                     static_cast<double>(counted.nanoseconds.Take(0)) / 1e9);
+  }
 }
 
 Metrics::Totals Metrics::RequestTotals() const {
   Totals totals;
-  std::copy(client_requests_.begin(), client_requests_.end(), totals.requests.begin());
+  for (size_t i = 0; i < totals.requests.size(); ++i)
+    totals.requests[i] = static_cast<double>(client_requests_.Sum(i));
   totals.errors = static_cast<double>(client_errors_);
   return totals;
 }
@@ -113,6 +141,7 @@ void Metrics::SetHistogram(const std::string& name, const std::string& help,
 }
 
 std::string Metrics::Render() {
+  PublishRequests();
   return prometheus::TextSerializer().Serialize(registry_.Collect());
 }
 

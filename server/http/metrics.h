@@ -12,7 +12,9 @@
 #include <string>
 #include <vector>
 
+#include "proto/foundation/runtime/mutex.h"
 #include "proto/items/kv_operations.h"
+#include "server/http/request_counters.h"
 
 namespace prometheus {
 class Counter;
@@ -38,7 +40,7 @@ class Metrics {
     uint64_t requests = 0;
     uint64_t late = 0;
   };
-  Lateness TakeLateness() { return {requests_.exchange(0), late_.exchange(0)}; }
+  Lateness TakeLateness();
   void SetLateAfter(double seconds) { late_after_ = seconds; }
 
   static constexpr std::array<double, 15> kLatencyBounds = {
@@ -71,16 +73,16 @@ class Metrics {
   std::string Render();
 
  private:
+  // Moves the counts of requests into the registry.
+  void PublishRequests();
+
   prometheus::Registry registry_;
-  struct Operation {
-    prometheus::Histogram* latency = nullptr;
-    std::array<prometheus::Counter*, 17> codes{};  // by gRPC status code
-  };
-  std::array<Operation, kRequestCases> operations_;  // by RequestItem::request_case()
-  std::array<std::atomic<uint64_t>, kLatencyBounds.size() + 1> client_requests_{};
+  struct Operation;
+  std::vector<Operation> operations_;  // by RequestItem::request_case()
+  Mutex publishing_;  // a concurrent scrape must not miss the counts that another one has taken
+  RequestCounters<kLatencyBounds.size() + 1> client_requests_;
   std::atomic<uint64_t> client_errors_{0};
-  std::atomic<uint64_t> requests_{0};
-  std::atomic<uint64_t> late_{0};
+  RequestCounters<2> lateness_;  // on time, late
   std::atomic<double> late_after_{1e9};
   struct Counted {
     std::vector<double> counts;
