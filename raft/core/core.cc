@@ -121,6 +121,7 @@ void Core::ResetElectionTimer() {
 
 void Core::BecomeFollower(Term term, ReplicaId leader) {
   KVD_CHECK(term >= hard_state_.term);
+  CloseEntry();  // in the term that accepted its commands
   // No later leader had been elected when it sent the last round that a quorum has answered.
   if (KnowsCommitted()) {
     fresh_pending_ = QuorumSentAt();
@@ -380,6 +381,7 @@ void Core::CheckState() const {
   } else {
     KVD_CHECK(leader_ != id_);
     KVD_CHECK(progress_.empty());
+    KVD_CHECK(open_entry_.empty());
   }
   if (role_ == Role::kCandidate) KVD_CHECK(hard_state_.vote == id_);
 }

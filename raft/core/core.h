@@ -110,7 +110,8 @@ class Core {
   // Appends a command to the log; it is committed if an output returns it in `committed` with the
   // same term. UNAVAILABLE if not the leader, RESOURCE_EXHAUSTED beyond uncommitted_bytes_max,
   // INVALID_ARGUMENT beyond proposal_bytes_max.
-  absl::StatusOr<Index> Propose(MonotonicTime now, std::string command);
+  absl::StatusOr<Index> Propose(MonotonicTime now, std::string command,
+                                Batching batching = Batching::kAlone);
   // Confirms leadership by a round of heartbeats; the answer comes in Output::reads. UNAVAILABLE if
   // not the leader.
   absl::Status ReadIndex(MonotonicTime now, uint64_t id);
@@ -226,6 +227,8 @@ class Core {
   bool transferring() const { return static_cast<bool>(transfer_target_); }
   const std::map<ReplicaId, Progress>& progress() const { return progress_; }
   uint64_t uncommitted_bytes() const { return uncommitted_bytes_; }
+  // The size of the entry that commands may still join; 0 if there is none.
+  size_t open_entry_bytes() const { return open_entry_.size(); }
 
   // Leads, and has committed an entry of its own term: knows everything that was committed before.
   bool KnowsCommitted() const;
@@ -304,6 +307,9 @@ class Core {
 
   // core_leader.cc
   void AppendAsLeader(EntryType type, std::string data);
+  void CountAppended(size_t bytes, bool command);
+  void AddToLog(EntryType type, std::string data);
+  void CloseEntry();
   bool HoldsBack() const;
   void BroadcastAppend();
   Message AppendAfter(Index previous, ReplicaId to) const;
@@ -436,6 +442,8 @@ class Core {
   MonotonicTime led_since_ = kLongAgo;  // while it does not lead: since when it leads no more
   Index term_start_;                    // its first entry of this term
   Rounds rounds_;
+  // The data of the entry that follows the log. No disk and no other replica has seen it.
+  std::string open_entry_;
   uint64_t round_ = 0;
   bool round_wanted_ = false;
   std::vector<PendingRead> reads_;

@@ -157,6 +157,7 @@ absl::Status Core::TransferLeadership(MonotonicTime now, ReplicaId target) {
     return absl::FailedPreconditionError("a transfer to replica " + transfer_target_.ToString() +
                                          " is in progress");
   }
+  CloseEntry();  // the target must receive every accepted command
   transfer_target_ = target;
   transfer_deadline_ = now_ + options_.election_timeout_min;
   // An entry ends the read leases in one round trip.

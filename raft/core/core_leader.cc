@@ -1,5 +1,6 @@
 // Leading: proposals, replication, commit (thesis, 3.5, 3.6.2, 10.2.1).
 #include <algorithm>
+#include <utility>
 
 #include "proto/foundation/base/check.h"
 #include "proto/types/error.h"
@@ -7,7 +8,7 @@
 
 namespace kvd::raft {
 
-absl::StatusOr<Index> Core::Propose(MonotonicTime now, std::string command) {
+absl::StatusOr<Index> Core::Propose(MonotonicTime now, std::string command, Batching batching) {
   SetNow(now);
   if (role_ != Role::kLeader) return absl::UnavailableError("not the leader");
   if (command.size() > options_.proposal_bytes_max) {
@@ -20,27 +21,52 @@ absl::StatusOr<Index> Core::Propose(MonotonicTime now, std::string command) {
   }
   if (rounds_.IsOverLimit())
     return BusyError("writes are slowed until a replica or the compactions catch up", 100);
-  AppendAsLeader(EntryType::kCommand, std::move(command));
-  return log_.last_index();
+  if (batching == Batching::kAlone) {
+    AppendAsLeader(EntryType::kCommand, std::move(command));
+    return log_.last_index();
+  }
+  KVD_CHECK(!command.empty());
+  if (batching == Batching::kJoin) {
+    KVD_CHECK(!open_entry_.empty());
+    KVD_CHECK(open_entry_.size() + command.size() <= options_.proposal_bytes_max);
+    CountAppended(command.size(), /*command=*/true);
+    open_entry_ += command;
+  } else {
+    CloseEntry();
+    CountAppended(Entry::kOverheadBytes + command.size(), /*command=*/true);
+    open_entry_ = std::move(command);
+  }
+  return log_.last_index() + 1;
 }
 
 void Core::AppendAsLeader(EntryType type, std::string data) {
+  CloseEntry();
+  CountAppended(Entry::kOverheadBytes + data.size(), type == EntryType::kCommand);
+  AddToLog(type, std::move(data));
+}
+
+void Core::CountAppended(size_t bytes, bool command) {
   NoteUse(now_);
   appended_at_ = now_;
-  auto entry = std::make_shared<Entry>();
-  entry->term = term();
-  entry->index = log_.last_index() + 1;
-  entry->type = type;
-  entry->data = std::move(data);
-  uncommitted_bytes_ += entry->Bytes();
-  rounds_.Appended(entry->Bytes(), type == EntryType::kCommand);
+  uncommitted_bytes_ += bytes;
+  rounds_.Appended(bytes, command);
+}
+
+void Core::AddToLog(EntryType type, std::string data) {
+  auto entry = std::make_shared<Entry>(Entry{term(), log_.last_index() + 1, type, std::move(data)});
   log_.Append(entry);
   output_.entries.push_back(std::move(entry));
 }
 
+void Core::CloseEntry() {
+  if (open_entry_.empty()) return;
+  // The memory limits of the log count sizes, not capacities.
+  open_entry_.shrink_to_fit();
+  AddToLog(EntryType::kCommand, std::exchange(open_entry_, {}));
+}
+
 bool Core::HoldsBack() const {
-  return role_ == Role::kLeader &&
-         rounds_.Hold(log_.last_index(), log_.stable(), commit_index(), now_);
+  return role_ == Role::kLeader && rounds_.Hold(log_.stable(), commit_index(), now_);
 }
 
 MonotonicTime Core::GatherEnd() const {
@@ -222,7 +248,7 @@ void Core::MaybeCommit() {
     uncommitted_bytes_ -= std::min<uint64_t>(uncommitted_bytes_, entry->Bytes());
   }
   hard_state_.commit = quorum;
-  rounds_.Committed(quorum, log_.last_index(), now_);
+  rounds_.Committed(quorum, now_);
   OnCommittedConfiguration();
   if (role_ == Role::kLeader && !reads_.empty()) ConfirmReads();
 }

@@ -11,7 +11,7 @@ bool Core::IsCalm(MonotonicTime now) const {
     // An election needs finer ticks, and so does what a silent leader's followers do before.
     return now + 2 * options_.heartbeat_interval < leader_contact_ + options_.election_timeout_min;
   }
-  if (role_ != Role::kLeader || transfer_target_) return false;
+  if (role_ != Role::kLeader || transfer_target_ || !open_entry_.empty()) return false;
   return std::all_of(progress_.begin(), progress_.end(), [this](const auto& item) {
     return item.second.sent_commit >= commit_index() && item.second.match() == log_.last_index();
   });
@@ -19,9 +19,10 @@ bool Core::IsCalm(MonotonicTime now) const {
 
 bool Core::HasOutput() const {
   return !output_.messages.empty() || !output_.messages_after_persist.empty() ||
-         !output_.entries.empty() || !output_.repaired.empty() || !output_.reads.empty() ||
-         !output_.failed_reads.empty() || !output_.snapshots.empty() || round_wanted_ || removed_ ||
-         follower_reads_.IsRequestDue(now_) || hard_state_.term != persisted_hard_state_.term ||
+         !open_entry_.empty() || !output_.entries.empty() || !output_.repaired.empty() ||
+         !output_.reads.empty() || !output_.failed_reads.empty() || !output_.snapshots.empty() ||
+         round_wanted_ || removed_ || follower_reads_.IsRequestDue(now_) ||
+         hard_state_.term != persisted_hard_state_.term ||
          hard_state_.vote != persisted_hard_state_.vote ||
          emitted_ < std::min(commit_index(), log_.stable());
 }
@@ -31,6 +32,7 @@ Output Core::TakeOutput(bool apply) {
   if (HoldsBack()) {
     held.swap(output_.entries);
   } else {
+    CloseEntry();
     rounds_.Release(log_.last_index(), now_);
   }
   if (role_ == Role::kLeader) {

@@ -19,7 +19,8 @@ Duration Core::GrantReadLease(const Message& request) {
   auto peer = progress_.find(request.from);
   // A sole voter that restarts does not wait out its promises, so a learner gets no lease.
   if (peer == progress_.end() || !configuration().IsVoter(request.from)) return Duration::zero();
-  bool quiet = commit_index() == log_.last_index() && now_ >= appended_at_ + length;
+  bool quiet =
+      commit_index() == log_.last_index() && open_entry_.empty() && now_ >= appended_at_ + length;
   bool useful = peer->second.match() == commit_index() && peer->second.round_trip < length / 2;
   if (!quiet || !useful || transferring() || !HoldsLease(now_ + length)) return Duration::zero();
   MonotonicTime& end = granted_read_leases_[request.from];

@@ -1,6 +1,7 @@
 #include "raft/core/rounds.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace kvd::raft {
 
@@ -13,28 +14,29 @@ void Rounds::Restart(Index last) {
   LimitRate(0);
   released_ = last;
   held_bytes_ = 0;
-  commands_ = 0;
+  commands_ = held_commands_ = 0;
   gather_end_ = next_round_ = kLongAgo;
 }
 
 void Rounds::Appended(size_t bytes, bool command) {
   held_bytes_ += bytes;
+  ++held_commands_;
   if (command) return;
   held_bytes_ += options_.bytes_max;
   paid_until_ = kLongAgo;
 }
 
-void Rounds::Committed(Index commit, Index last, MonotonicTime now) {
+void Rounds::Committed(Index commit, MonotonicTime now) {
   bool ends = commit >= released_ && commands_ >= options_.gather_commands_min &&
               commands_ < options_.gather_commands_max;
   // Most of those that were answered, not all: one that is done would hold up the others.
-  if (ends && last > released_) {
+  if (ends && held_commands_ > 0) {
     gather_end_ = now + options_.gather_max;
-    gather_until_ = last + commands_ * 3 / 4;
+    gather_commands_ = held_commands_ + commands_ * 3 / 4;
   }
 }
 
-bool Rounds::Hold(Index last, Index stable, Index commit, MonotonicTime now) const {
+bool Rounds::Hold(Index stable, Index commit, MonotonicTime now) const {
   if (now < paid_until_) return true;
   if (held_bytes_ >= options_.bytes_max) return false;
   if (stable < released_ || now < next_round_) return true;
@@ -43,12 +45,12 @@ bool Rounds::Hold(Index last, Index stable, Index commit, MonotonicTime now) con
     int64_t waits = std::clamp<int64_t>(static_cast<int64_t>(commands_) / 4, 1, 4);
     return now < released_at_ + waits * options_.commit_wait_max;
   }
-  return last < gather_until_ && now < gather_end_;
+  return held_commands_ < gather_commands_ && now < gather_end_;
 }
 
 void Rounds::Release(Index last, MonotonicTime now) {
-  if (released_ != last) {
-    commands_ = last - released_;
+  if (held_commands_ > 0) {
+    commands_ = std::exchange(held_commands_, 0);
     released_at_ = now;
     if (rate_ != 0) {
       // The credit lets small rounds below the limit pass without a timer.

@@ -49,14 +49,14 @@ class Rounds {
   // An office begins: all of the log up to `last` may leave.
   void Restart(Index last);
 
-  // An entry was appended that is awaited by the protocol itself, or a command.
+  // Counts a command, or an entry that the protocol itself waits for.
   void Appended(size_t bytes, bool command);
 
-  // All up to `commit` is committed, the log ends at `last`.
-  void Committed(Index commit, Index last, MonotonicTime now);
+  // All entries up to `commit` are committed.
+  void Committed(Index commit, MonotonicTime now);
 
   // Whether what was appended since the last round waits, with the own log on disk up to `stable`.
-  bool Hold(Index last, Index stable, Index commit, MonotonicTime now) const;
+  bool Hold(Index stable, Index commit, MonotonicTime now) const;
 
   // When it stops waiting for others at the latest; the far past if it does not wait for them.
   MonotonicTime gather_end() const { return std::max({gather_end_, next_round_, paid_until_}); }
@@ -72,12 +72,13 @@ class Rounds {
   Index released_;
   MonotonicTime released_at_ = kLongAgo;
   size_t held_bytes_ = 0;  // appended since
+  uint64_t held_commands_ = 0;
   uint64_t commands_ = 0;  // of the last round
   MonotonicTime gather_end_ = kLongAgo;
   MonotonicTime next_round_ = kLongAgo;  // by RoundOptions::interval
   uint64_t rate_ = 0;
   MonotonicTime paid_until_ = kLongAgo;  // by rate_
-  Index gather_until_;                   // the log's end that is waited for until then
+  uint64_t gather_commands_ = 0;         // so many held commands do not wait for gather_end_
 };
 
 }  // namespace kvd::raft

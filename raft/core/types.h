@@ -28,8 +28,17 @@ struct Entry {
   EntryType type = EntryType::kEmpty;
   std::string data;
 
-  // What it counts for in limits, in bytes.
-  size_t Bytes() const { return data.size() + 32; }
+  // Its size for the purpose of limits.
+  size_t Bytes() const { return data.size() + kOverheadBytes; }
+  static constexpr size_t kOverheadBytes = 32;
+};
+
+// How a command shares a log entry. An entry is open until it leaves the leader, and its data is
+// the concatenation of its commands: the state machine must be able to separate them.
+enum class Batching : uint8_t {
+  kAlone,
+  kOpen,  // begins an entry that later commands may join
+  kJoin,  // joins the open entry, which must exist
 };
 
 // Immutable once made, so the cache, messages in flight and the disk share one copy.

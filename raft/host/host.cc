@@ -160,11 +160,19 @@ void Host::OnUnreachable(StoreId store) {
   }
 }
 
-absl::Status Host::Propose(GroupId id, std::string command, std::unique_ptr<Proposal>* proposal) {
+absl::Status Host::Propose(GroupId id, std::string command, std::unique_ptr<Proposal>* proposal,
+                           Batching batching) {
   Replica* replica = replicas_.Find(id);
   if (replica == nullptr || replica->state().installing || replica->state().halted)
     return absl::UnavailableError(NoReplicaOf(id));
-  return replica->applier().Propose(std::move(command), proposal);
+  return replica->applier().Propose(std::move(command), proposal, batching);
+}
+
+size_t Host::OpenEntryBytes(GroupId id) const {
+  Replica* replica = replicas_.Find(id);
+  // The commands of an entry either all have a proposal, or none has.
+  if (replica == nullptr || replica->applier().pending_proposals() == 0) return 0;
+  return replica->core().open_entry_bytes();
 }
 
 void Host::ResumeApplying(GroupId id) {

@@ -42,7 +42,10 @@ class Host : public TransportHandler, public HostEvents, private ReplicaOwner {
   void StopGroup(GroupId group);
 
   // Proposes a command. OK: `*proposal` was taken, and is finished later; else the caller keeps it.
-  absl::Status Propose(GroupId group, std::string command, std::unique_ptr<Proposal>* proposal);
+  absl::Status Propose(GroupId group, std::string command, std::unique_ptr<Proposal>* proposal,
+                       Batching batching = Batching::kAlone);
+  // The size of the entry that a command can join now; 0 if there is none.
+  size_t OpenEntryBytes(GroupId group) const;
 
   // Calls `read`, perhaps at once, when the state machine reflects every write acknowledged before
   // now; it reads, then asks Confirm before it answers.

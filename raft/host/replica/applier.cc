@@ -1,5 +1,6 @@
 #include "raft/host/replica/applier.h"
 
+#include "proto/foundation/base/check.h"
 #include "proto/foundation/base/fault_point.h"
 
 namespace kvd::raft {
@@ -9,7 +10,8 @@ namespace {
 constexpr Duration kStallLook = milliseconds(2);
 }  // namespace
 
-absl::Status Applier::Propose(std::string&& command, std::unique_ptr<Proposal>* proposal) {
+absl::Status Applier::Propose(std::string&& command, std::unique_ptr<Proposal>* proposal,
+                              Batching batching) {
   if (proposals_.size() >= replica_.options.proposals_max) {
     return BusyError("too many commands are waiting to be committed", 20);
   }
@@ -18,13 +20,17 @@ absl::Status Applier::Propose(std::string&& command, std::unique_ptr<Proposal>* 
     return BusyError("too many bytes are waiting to be applied", 50);
   }
   uint64_t bytes = command.size();
-  auto index = replica_.core->Propose(replica_.loop->Now(), std::move(command));
+  auto index = replica_.core->Propose(replica_.loop->Now(), std::move(command), batching);
   if (!index.ok()) {
     KVD_FAULT_POINT(kProposeRefused);
     return index.status();
   }
   ++replica_.host.counters.proposals;
   ++replica_.host.proposals_waiting;
+  if (batching == Batching::kJoin) {
+    KVD_CHECK(!proposals_.empty() && proposals_.back().index == *index);
+    proposals_.back().proposal->next = proposal->get();
+  }
   proposals_.push_back({*index, replica_.core->term(), std::move(*proposal)});
   replica_.Schedule();
   replica_.host.NoteTakenIn(bytes);

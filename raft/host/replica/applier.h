@@ -16,7 +16,8 @@ class Applier {
   Applier(ReplicaState* replica, PendingReads* reads) : replica_(*replica), reads_(*reads) {}
 
   // See Host. Requires: the replica is neither halted nor installing a snapshot.
-  absl::Status Propose(std::string&& command, std::unique_ptr<Proposal>* proposal);
+  absl::Status Propose(std::string&& command, std::unique_ptr<Proposal>* proposal,
+                       Batching batching);
   size_t pending_proposals() const { return proposals_.size(); }
   void FailProposals();
 

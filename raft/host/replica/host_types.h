@@ -22,7 +22,7 @@ struct HostOptions {
   SnapshotOptions snapshot;
   Duration tick_interval = milliseconds(20);
   // The log that a start reads is truncated to these limits when it exceeds twice as much.
-  uint64_t log_entries_kept = 10'000;
+  uint64_t log_entries_kept = 10'000;  // counts each command of an entry
   uint64_t log_bytes_kept = 128 << 20;
   // The truncated entries that a group retains on disk for an absent member. With
   // `retain_up_to_state_size`, the limit rises to the size of a snapshot.

@@ -22,11 +22,14 @@ class Proposal {
   // Called exactly once: OK once applied; UNAVAILABLE if it certainly never will be; UNKNOWN
   // (OutcomeUnknown) if that can't be told.
   virtual void Finish(absl::Status status) = 0;
+
+  // The proposal of the next command in the same entry, if any. Set by the host.
+  Proposal* next = nullptr;
 };
 
 struct ApplyItem {
   const Entry* entry;
-  Proposal* proposal;  // null unless proposed here in this term
+  Proposal* proposal;  // of the first command; null unless proposed here in this term
 };
 
 // A frozen copy of the state, cut into chunks. Chunk n is the same whenever it is read.
@@ -69,6 +72,8 @@ class StateMachine {
 
   // An estimate of the size of a snapshot; 0 if it is not known.
   virtual uint64_t StateBytes() { return 0; }
+  // The mean number of commands in the applied entries; at least 1.
+  virtual uint64_t CommandsPerEntry() const { return 1; }
 
   // Makes the effects of the applied entries above DurableIndex() durable. Called once, at the
   // start.

@@ -71,6 +71,7 @@ Index Truncator::ChooseStart() const {
     entries_kept = std::min(entries_kept, kEntriesKeptWhenLow);
     bytes_kept = std::min(bytes_kept, kBytesKeptWhenLow);
   }
+  entries_kept /= replica_.state_machine->CommandsPerEntry();
   uint64_t bytes = replica_.log_size.BytesBehind(log.start());
   Index target = log.start();
   if (log.last_index() - log.start() > 2 * entries_kept) target = log.last_index() - entries_kept;

@@ -290,7 +290,10 @@ void Chaos::PassTime(Duration most) {
 void Chaos::Propose() {
   ReplicaId id = PickLeader();
   if (!id) return;
-  (void)nodes_.at(id).core->Propose(Now(nodes_.at(id)), absl::StrCat("c", ++commands_));
+  Core& core = *nodes_.at(id).core;
+  Batching batching = ++commands_ % 3 == 0 ? Batching::kAlone : Batching::kOpen;
+  if (core.open_entry_bytes() > 0 && commands_ % 4 != 0) batching = Batching::kJoin;
+  (void)core.Propose(Now(nodes_.at(id)), absl::StrCat("c", commands_), batching);
   if (random_.Chance(0.7)) Settle(id);
 }
 

@@ -206,5 +206,44 @@ TEST(LaggingFollower, GetsEntriesOnceTheyAreRead) {
   EXPECT_GE(progress.match(), match + 10);
 }
 
+// Leader 1 of three, with the commands "a" and "b" in an entry that has not left yet.
+class OpenEntry : public testing::Test {
+ protected:
+  OpenEntry() {
+    h_.Campaign(1);
+    h_.Stabilize();
+    index_ = Propose("a", Batching::kOpen);
+    EXPECT_EQ(Propose("b", Batching::kJoin), index_);
+  }
+  Index Propose(std::string command, Batching batching) {
+    return h_.core(1).Propose(h_.now(), std::move(command), batching).value();
+  }
+  std::string AppliedBy(uint64_t id) {
+    h_.Elapse(milliseconds(400));
+    std::string entries;
+    for (const EntryPtr& entry : h_.node(id).applied) entries += entry->data + ";";
+    return entries;
+  }
+
+  Harness h_{3};
+  Index index_;
+};
+
+TEST_F(OpenEntry, IsClosedByAnotherEntryAndByTheOutput) {
+  EXPECT_EQ(Propose("c", Batching::kAlone), index_ + 1);
+  EXPECT_EQ(Propose("d", Batching::kOpen), index_ + 2);
+  EXPECT_EQ(Propose("e", Batching::kOpen), index_ + 3);
+  h_.Drain();
+  EXPECT_EQ(h_.core(1).open_entry_bytes(), 0u);
+  EXPECT_EQ(AppliedBy(3), "ab;c;d;e;");
+  EXPECT_EQ(h_.core(1).uncommitted_bytes(), 0u);
+}
+
+TEST_F(OpenEntry, ReachesTheTargetOfATransfer) {
+  ASSERT_TRUE(h_.core(1).TransferLeadership(h_.now(), ReplicaId(2)).ok());
+  EXPECT_EQ(AppliedBy(2), "ab;");
+  EXPECT_TRUE(h_.core(2).IsLeader());
+}
+
 }  // namespace
 }  // namespace kvd::raft

@@ -23,9 +23,9 @@ class RoundsTest : public testing::Test {
   // The round under way is on disk here and on a quorum.
   void Commit() {
     commit_ = rounds_.released();
-    rounds_.Committed(commit_, last_, now_);
+    rounds_.Committed(commit_, now_);
   }
-  bool Holds() const { return rounds_.Hold(last_, /*stable=*/commit_, commit_, now_); }
+  bool Holds() const { return rounds_.Hold(/*stable=*/commit_, commit_, now_); }
 
   Rounds rounds_{Options()};
   Index last_, commit_;
@@ -54,10 +54,10 @@ TEST_F(RoundsTest, AQuorumIsNotWaitedForLongerThanTheBound) {
   Append(1);
   Release();
   Append(1);
-  EXPECT_TRUE(rounds_.Hold(last_, /*stable=*/rounds_.released(), commit_, now_));
+  EXPECT_TRUE(rounds_.Hold(/*stable=*/rounds_.released(), commit_, now_));
   now_ += Options().commit_wait_max;
-  EXPECT_FALSE(rounds_.Hold(last_, /*stable=*/rounds_.released(), commit_, now_));
-  EXPECT_TRUE(rounds_.Hold(last_, /*stable=*/commit_, commit_, now_)) << "the own write is";
+  EXPECT_FALSE(rounds_.Hold(/*stable=*/rounds_.released(), commit_, now_));
+  EXPECT_TRUE(rounds_.Hold(/*stable=*/commit_, commit_, now_)) << "the own write is";
 }
 
 TEST_F(RoundsTest, TheQuorumOfALargeRoundIsWaitedForLonger) {
@@ -65,9 +65,9 @@ TEST_F(RoundsTest, TheQuorumOfALargeRoundIsWaitedForLonger) {
   Release();
   Append(1);
   now_ += 3 * Options().commit_wait_max;
-  EXPECT_TRUE(rounds_.Hold(last_, /*stable=*/rounds_.released(), commit_, now_));
+  EXPECT_TRUE(rounds_.Hold(/*stable=*/rounds_.released(), commit_, now_));
   now_ += Options().commit_wait_max;
-  EXPECT_FALSE(rounds_.Hold(last_, /*stable=*/rounds_.released(), commit_, now_));
+  EXPECT_FALSE(rounds_.Hold(/*stable=*/rounds_.released(), commit_, now_));
 }
 
 TEST_F(RoundsTest, ThoseJustAnsweredAreWaitedFor) {
