@@ -249,7 +249,7 @@ void NodeStore::AnswerNetwork() {
   };
   // Connections are spread over the loops.
   endpoint.on_request = [this, &p](service::RequestItem item, service::ItemCallback done) {
-    // The SDK retries such a read, which would hide the error that other clients see.
+    // The SDK retries a read with an unknown outcome, and would hide the error from the checkers.
     if (item.has_get() || item.has_multi_get() || item.has_scan()) {
       done = [respond = std::move(done)](service::ResponseItem response) {
         KVD_CHECK_MSG(InfoOf(service::ErrorOf(response)).kind != ErrorKind::kOutcomeUnknown,
