@@ -27,6 +27,7 @@ namespace kvd {
 //  13  backup schedules
 //  14  the settings group-size-max-mb and require-encryption; stores may exchange addresses
 //  15  job outputs as bulk changes, the history record, user IDs, the setting require-delete-range
+//  16  log entries with several writes
 inline constexpr uint32_t kFirstClusterVersion = 1;
 inline constexpr uint32_t kAccessClusterVersion = 6;
 inline constexpr uint32_t kEtcdClusterVersion = 7;
@@ -42,7 +43,8 @@ inline constexpr uint32_t kGroupSizeClusterVersion = 14;
 inline constexpr uint32_t kAddressSwapClusterVersion = 14;
 inline constexpr uint32_t kEncryptionReportClusterVersion = 14;
 inline constexpr uint32_t kClusterVersion15 = 15;
-inline constexpr uint32_t kProgramClusterVersion = 15;
+inline constexpr uint32_t kBatchedEntryClusterVersion = 16;
+inline constexpr uint32_t kProgramClusterVersion = 16;
 
 struct ClusterIdentity {
   uint32_t version = kFirstClusterVersion;  // in force

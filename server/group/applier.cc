@@ -11,7 +11,7 @@
 namespace kvd::shard {
 namespace {
 
-// Entries after the waiting one whose values are fetched too.
+// Commands after the waiting entry whose values are fetched too.
 constexpr size_t kRehearsedMax = 128;
 // Of values for entries that are not applied yet. Beyond it they are dropped and fetched again.
 constexpr size_t kValueBytesMax = 16 << 20;
@@ -84,6 +84,7 @@ absl::Status Applier::ApplyOne(const raft::ApplyItem& item,
   if (entry.type == raft::EntryType::kConfiguration) {
     ApplyConfiguration(entry, *batch);
   } else if (entry.type == raft::EntryType::kCommand) {
+    if (IsBatched(entry.data)) return ApplyBatched(item, batch);
     auto command = DecodeCommand(entry.data);
     if (!command.ok()) return command.status();
     if (handlers_->shards.imports().Delays(*command)) return absl::OkStatus();
@@ -103,14 +104,19 @@ absl::Status Applier::ApplyOne(const raft::ApplyItem& item,
     result.applied_at = timestamp;
     result.index = entry.index;
   }
-  replica_.meta.applied.index = entry.index;
-  replica_.meta.applied.term = entry.term;
-  replica_.unwritten = true;
+  NoteApplied(entry);
   if (replica_.events.on_applied) replica_.events.on_applied(entry, result);
   if (item.proposal != nullptr) {
     static_cast<CommandProposal*>(item.proposal)->result = std::move(result);
   }
   return absl::OkStatus();
+}
+
+void Applier::NoteApplied(const raft::Entry& entry) {
+  replica_.meta.applied.index = entry.index;
+  replica_.meta.applied.term = entry.term;
+  replica_.unwritten = true;
+  ++entries_;
 }
 
 void Applier::ApplyConfiguration(const raft::Entry& entry, storage::WriteBatch& batch) {
@@ -133,8 +139,8 @@ absl::Status Applier::WriteBatch(std::unique_ptr<storage::WriteBatch>& batch) {
 
 void Applier::FetchValues(absl::Span<const raft::ApplyItem> items) {
   KVD_FAULT_POINT(kValuesMissing);
-  for (const raft::ApplyItem& item : items.subspan(1, kRehearsedMax))
-    Rehearse(*item.entry, &values_);
+  for (size_t i = 1, commands = 0; i < items.size() && commands < kRehearsedMax; ++i)
+    commands += Rehearse(*items[i].entry, &values_);
   fetches_values_ = true;
   expects_until_ = replica_.loop->Now() + kExpectsFor;
   replica_.loop_disk.Fetch(values_, [this, alive = replica_.Alive()] {
@@ -147,7 +153,8 @@ void Applier::FetchValues(absl::Span<const raft::ApplyItem> items) {
 void Applier::Expect(absl::Span<const raft::EntryPtr> entries) {
   if (replica_.halted || replica_.loop->Now() >= expects_until_) return;
   std::shared_ptr<Pieces> pieces;
-  for (const raft::EntryPtr& entry : entries.subspan(0, kRehearsedMax)) Rehearse(*entry, &pieces);
+  for (size_t i = 0, commands = 0; i < entries.size() && commands < kRehearsedMax; ++i)
+    commands += Rehearse(*entries[i], &pieces);
   if (pieces == nullptr) return;
   expected_upto_ = entries.back()->index;
   replica_.loop_disk.Fetch(pieces, [this, pieces, alive = replica_.Alive()] {
@@ -159,17 +166,27 @@ void Applier::Expect(absl::Span<const raft::EntryPtr> entries) {
   });
 }
 
-// Records the data that the entry would read if it were applied now.
-void Applier::Rehearse(const raft::Entry& entry, std::shared_ptr<Pieces>* pieces) {
-  if (entry.type != raft::EntryType::kCommand) return;
-  auto command = DecodeCommand(entry.data);
-  if (!command.ok()) return;
-  CommandHandler& handler = handlers_->For(command->kind);
-  if (!handler.CanRehearse() || !handler.Reads(*command)) return;
+size_t Applier::Rehearse(const raft::Entry& entry, std::shared_ptr<Pieces>* pieces) {
+  if (entry.type != raft::EntryType::kCommand) return 1;
+  size_t reading = 0;
+  if (IsBatched(entry.data)) {
+    Command write;
+    for (std::string_view rest = entry.data; TakeBatched(&rest, &write);)
+      reading += Rehearse(write, entry.term, pieces) ? 1 : 0;
+  } else if (auto command = DecodeCommand(entry.data); command.ok()) {
+    Rehearse(*command, entry.term, pieces);
+  }
+  return std::max<size_t>(reading, 1);
+}
+
+bool Applier::Rehearse(const Command& command, Term term, std::shared_ptr<Pieces>* pieces) {
+  CommandHandler& handler = handlers_->For(command.kind);
+  if (!handler.CanRehearse() || !handler.Reads(command)) return false;
   Attempt rehearsal = Attempt::Rehearsal(pieces);
   auto batch = replica_.engine->NewBatch();
-  Timestamp timestamp = std::max(command->timestamp, replica_.meta.clock + 1);
-  (void)handler.Execute(*command, {timestamp, entry.term, *batch});
+  Timestamp timestamp = std::max(command.timestamp, replica_.meta.clock + 1);
+  (void)handler.Execute(command, {timestamp, term, *batch});
+  return true;
 }
 
 }  // namespace kvd::shard

@@ -2,6 +2,8 @@
 // entries, while other threads read the values for all of them.
 #pragma once
 
+#include <cstdint>
+#include <list>
 #include <memory>
 
 #include "raft/host/replica/state_machine.h"
@@ -16,17 +18,38 @@ class Applier {
   // As in raft::StateMachine.
   absl::StatusOr<size_t> Apply(absl::Span<const raft::ApplyItem> items);
   void Expect(absl::Span<const raft::EntryPtr> entries);
+  uint64_t CommandsPerEntry() const { return 1 + joined_writes_ / (entries_ + 1); }
 
   // Drops the values that were read ahead, because the state is being replaced.
   void DropValues() { values_ = nullptr; }
 
  private:
+  // A write of a batched entry that reads the state. The plan points into the command.
+  struct PlannedWrite {
+    uint32_t position = 0;
+    Command command;
+    Executor::WritePlan plan;
+  };
+
   absl::StatusOr<size_t> ApplyUntilMissing(absl::Span<const raft::ApplyItem> items);
   absl::Status ApplyOne(const raft::ApplyItem& item, std::unique_ptr<storage::WriteBatch>& batch);
   void ApplyConfiguration(const raft::Entry& entry, storage::WriteBatch& batch);
   absl::Status WriteBatch(std::unique_ptr<storage::WriteBatch>& batch);
   void FetchValues(absl::Span<const raft::ApplyItem> items);
-  void Rehearse(const raft::Entry& entry, std::shared_ptr<Pieces>* pieces);
+  // Records the data that the entry would read if it were applied now. Returns the number of its
+  // commands that read, but at least 1.
+  size_t Rehearse(const raft::Entry& entry, std::shared_ptr<Pieces>* pieces);
+  bool Rehearse(const Command& command, Term term, std::shared_ptr<Pieces>* pieces);
+  void NoteApplied(const raft::Entry& entry);
+
+  // applier_batched.cc
+  absl::Status ApplyBatched(const raft::ApplyItem& item,
+                            std::unique_ptr<storage::WriteBatch>& batch);
+  absl::Status PlanBatched(const raft::Entry& entry, std::unique_ptr<storage::WriteBatch>& batch,
+                           std::list<PlannedWrite>* plans);
+  // Returns the number of writes.
+  uint32_t CommitBatched(const raft::ApplyItem& item, std::list<PlannedWrite> plans,
+                         Executor& executor);
 
   ReplicaState& replica_;
   Handlers* const handlers_;
@@ -35,6 +58,9 @@ class Applier {
   bool fetches_values_ = false;  // for the next entry
   MonotonicTime expects_until_ = kLongAgo;
   Index expected_upto_;  // the last entry for which values_ was read ahead
+  // Applied since the start: all entries, and the writes that were not the first of their entry.
+  uint64_t entries_ = 0;
+  uint64_t joined_writes_ = 0;
 };
 
 }  // namespace kvd::shard

@@ -109,7 +109,12 @@ class DataGroup : public raft::StateMachine, public GroupEvents {
   }
 
   // No command of a later version is proposed: proto/types/cluster_identity.h.
-  void SetClusterVersion(uint32_t version) { state_.cluster_version = version; }
+  void SetClusterVersion(uint32_t version) {
+    state_.cluster_version = version;
+    if (version >= kBatchedEntryClusterVersion) EnableBatchedEntries();
+  }
+  // All replicas can apply entries with several writes.
+  void EnableBatchedEntries() { proposer_.EnableBatching(); }
   // Whether all stores support transactions over several groups.
   bool CanTransact() const { return state_.cluster_version >= 3; }
   // Whether all stores hide their own keys from clients.
@@ -124,6 +129,7 @@ class DataGroup : public raft::StateMachine, public GroupEvents {
   raft::SnapshotMeta applied() const override { return state_.meta.applied; }
   Index DurableIndex() override { return snapshots_.DurableIndex(); }
   uint64_t StateBytes() override { return snapshots_.StateBytes(); }
+  uint64_t CommandsPerEntry() const override { return applier_.CommandsPerEntry(); }
   absl::Status Recover(const raft::GroupLog& log) override;
   void OnStart(const raft::Configuration& configuration) override {
     state_.meta.applied.configuration = configuration;

@@ -94,15 +94,26 @@ void Proposer::Propose(Command&& command, CommandCallback callback) {
   if (command.kind == CommandKind::kDeleteRange &&
       replica_.cluster_version >= kAccessClusterVersion)
     command.limit_bytes = kDeletedBytesMax;
-  std::string encoded = Encode(command);
+  Append(command, std::move(callback));
+}
+
+void Proposer::Append(const Command& command, CommandCallback callback) {
+  bool batched = batches_ && EntryBatcher::Accepts(command);
+  std::string encoded = batched ? EncodeBatched(command) : Encode(command);
   // A staged row is written once more, when it becomes a version: that write cannot be rejected.
   size_t written = encoded.size() * (command.kind == CommandKind::kOutput ? 2 : 1);
-  for (const CheckedBlock& block : std::as_const(command).output->blocks) written += block.bytes;
+  for (const CheckedBlock& block : command.output->blocks) written += block.bytes;
   absl::Status space = CheckDisk(command, written);
   space.Update(EtcdHandler::CheckAdmitted(replica_.meta.etcd, command));
   if (!space.ok()) return callback(std::move(space));
   std::unique_ptr<raft::Proposal> proposal = std::make_unique<CommandProposal>(std::move(callback));
-  absl::Status accepted = replica_.host->Propose(replica_.group, std::move(encoded), &proposal);
+  raft::Batching batching = raft::Batching::kAlone;
+  if (batched)
+    batching =
+        batcher_.Place(command, encoded.size(), replica_.host->OpenEntryBytes(replica_.group));
+  absl::Status accepted =
+      replica_.host->Propose(replica_.group, std::move(encoded), &proposal, batching);
+  if (accepted.ok() && batched) batcher_.Add(command, batching);
   if (accepted.ok()) return;
   if (absl::IsUnavailable(accepted)) {
     accepted = replica_.NotLeader();

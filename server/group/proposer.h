@@ -4,6 +4,7 @@
 #include <memory>
 #include <vector>
 
+#include "server/group/entry_batcher.h"
 #include "server/group/handlers/handlers.h"
 #include "server/group/range_reader.h"
 #include "server/group/replica/timestamps.h"
@@ -31,6 +32,7 @@ class Proposer final : public CommandSink {
   void HurryResolves();
   // Rejects all queued commands.
   void OnRoleChange();
+  void EnableBatching() { batches_ = true; }
   void Detach() { resolves_timer_.reset(); }
 
   bool has_queued() const { return !waiting_.empty(); }
@@ -42,6 +44,7 @@ class Proposer final : public CommandSink {
     CommandCallback callback;
   };
 
+  void Append(const Command& command, CommandCallback callback);
   void Enqueue(Command&& command, CommandCallback callback);
   void SubmitResolve(Command&& command, CommandCallback callback);
   absl::Status CheckDisk(const Command& command, size_t bytes) const;
@@ -52,6 +55,8 @@ class Proposer final : public CommandSink {
   const std::function<void()> on_awaiting_clock_;
   RangeReader ranges_;
   Timestamp last_assigned_;
+  bool batches_ = false;
+  EntryBatcher batcher_;
   std::vector<Waiting> waiting_;
   size_t waiting_bytes_ = 0;
   bool awaits_clock_ = false;

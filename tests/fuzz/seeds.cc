@@ -206,6 +206,7 @@ shard::Command Write() {
 
 void CommandSeeds(const Seeds& seeds) {
   seeds.Add("command", "write", shard::Encode(Write()));
+  seeds.Add("command", "batched", shard::EncodeBatched(Write()) + shard::EncodeBatched(Write()));
   shard::Command command;
   command.kind = shard::CommandKind::kDeleteRange;
   command.range = {"a", "b"};

@@ -16,6 +16,10 @@ constexpr GroupId kGroup{1};
 
 KVD_FUZZ_TARGET(command) {
   (void)DecodeOutputAnswer(input);
+  (void)LastTimestampOf(input);
+  Command write;
+  for (std::string_view rest = input; TakeBatched(&rest, &write);)
+    KVD_CHECK(Encode(DecodeCommandAt(EncodeBatched(write), 0).value()) == Encode(write));
   auto command = DecodeCommand(input);
   if (!command.ok()) return;
   (void)Validate(*command);

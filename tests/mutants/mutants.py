@@ -374,11 +374,18 @@ MUTANTS = [
     ("an entry is applied before its values are there", "server/group/applier.cc",
      "if (Attempt::HasMissed()) return absl::OkStatus();", "",
      "if (!attempt.whole()) {", "if (false) {"),
-    ("a write that lacks values tells the row cache", "server/group/apply/executor.cc",
-     "timestamp;\n  read = Number(timestamp, &planned);\n  if (!read.ok()) return read;\n"
-     "  // What was read does not count, and the command is executed again.\n"
-     "  if (Attempt::HasMissed()) return result;",
-     "timestamp;"),
+    ("a write that lacks values tells the row cache", "server/group/apply/executor_write.cc",
+     "if (Attempt::HasMissed()) return std::move(plan.result);", ""),
+    ("batched: half an entry is written", "server/group/applier_batched.cc",
+     "NoteApplied(*item.entry);", "NoteApplied(*item.entry);\n  half = batch.get();",
+     "namespace kvd::shard {", "namespace kvd::shard {\nstatic thread_local storage::WriteBatch* half;",
+     "    if (position > 0) KVD_FAULT_POINT(kBetweenWrites);",
+     "    if (position == 1) {\n      replica_.meta.StoreApplied(*half, replica_.group);\n"
+     "      (void)replica_.engine->Write(*half);\n    }"),
+    ("batched: writes of one key share an entry", "server/group/entry_batcher.cc",
+     "fits && !keys_.MayHaveKeyOf(command)", "fits"),
+    ("batched: an entry is applied before its values are there", "server/group/applier_batched.cc",
+     "if (!read.ok() || Attempt::HasMissed()) return read;", "if (!read.ok()) return read;"),
     ("keys that end are passed over while they are read", "server/group/handlers/expiry_handler.cc",
      "if (Attempt::HasMissed()) {\n    replica_.meta.expiring", "if (false) {\n    replica_.meta.expiring"),
     ("an output leaves out the rows that are being read",

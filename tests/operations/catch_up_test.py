@@ -23,7 +23,7 @@ def write_entries(cluster, through=1):
 
 class CatchUp(unittest.TestCase):
     def miss_writes(self, *flags):
-        """Store 3 misses 40,000 entries."""
+        """Store 3 misses 40,000 writes."""
         cluster = self.enterContext(Cluster(3, "--write-buffer-mb", 1, *flags))
         cluster.ctl("store", "can-stop", 3, "--wait")
         cluster.stop(3)
@@ -50,7 +50,9 @@ class CatchUp(unittest.TestCase):
     def test_from_a_snapshot_beyond_the_limit(self):
         cluster = self.miss_writes("--log-keep-mb", 1)
         for n in (1, 2):
-            until(lambda: metric(cluster, n, "kvd_raft_log_start_index") > 10_000)
+            entries = metric(cluster, n, "kvd_raft_entries_applied_total")
+            self.assertLess(entries, 20_000, "pipelined writes share entries")
+            until(lambda: metric(cluster, n, "kvd_raft_log_start_index") > entries / 2)
         self.assertEqual(self.catch_up(cluster), 1)
         self.assertRegex(cluster.log(1) + cluster.log(2),
                          r"copy=snapshot group=2 to_store=3 state=finished bytes=2\d{7} ")

@@ -45,6 +45,7 @@ namespace kvd {
   X(kLogReset, "host: state and log are replaced, the core does not know") \
   X(kInstalled, "host: the snapshot is installed, nobody knows")           \
   X(kBetweenEntries, "shard: between two entries of a batch")              \
+  X(kBetweenWrites, "shard: between two writes of an entry")               \
   X(kValuesMissing, "shard: an entry waits for values from disk")          \
   X(kBeforeBatch, "shard: a batch is about to be written")                 \
   X(kAfterBatch, "shard: a batch is written")                              \

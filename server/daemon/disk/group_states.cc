@@ -45,7 +45,7 @@ absl::Status KeepOldState(const std::string& directory) {
 
 void LogApplied(const raft::Entry& entry, const shard::CommandResult& result) {
   if (!spdlog::should_log(spdlog::level::debug) || entry.type != raft::EntryType::kCommand) return;
-  auto command = shard::DecodeCommand(entry.data);
+  auto command = shard::DecodeCommandAt(entry.data, result.position);
   if (!command.ok() || !command->writer) return;
   spdlog::debug("applied request={} term={} index={} timestamp={} duplicate={} code={}",
                 RequestId(command->writer.client, command->writer.sequence), entry.term.value(),

@@ -88,6 +88,11 @@ absl::Status Executor::FailureStatus(WriteFailure failure, const std::string& ke
   return absl::InternalError("unknown outcome");
 }
 
+absl::Status Executor::CheckSession(const Command& command) const {
+  if (!command.writer || command.token >= meta_->floor) return absl::OkStatus();
+  return SessionExpiredError(meta_->floor, meta_->clock);
+}
+
 absl::Status Executor::CheckOwner(const Command& command) const {
   auto check = [&](std::string_view key) {
     if (meta_->shards.Serving(key) != nullptr) return absl::OkStatus();
@@ -149,11 +154,8 @@ absl::Status Executor::CheckLocks(const Command& command) const {
 
 absl::StatusOr<std::optional<CommandResult>> Executor::FindDuplicate(const Command& command) {
   if (!command.writer) return std::nullopt;
-  if (command.token < meta_->floor) {
-    CommandResult refused;
-    refused.status = SessionExpiredError(meta_->floor, meta_->clock);
-    return std::optional(std::move(refused));
-  }
+  if (absl::Status session = CheckSession(command); !session.ok())
+    return std::optional(CommandResult{.status = std::move(session)});
   if (writers_->IsNew(command.writer, command.token)) return std::nullopt;
   auto found = [&] {
     if (Timestamp applied = writers_->AppliedAt(command.writer); applied > command.token) {
@@ -306,7 +308,7 @@ absl::StatusOr<WriteFailure> Executor::Plan(const Command& command, const Operat
     plan.given = &op.value;
     plan.crc32c = op.crc32c;
   }
-  if (put && !op.keeps_lifetime) {
+  if (!op.reads()) {
     plan.expiry = ExpiryFor(command, op.ttl_ms, timestamp);
     plan.leased = op.leased;
     planned->push_back(std::move(plan));
@@ -443,38 +445,6 @@ void Executor::PutVersion(const std::string& key, Timestamp timestamp,
 void Executor::NoteDeath(Timestamp at) {
   first_death_ = std::min(first_death_, at);
   last_death_ = std::max(last_death_, at);
-}
-
-absl::StatusOr<CommandResult> Executor::Write(const Command& command, Timestamp timestamp) {
-  CommandResult result;
-  result.status = CheckOwner(command);
-  if (!result.status.ok()) return result;
-  auto duplicate = FindDuplicate(command);
-  if (!duplicate.ok()) return duplicate.status();
-  if (duplicate->has_value()) return **std::move(duplicate);
-  result.status = CheckLocks(command);
-  if (!result.status.ok()) return result;
-
-  Outcome outcome;
-  absl::Status read = Evaluate(command, timestamp, &outcome);
-  if (!read.ok()) return read;
-  std::vector<Planned> planned;
-  auto vote = PlanAll(command, outcome.otherwise ? command.otherwise : command.operations,
-                      timestamp, &planned);
-  if (!vote.ok()) return vote.status();
-  outcome.failure = vote->failure;
-  result.status = FailureStatus(vote->failure, vote->failed_key);
-  result.items = std::move(vote->items);
-  result.conditions_held = !outcome.otherwise;
-  result.failed_condition = outcome.failed_condition;
-  result.current_version = outcome.current_version;
-  if (!planned.empty()) result.version = timestamp;
-  read = Number(timestamp, &planned);
-  if (!read.ok()) return read;
-  // What was read does not count, and the command is executed again.
-  if (Attempt::HasMissed()) return result;
-  Commit(command, timestamp, std::move(planned), outcome);
-  return result;
 }
 
 }  // namespace kvd::shard

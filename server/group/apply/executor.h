@@ -7,6 +7,7 @@
 #include "server/group/apply/recent_writes.h"
 #include "server/group/apply/shard_load.h"
 #include "server/group/apply/writer_table.h"
+#include "server/group/etcd/stamp.h"
 #include "server/group/state/command.h"
 #include "server/group/state/group_meta.h"
 #include "server/storage/mvcc/mvcc_reader.h"
@@ -34,6 +35,13 @@ class Executor {
   // Applies a write at `timestamp`, which is above every earlier one. INTERNAL or DATA_LOSS, beside
   // a result, means that the state could not be read: the replica must not go on.
   absl::StatusOr<CommandResult> Write(const Command& command, Timestamp timestamp);
+  // The two halves of Write: the first only reads, and the second only writes. The command must
+  // outlive the plan, and its keys must not change in between.
+  struct WritePlan;
+  absl::Status PlanWrite(const Command& command, Timestamp timestamp, WritePlan* plan);
+  CommandResult CommitWrite(const Command& command, Timestamp timestamp, WritePlan* plan);
+  // The same effect and result as Write, for a command that reads nothing (WriteHandler::Reads).
+  CommandResult WriteBlind(const Command& command, Timestamp timestamp);
   // executor_delete_range.cc
   absl::StatusOr<CommandResult> DeleteRange(const Command& command, Timestamp timestamp);
 
@@ -85,6 +93,13 @@ class Executor {
     static bool Decode(std::string_view bytes, Outcome* out);
   };
 
+  // The version of a key in etcd's keyspace that a write replaces.
+  struct Replaced {
+    etcd::Stamp stamp;
+    uint64_t bytes = 0;
+  };
+
+  absl::Status CheckSession(const Command& command) const;
   absl::Status CheckOwner(const Command& command) const;
   // Outputs that are being published, and writes over several groups that are not decided: nothing
   // is written there, nor decided by what is there. Not before an earlier attempt was looked for:
@@ -128,6 +143,11 @@ class Executor {
   // In etcd's keyspace: makes the planned versions the next revision, unless the attempt has
   // missed.
   absl::Status Number(Timestamp timestamp, std::vector<Planned>* planned);
+  // The two halves of Number.
+  absl::Status ReadReplaced(Timestamp timestamp, const std::vector<Planned>& planned,
+                            std::vector<Replaced>* replaced) const;
+  void AddRevision(Timestamp timestamp, const std::vector<Replaced>& replaced,
+                   std::vector<Planned>* planned);
   bool MayOpenEtcd(const internal::v1::EtcdCommand& command) const;
   void Commit(const Command& command, Timestamp timestamp, std::vector<Planned> planned,
               const Outcome& outcome);
@@ -151,6 +171,14 @@ class Executor {
   Timestamp first_death_ = kTimestampMax;
   Timestamp last_death_;
   bool ends_by_timestamp_ = false;
+};
+
+struct Executor::WritePlan {
+  CommandResult result;
+  bool commits = false;  // false: it is refused, or a duplicate
+  Outcome outcome;
+  std::vector<Planned> planned;
+  std::vector<Replaced> replaced;
 };
 
 }  // namespace kvd::shard

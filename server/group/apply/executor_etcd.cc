@@ -51,30 +51,43 @@ absl::StatusOr<CommandResult> Executor::Etcd(const Command& command, Timestamp t
 }
 
 absl::Status Executor::Number(Timestamp timestamp, std::vector<Planned>* planned) {
+  std::vector<Replaced> replaced;
+  absl::Status read = ReadReplaced(timestamp, *planned, &replaced);
+  if (read.ok() && !Attempt::HasMissed()) AddRevision(timestamp, replaced, planned);
+  return read;
+}
+
+absl::Status Executor::ReadReplaced(Timestamp timestamp, const std::vector<Planned>& planned,
+                                    std::vector<Replaced>* replaced) const {
   if (!meta_->etcd.open()) return absl::OkStatus();
-  std::vector<etcd::Stamp> before;
-  std::vector<uint64_t> bytes_before;
-  for (const Planned& p : *planned) {
+  for (const Planned& p : planned) {
     auto found = Get(p.key, timestamp);
     if (!found.ok()) return found.status();
-    before.push_back(*found ? etcd::Stamp::Decode((*found)->version.stamp) : etcd::Stamp());
-    bytes_before.push_back(*found ? etcd::ChargedBytes(p.key, (*found)->version.value) : 0);
+    Replaced& old = replaced->emplace_back();
+    if (!found->has_value()) continue;
+    old = {etcd::Stamp::Decode((*found)->version.stamp),
+           etcd::ChargedBytes(p.key, (*found)->version.value)};
   }
-  if (Attempt::HasMissed()) return absl::OkStatus();
+  return absl::OkStatus();
+}
+
+void Executor::AddRevision(Timestamp timestamp, const std::vector<Replaced>& replaced,
+                           std::vector<Planned>* planned) {
+  if (!meta_->etcd.open()) return;
   etcd::NextRevision revision(group_, &meta_->etcd, timestamp, batch_);
   for (size_t i = 0; i < planned->size(); ++i) {
     Planned& p = (*planned)[i];
+    const etcd::Stamp& before = replaced[i].stamp;
     etcd::Stamp stamp{revision.number()};
     if (p.kind == storage::VersionKind::kValue)
-      stamp = before[i].Put(revision.number(), p.amends ? before[i].lease : 0);
+      stamp = before.Put(revision.number(), p.amends ? before.lease : 0);
     p.stamp = stamp.Encode();
-    etcd::Relink(group_, p.key, before[i].lease, stamp.lease, *batch_);
+    etcd::Relink(group_, p.key, before.lease, stamp.lease, *batch_);
     storage::Version version{.kind = p.kind, .stamp = p.stamp};
     version.value = p.given != nullptr ? *p.given : std::as_const(p.value);
     version.expiry = p.expiry;
-    revision.Add(p.key, version, bytes_before[i]);
+    revision.Add(p.key, version, replaced[i].bytes);
   }
-  return absl::OkStatus();
 }
 
 }  // namespace kvd::shard

@@ -12,9 +12,11 @@ absl::StatusOr<CommandResult> WriteHandler::Execute(const Command& command,
 
 bool WriteHandler::Reads(const Command& command) const {
   if (command.kind == CommandKind::kDeleteRange) return true;
-  if (!command.conditions.empty() || replica_.meta.etcd.open()) return true;
+  // A write without operations may have to leave an outcome, so it is not blind either.
+  if (!command.conditions.empty() || command.operations.empty() || replica_.meta.etcd.open())
+    return true;
   for (const Operation& op : command.operations) {
-    if (op.type != Operation::Type::kPut || op.keeps_lifetime) return true;
+    if (op.reads()) return true;
   }
   return command.writer && !replica_.writers.IsNew(command.writer, command.token);
 }

@@ -75,7 +75,7 @@ struct GroupEvents {
   std::function<void()> on_leader_known;
   // Entries were applied to etcd's keyspace, which now has this revision.
   std::function<void(int64_t)> on_revision;
-  // Every applied entry, for checkers and metrics.
+  // Called for each applied command, and for each entry without one. For checkers and logs.
   std::function<void(const raft::Entry&, const CommandResult&)> on_applied;
 };
 

@@ -40,10 +40,10 @@ struct ReplicaState {
 
   // Calls `run` with an executor on the entry's batch, and records the garbage that it leaves.
   template <class Run>
-  absl::StatusOr<CommandResult> RunExecutor(const EntryContext& entry, Run run) {
+  auto RunExecutor(const EntryContext& entry, Run run) {
     Executor executor(group, engine, &meta, &writers, &entry.batch, &row_cache, &recent,
                       leads ? &load : nullptr);
-    absl::StatusOr<CommandResult> result = run(executor);
+    auto result = run(executor);
     if (executor.ends_by_timestamp()) no_expiries = false;
     if (executor.last_death()) {
       sweeper.NoteDeath(executor.first_death());

@@ -78,7 +78,7 @@ Timestamp Timestamps::IssuedHere() {
     auto entries = log.Slice(index, index + 1, 1);
     if (entries.empty()) break;
     if (entries.front()->type != raft::EntryType::kCommand) continue;
-    return std::max(issued, TimestampOfCommand(entries.front()->data));
+    return std::max(issued, LastTimestampOf(entries.front()->data));
   }
   return issued;
 }

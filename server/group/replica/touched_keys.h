@@ -2,10 +2,10 @@
 // executed before the batch is written. May report a key that no entry names, but misses none.
 #pragma once
 
-#include <algorithm>
 #include <bitset>
 #include <string_view>
 
+#include "proto/foundation/encoding/crc32c.h"
 #include "server/group/state/command.h"
 
 namespace kvd::shard {
@@ -33,13 +33,9 @@ class TouchedKeys {
  private:
   static constexpr size_t kPlaces = 4096;
 
-  // The same in every process: a batch's end is where a simulated store may crash. Keys that are
-  // written together differ mostly in their last bytes.
+  // The same in every process: a batch's end is where a simulated store may crash.
   static size_t PlaceOf(std::string_view key) {
-    uint64_t last = key.size();
-    for (char c : key.substr(key.size() - std::min<size_t>(key.size(), 8)))
-      last = last << 8 ^ static_cast<uint8_t>(c);
-    return last * 0x9E3779B97F4A7C15 >> 32 & (kPlaces - 1);
+    return uint64_t{Crc32c(key)} * 0x9E3779B97F4A7C15 >> 32 & (kPlaces - 1);
   }
   // False if the command does not name all of its keys.
   template <class F>

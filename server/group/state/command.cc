@@ -19,6 +19,7 @@ namespace {
 
 constexpr uint8_t kFormat = 1;
 constexpr uint8_t kFormatWithExpiring = 2;
+constexpr uint8_t kFormatBatched = 3;
 // Flags beside an operation's type.
 constexpr uint8_t kKeepsLifetime = 0x40;
 constexpr uint8_t kLeased = 0x80;
@@ -59,6 +60,10 @@ bool DecodeOperations(Reader& r, std::vector<Operation>* out) {
     op.leased = (type & kLeased) != 0;
     op.type = static_cast<Operation::Type>(type & ~(kKeepsLifetime | kLeased));
     op.key = r.Bytes();
+    op.value.clear();
+    op.crc32c = 0;
+    op.ttl_ms = 0;
+    op.delta = 0;
     switch (op.type) {
       case Operation::Type::kPut:
         op.value = r.Bytes();
@@ -88,6 +93,7 @@ void EncodeConditions(Writer& w, const std::vector<Condition>& conditions) {
 bool DecodeConditions(Reader& r, std::vector<Condition>* out) {
   uint64_t count = r.Count();
   if (count > kConditionsMax) return false;
+  out->clear();
   out->resize(count);
   for (Condition& c : *out) {
     c.test = static_cast<Condition::Test>(r.Byte());
@@ -246,8 +252,20 @@ absl::Status CheckOutput(const OutputStep& step) {
   return LimitError("output.range", kKeyBytesMax + 1, longest, "bytes");
 }
 
-// Nearly always as much as Encode gives or a little more. A string that grows doubles: that would
-// be twice the memory for as long as the entry lives.
+void EncodeWrite(Writer& w, const Command& c) {
+  EncodeWriter(w, c);
+  EncodeConditions(w, c.conditions);
+  EncodeOperations(w, c.operations);
+  EncodeOperations(w, c.otherwise);
+}
+
+absl::Status MalformedCommand() {
+  return absl::InvalidArgumentError("a logged command is malformed");
+}
+
+}  // namespace
+
+// A string that grows doubles, which would take twice the memory for as long as the entry lives.
 size_t EncodedBytes(const Command& c) {
   constexpr size_t kHead = 64;
   constexpr size_t kEach = 24;  // lengths, numbers, the type
@@ -262,8 +280,6 @@ size_t EncodedBytes(const Command& c) {
   }
   return bytes;
 }
-
-}  // namespace
 
 const std::string& Command::PrimaryKey() const {
   if (kind == CommandKind::kDeleteRange) return range.start;
@@ -284,10 +300,7 @@ std::string Encode(const Command& c) {
   switch (c.kind) {
     case CommandKind::kWrite:
     case CommandKind::kTransaction:
-      EncodeWriter(w, c);
-      EncodeConditions(w, c.conditions);
-      EncodeOperations(w, c.operations);
-      EncodeOperations(w, c.otherwise);
+      EncodeWrite(w, c);
       if (c.kind == CommandKind::kTransaction) EncodeTransactionStep(w, *c.transaction);
       break;
     case CommandKind::kDeleteRange:
@@ -329,15 +342,48 @@ absl::StatusOr<Command> DecodeCommand(std::string_view bytes) {
     c.expiring_ms = r.Fixed64();
     known = c.expiring_ms != 0;
   }
-  if (!known || !DecodeFields(r, &c) || !r.Done()) {
-    return absl::InvalidArgumentError("a logged command is malformed");
-  }
+  if (!known || !DecodeFields(r, &c) || !r.Done()) return MalformedCommand();
   return c;
 }
 
-Timestamp TimestampOfCommand(std::string_view bytes) {
+Timestamp LastTimestampOf(std::string_view entry) {
   constexpr size_t kBefore = 2;  // format and kind
-  return bytes.size() > kBefore ? Timestamp(Reader(bytes.substr(kBefore)).Fixed64()) : Timestamp();
+  if (entry.size() < kBefore + sizeof(uint64_t)) return Timestamp();
+  size_t at = IsBatched(entry) ? entry.size() - sizeof(uint64_t) : kBefore;
+  return Timestamp(Reader(entry.substr(at)).Fixed64());
+}
+
+std::string EncodeBatched(const Command& write) {
+  KVD_CHECK(write.kind == CommandKind::kWrite);
+  std::string out;
+  out.reserve(EncodedBytes(write));
+  Writer w(&out);
+  w.Byte(kFormatBatched);
+  w.Varint(write.expiring_ms);
+  EncodeWrite(w, write);
+  w.Fixed64(write.timestamp.value());
+  return out;
+}
+
+bool IsBatched(std::string_view entry) { return Reader(entry).Byte() == kFormatBatched; }
+
+bool TakeBatched(std::string_view* entry, Command* write) {
+  Reader r(*entry);
+  if (r.Byte() != kFormatBatched) return false;
+  write->expiring_ms = r.Varint();
+  if (!DecodeFields(r, write)) return false;
+  write->timestamp = Timestamp(r.Fixed64());
+  *entry = r.rest();
+  return r.ok();
+}
+
+absl::StatusOr<Command> DecodeCommandAt(std::string_view entry, uint32_t position) {
+  if (position == 0 && !IsBatched(entry)) return DecodeCommand(entry);
+  Command write;
+  for (uint32_t i = 0; i <= position; ++i) {
+    if (!TakeBatched(&entry, &write)) return MalformedCommand();
+  }
+  return write;
 }
 
 bool AddsData(const Command& c) {

@@ -1,6 +1,8 @@
-// What a group's log says: one write or one administrative step per entry, and what came of it.
+// The commands in a group's log, and their results. An entry has one command, or several writes.
 // Conditions are evaluated when applying, so every replica decides the same. Values; pure codec.
 //
+//   entry = command | batched { batched }
+//   batched = 3 (1 B) expiring (varint) fields-of-kWrite timestamp; from cluster version 16 on
 //   command = 1 (1 B) kind (1 B) timestamp fields-of-kind
 //           | 2 (1 B) kind (1 B) timestamp expiring fields-of-kind
 //   expiring = where the group's expiring clock stands, milliseconds (8 B): expiring_clock.h. In
@@ -92,6 +94,9 @@ struct Operation {
   // and a lease of etcd's API, but not one of kvd's. From cluster version 8 on.
   bool keeps_lifetime = false;
   bool leased = false;  // kPut: the write attaches a lease. From cluster version 8 on
+
+  // Whether its effect depends on the key's current version.
+  bool reads() const { return type != Type::kPut || keeps_lifetime; }
 };
 
 // The keys that the leader found live in the first part of a range delete. Replicas delete these,
@@ -156,8 +161,19 @@ struct Command {
 std::string Encode(const Command& command);
 // INVALID_ARGUMENT if malformed.
 absl::StatusOr<Command> DecodeCommand(std::string_view bytes);
-// The timestamp alone; 0 if malformed.
-Timestamp TimestampOfCommand(std::string_view bytes);
+// Nearly always the size of the encoding, or slightly more.
+size_t EncodedBytes(const Command& command);
+// The timestamp of an entry's last command; 0 if the entry is malformed.
+Timestamp LastTimestampOf(std::string_view entry);
+
+// Encodes a write for an entry that it may share with others.
+std::string EncodeBatched(const Command& write);
+bool IsBatched(std::string_view entry);
+// Decodes the first write and removes it from `entry`. Returns false if it is malformed. `write`
+// is new or the result of an earlier call, whose memory is reused.
+bool TakeBatched(std::string_view* entry, Command* write);
+// The command at this position of an entry of either form. INVALID_ARGUMENT if there is none.
+absl::StatusOr<Command> DecodeCommandAt(std::string_view entry, uint32_t position);
 
 // Whether the limits of proto/foundation/base/limits.h hold; the error names field, limit and value
 // seen.
@@ -168,8 +184,9 @@ struct CommandResult {
   absl::Status status;
   // The group's clock after the command: the client's next token.
   Timestamp applied_at;
-  // Of its log entry.
+  // Its log entry, and its position among the commands of that entry.
   Index index;
+  uint32_t position = 0;
   // Found in the history instead of being applied again.
   bool duplicate = false;
   // Of a duplicate: it was applied as one of several groups'.

@@ -81,7 +81,7 @@ class MeasuredCluster(Kvd):
             applied = [int(replica.get("applied_index", 0)) for replica in replicas]
             roles = {replica["role"] for replica in replicas}
             if (len(replicas) < 3 or roles != {"LEADER", "FOLLOWER"} or min(applied) == 0
-                    or max(applied) - min(applied) > 2000):
+                    or max(applied) - min(applied) > 100):
                 return False
         return True
 

@@ -192,7 +192,7 @@ class Kvd(System, Cluster):
     def await_health(self) -> None:
         """Also waits for a restarted store to catch up: until then, its group needs all others."""
         until(lambda: all(page(self.url(n, "healthz")) and
-                          max(self.metric(n, "kvd_replica_lag_entries{.*}"), default=0) < 1000
+                          max(self.metric(n, "kvd_replica_lag_entries{.*}"), default=0) < 100
                           for n in self.processes))
 
     def await_compactions(self) -> None:

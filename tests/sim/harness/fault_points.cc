@@ -27,6 +27,7 @@ bool IsRare(FaultPoint point) {
     case FaultPoint::kStateInstalled:
     case FaultPoint::kLogReset:
     case FaultPoint::kInstalled:
+    case FaultPoint::kBetweenWrites:
     case FaultPoint::kValuesMissing:
     case FaultPoint::kReadAwaitsDisk:
     case FaultPoint::kOutcomeLeft:

@@ -56,6 +56,12 @@ Index DurableIndexOf(const storage::MemoryEngine& engine) {
   return index.ok() ? *index : Index();
 }
 
+Index WrittenIndexOf(const storage::MemoryEngine& engine) {
+  auto record = engine.contents().find(shard::AppliedKey(kGroup));
+  if (record == engine.contents().end() || engine.damaged().contains(record->first)) return Index();
+  return shard::DecodeAppliedIndex(record->second).value_or(Index());
+}
+
 void CheckRow(const SimStore& store, const shard::DataGroup& group,
               const storage::MemoryEngine& engine, const storage::RowCache::Row& row) {
   auto newest = NewestOf(engine, std::string(row.key()));
@@ -138,15 +144,19 @@ void Invariants::Applied(SimStore& store, const raft::Entry& entry,
   KVD_CHECK_MSG(!store.engine().WouldStall(),
                 absl::StrCat("store ", store.id().value(), " holds up its loop to apply ",
                              entry.index.value()));
+  KVD_CHECK_MSG(result.position == 0 || WrittenIndexOf(store.engine()) < entry.index,
+                absl::StrCat("store ", store.id().value(), " has written a part of entry ",
+                             entry.index.value()));
   // State machine safety, and determinism of what applying gives. Whether a duplicate was found by
   // the shortcut or by a look-up may differ; the answer may not.
-  AppliedEntry mine{entry.term, store.core().term(), Crc32c(entry.data), CrcOf(result)};
+  AppliedEntry mine{entry.term, store.core().term(), Crc32c(entry.data)};
   auto [it, first] = applied_.emplace(entry.index, mine);
   KVD_CHECK_MSG(it->second.term == mine.term && it->second.data_crc == mine.data_crc,
                 absl::StrCat("store ", store.id().value(), " applies another entry at ",
                              entry.index.value()));
+  uint32_t crc = CrcOf(result);
   KVD_CHECK_MSG(
-      it->second.result_crc == mine.result_crc,
+      it->second.result_crcs.emplace(result.position, crc).first->second == crc,
       absl::StrCat("store ", store.id().value(), " gets another result at ", entry.index.value()));
 }
 

@@ -18,7 +18,7 @@ class Invariants {
   // After each turn as well: what the row cache holds is in the engine, and a read through it gives
   // what the engine gives. Such a read fills it, on followers too.
   void CheckRows(SimStore& store);
-  // For each entry a store applies.
+  // For each command that a store applies, and each entry without one.
   void Applied(SimStore& store, const raft::Entry& entry, const shard::CommandResult& result);
   // After each event: over all stores at one instant.
   void CheckLeases(const std::map<StoreId, std::unique_ptr<SimStore>>& stores) const;
@@ -34,7 +34,7 @@ class Invariants {
     Term term;
     Term seen_in;  // of the replica that applied it first: at least the one it was committed in
     uint32_t data_crc;
-    uint32_t result_crc;
+    std::map<uint32_t, uint32_t> result_crcs;  // by the position of the command
   };
   std::map<Term, ReplicaId> leaders_;
   std::map<Index, AppliedEntry> applied_;

@@ -157,6 +157,7 @@ void SimStore::Start() {
   p.group->on_leader_known = [&p] { p.dispatcher->OnLeaderKnown(kGroup); };
   // The others have not learned the cluster version.
   if ((id_.value() + starts_) % 5 != 0) p.host->EnableShortLeases();
+  if ((id_.value() + starts_) % 3 != 0) p.group->EnableBatchedEntries();
   p.change = std::make_unique<node::ReplicaChange>(p.loop.get(), p.host.get(), p.group.get());
   AnswerNetwork();
   ScheduleFlush();

@@ -41,6 +41,8 @@ void World::DrawOptions() {
   host.core.election_timeout_min = milliseconds(600);
   host.log_entries_kept = random.Chance(0.5) ? 20 : 5000;
   if (options_.seed / 13 % 3 == 2) host.log_bytes_retained = 1 << 20;
+  // Writes that wait for the next round share an entry.
+  if (options_.seed / 2 % 2 == 1) host.core.rounds.bytes_max = 256 << 10;
   host.truncate_interval = milliseconds(200);
   host.snapshot.give_up_after = milliseconds(3000);
   host.snapshot.resend_after = milliseconds(300);

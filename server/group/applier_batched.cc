@@ -1,0 +1,84 @@
+// Applies an entry with several writes, in two passes. The first does all reads and changes
+// nothing, so it can wait for the disk. The second cannot fail, and adds all writes to one write
+// batch.
+#include <algorithm>
+#include <string_view>
+#include <utility>
+
+#include "proto/foundation/base/check.h"
+#include "proto/foundation/base/fault_point.h"
+#include "server/group/applier.h"
+#include "server/group/command_proposal.h"
+
+namespace kvd::shard {
+
+absl::Status Applier::ApplyBatched(const raft::ApplyItem& item,
+                                   std::unique_ptr<storage::WriteBatch>& batch) {
+  std::list<PlannedWrite> plans;
+  absl::Status read = PlanBatched(*item.entry, batch, &plans);
+  if (!read.ok() || Attempt::HasMissed()) return read;
+  NoteApplied(*item.entry);
+  uint32_t writes = replica_.RunExecutor(
+      {Timestamp(), item.entry->term, *batch},
+      [&](Executor& executor) { return CommitBatched(item, std::move(plans), executor); });
+  replica_.requests += writes;
+  joined_writes_ += writes - 1;
+  return absl::OkStatus();
+}
+
+absl::Status Applier::PlanBatched(const raft::Entry& entry,
+                                  std::unique_ptr<storage::WriteBatch>& batch,
+                                  std::list<PlannedWrite>* plans) {
+  Command write;
+  Timestamp timestamp = replica_.meta.clock;
+  std::string_view rest = entry.data;
+  bool reads_unwritten = false;
+  for (uint32_t position = 0; !rest.empty(); ++position) {
+    if (!TakeBatched(&rest, &write)) return DecodeCommandAt(entry.data, position).status();
+    write.timestamp = timestamp = std::max(write.timestamp, timestamp + 1);
+    if (!handlers_->writes.Reads(write)) continue;
+    reads_unwritten = reads_unwritten || replica_.touched.MayHaveKeyOf(write);
+    plans->push_back({position, std::exchange(write, {})});
+  }
+  if (plans->empty()) return absl::OkStatus();
+  if (replica_.unwritten && reads_unwritten) {
+    absl::Status written = WriteBatch(batch);
+    if (!written.ok()) return written;
+  }
+  return replica_.RunExecutor({timestamp, entry.term, *batch}, [plans](Executor& executor) {
+    // Continues after a miss, so that all missing values are fetched together.
+    absl::Status read;
+    for (PlannedWrite& one : *plans)
+      read.Update(executor.PlanWrite(one.command, one.command.timestamp, &one.plan));
+    return read;
+  });
+}
+
+uint32_t Applier::CommitBatched(const raft::ApplyItem& item, std::list<PlannedWrite> plans,
+                                Executor& executor) {
+  Command write;
+  raft::Proposal* proposal = item.proposal;
+  uint32_t position = 0;
+  for (std::string_view rest = item.entry->data; !rest.empty(); ++position) {
+    if (position > 0) KVD_FAULT_POINT(kBetweenWrites);
+    KVD_CHECK(TakeBatched(&rest, &write));
+    Timestamp timestamp = std::max(write.timestamp, replica_.meta.clock + 1);
+    bool planned = !plans.empty() && plans.front().position == position;
+    CommandResult result = planned ? executor.CommitWrite(write, timestamp, &plans.front().plan)
+                                   : executor.WriteBlind(write, timestamp);
+    if (planned) plans.pop_front();
+    replica_.meta.clock = result.applied_at = timestamp;
+    replica_.touched.Add(write);
+    result.index = item.entry->index;
+    result.position = position;
+    if (replica_.events.on_applied) replica_.events.on_applied(*item.entry, result);
+    if (item.proposal == nullptr) continue;
+    KVD_CHECK(proposal != nullptr);
+    static_cast<CommandProposal*>(proposal)->result = std::move(result);
+    proposal = proposal->next;
+  }
+  KVD_CHECK(proposal == nullptr && plans.empty());
+  return position;
+}
+
+}  // namespace kvd::shard

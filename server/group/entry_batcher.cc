@@ -1,0 +1,43 @@
+#include "server/group/entry_batcher.h"
+
+#include <algorithm>
+
+namespace kvd::shard {
+namespace {
+
+constexpr size_t kBatchedEntryBytesMax = 64 << 10;
+// For a larger write, the copy into the entry costs more than an entry of its own.
+constexpr size_t kBatchedWriteBytesMax = 8 << 10;
+// The values that an entry reads are in memory together, and each may have the largest size.
+constexpr size_t kBatchedReadsMax = 16;
+
+size_t KeysRead(const Command& command) {
+  auto reads = [](const std::vector<Operation>& operations) {
+    return static_cast<size_t>(std::ranges::count_if(operations, &Operation::reads));
+  };
+  return command.conditions.size() + std::max(reads(command.operations), reads(command.otherwise));
+}
+
+}  // namespace
+
+bool EntryBatcher::Accepts(const Command& command) {
+  return command.kind == CommandKind::kWrite && EncodedBytes(command) <= kBatchedWriteBytesMax &&
+         std::ranges::none_of(command.conditions, &Condition::on_range);
+}
+
+raft::Batching EntryBatcher::Place(const Command& command, size_t bytes, size_t open_bytes) const {
+  bool fits = open_bytes > 0 && open_bytes + bytes <= kBatchedEntryBytesMax &&
+              reads_ + KeysRead(command) <= kBatchedReadsMax;
+  return fits && !keys_.MayHaveKeyOf(command) ? raft::Batching::kJoin : raft::Batching::kOpen;
+}
+
+void EntryBatcher::Add(const Command& command, raft::Batching batching) {
+  if (batching == raft::Batching::kOpen) {
+    keys_.Clear();
+    reads_ = 0;
+  }
+  keys_.Add(command);
+  reads_ += KeysRead(command);
+}
+
+}  // namespace kvd::shard

@@ -1,0 +1,154 @@
+// Log entries with several writes have the effects and results of one entry for each write.
+#include <set>
+#include <tuple>
+
+#include "absl/strings/str_cat.h"
+#include "proto/foundation/runtime/random.h"
+#include "server/group/entry_batcher.h"
+#include "tests/server/group/output_replica.h"
+
+namespace kvd::shard {
+namespace {
+
+// The entries that a leader makes of these writes, if all of them arrive during one round.
+std::vector<std::string> BatchedEntries(const std::vector<Command>& writes) {
+  EntryBatcher batcher;
+  std::vector<std::string> entries;
+  for (const Command& write : writes) {
+    EXPECT_TRUE(EntryBatcher::Accepts(write));
+    std::string bytes = EncodeBatched(write);
+    raft::Batching place =
+        batcher.Place(write, bytes.size(), entries.empty() ? 0 : entries.back().size());
+    batcher.Add(write, place);
+    if (place == raft::Batching::kOpen) entries.emplace_back();
+    entries.back() += bytes;
+  }
+  return entries;
+}
+
+// Applies the entries in one call, and returns the result of each command.
+std::vector<CommandResult> ApplyTogether(Replica& replica, const std::vector<std::string>& data) {
+  std::vector<raft::Entry> entries;
+  std::vector<raft::ApplyItem> items;
+  entries.reserve(data.size());
+  Index index = replica.group->meta().applied.index;
+  for (const std::string& bytes : data) {
+    entries.push_back({Term(1), ++index, raft::EntryType::kCommand, bytes});
+    items.push_back({&entries.back(), nullptr});
+  }
+  std::vector<CommandResult> results;
+  replica.group->on_applied = [&](const auto&, const CommandResult& one) {
+    results.push_back(one);
+  };
+  EXPECT_EQ(replica.group->Apply(items).value_or(0), items.size());
+  replica.group->on_applied = nullptr;
+  return results;
+}
+
+std::vector<Operation> RandomOperations(Random& random) {
+  std::set<uint64_t> keys;
+  for (uint64_t n = random.Between(1, 2); n > 0; --n) keys.insert(random.Below(60));
+  std::vector<Operation> operations;
+  for (uint64_t key : keys) {
+    Operation op = Put(absl::StrCat(".etcd:", key), random.Chance(0.8) ? "7" : "x").operations[0];
+    if (random.Chance(0.4)) op.type = static_cast<Operation::Type>(random.Between(2, 4));
+    op.delta = 3;
+    op.keeps_lifetime = random.Chance(0.2);
+    op.leased = !op.keeps_lifetime && random.Chance(0.2);
+    op.ttl_ms = !op.keeps_lifetime && random.Chance(0.2) ? 1000 : 0;
+    operations.push_back(op);
+  }
+  return operations;
+}
+
+// Some of the writes are retries or copies of earlier ones.
+std::vector<Command> RandomWrites(Random& random, ClientId client, Timestamp now) {
+  std::vector<Command> writes;
+  for (uint64_t n = 1; n <= 50; ++n) {
+    Command write{.timestamp = now + random.Below(100), .expiring_ms = 5000, .token = now};
+    if (random.Chance(0.8)) write.writer = {client, Sequence(n)};
+    write.operations = RandomOperations(random);
+    if (random.Chance(0.2)) {
+      write.conditions.push_back(
+          {absl::StrCat(".etcd:", random.Below(60)), Condition::Test::kPresent});
+      if (random.Chance(0.5)) write.otherwise = RandomOperations(random);
+    }
+    if (n > 1 && random.Chance(0.15)) {
+      write = writes[random.Below(writes.size())];
+      write.attempt = static_cast<uint32_t>(random.Between(1, 2));
+    }
+    writes.push_back(write);
+  }
+  return writes;
+}
+
+auto VisibleFields(const CommandResult& r) {
+  return std::tuple(r.status, r.applied_at.value(), r.duplicate, r.conditions_held,
+                    r.version.value(), r.items, r.failed_condition, r.current_version.value());
+}
+
+storage::MemoryEngine::Map WithoutAppliedIndex(const Replica& replica) {
+  storage::MemoryEngine::Map contents = replica.engine.contents();
+  contents.erase(AppliedKey(GroupId(2)));
+  return contents;
+}
+
+void CompareWithOneEntryForEachWrite(Replica& batched, Replica& single) {
+  Random random(1);
+  for (uint64_t round = 1; round <= 100; ++round) {
+    SCOPED_TRACE(round);
+    std::vector<Command> writes = RandomWrites(random, ClientId(round), single.now());
+    std::vector<CommandResult> results = ApplyTogether(batched, BatchedEntries(writes));
+    ASSERT_EQ(results.size(), writes.size());
+    for (size_t i = 0; i < writes.size(); ++i)
+      ASSERT_EQ(VisibleFields(results[i]),
+                VisibleFields(ApplyTogether(single, {Encode(writes[i])}).at(0)))
+          << i;
+    ASSERT_TRUE(WithoutAppliedIndex(batched) == WithoutAppliedIndex(single));
+  }
+  EXPECT_GE(batched.group->CommandsPerEntry(), 3u);
+  EXPECT_EQ(single.group->CommandsPerEntry(), 1u);
+}
+
+TEST(BatchedEntry, EqualsOneEntryForEachWrite) {
+  Replica batched, single;
+  CompareWithOneEntryForEachWrite(batched, single);
+}
+
+TEST(BatchedEntry, GivesEachWriteItsOwnEtcdRevision) {
+  Replica batched, single;
+  for (Replica* replica : {&batched, &single})
+    const_cast<GroupMeta&>(replica->group->meta()).etcd.revision = 1;
+  CompareWithOneEntryForEachWrite(batched, single);
+  EXPECT_GT(batched.group->meta().etcd.revision, 1000);
+}
+
+TEST(BatchedEntry, IsBoundedInBytesAndInReads) {
+  std::vector<Command> puts, deletes;
+  for (int i = 0; i < 20; ++i) {
+    puts.push_back(Put(absl::StrCat("users/", i, "/preferences"), std::string(4000, 'v')));
+    deletes.push_back(puts.back());
+    deletes.back().operations[0].type = Operation::Type::kDelete;
+  }
+  EXPECT_EQ(BatchedEntries(puts).size(), 2u);
+  EXPECT_EQ(BatchedEntries(deletes).size(), 2u);
+  EXPECT_FALSE(EntryBatcher::Accepts(Put("k", std::string(9000, 'v'))));
+  puts[0].conditions.push_back({.key = "a", .test = Condition::Test::kUnchanged, .end = "b"});
+  EXPECT_FALSE(EntryBatcher::Accepts(puts[0]));
+}
+
+TEST(BatchedEntry, HasItsLastTimestampAtTheEndAndIsNotDecodedInPart) {
+  Command first = Put("a", "1"), second = Put("b", "2");
+  first.timestamp = Timestamp(5);
+  second.timestamp = Timestamp(9);
+  std::string entry = EncodeBatched(first) + EncodeBatched(second);
+  EXPECT_EQ(LastTimestampOf(entry), Timestamp(9));
+  EXPECT_EQ(LastTimestampOf(Encode(first)), Timestamp(5));
+  EXPECT_EQ(Encode(DecodeCommandAt(entry, 1).value()), Encode(second));
+  EXPECT_FALSE(DecodeCommand(entry).ok());
+  for (size_t size = 0; size < entry.size(); ++size)
+    EXPECT_FALSE(DecodeCommandAt(entry.substr(0, size), 1).ok()) << size;
+}
+
+}  // namespace
+}  // namespace kvd::shard
