@@ -171,8 +171,8 @@ bool AreDone(const BackupParts& parts) {
   return std::all_of(parts.begin(), parts.end(), [](const auto& part) { return part.done(); });
 }
 
-uint64_t RetentionCutoff(const v1::BackupSchedule& schedule, Timestamp now) {
-  return now.value() - std::min(now.value(), PlusSeconds(0, schedule.keep_s()));
+uint64_t RetentionCutoff(const v1::BackupSchedule& schedule, Timestamp now, uint64_t kept) {
+  return std::min(now.value() - std::min(now.value(), PlusSeconds(0, schedule.keep_s())), kept + 1);
 }
 
 bool AdvanceSchedule(const ClusterFacts& facts, const std::string& failure, ScheduleRecord* record,
@@ -276,7 +276,7 @@ void EndVerification(const std::string& error, Timestamp now, ScheduleRecord* re
   RecordVerification(verified, now, record);
   if (!error.empty() || !record->expired()) return;
   record->set_prune_below(verified.chain());
-  record->set_prune_cutoff(RetentionCutoff(record->schedule(), now));
+  record->set_prune_cutoff(RetentionCutoff(record->schedule(), now, verified.timestamp()));
   if (record->previous_restorable() < record->prune_cutoff()) record->clear_previous_restorable();
   record->clear_expired();
 }

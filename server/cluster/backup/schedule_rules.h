@@ -15,8 +15,10 @@ inline uint64_t PlusSeconds(uint64_t timestamp, uint64_t seconds) {
   return timestamp + TimestampFromMillis(seconds * 1000).value();
 }
 bool AreDone(const BackupParts& parts);
-// A chain whose last backup is below this timestamp has expired. Requires: `keep_s` is set.
-uint64_t RetentionCutoff(const v1::BackupSchedule& schedule, Timestamp now);
+// A chain whose last backup is below this timestamp has expired. A chain that ends after `kept`,
+// the end of the chain that stays, has the newest backup and never expires.
+// Requires: `keep_s` is set.
+uint64_t RetentionCutoff(const v1::BackupSchedule& schedule, Timestamp now, uint64_t kept);
 
 // Makes the changes that are due, and returns whether there were any. `failure` is the cause for
 // which a backup has been failing for a while; empty: none has. `interval_elapsed`: by the

@@ -182,9 +182,10 @@ BackupTask MakeBackupTask(const ScheduleRecord& record, const ClusterFacts& fact
     case Key::kFindExpired:
     case Key::kPrune:
       task.mutable_prune()->set_kept_chain(key.chain);
-      task.mutable_prune()->set_cutoff(key.kind == Key::kPrune
-                                           ? record.prune_cutoff()
-                                           : RetentionCutoff(record.schedule(), facts.now));
+      task.mutable_prune()->set_cutoff(
+          key.kind == Key::kPrune
+              ? record.prune_cutoff()
+              : RetentionCutoff(record.schedule(), facts.now, record.chain().last()));
       task.mutable_prune()->set_dry_run(key.kind == Key::kFindExpired);
       break;
   }

@@ -406,6 +406,18 @@ TEST(ScheduleRules, AReportedDefectStopsTheRetention) {
   EXPECT_EQ(record.prune_below(), 0u);
 }
 
+TEST(ScheduleRules, AnOlderChainStaysWhileItHasTheNewestBackup) {
+  ScheduleRecord record = RecordWithChain(100, 100);
+  record.mutable_schedule()->set_keep_s(1);
+  record.set_restorable(200);  // by the older chain
+  record.set_expired(true);
+  record.mutable_verification()->set_chain(100);
+  record.mutable_verification()->set_timestamp(100);
+  node::EndVerification("", TimestampFromMillis(3'600'000), &record);
+  EXPECT_EQ(record.prune_below(), 100u);
+  EXPECT_EQ(record.prune_cutoff(), 101u);
+}
+
 TEST(ScheduleRules, APassBeforeTheDefectDoesNotHideIt) {
   ScheduleRecord record = RecordWithChain(100, 300);
   ReportVerified(300, "corrupt", &record);
