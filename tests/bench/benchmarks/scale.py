@@ -1,20 +1,21 @@
 """Costs by the number of groups, shards and stores; shard moves; the repair of a lost store."""
+import contextlib
 import random
 import time
 from typing import Any
 
 from driver.benchmark import Cell, Rows, Sizes, benchmark, note
 from driver.systems import Kvd, Limit, result_of, until
-from driver.turns import Result, timed
+from driver.turns import Result, alternate, median, median_ratio, timed, values
 from driver.usage import MIB
 
 
 class FixedGroups(Kvd):
     """Stores with a given number of data groups. The controller only replaces lost replicas."""
 
-    def __init__(self, size: int, count: int) -> None:
+    def __init__(self, size: int, count: int, *flags: object, **options: Any) -> None:
         # There is a group for every four cores of all stores together.
-        super().__init__(size, cores=-(-4 * count // size))
+        super().__init__(size, *flags, cores=-(-4 * count // size), **options)
         self.count = count
 
     def settle(self) -> None:
@@ -78,6 +79,37 @@ def groups(counts: Sizes = (1, 4, 16, 64), keys: int = 1_000_000, seconds: float
             assert len(idle) == stores
             yield [count, *cluster.pipelined_cpu_us(seconds, keys=keys, in_flight=in_flight),
                    100 * max(idle)]
+
+
+@benchmark("Stores", "Puts per s", "CPU per put, µs", "Relative to one group", "Gets per s",
+           "CPU per get, µs", minutes=5,
+           smoke={"count": 2, "loops": 2, "keys": 2000, "seconds": 0.3, "rounds": 1})
+def groups_and_loops(count: int = 16, loops: int = 5, keys: int = 100_000, seconds: float = 3.0,
+                     rounds: int = 5, release: str = "") -> Rows:
+    """Pipelined requests to one group, and to the groups and loops of a machine with 22 cores.
+    `release` is the directory of another kvd, which then serves one group too."""
+    clusters = {"One group": FixedGroups(3, 1),
+                f"{count} groups on one loop": FixedGroups(3, count, "--loops", 1),
+                f"{count} groups on {loops} loops": FixedGroups(3, count, "--loops", loops)}
+    if release:
+        clusters["One group, the release"] = FixedGroups(3, 1, programs=release)
+
+    def measure(cluster: Kvd, workload: str) -> Result:
+        result = cluster.load(workload, sdk=True, in_flight=256, keys=keys, seconds=seconds)
+        note(workload, result["ops_per_second"], "per s;", result[cpu], "µs")
+        cluster.await_compactions()  # they would otherwise run during the next cluster's turn
+        return result
+
+    cpu = "server_cpu_us_per_op"
+    with contextlib.ExitStack() as stack:
+        for one in clusters.values():
+            stack.enter_context(one).scatter_and_fill(keys, one.count)
+        puts, gets = (alternate(clusters.values(), rounds, lambda one: measure(one, workload))
+                      for workload in ("put", "get"))
+    for label, put, get in zip(clusters, puts, gets):
+        yield [label, median(put, "ops_per_second"), median(put, cpu),
+               median_ratio(values(put, cpu), values(puts[0], cpu)),
+               median(get, "ops_per_second"), median(get, cpu)]
 
 
 @benchmark("Shards", "Get CPU, µs", "Put CPU, µs", "Scan of 100 rows CPU, µs", minutes=12,
