@@ -21,6 +21,9 @@ class Clock : public InlineLoop {
 
 class RequestQueueTest : public testing::Test {
  protected:
+  // A waiting task refers to its connection, which owns the task.
+  void TearDown() override { queue_.Clear(); }
+
   RequestQueueTest() : queue_(&clock_, {.requests = 8, .bytes_each = 100, .requests_min = 2}) {}
 
   // A request of `client` that takes the loop `micros` and is not answered yet.
