@@ -1,6 +1,9 @@
 # The target kvd_options, with the warnings and sanitizers of all code of this project, and the compiler cache.
 add_library(kvd_options INTERFACE)
-target_compile_options(kvd_options INTERFACE -Wall -Wextra -Wno-missing-field-initializers)
+# The analyses behind these warnings take time, and only developers act on them.
+if(KVD_TESTS OR KVD_WERROR)
+  target_compile_options(kvd_options INTERFACE -Wall -Wextra -Wno-missing-field-initializers)
+endif()
 # Messages that name a source file then don't depend on where it was compiled.
 target_compile_options(kvd_options INTERFACE -fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")

@@ -15,29 +15,26 @@ function(kvd_unit NAME LEVEL)
   endforeach()
 endfunction()
 
-kvd_unit(types HOT proto/foundation/base proto/foundation/encoding proto/foundation/names proto/foundation/units proto/types)
-kvd_unit(runtime HOT proto/foundation/runtime proto/foundation/encryption)
+kvd_unit(types HOT proto/archive proto/foundation proto/items proto/types)
 kvd_unit(network HOT proto/foundation/runtime/grpc proto/foundation/tls proto/network/grpc)
 kvd_unit(raft HOT NO_EXCEPTIONS raft/catchup raft/core raft/host raft/log raft/transport)
-kvd_unit(raft_rocks HOT raft/log/rocks raft/rocks)
-kvd_unit(raft_grpc HOT NO_EXCEPTIONS raft/transport/grpc raft/transport/wire)
-kvd_unit(controller COLD NO_EXCEPTIONS shardctrler server/health)
+kvd_unit(rocks HOT NO_EXCEPTIONS raft/log/rocks raft/rocks server/storage/rocks)
+kvd_unit(controller COLD NO_EXCEPTIONS shardctrler server/cluster/backup server/cluster/controller server/cluster/records
+  server/health)
 
-kvd_unit(query_syntax COLD mapreduce/functions/query/syntax)
-kvd_unit(sql_values HOT mapreduce/sql/values)
+kvd_unit(sql_values HOT mapreduce/functions/query/syntax mapreduce/interface mapreduce/sql/values)
 kvd_unit(job_loops LOOPS mapreduce/dataflow mapreduce/functions mapreduce/sql/executor mapreduce/sql/expression
   mapreduce/sql/functions mapreduce/sql/program)
 kvd_unit(job_control COLD mapreduce/coordinator mapreduce/messages mapreduce/query mapreduce/runner mapreduce/sql
   mapreduce/tables mapreduce/worker/host mapreduce/worker/protocol)
 
-kvd_unit(client HOT client/lib)
-kvd_unit(client_rows HOT client/tools/atomic client/tools/file_import client/tools/history client/tools/rows client/tools/types)
+kvd_unit(client HOT client/lib client/tools/atomic client/tools/file_import client/tools/history client/tools/rows
+  client/tools/types)
 kvd_unit(kvctl COLD client/kvctl client/tools)
 
 kvd_unit(state HOT NO_EXCEPTIONS server/group server/storage)
-kvd_unit(state_rocks HOT server/storage/rocks)
 kvd_unit(request HOT NO_EXCEPTIONS server/auth server/etcd/api server/request)
 kvd_unit(node HOT NO_EXCEPTIONS server/backup/agent server/cluster server/node)
-kvd_unit(services HOT server/console server/etcd/admin server/etcd/grpc server/grpc server/monitor)
-kvd_unit(http COLD server/http)
-kvd_unit(daemon COLD server/backup/s3 server/backup/targets server/daemon server/datadir server/demo server/etcd/gateway)
+kvd_unit(services HOT raft/transport/grpc server/console server/etcd/admin server/etcd/grpc server/grpc server/monitor)
+kvd_unit(daemon COLD server/backup/s3 server/backup/targets server/daemon server/datadir server/demo server/etcd/gateway
+  server/http)
