@@ -24,7 +24,7 @@ build=(g++ cmake ninja-build pkg-config ccache libgrpc++-dev libgrpc-dev protobu
   esbuild node-react node-react-dom node-chart.js node-d3-dsv node-diff)
 release=(dpkg-dev file patchelf)
 # libhttp-parser2.9 is for the programs of released versions.
-tests=(libhttp-parser2.9 libgtest-dev libgmock-dev libbenchmark-dev python3 python3-grpcio python3-protobuf git prometheus
+tests=(libhttp-parser2.9 libgtest-dev libgmock-dev libbenchmark-dev mold python3 python3-grpcio python3-protobuf git prometheus
   xz-utils zstd iproute2 nftables iptables strace e2fsprogs mount util-linux openssl jq
   etcd-server etcd-client golang-go golang-etcd-server-dev python3-etcd3
   python3-pytest python3-build python3-setuptools python3-wheel python3-venv python3-pandas python3-gevent

@@ -1,6 +1,12 @@
 find_package(GTest REQUIRED)
 find_program(KVD_PYTHON python3 REQUIRED)
 add_compile_options(${KVD_BUILD_FAST})
+# A change in a low layer relinks most test programs. The product's programs keep the system's linker.
+include(CheckLinkerFlag)
+check_linker_flag(CXX -fuse-ld=mold KVD_MOLD)
+if(KVD_MOLD)
+  add_link_options(-fuse-ld=mold)
+endif()
 include(programs.cmake)
 add_subdirectory(analytics)
 add_subdirectory(bench)

@@ -36,11 +36,11 @@ step_scripts() {
   tests/mutants/mutants.py --check
 }
 
-# The arguments are a line of tidy_units.py. gcc's warnings are not all clang's. A header has the compile command of a
+# The arguments are a line of tidy_units.py. gcc's options are not all clang's. A header has the compile command of a
 # file with a similar name, which may not see all that the header includes.
 tidy_unit() {
-  clang-tidy -p "$build" --quiet --extra-arg=-Wno-unknown-warning-option --extra-arg="-I$PWD" \
-    --extra-arg="-I$PWD/client/include" --extra-arg="-isystem$PWD/$build/proto/gen" \
+  clang-tidy -p "$build" --quiet --extra-arg=-Wno-unknown-warning-option --extra-arg=-Qunused-arguments \
+    --extra-arg="-I$PWD" --extra-arg="-I$PWD/client/include" --extra-arg="-isystem$PWD/$build/proto/gen" \
     --header-filter="$new_pattern" "${*: -1}" && tests/tools/lint_files.py tidied "${@:1:$#-1}"
 }
 export -f tidy_unit

@@ -1,7 +1,7 @@
 # How many compilers run at a time in a unity build, and how much memory they take.
 
-# gcc collects its garbage less often: a release builds faster, with up to 1 GiB more for each compiler.
-if(NOT KVD_TESTS AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+# gcc collects its garbage less often: it compiles faster, with up to 1 GiB more for each compiler.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   add_compile_options(--param=ggc-min-heapsize=1048576)
 endif()
 

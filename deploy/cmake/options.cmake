@@ -27,10 +27,12 @@ if(KVD_FUZZ)
 endif()
 
 find_program(KVD_CCACHE ccache)
-# A release is usually built once, and each cache miss costs another run of the preprocessor.
+# A release is usually built once.
 if(KVD_CCACHE AND KVD_TESTS)
   # Paths in the cache are relative to the checkout, so that all checkouts on a machine share it.
   set(CCACHE_SETTINGS CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1)
+  # ccache takes the headers from the compiler's dependency file, and does not run the preprocessor a second time.
+  list(APPEND CCACHE_SETTINGS CCACHE_DEPEND=1)
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env ${CCACHE_SETTINGS} ${KVD_CCACHE})
 endif()
 
