@@ -27,7 +27,6 @@ step_asan() {
 }
 
 # The model test kills and restarts stores, so it could overlook one that aborts. Each finding therefore leaves a file.
-# gcc's UBSan ignores log_path beside ASan: it aborts instead, and ASan records the stack.
 step_stores() {
   local findings=$PWD/.build/asan/findings status=0
   configure asan && cmake --build --preset asan --target kvd kvctl kvd-worker sdk_shell || return

@@ -11,15 +11,8 @@
 #include <cstring>
 
 #include "mapreduce/worker/guest/guest_port.h"
+#include "mapreduce/worker/protocol/sanitizers.h"
 #include "mapreduce/worker/protocol/system_calls.h"
-
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
-#define KVD_SANITIZED 1
-#elif defined(__has_feature)
-#if __has_feature(address_sanitizer) || __has_feature(thread_sanitizer)
-#define KVD_SANITIZED 1
-#endif
-#endif
 
 #ifdef KVD_SANITIZED
 // Its runtime would set a limit at start and look for leaks at the end, neither of which is allowed

@@ -20,6 +20,7 @@
 #include "absl/strings/str_cat.h"
 #include "mapreduce/worker/host/file_rules.h"
 #include "mapreduce/worker/host/launch.h"
+#include "mapreduce/worker/protocol/sanitizers.h"
 
 namespace kvd::mapreduce {
 namespace {
@@ -29,7 +30,7 @@ constexpr int kSocketBufferBytes = 1 << 20;
 constexpr rlim_t kFilesMax = 32;
 constexpr rlim_t kStackBytes = 8 << 20;
 
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+#ifdef KVD_SANITIZED
 constexpr bool kLimitsMemory = false;
 #else
 constexpr bool kLimitsMemory = true;

@@ -8,6 +8,7 @@
 
 #include "gmock/gmock.h"
 #include "mapreduce/interface/bad_record.h"
+#include "mapreduce/worker/protocol/sanitizers.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "tests/mapreduce/worker/worker_fixture.h"
 
@@ -159,7 +160,7 @@ TEST_F(LaunchTest, AnotherUser) {
 }
 
 TEST_F(LaunchTest, WhatCanNotBeStartedIsTheEnvironmentsFault) {
-#ifdef __SANITIZE_THREAD__
+#ifdef KVD_THREAD_SANITIZED
   GTEST_SKIP() << "TSan makes vfork a fork, whose child can't tell what was wrong";
 #endif
   host_.directory = "/no/such/directory";

@@ -6,6 +6,7 @@
 
 #include "gmock/gmock.h"
 #include "mapreduce/interface/bad_record.h"
+#include "mapreduce/worker/protocol/sanitizers.h"
 #include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::mapreduce {
@@ -101,7 +102,7 @@ void WorkerTest::ExpectUnharmed() const {
 }
 
 bool Sanitized() {
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+#ifdef KVD_SANITIZED
   return true;
 #else
   return false;
