@@ -1,4 +1,6 @@
-// Log entries with several writes have the effects and results of one entry for each write.
+// Log entries with several writes, and entries that share a write batch, have the effects and
+// results of separate ones.
+#include <map>
 #include <set>
 #include <tuple>
 
@@ -121,6 +123,73 @@ TEST(BatchedEntry, GivesEachWriteItsOwnEtcdRevision) {
     const_cast<GroupMeta&>(replica->group->meta()).etcd.revision = 1;
   CompareWithOneEntryForEachWrite(batched, single);
   EXPECT_GT(batched.group->meta().etcd.revision, 1000);
+}
+
+// A command that reads or writes keys. `prepared` has the runs that hold locks, with a key of each.
+Command RandomCommand(Random& random, Timestamp now,
+                      const std::map<uint64_t, std::string>& prepared) {
+  auto key = [&random] { return absl::StrCat(".etcd:", random.Below(60)); };
+  Command command{.timestamp = now + 2, .expiring_ms = 5000 + now.value() * 20};
+  uint64_t kind = random.Below(10);
+  if (kind == 0) {
+    command.kind = CommandKind::kDeleteRange;
+    command.range.start = key();
+    command.range.end = PrefixEnd(command.range.start);
+  } else if (kind == 1) {
+    command.kind = CommandKind::kExpire;
+    command.limit = 100;
+  } else if (kind == 2 && !prepared.empty()) {
+    command.kind = CommandKind::kTransaction;
+    command.transaction->kind = TransactionStepKind::kResolve;
+    std::tie(command.transaction->run, command.transaction->key) = *prepared.begin();
+    command.transaction->at = now + 1;
+  } else {
+    command.operations = RandomOperations(random);
+    if (random.Chance(0.2)) command.conditions.push_back({key(), Condition::Test::kPresent});
+    if (kind > 4) return command;
+    command.kind = CommandKind::kTransaction;
+    TransactionStep& step = *command.transaction;
+    step.kind = kind == 3 ? TransactionStepKind::kPrepare : TransactionStepKind::kDecide;
+    step.run = now.value();
+    step.key = command.PrimaryKey();
+    step.term = Term(1);
+    step.epoch = Epoch(1);
+  }
+  return command;
+}
+
+// Replicas end their write batches at different entries. They diverge if a handler does not declare
+// a read of the engine, or a key that it writes.
+TEST(WriteBatch, ItsEndsDoNotChangeTheEffectsOfCommands) {
+  std::map<CommandKind, size_t> effective;
+  for (uint64_t seed = 1; seed <= 100; ++seed) {
+    SCOPED_TRACE(seed);
+    Random random(seed);
+    Replica together, single;
+    std::map<uint64_t, std::string> prepared;
+    std::vector<std::string> entries;
+    std::vector<CommandResult> expected;
+    while (entries.size() < 100) {
+      Command command = RandomCommand(random, single.now(), prepared);
+      entries.push_back(Encode(command));
+      expected.push_back(ApplyTogether(single, {entries.back()}).at(0));
+      effective[command.kind] += expected.back().version || expected.back().deleted != 0 ? 1 : 0;
+      if (command.kind != CommandKind::kTransaction) continue;
+      const TransactionStep& step = *command.transaction;
+      prepared.erase(step.run);
+      if (single.group->meta().transactions.parts().contains(step.run))
+        prepared[step.run] = step.key;
+    }
+    std::vector<CommandResult> results = ApplyTogether(together, entries);
+    ASSERT_EQ(results.size(), expected.size());
+    for (size_t i = 0; i < results.size(); ++i) {
+      ASSERT_EQ(VisibleFields(results[i]), VisibleFields(expected[i])) << i;
+      ASSERT_EQ(results[i].answer, expected[i].answer) << i;
+    }
+    ASSERT_TRUE(together.engine.contents() == single.engine.contents());
+  }
+  EXPECT_EQ(effective.size(), 4u);
+  for (const auto& [kind, count] : effective) EXPECT_GT(count, 50u) << static_cast<int>(kind);
 }
 
 TEST(BatchedEntry, IsBoundedInBytesAndInReads) {
