@@ -8,6 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/units/integer.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -44,6 +45,7 @@ std::string PlainNumber(const std::string& name, const std::string& text, bool i
   size_t digits = number[0] == '-' || number[0] == '+' ? 1 : 0;
   bool decimal =
       digits < number.size() && number.find_first_not_of("0123456789", digits) == std::string::npos;
+  if (units::HasUnit(number)) throw Refusal(absl::StrCat(name, ": ", number, units::kWithoutUnit));
   if (!decimal) return number;
   int64_t parsed = 0;
   uint64_t parsed_unsigned = 0;
@@ -117,7 +119,13 @@ class CommandLine {
       Give(option, name, *attached);
       --wanted;
     }
-    for (; wanted > 0; --wanted) Give(option, name, words_[next_++]);
+    for (; wanted > 0; --wanted) {
+      const std::string& word = words_[next_++];
+      // After an unset shell variable, a destructive command would run without its --dry-run.
+      if (word.starts_with("--") && Find(word.substr(0, word.find('='))) != nullptr)
+        throw Refusal(absl::StrCat(name, " lacks a value before the option ", word));
+      Give(option, name, word);
+    }
     while (!attached && option->get_allow_extra_args() && ListGoesOn())
       Give(option, name, words_[next_++]);
   }

@@ -1,8 +1,9 @@
 // Reads a command line for CLI11, which drops empty arguments, takes a value like -hello for
 // options, an empty text for the number 0 and 010 for 8.
 //
-// An option's value is the argument behind it, whatever it is. A key or a value may begin with a
-// dash unless it is an option that the command has. Everything behind -- is an argument.
+// An option's value is the argument behind it, unless that is a long option of the command. A key
+// or a value may begin with a dash unless it is an option that the command has. Everything behind
+// -- is an argument.
 #pragma once
 
 #include <CLI/CLI.hpp>

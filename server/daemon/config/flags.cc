@@ -7,6 +7,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/strip.h"
 #include "proto/foundation/cli/help_layout.h"
+#include "proto/foundation/units/integer.h"
 #include "proto/foundation/version/version.h"
 #include "server/daemon/config/machine_limits.h"
 #include "server/daemon/config/toml_file.h"
@@ -217,12 +218,25 @@ void NormaliseNumbers(CLI::App& app) {
       [](std::string& value) {
         while (value.size() > 1 && value[0] == '0' && absl::ascii_isdigit(value[1]))
           value.erase(0, 1);
+        if (units::HasUnit(value)) return value + units::kWithoutUnit;
         return value.starts_with('-') ? value + ", must be 0 or more" : std::string();
       },
       "");
   for (CLI::Option* option : app.get_options()) {
     if (option->get_type_name().starts_with("UINT")) option->transform(normalise);
   }
+}
+
+// CLI11 would take the next flag as the value of a flag whose shell variable is unset.
+void RefuseFlagsAsValues(CLI::App& app) {
+  CLI::Validator refuse(
+      [&app](const std::string& value) {
+        bool flag = value.starts_with("--") &&
+                    app.get_option_no_throw(value.substr(0, value.find('='))) != nullptr;
+        return flag ? "a value is missing before the flag " + value : std::string();
+      },
+      "");
+  for (CLI::Option* option : app.get_options()) option->transform(refuse);
 }
 
 // Sizes the buffers whose flags were not given by --memory-mb, or else by the cgroup's memory.
@@ -245,6 +259,9 @@ void FitMemory(const CLI::App& app, ServerOptions& o) {
 // CLI11 reports an unknown key of the configuration file as a syntax error.
 std::string ExplainConfigError(const CLI::App& app, absl::string_view message) {
   if (!absl::ConsumePrefix(&message, "INI was not able to parse ")) return std::string(message);
+  // CLI11 marks the start of a section with the key ++.
+  if (absl::ConsumeSuffix(&message, ".++"))
+    return absl::StrCat("--config: remove the line [", message, "]: the file has no sections");
   std::string dashed = absl::StrReplaceAll(message, {{"_", "-"}});
   bool known = dashed != message && app.get_option_no_throw("--" + dashed) != nullptr;
   return absl::StrCat("--config: unknown key ", message,
@@ -275,6 +292,7 @@ absl::StatusOr<Flags> ParseFlags(int argc, char** argv) {
                "Initialise a new cluster in the empty --data-dir, and exit")
       ->configurable(false);
   NormaliseNumbers(app);
+  RefuseFlagsAsValues(app);
   try {
     app.parse(argc, argv);
   } catch (const CLI::Success& e) {

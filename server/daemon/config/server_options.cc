@@ -35,6 +35,13 @@ std::string CheckNumber(const char* flag, uint64_t value, uint64_t low, uint64_t
   return absl::StrCat(flag, " ", value, " is out of range: ", low, " to ", high);
 }
 
+std::string CheckElectionTimeout(const ServerOptions& o) {
+  uint64_t low = 3 * o.heartbeat_ms;
+  std::string error =
+      CheckNumber("--election-timeout-ms", o.election_timeout_ms, low, kElectionTimeoutMsMax);
+  return o.election_timeout_ms < low ? error + " (at least three times --heartbeat-ms)" : error;
+}
+
 std::string CheckLabel(const std::string& label) {
   size_t equals = label.find('=');
   if (equals != std::string::npos && equals > 0 && equals <= shardctrler::kLabelBytesMax &&
@@ -110,8 +117,7 @@ std::string Validate(const ServerOptions& o) {
           ? ""
           : CheckAddress("--http-listen", o.http_listen),
       CheckNumber("--heartbeat-ms", o.heartbeat_ms, 10, 10'000),
-      CheckNumber("--election-timeout-ms", o.election_timeout_ms, 3 * o.heartbeat_ms,
-                  kElectionTimeoutMsMax),
+      CheckElectionTimeout(o),
       CheckNumber("--retention-s", o.retention_s, 1, uint64_t{365} * 24 * 3600),
       o.memory_mb == 0 ? "" : CheckNumber("--memory-mb", o.memory_mb, 256, 1 << 20),
       CheckNumber("--block-cache-mb", o.block_cache_mb, 1, 1 << 20),

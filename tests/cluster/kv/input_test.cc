@@ -185,6 +185,11 @@ TEST(Startup, WrongFlagsNameFlagValueAndRange) {
   result = run({"--row-cache-mb", "-1"});
   EXPECT_EQ(result.exit_code, 2);
   EXPECT_THAT(result.output, HasSubstr("--row-cache-mb: -1, must be 0 or more"));
+  EXPECT_THAT(run({"--memory-mb", "1.5GB"}).output,
+              HasSubstr("--memory-mb: 1.5GB is invalid: write an integer, without a unit"));
+  EXPECT_THAT(run({"--heartbeat-ms", "1000"}).output, HasSubstr("three times --heartbeat-ms"));
+  EXPECT_THAT(run({"--audit-log", "--audit-reads", "--heartbeat-ms", "1"}).output,
+              HasSubstr("--audit-log: a value is missing before the flag --audit-reads"));
   result = run({"--disk-low-water-mb", "97"});
   EXPECT_EQ(result.exit_code, 2);
   EXPECT_THAT(
@@ -204,6 +209,9 @@ TEST(Startup, WrongFlagsNameFlagValueAndRange) {
   std::ofstream(scratch.path() + "/typo.toml") << "data_dir = \"data\"\n";
   EXPECT_THAT(run({"--config", scratch.path() + "/typo.toml"}).output,
               HasSubstr("unknown key data_dir; did you mean data-dir?"));
+  std::ofstream(scratch.path() + "/section.toml") << "[kvd]\ncores = 2\n";
+  EXPECT_THAT(run({"--config", scratch.path() + "/section.toml"}).output,
+              HasSubstr("remove the line [kvd]"));
   std::ofstream(scratch.path() + "/bad.toml") << "no-such-setting = 3\n";
   result = run({"--config", scratch.path() + "/bad.toml"});
   EXPECT_EQ(result.exit_code, 2);

@@ -85,6 +85,8 @@ TEST_F(KvctlArguments, EmptyOptionsAreNotTheNextOnes) {
   EXPECT_THAT(Run({"scan", "--limit", "1", "--limit", "2"}).output,
               HasSubstr("--limit may be given only once"));
   EXPECT_THAT(Run({"put", "e/a", "1", "--ttl-ms", "5s"}).output, HasSubstr("without a unit"));
+  EXPECT_THAT(Run({"sql", "SELECT 1", "--memory-mb", "1GB"}).output,
+              HasSubstr("--memory-mb: 1GB is invalid: write an integer, without a unit"));
   EXPECT_THAT(Run({"lock", "e/l", "--wait-ms", "18446744073709551615", "true"}).output,
               HasSubstr("--wait-ms: 18446744073709551615 is out of range"));
   EXPECT_THAT(Run({"get", "e/a", "e/b"}).output, HasSubstr("unexpected argument: e/b"));
@@ -92,6 +94,21 @@ TEST_F(KvctlArguments, EmptyOptionsAreNotTheNextOnes) {
   EXPECT_THAT(Run({"scan", "--prefix", "e/"}).output, HasSubstr("give the prefix as an argument"));
   EXPECT_EQ(Run({"incr", "e/n", "010"}).output, "10\n");
   EXPECT_THAT(Run({"incr", "e/n", "9223372036854775808"}).output, HasSubstr("is out of range"));
+}
+
+TEST_F(KvctlArguments, AMissingValueIsNotTheNextOption) {
+  for (const char* key : {"#1", "--dry-run/1"}) Run({"put", "--", key, "v"});
+  for (const char* line :
+       {"kvctl delete --range '' $UNSET --dry-run", "kvctl delete --prefix $UNSET --dry-run",
+        "kvctl delete --prefix $UNSET --output=json"}) {
+    Finished refused = Sh(line);
+    EXPECT_EQ(refused.exit_code, 2) << line;
+    EXPECT_THAT(refused.output, HasSubstr(" lacks a value before the option --")) << line;
+  }
+  EXPECT_EQ(Get("#1"), "v");
+  EXPECT_THAT(Run({"delete", "--prefix", "--other"}).output, HasSubstr("OK deleted 0\n"));
+  EXPECT_THAT(Run({"delete", "--prefix=--dry-run"}).output, HasSubstr("OK deleted 1\n"));
+  EXPECT_EQ(Run({"delete", "#1"}).exit_code, 0);
 }
 
 TEST_F(KvctlArguments, BracketsAreNotAList) {
