@@ -49,7 +49,11 @@ foreach(LIBRARY kvd_client_shared kvd_client_static)
     $<BUILD_INTERFACE:${KVD_ISAL}> $<INSTALL_INTERFACE:isal> $<BUILD_INTERFACE:kvd_options>)
   set_target_properties(${LIBRARY} PROPERTIES OUTPUT_NAME kvd_client LINKER_LANGUAGE CXX)
 endforeach()
-target_link_options(kvd_client_shared PRIVATE -Wl,--no-undefined -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
+target_link_options(kvd_client_shared PRIVATE -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
+# clang links the runtime of a sanitizer only into programs.
+if(NOT KVD_SANITIZE)
+  target_link_options(kvd_client_shared PRIVATE -Wl,--no-undefined)
+endif()
 # Raised when the layout of a public class changes (tests/released): programs that were built before keep
 # the library that they know, and both can be installed.
 set(KVD_CLIENT_ABI 0)
