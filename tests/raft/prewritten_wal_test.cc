@@ -3,6 +3,7 @@
 
 #include "proto/foundation/base/files.h"
 #include "proto/foundation/encryption/file_cipher.h"
+#include "proto/foundation/tls/openssl_lifetime.h"
 #include "tests/raft/log_store_fixture.h"
 
 namespace kvd::raft {
@@ -37,6 +38,8 @@ TEST(PrewrittenWal, ChangesNeitherContentsNorSize) {
 class DataKeyIfParam : public testing::WithParamInterface<bool> {
  protected:
   DataKeyIfParam() {
+    // As in kvd: RocksDB's threads use OpenSSL, and outlive its exit handler.
+    tls::DisableOpenSslCleanup();
     if (GetParam()) UseDataKeys({Key256{1, 2, 3}});
   }
   ~DataKeyIfParam() override { UseDataKeys({}); }

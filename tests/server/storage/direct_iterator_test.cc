@@ -8,6 +8,7 @@
 #include "gtest/gtest.h"
 #include "proto/foundation/encryption/file_cipher.h"
 #include "proto/foundation/runtime/random.h"
+#include "proto/foundation/tls/openssl_lifetime.h"
 #include "server/storage/mvcc/mvcc_key.h"
 #include "server/storage/rocks/rocks_engine.h"
 #include "tests/scratch_directory.h"
@@ -209,6 +210,8 @@ TEST_F(DirectIteratorTest, DamageIsReportedByRocksDb) {
 TEST_F(DirectIteratorTest, ReadsEncryptedFiles) {
   engine_.reset();
   std::filesystem::remove_all(path());
+  // As in kvd: RocksDB's threads use OpenSSL, and outlive its exit handler.
+  tls::DisableOpenSslCleanup();
   UseDataKeys({Key256{1, 2, 3}});
   Open();
   PutAll();
