@@ -17,7 +17,7 @@ kvd_library(kvd_job_reference
 
 # The data path over data in memory.
 add_executable(dataflow_bench dataflow_bench.cc)
-target_link_libraries(dataflow_bench PRIVATE kvd_bench_data CLI11::CLI11 kvd_options)
+target_link_libraries(dataflow_bench PRIVATE kvd_bench_data kvd_program_options kvd_options)
 
 kvd_test(dataflow_test
   SRCS aggregator_test.cc decimal_test.cc map_limits_test.cc map_output_test.cc

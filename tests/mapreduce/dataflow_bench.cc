@@ -6,7 +6,6 @@
 // what the process had before it.
 #include <sys/resource.h>
 
-#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
@@ -19,6 +18,7 @@
 #include "mapreduce/functions/registry.h"
 #include "tests/mapreduce/bench_data.h"
 #include "tests/mapreduce/local_job.h"
+#include "tests/program_options.h"
 
 namespace kvd::mapreduce {
 namespace {
@@ -134,12 +134,12 @@ int Main(const Settings& settings) {
 
 int main(int argc, char** argv) {
   kvd::mapreduce::Settings settings;
-  CLI::App app("the MapReduce data path over data in memory");
-  app.add_option("--scale", settings.scale, "part of the data: 1 is 200 MB of text and 10 M rows");
-  app.add_option("--threads", settings.threads);
-  app.add_option("--memory-mb", settings.memory_mb, "memory of one task");
-  app.add_option("--only", settings.only, "only the job of that name");
-  app.add_option("--directory", settings.directory, "where the shuffle's files are put");
-  CLI11_PARSE(app, argc, argv);
+  kvd::ProgramOptions app("dataflow_bench", "the MapReduce data path over data in memory");
+  app.Add("--scale", &settings.scale, "part of the data: 1 is 200 MB of text and 10 M rows");
+  app.Add("--threads", &settings.threads, "threads that run tasks");
+  app.Add("--memory-mb", &settings.memory_mb, "memory of one task");
+  app.Add("--only", &settings.only, "only the job of that name");
+  app.Add("--directory", &settings.directory, "where the shuffle's files are put");
+  app.Parse(argc, argv);
   return kvd::mapreduce::Main(settings);
 }

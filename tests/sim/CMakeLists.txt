@@ -16,9 +16,9 @@ kvd_folder(world DEPS kvd_server_cluster_bulk kvd_tests_sim_workloads)
 kvd_folder(backup DEPS kvd_server_cluster_backup kvd_tests_sim_world)
 
 add_executable(soak soak.cc seed_blocks.h)
-target_link_libraries(soak PRIVATE kvd_tests_sim_world CLI11::CLI11 kvd_options ${KVD_JEMALLOC})
+target_link_libraries(soak PRIVATE kvd_tests_sim_world kvd_program_options kvd_options ${KVD_JEMALLOC})
 add_executable(world_soak world_soak.cc seed_blocks.h)
-target_link_libraries(world_soak PRIVATE kvd_tests_sim_backup CLI11::CLI11 kvd_options ${KVD_JEMALLOC})
+target_link_libraries(world_soak PRIVATE kvd_tests_sim_backup kvd_program_options kvd_options ${KVD_JEMALLOC})
 # COST is the usual duration in seconds. It starts the longest tests first in a build directory without recorded times.
 add_test(NAME world_seeds COMMAND world_soak --seeds ${KVD_WORLD_SEEDS} --first 1)
 set_tests_properties(world_seeds PROPERTIES TIMEOUT 1800 COST 300)

@@ -2,7 +2,6 @@
 // of fault happened, and which fault points were passed, and hit with a crash and with a delay:
 // over enough seeds each must be. Seeds run in processes of their own, so that one that fails does
 // not end the others.
-#include <CLI/CLI.hpp>
 #include <array>
 #include <chrono>
 #include <cstdio>
@@ -10,6 +9,7 @@
 #include <vector>
 
 #include "absl/strings/str_join.h"
+#include "tests/program_options.h"
 #include "tests/sim/seed_blocks.h"
 #include "tests/sim/world/cluster.h"
 
@@ -25,29 +25,16 @@ struct Arguments {
   bool stop = false;      // at the first seed that fails
 };
 
-// False, with the exit code, if there is nothing to run.
-bool Parse(int argc, char** argv, Arguments* a, int* exit_code) {
-  CLI::App app("Runs simulated clusters under faults, each from a seed.", "soak");
-  app.add_option("--seeds", a->seeds, "How many")->check(CLI::Range(1UL, 1'000'000'000UL));
-  app.add_option("--first", a->first, "The first one")->check(CLI::Range(0UL, 1'000'000'000'000UL));
-  app.add_option("--minutes", a->minutes, "Begin no more after so many")
-      ->check(CLI::Range(0.0, 1e9));
-  app.add_option("--seconds-simulated", a->seconds_simulated, "Of each seed, under faults")
-      ->check(CLI::Range(1, 86'400));
-  app.add_flag("--stop", a->stop, "At the first seed that fails");
-  app.add_flag("--verbose", a->verbose, "Say what happened in each seed");
-  app.add_flag("--coverage", a->coverage, "A line for each fault point");
-  try {
-    app.parse(argc, argv);
-  } catch (const CLI::ParseError& e) {
-    *exit_code = 2;
-    if (e.get_exit_code() == 0)
-      *exit_code = app.exit(e);
-    else
-      std::fprintf(stderr, "soak: %s\n", e.what());
-    return false;
-  }
-  return true;
+void Parse(int argc, char** argv, Arguments* a) {
+  kvd::ProgramOptions app("soak", "Runs simulated clusters under faults, each from a seed.");
+  app.Add("--seeds", &a->seeds, "How many", 1, 1'000'000'000);
+  app.Add("--first", &a->first, "The first one", 0, 1'000'000'000'000);
+  app.Add("--minutes", &a->minutes, "Begin no more after so many", 0.0, 1e9);
+  app.Add("--seconds-simulated", &a->seconds_simulated, "Of each seed, under faults", 1, 86'400);
+  app.Add("--stop", &a->stop, "At the first seed that fails");
+  app.Add("--verbose", &a->verbose, "Say what happened in each seed");
+  app.Add("--coverage", &a->coverage, "A line for each fault point");
+  app.Parse(argc, argv);
 }
 
 constexpr size_t kCounters = std::size(kvd::sim::kFaultCounters);
@@ -99,8 +86,7 @@ void RunSeed(uint64_t seed, const Arguments& a, Totals* totals) {
 
 int main(int argc, char** argv) {
   Arguments a;
-  int exit_code = 0;
-  if (!Parse(argc, argv, &a, &exit_code)) return exit_code;
+  Parse(argc, argv, &a);
   auto start = std::chrono::steady_clock::now();
   auto elapsed = [&] {
     return std::chrono::duration<double>(std::chrono::steady_clock::now() - start).count();

@@ -1,12 +1,12 @@
 // Many seeds of simulated clusters that look after themselves. Prints each failing seed with the
 // command that replays it, and what happened in all of them.
-#include <CLI/CLI.hpp>
 #include <chrono>
 #include <cstdio>
 #include <optional>
 
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/base/budget.h"
+#include "tests/program_options.h"
 #include "tests/sim/backup/schedule_work.h"
 #include "tests/sim/seed_blocks.h"
 #include "tests/sim/world/world.h"
@@ -50,21 +50,20 @@ void RunSeed(uint64_t seed, uint64_t seconds, bool verbose, bool bulk, bool back
 }  // namespace
 
 int main(int argc, char** argv) {
-  CLI::App app("Runs simulated clusters with a controller, moving shards and faults.",
-               "world_soak");
+  kvd::ProgramOptions app("world_soak",
+                          "Runs simulated clusters with a controller, moving shards and faults.");
   uint64_t first = 1, seeds = 100, seconds = 10;
   bool verbose = false, coverage = false, stop = false, bulk = false, backups = false;
-  app.add_option("--first", first, "First seed")->capture_default_str();
-  app.add_option("--seeds", seeds, "How many")->capture_default_str();
-  app.add_option("--seconds-simulated", seconds, "Of each seed, under faults")
-      ->capture_default_str();
-  app.add_flag("--verbose", verbose, "A line for each seed");
-  app.add_flag("--coverage", coverage, "A line for each fault point");
-  app.add_flag("--bulk", bulk,
-               "Only bulk changes, with transactions, reads and watches in their range");
-  app.add_flag("--backups", backups, "Backup schedules in every seed, beside the other workloads");
-  app.add_flag("--stop", stop, "At the first seed that fails");
-  CLI11_PARSE(app, argc, argv);
+  app.Add("--first", &first, "First seed");
+  app.Add("--seeds", &seeds, "How many");
+  app.Add("--seconds-simulated", &seconds, "Of each seed, under faults");
+  app.Add("--verbose", &verbose, "A line for each seed");
+  app.Add("--coverage", &coverage, "A line for each fault point");
+  app.Add("--bulk", &bulk,
+          "Only bulk changes, with transactions, reads and watches in their range");
+  app.Add("--backups", &backups, "Backup schedules in every seed, beside the other workloads");
+  app.Add("--stop", &stop, "At the first seed that fails");
+  app.Parse(argc, argv);
   auto start = std::chrono::steady_clock::now();
   auto* all = kvd::sim::MakeShared<Totals>();
   constexpr uint64_t kBlock = 20;

@@ -15,6 +15,10 @@ int Main(int argc, char** argv);
 namespace neighbours {
 int Main(int argc, char** argv);
 }
+namespace requests {
+// Runs if no subcommand is named. `footer` ends its help.
+int Main(int argc, char** argv, const char* footer);
+}  // namespace requests
 namespace transactions {
 int Main(int argc, char** argv);
 }

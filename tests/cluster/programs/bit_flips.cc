@@ -1,6 +1,5 @@
 // Damages the files of a store that does not run, one place at a time, and shows that it then gives
 // the right answers or says why it can't: bit_flips [--places N] [--seed K].
-#include <CLI/CLI.hpp>
 #include <atomic>
 #include <chrono>
 #include <cstdio>
@@ -19,6 +18,7 @@
 #include "tests/cluster/harness/process.h"
 #include "tests/cluster/nemesis/damage.h"
 #include "tests/cluster/nemesis/lone_store.h"
+#include "tests/program_options.h"
 #include "tests/scratch_directory.h"
 
 namespace {
@@ -240,19 +240,16 @@ std::map<std::string, Row> DoFlips(const Arguments& a, const Pristine& pristine,
 
 int main(int argc, char** argv) {
   Arguments a;
-  CLI::App app("Damages a stopped store's files, and checks that it never answers wrongly.",
-               "bit_flips");
-  app.add_option("--places", a.places,
-                 "How many, over all kinds of files in turn; in two of three a bit is flipped")
-      ->check(CLI::Range(1, 1'000'000))
-      ->capture_default_str();
-  app.add_option("--first", a.first, "Number of the first one")
-      ->check(CLI::Range(0, 1'000'000))
-      ->capture_default_str();
-  app.add_option("--jobs", a.jobs, "At a time")->check(CLI::Range(1, 64))->capture_default_str();
-  app.add_option("--seed", a.seed, "Of the places")->capture_default_str();
-  app.add_flag("--verbose", a.verbose, "Say what came of each");
-  CLI11_PARSE(app, argc, argv);
+  kvd::ProgramOptions app(
+      "bit_flips", "Damages a stopped store's files, and checks that it never answers wrongly.");
+  app.Add("--places", &a.places,
+          "How many, over all kinds of files in turn; in two of three a bit is flipped", 1,
+          1'000'000);
+  app.Add("--first", &a.first, "Number of the first one", 0, 1'000'000);
+  app.Add("--jobs", &a.jobs, "At a time", 1, 64);
+  app.Add("--seed", &a.seed, "Of the places");
+  app.Add("--verbose", &a.verbose, "Say what came of each");
+  app.Parse(argc, argv);
 
   kvd::ScratchDirectory scratch;
   Pristine pristine = MakePristine(scratch.path() + "/whole");

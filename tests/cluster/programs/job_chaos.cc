@@ -1,24 +1,21 @@
 // Runs jobs while stores are killed and stalled and shards split, merged and moved, and shows that
 // each puts out the same bytes as without: job_chaos [--runs N] [--seed S] [--megabytes M].
-#include <CLI/CLI.hpp>
 #include <cstdio>
 
 #include "absl/strings/str_join.h"
 #include "tests/cluster/programs/chaos_jobs.h"
+#include "tests/program_options.h"
 
 int main(int argc, char** argv) {
   int runs = 10;
   uint64_t seed = 1;
   uint64_t megabytes = 30;
-  CLI::App app("Jobs on four real stores that are killed, stalled and rearranged.", "job_chaos");
-  app.add_option("--runs", runs, "How many, each with the next seed")
-      ->check(CLI::Range(1, 100'000))
-      ->capture_default_str();
-  app.add_option("--seed", seed, "Of the first run")->capture_default_str();
-  app.add_option("--megabytes", megabytes, "Of text that the jobs read")
-      ->check(CLI::Range(1, 100))
-      ->capture_default_str();
-  CLI11_PARSE(app, argc, argv);
+  kvd::ProgramOptions app("job_chaos",
+                          "Jobs on four real stores that are killed, stalled and rearranged.");
+  app.Add("--runs", &runs, "How many, each with the next seed", 1, 100'000);
+  app.Add("--seed", &seed, "Of the first run");
+  app.Add("--megabytes", &megabytes, "Of text that the jobs read", 1, 100);
+  app.Parse(argc, argv);
 
   kvd::ChaosJobs jobs(megabytes << 20);
   std::string trouble = jobs.Prepare();

@@ -7,7 +7,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <CLI/CLI.hpp>
 #include <chrono>
 #include <cstdio>
 #include <filesystem>
@@ -17,6 +16,7 @@
 #include "proto/foundation/runtime/random.h"
 #include "tests/cluster/harness/process.h"
 #include "tests/cluster/programs/sequence_writer.h"
+#include "tests/program_options.h"
 #include "tests/scratch_directory.h"
 
 namespace {
@@ -190,13 +190,12 @@ int main(int argc, char** argv) {
   int loops = 1000;
   uint64_t seed = 1;
   std::string child;
-  CLI::App app("Kills a store's storage while it writes, and checks what is left.", "kill_loop");
-  app.add_option("--loops", loops, "How often")
-      ->check(CLI::Range(1, 10'000'000))
-      ->capture_default_str();
-  app.add_option("--seed", seed, "Of the moments")->capture_default_str();
-  app.add_option("--child", child, "Be the writer on this directory")->group("");
-  CLI11_PARSE(app, argc, argv);
+  kvd::ProgramOptions app("kill_loop",
+                          "Kills a store's storage while it writes, and checks what is left.");
+  app.Add("--loops", &loops, "How often", 1, 10'000'000);
+  app.Add("--seed", &seed, "Of the moments");
+  app.Add("--child", &child, "Be the writer on this directory");
+  app.Parse(argc, argv);
   if (!child.empty()) return Child(child, seed);
 
   kvd::ScratchDirectory scratch;

@@ -3,7 +3,6 @@
 #include <signal.h>
 #include <sys/stat.h>
 
-#include <CLI/CLI.hpp>
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
@@ -11,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "tests/cluster/faults/nemesis_run.h"
 #include "tests/cluster/nemesis/sandbox.h"
+#include "tests/program_options.h"
 
 namespace {
 
@@ -34,41 +34,27 @@ struct Arguments {
   std::string directory;
 };
 
-bool Parse(int argc, char** argv, Arguments* a, int* exit_code) {
-  CLI::App app(
-      "Runs three real stores under a recorded load and faults, and checks what must always hold.",
-      "nemesis");
-  app.add_option("--runs", a->runs, "How many, each with the next seed")
-      ->check(CLI::Range(1, 100'000))
-      ->capture_default_str();
-  app.add_option("--seconds", a->seconds, "Length of a run's load")
-      ->check(CLI::Range(1, 86'400))
-      ->capture_default_str();
-  app.add_option("--clients", a->clients, "Of the load")
-      ->check(CLI::Range(1, 500))
-      ->capture_default_str();
-  app.add_flag(
-      "--transactions", a->transactions,
-      "Also transactions over two groups, whose shards move; for faults that leave the stores "
-      "their places");
-  app.add_option("--seed", a->seed, "Of the first run; it also picks the fault")
-      ->capture_default_str();
-  app.add_option("--only", a->only, "Faults to choose from")->delimiter(',');
-  app.add_option("--directory", a->directory,
-                 "For the runs' files (default: a new one in the temporary directory)");
-  app.add_flag("--keep", a->keep, "Keep the files of runs that are well too");
-  app.add_flag("--list", a->list, "Say which faults there are");
-  try {
-    app.parse(argc, argv);
-  } catch (const CLI::ParseError& e) {
-    *exit_code = app.exit(e);
-    return false;
-  }
+bool Parse(int argc, char** argv, Arguments* a) {
+  kvd::ProgramOptions app(
+      "nemesis",
+      "Runs three real stores under a recorded load and faults, and checks what must always hold.");
+  app.Add("--runs", &a->runs, "How many, each with the next seed", 1, 100'000);
+  app.Add("--seconds", &a->seconds, "Length of a run's load", 1, 86'400);
+  app.Add("--clients", &a->clients, "Of the load", 1, 500);
+  app.Add("--transactions", &a->transactions,
+          "Also transactions over two groups, whose shards move; for faults that leave the stores "
+          "their places");
+  app.Add("--seed", &a->seed, "Of the first run; it also picks the fault");
+  app.Add("--only", &a->only, "Faults to choose from");
+  app.Add("--directory", &a->directory,
+          "For the runs' files (default: a new one in the temporary directory)");
+  app.Add("--keep", &a->keep, "Keep the files of runs that are well too");
+  app.Add("--list", &a->list, "Say which faults there are");
+  app.Parse(argc, argv);
   for (const std::string& name : a->only) {
     if (kvd::FindFaultKind(name) != nullptr) continue;
     std::fprintf(stderr, "nemesis: --only %s is no fault; --list says which there are\n",
                  name.c_str());
-    *exit_code = 2;
     return false;
   }
   return true;
@@ -121,8 +107,7 @@ bool RunOne(const Arguments& a, int number, const char* program) {
 
 int main(int argc, char** argv) {
   Arguments a;
-  int exit_code = 0;
-  if (!Parse(argc, argv, &a, &exit_code)) return exit_code;
+  if (!Parse(argc, argv, &a)) return 2;
   if (a.list) {
     PrintList();
     return 0;

@@ -1,10 +1,10 @@
 // Many seeds of simulated jobs. Prints each failing seed with the command that replays it, and what
 // happened in all of them.
-#include <CLI/CLI.hpp>
 #include <chrono>
 #include <cstdio>
 
 #include "tests/mapreduce/coordinator/jobs_world.h"
+#include "tests/program_options.h"
 #include "tests/sim/seed_blocks.h"
 
 namespace {
@@ -22,16 +22,15 @@ void RunSeed(uint64_t seed, uint64_t seconds, bool verbose, kvd::jobs::JobsRepor
 }  // namespace
 
 int main(int argc, char** argv) {
-  CLI::App app("Runs simulated jobs under faults.", "jobs_soak");
+  kvd::ProgramOptions app("jobs_soak", "Runs simulated jobs under faults.");
   uint64_t first = 1, seeds = 100, seconds = 40;
   bool verbose = false, stop = false;
-  app.add_option("--first", first, "First seed")->capture_default_str();
-  app.add_option("--seeds", seeds, "How many")->capture_default_str();
-  app.add_option("--seconds-simulated", seconds, "Of each seed, under faults")
-      ->capture_default_str();
-  app.add_flag("--verbose", verbose, "What the log says, and a line for each seed");
-  app.add_flag("--stop", stop, "At the first seed that fails");
-  CLI11_PARSE(app, argc, argv);
+  app.Add("--first", &first, "First seed");
+  app.Add("--seeds", &seeds, "How many");
+  app.Add("--seconds-simulated", &seconds, "Of each seed, under faults");
+  app.Add("--verbose", &verbose, "What the log says, and a line for each seed");
+  app.Add("--stop", &stop, "At the first seed that fails");
+  app.Parse(argc, argv);
   auto start = std::chrono::steady_clock::now();
   auto* all = kvd::sim::MakeShared<kvd::jobs::JobsReport>();
   constexpr uint64_t kBlock = 20;

@@ -12,4 +12,4 @@ kvd_test(job_runner_guests_test
 
 # The jobs of dataflow_bench, as attempts of a store.
 add_executable(runner_bench runner_bench.cc)
-target_link_libraries(runner_bench PRIVATE kvd_runner_stores kvd_bench_data CLI11::CLI11 kvd_options)
+target_link_libraries(runner_bench PRIVATE kvd_runner_stores kvd_bench_data kvd_program_options kvd_options)

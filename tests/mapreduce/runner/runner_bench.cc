@@ -6,7 +6,6 @@
 // Prints of each job its seconds from the first Start to the last result, and CPU seconds.
 #include <sys/resource.h>
 
-#include <CLI/CLI.hpp>
 #include <chrono>
 #include <cstdio>
 #include <optional>
@@ -19,6 +18,7 @@
 #include "tests/mapreduce/bench_data.h"
 #include "tests/mapreduce/runner/stores.h"
 #include "tests/mapreduce/runner/test_loop.h"
+#include "tests/program_options.h"
 #include "tests/scratch_directory.h"
 
 namespace kvd::jobs {
@@ -178,13 +178,13 @@ void Main(const BenchSettings& settings) {
 
 int main(int argc, char** argv) {
   kvd::jobs::BenchSettings settings;
-  CLI::App app("the MapReduce runner over data in memory");
-  app.add_option("--scale", settings.scale, "part of the data: 1 is 200 MB of text and 10 M rows");
-  app.add_option("--threads", settings.threads);
-  app.add_option("--memory-mb", settings.memory_mb, "memory of one task");
-  app.add_option("--floor", settings.floor, "percent of a processor for each thread");
-  app.add_option("--only", settings.only, "only the job of that name");
-  CLI11_PARSE(app, argc, argv);
+  kvd::ProgramOptions app("runner_bench", "the MapReduce runner over data in memory");
+  app.Add("--scale", &settings.scale, "part of the data: 1 is 200 MB of text and 10 M rows");
+  app.Add("--threads", &settings.threads, "threads that run tasks");
+  app.Add("--memory-mb", &settings.memory_mb, "memory of one task");
+  app.Add("--floor", &settings.floor, "percent of a processor for each thread");
+  app.Add("--only", &settings.only, "only the job of that name");
+  app.Parse(argc, argv);
   kvd::jobs::Main(settings);
   return 0;
 }

@@ -2,11 +2,11 @@
 // aborts with its last events; it replays exactly.
 #include <unistd.h>
 
-#include <CLI/CLI.hpp>
 #include <chrono>
 #include <csignal>
 #include <cstdio>
 
+#include "tests/program_options.h"
 #include "tests/raft/core/chaos.h"
 
 namespace {
@@ -27,11 +27,11 @@ void OnAbort(int) {
 
 int main(int argc, char** argv) {
   uint64_t seeds = 1000, first = 1, events = 3000;
-  CLI::App app("Random runs of bare consensus cores.");
-  app.add_option("--seeds", seeds, "How many runs");
-  app.add_option("--first", first, "The first seed");
-  app.add_option("--events", events, "Random events of each run");
-  CLI11_PARSE(app, argc, argv);
+  kvd::ProgramOptions app("core_chaos", "Random runs of bare consensus cores.");
+  app.Add("--seeds", &seeds, "How many runs");
+  app.Add("--first", &first, "The first seed");
+  app.Add("--events", &events, "Random events of each run");
+  app.Parse(argc, argv);
   program = argv[0];
   std::signal(SIGABRT, OnAbort);
   auto start = std::chrono::steady_clock::now();
