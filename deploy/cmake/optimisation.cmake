@@ -28,7 +28,7 @@ foreach(TARGET ${OPTIMISED})
   endif()
   # A profile fits only the same source paths, and ccache would rewrite them in one of the two builds.
   if(KVD_PROFILE)
-    set_target_properties(${TARGET} PROPERTIES CXX_COMPILER_LAUNCHER "")
+    set_target_properties(${TARGET} PROPERTIES CXX_COMPILER_LAUNCHER "${KVD_UNCACHED_LAUNCHER}")
   endif()
   # gcc writes a profile beside each object file, and reads it there.
   if(KVD_PROFILE STREQUAL "generate")

@@ -1,4 +1,4 @@
-# The target kvd_options, with the warnings and sanitizers of all code of this project, and the compiler cache.
+# The target kvd_options, with the warnings and sanitizers of all code of this project, and the levels of optimisation.
 add_library(kvd_options INTERFACE)
 # The analyses behind these warnings take time, and only developers act on them.
 if(KVD_TESTS OR KVD_WERROR)
@@ -24,16 +24,6 @@ if(KVD_SANITIZE)
 endif()
 if(KVD_FUZZ)
   target_compile_options(kvd_options INTERFACE -fsanitize=fuzzer-no-link)
-endif()
-
-find_program(KVD_CCACHE ccache)
-# A release is usually built once.
-if(KVD_CCACHE AND KVD_TESTS)
-  # Paths in the cache are relative to the checkout, so that all checkouts on a machine share it.
-  set(CCACHE_SETTINGS CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1)
-  # ccache takes the headers from the compiler's dependency file, and does not run the preprocessor a second time.
-  list(APPEND CCACHE_SETTINGS CCACHE_DEPEND=1)
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env ${CCACHE_SETTINGS} ${KVD_CCACHE})
 endif()
 
 # For code in which requests and records spend little time: it compiles a third faster.
