@@ -124,12 +124,11 @@ kvd_folder(kvctl/kv
 kvd_folder(kvctl MAIN main.cc
   DEPS CLI11::CLI11
   PRIVATE_DEPS kvd_client_kvctl_auth kvd_client_kvctl_backup kvd_client_kvctl_cluster kvd_client_kvctl_jobs
-               kvd_client_kvctl_kv kvd_client_kvctl_transfer kvd_grpc_logging kvd_proto_foundation_cli kvd_proto_foundation_version ${KVD_EDIT})
+               kvd_client_kvctl_kv kvd_client_kvctl_transfer kvd_grpc_logging kvd_proto_foundation_cli kvd_proto_foundation_version
+               absl::synchronization ${KVD_EDIT})
 
 add_executable(kvctl kvctl/main.cc)
 target_link_libraries(kvctl PRIVATE kvd_client_kvctl kvd_steady_wait kvd_options)
-# Imports and restores allocate on one thread and free on another.
-target_link_libraries(kvctl PRIVATE ${KVD_JEMALLOC})
 set_target_properties(kvctl PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME kvctl)
 install(TARGETS kvctl RUNTIME)

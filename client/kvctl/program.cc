@@ -3,6 +3,7 @@
 #include <cstdlib>
 #include <string_view>
 
+#include "absl/synchronization/mutex.h"
 #include "client/kvctl/common/context.h"
 #include "client/kvctl/common/standard_output.h"
 #include "client/kvctl/kv/lock_guard.h"
@@ -19,6 +20,8 @@ namespace kvd::kvctl {
 int RunProgram(int argc, char** argv) {
   if (argc > 0 && std::string_view(argv[0]) == kLockGuardName) return RunLockGuard(argv);
   tls::DisableOpenSslCleanup();
+  // Debian builds Abseil with deadlock detection, which slows down every lock of gRPC.
+  absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
   // gRPC's own resolver asks a name server for the IPv6 address of a name that /etc/hosts has with
   // an IPv4 address alone, and waits for it.
   setenv("GRPC_DNS_RESOLVER", "native", /*overwrite=*/0);

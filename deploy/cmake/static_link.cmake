@@ -1,6 +1,7 @@
-# Links the daemon and the benchmark to the archives of gRPC, Protobuf, Abseil and RocksDB where all are installed. Direct
-# calls between these libraries and jemalloc save a tenth of a store's CPU time. A sanitizer has its own allocator and needs
-# shared libraries.
+# Links kvd, kvctl and the benchmark to the archives of gRPC, Protobuf, Abseil and RocksDB where all are installed. Direct
+# calls between these libraries and jemalloc save a tenth of a store's CPU time. Loading the shared libraries would take most
+# of a short kvctl command; its imports and restores need jemalloc because they allocate on one thread and free on another.
+# A sanitizer has its own allocator and needs shared libraries.
 find_library(KVD_JEMALLOC jemalloc)
 if(KVD_SANITIZE OR NOT KVD_JEMALLOC OR NOT KVD_STATIC)
   set(KVD_JEMALLOC "")
