@@ -1,5 +1,7 @@
 # The GoogleTest programs: one for each folder of tests/, with a CTest test for each kvd_test().
 
+set(KVD_UNOPTIMISED $<$<CONFIG:Release,RelWithDebInfo>:-O0>)
+
 # All tests that need no running daemon, and those among them that use no gRPC.
 add_custom_target(unit_tests)
 add_custom_target(unit_tests_without_grpc)
@@ -24,15 +26,14 @@ function(kvd_label_test NAME PROGRAM DEPS)
 endfunction()
 
 # kvd_test_program(NAME [OPTIMISED]): the program of the following kvd_test() calls, in this folder and below. Tests compile
-# much faster without optimisation, but their unoptimised copies of templates also replace those of the libraries under test.
-# Programs that compute a lot are OPTIMISED.
+# much faster without optimisation. Programs whose own code computes a lot are OPTIMISED.
 macro(kvd_test_program NAME)
   set(KVD_TEST_PROGRAM ${NAME})
   add_executable(${NAME})
   target_link_libraries(${NAME} PRIVATE kvd_test_main kvd_options)
   target_include_directories(${NAME} PRIVATE ${PROJECT_SOURCE_DIR})
   if(NOT "${ARGN}" STREQUAL "OPTIMISED")
-    target_compile_options(${NAME} PRIVATE $<$<CONFIG:Release,RelWithDebInfo>:-O0>)
+    target_compile_options(${NAME} PRIVATE ${KVD_UNOPTIMISED})
   endif()
   cmake_language(DEFER CALL kvd_add_test_sources ${NAME})
 endmacro()

@@ -1,7 +1,6 @@
 # The model-based test of the whole product: docs/internals/testing/testing-model.md.
 add_executable(sdk_shell sdk_shell.cc)
 target_link_libraries(sdk_shell PRIVATE kvd_client_shared absl::strings Threads::Threads kvd_options)
-target_compile_options(sdk_shell PRIVATE ${KVD_BUILD_FAST})
 
 add_test(NAME model_tour_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.sh --shrink-s 120)
 add_test(NAME model_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.sh --first 1 --seeds 3 --shrink-s 120)

@@ -1,7 +1,6 @@
 # The Python client and jobs in Python: docs/internals/testing/testing-python.md.
 add_executable(conformance_driver conformance_driver.cc)
 target_link_libraries(conformance_driver PRIVATE kvd_client_shared kvd_check kvd_options absl::strings)
-target_compile_options(conformance_driver PRIVATE ${KVD_BUILD_FAST})
 
 foreach(NAME client conformance contention faults frozen jobs package queue_history security session sql)
   add_test(NAME python_${NAME}_test COMMAND /usr/bin/python3 -B -m pytest ${NAME}_test.py

@@ -8,7 +8,7 @@ kvd_library(kvd_core_chaos
   HDRS core/chaos.h
   DEPS kvd_core_harness)
 add_executable(core_chaos core/chaos_main.cc)
-target_link_libraries(core_chaos PRIVATE kvd_core_chaos kvd_options kvd_program_options)
+target_link_libraries(core_chaos PRIVATE kvd_core_chaos kvd_program_options kvd_options ${KVD_JEMALLOC})
 add_test(NAME core_seeds COMMAND core_chaos --seeds ${KVD_CORE_SEEDS})
 set_tests_properties(core_seeds PROPERTIES TIMEOUT 900)
 kvd_label_test(core_seeds core_chaos "")

@@ -1,4 +1,9 @@
-kvd_test_program(sim_tests OPTIMISED)
+# Other linkers would replace the simulator's optimised templates by the tests' copies.
+if(KVD_MOLD)
+  kvd_test_program(sim_tests)
+else()
+  kvd_test_program(sim_tests OPTIMISED)
+endif()
 target_link_libraries(sim_tests PRIVATE ${KVD_JEMALLOC})
 # A storage engine in memory.
 kvd_folder(memory DEPS kvd_server_storage_mvcc PRIVATE_DEPS kvd_proto_foundation_runtime)

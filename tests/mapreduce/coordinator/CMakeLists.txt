@@ -6,7 +6,7 @@ kvd_library(kvd_jobs_world
   HDRS jobs_world.h model.h model_query.h world_port.h
   DEPS kvd_mapreduce_coordinator kvd_tests_sim_memory kvd_server_storage_records)
 add_executable(jobs_soak jobs_soak.cc ../../sim/seed_blocks.h)
-target_link_libraries(jobs_soak PRIVATE kvd_jobs_world kvd_program_options kvd_options)
+target_link_libraries(jobs_soak PRIVATE kvd_jobs_world kvd_program_options kvd_options ${KVD_JEMALLOC})
 add_test(NAME jobs_seeds COMMAND jobs_soak --seeds ${KVD_JOBS_SEEDS} --first 1)
 add_test(NAME standing_seeds COMMAND jobs_soak --seeds ${KVD_JOBS_SEEDS} --first 1000000000)
 kvd_label_test(standing_seeds jobs_soak "")
