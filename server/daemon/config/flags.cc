@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/strip.h"
@@ -228,15 +229,20 @@ void NormaliseNumbers(CLI::App& app) {
 }
 
 // CLI11 would take the next flag as the value of a flag whose shell variable is unset.
-void RefuseFlagsAsValues(CLI::App& app) {
-  CLI::Validator refuse(
-      [&app](const std::string& value) {
-        bool flag = value.starts_with("--") &&
-                    app.get_option_no_throw(value.substr(0, value.find('='))) != nullptr;
-        return flag ? "a value is missing before the flag " + value : std::string();
-      },
-      "");
-  for (CLI::Option* option : app.get_options()) option->transform(refuse);
+absl::Status CheckMissingValues(const CLI::App& app, int argc, char** argv) {
+  auto find = [&app](absl::string_view name) {
+    return absl::StartsWith(name, "--") ? app.get_option_no_throw(std::string(name)) : nullptr;
+  };
+  for (int i = 2; i < argc; ++i) {
+    absl::string_view name = absl::StripSuffix(argv[i - 1], "="), next = argv[i];
+    const CLI::Option* flag = find(name);
+    if (flag != nullptr && flag->get_items_expected_min() > 0 &&
+        find(next.substr(0, next.find('='))) != nullptr) {
+      return absl::InvalidArgumentError(
+          absl::StrCat(name, ": a value is missing before the flag ", next));
+    }
+  }
+  return absl::OkStatus();
 }
 
 // Sizes the buffers whose flags were not given by --memory-mb, or else by the cgroup's memory.
@@ -292,7 +298,7 @@ absl::StatusOr<Flags> ParseFlags(int argc, char** argv) {
                "Initialise a new cluster in the empty --data-dir, and exit")
       ->configurable(false);
   NormaliseNumbers(app);
-  RefuseFlagsAsValues(app);
+  if (absl::Status values = CheckMissingValues(app, argc, argv); !values.ok()) return values;
   try {
     app.parse(argc, argv);
   } catch (const CLI::Success& e) {

@@ -190,6 +190,10 @@ TEST(Startup, WrongFlagsNameFlagValueAndRange) {
   EXPECT_THAT(run({"--heartbeat-ms", "1000"}).output, HasSubstr("three times --heartbeat-ms"));
   EXPECT_THAT(run({"--audit-log", "--audit-reads", "--heartbeat-ms", "1"}).output,
               HasSubstr("--audit-log: a value is missing before the flag --audit-reads"));
+  EXPECT_THAT(run({"--audit-log=", "--heartbeat-ms=1"}).output,
+              HasSubstr("--audit-log: a value is missing before the flag --heartbeat-ms=1"));
+  EXPECT_THAT(run({"--audit-log=--audit-reads", "--heartbeat-ms", "1"}).output,
+              HasSubstr("--heartbeat-ms 1 is out of range"));
   result = run({"--disk-low-water-mb", "97"});
   EXPECT_EQ(result.exit_code, 2);
   EXPECT_THAT(
