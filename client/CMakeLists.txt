@@ -71,7 +71,7 @@ kvd_folder(tools/targets DEPS kvd_client_tools_backup)
 
 # Reads the versions of keys, compares a range at two timestamps, and reverts it.
 kvd_folder(tools/history
-  DEPS kvd_client kvd_client_lib_connection kvd_client_tools_backup kvd_proto_types
+  DEPS kvd_client kvd_client_lib_connection kvd_client_tools_backup kvd_proto_types absl::flat_hash_set
   PRIVATE_DEPS kvd_client_lib_kv)
 
 # Reads CSV, JSON and text files.

@@ -74,6 +74,43 @@ class SeveralGroups(unittest.TestCase):
             self.assertEqual({key: row.value.decode() for key, row in self.versions().items()},
                              {**before, **later})
 
+    def import_values(self, values):
+        rows = "".join(f'{{"key": "{key}", "value": "{value}"}}\n' for key, value in values.items())
+        return self.ctl("import", "-", text=rows, code=None)
+
+    def values(self):
+        return {key: row.value.decode() for key, row in self.versions().items()}
+
+    def test_hints_revert_several_changes_newest_first(self):
+        good = {f"{'anz'[n % 3]}/{n:02}": "good" for n in range(30)}
+        for environment in ({}, SMALL_BUDGETS):
+            self.ctl("delete", "--all")
+            load(self.cluster, good)
+            changes = [self.import_values(dict.fromkeys([*good, "z/new"], "bad"))]
+            self.ctl("put", "a/00", "bad")  # the same value, but a write that nobody reverts
+            changes.append(self.import_values({"a/00": "worse", "a/03": "bad", "z/02": "worse"}))
+            changes.append(self.ctl("delete", "--all", code=None))
+            changes.append(self.import_values({"a/06": "again", "z/05": "again"}))
+            self.ctl("put", "n/01", "later")
+            with unittest.mock.patch.dict(os.environ, environment):
+                for change in reversed(changes):
+                    follow_hint(change)
+            self.assertEqual(self.values(), {**good, "a/00": "bad", "n/01": "later"})
+
+    def test_a_change_counts_again_after_the_undo_of_its_undo(self):
+        first = self.import_values({"a/1": "x", "a/2": "x", "a/3": "x"})
+        follow_hint(follow_hint(self.import_values({"a/1": "x", "a/2": "y"})))
+        self.assertIn("1 deleted, 2 skipped", follow_hint(first))
+        self.assertEqual(self.values(), {"a/1": "x", "a/2": "y"})
+
+    def test_hints_revert_several_layouts_of_a_table(self):
+        changes = [self.ctl("import", "-", "--format", "csv", "--prefix", "t/", "--key", "id",
+                            "--replace", text=text, code=None)
+                   for text in ("id,a\n1,x\n", "b,id\ny,1\n", "id,c\n1,z\n2,z\n")]
+        follow_hint(changes[2])
+        follow_hint(changes[1])
+        self.assertEqual(self.ctl("sql", "--format", "csv", "SELECT * FROM t"), "id,a\n1,x\n")
+
     def test_an_undo_until_a_time_never_mixes_two_layouts(self):
         def import_csv(text, *words):
             return self.ctl("import", "-", "--format", "csv", "--prefix", "t/", "--key", "id",

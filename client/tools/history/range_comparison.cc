@@ -6,6 +6,7 @@
 #include "client/lib/kv/leased_rows.h"
 #include "client/tools/rows/sorted_comparison.h"
 #include "proto/foundation/base/budget.h"
+#include "proto/types/timestamp.h"
 
 namespace kvd::history {
 namespace {
@@ -38,11 +39,39 @@ backup::SortedComparison CompareWith(Scanner* scan, std::function<absl::Status()
 
 }  // namespace
 
+bool AreEquivalent(const std::optional<KeyState>& a, const std::optional<KeyState>& b) {
+  // Stores report expiry times approximately.
+  constexpr uint64_t kExpiryTolerance = TimestampFromMillis(1'000).value();
+  if (!a || !b) return !a && !b;
+  auto [early, late] = std::minmax(a->expires_at, b->expires_at);
+  return a->value == b->value && a->leased == b->leased && late - early <= kExpiryTolerance;
+}
+
+void RangeComparison::AddAfterLimit(const v1::WatchEvent& event) {
+  auto known = keys_.find(event.key());
+  if (known == keys_.end()) return;
+  States& states = known->second;
+  if (!reverted_.Contains(event.key(), event.version().version())) states.kept_write = true;
+  if (states.kept_write) return;
+  std::optional<v1::Version> present;
+  if (!event.deleted()) present = event.version();
+  states.diverged = !AreEquivalent(StateOf(states.after), StateOf(present));
+  if (!states.diverged) states.after = std::move(present);
+}
+
+// A scan shows only the latest version, which can hide an earlier write of the same value.
+absl::Status RangeComparison::CollectKeptWrites() {
+  if (reverted_.empty() || until_ <= kept_writes_until_) return absl::OkStatus();
+  uint64_t after = std::exchange(kept_writes_until_, until_);
+  return reader_->Changes(range_, after, until_, /*previous=*/false, [this](v1::WatchEvent& event) {
+    if (!reverted_.Contains(event.key(), event.version().version()))
+      kept_writes_.insert(std::hash<std::string_view>()(event.key()));
+    return absl::OkStatus();
+  });
+}
+
 void RangeComparison::Add(v1::WatchEvent& event) {
-  if (event.version().version() > limit_) {
-    if (auto known = keys_.find(event.key()); known != keys_.end()) known->second.superseded = true;
-    return;
-  }
+  if (event.version().version() > limit_) return AddAfterLimit(event);
   auto [at, is_new] = keys_.try_emplace(std::move(*event.mutable_key()));
   States& states = at->second;
   if (is_new && event.has_previous()) states.before = std::move(*event.mutable_previous());
@@ -68,7 +97,7 @@ absl::Status RangeComparison::Advance(uint64_t until) {
   until_ = until;
   if (!scans_) return status;
   keys_.clear();
-  return absl::OkStatus();
+  return CollectKeptWrites();
 }
 
 absl::Status RangeComparison::AdvanceToNow() {
@@ -79,8 +108,8 @@ absl::Status RangeComparison::AdvanceToNow() {
 absl::Status RangeComparison::ForEach(const Take& take) const {
   if (scans_) return CompareScans(take);
   for (const auto& [key, states] : keys_) {
-    absl::Status taken =
-        take({key, StateOf(states.before), StateOf(states.after), states.superseded});
+    absl::Status taken = take(
+        {key, StateOf(states.before), StateOf(states.after), states.kept_write || states.diverged});
     if (!taken.ok()) return taken;
   }
   return absl::OkStatus();
@@ -96,8 +125,15 @@ absl::Status RangeComparison::CompareScans(const Take& take) const {
     if (!latest) return take(changed);
     absl::StatusOr<bool> exists = with_latest->Match(changed.key);
     if (!exists.ok()) return exists.status();
-    changed.superseded =
-        (*exists ? latest->value().version : 0) != (changed.after ? changed.after->version : 0);
+    std::optional<KeyState> present = *exists ? std::optional(StateOf(*latest)) : std::nullopt;
+    if (reverted_.empty()) {
+      changed.superseded =
+          (present ? present->version : 0) != (changed.after ? changed.after->version : 0);
+    } else {
+      changed.superseded = kept_writes_.contains(std::hash<std::string_view>()(changed.key)) ||
+                           !AreEquivalent(changed.after, present);
+    }
+    if (!changed.superseded) changed.after = present;
     return take(changed);
   };
   backup::SortedComparison with_before = CompareWith(before.get(), [&] {

@@ -10,7 +10,6 @@
 #include "client/tools/tables/table_transfer.h"
 #include "proto/types/recipe_keys.h"
 #include "proto/types/timestamp.h"
-#include "proto/types/timestamp_text.h"
 
 namespace kvd::history {
 namespace {
@@ -22,6 +21,7 @@ class Reversion {
   Reversion(Client* client, Bulk* bulk, client::AnyStore* stores, const UndoOptions& options)
       : client_(client),
         bulk_(bulk),
+        stores_(stores),
         options_(options),
         reader_(client, stores),
         leases_(client, stores, options.to) {}
@@ -29,7 +29,7 @@ class Reversion {
   absl::StatusOr<UndoResult> Run() {
     std::optional<KeyRange> etcd = backup::EtcdPartOf(options_.range);
     absl::Status status = reader_.Settle(options_.range, options_.to);
-    if (status.ok() && options_.until != 0) status = reader_.Settle(options_.range, options_.until);
+    if (status.ok() && options_.until != 0) status = PrepareLimit();
     if (status.ok()) status = RevertInBulk();
     if (status.ok() && etcd) status = RevertInBatches(*etcd);
     for (const SinglePut& put : single_puts_) {
@@ -45,6 +45,14 @@ class Reversion {
   }
 
  private:
+  absl::Status PrepareLimit() {
+    absl::Status settled = reader_.Settle(options_.range, options_.until);
+    if (!settled.ok()) return settled;
+    auto reverted = RevertedWrites::After(options_.until, stores_);
+    if (reverted.ok()) reverted_ = *reverted;
+    return reverted.status();
+  }
+
   // The descriptors whose keys lie in the range are reverted like all other keys.
   absl::StatusOr<DescriptorRows> PlanDescriptors(uint64_t now) {
     if (PrefixRange(".kvd").Contains(options_.range)) return DescriptorRows();
@@ -61,7 +69,8 @@ class Reversion {
     kept_descriptors_.clear();
     for (const auto& [key, value] : rows) {
       if (options_.until == 0) break;
-      auto keeps = KeepsDescriptor(client_, &reader_, options_, std::string(TableOfKey(key)), now);
+      auto keeps = KeepsDescriptor(client_, &reader_, options_, reverted_,
+                                   std::string(TableOfKey(key)), now);
       if (!keeps.ok()) return keeps.status();
       if (*keeps) kept_descriptors_.insert(key);
     }
@@ -100,7 +109,8 @@ class Reversion {
     auto present = read_at(now);
     if (!present.ok()) return present.status();
     if (!present->has_value()) return true;
-    bool superseded = options_.until != 0 && (*present)->version > options_.until;
+    bool superseded = options_.until != 0 && (*present)->version > options_.until &&
+                      !reverted_.Contains(*item, (*present)->version);
     return !superseded && (*present)->bytes != (*earlier)->bytes;
   }
 
@@ -119,7 +129,7 @@ class Reversion {
   absl::Status RevertInBulk() {
     std::vector<RangeComparison> parts;
     for (const KeyRange& part : backup::BulkPartsOf(options_.range))
-      parts.emplace_back(&reader_, part, options_.to, options_.until);
+      parts.emplace_back(&reader_, part, options_.to, options_.until, reverted_);
     if (parts.empty()) return absl::OkStatus();
     UndoRows rows(&leases_);
     bool may_differ = false;
@@ -155,12 +165,13 @@ class Reversion {
       }
       return status;
     };
-    backup::AtomicChange change{.range = options_.range,
-                                .descriptors = descriptors,
-                                .options = {.kind = "undo",
-                                            .description = "to " + TimeText(Timestamp(options_.to)),
-                                            .exclusive = true,
-                                            .cancel = options_.cancel}};
+    backup::AtomicChange change{
+        .range = options_.range,
+        .descriptors = descriptors,
+        .options = {.kind = kUndoKind,
+                    .description = DescribeUndo(options_.to, options_.until),
+                    .exclusive = true,
+                    .cancel = options_.cancel}};
     auto committed = backup::RunAtomicChange(bulk_, change, produce);
     if (!committed.ok()) return committed.status();
     NoteWrite(committed->timestamp);
@@ -230,9 +241,11 @@ class Reversion {
 
   Client* const client_;
   Bulk* const bulk_;
+  client::AnyStore* const stores_;
   const UndoOptions& options_;
   HistoryReader reader_;
   PastLeases leases_;
+  RevertedWrites reverted_;
   uint64_t now_ = 0;  // the cluster's time at now_read_at_
   std::chrono::steady_clock::time_point now_read_at_;
   std::vector<SinglePut> single_puts_;

@@ -44,7 +44,9 @@ absl::Status UndoRows::RevertLeased(const ChangedKey& changed) {
 absl::Status UndoRows::Revert(const ChangedKey& changed, uint64_t now, const backup::AddRow& add) {
   switch (UndoActionFor(changed, now)) {
     case UndoAction::kNone: break;
-    case UndoAction::kKeepLater: counts_.Skip(changed.key, "it was written again later"); break;
+    case UndoAction::kKeepLater:
+      counts_.Skip(changed.key, "it was written again after --until");
+      break;
     case UndoAction::kKeepLock:
       counts_.Skip(changed.key, "it belongs to a holder or waiter of a lock");
       break;

@@ -1,21 +1,11 @@
 #include "client/tools/history/undo_rule.h"
 
-#include <algorithm>
 #include <charconv>
 
 #include "proto/types/recipe_keys.h"
-#include "proto/types/timestamp.h"
 
 namespace kvd::history {
 namespace {
-
-// Stores report expiry times approximately.
-constexpr uint64_t kExpiryTolerance = TimestampFromMillis(1'000).value();
-
-bool AreEquivalent(const KeyState& a, const KeyState& b) {
-  auto [early, late] = std::minmax(a.expires_at, b.expires_at);
-  return a.value == b.value && a.leased == b.leased && late - early <= kExpiryTolerance;
-}
 
 bool IsPlaceOrClaim(std::string_view key, const std::optional<KeyState>& state) {
   return state && state->leased &&
@@ -45,8 +35,7 @@ bool WouldLowerCounter(const ChangedKey& changed) {
 
 UndoAction UndoActionFor(const ChangedKey& changed, uint64_t now) {
   const auto& [key, before, after, superseded] = changed;
-  if (before && after ? AreEquivalent(*before, *after) : !before && !after)
-    return UndoAction::kNone;
+  if (AreEquivalent(before, after)) return UndoAction::kNone;
   if (superseded) return UndoAction::kKeepLater;
   if (IsPlaceOrClaim(key, before) || IsPlaceOrClaim(key, after)) return UndoAction::kKeepLock;
   if (WouldLowerCounter(changed)) return UndoAction::kKeepCounter;

@@ -10,12 +10,13 @@ namespace kvd::history {
 namespace {
 
 absl::StatusOr<bool> HasChanges(HistoryReader* reader, const KeyRange& range, uint64_t after,
-                                uint64_t until) {
+                                uint64_t until, const RevertedWrites& ignored = {}) {
   if (until <= after) return false;
   bool found = false;
   absl::Status status = reader->Settle(range, until);
   if (!status.ok()) return status;
-  status = reader->Changes(range, after, until, /*previous=*/false, [&found](v1::WatchEvent&) {
+  status = reader->Changes(range, after, until, /*previous=*/false, [&](v1::WatchEvent& event) {
+    if (ignored.Contains(event.key(), event.version().version())) return absl::OkStatus();
     found = true;
     return absl::CancelledError();
   });
@@ -35,8 +36,8 @@ bool DescribeSameRows(const TableDescriptor& a, const TableDescriptor& b) {
 }  // namespace
 
 absl::StatusOr<bool> KeepsDescriptor(Client* client, HistoryReader* reader,
-                                     const UndoOptions& options, const std::string& table,
-                                     uint64_t now) {
+                                     const UndoOptions& options, const RevertedWrites& reverted,
+                                     const std::string& table, uint64_t now) {
   KeyRange rows = PrefixRange(table);
   rows.start = std::max(rows.start, options.range.start);
   if (!options.range.Contains(rows)) rows.end = options.range.end;
@@ -45,7 +46,8 @@ absl::StatusOr<bool> KeepsDescriptor(Client* client, HistoryReader* reader,
   auto present = tables::ReadDescriptor(client, table);
   if (!present.ok()) return present.status();
   bool redefined = then->contains(table) ? *present != then->at(table) : present->has_value();
-  absl::StatusOr<bool> used_later = redefined ? true : HasChanges(reader, rows, options.until, now);
+  absl::StatusOr<bool> used_later =
+      redefined ? true : HasChanges(reader, rows, options.until, now, reverted);
   if (!used_later.ok() || !*used_later) return used_later;
   absl::StatusOr<bool> restores_rows = HasChanges(reader, rows, options.to, options.until);
   if (restores_rows.ok() && *restores_rows)

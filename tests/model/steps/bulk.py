@@ -45,12 +45,16 @@ def undo(world, prefix, delete, value, redo):
 
 @step("delete, undo", prefix=DATA, value=VALUES)
 def undo_one_delete(world, prefix, value):
-    """A write after the delete survives its undo."""
+    """A write after the delete survives its undo, unless it was undone itself."""
     time, saved = mark(world, prefix), copy.deepcopy(world.data)
     world.kvctl("delete", "--prefix", prefix, "--no-count")
     world.data.delete_prefix(prefix)
     until = mark(world, prefix)
     world.kvctl("put", "--", f"{prefix}k0", value)
+    later = mark(world, prefix)
+    for key in ("k0", "k3"):
+        world.kvctl("put", f"{prefix}{key}", "reverted")
+    world.kvctl("undo", prefix, "--to", later)
     world.kvctl("undo", prefix, "--to", time, "--until", until)
     world.data.restore(saved, prefix)
     world.data.keys[f"{prefix}k0"] = Entry(value)
