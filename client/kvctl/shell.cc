@@ -1,7 +1,9 @@
 // The interactive shell: the same commands, with history and completion.
 #include <editline/readline.h>
+#include <langinfo.h>
 #include <unistd.h>
 
+#include <clocale>
 #include <cstdlib>
 #include <cstring>
 #include <optional>
@@ -47,11 +49,21 @@ std::string HistoryFile() {
   return home == nullptr ? "" : std::string(home) + "/.kvctl_history";
 }
 
+// libedit discards the characters that its locale lacks, and the default locale has only ASCII.
+void UseTerminalEncoding() {
+  const std::string ascii = nl_langinfo(CODESET);
+  if (std::setlocale(LC_CTYPE, "") == nullptr || nl_langinfo(CODESET) == ascii)
+    (void)std::setlocale(LC_CTYPE, "C.UTF-8");
+}
+
 // One line of input; nothing at the end.
 std::optional<std::string> ReadLine() {
   if (!isatty(0)) {
     std::string line;
     if (!std::getline(std::cin, line)) return std::nullopt;
+    // Editors on Windows add a byte order mark and carriage returns.
+    if (line.starts_with("\xef\xbb\xbf")) line.erase(0, 3);
+    if (line.ends_with('\r')) line.pop_back();
     return line;
   }
   std::cout.flush();
@@ -128,6 +140,7 @@ void RunShell(Context& context, int* exit_code) {
   bool interactive = isatty(0);
   std::string history = HistoryFile();
   if (interactive) {
+    UseTerminalEncoding();
     using_history();
     if (!history.empty()) read_history(history.c_str());
     rl_attempted_completion_function = Complete;

@@ -18,11 +18,12 @@ class Environment(unittest.TestCase):
     def test_the_shell_on_a_terminal_completes_commands_and_keeps_a_history(self):
         cluster = self.enterContext(Cluster(1))
 
-        def type_lines(*lines):
+        def type_lines(*lines, **locale):
             screen, terminal = pty.openpty()
             self.addCleanup(os.close, screen)
             shell = cluster.spawn(*cluster.kvctl(), "shell", stdin=terminal, stdout=terminal,
-                                  stderr=terminal, env={"HOME": cluster.home, "TERM": "xterm"})
+                                  stderr=terminal,
+                                  env={"HOME": cluster.home, "TERM": "xterm", **locale})
             self.addCleanup(os.close, terminal)
             for line in (*lines, "exit"):
                 shown = b""
@@ -37,6 +38,17 @@ class Environment(unittest.TestCase):
         self.assertEqual(cluster.ctl("get", "counter").strip(), "1")
         type_lines("\x10\x10")  # Ctrl-P twice: the line before the last session's "exit"
         self.assertEqual(cluster.ctl("get", "counter").strip(), "2")
+        for locale in ({}, {"LC_ALL": "C.UTF-8"}, {"LANG": "xx_XX.UTF-8"}):
+            type_lines("put city/1 Zürich", "put city/東京 2", "delete --prefix city/東", **locale)
+            self.assertEqual(cluster.ctl("scan", "city/", "--keys-only"), "city/1\n")
+            self.assertEqual(cluster.ctl("get", "city/1").strip(), "Zürich")
+        type_lines("put city/東京 2", "\x10\x10\x10")  # the delete, from the history file
+        self.assertEqual(cluster.ctl("scan", "city/", "--keys-only"), "city/1\n")
+
+    def test_the_shell_reads_a_script_that_was_saved_on_windows(self):
+        cluster = self.enterContext(Cluster(1))
+        cluster.ctl("shell", text="\ufeffput a 1\r\n\r\nput b 2\r\ndelete b\r\n")
+        self.assertEqual(cluster.ctl("scan"), "a\t1\n")
 
     def test_a_manifest_that_ends_in_zeros_opens(self):
         for flags in ([], ["--encryption-key-command", f"echo {'5a' * 32}"]):
