@@ -7,6 +7,7 @@
 #include "client/kvctl/common/context.h"
 #include "client/kvctl/common/standard_output.h"
 #include "client/kvctl/kv/lock_guard.h"
+#include "proto/foundation/base/standard_streams.h"
 #include "proto/foundation/tls/openssl_lifetime.h"
 
 #ifdef KVD_GRPC_LOGS_THROUGH_ABSEIL
@@ -19,6 +20,7 @@ namespace kvd::kvctl {
 
 int RunProgram(int argc, char** argv) {
   if (argc > 0 && std::string_view(argv[0]) == kLockGuardName) return RunLockGuard(argv);
+  ReserveStandardStreams();
   tls::DisableOpenSslCleanup();
   // Debian builds Abseil with deadlock detection, which slows down every lock of gRPC.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);

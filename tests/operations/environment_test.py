@@ -50,6 +50,18 @@ class Environment(unittest.TestCase):
         cluster.ctl("shell", text="\ufeffput a 1\r\n\r\nput b 2\r\ndelete b\r\n")
         self.assertEqual(cluster.ctl("scan"), "a\t1\n")
 
+    def test_no_file_takes_the_place_of_a_closed_standard_stream(self):
+        cluster = self.enterContext(Cluster(0))
+        closed = ["sh", "-c", 'exec "$@" <&- >&- 2>&-', "sh"]
+        cluster.processes[1] = cluster.spawn(*closed, *cluster.kvd(1))
+        leader = cluster.spawn(*closed[:2], 'exec "$@" <&- 2>&-', "sh", *cluster.kvctl(), "elect",
+                               "office", stdout=subprocess.PIPE)
+        self.assertTrue(leader.stdout.readline())
+        # Before main, gRPC may leave an unused eventfd in the place of standard input.
+        for process, streams in ((cluster.processes[1], "12"), (leader, "2")):
+            for stream in streams:
+                self.assertEqual(os.readlink(f"/proc/{process.pid}/fd/{stream}"), "/dev/null")
+
     def test_a_manifest_that_ends_in_zeros_opens(self):
         for flags in ([], ["--encryption-key-command", f"echo {'5a' * 32}"]):
             cluster = self.enterContext(Cluster(1, *flags))

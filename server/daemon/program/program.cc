@@ -12,6 +12,7 @@
 
 #include "absl/synchronization/mutex.h"
 #include "proto/foundation/base/check.h"
+#include "proto/foundation/base/standard_streams.h"
 #include "proto/foundation/tls/openssl_lifetime.h"
 #include "server/daemon/config/flags.h"
 #include "server/daemon/identity/found_cluster.h"
@@ -88,6 +89,7 @@ int Found(const ServerOptions& options) {
 
 int RunProgram(int argc, char** argv) {
   SetThreadStackSize();
+  ReserveStandardStreams();
   tls::DisableOpenSslCleanup();
   if (argc > 1 && std::strcmp(argv[1], "demo") == 0) return demo::RunDemo({argv + 2, argv + argc});
   auto flags = ParseFlags(argc, argv);
