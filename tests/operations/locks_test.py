@@ -177,3 +177,18 @@ class Locks(unittest.TestCase):
         os.write(terminal, b"\x03")
         until(lambda: self.ctl("scan", "tty/") == "")
         enter("echo code $?\n", "code 130")
+        steps = self.cluster.home / "steps.sh"
+        steps.write_text(f"{kvctl} lock tty sh -c 'echo up; exec sleep 600'\nexit 3\n")
+        enter(f"bash {steps}\n", "up\r\n")
+        os.write(terminal, b"\x03")
+        until(lambda: self.ctl("scan", "tty/") == "")
+        enter("echo script $?\n", "script 130")
+
+    def test_a_command_under_nohup_survives_a_hangup(self):
+        holder = self.cluster.spawn(
+            "nohup", *self.cluster.kvctl(), "lock", "nohup", "sh", "-c", "echo $$; read x; exit 9",
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        for pid in (int(holder.stdout.readline()), holder.pid):
+            os.kill(pid, signal.SIGHUP)
+        holder.stdin.close()
+        self.assertEqual(holder.wait(60), 9)

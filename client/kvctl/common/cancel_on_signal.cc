@@ -27,6 +27,13 @@ void ReplaceSignalHandlers(void (*from)(int), void (*to)(int)) {
   }
 }
 
+std::vector<int> StopSignals() {
+  struct sigaction hangup = {};
+  if (sigaction(SIGHUP, nullptr, &hangup) == 0 && hangup.sa_handler == SIG_IGN)
+    return {SIGINT, SIGTERM};
+  return {SIGINT, SIGTERM, SIGHUP};
+}
+
 CancelOnSignal::CancelOnSignal() { ReplaceSignalHandlers(SIG_DFL, NoteSignal); }
 
 CancelOnSignal::~CancelOnSignal() {

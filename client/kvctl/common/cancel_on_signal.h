@@ -2,6 +2,7 @@
 #pragma once
 
 #include <atomic>
+#include <vector>
 
 #include "absl/status/status.h"
 
@@ -10,6 +11,9 @@ namespace kvd::kvctl {
 // Replaces the handler `from` of SIGINT, SIGTERM and SIGHUP. Leaves other handlers, and ignored
 // signals, as they are.
 void ReplaceSignalHandlers(void (*from)(int), void (*to)(int));
+
+// SIGINT, SIGTERM and, unless it is ignored as under nohup, SIGHUP.
+std::vector<int> StopSignals();
 
 // While it exists, SIGINT, SIGTERM and SIGHUP set a flag instead of terminating the process. A
 // second signal terminates it at once. Signals that are ignored or have a handler are left as they

@@ -5,6 +5,7 @@
 #include <thread>
 
 #include "absl/strings/str_cat.h"
+#include "client/kvctl/common/cancel_on_signal.h"
 #include "client/kvctl/kv/kv_commands.h"
 #include "client/kvctl/kv/lock_options.h"
 #include "client/kvctl/text/format.h"
@@ -58,7 +59,7 @@ void AddElectCommand(CLI::App& app, Context& context) {
     Show(context, {office->number(), options.owner});
     struct sigaction stop = {};
     stop.sa_handler = [](int) { interrupted = true; };
-    for (int signal : {SIGINT, SIGTERM, SIGHUP}) sigaction(signal, &stop, nullptr);
+    for (int signal : StopSignals()) sigaction(signal, &stop, nullptr);
     while (office->Holds() && !interrupted)
       std::this_thread::sleep_for(std::chrono::milliseconds(50));
     if (!interrupted)

@@ -15,6 +15,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/kvctl/common/cancel_on_signal.h"
 #include "client/kvctl/kv/kv_commands.h"
 #include "client/kvctl/kv/lock_guard.h"
 #include "client/kvctl/kv/lock_options.h"
@@ -26,6 +27,7 @@ namespace kvd::kvctl {
 namespace {
 
 std::atomic<int> guard_socket = -1;
+std::atomic<bool> terminal_interrupted = false;
 
 // Async-signal-safe.
 void SendOrder(const GuardOrder& order) {
@@ -36,7 +38,8 @@ void SendOrder(const GuardOrder& order) {
 
 void PassOn(int signal, siginfo_t* info, void* /*context*/) {
   // The terminal has sent Ctrl-C to the command too.
-  if (signal != SIGINT || info->si_code != SI_KERNEL) SendOrder({.signal = signal});
+  if (signal != SIGINT || info->si_code != SI_KERNEL) return SendOrder({.signal = signal});
+  terminal_interrupted = true;
 }
 
 // As a shell tells how its command has ended.
@@ -95,7 +98,7 @@ GuardReport RunGuarded(const std::vector<std::string>& words, uint64_t grace_ms,
   pass.sa_sigaction = PassOn;
   pass.sa_flags = SA_SIGINFO;
   std::map<int, struct sigaction> before;
-  for (int signal : {SIGINT, SIGTERM, SIGHUP}) sigaction(signal, &pass, &before[signal]);
+  for (int signal : StopSignals()) sigaction(signal, &pass, &before[signal]);
   // If the guard is killed, the command's processes become children of kvctl.
   prctl(PR_SET_CHILD_SUBREAPER, 1);
   pid_t guard = 0;
@@ -118,6 +121,12 @@ GuardReport RunGuarded(const std::vector<std::string>& words, uint64_t grace_ms,
                   127};
   }
   return *report;
+}
+
+// After Ctrl-C, bash stops a script only if the signal has killed the script's child.
+void ExitIfKilledByCtrlC(int wait_status) {
+  if (terminal_interrupted && WIFSIGNALED(wait_status) && WTERMSIG(wait_status) == SIGINT)
+    (void)raise(SIGINT);
 }
 
 // Holds() is up to half a second late for a key that was deleted.
@@ -182,6 +191,7 @@ void AddLockCommand(CLI::App& app, Context& context, int* exit_code) {
           *exit_code};
     }
     (void)lock->Release();
+    if (!context.in_shell) ExitIfKilledByCtrlC(report.wait_status);
   });
 }
 
