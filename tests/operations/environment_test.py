@@ -62,6 +62,13 @@ class Environment(unittest.TestCase):
             for stream in streams:
                 self.assertEqual(os.readlink(f"/proc/{process.pid}/fd/{stream}"), "/dev/null")
 
+    def test_an_empty_key_option_gives_a_warning(self):
+        cluster = self.enterContext(Cluster(1, "--encryption-key-file", ""))
+        self.assertIn("--encryption-key-file is empty", cluster.log(1))
+        self.assertNotIn("--tls-dir is empty", cluster.log(1))
+        self.assertIn("--key-file is empty", cluster.ctl(
+            "backup", "create", cluster.home / "backups", "--key-file", "", code=None))
+
     def test_a_manifest_that_ends_in_zeros_opens(self):
         for flags in ([], ["--encryption-key-command", f"echo {'5a' * 32}"]):
             cluster = self.enterContext(Cluster(1, *flags))

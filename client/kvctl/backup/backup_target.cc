@@ -25,10 +25,18 @@ void AddTargetOptions(CLI::App* command, TargetWords* words) {
   CLI::Option* file = command->add_option("--key-file", words->key_file,
                                           "For a directory: file with the encryption key (64 "
                                           "hexadecimal digits), and older keys below");
-  command
-      ->add_option("--key-command", words->key_command,
-                   "Shell command that prints the keys, in the format of --key-file")
-      ->excludes(file);
+  CLI::Option* key_command =
+      command
+          ->add_option("--key-command", words->key_command,
+                       "Shell command that prints the keys, in the format of --key-file")
+          ->excludes(file);
+  for (CLI::Option* option : {file, key_command}) {
+    option->each([option](const std::string& value) {
+      if (value.empty())
+        std::cerr << "kvctl: warning: " << option->get_name()
+                  << " is empty, so no encryption key is used\n";
+    });
+  }
 }
 
 void AddReadRateOption(CLI::App* command, const std::string& initial, TargetWords* words) {

@@ -245,6 +245,18 @@ absl::Status CheckMissingValues(const CLI::App& app, int argc, char** argv) {
   return absl::OkStatus();
 }
 
+// An empty value is valid, but more often comes from an unset shell variable.
+std::vector<std::string> EmptyEncryptionFlags(const CLI::App& app) {
+  std::vector<std::string> warnings;
+  for (const char* name : {"--tls-dir", "--encryption-key-file", "--encryption-key-command",
+                           "--backup-key-file", "--backup-key-command"}) {
+    const std::vector<std::string>& values = app.get_option(name)->results();
+    if (!values.empty() && values.back().empty())
+      warnings.push_back(absl::StrCat(name, " is empty, so it enables no encryption"));
+  }
+  return warnings;
+}
+
 // Sizes the buffers whose flags were not given by --memory-mb, or else by the cgroup's memory.
 void FitMemory(const CLI::App& app, ServerOptions& o) {
   uint64_t limit_mb = o.memory_mb != 0 ? o.memory_mb : OwnLimits().memory_bytes >> 20;
@@ -311,6 +323,7 @@ absl::StatusOr<Flags> ParseFlags(int argc, char** argv) {
     return absl::InvalidArgumentError(e.what());
   }
   FitMemory(app, flags.server);
+  flags.warnings = EmptyEncryptionFlags(app);
   return flags;
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "server/daemon/config/server_options.h"
@@ -12,6 +13,7 @@ namespace kvd::server {
 struct Flags {
   ServerOptions server;
   LogOptions log;
+  std::vector<std::string> warnings;
   bool found = false;
   std::string text;  // of --help or --version: to be printed in place of a start
 };

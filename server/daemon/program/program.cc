@@ -107,6 +107,7 @@ int RunProgram(int argc, char** argv) {
     std::cerr << "kvd: " << logs.message() << "\n";
     return 1;
   }
+  for (const std::string& warning : flags->warnings) spdlog::warn("{}", warning);
   ServerOptions& options = flags->server;
   if (flags->found) return Found(options);
   LogGrpcMessages();
