@@ -2,6 +2,8 @@
 
 #include <openssl/sha.h>
 
+#include <filesystem>
+
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "proto/archive/cipher.h"
@@ -38,6 +40,9 @@ absl::StatusOr<std::vector<LocalKeyring::MasterKey>> LocalKeyring::Read(
                     : cached_at_ > called_at))
     return cached_;
   auto keys = ReadMasterKeys(source_);
+  // An unnamed pipe, as in --key-file <(command), is empty after the first read.
+  std::error_code error;
+  if (!keys.ok() && cached_.ok() && std::filesystem::is_fifo(source_.file, error)) return cached_;
   cached_at_ = std::chrono::steady_clock::now();
   // Not FAILED_PRECONDITION, which says that a backup's key is missing.
   if (!keys.ok()) return cached_ = absl::InvalidArgumentError(keys.status().message());

@@ -69,6 +69,16 @@ class Environment(unittest.TestCase):
         self.assertIn("--key-file is empty", cluster.ctl(
             "backup", "create", cluster.home / "backups", "--key-file", "", code=None))
 
+    def test_the_key_of_a_backup_can_come_from_a_pipe(self):
+        cluster = self.enterContext(Cluster(1))
+        backups, key = cluster.home / "backups", ["--key-file", "/dev/stdin"]
+        cluster.ctl("put", "k", "secret")
+        cluster.ctl("backup", "create", backups, *key, text="5a" * 32)
+        cluster.ctl("delete", "k")
+        self.assertIn("it is encrypted", cluster.ctl("restore", backups, code=None))
+        cluster.ctl("restore", backups, *key, text="5a" * 32)
+        self.assertEqual(cluster.ctl("scan"), "k\tsecret\n")
+
     def test_a_manifest_that_ends_in_zeros_opens(self):
         for flags in ([], ["--encryption-key-command", f"echo {'5a' * 32}"]):
             cluster = self.enterContext(Cluster(1, *flags))
