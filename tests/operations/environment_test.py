@@ -79,6 +79,13 @@ class Environment(unittest.TestCase):
         cluster.ctl("restore", backups, *key, text="5a" * 32)
         self.assertEqual(cluster.ctl("scan"), "k\tsecret\n")
 
+    def test_the_configuration_file_has_empty_arrays_and_arrays_of_several_lines(self):
+        cluster = self.enterContext(Cluster(0))
+        config = cluster.home / "kvd.toml"
+        config.write_text('join = [ ]\nlabel = [  # place\n\n  "zone=a",\n  "rack=b",\n]\n')
+        cluster.start(1, "--config", config)
+        until(lambda: all(label in cluster.ctl("store", "list") for label in ("zone=a", "rack=b")))
+
     def test_a_manifest_that_ends_in_zeros_opens(self):
         for flags in ([], ["--encryption-key-command", f"echo {'5a' * 32}"]):
             cluster = self.enterContext(Cluster(1, *flags))

@@ -6,9 +6,12 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/ascii.h"
+
 namespace kvd::server {
 
-// CLI11 takes a # for the beginning of a comment, in quotes too.
+// CLI11 takes a # for the beginning of a comment, in quotes too. It also refuses empty arrays, and
+// arrays whose first element is on a new line.
 class TomlFile : public CLI::ConfigTOML {
  public:
   TomlFile() {
@@ -18,11 +21,24 @@ class TomlFile : public CLI::ConfigTOML {
 
   std::vector<CLI::ConfigItem> from_config(std::istream& input) const override {
     std::stringstream plain;
-    for (std::string line; std::getline(input, line);) plain << WithoutComment(line) << "\n";
+    for (std::string line; std::getline(input, line);) {
+      line = WithoutComment(line);
+      for (std::string next; ValueOf(line) == "[" && std::getline(input, next);)
+        line += WithoutComment(next);
+      if (ValueOf(line) != "[]") plain << line << "\n";
+    }
     return CLI::ConfigTOML::from_config(plain);
   }
 
  private:
+  // The text after the first equals sign, without white space.
+  static std::string ValueOf(const std::string& line) {
+    size_t equals = line.find('=');
+    std::string value = equals == std::string::npos ? "" : line.substr(equals + 1);
+    std::erase_if(value, absl::ascii_isspace);
+    return value;
+  }
+
   static std::string WithoutComment(const std::string& line) {
     char quote = 0;
     for (size_t i = 0; i < line.size(); ++i) {
