@@ -54,6 +54,7 @@ class Environment(unittest.TestCase):
         cluster = self.enterContext(Cluster(0))
         closed = ["sh", "-c", 'exec "$@" <&- >&- 2>&-', "sh"]
         cluster.processes[1] = cluster.spawn(*closed, *cluster.kvd(1))
+        until(lambda: cluster.ctl("lease", "grant", "--ttl-ms", 9000, code=None).strip().isdigit())
         leader = cluster.spawn(*closed[:2], 'exec "$@" <&- 2>&-', "sh", *cluster.kvctl(), "elect",
                                "office", stdout=subprocess.PIPE)
         self.assertTrue(leader.stdout.readline())

@@ -178,8 +178,8 @@ class Locks(unittest.TestCase):
         until(lambda: self.ctl("scan", "tty/") == "")
         enter("echo code $?\n", "code 130")
         steps = self.cluster.home / "steps.sh"
-        steps.write_text(f"{kvctl} lock tty sh -c 'echo up; exec sleep 600'\nexit 3\n")
-        enter(f"bash {steps}\n", "up\r\n")
+        steps.write_text(f"{kvctl} lock tty cat {steps} -\nexit 3\n")
+        enter(f"bash {steps}\n", "exit 3")
         os.write(terminal, b"\x03")
         until(lambda: self.ctl("scan", "tty/") == "")
         enter("echo script $?\n", "script 130")
