@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "proto/foundation/runtime/running_loop.h"
 #include "server/storage/mvcc/mvcc_key.h"
 
 namespace kvd::shard {
@@ -96,6 +95,7 @@ Verifier::~Verifier() {
 }
 
 void Verifier::Keep(Kept kept) {
+  MutexLock lock(&keep_mutex_);
   if (kept_.size() == kVerificationsMax) {
     *kept_.front().cancelled = true;
     kept_.pop_front();
@@ -125,13 +125,7 @@ void Verifier::Begin(uint64_t id, GroupId group, Index index, std::unique_ptr<st
   auto job = std::make_unique<VerifyJob>(kept.verification, group, std::move(view), safe_point,
                                          clock, make_check_ ? make_check_() : nullptr,
                                          kept.cancelled, std::move(report));
-  if (IsElsewhere(loop_)) {
-    loop_->Post([this, alive = std::weak_ptr<bool>(alive_), kept] {
-      if (!alive.expired()) Keep(kept);
-    });
-  } else {
-    Keep(std::move(kept));
-  }
+  Keep(std::move(kept));
   worker_->Run(std::move(job));
 }
 

@@ -12,6 +12,7 @@
 
 #include "proto/foundation/base/ids.h"
 #include "proto/foundation/runtime/loop.h"
+#include "proto/foundation/runtime/mutex.h"
 #include "proto/foundation/runtime/worker.h"
 #include "server/group/maintenance/state_hash.h"
 
@@ -89,6 +90,8 @@ class Verifier {
   Loop* const loop_;
   Worker* const worker_;
   const MakeCheck make_check_;
+  // Orders the loops of groups. The store's loop needs no lock: it pauses them while it runs.
+  Mutex keep_mutex_;
   std::deque<Kept> kept_;  // oldest first
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

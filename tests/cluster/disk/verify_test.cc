@@ -4,6 +4,7 @@
 
 #include <filesystem>
 #include <fstream>
+#include <future>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -65,6 +66,27 @@ TEST(Verify, AHealthyClusterPasses) {
   // Asked at a follower alone, it is passed on to the leader.
   std::string follower = cluster.Address(Follower(cluster));
   result = RunProgram({KvctlPath(), "--connect", follower, "verify"});
+  EXPECT_EQ(result.exit_code, 0) << result.output;
+}
+
+TEST(Verify, ContinuesAfterALeaderChange) {
+  MiniCluster cluster(3);
+  Load(cluster, 10);
+  int leader = cluster.Leader();
+  auto signal_followers = [&](int signal) {
+    for (int n : {leader % 3 + 1, (leader + 1) % 3 + 1}) kill(cluster.Pid(n), signal);
+  };
+  // The leader logs the verification, and steps down before it can commit it.
+  signal_followers(SIGSTOP);
+  auto verification = std::async(std::launch::async, [&] {
+    return RunProgram({KvctlPath(), "--connect", cluster.Address(leader), "--timeout-ms", "40000",
+                       "verify", "--group", "2"},
+                      60);
+  });
+  EXPECT_TRUE(MiniCluster::Await(
+      [&] { return cluster.Metric(leader, "kvd_raft_is_leader{group=\"2\"}") == 0; }));
+  signal_followers(SIGCONT);
+  auto result = verification.get();
   EXPECT_EQ(result.exit_code, 0) << result.output;
 }
 

@@ -136,7 +136,8 @@ TEST(Growth, DataAndLeadersSpreadByThemselves) {
   // Nothing was lost on the way.
   auto counted = cluster.Kvctl({"scan", "--count"});
   EXPECT_THAT(counted.output, HasSubstr("1000"));
-  EXPECT_EQ(cluster.Kvctl({"verify"}).exit_code, 0);
+  auto verified = cluster.Kvctl({"verify"});
+  EXPECT_EQ(verified.exit_code, 0) << verified.output;
 }
 
 TEST(Growth, AStoreWithASlowDiskLeadsNothing) {
