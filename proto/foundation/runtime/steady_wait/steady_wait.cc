@@ -5,6 +5,9 @@
 // a thread's semaphore (AbslInternalPerThreadSemWait is weak); this one waits for the remaining
 // time by the monotonic clock.
 //
+// An expired wait must not become a wait until the present: the kernel would sleep for the timer
+// slack, 50 us. With several loops, each poll of an empty completion queue is such a wait.
+//
 // The file uses Abseil's internals. The build leaves it out if it does not compile and link.
 #include <time.h>
 
@@ -28,9 +31,11 @@ int main() { return 0; }
 extern "C" bool ABSL_INTERNAL_C_SYMBOL(AbslInternalPerThreadSemWait)(
     absl::synchronization_internal::KernelTimeout timeout) {
   namespace internal = absl::synchronization_internal;
-  if (timeout.has_timeout() && timeout.is_absolute_timeout())
-    timeout = internal::KernelTimeout(
-        absl::FromChrono(timeout.ToChronoTimePoint() - std::chrono::system_clock::now()));
+  if (timeout.has_timeout() && timeout.is_absolute_timeout()) {
+    auto left = absl::FromChrono(timeout.ToChronoTimePoint() - std::chrono::system_clock::now());
+    timeout = left > absl::ZeroDuration() ? internal::KernelTimeout(left)
+                                          : internal::KernelTimeout(absl::UnixEpoch());
+  }
   return internal::Waiter::GetWaiter(internal::GetOrCreateCurrentThreadIdentity())->Wait(timeout);
 }
 
@@ -52,10 +57,8 @@ int64_t Now(clockid_t clock) {
   return NanosOf(now);
 }
 
-// The monotonic clock's time at which the wall clock, if nobody sets it, shows `wall`.
-timespec SteadyTimeOf(const timespec& wall) {
-  int64_t left = NanosOf(wall) - Now(CLOCK_REALTIME);
-  int64_t end = Now(CLOCK_MONOTONIC) + (left > 0 ? left : 0);
+timespec SteadyTimeIn(int64_t nanos) {
+  int64_t end = Now(CLOCK_MONOTONIC) + nanos;
   return {end / kNanosPerSecond, end % kNanosPerSecond};
 }
 
@@ -67,7 +70,8 @@ extern "C" bool ABSL_INTERNAL_C_SYMBOL(AbslInternalPerThreadSemWait)(
   auto* identity = absl::synchronization_internal::GetOrCreateCurrentThreadIdentity();
   auto* count = reinterpret_cast<std::atomic<int32_t>*>(identity->waiter_state.data);
   bool timed = timeout.has_timeout();
-  timespec end = timed ? SteadyTimeOf(timeout.MakeAbsTimespec()) : timespec();
+  int64_t left = timed ? NanosOf(timeout.MakeAbsTimespec()) - Now(CLOCK_REALTIME) : 0;
+  timespec end = left > 0 ? SteadyTimeIn(left) : timespec();
   while (true) {
     int32_t posted = count->load(std::memory_order_relaxed);
     while (posted != 0) {
@@ -75,6 +79,7 @@ extern "C" bool ABSL_INTERNAL_C_SYMBOL(AbslInternalPerThreadSemWait)(
                                        std::memory_order_relaxed))
         return true;
     }
+    if (timed && left <= 0) return false;
     constexpr auto kAny = static_cast<int32_t>(FUTEX_BITSET_MATCH_ANY);
     int error = Futex::WaitBitsetAbsoluteTimeout(count, 0, kAny, timed ? &end : nullptr);
     if (error == -ETIMEDOUT) return false;
