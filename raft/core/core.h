@@ -188,6 +188,7 @@ class Core {
   bool IsCalm(MonotonicTime now) const;
   // Replaces RoundOptions::interval, from the next round on.
   void set_round_interval(Duration interval) { rounds_.set_interval(interval); }
+  void EndGathering() { rounds_.EndGathering(); }
   // See Rounds::LimitRate.
   void LimitWriteRate(uint64_t bytes_per_second) { rounds_.LimitRate(bytes_per_second); }
   // Whether TakeOutput may give something that time has brought; what events bring is not looked
@@ -245,9 +246,11 @@ class Core {
   // The applied state reflects every write acknowledged before this moment of the own clock.
   MonotonicTime fresh_as_of() const { return fresh_as_of_; }
 
-  // A leader's commands wait until then for others to join them, see rounds.h, and a Tick then
-  // sends them off; the far past: none does.
-  MonotonicTime GatherEnd() const;
+  // See Rounds. A Tick at that time releases a leader's commands; kLongAgo if none is needed.
+  MonotonicTime PacedUntil() const;
+  std::optional<GatherState> Gathering() const {
+    return IsLeader() ? rounds_.Gathering() : std::nullopt;
+  }
 
   // Aborts if an invariant of a single replica is broken.
   void CheckState() const;

@@ -69,12 +69,15 @@ bool Core::HoldsBack() const {
   return role_ == Role::kLeader && rounds_.Hold(log_.stable(), commit_index(), now_);
 }
 
-MonotonicTime Core::GatherEnd() const {
-  return HoldsBack() && log_.stable() >= rounds_.released() ? rounds_.gather_end() : kLongAgo;
+MonotonicTime Core::PacedUntil() const {
+  return HoldsBack() && log_.stable() >= rounds_.released() ? rounds_.paced_until() : kLongAgo;
 }
 
 void Core::BroadcastAppend() {
-  for (auto& [peer, progress] : progress_) MaybeSendAppend(peer, progress, /*send_empty=*/false);
+  for (auto& [peer, progress] : progress_) {
+    if (progress.next() <= rounds_.released())
+      MaybeSendAppend(peer, progress, /*send_empty=*/false);
+  }
 }
 
 // Requires: the term at `previous` is known.

@@ -16,6 +16,9 @@ void Rounds::Restart(Index last) {
   held_bytes_ = 0;
   commands_ = held_commands_ = 0;
   gather_end_ = next_round_ = kLongAgo;
+  timed_ = Index();
+  fastest_ = Duration::max();
+  queueing_ = Duration::zero();
 }
 
 void Rounds::Appended(size_t bytes, bool command) {
@@ -27,13 +30,29 @@ void Rounds::Appended(size_t bytes, bool command) {
 }
 
 void Rounds::Committed(Index commit, MonotonicTime now) {
-  bool ends = commit >= released_ && commands_ >= options_.gather_commands_min &&
-              commands_ < options_.gather_commands_max;
-  // Most of those that were answered, not all: one that is done would hold up the others.
-  if (ends && held_commands_ > 0) {
-    gather_end_ = now + options_.gather_max;
-    gather_commands_ = held_commands_ + commands_ * 3 / 4;
+  if (timed_ && commit >= timed_) {
+    timed_ = Index();
+    Duration took = now - timed_since_;
+    fastest_ = std::min(fastest_, took);
+    queueing_ += (std::min(took - fastest_, options_.extension_max) - queueing_) / 4;
   }
+  if (options_.bytes_max == 0 || commit < released_ || commands_ >= options_.gather_commands_max)
+    return;
+  bool several = commands_ >= options_.gather_commands_min;
+  // On a congested store, all groups with concurrent commands wait for each other.
+  bool congested = queueing_ >= options_.gather_max;
+  bool gathers = congested ? commands_ + held_commands_ > 1 : several && held_commands_ > 0;
+  if (!gathers) return;
+  gather_end_ = now + options_.gather_max + queueing_;
+  // Not all clients are expected back: one that has finished would delay the others. A small round
+  // may be that of a single transaction.
+  gather_commands_ = held_commands_ + (several ? commands_ * 3 / 4 : 0);
+}
+
+std::optional<GatherState> Rounds::Gathering() const {
+  if (gather_end_ == kLongAgo) return std::nullopt;
+  return GatherState{static_cast<int64_t>(gather_commands_) - static_cast<int64_t>(held_commands_),
+                     gather_end_};
 }
 
 bool Rounds::Hold(Index stable, Index commit, MonotonicTime now) const {
@@ -43,15 +62,19 @@ bool Rounds::Hold(Index stable, Index commit, MonotonicTime now) const {
   if (commit < released_) {
     // A round of many commands takes longer on busy replicas, and a second one would slow it more.
     int64_t waits = std::clamp<int64_t>(static_cast<int64_t>(commands_) / 4, 1, 4);
-    return now < released_at_ + waits * options_.commit_wait_max;
+    return now < released_at_ + waits * options_.commit_wait_max + queueing_;
   }
-  return held_commands_ < gather_commands_ && now < gather_end_;
+  return now < gather_end_;
 }
 
 void Rounds::Release(Index last, MonotonicTime now) {
   if (held_commands_ > 0) {
     commands_ = std::exchange(held_commands_, 0);
     released_at_ = now;
+    if (!timed_) {
+      timed_ = last;
+      timed_since_ = now;
+    }
     if (rate_ != 0) {
       // The credit lets small rounds below the limit pass without a timer.
       paid_until_ = std::max(paid_until_, now - milliseconds(10)) +

@@ -2,12 +2,14 @@
 // for a hundred, on every replica: commands leave in rounds, and one with nothing before it leaves
 // at once.
 //
-// - While a round is under way, new commands wait for its end. They wait for its quorum for
+// - While a round is in flight, new commands wait for its end. They wait for its quorum for
 //   `commit_wait_max` for each four commands of the round, at least once and at most four times.
-// - A caller that was answered is likely to ask again. So when a round of some commands ends, the
-//   commands that wait give these callers a short time to join them. Else two crowds of callers
-//   alternate for ever, each with its own syncs (group commit's delay; DeWitt et al. 1984,
-//   section 3).
+// - A client that has its response is likely to send another command. After a round of several
+//   commands, the next one therefore gathers them for a short time. Otherwise two sets of clients
+//   would alternate, each with its own syncs (the delay of group commit; DeWitt et al. 1984,
+//   section 3). The host ends the wait for all groups of the store together: host/gathering.h.
+// - Both waits grow with the queueing delay: the time by which recent rounds exceeded the fastest
+//   one. Larger rounds relieve busy processors and disks, but do not shorten a long network path.
 // - A store that is short of CPU time spaces its rounds out, so that they are larger.
 // - Under a rate limit, a round waits until the bytes of the previous one are paid for.
 //
@@ -16,6 +18,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <optional>
 
 #include "proto/foundation/base/ids.h"
 #include "proto/foundation/runtime/time.h"
@@ -24,14 +27,21 @@ namespace kvd::raft {
 
 struct RoundOptions {
   size_t bytes_max = 0;  // so much does not wait; 0: nothing waits
-  Duration commit_wait_max =
-      milliseconds(2);                    // for a quorum; the own write is waited for in any case
-  Duration gather_max = milliseconds(1);  // for those just answered; 0: they are not waited for
-  size_t gather_commands_min = 4;         // behind a round of fewer commands nobody waits,
-  size_t gather_commands_max = 64;        // nor behind one of so many, which is cheap as it is
+  // The waits for a quorum and for returning clients, and the most that queueing adds to either.
+  Duration commit_wait_max = milliseconds(2);
+  Duration gather_max = milliseconds(1);
+  Duration extension_max = milliseconds(8);
+  // The clients of rounds of these sizes are awaited. A larger round is cheap enough.
+  size_t gather_commands_min = 4;
+  size_t gather_commands_max = 64;
   // From the start of a round of at least gather_commands_min commands to the next one, but at
   // most 1 ms for each of its commands.
   Duration interval{};
+};
+
+struct GatherState {
+  int64_t missing = 0;  // commands that are still expected; negative if more have arrived
+  MonotonicTime deadline;
 };
 
 class Rounds {
@@ -58,8 +68,12 @@ class Rounds {
   // Whether what was appended since the last round waits, with the own log on disk up to `stable`.
   bool Hold(Index stable, Index commit, MonotonicTime now) const;
 
-  // When it stops waiting for others at the latest; the far past if it does not wait for them.
-  MonotonicTime gather_end() const { return std::max({gather_end_, next_round_, paid_until_}); }
+  // The earliest start of the next round by the interval and the rate limit.
+  MonotonicTime paced_until() const { return std::max(next_round_, paid_until_); }
+
+  // Set from the end of a round until EndGathering or the next round.
+  std::optional<GatherState> Gathering() const;
+  void EndGathering() { gather_end_ = kLongAgo; }
 
   // Everything up to `last` leaves.
   void Release(Index last, MonotonicTime now);
@@ -78,7 +92,12 @@ class Rounds {
   MonotonicTime next_round_ = kLongAgo;  // by RoundOptions::interval
   uint64_t rate_ = 0;
   MonotonicTime paid_until_ = kLongAgo;  // by rate_
-  uint64_t gather_commands_ = 0;         // so many held commands do not wait for gather_end_
+  uint64_t gather_commands_ = 0;         // the expected size of the next round
+  // Rounds may overlap, and one at a time is timed: its last entry, or 0, and its start.
+  Index timed_;
+  MonotonicTime timed_since_;
+  Duration fastest_ = Duration::max();  // of this term
+  Duration queueing_{};                 // a moving average
 };
 
 }  // namespace kvd::raft

@@ -5,15 +5,12 @@
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/base/check.h"
 #include "proto/foundation/base/fault_point.h"
+#include "raft/host/gathering.h"
 #include "raft/host/replica.h"
 
 namespace kvd::raft {
 
 namespace {
-// While so few commands are waited for, how soon each is answered matters more than what that
-// costs.
-constexpr size_t kAwaitedMax = 16;
-
 absl::Status NoReplicaError() {
   return absl::UnavailableError("no replica of this group on this store");
 }
@@ -22,12 +19,14 @@ std::string NoReplicaOf(GroupId id) {
 }
 }  // namespace
 
-Host::Host(Loop* loop, LogStore* log_store, Transport* transport, const HostOptions& options)
+Host::Host(Loop* loop, LogStore* log_store, Transport* transport, StoreGathering* gathering,
+           const HostOptions& options)
     : loop_(loop),
       context_{*this, *this, loop, log_store, transport, options},
       replicas_{loop},
       writer_(&context_, &replicas_),
       installer_(&context_, &replicas_, &writer_),
+      gathering_(std::make_unique<HostGathering>(&context_, &replicas_, gathering)),
       next_truncate_(loop->Now() + options.truncate_interval) {
   AwaitTick();
 }
@@ -80,6 +79,7 @@ void Host::ResetLog(GroupId id, ReplicaId replica, SnapshotMeta start, bool remo
 // the disk and the network work.
 void Host::RunTurn() {
   KVD_FAULT_POINT(kTurnBegins);
+  gathering_->Update();
   context_.turn_scheduled = false;
   context_.turn_bytes = 0;
   std::vector<GroupId> ids;
@@ -105,7 +105,7 @@ void Host::RunTurn() {
     }
   }
   if (after_turn) after_turn();
-  loop_->ExpectSoon(context_.proposals_waiting > 0 && context_.proposals_waiting <= kAwaitedMax);
+  loop_->ExpectSoon(gathering_->IsLatencyBound());
 }
 
 void Host::Tick() {

@@ -15,12 +15,16 @@
 
 namespace kvd::raft {
 
+class HostGathering;
+class StoreGathering;
+
 class Host : public TransportHandler, public HostEvents, private ReplicaOwner {
  public:
   using AloneRequest = raft::AloneRequest;
 
   // Everything given outlives the host.
-  Host(Loop* loop, LogStore* log_store, Transport* transport, const HostOptions& options);
+  Host(Loop* loop, LogStore* log_store, Transport* transport, StoreGathering* gathering,
+       const HostOptions& options);
   ~Host() override;
 
   // Makes a new replica known to the log store; `done` once that is durable. `configuration` is
@@ -169,6 +173,7 @@ class Host : public TransportHandler, public HostEvents, private ReplicaOwner {
   ReplicaTable replicas_;
   LogWriter writer_;
   SnapshotInstaller installer_;
+  const std::unique_ptr<HostGathering> gathering_;
   bool short_leases_ = false;
   std::unique_ptr<Timer> tick_timer_;
   bool ticks_calmly_ = false;  // all groups are calm

@@ -1,43 +1,23 @@
 #include "raft/host/host_set.h"
 
 #include "proto/foundation/base/check.h"
+#include "raft/host/gathering.h"
+#include "raft/host/output_relay.h"
 
 namespace kvd::raft {
 
-// Hands what a host sends over to the transport's loop.
-class HostSet::LoopTransport : public Transport {
- public:
-  LoopTransport(Loop* loop, Transport* transport) : loop_(loop), transport_(transport) {}
-
-  void Send(StoreId to, std::vector<GroupMessage> messages) override {
-    loop_->Post([this, to, messages = std::move(messages)]() mutable {
-      transport_->Send(to, std::move(messages));
-    });
-  }
-  void SendChunk(StoreId to, SnapshotChunk chunk) override {
-    loop_->Post([this, to, chunk = std::move(chunk)]() mutable {
-      transport_->SendChunk(to, std::move(chunk));
-    });
-  }
-  void SendAck(StoreId to, SnapshotAck ack) override {
-    loop_->Post([this, to, ack] { transport_->SendAck(to, ack); });
-  }
-
- private:
-  Loop* const loop_;
-  Transport* const transport_;
-};
-
 HostSet::HostSet(std::vector<Loop*> loops, LogStore* log_store, Transport* transport,
-                 const HostOptions& options) {
+                 const HostOptions& options)
+    : gathering_(std::make_unique<StoreGathering>()) {
   KVD_CHECK(!loops.empty());
-  places_.resize(loops.size());
-  for (size_t i = 0; i < loops.size(); ++i) {
-    Place& place = places_[i];
-    place.loop = loops[i];
-    if (i > 0) place.transport = std::make_unique<LoopTransport>(loops[0], transport);
-    Transport* way = i > 0 ? place.transport.get() : transport;
-    place.host = std::make_unique<Host>(place.loop, log_store, way, options);
+  if (loops.size() > 1) {
+    relay_ = std::make_unique<OutputRelay>(loops[0], transport, log_store);
+    transport = relay_.get();
+    log_store = relay_.get();
+  }
+  for (Loop* loop : loops) {
+    places_.push_back(
+        {loop, std::make_unique<Host>(loop, log_store, transport, gathering_.get(), options)});
   }
 }
 

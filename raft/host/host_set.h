@@ -15,6 +15,8 @@
 
 namespace kvd::raft {
 
+class OutputRelay;
+
 class HostSet : public TransportHandler {
  public:
   // The transport lives on loops[0]. Everything given outlives the set. Requires: at least one
@@ -25,7 +27,11 @@ class HostSet : public TransportHandler {
 
   size_t size() const { return places_.size(); }
   // Where a group lives. Thread-safe; the host itself belongs to its loop.
-  size_t IndexOf(GroupId group) const { return group.value() % places_.size(); }
+  size_t IndexOf(GroupId group) const {
+    // With this many loops, the transport is as much work as a share of the groups.
+    size_t first = places_.size() >= 8 ? 1 : 0;
+    return first + group.value() % (places_.size() - first);
+  }
   Loop* LoopOf(GroupId group) const { return places_[IndexOf(group)].loop; }
   Host* HostOf(GroupId group) const { return places_[IndexOf(group)].host.get(); }
   Loop* loop(size_t i) const { return places_[i].loop; }
@@ -80,17 +86,17 @@ class HostSet : public TransportHandler {
   void set_on_unrepairable(const std::function<void(GroupId, Index)>& on_unrepairable);
 
  private:
-  class LoopTransport;
   struct Place {
     Loop* loop;
-    std::unique_ptr<LoopTransport> transport;  // none on the transport's own loop
-    std::unique_ptr<Host> host;                // null once stopped
+    std::unique_ptr<Host> host;  // null once stopped
   };
 
   // Runs `f(host)` on the loop of place `i`, unless the host has stopped.
   template <class F>
   void On(size_t i, F f);
 
+  const std::unique_ptr<StoreGathering> gathering_;
+  std::unique_ptr<OutputRelay> relay_;  // null with one loop
   std::vector<Place> places_;
 };
 

@@ -16,7 +16,7 @@ bool Replica::BeginTurn(std::vector<LogWrite>& writes, InFlightWrite& flight) {
   state_.dirty = false;
   if (state_.installing) return false;
   Output output = core().TakeOutput(applier_.WantsEntries());
-  AwaitGathering();
+  AwaitPacing();
   if (auto reply = catch_up_.TakeDelayedReply()) Queue(*std::move(reply));
   for (Message& m : output.messages) Queue(std::move(m));
   for (Message& m : output.messages_after_persist)
@@ -59,11 +59,11 @@ LogWrite Replica::Collect(Output& output, InFlightWrite& flight) {
   return write;
 }
 
-void Replica::AwaitGathering() {
+void Replica::AwaitPacing() {
   auto now = host_.loop->Now();
-  if (gather_timer_ != nullptr || core().GatherEnd() <= now) return;
-  gather_timer_ = host_.loop->After(core().GatherEnd() - now, [this] {
-    gather_timer_.reset();
+  if (pacing_timer_ != nullptr || core().PacedUntil() <= now) return;
+  pacing_timer_ = host_.loop->After(core().PacedUntil() - now, [this] {
+    pacing_timer_.reset();
     core().Tick(host_.loop->Now());
     state_.Schedule();
   });

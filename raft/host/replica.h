@@ -62,7 +62,7 @@ class Replica {
   Replica(HostContext* host, const GroupLog& log, StateMachine* state_machine);
 
   LogWrite Collect(Output& output, InFlightWrite& flight);
-  void AwaitGathering();
+  void AwaitPacing();
   // Whether the state machine was not told yet.
   bool RoleChanged() const;
   void OnRoleChange();
@@ -75,7 +75,7 @@ class Replica {
   Truncator truncator_;
   DiscardPermits permits_{&state_};
   Applier applier_{&state_, &reads_};
-  std::unique_ptr<Timer> gather_timer_;
+  std::unique_ptr<Timer> pacing_timer_;
   PendingReads reads_{&state_};
   OutgoingSnapshots outgoing_{&state_};
   IncomingSnapshot incoming_{&state_};

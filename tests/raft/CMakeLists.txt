@@ -31,6 +31,7 @@ kvd_test(raft_core_old_copy_test SRCS core/old_copy_test.cc DEPS kvd_core_harnes
 kvd_test(raft_core_alone_test SRCS core/alone_test.cc DEPS kvd_core_harness)
 kvd_test(raft_core_lineage_test SRCS core/lineage_test.cc DEPS kvd_core_harness)
 kvd_test(cold_entries_test SRCS cold_entries_test.cc DEPS kvd_raft_host)
+kvd_test(gathering_test SRCS gathering_test.cc DEPS kvd_raft_host)
 kvd_test(store_copies_test SRCS store_copies_test.cc DEPS kvd_raft_host)
 kvd_test(log_size_test SRCS log_size_test.cc DEPS kvd_raft_host)
 target_compile_definitions(raft_tests PRIVATE KVD_SOURCE="${PROJECT_SOURCE_DIR}")

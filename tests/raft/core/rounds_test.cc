@@ -25,6 +25,15 @@ class RoundsTest : public testing::Test {
     commit_ = rounds_.released();
     rounds_.Committed(commit_, now_);
   }
+  // Enough equal rounds for the average to settle.
+  void Run(int commands, Duration each) {
+    for (int i = 0; i < 20; ++i) {
+      Append(commands);
+      Release();
+      now_ += each;
+      Commit();
+    }
+  }
   bool Holds() const { return rounds_.Hold(/*stable=*/commit_, commit_, now_); }
 
   Rounds rounds_{Options()};
@@ -75,12 +84,34 @@ TEST_F(RoundsTest, ThoseJustAnsweredAreWaitedFor) {
   Release();
   Append(3);
   Commit();
-  EXPECT_EQ(rounds_.gather_end(), now_ + Options().gather_max);
-  EXPECT_TRUE(Holds());
+  EXPECT_EQ(rounds_.Gathering().value().deadline, now_ + Options().gather_max);
   Append(5);
-  EXPECT_TRUE(Holds()) << "five of eight are back";
-  Append(1);
-  EXPECT_FALSE(Holds()) << "most of them are";
+  EXPECT_EQ(rounds_.Gathering().value().missing, 1) << "six of eight are expected";
+  Append(2);
+  EXPECT_EQ(rounds_.Gathering().value().missing, -1);
+  EXPECT_TRUE(Holds()) << "other groups may still expect commands";
+  rounds_.EndGathering();
+  EXPECT_FALSE(Holds());
+}
+
+TEST_F(RoundsTest, QueueingExtendsTheWaitButALongPathDoesNot) {
+  Run(8, milliseconds(50));
+  EXPECT_FALSE(rounds_.Gathering());
+  Run(8, milliseconds(54));
+  Duration wait = rounds_.Gathering().value().deadline - now_;
+  EXPECT_TRUE(wait > milliseconds(4) && wait <= milliseconds(5));
+  Run(8, milliseconds(1000));
+  EXPECT_LE(rounds_.Gathering().value().deadline - now_, milliseconds(9));
+  Run(8, milliseconds(50));
+  EXPECT_FALSE(rounds_.Gathering());
+}
+
+TEST_F(RoundsTest, ASequentialClientCausesNoWaitOnACongestedStore) {
+  Run(1, milliseconds(1));
+  Run(1, milliseconds(20));
+  EXPECT_FALSE(rounds_.Gathering());
+  Run(2, milliseconds(20));
+  EXPECT_EQ(rounds_.Gathering().value().missing, 0);
 }
 
 TEST_F(RoundsTest, ThoseWhoDoNotComeBackAreNotWaitedForLong) {
@@ -114,7 +145,7 @@ TEST_F(RoundsTest, AnIntervalSpacesOutOnlyRoundsOfSeveralCommands) {
     Commit();
     EXPECT_EQ(Holds(), wait_ms > 0);
     now_ += milliseconds(wait_ms);
-    EXPECT_EQ(rounds_.gather_end(), wait_ms > 0 ? now_ : kLongAgo);
+    EXPECT_EQ(rounds_.paced_until(), wait_ms > 0 ? now_ : kLongAgo);
     EXPECT_FALSE(Holds());
   }
 }
