@@ -10,7 +10,10 @@ namespace {
 // While disk space is low.
 constexpr uint64_t kEntriesKeptWhenLow = 1000;
 constexpr uint64_t kBytesKeptWhenLow = 2 << 20;
-// A log that has been truncated before is truncated again whenever it has grown by this much.
+// A log that has been truncated before is truncated again from this size on. The logs of all groups
+// together must stay well below the log store's write buffer, or they are flushed and compacted.
+constexpr uint64_t kTruncatedBytesMin = 256 << 10;
+// A log that grows by this much is checked before its interval has passed.
 constexpr uint64_t kTruncateStepBytes = 4 << 20;
 }  // namespace
 
@@ -77,7 +80,7 @@ Index Truncator::ChooseStart() const {
   if (log.last_index() - log.start() > 2 * entries_kept) target = log.last_index() - entries_kept;
   if (bytes > 2 * bytes_kept) target = std::max(target, replica_.log_size.PlaceLeaving(bytes_kept));
   // A log that was never truncated stays longer, because a corrupt state can be rebuilt from it.
-  if (bytes > kTruncateStepBytes && log.start()) target = log.last_index();
+  if (bytes > kTruncatedBytesMin && log.start()) target = log.last_index();
   if (target == log.start()) return target;
   Index durable = replica_.state_machine->DurableIndex();
   target = std::min({target, durable, replica_.core->applied_index(), log.stable()});
