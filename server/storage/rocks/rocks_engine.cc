@@ -142,7 +142,7 @@ absl::StatusOr<std::unique_ptr<RocksEngine>> RocksEngine::Open(const std::string
   rocks.prefix_extractor = std::make_shared<MvccPrefix>();
   rocks.memtable_factory = NewTreeMemtableFactory();
   rocks.allow_concurrent_memtable_write = false;  // its writers take turns
-  rocks.memtable_prefix_bloom_size_ratio = 0.05;
+  rocks.memtable_prefix_bloom_size_ratio = 0.02;
   rocks.compaction_filter_factory = engine->filter_factory_;
   rocks.sst_partitioner_factory = engine->cuts_ = std::make_shared<FileCuts>();
   rocks.table_properties_collector_factories = {NewGarbageNotes(), NewNewestNotes(),

@@ -35,8 +35,9 @@ uint32_t RowTree::CountLess(const Node& node, const Target& target) const {
   }
   uint32_t end = low;
   while (end < count && node.digests[end].Get() == digest) ++end;
-  while (low < end) {
-    uint32_t middle = (low + end) / 2;
+  // Each comparison is a cache miss. A key's newest version comes first, so that slot is tried
+  // first.
+  for (uint32_t middle = low; low < end; middle = (low + end) / 2) {
     Row row = node.rows[middle].Get();
     if (row != nullptr && compare_(row, target.key()) < 0) {
       low = middle + 1;
@@ -146,6 +147,17 @@ RowTree::Position RowTree::Beside(const Position& position, uint32_t slot) const
 }
 
 RowTree::Position RowTree::Next(const Position& position) const {
+  // Covers the latency of memory during a flush or a scan.
+  constexpr uint32_t kAhead = 4;
+  const Node& leaf = *position.leaf;
+  const Node* next = leaf.next.Get();
+  if (position.slot == 0) PrefetchBytes(next, sizeof(Node));
+  uint32_t ahead = position.slot + kAhead, count = leaf.count.Get();
+  if (ahead < count) {
+    PrefetchBytes(leaf.rows[ahead].Get(), 448);
+  } else if (next != nullptr && ahead - count < kSlots) {
+    PrefetchBytes(next->rows[ahead - count].Get(), 448);
+  }
   Position beside = Beside(position, position.slot + 1);
   if (beside.row != nullptr) return beside;
   Target target(KeyOf(position.row));

@@ -40,6 +40,7 @@ void RowTree::Place(Node& node, uint32_t slot, Row row, Node* child) {
 
 // Requires: all of the node's keys begin with so many bytes of the first one's.
 void RowTree::SetPrefix(Node& node, uint32_t bytes) {
+  for (uint32_t i = 0; i < node.count.Get(); ++i) __builtin_prefetch(node.rows[i].Get());
   std::array<char, kPrefixBytes> prefix = {};
   std::memcpy(prefix.data(), UserKey(KeyOf(node.rows[0].Get())).data(), bytes);
   for (size_t i = 0; i < node.prefix.size(); ++i) {
@@ -73,16 +74,19 @@ void RowTree::SetLeast(Inner& inner, Row row) {
 void RowTree::Split(Inner& parent, uint32_t slot, const Target& target) {
   Node& left = *parent.children[slot].Get();
   uint32_t count = left.count.Get();
-  // SetPrefix reads all keys.
-  for (uint32_t i = 0; i < count; ++i) __builtin_prefetch(left.rows[i].Get());
+  for (uint32_t i : {0U, count / 2 - 1, count / 2, count - 1})
+    __builtin_prefetch(left.rows[i].Get());
   bool grows = !left.next.Get() && compare_(left.rows[count - 1].Get(), target.key()) < 0;
   uint32_t keep = grows ? count - 1 : count / 2;
   Node& right = left.is_inner ? *static_cast<Node*>(New<Inner>()) : *New<Node>();
   for (uint32_t i = keep; i < count; ++i) {
     right.rows[i - keep].Set(left.rows[i].Get());
+    right.digests[i - keep].Set(left.digests[i].Get());
     if (!left.is_inner) continue;
     static_cast<Inner&>(right).children[i - keep].Set(static_cast<Inner&>(left).children[i].Get());
   }
+  for (size_t i = 0; i < left.prefix.size(); ++i) right.prefix[i].Set(left.prefix[i].Get());
+  right.prefix_bytes.Set(left.prefix_bytes.Get());
   right.count.Set(count - keep);
   left.count.Set(keep);
   if (!left.is_inner) {
@@ -92,7 +96,9 @@ void RowTree::Split(Inner& parent, uint32_t slot, const Target& target) {
   for (Node* half : {&left, &right}) {
     Slice first = UserKey(KeyOf(half->rows[0].Get()));
     Slice last = UserKey(KeyOf(half->rows[half->count.Get() - 1].Get()));
-    SetPrefix(*half, SharedBytes(first, last, kPrefixBytes));
+    uint32_t shared = SharedBytes(first, last, kPrefixBytes);
+    // SetPrefix reads all keys, which one more byte in the digests does not repay.
+    if (shared > half->prefix_bytes.Get() + 1) SetPrefix(*half, shared);
   }
   Row least = right.rows[0].Get();
   FitPrefix(parent, UserKey(KeyOf(least)));
