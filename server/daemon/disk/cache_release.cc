@@ -11,9 +11,8 @@
 #include <algorithm>
 #include <utility>
 
-// jemalloc's; null with another allocator.
-// NOLINTNEXTLINE(readability-identifier-naming)
-extern "C" [[gnu::weak]] int mallctl(const char*, void*, size_t*, void*, size_t);
+#include "server/daemon/config/allocator.h"
+#include "server/storage/rocks/memtable/huge_page_arena.h"
 
 namespace kvd::server {
 namespace {
@@ -21,12 +20,6 @@ namespace {
 constexpr std::clock_t kIdleCpuTimeMax = CLOCKS_PER_SEC / 20;  // in a second
 constexpr int kIdleSecondsMin = 5;
 constexpr uint64_t kRewrittenBytesMin = 16 << 20;
-
-// An arena returns free pages only while it is in use.
-void PurgeArenas() {
-  // 4096 is MALLCTL_ARENAS_ALL.
-  if (mallctl != nullptr) mallctl("arena.4096.purge", nullptr, nullptr, nullptr, 0);
-}
 
 // In small steps, because reads wait for the cache's locks.
 std::unique_ptr<Job> ReleaseJob(rocksdb::DB* db) {
@@ -47,6 +40,7 @@ std::unique_ptr<Job> ReleaseJob(rocksdb::DB* db) {
 }  // namespace
 
 void CacheRelease::Watch() {
+  worker_->Run(MakeJob(storage::HugePageArena::ReleaseUnusedPages));
   std::clock_t previous = std::exchange(cpu_time_, std::clock());
   idle_seconds_ = cpu_time_ - previous <= kIdleCpuTimeMax ? idle_seconds_ + 1 : 0;
   if (idle_seconds_ < kIdleSecondsMin) return;

@@ -47,6 +47,29 @@ std::unique_ptr<DB> Open(const std::string& directory, bool tree) {
   return db;
 }
 
+TEST(TreeMemtable, CountsAndKeepsRowsInHugePages) {
+  constexpr int kRows = 1000;
+  ScratchDirectory directory;
+  auto db = Open(directory.path() + "/tree", /*tree=*/true);
+  auto value = [](int n) {
+    return std::string(n % 50 == 0 ? 200'000 : n * 20, static_cast<char>(n));
+  };
+  uint64_t written = 0, counted = 0;
+  for (int n = 0; n < kRows; ++n) {
+    ASSERT_TRUE(db->Put(WriteOptions(), absl::StrCat("key", n), value(n)).ok());
+    written += value(n).size();
+  }
+  // RocksDB flushes by this size.
+  ASSERT_TRUE(db->GetIntProperty("rocksdb.cur-size-active-mem-table", &counted));
+  EXPECT_GE(counted, written);
+  EXPECT_LE(counted, written * 5 / 4);
+  for (int n = 0; n < kRows; ++n) {
+    std::string found;
+    ASSERT_TRUE(db->Get(ReadOptions(), absl::StrCat("key", n), &found).ok());
+    ASSERT_TRUE(found == value(n)) << n;
+  }
+}
+
 // What a test's keys look like.
 struct Shape {
   const char* name;

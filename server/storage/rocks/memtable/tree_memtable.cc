@@ -11,6 +11,7 @@
 #include "proto/foundation/base/check.h"
 #include "proto/foundation/runtime/mutex.h"
 #include "raft/rocks/rocks_internals.h"
+#include "server/storage/rocks/memtable/huge_page_arena.h"
 #include "server/storage/rocks/memtable/row_tree.h"
 
 namespace kvd::storage {
@@ -29,6 +30,11 @@ class TreeMemtable : public MemTableRep {
     made_.store(true, std::memory_order_release);
   }
 
+  rocksdb::KeyHandle Allocate(size_t bytes, char** memory) final {
+    *memory = pages_.Allocate(bytes);
+    return *memory != nullptr ? *memory : MemTableRep::Allocate(bytes, memory);
+  }
+
   void Insert(rocksdb::KeyHandle handle) override {
     tree_.Insert(static_cast<const char*>(handle));
   }
@@ -44,8 +50,8 @@ class TreeMemtable : public MemTableRep {
     return part <= 0 ? 0 : static_cast<uint64_t>(part * static_cast<double>(tree_.rows()) + 0.5);
   }
 
-  // All of it is the arena's.
-  size_t ApproximateMemoryUsage() override { return 0; }
+  // RocksDB adds the size of its own arena.
+  size_t ApproximateMemoryUsage() override { return pages_.bytes(); }
 
   MemTableRep::Iterator* GetIterator(Arena* arena) override;
   MemTableRep::Iterator* GetDynamicPrefixIterator(Arena* arena) override;
@@ -63,6 +69,7 @@ class TreeMemtable : public MemTableRep {
   void ReturnMemory(void* memory);
 
   static constexpr size_t kAlignment = 64;
+  HugePageArena pages_;
   RowTree tree_;
   // Says again what RocksDB sees to, unseen by the thread sanitizer: made before it is used.
   std::atomic<bool> made_ = false;
