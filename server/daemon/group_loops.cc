@@ -2,6 +2,8 @@
 
 #include <string>
 
+#include "server/daemon/config/allocator.h"
+
 namespace kvd::server {
 
 GroupLoops::GroupLoops(size_t count, LoopThread* store, GrpcPort* port) : store_(store) {
@@ -16,6 +18,7 @@ GroupLoops::GroupLoops(size_t count, LoopThread* store, GrpcPort* port) : store_
     own_.push_back(std::make_unique<LoopThread>(port->AddQueue()));
     own_.back()->loop()->set_gate(gates.back());
     own_.back()->loop()->set_visitor(store->loop());
+    own_.back()->loop()->set_help_for(milliseconds(1));
     loops_.push_back(own_.back().get());
   }
   store_gate_ = std::make_unique<StoreGate>(gates);
@@ -29,7 +32,10 @@ std::vector<CqLoop*> GroupLoops::all() const {
 }
 
 void GroupLoops::Start() {
-  for (size_t i = 0; i < own_.size(); ++i) own_[i]->Start("loop " + std::to_string(i));
+  for (size_t i = 0; i < own_.size(); ++i) {
+    own_[i]->Start("loop " + std::to_string(i));
+    own_[i]->loop()->Post(UseOwnArena);
+  }
 }
 
 void GroupLoops::Stop() {

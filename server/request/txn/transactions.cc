@@ -1,6 +1,7 @@
 #include "server/request/txn/transactions.h"
 
 #include <algorithm>
+#include <atomic>
 #include <utility>
 #include <vector>
 
@@ -96,7 +97,7 @@ Transactions::~Transactions() {
 void Transactions::Begin(GroupId group, Command write, const v1::Reservation& reservation,
                          shard::CommandCallback done,
                          std::function<bool(const shard::DataGroup&)> may_begin) {
-  thread_local uint64_t last_sequence = 0;
+  static std::atomic<uint64_t> last_sequence = 0;
   auto run = std::make_shared<Run>();
   run->sequence = ++last_sequence;
   run->group = group;

@@ -38,6 +38,8 @@ constexpr Duration kRequestsFor = milliseconds(1);
 
 // How long a loop looks for what is expected before it sleeps: a round with syncs of good disks.
 constexpr Duration kLookFor = std::chrono::microseconds(500);
+// A shorter wait for an event does not show that the thread has time to spare.
+constexpr Duration kSleepMin = std::chrono::microseconds(30);
 
 }  // namespace
 
@@ -62,6 +64,7 @@ class CqLoop::CqTimer : public Timer {
 };
 
 thread_local CqLoop* CqLoop::current_ = nullptr;
+thread_local CqLoop* CqLoop::thread_owner_ = nullptr;
 
 CqLoop::CqLoop(std::unique_ptr<grpc::CompletionQueue> queue)
     : queue_(std::move(queue)), random_(Seed()) {}
@@ -93,12 +96,13 @@ void CqLoop::Post(Task task) {
     local_.push_back(std::move(task));
     return;
   }
+  bool helped = thread_owner_ != nullptr && thread_owner_->OffersHelp(this);
   bool must_wake;
   {
     MutexLock lock(&mutex_);
     if (stopped_) return;
     posted_.push_back(std::move(task));
-    must_wake = MustWake();
+    must_wake = !helped && MustWake();
   }
   if (must_wake) Wake();
 }
@@ -127,7 +131,10 @@ void CqLoop::Stop() {
 }
 
 void CqLoop::GiveWay() {
-  if (gate_ == nullptr || !gate_->IsWanted()) return;
+  // A helper holds two gates, and could deadlock with the visitor if it waited for one of them.
+  if (gate_ == nullptr || thread_owner_ != this) return;
+  if (!helped_.empty() && !HasTimeToHelp()) HelpOthers();
+  if (!gate_->IsWanted()) return;
   gate_->Leave();
   gate_->Enter();
 }
@@ -189,9 +196,14 @@ bool CqLoop::Next(Duration wait, void** tag, bool* ok) {
     GiveWay();
     return NextOutside(wait, tag, ok);
   }
+  KVD_CHECK(helped_.empty());
+  auto began = Now();
+  sleeps_until_ = began + wait;
   gate_->Leave();
   bool event = NextOutside(wait, tag, ok);
   gate_->Enter();
+  sleeps_until_ = kLongAgo;
+  if (auto now = Now(); now - began >= kSleepMin) awake_since_ = now;
   return event;
 }
 
@@ -269,19 +281,21 @@ void CqLoop::Run() {
   RunsLoop runs_loop(this);
   thread_ = std::this_thread::get_id();
   is_running_ = true;
-  current_ = this;
-  woken_ = Now();
+  current_ = thread_owner_ = this;
+  woken_ = awake_since_ = Now();
   if (gate_ != nullptr) gate_->Enter();
   while (!stopped_) {
     RunDueTimers();
     RunRequests();
     // Behind the requests, so that what they and the events ask of the log is written together.
     RunPosted();
+    HelpOthers();
     if (Now() - woken_ > kLate) ++late_turns_;
     TakeEvents(UntilWork());
   }
+  HelpOthers();
   if (gate_ != nullptr) gate_->Leave();
-  current_ = nullptr;
+  current_ = thread_owner_ = nullptr;
   is_running_ = false;
 }
 

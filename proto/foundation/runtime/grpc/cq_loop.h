@@ -13,6 +13,7 @@
 #include <deque>
 #include <memory>
 #include <thread>
+#include <vector>
 
 #include "absl/container/btree_map.h"
 #include "proto/foundation/runtime/loop.h"
@@ -67,6 +68,10 @@ class CqLoop : public Loop {
   // Held while tasks run. Before Run; outlives the loop. Null: no other loop takes turns with this
   // one.
   void set_gate(LoopGate* gate) { gate_ = gate; }
+
+  // For this long after each sleep, the loop's thread runs tasks that it posts to sleeping loops
+  // with the same visitor. Before Run.
+  void set_help_for(Duration time) { help_for_ = time; }
 
   // The loop that is running on this thread; null if there is none.
   static CqLoop* Current() { return current_; }
@@ -126,9 +131,22 @@ class CqLoop : public Loop {
   // Whether the caller must now Wake: nobody else has.
   bool MustWake() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Wake() ABSL_LOCKS_EXCLUDED(mutex_);
-  bool OnLoop() const { return std::this_thread::get_id() == thread_.load(); }
+  bool OnLoop() const {
+    return current_ != nullptr ? current_ == this : std::this_thread::get_id() == thread_.load();
+  }
+
+  // cq_loop_helping.cc
+  // Whether this loop's thread takes care of a task that it has posted to `other`.
+  bool OffersHelp(CqLoop* other);
+  bool HasTimeToHelp() const;
+  // Runs the tasks of those loops while it has time, and wakes the remaining ones.
+  void HelpOthers();
+  // On another loop's thread. Returns whether this loop's own thread may go on sleeping.
+  bool RunOnHelper();
+  void WakeIfNeeded();
 
   static thread_local CqLoop* current_;
+  static thread_local CqLoop* thread_owner_;  // differs from current_ while it helps
   const std::unique_ptr<grpc::CompletionQueue> queue_;
   LoopGate* gate_ = nullptr;
   std::atomic<std::thread::id> thread_{};
@@ -145,7 +163,11 @@ class CqLoop : public Loop {
   std::deque<Task> running_;  // posted tasks whose turn it is
   RequestQueue requests_{this};
   MonotonicTime woken_;  // when the turn began
-  bool expected_ = false;
+  MonotonicTime awake_since_;
+  MonotonicTime sleeps_until_ = kLongAgo;  // kLongAgo while it is awake
+  Duration help_for_{};
+  std::vector<CqLoop*> helped_;         // they have tasks from this thread, and were not woken
+  std::atomic<bool> expected_ = false;  // a helper may set it during a sleep
   Patience patience_;
   MonotonicTime concurrent_at_ = kLongAgo;  // when a turn last had several requests
   Patience yield_backoff_;
