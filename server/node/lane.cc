@@ -34,8 +34,9 @@ void Lane::Carry(GroupId group, service::RequestItem item, service::ItemCallback
       [there = other.lane, here, item = std::move(item), done = std::move(done)]() mutable {
         // The answer goes back the same way.
         auto answer = [mail = there->others_[here].mail.get(),
-                       done = std::move(done)](service::ResponseItem out) {
-          mail->Send([done, out = std::move(out)]() mutable { done(std::move(out)); });
+                       done = std::move(done)](service::ResponseItem out) mutable {
+          mail->Send(
+              [done = std::move(done), out = std::move(out)]() mutable { done(std::move(out)); });
         };
         if (there->dispatcher_ != nullptr)
           return there->dispatcher_->Execute(std::move(item), std::move(answer));

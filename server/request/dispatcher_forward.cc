@@ -33,9 +33,19 @@ RequestItem Dispatcher::PassedOn(const RequestPtr& request, const Route& route, 
   return item;
 }
 
-// As with another store, the target group decides, and this dispatcher follows its redirects.
 void Dispatcher::ToOtherLoop(const RequestPtr& request, const Route& route) {
   KVD_FAULT_POINT(kCrossesLoops);
+  // The other loop takes a client's get or put over, as if it had arrived there, which saves a
+  // copy. The group ID marks it, so that loops with different maps do not pass it back and forth.
+  v1::RequestHeader* header = MutableHeaderOf(&request->item);
+  bool plain = request->item.has_get() ||
+               (request->item.has_put() && request->item.put().conditions().empty());
+  bool untried = request->hops == kHopsMax && request->retries == 0 && header->group_id() == 0;
+  if (plain && untried && !request->office) {
+    header->set_group_id(route.group.value());
+    return loops_->Carry(route.group, std::move(request->item), std::move(request->done));
+  }
+  // As with another store, the target group decides, and this dispatcher follows its redirects.
   bool kept = request->hops > 0 && request->item.ByteSizeLong() <= kKeptBytesMax;
   loops_->Carry(
       route.group, PassedOn(request, route, kept),
