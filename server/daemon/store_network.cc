@@ -50,7 +50,15 @@ void StoreNetwork::Connect(node::Node* node, raft::TransportHandler* handler) {
   transport_.set_handler(handler);
   transport_.set_is_removed([node](StoreId store) { return node->IsGone(store); });
   transport_.set_copies(node->copies());
-  transport_.set_issued([node] { return node->issued()->Highest().value(); },
+  // The timestamp is only a hint, and too costly to collect from all groups for each batch.
+  auto highest = [node, loop = transport_loop_, value = Timestamp(), until = kLongAgo]() mutable {
+    if (MonotonicTime now = loop->Now(); now >= until) {
+      value = node->issued()->Highest();
+      until = now + milliseconds(20);
+    }
+    return value.value();
+  };
+  transport_.set_issued(highest,
                         [node](uint64_t issued) { node->issued()->Hear(Timestamp(issued)); });
 }
 
