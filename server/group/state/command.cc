@@ -137,13 +137,16 @@ bool DecodeListing(Reader& r, KeyListing* listing) {
   return r.ok() && listing->at;
 }
 
+bool DecodeWrite(Reader& r, Command* c) {
+  DecodeWriter(r, c);
+  return DecodeConditions(r, &c->conditions) && DecodeOperations(r, &c->operations) &&
+         DecodeOperations(r, &c->otherwise) &&
+         !(c->conditions.empty() && c->operations.empty() && c->otherwise.empty());
+}
+
 bool DecodeFields(Reader& r, Command* c) {
   switch (c->kind) {
-    case CommandKind::kWrite:
-      DecodeWriter(r, c);
-      return DecodeConditions(r, &c->conditions) && DecodeOperations(r, &c->operations) &&
-             DecodeOperations(r, &c->otherwise) &&
-             !(c->conditions.empty() && c->operations.empty() && c->otherwise.empty());
+    case CommandKind::kWrite: return DecodeWrite(r, c);
     case CommandKind::kTransaction:
       DecodeWriter(r, c);
       return DecodeConditions(r, &c->conditions) && DecodeOperations(r, &c->operations) &&
@@ -353,7 +356,7 @@ Timestamp LastTimestampOf(std::string_view entry) {
   return Timestamp(Reader(entry.substr(at)).Fixed64());
 }
 
-std::string EncodeBatched(const Command& write) {
+[[gnu::flatten]] std::string EncodeBatched(const Command& write) {
   KVD_CHECK(write.kind == CommandKind::kWrite);
   std::string out;
   out.reserve(EncodedBytes(write));
@@ -367,11 +370,11 @@ std::string EncodeBatched(const Command& write) {
 
 bool IsBatched(std::string_view entry) { return Reader(entry).Byte() == kFormatBatched; }
 
-bool TakeBatched(std::string_view* entry, Command* write) {
+[[gnu::flatten]] bool TakeBatched(std::string_view* entry, Command* write) {
   Reader r(*entry);
   if (r.Byte() != kFormatBatched) return false;
   write->expiring_ms = r.Varint();
-  if (!DecodeFields(r, write)) return false;
+  if (!DecodeWrite(r, write)) return false;
   write->timestamp = Timestamp(r.Fixed64());
   *entry = r.rest();
   return r.ok();

@@ -84,8 +84,8 @@ std::string VersionKey(GroupId group, std::string_view user_key, Timestamp times
   return out;
 }
 
-void AssignVersionKey(GroupId group, std::string_view user_key, Timestamp timestamp,
-                      std::string* out) {
+[[gnu::flatten]] void AssignVersionKey(GroupId group, std::string_view user_key,
+                                       Timestamp timestamp, std::string* out) {
   KVD_CHECK(group.value() <= kGroupIdMax);
   out->clear();
   out->reserve(kSpacePrefixBytes + user_key.size() + 2 + kTimestampBytes);

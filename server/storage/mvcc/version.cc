@@ -22,7 +22,7 @@ std::string Encode(const Version& v) {
   return out;
 }
 
-void AppendEncoded(const Version& v, std::string* out) {
+[[gnu::flatten]] void AppendEncoded(const Version& v, std::string* out) {
   Writer writer(out);
   writer.Byte(static_cast<uint8_t>(
       static_cast<uint8_t>(v.kind) | (v.writer ? kHasWriter : 0) | (v.expiry ? kHasExpiry : 0) |
