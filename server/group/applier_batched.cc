@@ -7,10 +7,38 @@
 
 #include "proto/foundation/base/check.h"
 #include "proto/foundation/base/fault_point.h"
+#include "proto/foundation/base/prefetch.h"
 #include "server/group/applier.h"
 #include "server/group/command_proposal.h"
 
 namespace kvd::shard {
+namespace {
+
+// Overlaps the processor's cache misses on the rows that writes will replace.
+class RowPrefetcher {
+ public:
+  explicit RowPrefetcher(const storage::RowCache* rows) : rows_(*rows) {}
+
+  void Add(const Command& write) {
+    if (rows_.rows().empty() || write.operations.empty()) return;
+    const std::string& key = write.operations.front().key;
+    if (key.size() > kKeyBytes) return;
+    keys_[count_] = {copies_[count_], key.copy(copies_[count_], kKeyBytes)};
+    if (++count_ == kKeys) Flush();
+  }
+  void Flush() { rows_.Prefetch({keys_, std::exchange(count_, 0)}); }
+
+ private:
+  static constexpr size_t kKeys = storage::RowCache::kPrefetchKeys;
+  static constexpr size_t kKeyBytes = 128;
+
+  const storage::RowCache& rows_;
+  char copies_[kKeys][kKeyBytes];
+  std::string_view keys_[kKeys];
+  size_t count_ = 0;
+};
+
+}  // namespace
 
 absl::Status Applier::ApplyBatched(const raft::ApplyItem& item,
                                    std::unique_ptr<storage::WriteBatch>& batch) {
@@ -33,13 +61,17 @@ absl::Status Applier::PlanBatched(const raft::Entry& entry,
   Timestamp timestamp = replica_.meta.clock;
   std::string_view rest = entry.data;
   bool reads_unwritten = false;
+  RowPrefetcher rows(&replica_.row_cache);
   for (uint32_t position = 0; !rest.empty(); ++position) {
+    PrefetchBytes(rest.data(), std::min<size_t>(rest.size(), 1024));
     if (!TakeBatched(&rest, &write)) return DecodeCommandAt(entry.data, position).status();
     write.timestamp = timestamp = std::max(write.timestamp, timestamp + 1);
+    rows.Add(write);
     if (!handlers_->writes.Reads(write)) continue;
     reads_unwritten = reads_unwritten || replica_.touched.MayHaveKeyOf(write);
     plans->push_back({position, std::exchange(write, {})});
   }
+  rows.Flush();
   if (plans->empty()) return absl::OkStatus();
   if (replica_.unwritten && reads_unwritten) {
     absl::Status written = WriteBatch(batch);

@@ -46,7 +46,7 @@ TARGETS = {"transfers": "raft_tests", "failover": "raft_tests", "read-leases": "
            "disks": "sim_tests", "leases": "sim_tests",
            "transactions": "sim_tests", "watches": "sim_tests", "schedules": "sim_tests",
            "cores": "core_chaos", "scenarios": "sim_tests", "jobs": "jobs_soak", "cluster": "soak",
-           "backups": "world_soak", "bulk": "world_soak", "world": "world_soak"}
+           "backups": "world_soak", "bulk": "world_soak", "upgrade": "world_soak", "world": "world_soak"}
 # The CTest tests that mutants name, and the build targets of each.
 TESTS = {"layers_test": "server_tests", "sql_differential_test": "run_sql kvd kvctl kvd-worker",
          "sql_golden_test": "run_sql", "sql_skew_test": "run_sql", "backup_test": "kvd kvctl",
@@ -192,7 +192,7 @@ MUTANTS = [
     ("an older version than the newest counts as unchanged", "server/group/group_reads.cc",
      "if ((*newest)->timestamp > at) return Duration::zero();", ""),
     ("a write does not tell the row cache", "server/group/apply/executor.cc",
-     "rows_->Replace(key, timestamp, encoded);", ""),
+     "rows_->Replace(key, timestamp, encoded, caches);", "(void)caches;"),
     ("a watch is told before a write over several groups is whole", "server/request/watch/change_poll.cc",
      "{meta.clock, meta.outputs.SettledUpto(range), meta.transactions.SettledUpto(range)}",
      "{meta.clock, meta.outputs.SettledUpto(range)}"),
@@ -534,6 +534,7 @@ def simulators(directory, core_seeds, seeds, chosen):
              ("cluster", [directory / "tests/sim/soak", "--stop", "--seeds", str(seeds)], seeds),
              ("backups", [directory / "tests/sim/world_soak", "--backups", "--stop", "--seeds", str(seeds)], seeds),
              ("bulk", [directory / "tests/sim/world_soak", "--bulk", "--stop", "--seeds", str(seeds)], seeds),
+             ("upgrade", [directory / "tests/sim/world_soak", "--upgrade", "--stop", "--seeds", str(seeds)], seeds),
              ("world", [directory / "tests/sim/world_soak", "--stop", "--seeds", str(seeds)], seeds)]
     found += [(test, ["ctest", "--test-dir", directory, "--no-tests=error", "--output-on-failure", "-R", f"^{test}$"], 1)
               for test in TESTS]
@@ -565,7 +566,7 @@ def hunt(directory, seeds, core_seeds, took, chosen):
             return "hung", by, None
         seed = failing_seed(ran.stdout)
         # Runs of whole systems also fail for what never happened in them, which is no find.
-        if seed is not None or (by not in ("jobs", "cluster", "backups", "bulk", "world") and ran.returncode != 0):
+        if seed is not None or (by not in ("jobs", "cluster", "backups", "bulk", "upgrade", "world") and ran.returncode != 0):
             return "found", by, seed
     return "missed", "-", None
 

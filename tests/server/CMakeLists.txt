@@ -23,7 +23,7 @@ kvd_test(tree_memtable_test SRCS storage/tree_memtable_test.cc DEPS kvd_server_s
 kvd_test(layers_test SRCS storage/layers_test.cc DEPS kvd_server_storage_layers kvd_tests_sim_memory kvd_server_storage_rocks)
 kvd_test(sweeper_test SRCS storage/sweeper_test.cc DEPS kvd_server_storage_rocks kvd_proto_foundation_runtime)
 kvd_test(shard_test
-  SRCS group/applied_times_test.cc group/batched_entry_test.cc group/executor_test.cc group/expirer_test.cc group/expiring_clock_test.cc group/group_clock_test.cc group/long_history_test.cc group/output_group_test.cc group/output_seeds_test.cc group/output_table_test.cc group/record_machine_test.cc group/row_cache_test.cc group/shard_load_test.cc group/shard_move_test.cc group/shard_table_test.cc
+  SRCS group/applied_times_test.cc group/batched_entry_test.cc group/change_log_test.cc group/executor_test.cc group/expirer_test.cc group/expiring_clock_test.cc group/group_clock_test.cc group/long_history_test.cc group/output_group_test.cc group/output_seeds_test.cc group/output_table_test.cc group/record_machine_test.cc group/row_cache_test.cc group/shard_load_test.cc group/shard_move_test.cc group/shard_table_test.cc
        group/snapshot_install_test.cc group/state_hash_test.cc group/transaction_group_test.cc group/verifier_test.cc
   DEPS kvd_server_group kvd_server_storage_rocks)
 kvd_test(data_directory_test SRCS data_directory_test.cc DEPS kvd_server_daemon)

@@ -76,7 +76,7 @@ void AddResourceFlags(CLI::App& app, ServerOptions& o) {
          "Size of the block cache, MiB; by default at most an eighth of the cgroup's memory limit")
       ->capture_default_str();
   app.add_option("--row-cache-mb", o.row_cache_mb,
-                 "Size of the cache of recently read values, MiB (0: disabled)")
+                 "Size of the cache of recently used values, MiB (0: disabled)")
       ->capture_default_str();
   app.add_option("--write-buffer-mb", o.write_buffer_mb,
                  "Size of a write buffer, MiB; up to three are in memory")

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <deque>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -14,10 +15,11 @@ namespace kvd::shard {
 
 class ChangeLog {
  public:
+  // The views are valid until the log is modified.
   struct Change {
     Timestamp at;
-    std::string key;
-    std::string version;  // an encoded storage::Version
+    std::string_view key;
+    std::string_view version;  // an encoded storage::Version
   };
   using Changes = std::deque<Change>;
 
@@ -30,7 +32,7 @@ class ChangeLog {
   // The first change at or above the timestamp.
   Changes::const_iterator From(Timestamp at) const;
 
-  void Note(std::string_view key, Timestamp at, std::string version);
+  void Note(std::string_view key, Timestamp at, std::string_view version);
   // Versions at or below `at` have come that were not noted.
   void Skip(Timestamp at);
   // Another state has taken the place of the one that the changes are of.
@@ -43,14 +45,21 @@ class ChangeLog {
   std::vector<std::pair<Timestamp, std::string>> TakeFresh() { return std::exchange(fresh_, {}); }
 
  private:
+  // Holds the bytes of many changes. Freeing each change would cost two processor cache misses.
+  struct Block {
+    std::unique_ptr<char[]> data;
+    size_t size = 0;
+    size_t used = 0;
+    Timestamp newest;
+  };
+
+  char* Allocate(size_t bytes, Timestamp at);
   void DropUpTo(Timestamp at);
-  static size_t CostOf(const Change& change) {
-    return sizeof(Change) + change.key.size() + change.version.size();
-  }
 
   const size_t bytes_max_;
   Changes changes_;
-  size_t bytes_ = 0;
+  std::deque<Block> blocks_;  // the last one is being filled
+  size_t block_bytes_ = 0;
   Timestamp since_;
   bool listens_ = false;
   std::vector<std::pair<Timestamp, std::string>> fresh_;

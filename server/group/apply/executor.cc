@@ -226,7 +226,7 @@ absl::Status Executor::ForEachChanged(const KeyRange& range, Timestamp since,
   const ChangeLog& log = recent_->changes();
   if (since < log.since()) return ScanChanges(*view_, group_, range, since, {}, changed).status();
   for (auto change = log.From(since + 1); change != log.changes().end(); ++change) {
-    if (range.Contains(change->key) && !changed(change->key)) break;
+    if (range.Contains(change->key) && !changed(std::string(change->key))) break;
   }
   return absl::OkStatus();
 }
@@ -419,8 +419,10 @@ void Executor::Commit(const Command& command, Timestamp timestamp, std::vector<P
 }
 
 void Executor::PutVersion(const std::string& key, Timestamp timestamp,
-                          const storage::Version& version) {
-  std::string encoded = storage::Encode(version);
+                          const storage::Version& version, bool caches) {
+  encoded_.clear();
+  storage::AppendEncoded(version, &encoded_);
+  std::string_view encoded = encoded_;
   storage::AssignVersionKey(group_, key, timestamp, &version_key_);
   batch_->Put(version_key_, encoded);
   if (Timestamp& purged_at = meta_->etcd.purged_at) purged_at = std::max(purged_at, timestamp);
@@ -429,8 +431,8 @@ void Executor::PutVersion(const std::string& key, Timestamp timestamp,
   if (shard != nullptr) load_->NoteWrite(shard->id, key, key.size() + encoded.size());
   // No read sees an outcome.
   if (version.kind != VersionKind::kOutcome) {
-    rows_->Replace(key, timestamp, encoded);
-    recent_->changes().Note(key, timestamp, std::move(encoded));
+    rows_->Replace(key, timestamp, encoded, caches);
+    recent_->changes().Note(key, timestamp, encoded);
   }
   if (version.kind == VersionKind::kTombstone) NoteDeath(timestamp);
   if (uint64_t end_ms = EndOf(version.expiry); end_ms != 0) {

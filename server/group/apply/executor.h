@@ -154,7 +154,9 @@ class Executor {
   static CommandResult Whole(const Command& command, CommandResult known);
   // Views the planned value.
   static storage::Version VersionOf(Planned* planned, const storage::WriterId& writer);
-  void PutVersion(const std::string& key, Timestamp timestamp, const storage::Version& version);
+  // `caches`: the key may enter the row cache.
+  void PutVersion(const std::string& key, Timestamp timestamp, const storage::Version& version,
+                  bool caches = false);
   void NoteDeath(Timestamp at);
   static absl::Status FailureStatus(WriteFailure failure, const std::string& key);
 
@@ -167,7 +169,9 @@ class Executor {
   storage::RowCache* const rows_;
   RecentWrites* const recent_;
   ShardLoad* const load_;
-  std::string version_key_;  // of PutVersion, which uses its memory again
+  // PutVersion reuses their memory.
+  std::string version_key_;
+  std::string encoded_;
   Timestamp first_death_ = kTimestampMax;
   Timestamp last_death_;
   bool ends_by_timestamp_ = false;

@@ -69,7 +69,8 @@ CommandResult Executor::WriteBlind(const Command& command, Timestamp timestamp) 
     version.leased = op.leased;
     version.crc32c = op.crc32c;
     version.value = op.value;
-    PutVersion(op.key, timestamp, version);
+    // Only a leader measures its load, and most reads go there.
+    PutVersion(op.key, timestamp, version, /*caches=*/load_ != nullptr);
   }
   result.version = timestamp;
   result.items.resize(command.operations.size());

@@ -82,7 +82,7 @@ void Expirer::Delete(const std::string& key, std::string_view stamp) {
   batch_->Put(storage::VersionKey(group_, key, timestamp_), encoded);
   if (!recent_->empty()) recent_->Note(key, timestamp_);
   rows_->Replace(key, timestamp_, encoded);
-  recent_->changes().Note(key, timestamp_, std::move(encoded));
+  recent_->changes().Note(key, timestamp_, encoded);
 }
 
 absl::Status Expirer::TakeParked() {

@@ -90,7 +90,7 @@ absl::StatusOr<bool> EventPage::FromMemory(int64_t from) {
     if (std::exchange(revision, revision_of(*change)) != revision_of(*change)) index = 0;
     if (EndsBefore(revision, index)) break;
     if (!range_.Contains(change->key)) continue;
-    absl::Status added = Add(change->key, change->at, VersionOf(*change));
+    absl::Status added = Add(std::string(change->key), change->at, VersionOf(*change));
     if (!added.ok()) return added;
   }
   return true;

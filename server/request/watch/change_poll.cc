@@ -107,7 +107,7 @@ absl::StatusOr<Timestamp> ChangePolls::Poll::Fill(const shard::DataGroup& here, 
         later = it->at;
         break;
       }
-      if (ChangePoint{it->at, it->key} >= from) changes.push_back(&*it);
+      if (it->at > from.at || it->key >= from.key) changes.push_back(&*it);
     }
     std::sort(changes.begin(), changes.end(), [](const Change* a, const Change* b) {
       return std::tie(a->at, a->key) < std::tie(b->at, b->key);
@@ -119,7 +119,7 @@ absl::StatusOr<Timestamp> ChangePolls::Poll::Fill(const shard::DataGroup& here, 
       last = change;
       auto version = storage::DecodeVersion(change->version);
       if (again || !version || !filter.Wants(*version)) continue;
-      ChangePoint point{change->at, change->key};
+      ChangePoint point{change->at, std::string(change->key)};
       if (Add(here, point, *version, &bound, response, &failed)) continue;
       upto = point;
       break;

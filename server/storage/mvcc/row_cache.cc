@@ -70,11 +70,17 @@ void RowCache::Insert(std::string_view key, Timestamp timestamp, std::string_vie
   rows_most_ = std::max(rows_most_, rows_.size());
 }
 
-void RowCache::Replace(std::string_view key, Timestamp timestamp, std::string_view version) {
+void RowCache::Replace(std::string_view key, Timestamp timestamp, std::string_view version,
+                       bool adds) {
+  // The seek that a row saves matters less for a large value.
+  constexpr size_t kAddedBytesMax = 1024;
   empty_ranges_.Remove(key);
-  if (rows_.empty()) return;
-  auto found = index_.find(key);
-  if (found == index_.end()) return;
+  auto found = rows_.empty() ? index_.end() : index_.find(key);
+  if (found == index_.end()) {
+    if (adds && version.size() <= kAddedBytesMax && Fits(RowBytes(key, version)))
+      Insert(key, timestamp, version);
+    return;
+  }
   Row* row = *found;
   if (RowBytes(key, version) != RowBytes(row->key(), row->bytes()))
     return Insert(key, timestamp, version);

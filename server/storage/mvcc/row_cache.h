@@ -1,4 +1,4 @@
-// The newest versions of recently read keys, and ranges without live keys, which scans skip.
+// The newest versions of recently used keys, and ranges without live keys, which scans skip.
 // Bounded in bytes, with CLOCK eviction. The caller reports every write, and inserts only newest
 // versions.
 //
@@ -56,8 +56,10 @@ class RowCache {
   void Insert(std::string_view key, Timestamp timestamp, std::string_view version);
 
   // A newer version is written: it takes the place of the key's row, if there is one. Every write
-  // of a value comes here, or Clear() follows.
-  void Replace(std::string_view key, Timestamp timestamp, std::string_view version);
+  // of a value comes here, or Clear() follows. With `adds`, a small row is also added if that
+  // evicts no other.
+  void Replace(std::string_view key, Timestamp timestamp, std::string_view version,
+               bool adds = false);
 
   void Clear();
   // From now on it holds at most so many.

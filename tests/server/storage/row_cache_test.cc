@@ -42,6 +42,16 @@ TEST(RowCache, AWriteReplacesWhatIsThereAndAddsNothing) {
   EXPECT_EQ(BytesOf(cache, "k", 9), "-") << "the new one is too large";
 }
 
+TEST(RowCache, AWriteAddsOnlyASmallRowAndEvictsNone) {
+  RowCache cache(10'000, kPlenty);
+  cache.Replace("large", Timestamp(1), std::string(2000, 'v'), /*adds=*/true);
+  EXPECT_TRUE(cache.rows().empty());
+  for (int i = 0; i < 1000; ++i) cache.Replace(std::to_string(i), Timestamp(2), "v", /*adds=*/true);
+  EXPECT_LE(cache.bytes(), 10'000u);
+  EXPECT_EQ(BytesOf(cache, "0", 2), "v");
+  EXPECT_EQ(cache.Find("999", Timestamp(2)), nullptr);
+}
+
 TEST(RowCache, WhoeverWasReadLongestAgoGoesFirst) {
   RowCache sized(kPlenty, kPlenty);
   for (const char* key : {"a", "b", "c"}) sized.Insert(key, Timestamp(1), "v");
