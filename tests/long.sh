@@ -50,6 +50,7 @@ bin=.build/tests/tests
 step_seeds() { $bin/sim/soak --seeds 20000; }
 step_worlds() {
   $bin/sim/world_soak --seeds 5000 && $bin/sim/world_soak --bulk --seeds 10000 &&
+    $bin/sim/world_soak --upgrade --seeds 10000 &&
     KVD_SMALL_BUDGETS=1 $bin/sim/world_soak --backups --seeds 2000
 }
 step_jobs() {

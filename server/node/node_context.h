@@ -27,6 +27,8 @@ struct NodeOptions {
   uint64_t nonce = 0;                              // that it joined with
   ClusterIdentity identity;                        // as the store last knew it
   uint32_t marked_version = kFirstClusterVersion;  // that its data directory is marked with
+  // The highest cluster version that the store reports. The simulator lowers it.
+  uint32_t program_version = kProgramClusterVersion;
   // raft/transport/store_copies.h. 0: this process has no part in it.
   uint64_t life = 0;
   uint64_t count_at_start = 0;

@@ -31,7 +31,7 @@ bool StoreReporter::FillReport(wire::ReportRequest* report) {
   report->set_store_id(node_.options.store.value());
   *report->mutable_routing() = node_.routing->Request();
   report->set_join_nonce(node_.options.nonce);
-  report->set_version(kProgramClusterVersion);
+  report->set_version(node_.options.program_version);
   report->set_noted_version(parts_.identity->marked_version());
   report->set_follows(reported_term_ == 0 ? 0 : report_number_);
   // No two are of one moment, nor is one of a process before this one.

@@ -20,10 +20,13 @@ kvd_folder(world DEPS kvd_server_cluster_bulk kvd_tests_sim_workloads)
 # Backup schedules in a simulated cluster: their workload and their checks.
 kvd_folder(backup DEPS kvd_server_cluster_backup kvd_tests_sim_world)
 
+# Concurrent puts in a simulated cluster.
+kvd_folder(bursts DEPS kvd_tests_sim_world)
+
 add_executable(soak soak.cc seed_blocks.h)
 target_link_libraries(soak PRIVATE kvd_tests_sim_world kvd_program_options kvd_options ${KVD_JEMALLOC})
 add_executable(world_soak world_soak.cc seed_blocks.h)
-target_link_libraries(world_soak PRIVATE kvd_tests_sim_backup kvd_program_options kvd_options ${KVD_JEMALLOC})
+target_link_libraries(world_soak PRIVATE kvd_tests_sim_backup kvd_tests_sim_bursts kvd_program_options kvd_options ${KVD_JEMALLOC})
 # COST is the usual duration in seconds. It starts the longest tests first in a build directory without recorded times.
 add_test(NAME world_seeds COMMAND world_soak --seeds ${KVD_WORLD_SEEDS} --first 1)
 set_tests_properties(world_seeds PROPERTIES TIMEOUT 1800 COST 300)
@@ -31,6 +34,10 @@ kvd_label_test(world_seeds world_soak "")
 add_test(NAME bulk_seeds COMMAND world_soak --bulk --seeds ${KVD_WORLD_SEEDS} --first 1)
 set_tests_properties(bulk_seeds PROPERTIES TIMEOUT 1800 COST 100)
 kvd_label_test(bulk_seeds world_soak "")
+math(EXPR KVD_UPGRADE_SEEDS "${KVD_WORLD_SEEDS} / 5")
+add_test(NAME upgrade_seeds COMMAND world_soak --upgrade --seeds ${KVD_UPGRADE_SEEDS} --first 1)
+set_tests_properties(upgrade_seeds PROPERTIES TIMEOUT 1800)
+kvd_label_test(upgrade_seeds world_soak "")
 kvd_test(world_test SRCS world_test.cc DEPS kvd_tests_sim_world TIMEOUT 900)
 kvd_test(sim_test SRCS sim_test.cc DEPS kvd_tests_sim_world)
 kvd_test(turns_test SRCS turns_test.cc DEPS kvd_tests_sim_world)

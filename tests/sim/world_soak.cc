@@ -8,6 +8,7 @@
 #include "proto/foundation/base/budget.h"
 #include "tests/program_options.h"
 #include "tests/sim/backup/schedule_work.h"
+#include "tests/sim/bursts/burst_work.h"
 #include "tests/sim/seed_blocks.h"
 #include "tests/sim/world/world.h"
 
@@ -29,6 +30,14 @@ std::string Missing(const Totals& all, uint64_t seeds) {
   return absl::StrCat(report, report.empty() || points.empty() ? "" : ", ", points);
 }
 
+void RunWorld(kvd::sim::World* world, kvd::sim::ExtraWork* extra, uint64_t seed, bool verbose,
+              Totals* all) {
+  kvd::sim::WorldReport report = world->Run(extra);
+  if (verbose) std::printf("seed %lu: %s\n", seed, report.ToString().c_str());
+  all->report += report;
+  all->points += world->coverage();
+}
+
 void RunSeed(uint64_t seed, uint64_t seconds, bool verbose, bool bulk, bool backups, Totals* all) {
   kvd::sim::WorldOptions options;
   options.seed = seed;
@@ -41,10 +50,18 @@ void RunSeed(uint64_t seed, uint64_t seconds, bool verbose, bool bulk, bool back
   kvd::sim::World world(options);
   std::optional<kvd::sim::ScheduleWork> schedules;
   if (backups || (!bulk && seed % 7 < 2)) schedules.emplace(&world, seed);
-  kvd::sim::WorldReport report = world.Run(schedules ? &*schedules : nullptr);
-  if (verbose) std::printf("seed %lu: %s\n", seed, report.ToString().c_str());
-  all->report += report;
-  all->points += world.coverage();
+  RunWorld(&world, schedules ? &*schedules : nullptr, seed, verbose, all);
+}
+
+void RunUpgradeSeed(uint64_t seed, uint64_t seconds, bool verbose, Totals* all) {
+  kvd::sim::WorldOptions options;
+  options.seed = seed;
+  options.stores = 3 + static_cast<int>(seed % 2);
+  options.upgrade = true;
+  options.duration = std::chrono::seconds(seconds);
+  kvd::sim::World world(options);
+  kvd::sim::BurstWork bursts(&world, options.stores);
+  RunWorld(&world, &bursts, seed, verbose, all);
 }
 
 }  // namespace
@@ -54,6 +71,7 @@ int main(int argc, char** argv) {
                           "Runs simulated clusters with a controller, moving shards and faults.");
   uint64_t first = 1, seeds = 100, seconds = 10;
   bool verbose = false, coverage = false, stop = false, bulk = false, backups = false;
+  bool upgrade = false;
   app.Add("--first", &first, "First seed");
   app.Add("--seeds", &seeds, "How many");
   app.Add("--seconds-simulated", &seconds, "Of each seed, under faults");
@@ -62,6 +80,8 @@ int main(int argc, char** argv) {
   app.Add("--bulk", &bulk,
           "Only bulk changes, with transactions, reads and watches in their range");
   app.Add("--backups", &backups, "Backup schedules in every seed, beside the other workloads");
+  app.Add("--upgrade", &upgrade,
+          "Several loops, bursts of puts, and an upgrade to batched entries");
   app.Add("--stop", &stop, "At the first seed that fails");
   app.Parse(argc, argv);
   auto start = std::chrono::steady_clock::now();
@@ -70,15 +90,18 @@ int main(int argc, char** argv) {
   uint64_t failed = 0, done = 0, next = first;
   while (next < first + seeds) {
     uint64_t count = std::min(kBlock, first + seeds - next);
-    uint64_t bad = kvd::sim::RunBlock(
-        next, count, [&](uint64_t seed) { RunSeed(seed, seconds, verbose, bulk, backups, all); });
+    uint64_t bad = kvd::sim::RunBlock(next, count, [&](uint64_t seed) {
+      if (upgrade) return RunUpgradeSeed(seed, seconds, verbose, all);
+      RunSeed(seed, seconds, verbose, bulk, backups, all);
+    });
     done += bad == 0 ? count : bad - next + 1;
     next = bad == 0 ? next + count : bad + 1;
     if (bad == 0) continue;
     ++failed;
-    std::printf("seed %lu failed; replay: %s%s --seeds 1 --first %lu --seconds-simulated %lu%s%s\n",
-                bad, kvd::Budget("", "KVD_SMALL_BUDGETS=1 "), argv[0], bad, seconds,
-                bulk ? " --bulk" : "", backups ? " --backups" : "");
+    std::printf(
+        "seed %lu failed; replay: %s%s --seeds 1 --first %lu --seconds-simulated %lu%s%s%s\n", bad,
+        kvd::Budget("", "KVD_SMALL_BUDGETS=1 "), argv[0], bad, seconds, bulk ? " --bulk" : "",
+        backups ? " --backups" : "", upgrade ? " --upgrade" : "");
     std::fflush(stdout);
     if (stop) break;
   }
@@ -86,7 +109,8 @@ int main(int argc, char** argv) {
   std::printf("%lu seeds from %lu, %lu failed, %.1f seeds/s\n%s\n", done, first, failed,
               static_cast<double>(done) / took.count(), all->report.ToString().c_str());
   std::printf("%s", all->points.ToString(kvd::kFaultPointCount, coverage).c_str());
-  std::string missing = bulk ? "" : Missing(*all, done);
+  std::string missing = bulk || upgrade ? "" : Missing(*all, done);
+  if (upgrade && done >= kBlock && all->report.writes_batched == 0) missing = "writes batched";
   bool complete = missing.empty();
   if (!complete) std::printf("never happened in %lu seeds: %s\n", done, missing.c_str());
   return failed == 0 && complete ? 0 : 1;

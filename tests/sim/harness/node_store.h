@@ -96,6 +96,13 @@ class NodeStore {
   // It has found out: its replicas are lost.
   bool knows_old_copy() const { return knows_old_copy_; }
 
+  uint32_t program_version() const { return options_.node.program_version; }
+  // Crashes; the next process supports the newest cluster version.
+  void Upgrade() {
+    if (running()) Crash();
+    options_.node.program_version = kProgramClusterVersion;
+  }
+
   // The next process is started at `address`, and told to join at `seeds`.
   void MoveTo(Node address, std::vector<std::string> seeds);
 

@@ -43,6 +43,8 @@ void World::DrawOptions() {
   if (options_.seed / 13 % 3 == 2) host.log_bytes_retained = 1 << 20;
   // Writes that wait for the next round share an entry.
   if (options_.seed / 2 % 2 == 1) host.core.rounds.bytes_max = 256 << 10;
+  // So that groups on all loops wait for each other, even with few clients.
+  if (options_.seed % 4 == 3) host.core.rounds.gather_commands_min = 1;
   host.truncate_interval = milliseconds(200);
   host.snapshot.give_up_after = milliseconds(3000);
   host.snapshot.resend_after = milliseconds(300);
@@ -74,6 +76,11 @@ void World::DrawOptions() {
   node.importer.chunk_bytes = random.Between(20, 400);
   node.importer.bytes_per_second = random.Chance(0.5) ? 0 : 20'000;
   node.controller.driver.last_round_bytes_max = random.Between(50, 500);
+  if (options_.upgrade) {
+    store_options_.loops = options_.seed % 11 == 0 ? 8 : 2 + options_.seed / 3 % 2;
+    host.core.rounds.bytes_max = 256 << 10;
+    node.program_version = kBatchedEntryClusterVersion - 1;
+  }
   if (!options_.faults) return;
   fault_rate_ = random.Chance(0.1) ? 0 : random.Chance(0.5) ? 0.3 : random.Chance(0.5) ? 1 : 3;
   if (random.Chance(0.6)) network_.faults.loss = static_cast<double>(random.Below(15)) / 100;
@@ -205,6 +212,7 @@ WorldReport World::Run(ExtraWork* extra) {
     if (loss_random_.Chance(0.3)) ScheduleLoss();
     if (copy_random_.Chance(0.2)) ScheduleCopy();
   }
+  if (options_.upgrade) ScheduleUpgrades();
   if (options_.operations) ScheduleOperation();
   ScheduleScan();
   StartNewerClients();

@@ -39,6 +39,8 @@ struct WorldOptions {
   bool jobs = false;       // MapReduce jobs run, and publish theirs
   Duration retention{};    // of history; 0: by the seed
   bool bulk = false;       // clients make bulk changes
+  // Stores have several loops. They start at the version before batched entries, and are upgraded.
+  bool upgrade = false;
 };
 
 // What a scan or a multi-get gave.
@@ -169,6 +171,7 @@ class World {
   // world_faults.cc
   void ScheduleFault();
   void StartLater(StoreId id);
+  void ScheduleUpgrades();
   void CutSomething();
   void ScheduleClock();
   void SetAllAhead();

@@ -40,6 +40,19 @@ void World::StartLater(StoreId id) {
   });
 }
 
+void World::ScheduleUpgrades() {
+  store_options_.node.program_version = kProgramClusterVersion;
+  auto spread = static_cast<uint64_t>(options_.duration / 5 / milliseconds(1));
+  for (const auto& item : stores_) {
+    scheduler_.After(milliseconds(scheduler_.random().Below(spread + 1)),
+                     [store = item.second.get()] {
+                       bool ran = store->running();
+                       store->Upgrade();
+                       if (ran) store->Start();
+                     });
+  }
+}
+
 // One store from all others or from one, both ways or one way, for a while.
 void World::CutSomething() {
   Random& random = scheduler_.random();

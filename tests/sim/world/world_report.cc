@@ -15,6 +15,7 @@ constexpr WorldCounter kCounters[] = {
     {"operations", &WorldReport::operations},
     {"unknown", &WorldReport::unknown},
     {"refused by full disks", &WorldReport::refused},
+    {"writes batched", &WorldReport::writes_batched},
     {"crashes", &WorldReport::crashes},
     {"cuts", &WorldReport::cuts},
     {"pauses", &WorldReport::pauses},

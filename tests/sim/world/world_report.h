@@ -11,7 +11,8 @@ struct WorldReport {
   uint64_t events = 0;
   uint64_t operations = 0;  // of clients
   uint64_t unknown = 0;
-  uint64_t refused = 0;  // as disks are full
+  uint64_t refused = 0;         // as disks are full
+  uint64_t writes_batched = 0;  // applied after another write of their entry, on any replica
   uint64_t crashes = 0;
   uint64_t cuts = 0;
   uint64_t pauses = 0;

@@ -17,8 +17,12 @@ NodeStore& World::MakeStore(StoreId id, const std::string& address, uint64_t non
   options.node.address = address;
   options.node.nonce = nonce;
   auto& store = stores_[id] = std::make_unique<NodeStore>(&scheduler_, &network_, id, options);
-  store->on_applied = [this](NodeStore&, GroupId group, const raft::Entry& entry,
+  store->on_applied = [this](NodeStore& s, GroupId group, const raft::Entry& entry,
                              const shard::CommandResult& result) {
+    bool batched = entry.type == raft::EntryType::kCommand && shard::IsBatched(entry.data);
+    KVD_CHECK_MSG(!batched || s.program_version() >= kBatchedEntryClusterVersion,
+                  "a store has received an entry that its program cannot decode");
+    report_.writes_batched += result.position > 0 ? 1 : 0;
     oracle_.Applied(group, entry, result);
     if (on_applied) on_applied(group, entry, result);
   };
@@ -101,7 +105,7 @@ void World::AskToJoin(uint64_t nonce) {
   request.mutable_join()->set_address(AddressOf(joining.at));
   request.mutable_join()->set_join_nonce(nonce);
   request.mutable_join()->set_cores(4);
-  request.mutable_join()->set_version(kProgramClusterVersion);
+  request.mutable_join()->set_version(store_options_.node.program_version);
   if (joining.knows) request.mutable_join()->set_lost_store_id(joining.before.value());
   leader->process().loop->Post([this, leader, nonce, request] {
     leader->node().Handle(request, [this, nonce](const auto& answer) {
