@@ -30,7 +30,7 @@ tests=(libhttp-parser2.9 libgtest-dev libgmock-dev libbenchmark-dev mold python3
   python3-pytest python3-build python3-setuptools python3-wheel python3-venv python3-pandas python3-gevent
   chromium chromium-driver python3-selenium postgresql python3-psycopg2)
 lint=(git clang-format clang-tidy shellcheck flake8 mypy python3-pytest golang-go protobuf-compiler libprotobuf-dev python3-protobuf)
-bench=(redis-server redis-tools)
+bench=(redis-server redis-tools golang-mongodb-mongo-driver-dev linux-perf)
 mrmpi=(g++ libmrmpi-dev libopenmpi-dev openmpi-bin)
 postgres=(postgresql)
 patroni=(postgresql patroni python3-etcd)

@@ -1,7 +1,7 @@
 """Transactions, watches and leases of kvd and then of etcd; bursts; event loops."""
 from collections.abc import Iterator
 
-from driver import TOOLS, turns
+from driver import TOOLS
 from driver.benchmark import Cell, Rows, Sizes, benchmark, note
 from driver.systems import Etcd, Kvd, etcd_version, result_of, results_of, run, until
 
@@ -92,20 +92,3 @@ def neighbours(burst: int = 60_000, kind: str = "put") -> Rows:
         report = run(TOOLS / "kvbench", "neighbours", "--burst", burst, "--kind", kind,
                      "--connect", ",".join(map(stores.address, stores.processes)))
     yield from ([line] for line in report.splitlines())
-
-
-@benchmark("Store", "Pipelined gets", "Pipelined puts", "Unary gets", "Unary puts", minutes=2,
-           smoke={"seconds": 0.3, "rounds": 1, "keys": 2000})
-def loops(seconds: float = 2.0, rounds: int = 3, keys: int = 20_000) -> Rows:
-    """Operations per second of one store with one and with two event loops."""
-    with (Kvd(1, "--loops", 1) as one, Kvd(1, "--loops", 2) as two,
-          Kvd(1, "--loops", 2, under=["env", "GRPC_POLL_STRATEGY=poll"]) as polling):
-        stores = {"`--loops 1`": one, "`--loops 2`": two,
-                  "`--loops 2`, with `GRPC_POLL_STRATEGY=poll`": polling}
-        for store in stores.values():
-            store.fill(keys=keys)
-        columns = [turns.alternate(stores.values(), rounds, lambda store: store.load(
-            workload, sdk=sdk, connections=4, keys=keys, seconds=seconds))
-            for sdk in (True, False) for workload in ("get", "put")]
-    for label, *cells in zip(stores, *columns):
-        yield [label, *(turns.median(runs, "ops_per_second") for runs in cells)]

@@ -106,6 +106,8 @@ MEASUREMENTS: dict[str, Measurement] = {
     "Unary puts per s, 1 in flight": rate("put", 1),
     "Unary puts per s": rate("put", 64),
     "SDK puts per s, 256 in flight": rate("put", 256, sdk=True),
+    "Unary gets per s, after these puts": rate("get", 64),
+    "SDK gets per s, after these puts": rate("get", 64, sdk=True),
     "YCSB-A (half updates) per s": rate("ycsb-a", 64),
     "YCSB-B (5 % updates) per s": rate("ycsb-b", 64),
     "Scans of 100 rows per s, 8 in flight": rate("scan", 8),

@@ -1,8 +1,10 @@
 """Programs that measure one component without a cluster."""
+import json
 import re
+import statistics
 import subprocess
 
-from driver import BIN
+from driver import BIN, TOOLS, turns
 from driver.benchmark import Rows, benchmark, note
 
 TESTS = BIN.parent / "tests"
@@ -45,3 +47,19 @@ def controller(stores: int = 1000, groups: int = 8000, shards: int = 1_000_000) 
         label = "full pass over a balanced cluster" if name == "looking on" else name
         yield [label.capitalize(), f"{float(mean):.1f} ({float(most):.1f})"]
     yield f"{stores:,} stores, {groups:,} groups and {shards:,} shards."
+
+
+@benchmark("Work", "RocksDB's, ns per row", "kvd's, ns per row", "kvd / RocksDB", minutes=1,
+           smoke={"rounds": 1})
+def storage(rounds: int = 5) -> Rows:
+    """CPU time with kvd's memtable and SST reader, and with those of RocksDB."""
+    def nanoseconds(name: str) -> float:
+        report = subprocess.check_output([TOOLS / "micro", f"--benchmark_filter=^{name}",
+                                          "--benchmark_format=json"])
+        return 1e9 / float(json.loads(report)["benchmarks"][0]["items_per_second"])
+
+    for label, name in (("Memtable: random writes and their flush", "Memtable"),
+                        ("SST reader: a scan of compacted files", "SstReader")):
+        theirs, ours = turns.alternate((f"{name}/0", f"{name}/1"), rounds, nanoseconds)
+        yield [label, statistics.median(theirs), statistics.median(ours),
+               turns.median_ratio(ours, theirs)]

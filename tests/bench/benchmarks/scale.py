@@ -81,8 +81,8 @@ def groups(counts: Sizes = (1, 4, 16, 64), keys: int = 1_000_000, seconds: float
                    100 * max(idle)]
 
 
-@benchmark("Stores", "Puts per s", "CPU per put, µs", "Relative to one group", "Gets per s",
-           "CPU per get, µs", minutes=5,
+@benchmark("Stores", "Puts per s", "CPU per put, µs", "Relative to one group",
+           "With later compactions, µs", "Gets per s", "CPU per get, µs", minutes=5,
            smoke={"count": 2, "loops": 2, "keys": 2000, "seconds": 0.3, "rounds": 1})
 def groups_and_loops(count: int = 16, loops: int = 5, keys: int = 100_000, seconds: float = 3.0,
                      rounds: int = 5, release: str = "") -> Rows:
@@ -95,20 +95,31 @@ def groups_and_loops(count: int = 16, loops: int = 5, keys: int = 100_000, secon
         clusters["One group, the release"] = FixedGroups(3, 1, programs=release)
 
     def measure(cluster: Kvd, workload: str) -> Result:
+        before = totals(cluster)
         result = cluster.load(workload, sdk=True, in_flight=256, keys=keys, seconds=seconds)
         note(workload, result["ops_per_second"], "per s;", result[cpu], "µs")
         cluster.await_compactions()  # they would otherwise run during the next cluster's turn
-        return result
+        return result | {name: value - before[name] for name, value in totals(cluster).items()}
+
+    def totals(cluster: Kvd) -> Result:
+        time.sleep(min(seconds, 1.1))  # metrics are collected once a second
+        return {"cpu": sum(cluster.cpu_seconds()), "puts": sum(
+            sum(cluster.metric(n, "kvd_raft_proposals_total")) for n in cluster.processes)}
 
     cpu = "server_cpu_us_per_op"
     with contextlib.ExitStack() as stack:
         for one in clusters.values():
             stack.enter_context(one).scatter_and_fill(keys, one.count)
+            # The steady state begins when each group has truncated its log.
+            for _ in range(3):
+                one.fill(keys=keys)
+            one.await_compactions()
         puts, gets = (alternate(clusters.values(), rounds, lambda one: measure(one, workload))
                       for workload in ("put", "get"))
     for label, put, get in zip(clusters, puts, gets):
         yield [label, median(put, "ops_per_second"), median(put, cpu),
                median_ratio(values(put, cpu), values(puts[0], cpu)),
+               1e6 * sum(values(put, "cpu")) / max(sum(values(put, "puts")), 1),
                median(get, "ops_per_second"), median(get, cpu)]
 
 

@@ -14,11 +14,9 @@ struct Subcommand {
 };
 
 constexpr Subcommand kSubcommands[] = {
-    {"endurance", kvd::bench::endurance::Main},
-    {"leases", kvd::bench::leases::Main},
-    {"moves", kvd::bench::moves::Main},
-    {"neighbours", kvd::bench::neighbours::Main},
-    {"transactions", kvd::bench::transactions::Main},
+    {"endurance", kvd::bench::endurance::Main},   {"flood", kvd::bench::flood::Main},
+    {"leases", kvd::bench::leases::Main},         {"moves", kvd::bench::moves::Main},
+    {"neighbours", kvd::bench::neighbours::Main}, {"transactions", kvd::bench::transactions::Main},
     {"watches", kvd::bench::watches::Main},
 };
 

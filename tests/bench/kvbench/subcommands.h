@@ -6,6 +6,9 @@ namespace kvd::bench {
 namespace endurance {
 int Main(int argc, char** argv);
 }
+namespace flood {
+int Main(int argc, char** argv);
+}
 namespace leases {
 int Main(int argc, char** argv);
 }

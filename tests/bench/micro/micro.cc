@@ -6,8 +6,11 @@
 #include "proto/foundation/base/check.h"
 #include "proto/foundation/encoding/crc32c.h"
 #include "raft/core/core.h"
+#include "raft/rocks/open_database.h"
 #include "server/group/state/command.h"
 #include "server/storage/mvcc/mvcc_reader.h"
+#include "server/storage/rocks/memtable/tree_memtable.h"
+#include "server/storage/rocks/rocks_adapters.h"
 #include "server/storage/rocks/rocks_engine.h"
 #include "tests/scratch_directory.h"
 
@@ -125,6 +128,50 @@ void BatchApply(benchmark::State& state) {
   state.SetItemsProcessed(state.range(0) * state.iterations());
 }
 BENCHMARK(BatchApply)->Arg(1)->Arg(64);
+
+// Writes in batches of 64, and their flush. Argument 1: with kvd's memtable; 0: with RocksDB's.
+void Memtable(benchmark::State& state) {
+  constexpr int kBatches = 600, kRows = 64;
+  ScratchDirectory directory;
+  rocksdb::Options options;
+  options.create_if_missing = options.disable_auto_compactions = true;
+  options.allow_concurrent_memtable_write = false;
+  options.compression = rocksdb::kNoCompression;
+  if (state.range(0) == 1) options.memtable_factory = storage::NewTreeMemtableFactory();
+  std::unique_ptr<rocksdb::DB> db;
+  KVD_CHECK(raft::OpenDatabaseIn(directory.path() + "/data", options, &db).ok());
+  rocksdb::WriteOptions write;
+  write.disableWAL = true;
+  Random random(1);
+  uint64_t at = 1;
+  for ([[maybe_unused]] auto _ : state) {
+    for (int i = 0; i < kBatches; ++i) {
+      storage::RocksBatch batch;
+      for (int row = 0; row < kRows; ++row) AddVersion(batch, random.Below(kKeys), Timestamp(++at));
+      KVD_CHECK(db->Write(write, &batch.batch).ok());
+    }
+    KVD_CHECK(db->Flush({}).ok());
+  }
+  state.SetItemsProcessed(state.iterations() * kBatches * kRows);
+}
+BENCHMARK(Memtable)->Arg(0)->Arg(1)->MeasureProcessCPUTime();
+
+// A job's scan of compacted files. Argument 1: with kvd's reader; 0: with RocksDB's iterator.
+void SstReader(benchmark::State& state) {
+  Loaded loaded;
+  KVD_CHECK(loaded.engine->CompactAll().ok());
+  auto view = loaded.engine->Snapshot();
+  storage::IterateOptions options{.fill_cache = false, .bulk = state.range(0) == 1};
+  std::tie(options.lower, options.upper) = storage::VersionBounds(kGroup, KeyRange());
+  for ([[maybe_unused]] auto _ : state) {
+    uint64_t rows = 0;
+    auto it = view->NewIterator(options);
+    for (it->Seek(options.lower); it->Valid(); it->Next()) rows += it->value().empty() ? 0 : 1;
+    KVD_CHECK(rows == kKeys);
+  }
+  state.SetItemsProcessed(state.iterations() * static_cast<int64_t>(kKeys));
+}
+BENCHMARK(SstReader)->Arg(0)->Arg(1);
 
 class NoReader : public raft::LogReader {
  public:
