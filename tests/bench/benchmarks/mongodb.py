@@ -43,7 +43,7 @@ class ReplicaSet:
         return float(result["ops_per_second"])
 
 
-# The workload, the operations in flight, whether kvd is used through the SDK, and MongoDB's options.
+# The workload, the operations in flight, whether kvd's SDK is used, and MongoDB's options.
 LOADS: dict[str, tuple[str, int, bool, dict[str, Any]]] = {
     "Unary puts, 1 in flight": ("put", 1, False, {}),
     "Unary puts, 64 in flight": ("put", 64, False, {}),
