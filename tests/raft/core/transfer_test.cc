@@ -49,6 +49,21 @@ class Transfer : public testing::Test {
   Term term_;
 };
 
+TEST(TransferWithRounds, DoesNotWaitForTheLeadersDisk) {
+  Harness h(3, {.rounds = {.bytes_max = 1000}});
+  h.Campaign(1);
+  h.Elapse(milliseconds(500));
+  h.node(1).disk_stopped = true;
+  for (const char* command : {"in flight", "waits for the next round"}) {
+    ASSERT_TRUE(h.Propose(1, command).ok());
+    h.Stabilize();
+  }
+  ASSERT_LT(h.core(3).log().last_index(), h.core(1).log().last_index());
+  ASSERT_TRUE(h.core(1).TransferLeadership(h.now(), ReplicaId(3)).ok());
+  h.Stabilize();
+  EXPECT_TRUE(h.core(3).IsLeader());
+}
+
 TEST_F(Transfer, TimeoutNowOfLongAgoIsNotObeyed) {
   Message late = Take(MessageType::kTimeoutNow, 3);
   h_.Elapse(milliseconds(3000));
