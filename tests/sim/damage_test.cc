@@ -58,6 +58,8 @@ class StateDamage : public testing::Test {
     auto at = store.engine().contents().lower_bound(prefix);
     ASSERT_TRUE(at != store.engine().contents().end() && storage::IsVersionOf(prefix, at->first));
     ASSERT_TRUE(store.engine().Damage(at->first, rot));
+    // The leader's row cache would still have the intact value.
+    store.group().ResizeRowCache(0);
   }
   absl::StatusOr<std::string> Read(SimStore& store, const std::string& key) {
     auto found = store.group().reader().Get(key, store.group().meta().clock);
