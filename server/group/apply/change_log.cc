@@ -20,8 +20,9 @@ char* ChangeLog::Allocate(size_t bytes, Timestamp at) {
     bool large = bytes > usual / 8;
     bool last_is_open = !blocks_.empty() && block->used < block->size;
     size_t size = large ? bytes : usual;
-    block = blocks_.insert(large && last_is_open ? block : blocks_.end(),
-                           {std::make_unique_for_overwrite<char[]>(size), size});
+    block = blocks_.insert(large && last_is_open ? block : blocks_.end(), Block());
+    block->data = std::make_unique_for_overwrite<char[]>(size);
+    block->size = size;
     block_bytes_ += sizeof(Block) + size;
   }
   block->newest = std::max(block->newest, at);
