@@ -1,11 +1,12 @@
 """kvd and a MongoDB replica set with majority, journaled writes."""
 import json
 import statistics
+import time
 from typing import Any
 
 from benchmarks.comparison import rate
 from driver import SOURCE, TOOLS, turns, usage
-from driver.benchmark import Rows, benchmark
+from driver.benchmark import Rows, benchmark, note
 from driver.systems import Kvd, flags_of, run, until
 
 import go_programs
@@ -35,7 +36,12 @@ class ReplicaSet:
 
     def await_idle(self) -> None:
         """Secondaries apply writes after they have acknowledged them."""
-        usage.when_steady(lambda: sum(map(usage.cpu_seconds, self.pids)), 0.1, 0.5)
+        for _ in range(10):
+            before = sum(map(usage.cpu_seconds, self.pids))
+            time.sleep(0.5)
+            if sum(map(usage.cpu_seconds, self.pids)) - before < 0.1:
+                return
+        note("MongoDB stays busy, which slows the next turn")
 
     def rate(self, **options: Any) -> float:
         result = json.loads(run(*self.client, *flags_of(options)))
@@ -54,7 +60,7 @@ LOADS: dict[str, tuple[str, int, bool, dict[str, Any]]] = {
 }
 
 
-@benchmark("Workload", "kvd, per s", "MongoDB, per s", "kvd / MongoDB", minutes=4,
+@benchmark("Workload", "kvd, per s", "MongoDB, per s", "kvd / MongoDB", minutes=7,
            smoke={"rounds": 1, "seconds": 0.3, "keys": 2000})
 def mongodb(rounds: int = 3, seconds: float = 3.0, keys: int = 100_000) -> Rows:
     """Puts and gets on three stores, and on three members of a replica set."""
