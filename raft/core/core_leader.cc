@@ -66,7 +66,7 @@ void Core::CloseEntry() {
 }
 
 bool Core::HoldsBack() const {
-  // The target of a transfer needs all entries, and the reason for it may be this slow disk.
+  // The target of a transfer needs all entries, even if the leader's own disk is slow.
   if (transfer_target_) return false;
   return role_ == Role::kLeader && rounds_.Hold(log_.stable(), commit_index(), now_);
 }

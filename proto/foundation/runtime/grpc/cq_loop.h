@@ -139,9 +139,9 @@ class CqLoop : public Loop {
   // Whether this loop's thread takes care of a task that it has posted to `other`.
   bool OffersHelp(CqLoop* other);
   bool HasTimeToHelp() const;
-  // Runs the tasks of those loops while it has time, and wakes the remaining ones.
+  // Runs the tasks of the loops in helped_ while it has time, and wakes the remaining ones.
   void HelpOthers();
-  // On another loop's thread. Returns whether this loop's own thread may go on sleeping.
+  // Runs posted tasks on another loop's thread. Returns false if this loop needs a wake-up.
   bool RunOnHelper();
   void WakeIfNeeded();
 
