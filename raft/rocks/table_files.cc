@@ -120,6 +120,7 @@ class TableFile : public rocksdb::FSRandomAccessFile {
   // RocksDB takes Incomplete for "not in the cache": it looks there again next time.
   IOStatus ReadIn(Attempt& attempt, uint64_t offset, size_t n, Slice* result, char* scratch) const {
     *result = Slice(scratch, 0);
+    Attempt::CountBytes(n);
     const Pieces::Piece* piece = attempt.Find(file_.get(), offset, n);
     if (piece == nullptr) {
       if (file_->ReadCached(offset, n, scratch)) {

@@ -27,14 +27,15 @@ absl::StatusOr<size_t> Applier::Apply(absl::Span<const raft::ApplyItem> items) {
   if (replica_.halted) return absl::DataLossError("the state is corrupt");
   const ImportBuffer& imports = handlers_->shards.imports();
   if (fetches_values_ || imports.delaying()) return 0;
-  auto applied = ApplyUntilMissing(items);
-  if (!applied.ok()) return replica_.Halt(applied.status());
-  if (*applied < items.size()) {
-    if (!imports.delaying()) FetchValues(items.subspan(*applied));
-  } else if (replica_.meta.applied.index >= expected_upto_) {
-    values_ = nullptr;
+  auto progress = ApplyTurn(items);
+  if (!progress.ok()) return replica_.Halt(progress.status());
+  size_t applied = progress->entries;
+  if (applied == items.size()) {
+    if (replica_.meta.applied.index >= expected_upto_) values_ = nullptr;
+  } else if (!imports.delaying()) {
+    progress->needs_values ? FetchValues(items.subspan(applied)) : ContinueInNextTurn();
   }
-  if (*applied == 0) return 0;
+  if (applied == 0) return 0;
   if (replica_.loop != nullptr)
     replica_.applied_times.Note(replica_.loop->Now(), replica_.meta.clock);
   if (replica_.events.on_changes && replica_.recent.changes().has_fresh())
@@ -44,9 +45,8 @@ absl::StatusOr<size_t> Applier::Apply(absl::Span<const raft::ApplyItem> items) {
   return applied;
 }
 
-// Returns the number of entries applied: all of them, or those before the first that needs the
-// disk or the rows of a move.
-absl::StatusOr<size_t> Applier::ApplyUntilMissing(absl::Span<const raft::ApplyItem> items) {
+// Stops at an entry that needs the disk or the rows of a move, or when the turn has read enough.
+absl::StatusOr<Applier::Progress> Applier::ApplyTurn(absl::Span<const raft::ApplyItem> items) {
   // Versions are larger than the operations of their entry: reserve a quarter more, and 64 B.
   constexpr size_t kEach = 64;
   size_t bytes = kEach;
@@ -55,7 +55,8 @@ absl::StatusOr<size_t> Applier::ApplyUntilMissing(absl::Span<const raft::ApplyIt
   if (replica_.loop_disk.waits()) may_wait.emplace();
   auto batch = replica_.engine->NewBatch();
   batch->Reserve(bytes);
-  size_t applied = 0;
+  Progress progress;
+  size_t bytes_read = 0;
   for (const raft::ApplyItem& item : items) {
     KVD_FAULT_POINT(kBetweenEntries);
     Attempt attempt(&values_);
@@ -64,16 +65,20 @@ absl::StatusOr<size_t> Applier::ApplyUntilMissing(absl::Span<const raft::ApplyIt
       // Discard the entry's writes. A batch with earlier entries needs no repair: it admits only
       // commands that read none of its keys, and these write nothing until all reads are complete.
       if (!replica_.unwritten) batch = replica_.engine->NewBatch();
+      progress.needs_values = true;
       break;
     }
     if (!status.ok()) return status;
-    if (handlers_->shards.imports().delaying()) break;
-    ++applied;
+    if (handlers_->shards.imports().delaying() || replica_.meta.applied.index < item.entry->index)
+      break;
+    ++progress.entries;
+    bytes_read += attempt.bytes();
+    if (bytes_read >= replica_.options.apply_read_bytes_max) break;
   }
-  if (!replica_.unwritten) return applied;
+  if (!replica_.unwritten) return progress;
   absl::Status written = WriteBatch(batch);
   if (!written.ok()) return written;
-  return applied;
+  return progress;
 }
 
 absl::Status Applier::ApplyOne(const raft::ApplyItem& item,
@@ -137,10 +142,15 @@ absl::Status Applier::WriteBatch(std::unique_ptr<storage::WriteBatch>& batch) {
   return absl::OkStatus();
 }
 
+void Applier::ContinueInNextTurn() {
+  if (values_ != nullptr && values_->bytes() > kValueBytesMax) values_ = nullptr;
+  if (replica_.attached) replica_.host->ResumeApplying(replica_.group);
+}
+
 void Applier::FetchValues(absl::Span<const raft::ApplyItem> items) {
   KVD_FAULT_POINT(kValuesMissing);
-  for (size_t i = 1, commands = 0; i < items.size() && commands < kRehearsedMax; ++i)
-    commands += Rehearse(*items[i].entry, &values_);
+  ReadAhead ahead{&values_};
+  for (size_t i = 1; i < items.size() && !IsFull(ahead); ++i) Rehearse(*items[i].entry, &ahead);
   fetches_values_ = true;
   expects_until_ = replica_.loop->Now() + kExpectsFor;
   replica_.loop_disk.Fetch(values_, [this, alive = replica_.Alive()] {
@@ -153,8 +163,8 @@ void Applier::FetchValues(absl::Span<const raft::ApplyItem> items) {
 void Applier::Expect(absl::Span<const raft::EntryPtr> entries) {
   if (replica_.halted || replica_.loop->Now() >= expects_until_) return;
   std::shared_ptr<Pieces> pieces;
-  for (size_t i = 0, commands = 0; i < entries.size() && commands < kRehearsedMax; ++i)
-    commands += Rehearse(*entries[i], &pieces);
+  ReadAhead ahead{&pieces};
+  for (size_t i = 0; i < entries.size() && !IsFull(ahead); ++i) Rehearse(*entries[i], &ahead);
   if (pieces == nullptr) return;
   expected_upto_ = entries.back()->index;
   replica_.loop_disk.Fetch(pieces, [this, pieces, alive = replica_.Alive()] {
@@ -166,27 +176,33 @@ void Applier::Expect(absl::Span<const raft::EntryPtr> entries) {
   });
 }
 
-size_t Applier::Rehearse(const raft::Entry& entry, std::shared_ptr<Pieces>* pieces) {
-  if (entry.type != raft::EntryType::kCommand) return 1;
-  size_t reading = 0;
-  if (IsBatched(entry.data)) {
-    Command write;
-    for (std::string_view rest = entry.data; TakeBatched(&rest, &write);)
-      reading += Rehearse(write, entry.term, pieces) ? 1 : 0;
-  } else if (auto command = DecodeCommand(entry.data); command.ok()) {
-    Rehearse(*command, entry.term, pieces);
-  }
-  return std::max<size_t>(reading, 1);
+bool Applier::IsFull(const ReadAhead& ahead) const {
+  return ahead.commands >= kRehearsedMax || ahead.bytes >= replica_.options.apply_read_bytes_max;
 }
 
-bool Applier::Rehearse(const Command& command, Term term, std::shared_ptr<Pieces>* pieces) {
+void Applier::Rehearse(const raft::Entry& entry, ReadAhead* ahead) {
+  size_t before = ahead->commands;
+  if (entry.type != raft::EntryType::kCommand) return;
+  if (IsBatched(entry.data)) {
+    Command write;
+    for (std::string_view rest = entry.data; !IsFull(*ahead) && TakeBatched(&rest, &write);)
+      Rehearse(write, entry.term, ahead);
+  } else if (auto command = DecodeCommand(entry.data); command.ok()) {
+    Rehearse(*command, entry.term, ahead);
+  }
+  // Decoding an entry is work too, even if it reads nothing.
+  ahead->commands = std::max(ahead->commands, before + 1);
+}
+
+void Applier::Rehearse(const Command& command, Term term, ReadAhead* ahead) {
   CommandHandler& handler = handlers_->For(command.kind);
-  if (!handler.CanRehearse() || !handler.Reads(command)) return false;
-  Attempt rehearsal = Attempt::Rehearsal(pieces);
+  if (!handler.CanRehearse() || !handler.Reads(command)) return;
+  Attempt rehearsal = Attempt::Rehearsal(ahead->pieces);
   auto batch = replica_.engine->NewBatch();
   Timestamp timestamp = std::max(command.timestamp, replica_.meta.clock + 1);
   (void)handler.Execute(command, {timestamp, term, *batch});
-  return true;
+  ++ahead->commands;
+  ahead->bytes += rehearsal.bytes();
 }
 
 }  // namespace kvd::shard

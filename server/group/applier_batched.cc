@@ -1,6 +1,6 @@
 // Applies an entry with several writes, in two passes. The first does all reads and changes
-// nothing, so it can wait for the disk. The second cannot fail, and adds all writes to one write
-// batch.
+// nothing, so it can wait for the disk and take several turns. The second cannot fail, and adds all
+// writes to one write batch.
 #include <algorithm>
 #include <string_view>
 #include <utility>
@@ -42,21 +42,29 @@ class RowPrefetcher {
 
 absl::Status Applier::ApplyBatched(const raft::ApplyItem& item,
                                    std::unique_ptr<storage::WriteBatch>& batch) {
-  std::list<PlannedWrite> plans;
-  absl::Status read = PlanBatched(*item.entry, batch, &plans);
-  if (!read.ok() || Attempt::HasMissed()) return read;
+  if (plans_.empty() || planned_ != item.entry->index) {
+    absl::Status listed = ListPlans(*item.entry, batch);
+    if (!listed.ok()) return listed;
+  }
+  if (!plans_.empty()) {
+    absl::Status read =
+        replica_.RunExecutor({Timestamp(), item.entry->term, *batch},
+                             [this](Executor& executor) { return AdvancePlans(executor); });
+    if (!read.ok() || !plans_.back().complete) return read;
+  }
   NoteApplied(*item.entry);
   uint32_t writes = replica_.RunExecutor(
       {Timestamp(), item.entry->term, *batch},
-      [&](Executor& executor) { return CommitBatched(item, std::move(plans), executor); });
+      [&](Executor& executor) { return CommitBatched(item, std::exchange(plans_, {}), executor); });
   replica_.requests += writes;
   joined_writes_ += writes - 1;
   return absl::OkStatus();
 }
 
-absl::Status Applier::PlanBatched(const raft::Entry& entry,
-                                  std::unique_ptr<storage::WriteBatch>& batch,
-                                  std::list<PlannedWrite>* plans) {
+absl::Status Applier::ListPlans(const raft::Entry& entry,
+                                std::unique_ptr<storage::WriteBatch>& batch) {
+  plans_.clear();
+  planned_ = entry.index;
   Command write;
   Timestamp timestamp = replica_.meta.clock;
   std::string_view rest = entry.data;
@@ -69,21 +77,24 @@ absl::Status Applier::PlanBatched(const raft::Entry& entry,
     rows.Add(write);
     if (!handlers_->writes.Reads(write)) continue;
     reads_unwritten = reads_unwritten || replica_.touched.MayHaveKeyOf(write);
-    plans->push_back({position, std::exchange(write, {})});
+    plans_.push_back({position, std::exchange(write, {})});
   }
   rows.Flush();
-  if (plans->empty()) return absl::OkStatus();
-  if (replica_.unwritten && reads_unwritten) {
-    absl::Status written = WriteBatch(batch);
-    if (!written.ok()) return written;
+  return replica_.unwritten && reads_unwritten ? WriteBatch(batch) : absl::OkStatus();
+}
+
+absl::Status Applier::AdvancePlans(Executor& executor) {
+  const Attempt* attempt = Attempt::Current();
+  absl::Status read;
+  // Continues after a miss, so that the missing values are fetched together.
+  for (PlannedWrite& one : plans_) {
+    if (one.complete) continue;
+    one.plan = {};
+    read.Update(executor.PlanWrite(one.command, one.command.timestamp, &one.plan));
+    one.complete = read.ok() && !Attempt::HasMissed();
+    if (attempt != nullptr && attempt->bytes() >= replica_.options.apply_read_bytes_max) break;
   }
-  return replica_.RunExecutor({timestamp, entry.term, *batch}, [plans](Executor& executor) {
-    // Continues after a miss, so that all missing values are fetched together.
-    absl::Status read;
-    for (PlannedWrite& one : *plans)
-      read.Update(executor.PlanWrite(one.command, one.command.timestamp, &one.plan));
-    return read;
-  });
+  return read;
 }
 
 uint32_t Applier::CommitBatched(const raft::ApplyItem& item, std::list<PlannedWrite> plans,

@@ -8,12 +8,18 @@ namespace {
 constexpr size_t kBatchedEntryBytesMax = 64 << 10;
 // For a larger write, the copy into the entry costs more than an entry of its own.
 constexpr size_t kBatchedWriteBytesMax = 8 << 10;
-// The values that an entry reads are in memory together, and each may have the largest size.
+// No write of an entry is answered before all have read, and each value may have the largest size.
 constexpr size_t kBatchedReadsMax = 16;
+// The appends of an entry also write their values again, in one turn of the loop.
+constexpr size_t kReadsPerAppend = 8;
 
 size_t KeysRead(const Command& command) {
   auto reads = [](const std::vector<Operation>& operations) {
-    return static_cast<size_t>(std::ranges::count_if(operations, &Operation::reads));
+    size_t count = 0;
+    for (const Operation& op : operations) {
+      if (op.reads()) count += op.type == Operation::Type::kAppend ? kReadsPerAppend : 1;
+    }
+    return count;
   };
   return command.conditions.size() + std::max(reads(command.operations), reads(command.otherwise));
 }

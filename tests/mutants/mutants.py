@@ -385,7 +385,7 @@ MUTANTS = [
     ("batched: writes of one key share an entry", "server/group/entry_batcher.cc",
      "fits && !keys_.MayHaveKeyOf(command)", "fits"),
     ("batched: an entry is applied before its values are there", "server/group/applier_batched.cc",
-     "if (!read.ok() || Attempt::HasMissed()) return read;", "if (!read.ok()) return read;"),
+     "one.complete = read.ok() && !Attempt::HasMissed();", "one.complete = true;"),
     ("keys that end are passed over while they are read", "server/group/handlers/expiry_handler.cc",
      "if (Attempt::HasMissed()) {\n    replica_.meta.expiring", "if (false) {\n    replica_.meta.expiring"),
     ("an output leaves out the rows that are being read",

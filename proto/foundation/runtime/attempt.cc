@@ -93,6 +93,10 @@ bool Attempt::IsAgain() {
   return current != nullptr && current->again_;
 }
 
+void Attempt::CountBytes(size_t bytes) {
+  if (Attempt* current = Current()) current->bytes_ += bytes;
+}
+
 void Attempt::Miss(const std::shared_ptr<const PieceSource>& source, uint64_t offset,
                    size_t bytes) {
   missed_ = true;

@@ -89,6 +89,8 @@ class Attempt {
 
   // Whether everything was in memory so far. If not, nothing that was read may be used.
   bool whole() const { return !missed_; }
+  // A measure of its work: the bytes requested from files, plus those of the versions read.
+  size_t bytes() const { return bytes_; }
 
   // The innermost one on this thread; null if there is none, or the thread may wait.
   static Attempt* Current();
@@ -96,6 +98,8 @@ class Attempt {
   static bool HasMissed();
   // Whether this thread is in an attempt that follows one that was not whole.
   static bool IsAgain();
+  // Adds to bytes() of the current attempt, if there is one.
+  static void CountBytes(size_t bytes);
 
   // For files. What was fetched for this attempt: see Pieces::Find.
   const Pieces::Piece* Find(const PieceSource* source, uint64_t offset, size_t bytes) const {
@@ -112,6 +116,7 @@ class Attempt {
   Attempt* const outer_;
   const bool again_;
   bool missed_;
+  size_t bytes_ = 0;
 };
 
 // Whether this thread runs a loop that may not wait for the disk.

@@ -87,10 +87,10 @@ class StateMachine {
   // Whether Apply would not have to wait for the disk. While it would, nothing is applied: the loop
   // must answer. Asked in every turn, and often while it would.
   virtual bool CanApply() { return true; }
-  // Applies entries of all types in order, and returns how many. The first of the others needs what
-  // is being read from disk: Host::ResumeApplying is called once that is there. DATA_LOSS if the
-  // state is damaged: then this replica applies nothing more, and its process is about to end. Any
-  // other failure ends the process at once.
+  // Applies entries of all types in order, and returns how many. The others wait for the disk or
+  // for a later turn: the state machine calls Host::ResumeApplying for them. DATA_LOSS if the state
+  // is damaged: then this replica applies nothing more, and its process is about to end. Any other
+  // failure ends the process at once.
   virtual absl::StatusOr<size_t> Apply(absl::Span<const ApplyItem> items) = 0;
   // These entries are being written to the log: what applying them needs can be read ahead.
   virtual void Expect(absl::Span<const EntryPtr> /*entries*/) {}

@@ -25,6 +25,9 @@ struct DataGroupOptions {
   uint32_t resolved_keys_max = 5'000;
   // Keys that one expiry entry examines. The leader's value applies.
   uint32_t expired_keys_max = 200;
+  // After reading this much, applying continues in the next turn of the loop. Also bounds the
+  // reading ahead for later entries.
+  size_t apply_read_bytes_max = Budget<size_t>(4 << 20, 16 << 10);
   size_t snapshot_chunk_bytes = 256 << 10;
   // The size of the row cache (0 disables it), and of its largest row.
   size_t row_cache_bytes = 32 << 20;

@@ -8,6 +8,7 @@ absl::StatusOr<std::optional<StoredVersion>> GetThrough(RowCache* rows, const Mv
                                                         std::string_view user_key, Timestamp at,
                                                         bool newest, bool counts) {
   if (const RowCache::Row* row = rows->Find(user_key, at, counts)) {
+    Attempt::CountBytes(row->bytes().size());
     std::optional<StoredVersion> version(std::in_place, row->timestamp, std::string(row->bytes()));
     if (!version->version.IsLiveAt(at)) return std::nullopt;
     return version;

@@ -6,6 +6,7 @@
 #include "proto/foundation/base/check.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/foundation/encoding/crc32c.h"
+#include "proto/foundation/runtime/attempt.h"
 #include "proto/types/error.h"
 #include "server/storage/engine/overwrite.h"
 #include "server/storage/mvcc/gc_filter.h"
@@ -82,6 +83,7 @@ absl::StatusOr<std::optional<StoredVersion>> MvccReader::NewestVersion(std::stri
     auto version = DecodeVersion(it->value());
     if (!version) return Malformed(it->key());
     if (version->kind == VersionKind::kOutcome) continue;
+    Attempt::CountBytes(it->value().size());
     absl::Status sum = version->IsLiveAt(at) ? CheckSum(user_key, *version) : absl::OkStatus();
     if (!sum.ok()) return sum;
     return std::optional<StoredVersion>(std::in_place, TimestampOf(it->key()),
@@ -129,6 +131,7 @@ absl::StatusOr<std::optional<StoredVersion>> MvccReader::At(std::string_view use
   auto bytes = view_->Get(VersionKey(group_, user_key, timestamp));
   if (!bytes.ok()) return bytes.status();
   if (!bytes->has_value()) return std::nullopt;
+  Attempt::CountBytes((*bytes)->size());
   absl::Status whole = CheckVersion(VersionKey(group_, user_key, timestamp), **bytes);
   if (!whole.ok()) return whole;
   return std::optional<StoredVersion>(std::in_place, timestamp, **std::move(bytes));

@@ -1,4 +1,5 @@
 // One client asks without end. The others are served as before, and no group loses its leader.
+#include <algorithm>
 #include <map>
 
 #include "absl/strings/str_cat.h"
@@ -116,6 +117,40 @@ TEST_F(Flood, WithTurnsTheyStay) {
   EXPECT_TRUE(world_->Await([&] { return answered_ + failed_ == 3'000; }));
   EXPECT_EQ(failed_, 0);
   EXPECT_EQ(Terms(), terms_);
+}
+
+TEST_F(Flood, SmallWritesToLargeValuesAreAppliedInShortTurns) {
+  constexpr int kKeys = 32;
+  constexpr size_t kValueBytes = 1 << 20;
+  Begin();
+  for (int i = 0; i < kKeys; ++i)
+    ASSERT_TRUE(world_->asker().Put(absl::StrCat("big", i), std::string(kValueBytes, 'v')).ok());
+  ASSERT_EQ(world_->store(1).node().identity().version, kProgramClusterVersion);
+  std::map<uint64_t, size_t> bytes_by_turn;
+  world_->on_applied = [&](GroupId, const raft::Entry&, const shard::CommandResult& result) {
+    if (result.position == 0)
+      bytes_by_turn[world_->scheduler().events()] += Attempt::Current()->bytes();
+  };
+  shard::DataGroup& group = *world_->Leader(GroupId(2))->node().groups().Find(GroupId(2))->group;
+  for (auto type : {shard::Operation::Type::kAppend, shard::Operation::Type::kDelete}) {
+    int done = 0;
+    for (int i = 0; i < kKeys; ++i) {
+      shard::Command write;
+      write.operations.push_back({.type = type, .key = absl::StrCat("big", i)});
+      group.Submit(write, [&](const auto& result) {
+        const shard::OperationResult& item = result.value().items.at(0);
+        EXPECT_TRUE(item.length == kValueBytes || item.existed);
+        ++done;
+      });
+    }
+    ASSERT_TRUE(world_->Await([&] { return done == kKeys; }));
+  }
+  world_->on_applied = nullptr;
+  size_t most =
+      std::ranges::max_element(bytes_by_turn, {}, [](auto turn) { return turn.second; })->second;
+  EXPECT_GE(most, kValueBytes);
+  EXPECT_LE(most, 2 * shard::DataGroupOptions().apply_read_bytes_max + kValueBytes);
+  EXPECT_GT(world_->report().writes_batched, 30u);
 }
 
 }  // namespace
