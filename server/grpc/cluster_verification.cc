@@ -16,8 +16,10 @@ void ClusterService::StartVerification(v1::StartVerificationRequest* request,
   }
   shard::Command command;
   command.kind = shard::CommandKind::kVerify;
-  command.verification = loop_->random().Next() | 1;
-  uint64_t id = command.verification;
+  uint64_t id = loop_->random().Next() | 1;
+  if (uint64_t previous = request->previous_verification_id(); previous != 0)
+    id = (previous & shard::kVerificationSeriesMask) | (id & ~shard::kVerificationSeriesMask);
+  command.verification = id;
   node_->groups().Find(group)->group->Submit(
       std::move(command), [this, id, group, answer](absl::StatusOr<shard::CommandResult> result) {
         // A verification changes nothing, so the client can repeat it at the next leader.

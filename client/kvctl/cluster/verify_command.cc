@@ -85,13 +85,15 @@ void Await(const Context& context, const v1::GetVerificationRequest& request,
 }
 
 // Whether all of the group's replicas are as they should be.
-bool VerifyGroup(const Context& context, uint64_t group, SilentStores* silent) {
-  auto started = context.cluster().StartVerification(group);
+bool VerifyGroup(const Context& context, uint64_t group, uint64_t* previous_id,
+                 SilentStores* silent) {
+  auto started = context.cluster().StartVerification(group, *previous_id);
   if (!started.ok()) {
     std::cerr << "kvctl: group " << group << " cannot be verified: " << started.status().message()
               << "\n";
     return false;
   }
+  *previous_id = started->verification_id();
   v1::GetVerificationRequest request;
   request.set_group_id(group);
   request.set_verification_id(started->verification_id());
@@ -124,7 +126,8 @@ void Verify(Context& context, uint64_t group, int* exit_code) {
   }
   bool ok = true;
   SilentStores silent;
-  for (uint64_t id : groups) ok = VerifyGroup(context, id, &silent) && ok;
+  uint64_t previous_id = 0;
+  for (uint64_t id : groups) ok = VerifyGroup(context, id, &previous_id, &silent) && ok;
   *exit_code = ok ? 0 : kNotVerified;
 }
 

@@ -96,8 +96,10 @@ absl::StatusOr<v1::TransferLeadershipResponse> ClusterClient::Transfer(
   return Anywhere(&v1::Cluster::Stub::TransferLeadership, request);
 }
 
-absl::StatusOr<v1::StartVerificationResponse> ClusterClient::StartVerification(uint64_t group) {
+absl::StatusOr<v1::StartVerificationResponse> ClusterClient::StartVerification(
+    uint64_t group, uint64_t previous_id) {
   v1::StartVerificationRequest request;
+  request.set_previous_verification_id(previous_id);
   request.set_group_id(group);
   return Anywhere(&v1::Cluster::Stub::StartVerification, request);
 }

@@ -32,7 +32,8 @@ class ClusterClient {
   absl::StatusOr<v1::TransferLeadershipResponse> Transfer(
       const v1::TransferLeadershipRequest& request);
   // Of group 0: the one that has the first key.
-  absl::StatusOr<v1::StartVerificationResponse> StartVerification(uint64_t group);
+  absl::StatusOr<v1::StartVerificationResponse> StartVerification(uint64_t group,
+                                                                  uint64_t previous_id = 0);
   // Of the store at exactly this address.
   absl::StatusOr<v1::GetVerificationResponse> VerificationOf(
       const std::string& address, const v1::GetVerificationRequest& request);

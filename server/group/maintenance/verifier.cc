@@ -116,14 +116,16 @@ void Verifier::Begin(uint64_t id, GroupId group, Index index, std::unique_ptr<st
       for (Kept& kept : kept_) {
         if (kept.verification.id == told.id) kept.verification = told;
       }
+      if (told.done && told.damaged() == 0) intact_series_ = told.id & kVerificationSeriesMask;
       if (told.done && !told.state_damage().empty() && on_damage) {
         on_damage(absl::DataLossError(told.state_damage()));
       }
     });
   };
+  bool checks_files = make_check_ && intact_series_ != (id & kVerificationSeriesMask);
   // Made now, while the state is that of the index.
   auto job = std::make_unique<VerifyJob>(kept.verification, group, std::move(view), safe_point,
-                                         clock, make_check_ ? make_check_() : nullptr,
+                                         clock, checks_files ? make_check_() : nullptr,
                                          kept.cancelled, std::move(report));
   Keep(std::move(kept));
   worker_->Run(std::move(job));

@@ -7,6 +7,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -25,6 +26,9 @@ inline constexpr uint64_t kVerificationMillisMax = uint64_t{10} * 60 * 1000;
 inline constexpr Duration kVerifiedDamageDelay = std::chrono::seconds(3);
 // Kept, under way or finished: a new one displaces the oldest.
 inline constexpr size_t kVerificationsMax = 4;
+
+// These bits are equal in the IDs of a series, which verifies one group after another.
+inline constexpr uint64_t kVerificationSeriesMask = ~uint64_t{0} << 32;
 
 struct StorageTotals {
   uint64_t bytes = 0;
@@ -93,6 +97,8 @@ class Verifier {
   // Orders the loops of groups. The store's loop needs no lock: it pauses them while it runs.
   Mutex keep_mutex_;
   std::deque<Kept> kept_;  // oldest first
+  // The last series that found the files intact. All groups share them.
+  std::optional<uint64_t> intact_series_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

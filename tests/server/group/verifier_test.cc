@@ -29,13 +29,15 @@ class StepWorker : public Worker {
 
 class CountedCheck : public StorageCheck {
  public:
+  explicit CountedCheck(bool damaged) : damaged_(damaged) {}
   bool Step(StorageTotals* out) override {
     out->bytes += 10;
-    if (--left_ == 0) out->Note("something");
+    if (--left_ == 0 && damaged_) out->Note("something");
     return left_ != 0;
   }
 
  private:
+  const bool damaged_;
   int left_ = 3;
 };
 
@@ -56,7 +58,8 @@ class VerifierTest : public testing::Test {
   storage::MemoryEngine engine_;
   InlineLoop loop_;
   StepWorker worker_;
-  Verifier verifier_{&loop_, &worker_, [] { return std::make_unique<CountedCheck>(); }};
+  bool damaged_ = true;
+  Verifier verifier_{&loop_, &worker_, [this] { return std::make_unique<CountedCheck>(damaged_); }};
 };
 
 TEST_F(VerifierTest, HashesTheStateAsItWas) {
@@ -79,6 +82,21 @@ TEST_F(VerifierTest, HashesTheStateAsItWas) {
   EXPECT_EQ(v.storage.bytes, 30u);
   EXPECT_EQ(v.damaged(), 1u);
   EXPECT_EQ(v.storage.damage, std::vector<std::string>{"something"});
+}
+
+TEST_F(VerifierTest, ASeriesReadsIntactFilesOnce) {
+  auto reads_files = [this](uint64_t series, uint64_t number) {
+    uint64_t id = series << 32 | number;
+    Begin(id);
+    worker_.Finish();
+    EXPECT_TRUE(verifier_.Find(id)->hashed);
+    return verifier_.Find(id)->storage.bytes > 0;
+  };
+  EXPECT_TRUE(reads_files(1, 1));
+  damaged_ = false;
+  EXPECT_TRUE(reads_files(1, 2));
+  EXPECT_FALSE(reads_files(1, 3));
+  EXPECT_TRUE(reads_files(2, 3));
 }
 
 TEST_F(VerifierTest, ANewOneDisplacesTheOldest) {
