@@ -26,10 +26,12 @@ class HostSet : public TransportHandler {
   ~HostSet() override;
 
   size_t size() const { return places_.size(); }
+  // The leading loops without groups. From eight loops on, the transport is as much work as a
+  // share of the groups.
+  static size_t TransportOnlyLoops(size_t loops) { return loops >= 8 ? 1 : 0; }
   // Where a group lives. Thread-safe; the host itself belongs to its loop.
   size_t IndexOf(GroupId group) const {
-    // With this many loops, the transport is as much work as a share of the groups.
-    size_t first = places_.size() >= 8 ? 1 : 0;
+    size_t first = TransportOnlyLoops(places_.size());
     return first + group.value() % (places_.size() - first);
   }
   Loop* LoopOf(GroupId group) const { return places_[IndexOf(group)].loop; }

@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "raft/host/host_set.h"
 #include "server/daemon/config/allocator.h"
 
 namespace kvd::server {
@@ -18,7 +19,9 @@ GroupLoops::GroupLoops(size_t count, LoopThread* store, GrpcPort* port) : store_
     own_.push_back(std::make_unique<LoopThread>(port->AddQueue()));
     own_.back()->loop()->set_gate(gates.back());
     own_.back()->loop()->set_visitor(store->loop());
-    own_.back()->loop()->set_help_for(milliseconds(1));
+    // A loop that is reserved for the transport is the bottleneck, and takes no work from others.
+    if (i >= raft::HostSet::TransportOnlyLoops(count))
+      own_.back()->loop()->set_help_for(milliseconds(1));
     loops_.push_back(own_.back().get());
   }
   store_gate_ = std::make_unique<StoreGate>(gates);
@@ -32,10 +35,7 @@ std::vector<CqLoop*> GroupLoops::all() const {
 }
 
 void GroupLoops::Start() {
-  for (size_t i = 0; i < own_.size(); ++i) {
-    own_[i]->Start("loop " + std::to_string(i));
-    own_[i]->loop()->Post(UseOwnArena);
-  }
+  for (size_t i = 0; i < own_.size(); ++i) own_[i]->Start("loop " + std::to_string(i), UseOwnArena);
 }
 
 void GroupLoops::Stop() {

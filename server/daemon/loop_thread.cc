@@ -10,9 +10,10 @@ namespace kvd::server {
 LoopThread::LoopThread(std::unique_ptr<grpc::ServerCompletionQueue> queue)
     : queue_(queue.get()), loop_(std::move(queue)) {}
 
-void LoopThread::Start(const std::string& name) {
-  thread_ = std::thread([this, name] {
+void LoopThread::Start(const std::string& name, void (*prepare)()) {
+  thread_ = std::thread([this, name, prepare] {
     NameThread(name.c_str());
+    if (prepare != nullptr) prepare();
     loop_.Run();
   });
 }

@@ -21,8 +21,8 @@ class LoopThread {
   // For services that are answered on this loop.
   grpc::ServerCompletionQueue* queue() const { return queue_; }
 
-  // The thread gets that name.
-  void Start(const std::string& name);
+  // The thread gets that name, and calls `prepare`, if any, before it runs the loop.
+  void Start(const std::string& name, void (*prepare)() = nullptr);
   // From Start to Stop.
   bool runs() const { return thread_.joinable(); }
   // Calls `f` on the loop and returns when it has returned. Requires: runs(), on another thread.
