@@ -58,6 +58,7 @@ void RunUpgradeSeed(uint64_t seed, uint64_t seconds, bool verbose, Totals* all) 
   options.seed = seed;
   options.stores = 3 + static_cast<int>(seed % 2);
   options.upgrade = true;
+  options.clients = 2;
   options.duration = std::chrono::seconds(seconds);
   kvd::sim::World world(options);
   kvd::sim::BurstWork bursts(&world, options.stores);
@@ -81,7 +82,7 @@ int main(int argc, char** argv) {
           "Only bulk changes, with transactions, reads and watches in their range");
   app.Add("--backups", &backups, "Backup schedules in every seed, beside the other workloads");
   app.Add("--upgrade", &upgrade,
-          "Several loops, bursts of puts, and an upgrade to batched entries");
+          "Several loops, bursts of writes, and an upgrade to batched entries");
   app.Add("--stop", &stop, "At the first seed that fails");
   app.Parse(argc, argv);
   auto start = std::chrono::steady_clock::now();

@@ -1,9 +1,11 @@
-// A client that sends bursts of concurrent puts, which share log entries. Each put has a new key,
-// and each acknowledged put must be readable in the end.
+// A client that sends bursts of concurrent writes, which share log entries. Each put has a new key,
+// and must be readable in the end if it was acknowledged. No two increments may have one result.
 #pragma once
 
 #include <memory>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "tests/sim/world/world.h"
@@ -15,14 +17,19 @@ class BurstWork : public ExtraWork {
   // The world outlives it.
   BurstWork(World* world, int stores);
 
-  void SetUp() override {}
-  void Start(bool /*faults*/) override { SendBurst(); }
+  void SetUp() override { SendBurst(); }
+  void Start(bool /*faults*/) override {}
   void Stop() override { timer_.reset(); }
   void Finish() override;
   void Check() override;
 
  private:
   void SendBurst();
+  void Put(const std::string& key);
+  void Increment(const std::string& key);
+  void SubmitTogether(const char* prefix);
+  std::string CounterKey(const char* prefix);
+  void NoteCount(const std::string& key, int64_t count);
 
   World* const world_;
   SimLoop loop_;
@@ -32,6 +39,7 @@ class BurstWork : public ExtraWork {
   uint64_t sent_ = 0;
   size_t in_flight_ = 0;
   std::vector<std::string> acknowledged_;  // each key is also its value
+  std::set<std::pair<std::string, int64_t>> counts_;
 };
 
 }  // namespace kvd::sim

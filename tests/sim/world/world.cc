@@ -58,6 +58,7 @@ void World::DrawOptions() {
   store_options_.group.resolved_rows_max = static_cast<uint32_t>(random.Between(1, 20));
   store_options_.group.resolved_keys_max = static_cast<uint32_t>(random.Between(1, 40));
   if (options_.seed % 3 == 1) store_options_.group.exported_look_ups_max = 1;
+  if (options_.seed % 5 == 3) store_options_.group.apply_read_bytes_max = 1 + options_.seed % 100;
   store_options_.jobs = options_.jobs;
   store_options_.targets = &targets_;
   // Everything, or a part, has to be read from disk.
@@ -201,6 +202,16 @@ WorldReport World::Run(ExtraWork* extra) {
     if (options_.operations && operation_random_.Chance(0.5)) Spread();
   }
   if (extra != nullptr) extra->SetUp();
+  // Crashes can delay an upgrade until the end of the run, so most upgrades finish before them.
+  bool upgrades_early = options_.upgrade && options_.seed / 2 % 5 != 0;
+  if (upgrades_early) {
+    ScheduleUpgrades();
+    auto upgraded = [](const auto& item) {
+      NodeStore& store = *item.second;
+      return store.running() && store.node().identity().version == kProgramClusterVersion;
+    };
+    Await([&] { return std::ranges::all_of(stores_, upgraded); });
+  }
   faulting_ = options_.faults;
   fault_points_.set_active(faulting_ && fault_rate_ > 0);
   working_ = true;
@@ -212,10 +223,11 @@ WorldReport World::Run(ExtraWork* extra) {
     if (loss_random_.Chance(0.3)) ScheduleLoss();
     if (copy_random_.Chance(0.2)) ScheduleCopy();
   }
-  if (options_.upgrade) ScheduleUpgrades();
+  if (options_.upgrade && !upgrades_early) ScheduleUpgrades();
   if (options_.operations) ScheduleOperation();
   ScheduleScan();
-  StartNewerClients();
+  // These clients multiply the duration of a run, and every other kind of run has them.
+  if (!options_.upgrade || options_.seed % 13 < 2) StartNewerClients();
   watches_ = std::make_unique<Watches>(this, &report_, options_.seed, BusyPrefix());
   watches_->Start();
   if (outputs_) outputs_->Start();

@@ -44,7 +44,6 @@ bool World::Settled() {
     if (!store->second->running() && !store->second->lost()) return false;
   }
   shardctrler::View view = Leader()->node().controller()->ViewNow();
-  if (!options_.by_hand && !shardctrler::Schedule(*known, view).empty()) return false;
   for (const auto& [id, group] : known->groups()) {
     // The scheduler waits for these reports.
     bool reported = view.load->Knows(*known, id) && !view.load->degraded().contains(id);
@@ -72,7 +71,8 @@ bool World::Settled() {
     }
     if (store->node().routing().config() != known->ids().config) return false;
   }
-  return true;
+  // Last, because it costs most.
+  return options_.by_hand || shardctrler::Schedule(*known, view).empty();
 }
 
 void World::Settle(Duration limit) {
