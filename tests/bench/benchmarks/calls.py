@@ -1,9 +1,13 @@
-"""Transactions, watches and leases of kvd and then of etcd; bursts; event loops."""
+"""Transactions, watches and leases of kvd and then of etcd; bursts."""
+import contextlib
+import re
+import statistics
 from collections.abc import Iterator
 
 from driver import TOOLS
 from driver.benchmark import Cell, Rows, Sizes, benchmark, note
 from driver.systems import Etcd, Kvd, etcd_version, result_of, results_of, run, until
+from driver.turns import alternate
 
 CALLS = {"put": "Put",
          "transaction_put": "Transaction: put one key",
@@ -85,10 +89,27 @@ def leases(count: int = 10_000, seconds: float = 10.0) -> Rows:
     yield etcd_version()
 
 
-@benchmark("Report", minutes=1, smoke={"burst": 1000})
-def neighbours(burst: int = 60_000, kind: str = "put") -> Rows:
-    """The latency of a sequential client, alone and during another client's burst."""
-    with Kvd() as stores:
+@benchmark("Stores", "Put p50, ms", "Put p99, ms", "Get p50, ms", "Get p99, ms", minutes=2,
+           smoke={"burst": 1000, "rounds": 1})
+def neighbours(burst: int = 60_000, kind: str = "put", in_flight: int = 0, rounds: int = 5,
+               release: str = "") -> Rows:
+    """The latency of a sequential client, alone and during another client's burst.
+    `in_flight` limits the burst. `release` is the directory of another kvd."""
+    def measure(stores: Kvd) -> list[tuple[str, ...]]:
         report = run(TOOLS / "kvbench", "neighbours", "--burst", burst, "--kind", kind,
+                     "--in-flight", in_flight,
                      "--connect", ",".join(map(stores.address, stores.processes)))
-    yield from ([line] for line in report.splitlines())
+        note(report)
+        stores.await_compactions()
+        phases = re.findall(
+            r"put p50 +(\S+) p99 +(\S+) +get p50 +(\S+) p99 +(\S+) .* failed 0", report)
+        assert len(phases) == 2, "a request of the sequential client failed"
+        return phases
+
+    clusters = {"kvd": Kvd()} | ({"The release": Kvd(programs=release)} if release else {})
+    with contextlib.ExitStack() as stack:
+        results = alternate(map(stack.enter_context, clusters.values()), rounds, measure)
+    for phase, label in enumerate(("alone", "during the burst")):
+        for name, turns in zip(clusters, results):
+            columns = zip(*(turn[phase] for turn in turns))
+            yield [f"{name}, {label}", *(statistics.median(map(float, one)) for one in columns)]
