@@ -32,6 +32,7 @@ class ReplicaSet:
         process = host.spawn(self.program, "--replSet", "bench", "--bind_ip", "127.0.0.1", "--port",
                              port, "--nounixsocket", "--dbpath", home, "--logpath", log)
         until(lambda: log.exists() and "Waiting for connections" in log.read_text())
+        assert "DEBUG build" not in log.read_text(), f"{self.program} is a slow debug build"
         return int(process.pid)
 
     def await_idle(self) -> None:
