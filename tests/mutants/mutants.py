@@ -381,7 +381,8 @@ MUTANTS = [
      "namespace kvd::shard {", "namespace kvd::shard {\nstatic thread_local storage::WriteBatch* half;",
      "    if (position > 0) KVD_FAULT_POINT(kBetweenWrites);",
      "    if (position == 1) {\n      replica_.meta.StoreApplied(*half, replica_.group);\n"
-     "      (void)replica_.engine->Write(*half);\n    }"),
+     "      (void)replica_.engine->Write(*half);\n    }\n"
+     "    if (position > 0) KVD_FAULT_POINT(kBetweenWrites);"),
     ("batched: writes of one key share an entry", "server/group/entry_batcher.cc",
      "fits && !keys_.MayHaveKeyOf(command)", "fits"),
     ("batched: an entry is applied before its values are there", "server/group/applier_batched.cc",

@@ -83,6 +83,8 @@ void NodeStore::MakeLoops() {
   auto make = [this] {
     auto loop = std::make_unique<SimLoop>(scheduler_, options_.clock_rate, options_.wall_offset_ms);
     loop->set_on_crash([this] {
+      // A flush runs in the background, so it can end between two writes of one task.
+      if (scheduler_->events() % 2 == 0) KVD_CHECK(engine_.Flush().ok());
       Crash();
       if (on_crashed) on_crashed(*this);
     });

@@ -258,7 +258,7 @@ void MemoryEngine::DeleteRange(std::string_view begin, std::string_view end) {
 
 absl::Status MemoryEngine::Write(WriteBatch& batch) {
   if (failed_) return absl::DataLossError("memory: a compaction met a pair that can't be read");
-  for (Operation& op : static_cast<MemoryBatch&>(batch).operations) {
+  for (Operation& op : std::exchange(static_cast<MemoryBatch&>(batch).operations, {})) {
     switch (op.kind) {
       case Operation::kPut: Set(op.key, std::move(op.value)); break;
       case Operation::kDelete: Set(op.key, std::nullopt); break;
