@@ -240,7 +240,12 @@ void World::CheckWatches() {
             changed[key] = std::max(changed[key], at);
           return true;
         });
-    KVD_CHECK(read.ok());
+    if (read.ok()) continue;
+    // Injected corruption can stay unnoticed until a verification.
+    KVD_CHECK_MSG(absl::IsDataLoss(read) && !Leader(shard.group)->engine().damaged().empty(),
+                  read.ToString());
+    VerifyReplicas();
+    return CheckWatches();
   }
   auto last_change = [&](const KeyRange& range) {
     Timestamp last;
