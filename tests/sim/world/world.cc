@@ -226,7 +226,7 @@ WorldReport World::Run(ExtraWork* extra) {
   if (options_.upgrade && !upgrades_early) ScheduleUpgrades();
   if (options_.operations) ScheduleOperation();
   ScheduleScan();
-  // These clients multiply the duration of a run, and every other kind of run has them.
+  // These clients multiply the duration of a run, and runs without an upgrade cover them.
   if (!options_.upgrade || options_.seed % 13 < 2) StartNewerClients();
   watches_ = std::make_unique<Watches>(this, &report_, options_.seed, BusyPrefix());
   watches_->Start();
