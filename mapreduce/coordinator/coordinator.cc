@@ -28,10 +28,11 @@ void Coordinator::Tick(MonotonicTime now, Timestamp clock) {
     if (!entry.job.clean) driver_.Drive(id, entry);
   }
   driver_.StartJobs();
-  if (now < forget_at_ || leader_.state->Forgettable(clock).empty()) return;
+  if (now < forget_at_ || leader_.state->Forgettable(clock, leader_.shares).empty()) return;
   forget_at_ = now + leader_.options.retry_after_max;
   Command forget;
   forget.kind = CommandKind::kForget;
+  forget.shares = leader_.shares;
   leader_.propose(forget, [](const absl::StatusOr<Result>&) {});
 }
 
@@ -86,6 +87,7 @@ void Coordinator::Submit(const JobSpec& spec, uint64_t nonce,
   command.kind = CommandKind::kSubmit;
   command.spec = spec;
   command.nonce = nonce;
+  command.shares = leader_.shares;
   leader_.propose(command, [done = std::move(done)](const absl::StatusOr<Result>& result) {
     if (!result.ok()) return done(result.status());
     done(result->job);

@@ -32,6 +32,9 @@ class Coordinator {
   Coordinator(const Coordinator&) = delete;
   Coordinator& operator=(const Coordinator&) = delete;
 
+  // To be called once the cluster has kJobSharesClusterVersion.
+  void EnableShares() { leader_.shares = true; }
+
   // To be called about each 100 ms, and when the state has changed. `clock` is the group's.
   void Tick(MonotonicTime now, Timestamp clock);
   // Nothing if the poll is older than an answered one, or of an earlier process of the store: such

@@ -1,9 +1,11 @@
 #include "mapreduce/coordinator/job_driver.h"
 
 #include <algorithm>
+#include <tuple>
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/coordinator/input_check.h"
+#include "mapreduce/coordinator/state/admission.h"
 #include "mapreduce/coordinator/state/stages.h"
 
 namespace kvd::jobs {
@@ -21,6 +23,15 @@ absl::Status ValidatePlan(const QueryPlan& plan, JobSpec spec) {
   for (const Slice& slice : plan.slices) maps.push_back({.slice = slice});
   if (Covers(maps, spec)) return absl::OkStatus();
   return absl::InvalidArgumentError("the splits of the query's plan do not match its stages");
+}
+
+// The size of the keys and values that the job will write. Requires: its output is complete.
+uint64_t WrittenBytes(const Entry& entry) {
+  if (!entry.spec->output.IsKeys()) return 0;
+  uint64_t bytes = 0;
+  for (const Task& task : entry.outputs())
+    bytes += task.output->bytes + task.output->records * entry.spec->output.prefix.size();
+  return bytes;
 }
 
 }  // namespace
@@ -47,20 +58,30 @@ void JobDriver::Drive(JobId id, const Entry& entry) {
   }
 }
 
-// Those with the highest priority first, then those that have waited longest.
-void JobDriver::StartJobs() {
-  size_t run =
-      leader_.state->CountIn(JobState::kRunning) + leader_.state->CountIn(JobState::kPublishing);
-  if (starting_ || run >= leader_.state->settings()[Setting::kJobsAtOnce]) return;
+// The submitter with the fewest running jobs goes first, and among equals the one with the oldest
+// waiting job. Priorities order only the jobs of one submitter.
+JobId JobDriver::NextToStart() const {
+  const RunningJobs running(*leader_.state, leader_.shares);
+  std::map<std::string_view, JobId> oldest;
   JobId best;
-  uint32_t priority = 0;
+  std::tuple<size_t, JobId, uint32_t> best_rank;
   for (const auto& [id, entry] : leader_.state->jobs()) {
     if (entry.job.state != JobState::kPending || steps_->IsPaused(id)) continue;
-    if (entry.job.IsResting()) continue;
-    if (best && entry.spec->priority <= priority) continue;
+    const JobSpec& spec = *entry.spec;
+    if (entry.job.IsResting() || !running.Admits(spec)) continue;
+    std::tuple rank{running.CountOf(spec.submitter),
+                    oldest.try_emplace(spec.submitter, id).first->second,
+                    kPriorityMax - spec.priority};
+    if (best && rank >= best_rank) continue;
     best = id;
-    priority = entry.spec->priority;
+    best_rank = rank;
   }
+  return best;
+}
+
+void JobDriver::StartJobs() {
+  if (starting_) return;
+  JobId best = NextToStart();
   if (!best) return;
   starting_ = true;
   auto start = [this, best](const absl::StatusOr<Timestamp>& at) {
@@ -192,11 +213,22 @@ void JobDriver::ChooseSplit(JobId id, const Entry& entry) {
   steps_->ProposeStep(command, [](const Result&) {});
 }
 
+// Staging a large output takes buffers on the leader, and more jobs than jobs-at-once may run.
+bool JobDriver::ReserveStaging(JobId id, const Entry& entry) {
+  constexpr uint64_t kSmallOutputBytes = 1 << 20;
+  if (WrittenBytes(entry) <= kSmallOutputBytes) return true;
+  std::erase_if(staging_, [this](JobId other) { return !steps_->IsBusy(other); });
+  if (staging_.size() >= leader_.state->settings()[Setting::kJobsAtOnce]) return false;
+  staging_.insert(id);
+  return true;
+}
+
 void JobDriver::Stage(JobId id, const Entry& entry) {
   for (auto* check : {FindEmptyInput, FindAbsentField, FindTemporaryCopy}) {
     if (std::string why = check(entry); !why.empty())
       return steps_->EndJob(id, JobState::kFailed, why);
   }
+  if (!ReserveStaging(id, entry)) return;
   std::vector<Port::Winner> winners;
   TaskRange last = entry.last_stage();
   for (const Task& task : entry.outputs()) {

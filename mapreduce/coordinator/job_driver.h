@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -31,6 +32,7 @@ class JobDriver {
   void StartJobs();
 
  private:
+  JobId NextToStart() const;
   void StartJob(JobId id, Timestamp at);
   void NotStarted(JobId id, const absl::Status& status);
   void Plan(JobId id, const Entry& entry);
@@ -39,6 +41,7 @@ class JobDriver {
   void PlanPart(JobId id, std::shared_ptr<std::vector<Slice>> slices, size_t first);
   uint32_t ReducersFor(const Entry& entry, const std::vector<Slice>& slices) const;
   void ChooseSplit(JobId id, const Entry& entry);
+  bool ReserveStaging(JobId id, const Entry& entry);
   void Stage(JobId id, const Entry& entry);
   void OnStaged(JobId id, const std::vector<Port::Winner>& winners, const Staged& staged);
   void Publish(JobId id, const Entry& entry);
@@ -54,6 +57,7 @@ class JobDriver {
   StandingJobs* const standing_;
   const ChooseSplitters choose_splitters_;
   bool starting_ = false;
+  std::set<JobId> staging_;  // jobs that may still be staging a large output
 };
 
 }  // namespace kvd::jobs

@@ -56,6 +56,7 @@ struct LeaderContext {
     Command command;
     command.kind = kind;
     command.job = id;
+    command.shares = shares;
     if (const Entry* entry = state->Find(id)) command.run = entry->job.standing.runs;
     return command;
   }
@@ -101,6 +102,7 @@ struct LeaderContext {
 
   MonotonicTime now = began;
   Timestamp clock = Timestamp();   // the group's
+  bool shares = false;             // see Coordinator::EnableShares
   std::set<JobId> inherited = {};  // jobs that ran when this leader began
   std::shared_ptr<bool> alive = std::make_shared<bool>(true);
 };

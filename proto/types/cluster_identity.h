@@ -28,6 +28,7 @@ namespace kvd {
 //  14  the settings group-size-max-mb and require-encryption; stores may exchange addresses
 //  15  job outputs as bulk changes, the history record, user IDs, the setting require-delete-range
 //  16  log entries with several writes
+//  17  job limits for each submitter, spare job slots
 inline constexpr uint32_t kFirstClusterVersion = 1;
 inline constexpr uint32_t kAccessClusterVersion = 6;
 inline constexpr uint32_t kEtcdClusterVersion = 7;
@@ -44,7 +45,8 @@ inline constexpr uint32_t kAddressSwapClusterVersion = 14;
 inline constexpr uint32_t kEncryptionReportClusterVersion = 14;
 inline constexpr uint32_t kClusterVersion15 = 15;
 inline constexpr uint32_t kBatchedEntryClusterVersion = 16;
-inline constexpr uint32_t kProgramClusterVersion = 16;
+inline constexpr uint32_t kJobSharesClusterVersion = 17;
+inline constexpr uint32_t kProgramClusterVersion = 17;
 
 struct ClusterIdentity {
   uint32_t version = kFirstClusterVersion;  // in force

@@ -8,6 +8,7 @@ namespace kvd::jobs {
 namespace {
 
 constexpr uint8_t kHasRun = 1 << 7;
+constexpr uint8_t kHasShares = 1 << 6;
 
 void TaskLayout(auto& io, Is<TaskId> auto& task) {
   io.Enum(task.phase, Phase::kMap, Phase::kReduce);
@@ -114,7 +115,7 @@ std::string Encode(const Command& c) {
   std::string out;
   Writer w(&out);
   w.Byte(kCommandFormat);
-  w.Byte(static_cast<uint8_t>(c.kind) | (c.run != 0 ? kHasRun : 0));
+  w.Byte(static_cast<uint8_t>(c.kind) | (c.run != 0 ? kHasRun : 0) | (c.shares ? kHasShares : 0));
   w.Varint(c.job);
   if (c.run != 0) w.Varint(c.run);
   Encoder io(&w);
@@ -127,7 +128,8 @@ absl::StatusOr<Command> DecodeCommand(std::string_view bytes) {
   Command c;
   uint8_t format = r.Byte();
   uint8_t kind = r.Byte();
-  c.kind = static_cast<CommandKind>(kind & ~kHasRun);
+  c.kind = static_cast<CommandKind>(kind & ~(kHasRun | kHasShares));
+  c.shares = (kind & kHasShares) != 0;
   c.job = r.Id<JobId>();
   if ((kind & kHasRun) != 0) c.run = r.Varint();
   Decoder io(&r);

@@ -2,6 +2,7 @@
 //
 //   command = kCommandFormat (1 B, apart from other machines' in the group) kind (1 B)
 //             job [run, if bit 7 of kind is set] fields-of-kind
+//   kind    = CommandKind (bits 0 to 5); bit 6: Command::shares
 #pragma once
 
 #include <optional>
@@ -67,6 +68,9 @@ struct Command {
   // kEnd, kToFiles: the reason; kDecide: the result, if it is INLINE; kSet: the setting
   std::string text;
   uint64_t value = 0;  // kSet; kRenew: the number of the last attempt that was assigned
+  // The limits on open, running and retained jobs are shared among submitters. From cluster version
+  // 17 on. It is part of the command, so that an old log is replayed by the old rules.
+  bool shares = false;
 
   bool operator==(const Command&) const = default;
 };

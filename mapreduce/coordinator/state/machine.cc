@@ -4,6 +4,7 @@
 #include <numeric>
 
 #include "absl/strings/str_cat.h"
+#include "mapreduce/coordinator/state/admission.h"
 #include "proto/foundation/base/check.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/types/error.h"
@@ -60,7 +61,7 @@ absl::StatusOr<std::string> JobsMachine::Apply(std::string_view command, const P
   absl::Status valid = Validate(*decoded);
   if (!valid.ok()) return valid;
   Result result;
-  absl::Status handled = Handle(*decoded, {position.timestamp, records}, &result);
+  absl::Status handled = Handle(*decoded, {position.timestamp, records, decoded->shares}, &result);
   if (!handled.ok()) return handled;
   return Encode(result);
 }
@@ -117,7 +118,8 @@ absl::Status JobsMachine::CheckPrefix(const JobSpec& spec) const {
   return absl::OkStatus();
 }
 
-absl::Status JobsMachine::CheckSubmit(const JobSpec& spec, Timestamp now) const {
+absl::Status JobsMachine::CheckSubmit(const JobSpec& spec, const Context& context) const {
+  const Timestamp now = context.now;
   absl::Status valid = kvd::jobs::Validate(spec, state_.settings());
   if (!valid.ok()) return valid;
   if (spec.graph != Graph()) return absl::InvalidArgumentError("a graph cannot be submitted");
@@ -129,19 +131,15 @@ absl::Status JobsMachine::CheckSubmit(const JobSpec& spec, Timestamp now) const 
                                               ": history is retained from ",
                                               state_.ids().granted.value(), " onwards"));
   }
-  uint64_t most = state_.settings()[Setting::kJobsOpenMax];
-  if (state_.CountOpen() >= most) {
-    return BusyError(absl::StrCat("there are ", state_.CountOpen(),
-                                  " unfinished jobs, the limit (jobs-open-max) is ", most),
-                     1'000);
-  }
+  if (absl::Status open = CheckOpenJobs(state_, spec.submitter, context.shares); !open.ok())
+    return open;
   return CheckPrefix(spec);
 }
 
 absl::Status JobsMachine::Submit(const Command& command, const Context& context, Result* result) {
   result->job = state_.FindNonce(command.nonce);
   if (result->job) return absl::OkStatus();
-  absl::Status valid = CheckSubmit(command.spec, context.now);
+  absl::Status valid = CheckSubmit(command.spec, context);
   if (!valid.ok()) return valid;
   Ids ids = state_.ids();
   result->job = ids.next_job;
@@ -166,13 +164,10 @@ void JobsMachine::Grant(const Command& command, const Context& context, Result* 
   result->at = ids.granted;
 }
 
-absl::Status JobsMachine::CheckRoom() const {
+absl::Status JobsMachine::CheckRoom(const JobSpec& spec, const Context& context) const {
+  if (RunningJobs(state_, context.shares).Admits(spec)) return absl::OkStatus();
   uint64_t most = state_.settings()[Setting::kJobsAtOnce];
-  size_t run = state_.CountIn(JobState::kRunning) + state_.CountIn(JobState::kPublishing);
-  if (run >= most) {
-    return BusyError(absl::StrCat(most, " jobs are running, the limit (jobs-at-once)"), 1'000);
-  }
-  return absl::OkStatus();
+  return BusyError(absl::StrCat(most, " jobs are running, the limit (jobs-at-once)"), 1'000);
 }
 
 absl::Status JobsMachine::Start(const Command& command, const Context& context, Result* result) {
@@ -181,7 +176,7 @@ absl::Status JobsMachine::Start(const Command& command, const Context& context, 
   if (entry.job.state == JobState::kRunning) return absl::OkStatus();
   if (entry.job.state != JobState::kPending || entry.job.IsResting())
     return IsIn(command.job, entry.job.state, "start");
-  if (absl::Status room = CheckRoom(); !room.ok()) return room;
+  if (absl::Status room = CheckRoom(*entry.spec, context); !room.ok()) return room;
   Job job = entry.job;
   job.state = JobState::kRunning;
   job.started = context.now;
@@ -284,7 +279,7 @@ absl::Status JobsMachine::Swept(const Command& command, const Context& context, 
 
 void JobsMachine::Forget(const Context& context) {
   size_t left = kSweptAtOnce;
-  for (JobId id : state_.Forgettable(context.now)) {
+  for (JobId id : state_.Forgettable(context.now, context.shares)) {
     for (Phase phase : {Phase::kReduce, Phase::kMap}) {
       const Entry& entry = *state_.Find(id);
       size_t tasks = phase == Phase::kReduce ? entry.reduces.size() : entry.maps.size();

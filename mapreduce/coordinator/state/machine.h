@@ -22,13 +22,14 @@ class JobsMachine : public RecordMachine {
   struct Context {
     Timestamp now;
     RecordSink* records;
+    bool shares;  // Command::shares
   };
 
   absl::Status Handle(const Command& command, const Context& context, Result* result);
   absl::Status HandleJob(const Command& command, const Context& context, Result* result);
 
   absl::Status Submit(const Command& command, const Context& context, Result* result);
-  absl::Status CheckSubmit(const JobSpec& spec, Timestamp now) const;
+  absl::Status CheckSubmit(const JobSpec& spec, const Context& context) const;
   absl::Status CheckPrefix(const JobSpec& spec) const;
   void Grant(const Command& command, const Context& context, Result* result);
   absl::Status Start(const Command& command, const Context& context, Result* result);
@@ -39,8 +40,8 @@ class JobsMachine : public RecordMachine {
   void Forget(const Context& context);
   void Finish(JobId id, JobState state, const std::string& reason, const Context& context);
 
-  // RESOURCE_EXHAUSTED if no further job may run.
-  absl::Status CheckRoom() const;
+  // RESOURCE_EXHAUSTED if the job may not run yet.
+  absl::Status CheckRoom(const JobSpec& spec, const Context& context) const;
 
   // machine_standing.cc
   void EndRun(const Command& command, const Context& context);

@@ -53,7 +53,7 @@ absl::Status JobsMachine::Renew(const Command& command, const Context& context) 
     state_.Put(command.job, job, context.records);
     return absl::OkStatus();
   }
-  if (absl::Status room = CheckRoom(); !room.ok()) return room;
+  if (absl::Status room = CheckRoom(*entry.spec, context); !room.ok()) return room;
   job.state = JobState::kRunning;
   job.started = context.now;
   job.shown = Timestamp();

@@ -26,11 +26,14 @@ enum class Setting : uint8_t {
 
 inline constexpr std::array<SettingInfo<Setting>, 12> kSettings = {{
     {Setting::kJobsAtOnce, "jobs-at-once", 4, 1, 100,
-     "maximum number of jobs that run concurrently"},
+     "maximum number of jobs that run concurrently, but at least one for each user; applies to SQL "
+     "queries only once it is set"},
     {Setting::kJobsOpenMax, "jobs-open-max", 100, 1, 10'000,
-     "maximum number of running and queued jobs; more are rejected"},
+     "maximum number of running and queued jobs; more are rejected, unless their user has less "
+     "than an equal share"},
     {Setting::kHistoryJobs, "job-history", 200, 0, 10'000,
-     "number of most recent finished jobs that are retained"},
+     "number of most recent finished jobs that are retained; the user with the most loses the "
+     "oldest"},
     {Setting::kHistorySeconds, "job-history-s", 7 * 86'400, 0, 366 * 86'400,
      "seconds for which a finished job is retained, with its files and result"},
     {Setting::kTaskMemoryMegabytesMax, "task-memory-max-mb", 1'024, 1, 4'096,

@@ -18,6 +18,16 @@ bool OutlastsHistory(const Entry& entry, Timestamp now) {
          MillisOf(now) <= MillisOf(entry.job.ended) + kResultFilesMs;
 }
 
+// Reorders `ended`, which is sorted by age: jobs with more later jobs of their submitter go first.
+void SortBySurplus(const std::map<JobId, Entry>& jobs, std::vector<JobId>* ended) {
+  std::map<std::string_view, size_t> counts;
+  std::map<JobId, size_t> later;
+  for (auto it = ended->rbegin(); it != ended->rend(); ++it)
+    later[*it] = counts[jobs.at(*it).spec->submitter]++;
+  std::stable_sort(ended->begin(), ended->end(),
+                   [&later](JobId a, JobId b) { return later[a] > later[b]; });
+}
+
 }  // namespace
 
 const Entry* State::Find(JobId id) const {
@@ -61,7 +71,7 @@ Timestamp State::LowestPin() const {
   return lowest;
 }
 
-std::vector<JobId> State::Forgettable(Timestamp now) const {
+std::vector<JobId> State::Forgettable(Timestamp now, bool shares) const {
   std::vector<JobId> ended;
   for (const auto& [id, entry] : jobs_) {
     if (entry.job.clean) ended.push_back(id);
@@ -77,6 +87,7 @@ std::vector<JobId> State::Forgettable(Timestamp now) const {
   }
   uint64_t kept = settings_[Setting::kHistoryJobs];
   size_t too_many = ended.size() > kept ? ended.size() - kept : 0;
+  if (shares && too_many > 0) SortBySurplus(jobs_, &ended);
   uint64_t age_max = settings_[Setting::kHistorySeconds] * 1'000;
   std::vector<JobId> out;
   for (size_t i = 0; i < ended.size(); ++i) {

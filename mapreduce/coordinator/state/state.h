@@ -89,8 +89,9 @@ class State {
   // When the oldest job was submitted that may have left something on stores. kTimestampMax if
   // there is none.
   Timestamp OldestUnclean() const;
-  // Jobs that are over, swept, and older than the settings keep them. The oldest first.
-  std::vector<JobId> Forgettable(Timestamp now) const;
+  // Jobs that are over, swept, and older than the settings keep them. With `shares`, a full history
+  // loses the jobs of the submitters that have the most.
+  std::vector<JobId> Forgettable(Timestamp now, bool shares = false) const;
 
   void Put(const Ids& ids, RecordSink* records);
   void Insert(JobId id, const JobSpec& spec, const Job& job, RecordSink* records);

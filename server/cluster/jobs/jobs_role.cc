@@ -1,6 +1,7 @@
 #include "server/cluster/jobs/jobs_role.h"
 
 #include "mapreduce/dataflow/partitioners.h"
+#include "proto/types/cluster_identity.h"
 
 namespace kvd::node {
 
@@ -36,6 +37,7 @@ void JobsRole::Tick() {
         },
         jobs::CoordinatorOptions());
   }
+  if (cluster_->identity().version >= kJobSharesClusterVersion) coordinator_->EnableShares();
   coordinator_->Tick(loop_->Now(), group_->timestamps().Now());
   WakeStores();
   RespondToWaiters();

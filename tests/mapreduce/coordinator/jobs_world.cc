@@ -191,6 +191,8 @@ void JobsWorld::MakeCoordinator(size_t index) {
         Propose(index, term, command, std::move(done));
       },
       nullptr, ModelSplitters, CoordinatorOptions());
+  // A third of the seeds keep an old cluster version, and a third are upgraded at an election.
+  if (seed_ % 3 == 1 || (seed_ % 3 == 0 && term_ > 1)) replica.coordinator->EnableShares();
 }
 
 void JobsWorld::TickAll() {

@@ -464,5 +464,53 @@ TEST(MachineSetTest, EachHasItsOwnCommandsAndRecords) {
   EXPECT_DEATH((void)set.Apply("nj1", {}, &sink), "j1");
 }
 
+class SubmittersTest : public MachineTest {
+ protected:
+  static Command Shared(Command command) {
+    command.shares = true;
+    return command;
+  }
+  Command JobOf(const std::string& submitter) {
+    JobSpec spec = WordCount();
+    spec.version_2 = true;
+    spec.submitter = submitter;
+    return Submission(spec, ++nonce_);
+  }
+  void FinishJobOf(const std::string& submitter, bool shares) {
+    JobId id = Do(JobOf(submitter)).job;
+    Do({.kind = CommandKind::kEnd, .job = id, .state = JobState::kCancelled});
+    Do({.kind = CommandKind::kSwept, .job = id, .shares = shares});
+  }
+
+  uint64_t nonce_ = 0;
+};
+
+TEST_F(SubmittersTest, AFullQueueAdmitsASubmitterBelowAnEqualShare) {
+  Do({.kind = CommandKind::kSet, .text = "jobs-open-max", .value = 4});
+  for (int i = 0; i < 4; ++i) Do(Shared(JobOf("a")));
+  Refused(Shared(JobOf("a")), "jobs-open-max");
+  Refused(JobOf("b"), "jobs-open-max");
+  for (int i = 0; i < 2; ++i) Do(Shared(JobOf("b")));
+  Refused(Shared(JobOf("b")), "jobs-open-max");
+}
+
+TEST_F(SubmittersTest, EachSubmitterMayRunOneJob) {
+  Do({.kind = CommandKind::kSet, .text = "jobs-at-once", .value = 1});
+  for (const char* submitter : {"a", "a", "b"}) Do(JobOf(submitter));
+  Do(Shared(Of(CommandKind::kStart, 1)));
+  Refused(Shared(Of(CommandKind::kStart, 2)), "jobs-at-once");
+  Refused(Of(CommandKind::kStart, 3), "jobs-at-once");
+  Do(Shared(Of(CommandKind::kStart, 3)));
+}
+
+TEST_F(SubmittersTest, AFullHistoryLosesJobsOfTheSubmitterWithTheMost) {
+  Do({.kind = CommandKind::kSet, .text = "job-history", .value = 3});
+  for (const char* submitter : {"b", "a", "a", "a", "a"}) FinishJobOf(submitter, /*shares=*/true);
+  EXPECT_EQ(jobs_.state().jobs().size(), 3u);
+  for (uint64_t id : {1, 4, 5}) EXPECT_NE(jobs_.state().Find(JobId(id)), nullptr);
+  FinishJobOf("a", /*shares=*/false);
+  EXPECT_EQ(jobs_.state().Find(JobId(1)), nullptr);
+}
+
 }  // namespace
 }  // namespace kvd::jobs
