@@ -50,10 +50,10 @@ AttemptRunner::AttemptRunner(const Workshop* shop, const Assignment* assignment,
              .task = NameOf(assignment->id),
              .log = [logs = shop->logs,
                      id = assignment->id](std::string_view line) { logs->Add(id, line); },
-             .started = [floor = shop->floor](pid_t process) { floor->AddProcess(process); },
+             .started = [floor = shop->cpu.floor](pid_t process) { floor->AddProcess(process); },
              .cancelled = &cancellation_->flag(),
              .answer = shop->answer}),
-      pace_(shop->pace, cancellation_.get()) {}
+      priority_(shop->cpu, assignment, cancellation_.get()) {}
 
 AttemptResult AttemptRunner::Run() {
   AttemptResult result;
@@ -102,7 +102,7 @@ absl::Status AttemptRunner::AddProgress(uint64_t bytes) {
     told_ = now;
     shop_.progress(assignment_.id, bytes_done_);
   }
-  return pace_.Pause();
+  return priority_.Pause();
 }
 
 absl::Status AttemptRunner::TakeRows(std::span<const Record> batch,

@@ -15,12 +15,11 @@
 #include "absl/status/statusor.h"
 #include "mapreduce/coordinator/protocol.h"
 #include "mapreduce/runner/cluster_data.h"
+#include "mapreduce/runner/resources/attempt_priority.h"
 #include "mapreduce/runner/resources/cancellation.h"
-#include "mapreduce/runner/resources/floor.h"
 #include "mapreduce/runner/resources/helpers.h"
 #include "mapreduce/runner/resources/job_files.h"
 #include "mapreduce/runner/resources/job_logs.h"
-#include "mapreduce/runner/resources/pace.h"
 #include "mapreduce/runner/tasks.h"
 #include "mapreduce/worker/host/guest_session.h"
 
@@ -37,13 +36,12 @@ struct Workshop {
   uint64_t memory_max = UINT64_MAX;  // of an attempt, in this process
   JobLogs* logs = nullptr;
   Helpers* helpers = nullptr;
-  Pace* pace = nullptr;
-  Floor* floor = nullptr;
+  AttemptPriority::Shared cpu;
   // From the thread that runs the attempt, a few times a second.
   std::function<void(const AttemptId&, uint64_t bytes_done)> progress;
 };
 
-// Used by one thread, but for the cancellation.
+// Used by one new thread, whose priority it lowers, but for the cancellation.
 class AttemptRunner {
  public:
   // `shop` and `assignment` outlive it.
@@ -83,7 +81,7 @@ class AttemptRunner {
   const Assignment& assignment_;
   const std::shared_ptr<Cancellation> cancellation_;
   const JobCode code_;
-  Pace::Runner pace_;
+  AttemptPriority priority_;
   std::string directory_;
   // Of the input: keys and values of rows, raw bytes of blocks.
   uint64_t bytes_done_ = 0;

@@ -13,6 +13,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/dataflow/merge.h"
+#include "mapreduce/interface/exception.h"
 #include "mapreduce/runner/attempt.h"
 #include "mapreduce/runner/catalog.h"
 #include "mapreduce/runner/part.h"
@@ -75,7 +76,7 @@ class ThreadRunner::Impl : public std::enable_shared_from_this<Impl> {
         events_(std::move(events)),
         files_(std::move(files)),
         logs_(options_.directory + "/logs", options_.logs, WallMillis),
-        marks_(options_.directory + "/running", options_.threads),
+        marks_(options_.directory + "/running", options_.threads + options_.spare_threads),
         catalog_(options_.guests),
         helpers_(std::min(2 * options_.threads + 1, 16U)),
         pace_(options_.threads),
@@ -90,14 +91,14 @@ class ThreadRunner::Impl : public std::enable_shared_from_this<Impl> {
     shop_.memory_max = options_.attempt_memory_max;
     shop_.logs = &logs_;
     shop_.helpers = &helpers_;
-    shop_.pace = &pace_;
-    shop_.floor = &floor_;
+    shop_.cpu = {&head_start_, &pace_, &floor_};
     shop_.progress = [this](const AttemptId& id, uint64_t bytes) { TellProgress(id, bytes); };
     for (const AttemptResult& crashed : marks_.Crashed()) {
       logs_.Add(crashed.id,
                 absl::StrCat("the store's process crashed during this attempt: ", crashed.reason));
     }
-    for (uint32_t i = 0; i < options_.threads; ++i) threads_.emplace_back([this, i] { Work(i); });
+    for (uint32_t i = 0; i < options_.threads + options_.spare_threads; ++i)
+      threads_.emplace_back([this, i] { Work(i); });
   }
 
   void Start(const Assignment& assignment) {
@@ -160,19 +161,25 @@ class ThreadRunner::Impl : public std::enable_shared_from_this<Impl> {
   }
 
   void Work(uint32_t number) {
-    floor_.EnterThread();
-    CrashMarks::Thread mark(&marks_, number);
     while (std::shared_ptr<Running> next = Next()) {
       WorkerShare share =
           ShareOf(*next->assignment.spec, next->assignment.limits, options_.guests.memory_bytes);
       WorkerMemory::Reservation memory(&worker_memory_, share.reserved_bytes, *next->cancellation);
       if (!memory.granted()) continue;
-      mark.Begin(next->assignment.id);
-      AttemptResult result = AttemptRunner(&shop_, &next->assignment, next->cancellation).Run();
-      mark.End();
-      Finish(next, std::move(result));
+      // This thread keeps its normal priority, which the attempt's thread inherits.
+      auto thrown = ExceptionOf([&] { std::thread([&] { RunAttempt(number, next); }).join(); });
+      if (thrown)
+        Finish(next, {.id = next->assignment.id, .reason = "cannot start a thread: " + *thrown});
     }
-    floor_.LeaveThread();
+  }
+
+  void RunAttempt(uint32_t number, const std::shared_ptr<Running>& running) {
+    CrashMarks::Thread mark(&marks_, number);
+    mark.Begin(running->assignment.id);
+    AttemptRunner attempt(&shop_, &running->assignment, running->cancellation);
+    AttemptResult result = attempt.Run();
+    mark.End();
+    Finish(running, std::move(result));
   }
 
   // Null: the runner stops.
@@ -228,6 +235,7 @@ class ThreadRunner::Impl : public std::enable_shared_from_this<Impl> {
   CrashMarks marks_;
   const CodeCatalog catalog_;
   Helpers helpers_;
+  HeadStart head_start_;
   Pace pace_;
   Floor floor_;
   WorkerMemory worker_memory_;

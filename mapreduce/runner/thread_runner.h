@@ -25,8 +25,10 @@ struct RunnerOptions {
   // Of its own: what is in it and is not known is removed. Made if it is not there.
   std::string directory;
   StoreId store;
-  // Attempts at a time, 1 to 64; as the agent's slots.
+  // Attempts that compute at a time, 1 to 64; as the agent's slots.
   uint32_t threads = 2;
+  // Further attempts that may be in progress, and take turns with the others.
+  uint32_t spare_threads = 0;
   // Bytes that an attempt may have in this process, 1 MiB or more: a job that asks for more spills
   // earlier. For user code, see `guests.memory_bytes`.
   uint64_t attempt_memory_max = UINT64_MAX;
@@ -71,8 +73,8 @@ class ThreadRunner final : public Runner {
   // runner's own; also by the destructor.
   void Stop();
 
-  // How much the foreground suffers: 0, not at all, to 1. Attempts pause where they are, the newest
-  // first, until as many go on as are left of the threads; at 1 there is one.
+  // How much the foreground suffers: 0, not at all, to 1. Attempts pause where they are, until as
+  // many go on as are left of the threads; at 1 there is one.
   void SetPressure(double pressure);
   // What attempts may write from now on before the disk is to be left to others: then those that
   // need more than a little fail, so that what they had there goes.

@@ -23,6 +23,7 @@ constexpr int kSignals[] = {SIGABRT, SIGSEGV, SIGBUS, SIGFPE, SIGILL};
 constexpr size_t kSignalMax = 64;
 // Crashed attempts that are kept until they are settled.
 constexpr size_t kKeptMax = 64;
+constexpr size_t kMarkSlotsMax = 256;  // for all threads, and the kept crashes
 constexpr size_t kStackBytes = 64 << 10;
 
 enum class Mark : uint32_t { kFree = 0, kRuns = 1, kCrashed = 2, kCrashedNear = 3 };
@@ -121,7 +122,7 @@ CrashMarks::CrashMarks(const std::string& path, uint32_t threads,
   bool whole = pread(file_, &head, sizeof head, 0) == sizeof head &&
                std::memcmp(head.format, kFormat, sizeof kFormat) == 0 &&
                boot == std::string(head.boot, strnlen(head.boot, sizeof head.boot)) &&
-               head.slots <= 2 * kKeptMax;
+               head.slots <= kMarkSlotsMax;
   if (whole) {
     slots.resize(head.slots);
     auto bytes = static_cast<ssize_t>(slots.size() * sizeof(Slot));

@@ -74,9 +74,10 @@ bool Floor::IsPossible() {
 }
 
 void Floor::EnterThread() {
+  // First, because an idle thread that is not watched yet could starve.
+  Watch(gettid());
   // Without it the work is only less polite.
   (void)SetClass(0, SCHED_IDLE);
-  Watch(gettid());
 }
 
 void Floor::LeaveThread() {

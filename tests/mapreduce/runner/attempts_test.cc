@@ -170,7 +170,7 @@ TEST_F(AttemptsTest, StopEndsAllThatRuns) {
   EXPECT_TRUE(stores_.finished.empty());
 }
 
-TEST_F(AttemptsTest, UnderPressureTheOldestGoesOn) {
+TEST_F(AttemptsTest, UnderPressureTheOldestOfAJobGoesOn) {
   Gate gate;
   std::mutex mutex;
   std::vector<std::thread::id> batches;  // who read them: each attempt has a thread
@@ -183,6 +183,7 @@ TEST_F(AttemptsTest, UnderPressureTheOldestGoesOn) {
   };
   Assignment older = stores_.MapOf(SpecOf("copy"));
   Assignment newer = stores_.MapOf(SpecOf("copy"));
+  newer.id.job = older.id.job;
   stores_.Start(0, older);
   ASSERT_TRUE(stores_.loop.RunUntil([&] { return gate.waiting() == 1; }));
   stores_.Start(0, newer);

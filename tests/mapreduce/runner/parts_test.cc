@@ -1,4 +1,6 @@
 // The runner's parts that need no attempt.
+#include <sched.h>
+
 #include <atomic>
 #include <chrono>
 #include <thread>
@@ -6,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "mapreduce/runner/resources/attempt_priority.h"
 #include "mapreduce/runner/resources/floor.h"
 #include "mapreduce/runner/resources/job_files.h"
 #include "mapreduce/runner/resources/job_logs.h"
@@ -83,6 +86,43 @@ TEST(RunnerOptionsTest, WrongOnesAreNamed) {
 }
 
 // Beside threads that take all processors the idle class has less than a hundredth of one.
+TEST(PaceTest, AnotherJobGetsATurnBesideAnEndlessAttempt) {
+  Pace pace(1);
+  Cancellation never;
+  Pace::Runner endless(&pace, JobId(1), &never);
+  EXPECT_TRUE(Pace::Runner(&pace, JobId(2), &never).Pause().ok());
+}
+
+TEST(HeadStartTest, IsBoundedForAJobAndForASubmitter) {
+  HeadStart head_start;
+  const MonotonicTime now{std::chrono::hours(1)};
+  const Duration half = HeadStart::kJobAllowance / 2;
+  EXPECT_TRUE(head_start.Spend(JobId(1), "a", half, now));
+  EXPECT_FALSE(head_start.Spend(JobId(1), "a", half, now));
+  for (uint64_t job = 2; job < 100; ++job) head_start.Spend(JobId(job), "a", half, now);
+  EXPECT_FALSE(head_start.Spend(JobId(100), "a", half, now));
+  EXPECT_TRUE(head_start.Spend(JobId(101), "b", half, now));
+  EXPECT_TRUE(head_start.Spend(JobId(102), "a", half, now + std::chrono::seconds(4)));
+}
+
+TEST(HeadStartTest, AQueryBecomesIdleAfterItsAllowance) {
+  HeadStart head_start;
+  Pace pace(1);
+  Floor floor(0);
+  Cancellation never;
+  JobSpec spec;
+  spec.query.text = "SELECT 1";
+  const Assignment assignment{.spec = std::make_shared<JobSpec>(spec)};
+  std::thread([&] {
+    int inherited = sched_getscheduler(0);
+    AttemptPriority priority({&head_start, &pace, &floor}, &assignment, &never);
+    EXPECT_EQ(sched_getscheduler(0), inherited);
+    head_start.Spend(assignment.id.job, "", HeadStart::kJobAllowance, MonotonicTime());
+    EXPECT_TRUE(priority.Pause().ok());
+    EXPECT_EQ(sched_getscheduler(0), SCHED_IDLE);
+  }).join();
+}
+
 TEST(FloorTest, AThreadGetsItsShareOfABusyMachine) {
   if (!Floor::IsPossible()) GTEST_SKIP() << "a priority can't be raised here";
   constexpr std::chrono::milliseconds kEnough{200};
