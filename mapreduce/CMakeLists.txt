@@ -49,8 +49,11 @@ kvd_folder(functions
 # The replicated state of jobs. Pure.
 kvd_folder(coordinator/state DEPS kvd_proto_types)
 
+# The shares of submitters in slots and in the rate of writing. Pure.
+kvd_folder(coordinator/shares DEPS kvd_mapreduce_coordinator_state kvd_proto_foundation_runtime)
+
 # Schedules tasks, on the leader and on each store. No gRPC, files or threads.
-kvd_folder(coordinator DEPS kvd_mapreduce_coordinator_state kvd_proto_foundation_runtime PRIVATE_DEPS kvd_mapreduce_interface)
+kvd_folder(coordinator DEPS kvd_mapreduce_coordinator_shares PRIVATE_DEPS kvd_mapreduce_interface)
 
 # PostgreSQL's parser, and access to its syntax tree.
 kvd_folder(sql/parser DEPS absl::statusor PRIVATE_DEPS kvd_proto_foundation_encoding ${KVD_PG_QUERY} ${KVD_SIMDJSON})

@@ -24,6 +24,21 @@ const JobRun& AttemptTable::run(JobId id) const {
   return it == runs_.end() ? no_run_ : it->second;
 }
 
+std::optional<Duration> AttemptTable::Waited(JobId id, const Entry& entry) const {
+  const Job& job = entry.job;
+  if (job.state == JobState::kPending && !job.IsResting()) return leader_.Since(job.submitted);
+  if (job.state != JobState::kRunning || !job.planned || run(id).running > 0) return std::nullopt;
+  if (entry.phase() == Phase::kPublish) return std::nullopt;
+  return std::min(leader_.Since(job.started),
+                  leader_.now - std::max(leader_.began, run(id).released_at));
+}
+
+void AttemptTable::ReleaseSlot(const Attempt& attempt, JobRun* run) const {
+  --run->running;
+  run->usage.held += leader_.now - attempt.begun;
+  run->released_at = leader_.now;
+}
+
 AttemptTable::Iterator AttemptTable::Add(const AttemptId& id, const Attempt& attempt) {
   ++runs_[id.job].running;
   return attempts_.emplace(id, attempt).first;
@@ -38,13 +53,13 @@ void AttemptTable::Finish(const AttemptId& id) {
   auto it = attempts_.find(id);
   if (it == attempts_.end() || it->second.finished) return;
   it->second.finished = true;
-  --runs_[id.job].running;
+  ReleaseSlot(it->second, &runs_[id.job]);
 }
 
 void AttemptTable::Remove(Iterator it) {
   auto run = runs_.find(it->first.job);
   if (run != runs_.end()) {
-    if (!it->second.finished) --run->second.running;
+    if (!it->second.finished) ReleaseSlot(it->second, &run->second);
     if (run->second.waiting_stage.Contains(it->first.task)) {
       run->second.waiting.insert(it->first.task.number);
     }

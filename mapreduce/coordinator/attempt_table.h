@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <vector>
 
 #include "mapreduce/coordinator/attempt_log.h"
@@ -24,6 +25,8 @@ class AttemptTable {
   bool HasAttempt(JobId id, const TaskId& task) const;
   const JobRun& run(JobId id) const;
   JobRun& MutableRun(JobId id) { return runs_[id]; }
+  // For how long the job has been queued, or has had tasks but no attempt. Otherwise nothing.
+  std::optional<Duration> Waited(JobId id, const Entry& entry) const;
   const AttemptLog& log() const { return log_; }
   AttemptLog& log() { return log_; }
 
@@ -48,6 +51,8 @@ class AttemptTable {
   void Lose(JobId id, std::vector<AttemptId> attempts);
 
  private:
+  void ReleaseSlot(const Attempt& attempt, JobRun* run) const;
+
   const LeaderContext& leader_;
   const JobRun no_run_{};
   uint64_t next_attempt_;

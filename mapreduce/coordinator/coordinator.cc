@@ -108,4 +108,15 @@ absl::StatusOr<JobStatus> Coordinator::Status(JobId id, MonotonicTime now) {
   return progress_.Status(id);
 }
 
+bool Coordinator::NeedsFrequentPolls() const {
+  constexpr Duration kRecent = std::chrono::seconds(2);
+  if (!leader_.shares) return false;
+  const auto& jobs = leader_.state->jobs();
+  return std::any_of(jobs.begin(), jobs.end(), [&](const auto& item) {
+    const auto& [id, entry] = item;
+    return entry.job.state == JobState::kRunning && attempts_.run(id).usage.IsShort() &&
+           attempts_.Waited(id, entry).value_or(kRecent) < kRecent;
+  });
+}
+
 }  // namespace kvd::jobs

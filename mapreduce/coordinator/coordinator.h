@@ -48,6 +48,9 @@ class Coordinator {
   // NOT_FOUND if there is no such job, or it was erased.
   absl::StatusOr<JobStatus> Status(JobId job, MonotonicTime now);
 
+  // Whether a short job has just begun to wait for a slot. Only a poll can give it one.
+  bool NeedsFrequentPolls() const;
+
   const std::map<AttemptId, Attempt>& attempts() const { return attempts_.all(); }
   const AttemptLog& attempt_log() const { return attempts_.log(); }
 

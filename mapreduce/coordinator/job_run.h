@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "mapreduce/coordinator/protocol.h"
+#include "mapreduce/coordinator/shares/slot_policy.h"
 #include "proto/foundation/runtime/time.h"
 
 namespace kvd::jobs {
@@ -54,6 +55,8 @@ struct JobRun {
   MonotonicTime refill_at = kLongAgo;
 
   uint32_t running = 0;  // attempts, ended ones aside
+  SlotUsage usage;
+  MonotonicTime released_at = kLongAgo;  // when an attempt last ended
 };
 
 }  // namespace kvd::jobs

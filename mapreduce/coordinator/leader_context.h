@@ -52,6 +52,11 @@ struct LeaderContext {
     return at < began + options.lease && inherited.count(job) != 0;
   }
 
+  // The time since `then`, by the group's clock.
+  Duration Since(Timestamp then) const {
+    return milliseconds(static_cast<int64_t>(MillisOf(clock) - MillisOf(std::min(clock, then))));
+  }
+
   Command JobCommand(CommandKind kind, JobId id) const {
     Command command;
     command.kind = kind;

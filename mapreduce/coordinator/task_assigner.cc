@@ -9,6 +9,7 @@ namespace {
 constexpr size_t kNearLookMax = 128;
 // Bytes of assignments in one answer, so that it fits into a message.
 constexpr size_t kAnswerBytesMax = 8 << 20;
+constexpr size_t kRecentSubmittersMax = 10'000;
 
 size_t BytesOf(const Assignment& a) {
   size_t bytes = 12 * a.sources.size();
@@ -33,28 +34,38 @@ void TaskAssigner::Assign(const Poll& poll, PollAnswer* answer) {
         Begin(id, *leader_.state->Find(id), task, poll.store, /*backup=*/false));
     return;
   }
-  std::set<JobId> without;
-  bool backups = false;
   size_t bytes = 0;
-  while (taken < poll.slots && bytes < kAnswerBytesMax) {
-    JobId id = NextJob(without);
-    if (!id) {
-      // Backups only if no job has a waiting task for this store.
-      if (backups) return;
-      backups = true;
-      without.clear();
-      continue;
+  while (bytes < kAnswerBytesMax && AssignOne(poll, answer)) bytes += BytesOf(answer->start.back());
+}
+
+bool TaskAssigner::AssignOne(const Poll& poll, PollAnswer* answer) {
+  const StoreSlots slots = SlotsOf(poll);
+  bool full = slots.occupants.size() >= slots.regular;
+  // Stores of earlier versions have no threads for spare slots.
+  if (full && !leader_.shares) return false;
+  const std::vector<SlotOffer> offers = OfferSlot(slots, Contenders());
+  // Backups only in regular slots, and only if no job has a waiting task for this store.
+  for (bool backup : {false, true}) {
+    if (backup && full) break;
+    for (const auto& [id, preempts] : offers) {
+      const Entry& entry = *leader_.state->Find(id);
+      auto task = backup ? NextBackup(id, entry, poll.store) : NextTask(id, entry, poll.store);
+      if (!task) continue;
+      if (preempts) Preempt(*preempts, answer);
+      answer->start.push_back(Begin(id, entry, *task, poll.store, backup));
+      return true;
     }
-    const Entry& entry = *leader_.state->Find(id);
-    auto task = backups ? NextBackup(id, entry, poll.store) : NextTask(id, entry, poll.store);
-    if (!task) {
-      without.insert(id);
-      continue;
-    }
-    answer->start.push_back(Begin(id, entry, *task, poll.store, backups));
-    bytes += BytesOf(answer->start.back());
-    ++taken;
   }
+  return false;
+}
+
+void TaskAssigner::Preempt(const AttemptId& id, PollAnswer* answer) {
+  // The store processes cancellations before starts, so one response must not have both.
+  std::erase_if(answer->start, [&id](const Assignment& started) { return started.id == id; });
+  answer->cancel.push_back(id);
+  ++attempts_->MutableRun(id.job).usage.preemptions;
+  attempts_->log().End(id, JobState::kCancelled, leader_.now, "preempted by another job");
+  attempts_->Remove(attempts_->all().find(id));
 }
 
 bool TaskAssigner::TakesAttempts(JobId id, const Entry& entry) const {
@@ -65,19 +76,44 @@ bool TaskAssigner::TakesAttempts(JobId id, const Entry& entry) const {
   return most == 0 || attempts_->run(id).running < most;
 }
 
-// The job with the highest priority; of equal ones the job with the fewest attempts.
-JobId TaskAssigner::NextJob(const std::set<JobId>& without) const {
-  JobId best;
-  std::pair<int64_t, uint32_t> best_rank;
-  for (const auto& [id, entry] : leader_.state->jobs()) {
-    if (without.count(id) != 0 || !TakesAttempts(id, entry)) continue;
-    uint32_t running = attempts_->run(id).running;
-    std::pair<int64_t, uint32_t> rank{-int64_t{entry.spec->priority}, running};
-    if (best && rank >= best_rank) continue;
-    best = id;
-    best_rank = rank;
+StoreSlots TaskAssigner::SlotsOf(const Poll& poll) const {
+  StoreSlots slots{.regular = poll.slots};
+  for (const auto& [id, attempt] : attempts_->all()) {
+    const Entry* entry = attempt.store == poll.store ? leader_.state->Find(id.job) : nullptr;
+    if (entry == nullptr) continue;
+    bool is_short = attempts_->run(id.job).usage.IsShort();
+    if (!attempt.finished) {
+      slots.occupants.push_back({id, entry->spec->submitter, entry->spec->priority, is_short,
+                                 leader_.now - attempt.begun});
+    } else if (is_short) {
+      slots.resuming = id.job;
+    }
   }
-  return best;
+  std::sort(slots.occupants.begin(), slots.occupants.end(),
+            [](const Occupant& a, const Occupant& b) { return a.id.number < b.id.number; });
+  return slots;
+}
+
+std::vector<Contender> TaskAssigner::Contenders() const {
+  std::vector<Contender> jobs;
+  std::map<std::string_view, uint32_t> running;
+  for (const auto& [id, entry] : leader_.state->jobs()) {
+    if (entry.job.state != JobState::kRunning) continue;
+    const JobRun& run = attempts_->run(id);
+    running[entry.spec->submitter] += run.running;
+    if (!TakesAttempts(id, entry)) continue;
+    auto last = last_attempts_.find(entry.spec->submitter);
+    jobs.push_back({.id = id,
+                    .submitter = entry.spec->submitter,
+                    .priority = entry.spec->priority,
+                    .usage = run.usage,
+                    .running = run.running,
+                    .submitter_last_attempt = last == last_attempts_.end() ? 0 : last->second,
+                    .age = leader_.Since(entry.job.started),
+                    .waited = attempts_->Waited(id, entry).value_or(Duration::zero())});
+  }
+  for (Contender& job : jobs) job.submitter_running = running[job.submitter];
+  return jobs;
 }
 
 bool TaskAssigner::IsWaiting(JobId id, const Entry& entry, const TaskId& task) const {
@@ -217,6 +253,8 @@ Assignment TaskAssigner::Begin(JobId id, const Entry& entry, const TaskId& task,
   JobRun& run = attempts_->MutableRun(id);
   Assignment a;
   a.id = {id, task, attempts_->TakeNumber()};
+  if (last_attempts_.size() == kRecentSubmittersMax) last_attempts_.clear();
+  last_attempts_[entry.spec->submitter] = a.id.number;
   a.spec = entry.spec;
   a.limits = Effective(entry.spec->limits, leader_.state->settings());
   a.at = entry.job.pin;

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "mapreduce/coordinator/shares/slot_policy.h"
 #include "server/daemon/config/machine_limits.h"
 
 namespace kvd::server {
@@ -72,6 +73,8 @@ absl::StatusOr<std::unique_ptr<StoreJobs>> StoreJobs::Create(const ServerOptions
   runner.threads =
       options.job_threads != 0 ? static_cast<uint32_t>(options.job_threads) : CoresOf(options);
   runner.threads = std::min(runner.threads, 64U);
+  // One more, so that an attempt need not wait until the attempt that it preempts has stopped.
+  runner.spare_threads = jobs::kSpareSlots + 1;
   runner.attempt_memory_max = std::max(MachineBytes() / 4 / runner.threads, jobs::kTaskMemoryMin);
   runner.floor_percent = static_cast<uint32_t>(options.job_floor_percent);
   absl::Status guests = SetGuests(options, &runner);

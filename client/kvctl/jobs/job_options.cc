@@ -98,7 +98,7 @@ std::shared_ptr<JobOptions> JobOptions::AddTo(CLI::App* command) {
   command->add_option("--file", o->file_,
                       "Job spec in JSON or Protobuf's text format; other options override it");
   command->add_option("--name", o->name_, "Display name (default: the template's name)");
-  command->add_option("--priority", o->priority_, "Jobs with a higher priority run first")
+  command->add_option("--priority", o->priority_, "A user's jobs with a higher priority run first")
       ->check(CLI::Range(0, 10));
   AddTimeOption(command, "--at,--timestamp",
                 "Read the input at this timestamp or time, such as the \"read at\" of job show "

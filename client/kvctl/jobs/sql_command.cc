@@ -190,7 +190,8 @@ void AddSqlCommand(CLI::App& app, Context& context) {
   sql->add_flag("--detach", args->detach,
                 "Print the job's id and exit; job result prints the rows later");
   sql->add_option("--name", args->options.name, "Display name of the job");
-  sql->add_option("--priority", args->options.priority, "Jobs with a higher priority run first")
+  sql->add_option("--priority", args->options.priority,
+                  "A user's jobs with a higher priority run first")
       ->check(CLI::Range(0, 10));
   AddLimitOptions(sql, &args->limits);
   sql->callback([&context, args, parameters] {

@@ -53,9 +53,10 @@ void JobsRole::TickSoon() {
 }
 
 // Idle stores do not poll. The coordinator wakes them when a stage starts, and once a second while
-// any job is open.
+// any job is open; more often while a short job waits.
 void JobsRole::WakeStores() {
   constexpr Duration kInterval = std::chrono::seconds(1);
+  constexpr Duration kShortInterval = milliseconds(20);
   bool news = false;
   bool open = false;
   for (const auto& [id, entry] : state().jobs()) {
@@ -66,8 +67,9 @@ void JobsRole::WakeStores() {
     news = std::exchange(told_[id], stage) != stage || news;
   }
   std::erase_if(told_, [this](const auto& item) { return state().Find(item.first) == nullptr; });
-  if (!news && (!open || loop_->Now() < next_wake_)) return;
-  next_wake_ = loop_->Now() + kInterval;
+  Duration interval = coordinator_->NeedsFrequentPolls() ? kShortInterval : kInterval;
+  if (!news && (!open || loop_->Now() < woken_at_ + interval)) return;
+  woken_at_ = loop_->Now();
   for (const auto& [store, record] : routing_->stores()) {
     if (record.gone) continue;
     wire::StoreRequest request;

@@ -85,7 +85,7 @@ class JobsRole {
   std::list<Waiter> waiters_;
   // Stages that stores were told of, and when all were told last that there is something to do.
   std::map<jobs::JobId, jobs::TaskRange> told_;
-  MonotonicTime next_wake_ = kLongAgo;
+  MonotonicTime woken_at_ = kLongAgo;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

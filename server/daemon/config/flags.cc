@@ -109,7 +109,7 @@ void AddResourceFlags(CLI::App& app, ServerOptions& o) {
                  "four cores, at most 8)")
       ->capture_default_str();
   app.add_option("--job-threads", o.job_threads,
-                 "Maximum number of concurrent job task attempts, which run at idle priority (0: "
+                 "Maximum number of job task attempts that compute at once, at idle priority (0: "
                  "one per core)")
       ->capture_default_str();
   app.add_option("--job-floor-percent", o.job_floor_percent,

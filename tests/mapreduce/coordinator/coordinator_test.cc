@@ -498,6 +498,101 @@ TEST_F(CoordinatorTest, ATaskWhoseLastTwoStoresFellSilentWaitsForOneOfThem) {
   EXPECT_EQ(Ask(4, 1).start.size(), 1u);
 }
 
+// Store 1 has two regular slots, and polls every 100 ms. Attempts are endless, except for the jobs
+// in `task_time_`.
+class SharesTest : public CoordinatorTest {
+ protected:
+  SharesTest() {
+    port_.maps = 1;
+    Set("jobs-at-once", 100);
+    Lead();
+    coordinator_->EnableShares();
+  }
+  JobId Add(const std::string& submitter, uint32_t priority = 0, const Destination& output = {}) {
+    JobSpec spec{.name = "j",
+                 .inputs = {{"k", "l"}},
+                 .map = {CodeKind::kBuiltin, "words", {}},
+                 .aggregator = Aggregator::kSum,
+                 .output = output,
+                 .priority = priority,
+                 .allow_empty = true,
+                 .version_2 = true,
+                 .submitter = submitter};
+    return jobs_.Apply({.kind = CommandKind::kSubmit, .spec = spec, .nonce = ++nonce_}).value().job;
+  }
+  void Step() {
+    jobs_.Pass(100);
+    Pass(milliseconds(100));
+    std::vector<RunningAttempt> running;
+    std::vector<AttemptResult> finished;
+    for (const auto& [id, begun] : started_) {
+      bool done = task_time_.contains(id.job) && now_ >= begun + task_time_[id.job];
+      done ? finished.push_back(DoneOf(id)) : running.push_back({id, 0});
+    }
+    PollAnswer answer = Ask(1, slots_, running, finished);
+    for (const AttemptId& id : answer.settled) started_.erase(id);
+    for (const AttemptId& id : answer.cancel) started_.erase(id);
+    for (const Assignment& assignment : answer.start) started_[assignment.id] = now_;
+    EXPECT_LE(running.size(), slots_ + kSpareSlots);
+  }
+  void Work(Duration duration) {
+    for (MonotonicTime end = now_ + duration; now_ < end;) Step();
+  }
+  bool IsDone(JobId id) { return jobs_.job(id.value()).job.state == JobState::kDone; }
+  bool Completes(JobId id, Duration task_time, Duration within) {
+    task_time_[id] = task_time;
+    Work(within);
+    return IsDone(id);
+  }
+
+  uint32_t slots_ = 2;
+  std::map<JobId, Duration> task_time_;
+  std::map<AttemptId, MonotonicTime> started_;
+};
+
+TEST_F(SharesTest, AShortJobRunsBesideABurstOfEndlessOnes) {
+  for (int i = 0; i < 50; ++i) Add("a", kPriorityMax);
+  Step();
+  AttemptId oldest = started_.begin()->first;
+  for (int round = 0; round < 10; ++round) {
+    for (const char* submitter : {"a", "b"})
+      EXPECT_TRUE(Completes(Add(submitter), milliseconds(100), seconds(1))) << submitter << round;
+  }
+  EXPECT_TRUE(started_.contains(oldest));
+}
+
+TEST_F(SharesTest, AFloodOfShortJobsDoesNotStarveALongOne) {
+  JobId id = Add("a");
+  task_time_[id] = seconds(3);
+  for (int i = 0; i < 80; ++i) {
+    for (int j = 0; j < 2; ++j) task_time_[Add("a")] = milliseconds(100);
+    Step();
+  }
+  EXPECT_TRUE(IsDone(id));
+}
+
+TEST_F(SharesTest, APriorityDoesNotStarveAnotherSubmitter) {
+  for (int i = 0; i < 10; ++i) Add("a", kPriorityMax);
+  Step();
+  EXPECT_TRUE(Completes(Add("b"), seconds(5), seconds(12)));
+}
+
+TEST_F(SharesTest, ALongJobCompletesAmongMoreSubmittersThanSlots) {
+  for (const char* submitter : {"a", "b", "c", "d", "e"}) Add(submitter);
+  Step();
+  EXPECT_TRUE(Completes(Add("f"), seconds(10), seconds(300)));
+}
+
+TEST_F(SharesTest, EndlessAttemptsYieldAnEqualShare) {
+  slots_ = 7;
+  port_.maps = 9;
+  Add("a");
+  Work(seconds(2));
+  JobId second = Add("b");
+  Work(seconds(12));
+  EXPECT_EQ(coordinator_->Status(second, now_)->phases.at(0).tasks_running, 4u);
+}
+
 class TestRunner : public Runner {
  public:
   void Start(const Assignment& a) override { started.push_back(a.id); }

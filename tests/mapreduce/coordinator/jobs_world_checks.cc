@@ -109,6 +109,8 @@ void JobsWorld::CheckProgress() {
 void JobsWorld::CheckRunning() {
   for (const Store& store : stores_) {
     if (!store.up) continue;
+    if (store.agent->running().size() > AgentOptions().slots + kSpareSlots)
+      Fail("a store has more attempts than slots");
     for (const auto& [id, bytes] : store.agent->running()) {
       if (scheduler_.now() > store.heard + milliseconds(5'200)) {
         Fail(ToString(id) + " runs where no coordinator was heard for a lease");
