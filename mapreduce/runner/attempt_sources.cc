@@ -77,9 +77,9 @@ absl::StatusOr<std::unique_ptr<mapreduce::BlockSource>> AttemptRunner::OpenLocal
 absl::StatusOr<AttemptRunner::Sources> AttemptRunner::OpenSources(const std::vector<Source>& all,
                                                                   uint32_t partition) {
   uint64_t together = std::clamp<uint64_t>(all.size(), 1, mapreduce::kMergeSourcesMax);
-  PartReading reading{
-      shop_.data, shop_.helpers, cancellation_, partition,
-      std::clamp(assignment_.limits.memory_bytes / (8 * together), kPieceBytesMin, kPieceBytesMax)};
+  uint64_t memory_bytes = std::min(assignment_.limits.memory_bytes, shop_.memory_max);
+  PartReading reading{shop_.data, shop_.helpers, cancellation_, partition,
+                      std::clamp(memory_bytes / (8 * together), kPieceBytesMin, kPieceBytesMax)};
   std::vector<std::shared_ptr<PartStream>> streams;
   std::vector<size_t> stream_of(all.size());
   for (size_t i = 0; i < all.size(); ++i) {

@@ -75,7 +75,9 @@ absl::StatusOr<std::unique_ptr<StoreJobs>> StoreJobs::Create(const ServerOptions
   runner.threads = std::min(runner.threads, 64U);
   // One more, so that an attempt need not wait until the attempt that it preempts has stopped.
   runner.spare_threads = jobs::kSpareSlots + 1;
-  runner.attempt_memory_max = std::max(MachineBytes() / 4 / runner.threads, jobs::kTaskMemoryMin);
+  uint64_t memory_bytes = MemoryShare(options, MachineBytes() / 4, 4);
+  runner.attempt_memory_max =
+      std::max(memory_bytes / (runner.threads + jobs::kSpareSlots), jobs::kTaskMemoryMin);
   runner.floor_percent = static_cast<uint32_t>(options.job_floor_percent);
   absl::Status guests = SetGuests(options, &runner);
   if (!guests.ok()) return guests;

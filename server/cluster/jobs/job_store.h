@@ -52,6 +52,8 @@ class JobStore {
   // Rises with each start of the store.
   virtual uint64_t incarnation() const = 0;
   virtual uint32_t slots() const = 0;
+  // The most memory that this store grants an attempt, in bytes.
+  virtual uint64_t attempt_memory_max() const { return UINT64_MAX; }
 
   // NOT_FOUND, DATA_LOSS: the output is not there, or damaged. INVALID_ARGUMENT: its rows can't be
   // stored: a key twice, or one that is too long.

@@ -115,6 +115,9 @@ void JobsPort::CheckAbsent(const std::string& prefix, Done<jobs::Nothing> done) 
 
 void JobsPort::BindQuery(const std::shared_ptr<Planning>& planning) {
   planning->memory_bytes = Effective(planning->spec.limits, jobs_->settings()).memory_bytes;
+  // The plan fixes the sizes of hash tables, so that attempts write the same bytes on every store.
+  if (store_ != nullptr)
+    planning->memory_bytes = std::min(planning->memory_bytes, store_->attempt_memory_max());
   Compile(
       planning, [planning] { return planning->Bind(); }, [this, planning] { CutScans(planning); });
 }

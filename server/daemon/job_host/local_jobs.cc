@@ -66,6 +66,7 @@ LocalJobs::LocalJobs(uint64_t incarnation, const RunnerOptions& options, Loop* l
                      node::Node* node)
     : incarnation_(incarnation),
       slots_(options.threads),
+      attempt_memory_max_(options.attempt_memory_max),
       store_(options.store),
       native_(options.guests.native.names()),
       loop_(loop),

@@ -29,6 +29,7 @@ class LocalJobs : public node::JobStore {
   void SetAgent(Agent* agent) override { agent_ = agent; }
   uint64_t incarnation() const override { return incarnation_; }
   uint32_t slots() const override { return slots_; }
+  uint64_t attempt_memory_max() const override { return attempt_memory_max_; }
   void ReadOutput(const node::OutputPageRequest& request, Done<node::OutputPage> done) override;
   void ReadRows(const internal::v1::JobRowsRequest& request,
                 Done<internal::v1::JobRowsResponse> done) override;
@@ -63,6 +64,7 @@ class LocalJobs : public node::JobStore {
 
   const uint64_t incarnation_;
   const uint32_t slots_;
+  const uint64_t attempt_memory_max_;
   const StoreId store_;
   const std::vector<std::string> native_;
   Loop* const loop_;
