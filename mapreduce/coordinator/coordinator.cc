@@ -11,7 +11,8 @@ Coordinator::Coordinator(uint64_t term, MonotonicTime now, const State* state, P
     : term_(term),
       catalog_(catalog),
       leader_{now, state, port, std::move(propose), options},
-      driver_(leader_, &workers_, &attempts_, &steps_, &standing_, std::move(choose_splitters)) {
+      driver_(leader_, &workers_, &attempts_, &steps_, &standing_, &pacer_,
+              std::move(choose_splitters)) {
   for (const auto& [id, entry] : state->jobs()) {
     if (entry.job.state == JobState::kRunning) leader_.inherited.insert(id);
   }
@@ -24,6 +25,7 @@ void Coordinator::Tick(MonotonicTime now, Timestamp clock) {
   attempts_.Prune();
   steps_.Prune();
   progress_.Prune();
+  pacer_.Tick(*leader_.state, now);
   for (const auto& [id, entry] : leader_.state->jobs()) {
     if (!entry.job.clean) driver_.Drive(id, entry);
   }
@@ -105,7 +107,10 @@ void Coordinator::Cancel(JobId job, const std::string& reason,
 
 absl::StatusOr<JobStatus> Coordinator::Status(JobId id, MonotonicTime now) {
   leader_.now = std::max(leader_.now, now);
-  return progress_.Status(id);
+  absl::StatusOr<JobStatus> status = progress_.Status(id);
+  if (status.ok() && status->reason.empty())
+    status->reason = pacer_.WhyWaits(id, *leader_.state->Find(id)).value_or("");
+  return status;
 }
 
 bool Coordinator::NeedsFrequentPolls() const {

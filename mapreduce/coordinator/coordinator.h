@@ -34,6 +34,7 @@ class Coordinator {
 
   // To be called once the cluster has kJobSharesClusterVersion.
   void EnableShares() { leader_.shares = true; }
+  void SetByteRates(OutputPacer::Rates rates) { pacer_.set_rates(std::move(rates)); }
 
   // To be called about each 100 ms, and when the state has changed. `clock` is the group's.
   void Tick(MonotonicTime now, Timestamp clock);
@@ -67,6 +68,7 @@ class Coordinator {
   AttemptReports reports_{leader_, &workers_, &attempts_, &steps_};
   JobProgress progress_{leader_, &workers_, &attempts_, &steps_};
   StandingJobs standing_{leader_, &attempts_, &steps_, &progress_};
+  OutputPacer pacer_;
   JobDriver driver_;
   MonotonicTime forget_at_ = kLongAgo;
 };

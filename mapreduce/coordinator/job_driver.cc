@@ -228,6 +228,7 @@ void JobDriver::Stage(JobId id, const Entry& entry) {
     if (std::string why = check(entry); !why.empty())
       return steps_->EndJob(id, JobState::kFailed, why);
   }
+  if (!pacer_->IsPaid(id, entry, WrittenBytes(entry), leader_.now)) return;
   if (!ReserveStaging(id, entry)) return;
   std::vector<Port::Winner> winners;
   TaskRange last = entry.last_stage();

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "mapreduce/coordinator/shares/output_pacer.h"
 #include "mapreduce/coordinator/standing_jobs.h"
 
 namespace kvd::jobs {
@@ -18,12 +19,14 @@ class JobDriver {
       std::function<std::vector<std::string>(const std::vector<std::string>&, uint32_t)>;
 
   JobDriver(const LeaderContext& leader, const WorkerTable* workers, AttemptTable* attempts,
-            JobSteps* steps, StandingJobs* standing, ChooseSplitters choose_splitters)
+            JobSteps* steps, StandingJobs* standing, OutputPacer* pacer,
+            ChooseSplitters choose_splitters)
       : leader_(leader),
         workers_(workers),
         attempts_(attempts),
         steps_(steps),
         standing_(standing),
+        pacer_(pacer),
         choose_splitters_(std::move(choose_splitters)) {}
 
   // Begins the job's next step, unless one is in progress.
@@ -55,6 +58,7 @@ class JobDriver {
   AttemptTable* const attempts_;
   JobSteps* const steps_;
   StandingJobs* const standing_;
+  OutputPacer* const pacer_;
   const ChooseSplitters choose_splitters_;
   bool starting_ = false;
   std::set<JobId> staging_;  // jobs that may still be staging a large output

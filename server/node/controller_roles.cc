@@ -31,6 +31,7 @@ void ControllerRoles::Create(const LocalGroup& local, uint64_t birth) {
                                      &local.machine->state(), node_.caller, node_.routing,
                                      std::bind_front(&service::Dispatcher::Execute, dispatcher_));
   jobs_->set_store(job_store_);
+  jobs_->set_byte_rates(std::bind_front(ByteRateOf, local.access.get()));
   access_ = std::make_unique<AccessRole>(node_.loop, local.group.get(), local.access.get(),
                                          &local.machine->state(), jobs_.get());
   pins_ = std::make_unique<PinRole>(node_.loop, local.group.get(), local.pins.get(),

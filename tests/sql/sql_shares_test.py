@@ -32,6 +32,13 @@ class Shares(unittest.TestCase):
             self.assertEqual(self.cluster.json("sql", "SELECT count(*) FROM t", "--deadline-s", 60,
                                                user=user), [{"count": 10_000}])
 
+    def test_an_output_waits_for_the_byte_limit(self):
+        self.ctl("user", "set", "bob", "--bytes-per-second", 10_000)
+        job = self.submit("bob", "CREATE TABLE t2 AS SELECT repeat('x', 100) FROM t")
+        until(lambda: "10000 bytes per second" in self.ctl("job", "show", job))
+        self.ctl("user", "set", "bob", "--bytes-per-second", 0)
+        self.ctl("job", "watch", job)
+
 
 if __name__ == "__main__":
     unittest.main()

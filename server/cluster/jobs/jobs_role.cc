@@ -36,6 +36,7 @@ void JobsRole::Tick() {
           return mapreduce::ChooseSplitters(keys, partitions);
         },
         jobs::CoordinatorOptions());
+    coordinator_->SetByteRates(byte_rates_);
   }
   if (cluster_->identity().version >= kJobSharesClusterVersion) coordinator_->EnableShares();
   coordinator_->Tick(loop_->Now(), group_->timestamps().Now());

@@ -29,6 +29,8 @@ class JobsRole {
     publisher_ = publisher;
     port_.set_publisher(publisher);
   }
+  // Before the first Tick.
+  void set_byte_rates(jobs::OutputPacer::Rates rates) { byte_rates_ = std::move(rates); }
 
   // Several times a second.
   void Tick();
@@ -78,6 +80,7 @@ class JobsRole {
   GroupCaller* const caller_;
   JobsPort port_;
   OutputPublisher* publisher_ = nullptr;
+  jobs::OutputPacer::Rates byte_rates_;
   Term term_;
   std::unique_ptr<jobs::Coordinator> coordinator_;  // while it leads
   bool granting_ = false;

@@ -34,6 +34,15 @@ std::string LostPermissionReason(const std::string& user) {
   return absl::StrCat("user ", user, " has lost a right that the job needs");
 }
 
+uint64_t ByteRateOf(const acl::AccessMachine* machine, const std::string& submitter) {
+  if (!machine->record().rules().enabled()) return 0;
+  const std::string name = NameOfOwner(submitter);
+  for (const v1::User& user : machine->record().rules().users()) {
+    if (user.name() == name) return user.bytes_per_second();
+  }
+  return 0;
+}
+
 void AccessRole::Tick() {
   log_.Tick();
   if (!group_->ready() || !machine_->record().rules().enabled() || loop_->Now() < next_job_check_)

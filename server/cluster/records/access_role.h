@@ -17,6 +17,9 @@ namespace kvd::node {
 // The reason with which a job is cancelled when its submitter no longer has a permission it needs.
 std::string LostPermissionReason(const std::string& user);
 
+// The limit of a job's submitter in bytes per second; 0: none.
+uint64_t ByteRateOf(const acl::AccessMachine* machine, const std::string& submitter);
+
 class AccessRole {
  public:
   // All given outlive it.

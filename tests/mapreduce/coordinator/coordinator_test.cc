@@ -593,6 +593,21 @@ TEST_F(SharesTest, EndlessAttemptsYieldAnEqualShare) {
   EXPECT_EQ(coordinator_->Status(second, now_)->phases.at(0).tasks_running, 4u);
 }
 
+TEST_F(SharesTest, OutputsShareTheByteRateOfTheirSubmitter) {
+  // Each output has 40 bytes.
+  coordinator_->SetByteRates([](const std::string& submitter) { return submitter == "a" ? 4 : 0; });
+  JobId cancelled = Add("a", 0, {OutputKind::kReplace, "x/"});
+  JobId paced = Add("a", 0, {OutputKind::kReplace, "y/"});
+  task_time_ = {{cancelled, seconds(0)}, {paced, seconds(0)}};
+  EXPECT_TRUE(Completes(Add("b", 0, {OutputKind::kReplace, "z/"}), seconds(0), seconds(1)));
+  EXPECT_TRUE(Completes(Add("a"), seconds(0), seconds(1)));
+  Work(seconds(10));
+  EXPECT_THAT(coordinator_->Status(paced, now_)->reason, HasSubstr("4 bytes per second"));
+  coordinator_->Cancel(cancelled, "", [](const absl::Status& status) { EXPECT_TRUE(status.ok()); });
+  Work(seconds(5));
+  EXPECT_TRUE(IsDone(paced));
+}
+
 class TestRunner : public Runner {
  public:
   void Start(const Assignment& a) override { started.push_back(a.id); }
