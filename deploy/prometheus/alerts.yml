@@ -263,6 +263,15 @@ groups:
           summary: "The output of a continuous job is out of date, and the stores retain all history since its timestamp."
           command: "kvctl health"
           runbook: "runbook.md#standingjobbehind"
+      - alert: JobsWaiting
+        expr: max by (job) (kvd_trouble{trouble="jobs-waiting"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A job has been waiting in the queue or for a job thread. Cancel jobs that are no longer needed, or raise jobs-at-once or --job-threads."
+          command: "kvctl job list --open"
+          runbook: "runbook.md#jobswaiting"
       - alert: BackupFailed
         expr: max by (job) (kvd_trouble{trouble="backup-failed"}) > 0
         for: 5m

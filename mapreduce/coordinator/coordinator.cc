@@ -113,6 +113,20 @@ absl::StatusOr<JobStatus> Coordinator::Status(JobId id, MonotonicTime now) {
   return status;
 }
 
+WaitingJobs Coordinator::Waiting() const {
+  WaitingJobs waiting;
+  for (const auto& [id, entry] : leader_.state->jobs()) {
+    std::optional<Duration> waited = attempts_.Waited(id, entry);
+    if (!waited) continue;
+    ++waiting.count;
+    auto seconds = static_cast<uint64_t>(*waited / std::chrono::seconds(1));
+    if (waiting.longest && seconds <= waiting.longest_s) continue;
+    waiting.longest = id;
+    waiting.longest_s = seconds;
+  }
+  return waiting;
+}
+
 bool Coordinator::NeedsFrequentPolls() const {
   constexpr Duration kRecent = std::chrono::seconds(2);
   if (!leader_.shares) return false;

@@ -49,6 +49,7 @@ class Coordinator {
   // NOT_FOUND if there is no such job, or it was erased.
   absl::StatusOr<JobStatus> Status(JobId job, MonotonicTime now);
 
+  WaitingJobs Waiting() const;
   // Whether a short job has just begun to wait for a slot. Only a poll can give it one.
   bool NeedsFrequentPolls() const;
 

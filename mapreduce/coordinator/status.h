@@ -22,6 +22,13 @@ struct PhaseStatus {
   bool operator==(const PhaseStatus&) const = default;
 };
 
+// The jobs that are queued, or have tasks but no attempt.
+struct WaitingJobs {
+  size_t count = 0;
+  JobId longest;
+  uint64_t longest_s = 0;
+};
+
 struct JobStatus {
   JobId id;
   std::shared_ptr<const JobSpec> spec;

@@ -96,6 +96,8 @@ v1::ListTroublesResponse ClusterService::OwnTroubles() const {
     background.schedules = node_->schedules()->List();
     background.undo_from = node_->bulk()->PromisedUndo();
     background.safe_point = node_->jobs()->granted();
+    jobs::WaitingJobs waiting = node_->jobs()->Waiting();
+    background.waiting_jobs = {waiting.count, waiting.longest.value(), waiting.longest_s};
     health::FillAges(background, &response);
     for (const auto& seen : {health::TroublesOf(view), health::TroublesOf(background, view)})
       troubles.insert(troubles.end(), seen.begin(), seen.end());

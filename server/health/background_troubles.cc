@@ -86,6 +86,16 @@ void AddJobs(const BackgroundView& view, uint64_t stall_s, std::vector<Trouble>*
   }
 }
 
+void AddWaitingJobs(const BackgroundView::WaitingJobs& jobs, uint64_t stall_s,
+                    std::vector<Trouble>* out) {
+  constexpr uint64_t kWaitSecondsMax = 60;
+  if (jobs.longest_s < std::min(stall_s, kWaitSecondsMax)) return;
+  out->push_back(MakeTrouble(
+      TroubleKind::kJobsWaiting, {},
+      absl::StrCat("job ", jobs.longest_id, " has been waiting to run for ", jobs.longest_s, " s",
+                   jobs.count > 1 ? absl::StrCat("; ", jobs.count, " jobs are waiting") : "")));
+}
+
 // Describes a store whose data has used up four fifths of the space that is available to it. Empty
 // if there is none.
 std::string NearlyFullStore(const ClusterView& cluster) {
@@ -122,6 +132,7 @@ std::vector<Trouble> TroublesOf(const BackgroundView& view, const ClusterView& c
   uint64_t stall_s = settings[shardctrler::Setting::kBackgroundStallSeconds];
   std::vector<Trouble> out = TroublesOf(view.schedules, stall_s);
   AddJobs(view, stall_s, &out);
+  AddWaitingJobs(view.waiting_jobs, stall_s, &out);
   for (const BackupDirectory& backup : view.backups.directories())
     AddBackup(backup, view.now, stall_s, &out);
   AddBackupAge(view, settings[shardctrler::Setting::kBackupAgeSecondsMax], &out);

@@ -25,6 +25,12 @@ struct BackgroundView {
     Timestamp current;     // the output is that of the input at this timestamp
     uint64_t took_ms = 0;  // duration of the last run
   };
+  // The jobs that are queued or have no thread.
+  struct WaitingJobs {
+    size_t count = 0;
+    uint64_t longest_id = 0;
+    uint64_t longest_s = 0;
+  };
   struct Pin {
     std::string name;  // "job N" if a job holds it
     Timestamp from;
@@ -36,6 +42,7 @@ struct BackgroundView {
   v1::ListSchedulesResponse schedules;
   std::vector<FailedJob> failed_jobs;
   std::vector<StandingJob> standing_jobs;
+  WaitingJobs waiting_jobs;
   std::vector<Pin> pins;
   // The oldest timestamp that an undo window promises, and the oldest one that groups must keep.
   Timestamp undo_from = kTimestampMax;

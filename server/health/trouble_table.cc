@@ -141,6 +141,10 @@ constexpr std::array<TroubleInfo, kTroubleKinds> kTable = {{
      "The output of a continuous job is out of date, and the stores retain all history since its "
      "timestamp.",
      "kvctl job show {name}", "1m", ""},
+    {Kind::kJobsWaiting, "jobs-waiting", kWarning, Scope::kCluster,
+     "A job has been waiting in the queue or for a job thread. Cancel jobs that are no longer "
+     "needed, or raise jobs-at-once or --job-threads.",
+     "kvctl job list --open", "5m", ""},
     {Kind::kBackupFailed, "backup-failed", kWarning, Scope::kCluster,
      "A backup has failed. Writes since the last successful backup cannot be restored. Fix the "
      "cause. The stores retry their own backups. Run a backup to a local directory again, or "

@@ -47,6 +47,7 @@ enum class TroubleKind : uint8_t {
   kCertificateMismatch,
   kStandingJobFailed,
   kStandingJobBehind,
+  kJobsWaiting,
   kBackupFailed,
   kBackupStalled,
   kBackupOverdue,
@@ -59,7 +60,7 @@ enum class TroubleKind : uint8_t {
   kRequestsFailing,
   kUndoWindowEnded,
 };
-inline constexpr size_t kTroubleKinds = 40;
+inline constexpr size_t kTroubleKinds = 41;
 
 // What a trouble is about. The series of kvd_trouble, and so its alert, have a label for each part.
 enum class Scope : uint8_t {

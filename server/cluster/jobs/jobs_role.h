@@ -37,6 +37,9 @@ class JobsRole {
   // This replica leads and knows all that was committed before.
   bool ready() const { return group_->ready(); }
   const jobs::State& state() const { return jobs_->state(); }
+  jobs::WaitingJobs Waiting() const {
+    return coordinator_ == nullptr ? jobs::WaitingJobs() : coordinator_->Waiting();
+  }
 
   // Groups would forget what is below. Up to where they may is told by granted().
   void Want(Timestamp safe_point);

@@ -608,6 +608,21 @@ TEST_F(SharesTest, OutputsShareTheByteRateOfTheirSubmitter) {
   EXPECT_TRUE(IsDone(paced));
 }
 
+TEST_F(SharesTest, JobsWaitInTheQueueOrForASlot) {
+  Set("jobs-at-once", 1);
+  Add("a");
+  JobId queued = Add("a");
+  slots_ = 0;
+  Work(seconds(3));
+  EXPECT_EQ(coordinator_->Waiting().count, 2u);
+  slots_ = 1;
+  Step();
+  WaitingJobs waiting = coordinator_->Waiting();
+  EXPECT_EQ(waiting.count, 1u);
+  EXPECT_EQ(waiting.longest, queued);
+  EXPECT_EQ(waiting.longest_s, 3u);
+}
+
 class TestRunner : public Runner {
  public:
   void Start(const Assignment& a) override { started.push_back(a.id); }

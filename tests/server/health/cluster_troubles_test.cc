@@ -160,6 +160,16 @@ TEST_F(ClusterTroubles, AStandingJobIsBehindAfterSeveralOfItsRunsAndTheStallTime
   EXPECT_EQ(troubles[0].command(), "kvctl job show 5");
 }
 
+TEST_F(ClusterTroubles, JobsThatWaitForAMinuteAreReportedTogether) {
+  BackgroundView view;
+  view.waiting_jobs = {.count = 3, .longest_id = 7, .longest_s = 59};
+  EXPECT_TRUE(TroublesOf(view, health_).empty());
+  view.waiting_jobs.longest_s = 60;
+  auto troubles = TroublesOf(view, health_);
+  ASSERT_EQ(troubles.size(), 1u);
+  EXPECT_EQ(troubles[0].what(), "job 7 has been waiting to run for 60 s; 3 jobs are waiting");
+}
+
 TEST_F(ClusterTroubles, APeriodicBackupThatHasStoppedIsOverdue) {
   BackgroundView view;
   v1::BackupList::Directory* directory = view.backups.add_directories();
