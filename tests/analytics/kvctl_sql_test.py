@@ -1,5 +1,6 @@
 """kvctl sql, its shell and the job commands, on a real store."""
 import json
+import os
 import re
 import signal
 import subprocess
@@ -114,7 +115,7 @@ explain shard 1
                  "--verbatim")
         self.assertEqual((self.cluster.home / "out/part-00000.csv").read_text(), ITEMS)
 
-    def test_ctrl_c_leaves_the_job_running(self):
+    def test_ctrl_c_cancels_the_job_only_on_a_terminal(self):
         self.ctl("sql", "CREATE TABLE many AS SELECT 1 AS n FROM items a, items b, items c, "
                  "items d, items e, items f, items g, items h")
         endless = "SELECT sum(a.n + b.n + c.n) FROM many a, many b, many c"
@@ -126,6 +127,17 @@ explain shard 1
         self.assertEqual(process.wait(), 130)
         self.ctl("job", "cancel", job)
         until(lambda: "cancelled" in self.ctl("job", "show", job))
+
+        keyboard, terminal = os.openpty()
+        self.addCleanup(os.close, keyboard)
+        self.addCleanup(os.close, terminal)
+        process = self.cluster.spawn("setsid", "--ctty", *self.cluster.kvctl(), "sql", endless,
+                                     text=True, stdin=terminal, stderr=subprocess.PIPE)
+        job = re.match(r"job (\d+)", process.stderr.readline())[1]
+        os.write(keyboard, b"\x03")
+        self.assertIn(f"job {job} was cancelled", process.stderr.read())
+        self.assertEqual(process.wait(), 130)
+        self.assertIn("Ctrl-C", self.ctl("job", "show", job))
 
 
 if __name__ == "__main__":

@@ -3,11 +3,10 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include <csignal>
-#include <cstring>
 #include <future>
 
 #include "absl/strings/str_cat.h"
+#include "client/kvctl/jobs/job_interrupt.h"
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/text/job_text.h"
 
@@ -21,30 +20,14 @@ std::string GoesOn(uint64_t job) {
                       "; cancel it with: kvctl job cancel ", job);
 }
 
-// While it lives, Ctrl-C says that the job goes on, and ends the program.
-class InterruptNote {
- public:
-  explicit InterruptNote(uint64_t job) {
-    std::string text = "\n" + GoesOn(job) + "\n";
-    size_ = std::min(text.size(), sizeof(text_));
-    std::memcpy(text_, text.data(), size_);
-    struct sigaction action {};
-    action.sa_handler = [](int) {
-      // As a shell has it for who was interrupted.
-      ssize_t ignored = write(STDERR_FILENO, text_, size_);
-      _exit(ignored < 0 ? 130 : 128 + SIGINT);
-    };
-    sigaction(SIGINT, &action, &before_);
-  }
-  ~InterruptNote() { sigaction(SIGINT, &before_, nullptr); }
-  InterruptNote(const InterruptNote&) = delete;
-  InterruptNote& operator=(const InterruptNote&) = delete;
-
- private:
-  static inline char text_[256];
-  static inline size_t size_ = 0;
-  struct sigaction before_ {};
-};
+// False if the job may continue. A job that is committing its output ends without cancellation.
+bool CancelInterrupted(const Context& context, uint64_t job) {
+  v1::CancelJobRequest request;
+  request.set_job_id(job);
+  request.set_reason("interrupted with Ctrl-C");
+  absl::Status status = JobsOf(context).Call(&v1::Jobs::Stub::CancelJob, request).status();
+  return status.ok() || absl::IsFailedPrecondition(status);
+}
 
 // On a terminal a few lines that change; elsewhere a line when something begins, and now and then.
 class Progress {
@@ -125,8 +108,11 @@ absl::StatusOr<uint64_t> SubmitJob(client::JobsClient* client, const v1::JobSpec
                                    "; to check whether the job was submitted: kvctl job list"));
 }
 
-v1::JobStatus AwaitJob(const Context& context, client::JobsClient* client, uint64_t job) {
-  InterruptNote note(job);
+v1::JobStatus AwaitJob(const Context& context, client::JobsClient* client, uint64_t job,
+                       OnCtrlC on_ctrl_c) {
+  std::function<bool()> cancel;
+  if (on_ctrl_c == OnCtrlC::kCancel) cancel = [&] { return CancelInterrupted(context, job); };
+  JobInterrupt interrupt(GoesOn(job), std::move(cancel));
   Progress progress;
   // A short SQL query prints only its result.
   const Clock::time_point quiet_until = Clock::now() + std::chrono::seconds(1);
@@ -145,6 +131,9 @@ v1::JobStatus AwaitJob(const Context& context, client::JobsClient* client, uint6
     }
     return !status.has_standing();
   });
+  if (interrupt.cancelled() && last.ok() && last->state() == v1::JobStatus::CANCELLED)
+    throw Failure{absl::CancelledError(absl::StrCat("job ", job, " was cancelled")),
+                  kInterruptedExitCode};
   if (last.ok() && !client::IsOver(last->state()))
     progress.Note(absl::StrCat(
         "job ", job, " keeps its output up to date; stop it with: kvctl job cancel ", job));

@@ -15,9 +15,13 @@ inline client::JobsClient JobsOf(const Context& context) {
 // Returns the job's id. If the outcome is unknown, the error says how to check it.
 absl::StatusOr<uint64_t> SubmitJob(client::JobsClient* client, const v1::JobSpec& spec);
 
+// The effect of Ctrl-C on a terminal.
+enum class OnCtrlC : uint8_t { kDetach, kCancel };
+
 // Shows the job on standard error until it is over, or a standing job has published a run. After
-// Ctrl-C or an error the job goes on, and a message says so.
-v1::JobStatus AwaitJob(const Context& context, client::JobsClient* client, uint64_t job);
+// an error, or a SIGINT that does not cancel it, the job goes on, and a message says so.
+v1::JobStatus AwaitJob(const Context& context, client::JobsClient* client, uint64_t job,
+                       OnCtrlC on_ctrl_c = OnCtrlC::kDetach);
 
 // 0 if the job is done or standing, else 1.
 int ExitCodeOf(const v1::JobStatus& job);

@@ -22,7 +22,7 @@ constexpr char kSqlFooter[] =
     "Without a statement or --file, the statement is read from standard input. The table sales is\n"
     "the prefix sales/; kvctl table list shows the tables. Rows go to standard output, and a\n"
     "summary to standard error. Exit code: 2 if the statement is refused, 1 if its job failed or\n"
-    "was cancelled. Ctrl-C stops kvctl, but not the job.\n"
+    "was cancelled. Ctrl-C on a terminal cancels the job.\n"
     "In the shell, write the statement without quotes, after any options.\n"
     "Examples:\n"
     "  kvctl sql 'SELECT shop, sum(amount) FROM sales GROUP BY shop ORDER BY 2 DESC'\n"
@@ -89,7 +89,7 @@ class SqlCommand {
                                                 : absl::StrCat(*id, "\n"));
       return;
     }
-    v1::JobStatus job = AwaitJob(context_, &client_, *id);
+    v1::JobStatus job = AwaitJob(context_, &client_, *id, OnCtrlC::kCancel);
     ShowResult(job);
     effects.PrintUndo(job);
   }
