@@ -228,12 +228,22 @@ class SlowDiskTest : public testing::Test {
 };
 
 TEST_F(SlowDiskTest, HoldsUpNoLoop) {
-  double elections = Sum("kvd_raft_elections_won_total");
+  // The scheduler may still be transferring the leadership of the new groups.
+  auto unplanned = [&] {
+    return Sum("kvd_raft_elections_won_total") - Sum("kvd_raft_transfers_received_total");
+  };
+  ASSERT_TRUE(MiniCluster::Await(
+      [&] {
+        return cluster_.Kvctl({"-o", "json", "op", "list"}).output.find("operation_id") ==
+               std::string::npos;
+      },
+      60));
+  double elections = unplanned();
   ASSERT_NO_FATAL_FAILURE(ReadEveryWay());
   ASSERT_NO_FATAL_FAILURE(WriteByWhatIsThere());
   ASSERT_NO_FATAL_FAILURE(SendTwice());
   ASSERT_NO_FATAL_FAILURE(LetKeysEnd());
-  EXPECT_EQ(Sum("kvd_raft_elections_won_total"), elections);
+  EXPECT_EQ(unplanned(), elections);
   ASSERT_NO_FATAL_FAILURE(SplitAndMove());
   ASSERT_NO_FATAL_FAILURE(ReadEveryWay());
   ASSERT_NO_FATAL_FAILURE(Export());
