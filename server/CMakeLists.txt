@@ -46,8 +46,11 @@ kvd_folder(group/handlers DEPS kvd_server_group_replica)
 # The replicated state machine of a data group.
 kvd_folder(group DEPS kvd_server_group_handlers)
 
+# Shares a loop and its memory among clients. No I/O.
+kvd_folder(admission DEPS kvd_proto_types kvd_proto_foundation_runtime PRIVATE_DEPS spdlog::spdlog)
+
 # Validates requests and translates them into commands.
-kvd_folder(request/protocol DEPS kvd_proto_items kvd_server_group PRIVATE_DEPS ${KVD_RE2})
+kvd_folder(request/protocol DEPS kvd_proto_items kvd_server_admission kvd_server_group PRIVATE_DEPS ${KVD_RE2})
 
 # Reads of etcd's keyspace.
 kvd_folder(request/etcd DEPS kvd_proto_items kvd_server_group)
@@ -71,7 +74,7 @@ kvd_folder(request
 
 # Users, roles, and the permissions that requests need.
 kvd_folder(auth
-  DEPS kvd_proto kvd_proto_types kvd_proto_foundation_runtime
+  DEPS kvd_proto kvd_server_admission kvd_proto_types kvd_proto_foundation_runtime
   PRIVATE_DEPS kvd_server_storage_records OpenSSL::Crypto absl::flat_hash_map)
 
 # The table of health problems, and their detection.
@@ -165,8 +168,11 @@ kvd_folder(monitor DEPS kvd_server_grpc kvd_server_monitor_history)
 include(console/bundle.cmake)
 kvd_folder(console DEPS kvd_proto_network_grpc kvd_server_grpc_auth kvd_server_http PRIVATE_DEPS kvd_console_assets)
 
+# Validates the requests of etcd's API, and estimates their cost.
+kvd_folder(etcd/requests DEPS kvd_server_request_protocol)
+
 # etcd's services, independent of a transport.
-kvd_folder(etcd/api DEPS kvd_server_auth kvd_server_request_watch PRIVATE_DEPS OpenSSL::Crypto)
+kvd_folder(etcd/api DEPS kvd_server_auth kvd_server_etcd_requests kvd_server_request_watch PRIVATE_DEPS OpenSSL::Crypto)
 
 # etcd's Auth, Cluster and Maintenance services.
 kvd_folder(etcd/admin DEPS kvd_server_cluster_routing kvd_server_etcd_api PRIVATE_DEPS spdlog::spdlog)

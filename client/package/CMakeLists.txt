@@ -29,7 +29,7 @@ endif()
 set(SRCS foundation/base/check.cc foundation/encoding/bytes.cc foundation/encoding/crc32c.cc foundation/encoding/utf8.cc
   foundation/names/host_port.cc foundation/runtime/grpc/channel.cc foundation/runtime/grpc/cq_loop.cc
   foundation/runtime/grpc/cq_loop_helping.cc
-  foundation/runtime/request_queue.cc foundation/runtime/running_loop.cc foundation/tls/pem.cc foundation/tls/tls_files.cc
+  foundation/runtime/running_loop.cc foundation/tls/pem.cc foundation/tls/tls_files.cc
   items/items.cc network/grpc/grpc_network.cc types/error.cc types/history_error.cc types/row_block.cc)
 list(TRANSFORM SRCS PREPEND ${PROTO}/)
 file(GLOB_RECURSE LIBRARY CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/client/lib/*.cc)

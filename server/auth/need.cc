@@ -128,6 +128,9 @@ void Add(const v1::ListReplicasRequest& request, Need* need) {
   if (request.own()) need->level = Level::kStore;
 }
 
+void Add(const v1::ListClientsRequest& request, Need* need) { need->forwarded = request.own(); }
+void Add(const v1::DisconnectRequest& request, Need* need) { need->forwarded = request.own(); }
+
 // The controller restricts the later calls of a change to the user who began it.
 void Add(const v1::BeginChangeRequest& request, Need* need) {
   for (const v1::ChangeRange& range : request.ranges())

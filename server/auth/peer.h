@@ -8,6 +8,10 @@
 #include "proto/foundation/runtime/time.h"
 #include "server/auth/need.h"
 
+namespace kvd::admission {
+class Ticket;
+}
+
 namespace kvd::acl {
 class Rights;
 }
@@ -33,6 +37,8 @@ struct Peer {
   uint64_t user_id = 0;
   std::string etcd_keyspace;  // of its user; empty: any
   std::string audit_fields;
+
+  admission::Ticket* ticket = nullptr;  // of a unary call that was queued, until it is answered
 };
 
 }  // namespace kvd::service

@@ -32,6 +32,9 @@ class Rights {
   // requests must not make its leases expire. False if that limit is reached too.
   bool CountKeepAlive(MonotonicTime now) const;
   bool limits_bytes() const { return bytes_.per_second() != 0; }
+  uint64_t bytes_per_second() const { return bytes_.per_second(); }
+  // The time for which a stream must pause to stay within the limit of bytes.
+  Duration BytesDebt(MonotonicTime now) const { return bytes_.Wait(now); }
   void CountBytes(size_t bytes, MonotonicTime now) const { bytes_.Charge(bytes, now); }
 
   const std::string& name() const { return name_; }

@@ -10,16 +10,6 @@ service::HttpResponse ErrorResponse(const absl::Status& error) {
   return {service::HttpCodeOf(error.code()), service::kJsonType, FormatError(error) + "\n"};
 }
 
-ApiTask::ApiTask(Method method, std::shared_ptr<LocalCall> call, size_t* open_tasks)
-    : method_(method), call_(std::move(call)), open_tasks_(open_tasks) {
-  ++*open_tasks_;
-}
-
-ApiTask::~ApiTask() {
-  --*open_tasks_;
-  call_->Cancel();
-}
-
 void ApiTask::Resume(service::HttpWriter* writer) {
   std::optional<LocalCall::Event> event = call_->Take();
   if (!event) return;

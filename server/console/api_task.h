@@ -1,6 +1,7 @@
 // Writes the responses of one call as JSON. Lives on the HTTP server's thread.
 #pragma once
 
+#include "server/admission/open_calls.h"
 #include "server/console/api_json.h"
 #include "server/console/local_call.h"
 #include "server/http/http_handler.h"
@@ -11,9 +12,9 @@ service::HttpResponse ErrorResponse(const absl::Status& error);
 
 class ApiTask final : public service::HttpTask {
  public:
-  // `open_tasks` counts the task while it exists.
-  ApiTask(Method method, std::shared_ptr<LocalCall> call, size_t* open_tasks);
-  ~ApiTask() override;
+  ApiTask(Method method, std::shared_ptr<LocalCall> call, admission::OpenCalls::Call open)
+      : method_(method), call_(std::move(call)), open_(std::move(open)) {}
+  ~ApiTask() override { call_->Cancel(); }
 
   void Resume(service::HttpWriter* writer) override;
 
@@ -23,7 +24,7 @@ class ApiTask final : public service::HttpTask {
 
   Method method_;
   const std::shared_ptr<LocalCall> call_;
-  size_t* const open_tasks_;
+  const admission::OpenCalls::Call open_;
   std::string unary_response_;
   bool streaming_ = false;
 };

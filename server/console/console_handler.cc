@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "proto/foundation/base/descriptor_limit.h"
 #include "proto/types/error.h"
 #include "server/console/api_task.h"
 #include "server/console/assets.h"
@@ -12,9 +13,6 @@ namespace kvd::console {
 namespace {
 
 using service::HttpResponse;
-
-// The other connections remain for probes and metrics.
-constexpr size_t kOpenCallsMax = ConsoleHandler::kLimits.connections_max / 2;
 
 HttpResponse AssetResponse(const char* content_type, std::string_view body) {
   return {200,
@@ -31,6 +29,23 @@ HttpResponse AssetResponse(const char* content_type, std::string_view body) {
 }
 
 }  // namespace
+
+service::HttpLimits ConsoleHandler::Limits() {
+  return {.connections_max = std::clamp<size_t>(RaiseDescriptorLimit() / 16, 256, 1024),
+          .body_bytes_max = kRequestBytesMax,
+          .buffered_bytes_max = 64 << 20,
+          .first_request_timeout = service::HttpPages::kLimits.first_request_timeout,
+          .next_request_timeout = std::chrono::seconds(15),
+          .send_timeout = service::HttpPages::kLimits.send_timeout,
+          .send_stall_timeout = std::chrono::seconds(30)};
+}
+
+std::string ConsoleHandler::OwnerOf(service::Peer peer) const {
+  peer.began = loop_->Now();
+  gate_->Resolve(&peer);
+  return peer.rights != nullptr ? "user " + peer.name
+                                : "host " + peer.address.substr(0, peer.address.rfind(':'));
+}
 
 ConsoleHandler::Result ConsoleHandler::Handle(const service::HttpRequest& request,
                                               const Wake& wake) {
@@ -64,9 +79,8 @@ ConsoleHandler::Result ConsoleHandler::StartCall(const std::string& route,
                         FormatError(absl::InvalidArgumentError("the API takes only POST requests")),
                         {{"Allow", "POST"}}};
   }
-  if (open_calls_ >= kOpenCallsMax)
-    return ErrorResponse(BusyError(
-        absl::StrCat("the limit of ", kOpenCallsMax, " open HTTP calls is reached"), 1000));
+  auto open = open_calls_.Open(OwnerOf(*peer), (*method)->server_streaming());
+  if (!open.ok()) return ErrorResponse(open.status());
   auto message = ParseRequest(*method, request.body);
   if (!message.ok()) return ErrorResponse(message.status());
   if (absl::Status valid = CheckQuery(request.query, **message); !valid.ok())
@@ -78,7 +92,7 @@ ConsoleHandler::Result ConsoleHandler::StartCall(const std::string& route,
   call->Start(channel_,
               absl::StrCat("/", (*method)->service()->full_name(), "/", (*method)->name()), *peer,
               (*message)->SerializeAsString());
-  return std::make_unique<ApiTask>(*method, std::move(call), &open_calls_);
+  return std::make_unique<ApiTask>(*method, std::move(call), *std::move(open));
 }
 
 }  // namespace kvd::console

@@ -6,25 +6,21 @@
 
 #include "proto/foundation/base/limits.h"
 #include "proto/foundation/runtime/grpc/cq_loop.h"
+#include "server/admission/open_calls.h"
+#include "server/grpc/auth/gate.h"
 #include "server/http/http_pages.h"
 
 namespace kvd::console {
 
 class ConsoleHandler final : public service::HttpHandler {
  public:
-  static constexpr service::HttpLimits kLimits = {
-      .connections_max = 256,
-      .body_bytes_max = kRequestBytesMax,
-      .buffered_bytes_max = 64 << 20,
-      .first_request_timeout = service::HttpPages::kLimits.first_request_timeout,
-      .next_request_timeout = std::chrono::seconds(15),
-      .send_timeout = service::HttpPages::kLimits.send_timeout,
-      .send_stall_timeout = std::chrono::seconds(30)};
+  static service::HttpLimits Limits();
 
   // `channel` is in-process. `loop` runs until the HTTP server has stopped.
-  ConsoleHandler(CqLoop* loop, std::shared_ptr<grpc::Channel> channel, bool read_only,
-                 service::HttpPages::Pages pages)
+  ConsoleHandler(CqLoop* loop, const service::Gate* gate, std::shared_ptr<grpc::Channel> channel,
+                 bool read_only, service::HttpPages::Pages pages)
       : loop_(loop),
+        gate_(gate),
         channel_(std::move(channel)),
         read_only_(read_only),
         pages_(std::move(pages)) {}
@@ -35,11 +31,15 @@ class ConsoleHandler final : public service::HttpHandler {
  private:
   Result StartCall(const std::string& route, const service::HttpRequest& request, const Wake& wake);
 
+  // The user, or the host without authentication.
+  std::string OwnerOf(service::Peer peer) const;
+
   CqLoop* const loop_;
+  const service::Gate* const gate_;
   const std::shared_ptr<grpc::Channel> channel_;
   const bool read_only_;
   service::HttpPages pages_;
-  size_t open_calls_ = 0;
+  admission::OpenCalls open_calls_{Limits().connections_max};
 };
 
 }  // namespace kvd::console

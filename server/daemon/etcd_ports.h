@@ -22,6 +22,10 @@ class GateGuard : public etcd::Guard {
   absl::Status Recheck(service::Peer* peer, const acl::Need& need) override {
     return gate_->Recheck(peer, need);
   }
+  void RecordRefusal(const service::Peer& peer, const acl::Need& need,
+                     const absl::Status& refusal) const override {
+    gate_->RecordRefusal(peer, need, refusal);
+  }
   void Resolve(service::Peer* peer) const override { gate_->Resolve(peer); }
   bool Outdated(const service::Peer& peer) const override { return gate_->Outdated(peer); }
   void CountBytes(const service::Peer& peer, const etcd::Message& message) const override {

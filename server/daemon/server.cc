@@ -9,6 +9,7 @@
 #include "proto/foundation/encryption/file_cipher.h"
 #include "proto/foundation/runtime/attempt.h"
 #include "server/daemon/backup_host/store_backups.h"
+#include "server/daemon/config/admission_options.h"
 #include "server/daemon/disk/database_metrics.h"
 #include "server/daemon/group_loops.h"
 #include "server/daemon/grpc_port.h"
@@ -125,7 +126,7 @@ absl::Status Server::Parts::Serve(std::unique_ptr<service::HttpServer> http) {
                                  &store->verifier(),
                                  store->rebuild()->rebuilder(),
                                  security.get(),
-                                 milliseconds(options.slow_request_ms)};
+                                 InstallAdmission(options, on, group_loops)};
   services = std::make_unique<StoreServices>(sources);
   store->on_serves = [this](bool serves) { services->SetServing(serves); };
   std::vector<grpc::Service*> all = services->all();
@@ -144,7 +145,7 @@ absl::Status Server::Parts::Serve(std::unique_ptr<service::HttpServer> http) {
                           [this] { return store->serves(); }, [this] { return store->caught_up(); },
                           [this] { CollectMetrics(); },
                           options.console == "off" ? nullptr : port->InProcessChannel(),
-                          options.console == "read-only"});
+                          options.console == "read-only", services->own_gate()});
   return absl::OkStatus();
 }
 
@@ -172,6 +173,7 @@ void Server::Parts::CollectMetrics() {
   store->disk().Collect(&metrics);
   CollectCluster(store->node(), services->cluster(), &metrics);
   jobs->Collect(&metrics);
+  services->monitor_service().Collect(&metrics);
   security->Collect(&metrics);
   if (etcd != nullptr) etcd->Collect(&metrics);
 }

@@ -50,10 +50,10 @@ struct EtcdLane {
   };
 
   // `gate` may be null. With `store`, the lane also has the services about the cluster.
-  EtcdLane(Loop* loop, const etcd::KeyspacePort& port, service::Gate* gate, etcd::StorePort* store,
-           const Shared& shared)
+  EtcdLane(CqLoop* loop, const etcd::KeyspacePort& port, service::Gate* gate,
+           etcd::StorePort* store, const Shared& shared)
       : guard(gate != nullptr ? std::make_unique<GateGuard>(gate) : nullptr),
-        router(loop, shared.directory, guard.get(),
+        router(loop, &service::LoopRequests::Of(loop), shared.directory, guard.get(),
                [=, this](etcd::KeyspaceView* view) {
                  auto api =
                      std::make_unique<etcd::Api>(loop, port, view, guard.get(), shared.options);

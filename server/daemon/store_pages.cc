@@ -1,9 +1,5 @@
 #include "server/daemon/store_pages.h"
 
-#include <sys/resource.h>
-#include <unistd.h>
-
-#include <fstream>
 #include <future>
 #include <string>
 #include <utility>
@@ -11,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "server/console/console_handler.h"
 #include "server/http/listening_sockets.h"
+#include "server/monitor/process_usage.h"
 
 namespace kvd::server {
 namespace {
@@ -20,25 +17,6 @@ using Page = service::HttpResponse;
 // A page waits so long for the loop.
 constexpr auto kCollectMax = std::chrono::seconds(2);
 
-struct ProcessUsage {
-  double cpu_seconds = 0;
-  double resident_bytes = 0;
-};
-
-ProcessUsage ReadUsage() {
-  ProcessUsage usage;
-  auto page = static_cast<double>(sysconf(_SC_PAGESIZE));
-  double pages = 0, resident = 0;
-  std::ifstream("/proc/self/statm") >> pages >> resident;
-  usage.resident_bytes = resident * page;
-  rusage times = {};
-  getrusage(RUSAGE_SELF, &times);
-  for (const timeval& time : {times.ru_utime, times.ru_stime}) {
-    usage.cpu_seconds += static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_usec) / 1e6;
-  }
-  return usage;
-}
-
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<service::HttpServer>> StorePages::TakePort(
@@ -47,7 +25,7 @@ absl::StatusOr<std::unique_ptr<service::HttpServer>> StorePages::TakePort(
   if (address.empty()) return std::unique_ptr<service::HttpServer>();
   auto sockets = service::ListenOn(address);
   const auto& limits =
-      options.console == "off" ? service::HttpPages::kLimits : console::ConsoleHandler::kLimits;
+      options.console == "off" ? service::HttpPages::kLimits : console::ConsoleHandler::Limits();
   auto bound = sockets.ok() ? service::HttpServer::Start("http", security, limits, *sockets)
                             : sockets.status();
   if (bound.ok()) return bound;
@@ -73,7 +51,7 @@ StorePages::StorePages(std::unique_ptr<service::HttpServer> port, Sources source
     port_->Serve(std::make_unique<service::HttpPages>(std::move(pages)));
     return;
   }
-  port_->Serve(std::make_unique<console::ConsoleHandler>(sources_.loop, sources_.api,
+  port_->Serve(std::make_unique<console::ConsoleHandler>(sources_.loop, sources_.gate, sources_.api,
                                                          sources_.read_only, std::move(pages)));
 }
 
@@ -99,7 +77,7 @@ void StorePages::Collect() {
   service::Metrics* metrics = sources_.metrics;
   metrics->BeginRound();
   sources_.collect();
-  ProcessUsage usage = ReadUsage();
+  monitor::ProcessUsage usage = monitor::ReadProcessUsage();
   metrics->SetTotal("process_cpu_seconds_total", "User and system time", usage.cpu_seconds);
   metrics->SetTotal("kvd_loop_late_turns_total",
                     "Times that nothing was answered for over a tenth of a second",

@@ -30,6 +30,7 @@ class StorePages {
     std::function<void()> collect;       // sets the metrics of all parts; on the loop
     std::shared_ptr<grpc::Channel> api;  // for the console; null: it is off
     bool read_only;
+    const service::Gate* gate;
   };
 
   // Takes the port that the options name, without an answer until it is served; null if they name

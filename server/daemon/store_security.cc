@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "proto/foundation/names/host_port.h"
+#include "server/http/http_message.h"
 
 namespace kvd::server {
 
@@ -60,6 +61,17 @@ absl::Status StoreSecurity::Connect(Loop* loop, node::GroupCaller* caller, Store
       node::RulesCopy::Options{identity.store, RequiresTls(options_),
                                !identity.users.value_or(may_be_on), note});
   return absl::OkStatus();
+}
+
+service::PortSecurity StoreSecurity::ports() const {
+  // Handlers serve only after Connect.
+  auto audit = [this](const service::HttpRequest& request, const service::HttpResponse& response) {
+    if (audit_ == nullptr) return;
+    audit_->Add(service::AuditLog::CallerFields(request.peer.certified_name.value_or(""),
+                                                request.peer.address),
+                {.action = "Http"}, request.path, absl::PermissionDeniedError(response.body));
+  };
+  return {tls_, !RequiresTls(options_), options_.tls_anonymous, audit};
 }
 
 service::GatePolicy StoreSecurity::policy() const {

@@ -20,9 +20,7 @@ class StoreSecurity {
   // `options` outlive it. The error names the flag.
   static absl::StatusOr<std::unique_ptr<StoreSecurity>> Open(const ServerOptions& options);
 
-  service::PortSecurity ports() const {
-    return {tls_, !RequiresTls(options_), options_.tls_anonymous};
-  }
+  service::PortSecurity ports() const;
   // For channels to other stores.
   Security channels() const { return options_.tls_mode == "accept" ? nullptr : tls_; }
   // Reads the certificates again, and logs what has changed. One thread, which is no loop.

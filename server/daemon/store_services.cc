@@ -39,7 +39,8 @@ service::ClusterService::Options ClusterOptionsOf(const StoreServices::Sources& 
 }
 
 monitor::LoadSampler LoadSamplerOf(const StoreServices::Sources& sources) {
-  return {sources.loop, &sources.node->groups(), sources.metrics, [directory = sources.directory] {
+  return {sources.loop, sources.node->options().store, &sources.node->groups(), sources.metrics,
+          [directory = sources.directory] {
             return DirectoryBytes(directory->data_path()) + DirectoryBytes(directory->raft_path());
           }};
 }
@@ -56,7 +57,7 @@ StoreServices::StoreServices(const Sources& s)
       bulk_(s.loop, &s.node->caller(), s.metrics),
       backups_(s.node),
       jobs_(s.loop, s.node, s.jobs),
-      monitor_(s.loop, s.hosts, s.node, s.network->requests(), LoadSamplerOf(s)),
+      monitor_(s.loop, s.hosts, s.node, s.network->requests(), LoadSamplerOf(s), s.requests),
       stores_(s.node),
       raft_(s.network->transport_loop(), s.network->transport(), s.hosts,
             [node = s.node](StoreId store, const std::string& address) {
@@ -67,8 +68,7 @@ StoreServices::StoreServices(const Sources& s)
                    "grpc.reflection.v1alpha.ServerReflection"}) {
   for (size_t i = 0; i < loops_->size(); ++i) {
     kv_.push_back(std::make_unique<service::KvService>(service::KvService::Surroundings{
-        loops_->at(i).loop(), &s.node->lane(i).dispatcher(), s.metrics, &kv_methods_,
-        service::AnswerBudget::kBytesMax / loops_->size(), s.slow_request}));
+        loops_->at(i).loop(), &s.node->lane(i).dispatcher(), s.metrics, &kv_methods_}));
     gates_.push_back(std::make_unique<service::Gate>(loops_->at(i).loop(), policy_,
                                                      &s.node->lane(i).dispatcher(), nullptr));
     kv_.back()->set_delete_all_guard(std::bind_front(service::GuardDeleteAll, s.loop, s.node));

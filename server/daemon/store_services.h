@@ -47,7 +47,7 @@ class StoreServices {
     const shard::Verifier* verifier;
     const shard::Rebuilder* rebuilder;
     const StoreSecurity* security;
-    Duration slow_request;
+    std::vector<admission::RequestQueue*> requests;  // of all loops
   };
   // All given outlive it.
   explicit StoreServices(const Sources& sources);
@@ -59,6 +59,7 @@ class StoreServices {
   // Tells those who ask for the store's health.
   void SetServing(bool serving) { health_.SetServing(serving); }
   service::ClusterService& cluster() { return cluster_; }
+  monitor::MonitorService& monitor_service() { return monitor_; }
   service::AccessService& access() { return access_; }
   // The gates of the store's loop, and of one of the groups' loops for calls about keys. The latter
   // is null where nothing is checked or audited.

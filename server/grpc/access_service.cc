@@ -44,25 +44,20 @@ void AccessService::Start(grpc::ServerCompletionQueue* queue, Gate* gate) {
 
 void AccessService::Stop() {
   stopped_ = true;
+  logins_.Stop(absl::UnavailableError("the store is stopping"));
   worker_.reset();
 }
 
-void AccessService::Hash(std::function<absl::Status()> work, const Gate::Done& done) {
-  constexpr size_t kHashingMax = 4'096;
-  constexpr Duration kWaitMax = std::chrono::seconds(5);
-  absl::Status busy = BusyError("too many password checks are pending", 500);
-  if (hashing_ >= kHashingMax) return done(busy);
-  auto unless_late = [work = std::move(work), busy,
-                      end = std::chrono::steady_clock::now() + kWaitMax] {
-    return std::chrono::steady_clock::now() < end ? work() : busy;
-  };
+void AccessService::Hash(admission::LoginQueue::Attempt attempt, std::function<absl::Status()> work,
+                         const Gate::Done& done) {
+  if (stopped_) return done(absl::UnavailableError("the store is stopping"));
   if (worker_ == nullptr) worker_ = std::make_unique<ThreadWorker>();
-  ++hashing_;
-  worker_->Run(std::make_unique<HashJob>(
-      loop_, std::move(unless_late), [this, done](const absl::Status& status) {
-        --hashing_;
-        done(stopped_ ? absl::UnavailableError("the store is stopping") : status);
-      }));
+  attempt.check = [this, work = std::move(work)](Gate::Done checked) {
+    worker_->Run(std::make_unique<HashJob>(loop_, work, std::move(checked)));
+  };
+  logins_.Add(std::move(attempt), [this, done](const absl::Status& status) {
+    done(stopped_ ? absl::UnavailableError("the store is stopping") : status);
+  });
 }
 
 void AccessService::Login(const Peer& peer, const v1::LoginRequest& request,
@@ -74,15 +69,18 @@ void AccessService::Login(const Peer& peer, const v1::LoginRequest& request,
         nullptr);
   auto rules = policy_.rules->rules();
   const acl::Rights* user = rules->Find(request.user());
-  auto check = [this, now = loop_->Now(), hash = user != nullptr ? user->password_hash() : "",
-                password = request.password()] {
+  std::string hash = user != nullptr ? user->password_hash() : "";
+  auto check = [this, now = loop_->Now(), hash, password = request.password()] {
     return passwords_.Matches(hash, password, now)
                ? absl::OkStatus()
                : absl::UnauthenticatedError("wrong user or password");
   };
   // An unknown name is not logged: it may be a password that was typed in the wrong place.
   std::string caller = AuditLog::CallerFields(user != nullptr ? user->name() : "", peer.address);
-  Hash(check, [this, rules, user, caller, answer](const absl::Status& status) {
+  admission::LoginQueue::Attempt attempt{peer.address.substr(0, peer.address.rfind(':')),
+                                         request.user(),
+                                         acl::Sha256(acl::Sha256(hash) + request.password())};
+  Hash(std::move(attempt), check, [this, rules, user, caller, answer](const absl::Status& status) {
     if (policy_.audit != nullptr)
       policy_.audit->Add(caller, {.action = "CheckPassword"}, "", status);
     if (!status.ok()) return answer(status, nullptr);
@@ -120,7 +118,7 @@ void AccessService::ChangeAccess(v1::ChangeAccessRequest* request,
     user->clear_password();
     return absl::OkStatus();
   };
-  Hash(replace, [this, request, answer](const absl::Status& status) {
+  Hash({}, replace, [this, request, answer](const absl::Status& status) {
     status.ok() ? Propose(*request, answer) : answer(status, nullptr);
   });
 }

@@ -8,6 +8,7 @@
 #include "kvd/internal/v1/rules.pb.h"
 #include "kvd/v1/access.grpc.pb.h"
 #include "proto/foundation/runtime/thread_worker.h"
+#include "server/admission/login_queue.h"
 #include "server/auth/password_cache.h"
 #include "server/grpc/transport/unary.h"
 
@@ -34,15 +35,16 @@ class AccessService {
  private:
   void Propose(const v1::ChangeAccessRequest& change,
                const Answer<v1::ChangeAccessResponse>& answer);
-  // Runs `work` on the thread, and `done` on the loop with its result. Busy if too many wait.
-  void Hash(std::function<absl::Status()> work, const Gate::Done& done);
+  // Runs `work` on the thread in the turn of `attempt`, and `done` on the loop with its result.
+  void Hash(admission::LoginQueue::Attempt attempt, std::function<absl::Status()> work,
+            const Gate::Done& done);
 
   Loop* const loop_;
   node::GroupCaller* const caller_;
   const GatePolicy policy_;
   KVD_SERVICE_ACCESS service_;
   bool stopped_ = false;
-  size_t hashing_ = 0;
+  admission::LoginQueue logins_{loop_};
   acl::PasswordCache passwords_;          // the worker's
   std::unique_ptr<ThreadWorker> worker_;  // made for the first password
 };

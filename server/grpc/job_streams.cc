@@ -1,6 +1,10 @@
 // The methods of the Jobs service that stream.
 #include "absl/strings/str_cat.h"
+#include "server/admission/ticket.h"
+#include "server/auth/peer_owner.h"
+#include "server/auth/rules.h"
 #include "server/grpc/jobs_service.h"
+#include "server/grpc/transport/loop_requests.h"
 #include "server/grpc/transport/unary.h"
 
 namespace kvd::service {
@@ -31,8 +35,16 @@ class JobsService::JobStream : public StreamCall<Stream> {
   // first call, and whenever the rules have changed.
   void IfAllowed(const std::function<void()>& then) {
     Gate* gate = owner_->gate_;
-    if (peer_.generation == 0) peer_ = gate->Identify(context_);
-    if (!gate->Outdated(peer_)) return then();
+    if (ticket_ == nullptr) {
+      peer_ = PeerOf(gate, context_);
+      ticket_ = std::make_unique<admission::Ticket>(
+          ConnectionOf(LoopRequests::Of(CqLoop::Current()), peer_));
+      ++ticket_->connection().usage.requests;
+      if (absl::Status opened = ticket_->OpenStream(Stream::kMethod); !opened.ok())
+        return Finish(opened);
+    } else if (!gate->Outdated(peer_)) {
+      return then();
+    }
     gate->Admit(&peer_, &request_,
                 [self = this->shared_from_this(), then](const absl::Status& allowed) {
                   allowed.ok() ? then() : self->Finish(allowed);
@@ -57,6 +69,7 @@ class JobsService::JobStream : public StreamCall<Stream> {
   grpc::ServerContext context_;
   Request request_;
   Peer peer_;
+  std::unique_ptr<admission::Ticket> ticket_;
   grpc::ServerAsyncWriter<Response> writer_;
   std::unique_ptr<Timer> timer_;
 };
@@ -64,6 +77,7 @@ class JobsService::JobStream : public StreamCall<Stream> {
 class JobsService::WatchStream
     : public JobStream<WatchStream, v1::GetJobRequest, v1::GetJobResponse> {
  public:
+  static constexpr char kMethod[] = "WatchJob";
   using JobStream::JobStream;
 
   void Accept() {
@@ -133,6 +147,7 @@ void JobsService::AcceptWatch() { std::make_shared<WatchStream>(this)->Accept();
 class JobsService::ResultStream
     : public JobStream<ResultStream, v1::FetchResultRequest, v1::FetchResultResponse> {
  public:
+  static constexpr char kMethod[] = "FetchResult";
   using JobStream::JobStream;
 
   void Accept() {
@@ -166,11 +181,30 @@ class JobsService::ResultStream
     }
     at_ = request_.has_partition() ? request_.partition() : 0;
     end_ = request_.has_partition() ? at_ + 1 : count;
-    if (count > 0) return Ask();
+    if (count > 0) return NextPage();
     if (!response_.ParseFromString(output_.result()))
       return Finish(absl::DataLossError("the job's result is malformed"));
     response_.set_partitions(1);
     Write(/*last=*/true);
+  }
+
+  void NextPage() {
+    IfAllowed([this] {
+      bool paced = peer_.rights != nullptr && at_ != end_ && !owner_->stopped_;
+      Duration debt = paced ? peer_.rights->BytesDebt(owner_->loop_->Now()) : Duration::zero();
+      if (debt > Duration::zero())
+        return After(std::min(debt, kLookInterval), &ResultStream::NextPage);
+      ticket_->AwaitMemory(2 * size_t{kPageBytes}, [self = shared_from_this()] {
+        self->heard_ = self->owner_->loop_->Now();
+        self->Ask();
+      });
+    });
+  }
+
+  // With a limit, a page takes about a second, so that the client does not time out.
+  uint32_t PageBytes() const {
+    if (peer_.rights == nullptr || !peer_.rights->limits_bytes()) return kPageBytes;
+    return static_cast<uint32_t>(std::min<uint64_t>(kPageBytes, peer_.rights->bytes_per_second()));
   }
 
   void Ask() {
@@ -180,7 +214,7 @@ class JobsService::ResultStream
     internal::v1::StoreRequest wire;
     *wire.mutable_job_rows()->mutable_attempt() = file.attempt();
     wire.mutable_job_rows()->set_from(from_);
-    wire.mutable_job_rows()->set_bytes_max(kPageBytes);
+    wire.mutable_job_rows()->set_bytes_max(PageBytes());
     owner_->node_->caller().ToStore(
         StoreId(file.store_id()), std::move(wire), kRowsTimeout,
         [self = shared_from_this()](auto told) { self->OnRows(std::move(told)); });
@@ -208,13 +242,14 @@ class JobsService::ResultStream
   }
 
   void Write(bool last) {
+    ticket_->HoldResponse(response_.ByteSizeLong());
     writer_.Write(response_, Tag([this, last](bool ok) {
                     if (!ok) return Finish(absl::CancelledError("the client disconnected"));
-                    heard_ = owner_->loop_->Now();
-                    owner_->gate_->CountBytes(peer_, response_);
-                    if (last) return Finish(absl::OkStatus());
-                    IfAllowed([this] { Ask(); });
+                    ticket_->ResponseSent();
+                    last ? Finish(absl::OkStatus()) : NextPage();
                   }));
+    owner_->gate_->CountBytes(peer_, response_);
+    response_ = {};
   }
 
   internal::v1::JobOutputResponse output_;

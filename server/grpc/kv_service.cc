@@ -19,6 +19,24 @@ void PipelineForwarder::Forward(const std::string& address, RequestItem item,
   network->Call(address, std::move(item), std::chrono::seconds(10), std::move(done));
 }
 
+// The parts of a request that the log of slow requests needs.
+struct KvService::Trace {
+  Trace(const Origin& from, const RequestItem& item, storage::WriterId writer)
+      : origin(from),
+        operation(item.request_case()),
+        id(writer),
+        key(item.has_scan() ? item.scan().range().start() : RoutingKey(item)) {
+    if (item.has_scan()) end = admission::KeyStart(item.scan().range().end());
+    if (item.has_delete_range()) end = admission::KeyStart(item.delete_range().range().end());
+  }
+
+  Origin origin;
+  RequestItem::RequestCase operation;
+  storage::WriterId id;
+  admission::KeyStart key;
+  admission::KeyStart end;
+};
+
 void KvService::Refuse(const RequestItem& item, const absl::Status& status,
                        const ItemCallback& done) {
   metrics_->Observe(item.request_case(), static_cast<int>(status.code()), 0);
@@ -27,11 +45,12 @@ void KvService::Refuse(const RequestItem& item, const absl::Status& status,
   done(std::move(out));
 }
 
-void KvService::ExecuteDeleteAll(const Peer& peer, RequestItem item, ItemCallback done) {
+void KvService::ExecuteDeleteAll(const Origin& origin, RequestItem item, ItemCallback done) {
+  const Peer& peer = *origin.peer;
   item.mutable_delete_range()->mutable_range();
-  auto decided = [this, peer, item = std::move(item),
+  auto decided = [this, origin, item = std::move(item),
                   done = std::move(done)](const absl::Status& allowed) {
-    allowed.ok() ? Execute(peer, item, done) : Refuse(item, allowed, done);
+    allowed.ok() ? Execute(origin, RequestItem(item), done) : Refuse(item, allowed, done);
   };
   delete_all_guard_(absl::StrCat("user=", Printable(peer.name), " from=", peer.address),
                     [loop = loop_, decided](const absl::Status& allowed) {
@@ -39,7 +58,7 @@ void KvService::ExecuteDeleteAll(const Peer& peer, RequestItem item, ItemCallbac
                     });
 }
 
-void KvService::Execute(const Peer& peer, RequestItem item, ItemCallback done) {
+void KvService::Execute(const Origin& origin, RequestItem&& item, ItemCallback done) {
   if (stopped_) {
     ResponseItem out;
     SetError(absl::UnavailableError("the store is stopping"), &out);
@@ -47,11 +66,11 @@ void KvService::Execute(const Peer& peer, RequestItem item, ItemCallback done) {
   }
   if (item.has_delete_range() && !item.delete_range().has_range() && delete_all_guard_ &&
       !item.delete_range().header().forwarded())
-    return ExecuteDeleteAll(peer, std::move(item), std::move(done));
+    return ExecuteDeleteAll(origin, std::move(item), std::move(done));
   RequestItem::RequestCase operation = item.request_case();
   auto start = loop_->Now();
   bool token_only = item.get().token_only();
-  const v1::RequestHeader* header = HeaderOf(item);
+  v1::RequestHeader* header = MutableHeaderOf(&item);
   const v1::Writer& writer = header != nullptr ? header->writer() : v1::Writer::default_instance();
   storage::WriterId id{ClientId(writer.client_id()), Sequence(writer.sequence())};
   if (id && spdlog::should_log(spdlog::level::debug)) {
@@ -60,12 +79,16 @@ void KvService::Execute(const Peer& peer, RequestItem item, ItemCallback done) {
                   kKvOperations[operation].name != nullptr ? kKvOperations[operation].name : "-");
   }
   bool forwarded = header != nullptr && header->forwarded();
-  dispatcher_->Execute(std::move(item), [this, operation, token_only, forwarded, start, id,
+  if (header != nullptr) header->set_owner(origin.connection->owner->id);
+  Trace trace(origin, item, id);
+  dispatcher_->Execute(std::move(item), [this, trace, token_only, forwarded, start,
                                          done = std::move(done)](ResponseItem out) {
     Duration took = loop_->Now() - start;
-    metrics_->Observe(operation, out.has_error() ? out.error().code() : 0,
+    metrics_->Observe(trace.operation, out.has_error() ? out.error().code() : 0,
                       std::chrono::duration<double>(took).count(), forwarded);
-    if (took > slow_after_ && slow_after_ > Duration::zero()) LogSlow(operation, id, took, out);
+    took += trace.origin.queued;
+    if (requests_.slow_log().IsSlow(took)) LogSlow(trace, took, out);
+    if (!forwarded) out.clear_timing();
     if (token_only && out.has_get()) {
       out.mutable_get()->clear_found();
       out.mutable_get()->clear_version();
@@ -74,7 +97,8 @@ void KvService::Execute(const Peer& peer, RequestItem item, ItemCallback done) {
   });
 }
 
-void KvService::ExecuteFor(Peer* peer, RequestItem item, ItemCallback done) {
+void KvService::ExecuteFor(Peer* peer, const Origin& origin, RequestItem&& item,
+                           ItemCallback done) {
   auto request_of = [](RequestItem* of) {
     return WithOperation(
         *of, [of](auto operation) -> Gate::Message* { return operation.MutableRequestOf(of); });
@@ -83,35 +107,39 @@ void KvService::ExecuteFor(Peer* peer, RequestItem item, ItemCallback done) {
   Gate::Message* request = gate_ != nullptr ? request_of(&item) : nullptr;
   std::optional<absl::Status> verdict =
       request != nullptr ? gate_->Check(peer, request) : absl::OkStatus();
-  if (verdict && verdict->ok()) return Execute(*peer, std::move(item), std::move(done));
+  if (verdict && verdict->ok()) return Execute(origin, std::move(item), std::move(done));
   auto kept = std::make_shared<RequestItem>(std::move(item));
-  auto decided = [this, peer, kept, done = std::move(done)](const absl::Status& allowed) {
-    allowed.ok() ? Execute(*peer, std::move(*kept), done) : Refuse(*kept, allowed, done);
+  auto decided = [this, origin, kept, done = std::move(done)](const absl::Status& allowed) {
+    allowed.ok() ? Execute(origin, std::move(*kept), done) : Refuse(*kept, allowed, done);
   };
   verdict ? decided(*verdict) : gate_->LookUp(peer, *request_of(kept.get()), decided);
 }
 
-void KvService::LogSlow(RequestItem::RequestCase operation, storage::WriterId id, Duration took,
-                        const ResponseItem& answer) {
-  constexpr int kLinesPerSecondMax = 5;
-  const KvOperation& row = kKvOperations[operation];
-  if (row.name == nullptr || row.kind == KvKind::kWaits || ++slow_ > kLinesPerSecondMax) return;
-  const v1::ResponseHeader* header = HeaderOf(answer);
-  if (header == nullptr) header = &v1::ResponseHeader::default_instance();
-  spdlog::warn("slow request operation={} ms={} group={} store={} code={} request={}", row.name,
-               took / milliseconds(1), header->group_id(), header->store_id(),
-               absl::StatusCodeToString(ErrorOf(answer).code()),
-               id ? RequestId(id.client, id.sequence) : "-");
+void KvService::LogSlow(const Trace& trace, Duration took, const ResponseItem& response) {
+  const KvOperation& row = kKvOperations[trace.operation];
+  if (row.name == nullptr || row.kind == KvKind::kWaits) return;
+  admission::SlowRequest slow{
+      row.name, trace.key, trace.end, took, {trace.origin.queued}, ErrorOf(response).code()};
+  slow.waits.Add(response.timing());
+  if (const v1::ResponseHeader* header = HeaderOf(response)) {
+    slow.group = header->group_id();
+    slow.store = header->store_id();
+  }
+  if (trace.id) slow.id = RequestId(trace.id.client, trace.id.sequence);
+  requests_.slow_log().Add(*trace.origin.connection, slow);
 }
 
 template <class Operation>
 void KvService::ServeItem(UnaryServer<KvMethods> server, UnaryServer<KvMethods>::Accept accept) {
   using Request = typename Operation::Request;
   using Response = typename Operation::Response;
+  static constexpr bool kRepeatable = Operation::kKind == KvKind::kReadsValues;
   auto handle = [this](const Peer& peer, Request* request, Answer<Response> answer) {
     RequestItem item;
-    Operation::MutableRequestOf(&item)->Swap(request);
-    Execute(peer, std::move(item), [this, &peer, answer = std::move(answer)](ResponseItem out) {
+    kRepeatable ? Operation::MutableRequestOf(&item)->CopyFrom(*request)
+                : Operation::MutableRequestOf(&item)->Swap(request);
+    Origin origin{&peer, &peer.ticket->connection(), peer.ticket->waits().queue};
+    Execute(origin, std::move(item), [this, &peer, answer = std::move(answer)](ResponseItem out) {
       absl::Status status = ErrorOf(out);
       // Else the client would get an empty response, as if the key were missing.
       if (status.ok() && !Operation::HasResponse(out))
@@ -120,26 +148,26 @@ void KvService::ServeItem(UnaryServer<KvMethods> server, UnaryServer<KvMethods>:
       answer(status, Operation::MutableResponseOf(&out));
     });
   };
-  if (Operation::kKind != KvKind::kReadsValues) server.options.budget = nullptr;
+  server.options.repeatable = kRepeatable;
   server.Serve(accept, HandlerOf<Request, Response>(std::move(handle)));
 }
 
-void KvService::Txn(v1::TxnRequest* request, Answer<v1::TxnResponse> answer) {
+void KvService::Txn(const Peer& peer, v1::TxnRequest* request, Answer<v1::TxnResponse> answer) {
+  request->mutable_header()->set_owner(peer.ticket->owner().id);
   RunTxn(dispatcher_, request, std::move(answer));
 }
 
 void KvService::Duty() {
   loop_->Post([ran = std::shared_ptr<Timer>(std::move(duty_))] {});
   duty_ = loop_->After(std::chrono::seconds(1), [this] { Duty(); });
-  slow_ = 0;
-  loop_->requests()->set_requests_max(RequestsMax(round_trips_()));
+  requests_.set_requests_max(RequestsMax(round_trips_()));
 }
 
 void KvService::Start(grpc::ServerCompletionQueue* queue, Gate* gate) {
   queue_ = queue;
   gate_ = gate;
   if (round_trips_) Duty();
-  UnaryServer<KvMethods> server{&service_, queue, {&stopped_, gate, budget_, /*ahead=*/4}};
+  UnaryServer<KvMethods> server{&service_, queue, {.stopped = &stopped_, .gate = gate, .ahead = 4}};
 #define KVD_ROUTE_PIPELINE(server, Method, Request, Response) \
   ServeItem<kv::Method>(server, KVD_ACCEPT(server, Method));
   KVD_SERVE_KV(server)

@@ -8,7 +8,9 @@
 
 #include "kvd/v1/kv.grpc.pb.h"
 #include "proto/network/grpc/grpc_network.h"
-#include "server/grpc/transport/answer_budget.h"
+#include "server/admission/ticket.h"
+#include "server/auth/peer_owner.h"
+#include "server/grpc/transport/loop_requests.h"
 #include "server/grpc/transport/response_batch.h"
 #include "server/grpc/transport/unary.h"
 #include "server/http/metrics.h"
@@ -42,19 +44,14 @@ class KvService {
     Dispatcher* dispatcher;
     Metrics* metrics;
     KvMethods* service;
-    // What answers may wait to be taken by clients.
-    size_t answer_bytes_max = AnswerBudget::kBytesMax;
-    // Requests that take longer are logged; zero: none.
-    Duration slow_after{0};
   };
   // All given outlive the service.
   explicit KvService(const Surroundings& s)
       : loop_(s.loop),
         dispatcher_(s.dispatcher),
         metrics_(s.metrics),
-        slow_after_(s.slow_after),
+        requests_(LoopRequests::Of(s.loop)),
         service_(*s.service),
-        budget_(std::make_shared<AnswerBudget>(s.answer_bytes_max)),
         batch_(std::make_shared<ResponseBatch>(s.loop)) {}
 
   // How long each other store takes to answer a Raft message: the longer, the more requests may be
@@ -83,19 +80,26 @@ class KvService {
   class WatchStream;
   class MultiWatchStream;
 
+  // The source of an admitted request. The pointers live until the request is answered.
+  struct Origin {
+    const Peer* peer;
+    const admission::Connection* connection;
+    Duration queued;
+  };
+  struct Trace;
+
   // Has the dispatcher execute the request, and counts it in the metrics.
-  void Execute(const Peer& peer, RequestItem item, ItemCallback done);
-  void ExecuteDeleteAll(const Peer& peer, RequestItem item, ItemCallback done);
+  void Execute(const Origin& origin, RequestItem&& item, ItemCallback done);
+  void ExecuteDeleteAll(const Origin& origin, RequestItem item, ItemCallback done);
   // Responds with the error, and counts it in the metrics.
   void Refuse(const RequestItem& item, const absl::Status& status, const ItemCallback& done);
-  // The same for an item of a pipeline, if the gate admits it. `peer` lives until `done`.
-  void ExecuteFor(Peer* peer, RequestItem item, ItemCallback done);
-  void LogSlow(RequestItem::RequestCase operation, storage::WriterId id, Duration took,
-               const ResponseItem& answer);
+  // Execute, for an item of a pipeline, if the gate allows it. `peer` is the origin's.
+  void ExecuteFor(Peer* peer, const Origin& origin, RequestItem&& item, ItemCallback done);
+  void LogSlow(const Trace& trace, Duration took, const ResponseItem& response);
   // A unary call is a pipeline of one item.
   template <class Operation>
   void ServeItem(UnaryServer<KvMethods> server, UnaryServer<KvMethods>::Accept accept);
-  void Txn(v1::TxnRequest* request, Answer<v1::TxnResponse> answer);
+  void Txn(const Peer& peer, v1::TxnRequest* request, Answer<v1::TxnResponse> answer);
   // Once a second: sets how many requests may be under way, by the other stores' round trips.
   void Duty();
   // In the files *_stream.cc: accept streams from now on.
@@ -107,13 +111,11 @@ class KvService {
   CqLoop* const loop_;
   Dispatcher* const dispatcher_;
   Metrics* const metrics_;
-  const Duration slow_after_;
-  int slow_ = 0;  // requests since the last Duty
+  admission::RequestQueue& requests_;
   KvMethods& service_;
   grpc::ServerCompletionQueue* queue_ = nullptr;
   Gate* gate_ = nullptr;  // null: nothing is checked or audited
   // Calls may outlive the service.
-  const std::shared_ptr<AnswerBudget> budget_;
   const std::shared_ptr<ResponseBatch> batch_;
   const std::shared_ptr<watch::WatchDirectory> watches_ = std::make_shared<watch::WatchDirectory>();
   std::function<std::map<StoreId, Duration>()> round_trips_;

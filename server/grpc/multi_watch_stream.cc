@@ -16,17 +16,16 @@ namespace kvd::service {
 // A watch asks for its next response when the previous one is written and its window has room.
 class KvService::MultiWatchStream : public StreamCall<MultiWatchStream> {
  public:
-  explicit MultiWatchStream(KvService* owner)
-      : owner_(owner), budget_(owner->budget_), stream_(&context_) {}
-  ~MultiWatchStream() { budget_->Return(counted_); }
+  explicit MultiWatchStream(KvService* owner) : owner_(owner), stream_(&context_) {}
 
   void Accept() {
     auto accepted = [this](bool ok) {
       if (!ok) return;
       if (!owner_->stopped_) std::make_shared<MultiWatchStream>(owner_)->Accept();
-      connection_ = owner_->loop_->requests()->Of(context_.peer());
-      if (owner_->gate_ != nullptr) peer_ = owner_->gate_->Identify(context_);
-      Read();
+      peer_ = PeerOf(owner_->gate_, context_);
+      ticket_ = std::make_unique<admission::Ticket>(ConnectionOf(owner_->requests_, peer_));
+      absl::Status opened = ticket_->OpenStream("MultiWatch");
+      opened.ok() ? Read() : End(opened);
     };
     owner_->service_.RequestMultiWatch(&context_, &stream_, owner_->queue_, owner_->queue_,
                                        Tag(accepted));
@@ -53,12 +52,10 @@ class KvService::MultiWatchStream : public StreamCall<MultiWatchStream> {
 
   // Runs the task in the connection's turn, unless the stream has ended.
   void InTurn(Task task) {
-    owner_->loop_->requests()->Add(connection_,
-                                   [self = shared_from_this(), task = std::move(task)]() mutable {
-                                     if (self->owner_->stopped_)
-                                       self->End(absl::UnavailableError("the store is stopping"));
-                                     if (!self->end_) task();
-                                   });
+    ticket_->Continue([self = shared_from_this(), task = std::move(task)]() mutable {
+      if (self->owner_->stopped_) self->End(absl::UnavailableError("the store is stopping"));
+      if (!self->end_) task();
+    });
   }
 
   void Read() {
@@ -95,6 +92,7 @@ class KvService::MultiWatchStream : public StreamCall<MultiWatchStream> {
   }
 
   void Start(uint64_t id, v1::WatchRequest request) {
+    ++ticket_->connection().usage.requests;
     Watch& watch = watches_[id];
     watch.request = std::move(request);
     watch.start = owner_->loop_->Now();
@@ -126,9 +124,10 @@ class KvService::MultiWatchStream : public StreamCall<MultiWatchStream> {
     watches_.at(id).responded = true;
     if (!unsent_.empty() && unsent_.back().page == page) return unsent_.back().ids.push_back(id);
     size_t bytes = (*page)->bytes;
-    bool small = counted_ + bytes < AnswerBudget::kCountedBytesMin;
-    if (!small && !budget_->HasRoom(bytes)) return Fail(id, budget_->Check(bytes));
-    budget_->Take(bytes);
+    if (counted_ + bytes >= admission::kLargeMessageBytes) status = ticket_->CheckBuffers(bytes);
+    if (!status.ok()) return Fail(id, status);
+    ticket_->AddBuffers(bytes);
+    ticket_->connection().usage.sent_bytes += bytes;
     counted_ += bytes;
     Send({page, {id}});
   }
@@ -186,7 +185,7 @@ class KvService::MultiWatchStream : public StreamCall<MultiWatchStream> {
     writing_ = true;
     stream_.Write(message, Tag([this, bytes, ids = std::move(ids)](bool ok) {
                     writing_ = false;
-                    budget_->Return(bytes);
+                    ticket_->ReturnBuffers(bytes);
                     counted_ -= bytes;
                     if (end_) return Finish();
                     ok ? OnWritten(ids) : End(absl::CancelledError("the client disconnected"));
@@ -217,16 +216,15 @@ class KvService::MultiWatchStream : public StreamCall<MultiWatchStream> {
   }
 
   KvService* const owner_;
-  const std::shared_ptr<AnswerBudget> budget_;
   grpc::ServerContext context_;
   grpc::ServerAsyncReaderWriter<v1::MultiWatchResponse, v1::MultiWatchRequest> stream_;
   Peer peer_;
-  RequestQueue::ConnectionPtr connection_;
+  std::unique_ptr<admission::Ticket> ticket_;
   v1::MultiWatchRequest request_;
   std::map<uint64_t, Watch> watches_;
   std::deque<Unsent> unsent_;
   size_t unsent_errors_ = 0;
-  size_t counted_ = 0;    // bytes taken from the budget
+  size_t counted_ = 0;    // bytes in the ticket's buffers
   bool reading_ = false;  // until the request is executed
   bool writing_ = false;
   bool half_closed_ = false;

@@ -6,10 +6,11 @@
 namespace kvd::service {
 
 // A page is read when gRPC has taken the one before: a slow client costs the memory of one page,
-// and all clients together what AnswerBudget allows. Each page waits for its connection's turn.
+// which is reserved before the page is read. Each page is admitted like a request.
 class KvService::ScanStream : public PagedStream<ScanStream, v1::ScanRequest, v1::ScanResponse> {
  public:
   static constexpr auto kOperation = RequestItem::kScan;
+  static constexpr char kMethod[] = "Scan";
   using PagedStream::PagedStream;
 
   void Accept() {
@@ -20,14 +21,18 @@ class KvService::ScanStream : public PagedStream<ScanStream, v1::ScanRequest, v1
   void Begin() {
     absl::Status options = CheckStreamOptions(request_);
     if (!options.ok()) return Finish(options);
-    connection_ = owner_->loop_->requests()->Of(context_.peer());
+    request_.mutable_header()->set_owner(ticket_->owner().id);
     reader_ = std::make_shared<ScanReader>(owner_->loop_, owner_->dispatcher_, request_);
     NextPage();
   }
 
  private:
   void NextPage() {
-    owner_->loop_->requests()->Add(connection_, [self = shared_from_this()] { self->ReadPage(); });
+    page_began_ = owner_->loop_->Now();
+    ticket_->waits() = {};
+    size_t page_bytes = request_.page_bytes() == 0 ? kScanPageBytesDefault : request_.page_bytes();
+    ticket_->Admit({.memory = std::min(page_bytes, kScanPageBytesMax), .reads_values = true},
+                   [self = shared_from_this()] { self->ReadPage(); });
   }
 
   void ReadPage() {
@@ -37,6 +42,7 @@ class KvService::ScanStream : public PagedStream<ScanStream, v1::ScanRequest, v1
     std::shared_ptr<ScanReader> reader = std::move(reader_);
     reader->Next([self = shared_from_this(), weak = std::weak_ptr(reader)](auto page) {
       self->reader_ = weak.lock();
+      self->LogIfSlow(page.status());
       if (!page.ok()) return self->Finish(page.status());
       self->response_ = *std::move(page);
       self->response_.clear_resume_key();
@@ -46,15 +52,30 @@ class KvService::ScanStream : public PagedStream<ScanStream, v1::ScanRequest, v1
   }
 
   void Write() {
-    absl::Status admitted = Admit(response_, response_.ByteSizeLong());
-    admitted.ok() ? Send(response_, &ScanStream::OnSent) : Finish(admitted);
+    if (absl::Status allowed = pass_.Next(response_); !allowed.ok()) return Finish(allowed);
+    size_t bytes = response_.ByteSizeLong();
+    ticket_->ReleaseSlot(/*succeeded=*/true);
+    ticket_->connection().NoteRead(bytes);
+    ticket_->HoldResponse(bytes);
+    Send(response_, &ScanStream::OnSent);
+    response_.mutable_rows()->DeleteSubrange(0, response_.rows_size());
+  }
+
+  void LogIfSlow(const absl::Status& status) {
+    admission::SlowLog& log = ticket_->queue().slow_log();
+    Duration took = owner_->loop_->Now() - page_began_;
+    if (!log.IsSlow(took)) return;
+    if (reader_ != nullptr) ticket_->waits().Add(reader_->timing());
+    log.Add(ticket_->connection(),
+            {"scan", admission::KeyStart(request_.range().start()),
+             admission::KeyStart(request_.range().end()), took, ticket_->waits(), status.code()});
   }
 
   void OnSent() { response_.done() ? Finish(absl::OkStatus()) : NextPage(); }
 
   v1::ScanResponse response_;
   std::shared_ptr<ScanReader> reader_;
-  RequestQueue::ConnectionPtr connection_;
+  MonotonicTime page_began_;
 };
 
 void KvService::AcceptScan() { std::make_shared<ScanStream>(this)->Accept(); }

@@ -9,6 +9,7 @@ class KvService::WatchStream
     : public PagedStream<WatchStream, v1::WatchRequest, v1::WatchResponse> {
  public:
   static constexpr auto kOperation = RequestItem::kChanges;
+  static constexpr char kMethod[] = "Watch";
   using PagedStream::PagedStream;
 
   void Accept() {
@@ -19,8 +20,6 @@ class KvService::WatchStream
   void Begin() {
     absl::Status valid = watch::CheckWatch(request_);
     if (!valid.ok()) return Finish(valid);
-    peer_ = context_.peer();
-    connection_ = owner_->loop_->requests()->Of(peer_);
     subscription_ = std::make_shared<watch::Subscription>(owner_->loop_, owner_->dispatcher_,
                                                           owner_->watches_, request_);
     Next();
@@ -28,29 +27,34 @@ class KvService::WatchStream
 
  private:
   void Next() {
-    owner_->loop_->requests()->Add(connection_, [self = shared_from_this()] { self->Await(); });
+    ticket_->ReturnBuffers(std::exchange(buffered_, 0));
+    ticket_->Continue([self = shared_from_this()] { self->Await(); });
   }
 
   void Await() {
     if (owner_->stopped_) return Finish(absl::UnavailableError("the store is stopping"));
     subscription_->Next([self = shared_from_this()](const auto& page) {
       if (!page.ok()) return self->Finish(page.status());
-      self->owner_->loop_->requests()->Add(self->connection_,
-                                           [self, next = *page] { self->Write(*next); });
+      self->ticket_->Continue([self, next = *page] { self->Write(*next); });
     });
   }
 
   void Write(const watch::WatchPage& page) {
     if (owner_->stopped_) return Finish(absl::UnavailableError("the store is stopping"));
-    absl::Status admitted = Admit(page.response, page.bytes);
+    absl::Status admitted = pass_.Next(page.response);
+    // After a refusal, the client resumes behind the previous response.
+    if (page.bytes >= admission::kLargeMessageBytes)
+      admitted.Update(ticket_->CheckBuffers(page.bytes));
     if (!admitted.ok()) return Finish(admitted);
-    owner_->batch_->NoteWrite(peer_);
+    buffered_ = page.bytes;
+    ticket_->AddBuffers(buffered_);
+    ticket_->connection().usage.sent_bytes += page.bytes;
+    owner_->batch_->NoteWrite(ticket_->connection().address);
     Send(page.response, &WatchStream::Next);
   }
 
-  std::string peer_;
   std::shared_ptr<watch::Subscription> subscription_;
-  RequestQueue::ConnectionPtr connection_;
+  size_t buffered_ = 0;  // bytes of the response in flight
 };
 
 void KvService::AcceptWatch() { std::make_shared<WatchStream>(this)->Accept(); }

@@ -39,12 +39,12 @@ void HttpConnection::Close() {
 void HttpConnection::ProduceOutput() {
   do {
     if (state_ == State::kResponded) {
+      task_.reset();
       Enter(framing_.keep_alive ? State::kReading : State::kLingering);
       if (state_ == State::kLingering) socket_->EndSending([self = shared_from_this()] {});
     }
     if (state_ == State::kReading) ParseRequest();
     if (state_ == State::kRunning) task_->Resume(this);
-    if (state_ != State::kRunning) task_.reset();
   } while (state_ == State::kResponded && output_.empty());
   if (!output_.empty()) progress_at_ = HttpClock::now();
 }
@@ -80,7 +80,10 @@ void HttpConnection::Dispatch(HttpRequest request) {
     });
   };
   HttpHandler::Result result = context_->handler->Handle(request, wake);
-  if (const auto* response = std::get_if<HttpResponse>(&result)) return Respond(*response);
+  if (const auto* response = std::get_if<HttpResponse>(&result)) {
+    if (response->code == 403 && security.on_refusal) security.on_refusal(request, *response);
+    return Respond(*response);
+  }
   task_ = std::get<std::unique_ptr<HttpTask>>(std::move(result));
   Enter(State::kRunning);
 }

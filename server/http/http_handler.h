@@ -27,7 +27,7 @@ class HttpWriter {
 };
 
 // Produces a response that is delayed or streamed. The server destroys the task when the response
-// is complete or the connection closes, so the destructor must cancel unfinished work.
+// is sent or the connection closes, so the destructor must cancel unfinished work.
 class HttpTask {
  public:
   virtual ~HttpTask() = default;

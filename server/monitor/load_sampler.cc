@@ -23,6 +23,12 @@ v1::LoadStep LoadSampler::Take() {
   for (size_t i = 0; i < before.requests.size(); ++i)
     step.add_requests(static_cast<float>((totals_.requests[i] - before.requests[i]) / seconds));
   step.set_disk_bytes(static_cast<double>(disk_bytes_()));
+  const double cpu_before = std::exchange(process_, ReadProcessUsage()).cpu_seconds;
+  v1::LoadStep::StoreUsage* usage = step.add_usage();
+  usage->set_store_id(store_.value());
+  usage->set_cpu_cores(static_cast<float>((process_.cpu_seconds - cpu_before) / seconds));
+  usage->set_memory_bytes(static_cast<float>(process_.resident_bytes));
+  usage->set_disk_bytes(static_cast<float>(step.disk_bytes()));
   TakeKeys(seconds, &step);
   return step;
 }

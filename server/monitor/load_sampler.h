@@ -7,15 +7,17 @@
 #include "kvd/v1/monitor.pb.h"
 #include "server/cluster/replicas/groups.h"
 #include "server/http/metrics.h"
+#include "server/monitor/process_usage.h"
 
 namespace kvd::monitor {
 
 class LoadSampler {
  public:
   // The pointers outlive it.
-  LoadSampler(Loop* loop, node::Groups* groups, const service::Metrics* metrics,
+  LoadSampler(Loop* loop, StoreId store, node::Groups* groups, const service::Metrics* metrics,
               std::function<uint64_t()> disk_bytes)
       : loop_(loop),
+        store_(store),
         groups_(groups),
         metrics_(metrics),
         disk_bytes_(std::move(disk_bytes)),
@@ -28,11 +30,13 @@ class LoadSampler {
   void TakeKeys(double seconds, v1::LoadStep* step);
 
   Loop* const loop_;
+  const StoreId store_;
   node::Groups* const groups_;
   const service::Metrics* const metrics_;
   const std::function<uint64_t()> disk_bytes_;
   MonotonicTime taken_at_;
-  service::Metrics::Totals totals_;  // at that time
+  service::Metrics::Totals totals_;            // at that time
+  ProcessUsage process_ = ReadProcessUsage();  // likewise
 };
 
 }  // namespace kvd::monitor

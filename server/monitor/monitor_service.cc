@@ -3,6 +3,7 @@
 #include "proto/foundation/encoding/utf8.h"
 #include "server/auth/rules.h"
 #include "server/grpc/replica_status.h"
+#include "server/grpc/transport/disconnect.h"
 
 namespace kvd::monitor {
 
@@ -37,6 +38,53 @@ void MonitorService::GetLoad(v1::GetLoadRequest* request,
     for (double bound : service::Metrics::kLatencyBounds) response.add_latency_bounds(bound);
     respond(absl::OkStatus(), &response);
   });
+}
+
+void MonitorService::ListClients(v1::ListClientsRequest* request,
+                                 const service::Answer<v1::ListClientsResponse>& respond) {
+  std::set<StoreId> stores = request->own() ? std::set<StoreId>() : peers_.AllStores();
+  request->set_own(true);
+  v1::ListClientsResponse own;
+  *own.add_stores() = clients_.List(request->connections());
+  peers_.Call<v1::ListClientsResponse>(
+      std::move(stores), &v1::Monitor::Stub::AsyncListClients, *request,
+      [self = peers_.self(), own = std::move(own), respond](auto results) {
+        results.emplace(self, own);
+        v1::ListClientsResponse response;
+        for (auto& [id, result] : results) {
+          auto* store = response.add_stores();
+          if (result.ok() && result->stores_size() == 1) {
+            store->Swap(result->mutable_stores(0));
+          } else {
+            store->set_error(result.status().ToString(absl::StatusToStringMode::kWithNoExtraData));
+          }
+          store->set_store_id(id.value());
+        }
+        respond(absl::OkStatus(), &response);
+      });
+}
+
+void MonitorService::Disconnect(const service::Peer& peer, v1::DisconnectRequest* request,
+                                const service::Answer<v1::DisconnectResponse>& respond) {
+  if (request->user().empty() && request->keyspace().empty() && request->address().empty())
+    return respond(absl::InvalidArgumentError("one of user, keyspace and address is required"),
+                   nullptr);
+  std::set<std::string> addresses = clients_.Select(*request);
+  addresses.erase(peer.address);
+  size_t closed = service::DisconnectPeers(addresses);
+  std::set<StoreId> stores = request->own() ? std::set<StoreId>() : peers_.AllStores();
+  request->set_own(true);
+  peers_.Call<v1::DisconnectResponse>(
+      std::move(stores), &v1::Monitor::Stub::AsyncDisconnect, *request,
+      [closed, respond](const auto& results) {
+        v1::DisconnectResponse response;
+        response.set_connections(closed);
+        for (const auto& [id, result] : results) {
+          result.ok() ? response.set_connections(response.connections() + result->connections())
+                      : response.add_failed_stores(id.value());
+        }
+        respond(absl::OkStatus(), &response);
+      });
 }
 
 void MonitorService::Stop() {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "server/grpc/transport/unary.h"
+#include "server/monitor/client_usage.h"
 #include "server/monitor/load_recorder.h"
 
 namespace kvd::monitor {
@@ -10,16 +11,19 @@ class MonitorService {
  public:
   // The pointers outlive it.
   MonitorService(CqLoop* loop, const raft::HostSet* hosts, node::Node* node,
-                 client::GrpcNetwork* network, LoadSampler sampler)
+                 client::GrpcNetwork* network, LoadSampler sampler,
+                 std::vector<admission::RequestQueue*> queues)
       : loop_(loop),
         hosts_(hosts),
         node_(node),
         peers_(loop, node, network),
-        recorder_(loop, &peers_, std::move(sampler)) {}
+        recorder_(loop, &peers_, std::move(sampler)),
+        clients_(std::move(queues)) {}
 
   grpc::Service* service() { return &service_; }
   void Start(grpc::ServerCompletionQueue* queue, service::Gate* gate);
   void Stop();
+  void Collect(service::Metrics* metrics) { clients_.Collect(metrics); }
 
  private:
   void GetCaller(const service::Peer& peer, v1::GetCallerRequest* request,
@@ -27,6 +31,10 @@ class MonitorService {
   void ListReplicas(v1::ListReplicasRequest* request,
                     const service::Answer<v1::ListReplicasResponse>& respond);
   void GetLoad(v1::GetLoadRequest* request, const service::Answer<v1::GetLoadResponse>& respond);
+  void ListClients(v1::ListClientsRequest* request,
+                   const service::Answer<v1::ListClientsResponse>& respond);
+  void Disconnect(const service::Peer& peer, v1::DisconnectRequest* request,
+                  const service::Answer<v1::DisconnectResponse>& respond);
   v1::GetCallerResponse Describe(const service::Peer& peer) const;
   v1::ListReplicasResponse OwnReplicas() const;
   v1::ListReplicasResponse AllReplicas(PeerCalls::Results<v1::ListReplicasResponse> results) const;
@@ -36,6 +44,7 @@ class MonitorService {
   node::Node* const node_;
   PeerCalls peers_;
   LoadRecorder recorder_;
+  ClientUsage clients_;
   KVD_SERVICE_MONITOR service_;
   bool stopped_ = false;
 };

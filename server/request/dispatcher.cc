@@ -194,6 +194,7 @@ absl::Status Dispatcher::WithNewOwner(const absl::Status& refusal, const Request
 
 void Dispatcher::Dispatch(const RequestPtr& request) {
   KVD_CHECK_LOOP(loop_);
+  if (request->waits != nullptr) request->waits->End(loop_->Now());
   Route route = RouteOf(*request);
   if (!route.group) {
     return Refuse(request->item, route,
@@ -287,9 +288,11 @@ void Dispatcher::ExecuteWrite(const RequestPtr& request, const Route& route) {
     FillHeader(MutableHeaderOf(&out), route, Timestamp());
     return request->done(std::move(out));
   }
+  BeginReplication(request.get(), route.here->host());
   // What is left of the item tells which response to make.
   shard::CommandCallback answer = [this, alive = std::weak_ptr<bool>(alive_), request, route,
                                    end_turns](absl::StatusOr<shard::CommandResult> result) {
+    if (!alive.expired()) EndReplication(request.get());
     // A write that changed nothing leaves the turn as it is.
     if (end_turns && !alive.expired() && result.ok() && result->conditions_held) end_turns();
     if (!alive.expired() && result.ok() && result->conditions_held)
@@ -365,6 +368,7 @@ void Dispatcher::Hold(const RequestPtr& request, absl::Status late) {
     return Refuse(request->item, RouteOf(*request),
                   BusyError("too many requests are waiting on this store", 50), request->done);
   }
+  WaitsOf(request.get()).Begin(RequestWaits::kLocks, loop_->Now());
   uint64_t id = next_held_++;
   Held held{request, bytes, nullptr, id, std::move(late)};
   // Other shards' changes look at it again, and give it no more time.

@@ -17,6 +17,7 @@
 #include "server/request/lease/lease_keeper.h"
 #include "server/request/protocol/history_view.h"
 #include "server/request/protocol/refusal_streaks.h"
+#include "server/request/protocol/request_waits.h"
 #include "server/request/protocol/router.h"
 #include "server/request/protocol/translate.h"
 #include "server/request/txn/reservations.h"
@@ -109,6 +110,13 @@ class Dispatcher {
  private:
   // Places that a request goes on to.
   static constexpr int kHopsMax = 3;
+  // The start of a wait for other replicas, and the counters of the log at that time.
+  struct Replication {
+    const raft::Host* host = nullptr;
+    MonotonicTime began;
+    uint64_t syncs = 0;
+    Duration sync_time{};
+  };
   struct Request {
     RequestItem item;
     ItemCallback done;
@@ -125,6 +133,8 @@ class Dispatcher {
     MonotonicTime forwarded_at = kLongAgo;     // of a write, before any retry
     int retries = 0;                           // of a write, after an unknown outcome
     MonotonicTime reservation_deadline = kLongAgo;  // if it has waited for a reservation
+    std::shared_ptr<RequestWaits> waits;            // null until it has waited
+    Replication replication;
   };
   using RequestPtr = std::shared_ptr<Request>;
   struct Held {
@@ -197,6 +207,13 @@ class Dispatcher {
   // The group refused when applying: with whom to ask instead.
   absl::Status WithNewOwner(const absl::Status& refusal, const Request& request,
                             const Route& route);
+
+  // dispatcher_waits.cc
+  // Makes the request's response carry its waits. The next Dispatch ends a wait in progress.
+  RequestWaits& WaitsOf(Request* request);
+  // The time between these two calls is divided between replication and this loop's log writes.
+  void BeginReplication(Request* request, const raft::Host& host);
+  void EndReplication(Request* request);
 
   // dispatcher_etcd.cc
   // Whether the read waits for a revision.

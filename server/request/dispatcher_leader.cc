@@ -14,8 +14,10 @@ bool Dispatcher::AwaitLeader(const RequestPtr& request, GroupId group, Monotonic
   MonotonicTime now = loop_->Now();
   if (request->leader_deadline == kLongAgo) request->leader_deadline = now + kWaitMax;
   until = std::min(until, request->leader_deadline);
-  return now < until &&
-         leader_wait_.Add(group, until, request->item.ByteSizeLong(), Redispatch(request));
+  bool waits = now < until &&
+               leader_wait_.Add(group, until, request->item.ByteSizeLong(), Redispatch(request));
+  if (waits) WaitsOf(request.get()).Begin(RequestWaits::kReplication, now);
+  return waits;
 }
 
 Task Dispatcher::Redispatch(const RequestPtr& request) {

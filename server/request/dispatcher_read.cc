@@ -108,6 +108,7 @@ bool Dispatcher::AnswerFrom(const Route& route, const RequestItem& item, Respons
 void Dispatcher::AwaitDisk(const RequestPtr& request, const Route& route) {
   KVD_FAULT_POINT(kReadAwaitsDisk);
   if (route.here == nullptr) return Dispatch(request);
+  WaitsOf(request.get()).Begin(RequestWaits::kDisk, loop_->Now());
   route.here->disk().Fetch(request->pieces, [this, alive = std::weak_ptr<bool>(alive_), request] {
     if (!alive.expired()) return Dispatch(request);
     ResponseItem out;
@@ -124,6 +125,7 @@ bool Dispatcher::AwaitTurn(const RequestPtr& request, const Route& route) {
   get->clear_turn_key();
   request->in_turn = true;
   milliseconds tried(std::min<uint64_t>(get->tried_ms(), kTriedMillisMax));
+  WaitsOf(request.get()).Begin(RequestWaits::kLocks, loop_->Now());
   turns_.Await(key, tried, [this, alive = std::weak_ptr<bool>(alive_), request] {
     absl::Status stops = absl::UnavailableError("the store is stopping");
     alive.expired() ? Refuse(request->item, Route(), stops, request->done) : Dispatch(request);
@@ -159,8 +161,10 @@ void Dispatcher::ExecuteRead(const RequestPtr& request, const Route& route, bool
   if (request->item.etcd_read().any_staleness()) spec->staleness_max = Duration::max();
   spec->of_leader = request->item.multi_get().tell_unchanged();
   spec->on_follower = FollowerMayServe(*request, route);
+  BeginReplication(request.get(), route.here->host());
   route.here->reads().Prepare(
       *spec, [this, request, route](const absl::StatusOr<shard::ReadPoint>& point) {
+        if (point.ok()) EndReplication(request.get());
         Read(request, route, point);
       });
 }
@@ -243,7 +247,8 @@ absl::Status Dispatcher::ReadGet(const RequestItem& item, const Route& route, Ti
       route.here->handlers().expiry.MustAwait(key, (*found)->version))
     return ExpiryOverdue(key);
   // Count the load once: in the attempt that had all of its blocks in memory.
-  if (!Attempt::HasMissed() && !item.get().token_only()) route.here->NoteRead(*shard, key);
+  if (!Attempt::HasMissed() && !item.get().token_only() && !item.get().header().unsampled())
+    route.here->NoteRead(*shard, key);
   v1::GetResponse* response = out->mutable_get();
   response->set_read_timestamp(at.value());
   if (!found->has_value()) return absl::OkStatus();
@@ -264,7 +269,7 @@ absl::Status Dispatcher::ReadMultiGet(const RequestItem& item, const Route& rout
     const shard::ShardDescriptor* shard = route.here->meta().shards.Serving(key);
     if (shard == nullptr) return Elsewhere(key);
     if (route.here->MustWait(key, at)) return Undecided(key);
-    if (!Attempt::IsAgain()) route.here->NoteRead(*shard, key);
+    if (!Attempt::IsAgain() && !request.header().unsampled()) route.here->NoteRead(*shard, key);
     auto found = route.here->reads().Get(key, at);
     if (!found.ok()) return route.here->Unreadable(found.status());
     if (request.tell_unchanged() && unchanged > Duration::zero())
@@ -351,7 +356,7 @@ absl::Status Dispatcher::ReadScan(const RequestItem& item, const Route& route, T
   const std::string& first = request.reverse() ? asked.end : asked.start;
   const shard::ShardDescriptor* shard = request.reverse() ? shards.Before(first) : shards.At(first);
   if (Served(shards, request, 1).Empty()) return Elsewhere(first);
-  if (shard != nullptr && !Attempt::IsAgain())
+  if (shard != nullptr && !Attempt::IsAgain() && !request.header().unsampled())
     route.here->NoteRead(*shard, std::max(first, shard->range.start));
   // Between pages the history may have been given up.
   if (at < route.here->meta().floor) {

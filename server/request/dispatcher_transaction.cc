@@ -67,8 +67,10 @@ bool Dispatcher::AwaitReservation(const RequestPtr& request, GroupId group) {
   if (request->reservation_deadline == kLongAgo)
     request->reservation_deadline = now + milliseconds(kReservationMillisMax);
   until = std::min(until, request->reservation_deadline);
-  return now < until &&
-         reservation_wait_.Add(group, until, item.ByteSizeLong(), Redispatch(request));
+  bool waits =
+      now < until && reservation_wait_.Add(group, until, item.ByteSizeLong(), Redispatch(request));
+  if (waits) WaitsOf(request.get()).Begin(RequestWaits::kLocks, now);
+  return waits;
 }
 
 void Dispatcher::EndReservation(GroupId group, uint64_t id) {

@@ -106,6 +106,7 @@ void ScanReader::Ask() {
 }
 
 void ScanReader::OnAnswer(ResponseItem answer) {
+  timing_ = answer.timing();
   absl::Status status = ErrorOf(answer);
   if (!status.ok()) {
     if (Again(status, [self = shared_from_this()] { self->Ask(); })) return;

@@ -26,6 +26,8 @@ class ScanReader : public std::enable_shared_from_this<ScanReader> {
   // Calls back once, with the next page, the last one marked as such, or with why there is none.
   // One at a time, and none after that.
   void Next(Page page);
+  // The waits of the last request for a page.
+  const v1::RequestTiming& timing() const { return timing_; }
 
  private:
   // The pages that follow.
@@ -47,6 +49,7 @@ class ScanReader : public std::enable_shared_from_this<ScanReader> {
   Timestamp at_;             // the highest that was told
   bool as_of_now_;           // no timestamp is given, or found yet
   Page page_;
+  v1::RequestTiming timing_;
   uint64_t rows_ = 0;
   MonotonicTime progress_at_;
   std::unique_ptr<Timer> again_;

@@ -19,6 +19,7 @@ void ReadKeys(Dispatcher* dispatcher, const CallPtr& call) {
   RequestItem item;
   v1::MultiGetRequest* get = item.mutable_multi_get();
   get->mutable_header()->set_cluster_id(call->request.header().cluster_id());
+  get->mutable_header()->set_owner(call->request.header().owner());
   get->mutable_keys()->Swap(call->request.mutable_gets());
   get->mutable_read()->set_consistency(v1::ReadOptions::SNAPSHOT);
   get->mutable_read()->set_timestamp(call->response.timestamp());

@@ -64,13 +64,14 @@ def test_watches_are_limited_and_end_with_their_connections(cluster):
     api, request = Api(cluster), json.dumps({"range": {"start": b64("w")}})
     with contextlib.ExitStack() as stack:
         watches = [stack.enter_context(api.open("/api/v1/Kv/Watch", request)) for _ in range(128)]
-        assert api.post("Cluster/Health")[0] == 429
+        assert stack.enter_context(api.open("/api/v1/Kv/Watch", request)).status == 429
+        assert api.post("Cluster/Health")[0] == 200
         assert stack.enter_context(api.open("/healthz")).status == 200
         cluster.ctl("put", "w", "1")
         for watch in watches:
             events = until(lambda: json.loads(watch.readline())["result"]["events"])
             assert events[0]["key"] == b64("w")
-    until(lambda: api.post("Cluster/Health")[0] == 200)
+    until(lambda: api.post("Kv/Scan", range={"start": b64("w")}, limit=1)[0] == 200)
 
 
 def test_a_store_stops_with_open_streams_and_obeys_the_flag():

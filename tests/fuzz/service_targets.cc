@@ -49,6 +49,7 @@ class InProcess {
     auto queue = builder_.AddCompletionQueue();
     queue_ = queue.get();
     loop_ = std::make_unique<CqLoop>(std::move(queue));
+    service::LoopRequests::Install(loop_.get());
   }
   // Before the services are started; they are the loop's and the queue's.
   void Build(const std::vector<grpc::Service*>& services) {

@@ -403,7 +403,7 @@ MUTANTS = [
      "  if (route.here->MustWait(key, at)) return Undecided(key);\n  auto found",
      "  if (shard == nullptr && !Attempt::IsAgain()) return Elsewhere(key);\n"
      "  if (route.here->MustWait(key, at)) return Undecided(key);\n  auto found",
-     "!item.get().token_only()) route", "!item.get().token_only() && shard != nullptr) route"),
+     "!item.get().header().unsampled())", "!item.get().header().unsampled() && shard != nullptr)"),
     ("rows fetched from disk for the store's loop are handled on the group's", "server/node/group_requests.cc",
      "ComesHome<>(node_.host->LoopOf(group.group()), std::move(fetched))", "std::move(fetched)"),
     ("a condition goes by a value that was fetched before others changed it", "server/group/apply/executor.cc",

@@ -30,8 +30,8 @@ TABLE = [
     ("Kv.Locate Cluster.Members Cluster.Health Jobs.ListJobs Jobs.ListFunctions "
      "Jobs.ListJobSettings", {}, USER),
     ("Monitor.GetCaller", {}, USER),
-    ("Monitor.ListReplicas Monitor.GetLoad", {}, ADMIN),
-    ("Monitor.ListReplicas", {"own": True}, STORE),
+    ("Monitor.ListReplicas Monitor.GetLoad Monitor.ListClients Monitor.Disconnect", {}, ADMIN),
+    ("Monitor.ListReplicas Monitor.ListClients Monitor.Disconnect", {"own": True}, STORE),
     ("Monitor.GetLoad", {"source": "OWN_SHARE"}, STORE),
     ("Kv.Get", KEY, READ),
     ("Kv.Get", {**KEY, "token_only": True}, USER),

@@ -30,7 +30,8 @@ class Caller:
     """With TLS if it has `ca`, a directory with ca.crt; `own` has tls.crt and tls.key."""
 
     def __init__(self, address, ca=None, own=None, token=None, server_name=None):
-        options = [("grpc.enable_http_proxy", 0), ("grpc.use_local_subchannel_pool", 1)]
+        options = [("grpc.enable_http_proxy", 0), ("grpc.use_local_subchannel_pool", 1),
+                   ("grpc.max_receive_message_length", -1)]
         if server_name:
             options.append(("grpc.ssl_target_name_override", server_name))
         self.metadata = [("authorization", f"Bearer {token}")] if token else []

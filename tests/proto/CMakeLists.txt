@@ -3,7 +3,6 @@ kvd_test(vocabulary_test SRCS error_codes_test.cc host_port_test.cc vocabulary_t
 target_compile_definitions(proto_tests PRIVATE KVD_SOURCE="${PROJECT_SOURCE_DIR}")
 kvd_test(units_test SRCS units_test.cc DEPS kvd_proto_foundation_units)
 kvd_test(openssl_lifetime_test SRCS openssl_lifetime_test.cc DEPS kvd_proto_foundation_tls)
-kvd_test(request_queue_test SRCS runtime/request_queue_test.cc DEPS kvd_proto_foundation_runtime)
 kvd_test(cq_loop_test SRCS runtime/cq_loop_test.cc runtime/loop_helping_test.cc DEPS kvd_proto_foundation_runtime_grpc)
 kvd_test(channel_test SRCS runtime/channel_test.cc DEPS kvd_proto_foundation_runtime_grpc)
 kvd_test(patience_test SRCS runtime/patience_test.cc DEPS kvd_proto_foundation_runtime)

@@ -69,7 +69,8 @@ void AddClusterFlags(CLI::App& app, ServerOptions& o) {
 
 void AddResourceFlags(CLI::App& app, ServerOptions& o) {
   app.add_option("--memory-mb", o.memory_mb,
-                 "Memory target of the store, MiB, at least 256; determines the default sizes of "
+                 "Memory limit of the store, MiB, at least 256; bounds requests, and determines "
+                 "the default sizes of "
                  "all caches and buffers");
   app.add_option(
          "--block-cache-mb", o.block_cache_mb,

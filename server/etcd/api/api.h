@@ -13,6 +13,7 @@
 #include "server/etcd/api/ranges.h"
 #include "server/etcd/api/rights.h"
 #include "server/etcd/api/watch_hub.h"
+#include "server/etcd/requests/request_summary.h"
 
 namespace kvd::etcd {
 
@@ -38,14 +39,18 @@ class Exchange : public Call, public std::enable_shared_from_this<Exchange> {
 
   // `handler` outlives it.
   explicit Exchange(Ends ends, const Handler* handler = nullptr)
-      : ends_(std::move(ends)), handler_(handler) {}
+      : ends_(std::move(ends)), handler_(handler), ticket_(ends_.reply->ticket) {}
 
-  // Checks the caller's rights, and passes the request to Handle.
+  // Waits for admission, checks the caller's permissions, and passes the request to Handle.
   void Receive(MessagePtr request) override;
   void Cancel() override { End(absl::CancelledError("the client disconnected")); }
 
   Api& api() const { return *ends_.api; }
   Caller& caller() { return ends_.caller; }
+  // Null if the call bypasses admission, or has ended.
+  const admission::TicketPtr& ticket() const { return ticket_; }
+  // Ends the call with an error if it has waited until about its deadline. Returns ended().
+  bool EndIfLate();
   template <class Request>
   Request& request() const {
     return static_cast<Request&>(*request_);
@@ -74,19 +79,29 @@ class Exchange : public Call, public std::enable_shared_from_this<Exchange> {
   virtual void Handle() { (*handler_)(shared_from_this()); }
   virtual void OnEnd(const absl::Status&) {}
   void SendFilled(const Message& response);
-  // Whether the client has taken enough of the responses for more to be made.
-  bool HasRoom() const;
+  // Whether the client has taken enough of the responses for more to be made, and its user is
+  // within the limit of bytes. After false, OnDrained follows.
+  bool HasRoom();
   template <class Self>
   std::shared_ptr<Self> Share(Self* self) {
     return {shared_from_this(), self};
   }
 
  private:
+  void Start();
   absl::Status CheckKeyspace(const acl::Need& need);
+  // Converts a verdict of the guard, which has audited it.
+  absl::Status FromGuard(const absl::Status& verdict);
+  void EndTicket(const absl::Status& status);
 
   Ends ends_;
   const Handler* const handler_;
+  admission::TicketPtr ticket_;
   MessagePtr request_;
+  RequestSummary summary_;
+  MonotonicTime received_at_;
+  std::unique_ptr<Timer> pause_;  // for the limit of bytes
+  bool refusal_audited_ = false;
   bool ended_ = false;
 };
 using ExchangePtr = std::shared_ptr<Exchange>;

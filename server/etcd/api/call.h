@@ -41,6 +41,12 @@ class Reply {
   virtual void Finish(const absl::Status& status) = 0;
   // Bytes that are queued, and that the client has not taken.
   virtual size_t unsent_bytes() const = 0;
+  // Until the client's deadline.
+  virtual Duration TimeLeft() const { return Duration::max(); }
+
+  // Set when the call begins; null if it bypasses admission. The transport accounts for its unsent
+  // responses here, and drops the pointer on the loop.
+  std::shared_ptr<admission::Ticket> ticket;
 };
 
 // The API's end of a call. The transport keeps it until Reply::Finish, or until it calls Cancel.

@@ -5,8 +5,8 @@
 #include "proto/foundation/encoding/codec.h"
 #include "proto/foundation/encoding/crc32c.h"
 #include "proto/types/timestamp.h"
-#include "server/etcd/api/check_request.h"
 #include "server/etcd/api/services.h"
+#include "server/etcd/requests/check_request.h"
 
 namespace kvd::etcd {
 namespace {
@@ -20,14 +20,15 @@ class SnapshotStream : public Exchange {
   using Exchange::Exchange;
 
   void OnDrained() override {
-    if (std::exchange(waits_for_room_, false)) ReadPage();
+    if (waits_for_room_ && HasRoom() && std::exchange(waits_for_room_, false)) ReadPage();
   }
 
  private:
   // The leases are listed after the first page has fixed the revision, so that none is too young.
   void Handle() override {
     EVP_DigestInit_ex(sha256_.get(), EVP_sha256(), nullptr);
-    pages_ = std::make_shared<Pages>(&api().client(), AllKeys(0), Freshness::kBestAvailable);
+    pages_ =
+        std::make_shared<Pages>(&api().client(), AllKeys(0), Freshness::kBestAvailable, ticket());
     pages_->Next(kCopiedRowsMax, OrEnd(shared_from_this(), [this](wire::EtcdAnswer& answer) {
                    auto first = std::make_shared<wire::EtcdAnswer>(std::move(answer));
                    ListLeases(&api().client(), Freshness::kBestAvailable,
@@ -151,7 +152,8 @@ void HashPages(const std::shared_ptr<Pages>& pages, uint32_t before, const Excha
 }
 
 void OnHash(const pb::HashRequest&, const ExchangePtr& x) {
-  auto pages = std::make_shared<Pages>(&x->api().client(), AllKeys(0), Freshness::kStale);
+  auto pages =
+      std::make_shared<Pages>(&x->api().client(), AllKeys(0), Freshness::kStale, x->ticket());
   HashPages(pages, 0, x, [x, pages](uint32_t hash) {
     pb::HashResponse response;
     response.set_hash(hash);
@@ -162,7 +164,8 @@ void OnHash(const pb::HashRequest&, const ExchangePtr& x) {
 void OnHashKv(const pb::HashKVRequest& request, const ExchangePtr& x) {
   KeyspaceClient* client = &x->api().client();
   auto hash_keys = [&request, client, x](wire::EtcdAnswer& now) {
-    auto pages = std::make_shared<Pages>(client, AllKeys(request.revision()), Freshness::kStale);
+    auto pages = std::make_shared<Pages>(client, AllKeys(request.revision()), Freshness::kStale,
+                                         x->ticket());
     HashPages(pages, 0, x, [x, pages, compacted = now.status().compact_revision()](uint32_t hash) {
       pb::HashKVResponse response;
       response.set_hash(hash);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "proto/foundation/base/limits.h"
+#include "proto/items/items.h"
 #include "proto/types/error.h"
 #include "server/group/etcd/errors.h"
 
@@ -62,17 +63,18 @@ bool ReadsBelow(const wire::EtcdQuery& query, int64_t compacted) {
 
 }  // namespace
 
-void KeyspaceClient::Write(const wire::EtcdCommand& command, Done done) {
+void KeyspaceClient::Write(const wire::EtcdCommand& command, Done done,
+                           admission::TicketPtr ticket) {
   std::string bytes = command.SerializeAsString();
   // Concatenation merges the messages without a copy of the values.
   wire::EtcdCommand target;
   NameKeyspace(view_->spec, &target);
   bytes += target.SerializeAsString();
-  Begin({.done = std::move(done), .command = std::move(bytes)});
+  Begin({.done = std::move(done), .ticket = std::move(ticket), .command = std::move(bytes)});
 }
 
 void KeyspaceClient::Read(wire::EtcdQuery query, Freshness freshness, Done done,
-                          int64_t await_revision) {
+                          int64_t await_revision, admission::TicketPtr ticket) {
   // A replica that lags would serve a compacted revision. The leader refuses it.
   if (ReadsBelow(query, view_->compacted)) freshness = Freshness::kLinearizable;
   // A read that waits for a revision follows a replica, however far behind that is. A later page
@@ -82,6 +84,7 @@ void KeyspaceClient::Read(wire::EtcdQuery query, Freshness freshness, Done done,
   if (freshness == Freshness::kStale)
     query.set_stale_from(any_revision ? 1 : view_->revision.load());
   Begin({.done = std::move(done),
+         .ticket = std::move(ticket),
          .query = std::move(query),
          .await_revision = await_revision,
          .freshness = freshness});
@@ -116,6 +119,7 @@ void KeyspaceClient::Send(uint64_t id) {
     item.mutable_etcd_write()->set_command(pending.command);
     if (view_->spec.named()) item.mutable_etcd_write()->set_prefix(view_->prefix);
   }
+  if (pending.ticket != nullptr) MutableHeaderOf(&item)->set_owner(pending.ticket->owner().id);
   pending.refusal = absl::OkStatus();
   port_.execute(std::move(item),
                 [this, alive = std::weak_ptr<bool>(alive_), id](const ResponseItem& answer) {
@@ -129,6 +133,8 @@ void KeyspaceClient::Send(uint64_t id) {
 
 void KeyspaceClient::OnAnswer(uint64_t id, const ResponseItem& item) {
   if (!pending_.contains(id)) return;
+  if (item.has_timing() && pending_.at(id).ticket != nullptr)
+    pending_.at(id).ticket->waits().Add(item.timing());
   if (item.has_error()) return OnFailure(id, ParseStatus(item.error().SerializeAsString()));
   wire::EtcdAnswer answer;
   if (!item.has_etcd() || !answer.ParseFromString(item.etcd().answer()))

@@ -14,6 +14,7 @@
 #include "proto/foundation/runtime/loop.h"
 #include "proto/items/kv_operations.h"
 #include "proto/types/etcd_keyspace.h"
+#include "server/admission/ticket.h"
 
 namespace kvd::etcd {
 
@@ -64,10 +65,12 @@ class KeyspaceClient {
   KeyspaceClient(Loop* loop, KeyspacePort port, KeyspaceView* view)
       : loop_(loop), port_(std::move(port)), view_(view) {}
 
-  // Both call back once, perhaps at once.
-  void Write(const wire::EtcdCommand& command, Done done);
+  // Both call back once, perhaps at once. A forwarded request uses the share of the owner of
+  // `ticket`.
+  void Write(const wire::EtcdCommand& command, Done done, admission::TicketPtr ticket = nullptr);
   // Waits up to a second for `await_revision`.
-  void Read(wire::EtcdQuery query, Freshness freshness, Done done, int64_t await_revision = 0);
+  void Read(wire::EtcdQuery query, Freshness freshness, Done done, int64_t await_revision = 0,
+            admission::TicketPtr ticket = nullptr);
   // Raises KeyspaceView::compacted. Call it before a compaction is acknowledged.
   void NoteCompacted(int64_t revision);
   // Fails all that is under way, and all that comes.
@@ -78,12 +81,14 @@ class KeyspaceClient {
   // Whether no leader has been seen for several election timeouts.
   bool leaderless() const;
   bool stopped() const { return !stop_reason_.ok(); }
+  const absl::Status& stop_reason() const { return stop_reason_; }
   Loop* loop() const { return loop_; }
   KeyspaceView& view() const { return *view_; }
 
  private:
   struct Pending {
     Done done;
+    admission::TicketPtr ticket;
     std::string command;  // empty: it is a read
     wire::EtcdQuery query;
     int64_t await_revision = 0;

@@ -1,5 +1,6 @@
 #include "server/etcd/api/keyspace_router.h"
 
+#include "server/auth/peer_owner.h"
 #include "server/group/etcd/errors.h"
 
 namespace kvd::etcd {
@@ -13,8 +14,8 @@ void KeyspaceRouter::Identify(service::Peer* peer) {
 }
 
 absl::StatusOr<ViewPtr> KeyspaceRouter::Select(Caller* caller) {
-  if (!caller->refusal.ok()) return caller->refusal;
   Identify(&caller->peer);
+  if (!caller->refusal.ok()) return caller->refusal;
   const std::string& of_user = caller->peer.etcd_keyspace;
   std::string name = caller->keyspace.empty() ? of_user : caller->keyspace;
   if (!of_user.empty() && of_user != name) return PermissionDenied();
@@ -26,7 +27,19 @@ absl::StatusOr<ViewPtr> KeyspaceRouter::Select(Caller* caller) {
 std::shared_ptr<Call> KeyspaceRouter::Begin(Method method, Caller caller,
                                             std::shared_ptr<Reply> reply) {
   absl::StatusOr<ViewPtr> view = stopped_ ? Stopped() : Select(&caller);
-  if (view.ok()) return ApiOf(*view).Begin(method, std::move(caller), std::move(reply));
+  if (view.ok()) {
+    // With several keyspaces, more connections must not give one of them a larger share.
+    std::string_view keyspace;
+    if (directory_->views.size() > 1) keyspace = (*view)->spec.name;
+    reply->ticket = std::make_shared<admission::Ticket>(
+        service::ConnectionOf(*requests_, caller.peer, keyspace));
+    return ApiOf(*view).Begin(method, std::move(caller), std::move(reply));
+  }
+  if (guard_ != nullptr && absl::IsPermissionDenied(view.status())) {
+    guard_->RecordRefusal(
+        caller.peer, Needed(kEtcdPrefix, method->input_type()).need(),
+        absl::PermissionDeniedError("the user or the endpoint belongs to another keyspace"));
+  }
   auto refused = std::make_shared<Exchange>(Exchange::Ends{&default_api(), {}, std::move(reply)});
   refused->End(view.status());
   return refused;

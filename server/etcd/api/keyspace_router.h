@@ -26,8 +26,13 @@ class KeyspaceRouter : public CallServer {
   using MakeApi = std::function<std::unique_ptr<Api>(KeyspaceView*)>;
 
   // `guard` may be null. The arguments outlive it.
-  KeyspaceRouter(Loop* loop, KeyspaceDirectory* directory, Guard* guard, MakeApi make)
-      : loop_(loop), directory_(directory), guard_(guard), make_(std::move(make)) {}
+  KeyspaceRouter(Loop* loop, admission::RequestQueue* requests, KeyspaceDirectory* directory,
+                 Guard* guard, MakeApi make)
+      : loop_(loop),
+        requests_(requests),
+        directory_(directory),
+        guard_(guard),
+        make_(std::move(make)) {}
 
   // The caller's keyspace, or etcd's error. Never substitutes the default for a missing keyspace.
   absl::StatusOr<ViewPtr> Select(Caller* caller);
@@ -43,7 +48,6 @@ class KeyspaceRouter : public CallServer {
   void Stop();
 
   bool stopped() const { return stopped_; }
-  bool has_named_keyspaces() const { return directory_->views.size() > 1; }
   Loop* loop() const { return loop_; }
 
  private:
@@ -52,6 +56,7 @@ class KeyspaceRouter : public CallServer {
   void Identify(service::Peer* peer);
 
   Loop* const loop_;
+  admission::RequestQueue* const requests_;
   KeyspaceDirectory* const directory_;
   Guard* const guard_;
   const MakeApi make_;

@@ -2,9 +2,9 @@
 #include <algorithm>
 #include <set>
 
-#include "server/etcd/api/check_request.h"
 #include "server/etcd/api/lease_access.h"
 #include "server/etcd/api/services.h"
+#include "server/etcd/requests/check_request.h"
 #include "server/group/etcd/errors.h"
 
 namespace kvd::etcd {
@@ -47,9 +47,11 @@ absl::Status CheckSize(const pb::RequestOp& op, size_t bytes_max) {
 void OnRange(const pb::RangeRequest& request, const ExchangePtr& x) {
   absl::Status valid = CheckRangeRequest(request);
   if (!valid.ok()) return x->End(valid);
-  x->api().lists().Read(&request, [x](const absl::Status& status, pb::RangeResponse* response) {
-    status.ok() ? x->Answer(response, response->header().revision()) : x->End(status);
-  });
+  x->api().lists().Read(&request, {x->ticket(), [call = x.get()] { return call->EndIfLate(); }},
+                        [x](const absl::Status& status, pb::RangeResponse* response) {
+                          status.ok() ? x->Answer(response, response->header().revision())
+                                      : x->End(status);
+                        });
 }
 
 void OnPut(pb::PutRequest& request, const ExchangePtr& x) {
@@ -120,17 +122,19 @@ void Execute(pb::RequestOp operation, const ExchangePtr& exchange,
       *command.mutable_operation() = operation;
       api.client().Write(command, answered);
     };
-    return api.client().Read(std::move(query), freshness, std::move(read));
+    return api.client().Read(std::move(query), freshness, std::move(read), 0, exchange->ticket());
   }
   std::set<int64_t> leases;
   if (!MayUseAllKeys(exchange->caller().peer, exchange->api().view().prefix, acl::Right::kWrite))
     CollectLeases(operation, &leases);
   wire::EtcdCommand command;
   command.mutable_operation()->Swap(&operation);
-  if (leases.empty()) return api.client().Write(command, std::move(answered));
+  if (leases.empty()) return api.client().Write(command, std::move(answered), exchange->ticket());
   // Else the key would keep the lease's owner from revoking it.
   RequireLeases({leases.begin(), leases.end()}, acl::Right::kWrite, exchange,
-                [&api, command, answered] { api.client().Write(command, answered); });
+                [&api, command, answered, exchange] {
+                  api.client().Write(command, answered, exchange->ticket());
+                });
 }
 
 void ServeKv(Api* api) {

@@ -5,9 +5,9 @@
 #include <optional>
 #include <vector>
 
-#include "server/etcd/api/check_request.h"
 #include "server/etcd/api/lease_access.h"
 #include "server/etcd/api/services.h"
+#include "server/etcd/requests/check_request.h"
 #include "server/group/etcd/errors.h"
 
 namespace kvd::etcd {

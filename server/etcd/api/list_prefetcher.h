@@ -18,16 +18,16 @@ class ListPrefetcher {
   ListPrefetcher(KeyspaceClient* client, Ranges* ranges) : client_(client), ranges_(ranges) {}
 
   // As Ranges::Read.
-  void Read(const pb::RangeRequest* request, Ranges::Done done) {
+  void Read(const pb::RangeRequest* request, Ranges::Reader reader, Ranges::Done done) {
     if (request->revision() <= 0 || !TakesFirstKeys(*request) ||
         request->sort_target() != pb::RangeRequest::KEY)
-      return ranges_->Read(request, std::move(done));
+      return ranges_->Read(request, std::move(done), std::move(reader));
     Ranges::Done then = [this, request, done](const absl::Status& status, auto* response) {
       if (status.ok()) Prefetch(*request, *response);
       done(status, response);
     };
     if (next_ == nullptr || next_->request.SerializeAsString() != request->SerializeAsString())
-      return ranges_->Read(request, std::move(then));
+      return ranges_->Read(request, std::move(then), std::move(reader));
     std::shared_ptr<Part> part = std::exchange(next_, nullptr);
     part->waiter = std::move(then);
     if (part->finished) Deliver(part);

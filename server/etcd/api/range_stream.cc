@@ -1,8 +1,8 @@
 // KV.RangeStream: a range in several messages, read only as fast as the client receives them.
 #include <limits>
 
-#include "server/etcd/api/check_request.h"
 #include "server/etcd/api/services.h"
+#include "server/etcd/requests/check_request.h"
 
 namespace kvd::etcd {
 namespace {
@@ -22,7 +22,7 @@ class RangeStream : public Exchange {
   using Exchange::Exchange;
 
   void OnDrained() override {
-    if (std::exchange(paused_, false)) ReadPage();
+    if (paused_ && HasRoom() && std::exchange(paused_, false)) ReadPage();
   }
 
  private:
@@ -31,7 +31,8 @@ class RangeStream : public Exchange {
     if (absl::Status valid = CheckStreamable(range); !valid.ok()) return End(valid);
     if (range.limit() > 0) limit_ = range.limit();
     if (range.count_only()) limit_ = 0;
-    pages_ = std::make_shared<Pages>(&api().client(), FirstPageOf(range), FreshnessOf(range));
+    pages_ =
+        std::make_shared<Pages>(&api().client(), FirstPageOf(range), FreshnessOf(range), ticket());
     ReadPage();
   }
 

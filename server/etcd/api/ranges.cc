@@ -11,23 +11,26 @@ namespace kvd::etcd {
 void Pages::Next(int64_t rows_max, KeyspaceClient::Done done) {
   next_.set_rows_max(rows_max);
   if (revision_ == 0) return Read(done);
-  client_->loop()->Post([self = shared_from_this(), done = std::move(done)] { self->Read(done); });
+  Task read = [self = shared_from_this(), done = std::move(done)] { self->Read(done); };
+  ticket_ != nullptr ? ticket_->Continue(std::move(read)) : client_->loop()->Post(std::move(read));
 }
 
 void Pages::Read(const KeyspaceClient::Done& done) {
   wire::EtcdQuery query;
   *query.mutable_page() = next_;
-  client_->Read(std::move(query), freshness_,
-                [this, self = shared_from_this(), done](auto& answer) {
-                  if (!answer.ok()) return done(answer);
-                  if (revision_ == 0) revision_ = answer->revision();
-                  done_ = answer->page().next_key().empty();
-                  next_.set_key(answer->page().next_key());
-                  next_.set_timestamp(answer->page().timestamp());
-                  // Every replica that has reached the timestamp has the same keys there.
-                  freshness_ = Freshness::kStale;
-                  done(answer);
-                });
+  client_->Read(
+      std::move(query), freshness_,
+      [this, self = shared_from_this(), done](auto& answer) {
+        if (!answer.ok()) return done(answer);
+        if (revision_ == 0) revision_ = answer->revision();
+        done_ = answer->page().next_key().empty();
+        next_.set_key(answer->page().next_key());
+        next_.set_timestamp(answer->page().timestamp());
+        // Every replica that has reached the timestamp has the same keys there.
+        freshness_ = Freshness::kStale;
+        done(answer);
+      },
+      /*await_revision=*/0, ticket_);
 }
 
 wire::EtcdQuery::Page AllKeys(int64_t revision) {
@@ -54,12 +57,13 @@ struct Ranges::Reading {
   const pb::RangeRequest& request;
   RangeBuilder builder;
   const Done done;
+  Reader reader;
   std::shared_ptr<Pages> pages;
   int64_t count = 0;
   std::optional<int64_t> known_count;
 };
 
-void Ranges::Read(const pb::RangeRequest* request, Done done) {
+void Ranges::Read(const pb::RangeRequest* request, Done done, Reader reader) {
   auto reading = std::make_shared<Reading>(request, std::move(done));
   wire::EtcdQuery::Page page = FirstPageOf(*request);
   page.set_keys_only(reading->builder.keys_only());
@@ -68,7 +72,9 @@ void Ranges::Read(const pb::RangeRequest* request, Done done) {
     if (known != counts_.end()) reading->known_count = known->second;
   }
   page.set_uncounted(reading->known_count.has_value());
-  reading->pages = std::make_shared<Pages>(client_, std::move(page), FreshnessOf(*request));
+  reading->pages =
+      std::make_shared<Pages>(client_, std::move(page), FreshnessOf(*request), reader.ticket);
+  reading->reader = std::move(reader);
   Continue(reading);
 }
 
@@ -85,8 +91,23 @@ void Ranges::Continue(const std::shared_ptr<Reading>& reading) {
                                                   " MiB: read it in parts, with a limit")),
                            nullptr);
     }
+    if (!Reserve(*reading)) return;
     reading->pages->done() ? Finish(reading.get()) : Continue(reading);
   });
+}
+
+bool Ranges::Reserve(const Reading& reading) {
+  constexpr size_t kRowObjectBytes = 160;
+  admission::Ticket* ticket = reading.reader.ticket.get();
+  // The rows, and the serialized response.
+  size_t bytes = 2 * reading.builder.bytes() + kRowObjectBytes * reading.builder.rows();
+  if (ticket == nullptr || ticket->TryReserve(bytes)) return true;
+  ticket->AwaitMemory(
+      reading.pages->done() ? bytes : admission::WorkingMemory::kUnknownSize,
+      [this, request = &reading.request, done = reading.done, reader = reading.reader] {
+        if (!reader.has_ended()) Read(request, done, reader);
+      });
+  return false;
 }
 
 void Ranges::Finish(Reading* reading) {

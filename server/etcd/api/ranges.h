@@ -16,9 +16,13 @@ namespace kvd::etcd {
 // Reads the pages of a range, all as of the first one's timestamp.
 class Pages : public std::enable_shared_from_this<Pages> {
  public:
-  // `client` outlives it.
-  Pages(KeyspaceClient* client, wire::EtcdQuery::Page first, Freshness freshness)
-      : client_(client), next_(std::move(first)), freshness_(freshness) {}
+  // `client` outlives it. Later pages are read in the turns of `ticket`, which may be null.
+  Pages(KeyspaceClient* client, wire::EtcdQuery::Page first, Freshness freshness,
+        admission::TicketPtr ticket)
+      : client_(client),
+        ticket_(std::move(ticket)),
+        next_(std::move(first)),
+        freshness_(freshness) {}
 
   // Lets the loop do other work before each page but the first. Requires: !done().
   void Next(int64_t rows_max, KeyspaceClient::Done done);
@@ -30,6 +34,7 @@ class Pages : public std::enable_shared_from_this<Pages> {
   void Read(const KeyspaceClient::Done& done);
 
   KeyspaceClient* const client_;
+  const admission::TicketPtr ticket_;
   wire::EtcdQuery::Page next_;
   Freshness freshness_;
   int64_t revision_ = 0;
@@ -47,12 +52,17 @@ class Ranges {
  public:
   // The response's header has the revision alone.
   using Done = std::function<void(const absl::Status&, pb::RangeResponse*)>;
+  // The call for which a range is read; empty for a read without admission.
+  struct Reader {
+    admission::TicketPtr ticket;
+    std::function<bool()> has_ended;  // asked after a wait for memory; if true, `done` is dropped
+  };
 
   // `client` outlives it.
   explicit Ranges(KeyspaceClient* client) : client_(client) {}
 
-  // `request` lives until `done`.
-  void Read(const pb::RangeRequest* request, Done done);
+  // `request` lives until `done`. A range that outgrows its memory starts again when it gets more.
+  void Read(const pb::RangeRequest* request, Done done, Reader reader = {});
 
  private:
   struct Reading;
@@ -60,6 +70,8 @@ class Ranges {
   using Rest = std::tuple<int64_t, std::string, std::string>;
 
   void Continue(const std::shared_ptr<Reading>& reading);
+  // Returns false if the reading is abandoned, and will start again.
+  bool Reserve(const Reading& reading);
   void Finish(Reading* reading);
 
   KeyspaceClient* const client_;

@@ -134,6 +134,7 @@ Needed::Needed(std::string_view prefix, const google::protobuf::Descriptor* type
   if (need_.action.ends_with(kSuffix)) need_.action.remove_suffix(kSuffix.size());
   need_.level = rule.level;
   need_.changes = rule.changes;
+  if (type == pb::LeaseKeepAliveRequest::descriptor()) need_.lease_use = acl::LeaseUse::kKeepAlive;
 }
 
 Needed::Needed(std::string_view prefix, const Message& request)

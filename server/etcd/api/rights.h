@@ -42,6 +42,8 @@ class Guard {
   virtual absl::Status CheckNeed(service::Peer* peer, const acl::Need& need,
                                  const Message& request) = 0;
   virtual absl::Status Recheck(service::Peer* peer, const acl::Need& need) = 0;
+  virtual void RecordRefusal(const service::Peer& peer, const acl::Need& need,
+                             const absl::Status& refusal) const = 0;
   virtual void Resolve(service::Peer* peer) const = 0;
   virtual bool Outdated(const service::Peer& peer) const = 0;
   virtual void CountBytes(const service::Peer& peer, const Message& message) const = 0;

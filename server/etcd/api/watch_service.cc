@@ -121,8 +121,9 @@ class WatchStream : public Exchange {
   }
 
   bool MayDeliver() {
-    was_full_ = was_full_ || !HasRoom();
-    return HasRoom();
+    bool has_room = HasRoom();
+    was_full_ = was_full_ || !has_room;
+    return has_room;
   }
 
   void Close(int64_t id, const std::string& reason) {

@@ -2,12 +2,19 @@
 
 #include <utility>
 
+#include "server/admission/ticket.h"
+
 namespace kvd::etcd {
+
+CallBridge::~CallBridge() {
+  if (ticket != nullptr) loop_->Post([returned = std::move(ticket)] {});
+}
 
 void CallBridge::Start(CallServer* server, Method method, Caller caller,
                        std::vector<MessagePtr> requests) {
   loop_->Post([this, self = shared_from_this(), server, method, caller = std::move(caller),
                requests = std::move(requests)]() mutable {
+    streams_ = method->server_streaming();
     caller.peer.began = loop_->Now();
     std::shared_ptr<Call> call = server->Begin(method, std::move(caller), self);
     for (MessagePtr& request : requests) {
@@ -45,6 +52,8 @@ void CallBridge::Send(const Message& response) {
   if (over_) return;
   std::string serialized = response.SerializeAsString();
   unsent_bytes_ += serialized.size();
+  if (ticket != nullptr && streams_) ticket->connection().usage.sent_bytes += serialized.size();
+  if (ticket != nullptr && !streams_) ticket->HoldResponse(serialized.size());
   bool first;
   {
     MutexLock lock(&mutex_);

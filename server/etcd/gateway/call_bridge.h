@@ -24,6 +24,7 @@ class CallBridge : public Reply, public std::enable_shared_from_this<CallBridge>
 
   // `wake` runs on the loop when Take has something new.
   CallBridge(Loop* loop, std::function<void()> wake) : loop_(loop), wake_(std::move(wake)) {}
+  ~CallBridge() override;
 
   // For the gateway's thread.
   // Begins the call with all its requests. Once.
@@ -47,6 +48,7 @@ class CallBridge : public Reply, public std::enable_shared_from_this<CallBridge>
 
   // The loop's.
   std::shared_ptr<Call> call_;
+  bool streams_ = false;
   bool over_ = false;  // finished or cancelled
 
   Mutex mutex_;

@@ -43,7 +43,8 @@ class UnaryTask final : public CallTask {
     if (!output.responses.empty()) response_ = std::move(output.responses.back());
     if (!output.end) return;
     if (!output.end->ok()) return writer->Respond(ErrorResponse(*output.end));
-    absl::StatusOr<std::string> json = FormatMessage(method_->output_type(), response_);
+    absl::StatusOr<std::string> json =
+        FormatMessage(method_->output_type(), std::exchange(response_, {}));
     if (!json.ok()) return writer->Respond(ErrorResponse(json.status()));
     writer->Respond({200, kJsonType, *std::move(json)});
   }

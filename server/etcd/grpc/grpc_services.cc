@@ -57,8 +57,10 @@ Caller CallerOf(const GrpcMethod& method, const grpc::ServerContext& context) {
   if (!selected) caller.refusal = absl::UnavailableError("the connection is closed");
   if (auto named = metadata.find(kKeyspaceMetadata); named != metadata.end())
     caller.SelectKeyspace({named->second.data(), named->second.size()});
-  if (method.lane->gate == nullptr) return caller;
-  caller.peer = method.lane->gate->Identify(context);
+  const service::Gate* gate = method.lane->gate;
+  // The router resolves the peer, once it has its token.
+  caller.peer = gate != nullptr ? gate->Identify(context) : service::PeerOf(nullptr, context);
+  if (gate == nullptr) return caller;
   auto token = metadata.find("token");
   if (caller.peer.tls && token != metadata.end())
     caller.peer.token.assign(token->second.data(), token->second.size());

@@ -30,7 +30,10 @@ class GrpcStream : public Reply, public std::enable_shared_from_this<GrpcStream>
 
   void Send(const Message& response) override {
     if (gone_) return;
-    unsent_bytes_ += unsent_.emplace_back(Serialize(response)).Length() + kMessageBytes;
+    size_t bytes = unsent_.emplace_back(Serialize(response)).Length();
+    ticket->connection().usage.sent_bytes += bytes;
+    ticket->AddBuffers(bytes + kMessageBytes);
+    unsent_bytes_ += bytes + kMessageBytes;
     if (!writing_) Write();
   }
 
@@ -53,21 +56,33 @@ class GrpcStream : public Reply, public std::enable_shared_from_this<GrpcStream>
     return CqOnce::Make([self = shared_from_this(), f](bool ok) { f(ok); });
   }
 
+  // Reads ahead of the requests that wait for their turn.
   void Read() {
-    paused_ = unsent_bytes_ > kUnsentBytesMax;
+    constexpr size_t kWaitingBytesMax = 8 << 10;
+    paused_ = unsent_bytes_ > kUnsentBytesMax || waiting_bytes_ > kWaitingBytesMax;
     if (paused_ || gone_ || status_) return;
-    stream_.Read(&request_, Tag([this](bool ok) { OnRequest(ok); }));
+    stream_.Read(&request_, Tag([this](bool ok) {
+      size_t bytes = ok ? request_.Length() : 0;
+      if (ok) ticket->connection().usage.Add({.requests = 1, .received_bytes = bytes});
+      waiting_bytes_ += bytes + kMessageBytes;
+      ticket->Continue([self = shared_from_this(), ok, bytes,
+                        request = ok ? Parse(method_, &request_) : nullptr]() mutable {
+        self->waiting_bytes_ -= bytes + kMessageBytes;
+        self->OnRequest(ok, std::move(request));
+      });
+      if (ok && method_.method->client_streaming()) Read();
+    }));
   }
 
-  void OnRequest(bool ok) {
+  // `request` is null if it is malformed, or if there is none.
+  void OnRequest(bool ok, MessagePtr request) {
     std::shared_ptr<Call> call = call_;
     if (call == nullptr || status_) return;
     bool streams = method_.method->client_streaming();
     if (!ok && streams) return call->EndOfRequests();
-    MessagePtr request = ok ? Parse(method_, &request_) : nullptr;
     if (request == nullptr) return static_cast<Exchange&>(*call).End(MalformedRequest());
     call->Receive(std::move(request));
-    if (streams) Read();
+    if (paused_) Read();
   }
 
   void Write() {
@@ -88,6 +103,7 @@ class GrpcStream : public Reply, public std::enable_shared_from_this<GrpcStream>
     writing_ = false;
     if (!ok) return OnDone();
     unsent_bytes_ -= unsent_.front().Length() + kMessageBytes;
+    ticket->ReturnBuffers(unsent_.front().Length() + kMessageBytes);
     unsent_.pop_front();
     Write();
     if (!unsent_.empty()) return;
@@ -108,6 +124,7 @@ class GrpcStream : public Reply, public std::enable_shared_from_this<GrpcStream>
   grpc::ByteBuffer request_;
   std::deque<grpc::ByteBuffer> unsent_;
   size_t unsent_bytes_ = 0;
+  size_t waiting_bytes_ = 0;  // of requests
   std::optional<absl::Status> status_;
   bool writing_ = false;
   bool paused_ = false;  // reading

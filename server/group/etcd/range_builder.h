@@ -25,6 +25,7 @@ class RangeBuilder {
   bool keys_only() const;
   // Of the keys that it keeps.
   size_t bytes() const { return bytes_; }
+  size_t rows() const { return kept_.size(); }
 
   // In the order of the keys. Requires: wanted() > 0.
   void Add(std::unique_ptr<mvccpb::KeyValue> kv);

@@ -101,7 +101,26 @@ void NameLeaseUser(const Peer& peer, const acl::Need& need, Gate::Message* reque
   lease->set_restricted(peer.rights != nullptr && !peer.rights->admin());
 }
 
+// HOST:PORT; empty for a call within the process.
+std::string ClientAddressOf(const grpc::ServerContext& context) {
+  constexpr size_t kSchemeBytes = sizeof "ipv4:" - 1;
+  std::string peer = context.peer();
+  if (peer.starts_with("ipv4:")) return std::move(peer.erase(0, kSchemeBytes));
+  if (!peer.starts_with("ipv6:")) return "";
+  return absl::StrReplaceAll(peer.substr(kSchemeBytes), {{"%5B", "["}, {"%5D", "]"}, {"%25", "%"}});
+}
+
 }  // namespace
+
+Peer PeerOf(const Gate* gate, const grpc::ServerContext& context) {
+  Peer peer = gate != nullptr ? gate->Identify(context) : Peer{ClientAddressOf(context)};
+  if (gate != nullptr) {
+    gate->Resolve(&peer);
+  } else if (peer.address.empty()) {
+    peer.address = RelayedPeer(context).value_or(Peer()).address;
+  }
+  return peer;
+}
 
 Peer Gate::Identify(const grpc::ServerContext& context) const {
   constexpr absl::string_view kScheme = "Bearer ";
@@ -110,8 +129,7 @@ Peer Gate::Identify(const grpc::ServerContext& context) const {
     return *std::move(relayed);
   }
   Peer peer;
-  peer.address = absl::StrReplaceAll(context.peer(),
-                                     {{"ipv4:", ""}, {"ipv6:", ""}, {"%5B", "["}, {"%5D", "]"}});
+  peer.address = ClientAddressOf(context);
   peer.began = loop_->Now();
   if (policy_.rules == nullptr) return peer;
   auto auth = context.auth_context();
@@ -201,14 +219,13 @@ void Gate::Record(const Peer& peer, const acl::Need& need, const Message* reques
 }
 
 // A refusal is not audited: the client sends the request again.
-absl::Status Gate::Count(const Peer& peer, const Message& request) const {
+absl::Status Gate::Count(const Peer& peer, const acl::Need& need, const Message& request) const {
   absl::Status within = peer.rights->CountRequest(loop_->Now());
   if (within.ok()) {
     CountBytes(peer, request);
     return within;
   }
-  const auto* lease = dynamic_cast<const v1::LeaseRequest*>(&request);
-  bool keep_alive = (lease != nullptr && lease->action() == v1::LeaseRequest::KEEP_ALIVE) ||
+  bool keep_alive = need.lease_use == acl::LeaseUse::kKeepAlive ||
                     dynamic_cast<const v1::KeepChangeRequest*>(&request) != nullptr;
   return keep_alive && peer.rights->CountKeepAlive(loop_->Now()) ? absl::OkStatus() : within;
 }
@@ -216,7 +233,7 @@ absl::Status Gate::Count(const Peer& peer, const Message& request) const {
 absl::Status Gate::CheckNeed(Peer* peer, const acl::Need& need, const Message& request) {
   absl::Status verdict = Decide(peer, need);
   if (verdict.ok() && peer->rights != nullptr) {
-    absl::Status within = Count(*peer, request);
+    absl::Status within = Count(*peer, need, request);
     if (!within.ok()) return within;
   }
   Record(*peer, need, &request, verdict);
@@ -235,7 +252,7 @@ std::optional<absl::Status> Gate::Check(Peer* peer, Message* request) {
   NameLeaseUser(*peer, need, request);
   const acl::Rights* user = peer->rights.get();
   if (verdict.ok() && user != nullptr) {
-    absl::Status within = Count(*peer, *request);
+    absl::Status within = Count(*peer, need, *request);
     if (!within.ok()) return within;
     if (!user->admin() && (need.job != 0 || !need.leases.empty())) return std::nullopt;
   }

@@ -44,7 +44,7 @@ class Gate {
 
   Peer Identify(const grpc::ServerContext& context) const;
 
-  // Finds the peer's user in the current rules. Each check does this too.
+  // Finds the peer's user in the current rules. Each check does this too. Thread-safe.
   void Resolve(Peer* peer) const;
   // Whether the request may be executed. Nothing: that depends on a lease or a job, and LookUp
   // tells. Writes the user's name into requests about jobs and leases.
@@ -57,6 +57,10 @@ class Gate {
   absl::Status CheckNeed(Peer* peer, const acl::Need& need, const Message& request);
   // Whether the peer of a stream still has these rights. Counts nothing, and audits only a refusal.
   absl::Status Recheck(Peer* peer, const acl::Need& need);
+  // Audits a refusal that was decided outside of the gate.
+  void RecordRefusal(const Peer& peer, const acl::Need& need, const absl::Status& refusal) const {
+    Record(peer, need, nullptr, refusal);
+  }
   // For a stream that only stores may open.
   absl::Status CheckStore(const grpc::ServerContext& context, std::string_view action);
 
@@ -71,7 +75,7 @@ class Gate {
  private:
   absl::Status Decide(Peer* peer, const acl::Need& need) const;
   absl::Status CheckKeyspaceAges(const acl::Need& need) const;
-  absl::Status Count(const Peer& peer, const Message& request) const;
+  absl::Status Count(const Peer& peer, const acl::Need& need, const Message& request) const;
   void Record(const Peer& peer, const acl::Need& need, const Message* request,
               const absl::Status& verdict) const;
 
@@ -80,5 +84,8 @@ class Gate {
   Dispatcher* const dispatcher_;
   node::GroupCaller* const caller_;
 };
+
+// The resolved caller. With a null `gate`, it has only an address.
+Peer PeerOf(const Gate* gate, const grpc::ServerContext& context);
 
 }  // namespace kvd::service

@@ -11,9 +11,6 @@ namespace kvd::service {
 class StreamPass {
  public:
   // `gate` may be null: then all is allowed. `request` outlives this.
-  absl::Status Begin(Gate* gate, const grpc::ServerContext& context, Gate::Message* request) {
-    return Begin(gate, gate != nullptr ? gate->Identify(context) : Peer(), request);
-  }
   absl::Status Begin(Gate* gate, const Peer& peer, Gate::Message* request) {
     gate_ = gate;
     request_ = request;

@@ -46,7 +46,7 @@ struct ListenerLimits {
   // old as both ends, and to cut them would gain nothing.
   static constexpr int kIdleMillisMax = 300'000;
   // Of gRPC's buffers for all connections together. What was answered and is not taken has a bound
-  // of its own: answer_budget.h.
+  // of its own: server/admission.
   static constexpr size_t kMemoryBytes = size_t{1} << 30;
   // Descriptors reserved for the Raft log, other files and outgoing connections.
   static constexpr int kOtherDescriptors = 512;

@@ -5,6 +5,9 @@
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/base/limits.h"
 #include "proto/types/error.h"
+#include "server/admission/ticket.h"
+#include "server/auth/peer_owner.h"
+#include "server/grpc/transport/loop_requests.h"
 
 namespace kvd::service {
 
@@ -14,50 +17,47 @@ grpc::Status ToGrpc(const absl::Status& status) {
                       SerializeStatus(status));
 }
 
+Duration TimeLeft(const grpc::ServerContext& context) {
+  return context.deadline() - std::chrono::system_clock::now();
+}
+
 // The state that all calls of one method share.
 struct UnaryMethod : UnaryOptions {
   UnaryAccept accept;
   UnaryHandler handler;
-  size_t accepted = 0;   // calls that are not over
-  size_t not_asked = 0;  // accepts that were put off because `accepted` was at its limit
 };
 
-// One call. It passes the gate, waits for its connection's turn, hands the request to the handler,
-// and answers once. It owns itself.
+// One call. It waits for admission, passes the gate, hands the request to the handler, and responds
+// once. It owns itself.
 class UnaryCall final : public CqTag {
  public:
   explicit UnaryCall(std::shared_ptr<UnaryMethod> method) : method_(std::move(method)) {
     method_->accept(&context_, &bytes_, &writer_, this);
   }
-  ~UnaryCall() override;
 
   void Proceed(bool ok) override;
-  // Ends the call's turn, and responds.
-  void Conclude(absl::Status status, const Gate::Message* response);
+  void Conclude(const absl::Status& status, const Gate::Message* response);
 
  private:
   using Codec = grpc::SerializationTraits<Gate::Message>;
-  // Calls of one method that are accepted at a time; further ones wait in gRPC, in order.
-  static constexpr size_t kAcceptedMax = 16'384;
 
-  // Makes another call of the same method, which waits for the next client.
-  void AcceptNext() { new UnaryCall(method_); }
   void Enqueue();
+  // Checks the deadline, and the permissions unless the handler has run before.
+  void Begin();
   void Handle();
-  void Fail(const grpc::Status& status) { writer_.FinishWithError(status, this); }
-  void Stop();
-  void End();
-  absl::Status TakeBudget(size_t bytes);
+  // Returns false if the handler will run again, with memory for the response.
+  bool HoldResponse(size_t bytes);
+  void Fail(const grpc::Status& status);
+  void Stop() { Fail({grpc::StatusCode::UNAVAILABLE, "the store is stopping"}); }
   void NoteSize(size_t bytes);
 
   const std::shared_ptr<UnaryMethod> method_;
   grpc::ServerContext context_;
   Peer peer_;
-  RequestQueue* queue_ = nullptr;  // null: the call takes no turn
-  RequestQueue::ConnectionPtr connection_;
-  RequestCost cost_;
-  bool taken_ = false;  // a client has made this call
-  size_t counted_ = 0;  // bytes taken from the budget
+  std::optional<admission::Ticket> ticket_;  // none for an immediate method
+  bool taken_ = false;                       // a client has made this call
+  bool reads_values_ = false;
+  bool repeated_ = false;
   grpc::ByteBuffer bytes_;
   std::unique_ptr<Gate::Message> request_;
   UnaryWriter writer_{&context_};
@@ -73,54 +73,57 @@ void Responder::operator()(const absl::Status& status, const Gate::Message* resp
   call->Conclude(status, response);
 }
 
-UnaryCall::~UnaryCall() {
-  if (counted_ > 0) method_->budget->Return(counted_);
-}
-
 void UnaryCall::Proceed(bool ok) {
-  if (taken_ || !ok) return End();
+  if (taken_ || !ok) return delete this;
   taken_ = true;
   if (*method_->stopped) return Stop();
   // Accept the next call before this one has its turn: gRPC hands calls out in the order in which
   // they came, whatever their connections.
-  if (++method_->accepted < kAcceptedMax) {
-    AcceptNext();
-  } else {
-    ++method_->not_asked;
-  }
+  new UnaryCall(method_);
   request_.reset(method_->handler.request_type->New());
   if (!Codec::Deserialize(&bytes_, request_.get()).ok())
     return Fail({grpc::StatusCode::INTERNAL, "Unable to parse request"});
-  if (method_->gate == nullptr) return Enqueue();
-  peer_ = method_->gate->Identify(context_);
-  method_->gate->Admit(&peer_, request_.get(), [this](const absl::Status& allowed) {
-    allowed.ok() ? Enqueue() : Fail(ToGrpc(allowed));
-  });
+  peer_ = PeerOf(method_->gate, context_);
+  method_->immediate ? Begin() : Enqueue();
 }
 
 void UnaryCall::Enqueue() {
-  if (method_->immediate) return Handle();
-  queue_ = CqLoop::Current()->requests();
-  std::string address = context_.peer();
-  connection_ = queue_->Of(address);
-  if (method_->gate == nullptr) peer_.address = std::move(address);
-  queue_->Add(connection_, [this] { Handle(); });
+  admission::Ticket& ticket =
+      ticket_.emplace(ConnectionOf(LoopRequests::Of(CqLoop::Current()), peer_));
+  peer_.ticket = &ticket;
+  admission::Cost cost = method_->handler.cost(*request_);
+  reads_values_ = cost.reads_values;
+  absl::Status opened = ticket.OpenCall(cost);
+  if (opened.ok()) return ticket.Admit(cost, [this] { Begin(); });
+  request_.reset();
+  ticket.queue().refusals().Add(cost.bytes, [this, opened] { Fail(ToGrpc(opened)); });
+}
+
+void UnaryCall::Begin() {
+  if (*method_->stopped) return Stop();
+  if (ticket_ && ticket_->has_waited()) {
+    absl::Status in_time = ticket_->CheckDeadline(TimeLeft(context_));
+    if (!in_time.ok()) return Fail(ToGrpc(in_time));
+  }
+  if (method_->gate == nullptr || repeated_) return Handle();
+  method_->gate->Admit(&peer_, request_.get(), [this](const absl::Status& allowed) {
+    allowed.ok() ? Handle() : Fail(ToGrpc(allowed));
+  });
 }
 
 void UnaryCall::Handle() {
   if (*method_->stopped) return Stop();
-  if (queue_ != nullptr) {
-    cost_ = method_->handler.cost(*request_);
-    queue_->Begin(connection_.get(), cost_);
-  }
   method_->handler.run(peer_, request_.get(), Responder{this});
 }
 
-void UnaryCall::Conclude(absl::Status status, const Gate::Message* response) {
-  if (queue_ != nullptr) queue_->End(connection_, cost_);
-  size_t bytes = status.ok() ? response->ByteSizeLong() : 0;
-  if (status.ok() && method_->budget != nullptr) status = TakeBudget(bytes);
-  if (!status.ok()) return Fail(ToGrpc(status));
+void UnaryCall::Conclude(const absl::Status& status, const Gate::Message* response) {
+  if (!status.ok()) {
+    if (absl::IsPermissionDenied(status) && method_->gate != nullptr)
+      method_->gate->RecordRefusal(peer_, acl::NeedOf(*request_), status);
+    return Fail(ToGrpc(status));
+  }
+  size_t bytes = response->ByteSizeLong();
+  if (!HoldResponse(bytes)) return;
   NoteSize(bytes);
   if (method_->gate != nullptr) method_->gate->CountBytes(peer_, *response);
   grpc::ByteBuffer serialized;
@@ -129,24 +132,24 @@ void UnaryCall::Conclude(absl::Status status, const Gate::Message* response) {
   written.ok() ? writer_.Finish(serialized, written, this) : Fail(written);
 }
 
-void UnaryCall::Stop() { Fail({grpc::StatusCode::UNAVAILABLE, "the store is stopping"}); }
-
-void UnaryCall::End() {
-  if (taken_ && method_->accepted > 0) --method_->accepted;
-  if (method_->not_asked > 0 && !*method_->stopped) {
-    --method_->not_asked;
-    AcceptNext();
+bool UnaryCall::HoldResponse(size_t bytes) {
+  if (!ticket_) return true;
+  ticket_->ReleaseSlot(/*succeeded=*/true);
+  if (reads_values_) ticket_->connection().NoteRead(bytes);
+  if (method_->repeatable && !std::exchange(repeated_, true) && !ticket_->TryReserve(bytes)) {
+    ticket_->AwaitMemory(bytes, [this] { Begin(); });
+    return false;
   }
-  delete this;
+  ticket_->HoldResponse(bytes);
+  return true;
 }
 
-absl::Status UnaryCall::TakeBudget(size_t bytes) {
-  if (bytes < AnswerBudget::kCountedBytesMin) return absl::OkStatus();
-  absl::Status room = method_->budget->Check(bytes);
-  if (!room.ok()) return room;
-  method_->budget->Take(bytes);
-  counted_ = bytes;
-  return absl::OkStatus();
+void UnaryCall::Fail(const grpc::Status& status) {
+  if (ticket_) {
+    ticket_->ReleaseSlot(/*succeeded=*/false);
+    ticket_->ResponseSent();
+  }
+  writer_.FinishWithError(status, this);
 }
 
 // By default a gRPC client refuses a message above 4 MiB, with an error that does not name the

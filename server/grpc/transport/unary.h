@@ -16,12 +16,14 @@
 #include "kvd/methods.h"
 #include "proto/foundation/runtime/grpc/cq_loop.h"
 #include "server/grpc/auth/gate.h"
-#include "server/grpc/transport/answer_budget.h"
 #include "server/request/protocol/request_cost.h"
 
 namespace kvd::service {
 
 grpc::Status ToGrpc(const absl::Status& status);
+
+// Until the deadline of the call.
+Duration TimeLeft(const grpc::ServerContext& context);
 
 // The base of a streaming call, which its operations in flight keep alive.
 template <class Stream>
@@ -47,7 +49,7 @@ struct UnaryHandler {
   const Gate::Message* request_type;
   // The peer and the request live until the call is answered.
   std::function<void(const Peer&, Gate::Message*, Responder)> run;
-  RequestCost (*cost)(const Gate::Message&) = CostOf<Gate::Message>;
+  admission::Cost (*cost)(const Gate::Message&) = CostOf<Gate::Message>;
 };
 
 // `handle` takes the request, as a pointer or a reference, and an Answer. It may take the peer
@@ -75,8 +77,9 @@ UnaryHandler HandlerOf(Handle handle) {
 struct UnaryOptions {
   const bool* stopped;
   Gate* gate;  // null: anybody may call
-  // Large responses take from it, and without room the call fails. Null: responses are small.
-  std::shared_ptr<AnswerBudget> budget = nullptr;
+  // The handler changes nothing, not even its request. It runs again if its response has to wait
+  // for memory.
+  bool repeatable = false;
   // Calls that gRPC may deliver at a time; further ones wait there. Debian's gRPC searches all
   // acceptors of a queue at each event.
   int ahead = 2;

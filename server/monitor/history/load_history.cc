@@ -31,6 +31,17 @@ void StepSum::Add(const v1::LoadStep& step, double factor) {
     if (i == totals_.requests_size()) totals_.add_requests(0);
     totals_.set_requests(i, static_cast<float>(totals_.requests(i) + step.requests(i) * factor));
   }
+  for (const v1::LoadStep::StoreUsage& usage : step.usage()) {
+    // A running mean, so that the steps during which a store was down do not count.
+    auto& [mean, count] = usage_[usage.store_id()];
+    auto update = [weight = 1 / ++count](float old, float value) {
+      return old + (value - old) * weight;
+    };
+    mean.set_store_id(usage.store_id());
+    mean.set_cpu_cores(update(mean.cpu_cores(), usage.cpu_cores()));
+    mean.set_memory_bytes(update(mean.memory_bytes(), usage.memory_bytes()));
+    mean.set_disk_bytes(update(mean.disk_bytes(), usage.disk_bytes()));
+  }
   reads_.Add(step.reads(), factor);
   writes_.Add(step.writes(), factor);
   bytes_.Add(step.bytes(), factor);
@@ -40,6 +51,7 @@ v1::LoadStep StepSum::Result(uint64_t end_ms, Random* random) const {
   v1::LoadStep step = totals_;
   step.set_end_ms(end_ms);
   step.set_stores(static_cast<uint32_t>(std::lround(stores_)));
+  for (const auto& [store, usage] : usage_) *step.add_usage() = usage.first;
   *step.mutable_reads() = reads_.Sample(random);
   *step.mutable_writes() = writes_.Sample(random);
   *step.mutable_bytes() = bytes_.Sample(random);

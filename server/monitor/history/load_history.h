@@ -19,6 +19,8 @@ class StepSum {
 
  private:
   v1::LoadStep totals_;
+  std::map<uint64_t, std::pair<v1::LoadStep::StoreUsage, float>>
+      usage_;  // by store: mean and count
   double stores_ = 0;
   KeyWeightSum reads_, writes_, bytes_;
 };

@@ -8,8 +8,13 @@
 
 #include "proto/foundation/base/ids.h"
 #include "proto/foundation/base/limits.h"
-#include "proto/foundation/runtime/request_queue.h"
+#include "proto/foundation/runtime/time.h"
 #include "proto/items/kv_operations.h"
+#include "server/admission/cost.h"
+
+namespace kvd::v1 {
+class KeepChangeRequest;
+}
 
 namespace kvd::service {
 
@@ -35,23 +40,42 @@ inline size_t ExtraCostOf(const v1::DeleteRangeRequest& request) {
   return std::min(keys, kDeleteRangeKeysMax) / kDeletedKeysPerRequest;
 }
 
-// Nothing is under way while it waits for a change.
-inline bool Waits(const RequestItem& item) {
-  return kKvOperations[item.request_case()].kind == KvKind::kWaits;
+inline size_t ExtraCostOf(const v1::TxnRequest& request) {
+  int operations =
+      std::max({request.success_size(), request.failure_size(), request.compare_size()});
+  return static_cast<size_t>(operations) / kOperationsPerRequest;
 }
 
 template <class Request>
-RequestCost CostOf(const Request& request) {
-  return {1 + ExtraCostOf(request), request.ByteSizeLong()};
+constexpr KvKind KindOf() {
+#define KVD_ROW(name, Method, request, response, kind) \
+  if (std::is_same_v<Request, v1::Method##Request>) return KvKind::kind;
+  KVD_KV_OPERATIONS(KVD_ROW)
+#undef KVD_ROW
+  return std::is_same_v<Request, v1::TxnRequest> ? KvKind::kWrites : KvKind::kReads;
 }
 
-inline RequestCost CostOf(const RequestItem& item) {
+// For a request of any service.
+template <class Request>
+admission::Cost CostOf(const Request& request) {
+  using admission::WorkClass;
+  constexpr KvKind kKind = KindOf<Request>();
   // Steps that wait for a lock must not delay the step that releases it. Their coordinators have
   // admitted them.
-  if (Waits(item) || item.has_transaction_step()) return {0, 0};
-  size_t extra =
-      WithOperation(item, [&](auto operation) { return ExtraCostOf(operation.RequestOf(item)); });
-  return {1 + extra, item.ByteSizeLong()};
+  if (kKind == KvKind::kWaits || kKind == KvKind::kSteps) return {WorkClass::kContinuation};
+  admission::Cost cost = admission::WriteCost(1 + ExtraCostOf(request), request.ByteSizeLong());
+  if (Reads(kKind)) cost.work = WorkClass::kRead;
+  cost.reads_values = kKind == KvKind::kReadsValues || kKind == KvKind::kReadsRange;
+  if constexpr (std::is_same_v<Request, v1::TxnRequest>)
+    cost.reads_values = !request.gets().empty();
+  bool renews = std::is_same_v<Request, v1::KeepChangeRequest>;
+  if constexpr (std::is_same_v<Request, v1::LeaseRequest>)
+    renews = request.action() == v1::LeaseRequest::KEEP_ALIVE;
+  return renews ? admission::Cost{WorkClass::kRenewal, 1, cost.bytes} : cost;
+}
+
+inline admission::Cost CostOf(const RequestItem& item) {
+  return WithOperation(item, [&](auto operation) { return CostOf(operation.RequestOf(item)); });
 }
 
 // How many requests may be under way at a store, by its round trips to the other stores: enough for

@@ -12,7 +12,6 @@
 #include "grpc/health/v1/health.grpc.pb.h"
 #include "gtest/gtest.h"
 #include "kvd/v1/kv.grpc.pb.h"
-#include "server/grpc/transport/answer_budget.h"
 #include "server/grpc/transport/listener.h"
 #include "tests/cluster/harness/mini_cluster.h"
 #include "tests/cluster/harness/raw_http2.h"
@@ -296,24 +295,26 @@ TEST_F(BadClientTest, AnswersThatNobodyReadsAreBounded) {
   v1::GetRequest get;
   get.set_key("large");
   v1::GetResponse response;
+  constexpr uint32_t kFitting = 24, kCalls = 100;  // a share is 192 MiB
+  auto metric = [&](const std::string& name) {
+    return cluster_->Metric(1, name + "{owner=\"anonymous\"}");
+  };
   {
     RawConnection raw(Port());
     ASSERT_TRUE(raw.Greet(/*window=*/0));
-    AskAndNotRead(raw, get, service::AnswerBudget::kBytesMax / kBytes);
+    AskAndNotRead(raw, get, kFitting);
+    for (uint32_t i = kFitting; i < kCalls; ++i) {
+      ASSERT_TRUE(raw.OpenCall(2 * i + 1, "/kvd.v1.Kv/Get"));
+      ASSERT_TRUE(raw.SendMessage(2 * i + 1, get.SerializeAsString()));
+    }
+    EXPECT_TRUE(
+        MiniCluster::Await([&] { return metric("kvd_client_waiting") == kCalls - kFitting; }));
+    EXPECT_LT(metric("kvd_client_memory_bytes"), (kFitting + 1) * kBytes);
     grpc::ClientContext context;
-    grpc::Status status = kv_->Get(&context, get, &response);
-    EXPECT_EQ(status.error_code(), grpc::StatusCode::RESOURCE_EXHAUSTED);
-    EXPECT_THAT(status.error_message(),
-                HasSubstr("the limit is " + std::to_string(service::AnswerBudget::kBytesMax)));
-    EXPECT_TRUE(client->Put("small", "yes").ok());
-    EXPECT_EQ((*client->Get("small"))->bytes, "yes");
+    EXPECT_TRUE(kv_->Get(&context, get, &response).ok());
+    EXPECT_EQ(response.version().value().size(), kBytes);
   }
-  // Its connection has ended.
-  auto large = [&] {
-    grpc::ClientContext context;
-    return kv_->Get(&context, get, &response).ok();
-  };
-  EXPECT_TRUE(MiniCluster::Await(large));
+  EXPECT_TRUE(MiniCluster::Await([&] { return metric("kvd_client_memory_bytes") == 0; }));
 }
 
 TEST(ConnectionFlood, OtherClientsAreServedDuringAndAfterIt) {

@@ -12,10 +12,22 @@
 namespace kvd {
 namespace {
 
+struct RequestList : RequestSource {
+  bool ready() const override { return !tasks.empty(); }
+  void RunOne() override {
+    tasks.front()();
+    tasks.pop_front();
+  }
+  void RunAll() override {}
+  void Clear() override {}
+  std::deque<Task> tasks;
+};
+
 class CqLoopTest : public testing::TestWithParam<bool> {
  protected:
   CqLoopTest() {
     loop_.set_gate(&gate_);
+    loop_.set_requests(std::make_unique<RequestList>());
     loop_.Post([this] { loop_.ExpectSoon(GetParam()); });
     thread_ = std::thread([this] { loop_.Run(); });
   }
@@ -107,11 +119,9 @@ TEST_P(CqLoopTest, TimersEventsAndPostsGoBeforeRequests) {
   std::promise<void> over;
   std::unique_ptr<Timer> timer;
   grpc::Alarm alarm;
-  auto connection = std::make_shared<RequestQueue::ConnectionPtr>();
   ASSERT_TRUE(Do([&] {
-    *connection = loop_.requests()->Of("a client");
     for (int i = 0; i < kRequests; ++i) {
-      loop_.requests()->Add(*connection, [&] {
+      static_cast<RequestList*>(loop_.requests())->tasks.emplace_back([&] {
         // Each takes 50 us: all together far longer than any of the others has to wait.
         for (auto end = loop_.Now() + std::chrono::microseconds(50); loop_.Now() < end;) {
         }

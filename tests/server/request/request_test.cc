@@ -194,11 +194,12 @@ TEST(Requests, LargeOnesCostMoreThanAPut) {
     size_t usual =
         item.has_delete_range() ? 1 + kDeleteRangeKeysDefault / kDeletedKeysPerRequest : 1;
     EXPECT_EQ(CostOf(item).requests, usual) << FieldOf(item)->name();
-    EXPECT_EQ(CostOf(item).bytes, item.ByteSizeLong());
+    EXPECT_EQ(CostOf(item).bytes, MessageOf(&item)->ByteSizeLong());
   }
   RequestItem batch;
   for (size_t i = 0; i < 2 * kOperationsPerRequest; ++i) batch.mutable_batch()->add_otherwise();
   EXPECT_EQ(CostOf(batch).requests, 3u);
+  EXPECT_EQ(CostOf(batch).bytes, batch.batch().ByteSizeLong());
   EXPECT_EQ(CostOf(batch.batch()).requests, 3u) << "as a unary call";
 }
 

@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "proto/foundation/runtime/request_queue.h"
+#include "server/admission/request_queue.h"
 #include "tests/sim/harness/node_store.h"
 
 namespace kvd::sim {
@@ -15,6 +15,7 @@ struct BusyOptions {
   Duration entry = std::chrono::microseconds(20);
   // False: requests run in the order in which they come, all of them before any later message.
   bool in_turns = true;
+  admission::QueueOptions queue;
 };
 
 class BusyStore {
@@ -27,7 +28,12 @@ class BusyStore {
   // A request that has arrived over this connection.
   void Ask(const std::string& connection, service::RequestItem item, service::ItemCallback done);
 
+  // Must be cleared before the store is destroyed.
+  admission::RequestQueue& queue() { return *queue_; }
+
  private:
+  class Item;
+
   SimLoop* loop() const { return store_->process().loop.get(); }
   void Execute(service::RequestItem item, service::ItemCallback done);
   void RunSoon();
@@ -37,7 +43,7 @@ class BusyStore {
   Scheduler* const scheduler_;
   NodeStore* const store_;
   const BusyOptions options_;
-  RequestQueue queue_;
+  const std::shared_ptr<admission::RequestQueue> queue_;
   bool runs_soon_ = false;
   MonotonicTime busy_until_ = kLongAgo;
 };

@@ -27,8 +27,14 @@ class Flood : public testing::Test {
     ASSERT_TRUE(world_->asker().Put("z", "before").ok());
     terms_ = Terms();
   }
-  // Requests that are still under way end with their stores.
-  void TearDown() override { world_.reset(); }
+  void TearDown() override {
+    for (auto& [id, store] : stores_) {
+      EXPECT_TRUE(world_->Await([&queue = store->queue()] { return queue.idle(); }))
+          << "a reservation was not returned";
+    }
+    for (auto& [id, store] : stores_) store->queue().Clear();
+    world_.reset();
+  }
   std::map<GroupId, Term> Terms() {
     std::map<GroupId, Term> terms;
     for (uint64_t id : {1, 2, 3}) {
@@ -100,6 +106,31 @@ TEST_F(Flood, PassedOnToAnotherStoreItDoesNeither) {
   EXPECT_TRUE(world_->Await([&] { return answered_ + failed_ == 20'000; }));
   EXPECT_EQ(failed_, 0);
   EXPECT_EQ(Terms(), terms_) << "no elections";
+}
+
+TEST_F(Flood, LargeReadsAtAllStoresWaitForMemoryAndSucceed) {
+  constexpr size_t kValueBytes = 256 << 10, kPoolBytes = 8 * kValueBytes;
+  Begin({.queue = {.working_bytes = kPoolBytes}});
+  for (const char* key : {"big", "zz"})
+    ASSERT_TRUE(world_->asker().Put(key, std::string(kValueBytes, 'v')).ok());
+  for (uint64_t store : {1, 2, 3}) {
+    Ask(store, 400, [](int i) {
+      service::RequestItem item;
+      item.mutable_scan()->mutable_range()->set_start(i % 2 == 0 ? "big" : "zz");
+      item.mutable_scan()->set_limit(1);
+      return item;
+    });
+  }
+  EXPECT_LT(LongestCall(), kBound);
+  size_t peak = 0;
+  EXPECT_TRUE(world_->Await([&] {
+    for (auto& [id, store] : stores_) peak = std::max(peak, store->queue().memory_bytes());
+    return answered_ + failed_ == 1200;
+  }));
+  EXPECT_EQ(failed_, 0);
+  EXPECT_GT(peak, kValueBytes);
+  EXPECT_LT(peak, kPoolBytes + 2 * kValueBytes);
+  EXPECT_EQ(Terms(), terms_);
 }
 
 // The same flood without turns: to show that this world knows what it is about. All groups of the

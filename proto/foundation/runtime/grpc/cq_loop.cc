@@ -177,14 +177,14 @@ void CqLoop::RunPosted() {
 }
 
 void CqLoop::RunRequests() {
-  if (!requests_.ready()) return;
+  if (!HasRequests()) return;
   auto began = Now();
   auto end = began + kRequestsFor;
   do {
-    requests_.RunOne();
-    if (requests_.ready()) concurrent_at_ = began;
+    requests_->RunOne();
+    if (HasRequests()) concurrent_at_ = began;
     GiveWay();
-  } while (requests_.ready() && Now() < end);
+  } while (HasRequests() && Now() < end);
 }
 
 // To be woken takes time: some 30 us on an idle virtual processor, more if it was idle for long.
@@ -257,7 +257,7 @@ void CqLoop::Proceed(void* tag, bool ok) {
 }
 
 void CqLoop::TakeEvents(Duration wait) {
-  int looks = requests_.ready() ? kLooksWhenBusy : 1;
+  int looks = HasRequests() ? kLooksWhenBusy : 1;
   void* tag = nullptr;
   bool ok = false;
   bool event = Next(wait, &tag, &ok);
@@ -266,12 +266,28 @@ void CqLoop::TakeEvents(Duration wait) {
     if (!event) continue;
     Proceed(tag, ok);
     GiveWay();
-    if (++taken == kEventsPerTurn || Now() - woken_ >= kEventsFor) return;
+    if (++taken == kEventsPerTurn || Now() - woken_ >= kEventsFor) break;
+  }
+  if (!event) return;
+  // gRPC polls the sockets only while the queue is empty. One connection can keep it from emptying,
+  // because handling a call accepts the next. So the rest is taken before any of it is handled.
+  std::vector<std::pair<void*, bool>> rest;
+  for (looks = kLooksWhenBusy; looks > 0;) {
+    if (Next(Duration::zero(), &tag, &ok)) {
+      rest.emplace_back(tag, ok);
+    } else {
+      --looks;
+    }
+  }
+  for (auto [next, succeeded] : rest) {
+    RunDueTimers();
+    Proceed(next, succeeded);
+    GiveWay();
   }
 }
 
 Duration CqLoop::UntilWork() const {
-  if (!local_.empty() || !running_.empty() || requests_.ready()) return Duration::zero();
+  if (!local_.empty() || !running_.empty() || HasRequests()) return Duration::zero();
   Duration wait = std::chrono::seconds(1);
   if (!timers_.empty()) wait = std::min(wait, timers_.begin()->first.first - Now());
   return wait;
@@ -311,10 +327,10 @@ void CqLoop::Drain(Duration quiet) {
     return queue_->AsyncNext(&tag, &ok, FromNow(quiet)) == grpc::CompletionQueue::GOT_EVENT;
   };
   // Every accepted call needs a response, or its server never shuts down.
-  requests_.RunAll();
+  if (requests_ != nullptr) requests_->RunAll();
   while (next()) {
     if (tag != static_cast<CqTag*>(&wakeup_)) static_cast<CqTag*>(tag)->Proceed(ok);
-    requests_.RunAll();
+    if (requests_ != nullptr) requests_->RunAll();
   }
   // Another thread may have posted last, and not have come to set the alarm.
   while (setting_ != 0) std::this_thread::yield();
@@ -325,7 +341,7 @@ void CqLoop::Drain(Duration quiet) {
   }
   // Destroying a task can cancel other timers.
   while (!timers_.empty()) TakeFirstTimer();
-  requests_.Clear();
+  if (requests_ != nullptr) requests_->Clear();
   running_.clear();
   local_.clear();
   current_ = nullptr;

@@ -20,7 +20,7 @@
 #include "proto/foundation/runtime/loop_gate.h"
 #include "proto/foundation/runtime/mutex.h"
 #include "proto/foundation/runtime/patience.h"
-#include "proto/foundation/runtime/request_queue.h"
+#include "proto/foundation/runtime/request_source.h"
 
 namespace kvd {
 
@@ -75,8 +75,9 @@ class CqLoop : public Loop {
 
   // The loop that is running on this thread; null if there is none.
   static CqLoop* Current() { return current_; }
-  // Clients' requests. Only from the loop itself.
-  RequestQueue* requests() { return &requests_; }
+  // Client requests; null if the loop serves none. Set before Run.
+  RequestSource* requests() const { return requests_.get(); }
+  void set_requests(std::unique_ptr<RequestSource> requests) { requests_ = std::move(requests); }
 
   // Runs the loop on the calling thread until Stop.
   void Run();
@@ -119,6 +120,7 @@ class CqLoop : public Loop {
   void TakeEvents(Duration wait);
   // Runs clients' requests for a while.
   void RunRequests();
+  bool HasRequests() const { return requests_ != nullptr && requests_->ready(); }
   // How long the loop may sleep.
   Duration UntilWork() const;
   void Proceed(void* tag, bool ok);
@@ -161,7 +163,7 @@ class CqLoop : public Loop {
   absl::btree_map<std::pair<MonotonicTime, uint64_t>, CqTimer*> timers_;
   std::deque<Task> local_;
   std::deque<Task> running_;  // posted tasks whose turn it is
-  RequestQueue requests_{this};
+  std::unique_ptr<RequestSource> requests_;
   MonotonicTime woken_;  // when the turn began
   MonotonicTime awake_since_;
   MonotonicTime sleeps_until_ = kLongAgo;  // kLongAgo while it is awake

@@ -42,7 +42,7 @@ bool CqLoop::RunOnHelper() {
       RunPosted();
     } while (!local_.empty() && thread_owner_->HasTimeToHelp());
     current_ = thread_owner_;
-    sleeps = local_.empty() && running_.empty() && !requests_.ready() &&
+    sleeps = local_.empty() && running_.empty() && !HasRequests() &&
              (timers_.empty() || timers_.begin()->first.first + kTimerSlack >= sleeps_until_);
   }
   Release();

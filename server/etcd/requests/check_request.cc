@@ -1,4 +1,4 @@
-#include "server/etcd/api/check_request.h"
+#include "server/etcd/requests/check_request.h"
 
 #include <algorithm>
 #include <set>

@@ -1,0 +1,65 @@
+#include "server/admission/owner_table.h"
+
+#include <utility>
+
+#include "proto/foundation/encoding/crc64.h"
+
+namespace kvd::admission {
+
+const ConnectionPtr& OwnerTable::Find(OwnerKind kind, std::string_view name,
+                                      std::string_view address) {
+  auto found = owners_.find({kind, name});
+  if (found == owners_.end()) {
+    auto owner = std::make_shared<Owner>();
+    owner->kind = kind;
+    owner->name = name;
+    owner->id = (Crc64(name) << 3) | (static_cast<uint64_t>(kind) + 1);
+    found = owners_.emplace(Owners::key_type(kind, owner->name), owner).first;
+  }
+  auto& connections = found->second->connections;
+  auto connection = connections.find(address);
+  if (connection == connections.end()) {
+    connection = connections.emplace(address, std::make_shared<Connection>()).first;
+    connection->second->owner = found->second;
+    connection->second->address = address;
+    ++connections_;
+  }
+  connection->second->idle_seconds = 0;
+  return connection->second;
+}
+
+void OwnerTable::Sweep() {
+  constexpr size_t kManyConnections = 4096;
+  // Clients that open a connection for each request must not fill the memory.
+  const int connection_seconds = connections_ > kManyConnections ? 1 : 60;
+  std::erase_if(owners_, [&](const auto& entry) {
+    Owner& owner = *entry.second;
+    owner.slow_lines = 0;
+    connections_ -= std::erase_if(owner.connections, [&](const auto& item) {
+      Connection& connection = *item.second;
+      bool used =
+          item.second.use_count() > 1 ||
+          !std::ranges::all_of(connection.waiting, [](auto& tasks) { return tasks.empty(); });
+      connection.idle_seconds = used ? 0 : connection.idle_seconds + 1;
+      if (connection.idle_seconds <= connection_seconds) return false;
+      owner.past_usage.Add(connection.usage);
+      return true;
+    });
+    bool used = !owner.connections.empty() || owner.scheduled || owner.writer_periods > 0;
+    bool named = owner.kind == OwnerKind::kUser || owner.kind == OwnerKind::kKeyspace;
+    if (used || named) return false;
+    if (owner.kind == OwnerKind::kConnection) past_anonymous_usage_.Add(owner.past_usage);
+    return true;
+  });
+}
+
+void OwnerTable::Clear() {
+  for (const auto& [key, owner] : std::exchange(owners_, {})) {
+    owner->turns = {};
+    for (const auto& [address, connection] : std::exchange(owner->connections, {})) {
+      for (std::list<Task>& tasks : connection->waiting) std::list<Task>().swap(tasks);
+    }
+  }
+}
+
+}  // namespace kvd::admission

@@ -1,0 +1,220 @@
+#include "server/admission/request_queue.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "proto/foundation/base/check.h"
+
+namespace kvd::admission {
+namespace {
+
+// Where the clock stands still during a task, this makes owners alternate.
+constexpr Duration kTurnMin = std::chrono::microseconds(1);
+constexpr size_t kRenewalsMax = 256;
+constexpr Duration kSweepInterval = std::chrono::seconds(1);
+constexpr int kWriterPeriods = 20;
+constexpr uint64_t kPeriodsPerEpoch = 5;
+
+size_t WriteUnits(const RequestQueue::Slot& slot) {
+  constexpr size_t kBytesPerUnit = 4 << 10;
+  return slot.requests + slot.bytes / kBytesPerUnit;
+}
+
+size_t RecentWrites(const Owner& owner) { return owner.recent_writes[0] + owner.recent_writes[1]; }
+
+}  // namespace
+
+RequestQueue::RequestQueue(Loop* loop, const QueueOptions& options)
+    : loop_(loop),
+      options_(options),
+      slow_log_(options.slow_after),
+      refusals_(loop, options.buffer_bytes / kCallBytes),
+      memory_(options.working_bytes - options.working_bytes / 4),
+      forwarded_memory_(options.working_bytes / 4) {}
+
+ConnectionPtr RequestQueue::Connect(OwnerKind kind, std::string_view name,
+                                    std::string_view address) {
+  const ConnectionPtr& connection = table_.Find(kind, name, address);
+  if (connection->queue != nullptr) return connection;
+  connection->queue = shared_from_this();
+  if (sweep_timer_ == nullptr && !draining_)
+    sweep_timer_ = loop_->After(kSweepInterval, [this] { Sweep(); });
+  return connection;
+}
+
+ConnectionPtr RequestQueue::ConnectForwarded(uint64_t owner, std::string_view address) {
+  return Connect(OwnerKind::kForwarded, {reinterpret_cast<const char*>(&owner), sizeof owner},
+                 address);
+}
+
+bool RequestQueue::HasCapacity(const Owner& owner, WorkClass work) const {
+  if (work == WorkClass::kContinuation) return true;
+  if (work == WorkClass::kRenewal) return owner.renewals < kRenewalsMax;
+  if (owner.running == 0) return true;
+  if (work == WorkClass::kWrite && RecentWrites(owner) >= window_.limit()) return false;
+  size_t share = std::max(options_.requests_min, options_.requests / active_);
+  return owner.running < share && owner.running_bytes < options_.bytes_each * share;
+}
+
+void RequestQueue::NoteActivity(const Owner& owner, bool was_active) {
+  if (owner.active() != was_active) was_active ? --active_ : ++active_;
+}
+
+size_t RequestQueue::NextClass(const Owner& owner) const {
+  for (size_t i = 1; i <= kWorkClasses; ++i) {
+    size_t work = (owner.last_class + i) % kWorkClasses;
+    if (!owner.turns[work].empty() && HasCapacity(owner, static_cast<WorkClass>(work))) return work;
+  }
+  return kWorkClasses;
+}
+
+void RequestQueue::Schedule(Owner* owner) {
+  if (owner->scheduled || owner->waiting == 0 || draining_ || NextClass(*owner) == kWorkClasses)
+    return;
+  owner->loop_time = std::max(owner->loop_time, virtual_time_);
+  owner->scheduled = true;
+  ready_.emplace(owner->loop_time, arrivals_++, owner);
+  if (on_ready_) on_ready_();
+}
+
+void RequestQueue::Add(Connection* connection, WorkClass work, Task task) {
+  if (loop_ == nullptr) return;
+  Owner& owner = *connection->owner;
+  std::list<Task>& tasks = connection->waiting[static_cast<size_t>(work)];
+  if (tasks.empty()) owner.turns[static_cast<size_t>(work)].push_back(connection);
+  tasks.push_back(std::move(task));
+  if (!owner.active()) ++active_;
+  ++owner.waiting;
+  Schedule(&owner);
+}
+
+RequestQueue::Slot RequestQueue::Begin(Owner* owner, const Cost& cost) {
+  Slot slot{cost.work, static_cast<uint32_t>(cost.requests), static_cast<uint32_t>(cost.bytes),
+            epoch_, turn_began_};
+  if (cost.work == WorkClass::kContinuation) return slot;
+  if (cost.work == WorkClass::kRenewal) {
+    ++owner->renewals;
+    ++renewals_;
+    return slot;
+  }
+  if (!owner->active()) ++active_;
+  owner->running += slot.requests;
+  owner->running_bytes += slot.bytes;
+  if (cost.work != WorkClass::kWrite) return slot;
+  owner->recent_writes[epoch_ % 2] += WriteUnits(slot);
+  owner->writes.peak = std::max(owner->writes.peak, RecentWrites(*owner));
+  if (std::exchange(owner->writer_periods, kWriterPeriods) == 0) writers_.push_back(owner);
+  if (window_timer_ == nullptr && !draining_)
+    window_timer_ = loop_->After(WriteWindow::kPeriod, [this] { AdjustWindow(); });
+  return slot;
+}
+
+// An owner without capacity has a request in flight, so a larger share takes effect here too.
+void RequestQueue::End(Owner* owner, const Slot& slot, bool succeeded) {
+  if (slot.work == WorkClass::kContinuation) return;
+  if (slot.work == WorkClass::kRenewal) {
+    KVD_CHECK(owner->renewals > 0);
+    --owner->renewals;
+    --renewals_;
+    return Schedule(owner);
+  }
+  KVD_CHECK(owner->running >= slot.requests && owner->running_bytes >= slot.bytes);
+  owner->running -= slot.requests;
+  owner->running_bytes -= slot.bytes;
+  NoteActivity(*owner, true);
+  if (slot.work == WorkClass::kWrite) {
+    if (epoch_ - slot.epoch < 2) owner->recent_writes[slot.epoch % 2] -= WriteUnits(slot);
+    if (succeeded && owner->writer_periods > 0) {
+      owner->writes.completed += WriteUnits(slot);
+      owner->writes.latency += Now() - slot.began;
+      ++owner->writes.count;
+    }
+  }
+  Schedule(owner);
+}
+
+Task RequestQueue::TakeTask(Owner* owner, size_t work) {
+  std::list<Connection*>& turns = owner->turns[work];
+  std::list<Task>& tasks = turns.front()->waiting[work];
+  Task task = std::move(tasks.front());
+  tasks.pop_front();
+  tasks.empty() ? turns.pop_front() : turns.splice(turns.end(), turns, turns.begin());
+  owner->last_class = work;
+  --owner->waiting;
+  NoteActivity(*owner, true);
+  return task;
+}
+
+void RequestQueue::RunOne() {
+  Owner* owner = std::get<Owner*>(ready_.top());
+  ready_.pop();
+  virtual_time_ = owner->loop_time;
+  // The share may have become smaller since the owner was scheduled.
+  if (size_t work = NextClass(*owner); work != kWorkClasses) {
+    turn_began_ = loop_->Now();
+    TakeTask(owner, work)();
+    owner->loop_time += std::max(loop_->Now() - turn_began_, kTurnMin);
+  }
+  owner->scheduled = false;
+  Schedule(owner);
+}
+
+void RequestQueue::AdjustWindow() {
+  static_assert(kWriterPeriods > 2 * kPeriodsPerEpoch, "a former writer has no recent writes");
+  bool new_epoch = ++periods_ % kPeriodsPerEpoch == 0;
+  if (new_epoch) ++epoch_;
+  std::vector<WriteWindow::Sample> samples;
+  samples.reserve(writers_.size());
+  for (Owner* owner : writers_) {
+    if (new_epoch) owner->recent_writes[epoch_ % 2] = 0;
+    samples.push_back(std::exchange(owner->writes, {.peak = RecentWrites(*owner)}));
+    --owner->writer_periods;
+  }
+  window_.Adjust(samples);
+  for (Owner* owner : writers_) Schedule(owner);
+  std::erase_if(writers_, [](const Owner* owner) { return owner->writer_periods == 0; });
+  window_timer_ =
+      samples.empty() ? nullptr : loop_->After(WriteWindow::kPeriod, [this] { AdjustWindow(); });
+}
+
+void RequestQueue::Sweep() {
+  table_.Sweep();
+  slow_log_.BeginSecond();
+  for (const WorkingMemory* pool : {&memory_, &forwarded_memory_}) {
+    const std::string* client = pool->StalledClient(loop_->Now());
+    if (client != nullptr && options_.disconnect) options_.disconnect(std::string(*client));
+  }
+  sweep_timer_ =
+      table_.owners().empty() ? nullptr : loop_->After(kSweepInterval, [this] { Sweep(); });
+}
+
+void RequestQueue::StopLimiting() {
+  draining_ = true;
+  ready_ = {};
+  memory_.Open();
+  forwarded_memory_.Open();
+  refusals_.Flush();
+}
+
+void RequestQueue::RunAll() {
+  StopLimiting();
+  if (active_ == 0) return;
+  for (const auto& [key, owner] : table_.owners()) {
+    for (size_t work = 0; work < kWorkClasses; ++work) {
+      // A task that finds no capacity adds itself again.
+      for (size_t left = owner->waiting; left > 0 && !owner->turns[work].empty(); --left)
+        TakeTask(owner.get(), work)();
+    }
+  }
+}
+
+void RequestQueue::Clear() {
+  StopLimiting();
+  loop_ = nullptr;
+  sweep_timer_.reset();
+  window_timer_.reset();
+  writers_.clear();
+  table_.Clear();
+}
+
+}  // namespace kvd::admission

@@ -1,0 +1,128 @@
+#include "server/admission/ticket.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "proto/foundation/base/check.h"
+#include "proto/types/error.h"
+
+namespace kvd::admission {
+
+Ticket::Ticket(ConnectionPtr connection)
+    : connection_(std::move(connection)),
+      memory_(&queue().PoolOf(owner()), &owner().memory, &connection_->address) {}
+
+Ticket::~Ticket() {
+  ReleaseSlot(/*succeeded=*/false);
+  ReturnBuffers(buffered_);
+  if (!stream_.empty() && --connection_->streams[stream_] == 0) connection_->streams.erase(stream_);
+}
+
+// An owner may use three quarters of the buffers that the others leave, and always a few calls.
+size_t Ticket::BufferShare() const {
+  constexpr size_t kShareMin = 128 << 10;
+  size_t all = queue().options_.buffer_bytes;
+  size_t of_others = std::min(all, queue().buffered_ - owner().buffered_bytes);
+  return std::max(kShareMin, (all - of_others) / 4 * 3);
+}
+
+absl::Status Ticket::CheckBuffers(size_t more) const {
+  constexpr uint64_t kRetryMillis = 100;
+  if (HasBuffers(more)) return absl::OkStatus();
+  // A single message may be larger than the share.
+  if (owner().buffered_bytes < BufferShare() / 2 &&
+      queue().buffered_ < queue().options_.buffer_bytes)
+    return absl::OkStatus();
+  ++connection_->usage.rejected;
+  return BusyError(
+      absl::StrCat("the open calls and unread responses of this ",
+                   owner().kind == OwnerKind::kUser ? "user" : "client", " hold ",
+                   owner().buffered_bytes, " bytes and need ", more, " more; the limit is ",
+                   BufferShare(), ", a share of the store's memory (--memory-mb)"),
+      kRetryMillis);
+}
+
+void Ticket::ReturnBuffers(size_t bytes) {
+  KVD_CHECK(buffered_ >= bytes);
+  buffered_ -= bytes;
+  owner().buffered_bytes -= bytes;
+  queue().buffered_ -= bytes;
+}
+
+absl::Status Ticket::OpenCall(const Cost& cost) {
+  ++connection_->usage.requests;
+  connection_->usage.received_bytes += cost.bytes;
+  bool reserved = cost.work == WorkClass::kRenewal && HasRenewalReserve();
+  absl::Status status = reserved ? absl::OkStatus() : CheckBuffers(kCallBytes + cost.bytes);
+  if (status.ok()) AddBuffers(kCallBytes + cost.bytes);
+  return status;
+}
+
+absl::Status Ticket::OpenStream(std::string_view method, bool renews) {
+  KVD_CHECK(stream_.empty());
+  size_t bytes = queue().options_.stream_bytes;
+  // Idle streams must leave buffers for the owner's requests.
+  absl::Status status = bytes == 0 || (renews && HasRenewalReserve())
+                            ? absl::OkStatus()
+                            : CheckBuffers(BufferShare() / 8);
+  if (!status.ok()) return status;
+  AddBuffers(bytes);
+  stream_ = method;
+  ++connection_->streams[method];
+  return status;
+}
+
+void Ticket::Admit(const Cost& cost, Task task) {
+  KVD_CHECK(slot_.work == WorkClass::kContinuation && !memory_.held());
+  queue().Add(connection_.get(), cost.work,
+              [this, cost, since = queue().Now(), task = std::move(task)]() mutable {
+                NoteWait(since);
+                Cost total = connection_->Estimate(cost);
+                if (!TryReserve(total.memory)) return AwaitMemory(total.memory, std::move(task));
+                slot_ = queue().Begin(&owner(), total);
+                task();
+              });
+}
+
+// The request continues without a slot: the memory bounds the number of such requests.
+void Ticket::AwaitMemory(size_t bytes, Task task) {
+  ReleaseSlot(/*succeeded=*/false);
+  Task resume = [this, since = queue().Now(), task = std::move(task)]() mutable {
+    NoteWait(since);
+    task();
+  };
+  memory_.Await(bytes,
+                [this, resume = std::move(resume)]() mutable { Continue(std::move(resume)); });
+}
+
+void Ticket::NoteWait(MonotonicTime since) {
+  Duration waited = std::max(queue().turn_began() - since, Duration::zero());
+  waits_.queue += waited;
+  connection_->usage.queued += waited;
+}
+
+// In an overloaded queue, the first request is always about to expire. Without a margin, every
+// response would arrive too late.
+absl::Status Ticket::CheckDeadline(Duration remaining) const {
+  constexpr Duration kMarginMax = milliseconds(250);
+  if (remaining > std::min(waits_.queue / 3, kMarginMax)) return absl::OkStatus();
+  ++connection_->usage.rejected;
+  return absl::DeadlineExceededError(
+      absl::StrCat("the request was not executed: it waited ", waits_.queue / milliseconds(1),
+                   " ms for admission, nearly until its deadline; send fewer requests at a time"));
+}
+
+void Ticket::HoldResponse(size_t bytes) {
+  connection_->usage.sent_bytes += bytes;
+  if (bytes >= kLargeMessageBytes) return memory_.Settle(bytes, queue().Now());
+  memory_.Release();
+  small_response_ += bytes;
+  AddBuffers(bytes);
+}
+
+void Ticket::ResponseSent() {
+  memory_.Release();
+  ReturnBuffers(std::exchange(small_response_, 0));
+}
+
+}  // namespace kvd::admission

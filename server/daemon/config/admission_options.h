@@ -1,0 +1,16 @@
+// Sizes the admission queues of a store by its flags.
+#pragma once
+
+#include <vector>
+
+#include "server/daemon/config/server_options.h"
+#include "server/grpc/transport/loop_requests.h"
+
+namespace kvd::server {
+
+// Gives each loop a queue, and returns the queues. `store_loop` may be one of `group_loops`.
+std::vector<admission::RequestQueue*> InstallAdmission(const ServerOptions& options,
+                                                       CqLoop* store_loop,
+                                                       std::vector<CqLoop*> group_loops);
+
+}  // namespace kvd::server

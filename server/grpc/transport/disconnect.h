@@ -1,0 +1,15 @@
+// Closes client connections on any port. gRPC offers no access to the connection of a call, so
+// this searches the process's descriptors. Thread-safe.
+#pragma once
+
+#include <cstddef>
+#include <set>
+#include <string>
+
+namespace kvd::service {
+
+// Shuts down the sockets whose peers have these addresses (HOST:PORT), and returns their number.
+// The descriptors stay open until their servers notice.
+size_t DisconnectPeers(const std::set<std::string>& addresses);
+
+}  // namespace kvd::service

@@ -1,0 +1,240 @@
+// The rules of admission, one at a time: turns, slots, memory and logins.
+#include "gtest/gtest.h"
+#include "server/admission/login_queue.h"
+#include "server/admission/open_calls.h"
+#include "server/admission/ticket.h"
+#include "tests/sim/harness/scheduler.h"
+
+namespace kvd::admission {
+namespace {
+
+constexpr size_t kMebibyte = 1 << 20;
+
+class RequestQueueTest : public testing::Test {
+ protected:
+  void TearDown() override { queue_->Clear(); }
+
+  // Clients with the same first letter belong to one user.
+  TicketPtr TicketOf(const std::string& client) {
+    return std::make_shared<Ticket>(queue_->Connect(OwnerKind::kUser, client.substr(0, 1), client));
+  }
+  // A request that takes the loop `micros`, and stays in flight.
+  void Ask(const std::string& client, int micros = 10, size_t bytes = 1,
+           WorkClass work = WorkClass::kRead) {
+    TicketPtr ticket = TicketOf(client);
+    ticket->Admit({work, 1, bytes}, [this, client, ticket, micros] {
+      loop_.Skip(std::chrono::microseconds(micros));
+      running_[client].push_back(ticket);
+      started_ += client;
+    });
+  }
+  void AskForMemory(const std::string& client, size_t bytes) {
+    TicketPtr ticket = TicketOf(client);
+    ticket->Admit({.memory = bytes}, [this, client, ticket, bytes] {
+      ticket->ReleaseSlot(true);
+      ticket->HoldResponse(bytes);
+      running_[client].push_back(ticket);
+      started_ += client;
+    });
+  }
+  void Answer(const std::string& client) { running_[client].pop_back(); }
+  // The clients that were served, in order.
+  std::string Run() {
+    while (queue_->ready()) queue_->RunOne();
+    return std::exchange(started_, "");
+  }
+  void Elapse(int seconds) {
+    scheduler_.RunUntil(scheduler_.now() + std::chrono::seconds(seconds));
+  }
+
+  sim::Scheduler scheduler_{1};
+  sim::SimLoop loop_{&scheduler_, 1, 0};
+  std::string disconnected_;
+  std::shared_ptr<RequestQueue> queue_ = std::make_shared<RequestQueue>(
+      &loop_,
+      QueueOptions{.requests = 8,
+                   .bytes_each = 100,
+                   .requests_min = 2,
+                   .working_bytes = 16 * kMebibyte,
+                   .buffer_bytes = kMebibyte,
+                   .disconnect = [this](const std::string& address) { disconnected_ = address; }});
+  std::map<std::string, std::vector<TicketPtr>> running_;
+  std::string started_;
+};
+
+TEST_F(RequestQueueTest, AConnectionHasNoMoreUnderWayThanIsLeftToIt) {
+  for (int i = 0; i < 20; ++i) Ask("a");
+  EXPECT_EQ(Run(), "aaaaaaaa");
+  Answer("a");
+  EXPECT_EQ(Run(), "a") << "one for each that is answered";
+}
+
+TEST_F(RequestQueueTest, AnotherConnectionIsServedAtOnce) {
+  for (int i = 0; i < 20; ++i) Ask("a");
+  EXPECT_EQ(Run(), "aaaaaaaa");
+  Ask("b");
+  EXPECT_EQ(Run(), "b");
+  // Two share: each may have four under way.
+  for (int i = 0; i < 4; ++i) Answer("a");
+  EXPECT_EQ(Run(), "");
+  Answer("a");
+  EXPECT_EQ(Run(), "a");
+  // The other one asks for nothing any more: the share grows with the next answer.
+  Answer("b");
+  Answer("a");
+  EXPECT_EQ(Run(), "aaaaa");
+}
+
+TEST_F(RequestQueueTest, ConnectionsTakeTurns) {
+  for (int i = 0; i < 4; ++i) Ask("a");
+  for (int i = 0; i < 2; ++i) Ask("b");
+  EXPECT_EQ(Run(), "ababaa");
+}
+
+TEST_F(RequestQueueTest, TurnsGoByTheTimeThatRequestsTake) {
+  for (int i = 0; i < 2; ++i) Ask("a", 30);
+  for (int i = 0; i < 4; ++i) Ask("b", 10);
+  EXPECT_EQ(Run(), "abbbab");
+}
+
+TEST_F(RequestQueueTest, AnIdleConnectionSavesNoTimeUp) {
+  Ask("b", 10);
+  EXPECT_EQ(Run(), "b");
+  Answer("b");
+  for (int i = 0; i < 100; ++i) {
+    Ask("a", 10);
+    Run();
+    Answer("a");
+  }
+  for (int i = 0; i < 4; ++i) Ask("a", 10);
+  for (int i = 0; i < 4; ++i) Ask("b", 10);
+  EXPECT_EQ(Run(), "babababa") << "b is first, by no more than a turn";
+}
+
+TEST_F(RequestQueueTest, BytesAreSharedToo) {
+  for (int i = 0; i < 3; ++i) Ask("a", 10, 500);
+  EXPECT_EQ(Run(), "aa");
+  Ask("b", 10, 5000);
+  EXPECT_EQ(Run(), "b") << "one always fits";
+  Answer("a");
+  EXPECT_EQ(Run(), "");
+  Answer("a");
+  EXPECT_EQ(Run(), "a");
+}
+
+TEST_F(RequestQueueTest, ManyOwnersHaveAFewEach) {
+  for (char name = 'a'; name <= 'z'; ++name) {
+    for (int k = 0; k < 3; ++k) Ask({name});
+  }
+  EXPECT_EQ(Run().size(), 2U * 26);
+}
+
+TEST_F(RequestQueueTest, MoreConnectionsGiveNoLargerShare) {
+  for (int i = 0; i < 9; ++i) {
+    for (const char* client : {"a1", "a2", "a3", "b"}) Ask(client);
+  }
+  EXPECT_EQ(Run(), "a1ba2ba3ba1b");
+}
+
+TEST_F(RequestQueueTest, RenewalsPassTheirOwnersRequestsUpToABound) {
+  for (int i = 0; i < 20; ++i) Ask("a");
+  Run();
+  for (int i = 0; i < 300; ++i) Ask("a", 10, 1, WorkClass::kRenewal);
+  EXPECT_EQ(Run().size(), 256U);
+}
+
+TEST_F(RequestQueueTest, AnOwnerLeavesMemoryForOthersAndTheOverdraftRotates) {
+  for (int i = 0; i < 9; ++i) AskForMemory("a", 2 * kMebibyte);
+  EXPECT_EQ(Run(), "aaaa") << "half of 12 MiB, and the overdraft";
+  AskForMemory("b", 2 * kMebibyte);
+  AskForMemory("c", 100 * kMebibyte);
+  EXPECT_EQ(Run(), "b");
+  Answer("a");
+  EXPECT_EQ(Run(), "a");
+  Answer("a");
+  EXPECT_EQ(Run(), "c");
+}
+
+TEST_F(RequestQueueTest, ASlowReaderIsDisconnectedOnlyIfRequestsWaitForItsMemory) {
+  AskForMemory("a", 20 * kMebibyte);
+  Run();
+  Elapse(100);
+  EXPECT_EQ(disconnected_, "");
+  AskForMemory("b", 20 * kMebibyte);
+  Run();
+  Elapse(2);
+  EXPECT_EQ(disconnected_, "a");
+}
+
+TEST_F(RequestQueueTest, FullBuffersRefuseOnlyTheirOwner) {
+  std::vector<TicketPtr> calls;
+  while (calls.emplace_back(TicketOf("a"))->OpenCall({}).ok()) ASSERT_LT(calls.size(), 64U);
+  EXPECT_TRUE(TicketOf("a")->OpenCall({WorkClass::kRenewal}).ok());
+  EXPECT_TRUE(TicketOf("b")->OpenCall({.bytes = 16 * kMebibyte}).ok());
+  calls.clear();
+  EXPECT_TRUE(queue_->idle());
+}
+
+TEST_F(RequestQueueTest, RefusalsArePacedByTheirSizeUpToABound) {
+  int refused = 0;
+  for (int i = 0; i < 70; ++i) queue_->refusals().Add(2 * kMebibyte, [&] { ++refused; });
+  EXPECT_EQ(std::exchange(refused, 0), 70 - 64);
+  Elapse(1);
+  EXPECT_EQ(refused, 9);
+  Elapse(5);
+  EXPECT_EQ(refused, 64);
+}
+
+TEST_F(RequestQueueTest, ARequestIsDroppedShortlyBeforeItsDeadline) {
+  Ask("a", 900'000);
+  Ask("a");
+  Run();
+  EXPECT_FALSE(running_["a"][0]->has_waited());
+  EXPECT_TRUE(absl::IsDeadlineExceeded(running_["a"][1]->CheckDeadline(milliseconds(100))));
+  EXPECT_TRUE(running_["a"][1]->CheckDeadline(milliseconds(900)).ok());
+}
+
+TEST_F(RequestQueueTest, AtTheEndEverythingRuns) {
+  for (int i = 0; i < 20; ++i) Ask("a");
+  for (int i = 0; i < 3; ++i) AskForMemory("b", 20 * kMebibyte);
+  size_t before = Run().size();
+  queue_->RunAll();
+  EXPECT_EQ(before + started_.size(), 23U);
+}
+
+TEST_F(RequestQueueTest, WrongPasswordsDelayOnlyTheirUser) {
+  LoginQueue logins(&loop_);
+  std::map<absl::StatusCode, int> results;
+  auto attempt = [&](const std::string& user, const std::string& password) {
+    auto check = [this, user, password](const LoginQueue::Done& done) {
+      started_ += user;
+      scheduler_.After(milliseconds(100), [=] {
+        done(password == "right" ? absl::OkStatus() : absl::UnauthenticatedError(""));
+      });
+    };
+    logins.Add({"host", user, password, check},
+               [&](const absl::Status& s) { ++results[s.code()]; });
+  };
+  for (int i = 0; i < 40; ++i) attempt("a", std::to_string(i));
+  for (int i = 0; i < 40; ++i) attempt("b", "right");
+  Elapse(10);
+  EXPECT_EQ(started_, "abaaaaaaaa");
+  EXPECT_EQ(results[absl::StatusCode::kOk], 40);
+  EXPECT_EQ(
+      results[absl::StatusCode::kUnauthenticated] + results[absl::StatusCode::kResourceExhausted],
+      40);
+}
+
+TEST(OpenCalls, StreamsLeaveConnectionsForOtherCalls) {
+  OpenCalls port(16);
+  std::vector<OpenCalls::Call> streams(8);
+  for (OpenCalls::Call& stream : streams) stream = port.Open("a", true).value();
+  EXPECT_FALSE(port.Open("a", true).ok());
+  EXPECT_TRUE(port.Open("a", false).ok());
+  EXPECT_TRUE(port.Open("b", true).ok());
+  streams.pop_back();
+  EXPECT_TRUE(port.Open("a", true).ok());
+}
+
+}  // namespace
+}  // namespace kvd::admission
