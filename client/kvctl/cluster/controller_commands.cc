@@ -182,6 +182,7 @@ void AddControllerCommands(CLI::App& app, Context& context, int* exit_code) {
   AddShardCommands(app, context);
   AddExplainCommand(app, context);
   AddTopCommand(app, context);
+  AddClientCommands(app, context);
   AddConfigCommands(app, context);
   AddOperationCommands(app, context);
   AddSettingCommands(app, context);

@@ -43,6 +43,8 @@ void AddConfigList(CLI::App* config, Context& context);
 // config_commands.cc: shard list, config.
 void AddShardListCommand(CLI::App* shard, Context& context);
 void AddConfigCommands(CLI::App& app, Context& context);
+// client_commands.cc
+void AddClientCommands(CLI::App& app, Context& context);
 // top_command.cc
 void AddTopCommand(CLI::App& app, Context& context);
 

@@ -35,7 +35,8 @@ def edit(world, key, value):
         world.data.keys[key] = dataclasses.replace(entry, value=value)
 
 
-@step("Monitor.GetCaller, Monitor.ListReplicas, Monitor.GetLoad", user=USERS)
+@step("Monitor.GetCaller, Monitor.ListReplicas, Monitor.GetLoad, Monitor.ListClients, client list",
+      user=USERS)
 def monitor(world, user):
     def check():
         require_equal(post(world, user, "Monitor/GetCaller").get("user"), user, "the caller")
@@ -44,4 +45,7 @@ def monitor(world, user):
         stores = post(world, "admin", "Monitor/ListReplicas").get("stores", [])
         require_equal(sum(not store["error"] for store in stores), 3 - bool(world.model.stopped),
                       "responding stores")
+        require_equal(post(world, user, "Monitor/ListClients").get("code"),
+                      None if user == "admin" else PERMISSION_DENIED, "the list of clients")
     eventually(check)
+    world.kvctl("client", "list")

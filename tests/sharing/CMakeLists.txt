@@ -1,0 +1,2 @@
+# Several users on one cluster.
+kvd_python_tests(sharing)
