@@ -32,7 +32,9 @@ def step(end_ms, keys):
                       "values": [chance.randrange(9000)] * 128}
                for name in ("reads", "writes", "bytes") if keys}
     return {"end_ms": str(end_ms), "stores": STORES, "errors": 1, "disk_bytes": 1e13,
-            "requests": [chance.randrange(10**6), 9000], **weights}
+            "requests": [chance.randrange(10**6), 9000], **weights,
+            "usage": [{"store_id": str(n + 1), "cpu_cores": 2, "memory_bytes": 1e9,
+                       "disk_bytes": 1e11} for n in range(STORES)]}
 
 
 def get_load(after_ms, keys, coarse):

@@ -1,6 +1,8 @@
 """Every page in a browser, against three stores."""
+import http.client
 import http.server
 import os
+import socket
 import threading
 import time
 
@@ -40,7 +42,7 @@ def test_the_overview_shows_health_zones_charts_and_the_backup(page, cluster):
     cluster.ctl("backup", "create", cluster.home / "saved")
     page.visit("")
     page.shows("Healthy", "Zone north", f"ago, in {cluster.home}/saved", "p99")
-    assert len(page.texts(".chart canvas")) == 4
+    assert len(page.texts(".chart canvas")) == 7
 
 
 def test_a_split_a_move_and_a_refused_drain(page, cluster):
@@ -58,6 +60,23 @@ def test_a_split_a_move_and_a_refused_drain(page, cluster):
     page.find('option[value="3"]').click()
     assert page.submit() == ""
     page.shows("Move shard 2 from group 2 to 3", "2\tm\t3")
+
+
+def test_a_stream_is_listed_and_ended(page, cluster):
+    with Api(cluster, store=2).open("/api/v1/Kv/Watch", "{}") as watch:
+        with socket.socket(fileno=os.dup(watch.fileno())) as own:
+            address = f"127.0.0.1:{own.getsockname()[1]}"
+        page.visit("clients")
+        page.shows(f"{address}\tanonymous\t1 Watch\t2")
+        page.wait(lambda: page.execute_script(
+            "const row = [...document.querySelectorAll('tr')]"
+            ".find((one) => one.innerText.includes(arguments[0]));"
+            "row?.querySelector('button').click(); return !!row", address))
+        assert page.submit() == ""
+        with pytest.raises((http.client.IncompleteRead, ConnectionError)):
+            watch.read()
+    page.visit("overview")
+    page.shows("CPU of store 1", "Memory of store 1", "Disk of store 1")
 
 
 def test_a_skewed_load_appears_at_its_place(page, db):

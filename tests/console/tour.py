@@ -23,7 +23,7 @@ from stores import Cluster  # noqa: E402
 VIEWS = {"overview": ("overview", {}), "cluster": ("cluster", {}), "key-space": ("key-space", {}),
          "table": ("keys", {"prefix": "sales/"}), "key": ("keys", {"key": "config/checkout"}),
          "jobs": ("jobs", {}), "job": ("jobs", {"id": 1}), "access": ("access", {}),
-         "sql": ("sql", {})}
+         "sql": ("sql", {}), "clients": ("clients", {})}
 
 
 def prepare(cluster, db):

@@ -42,6 +42,12 @@ function noResponse(): never {
   });
 }
 
+/** The console's own reads must not appear in its heat map. */
+function unsampled(method: string, request: unknown): unknown {
+  if (!["Kv/Get", "Kv/MultiGet", "Kv/Scan"].includes(method)) return request;
+  return { ...(request as object), header: { unsampled: true } };
+}
+
 async function post(
   method: string,
   request: unknown,
@@ -55,7 +61,7 @@ async function post(
       "Content-Type": "application/json",
       ...(token && { Authorization: `Bearer ${token}` }),
     },
-    body: JSON.stringify(request),
+    body: JSON.stringify(unsampled(method, request)),
     signal,
   }).catch(noResponse);
   if (response.ok) return response;

@@ -3,6 +3,7 @@ import { type ReactNode, useEffect } from "react";
 import { Code, TOKEN_ITEM, hasCode } from "../api/client";
 import { CallerContext, fetchCaller, logOut, readOnly, useCaller } from "../api/session";
 import { Access } from "../pages/access/access";
+import { Clients } from "../pages/clients/clients";
 import { Cluster } from "../pages/cluster/cluster";
 import { Jobs } from "../pages/jobs/jobs";
 import { KeySpace } from "../pages/key_space/key_space";
@@ -31,6 +32,13 @@ const PAGES = [
     View: Cluster,
     admin: true,
     icon: "M2 2h12v5H2zM2 9h12v5H2zM5 4.5h.1M5 11.5h.1",
+  },
+  {
+    path: "clients",
+    title: "Clients",
+    View: Clients,
+    admin: true,
+    icon: "M5 5a3 3 0 106 0 3 3 0 10-6 0M2 14c1-5 11-5 12 0",
   },
   {
     path: "key-space",

@@ -6,6 +6,7 @@ import { duration, rate, size } from "../../text/format";
 import { Empty, Heading, Loaded, Tabs } from "../../ui/blocks";
 import { LineChart } from "../../ui/line_chart";
 import { Health } from "./health";
+import { StoreCharts } from "./store_charts";
 import { Zones } from "./zones";
 
 function Charts({ load }: { load: Load }): ReactNode {
@@ -56,14 +57,16 @@ function Charts({ load }: { load: Load }): ReactNode {
 
 export function Overview(): ReactNode {
   const stores = useStores();
+  const history = useLoad(false);
   return (
     <>
       <Heading title="Overview">
         <Tabs param="span" current={useRoute().params.span} options={SPANS} />
       </Heading>
       <Health stores={stores.data} />
-      <Loaded query={useLoad(false)}>{(load) => <Charts load={load} />}</Loaded>
+      <Loaded query={history}>{(load) => <Charts load={load} />}</Loaded>
       <Zones query={stores} />
+      {history.data && <StoreCharts load={history.data} />}
     </>
   );
 }
