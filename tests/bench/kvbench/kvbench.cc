@@ -17,7 +17,7 @@ constexpr Subcommand kSubcommands[] = {
     {"endurance", kvd::bench::endurance::Main},   {"flood", kvd::bench::flood::Main},
     {"leases", kvd::bench::leases::Main},         {"moves", kvd::bench::moves::Main},
     {"neighbours", kvd::bench::neighbours::Main}, {"transactions", kvd::bench::transactions::Main},
-    {"watches", kvd::bench::watches::Main},
+    {"watches", kvd::bench::watches::Main},       {"quiet", kvd::bench::quiet::Main},
 };
 
 }  // namespace

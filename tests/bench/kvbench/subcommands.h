@@ -18,6 +18,9 @@ int Main(int argc, char** argv);
 namespace neighbours {
 int Main(int argc, char** argv);
 }
+namespace quiet {
+int Main(int argc, char** argv);
+}
 namespace requests {
 // Runs if no subcommand is named. `footer` ends its help.
 int Main(int argc, char** argv, const char* footer);

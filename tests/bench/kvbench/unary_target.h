@@ -6,6 +6,7 @@
 #include <memory>
 #include <thread>
 
+#include "client/lib/kv/security.h"
 #include "proto/foundation/runtime/grpc/cq_loop.h"
 #include "tests/bench/kvbench/target.h"
 
@@ -36,13 +37,17 @@ class LoopTarget : public Target {
 // Its own connection each.
 inline std::vector<std::shared_ptr<grpc::Channel>> Channels(const TargetOptions& options) {
   std::vector<std::shared_ptr<grpc::Channel>> channels;
+  Security security = client::SecurityOf(Credentials::FromEnvironment().value()).value();
   for (int i = 0; i < options.connections; ++i) {
     grpc::ChannelArguments arguments;
     arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
     arguments.SetMaxReceiveMessageSize(-1);
     size_t which = options.to_all ? static_cast<size_t>(i) % options.addresses.size() : 0;
-    channels.push_back(grpc::CreateCustomChannel(options.addresses[which],
-                                                 grpc::InsecureChannelCredentials(), arguments));
+    channels.push_back(grpc::CreateCustomChannel(
+        options.addresses[which],
+        security != nullptr ? security->CredentialsFor(options.addresses[which])
+                            : grpc::InsecureChannelCredentials(),
+        arguments));
   }
   return channels;
 }
