@@ -73,8 +73,8 @@ class ThreadRunner final : public Runner {
   // runner's own; also by the destructor.
   void Stop();
 
-  // How much the foreground suffers: 0, not at all, to 1. Attempts pause where they are, until as
-  // many go on as are left of the threads; at 1 there is one.
+  // The pressure on foreground requests, from 0 (none) to 1. Higher pressure lets fewer attempts
+  // run at a time, and pauses the others; at 1, only one runs.
   void SetPressure(double pressure);
   // What attempts may write from now on before the disk is to be left to others: then those that
   // need more than a little fail, so that what they had there goes.

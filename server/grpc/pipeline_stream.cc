@@ -18,8 +18,8 @@ namespace kvd::service {
 // control then holds the client back.
 //
 // Small requests run in the turns of the stream. Large ones and those that another store forwards
-// for its clients get tickets of their own, so that the stream of a store never waits for one
-// owner.
+// for its clients get tickets of their own, so that one owner does not block the stream of a store
+// until kParkedBytesMax are waiting.
 class KvService::PipelineStream : public StreamCall<PipelineStream> {
  public:
   explicit PipelineStream(KvService* owner)

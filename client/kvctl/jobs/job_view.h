@@ -19,7 +19,7 @@ absl::StatusOr<uint64_t> SubmitJob(client::JobsClient* client, const v1::JobSpec
 enum class OnCtrlC : uint8_t { kDetach, kCancel };
 
 // Shows the job on standard error until it is over, or a standing job has published a run. After
-// an error, or a SIGINT that does not cancel it, the job goes on, and a message says so.
+// an error, or a SIGINT that does not cancel it, the job continues, and a message says so.
 v1::JobStatus AwaitJob(const Context& context, client::JobsClient* client, uint64_t job,
                        OnCtrlC on_ctrl_c = OnCtrlC::kDetach);
 

@@ -74,7 +74,7 @@ TEST_F(RequestQueueTest, AnotherConnectionIsServedAtOnce) {
   EXPECT_EQ(Run(), "aaaaaaaa");
   Ask("b");
   EXPECT_EQ(Run(), "b");
-  // Two share: each may have four under way.
+  // Each of two owners may have four requests in flight.
   for (int i = 0; i < 4; ++i) Answer("a");
   EXPECT_EQ(Run(), "");
   Answer("a");
