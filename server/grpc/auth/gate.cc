@@ -225,8 +225,11 @@ absl::Status Gate::Count(const Peer& peer, const acl::Need& need, const Message&
     CountBytes(peer, request);
     return within;
   }
+  // A cancellation releases locks, for which other users may be waiting.
   bool keep_alive = need.lease_use == acl::LeaseUse::kKeepAlive ||
-                    dynamic_cast<const v1::KeepChangeRequest*>(&request) != nullptr;
+                    dynamic_cast<const v1::KeepChangeRequest*>(&request) != nullptr ||
+                    dynamic_cast<const v1::CancelChangeRequest*>(&request) != nullptr ||
+                    dynamic_cast<const v1::CancelJobRequest*>(&request) != nullptr;
   return keep_alive && peer.rights->CountKeepAlive(loop_->Now()) ? absl::OkStatus() : within;
 }
 
