@@ -81,7 +81,11 @@ start_cluster() {
   KVD_TLS_DIR='' kvctl cert ca certs &&
     KVD_TLS_DIR='' kvctl cert issue certs --stores 127.0.0.1 --users admin,alice,bob,dave &&
     kvd --found --data-dir store1 --tls-dir certs/store-127.0.0.1 || return
-  for n in 1 2 3; do start_store $n; done
+  # Stores get their IDs in the order in which they join, and the steps use both numbers alike.
+  for n in 1 2 3; do
+    start_store $n
+    await "kvctl store list 2>/dev/null | grep ':${port[n - 1]} ' >/dev/null"
+  done
   for n in 1 2 3; do await_store $n; done
   kvctl setting set auto-merge 0 && kvctl auth enable || return
   await 'replicated && at_rest'
