@@ -28,6 +28,9 @@ std::string PasswordFileOf(const Credentials& credentials) {
   return tls::ReadSecret(path).value_or("") == credentials.password ? path : "";
 }
 
+// Passes a token from IsBlocking to the call of GetMetadata that follows on the same thread.
+thread_local std::string inline_token;
+
 // Logs in when a call needs a token; all channels of a client share it.
 class PasswordSecurity : public ChannelSecurity,
                          public std::enable_shared_from_this<PasswordSecurity> {
@@ -39,29 +42,50 @@ class PasswordSecurity : public ChannelSecurity,
         password_(credentials.password) {}
 
   std::shared_ptr<grpc::ChannelCredentials> CredentialsFor(const std::string& address) override {
-    return grpc::CompositeChannelCredentials(
-        tls_->CredentialsFor(address),
-        grpc::MetadataCredentialsFromPlugin(std::make_unique<Plugin>(shared_from_this(), address)));
+    auto plugin = std::make_unique<Plugin>(shared_from_this(), address);
+    Plugin* installed = plugin.get();
+    auto token = grpc::MetadataCredentialsFromPlugin(std::move(plugin));
+    installed->AllowInlineCalls();
+    return grpc::CompositeChannelCredentials(tls_->CredentialsFor(address), token);
   }
 
  private:
   using Clock = std::chrono::steady_clock;
   using Metadata = std::multimap<std::string, std::string>;
 
-  // gRPC calls it on a thread of its own, once the store's certificate is verified.
+  // gRPC calls it once the store's certificate is verified. A blocking plugin runs in a thread
+  // pool, where gRPC 1.51 can delay it by a second. So it blocks only if it needs a login.
   class Plugin : public grpc::MetadataCredentialsPlugin {
    public:
     Plugin(std::shared_ptr<PasswordSecurity> owner, std::string address)
         : owner_(std::move(owner)), address_(std::move(address)) {}
+    // Later versions of gRPC create the pool only for a plugin that blocks when it is installed.
+    void AllowInlineCalls() { installed_ = true; }
+    bool IsBlocking() const override {
+      inline_token = installed_ ? owner_->CurrentToken() : "";
+      return inline_token.empty();
+    }
     grpc::Status GetMetadata(grpc::string_ref, grpc::string_ref, const grpc::AuthContext&,
                              Metadata* metadata) override {
-      return owner_->AddToken(address_, metadata);
+      if (inline_token.empty()) return owner_->AddToken(address_, metadata);
+      metadata->emplace("authorization", "Bearer " + std::exchange(inline_token, ""));
+      return grpc::Status::OK;
     }
 
    private:
     const std::shared_ptr<PasswordSecurity> owner_;
     const std::string address_;
+    bool installed_ = false;
   };
+
+  // Empty if a login is due. Does not wait for one.
+  std::string CurrentToken() {
+    MutexLock lock(&current_mutex_);
+    if (Clock::now() >= current_.renew_at) return "";
+    bool rotated = !password_file_.empty() &&
+                   tls::ReadSecret(password_file_).value_or(current_.password) != current_.password;
+    return rotated ? "" : current_.token;
+  }
 
   // Changes nothing if it fails.
   grpc::Status LogIn(const std::string& address, const std::string& password)
@@ -78,6 +102,8 @@ class PasswordSecurity : public ChannelSecurity,
     password_ = password;
     token_ = response.token();
     renew_at_ = Clock::now() + std::chrono::seconds(1 + response.seconds() / 2);
+    MutexLock lock(&current_mutex_);
+    current_ = {password_, token_, renew_at_};
     return status;
   }
 
@@ -113,6 +139,14 @@ class PasswordSecurity : public ChannelSecurity,
   Clock::time_point next_file_login_ ABSL_GUARDED_BY(mutex_);
   std::string token_ ABSL_GUARDED_BY(mutex_);
   Clock::time_point renew_at_ ABSL_GUARDED_BY(mutex_);
+
+  struct Login {
+    std::string password;
+    std::string token;
+    Clock::time_point renew_at;
+  };
+  Mutex current_mutex_;                            // not held during a login
+  Login current_ ABSL_GUARDED_BY(current_mutex_);  // the last successful one
 };
 
 }  // namespace
