@@ -79,7 +79,8 @@ ConsoleHandler::Result ConsoleHandler::StartCall(const std::string& route,
                         FormatError(absl::InvalidArgumentError("the API takes only POST requests")),
                         {{"Allow", "POST"}}};
   }
-  auto open = open_calls_.Open(OwnerOf(*peer), (*method)->server_streaming());
+  std::string owner = OwnerOf(*peer);
+  auto open = open_calls_.Open(owner, (*method)->server_streaming());
   if (!open.ok()) return ErrorResponse(open.status());
   auto message = ParseRequest(*method, request.body);
   if (!message.ok()) return ErrorResponse(message.status());
@@ -89,6 +90,7 @@ ConsoleHandler::Result ConsoleHandler::StartCall(const std::string& route,
     return ErrorResponse(absl::PermissionDeniedError(
         route + " is refused: this store runs with --console read-only"));
   auto call = std::make_shared<LocalCall>(loop_, wake);
+  if (!(*method)->server_streaming()) call->TakeTurns(response_turns_, owner);
   call->Start(channel_,
               absl::StrCat("/", (*method)->service()->full_name(), "/", (*method)->name()), *peer,
               (*message)->SerializeAsString());

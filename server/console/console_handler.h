@@ -7,6 +7,7 @@
 #include "proto/foundation/base/limits.h"
 #include "proto/foundation/runtime/grpc/cq_loop.h"
 #include "server/admission/open_calls.h"
+#include "server/admission/response_turns.h"
 #include "server/grpc/auth/gate.h"
 #include "server/http/http_pages.h"
 
@@ -40,6 +41,9 @@ class ConsoleHandler final : public service::HttpHandler {
   const bool read_only_;
   service::HttpPages pages_;
   admission::OpenCalls open_calls_{Limits().connections_max};
+  // Used on the loop.
+  std::shared_ptr<admission::ResponseTurns> response_turns_ =
+      std::make_shared<admission::ResponseTurns>();
 };
 
 }  // namespace kvd::console

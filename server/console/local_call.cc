@@ -2,10 +2,23 @@
 
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "proto/network/grpc/grpc_network.h"
 #include "server/grpc/auth/relayed_peer.h"
 
 namespace kvd::console {
+namespace {
+
+// The size of a large response; otherwise 0.
+size_t AnnouncedBytes(const grpc::ClientContext& context) {
+  auto field = context.GetServerInitialMetadata().find("kvd-answer-bytes");
+  if (field == context.GetServerInitialMetadata().end()) return 0;
+  absl::string_view text(field->second.data(), field->second.size());
+  size_t bytes = 0;
+  return absl::SimpleAtoi(text.substr(0, text.find(';')), &bytes) ? bytes : 0;
+}
+
+}  // namespace
 
 void LocalCall::Start(const std::shared_ptr<grpc::Channel>& channel, const std::string& path,
                       const service::Peer& peer, const std::string& request) {
@@ -15,9 +28,27 @@ void LocalCall::Start(const std::shared_ptr<grpc::Channel>& channel, const std::
     stream_->StartCall(loop_->StreamTag([this, self, bytes](bool started) {
       if (!started) return Read();
       stream_->WriteLast(grpc::ByteBuffer(&bytes, 1), {},
-                         loop_->StreamTag([self](bool) { self->Read(); }));
+                         loop_->StreamTag([self](bool) { self->AwaitResponse(); }));
     }));
   });
+}
+
+void LocalCall::AwaitResponse() {
+  if (turns_.expired()) return Read();
+  stream_->ReadInitialMetadata(loop_->StreamTag([this, self = shared_from_this()](bool read) {
+    std::shared_ptr<admission::ResponseTurns> turns = turns_.lock();
+    size_t bytes = read ? AnnouncedBytes(context_) : 0;
+    if (bytes == 0 || turns == nullptr) return Read();
+    turns->Await(owner_, bytes, [self, bytes] {
+      self->turn_bytes_ = bytes;
+      self->Read();
+    });
+  }));
+}
+
+void LocalCall::EndTurn() {
+  std::shared_ptr<admission::ResponseTurns> turns = turns_.lock();
+  if (turns != nullptr && turn_bytes_ != 0) turns->End(owner_, std::exchange(turn_bytes_, 0));
 }
 
 void LocalCall::Read() {
@@ -42,6 +73,7 @@ void LocalCall::Deliver(Event event) {
     cancelled = cancelled_;
   }
   if (cancelled) {
+    EndTurn();
     Take();
   } else {
     wake_();
@@ -64,7 +96,10 @@ void LocalCall::Cancel() {
     MutexLock lock(&mutex_);
     cancelled_ = true;
   }
-  loop_->Post([self = shared_from_this()] { self->context_.TryCancel(); });
+  loop_->Post([self = shared_from_this()] {
+    self->context_.TryCancel();
+    self->EndTurn();
+  });
   Take();
 }
 

@@ -11,6 +11,7 @@
 
 #include "proto/foundation/runtime/grpc/cq_loop.h"
 #include "proto/foundation/runtime/mutex.h"
+#include "server/admission/response_turns.h"
 #include "server/auth/peer.h"
 
 namespace kvd::console {
@@ -26,6 +27,11 @@ class LocalCall : public std::enable_shared_from_this<LocalCall> {
   // `wake` runs on the loop when there is an event.
   LocalCall(CqLoop* loop, std::function<void()> wake) : loop_(loop), wake_(std::move(wake)) {}
 
+  // For a unary call, before Start: a large response takes a turn of the owner until Cancel.
+  void TakeTurns(std::weak_ptr<admission::ResponseTurns> turns, std::string owner) {
+    turns_ = std::move(turns);
+    owner_ = std::move(owner);
+  }
   // `channel` is in-process. `path` is /PACKAGE.SERVICE/METHOD.
   void Start(const std::shared_ptr<grpc::Channel>& channel, const std::string& path,
              const service::Peer& peer, const std::string& request);
@@ -35,6 +41,8 @@ class LocalCall : public std::enable_shared_from_this<LocalCall> {
   void Cancel();
 
  private:
+  void AwaitResponse();
+  void EndTurn();
   void Read();
   void Deliver(Event event);
 
@@ -46,6 +54,9 @@ class LocalCall : public std::enable_shared_from_this<LocalCall> {
   std::unique_ptr<grpc::GenericClientAsyncReaderWriter> stream_;
   grpc::ByteBuffer buffer_;
   grpc::Status status_;
+  std::weak_ptr<admission::ResponseTurns> turns_;
+  std::string owner_;
+  size_t turn_bytes_ = 0;  // 0: it has no turn
 
   Mutex mutex_;
   std::optional<Event> event_ ABSL_GUARDED_BY(mutex_);

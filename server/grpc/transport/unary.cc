@@ -7,6 +7,7 @@
 #include "proto/types/error.h"
 #include "server/admission/ticket.h"
 #include "server/auth/peer_owner.h"
+#include "server/grpc/auth/relayed_peer.h"
 #include "server/grpc/transport/loop_requests.h"
 
 namespace kvd::service {
@@ -153,10 +154,12 @@ void UnaryCall::Fail(const grpc::Status& status) {
 }
 
 // By default a gRPC client refuses a message above 4 MiB, with an error that does not name the
-// remedy. The metadata arrives first, and stays readable beside that error.
+// remedy. The metadata arrives first, and stays readable beside that error. The HTTP port uses it
+// to recognise a large response.
 void UnaryCall::NoteSize(size_t bytes) {
   constexpr size_t kUsualBytesMax = 4 << 20;
-  if (bytes <= kUsualBytesMax) return;
+  if (bytes < admission::kLargeMessageBytes || (bytes <= kUsualBytesMax && !RelayedPeer(context_)))
+    return;
   context_.AddInitialMetadata(
       "kvd-answer-bytes",
       absl::StrCat(bytes, "; set grpc.max_receive_message_length to ", kMessageBytesMax));
