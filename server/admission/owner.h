@@ -61,7 +61,8 @@ struct Owner {
   size_t last_class = 0;
   size_t waiting = 0;      // tasks
   Duration loop_time{};    // used so far; an idle owner does not accumulate credit
-  bool scheduled = false;  // it is in the queue's heap, or one of its tasks is running
+  bool scheduled = false;  // it is in the queue's heap, paused, or one of its tasks is running
+  MonotonicTime paused_until = kLongAgo;  // while other owners use the loop
 
   // In flight.
   size_t running = 0;

@@ -14,6 +14,7 @@ const ConnectionPtr& OwnerTable::Find(OwnerKind kind, std::string_view name,
     owner->kind = kind;
     owner->name = name;
     owner->id = (Crc64(name) << 3) | (static_cast<uint64_t>(kind) + 1);
+    by_id_[owner->id] = owner.get();
     found = owners_.emplace(Owners::key_type(kind, owner->name), owner).first;
   }
   auto& connections = found->second->connections;
@@ -26,6 +27,12 @@ const ConnectionPtr& OwnerTable::Find(OwnerKind kind, std::string_view name,
   }
   connection->second->idle_seconds = 0;
   return connection->second;
+}
+
+Connection* OwnerTable::FindById(uint64_t id) const {
+  auto found = by_id_.find(id);
+  if (found == by_id_.end() || found->second->connections.empty()) return nullptr;
+  return found->second->connections.begin()->second.get();
 }
 
 void OwnerTable::Sweep() {
@@ -48,12 +55,14 @@ void OwnerTable::Sweep() {
     bool used = !owner.connections.empty() || owner.scheduled || owner.writer_periods > 0;
     bool named = owner.kind == OwnerKind::kUser || owner.kind == OwnerKind::kKeyspace;
     if (used || named) return false;
+    by_id_.erase(owner.id);
     if (owner.kind == OwnerKind::kConnection) past_anonymous_usage_.Add(owner.past_usage);
     return true;
   });
 }
 
 void OwnerTable::Clear() {
+  by_id_.clear();
   for (const auto& [key, owner] : std::exchange(owners_, {})) {
     owner->turns = {};
     for (const auto& [address, connection] : std::exchange(owner->connections, {})) {

@@ -16,6 +16,8 @@ class OwnerTable {
 
   // Creates the connection and its owner if necessary.
   const ConnectionPtr& Find(OwnerKind kind, std::string_view name, std::string_view address);
+  // Any connection of the owner with this ID; null if there is none.
+  Connection* FindById(uint64_t id) const;
   // Once a second: forgets idle connections and owners. Users and keyspaces keep their totals.
   void Sweep();
   void Clear();
@@ -26,6 +28,7 @@ class OwnerTable {
 
  private:
   Owners owners_;
+  std::map<uint64_t, const Owner*> by_id_;
   size_t connections_ = 0;
   Usage past_anonymous_usage_;
 };

@@ -10,6 +10,12 @@ namespace {
 
 // Where the clock stands still during a task, this makes owners alternate.
 constexpr Duration kTurnMin = std::chrono::microseconds(1);
+// The loop counts as shared for this long after another owner's turn.
+constexpr Duration kSharedFor = milliseconds(10);
+constexpr Duration kSharedTurn = std::chrono::microseconds(100);
+// A sleeping loop wakes up to a millisecond late, which must not lengthen the pauses.
+constexpr Duration kPauseCredit = milliseconds(1);
+constexpr Duration kPauseMax = milliseconds(100);
 constexpr size_t kRenewalsMax = 256;
 constexpr Duration kSweepInterval = std::chrono::seconds(1);
 constexpr int kWriterPeriods = 20;
@@ -21,6 +27,18 @@ size_t WriteUnits(const RequestQueue::Slot& slot) {
 }
 
 size_t RecentWrites(const Owner& owner) { return owner.recent_writes[0] + owner.recent_writes[1]; }
+
+// An owner with a backlog leaves half of a shared loop to the others, whose requests need several
+// passes of the loop outside of any turn. Its own short turns cause about as much work outside.
+Duration PauseAfterTurn(Duration took) {
+  return std::min(took + std::min(took, 2 * kSharedTurn), kPauseMax);
+}
+
+// The stream of another store only queues its items for their owners.
+bool IsRelay(const Owner& owner) {
+  return owner.kind == OwnerKind::kForwarded &&
+         owner.name.find_first_not_of('\0') == std::string::npos;
+}
 
 }  // namespace
 
@@ -71,8 +89,23 @@ size_t RequestQueue::NextClass(const Owner& owner) const {
 void RequestQueue::Schedule(Owner* owner) {
   if (owner->scheduled || owner->waiting == 0 || draining_ || NextClass(*owner) == kWorkClasses)
     return;
-  owner->loop_time = std::max(owner->loop_time, virtual_time_);
   owner->scheduled = true;
+  if (owner->paused_until <= turn_began_ || owner->paused_until <= Now()) return MakeReady(owner);
+  auto added = paused_.emplace(owner->paused_until, owner);
+  if (added == paused_.begin()) EndPauses();
+}
+
+void RequestQueue::EndPauses() {
+  MonotonicTime now = loop_->Now();
+  while (!paused_.empty() && paused_.begin()->first <= now)
+    MakeReady(paused_.extract(paused_.begin()).mapped());
+  pause_timer_ = paused_.empty()
+                     ? nullptr
+                     : loop_->After(paused_.begin()->first - now, [this] { EndPauses(); });
+}
+
+void RequestQueue::MakeReady(Owner* owner) {
+  owner->loop_time = std::max(owner->loop_time, virtual_time_);
   ready_.emplace(owner->loop_time, arrivals_++, owner);
   if (on_ready_) on_ready_();
 }
@@ -86,6 +119,11 @@ void RequestQueue::Add(Connection* connection, WorkClass work, Task task) {
   if (!owner.active()) ++active_;
   ++owner.waiting;
   Schedule(&owner);
+}
+
+void RequestQueue::Resume(uint64_t owner, Task task) {
+  Connection* connection = draining_ ? nullptr : table_.FindById(owner);
+  connection != nullptr ? Add(connection, WorkClass::kContinuation, std::move(task)) : task();
 }
 
 RequestQueue::Slot RequestQueue::Begin(Owner* owner, const Cost& cost) {
@@ -128,9 +166,20 @@ void RequestQueue::End(Owner* owner, const Slot& slot, bool succeeded) {
       owner->writes.completed += WriteUnits(slot);
       owner->writes.latency += Now() - slot.began;
       ++owner->writes.count;
+      PaceLargeWrite(owner, slot);
     }
   }
   Schedule(owner);
+}
+
+// The window admits one write of any size, so it cannot slow a series of larger ones.
+void RequestQueue::PaceLargeWrite(Owner* owner, const Slot& slot) const {
+  if (slot.bytes < 4 * kLargeMessageBytes || WriteUnits(slot) <= window_.limit() ||
+      owner->waiting == 0)
+    return;
+  MonotonicTime now = Now();
+  if (IsShared(*owner, slot.began))
+    owner->paused_until = now + std::min(3 * (now - slot.began), kPauseMax);
 }
 
 Task RequestQueue::TakeTask(Owner* owner, size_t work) {
@@ -145,15 +194,32 @@ Task RequestQueue::TakeTask(Owner* owner, size_t work) {
   return task;
 }
 
+bool RequestQueue::IsShared(const Owner& owner, MonotonicTime now) const {
+  return now < (owner.id == last_owner_ ? other_turn_began_ : last_turn_began_) + kSharedFor;
+}
+
+bool RequestQueue::BeginTurn(const Owner& owner) {
+  turn_began_ = loop_->Now();
+  if (IsRelay(owner)) return false;
+  if (std::exchange(last_owner_, owner.id) != owner.id) other_turn_began_ = last_turn_began_;
+  last_turn_began_ = turn_began_;
+  return IsShared(owner, turn_began_);
+}
+
 void RequestQueue::RunOne() {
   Owner* owner = std::get<Owner*>(ready_.top());
   ready_.pop();
   virtual_time_ = owner->loop_time;
   // The share may have become smaller since the owner was scheduled.
   if (size_t work = NextClass(*owner); work != kWorkClasses) {
-    turn_began_ = loop_->Now();
+    bool shared = BeginTurn(*owner);
+    turn_length_ = shared ? kSharedTurn : kTurn;
     TakeTask(owner, work)();
-    owner->loop_time += std::max(loop_->Now() - turn_began_, kTurnMin);
+    Duration took = loop_->Now() - turn_began_;
+    owner->loop_time += std::max(took, kTurnMin);
+    if (shared && owner->waiting > 0)
+      owner->paused_until =
+          std::max(owner->paused_until, turn_began_ - kPauseCredit) + took + PauseAfterTurn(took);
   }
   owner->scheduled = false;
   Schedule(owner);
@@ -191,6 +257,8 @@ void RequestQueue::Sweep() {
 void RequestQueue::StopLimiting() {
   draining_ = true;
   ready_ = {};
+  paused_.clear();
+  pause_timer_.reset();
   memory_.Open();
   forwarded_memory_.Open();
   refusals_.Flush();

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <queue>
 #include <string>
@@ -63,13 +64,15 @@ class RequestQueue : public std::enable_shared_from_this<RequestQueue> {
 
   // Runs `task` in a turn of the connection in which HasCapacity holds. Keeps the order in a class.
   void Add(Connection* connection, WorkClass work, Task task);
+  // Runs further work of a request in a turn of the owner with this ID, or now if it is unknown.
+  void Resume(uint64_t owner, Task task);
   bool HasCapacity(const Owner& owner, WorkClass work) const;
   // Within a task. Each slot must be passed to End once.
   Slot Begin(Owner* owner, const Cost& cost);
   void End(Owner* owner, const Slot& slot, bool succeeded);
   // Both within a task.
   MonotonicTime turn_began() const { return turn_began_; }
-  bool TurnIsOver() const { return loop_->Now() - turn_began_ >= kTurn; }
+  bool TurnIsOver() const { return loop_->Now() - turn_began_ >= turn_length_; }
 
   // As in RequestSource. Clear must be called before the loop is destroyed.
   bool ready() const { return !ready_.empty(); }
@@ -100,6 +103,13 @@ class RequestQueue : public std::enable_shared_from_this<RequestQueue> {
   size_t NextClass(const Owner& owner) const;
   Task TakeTask(Owner* owner, size_t work);
   void Schedule(Owner* owner);
+  void MakeReady(Owner* owner);
+  // Whether another owner has had a turn within the last milliseconds.
+  bool IsShared(const Owner& owner, MonotonicTime now) const;
+  // Returns whether the loop is shared.
+  bool BeginTurn(const Owner& owner);
+  void PaceLargeWrite(Owner* owner, const Slot& slot) const;
+  void EndPauses();
   void NoteActivity(const Owner& owner, bool was_active);
   void AdjustWindow();
   void Sweep();
@@ -120,6 +130,12 @@ class RequestQueue : public std::enable_shared_from_this<RequestQueue> {
   uint64_t arrivals_ = 0;
   Duration virtual_time_{};  // the loop time of the owner that had the last turn
   MonotonicTime turn_began_;
+  Duration turn_length_ = kTurn;
+  uint64_t last_owner_ = 0;  // the ID of the owner that had the last turn
+  MonotonicTime last_turn_began_ = kLongAgo;
+  MonotonicTime other_turn_began_ = kLongAgo;    // the last turn of any other owner
+  std::multimap<MonotonicTime, Owner*> paused_;  // by the end of the pause
+  std::unique_ptr<Timer> pause_timer_;
 
   WriteWindow window_;
   std::vector<Owner*> writers_;

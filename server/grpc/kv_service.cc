@@ -154,7 +154,16 @@ void KvService::ServeItem(UnaryServer<KvMethods> server, UnaryServer<KvMethods>:
 
 void KvService::Txn(const Peer& peer, v1::TxnRequest* request, Answer<v1::TxnResponse> answer) {
   request->mutable_header()->set_owner(peer.ticket->owner().id);
-  RunTxn(dispatcher_, request, std::move(answer));
+  admission::KeyStart key(request->success().empty() ? "" : request->success(0).key());
+  RunTxn(dispatcher_, request, &peer.ticket->waits(),
+         [this, ticket = peer.ticket, key, start = loop_->Now(), answer = std::move(answer)](
+             const absl::Status& status, v1::TxnResponse* response) {
+           Duration took = loop_->Now() - start + ticket->waits().queue;
+           if (requests_.slow_log().IsSlow(took))
+             requests_.slow_log().Add(ticket->connection(),
+                                      {"txn", key, {}, took, ticket->waits(), status.code()});
+           answer(status, response);
+         });
 }
 
 void KvService::Duty() {
@@ -167,6 +176,8 @@ void KvService::Start(grpc::ServerCompletionQueue* queue, Gate* gate) {
   queue_ = queue;
   gate_ = gate;
   if (round_trips_) Duty();
+  dispatcher_->set_resume(
+      std::bind_front(&admission::RequestQueue::Resume, requests_.shared_from_this()));
   UnaryServer<KvMethods> server{&service_, queue, {.stopped = &stopped_, .gate = gate, .ahead = 4}};
 #define KVD_ROUTE_PIPELINE(server, Method, Request, Response) \
   ServeItem<kv::Method>(server, KVD_ACCEPT(server, Method));

@@ -69,6 +69,9 @@ class Dispatcher {
 
   // For groups on other loops of this store. Without it there are none.
   void set_loop_switch(LoopSwitch* loops) { loops_ = loops; }
+  // Schedules the rest of a range read after a wait for the disk. Without it, the read continues
+  // immediately.
+  void set_resume(std::function<void(uint64_t owner, Task)> resume) { resume_ = std::move(resume); }
 
   // Answers a get for a group on this loop, if that needs nobody else: the group may answer now,
   // and all that it takes is in memory. Whether it did.
@@ -259,6 +262,7 @@ class Dispatcher {
   Router* const router_;
   Forwarder* const forwarder_;
   LoopSwitch* loops_ = nullptr;
+  std::function<void(uint64_t, Task)> resume_;
   uint64_t forwarded_ = 0;
   std::shared_ptr<const HistoryView> history_ = std::make_shared<HistoryView>();
   bool watched_ = false;

@@ -27,7 +27,7 @@ constexpr uint64_t kTriedMillisMax = 60'000;
 // `partial`: the response up to the first block that is not in memory. A scan that gets some rows
 // until then usually continues an earlier page.
 bool ReadsLongRange(const RequestItem& item, const ResponseItem& partial) {
-  constexpr uint64_t kRowsMin = 16, kShortLimitMax = 1000;
+  constexpr uint64_t kRowsMin = 16, kShortLimitMax = 250;
   if (!item.has_scan()) return etcd::ReadsRange(item.etcd_read().query());
   const v1::ScanRequest& scan = item.scan();
   return partial.scan().count() >= kRowsMin && !scan.reverse() &&
@@ -109,13 +109,20 @@ void Dispatcher::AwaitDisk(const RequestPtr& request, const Route& route) {
   KVD_FAULT_POINT(kReadAwaitsDisk);
   if (route.here == nullptr) return Dispatch(request);
   WaitsOf(request.get()).Begin(RequestWaits::kDisk, loop_->Now());
-  route.here->disk().Fetch(request->pieces, [this, alive = std::weak_ptr<bool>(alive_), request] {
+  Task again = [this, alive = std::weak_ptr<bool>(alive_), request] {
     if (!alive.expired()) return Dispatch(request);
     ResponseItem out;
     out.set_id(request->item.id());
     SetError(absl::UnavailableError("the store is stopping"), &out);
     request->done(std::move(out));
-  });
+  };
+  // A range can take milliseconds, which must count towards its owner's share of the loop.
+  if (resume_ &&
+      (request->item.has_scan() || etcd::ReadsRange(request->item.etcd_read().query()))) {
+    again = [resume = resume_, owner = HeaderOf(request->item)->owner(),
+             task = std::move(again)]() mutable { resume(owner, std::move(task)); };
+  }
+  route.here->disk().Fetch(request->pieces, std::move(again));
 }
 
 bool Dispatcher::AwaitTurn(const RequestPtr& request, const Route& route) {

@@ -26,6 +26,8 @@ class ScanReader : public std::enable_shared_from_this<ScanReader> {
   // Calls back once, with the next page, the last one marked as such, or with why there is none.
   // One at a time, and none after that.
   void Next(Page page);
+  // For the following pages.
+  void set_page_bytes(uint32_t bytes) { request_.set_page_bytes(bytes); }
   // The waits of the last request for a page.
   const v1::RequestTiming& timing() const { return timing_; }
 

@@ -11,6 +11,7 @@ namespace {
 struct Call {
   v1::TxnRequest request;  // its keys to read, and to compare
   v1::TxnResponse response;
+  admission::Waits* waits = nullptr;
   TxnCallback done;
 };
 using CallPtr = std::shared_ptr<Call>;
@@ -25,6 +26,7 @@ void ReadKeys(Dispatcher* dispatcher, const CallPtr& call) {
   get->mutable_read()->set_timestamp(call->response.timestamp());
   dispatcher->Execute(std::move(item), [call](ResponseItem out) {
     absl::Status status = ErrorOf(out);
+    call->waits->Add(out.timing());
     // What was written stays.
     if (!status.ok() && call->response.items_size() != 0) {
       status = OutcomeUnknownError("the transaction was applied, but its reads failed: " +
@@ -42,6 +44,7 @@ void ReadKeys(Dispatcher* dispatcher, const CallPtr& call) {
 
 void OnApplied(Dispatcher* dispatcher, const CallPtr& call, ResponseItem* out) {
   absl::Status status = ErrorOf(*out);
+  call->waits->Add(out->timing());
   if (!status.ok()) return call->done(status, &call->response);
   v1::BatchResponse& batch = *out->mutable_batch();
   v1::TxnResponse& response = call->response;
@@ -60,8 +63,10 @@ void OnApplied(Dispatcher* dispatcher, const CallPtr& call, ResponseItem* out) {
 
 }  // namespace
 
-void RunTxn(Dispatcher* dispatcher, v1::TxnRequest* request, TxnCallback done) {
+void RunTxn(Dispatcher* dispatcher, v1::TxnRequest* request, admission::Waits* waits,
+            TxnCallback done) {
   auto call = std::make_shared<Call>();
+  call->waits = waits;
   call->done = std::move(done);
   if (static_cast<size_t>(request->gets_size()) > kMultiGetKeysMax) {
     return call->done(

@@ -3,13 +3,15 @@
 
 #include <functional>
 
+#include "server/admission/slow_log.h"
 #include "server/request/dispatcher.h"
 
 namespace kvd::service {
 
 using TxnCallback = std::function<void(const absl::Status&, v1::TxnResponse*)>;
 
-// Takes what the request has. Calls back once. `dispatcher` outlives it.
-void RunTxn(Dispatcher* dispatcher, v1::TxnRequest* request, TxnCallback done);
+// Takes what the request has. Calls back once. `dispatcher` and `waits` outlive it.
+void RunTxn(Dispatcher* dispatcher, v1::TxnRequest* request, admission::Waits* waits,
+            TxnCallback done);
 
 }  // namespace kvd::service

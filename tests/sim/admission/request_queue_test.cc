@@ -39,8 +39,11 @@ class RequestQueueTest : public testing::Test {
   }
   void Answer(const std::string& client) { running_[client].pop_back(); }
   // The clients that were served, in order.
-  std::string Run() {
-    while (queue_->ready()) queue_->RunOne();
+  std::string Run(Duration pauses = milliseconds(20)) {
+    do {
+      while (queue_->ready()) queue_->RunOne();
+      scheduler_.RunUntil(scheduler_.now() + pauses);
+    } while (queue_->ready());
     return std::exchange(started_, "");
   }
   void Elapse(int seconds) {
@@ -234,6 +237,19 @@ TEST(OpenCalls, StreamsLeaveConnectionsForOtherCalls) {
   EXPECT_TRUE(port.Open("b", true).ok());
   streams.pop_back();
   EXPECT_TRUE(port.Open("a", true).ok());
+}
+
+TEST_F(RequestQueueTest, AnOwnerWithABacklogPausesOnlyOnASharedLoop) {
+  auto ask = [this](const std::string& client, int count, int micros) {
+    for (int i = 0; i < count; ++i) Ask(client, micros, 1, WorkClass::kContinuation);
+  };
+  ask("a", 3, 3'000);
+  EXPECT_EQ(Run(Duration::zero()), "aaa");
+  ask("b", 1, 10);
+  ask("a", 3, 3'000);
+  EXPECT_EQ(Run(Duration::zero()), "ba");
+  ask("b", 1, 10);
+  EXPECT_EQ(Run(), "baa");
 }
 
 }  // namespace
