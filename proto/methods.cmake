@@ -3,7 +3,7 @@
 #
 #   cmake -P methods.cmake OUTPUT FILE.proto...
 cmake_policy(VERSION 3.25)
-set(DECLARATION "// \\[permission: (anybody|user|keys|admin|store|items), audit: (read|effect|change), ")
+set(DECLARATION "// \\[permission: (anybody|user|keys|monitor|admin|store|items), audit: (read|effect|change), ")
 string(APPEND DECLARATION "route: (local|immediate|pipeline|controller|controller-once|stream)\\]")
 set(SIGNATURE "rpc ([A-Za-z]+)\\((stream )?([A-Za-z]+)\\) returns \\((stream )?([A-Za-z]+)\\)")
 file(READ ${CMAKE_CURRENT_LIST_DIR}/kvd/internal/v1/store.proto STORE_PROTOCOL)

@@ -31,8 +31,10 @@ kvd_folder(group/etcd DEPS kvd_etcd_proto kvd_proto_foundation_runtime kvd_serve
 # The commands of a data group, and the tables in its metadata.
 kvd_folder(group/state DEPS kvd_raft_core kvd_server_group_etcd kvd_server_storage_layers)
 
+# Measures the storage under quotas, and applies them to writes.
+kvd_folder(group/usage DEPS kvd_server_group_state)
 # Executes commands on storage.
-kvd_folder(group/apply DEPS kvd_server_group_state absl::flat_hash_map)
+kvd_folder(group/apply DEPS kvd_server_group_usage absl::flat_hash_map)
 
 # Snapshots, exports, verification and rebuilding.
 kvd_folder(group/maintenance DEPS kvd_raft_host kvd_server_group_apply)
@@ -95,8 +97,10 @@ kvd_folder(cluster/records
   DEPS kvd_server_auth kvd_server_cluster_jobs kvd_server_health
   PRIVATE_DEPS kvd_mapreduce_messages kvd_server_storage_records)
 
+# Storage quotas on the controller's leader: the usage of all groups, and the checks of bulk changes.
+kvd_folder(cluster/quotas DEPS kvd_server_cluster_records)
 # Bulk changes: their records, their driver on the controller's leader, and the staging of blocks.
-kvd_folder(cluster/bulk DEPS kvd_server_cluster_records kvd_shardctrler_scheduler PRIVATE_DEPS kvd_server_storage_records)
+kvd_folder(cluster/bulk DEPS kvd_server_cluster_quotas kvd_shardctrler_scheduler PRIVATE_DEPS kvd_server_storage_records)
 
 # Publishes the outputs of jobs as bulk changes.
 kvd_folder(cluster/output DEPS kvd_server_cluster_bulk)
@@ -162,7 +166,7 @@ kvd_folder(grpc/backup DEPS kvd_server_grpc_transport kvd_server_node)
 kvd_folder(monitor/history DEPS kvd_proto kvd_proto_foundation_runtime)
 
 # The Monitor service, and the recording of the load history.
-kvd_folder(monitor DEPS kvd_server_grpc kvd_server_monitor_history)
+kvd_folder(monitor DEPS kvd_server_cluster_quotas kvd_server_grpc kvd_server_monitor_history)
 
 # The web console, and the public API as JSON on HTTP/1.1.
 include(console/bundle.cmake)

@@ -20,7 +20,7 @@ kvd_unit(network HOT proto/foundation/runtime/grpc proto/foundation/tls proto/ne
 kvd_unit(raft HOT NO_EXCEPTIONS raft/catchup raft/core raft/host raft/log raft/transport)
 kvd_unit(rocks HOT NO_EXCEPTIONS raft/log/rocks raft/rocks server/storage/rocks)
 kvd_unit(controller COLD NO_EXCEPTIONS shardctrler server/cluster/backup server/cluster/controller server/cluster/records
-  server/health)
+  server/cluster/quotas server/health)
 
 kvd_unit(sql_values HOT mapreduce/functions/query/syntax mapreduce/interface mapreduce/sql/values)
 kvd_unit(job_loops LOOPS mapreduce/dataflow mapreduce/functions mapreduce/sql/executor mapreduce/sql/expression

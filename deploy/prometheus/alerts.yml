@@ -326,6 +326,15 @@ groups:
           summary: "The stores retain every version since the pin's timestamp, so deletes and overwrites free no disk space. Release the pin with kvctl backup pins --release, or cancel the job that holds it."
           command: "kvctl backup pins"
           runbook: "runbook.md#pinholdshistory"
+      - alert: StorageQuota
+        expr: max by (job) (kvd_trouble{trouble="storage-quota"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The values or the history of a prefix use at least 90 % of their limit. At the limit it accepts only reads and deletes. Delete keys, write less, or raise the limit with kvctl quota set."
+          command: "kvctl quota list"
+          runbook: "runbook.md#storagequota"
       - alert: KeyspaceQuota
         expr: max by (job) (kvd_trouble{trouble="keyspace-quota"}) > 0
         for: 1m

@@ -29,6 +29,7 @@ namespace kvd {
 //  15  job outputs as bulk changes, the history record, user IDs, the setting require-delete-range
 //  16  log entries with several writes
 //  17  job limits for each submitter, spare job slots
+//  18  storage quotas, range grants, the permission monitor, compaction rules of keyspaces
 inline constexpr uint32_t kFirstClusterVersion = 1;
 inline constexpr uint32_t kAccessClusterVersion = 6;
 inline constexpr uint32_t kEtcdClusterVersion = 7;
@@ -46,7 +47,8 @@ inline constexpr uint32_t kEncryptionReportClusterVersion = 14;
 inline constexpr uint32_t kClusterVersion15 = 15;
 inline constexpr uint32_t kBatchedEntryClusterVersion = 16;
 inline constexpr uint32_t kJobSharesClusterVersion = 17;
-inline constexpr uint32_t kProgramClusterVersion = 17;
+inline constexpr uint32_t kQuotaClusterVersion = 18;
+inline constexpr uint32_t kProgramClusterVersion = 18;
 
 struct ClusterIdentity {
   uint32_t version = kFirstClusterVersion;  // in force

@@ -53,17 +53,21 @@ void KeyspaceSpec::Encode(Writer& w) const {
   w.Bytes(name);
   for (uint64_t number : {id, version, quota_bytes, uint64_t{port}, uint64_t{port_offset}})
     w.Varint(number);
-  w.Byte(deleted);
+  w.Byte(static_cast<uint8_t>((deleted ? 1 : 0) | static_cast<int>(compaction.unit) << 1));
+  if (compaction.unit != KeyspaceCompaction::Unit::kStoreFlags) w.Varint(compaction.retained);
 }
 
 KeyspaceSpec KeyspaceSpec::Decode(Reader& r) {
-  return {.name = std::string(r.Bytes()),
-          .id = r.Varint(),
-          .version = r.Varint(),
-          .quota_bytes = r.Varint(),
-          .port = static_cast<uint32_t>(r.Varint()),
-          .port_offset = static_cast<uint32_t>(r.Varint()),
-          .deleted = r.Byte() != 0};
+  KeyspaceSpec spec{.name = std::string(r.Bytes()),
+                    .id = r.Varint(),
+                    .version = r.Varint(),
+                    .quota_bytes = r.Varint(),
+                    .port = static_cast<uint32_t>(r.Varint()),
+                    .port_offset = static_cast<uint32_t>(r.Varint())};
+  uint8_t flags = r.Byte();
+  spec.deleted = (flags & 1) != 0;
+  if (flags > 1) spec.compaction = {static_cast<KeyspaceCompaction::Unit>(flags >> 1), r.Varint()};
+  return spec;
 }
 
 }  // namespace kvd

@@ -39,6 +39,22 @@ std::string KeyspaceOfServerName(std::string_view server_name);
 // A name must be a DNS label, so that it can be part of a server name.
 absl::Status CheckKeyspaceName(std::string_view name);
 
+// The history that automatic compaction retains in one keyspace.
+struct KeyspaceCompaction {
+  enum class Unit : uint8_t { kStoreFlags = 0, kSeconds = 1, kRevisions = 2 };
+  Unit unit = Unit::kStoreFlags;
+  uint64_t retained = 0;  // 0: no automatic compaction
+
+  // From a v1::EtcdCompaction.
+  template <class Message>
+  static KeyspaceCompaction Of(const Message& rule) {
+    if (rule.has_seconds()) return {Unit::kSeconds, rule.seconds()};
+    if (rule.has_revisions()) return {Unit::kRevisions, rule.revisions()};
+    return {};
+  }
+  bool operator==(const KeyspaceCompaction&) const = default;
+};
+
 // The controller's definition of a keyspace. The initial values describe the default keyspace.
 struct KeyspaceSpec {
   std::string name = kDefaultKeyspace;
@@ -50,6 +66,7 @@ struct KeyspaceSpec {
   uint32_t port = 0;
   uint32_t port_offset = 0;
   bool deleted = false;
+  KeyspaceCompaction compaction = {};  // from cluster version 18 on
 
   bool named() const { return id != 0; }
   // Its port on a store that serves the default keyspace on `default_port`; 0: it has none.

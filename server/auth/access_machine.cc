@@ -58,6 +58,23 @@ void AssignUserId(const AccessCommand& command, Timestamp now, const AccessRecor
   if (!user->has_id()) user->set_id(first ? 0 : now.value());
 }
 
+// An older leader logs the fields that it does not know, and older replicas ignore them.
+void DropVersion18Fields(v1::ChangeAccessRequest* change) {
+  if (change->has_set_quota() || change->has_remove_quota()) change->clear_change();
+  if (!change->has_grant() && !change->has_revoke()) return;
+  v1::Role* role = change->has_grant() ? change->mutable_grant() : change->mutable_revoke();
+  role->clear_range_grants();
+  role->clear_monitor();
+}
+
+bool HasPreviousPassword(const AccessCommand& command, const AccessRecord& record) {
+  return command.previous_password_hash().empty() ||
+         std::ranges::any_of(record.rules().users(), [&command](const v1::User& user) {
+           return user.name() == command.change().set_user().name() &&
+                  user.password_hash() == command.previous_password_hash();
+         });
+}
+
 absl::Status Execute(const AccessCommand& command, Timestamp now, AccessRecord* record) {
   auto* all = record->mutable_invitations();
   auto expired = [now](const Invitation& one) { return Timestamp(one.ends()) <= now; };
@@ -71,12 +88,22 @@ absl::Status Execute(const AccessCommand& command, Timestamp now, AccessRecord* 
     if (absl::Status valid = CheckBeforeVersion11(change); !valid.ok()) return valid;
     if (change.has_set_user()) change.mutable_set_user()->clear_etcd_keyspace();
   }
+  if (!command.version_18()) DropVersion18Fields(&change);
+  if (command.version_18() && !HasPreviousPassword(command, *record))
+    return absl::AbortedError("the password was changed concurrently");
   if (change.has_set_user()) AssignUserId(command, now, *record, change.mutable_set_user());
   if (command.version_15() && change.has_remove_user()) record->set_has_removed_user(true);
   return ApplyChange(change, record->mutable_rules());
 }
 
 }  // namespace
+
+bool NeedsVersion18(const AccessCommand& command) {
+  const v1::ChangeAccessRequest& change = command.change();
+  const v1::Role& role = change.has_grant() ? change.grant() : change.revoke();
+  return change.has_set_quota() || change.has_remove_quota() || role.monitor() ||
+         !role.range_grants().empty() || !command.previous_password_hash().empty();
+}
 
 absl::Status AccessMachine::Load(const RecordReader& reader, Timestamp at) {
   return storage::LoadMessage(reader, kByte, at, &record_);

@@ -1,4 +1,4 @@
-// Users, roles and invitations in the controller's group. Deterministic.
+// Users, roles, quotas and invitations in the controller's group. Deterministic.
 //
 //   command = 'a' AccessCommand
 //   record  = "a" -> AccessRecord
@@ -10,6 +10,9 @@
 #include "proto/types/record_machine.h"
 
 namespace kvd::acl {
+
+// Whether the command has fields of cluster version 18.
+bool NeedsVersion18(const internal::v1::AccessCommand& command);
 
 class AccessMachine : public RecordMachine {
  public:

@@ -1,4 +1,4 @@
-// Changes of users and roles. Pure.
+// Changes of users, roles and quotas. Pure.
 #pragma once
 
 #include "absl/status/status.h"

@@ -105,6 +105,12 @@ void Add(const v1::LeaseRequest& request, Need* need) {
 void Add(const v1::PinRequest& request, Need* need) {
   need->changes = !request.name().empty() || request.history().mark() != 0 ||
                   request.backup().state() == v1::BackupReport::DISMISSED;
+  if (need->changes || request.backup().state() != v1::BackupReport::STATE_UNSPECIFIED)
+    need->level = Level::kAdmin;
+}
+
+void Add(const v1::ShowAccessRequest& request, Need* need) {
+  if (request.password_hashes()) need->level = Level::kAdmin;
 }
 
 void Add(const v1::WatchRequest& request, Need* need) {
@@ -186,7 +192,7 @@ void AddFields(const Message& message, Need* need) {
 }
 
 // The words of the declarations beside the RPCs.
-enum class Permission : uint8_t { kAnybody, kUser, kKeys, kAdmin, kStore };
+enum class Permission : uint8_t { kAnybody, kUser, kKeys, kMonitor, kAdmin, kStore };
 enum class Audit : uint8_t { kRead, kEffect, kChange };
 
 struct Row {
@@ -209,8 +215,8 @@ template <class Request, Permission kPermission>
 void AddRow(Audit audit, Table* table) {
   static_assert(kPermission != Permission::kKeys || HasCheckedKeys<Request>,
                 "nothing checks the keys of this request: write an overload of Add");
-  constexpr Level kLevels[] = {Level::kAnybody, Level::kUser, Level::kUser, Level::kAdmin,
-                               Level::kStore};
+  constexpr Level kLevels[] = {Level::kAnybody, Level::kUser,  Level::kUser,
+                               Level::kMonitor, Level::kAdmin, Level::kStore};
   table->emplace(Request::descriptor(),
                  Row{kLevels[static_cast<size_t>(kPermission)], audit, AddFields<Request>});
 }

@@ -13,7 +13,7 @@
 namespace kvd::acl {
 
 // The least that a caller must be.
-enum class Level : uint8_t { kAnybody, kUser, kAdmin, kStore };
+enum class Level : uint8_t { kAnybody, kUser, kMonitor, kAdmin, kStore };
 
 enum class Right : uint8_t { kRead, kWrite, kJob };
 inline constexpr const char* kRightNames[] = {"read", "write", "job"};

@@ -45,16 +45,20 @@ Rights::Rights(const v1::User& user, const std::map<std::string, const v1::Role*
       etcd_keyspace_(user.etcd_keyspace()),
       requests_(user.requests_per_second()),
       bytes_(user.bytes_per_second()) {
+  auto add = [this](const auto& grant, const KeyRange& keys) {
+    const bool given[] = {grant.read(), grant.write(), grant.job()};
+    for (size_t right = 0; right < std::size(given); ++right) {
+      if (given[right]) ranges_[right].push_back(keys);
+    }
+  };
   for (const std::string& name : user.roles()) {
     admin_ = admin_ || name == kAdminRole;
     auto role = roles.find(name);
     if (role == roles.end()) continue;
-    for (const v1::Grant& grant : role->second->grants()) {
-      const bool given[] = {grant.read(), grant.write(), grant.job()};
-      for (size_t right = 0; right < std::size(given); ++right) {
-        if (given[right]) ranges_[right].push_back({grant.prefix(), PrefixEnd(grant.prefix())});
-      }
-    }
+    monitor_ = monitor_ || role->second->monitor();
+    for (const v1::Grant& grant : role->second->grants()) add(grant, PrefixRange(grant.prefix()));
+    for (const v1::RangeGrant& grant : role->second->range_grants())
+      add(grant, {grant.start(), grant.end()});
   }
   for (std::vector<KeyRange>& ranges : ranges_) ranges = Merged(std::move(ranges));
 }
@@ -112,10 +116,11 @@ bool Rights::IsGranted(const Use& use) const {
 }
 
 absl::Status Rights::Check(const Need& need) const {
-  if (need.level > (admin_ ? Level::kAdmin : Level::kUser)) {
+  if (need.level > (admin_ ? Level::kAdmin : monitor_ ? Level::kMonitor : Level::kUser)) {
     return absl::PermissionDeniedError(
         absl::StrCat("user ", name_, " may not call ", ToAbsl(need.action), ": it needs ",
-                     need.level == Level::kStore ? "a store's certificate" : "the role admin"));
+                     need.level == Level::kStore ? "a store's certificate" : "the role admin",
+                     need.level == Level::kMonitor ? ", or the permission monitor" : ""));
   }
   if (admin_) return absl::OkStatus();
   for (const Use& use : need.uses) {

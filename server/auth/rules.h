@@ -44,6 +44,7 @@ class Rights {
   const std::string& password_hash() const { return password_hash_; }
   const std::string& etcd_keyspace() const { return etcd_keyspace_; }
   bool admin() const { return admin_; }
+  bool monitors() const { return admin_ || monitor_; }
   const std::vector<KeyRange>& ranges(Right right) const {
     return ranges_[static_cast<size_t>(right)];
   }
@@ -61,6 +62,7 @@ class Rights {
   const std::string password_hash_;
   const std::string etcd_keyspace_;
   bool admin_ = false;
+  bool monitor_ = false;
   std::array<std::vector<KeyRange>, 3> ranges_;  // by Right; in order, with gaps between them
   mutable RateLimit requests_;
   mutable RateLimit bytes_;
@@ -73,6 +75,7 @@ class Rules {
 
   bool enabled() const { return enabled_; }
   uint64_t revision() const { return revision_; }
+  const std::map<std::string, Rights>& users() const { return users_; }
   // Null if there is no such user.
   const Rights* Find(const std::string& user) const;
 

@@ -52,6 +52,7 @@ void DataGroup::Detach() {
   layer_maintenance_.Stop();
   handlers_.shards.imports().Clear();
   periodic_.Stop();
+  usage_.Stop();
   proposer_.Detach();
 }
 
@@ -89,6 +90,7 @@ void DataGroup::OnRoleChange(bool leads, Term term) {
   state_.load.Clear();
   timestamps_.OnRoleChange();
   periodic_.OnRoleChange();
+  usage_.OnRoleChange();
   for (CommandHandler* handler : handlers_.All()) handler->OnRoleChange();
   proposer_.OnRoleChange();
   if (on_changes) on_changes();

@@ -9,6 +9,7 @@
 #include "server/group/group_reads.h"
 #include "server/group/periodic_tasks.h"
 #include "server/group/snapshots.h"
+#include "server/group/usage_meter.h"
 
 namespace kvd::shard {
 
@@ -41,6 +42,7 @@ class DataGroup : public raft::StateMachine, public GroupEvents {
   Handlers& handlers() { return handlers_; }
   const Handlers& handlers() const { return handlers_; }
   const ShardSizes& sizes() const { return sizes_; }
+  UsageMeter& usage() { return usage_; }
 
   GroupId group() const { return state_.group; }
   const GroupMeta& meta() const {
@@ -167,6 +169,7 @@ class DataGroup : public raft::StateMachine, public GroupEvents {
   ShardSizes sizes_;
   LayerMaintenance layer_maintenance_;
   PeriodicTasks periodic_;
+  UsageMeter usage_{&state_, &timestamps_};
 };
 
 }  // namespace kvd::shard

@@ -105,6 +105,7 @@ void Proposer::Append(const Command& command, CommandCallback callback) {
   for (const CheckedBlock& block : command.output->blocks) written += block.bytes;
   absl::Status space = CheckDisk(command, written);
   space.Update(EtcdHandler::CheckAdmitted(replica_.meta.etcd, command));
+  if (space.ok()) space = replica_.quota_guard.Check(command);
   if (!space.ok()) return callback(std::move(space));
   std::unique_ptr<raft::Proposal> proposal = std::make_unique<CommandProposal>(std::move(callback));
   raft::Batching batching = raft::Batching::kAlone;

@@ -3,9 +3,11 @@
 #include "absl/strings/escaping.h"
 #include "proto/foundation/names/user_names.h"
 #include "proto/types/error.h"
+#include "server/auth/access_machine.h"
 #include "server/auth/secrets.h"
 #include "server/cluster/records/rules_copy.h"
 #include "server/grpc/auth/audit_log.h"
+#include "shardctrler/state/types.h"
 
 namespace kvd::service {
 namespace {
@@ -34,6 +36,20 @@ class HashJob : public Job {
   Gate::Done done_;
   absl::Status status_ = absl::UnavailableError("the store is stopping");
 };
+
+absl::Status CheckPasswordSize(const char* field, const std::string& password) {
+  size_t nearest = std::clamp(password.size(), acl::kPasswordBytesMin, acl::kPasswordBytesMax);
+  return password.size() == nearest ? absl::OkStatus()
+                                    : LimitError(field, nearest, password.size(), "bytes");
+}
+
+bool MaySeeQuota(const acl::Rights* user, const std::string& prefix) {
+  auto overlaps = [keys = KeyRange{prefix, PrefixEnd(prefix)}](const KeyRange& writable) {
+    return writable.Overlaps(keys);
+  };
+  return user == nullptr || user->monitors() ||
+         std::ranges::any_of(user->ranges(acl::Right::kWrite), overlaps);
+}
 
 }  // namespace
 
@@ -109,10 +125,8 @@ void AccessService::ChangeAccess(v1::ChangeAccessRequest* request,
                                  const Answer<v1::ChangeAccessResponse>& answer) {
   if (!request->set_user().has_password()) return Propose(*request, answer);
   auto* user = request->mutable_set_user();
-  size_t bytes = user->password().size();
-  size_t nearest = std::clamp(bytes, acl::kPasswordBytesMin, acl::kPasswordBytesMax);
-  if (bytes != 0 && bytes != nearest)
-    return answer(LimitError("password", nearest, bytes, "bytes"), nullptr);
+  absl::Status valid = CheckPasswordSize("password", user->password());
+  if (!valid.ok() && !user->password().empty()) return answer(valid, nullptr);
   auto replace = [user] {
     user->set_password_hash(user->password().empty() ? "" : acl::HashPassword(user->password()));
     user->clear_password();
@@ -123,21 +137,93 @@ void AccessService::ChangeAccess(v1::ChangeAccessRequest* request,
   });
 }
 
+// The old password is checked like a login: a stolen token must not suffice to keep an account.
+void AccessService::ChangePassword(const Peer& peer, const v1::ChangePasswordRequest& request,
+                                   const Answer<v1::ChangeAccessResponse>& answer) {
+  auto rules = policy_.rules != nullptr ? policy_.rules->rules() : nullptr;
+  const acl::Rights* user = rules != nullptr ? rules->Find(peer.name) : nullptr;
+  if (user == nullptr || user->password_hash().empty()) {
+    return answer(absl::FailedPreconditionError("the caller is not a user with a password: an "
+                                                "administrator sets one with kvctl user set"),
+                  nullptr);
+  }
+  if (absl::Status valid = CheckPasswordSize("new_password", request.new_password()); !valid.ok())
+    return answer(valid, nullptr);
+  auto change = std::make_shared<v1::ChangeAccessRequest>();
+  change->mutable_set_user()->set_name(user->name());
+  auto hash = [change, password = request.new_password()] {
+    change->mutable_set_user()->set_password_hash(acl::HashPassword(password));
+    return absl::OkStatus();
+  };
+  Gate::Done propose = [this, change, previous = user->password_hash(),
+                        answer](const absl::Status& status) {
+    status.ok() ? Propose(*change, answer, previous) : answer(status, nullptr);
+  };
+  v1::LoginRequest login;
+  login.set_user(user->name());
+  login.set_password(request.old_password());
+  Login(peer, login, [this, hash, propose](const absl::Status& status, v1::LoginResponse*) {
+    status.ok() ? Hash({}, hash, propose) : propose(status);
+  });
+}
+
+void AccessService::FetchQuotas(const Answer<v1::ListQuotasResponse>& answer) {
+  internal::v1::StoreRequest request;
+  request.set_list_quotas(true);
+  caller_->ToLeader(shardctrler::kControllerGroup, std::move(request), milliseconds(4'000),
+                    [answer](const auto& response) {
+                      absl::Status status = response.status();
+                      v1::ListQuotasResponse list;
+                      if (absl::IsInvalidArgument(status))
+                        status = absl::UnimplementedError(
+                            "the controller's leader runs an older release: upgrade all stores");
+                      if (status.ok() && !list.ParseFromString(response->list_quotas()))
+                        status = absl::InternalError("the controller's response is malformed");
+                      answer(status, &list);
+                    });
+}
+
+void AccessService::ListQuotas(const Peer& peer, const v1::ListQuotasRequest& /*request*/,
+                               const Answer<v1::ListQuotasResponse>& answer) {
+  FetchQuotas(
+      [user = peer.rights, answer](const absl::Status& status, v1::ListQuotasResponse* all) {
+        v1::ListQuotasResponse visible;
+        for (const auto& entry : all->quotas()) {
+          if (MaySeeQuota(user.get(), entry.quota().prefix())) *visible.add_quotas() = entry;
+        }
+        answer(absl::IsUnimplemented(status) ? absl::OkStatus() : status, &visible);
+      });
+}
+
 void AccessService::Propose(const v1::ChangeAccessRequest& change,
-                            const Answer<v1::ChangeAccessResponse>& answer) {
+                            const Answer<v1::ChangeAccessResponse>& answer,
+                            const std::string& previous_password_hash) {
   internal::v1::AccessRequest request;
   internal::v1::AccessCommand* command = request.mutable_command();
   *command->mutable_change() = change;
   command->DiscardUnknownFields();
+  command->set_previous_password_hash(previous_password_hash);
   command->set_token_key(acl::SecretBytes(32));
   v1::ChangeAccessResponse response;
   if (change.has_invite_seconds()) {
     response.set_invitation(absl::BytesToHexString(acl::SecretBytes(24)));
     command->mutable_invitation()->set_hash(acl::Sha256(response.invitation()));
   }
-  node::AskAccess(caller_, request, kAccessTimeout, [response, answer](const auto& told) mutable {
-    if (told.ok()) *response.mutable_stores_behind() = told->stores_behind();
-    answer(told.status(), &response);
+  auto send = [this, request, response, answer] {
+    node::AskAccess(caller_, request, kAccessTimeout,
+                    [response = response, answer](const auto& told) mutable {
+                      if (told.ok()) *response.mutable_stores_behind() = told->stores_behind();
+                      answer(told.status(), &response);
+                    });
+  };
+  if (cluster_->version >= kQuotaClusterVersion || !acl::NeedsVersion18(*command)) return send();
+  // An older leader would ignore the new fields, and report success. A newer one checks the
+  // version.
+  FetchQuotas([this, send, answer](const absl::Status& status, v1::ListQuotasResponse*) {
+    if (status.ok() || cluster_->version >= kQuotaClusterVersion) return send();
+    if (!absl::IsUnimplemented(status)) return answer(status, nullptr);
+    answer(CheckClusterVersion("this change needs", kQuotaClusterVersion, cluster_->version),
+           nullptr);
   });
 }
 

@@ -8,6 +8,7 @@
 #include "kvd/internal/v1/rules.pb.h"
 #include "kvd/v1/access.grpc.pb.h"
 #include "proto/foundation/runtime/thread_worker.h"
+#include "proto/types/cluster_identity.h"
 #include "server/admission/login_queue.h"
 #include "server/auth/password_cache.h"
 #include "server/grpc/transport/unary.h"
@@ -17,8 +18,9 @@ namespace kvd::service {
 class AccessService {
  public:
   // All given outlive it.
-  AccessService(Loop* loop, node::GroupCaller* caller, const GatePolicy& policy)
-      : loop_(loop), caller_(caller), policy_(policy) {}
+  AccessService(Loop* loop, node::GroupCaller* caller, const GatePolicy& policy,
+                const ClusterIdentity* cluster)
+      : loop_(loop), caller_(caller), policy_(policy), cluster_(cluster) {}
 
   grpc::Service* service() { return &service_; }
   void Start(grpc::ServerCompletionQueue* queue, Gate* gate);
@@ -31,10 +33,17 @@ class AccessService {
                   const Answer<v1::ShowAccessResponse>& answer);
   void ChangeAccess(v1::ChangeAccessRequest* request,
                     const Answer<v1::ChangeAccessResponse>& answer);
+  void ChangePassword(const Peer& peer, const v1::ChangePasswordRequest& request,
+                      const Answer<v1::ChangeAccessResponse>& answer);
+  void ListQuotas(const Peer& peer, const v1::ListQuotasRequest& request,
+                  const Answer<v1::ListQuotasResponse>& answer);
 
  private:
   void Propose(const v1::ChangeAccessRequest& change,
-               const Answer<v1::ChangeAccessResponse>& answer);
+               const Answer<v1::ChangeAccessResponse>& answer,
+               const std::string& previous_password_hash = "");
+  // UNIMPLEMENTED if the controller's leader runs a release without quotas.
+  void FetchQuotas(const Answer<v1::ListQuotasResponse>& answer);
   // Runs `work` on the thread in the turn of `attempt`, and `done` on the loop with its result.
   void Hash(admission::LoginQueue::Attempt attempt, std::function<absl::Status()> work,
             const Gate::Done& done);
@@ -42,6 +51,7 @@ class AccessService {
   Loop* const loop_;
   node::GroupCaller* const caller_;
   const GatePolicy policy_;
+  const ClusterIdentity* const cluster_;
   KVD_SERVICE_ACCESS service_;
   bool stopped_ = false;
   admission::LoginQueue logins_{loop_};

@@ -90,6 +90,7 @@ v1::ListTroublesResponse ClusterService::OwnTroubles() const {
   if (role != nullptr && role->ready() && node::KnowsStores(*role)) {
     response.set_whole(true);
     health::ClusterView view = node::HealthOf(*role);
+    view.quotas = node_->quotas()->Reported();
     view.now_ms = loop_->WallMillis();
     for (const auto& [group, since] : leaderless_) view.leaderless[group] = loop_->Now() - since;
     health::BackgroundView background = node_->background()->View();

@@ -35,8 +35,19 @@ class KvService::ScanStream : public PagedStream<ScanStream, v1::ScanRequest, v1
                    [self = shared_from_this()] { self->ReadPage(); });
   }
 
+  // A page cannot be interrupted, and takes long where keys have many versions. An owner that has
+  // to pause for others therefore gets small pages.
+  uint32_t PageBytesNow() const {
+    constexpr uint32_t kSharedPageBytes = 16 << 10;
+    auto asked = static_cast<uint32_t>(request_.page_bytes());
+    bool pauses = owner_->loop_->Now() < ticket_->owner().paused_until + milliseconds(100);
+    if (!pauses) return asked;
+    return asked == 0 ? kSharedPageBytes : std::min(asked, kSharedPageBytes);
+  }
+
   void ReadPage() {
     if (owner_->stopped_) return Finish(absl::UnavailableError("the store is stopping"));
+    if (request_.page_bytes() <= kScanPageBytesMax) reader_->set_page_bytes(PageBytesNow());
     // The reader's pending request or timer owns it meanwhile. A reference from this stream would
     // be a cycle that outlives a stopped loop.
     std::shared_ptr<ScanReader> reader = std::move(reader_);

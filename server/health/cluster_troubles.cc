@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "proto/foundation/encoding/bytes.h"
+#include "proto/types/storage_quota.h"
 
 namespace kvd::health {
 namespace {
@@ -253,6 +254,20 @@ void AddOperation(const ClusterView& view, OperationId id, const Operation& o,
                    obstacle == view.obstacles.end() ? "" : obstacle->second)));
 }
 
+void AddQuota(const v1::ListQuotasResponse::Entry& entry, std::vector<Trouble>* out) {
+  const v1::Quota& limits = entry.quota();
+  StorageQuota quota{limits.prefix(), limits.bytes(), limits.history_bytes(),
+                     /*of_keyspace=*/limits.bytes() == entry.keyspace_quota_bytes()};
+  StorageUsage usage{entry.live_bytes(), entry.history_bytes(), entry.recent_history_bytes()};
+  if (!quota.MayReach(usage, 90)) return;
+  out->push_back(MakeTrouble(
+      TroubleKind::kStorageQuota, {.name = Printable(quota.prefix)},
+      absl::StrCat("prefix ", Printable(quota.prefix), " has ", usage.live,
+                   quota.bytes != 0 ? absl::StrCat(" of ", quota.bytes) : "",
+                   " bytes of values, and ", quota.HistoryOf(usage), " of ", quota.HistoryLimit(),
+                   " bytes of history", entry.state() == "ok" ? "" : "; writes are refused")));
+}
+
 void AddKeyspace(const v1::ListEtcdKeyspacesResponse::Entry& entry, std::vector<Trouble>* out) {
   const std::string& name = entry.keyspace().name();
   uint64_t quota = entry.keyspace().quota_bytes();
@@ -314,6 +329,7 @@ std::vector<Trouble> TroublesOf(const ClusterView& view) {
   AddCertificates(view, &out);
   AddUnencrypted(view, &out);
   for (const auto& entry : view.keyspaces.keyspaces()) AddKeyspace(entry, &out);
+  for (const auto& entry : view.quotas.quotas()) AddQuota(entry, &out);
   if (state.identity().version < view.program_version) {
     out.push_back(
         MakeTrouble(TroubleKind::kUpgradeUnfinished, {},

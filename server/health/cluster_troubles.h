@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "kvd/v1/access.pb.h"
 #include "kvd/v1/controller.pb.h"
 #include "server/health/trouble_table.h"
 #include "shardctrler/scheduler/scheduler.h"
@@ -39,6 +40,7 @@ struct ClusterView {
   // Whether each store encrypts its files, as far as that is known.
   std::map<StoreId, bool> encrypts;
   v1::ListEtcdKeyspacesResponse keyspaces;
+  v1::ListQuotasResponse quotas;
   uint64_t now_ms = 0;  // since the Unix epoch, by the clock that operations are dated with
   uint32_t program_version = 0;  // cluster version that the leader's program serves
 };

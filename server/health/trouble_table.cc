@@ -173,6 +173,11 @@ constexpr std::array<TroubleInfo, kTroubleKinds> kTable = {{
      "disk space. Release the pin with kvctl backup pins --release, or cancel the job that holds "
      "it.",
      "kvctl backup pins", "1m", ""},
+    {Kind::kStorageQuota, "storage-quota", kWarning, Scope::kCluster,
+     "The values or the history of a prefix use at least 90 % of their limit. At the limit it "
+     "accepts only reads and deletes. Delete keys, write less, or raise the limit with kvctl quota "
+     "set.",
+     "kvctl quota list", "1m", ""},
     {Kind::kKeyspaceQuota, "keyspace-quota", kWarning, Scope::kCluster,
      "An etcd keyspace uses at least 90 % of its quota. At the quota it accepts only reads, "
      "deletes and compactions. Compact it with etcdctl compact, or raise the quota.",

@@ -54,13 +54,14 @@ enum class TroubleKind : uint8_t {
   kBackupChainAbandoned,
   kBackupVerificationFailed,
   kPinHoldsHistory,
+  kStorageQuota,
   kKeyspaceQuota,
   kKeyspacePort,
   kStoreUnencrypted,
   kRequestsFailing,
   kUndoWindowEnded,
 };
-inline constexpr size_t kTroubleKinds = 41;
+inline constexpr size_t kTroubleKinds = 42;
 
 // What a trouble is about. The series of kvd_trouble, and so its alert, have a label for each part.
 enum class Scope : uint8_t {

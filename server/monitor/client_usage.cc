@@ -85,6 +85,8 @@ constexpr ClientMetric kClientMetrics[] = {
     {"kvd_client_memory_bytes", "Memory reserved for requests and responses",
      [](const v1::ClientOwner& o) { return o.memory_bytes(); }},
     {"kvd_client_streams", "Open streams", StreamsOf},
+    {"kvd_client_disk_bytes", "Estimated disk space of the keys that the owner may write",
+     [](const v1::ClientOwner& o) { return o.disk_bytes(); }},
 };
 
 }  // namespace
@@ -103,6 +105,7 @@ v1::ListClientsResponse::Store ClientUsage::List(bool connections) const {
       sums[key].Add(*owner, queue->MemoryOf(*owner));
     }
   }
+  for (const auto& [owner, bytes] : storage_->bytes()) sums[owner].total.set_disk_bytes(bytes);
   v1::ListClientsResponse::Store store;
   for (auto& [key, sum] : sums) {
     sum.total.set_kind(key.first);
@@ -152,6 +155,20 @@ void ClientUsage::Collect(service::Metrics* metrics) {
     for (const auto& [label, value] : values)
       (metrics->*set)(metric.name, metric.help, value, {{"owner", label}});
   }
+}
+
+void ClientUsage::CollectJobs(const jobs::State& jobs, service::Metrics* metrics) {
+  std::map<std::string, double> counts = {{"anonymous", 0}};
+  for (const auto& [id, entry] : jobs.jobs()) {
+    if (IsOver(entry.job.state)) continue;
+    v1::ClientOwner owner;
+    owner.set_name(NameOfOwner(entry.spec->submitter));
+    if (owner.name().empty()) owner.set_kind(v1::ClientOwner::ANONYMOUS);
+    ++counts[LabelOf(owner)];
+  }
+  for (const auto& [label, count] : counts)
+    metrics->Set("kvd_client_jobs", "Unfinished jobs; only on the controller's leader", count,
+                 {{"owner", label}});
 }
 
 }  // namespace kvd::monitor

@@ -10,25 +10,30 @@
 #include "kvd/v1/monitor.pb.h"
 #include "server/admission/request_queue.h"
 #include "server/http/metrics.h"
+#include "server/monitor/owner_storage.h"
 
 namespace kvd::monitor {
 
 class ClientUsage {
  public:
-  // The queues outlive it.
-  explicit ClientUsage(std::vector<admission::RequestQueue*> queues) : queues_(std::move(queues)) {}
+  // The queues and `storage` outlive it.
+  ClientUsage(std::vector<admission::RequestQueue*> queues, const OwnerStorage* storage)
+      : queues_(std::move(queues)), storage_(storage) {}
 
   // Without the store's ID.
   v1::ListClientsResponse::Store List(bool connections) const;
   // The addresses of the connections that the request selects.
   std::set<std::string> Select(const v1::DisconnectRequest& request) const;
   void Collect(service::Metrics* metrics);
+  // On the controller's leader.
+  void CollectJobs(const jobs::State& jobs, service::Metrics* metrics);
 
  private:
   // The first 100 owners get a label each, and the others share one.
   std::string LabelOf(const v1::ClientOwner& owner);
 
   const std::vector<admission::RequestQueue*> queues_;
+  const OwnerStorage* const storage_;
   std::set<std::string> labels_;
 };
 

@@ -2,8 +2,10 @@
 
 #include "proto/foundation/encoding/utf8.h"
 #include "server/auth/rules.h"
+#include "server/cluster/quotas/quota_role.h"
 #include "server/grpc/replica_status.h"
 #include "server/grpc/transport/disconnect.h"
+#include "server/monitor/quota_metrics.h"
 
 namespace kvd::monitor {
 
@@ -11,6 +13,14 @@ void MonitorService::Start(grpc::ServerCompletionQueue* queue, service::Gate* ga
   service::UnaryServer<decltype(service_)> server{&service_, queue, {&stopped_, gate}};
   KVD_SERVE_MONITOR(server)
   recorder_.Start();
+  storage_.Start();
+}
+
+void MonitorService::Collect(service::Metrics* metrics) {
+  clients_.Collect(metrics);
+  if (node_->controller() == nullptr || !node_->controller()->ready()) return;
+  clients_.CollectJobs(node_->jobs()->state(), metrics);
+  CollectQuotas(node_->quotas()->Reported(), metrics);
 }
 
 void MonitorService::GetCaller(const service::Peer& peer, v1::GetCallerRequest* /*request*/,
@@ -90,6 +100,7 @@ void MonitorService::Disconnect(const service::Peer& peer, v1::DisconnectRequest
 void MonitorService::Stop() {
   stopped_ = true;
   recorder_.Stop();
+  storage_.Stop();
   peers_.Stop();
 }
 
@@ -97,6 +108,7 @@ v1::GetCallerResponse MonitorService::Describe(const service::Peer& peer) const 
   v1::GetCallerResponse response;
   response.set_user(ToUtf8(peer.name));
   response.set_admin(peer.rights == nullptr || peer.rights->admin());
+  response.set_monitor(peer.rights == nullptr || peer.rights->monitors());
   response.set_store_id(node_->options().store.value());
   response.set_address(node_->options().address);
   response.set_now_ms(loop_->WallMillis());

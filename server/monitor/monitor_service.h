@@ -12,18 +12,19 @@ class MonitorService {
   // The pointers outlive it.
   MonitorService(CqLoop* loop, const raft::HostSet* hosts, node::Node* node,
                  client::GrpcNetwork* network, LoadSampler sampler,
-                 std::vector<admission::RequestQueue*> queues)
+                 std::vector<admission::RequestQueue*> queues, const node::RulesCopy* rules)
       : loop_(loop),
         hosts_(hosts),
         node_(node),
         peers_(loop, node, network),
         recorder_(loop, &peers_, std::move(sampler)),
-        clients_(std::move(queues)) {}
+        storage_(loop, &node->groups(), rules),
+        clients_(std::move(queues), &storage_) {}
 
   grpc::Service* service() { return &service_; }
   void Start(grpc::ServerCompletionQueue* queue, service::Gate* gate);
   void Stop();
-  void Collect(service::Metrics* metrics) { clients_.Collect(metrics); }
+  void Collect(service::Metrics* metrics);
 
  private:
   void GetCaller(const service::Peer& peer, v1::GetCallerRequest* request,
@@ -44,6 +45,7 @@ class MonitorService {
   node::Node* const node_;
   PeerCalls peers_;
   LoadRecorder recorder_;
+  OwnerStorage storage_;
   ClientUsage clients_;
   KVD_SERVICE_MONITOR service_;
   bool stopped_ = false;

@@ -40,9 +40,11 @@ void ControllerRoles::Create(const LocalGroup& local, uint64_t birth) {
       node_.loop, local.group.get(),
       BackgroundRole::Machines{local.background.get(), local.pins.get(), &local.jobs->state(),
                                &local.machine->state()});
-  bulk_ = std::make_unique<BulkRole>(BulkRole::Sources{node_.loop, local.group.get(), node_.caller,
-                                                       local.bulk.get(), &local.machine->state(),
-                                                       &controller_->load(), &local.jobs->state()});
+  quotas_ = std::make_unique<QuotaRole>(node_.loop, local.group.get(), node_.caller,
+                                        local.access.get(), &local.machine->state());
+  bulk_ = std::make_unique<BulkRole>(BulkRole::Sources{
+      node_.loop, local.group.get(), node_.caller, local.bulk.get(), &local.machine->state(),
+      &controller_->load(), &local.jobs->state(), quotas_.get()});
   history_ = std::make_unique<HistoryRole>(node_.loop, local.group.get(), local.history.get(),
                                            &local.machine->state());
   outputs_ = std::make_unique<OutputRole>(OutputRole::Sources{
@@ -72,6 +74,7 @@ void ControllerRoles::Destroy() {
   outputs_.reset();
   history_.reset();
   bulk_.reset();
+  quotas_.reset();
   pins_.reset();
   jobs_.reset();
   desk_.reset();
@@ -86,6 +89,7 @@ void ControllerRoles::Tick() {
   if (pins_ != nullptr) pins_->Tick();
   if (background_ != nullptr) background_->Tick();
   if (bulk_ != nullptr) bulk_->Tick();
+  if (quotas_ != nullptr) quotas_->Tick();
   if (outputs_ != nullptr) outputs_->Tick();
   if (schedules_ != nullptr) schedules_->Tick();
 }
@@ -108,6 +112,10 @@ void ControllerRoles::TakeReport(const wire::ReportRequest& request, const Store
   wire::StoreResponse response;
   *response.mutable_report() = *std::move(report);
   response.mutable_report()->set_history(history_->Describe());
+  wire::QuotaTable usage;
+  if (usage.ParseFromString(request.quotas()))
+    access_->NoteQuotaRevision(StoreId(request.store_id()), usage.revision());
+  response.mutable_report()->set_quotas(quotas_->Exchange(usage));
   background_->NoteWanted(Timestamp(request.wanted_safe_point()));
   schedules_->NoteWanted(Timestamp(request.wanted_safe_point()));
   jobs_->Want(std::min({Timestamp(request.wanted_safe_point()), pins_->Lowest(),
@@ -171,6 +179,7 @@ void ControllerRoles::AskDesk(const wire::StoreRequest& request, const StoreDone
   if (request.pin().has_backup()) return background_->HandleBackup(request.pin(), done);
   if (request.has_pin()) return pins_->Handle(request.pin(), done);
   if (request.has_backup_schedule()) return schedules_->Handle(request.backup_schedule(), done);
+  if (request.has_list_quotas()) return quotas_->List(done);
   if (request.has_bulk()) return bulk_->Handle(request.bulk(), done);
   if (request.has_list_operations()) return ListOperations(request, done);
   uint64_t cancelled = request.cancel().operation_id();

@@ -22,6 +22,7 @@ class BulkRole;
 class HistoryRole;
 class OutputRole;
 class PinRole;
+class QuotaRole;
 class ScheduleRole;
 
 class ControllerRoles {
@@ -45,6 +46,7 @@ class ControllerRoles {
   HistoryRole* history() { return history_.get(); }
   const BackgroundRole* background() const { return background_.get(); }
   const ScheduleRole* schedules() const { return schedules_.get(); }
+  QuotaRole* quotas() { return quotas_.get(); }
   const BulkRole* bulk() const { return bulk_.get(); }
 
   // Each responds with NotLeader unless this store leads the controller.
@@ -69,6 +71,7 @@ class ControllerRoles {
   std::unique_ptr<AccessRole> access_;
   std::unique_ptr<PinRole> pins_;
   std::unique_ptr<BackgroundRole> background_;
+  std::unique_ptr<QuotaRole> quotas_;
   std::unique_ptr<BulkRole> bulk_;
   std::unique_ptr<HistoryRole> history_;
   std::unique_ptr<OutputRole> outputs_;

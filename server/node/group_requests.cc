@@ -99,6 +99,20 @@ void GroupRequests::OutputStep(const wire::OutputStepRequest& request, const Sto
   });
 }
 
+void GroupRequests::Usage(const std::string& request, const StoreDone& done) {
+  wire::UsageRequest parsed;
+  if (!parsed.ParseFromString(request)) return done(absl::InvalidArgumentError("usage: malformed"));
+  auto local = node_.Leading(parsed.group_id());
+  if (!local.ok()) return done(local.status());
+  if (!(*local)->group->ready())
+    return done(absl::UnavailableError("the group's new leader is not ready yet"));
+  absl::StatusOr<std::string> usage = MeasureUsage(parsed, (*local)->group.get());
+  if (!usage.ok()) return done(usage.status());
+  wire::StoreResponse response;
+  response.set_usage(*std::move(usage));
+  done(std::move(response));
+}
+
 void GroupRequests::Pull(const wire::PullRequest& request, const StoreDone& done) {
   auto local = node_.Leading(request.group_id());
   if (!local.ok()) return done(local.status());

@@ -19,6 +19,7 @@ class GroupRequests {
   // `pieces`: of files, as an attempt before had to have them fetched.
   void OutputStep(const wire::OutputStepRequest& request, const StoreDone& done,
                   std::shared_ptr<Pieces> pieces = nullptr);
+  void Usage(const std::string& request, const StoreDone& done);
   void Pull(const wire::PullRequest& request, const StoreDone& done);
   void Fetch(const wire::FetchRequest& request, const StoreDone& done,
              std::shared_ptr<Pieces> pieces = nullptr);

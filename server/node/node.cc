@@ -151,6 +151,7 @@ void Node::Route(const wire::StoreRequest& request, const StoreDone& done) {
   switch (request.request_case()) {
     case Case::kShardStep: return requests_.ShardStep(request.shard_step(), done);
     case Case::kOutputStep: return requests_.OutputStep(request.output_step(), done);
+    case Case::kUsage: return requests_.Usage(request.usage(), done);
     case Case::kPull: return requests_.Pull(request.pull(), done);
     case Case::kFetch: return requests_.Fetch(request.fetch(), done);
     case Case::kCreateReplica: return requests_.CreateReplica(request.create_replica(), done);
@@ -164,6 +165,7 @@ void Node::Route(const wire::StoreRequest& request, const StoreDone& done) {
     case Case::kAccess:
     case Case::kBackupSchedule:
     case Case::kBulk:
+    case Case::kListQuotas:
     case Case::kListStores:
     case Case::kListGroups:
     case Case::kQuery:

@@ -57,11 +57,12 @@ class Node : public NodeEvents {
   // The snapshots, log replays and shard moves that this store runs.
   std::vector<raft::CopyProgress> DataCopies() const;
   const Importer& importer() const { return *importer_; }
-  // These five are null unless there is a replica of the controller's group here.
+  // These six are null unless there is a replica of the controller's group here.
   ControllerRole* controller() { return roles_.controller(); }
   JobsRole* jobs() { return roles_.jobs(); }
   const BackgroundRole* background() const { return roles_.background(); }
   const ScheduleRole* schedules() const { return roles_.schedules(); }
+  QuotaRole* quotas() { return roles_.quotas(); }
   const BulkRole* bulk() const { return roles_.bulk(); }
   // Null if this store has no part in jobs.
   const JobStation* station() const { return station_.get(); }

@@ -67,6 +67,7 @@ void StoreReporter::Report() {
     if (lane->dispatcher().TakeWatched()) request.mutable_report()->set_watched(true);
   }
   keyspace_sync_.Fill(request.mutable_report()->mutable_keyspaces());
+  request.mutable_report()->set_quotas(quota_sync_.Report());
   request.mutable_report()->set_wanted_safe_point(parts_.garbage->WantedSafePoint().value());
   request.mutable_report()->set_issued(node_.issued->Highest().value());
   if (node_.events->on_report) node_.events->on_report(request.mutable_report());
@@ -148,6 +149,8 @@ void StoreReporter::OnReported(absl::StatusOr<wire::StoreResponse> answer) {
 void StoreReporter::TakeAnswer(const wire::ReportResponse& report) {
   parts_.identity->TakeIdentity(report);
   TakeHistory(report.history());
+  // The author of a change waits for the confirmation.
+  if (quota_sync_.Take(report.quotas())) ReportSoon();
   parts_.garbage->Grant(Timestamp(report.granted_safe_point()));
   node_.issued->Hear(Timestamp(report.issued()));
   if (report.has_limits()) {

@@ -7,6 +7,7 @@
 
 #include "server/cluster/replicas/keyspace_sync.h"
 #include "server/cluster/replicas/load_report.h"
+#include "server/cluster/replicas/quota_sync.h"
 #include "server/node/garbage_limits.h"
 #include "server/node/group_recovery.h"
 #include "server/node/lane.h"
@@ -51,6 +52,7 @@ class StoreReporter {
   const Parts parts_;
   LoadReport load_report_;
   KeyspaceSync keyspace_sync_;
+  QuotaSync quota_sync_{node_.groups};
   MonotonicTime next_report_ = kLongAgo;
   bool reporting_ = false;
   size_t asked_anybody_ = 0;                    // how often

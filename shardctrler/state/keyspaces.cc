@@ -37,6 +37,12 @@ absl::Status Validate(const KeyspaceChange& change) {
   if (spec.port > UINT16_MAX) return LimitError("port", UINT16_MAX, spec.port, "");
   if (spec.port_offset > UINT16_MAX)
     return LimitError("port_offset", UINT16_MAX, spec.port_offset, "");
+  bool periodic = spec.compaction.unit == KeyspaceCompaction::Unit::kSeconds;
+  uint64_t retained_max = periodic ? uint64_t{365} * 24 * 3600 : INT64_MAX;
+  if (spec.compaction.retained > retained_max) {
+    return LimitError("compaction", retained_max, spec.compaction.retained,
+                      periodic ? "seconds" : "revisions");
+  }
   return CheckKeyspaceName(spec.name);
 }
 
@@ -44,14 +50,16 @@ void EncodeFields(Writer& w, const KeyspaceChange& change) {
   w.Byte(static_cast<uint8_t>(change.action));
   change.spec.Encode(w);
   w.Byte(change.sets_quota);
-  w.Byte(change.sets_port);
+  w.Byte((change.sets_port ? 1 : 0) | (change.sets_compaction ? 2 : 0));
 }
 
 bool DecodeFields(Reader& r, KeyspaceChange* change) {
   if (!DecodeEnum(r, KeyspaceChange::Action::kRelease, &change->action)) return false;
   change->spec = KeyspaceSpec::Decode(r);
   change->sets_quota = r.Byte() != 0;
-  change->sets_port = r.Byte() != 0;
+  uint8_t sets = r.Byte();
+  change->sets_port = (sets & 1) != 0;
+  change->sets_compaction = (sets & 2) != 0;
   return r.ok();
 }
 

@@ -27,6 +27,7 @@ struct KeyspaceChange {
   KeyspaceSpec spec;  // the name and the new values; for kRelease, the version
   bool sets_quota = false;
   bool sets_port = false;
+  bool sets_compaction = false;  // from cluster version 18 on
 
   bool operator==(const KeyspaceChange&) const = default;
 };

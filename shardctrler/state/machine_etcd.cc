@@ -83,6 +83,7 @@ absl::Status Machine::ChangeKeyspace(const KeyspaceChange& change, const Context
   if (change.action == Action::kCreate) spec = {.name = change.spec.name, .id = now};
   if (change.action == Action::kDelete) spec.deleted = true;
   if (change.sets_quota) spec.quota_bytes = change.spec.quota_bytes;
+  if (change.sets_compaction) spec.compaction = change.spec.compaction;
   if (change.sets_port) {
     spec.port = change.spec.port;
     spec.port_offset = change.spec.port_offset;

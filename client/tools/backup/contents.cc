@@ -8,8 +8,8 @@
 #include "client/tools/tables/descriptors.h"
 #include "proto/foundation/base/budget.h"
 #include "proto/types/etcd_keyspace.h"
-#include "proto/types/etcd_quota.h"
 #include "proto/types/own_keys.h"
+#include "proto/types/storage_quota.h"
 
 namespace kvd::backup {
 namespace {

@@ -8,7 +8,7 @@
 #include "proto/foundation/base/budget.h"
 #include "proto/foundation/base/limits.h"
 #include "proto/types/etcd_keyspace.h"
-#include "proto/types/etcd_quota.h"
+#include "proto/types/storage_quota.h"
 
 namespace kvd::etcd_import {
 namespace {

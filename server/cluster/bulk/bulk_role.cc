@@ -71,6 +71,7 @@ BulkRole::BulkRole(const Sources& sources)
                sources.caller,
                sources.machine,
                sources.cluster,
+               sources.quotas,
                std::bind_front(&BulkRole::Propose, this),
                [this] { ReportProgress(); }},
       log_(sources.loop, sources.group, sources.cluster) {}

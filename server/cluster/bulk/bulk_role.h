@@ -23,6 +23,7 @@ class BulkRole {
     const shardctrler::State* cluster;
     const shardctrler::ClusterLoad* load;
     const jobs::State* jobs;
+    QuotaRole* quotas;
   };
   explicit BulkRole(const Sources& sources);
 

@@ -83,13 +83,13 @@ void ChangeDriver::StartPhase(bool was_staging) {
   prepared_rows_ = 0;
   highest_ = prepared_at_ = Timestamp();
   problem_.clear();
+  checks_quotas_ = false;
+  if (record().phase() != BulkRecord::DECIDED) quota_check_.reset();
   if (IsInDoubt(record(), *context_->cluster)) return FindDecision();
   switch (record().phase()) {
     case BulkRecord::OPENING: return Open();
     case BulkRecord::STAGING: return;
-    case BulkRecord::LOCKING:
-      // An earlier leader may have locked some groups, and a probe has no time limit.
-      return was_staging && record().parts_size() > 1 && record().rows() > 0 ? Probe() : Prepare();
+    case BulkRecord::LOCKING: return CheckQuotas(was_staging);
     case BulkRecord::DECIDED: return Commit();
     default: return Discard();
   }
@@ -155,6 +155,25 @@ bool ChangeDriver::CheckStaged(const BulkPart& part, const Answer& answer) {
     Cancel(std::string(answer.status().message()));
   }
   return false;
+}
+
+// Unless the change was staging, an earlier leader may have locked some groups. The check then has
+// a time limit, and the probe, which has none, is omitted.
+void ChangeDriver::CheckQuotas(bool was_staging) {
+  auto lock = [this, was_staging](const absl::Status& fits) {
+    if (proposing_ || !IsCurrent()) return;
+    checks_quotas_ = false;
+    reopen_at_.reset();
+    problem_.clear();
+    if (absl::IsNotFound(fits)) return Reopen();
+    if (!fits.ok()) return Cancel(std::string(fits.message()));
+    was_staging&& record().parts_size() > 1 && record().rows() > 0 ? Probe() : Prepare();
+  };
+  quota_check_ = context_->quotas->CheckCommit(record(), lock);
+  if (quota_check_ == nullptr) return lock(absl::OkStatus());
+  checks_quotas_ = true;
+  problem_ = "its effect on a storage quota is being measured";
+  if (!was_staging) reopen_at_ = context_->loop->Now() + kLockTimeMax;
 }
 
 // Repeats the open step, which locks nothing. A group that is electing a leader then delays the

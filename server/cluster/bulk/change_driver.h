@@ -12,6 +12,7 @@
 
 #include "server/cluster/bulk/bulk_machine.h"
 #include "server/cluster/bulk/step_sender.h"
+#include "server/cluster/quotas/quota_role.h"
 
 namespace kvd::node {
 
@@ -23,6 +24,7 @@ class ChangeDriver {
     GroupCaller* caller;
     const BulkMachine* machine;
     const shardctrler::State* cluster;
+    QuotaRole* quotas;
     // Logs a command. Never calls back before it returns.
     std::function<void(const BulkCommand&, std::function<void(const absl::Status&)>)> propose;
     // Called when prepared_at() of a job's output becomes known.
@@ -44,6 +46,7 @@ class ChangeDriver {
   // Of a job's output, whose job logs the decision: the commit timestamp while all parts are
   // locked, and otherwise 0.
   Timestamp prepared_at() const { return IsCurrent() && !proposing_ ? prepared_at_ : Timestamp(); }
+  bool checks_quotas() const { return checks_quotas_; }
   // The last error of a step in this phase; empty if there was none.
   const std::string& problem() const { return problem_; }
 
@@ -61,6 +64,7 @@ class ChangeDriver {
 
   void Open();
   void OnOpened(const BulkPart& target, const Answer& answer);
+  void CheckQuotas(bool was_staging);
   void Probe();
   void Prepare();
   // Returns false, and ends the phase, if the part has lost its rows or refused the step.
@@ -87,7 +91,10 @@ class ChangeDriver {
   using Position = std::tuple<BulkRecord::Phase, uint64_t, bool>;
   Position PositionNow() const;
   std::optional<Position> position_;
+  std::shared_ptr<ChangeCheck> quota_check_;  // from locking until the groups have committed
+
   // The state of the phase.
+  bool checks_quotas_ = false;
   std::unique_ptr<StepSender> sender_;
   bool proposing_ = false;
   std::optional<MonotonicTime> reopen_at_;

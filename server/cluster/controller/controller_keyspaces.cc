@@ -138,14 +138,19 @@ absl::StatusOr<shardctrler::Command> ControllerDesk::ChangeKeyspace(
   const shardctrler::State& state = role_->state();
   absl::Status supported = CheckClusterVersion("named keyspaces need", kKeyspacesClusterVersion,
                                                state.identity().version);
+  if (request.has_compaction())
+    supported.Update(CheckClusterVersion("a compaction rule needs", kQuotaClusterVersion,
+                                         state.identity().version));
   if (!supported.ok()) return supported;
   shardctrler::KeyspaceChange change{
       .spec = {.name = request.name(),
                .quota_bytes = request.quota_bytes(),
                .port = request.port(),
-               .port_offset = request.port_offset()},
+               .port_offset = request.port_offset(),
+               .compaction = KeyspaceCompaction::Of(request.compaction())},
       .sets_quota = request.has_quota_bytes(),
-      .sets_port = request.listener_case() != Request::LISTENER_NOT_SET};
+      .sets_port = request.listener_case() != Request::LISTENER_NOT_SET,
+      .sets_compaction = request.has_compaction()};
   absl::Status valid = Validate(change);
   valid.Update(CheckKeyspacePort(state, change.spec));
   const shardctrler::KeyspaceRecord* known = state.FindKeyspace(request.name());

@@ -94,6 +94,10 @@ v1::EtcdKeyspace KeyspaceMessage(const shardctrler::KeyspaceRecord& record) {
   out.set_port_offset(record.spec.port_offset);
   out.set_deleted(record.spec.deleted);
   out.set_group_id(record.group.value());
+  auto [unit, retained] = record.spec.compaction;
+  if (unit == KeyspaceCompaction::Unit::kSeconds) out.mutable_compaction()->set_seconds(retained);
+  if (unit == KeyspaceCompaction::Unit::kRevisions)
+    out.mutable_compaction()->set_revisions(retained);
   return out;
 }
 

@@ -38,6 +38,11 @@ BulkCommand BeginCommandOf(const OutputPublisher::Output& output, uint64_t reque
   return command;
 }
 
+// A job fails at a quota, but the later runs of a continuous job try again.
+absl::Status QuotaOutcome(const OutputPublisher::Output& output, absl::string_view refusal) {
+  return output.repeated ? absl::UnavailableError(refusal) : absl::InvalidArgumentError(refusal);
+}
+
 jobs::Staged StagedAt(Timestamp at) {
   jobs::Staged staged;
   staged.at = at;
@@ -64,6 +69,7 @@ void OutputChange::Advance() {
     return;
   }
   if (change->phase() == BulkRecord::CANCELLED) {
+    if (IsQuotaRefusal(change->reason())) return Finish(QuotaOutcome(output_, change->reason()));
     std::string reason = absl::StrCat("the output's bulk change ended: ", change->reason());
     return Finish(change->reason() == kCancelledByOperator ? absl::InvalidArgumentError(reason)
                                                            : absl::UnavailableError(reason));
@@ -78,6 +84,8 @@ void OutputChange::Advance() {
     last_progress_ = now;
     if (change->round() != round_) return StartRound(*change);
     if (stager_ != nullptr) driver->NoteProgress(stager_->report());
+  } else if (driver->checks_quotas()) {
+    last_progress_ = now;
   } else if (now - last_progress_ > kOutputWaitMax) {
     Finish(absl::UnavailableError(
         absl::StrCat("the output's range cannot be locked: ", driver->problem())));
@@ -118,6 +126,8 @@ void OutputChange::OnStaged(const absl::StatusOr<OutputStager::Result>& staged) 
   stager_.reset();
   if (absl::IsNotFound(staged.status())) {
     command.set_reopen(true);
+  } else if (IsQuotaRefusal(std::string(staged.status().message()))) {
+    return Finish(QuotaOutcome(output_, staged.status().message()));
   } else if (!staged.ok()) {
     return Finish(staged.status());
   } else if (staged->lost_file) {

@@ -6,6 +6,7 @@
 #include "absl/strings/str_join.h"
 #include "mapreduce/messages/messages.h"
 #include "proto/foundation/names/user_names.h"
+#include "proto/types/error.h"
 #include "server/auth/secrets.h"
 
 namespace kvd::node {
@@ -63,7 +64,17 @@ void AccessRole::Handle(const std::string& request, const StoreDone& done) {
       !parsed.command().change().set_user().etcd_keyspace().empty())
     return done(absl::FailedPreconditionError(
         "etcd_keyspace needs cluster version 11: upgrade all stores"));
-  Change(parsed.command(), done);
+  // The version of a new cluster rises within seconds.
+  auto supported = [this, needs = acl::NeedsVersion18(parsed.command())] {
+    return CheckClusterVersion("this change needs", needs ? kQuotaClusterVersion : 0,
+                               cluster_->identity().version);
+  };
+  log_.Await(std::chrono::seconds(3), supported,
+             [this, command = parsed.command(), done](const absl::Status& status) mutable {
+               if (!status.ok()) return done(status);
+               command.set_version_18(cluster_->identity().version >= kQuotaClusterVersion);
+               Change(command, done);
+             });
 }
 
 void AccessRole::Read(const wire::AccessRequest& request, const StoreDone& done) {
@@ -105,18 +116,29 @@ void AccessRole::Change(const wire::AccessCommand& command, const StoreDone& don
   };
   log_.Await(kPollSilenceMax, possible, [this, command, done](const absl::Status& status) {
     if (!status.ok()) return done(status);
-    bool affected = AffectsRequests(machine_->record());
+    bool quotas = command.change().has_set_quota() || command.change().has_remove_quota();
+    bool affected = quotas || AffectsRequests(machine_->record());
     log_.Propose(acl::AccessMachine::kByte + command.SerializeAsString(),
-                 [this, affected, done](const absl::Status& applied) {
+                 [this, affected, quotas, done](const absl::Status& applied) {
                    if (!applied.ok()) return done(applied);
-                   affected || AffectsRequests(machine_->record()) ? AwaitStores(done)
+                   affected || AffectsRequests(machine_->record()) ? AwaitStores(quotas, done)
                                                                    : done(Wrapped({}));
                  });
   });
 }
 
-void AccessRole::AwaitStores(const StoreDone& done) {
-  auto behind = [this, revision = machine_->record().revision()] {
+std::vector<uint64_t> AccessRole::StoresWithOldQuotas(uint64_t revision) const {
+  std::vector<uint64_t> stores;
+  for (const auto& [id, store] : cluster_->stores()) {
+    bool current = quota_revisions_.contains(id) && quota_revisions_.at(id) >= revision;
+    if (!current && store.state != shardctrler::StoreState::kGone) stores.push_back(id.value());
+  }
+  return stores;
+}
+
+void AccessRole::AwaitStores(bool quotas, const StoreDone& done) {
+  auto behind = [this, quotas, revision = machine_->record().revision()] {
+    if (quotas) return StoresWithOldQuotas(revision);
     return StoresWithout([revision](const Poll& poll) { return poll.revision >= revision; });
   };
   auto everywhere = [behind] {

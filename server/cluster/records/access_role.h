@@ -36,6 +36,8 @@ class AccessRole {
   void Tick();
   // A serialized AccessRequest. Requires: the group is ready.
   void Handle(const std::string& request, const StoreDone& done);
+  // The store enforces the quotas of this revision.
+  void NoteQuotaRevision(StoreId store, uint64_t revision) { quota_revisions_[store] = revision; }
   // OK if the store takes the place of a member, or has an invitation, which is used up then.
   void CheckInvitation(const wire::JoinStoreRequest& join, const MachineLog::Done& done);
 
@@ -49,7 +51,8 @@ class AccessRole {
   void Read(const wire::AccessRequest& request, const StoreDone& done);
   void Change(const wire::AccessCommand& command, const StoreDone& done);
   // Answers once all stores have the record as it is now, or with those that lack it.
-  void AwaitStores(const StoreDone& done);
+  void AwaitStores(bool quotas, const StoreDone& done);
+  std::vector<uint64_t> StoresWithOldQuotas(uint64_t revision) const;
   // Members that have not polled lately, or whose last poll is not `good`.
   std::vector<uint64_t> StoresWithout(const std::function<bool(const Poll&)>& good) const;
   void CancelJobsWithoutRights();
@@ -60,6 +63,7 @@ class AccessRole {
   const shardctrler::State* const cluster_;
   JobsRole* const jobs_;
   std::map<StoreId, Poll> polls_;
+  std::map<StoreId, uint64_t> quota_revisions_;
   std::unique_ptr<acl::Rules> rules_;  // by which jobs were last checked
   MonotonicTime next_job_check_ = kLongAgo;
   MachineLog log_;  // destroyed first: its callbacks use the other members

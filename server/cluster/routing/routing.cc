@@ -63,9 +63,9 @@ void Routing::TakeKeyspaces(const v1::RoutingResponse& answer) {
   if (answer.whole() && !answer.groups().empty()) keyspaces_.clear();
   for (const std::string& name : answer.removed_etcd_keyspaces()) keyspaces_.erase(name);
   for (const v1::EtcdKeyspace& k : answer.etcd_keyspaces()) {
-    keyspaces_[k.name()] = {
-        {k.name(), k.id(), k.version(), k.quota_bytes(), k.port(), k.port_offset(), k.deleted()},
-        GroupId(k.group_id())};
+    keyspaces_[k.name()] = {{k.name(), k.id(), k.version(), k.quota_bytes(), k.port(),
+                             k.port_offset(), k.deleted(), KeyspaceCompaction::Of(k.compaction())},
+                            GroupId(k.group_id())};
   }
 }
 

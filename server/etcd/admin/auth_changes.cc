@@ -6,6 +6,7 @@
 #include "proto/foundation/names/user_names.h"
 #include "proto/types/etcd_keyspace.h"
 #include "server/group/etcd/errors.h"
+#include "server/group/etcd/keyspace_reader.h"
 
 namespace kvd::etcd {
 namespace {
@@ -48,30 +49,48 @@ ChangeAccessRequest::SetUser* SetUser(const std::string& name, AccessChanges* ch
   return set;
 }
 
-// kvd's prefix for a permission's keys.
-absl::StatusOr<std::string> PrefixOf(const std::string& keyspace_prefix, const std::string& key,
-                                     const std::string& range_end) {
+// kvd's keys for those of a permission.
+KeyRange PermittedKeys(const std::string& keyspace_prefix, const std::string& key,
+                       const std::string& range_end) {
   const std::string zero(1, '\0');
-  if (range_end == zero && (key.empty() || key == zero)) return keyspace_prefix;
-  std::string end = PrefixEnd(key);
-  if (!key.empty() && range_end == (end.empty() ? zero : end)) return keyspace_prefix + key;
-  return Invalid("kvd's permissions are on prefixes, not on single keys or other ranges");
+  return StoredRange(keyspace_prefix, key == zero && range_end == zero ? "" : key, range_end);
 }
 
-const kvd::v1::Grant* GrantOn(const kvd::v1::Role* role, const std::string& prefix) {
-  if (role == nullptr) return nullptr;
-  auto found = std::find_if(role->grants().begin(), role->grants().end(),
-                            [&prefix](const auto& grant) { return grant.prefix() == prefix; });
-  return found != role->grants().end() ? &*found : nullptr;
+struct EtcdGrant {
+  KeyRange keys;
+  bool read = false;
+  bool write = false;
+};
+
+// Its grants of both forms, by start key. `role` may be null.
+std::vector<EtcdGrant> GrantsOf(const kvd::v1::Role* role) {
+  std::vector<EtcdGrant> grants;
+  if (role == nullptr) return grants;
+  for (const auto& grant : role->grants())
+    grants.push_back({{grant.prefix(), PrefixEnd(grant.prefix())}, grant.read(), grant.write()});
+  for (const auto& grant : role->range_grants())
+    grants.push_back({{grant.start(), grant.end()}, grant.read(), grant.write()});
+  std::ranges::stable_sort(grants, {}, [](const EtcdGrant& grant) { return grant.keys.start; });
+  return grants;
 }
 
-void SetRights(const std::string& role, const std::string& prefix, bool read, bool write,
-               kvd::v1::Role* out) {
+bool HasGrantOn(const AccessRules& rules, const std::string& role, const KeyRange& keys) {
+  return std::ranges::count(GrantsOf(Named(rules.roles(), KvdRole(role))), keys,
+                            &EtcdGrant::keys) != 0;
+}
+
+void SetRights(const std::string& role, const EtcdGrant& rights, kvd::v1::Role* out) {
   out->set_name(KvdRole(role));
-  kvd::v1::Grant* grant = out->add_grants();
-  grant->set_prefix(prefix);
-  grant->set_read(read);
-  grant->set_write(write);
+  auto with_rights = [&rights](auto* grant) {
+    grant->set_read(rights.read);
+    grant->set_write(rights.write);
+    return grant;
+  };
+  if (rights.keys.end == PrefixEnd(rights.keys.start))
+    return with_rights(out->add_grants())->set_prefix(rights.keys.start);
+  kvd::v1::RangeGrant* grant = with_rights(out->add_range_grants());
+  grant->set_start(rights.keys.start);
+  grant->set_end(rights.keys.end);
 }
 
 // The mapping is its own inverse.
@@ -170,14 +189,15 @@ absl::Status Translate(const pb::AuthRoleGrantPermissionRequest& r, const Access
     return Invalid(absl::StrCat("permType ", r.perm().permtype(),
                                 " is not valid: use READ, WRITE or READWRITE"));
   }
-  auto prefix = PrefixOf(keyspace_prefix, r.perm().key(), r.perm().range_end());
-  if (!prefix.ok()) return prefix.status();
+  KeyRange keys = PermittedKeys(keyspace_prefix, r.perm().key(), r.perm().range_end());
+  if (keys.Empty() || (r.perm().key().empty() && r.perm().range_end().empty()))
+    return Invalid("invalid auth management");
   bool read = r.perm().permtype() != Permission::WRITE;
   bool write = r.perm().permtype() != Permission::READ;
   // Revoke first: between the two changes, the role must not have both permissions.
-  if (!(read && write) && GrantOn(Named(rules.roles(), KvdRole(r.name())), *prefix) != nullptr)
-    SetRights(r.name(), *prefix, !read, !write, out->emplace_back().mutable_revoke());
-  SetRights(r.name(), *prefix, read, write, out->emplace_back().mutable_grant());
+  if (!(read && write) && HasGrantOn(rules, r.name(), keys))
+    SetRights(r.name(), {keys, !read, !write}, out->emplace_back().mutable_revoke());
+  SetRights(r.name(), {keys, read, write}, out->emplace_back().mutable_grant());
   return absl::OkStatus();
 }
 
@@ -185,10 +205,9 @@ absl::Status Translate(const pb::AuthRoleRevokePermissionRequest& r, const Acces
                        const std::string& keyspace_prefix, AccessChanges* out) {
   absl::Status there = CheckRole(rules, r.role());
   if (!there.ok()) return there;
-  auto prefix = PrefixOf(keyspace_prefix, r.key(), r.range_end());
-  if (!prefix.ok() || GrantOn(Named(rules.roles(), KvdRole(r.role())), *prefix) == nullptr)
-    return Unfit("permission is not granted to the role");
-  SetRights(r.role(), *prefix, true, true, out->emplace_back().mutable_revoke());
+  KeyRange keys = PermittedKeys(keyspace_prefix, r.key(), r.range_end());
+  if (!HasGrantOn(rules, r.role(), keys)) return Unfit("permission is not granted to the role");
+  SetRights(r.role(), {keys, true, true}, out->emplace_back().mutable_revoke());
   return absl::OkStatus();
 }
 
@@ -212,19 +231,19 @@ absl::Status Translate(const pb::AuthRoleGetRequest& r, const AccessRules& rules
                        const std::string& keyspace_prefix, pb::AuthRoleGetResponse* out) {
   const kvd::v1::Role* role = Named(rules.roles(), KvdRole(r.role()));
   if (role == nullptr) return CheckRole(rules, r.role());
-  for (const kvd::v1::Grant& grant : role->grants()) {
-    bool whole = keyspace_prefix.starts_with(grant.prefix());
-    if ((!whole && !grant.prefix().starts_with(keyspace_prefix)) ||
-        (!grant.read() && !grant.write()))
-      continue;
+  const KeyRange keyspace{keyspace_prefix, PrefixEnd(keyspace_prefix)};
+  const std::string zero(1, '\0');
+  for (const EtcdGrant& grant : GrantsOf(role)) {
+    KeyRange keys = grant.keys.Intersection(keyspace);
+    if (keys.Empty() || (!grant.read && !grant.write)) continue;
     Permission* permission = out->add_perm();
-    permission->set_permtype(!grant.write() ? Permission::READ
-                             : grant.read() ? Permission::READWRITE
-                                            : Permission::WRITE);
-    std::string key = whole ? "" : grant.prefix().substr(keyspace_prefix.size());
-    std::string end = PrefixEnd(key);
-    permission->set_key(whole ? std::string(1, '\0') : key);
-    permission->set_range_end(end.empty() ? std::string(1, '\0') : end);
+    permission->set_permtype(!grant.write ? Permission::READ
+                             : grant.read ? Permission::READWRITE
+                                          : Permission::WRITE);
+    permission->set_key(keys == keyspace ? zero : keys.start.substr(keyspace_prefix.size()));
+    if (keys.end != keys.start + zero)
+      permission->set_range_end(keys.end == keyspace.end ? zero
+                                                         : keys.end.substr(keyspace_prefix.size()));
   }
   return absl::OkStatus();
 }

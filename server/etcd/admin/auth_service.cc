@@ -49,7 +49,8 @@ void Carry(StorePort* store, const Request& request, const AccessRules& rules,
   const std::string& prefix = x->api().view().prefix;
   if constexpr (requires { Translate(request, rules, prefix, response.get()); }) {
     const service::Peer& peer = x->caller().peer;
-    bool may = peer.rights == nullptr || peer.rights->admin() || IsAbout(peer.name, request, rules);
+    bool may =
+        peer.rights == nullptr || peer.rights->monitors() || IsAbout(peer.name, request, rules);
     answer(may ? Translate(request, rules, prefix, response.get()) : PermissionDenied());
   } else {
     auto changes = std::make_shared<AccessChanges>();

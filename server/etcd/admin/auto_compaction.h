@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "proto/foundation/runtime/time.h"
+#include "proto/types/etcd_keyspace.h"
 
 namespace kvd::etcd {
 
@@ -15,11 +16,25 @@ namespace kvd::etcd {
 struct AutoCompaction {
   Duration period{0};     // history is kept for so long; compacts as often, at least each hour
   int64_t revisions = 0;  // so many are kept; compacts every five minutes
+
+  // The keyspace's own rule, or else this one.
+  AutoCompaction With(const KeyspaceCompaction& own) const {
+    auto retained = static_cast<int64_t>(own.retained);
+    if (own.unit == KeyspaceCompaction::Unit::kSeconds)
+      return {.period = std::chrono::seconds(retained)};
+    return own.unit == KeyspaceCompaction::Unit::kRevisions ? AutoCompaction{.revisions = retained}
+                                                            : *this;
+  }
+  bool operator==(const AutoCompaction&) const = default;
 };
 
 class CompactionSchedule {
  public:
   explicit CompactionSchedule(const AutoCompaction& rule) : rule_(rule) {}
+
+  void SetRule(const AutoCompaction& rule) {
+    if (std::exchange(rule_, rule) != rule) next_ = kLongAgo;
+  }
 
   // Notes the keyspace's revision, and gives the one to compact to now; 0: none.
   int64_t Due(int64_t revision, MonotonicTime now) {
@@ -40,7 +55,7 @@ class CompactionSchedule {
   }
 
  private:
-  const AutoCompaction rule_;
+  AutoCompaction rule_;
   MonotonicTime next_ = kLongAgo;
   std::deque<std::pair<MonotonicTime, int64_t>> seen_;
 };

@@ -45,6 +45,7 @@ void KeyspaceDuty::Look() {
                    client_->view().spec.name);
     status_ = answer->status();
     open_at_ = client_->loop()->Now();
+    compaction_.SetRule(store_rule_.With(client_->view().spec.compaction));
     int64_t due = compaction_.Due(answer->revision(), open_at_);
     if (due <= std::max<int64_t>(answer->status().compact_revision(), 1)) return;
     wire::EtcdCommand command;

@@ -13,7 +13,7 @@ class KeyspaceDuty {
  public:
   // Both outlive it.
   KeyspaceDuty(KeyspaceClient* client, StorePort* store, const AutoCompaction& compaction)
-      : client_(client), store_(store), compaction_(compaction) {}
+      : client_(client), store_(store), store_rule_(compaction) {}
 
   void Start();
   void Stop() { timer_.reset(); }
@@ -29,7 +29,8 @@ class KeyspaceDuty {
 
   KeyspaceClient* const client_;
   StorePort* const store_;
-  CompactionSchedule compaction_;
+  const AutoCompaction store_rule_;
+  CompactionSchedule compaction_{store_rule_};
   std::unique_ptr<Timer> timer_;
   wire::EtcdAnswer::Status status_;
   bool looking_ = false;

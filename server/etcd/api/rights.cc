@@ -112,8 +112,8 @@ const Rules* MakeRules() {
            ProclaimRequest, ResignRequest, AuthStatusRequest, AuthUserGetRequest,
            AuthRoleGetRequest>(Level::kUser, kReads, rules);
   AddRules<LeaseGrantRequest, LeaseRevokeRequest>(Level::kUser, kChanges, rules);
-  AddRules<HashRequest, HashKVRequest, SnapshotRequest, AuthUserListRequest, AuthRoleListRequest>(
-      Level::kAdmin, kReads, rules);
+  AddRules<AuthUserListRequest, AuthRoleListRequest>(Level::kMonitor, kReads, rules);
+  AddRules<HashRequest, HashKVRequest, SnapshotRequest>(Level::kAdmin, kReads, rules);
   AddRules<DefragmentRequest, v1::LoadRequest>(Level::kAdmin, kChanges, rules);
   return rules;
 }

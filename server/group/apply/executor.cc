@@ -429,6 +429,9 @@ void Executor::PutVersion(const std::string& key, Timestamp timestamp,
   if (!recent_->empty()) recent_->Note(key, timestamp);
   const ShardDescriptor* shard = load_ != nullptr ? meta_->shards.At(key) : nullptr;
   if (shard != nullptr) load_->NoteWrite(shard->id, key, key.size() + encoded.size());
+  if (usage_ != nullptr)
+    usage_->NoteWrite(key, VersionBytes(key, version.value),
+                      version.kind == VersionKind::kTombstone);
   // No read sees an outcome.
   if (version.kind != VersionKind::kOutcome) {
     rows_->Replace(key, timestamp, encoded, caches);

@@ -10,6 +10,7 @@
 #include "server/group/etcd/stamp.h"
 #include "server/group/state/command.h"
 #include "server/group/state/group_meta.h"
+#include "server/group/usage/usage_map.h"
 #include "server/storage/mvcc/mvcc_reader.h"
 #include "server/storage/mvcc/row_cache.h"
 
@@ -17,11 +18,11 @@ namespace kvd::shard {
 
 class Executor {
  public:
-  // Writes go to `batch`, and `rows`, `recent` and `load`, if it is not null, are told of them;
+  // Writes go to `batch`, and are noted in `rows`, `recent`, and `load` and `usage` unless null;
   // reads go to `view`, which does not see the batch. All outlive the executor.
   Executor(GroupId group, const storage::View* view, GroupMeta* meta, WriterTable* writers,
            storage::WriteBatch* batch, storage::RowCache* rows, RecentWrites* recent,
-           ShardLoad* load)
+           ShardLoad* load, UsageMap* usage = nullptr)
       : group_(group),
         view_(view),
         reader_(view, group),
@@ -30,7 +31,8 @@ class Executor {
         batch_(batch),
         rows_(rows),
         recent_(recent),
-        load_(load) {}
+        load_(load),
+        usage_(usage) {}
 
   // Applies a write at `timestamp`, which is above every earlier one. INTERNAL or DATA_LOSS, beside
   // a result, means that the state could not be read: the replica must not go on.
@@ -169,6 +171,7 @@ class Executor {
   storage::RowCache* const rows_;
   RecentWrites* const recent_;
   ShardLoad* const load_;
+  UsageMap* const usage_;
   // PutVersion reuses their memory.
   std::string version_key_;
   std::string encoded_;

@@ -37,6 +37,8 @@ class Expirer {
   // Applies the command at `timestamp`. INTERNAL or DATA_LOSS: the state could not be read, and the
   // replica must not go on.
   absl::StatusOr<CommandResult> Run(const Command& command, Timestamp timestamp);
+  // After Run: the deleted keys, with their sizes in a keyspace.
+  const std::vector<std::pair<std::string, uint64_t>>& deleted() const { return due_; }
 
   // When something may be due, on the group's expiring clock; 0: a parked key can be written to.
   // Nothing: no key has a time to live.

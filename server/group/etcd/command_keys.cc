@@ -40,6 +40,12 @@ bool HasPut(const RequestOp& op) {
          std::any_of(txn.failure().begin(), txn.failure().end(), HasPut);
 }
 
+void VisitPuts(const RequestOp& op, KeyVisitor f) {
+  if (op.has_request_put()) f(op.request_put().key());
+  for (const RequestOp& nested : op.request_txn().success()) VisitPuts(nested, f);
+  for (const RequestOp& nested : op.request_txn().failure()) VisitPuts(nested, f);
+}
+
 }  // namespace
 
 CommandPtr ParseCommand(std::string_view bytes) {
@@ -63,6 +69,14 @@ bool AddsData(const internal::v1::EtcdCommand& command) {
   auto is_put = [](const mvccpb::Event& event) { return event.type() != mvccpb::Event::DELETE; };
   return command.has_grant() || !command.load().leases().empty() ||
          std::any_of(events.begin(), events.end(), is_put) || HasPut(command.operation());
+}
+
+void ForEachPutKey(const internal::v1::EtcdCommand& command, KeyVisitor f) {
+  std::string prefix = EtcdPrefixOf(command.keyspace());
+  VisitPuts(command.operation(), [&](std::string_view key) { f(StoredKey(prefix, key)); });
+  for (const mvccpb::Event& event : command.load().events()) {
+    if (event.type() != mvccpb::Event::DELETE) f(StoredKey(prefix, event.kv().key()));
+  }
 }
 
 }  // namespace kvd::etcd

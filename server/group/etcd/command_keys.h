@@ -28,5 +28,8 @@ bool ReadsRanges(const internal::v1::EtcdCommand& command);
 
 // Whether applying it may store a value.
 bool AddsData(const internal::v1::EtcdCommand& command);
+// Calls `f` with kvd's key for each put of the command, in either branch.
+void ForEachPutKey(const internal::v1::EtcdCommand& command,
+                   absl::FunctionRef<void(std::string_view)> f);
 
 }  // namespace kvd::etcd

@@ -4,7 +4,7 @@
 
 #include "proto/foundation/encoding/crc32c.h"
 #include "proto/types/etcd_keyspace.h"
-#include "proto/types/etcd_quota.h"
+#include "proto/types/storage_quota.h"
 #include "server/storage/mvcc/mvcc_key.h"
 
 namespace kvd::etcd {

@@ -8,6 +8,7 @@ void StoreBlocks(ReplicaState& replica, const OutputOwner& owner,
   RowBlockReader reader;
   for (const CheckedBlock* block : blocks) {
     batch.Put(storage::BlockKey(replica.group, record.token, block->last_key), block->block);
+    replica.quota_guard.NoteStaged(record.token, *block);
     if (!block->expiring || !reader.Open(block->block).ok()) continue;
     int64_t offset_ms = record.expiry_offset_ms.value_or(0);
     while (reader.Next()) {
@@ -36,6 +37,7 @@ void PublishLayers(ReplicaState& replica, const OutputRecord& record, const Entr
     for (const KeyRange& range : record.ranges)
       replica.row_cache.empty_ranges().Add(range, record.at);
   }
+  replica.quota_guard.NotePublished(record);
   // The new versions are in neither list of recent writes: watches and moves read the engine.
   replica.recent.changes().Skip(record.at);
   replica.recent.Skip(record.range, record.at);

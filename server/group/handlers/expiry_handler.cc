@@ -47,6 +47,8 @@ absl::StatusOr<CommandResult> ExpiryHandler::ExecuteExpire(const Command& comman
     return result;
   }
   if (result.ok() && result->deleted != 0) replica_.sweeper.NoteDeath(timestamp);
+  for (const auto& [key, bytes] : expirer.deleted())
+    replica_.usage.NoteWrite(key, VersionBytes(key, ""), /*deletes=*/true);
   return result;
 }
 

@@ -68,7 +68,10 @@ void OutputHandler::Store(const OutputEffect& effect, storage::WriteBatch& batch
     auto [begin, end] = storage::StagedBounds(replica_.group, range);
     batch.DeleteRange(begin, end);
   }
-  for (Timestamp token : effect.dropped) replica_.engine->DropBlocks(token, batch);
+  for (Timestamp token : effect.dropped) {
+    replica_.engine->DropBlocks(token, batch);
+    replica_.quota_guard.Forget(token);
+  }
   if (effect.unlocked && replica_.events.on_shards_changed) replica_.events.on_shards_changed();
 }
 

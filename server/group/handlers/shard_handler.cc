@@ -56,6 +56,7 @@ absl::Status ShardHandler::ExecuteStep(const Command& command, const EntryContex
     replica_.NoteExport(id);
     if (!effect->takes_rows) replica_.load.Forget(id);
   }
+  if (!effect->changed.empty() && !effect->takes_rows) replica_.UpdateMeteredRanges();
   if (effect->erased) {
     auto [begin, end] = storage::VersionBounds(replica_.group, *effect->erased);
     replica_.engine->Erase(*effect->erased, kTimestampMax, batch);

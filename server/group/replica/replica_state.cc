@@ -7,6 +7,7 @@
 #include "proto/foundation/base/check.h"
 #include "proto/foundation/base/fault_point.h"
 #include "proto/types/error.h"
+#include "proto/types/own_keys.h"
 
 namespace kvd::shard {
 
@@ -45,6 +46,11 @@ void ReplicaState::NoteExport(ShardId id) {
   leaves ? recent.Watch(*shard, meta.clock) : recent.Forget(id);
 }
 
+void ReplicaState::UpdateMeteredRanges() {
+  bool meters = leads && !usage.accounts().empty();
+  usage.SetServed(meters ? meta.shards.ServedParts({"", OwnKeysStart()}) : std::vector<KeyRange>());
+}
+
 void ReplicaState::ClearCaches() {
   row_cache.Clear();
   applied_times.Clear();
@@ -55,6 +61,8 @@ void ReplicaState::Reset(GroupMeta replacement) {
   meta = std::move(replacement);
   engine->Reset(std::exchange(meta.loaded_layers, {}));
   recent.Clear();
+  usage.SetServed({});
+  UpdateMeteredRanges();
   for (const auto& [start, shard] : meta.shards.shards()) NoteExport(shard.id);
   writers.Restart(meta.clock);
   recent.changes().Restart(meta.clock);

@@ -13,6 +13,7 @@
 #include "server/group/replica/command_handler.h"
 #include "server/group/replica/group_options.h"
 #include "server/group/replica/touched_keys.h"
+#include "server/group/usage/quota_guard.h"
 #include "server/storage/engine/disk_guard.h"
 #include "server/storage/layers/layered_engine.h"
 #include "server/storage/mvcc/sweeper.h"
@@ -42,7 +43,7 @@ struct ReplicaState {
   template <class Run>
   auto RunExecutor(const EntryContext& entry, Run run) {
     Executor executor(group, engine, &meta, &writers, &entry.batch, &row_cache, &recent,
-                      leads ? &load : nullptr);
+                      leads ? &load : nullptr, usage.empty() ? nullptr : &usage);
     auto result = run(executor);
     if (executor.ends_by_timestamp()) no_expiries = false;
     if (executor.last_death()) {
@@ -56,6 +57,8 @@ struct ReplicaState {
   // Starts or stops recording the writes to a shard, depending on whether it is moving away.
   void NoteExport(ShardId id);
 
+  // Call when the shards, the role or the quotas have changed.
+  void UpdateMeteredRanges();
   // Drops the caches of the engine's content.
   void ClearCaches();
   // Sets the metadata of a state that replaces the present one, and resets all that derives from
@@ -96,6 +99,8 @@ struct ReplicaState {
   storage::RowCache row_cache;
   RecentWrites recent;
   ShardLoad load;
+  UsageMap usage;
+  QuotaGuard quota_guard{&usage};
   storage::Sweeper sweeper;
   AppliedTimes applied_times;
   uint64_t requests = 0;  // reads, and applied commands other than the steps of shards

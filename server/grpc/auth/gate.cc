@@ -87,7 +87,7 @@ void NameSubmitter(const acl::Rights* user, const acl::Need& need, Gate::Message
     v1::JobSpec* spec = static_cast<v1::SubmitJobRequest*>(request)->mutable_spec();
     spec->set_submitter(user != nullptr ? user->name() : "");
     spec->set_submitter_id(user != nullptr ? user->id() : 0);
-  } else if (need.action == "ListJobs" && user != nullptr && !user->admin()) {
+  } else if (need.action == "ListJobs" && user != nullptr && !user->monitors()) {
     static_cast<v1::ListJobsRequest*>(request)->set_submitter(user->name());
     static_cast<v1::ListJobsRequest*>(request)->set_submitter_id(user->id());
   }

@@ -63,12 +63,18 @@ bool IsChecked(const Message& request) {
 TEST(NeedTest, EachBytesFieldIsCheckedOrListed) {
   // A new field belongs here only if it gives no access to stored data.
   const std::set<std::string> expected = {
-      "AppendRequest.suffix",      "BatchOperation.Append.suffix",
-      "BatchOperation.Put.value",  "Condition.value_equals",
-      "PutRequest.value",          "Query.Parameter.text",
-      "LocateRequest.start",       "LocateRequest.end",  // the shard map is visible to all users
-      "StageBlocksRequest.blocks",                       // checked against the ranges of its change
-      "WatchRequest.resume",                             // a position within the checked range
+      "ChangePasswordRequest.old_password",
+      "ChangePasswordRequest.new_password",
+      "AppendRequest.suffix",
+      "BatchOperation.Append.suffix",
+      "BatchOperation.Put.value",
+      "Condition.value_equals",
+      "PutRequest.value",
+      "Query.Parameter.text",
+      "LocateRequest.start",
+      "LocateRequest.end",          // the shard map is visible to all users
+      "StageBlocksRequest.blocks",  // checked against the ranges of its change
+      "WatchRequest.resume",        // a position within the checked range
   };
   std::set<std::string> unchecked;
   const auto* pool = v1::GetRequest::descriptor()->file()->pool();

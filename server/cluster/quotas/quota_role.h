@@ -1,0 +1,60 @@
+// The controller leader's part in storage quotas: it passes the usage of each group to the others,
+// and checks bulk changes. Lives on the store's loop.
+#pragma once
+
+#include <list>
+#include <memory>
+#include <string>
+
+#include "kvd/internal/v1/bulk_store.pb.h"
+#include "server/cluster/quotas/change_check.h"
+#include "server/cluster/quotas/quota_ledger.h"
+#include "server/group/data_group.h"
+
+namespace kvd::node {
+
+class QuotaRole {
+ public:
+  // All given outlive it. `group` is the controller's.
+  QuotaRole(Loop* loop, const shard::DataGroup* group, GroupCaller* caller,
+            const acl::AccessMachine* access, const shardctrler::State* cluster)
+      : loop_(loop), group_(group), caller_(caller), ledger_(access, cluster) {}
+  ~QuotaRole();
+
+  // Several times a second.
+  void Tick();
+
+  // The functions below require that the group is ready.
+  // Takes a store's report, and returns the serialized table of all quotas.
+  const std::string& Exchange(const internal::v1::QuotaTable& report);
+  // With the usage of the last reports.
+  v1::ListQuotasResponse Reported() { return ledger_.ToList(ledger_.Table()); }
+  // Asks the groups for their usage, and responds with the list.
+  void List(const StoreDone& done);
+
+  // Checks the staged rows; null if no quota applies. Later changes under the same quotas wait
+  // until the check is destroyed, so keep it until the groups have committed.
+  std::shared_ptr<ChangeCheck> CheckCommit(const internal::v1::BulkRecord& record,
+                                           ChangeCheck::Done done);
+
+ private:
+  struct Listing {
+    StoreDone done;
+    std::unique_ptr<UsageSurvey> survey;
+  };
+
+  void StartChecks();
+
+  Loop* const loop_;
+  const shard::DataGroup* const group_;
+  GroupCaller* const caller_;
+  QuotaLedger ledger_;
+  // Shared by the reports of a short time.
+  std::string table_;
+  uint64_t table_revision_ = 0;
+  MonotonicTime table_expires_ = kLongAgo;
+  std::list<Listing> listings_;
+  std::list<std::weak_ptr<ChangeCheck>> checks_;  // the oldest first
+};
+
+}  // namespace kvd::node
