@@ -53,7 +53,7 @@ kvd_folder(tools/etcd_import
   PRIVATE_DEPS kvd_proto_types kvd_proto_foundation_tls absl::flat_hash_map)
 
 # Runs the bulk change of a delete, a restore or an undo.
-kvd_folder(tools/atomic DEPS kvd_client kvd_proto_types)
+kvd_folder(tools/atomic DEPS kvd_client kvd_client_lib_connection kvd_proto_types)
 
 # Compares sorted rows, and writes rows in batches.
 kvd_folder(tools/rows DEPS kvd_client kvd_proto_types)
@@ -64,7 +64,7 @@ kvd_folder(tools/backup/leases DEPS kvd_client kvd_proto_archive kvd_client_lib_
 # Creates and restores backups.
 kvd_folder(tools/backup
   DEPS kvd_client_lib_bulk kvd_client_tools_atomic kvd_client_tools_backup_leases kvd_client_tools_rows kvd_client_tools_tables
-  PRIVATE_DEPS kvd_client_tools_etcd_import absl::flat_hash_map absl::time xxhash)
+  PRIVATE_DEPS kvd_client_tools_admin kvd_client_tools_etcd_import absl::flat_hash_map absl::time xxhash)
 
 # Accesses backup targets through the stores, and verifies, prunes and rekeys backups.
 kvd_folder(tools/targets DEPS kvd_client_tools_backup)

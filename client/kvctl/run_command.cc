@@ -46,7 +46,7 @@ void GroupByTopic(CLI::App& app) {
        {"status", "health", "explain", "top", "client", "verify", "doctor", "debug"}},
       {"Cluster commands", {"member", "store", "group", "shard", "config", "op", "setting"}},
       {"Backup and recovery commands", {"backup", "restore", "recover"}},
-      {"Security commands", {"cert", "auth", "user", "role"}},
+      {"Security commands", {"cert", "auth", "user", "role", "quota"}},
       {"Other commands", {"shell"}}};
   for (CLI::App* command : app.get_subcommands([](CLI::App*) { return true; })) {
     for (const auto& [topic, names] : topics) {
@@ -84,6 +84,8 @@ std::string Explain(const CLI::ParseError& error) {
 
 void Tell(const Context& context, const Failure& failure) {
   std::string message(failure.status.message());
+  if (message.empty() && absl::IsUnimplemented(failure.status))
+    message = "the store runs a release that does not support this command: upgrade all stores";
   if (client::IsPassing(failure.status) && context.has_connected() && !context.addresses.empty()) {
     std::string cause = FindTlsMismatch(context.addresses[0], context.tls_dir);
     if (!cause.empty()) message = absl::StrCat(cause, " (", message, ")");

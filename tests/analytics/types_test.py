@@ -238,7 +238,9 @@ class Types(unittest.TestCase):
             self.ctl("role", "grant", user, "read,write", prefix)
             self.ctl("user", "add", user, "--roles", user)
         self.assertEqual(self.columns("acl/part/", user="ann")["v"], "bigint inferred")
-        self.assertIn("table list PREFIX", self.ctl("table", "list", user="ann", code=8))
+        listed = self.cluster.json("table", "list", user="ann")[0]["tables"]
+        self.assertEqual([table["prefix"] for table in listed], ["acl/"])
+        self.assertIn("no read permission", self.ctl("table", "list", "z", user="ann", code=8))
         self.load("acl/part/", "b", INTEGERS, user="ann")
         for flags in MODES.values():
             self.load("acl/part/", "c", WORDS, *flags, user="ann", code=8)

@@ -101,9 +101,11 @@ class KeyspacesTest(unittest.TestCase):
         space.etcdctl("snapshot", "save", snapshot, n=1)
         self.stores.ctl("backup", "create", backup)
         restore = "restore", backup, "--prefix", ".etcd/tight:"
+        self.assertIn("12 unchanged", self.stores.ctl(*restore, "--replace", code=None))
+        space.etcdctl("del", "0")
         for words in restore, ("etcd", "import", snapshot, "--keyspace", "tight"):
-            self.assertIn("raise it", self.stores.ctl(*words, "--replace", code=None))
-        self.assertEqual(len(space.etcdctl("get", "", "--prefix", "--keys-only").split()), 12)
+            self.assertRegex(self.stores.ctl(*words, "--replace", code=None), "quota is .* raise")
+        self.assertEqual(len(space.etcdctl("get", "", "--prefix", "--keys-only").split()), 11)
         delete(self.stores, "tight")
         self.stores.ctl(*restore, "--replace")
         self.assertEqual(len(space.etcdctl("get", "", "--prefix", "--keys-only").split()), 12)

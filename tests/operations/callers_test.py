@@ -8,10 +8,11 @@ from stores import Cluster, run, until
 
 STORE = {"store"}
 ADMIN = STORE | {"admin"}
+MONITOR = ADMIN | {"operator"}
 OWNER = ADMIN | {"owner", "token"}  # all rights on a/, and the submitter of job 1
 READ = OWNER | {"reader"}
 WRITE = OWNER | {"writer"}
-USER = READ | WRITE | {"neighbour"}
+USER = READ | WRITE | MONITOR | {"neighbour"}
 UNKNOWN = {"no certificate", "revoked", "altered token"}
 ANYBODY = USER | UNKNOWN
 NO_CONNECTION = {"no TLS", "wrong CA", "expired", "other cluster's store"}
@@ -29,8 +30,8 @@ TABLE = [
     ("Access.Login", {"user": "owner", "password": b"open sesame"}, ANYBODY),
     ("Kv.Locate Cluster.Members Cluster.Health Jobs.ListJobs Jobs.ListFunctions "
      "Jobs.ListJobSettings", {}, USER),
-    ("Monitor.GetCaller", {}, USER),
-    ("Monitor.ListReplicas Monitor.GetLoad Monitor.ListClients Monitor.Disconnect", {}, ADMIN),
+    ("Monitor.GetCaller Access.ListQuotas Access.ChangePassword", {}, USER),
+    ("Monitor.ListReplicas Monitor.GetLoad Monitor.ListClients", {}, MONITOR),
     ("Monitor.ListReplicas Monitor.ListClients Monitor.Disconnect", {"own": True}, STORE),
     ("Monitor.GetLoad", {"source": "OWN_SHARE"}, STORE),
     ("Kv.Get", KEY, READ),
@@ -79,15 +80,18 @@ TABLE = [
     ("Jobs.SubmitJob", {"spec": {**SPEC, "output": {"kind": "MERGE", "prefix": b"c/"}}}, ADMIN),
     ("Jobs.GetJob Jobs.WatchJob Jobs.FetchResult Jobs.FetchLog Jobs.CancelJob",
      {"job_id": 1}, OWNER),
-    ("Access.ShowAccess Access.ChangeAccess Jobs.SetJobSetting Cluster.Status "
-     "Cluster.TransferLeadership Cluster.ChangeMembership Cluster.StartVerification "
-     "Cluster.GetVerification Cluster.RecoverGroup Cluster.ListTroubles Controller.ListStores "
+    ("Access.ShowAccess Cluster.Status Cluster.ListTroubles Controller.ListStores "
      "Controller.ListGroups Controller.Query Controller.DescribeShard Controller.ListConfigs "
-     "Controller.ListOperations Controller.ListSettings Controller.Begin Controller.Cancel "
-     "Controller.SetStoreState Controller.SetSetting Controller.Scatter Controller.Explain "
-     "Controller.SetStoreLabel Controller.Pin Controller.ListEtcdKeyspaces "
-     "Controller.ChangeEtcdKeyspace", {}, ADMIN),
-    ("Backups.ListSchedules Backups.ChangeSchedule BackupTasks.Run", {}, ADMIN),
+     "Controller.ListOperations Controller.ListSettings Controller.Explain Controller.Pin "
+     "Controller.ListEtcdKeyspaces Backups.ListSchedules", {}, MONITOR),
+    ("Access.ShowAccess", {"password_hashes": True}, ADMIN),
+    ("Controller.Pin", {"name": "pin"}, ADMIN),
+    ("Controller.Pin", {"backup": {"state": "FAILED"}}, ADMIN),
+    ("Access.ChangeAccess Jobs.SetJobSetting Cluster.TransferLeadership Cluster.ChangeMembership "
+     "Cluster.StartVerification Cluster.GetVerification Cluster.RecoverGroup Controller.Begin "
+     "Controller.Cancel Controller.SetStoreState Controller.SetSetting Controller.Scatter "
+     "Controller.SetStoreLabel Controller.ChangeEtcdKeyspace Monitor.Disconnect "
+     "Backups.ChangeSchedule BackupTasks.Run", {}, ADMIN),
     ("Stores.Call RaftTransport.Messages RaftTransport.Snapshots", {}, STORE),
     ("Cluster.Join", {"cluster_id": 1}, STORE),
 ]
@@ -96,7 +100,7 @@ TABLE = [
 def make_callers(cluster, other):
     rights = {"owner": ("read,write,job", "a/"), "reader": ("read", "a/"),
               "writer": ("write", "a/"), "neighbour": ("read,write,job", "b/"),
-              "revoked": ("read,write,job", "")}
+              "revoked": ("read,write,job", ""), "operator": ("monitor",)}
     cluster.issue("--users", ",".join(rights))
     for user, granted in rights.items():
         cluster.ctl("role", "grant", user, *granted)

@@ -1,2 +1,2 @@
 # Several users on one cluster.
-kvd_python_tests(sharing)
+kvd_python_tests(delegation quotas sharing)

@@ -1,4 +1,5 @@
 """One user's mistakes on the ports of a shared store, and the operator's view of them."""
+import base64
 import concurrent.futures
 import contextlib
 import http.client
@@ -63,6 +64,16 @@ class Sharing(unittest.TestCase):
         return [line["allowed"] for line in map(json.loads, lines)
                 if (line["user"], line["action"]) == (user, action)]
 
+    def test_many_large_http_responses_are_complete(self):
+        value = b"".join(self.values[:16])
+        as_user(self.store, "ann").call("Kv.Put", key=b"a/h", value=value)
+
+        def get(_):
+            response = self.https("ann", "POST", "/api/v1/Kv/Get", '{"key": "YS9o"}')
+            return base64.b64decode(json.load(response)["version"]["value"]) == value
+        with concurrent.futures.ThreadPoolExecutor(40) as pool:
+            self.assertTrue(all(pool.map(get, range(40))))
+
     def test_large_responses_wait_for_memory_and_are_complete(self):
         etcd, own, whole = self.etcd("ann"), as_user(self.store, "ann"), b"".join(self.values)
         own.call("Kv.Put", key=b"a/k", value=whole)
@@ -119,7 +130,7 @@ class Sharing(unittest.TestCase):
         web = self.https("cut", "POST", "/api/v1/Kv/Watch",
                          '{"range": {"start": "YS93", "end": "YS94"}}')
         self.assertEqual(len(re.findall(r"user:cut .* Watch=1", self.ctl("client", "list"))), 3)
-        self.assertRegex(self.ctl("top", "--times", 1), r"user:cut .* 3 +3 +0\n")
+        self.assertRegex(self.ctl("top", "--times", 1), r"user:cut .* 3 +3 +0 +[\d.]+ \w+\n")
         self.assertIn(b'kvd_client_streams{owner="user:cut"} 3',
                       self.https("admin", "GET", "/metrics").read())
         self.assertIn("user:NAME", self.ctl("client", "disconnect", "cut", code=1))

@@ -1,7 +1,7 @@
 // auth, user, role, store invite.
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/str_split.h"
+#include "client/kvctl/auth/access_change.h"
 #include "client/kvctl/common/context.h"
 #include "client/kvctl/common/dry_run.h"
 #include "client/kvctl/common/password.h"
@@ -17,19 +17,6 @@ namespace {
 
 using AccessChange = v1::ChangeAccessRequest;
 using AccessRules = v1::ShowAccessResponse;
-
-void ChangeAccess(const Context& context, const AccessChange& change) {
-  bool repeatable = change.has_enable() || change.has_grant() || change.has_invite_seconds();
-  auto done = OrFail(context.stores().Call(&v1::Access::Stub::ChangeAccess, change,
-                                           {repeatable, std::chrono::seconds(8)}));
-  std::cout << (context.json()                ? ToPlainJson(done)
-                : change.has_invite_seconds() ? done.invitation()
-                                              : "OK")
-            << "\n";
-  if (done.stores_behind().empty() || change.has_invite_seconds()) return;
-  std::cerr << "kvctl: not yet in effect on these stores, which are down or unreachable: "
-            << absl::StrJoin(done.stores_behind(), ", ") << "\n";
-}
 
 void AddAccessList(CLI::App* command, const Context& context,
                    std::string (*text)(const AccessRules&)) {
@@ -56,20 +43,6 @@ std::string UsersText(const AccessRules& rules) {
   }
   return Table(rows) +
          (rules.enabled() ? "" : "authentication is disabled; to enable it: kvctl auth enable\n");
-}
-
-std::string RolesText(const AccessRules& rules) {
-  std::vector<std::vector<std::string>> rows = {{"ROLE", "RIGHTS", "PREFIX"},
-                                                {kAdminRole, "all", "\"\""}};
-  for (const v1::Role& role : rules.roles()) {
-    if (role.grants().empty()) rows.push_back({role.name(), "-", "-"});
-    for (const v1::Grant& grant : role.grants()) {
-      std::string rights = absl::StrCat(grant.read() ? ",read" : "", grant.write() ? ",write" : "",
-                                        grant.job() ? ",job" : "");
-      rows.push_back({role.name(), rights.erase(0, 1), "\"" + Escape(grant.prefix()) + "\""});
-    }
-  }
-  return Table(rows);
 }
 
 void AddSetUser(CLI::App* command, const Context& context, bool create) {
@@ -121,35 +94,6 @@ void AddSetUser(CLI::App* command, const Context& context, bool create) {
     if (*file || *ask) user->set_password(read("New password"));
     if (*ask && read("Repeat the password") != user->password())
       throw Failure{absl::InvalidArgumentError("the passwords do not match")};
-    ChangeAccess(context, *change);
-  });
-}
-
-void AddSetRights(CLI::App* command, const Context& context, bool give) {
-  auto change = std::make_shared<AccessChange>();
-  v1::Role* role = give ? change->mutable_grant() : change->mutable_revoke();
-  v1::Grant* grant = role->add_grants();
-  auto rights = std::make_shared<std::string>();
-  command->add_option("role", *role->mutable_name(), "The role's name")->required();
-  command->add_option("rights", *rights, "Permissions, separated by commas: read, write, job")
-      ->required();
-  command->add_option("prefix", *grant->mutable_prefix(), "Key prefix; \"\" for all keys")
-      ->required();
-  command->callback([&context, change, grant, rights] {
-    for (absl::string_view word : absl::StrSplit(*rights, ',')) {
-      std::string right = absl::AsciiStrToLower(absl::StripAsciiWhitespace(word));
-      if (right == "read") {
-        grant->set_read(true);
-      } else if (right == "write") {
-        grant->set_write(true);
-      } else if (right == "job") {
-        grant->set_job(true);
-      } else {
-        throw Failure{absl::InvalidArgumentError("permission " + Printable(right) +
-                                                 " is not read, write or job; admin is a role")};
-      }
-    }
-    grant->set_prefix(OrFail(context.Bytes(grant->prefix())));
     ChangeAccess(context, *change);
   });
 }
@@ -218,6 +162,7 @@ void AddAccessCommands(CLI::App& app, Context& context) {
   AddSetUser(user->add_subcommand("add", "Add a user"), context, /*create=*/true);
   AddSetUser(user->add_subcommand("set", "Change a user's roles, password or limits"), context,
              /*create=*/false);
+  AddPasswordCommand(user, context);
   CLI::App* remove =
       user->add_subcommand("remove", "Remove a user, and terminate the user's streams and jobs");
   remove
@@ -230,11 +175,7 @@ void AddAccessCommands(CLI::App& app, Context& context) {
   CLI::App* role = app.add_subcommand("role", "Manage roles and their permissions on keys")
                        ->require_subcommand(1);
   AddAccessList(role->add_subcommand("list", "Show all roles"), context, RolesText);
-  AddSetRights(
-      role->add_subcommand("grant", "Grant permissions on a prefix; creates the role if needed"),
-      context, /*give=*/true);
-  AddSetRights(role->add_subcommand("revoke", "Revoke permissions on a prefix"), context,
-               /*give=*/false);
+  AddGrantCommands(role, context);
   remove = role->add_subcommand("remove", "Remove a role, and revoke it from its users");
   remove
       ->add_option("role",
@@ -242,6 +183,8 @@ void AddAccessCommands(CLI::App& app, Context& context) {
                         ->mutable_remove_role(),
                    "The role")
       ->required();
+
+  AddQuotaCommands(app, context);
 
   CLI::App* invite = app.get_subcommand("store")->add_subcommand(
       "join-token", "Print a join token for one new store (kvd --join-token-file)");

@@ -246,7 +246,7 @@ void RunRestore(Context& context, const RestoreWords& words) {
   WarnOfStaleOutputs(manifest, options.range, &stores);
   std::optional<AffectedObjects> affected;
   if (words.replace) affected.emplace(context, options.range).Print();
-  RestoreKeyspaces(chain, contents, options, &stores);
+  RestoreKeyspaces(chain, contents, options, OrFail(context.client()), &stores);
   std::unique_ptr<Bulk> bulk = BulkForRestore(context, words, options.range);
   options.bulk = bulk.get();
   if (bulk != nullptr) {
@@ -320,11 +320,12 @@ void AddRestoreCommand(CLI::App& app, Context& context) {
       "--no-atomic", words->no_atomic,
       "Use ordinary writes: other writers do not wait, but an interruption leaves a part");
   command
-      ->add_option("--only", words->only,
-                   "Restore no keys, but these of users,roles,settings; also into the same cluster")
+      ->add_option(
+          "--only", words->only,
+          "Restore no keys, but these of users,roles,settings,quotas; also into the same cluster")
       ->delimiter(',')
       ->allow_extra_args(false)
-      ->check(CLI::IsMember({"users", "roles", "settings"}))
+      ->check(CLI::IsMember({"users", "roles", "settings", "quotas"}))
       ->excludes("--prefix", "--range", "--keys-only");
   AddReadRateOption(command, "unlimited", &words->target);
   command->callback([&context, words] { RunRestore(context, *words); });

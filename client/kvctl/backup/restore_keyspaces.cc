@@ -3,6 +3,7 @@
 #include <iostream>
 
 #include "absl/strings/str_cat.h"
+#include "client/kvctl/backup/restore_growth.h"
 #include "client/kvctl/common/context.h"
 #include "client/tools/etcd_import/keyspaces.h"
 #include "proto/types/etcd_keyspace.h"
@@ -45,11 +46,25 @@ void FitQuota(uint64_t bytes, const etcd_import::KeyspaceEntry* existing, v1::Et
   std::cerr << "kvctl: warning: " << problem << ": using " << saved->quota_bytes() << "\n";
 }
 
+// Throws if the keys that differ do not fit the existing keyspaces. Returns false if the cluster or
+// the chain does not support this check.
+bool CheckDifferenceFits(const std::vector<backup::Link>& chain, backup::RestoreOptions options,
+                         Client* client, client::AnyStore* stores) {
+  options.range = options.range.Intersection(EtcdRegion());
+  options.stores = stores;
+  backup::KeyspaceGrowth growth = OrFail(backup::KeyspaceGrowth::Read(stores, options.range));
+  if (!growth.has_quotas()) return false;
+  if (!OrFail(AddRestoreGrowth(chain, options, client, &growth))) return false;
+  OrFail(growth.Check("restore"));
+  return true;
+}
+
 void CreateFromBackup(const v1::EtcdKeyspace& keyspace, client::AnyStore* stores) {
   v1::ChangeEtcdKeyspaceRequest create;
   create.set_action(create.CREATE);
   create.set_name(keyspace.name());
   create.set_quota_bytes(keyspace.quota_bytes());
+  if (keyspace.has_compaction()) *create.mutable_compaction() = keyspace.compaction();
   keyspace.port() != 0 ? create.set_port(keyspace.port())
                        : create.set_port_offset(keyspace.port_offset());
   auto created = etcd_import::ChangeKeyspace(stores, create);
@@ -67,13 +82,15 @@ void CreateFromBackup(const v1::EtcdKeyspace& keyspace, client::AnyStore* stores
 }  // namespace
 
 void RestoreKeyspaces(const std::vector<backup::Link>& chain, const backup::Contents& contents,
-                      const backup::RestoreOptions& options, client::AnyStore* stores) {
+                      const backup::RestoreOptions& options, Client* client,
+                      client::AnyStore* stores) {
+  bool checked = contents.etcd_keys && CheckDifferenceFits(chain, options, client, stores);
   auto needed = NeededKeyspaces(chain, contents, options);
   if (needed.empty()) return;
   auto existing = OrFail(etcd_import::ListKeyspaces(stores));
   std::erase_if(existing, [](const auto& entry) { return entry.second.keyspace().deleted(); });
   for (const auto& [name, bytes] : contents.keyspaces) {
-    if (needed.contains(name))
+    if (needed.contains(name) && !(checked && existing.contains(name)))
       FitQuota(bytes, existing.contains(name) ? &existing.at(name) : nullptr, &needed.at(name));
   }
   for (const auto& [name, keyspace] : needed) {

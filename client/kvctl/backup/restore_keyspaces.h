@@ -11,6 +11,7 @@ namespace kvd::kvctl {
 
 // Keyspaces that exist keep their definitions. Throws a Failure.
 void RestoreKeyspaces(const std::vector<backup::Link>& chain, const backup::Contents& contents,
-                      const backup::RestoreOptions& options, client::AnyStore* stores);
+                      const backup::RestoreOptions& options, Client* client,
+                      client::AnyStore* stores);
 
 }  // namespace kvd::kvctl

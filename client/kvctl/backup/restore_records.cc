@@ -13,8 +13,9 @@ namespace kvd::kvctl {
 namespace {
 
 backup::RecordPlan PlanAllRecords(const backup::Manifest& manifest, client::AnyStore* stores) {
-  return OrFail(backup::PlanRecords(manifest, {.users = true, .roles = true, .settings = true},
-                                    "; --keys-only restores no users and settings", stores));
+  return OrFail(backup::PlanRecords(
+      manifest, {.users = true, .roles = true, .settings = true, .quotas = true},
+      "; --keys-only restores no users and settings", stores));
 }
 
 }  // namespace
@@ -54,9 +55,9 @@ void RestoreOnlyRecords(const Context& context, const backup::Manifest& manifest
     return std::count(kinds.begin(), kinds.end(), kind) != 0;
   };
   client::AnyStore stores = context.stores();
-  backup::RecordPlan plan =
-      OrFail(backup::PlanRecords(manifest, {has("users"), has("roles"), has("settings"), replace},
-                                 "; nothing was changed", &stores));
+  backup::RecordPlan plan = OrFail(backup::PlanRecords(
+      manifest, {has("users"), has("roles"), has("settings"), replace, has("quotas")},
+      "; nothing was changed", &stores));
   for (const std::string& warning : plan.warnings) PrintBackupNote(warning + " without --replace");
   std::vector<std::string> quoted;
   for (const backup::RecordChange& change : plan.changes) {

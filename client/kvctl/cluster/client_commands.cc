@@ -29,16 +29,16 @@ void DisconnectClient(const Context& context, const std::string& target) {
                                : absl::StrCat("connections closed: ", done.connections()))
             << "\n";
   if (!done.failed_stores().empty()) {
-    throw Failure{
-        absl::UnavailableError("these stores did not respond, and may still have connections: " +
-                               absl::StrJoin(done.failed_stores(), ", "))};
+    throw Failure{absl::UnavailableError(
+        "these stores did not respond or run an older release, and may still have connections: " +
+        absl::StrJoin(done.failed_stores(), ", "))};
   }
   if (done.connections() != 0) return;
-  throw Failure{
-      absl::NotFoundError(absl::StrCat(
-          "no open connection matches '", target,
-          "'; give user:NAME, keyspace:NAME, IP or IP:PORT, as kvctl client list shows them")),
-      kNothing};
+  throw Failure{absl::NotFoundError(absl::StrCat(
+                    "no open connection matches '", target,
+                    "'; give user:NAME, keyspace:NAME, IP or IP:PORT, as kvctl client list shows "
+                    "them. That list includes recently closed connections")),
+                kNothing};
 }
 
 }  // namespace

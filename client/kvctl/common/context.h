@@ -47,6 +47,7 @@ struct Context {
   client::AnyStore stores() const { return {answering(), timeout(), security()}; }
   // Of all channels. Throws a Failure if the credentials can't be used.
   const Security& security() const;
+  const Credentials& credentials() const;
   // Whether a command has tried to connect.
   bool has_connected() const { return credentials_.has_value(); }
   // The addresses, with one that answers to the front. Asked once a command.
@@ -62,8 +63,6 @@ struct Context {
   void Forget() { answering_.clear(); }
 
  private:
-  const Credentials& credentials() const;
-
   mutable std::optional<Credentials> credentials_;
   mutable std::optional<Security> security_;
   std::unique_ptr<Client> client_;

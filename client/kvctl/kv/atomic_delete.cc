@@ -12,6 +12,7 @@
 #include "client/kvctl/common/cancel_on_signal.h"
 #include "client/kvctl/common/undo_hint.h"
 #include "client/kvctl/transfer/restore_checks.h"
+#include "client/lib/connection/caller.h"
 #include "client/tools/atomic/atomic_change.h"
 #include "client/tools/backup/source.h"
 #include "client/tools/tables/descriptors.h"
@@ -25,7 +26,7 @@ constexpr uint64_t kCountSeconds = 600;
 
 // False also if the user may not list the settings.
 bool HasShortHistory(client::AnyStore* stores) {
-  auto listed = stores->Call(&v1::Controller::Stub::ListSettings, {});
+  auto listed = client::CallIfMonitor(stores, &v1::Controller::Stub::ListSettings);
   return listed.ok() &&
          std::none_of(listed->settings().begin(), listed->settings().end(), [](const auto& one) {
            return (one.name() == "undo-window-s" || one.name() == "history-retention-s") &&

@@ -1,7 +1,9 @@
 // etcd keyspace.
 #include <iostream>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "client/kvctl/common/context.h"
 #include "client/kvctl/common/dry_run.h"
 #include "client/kvctl/text/format.h"
@@ -12,6 +14,7 @@
 #include "kvd/v1/cluster.grpc.pb.h"
 #include "kvd/v1/controller.grpc.pb.h"
 #include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/units/duration.h"
 #include "proto/foundation/units/size.h"
 #include "proto/types/cluster_identity.h"
 #include "proto/types/etcd_keyspace.h"
@@ -26,11 +29,41 @@ void WarnOfPorts(const etcd_import::KeyspaceEntry& entry) {
     std::cerr << "kvctl: warning: keyspace " << entry.keyspace().name() << ": " << error << "\n";
 }
 
+std::string CompactionText(const v1::EtcdCompaction& rule) {
+  if (rule.seconds() != 0) return absl::FormatDuration(absl::Seconds(rule.seconds()));
+  if (rule.revisions() != 0) return absl::StrCat(rule.revisions(), "rev");
+  return rule.rule_case() == rule.RULE_NOT_SET ? "default" : "off";
+}
+
+v1::EtcdCompaction ParseCompaction(const std::string& text) {
+  v1::EtcdCompaction rule;
+  absl::string_view digits = text;
+  bool revisions = absl::ConsumeSuffix(&digits, "rev") || absl::ConsumeSuffix(&digits, "revisions");
+  uint64_t number = 0;
+  if (text == "off" || text == "0") {
+    rule.set_seconds(0);
+  } else if (revisions && absl::SimpleAtoi(digits, &number)) {
+    rule.set_revisions(number);
+  } else if (text != "default") {
+    auto period = units::ParseDuration("--compaction", text,
+                                       {.min = absl::Seconds(1), .max = absl::Hours(24 * 365)});
+    if (!period.ok()) {
+      throw Failure{absl::InvalidArgumentError(
+          absl::StrCat(period.status().message(),
+                       "; the other values are revisions such as 1000rev, off and default"))};
+    }
+    rule.set_seconds(
+        static_cast<uint64_t>(absl::ToInt64Seconds(absl::Ceil(*period, absl::Seconds(1)))));
+  }
+  return rule;
+}
+
 void ShowKeyspaces(const Context& context) {
   auto list = OrFail(context.stores().Call(&v1::Controller::Stub::ListEtcdKeyspaces, {}));
   auto number = [](auto value) { return value == 0 ? "-" : absl::StrCat(value); };
-  std::vector<std::vector<std::string>> rows = {
-      {"NAME", "STATE", "PORT", "SIZE", "QUOTA", "REVISION", "GROUP", "LEADER", "PREFIX"}};
+  std::vector<std::vector<std::string>> rows = {{"NAME", "STATE", "PORT", "SIZE", "QUOTA",
+                                                 "REVISION", "GROUP", "LEADER", "PREFIX",
+                                                 "COMPACTION"}};
   for (const auto& entry : list.keyspaces()) {
     const v1::EtcdKeyspace& k = entry.keyspace();
     rows.push_back({k.name(), entry.state(),
@@ -38,7 +71,7 @@ void ShowKeyspaces(const Context& context) {
                     entry.leader_store_id() == 0 ? "-" : HumanBytes(entry.bytes()),
                     k.quota_bytes() == 0 ? "-" : HumanBytes(k.quota_bytes()),
                     number(entry.revision()), number(k.group_id()), number(entry.leader_store_id()),
-                    entry.prefix()});
+                    entry.prefix(), CompactionText(k.compaction())});
     WarnOfPorts(entry);
   }
   std::cout << (context.json() ? ToPlainJson(list) + "\n" : Table(rows));
@@ -48,6 +81,11 @@ void RunKeyspaceChange(const Context& context, const KeyspaceChange& change) {
   OrFail(CheckKeyspaceName(change.name()));
   client::AnyStore stores = context.stores();
   etcd_import::KeyspaceEntry entry = OrFail(etcd_import::ChangeKeyspace(&stores, change));
+  // An older store ignores the field.
+  if (change.compaction().rule_case() != v1::EtcdCompaction::RULE_NOT_SET &&
+      !entry.keyspace().has_compaction())
+    throw Failure{
+        absl::FailedPreconditionError("--compaction was not applied: it needs cluster version 18")};
   std::cout << (context.json() ? ToPlainJson(entry) : "OK") << "\n";
   WarnOfPorts(entry);
   if (!entry.port_errors().empty() && change.port() != 0)
@@ -86,6 +124,10 @@ void AddDefineKeyspace(CLI::App* command, const Context& context, KeyspaceChange
                          "--port-offset", [change](uint32_t n) { change->set_port_offset(n); },
                          "Its port is this much above each store's --etcd-listen port")
                      ->excludes(port);
+  auto rule = std::make_shared<std::string>();
+  auto* compaction = command->add_option("--compaction", *rule,
+                                         "History that automatic compaction retains: such as 1h or "
+                                         "1000rev; off; default: the stores' flags");
   CLI::Option* inherit = nullptr;
   if (action == KeyspaceChange::CREATE) {
     inherit =
@@ -93,11 +135,13 @@ void AddDefineKeyspace(CLI::App* command, const Context& context, KeyspaceChange
             ->description(
                 "Below cluster version 15: reuse a deleted keyspace's name, exposing its history");
   }
-  command->callback([&context, change, size, quota, port, offset, inherit] {
+  command->callback([&context, change, size, quota, port, offset, rule, compaction, inherit] {
+    if (*compaction) *change->mutable_compaction() = ParseCompaction(*rule);
     if (inherit != nullptr && !*inherit) RefuseRetainedHistory(context, change->name());
     if (*quota) change->set_quota_bytes(OrFail(units::ParseSize("--quota", *size)));
-    if (change->action() == KeyspaceChange::UPDATE && !*quota && !*port && !*offset)
-      throw Failure{absl::InvalidArgumentError("specify --quota, --port or --port-offset")};
+    if (change->action() == KeyspaceChange::UPDATE && !*quota && !*port && !*offset && !*compaction)
+      throw Failure{
+          absl::InvalidArgumentError("specify --quota, --compaction, --port or --port-offset")};
     RunKeyspaceChange(context, *change);
   });
 }
@@ -142,8 +186,8 @@ void AddKeyspaceCommands(CLI::App* etcd, Context& context) {
   });
   AddDefineKeyspace(group->add_subcommand("create", "Create a keyspace"), context,
                     KeyspaceChange::CREATE);
-  AddDefineKeyspace(group->add_subcommand("set", "Change a keyspace's quota or port"), context,
-                    KeyspaceChange::UPDATE);
+  AddDefineKeyspace(group->add_subcommand("set", "Change a keyspace's quota, compaction or port"),
+                    context, KeyspaceChange::UPDATE);
   AddDeleteKeyspace(group->add_subcommand("delete", "Delete a keyspace with its keys and leases"),
                     context);
 }

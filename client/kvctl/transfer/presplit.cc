@@ -5,6 +5,7 @@
 #include <thread>
 
 #include "client/kvctl/common/controller_calls.h"
+#include "client/lib/connection/caller.h"
 #include "client/tools/tables/descriptors.h"
 #include "proto/foundation/base/budget.h"
 #include "proto/types/error.h"
@@ -90,6 +91,9 @@ absl::Status SpreadRange(Context& context, const IncomingRows& rows,
   // Half of the default size at which the cluster splits a shard.
   const auto shard_bytes = Budget<uint64_t>(32 << 20, 32 << 10);
   if (rows.bytes < 2 * shard_bytes) return absl::OkStatus();
+  client::AnyStore stores = context.stores();
+  if (auto caller = client::CallerOf(&stores); !caller.ok() || !caller->admin())
+    return caller.status();
   RangeSpreader spreader(context, cancel);
   auto groups = spreader.CountDataGroups();
   if (!groups.ok() || *groups < 2) return groups.status();

@@ -4,6 +4,7 @@
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/transfer/transfer_commands.h"
 #include "client/kvctl/transfer/transfer_progress.h"
+#include "client/lib/connection/caller.h"
 #include "client/tools/tables/type_scan.h"
 #include "client/tools/types/declarations.h"
 #include "client/tools/types/table_names.h"
@@ -70,18 +71,32 @@ void PrintTable(const Context& context, const std::string& prefix, const TableDe
   std::cout << Record(fields) << "\n" << Table(rows);
 }
 
+// The tables of which the user may read some rows with this prefix.
+TableCatalog ReadableTables(Context& context, const std::string& start) {
+  client::AnyStore stores = context.stores();
+  v1::GetCallerResponse caller = OrFail(client::CallerOf(&stores));
+  if (caller.admin()) caller.add_readable();
+  TableCatalog catalog;
+  bool permitted = start.empty();
+  for (const v1::KeyRange& readable : caller.readable()) {
+    KeyRange keys{readable.start(), readable.end()};
+    keys = keys.Contains(DescriptorKeys(PrefixRange(start)))
+               ? PrefixRange(start)
+               : keys.Intersection(PrefixRange(start));
+    if (keys.Empty()) continue;
+    permitted = true;
+    catalog.merge(OrFail(tables::ReadCatalog(OrFail(context.client()), keys)));
+  }
+  if (permitted) return catalog;
+  throw Failure{absl::PermissionDeniedError(absl::StrCat(
+      "user ", caller.user(), " has no read permission under the prefix ", Printable(start)))};
+}
+
 void ListTables(Context& context, const std::string& argument) {
   std::string start = OrFail(context.Bytes(argument));
-  Client* client = OrFail(context.client());
-  // ReadCatalog omits the descriptors that the user may not read, which would look like no tables.
-  absl::Status readable = tables::HasKeys(client, DescriptorKeys(PrefixRange(start))).status();
-  if (absl::IsPermissionDenied(readable)) {
-    throw Failure{absl::PermissionDeniedError(absl::StrCat(
-        readable.message(), "; kvctl table list PREFIX lists the tables under a readable prefix"))};
-  }
   std::vector<std::vector<std::string>> rows = {{"NAME", "PREFIX", "FORMAT", "COLUMNS", "STATE"}};
   std::vector<std::string> objects;
-  for (const auto& [prefix, table] : OrFail(tables::ReadCatalog(client, PrefixRange(start)))) {
+  for (const auto& [prefix, table] : ReadableTables(context, start)) {
     if (!prefix.starts_with(start)) continue;
     objects.push_back(TableJson(prefix, table));
     const char* typed = table.types.empty() ? "untyped" : "typed";
@@ -146,7 +161,7 @@ void AddTableCommands(CLI::App& app, Context& context) {
     command->add_option("name", args->name, "The table's name in SQL, or its prefix")->required();
     return command;
   };
-  CLI::App* list = group->add_subcommand("list", "List the tables");
+  CLI::App* list = group->add_subcommand("list", "List the tables that the user may read");
   list->add_option("prefix", args->name, "Only tables whose prefix starts with this");
   list->callback([&context, args] { ListTables(context, args->name); });
   add("show", "Show a table's format, columns and types")->callback([&context, args] {

@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/lib/bulk/sorting_writer.h"
+#include "client/lib/connection/caller.h"
 #include "client/lib/kv/security.h"
 #include "kvd/v1/cluster.grpc.pb.h"
 #include "proto/types/cluster_identity.h"
@@ -39,10 +40,10 @@ class BulkImpl : public Bulk {
 
  private:
   absl::Status CheckVersion() {
-    auto store = connection_->stores.Call(&v1::Cluster::Stub::Status, v1::StatusRequest());
+    auto store = CallIfMonitor(&connection_->stores, &v1::Cluster::Stub::Status);
     if (store.ok() && store->cluster_version() >= kBulkClusterVersion) return absl::OkStatus();
     if (!store.ok() && !absl::IsPermissionDenied(store.status())) return store.status();
-    // Only administrators may read the version, and a store of a new cluster learns it late. The
+    // Only operators may read the version, and a store of a new cluster learns it late. The
     // controller knows it. No change has the ID 0, so this call has no effect.
     absl::Status probe =
         connection_->stores.Call(&v1::Bulk::Stub::KeepChange, v1::KeepChangeRequest()).status();

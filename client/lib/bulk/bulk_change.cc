@@ -59,6 +59,7 @@ BulkChange::Response BulkChange::Call(Method<Request> method, const Request& req
 absl::Status BulkChange::Accept(Response response) {
   if (!response.ok()) return response.status();
   state_ = *std::move(response);
+  if (state_.over_quota()) return absl::ResourceExhaustedError(state_.reason());
   if (state_.state() == v1::ChangeResponse::CANCELLED) {
     return absl::AbortedError(
         absl::StrCat("bulk change ", state_.change_id(), " was cancelled: ", state_.reason()));

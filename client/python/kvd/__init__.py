@@ -11,7 +11,7 @@ from kvd._core.batch.job_spec import Code
 from kvd.errors import (
     Aborted, ClientClosed, ConditionFailed, Corruption, DiskFull, Error, FailedPrecondition,
     ForkError, HistoryDiscarded, InvalidArgument, JobFailed, LeaseLost, LimitExceeded, NotFound,
-    OutcomeUnknown, PermissionDenied, Timeout, Unauthenticated, WaitTimeout)
+    OutcomeUnknown, PermissionDenied, QuotaExceeded, Timeout, Unauthenticated, WaitTimeout)
 from kvd.model import (
     BatchResult, BulkResult, Change, Changes, Condition, Entry, Health, JobStatus, Leader,
     LeaseInfo, Operation)
@@ -23,8 +23,8 @@ __all__ = [
     "Error", "FailedPrecondition", "ForkError", "Health", "HistoryDiscarded", "InvalidArgument",
     "Job", "JobFailed", "JobStatus", "Jobs", "Leader", "Lease", "LeaseInfo", "LeaseLost",
     "LimitExceeded", "Lock", "NotFound", "Operation", "OutcomeUnknown", "PermissionDenied",
-    "Pipeline", "Queue", "Scan", "SqlResult", "Timeout", "Transaction", "Unauthenticated",
-    "WaitTimeout", "Watcher", "Work", "aio", "connect"]
+    "Pipeline", "Queue", "QuotaExceeded", "Scan", "SqlResult", "Timeout", "Transaction",
+    "Unauthenticated", "WaitTimeout", "Watcher", "Work", "aio", "connect"]
 
 # A program that has generated its own stubs can still import them from `kvd.v1`.
 __path__ = pkgutil.extend_path(__path__, __name__)

@@ -69,6 +69,10 @@ class DiskFull(Error):
     """The cluster accepts no more data. Reads and deletes still work."""
 
 
+class QuotaExceeded(Error):
+    """A storage quota has refused the write. Nothing was applied."""
+
+
 class Corruption(Error):
     """A value does not match its checksum."""
 

@@ -1,5 +1,6 @@
 #include "client/tools/backup/cluster_records.h"
 
+#include "client/tools/admin/access_support.h"
 #include "client/tools/etcd_import/keyspaces.h"
 #include "kvd/v1/access.grpc.pb.h"
 #include "kvd/v1/controller.grpc.pb.h"
@@ -87,9 +88,10 @@ absl::Status ApplyRecordChange(const RecordChange& change, client::AnyStore* sto
   if (const auto* setting = std::get_if<v1::SetJobSettingRequest>(&change.request))
     return stores->Call(&v1::Jobs::Stub::SetJobSetting, *setting).status();
   const auto& access = std::get<v1::ChangeAccessRequest>(change.request);
-  absl::Status status = stores->Call(&v1::Access::Stub::ChangeAccess, access).status();
+  absl::Status status = client::CheckStoreSupports(access, stores);
+  if (status.ok()) status = stores->Call(&v1::Access::Stub::ChangeAccess, access).status();
   // An earlier attempt of the call may have had the effect.
-  bool removes = access.has_remove_user() || access.has_remove_role();
+  bool removes = access.has_remove_user() || access.has_remove_role() || access.has_remove_quota();
   return absl::IsAlreadyExists(status) || (removes && absl::IsNotFound(status)) ? absl::OkStatus()
                                                                                 : status;
 }

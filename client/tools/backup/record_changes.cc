@@ -32,33 +32,56 @@ bool HasRole(const v1::User* user, const std::string& role) {
   return user != nullptr && std::count(user->roles().begin(), user->roles().end(), role) != 0;
 }
 
+KeyRange RangeOfGrant(const v1::Grant& grant) {
+  return {grant.prefix(), PrefixEnd(grant.prefix())};
+}
+KeyRange RangeOfGrant(const v1::RangeGrant& grant) { return {grant.start(), grant.end()}; }
+
 std::string PermissionsText(const v1::Role& role) {
   std::vector<std::string> grants;
-  for (const v1::Grant& grant : role.grants()) {
+  auto add = [&grants](const auto& grant, const std::string& keys) {
     std::vector<std::string> names;
     if (grant.read()) names.emplace_back("read");
     if (grant.write()) names.emplace_back("write");
     if (grant.job()) names.emplace_back("job");
-    grants.push_back(absl::StrCat(absl::StrJoin(names, ","), " on ",
-                                  grant.prefix().empty() ? "all keys" : Printable(grant.prefix())));
-  }
+    grants.push_back(absl::StrCat(absl::StrJoin(names, ","), " on ", keys));
+  };
+  if (role.monitor()) grants.emplace_back("monitor");
+  for (const v1::Grant& grant : role.grants())
+    add(grant, grant.prefix().empty() ? "all keys" : Printable(grant.prefix()));
+  for (const v1::RangeGrant& grant : role.range_grants())
+    add(grant,
+        absl::StrCat("the keys from ", Printable(grant.start()), " to ", Printable(grant.end())));
   return grants.empty() ? "no permissions" : absl::StrJoin(grants, " and ");
+}
+
+template <class Grants>
+Grants GrantsWithout(const Grants& grants, const Grants& others) {
+  Grants rest;
+  for (auto grant : grants) {
+    for (const auto& held : others) {
+      if (RangeOfGrant(held) != RangeOfGrant(grant)) continue;
+      grant.set_read(grant.read() && !held.read());
+      grant.set_write(grant.write() && !held.write());
+      grant.set_job(grant.job() && !held.job());
+    }
+    if (grant.read() || grant.write() || grant.job()) *rest.Add() = grant;
+  }
+  return rest;
 }
 
 // The permissions that `role` has and `other` lacks.
 v1::Role Without(const v1::Role& role, const v1::Role& other) {
   v1::Role rest;
   rest.set_name(role.name());
-  for (v1::Grant grant : role.grants()) {
-    for (const v1::Grant& held : other.grants()) {
-      if (held.prefix() != grant.prefix()) continue;
-      grant.set_read(grant.read() && !held.read());
-      grant.set_write(grant.write() && !held.write());
-      grant.set_job(grant.job() && !held.job());
-    }
-    if (grant.read() || grant.write() || grant.job()) *rest.add_grants() = grant;
-  }
+  rest.set_monitor(role.monitor() && !other.monitor());
+  *rest.mutable_grants() = GrantsWithout(role.grants(), other.grants());
+  *rest.mutable_range_grants() = GrantsWithout(role.range_grants(), other.range_grants());
   return rest;
+}
+
+bool HasPermissions(const v1::Role& role) {
+  return role.monitor() || !role.grants().empty() || !role.range_grants().empty();
 }
 
 class RecordPlanner {
@@ -69,6 +92,7 @@ class RecordPlanner {
   absl::StatusOr<RecordPlan> Run() {
     absl::Status status;
     if (selection_.roles) PlanRoles();
+    if (selection_.quotas) PlanQuotas();
     if (selection_.settings) {
       status.Update(PlanSettings<v1::SetSettingRequest>(manifest_.settings(), live_.settings));
       status.Update(
@@ -105,15 +129,40 @@ class RecordPlanner {
       } else if (!selection_.replace && !IsSame(live, role)) {
         plan_.warnings.push_back(RoleDifference(role) + "; the role is not restored");
       } else {
-        if (v1::Role extra = Without(*live, role); !extra.grants().empty())
+        if (v1::Role extra = Without(*live, role); HasPermissions(extra))
           *AddAccessChange(
                absl::StrCat("revoke ", PermissionsText(extra), " from role ", role.name()))
                .mutable_revoke() = extra;
-        if (v1::Role missing = Without(role, *live); !missing.grants().empty())
+        if (v1::Role missing = Without(role, *live); HasPermissions(missing))
           *AddAccessChange(
                absl::StrCat("grant ", PermissionsText(missing), " to role ", role.name()))
                .mutable_grant() = missing;
       }
+    }
+  }
+
+  void PlanQuotas() {
+    const auto& live = live_.access.quotas();
+    for (const v1::Quota& quota : saved_.quotas()) {
+      auto found = std::ranges::find(live, quota.prefix(), &v1::Quota::prefix);
+      if (found != live.end() && IsSame(&*found, quota)) continue;
+      if (found != live.end() && !selection_.replace) {
+        plan_.warnings.push_back(
+            absl::StrCat("prefix ", Printable(quota.prefix()),
+                         " keeps its quota; that of the backup is not restored"));
+        continue;
+      }
+      auto* set =
+          AddAccessChange("set the quota of " + Printable(quota.prefix())).mutable_set_quota();
+      set->set_prefix(quota.prefix());
+      set->set_bytes(quota.bytes());
+      set->set_history_bytes(quota.history_bytes());
+    }
+    for (const v1::Quota& quota : live) {
+      if (selection_.replace &&
+          std::ranges::count(saved_.quotas(), quota.prefix(), &v1::Quota::prefix) == 0)
+        AddAccessChange("remove the quota of " + Printable(quota.prefix()))
+            .set_remove_quota(quota.prefix());
     }
   }
 

@@ -18,6 +18,7 @@ struct RecordSelection {
   // Makes the selected records equal to the backup's. Otherwise existing users and roles are kept,
   // and so are the settings that the backup has at their defaults.
   bool replace = false;
+  bool quotas = false;
 };
 
 // The records of a running cluster.

@@ -5,6 +5,7 @@
 #include "absl/container/inlined_vector.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "client/lib/connection/caller.h"
 #include "kvd/v1/controller.grpc.pb.h"
 #include "proto/types/timestamp_text.h"
 
@@ -32,7 +33,7 @@ absl::StatusOr<RevertedWrites> RevertedWrites::After(uint64_t timestamp, client:
   RevertedWrites writes;
   v1::ListOperationsRequest request;
   request.set_over(true);
-  auto listed = stores->Call(&v1::Controller::Stub::ListOperations, request);
+  auto listed = client::CallIfMonitor(stores, &v1::Controller::Stub::ListOperations, request);
   if (absl::IsPermissionDenied(listed.status())) return writes;
   if (!listed.ok()) return listed.status();
   for (const auto& operation : listed->operations()) {

@@ -5,6 +5,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "client/tools/atomic/keyspace_growth.h"
+#include "client/tools/history/undo_rule.h"
 #include "client/tools/history/undo_tables.h"
 #include "client/tools/rows/batch_writer.h"
 #include "client/tools/tables/table_transfer.h"
@@ -30,6 +32,7 @@ class Reversion {
     std::optional<KeyRange> etcd = backup::EtcdPartOf(options_.range);
     absl::Status status = reader_.Settle(options_.range, options_.to);
     if (status.ok() && options_.until != 0) status = PrepareLimit();
+    if (status.ok() && etcd) status = CheckKeyspacesFit(*etcd);
     if (status.ok()) status = RevertInBulk();
     if (status.ok() && etcd) status = RevertInBatches(*etcd);
     for (const SinglePut& put : single_puts_) {
@@ -179,6 +182,23 @@ class Reversion {
     result_.window = committed->undo_window;
     Accept(rows);
     return absl::OkStatus();
+  }
+
+  absl::Status CheckKeyspacesFit(const KeyRange& range) {
+    auto growth = backup::KeyspaceGrowth::Read(stores_, range);
+    if (!growth.ok() || !growth->has_quotas()) return growth.status();
+    RangeComparison comparison(&reader_, range, options_.to, options_.until);
+    if (absl::Status advanced = comparison.AdvanceToNow(); !advanced.ok()) return advanced;
+    absl::Status status = comparison.ForEach([&](const ChangedKey& changed) {
+      UndoAction action = UndoActionFor(changed, comparison.until());
+      auto replaced = changed.after ? std::optional(changed.after->value.size()) : std::nullopt;
+      if (action == UndoAction::kPut)
+        growth->Add({.key = changed.key, .value = changed.before->value}, replaced);
+      if (action == UndoAction::kDelete || (action == UndoAction::kExpire && replaced))
+        growth->Add({.key = changed.key, .deletes = true}, replaced);
+      return backup::CheckNotCancelled(options_.cancel);
+    });
+    return status.ok() ? growth->Check("undo") : status;
   }
 
   // After a conflict, the keys of the applied batches no longer differ.

@@ -37,8 +37,8 @@ def remove_role(world, role):
         del world.model.grants[role]
 
 
-@step("user add, user remove, user list, role list, auth status, Access.Login, Access.ShowAccess",
-      0.5, as_admin=FLAG)
+@step("user add, user remove, user list, user passwd, role list, auth status, Access.Login,"
+      " Access.ShowAccess, Access.ChangePassword", 0.5, as_admin=FLAG)
 def use_password(world, as_admin):
     world.shell.run("echo carols-password >password; mkdir -p certs/user-ca;"
                     " cp certs/ca.crt certs/user-ca")
@@ -48,9 +48,26 @@ def use_password(world, as_admin):
     for command in (["user", "list"], ["role", "list"], ["scan", "--count"]):
         result = world.kvctl(*login, *command, user="ca", codes=[0] if as_admin else None)
     require(as_admin or result.code, "a user without a role reads all keys")
+    world.shell.run("echo another-password >new-password")
+    world.kvctl(*login, "user", "passwd", "--new-password-file", "new-password", user="ca")
+    world.kvctl(*login, "quota", "list", user="ca", codes=[8])
+    world.shell.run("mv new-password password")
+    world.kvctl(*login, "quota", "list", user="ca")
     world.kvctl("auth", "status")
     world.kvctl("user", "remove", "carol")
     world.kvctl(*login, "get", "a/k0", user="ca", codes=[8])
+
+
+@step("role grant, role remove", 0.5, user=NAMED_USERS)
+def delegate(world, user):
+    """The permission monitor and a grant on one key allow exactly that much."""
+    world.kvctl("role", "grant", "delegated", "monitor")
+    world.kvctl("role", "grant", "delegated", "read", "--key", "delegated")
+    world.kvctl("user", "set", user, "--add-roles", "delegated")
+    for command, code in (("store list", 0), ("get delegated", 1), ("get delegated2", 8),
+                          ("shard split d", 8)):
+        world.kvctl(*command.split(), user=user, codes=[code])
+    world.kvctl("role", "remove", "delegated")
 
 
 @step("user add, user remove", 0.5)

@@ -22,8 +22,10 @@ std::string MissingStoresText(const v1::ListClientsResponse& clients) {
   std::string text;
   for (const auto& store : clients.stores()) {
     if (!store.error().empty())
-      absl::StrAppend(&text, "the clients of store ", store.store_id(),
-                      " are missing: ", store.error(), "\n");
+      absl::StrAppend(
+          &text, "the clients of store ", store.store_id(), " are missing: ",
+          store.error().starts_with("UNIMPLEMENTED") ? "it runs an older release" : store.error(),
+          "\n");
   }
   return text;
 }
@@ -40,6 +42,7 @@ struct OwnerRow {
     rejected += since(before.rejected(), usage.rejected());
     waiting += owner.waiting();
     memory += owner.memory_bytes();
+    disk += owner.disk_bytes();
     connections += owner.connection_count();
     for (const auto& method : usage.streams()) streams += method.second;
   }
@@ -58,14 +61,15 @@ struct OwnerRow {
             HumanBytes(memory),
             absl::StrCat(connections),
             absl::StrCat(streams),
-            absl::StrCat(jobs)};
+            absl::StrCat(jobs),
+            HumanBytes(disk)};
   }
 
   // A request counts as 4 KiB.
   uint64_t Load() const { return 4096 * (requests + waiting + streams + jobs) + received + sent; }
 
   uint64_t requests = 0, received = 0, sent = 0, queued_us = 0, rejected = 0;
-  uint64_t waiting = 0, memory = 0, connections = 0, streams = 0, jobs = 0;
+  uint64_t waiting = 0, memory = 0, connections = 0, streams = 0, jobs = 0, disk = 0;
 };
 
 }  // namespace
@@ -88,11 +92,11 @@ std::string OwnersText(const v1::ListClientsResponse& before, const v1::ListClie
   }
   for (const v1::JobStatus& job : jobs.jobs())
     ++owners[OwnerLabel(v1::ClientOwner::USER, job.spec().submitter())].jobs;
-  std::multimap<uint64_t, std::string, std::greater<>> by_load;
-  for (const auto& [label, row] : owners) by_load.emplace(row.Load(), label);
+  std::multimap<std::pair<uint64_t, uint64_t>, std::string, std::greater<>> by_load;
+  for (const auto& [label, row] : owners) by_load.emplace(std::pair(row.Load(), row.disk), label);
   std::vector<std::vector<std::string>> rows = {{"OWNER", "REQUESTS/S", "IN/S", "OUT/S",
                                                  "REJECTED/S", "QUEUE-MS", "WAITING", "MEMORY",
-                                                 "CONNECTIONS", "STREAMS", "JOBS"}};
+                                                 "CONNECTIONS", "STREAMS", "JOBS", "DISK"}};
   for (const auto& [load, label] : by_load) {
     if (rows.size() <= kRowsMax) rows.push_back(owners[label].Cells(label, seconds));
   }

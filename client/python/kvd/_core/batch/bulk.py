@@ -78,6 +78,8 @@ class BulkWriter:
 
     async def _call(self, method: str, request: Message) -> None:
         self._state = await self._stores.call(method, request, takes=10, timeout=self._timeout)
+        if self._state.over_quota:
+            raise errors.QuotaExceeded(self._state.reason)
         if self._state.state == CANCELLED:
             raise errors.Aborted(
                 f"bulk change {self._state.change_id} was cancelled: {self._state.reason}")

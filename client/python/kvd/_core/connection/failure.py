@@ -56,6 +56,8 @@ class Failure(Exception):
             return errors.LimitExceeded(str(self))
         if self.kind == "disk_full":
             return errors.DiskFull(str(self))
+        if self.code == RESOURCE_EXHAUSTED and str(self).startswith("storage quota exceeded"):
+            return errors.QuotaExceeded(str(self))
         if self.code == UNIMPLEMENTED:
             return errors.FailedPrecondition(NOT_SUPPORTED)
         return CLASSES.get(self.code, errors.Error)(str(self))

@@ -1,0 +1,39 @@
+// The growth of etcd keyspaces by a change that they take in ordinary writes. Such a change would
+// stop partway at a quota, so it is checked before it starts.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/lib/connection/any_store.h"
+#include "kvd/bulk.h"
+#include "kvd/v1/access.pb.h"
+#include "proto/types/key_range.h"
+
+namespace kvd::backup {
+
+class KeyspaceGrowth {
+ public:
+  // Reads the quotas that apply to the keyspaces in the range.
+  static absl::StatusOr<KeyspaceGrowth> Read(client::AnyStore* stores, const KeyRange& range);
+
+  bool has_quotas() const { return !quotas_.empty(); }
+  // If false, an estimate of `replaced_bytes` suffices: they count only towards the history.
+  bool limits_values() const;
+  // In the order of the writes. `replaced_bytes`: the size of the current value, if the key has
+  // one.
+  void Add(const BulkRow& row, std::optional<size_t> replaced_bytes);
+  // FAILED_PRECONDITION if a write would meet a quota. `change` is a noun, such as "undo".
+  absl::Status Check(const std::string& change) const;
+
+ private:
+  struct Quota {
+    v1::ListQuotasResponse::Entry usage;  // after the writes so far
+    std::string problem;                  // of the last put that would be refused
+  };
+
+  std::vector<Quota> quotas_;
+};
+
+}  // namespace kvd::backup
