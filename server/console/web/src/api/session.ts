@@ -1,9 +1,11 @@
 // The user's identity, and the store's clock.
 import { createContext, useContext } from "react";
-import { type Bytes, fromText, prefixEnd } from "../text/bytes";
+import { type Bytes, fromText, prefixEnd, showKey } from "../text/bytes";
 import { TOKEN_ITEM, call } from "./client";
 
 export const readOnly = document.documentElement.dataset.mode === "read-only";
+/** False on a page that the user may only view. */
+export const MayChange = createContext(true);
 export const CallerContext = createContext<v1.GetCallerResponse | undefined>(undefined);
 
 let clockOffsetMs = 0;
@@ -30,17 +32,19 @@ export function covers(ranges: v1.KeyRange[], key: Bytes): boolean {
   return ranges.some(({ start, end }) => atob(start) <= key && (!end || key < atob(end)));
 }
 
-/** The store merges the ranges of adjacent prefixes. */
+/** The prefixes that make up the range; none if they are many, or it has other keys too. */
 export function prefixesOf(range: v1.KeyRange): Bytes[] {
   const end = atob(range.end);
   const prefixes = [atob(range.start)];
-  for (
-    let next = prefixEnd(atob(range.start));
-    next && (!end || next < end);
-    next = prefixEnd(next)
-  )
-    prefixes.push(next);
-  return prefixes;
+  let next = prefixEnd(atob(range.start));
+  for (; next && (!end || next < end); next = prefixEnd(next)) prefixes.push(next);
+  return next === end && prefixes.length <= 100 ? prefixes : [];
+}
+
+export function rangeText({ start, end }: v1.KeyRange): string {
+  const [from, to] = [atob(start), atob(end)];
+  if (to === `${from}\0`) return `key ${showKey(from)}`;
+  return `from ${showKey(from)} to ${to ? showKey(to) : "the end"}`;
 }
 
 /** The password stays in memory to renew the token, until the page is reloaded. */

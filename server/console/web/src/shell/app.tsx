@@ -1,7 +1,7 @@
 // The frame of all pages.
 import { type ReactNode, useEffect } from "react";
 import { Code, TOKEN_ITEM, hasCode } from "../api/client";
-import { CallerContext, fetchCaller, logOut, readOnly, useCaller } from "../api/session";
+import { CallerContext, MayChange, fetchCaller, logOut, readOnly, useCaller } from "../api/session";
 import { Access } from "../pages/access/access";
 import { Clients } from "../pages/clients/clients";
 import { Cluster } from "../pages/cluster/cluster";
@@ -23,44 +23,44 @@ const PAGES = [
     path: "overview",
     title: "Overview",
     View: Overview,
-    admin: true,
+    monitor: true,
     icon: "M1 9h3l2-6 4 11 2-5h3",
   },
   {
     path: "cluster",
     title: "Cluster",
     View: Cluster,
-    admin: true,
+    monitor: true,
     icon: "M2 2h12v5H2zM2 9h12v5H2zM5 4.5h.1M5 11.5h.1",
   },
   {
     path: "clients",
     title: "Clients",
     View: Clients,
-    admin: true,
+    monitor: true,
     icon: "M5 5a3 3 0 106 0 3 3 0 10-6 0M2 14c1-5 11-5 12 0",
   },
   {
     path: "key-space",
     title: "Key space",
     View: KeySpace,
-    admin: true,
+    monitor: true,
     icon: "M2 2h12v12H2zM2 6h12M2 10h12M6 2v12M10 2v12",
   },
   {
     path: "keys",
     title: "Keys",
     View: Keys,
-    admin: false,
+    monitor: false,
     icon: "M2 3h2m3 0h7M2 8h2m3 0h7M2 13h2m3 0h7",
   },
-  { path: "sql", title: "SQL", View: Sql, admin: false, icon: "M2 4l4 4-4 4M8 12h6" },
-  { path: "jobs", title: "Jobs", View: Jobs, admin: false, icon: "M4 2l9 6-9 6z" },
+  { path: "sql", title: "SQL", View: Sql, monitor: false, icon: "M2 4l4 4-4 4M8 12h6" },
+  { path: "jobs", title: "Jobs", View: Jobs, monitor: false, icon: "M4 2l9 6-9 6z" },
   {
     path: "access",
     title: "Access",
     View: Access,
-    admin: false,
+    monitor: false,
     icon: "M3 7h10v7H3zM5 7V5a3 3 0 016 0v2",
   },
 ];
@@ -76,7 +76,7 @@ function Frame(): ReactNode {
   const caller = useCaller();
   const { page: path, params } = useRoute();
   const theme = useTheme();
-  const permitted = PAGES.filter((page) => caller.admin || !page.admin);
+  const permitted = PAGES.filter((page) => caller.monitor || !page.monitor);
   const page = path ? PAGES.find((page) => page.path === path) : permitted[0];
   const title = [params.key ?? params.prefix ?? params.id, page?.title, "kvd"]
     .filter(Boolean)
@@ -120,9 +120,15 @@ function Frame(): ReactNode {
         <Boundary key={path}>
           <DialogHost>
             {page && permitted.includes(page) ? (
-              <page.View />
+              <MayChange.Provider value={caller.admin || !page.monitor}>
+                <page.View />
+              </MayChange.Provider>
             ) : (
-              <Empty>{page ? "This page needs the role admin." : "There is no such page."}</Empty>
+              <Empty>
+                {page
+                  ? "This page needs the role admin, or the permission monitor."
+                  : "There is no such page."}
+              </Empty>
             )}
           </DialogHost>
         </Boundary>

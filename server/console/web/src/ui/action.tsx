@@ -9,7 +9,7 @@ import {
   useState,
 } from "react";
 import { Code, hasCode } from "../api/client";
-import { readOnly } from "../api/session";
+import { MayChange, readOnly } from "../api/session";
 import { reload } from "../state/query";
 import { Alert } from "./blocks";
 import { Command } from "./command";
@@ -44,7 +44,7 @@ export function Action(props: {
   children: ReactNode;
 }): ReactNode {
   const show = useContext(ShowDialog);
-  if (readOnly) return null;
+  if (!useContext(MayChange) || readOnly) return null;
   return (
     <button
       type="button"

@@ -1,5 +1,5 @@
 import type { ReactNode } from "react";
-import { prefixesOf, useCaller } from "../../api/session";
+import { prefixesOf, rangeText, useCaller } from "../../api/session";
 import { useCall } from "../../state/query";
 import { linkWith, useRoute } from "../../state/route";
 import { parseKey } from "../../text/bytes";
@@ -8,6 +8,7 @@ import { Badge, Card, Heading, Loaded, PrefixLink, Search } from "../../ui/block
 import { Paged, Table } from "../../ui/table";
 import { Leases } from "./leases";
 import { Locks } from "./locks";
+import { Quotas } from "./quotas";
 
 function userCells(user: v1.User): ReactNode[] {
   const limits = [
@@ -22,13 +23,17 @@ function userCells(user: v1.User): ReactNode[] {
   ];
 }
 
-function roleRows({ name, grants }: v1.Role): ReactNode[][] {
-  if (grants.length === 0) return [[<b>{name}</b>, "–", "none"]];
-  return grants.map((grant) => [
-    <b>{name}</b>,
-    <PrefixLink of={atob(grant.prefix)} />,
-    (["read", "write", "job"] as const).filter((right) => grant[right]).join(", "),
-  ]);
+function rightsOf(grant: v1.Grant | v1.RangeGrant): string {
+  return (["read", "write", "job"] as const).filter((right) => grant[right]).join(", ");
+}
+
+function roleRows({ name, grants, range_grants, monitor }: v1.Role): ReactNode[][] {
+  const rows: ReactNode[][] = [
+    ...grants.map((grant) => [<PrefixLink of={atob(grant.prefix)} />, rightsOf(grant)]),
+    ...range_grants.map((grant) => [rangeText(grant), rightsOf(grant)]),
+  ];
+  if (monitor || rows.length === 0) rows.unshift(["–", monitor ? "monitor" : "none"]);
+  return rows.map((row) => [<b>{name}</b>, ...row]);
 }
 
 function UsersAndRoles(): ReactNode {
@@ -71,7 +76,10 @@ function UsersAndRoles(): ReactNode {
 function OwnPermissions(): ReactNode {
   const { readable, writable, jobs } = useCaller();
   const rows = (right: string, ranges: v1.KeyRange[]): ReactNode[][] =>
-    ranges.flatMap(prefixesOf).map((prefix) => [right, <PrefixLink of={prefix} />]);
+    ranges.flatMap((range): ReactNode[][] => {
+      const links = prefixesOf(range).map((prefix) => [right, <PrefixLink of={prefix} />]);
+      return links.length > 0 ? links : [[right, rangeText(range)]];
+    });
   return (
     <Card title="Your permissions">
       <Table
@@ -85,7 +93,7 @@ function OwnPermissions(): ReactNode {
 }
 
 export function Access(): ReactNode {
-  const { admin } = useCaller();
+  const { admin, monitor } = useCaller();
   const { lock } = useRoute().params;
   return (
     <>
@@ -97,14 +105,9 @@ export function Access(): ReactNode {
         />
       </Heading>
       {lock && <Locks title={`Lock ${lock}`} names={[parseKey(lock)]} />}
-      {admin ? (
-        <>
-          <UsersAndRoles />
-          <Leases />
-        </>
-      ) : (
-        <OwnPermissions />
-      )}
+      {monitor ? <UsersAndRoles /> : <OwnPermissions />}
+      <Quotas />
+      {admin && <Leases />}
     </>
   );
 }

@@ -36,7 +36,7 @@ function Disconnect({ target }: { target: string }): ReactNode {
 
 function Owners({ owners }: Sample): ReactNode {
   const busiest = [...owners]
-    .sort(([, a], [, b]) => b.requests + b.waiting - a.requests - a.waiting)
+    .sort(([, a], [, b]) => b.requests + b.waiting - a.requests - a.waiting || b.disk - a.disk)
     .slice(0, ROWS_MAX);
   return (
     <Card title="Load by owner">
@@ -51,9 +51,10 @@ function Owners({ owners }: Sample): ReactNode {
           "Memory",
           "Streams",
           "Jobs",
+          "Disk",
           "",
         ]}
-        numeric={[1, 2, 3, 4, 5, 6, 7, 8, 9]}
+        numeric={[1, 2, 3, 4, 5, 6, 7, 8, 9, 10]}
         rows={busiest.map(([label, owner]) => [
           label,
           rate(owner.requests),
@@ -64,6 +65,7 @@ function Owners({ owners }: Sample): ReactNode {
           size(owner.memory),
           count(owner.streams),
           count(owner.jobs),
+          size(owner.disk),
           label !== "anonymous" && <Disconnect target={label} />,
         ])}
       />

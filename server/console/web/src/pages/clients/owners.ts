@@ -6,7 +6,7 @@ const TOTALS = ["requests", "received_bytes", "sent_bytes", "rejected"] as const
 
 /** The totals are per second. */
 export type Owner = Record<
-  (typeof TOTALS)[number] | "waiting" | "memory" | "streams" | "jobs",
+  (typeof TOTALS)[number] | "waiting" | "memory" | "streams" | "jobs" | "disk",
   number
 >;
 
@@ -35,6 +35,7 @@ export async function fetchSample(signal: AbortSignal, last?: Sample): Promise<S
       memory: 0,
       streams: 0,
       jobs: 0,
+      disk: 0,
     };
     owners.set(label, row);
     return row;
@@ -53,6 +54,7 @@ export async function fetchSample(signal: AbortSignal, last?: Sample): Promise<S
       }
       row.waiting += Number(owner.waiting);
       row.memory += Number(owner.memory_bytes);
+      row.disk += Number(owner.disk_bytes);
       row.streams += sum(Object.values(owner.usage?.streams ?? {}).map(Number));
     }
   }
