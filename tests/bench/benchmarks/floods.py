@@ -144,6 +144,18 @@ def http_watches(stores: SharedCluster, stack: contextlib.ExitStack) -> None:
     assert console.getresponse().status == 200
 
 
+def http_gets(stores: SharedCluster, stack: contextlib.ExitStack) -> None:
+    rpc.as_user(stores, "loud").call("Kv.Put", key=b"h", value=os.urandom(4 * 10**6))
+    own = threading.local()
+
+    def get() -> None:
+        if not hasattr(own, "connection"):
+            own.connection = stores.https(1, "loud")
+        own.connection.request("POST", "/api/v1/Kv/Get", '{"key": "aA=="}')
+        assert len(own.connection.getresponse().read()) > 4 * 10**6
+    repeat(stack, 100, get)
+
+
 def wrong_passwords(stores: SharedCluster, stack: contextlib.ExitStack) -> None:
     callers = itertools.cycle([rpc.Caller(stores.address(1), stores.certs) for _ in range(40)])
     repeat(stack, 40,
@@ -170,6 +182,7 @@ FLOODS: dict[str, Flood] = {
     "100 cross joins": functools.partial(cross_joins, count=100),
     "Small queries without pause": small_queries,
     "128 idle HTTP watches": http_watches,
+    "100 HTTP gets of 4 MB": http_gets,
     "40 clients with wrong passwords": wrong_passwords,
     "400 unary gets of 1 MB": requests("get", "kvd", 400, keys=20, value_bytes=10**6),
     "200 SDK puts of 1 MB": requests("put", "kvd-pipeline", 200, keys=20, value_bytes=10**6),

@@ -1,11 +1,15 @@
-"""Several users on one cluster: isolation, fair shares and overload."""
+"""Several users on one cluster: isolation, fair shares, overload, and the cost of admission."""
 import contextlib
 import re
+import shutil
+import tempfile
 import time
+from pathlib import Path
 
 from benchmarks.floods import FLOODS, SharedCluster
+from driver import BIN
 from driver.benchmark import Rows, benchmark
-from driver.systems import Kvd, Limit, result_of, results_of
+from driver.systems import Kvd, KvdThroughEtcdApi, Limit, result_of, results_of, run
 
 APIS = {"SDK": "kvd-pipeline", "Unary": "kvd", "etcd's API": "etcd"}
 
@@ -57,3 +61,36 @@ def overload(seconds: float = 5.0, cores: float = 0.15, in_flight: int = 20_000)
             best = max(rate(sdk, in_flight=n, seconds=seconds) for n in (64, 256, 1024))
             overloaded = rate(sdk, in_flight=in_flight, rate=10 * best, seconds=3 * seconds)
             yield [api, best, overloaded, overloaded / best]
+
+
+def instructions(programs: Path | str, operations: int) -> dict[str, float]:
+    counts = {}
+    with tempfile.TemporaryDirectory() as home, KvdThroughEtcdApi(
+            1, "--election-timeout-ms", 10_000, cores=1, programs=programs,
+            under=["valgrind", "-q", "--tool=callgrind", "--fair-sched=yes", "--instr-atstart=no",
+                   f"--callgrind-out-file={home}/out"]) as store:
+        store.stop_balancing()
+        run("callgrind_control", "--instr=on", *store.pids())
+        for api, target in APIS.items():
+            for workload in ("put", "get"):
+                count = operations * (5 if api == "SDK" else 1)
+                for n in (1000, count):
+                    run("callgrind_control", "--zero", *store.pids())
+                    result_of(store.start_tool(
+                        nodes=[1], json=True, target=target, workload=workload, keys=500,
+                        in_flight=256, operations=n))
+                run("callgrind_control", "--dump", *store.pids())
+                dump = Path(home, f"out.{len(counts) + 1}").read_text()
+                total = re.findall(r"^totals: (\d+)", dump, re.M)[0]
+                counts[f"{api}, {workload}s"] = int(total) / count
+    return counts
+
+
+@benchmark("Requests", "Instructions each", "With the other programs", "Ratio", minutes=5,
+           smoke={"operations": 100}, requires="release")
+def request_instructions(release: str = "", operations: int = 3000) -> Rows:
+    """The instructions that one store executes for a single client, counted by Valgrind."""
+    assert shutil.which("valgrind"), "install the package valgrind"
+    ours, theirs = (instructions(programs, operations) for programs in (BIN, release))
+    for name, count in ours.items():
+        yield [name, count, theirs[name], count / theirs[name]]
