@@ -87,7 +87,8 @@ LIMITS = {
     "Administration": [
         ("Name of a user", "{user_names.h:kUserNameBytesMax}"),
         ("Password", "{secrets.h:kPasswordBytesMin} to {secrets.h:kPasswordBytesMax}"),
-        ("All users and roles, in total", "{access_machine.h:kRecordBytesMax}"),
+        ("All users, roles and quotas, in total", "{access_machine.h:kRecordBytesMax}"),
+        ("Storage quotas on prefixes", "{storage_quota.h:kQuotasMax}"),
         ("Lifetime of a join token", "{access_machine.h:kInviteSecondsMax}"),
         ("Address of a store", "{limits.h:kAddressBytesMax}"),
         ("Labels of a store", "{command.h:kLabelsMax}"),

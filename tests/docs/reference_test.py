@@ -53,6 +53,7 @@ class Reference(unittest.TestCase):
         cluster.stop(3)
         cluster.start(3, "--etcd-listen", cluster.address("etcd"))
         cluster.ctl("put", "k", "v")
+        cluster.ctl("quota", "set", "k", "1GiB")
         cluster.ctl("backup", "create", target)
         self.check("settings", reference_pages.settings(cluster))
         # Some metrics appear only after a leader has collected them.
