@@ -20,10 +20,10 @@ REQUESTS = {
     "SubmitJob": {"spec": SPEC}, "DryRun": {"spec": SPEC}, "ExplainQuery": {"spec": SPEC},
     "BeginChange": {"ranges": [{"range": RANGE}]},
 }
-# They return no data of other users, or act only on the user's own bulk change.
+# They return no data of other users, or act only on the user's own bulk change or password.
 FOR_ALL_USERS = {"Login", "GetCaller", "Locate", "Members", "Health", "ListJobs", "ListFunctions",
                  "ListJobSettings", "PrepareQuery", "StageBlocks", "KeepChange", "CommitChange",
-                 "CancelChange"}
+                 "CancelChange", "ChangePassword", "ListQuotas"}
 
 
 @pytest.fixture(scope="module")
