@@ -20,7 +20,8 @@ class Memory(unittest.TestCase):
         keys = [f"k{n}" for n in range(12_000)]
         cluster.ctl("import", "--no-atomic", "--format", "raw", "-",
                     text="".join(f"{key}\t{chance.randbytes(2000).hex()}\n" for key in keys))
-        cluster.ctl("txn", text="".join(f"get {key}\n" for key in keys))
+        for first in range(0, len(keys), 500):
+            cluster.ctl("txn", text="".join(f"get {key}\n" for key in keys[first:first + 500]))
         until(lambda: metric(cluster, BLOCKS) > 8 << 20)
         self.assertLess(metric(cluster, BLOCKS), 20 << 20)
         self.assertLessEqual(metric(cluster, "kvd_row_cache_bytes"), 4 << 20)
