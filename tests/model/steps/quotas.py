@@ -1,5 +1,5 @@
 """Storage quotas. Wide ones stay in force, so that all later steps run under them."""
-from model import EXACT, under
+from model import EXACT, TENANT, under
 from registry import step
 from shell import eventually, require_equal
 
@@ -13,7 +13,8 @@ def measure_storage(world, prefix):
                               sum(len((key + one.value).encode()) + 64
                                   for key, one in under(world.data.keys, listed).items()),
                               "size under a quota")
-    world.kvctl("quota", "set", prefix, "10GiB")
+    # A named keyspace has a quota of its own.
+    world.kvctl("quota", "set", prefix, "10GiB", codes=[2 if prefix == TENANT else 0])
     eventually(check)
     world.kvctl("quota", "list")
 
