@@ -2,6 +2,8 @@
 // read is marked as damaged, and hard state and the log's end are known all the same.
 #include <rocksdb/db.h>
 
+#include <fstream>
+
 #include "raft/log/rocks/side_file.h"
 #include "tests/raft/log_store_fixture.h"
 
@@ -172,6 +174,14 @@ TEST_F(LogDamageTest, DamagedAndMissingBookkeepingIsMended) {
       EXPECT_EQ((*logs)[0].entries[3]->term, Term(2)) << name << " " << how;
     }
   }
+}
+
+TEST_F(LogDamageTest, AnInterruptedCreationIsNoDamage) {
+  for (const char* name : {"SYNCED", "LOCK", "MANIFEST-000001", "000001.dbtmp"})
+    std::ofstream(kept_.path() + "/" + name).close();
+  auto opened = RocksLogStore::Open(kept_.path(), [](const std::string&) {});
+  ASSERT_TRUE(opened.ok()) << opened.status();
+  EXPECT_EQ((*opened)->opening_report(), "");
 }
 
 TEST_F(LogDamageTest, WithoutASideFileADamagedLogIsLost) {

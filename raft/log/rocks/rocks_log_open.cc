@@ -38,13 +38,15 @@ absl::Status Unavailable(const std::string& directory, const rocksdb::Status& st
   return absl::UnavailableError(absl::StrCat(directory, ": ", status.ToString()));
 }
 
-// RocksDB would begin a new database over the files of one whose CURRENT is gone.
+// RocksDB would begin a new database over the files of one whose CURRENT is gone. The first
+// manifest precedes CURRENT and all data, so by itself it shows only an interrupted creation.
 bool LacksCurrent(const std::string& directory) {
   std::error_code error;
   if (fs::exists(directory + "/CURRENT", error)) return false;
   for (const auto& entry : ListDirectory(directory, error)) {
     std::string name = entry.path().filename().string();
-    if (entry.path().extension() == ".sst" || name.rfind("MANIFEST", 0) == 0) return true;
+    if (name.ends_with(".sst") || name.ends_with(".log")) return true;
+    if (name.starts_with("MANIFEST") && name != "MANIFEST-000001") return true;
   }
   return error && error != std::errc::no_such_file_or_directory;
 }
