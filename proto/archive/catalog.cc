@@ -183,6 +183,22 @@ absl::StatusOr<std::vector<Link>> ChainTo(const std::vector<Link>& links, uint64
   return chain;
 }
 
+absl::StatusOr<Manifest> RecordsAt(const std::vector<Link>& links, const Link& last, uint64_t at) {
+  auto history = [](const Manifest& manifest) {
+    return std::tuple(manifest.cluster_id(), manifest.history().nonce(),
+                      manifest.history().recovered_at(), IsEncrypted(manifest));
+  };
+  auto found = std::find_if(links.begin(), links.end(), [&](const Link& link) {
+    return link.chain != 0 && link.chain < last.chain && link.timestamp >= at;
+  });
+  if (found == links.end()) return last.manifest;
+  Link earlier = *found;
+  if (absl::Status loaded = LoadLink(&earlier); !loaded.ok()) return loaded;
+  bool covers = earlier.damage.ok() && earlier.manifest.after() < at &&
+                history(earlier.manifest) == history(last.manifest);
+  return covers ? earlier.manifest : last.manifest;
+}
+
 std::string TimeOf(uint64_t timestamp) { return TimeText(Timestamp(timestamp)); }
 
 }  // namespace kvd::backup

@@ -50,6 +50,10 @@ absl::Status LoadSummaries(std::span<Link> links);
 // A full backup and the incremental ones that lead from it to `at`; 0: to the newest backup. They
 // are loaded and intact, and only the last one has the users.
 absl::StatusOr<std::vector<Link>> ChainTo(const std::vector<Link>& links, uint64_t at);
+// The manifest with the users and settings for `at`. `last` ends the result of ChainTo. During a
+// full backup the previous chain continues, and saves them much sooner after `at` than the new
+// chain.
+absl::StatusOr<Manifest> RecordsAt(const std::vector<Link>& links, const Link& last, uint64_t at);
 // DATA_LOSS unless the loaded incremental backup continues `previous`, which may be null.
 absl::Status CheckFollows(const Link& link, const Link* previous);
 // The complete backups by chain, in the order of their first backups. Backups whose full backup is

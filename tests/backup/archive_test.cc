@@ -6,6 +6,7 @@
 #include <fstream>
 
 #include "gtest/gtest.h"
+#include "proto/archive/catalog.h"
 #include "proto/archive/cipher.h"
 #include "proto/archive/folder_store.h"
 #include "proto/archive/frame_reader.h"
@@ -129,6 +130,36 @@ TEST(BackupManifestTest, AChangedManifestNeverYieldsOtherContents) {
     decoded->clear_wrapped_key();
     EXPECT_EQ(decoded->SerializeAsString(), manifest.SerializeAsString()) << bit;
   }
+}
+
+TEST(BackupCatalogTest, UsersComeFromTheChainThatContinuesDuringAFullBackup) {
+  std::vector<Link> links;
+  auto add = [&links](uint64_t chain, uint64_t after, uint64_t timestamp) {
+    Link& link = links.emplace_back();
+    link.chain = chain;
+    link.timestamp = timestamp;
+    link.loaded = true;
+    link.manifest.set_after(after);
+    link.manifest.set_timestamp(timestamp);
+    link.manifest.set_pin(std::to_string(chain) + "/" + std::to_string(timestamp));
+  };
+  add(10, 0, 10);
+  add(10, 10, 20);
+  add(20, 0, 20);
+  add(10, 20, 30);
+  add(10, 30, 40);
+  add(20, 20, 50);
+  auto source = [&links](uint64_t at) {
+    return RecordsAt(links, ChainTo(links, at).value().back(), at).value().pin();
+  };
+  EXPECT_EQ(source(15), "10/20");
+  EXPECT_EQ(source(20), "10/20");
+  EXPECT_EQ(source(25), "10/30");
+  EXPECT_EQ(source(45), "20/50");
+  links[3].damage = absl::DataLossError("corrupt");
+  EXPECT_EQ(source(25), "20/50");
+  links[4].manifest.mutable_history()->set_nonce(1);
+  EXPECT_EQ(source(35), "20/50");
 }
 
 TEST(BackupKeysTest, AKeyCommandThatHangsOrFailsIsReported) {

@@ -231,13 +231,17 @@ void RunRestore(Context& context, const RestoreWords& words) {
   if (words.at) options.at = TimestampOf(*words.at, links);
   auto chain = ChainToRestore(target, links, options.at);
   const backup::Manifest& manifest = chain.back().manifest;
-  if (!words.only.empty()) return RestoreRecordsAt(context, words, manifest, options.at);
+  auto saved_records = [&] {
+    return words.at ? OrFail(backup::RecordsAt(links, chain.back(), options.at)) : manifest;
+  };
+  if (!words.only.empty()) return RestoreRecordsAt(context, words, saved_records(), options.at);
   if (!words.at) options.at = manifest.timestamp();
   client::AnyStore stores = context.stores();
   // The cluster that was backed up has newer users: one that was removed must not come back.
   bool other = IsOtherCluster(manifest, &stores);
   bool records = other && !words.keys_only && options.range == KeyRange();
-  if (records) CheckAllRecords(manifest, &stores);
+  const backup::Manifest saved = records ? saved_records() : backup::Manifest();
+  if (records) CheckAllRecords(saved, &stores);
   backup::Contents contents = CheckKeys(context, words, links, chain, options);
   options.metadata = contents.metadata;
   backup::EtcdLeases etcd_leases(&stores, context.addresses.size());
@@ -280,11 +284,11 @@ void RunRestore(Context& context, const RestoreWords& words) {
   WarnOfOmittedKeys(etcd_leases.KeysWithoutLease());
   if (records) {
     InterruptionNotice notice;
-    RestoreAllRecords(manifest, &stores);
+    RestoreAllRecords(saved, &stores);
   }
   ShowRestoreSummary(context, summary);
   if (affected && result.committed.timestamp == 0) affected->PrintKeyspaceUndoHint();
-  PrintNextSteps(manifest, records);
+  PrintNextSteps(saved, records);
 }
 
 }  // namespace
