@@ -221,7 +221,9 @@ kvd_folder(daemon
                kvd_server_etcd_grpc absl::time)
 
 # The start of the process, and its signals.
-kvd_folder(daemon/program MAIN main.cc PRIVATE_DEPS kvd_server_daemon kvd_server_demo absl::synchronization)
+kvd_folder(daemon/program MAIN main.cc
+  DEPS kvd_server_grpc_transport
+  PRIVATE_DEPS kvd_server_daemon kvd_server_demo absl::synchronization)
 
 add_executable(kvd daemon/program/main.cc)
 # The linker keeps the first copy of a template, which must not be the less optimised one of the daemon's unit.
