@@ -9,6 +9,12 @@ constexpr size_t kMergeStepBytes = 1 << 20;
 constexpr size_t kOutputStepsInFlightMax = 8;
 constexpr Duration kOutputStepRetryTime = milliseconds(10'000);
 
+// The memory of a task reflects the memory limit of the store.
+size_t PageBudgetOf(const JobStore* store) {
+  uint64_t task_bytes = store != nullptr ? store->attempt_memory_max() : UINT64_MAX;
+  return std::clamp<uint64_t>(task_bytes / 8, 2 * kMergeStepBytes, 16 << 20);
+}
+
 absl::Status MergeStep(OutputMerger& merger, StagePlan& plan, OutputMerger::Progress* progress) {
   absl::StatusOr<OutputMerger::Progress> merged = merger.Merge(kMergeStepBytes);
   if (!merged.ok()) return merged.status();
@@ -33,7 +39,7 @@ OutputStager::OutputStager(const Sources& sources, const BulkRecord& record,
       first_pages_missing_(output.files.size()),
       sender_(sources.loop, sources.caller),
       fetcher_(sources.loop, sources.caller, output.files, output.prefix,
-               std::bind_front(&OutputStager::OnPage, this)) {
+               PageBudgetOf(sources.store), std::bind_front(&OutputStager::OnPage, this)) {
   report_.set_attempt(record.attempt());
   absl::Status staged = StageDescriptors(descriptors);
   sources_.loop->Post([this, alive = std::weak_ptr(alive_), staged] {
@@ -73,7 +79,9 @@ void OutputStager::Continue() {
   if (merging_ || first_pages_missing_ > 0 || starved_) return;
   if (merged_ && steps_in_flight_ == 0)
     return Finish(Result{.rows = state_->merger.rows() + descriptor_rows_});
-  if (merged_ || steps_in_flight_ >= kOutputStepsInFlightMax) return;
+  size_t steps_max =
+      std::min(kOutputStepsInFlightMax, PageBudgetOf(sources_.store) / kMergeStepBytes);
+  if (merged_ || steps_in_flight_ >= steps_max) return;
   for (OutputMerger::Page& page : std::exchange(arrived_, {})) state_->merger.Add(std::move(page));
   merging_ = true;
   auto merge = [state = state_] { return MergeStep(state->merger, state->plan, &state->progress); };

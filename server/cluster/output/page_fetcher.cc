@@ -9,16 +9,18 @@ namespace {
 
 constexpr Duration kPageTimeout = milliseconds(10'000);
 constexpr size_t kPagesInFlightMax = 16;
-// Divided among the files that are being merged. Each holds up to two pages.
-constexpr size_t kPageBudgetBytes = 16 << 20;
 constexpr size_t kPageBytesMin = 1 << 10;
 
 }  // namespace
 
 PageFetcher::PageFetcher(Loop* loop, GroupCaller* caller,
                          const std::vector<jobs::Port::Winner>& files, std::string prefix,
-                         OnPage on_page)
-    : loop_(loop), caller_(caller), prefix_(std::move(prefix)), on_page_(std::move(on_page)) {
+                         size_t budget_bytes, OnPage on_page)
+    : loop_(loop),
+      caller_(caller),
+      prefix_(std::move(prefix)),
+      budget_bytes_(budget_bytes),
+      on_page_(std::move(on_page)) {
   for (const jobs::Port::Winner& file : files) {
     queued_.push_back(static_cast<uint32_t>(files_.size()));
     files_.push_back({.source = file});
@@ -51,7 +53,7 @@ void PageFetcher::Send(uint32_t index, bool urgent) {
   page.set_from(file.rows);
   page.set_last_key(file.last_key);
   page.set_prefix(prefix_);
-  size_t share = kPageBudgetBytes / (file.active ? active_ : files_.size());
+  size_t share = budget_bytes_ / (file.active ? active_ : files_.size());
   page.set_bytes_max(static_cast<uint32_t>(std::max(share, kPageBytesMin)));
   page.set_at_least_one(urgent);
   wire::StoreRequest request;

@@ -18,9 +18,10 @@ class PageFetcher {
   // NOT_FOUND, DATA_LOSS: the file is gone or corrupt.
   using OnPage = std::function<void(uint32_t file, absl::StatusOr<OutputMerger::Page>)>;
 
-  // Fetches the first page of each file. Never calls back before it returns.
+  // Fetches the first page of each file. Never calls back before it returns. `budget_bytes` is
+  // divided among the files that are being merged, each of which holds up to two pages.
   PageFetcher(Loop* loop, GroupCaller* caller, const std::vector<jobs::Port::Winner>& files,
-              std::string prefix, OnPage on_page);
+              std::string prefix, size_t budget_bytes, OnPage on_page);
 
   // Fetches the file's next page, unless it has none or that page has been requested. A page that
   // is not `urgent` can be empty, if its first row is large.
@@ -43,6 +44,7 @@ class PageFetcher {
   Loop* const loop_;
   GroupCaller* const caller_;
   const std::string prefix_;
+  const size_t budget_bytes_;
   const OnPage on_page_;
   std::vector<File> files_;
   std::deque<uint32_t> queued_;
