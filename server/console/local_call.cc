@@ -4,6 +4,7 @@
 
 #include "absl/strings/numbers.h"
 #include "proto/network/grpc/grpc_network.h"
+#include "server/admission/cost.h"
 #include "server/grpc/auth/relayed_peer.h"
 
 namespace kvd::console {
@@ -82,11 +83,16 @@ void LocalCall::Deliver(Event event) {
 
 std::optional<LocalCall::Event> LocalCall::Take() {
   std::optional<Event> event;
+  bool reads = false;
   {
     MutexLock lock(&mutex_);
     event.swap(event_);
+    reads = read_deferred_ || (event && !event->end);
+    read_deferred_ =
+        !unary_ && !cancelled_ && event && event->response.size() >= admission::kLargeMessageBytes;
+    reads = reads && !read_deferred_;
   }
-  if (event && !event->end) loop_->Post([self = shared_from_this()] { self->Read(); });
+  if (reads) loop_->Post([self = shared_from_this()] { self->Read(); });
   return event;
 }
 

@@ -31,11 +31,14 @@ class LocalCall : public std::enable_shared_from_this<LocalCall> {
   void TakeTurns(std::weak_ptr<admission::ResponseTurns> turns, std::string owner) {
     turns_ = std::move(turns);
     owner_ = std::move(owner);
+    unary_ = true;
   }
   // `channel` is in-process. `path` is /PACKAGE.SERVICE/METHOD.
   void Start(const std::shared_ptr<grpc::Channel>& channel, const std::string& path,
              const service::Peer& peer, const std::string& request);
   // The next response is read only after this call, so a slow client holds the stream back.
+  // After a large response of a stream, it is read only after a further call, and stays in its
+  // owner's working memory until then.
   std::optional<Event> Take();
   // Must be the last call. Does nothing to a finished call.
   void Cancel();
@@ -49,6 +52,7 @@ class LocalCall : public std::enable_shared_from_this<LocalCall> {
   CqLoop* const loop_;
   const std::function<void()> wake_;
   grpc::ClientContext context_;
+  bool unary_ = false;
 
   // Used on the loop.
   std::unique_ptr<grpc::GenericClientAsyncReaderWriter> stream_;
@@ -60,6 +64,7 @@ class LocalCall : public std::enable_shared_from_this<LocalCall> {
 
   Mutex mutex_;
   std::optional<Event> event_ ABSL_GUARDED_BY(mutex_);
+  bool read_deferred_ ABSL_GUARDED_BY(mutex_) = false;
   bool cancelled_ ABSL_GUARDED_BY(mutex_) = false;
 };
 

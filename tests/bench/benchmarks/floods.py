@@ -156,6 +156,16 @@ def http_gets(stores: SharedCluster, stack: contextlib.ExitStack) -> None:
     repeat(stack, 100, get)
 
 
+def unread_http_scans(stores: SharedCluster, stack: contextlib.ExitStack) -> None:
+    caller = rpc.as_user(stores, "loud")
+    for n in range(20):
+        caller.call("Kv.Put", key=b"s%d" % n, value=os.urandom(10**6))
+    for _ in range(100):
+        connection = stack.enter_context(contextlib.closing(stores.https(1, "loud")))
+        connection.request("POST", "/api/v1/Kv/Scan",
+                           '{"range": {"start": "cw==", "end": "dA=="}, "page_bytes": 4000000}')
+
+
 def wrong_passwords(stores: SharedCluster, stack: contextlib.ExitStack) -> None:
     callers = itertools.cycle([rpc.Caller(stores.address(1), stores.certs) for _ in range(40)])
     repeat(stack, 40,
@@ -183,6 +193,7 @@ FLOODS: dict[str, Flood] = {
     "Small queries without pause": small_queries,
     "128 idle HTTP watches": http_watches,
     "100 HTTP gets of 4 MB": http_gets,
+    "100 unread HTTP scans of 20 MB": unread_http_scans,
     "40 clients with wrong passwords": wrong_passwords,
     "400 unary gets of 1 MB": requests("get", "kvd", 400, keys=20, value_bytes=10**6),
     "200 SDK puts of 1 MB": requests("put", "kvd-pipeline", 200, keys=20, value_bytes=10**6),
