@@ -8,6 +8,11 @@ namespace kvd::admission {
 
 const ConnectionPtr& OwnerTable::Find(OwnerKind kind, std::string_view name,
                                       std::string_view address) {
+  if (last_found_ != nullptr) {
+    const Connection& last = **last_found_;
+    if (last.address == address && last.owner->kind == kind && last.owner->name == name)
+      return *last_found_;
+  }
   auto found = owners_.find({kind, name});
   if (found == owners_.end()) {
     auto owner = std::make_shared<Owner>();
@@ -26,6 +31,7 @@ const ConnectionPtr& OwnerTable::Find(OwnerKind kind, std::string_view name,
     ++connections_;
   }
   connection->second->idle_seconds = 0;
+  last_found_ = &connection->second;
   return connection->second;
 }
 
@@ -37,6 +43,7 @@ Connection* OwnerTable::FindById(uint64_t id) const {
 
 void OwnerTable::Sweep() {
   constexpr size_t kManyConnections = 4096;
+  last_found_ = nullptr;
   // Clients that open a connection for each request must not fill the memory.
   const int connection_seconds = connections_ > kManyConnections ? 1 : 60;
   std::erase_if(owners_, [&](const auto& entry) {
@@ -62,6 +69,7 @@ void OwnerTable::Sweep() {
 }
 
 void OwnerTable::Clear() {
+  last_found_ = nullptr;
   by_id_.clear();
   for (const auto& [key, owner] : std::exchange(owners_, {})) {
     owner->turns = {};

@@ -29,6 +29,7 @@ class OwnerTable {
  private:
   Owners owners_;
   std::map<uint64_t, const Owner*> by_id_;
+  const ConnectionPtr* last_found_ = nullptr;  // since the last sweep
   size_t connections_ = 0;
   Usage past_anonymous_usage_;
 };
