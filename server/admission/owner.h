@@ -11,6 +11,7 @@
 #include <string_view>
 
 #include "server/admission/cost.h"
+#include "server/admission/pauses.h"
 #include "server/admission/working_memory.h"
 #include "server/admission/write_window.h"
 
@@ -49,6 +50,9 @@ using ConnectionPtr = std::shared_ptr<Connection>;
 struct Owner {
   // An owner with an open stream but no work does not reduce the shares of the others.
   bool active() const { return running > 0 || waiting > 0; }
+  bool has_backlog() const {
+    return waiting > 0 || !memory.waiting.empty() || !memory.waiting_for_overdraft.empty();
+  }
 
   OwnerKind kind = OwnerKind::kConnection;
   std::string name;
@@ -62,7 +66,7 @@ struct Owner {
   size_t waiting = 0;      // tasks
   Duration loop_time{};    // used so far; an idle owner does not accumulate credit
   bool scheduled = false;  // it is in the queue's heap, paused, or one of its tasks is running
-  MonotonicTime paused_until = kLongAgo;  // while other owners use the loop
+  Pauses::Account pace;
 
   // In flight.
   size_t running = 0;

@@ -10,12 +10,6 @@ namespace {
 
 // Where the clock stands still during a task, this makes owners alternate.
 constexpr Duration kTurnMin = std::chrono::microseconds(1);
-// The loop counts as shared for this long after another owner's turn.
-constexpr Duration kSharedFor = milliseconds(10);
-constexpr Duration kSharedTurn = std::chrono::microseconds(100);
-// A sleeping loop wakes up to a millisecond late, which must not lengthen the pauses.
-constexpr Duration kPauseCredit = milliseconds(1);
-constexpr Duration kPauseMax = milliseconds(100);
 constexpr size_t kRenewalsMax = 256;
 constexpr Duration kSweepInterval = std::chrono::seconds(1);
 constexpr int kWriterPeriods = 20;
@@ -27,12 +21,6 @@ size_t WriteUnits(const RequestQueue::Slot& slot) {
 }
 
 size_t RecentWrites(const Owner& owner) { return owner.recent_writes[0] + owner.recent_writes[1]; }
-
-// An owner with a backlog leaves half of a shared loop to the others, whose requests need several
-// passes of the loop outside of any turn. Its own short turns cause about as much work outside.
-Duration PauseAfterTurn(Duration took) {
-  return std::min(took + std::min(took, 2 * kSharedTurn), kPauseMax);
-}
 
 // The stream of another store only queues its items for their owners.
 bool IsRelay(const Owner& owner) {
@@ -90,8 +78,9 @@ void RequestQueue::Schedule(Owner* owner) {
   if (owner->scheduled || owner->waiting == 0 || draining_ || NextClass(*owner) == kWorkClasses)
     return;
   owner->scheduled = true;
-  if (owner->paused_until <= turn_began_ || owner->paused_until <= Now()) return MakeReady(owner);
-  auto added = paused_.emplace(owner->paused_until, owner);
+  if (owner->pace.paused_until <= turn_.began || owner->pace.paused_until <= Now())
+    return MakeReady(owner);
+  auto added = paused_.emplace(owner->pace.paused_until, owner);
   if (added == paused_.begin()) EndPauses();
 }
 
@@ -128,7 +117,8 @@ void RequestQueue::Resume(uint64_t owner, Task task) {
 
 RequestQueue::Slot RequestQueue::Begin(Owner* owner, const Cost& cost) {
   Slot slot{cost.work, static_cast<uint32_t>(cost.requests), static_cast<uint32_t>(cost.bytes),
-            epoch_, turn_began_};
+            epoch_, turn_.began};
+  ++turn_.requests;
   if (cost.work == WorkClass::kContinuation) return slot;
   if (cost.work == WorkClass::kRenewal) {
     ++owner->renewals;
@@ -139,6 +129,7 @@ RequestQueue::Slot RequestQueue::Begin(Owner* owner, const Cost& cost) {
   owner->running += slot.requests;
   owner->running_bytes += slot.bytes;
   if (cost.work != WorkClass::kWrite) return slot;
+  if (cost.bytes >= kLargeMessageBytes) turn_.large_bytes += cost.bytes;
   owner->recent_writes[epoch_ % 2] += WriteUnits(slot);
   owner->writes.peak = std::max(owner->writes.peak, RecentWrites(*owner));
   if (std::exchange(owner->writer_periods, kWriterPeriods) == 0) writers_.push_back(owner);
@@ -175,11 +166,16 @@ void RequestQueue::End(Owner* owner, const Slot& slot, bool succeeded) {
 // The window admits one write of any size, so it cannot slow a series of larger ones.
 void RequestQueue::PaceLargeWrite(Owner* owner, const Slot& slot) const {
   if (slot.bytes < 4 * kLargeMessageBytes || WriteUnits(slot) <= window_.limit() ||
-      owner->waiting == 0)
+      !owner->has_backlog())
     return;
   MonotonicTime now = Now();
-  if (IsShared(*owner, slot.began))
-    owner->paused_until = now + std::min(3 * (now - slot.began), kPauseMax);
+  if (pauses_.IsShared(owner->id, owner->pace, slot.began))
+    Pauses::AddWrite(now - slot.began, now, &owner->pace);
+}
+
+void RequestQueue::PaceLargeResponse(Owner* owner, size_t bytes) const {
+  bool pauses = owner->has_backlog() && pauses_.IsShared(owner->id, owner->pace, turn_.began);
+  Pauses::AddResponse(bytes, pauses, Now(), &owner->pace);
 }
 
 Task RequestQueue::TakeTask(Owner* owner, size_t work) {
@@ -194,16 +190,16 @@ Task RequestQueue::TakeTask(Owner* owner, size_t work) {
   return task;
 }
 
-bool RequestQueue::IsShared(const Owner& owner, MonotonicTime now) const {
-  return now < (owner.id == last_owner_ ? other_turn_began_ : last_turn_began_) + kSharedFor;
-}
-
-bool RequestQueue::BeginTurn(const Owner& owner) {
-  turn_began_ = loop_->Now();
-  if (IsRelay(owner)) return false;
-  if (std::exchange(last_owner_, owner.id) != owner.id) other_turn_began_ = last_turn_began_;
-  last_turn_began_ = turn_began_;
-  return IsShared(owner, turn_began_);
+void RequestQueue::RunTurn(Owner* owner, size_t work) {
+  turn_ = {.owner = owner->id, .began = loop_->Now()};
+  turn_length_ =
+      pauses_.IsShared(owner->id, owner->pace, turn_.began) ? Pauses::kSharedTurn : kTurn;
+  TakeTask(owner, work)();
+  turn_.took = loop_->Now() - turn_.began;
+  turn_.waiting = owner->waiting;
+  turn_.has_backlog = owner->has_backlog();
+  owner->loop_time += std::max(turn_.took, kTurnMin);
+  if (!IsRelay(*owner)) pauses_.EndTurn(turn_, &owner->pace);
 }
 
 void RequestQueue::RunOne() {
@@ -211,16 +207,7 @@ void RequestQueue::RunOne() {
   ready_.pop();
   virtual_time_ = owner->loop_time;
   // The share may have become smaller since the owner was scheduled.
-  if (size_t work = NextClass(*owner); work != kWorkClasses) {
-    bool shared = BeginTurn(*owner);
-    turn_length_ = shared ? kSharedTurn : kTurn;
-    TakeTask(owner, work)();
-    Duration took = loop_->Now() - turn_began_;
-    owner->loop_time += std::max(took, kTurnMin);
-    if (shared && owner->waiting > 0)
-      owner->paused_until =
-          std::max(owner->paused_until, turn_began_ - kPauseCredit) + took + PauseAfterTurn(took);
-  }
+  if (size_t work = NextClass(*owner); work != kWorkClasses) RunTurn(owner, work);
   owner->scheduled = false;
   Schedule(owner);
 }

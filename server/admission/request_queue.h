@@ -71,8 +71,8 @@ class RequestQueue : public std::enable_shared_from_this<RequestQueue> {
   Slot Begin(Owner* owner, const Cost& cost);
   void End(Owner* owner, const Slot& slot, bool succeeded);
   // Both within a task.
-  MonotonicTime turn_began() const { return turn_began_; }
-  bool TurnIsOver() const { return loop_->Now() - turn_began_ >= turn_length_; }
+  MonotonicTime turn_began() const { return turn_.began; }
+  bool TurnIsOver() const { return loop_->Now() - turn_.began >= turn_length_; }
 
   // As in RequestSource. Clear must be called before the loop is destroyed.
   bool ready() const { return !ready_.empty(); }
@@ -95,7 +95,7 @@ class RequestQueue : public std::enable_shared_from_this<RequestQueue> {
   friend class Ticket;
   using ReadyOwner = std::tuple<Duration, uint64_t, Owner*>;  // loop time, order of arrival
 
-  MonotonicTime Now() const { return loop_ != nullptr ? loop_->Now() : turn_began_; }
+  MonotonicTime Now() const { return loop_ != nullptr ? loop_->Now() : turn_.began; }
   WorkingMemory& PoolOf(const Owner& owner) {
     return owner.kind == OwnerKind::kForwarded ? forwarded_memory_ : memory_;
   }
@@ -104,11 +104,9 @@ class RequestQueue : public std::enable_shared_from_this<RequestQueue> {
   Task TakeTask(Owner* owner, size_t work);
   void Schedule(Owner* owner);
   void MakeReady(Owner* owner);
-  // Whether another owner has had a turn within the last milliseconds.
-  bool IsShared(const Owner& owner, MonotonicTime now) const;
-  // Returns whether the loop is shared.
-  bool BeginTurn(const Owner& owner);
+  void RunTurn(Owner* owner, size_t work);
   void PaceLargeWrite(Owner* owner, const Slot& slot) const;
+  void PaceLargeResponse(Owner* owner, size_t bytes) const;
   void EndPauses();
   void NoteActivity(const Owner& owner, bool was_active);
   void AdjustWindow();
@@ -129,11 +127,9 @@ class RequestQueue : public std::enable_shared_from_this<RequestQueue> {
   std::priority_queue<ReadyOwner, std::vector<ReadyOwner>, std::greater<>> ready_;
   uint64_t arrivals_ = 0;
   Duration virtual_time_{};  // the loop time of the owner that had the last turn
-  MonotonicTime turn_began_;
   Duration turn_length_ = kTurn;
-  uint64_t last_owner_ = 0;  // the ID of the owner that had the last turn
-  MonotonicTime last_turn_began_ = kLongAgo;
-  MonotonicTime other_turn_began_ = kLongAgo;    // the last turn of any other owner
+  Pauses::Turn turn_;
+  Pauses pauses_;
   std::multimap<MonotonicTime, Owner*> paused_;  // by the end of the pause
   std::unique_ptr<Timer> pause_timer_;
 

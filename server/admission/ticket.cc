@@ -78,9 +78,15 @@ void Ticket::Admit(const Cost& cost, Task task) {
               [this, cost, since = queue().Now(), task = std::move(task)]() mutable {
                 NoteWait(since);
                 Cost total = connection_->Estimate(cost);
-                if (!TryReserve(total.memory)) return AwaitMemory(total.memory, std::move(task));
-                slot_ = queue().Begin(&owner(), total);
-                task();
+                if (TryReserve(total.memory)) {
+                  slot_ = queue().Begin(&owner(), total);
+                  return task();
+                }
+                AwaitMemory(total.memory, [this, total, task = std::move(task)]() mutable {
+                  // A write cannot wait for a slot any more, but must count in the write window.
+                  if (total.work == WorkClass::kWrite) slot_ = queue().Begin(&owner(), total);
+                  task();
+                });
               });
 }
 
@@ -114,7 +120,10 @@ absl::Status Ticket::CheckDeadline(Duration remaining) const {
 
 void Ticket::HoldResponse(size_t bytes) {
   connection_->usage.sent_bytes += bytes;
-  if (bytes >= kLargeMessageBytes) return memory_.Settle(bytes, queue().Now());
+  if (bytes >= kLargeMessageBytes) {
+    queue().PaceLargeResponse(&owner(), bytes);
+    return memory_.Settle(bytes, queue().Now());
+  }
   memory_.Release();
   small_response_ += bytes;
   AddBuffers(bytes);

@@ -23,7 +23,9 @@ void WriteWindow::Adjust(std::span<const Sample> samples) {
   if (samples.size() < 2) limit_ = kNoLimit;
   if (samples.empty() || top->count == 0) return;
   Duration latency = top->latency / top->count;
-  if (top->peak <= kLimitMin || (limit_ == kLimitMin && top->peak < 2 * kLimitMin))
+  // An owner with large writes can fill the queue, and complete none in a period.
+  size_t peak = std::ranges::max_element(samples, {}, &Sample::peak)->peak;
+  if (peak <= kLimitMin || (limit_ == kLimitMin && peak < 2 * kLimitMin))
     NoteUnloadedLatency(latency);
   double factor = 1;
   for (const Sample& other : samples) {

@@ -40,7 +40,7 @@ class KvService::ScanStream : public PagedStream<ScanStream, v1::ScanRequest, v1
   uint32_t PageBytesNow() const {
     constexpr uint32_t kSharedPageBytes = 16 << 10;
     auto asked = static_cast<uint32_t>(request_.page_bytes());
-    bool pauses = owner_->loop_->Now() < ticket_->owner().paused_until + milliseconds(100);
+    bool pauses = owner_->loop_->Now() < ticket_->owner().pace.paused_until + milliseconds(100);
     if (!pauses) return asked;
     return asked == 0 ? kSharedPageBytes : std::min(asked, kSharedPageBytes);
   }

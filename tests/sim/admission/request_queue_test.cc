@@ -252,5 +252,42 @@ TEST_F(RequestQueueTest, AnOwnerWithABacklogPausesOnlyOnASharedLoop) {
   EXPECT_EQ(Run(), "baa");
 }
 
+TEST_F(RequestQueueTest, OwnersWithEqualLoadsDoNotPause) {
+  for (int round = 0; round < 2; ++round) {
+    for (int i = 0; i < 20; ++i) Ask(i % 2 == 0 ? "a" : "b", 500, 1, WorkClass::kContinuation);
+    EXPECT_EQ(Run(round == 0 ? milliseconds(5) : Duration::zero()).size(), 20u);
+  }
+}
+
+TEST_F(RequestQueueTest, AWriteThatHasWaitedForMemoryTakesASlot) {
+  for (int i = 0; i < 2; ++i) AskForMemory("a", 6 * kMebibyte);
+  EXPECT_EQ(Run(), "aa");
+  TicketPtr write = TicketOf("a");
+  write->Admit(WriteCost(1, kMebibyte), [this] { started_ += "w"; });
+  EXPECT_EQ(Run(), "");
+  running_.clear();
+  EXPECT_EQ(Run(), "w");
+  EXPECT_EQ(write->owner().running_bytes, kMebibyte);
+}
+
+TEST(PausesTest, ABatchKeepsItsOwnerPresentOnASlowLoop) {
+  Pauses pauses;
+  Pauses::Account light, busy;
+  const MonotonicTime start;
+  pauses.EndTurn({.owner = 1, .began = start, .took = milliseconds(5)}, &busy);
+  pauses.EndTurn({.owner = 2, .began = start, .requests = 10}, &light);
+  EXPECT_TRUE(pauses.IsShared(1, busy, start + milliseconds(90)));
+  EXPECT_FALSE(pauses.IsShared(2, light, start + milliseconds(90)));
+  EXPECT_FALSE(pauses.IsShared(1, busy, start + milliseconds(110)));
+}
+
+TEST(WriteWindowTest, TheLatencyBehindLargeWritesIsNotTakenForTheUnloadedOne) {
+  WriteWindow window;
+  const WriteWindow::Sample light{1, 1, 1, milliseconds(200)};
+  window.Adjust(std::vector<WriteWindow::Sample>{light, {.peak = 1000}});
+  window.Adjust(std::vector<WriteWindow::Sample>{light, {1000, 250, 1, milliseconds(200)}});
+  EXPECT_EQ(window.limit(), WriteWindow::kLimitMin);
+}
+
 }  // namespace
 }  // namespace kvd::admission
