@@ -4,6 +4,7 @@ import re
 import shutil
 import tempfile
 import time
+from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
 
 from benchmarks.floods import FLOODS, SharedCluster
@@ -91,6 +92,8 @@ def instructions(programs: Path | str, operations: int) -> dict[str, float]:
 def request_instructions(release: str = "", operations: int = 3000) -> Rows:
     """The instructions that one store executes for a single client, counted by Valgrind."""
     assert shutil.which("valgrind"), "install the package valgrind"
-    ours, theirs = (instructions(programs, operations) for programs in (BIN, release))
+    # The sizes of batches depend on the machine's speed, so both stores run at the same time.
+    with ProcessPoolExecutor(2) as pool:
+        ours, theirs = pool.map(instructions, (BIN, release), (operations, operations))
     for name, count in ours.items():
         yield [name, count, theirs[name], count / theirs[name]]
