@@ -16,10 +16,13 @@ absl::Status LoadLink(Link* link) {
   ObjectStore* objects = link->archive.objects.get();
   std::string path = objects->PathOf(link->manifest_name());
   absl::StatusOr<std::string> bytes = ReadObject(objects, link->manifest_name());
-  if (!bytes.ok() && !absl::IsNotFound(bytes.status())) return bytes.status();
-  absl::StatusOr<Manifest> manifest = bytes.ok()
-                                          ? DecodeManifest(*bytes, path, link->archive.keys.get())
-                                          : absl::DataLossError(path + " is missing");
+  if (absl::IsNotFound(bytes.status())) {
+    bytes = absl::DataLossError(path + " is missing");
+  } else if (!bytes.ok() && !IsArchived(bytes.status())) {
+    return bytes.status();
+  }
+  absl::StatusOr<Manifest> manifest =
+      bytes.ok() ? DecodeManifest(*bytes, path, link->archive.keys.get()) : bytes.status();
   if (manifest.ok()) {
     link->manifest = *std::move(manifest);
     if (link->manifest.timestamp() != link->timestamp ||

@@ -39,8 +39,8 @@ struct Link {
 absl::StatusOr<std::vector<Link>> ListLinks(const Archive& archive);
 // The backups in the folder of one chain, by timestamp; not loaded.
 absl::StatusOr<std::vector<Link>> ListChain(const Archive& archive, uint64_t chain);
-// Reads the manifests that are not loaded yet. A missing, corrupt or undecryptable manifest sets
-// `damage`; the result is an error only if the target or the keys cannot be read.
+// Reads the manifests that are not loaded yet. A missing, corrupt, archived or undecryptable
+// manifest sets `damage`; the result is an error only if the target or the keys cannot be read.
 absl::Status LoadLinks(std::span<Link> links);
 // Frees the users and the segments of a loaded link, which is then good only for a listing.
 void KeepSummary(Link* link);

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 
 namespace kvd::backup {
 
@@ -38,5 +39,12 @@ class ObjectStore {
   // The path or URL of an object, for messages; of the target itself if `name` is empty.
   virtual std::string PathOf(const std::string& name) const = 0;
 };
+
+// Whether a read has failed because a lifecycle rule has moved the object to an archive class. Only
+// the code and the message of an error reach kvctl.
+inline bool IsArchived(const absl::Status& error) {
+  return absl::IsFailedPrecondition(error) &&
+         absl::StrContains(error.message(), ": HTTP 403 InvalidObjectState");
+}
 
 }  // namespace kvd::backup

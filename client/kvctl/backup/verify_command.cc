@@ -60,11 +60,18 @@ void VerifyChecksums(const Context& context, const BackupTarget& target) {
   }
   absl::Status all, current = target.CheckHasNewest(links, newest);
   const uint64_t chain = ChainAt(links, UINT64_MAX);
+  absl::Status archived;
   for (const backup::Link& link : links) {
+    // An archived backup must not hide a corrupt one.
+    if (backup::IsArchived(link.damage)) {
+      archived.Update(link.damage);
+      continue;
+    }
     if (!link.partial) all.Update(link.damage);
     if (!link.partial && link.chain == chain) current.Update(link.damage);
   }
   all.Update(current);
+  all.Update(archived);
   if (all.ok()) all = backup::ChainTo(links, 0).status();
   if (!links.empty()) ShowAllLinks(context, links);
   if (target.remote() && absl::IsDataLoss(current))

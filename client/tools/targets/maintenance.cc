@@ -84,7 +84,7 @@ absl::Status VerifyLinks(std::vector<Link>* links) {
     absl::Status read = LoadLinks({&link, 1});
     if (read.ok() && !link.partial && link.damage.ok()) read = VerifyRows(link);
     KeepSummary(&link);
-    if (!absl::IsDataLoss(read)) return read;
+    if (!absl::IsDataLoss(read) && !IsArchived(read)) return read;
     link.damage = read;
     return absl::OkStatus();
   });
@@ -93,6 +93,10 @@ absl::Status VerifyLinks(std::vector<Link>* links) {
     if (link.partial) continue;
     const Link* before = std::exchange(previous[link.chain], &link);
     if (!link.damage.ok() || link.full()) continue;
+    if (before != nullptr && IsArchived(before->damage)) {
+      link.damage = before->damage;
+      continue;
+    }
     link.damage = before != nullptr && !before->damage.ok()
                       ? absl::DataLossError(link.path + " follows a backup that is corrupt")
                       : CheckFollows(link, before);

@@ -1,5 +1,7 @@
 #include "server/backup/agent/chain_hash_task.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "server/backup/agent/target_claim.h"
 
@@ -26,8 +28,10 @@ absl::Status ChainHashTask::LoadChain() {
   }
   auto chain = ChainTo(*links, request_.timestamp());
   // A manifest whose key is missing is as useless as a corrupt one, unless the store's key is
-  // wrong.
-  if (absl::IsFailedPrecondition(chain.status()) && ReadUsableMarker(archive_).ok())
+  // wrong. An error of the target has the same code, but does not set `damage`.
+  if (absl::IsFailedPrecondition(chain.status()) && !IsArchived(chain.status()) &&
+      LoadSummaries(*links).ok() && std::ranges::count(*links, chain.status(), &Link::damage) > 0 &&
+      ReadUsableMarker(archive_).ok())
     return absl::DataLossError(chain.status().message());
   if (!chain.ok()) return chain.status();
   chain_ = std::make_shared<std::vector<Link>>(*std::move(chain));

@@ -24,6 +24,7 @@ absl::StatusOr<Manifest> ReadPrevious(const Archive& archive, uint64_t chain, ui
   const std::string path = archive.objects->PathOf(name);
   absl::StatusOr<std::string> bytes = ReadObject(archive.objects.get(), name);
   if (absl::IsNotFound(bytes.status())) return absl::AbortedError(path + " is missing");
+  if (IsArchived(bytes.status())) return absl::AbortedError(bytes.status().message());
   if (!bytes.ok()) return bytes.status();
   return DecodeOrAbort(archive, *bytes, path);
 }
@@ -77,6 +78,7 @@ absl::StatusOr<std::string> FindNewHistory(ObjectStore* objects, const Manifest&
     uint64_t chain = TimestampIn(*name, kChainSuffix);
     if (chain == 0 || chain >= manifest.timestamp()) continue;
     auto bytes = ReadObject(objects, ManifestFolder(chain) + TimestampName(chain));
+    if (IsArchived(bytes.status())) break;
     if (!bytes.ok() && !absl::IsNotFound(bytes.status())) return bytes.status();
     absl::StatusOr<Manifest> previous = DecodeEnvelope(bytes.value_or(""), *name);
     if (!previous.ok()) continue;

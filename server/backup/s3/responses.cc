@@ -29,6 +29,7 @@ Outcome ErrorOf(int http_status, const XmlElement& error) {
   if (code == "SignatureDoesNotMatch") message = "check the secret access key";
   if (code == "InvalidToken") message = "the session token is not valid";
   if (code == "ExpiredToken") message = "the session token has expired";
+  if (code == "InvalidObjectState") message = "it is archived; restore it in the bucket first";
   return {Classify(http_status, code), http_status, code, message};
 }
 

@@ -10,11 +10,13 @@ absl::StatusCode Classify(int http_status, const std::string& code) {
   // A 404 without this code is about the bucket, or comes from a server that is not S3.
   if (code == "NoSuchKey") return absl::StatusCode::kNotFound;
   for (const char* transient :
-       {"BadDigest", "IncompleteBody", "InternalError", "OperationAborted", "RequestTimeout",
-        "ServiceUnavailable", "SlowDown", "XAmzContentSHA256Mismatch"}) {
+       {"BadDigest", "ClientDisconnect", "ConditionalRequestConflict", "IDPCommunicationError",
+        "IncompleteBody", "InternalError", "KMS.ThrottlingException", "OperationAborted",
+        "PriorRequestNotComplete", "RequestLimitExceeded", "RequestTimeout", "ServiceUnavailable",
+        "SlowDown", "Throttling", "ThrottlingException", "XAmzContentSHA256Mismatch"}) {
     if (code == transient) return absl::StatusCode::kUnavailable;
   }
-  for (int transient : {408, 429, 500, 502, 503, 504}) {
+  for (int transient : {408, 429, 499, 500, 502, 503, 504, 509, 520, 521, 522, 523, 524}) {
     if (http_status == transient) return absl::StatusCode::kUnavailable;
   }
   return absl::StatusCode::kFailedPrecondition;
