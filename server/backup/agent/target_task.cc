@@ -24,6 +24,26 @@ absl::Status CheckNames(const TaskRequest& request) {
   return absl::OkStatus();
 }
 
+// A bucket with versioning can list folders whose objects are all deleted.
+absl::StatusOr<bool> HasObjects(ObjectStore* objects, const std::string& folder) {
+  auto entries = objects->List(folder, "");
+  if (!entries.ok()) return entries.status();
+  for (const std::string& entry : *entries) {
+    absl::StatusOr<bool> found = entry.ends_with('/') ? HasObjects(objects, folder + entry) : true;
+    if (!found.ok() || *found) return found;
+  }
+  return false;
+}
+
+// False if the chain is empty, or is known to belong to another cluster.
+absl::StatusOr<bool> IsOwnChain(ObjectStore* objects, uint64_t chain, uint64_t cluster_id) {
+  auto bytes = ReadObject(objects, ManifestFolder(chain) + TimestampName(chain));
+  if (absl::IsNotFound(bytes.status())) return HasObjects(objects, ChainFolder(chain));
+  if (!bytes.ok() && !IsArchived(bytes.status())) return bytes.status();
+  absl::StatusOr<Manifest> full = DecodeEnvelope(bytes.value_or(""), "");
+  return !full.ok() || full->cluster_id() == cluster_id;
+}
+
 }  // namespace
 
 absl::StatusOr<uint64_t> TargetTask::Step() {
@@ -87,6 +107,9 @@ absl::Status TargetTask::Prune(const TaskRequest::Prune& request) {
         archive_.objects->List(ManifestFolder(chain), TimestampName(request.cutoff() - 1));
     if (!recent.ok()) return recent.status();
     if (!recent->empty()) continue;
+    absl::StatusOr<bool> own = IsOwnChain(archive_.objects.get(), chain, marker_.cluster_id());
+    if (!own.ok()) return own.status();
+    if (!*own) continue;
     result_.set_chains(result_.chains() + 1);
     absl::Status removed =
         request.dry_run() ? absl::OkStatus() : RemoveFolder(archive_.objects.get(), name);
