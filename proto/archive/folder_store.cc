@@ -64,7 +64,8 @@ absl::Status FolderStore::CreateFolders(const std::string& name) const {
   return absl::OkStatus();
 }
 
-absl::Status FolderStore::Put(const std::string& name, std::string_view bytes) {
+absl::Status FolderStore::Write(const std::string& name, std::string_view bytes,
+                                bool replaces) const {
   absl::Status status = CreateFolders(name);
   if (!status.ok()) return status;
   std::string path = PathOf(name);
@@ -74,6 +75,14 @@ absl::Status FolderStore::Put(const std::string& name, std::string_view bytes) {
   if (fd < 0) return FolderError(path);
   if (!WriteDurably(fd, bytes)) status = FolderError(path);
   if (close(fd) != 0) status.Update(FolderError(path));
+  if (status.ok() && !replaces) {
+    if (link(temporary.c_str(), path.c_str()) == 0) {
+      unlink(temporary.c_str());
+      return SyncDirectory(FolderOf(path));
+    }
+    // Otherwise the file system may have no hard links.
+    if (errno == EEXIST) status = absl::AlreadyExistsError(path + " exists");
+  }
   if (status.ok() && rename(temporary.c_str(), path.c_str()) != 0) status = FolderError(path);
   if (status.ok()) return SyncDirectory(FolderOf(path));
   unlink(temporary.c_str());

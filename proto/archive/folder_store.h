@@ -15,7 +15,12 @@ class FolderStore : public ObjectStore {
   FolderStore(std::string root, std::string prefix)
       : root_(root.ends_with('/') ? std::move(root) : root + '/'), prefix_(std::move(prefix)) {}
 
-  absl::Status Put(const std::string& name, std::string_view bytes) override;
+  absl::Status Put(const std::string& name, std::string_view bytes) override {
+    return Write(name, bytes, /*replaces=*/true);
+  }
+  absl::Status Create(const std::string& name, std::string_view bytes) override {
+    return Write(name, bytes, /*replaces=*/false);
+  }
   absl::StatusOr<std::string> Get(const std::string& name, uint64_t offset,
                                   uint64_t length) override;
   absl::StatusOr<std::vector<std::string>> List(const std::string& folder,
@@ -25,6 +30,7 @@ class FolderStore : public ObjectStore {
   std::string PathOf(const std::string& name) const override;
 
  private:
+  absl::Status Write(const std::string& name, std::string_view bytes, bool replaces) const;
   // Creates the folders that contain the object.
   absl::Status CreateFolders(const std::string& name) const;
   // FAILED_PRECONDITION unless `root` is a folder.

@@ -19,14 +19,15 @@ absl::StatusOr<Marker> ReadMarker(ObjectStore* objects) {
   return intact ? marker : Marker();
 }
 
-absl::Status WriteMarker(const Archive& archive, Marker* marker) {
+absl::Status WriteMarker(const Archive& archive, Marker* marker, bool replaces) {
   absl::StatusOr<std::string> wrapped = archive.keys->Wrap(RandomKey());
   if (!wrapped.ok()) return wrapped.status();
   marker->set_wrapped_key(*wrapped);
   std::string message = marker->SerializeAsString();
   std::string checksum;
   Writer(&checksum).Fixed32(Crc32c(message));
-  return archive.objects->Put(kMarkerName, checksum + message);
+  return replaces ? archive.objects->Put(kMarkerName, checksum + message)
+                  : archive.objects->Create(kMarkerName, checksum + message);
 }
 
 absl::Status CheckMarkerKey(const Archive& archive, const Marker& marker) {

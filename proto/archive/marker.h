@@ -13,8 +13,9 @@ using Marker = internal::v1::TargetMarker;
 
 // Its token is 0 if it is missing or corrupt.
 absl::StatusOr<Marker> ReadMarker(ObjectStore* objects);
-// Sets `wrapped_key` for the archive's first key, if it has one, and writes the marker.
-absl::Status WriteMarker(const Archive& archive, Marker* marker);
+// Sets `wrapped_key` for the archive's first key, if it has one, and writes the marker. Without
+// `replaces`, it fails as ObjectStore::Create does.
+absl::Status WriteMarker(const Archive& archive, Marker* marker, bool replaces = true);
 // FAILED_PRECONDITION if the marker has a key that the archive's keys do not decrypt.
 absl::Status CheckMarkerKey(const Archive& archive, const Marker& marker);
 

@@ -26,6 +26,11 @@ class ObjectStore {
 
   // Creates or replaces the object atomically and durably.
   virtual absl::Status Put(const std::string& name, std::string_view bytes) = 0;
+  // As Put, for a small object. ALREADY_EXISTS if it exists, provided that the target has
+  // conditional writes.
+  virtual absl::Status Create(const std::string& name, std::string_view bytes) {
+    return Put(name, bytes);
+  }
   // `length` bytes from `offset`; fewer, or none, if the object ends earlier. Requires: length > 0.
   virtual absl::StatusOr<std::string> Get(const std::string& name, uint64_t offset,
                                           uint64_t length) = 0;

@@ -100,16 +100,18 @@ absl::StatusOr<TargetCheck> CheckTargetOnAllStores(const std::shared_ptr<StoreTa
   if (!stores.ok()) return stores.status();
   const std::string probe = absl::StrCat(kProbePrefix, absl::Hex(std::random_device()()));
   std::vector<Archive> writers;
+  std::vector<std::string> probes;  // one for each store, because a bucket may forbid overwrites
   absl::Status status;
   for (uint64_t store : *stores) {
     Archive own = OpenRemoteArchive(tasks, target, store);
-    if (!writers.empty()) status = CheckSeesProbe(own, store, probe);
-    if (status.ok()) status = own.objects->Put(probe, "kvd");
+    if (!writers.empty()) status = CheckSeesProbe(own, store, probes[0]);
+    probes.push_back(absl::StrCat(probe, "-", store));
+    if (status.ok()) status = own.objects->Put(probes.back(), "kvd");
     if (!status.ok()) break;
     writers.push_back(own);
   }
   if (status.ok() && !writers.empty()) status = writers[0].objects->List("", "").status();
-  absl::Status deleted = writers.empty() ? absl::OkStatus() : writers[0].objects->Delete({probe});
+  absl::Status deleted = writers.empty() ? absl::OkStatus() : writers[0].objects->Delete(probes);
   if (!deleted.ok())
     check.warnings.push_back(absl::StrCat("the stores cannot delete backups: ", deleted.message()));
   internal::v1::BackupTask task;

@@ -116,9 +116,22 @@ absl::Status CommitBackup(const Archive& archive, const TaskRequest::Commit& com
     if (!reason->empty()) manifest.set_new_history(*reason);
   }
   manifest.set_format(kFormat);
-  auto bytes = EncodeManifest(manifest, commit.chain().encrypted() ? archive.keys.get() : nullptr);
+  return SaveManifest(archive, ManifestFolder(chain), manifest, commit.chain().encrypted());
+}
+
+absl::Status SaveManifest(const Archive& archive, const std::string& folder,
+                          const Manifest& manifest, bool encrypted) {
+  const std::string name = folder + TimestampName(manifest.timestamp());
+  auto bytes = EncodeManifest(manifest, encrypted ? archive.keys.get() : nullptr);
   if (!bytes.ok()) return bytes.status();
-  return archive.objects->Put(ManifestFolder(chain) + TimestampName(manifest.timestamp()), *bytes);
+  absl::Status written = archive.objects->Put(name, *bytes);
+  if (!absl::IsFailedPrecondition(written)) return written;
+  absl::StatusOr<Manifest> existing = DecodeManifest(
+      ReadObject(archive.objects.get(), name).value_or(""), name, archive.keys.get());
+  auto identity = [](const Manifest& of) {
+    return std::tuple(of.cluster_id(), of.after(), of.timestamp(), of.rows(), of.bytes());
+  };
+  return existing.ok() && identity(*existing) == identity(manifest) ? absl::OkStatus() : written;
 }
 
 }  // namespace kvd::backup

@@ -10,4 +10,8 @@ namespace kvd::backup {
 // backup that the controller does not know. ABORTED if its last backup or an index is unreadable.
 absl::Status CommitBackup(const Archive& archive, const TaskRequest::Commit& commit);
 
+// Also succeeds if an earlier attempt has written the manifest, and the target forbids overwrites.
+absl::Status SaveManifest(const Archive& archive, const std::string& folder,
+                          const internal::v1::BackupManifest& manifest, bool encrypted);
+
 }  // namespace kvd::backup

@@ -35,6 +35,21 @@ absl::Status CheckIsQuiet(const Archive& archive, uint64_t after) {
   return absl::OkStatus();
 }
 
+// For a bucket that forbids overwrites. It may forbid the deletion too.
+absl::Status WriteProbe(const Archive& archive, uint64_t random) {
+  const std::string name = absl::StrCat(kProbePrefix, absl::Hex(random));
+  absl::Status written = archive.objects->Put(name, "kvd");
+  if (written.ok()) archive.objects->Delete({name}).IgnoreError();
+  return written;
+}
+
+internal::v1::ChainHandle HandleOf(const Marker& marker) {
+  internal::v1::ChainHandle chain;
+  chain.set_token(marker.token());
+  chain.set_encrypted(!marker.wrapped_key().empty());
+  return chain;
+}
+
 }  // namespace
 
 absl::StatusOr<internal::v1::ChainHandle> ClaimTarget(const Archive& archive, Marker own,
@@ -49,6 +64,14 @@ absl::StatusOr<internal::v1::ChainHandle> ClaimTarget(const Archive& archive, Ma
   absl::StatusOr<Marker> found = ReadMarker(archive.objects.get());
   if (!found.ok()) return found.status();
   if (found->token() == 0 && request.had_backups()) return MissingMarkerError(archive);
+  if (found->token() == 0) {
+    absl::Status created = WriteMarker(archive, &own, /*replaces=*/false);
+    if (created.ok()) return HandleOf(own);
+    // Another cluster was faster, or the marker is corrupt.
+    found = absl::IsAlreadyExists(created) ? ReadMarker(archive.objects.get()) : created;
+    if (!found.ok()) return found.status();
+  }
+  const uint64_t new_token = own.token();
   if (found->token() != 0 && found->cluster_id() != own.cluster_id()) {
     return absl::FailedPreconditionError(
         absl::StrCat(archive.objects->PathOf(""), " holds backups of cluster ", found->cluster_id(),
@@ -61,14 +84,15 @@ absl::StatusOr<internal::v1::ChainHandle> ClaimTarget(const Archive& archive, Ma
   } else if (status.ok() && found->token() != 0 && request.quiet_after() != 0) {
     status = CheckIsQuiet(archive, request.quiet_after());
   }
+  if (!status.ok()) return status;
   // Also if it is unchanged: a chain must not begin, and pin history, unless the target is
   // writable.
-  if (status.ok()) status = WriteMarker(archive, &own);
+  status = WriteMarker(archive, &own);
+  bool unchanged = own.token() == found->token() && key->empty() == found->wrapped_key().empty();
+  if (absl::IsFailedPrecondition(status) && unchanged && WriteProbe(archive, new_token).ok())
+    return HandleOf(*found);
   if (!status.ok()) return status;
-  internal::v1::ChainHandle chain;
-  chain.set_token(own.token());
-  chain.set_encrypted(!own.wrapped_key().empty());
-  return chain;
+  return HandleOf(own);
 }
 
 absl::StatusOr<Marker> ReadUsableMarker(const Archive& archive) {

@@ -90,11 +90,8 @@ absl::Status TargetTask::SetData(absl::StatusOr<std::string> data) {
 absl::Status TargetTask::SaveHashes(const TaskRequest::SaveHashes& request) const {
   absl::StatusOr<Marker> marker = ReadUsableMarker(archive_);
   if (!marker.ok()) return marker.status();
-  Keyring* keys = marker->wrapped_key().empty() ? nullptr : archive_.keys.get();
-  auto bytes = EncodeManifest(request.manifest(), keys);
-  if (!bytes.ok()) return bytes.status();
-  std::string name = HashFolder(request.chain()) + TimestampName(request.manifest().timestamp());
-  return archive_.objects->Put(name, *bytes);
+  return SaveManifest(archive_, HashFolder(request.chain()), request.manifest(),
+                      !marker->wrapped_key().empty());
 }
 
 absl::Status TargetTask::Prune(const TaskRequest::Prune& request) {

@@ -55,6 +55,7 @@ Outcome BucketClient::Call(const Request& request, const Reader& read) {
     if (!delay) {
       if (outcome.status == absl::StatusCode::kDeadlineExceeded)
         outcome.status = absl::StatusCode::kUnavailable;
+      outcome.retried = attempts > 1;
       outcome.message = Describe(outcome, *credentials);
       return outcome;
     }

@@ -19,6 +19,7 @@ namespace {
 
 constexpr size_t kDeleteBatchKeysMax = 1000;  // The limit of S3.
 constexpr uint64_t kOffsetMax = INT64_MAX;    // Servers parse offsets as signed numbers.
+constexpr int kExists = 412;                  // The response to If-None-Match.
 
 Settings RangeHeader(uint64_t offset, uint64_t length) {
   if (offset == 0 && length == ObjectStore::kToEnd) return {};
@@ -36,7 +37,7 @@ std::string StartAfter(std::string after) {
   return after;
 }
 
-// Servers without DeleteObjects reject it in different ways.
+// Servers without DeleteObjects or conditional writes reject them in different ways.
 bool IsUnsupported(const Outcome& outcome) {
   return outcome.http_status == 405 || outcome.http_status == 501 ||
          outcome.code == "NotImplemented" || outcome.code == "InvalidArgument" ||
@@ -58,6 +59,7 @@ class Bucket final : public S3Bucket {
   const std::string name_;
   BucketClient client_;
   std::atomic<bool> has_batch_delete_ = true;
+  std::atomic<bool> requires_condition_ = false;
 };
 
 class Bucket::Store final : public ObjectStore {
@@ -66,7 +68,21 @@ class Bucket::Store final : public ObjectStore {
 
   absl::Status Put(const std::string& name, std::string_view bytes) override {
     KVD_CHECK(!name.empty());
-    return ToStatus("write", name, Upload(bucket_.client_, prefix_ + name, bytes));
+    // A bucket policy forbids overwrites by denying the writes without a condition.
+    bool conditional = bucket_.requires_condition_;
+    Outcome outcome = Write(name, bytes, conditional);
+    bool refused = conditional ? outcome.http_status == kExists || IsUnsupported(outcome)
+                               : outcome.code == "AccessDenied";
+    if (!refused || !Write(name, bytes, !conditional).ok()) return ToStatus("write", name, outcome);
+    bucket_.requires_condition_ = !conditional;
+    return absl::OkStatus();
+  }
+
+  absl::Status Create(const std::string& name, std::string_view bytes) override {
+    Outcome outcome = Write(name, bytes, /*conditional=*/true);
+    if (IsUnsupported(outcome) || outcome.http_status == 400) return Put(name, bytes);
+    if (outcome.http_status == kExists) outcome.status = absl::StatusCode::kAlreadyExists;
+    return ToStatus("write", name, outcome);
   }
 
   absl::StatusOr<std::string> Get(const std::string& name, uint64_t offset,
@@ -131,6 +147,15 @@ class Bucket::Store final : public ObjectStore {
   }
 
  private:
+  Outcome Write(const std::string& name, std::string_view bytes, bool conditional) {
+    Outcome outcome = Upload(bucket_.client_, prefix_ + name, bytes,
+                             conditional ? Settings{{"if-none-match", "*"}} : Settings());
+    if (outcome.status != absl::StatusCode::kFailedPrecondition || !outcome.retried) return outcome;
+    // After a lost response, the retry can be refused as an overwrite.
+    absl::StatusOr<std::string> stored = Get(name, 0, kToEnd);
+    return stored.ok() && *stored == bytes ? Outcome() : outcome;
+  }
+
   absl::Status DeleteBatch(std::span<const std::string> names) {
     std::string body = "<Delete><Quiet>true</Quiet>";
     for (const std::string& name : names) {

@@ -23,7 +23,7 @@ Settings ChecksumHeader(std::string_view bytes) {
 }
 
 Outcome UploadParts(BucketClient& client, const std::string& key, const std::string& upload_id,
-                    std::string_view bytes) {
+                    std::string_view bytes, Settings headers) {
   const size_t part_bytes = PartBytes(bytes.size());
   std::string parts = "<CompleteMultipartUpload>";
   for (size_t offset = 0; offset < bytes.size(); offset += part_bytes) {
@@ -41,10 +41,11 @@ Outcome UploadParts(BucketClient& client, const std::string& key, const std::str
     if (!outcome.ok()) return outcome;
   }
   parts += "</CompleteMultipartUpload>";
+  headers["content-type"] = "application/xml";
   return client.Call({.method = "POST",
                       .key = key,
                       .query = {{"uploadId", upload_id}},
-                      .headers = {{"content-type", "application/xml"}},
+                      .headers = std::move(headers),
                       .body = parts},
                      ReadCompletion);
 }
@@ -56,17 +57,19 @@ size_t PartBytes(size_t object_bytes) {
                   (object_bytes + kPartsMax - 1) / kPartsMax);
 }
 
-Outcome Upload(BucketClient& client, const std::string& key, std::string_view bytes) {
-  if (bytes.size() <= SingleRequestBytesMax())
-    return client.Call(
-        {.method = "PUT", .key = key, .headers = ChecksumHeader(bytes), .body = bytes});
+Outcome Upload(BucketClient& client, const std::string& key, std::string_view bytes,
+               Settings conditions) {
+  if (bytes.size() <= SingleRequestBytesMax()) {
+    conditions.merge(ChecksumHeader(bytes));
+    return client.Call({.method = "PUT", .key = key, .headers = conditions, .body = bytes});
+  }
 
   std::string upload_id;
   Outcome outcome =
       client.Call({.method = "POST", .key = key, .query = {{"uploads", ""}}},
                   [&](const HttpResponse& response) { return ReadUploadId(response, upload_id); });
   if (!outcome.ok()) return outcome;
-  outcome = UploadParts(client, key, upload_id, bytes);
+  outcome = UploadParts(client, key, upload_id, bytes, std::move(conditions));
   if (outcome.code == "NoSuchUpload") {
     // The upload has expired, or it was completed and the response was lost. A new one can succeed.
     outcome.status = absl::StatusCode::kUnavailable;

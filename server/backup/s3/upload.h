@@ -13,7 +13,9 @@ namespace kvd::backup::s3 {
 size_t PartBytes(size_t object_bytes);
 
 // A failed multipart upload is aborted. Its parts remain if the server is unreachable or the store
-// is stopping; a lifecycle rule of the bucket can remove them.
-Outcome Upload(BucketClient& client, const std::string& key, std::string_view bytes);
+// is stopping; a lifecycle rule of the bucket can remove them. `conditions` are headers of the
+// request that creates the object.
+Outcome Upload(BucketClient& client, const std::string& key, std::string_view bytes,
+               Settings conditions);
 
 }  // namespace kvd::backup::s3

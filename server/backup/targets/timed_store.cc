@@ -20,6 +20,10 @@ class TimedStore : public ObjectStore {
     return Call<absl::Status>(
         [name, copy = std::string(bytes)](ObjectStore& store) { return store.Put(name, copy); });
   }
+  absl::Status Create(const std::string& name, std::string_view bytes) override {
+    return Call<absl::Status>(
+        [name, copy = std::string(bytes)](ObjectStore& store) { return store.Create(name, copy); });
+  }
   absl::StatusOr<std::string> Get(const std::string& name, uint64_t offset,
                                   uint64_t length) override {
     return Call<absl::StatusOr<std::string>>(
