@@ -31,32 +31,37 @@ Outcome OutcomeOf(const absl::Status& status) {
 
 }  // namespace
 
-BucketClient::BucketClient(Endpoint endpoint, Profile profile, const std::string& ca_file,
+BucketClient::BucketClient(Endpoint endpoint, const Profile& profile,
                            const std::atomic<bool>* stopping)
     : endpoint_(std::move(endpoint)),
-      profile_(std::move(profile)),
       stopping_(stopping),
-      http_(endpoint_.proxy, ca_file, stopping) {}
+      credentials_(profile, endpoint_, stopping),
+      http_(endpoint_.proxy, Lookup(profile.environment(), "AWS_CA_BUNDLE"), stopping) {}
 
 Outcome BucketClient::Call(const Request& request, const Reader& read) {
   const std::string payload_hash = Sha256Hex(request.body);
   std::chrono::steady_clock::time_point first_failure;
+  bool renewed = false;
   for (int attempts = 1;; ++attempts) {
-    absl::StatusOr<Credentials> credentials = profile_.ReadCredentials();
-    if (!credentials.ok()) return OutcomeOf(credentials.status());
-    Outcome outcome = Attempt(request, payload_hash, *credentials, read);
+    absl::StatusOr<Credentials> credentials = credentials_.Get();
+    Outcome outcome = credentials.ok() ? Attempt(request, payload_hash, *credentials, read)
+                                       : OutcomeOf(credentials.status());
     if (outcome.ok()) return outcome;
+    bool renews = (outcome.code == "ExpiredToken" || outcome.code == "TokenRefreshRequired") &&
+                  !std::exchange(renewed, true);
+    if (renews) credentials_.Discard(*credentials);
 
     auto now = std::chrono::steady_clock::now();
     if (attempts == 1) first_failure = now;
     auto elapsed = std::chrono::duration_cast<std::chrono::milliseconds>(now - first_failure);
     std::optional<std::chrono::milliseconds> delay =
-        RetryDelay(outcome.status, attempts, elapsed, RandomFraction());
+        RetryDelay(renews ? absl::StatusCode::kUnavailable : outcome.status, attempts, elapsed,
+                   RandomFraction());
     if (!delay) {
       if (outcome.status == absl::StatusCode::kDeadlineExceeded)
         outcome.status = absl::StatusCode::kUnavailable;
       outcome.retried = attempts > 1;
-      outcome.message = Describe(outcome, *credentials);
+      if (credentials.ok()) outcome.message = Describe(outcome, *credentials) + endpoint_.advice;
       return outcome;
     }
     Sleep(*delay);
@@ -96,8 +101,13 @@ HttpRequest BucketClient::Prepare(const Request& request, const std::string& pay
   if (request.method == "PUT" || request.method == "POST")
     http.headers.emplace("content-type", "application/octet-stream");
 
+  bool encrypts = !endpoint_.encryption.empty() &&
+                  (request.method == "PUT" ? query.empty() : request.query.contains("uploads"));
+  if (encrypts) http.headers.insert(endpoint_.encryption.begin(), endpoint_.encryption.end());
+
   absl::Duration clock_offset = absl::Seconds(clock_offset_s_.load());
-  if (CanCurlSign(clock_offset, path, query)) {
+  // libcurl 7.88 misorders a header whose name is a prefix of another, as those of SSE-KMS are.
+  if (!encrypts && CanCurlSign(clock_offset, path, query)) {
     http.credentials = &credentials;
     http.region = endpoint_.region;
   } else {

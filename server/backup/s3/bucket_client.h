@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "server/backup/s3/credentials.h"
+#include "server/backup/s3/credential_provider.h"
 #include "server/backup/s3/endpoint.h"
 #include "server/backup/s3/http_client.h"
 #include "server/backup/s3/responses.h"
@@ -29,8 +29,7 @@ class BucketClient {
   // Interprets a 2xx response. If it returns UNAVAILABLE, the request is retried.
   using Reader = std::function<Outcome(HttpResponse&)>;
 
-  BucketClient(Endpoint endpoint, Profile profile, const std::string& ca_file,
-               const std::atomic<bool>* stopping);
+  BucketClient(Endpoint endpoint, const Profile& profile, const std::atomic<bool>* stopping);
 
   // Blocks until the request succeeds or its retries end. The request must be idempotent. A failure
   // has one of the codes of ObjectStore, and its message is the result of Describe().
@@ -45,9 +44,9 @@ class BucketClient {
   void Sleep(std::chrono::milliseconds duration) const;
 
   const Endpoint endpoint_;
-  const Profile profile_;
   const std::atomic<bool>* const stopping_;
 
+  CredentialProvider credentials_;
   HttpClient http_;
   // The server's clock minus the local one; 0 until the server rejects the time of a request.
   std::atomic<int64_t> clock_offset_s_ = 0;

@@ -30,6 +30,8 @@ absl::string_view WithoutComment(absl::string_view line) {
   return line;
 }
 
+}  // namespace
+
 absl::StatusOr<Credentials> Validated(Credentials credentials, const std::string& source) {
   if (credentials.access_key.empty() || credentials.secret_key.empty()) {
     return absl::FailedPreconditionError(absl::StrCat("incomplete S3 credentials in ", source,
@@ -44,8 +46,6 @@ absl::StatusOr<Credentials> Validated(Credentials credentials, const std::string
   return credentials;
 }
 
-}  // namespace
-
 std::string Lookup(const Settings& settings, const std::string& name) {
   auto found = settings.find(name);
   return found == settings.end() ? "" : std::string(absl::StripAsciiWhitespace(found->second));
@@ -53,16 +53,34 @@ std::string Lookup(const Settings& settings, const std::string& name) {
 
 Settings ReadEnvironment() {
   Settings environment;
-  for (const char* name :
-       {"AWS_ACCESS_KEY_ID", "AWS_CA_BUNDLE", "AWS_CONFIG_FILE", "AWS_DEFAULT_REGION",
-        "AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3", "AWS_PROFILE", "AWS_REGION",
-        "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN", "AWS_SHARED_CREDENTIALS_FILE", "HOME"}) {
+  for (const char* name : {"AWS_ACCESS_KEY_ID",
+                           "AWS_CA_BUNDLE",
+                           "AWS_CONFIG_FILE",
+                           "AWS_CONTAINER_AUTHORIZATION_TOKEN",
+                           "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE",
+                           "AWS_CONTAINER_CREDENTIALS_FULL_URI",
+                           "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI",
+                           "AWS_DEFAULT_REGION",
+                           "AWS_EC2_METADATA_DISABLED",
+                           "AWS_EC2_METADATA_SERVICE_ENDPOINT",
+                           "AWS_ENDPOINT_URL",
+                           "AWS_ENDPOINT_URL_S3",
+                           "AWS_ENDPOINT_URL_STS",
+                           "AWS_PROFILE",
+                           "AWS_REGION",
+                           "AWS_ROLE_ARN",
+                           "AWS_ROLE_SESSION_NAME",
+                           "AWS_SECRET_ACCESS_KEY",
+                           "AWS_SESSION_TOKEN",
+                           "AWS_SHARED_CREDENTIALS_FILE",
+                           "AWS_WEB_IDENTITY_TOKEN_FILE",
+                           "HOME"}) {
     if (const char* value = std::getenv(name)) environment[name] = value;
   }
   return environment;
 }
 
-Settings ParseSection(std::string_view text, const std::string& section) {
+Settings ParseSection(std::string_view text, const std::string& section, const char* separators) {
   Settings properties;
   bool selected = false;
   size_t parent_indent = std::string::npos;  // Of a property that has nested ones, as in "s3 =".
@@ -77,7 +95,7 @@ Settings ParseSection(std::string_view text, const std::string& section) {
       parent_indent = std::string::npos;
       continue;
     }
-    size_t equals = line.find('=');
+    size_t equals = line.find_first_of(separators);
     if (!selected || equals == absl::string_view::npos || indent > parent_indent) continue;
     absl::string_view value = absl::StripAsciiWhitespace(line.substr(equals + 1));
     parent_indent = value.empty() ? indent : std::string::npos;
@@ -105,8 +123,7 @@ absl::StatusOr<Credentials> Profile::ReadCredentials() const {
                       Lookup(environment_, "AWS_SECRET_ACCESS_KEY"),
                       Lookup(environment_, "AWS_SESSION_TOKEN")};
     searched.emplace_back("AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
-    if (!found.access_key.empty() || !found.secret_key.empty())
-      return Validated(std::move(found), searched.back());
+    if (UsesEnvironmentKeys()) return Validated(std::move(found), searched.back());
   }
   for (const Source& source : {ReadCredentialsFile(), ReadConfigurationFile()}) {
     Credentials found{Lookup(source.properties, "aws_access_key_id"),
@@ -119,9 +136,23 @@ absl::StatusOr<Credentials> Profile::ReadCredentials() const {
   return absl::FailedPreconditionError("no S3 credentials in " + absl::StrJoin(searched, ", "));
 }
 
+// Released versions ignore "region: NAME". A target for which they find keys must keep its region.
 std::string Profile::ReadRegion() const {
-  std::string region = Lookup(ReadCredentialsFile().properties, "region");
-  return region.empty() ? Lookup(ReadConfigurationFile().properties, "region") : region;
+  Profile released = *this;
+  released.separators_ = "=";
+  return Lookup((released.ReadCredentials().ok() ? released : *this).ReadProperties(), "region");
+}
+
+Settings Profile::ReadProperties() const {
+  Settings properties = ReadCredentialsFile().properties;
+  std::erase_if(properties, [](const auto& property) { return property.second.empty(); });
+  properties.merge(ReadConfigurationFile().properties);
+  return properties;
+}
+
+bool Profile::UsesEnvironmentKeys() const {
+  return !is_explicit_ && !(Lookup(environment_, "AWS_ACCESS_KEY_ID").empty() &&
+                            Lookup(environment_, "AWS_SECRET_ACCESS_KEY").empty());
 }
 
 Profile::Source Profile::ReadCredentialsFile() const {
@@ -149,7 +180,8 @@ Profile::Source Profile::ReadFile(const std::string& variable, const std::string
     std::string reason = std::generic_category().message(errno);
     return {absl::StrCat(ToUtf8(path), " (", reason, ")"), {}};
   }
-  return {ToUtf8(absl::StrCat("[", section, "] of ", path)), ParseSection(text, section)};
+  return {ToUtf8(absl::StrCat("[", section, "] of ", path)),
+          ParseSection(text, section, separators_)};
 }
 
 }  // namespace kvd::backup::s3

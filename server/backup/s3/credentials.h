@@ -18,8 +18,10 @@ std::string Lookup(const Settings& settings, const std::string& name);
 // The variables of this process that configure S3.
 Settings ReadEnvironment();
 
-// The properties in `[section]` of an INI file, with names in lower case. Pure.
-Settings ParseSection(std::string_view text, const std::string& section);
+// The properties in `[section]` of an INI file, with names in lower case. One of `separators`
+// ends a name. Pure.
+Settings ParseSection(std::string_view text, const std::string& section,
+                      const char* separators = "=:");
 
 struct Credentials {
   std::string access_key;
@@ -28,7 +30,12 @@ struct Credentials {
 
   // Returns `text` without any of the three.
   std::string Redact(const std::string& text) const;
+  bool operator==(const Credentials&) const = default;
 };
+
+// FAILED_PRECONDITION, naming `source`, unless the credentials are complete and fit in HTTP
+// headers.
+absl::StatusOr<Credentials> Validated(Credentials credentials, const std::string& source);
 
 // Every call reads the files again, so credentials can be rotated without a restart.
 class Profile {
@@ -42,6 +49,13 @@ class Profile {
   absl::StatusOr<Credentials> ReadCredentials() const;
   // Empty if the profile has no region.
   std::string ReadRegion() const;
+  // Of both files; the credentials file takes precedence.
+  Settings ReadProperties() const;
+  // Whether keys in the environment take precedence over the files.
+  bool UsesEnvironmentKeys() const;
+
+  const std::string& name() const { return name_; }
+  const Settings& environment() const { return environment_; }
 
  private:
   struct Source {
@@ -57,6 +71,7 @@ class Profile {
   const Settings environment_;
   const bool is_explicit_;
   std::string name_;
+  const char* separators_ = "=:";
 };
 
 }  // namespace kvd::backup::s3

@@ -8,10 +8,14 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::backup::s3 {
 namespace {
+
+constexpr const char* kParameterNames[] = {"addressing", "credentials", "endpoint", "profile",
+                                           "proxy",      "region",      "sse",      "sse-kms-key"};
 
 // A value, and the name of the parameter or variable that supplied it.
 struct Choice {
@@ -91,13 +95,27 @@ absl::StatusOr<Endpoint> ParseUrl(const Choice& url) {
   return endpoint;
 }
 
+absl::StatusOr<Settings> EncryptionHeaders(const Settings& parameters) {
+  std::string kind = Lookup(parameters, "sse"), key = Lookup(parameters, "sse-kms-key");
+  if (kind.empty() && key.empty()) return Settings();
+  if (kind.empty()) kind = "aws:kms";
+  if (kind != "aws:kms" && kind != "aws:kms:dsse" && (kind != "AES256" || !key.empty())) {
+    return absl::InvalidArgumentError(
+        "the parameter sse must be aws:kms or aws:kms:dsse, or AES256 without sse-kms-key");
+  }
+  if (!IsAlphanumericOr(":/-_.", key))
+    return absl::InvalidArgumentError("the parameter sse-kms-key must be a key's ID, alias or ARN");
+  Settings headers{{"x-amz-server-side-encryption", kind}};
+  if (!key.empty()) headers["x-amz-server-side-encryption-aws-kms-key-id"] = key;
+  return headers;
+}
+
 absl::Status CheckParameters(const Settings& parameters) {
   for (const auto& [name, value] : parameters) {
-    if (name != "addressing" && name != "endpoint" && name != "profile" && name != "proxy" &&
-        name != "region") {
-      return absl::InvalidArgumentError(
-          absl::StrCat("unknown parameter ", Printable(name, 32),
-                       ": expected addressing, endpoint, profile, proxy or region"));
+    if (std::ranges::count(kParameterNames, name) == 0) {
+      return absl::InvalidArgumentError(absl::StrCat("unknown parameter ", Printable(name, 32),
+                                                     ": expected one of ",
+                                                     absl::StrJoin(kParameterNames, ", ")));
     }
     // An endpoint from an unset shell variable must not send the data to AWS.
     if (Lookup(parameters, name).empty())
@@ -106,6 +124,8 @@ absl::Status CheckParameters(const Settings& parameters) {
   std::string addressing = Lookup(parameters, "addressing");
   if (!addressing.empty() && addressing != "path" && addressing != "virtual")
     return absl::InvalidArgumentError("the parameter addressing must be path or virtual");
+  if (parameters.contains("credentials") && Lookup(parameters, "credentials") != "instance")
+    return absl::InvalidArgumentError("the parameter credentials must be instance");
   std::string proxy = Lookup(parameters, "proxy");
   return proxy.empty() ? absl::OkStatus() : ParseUrl({"the parameter proxy", proxy}).status();
 }
@@ -119,7 +139,8 @@ std::string Endpoint::PathOf(std::string_view key) const {
 
 absl::StatusOr<Endpoint> ResolveEndpoint(const std::string& bucket, const Settings& parameters,
                                          const Settings& environment,
-                                         const std::string& profile_region) {
+                                         const std::string& profile_region,
+                                         const std::string& profile_url) {
   if (!IsBucketName(bucket)) {
     return absl::InvalidArgumentError(
         "a bucket name has 3 to 63 lower-case letters, digits, dots and hyphens, and begins and "
@@ -136,6 +157,8 @@ absl::StatusOr<Endpoint> ResolveEndpoint(const std::string& bucket, const Settin
   Choice url =
       Choose(parameters, "endpoint", environment, {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"});
   bool is_custom = !url.value.empty();
+  // Released versions ignore it, so using it by default would redirect their targets.
+  if (url.value == "profile") url = {"the profile's endpoint_url", profile_url};
   if (!is_custom) {
     url.value = absl::StrCat("https://s3.", region.value, ".amazonaws.com",
                              region.value.starts_with("cn-") ? ".cn" : "");
@@ -144,6 +167,14 @@ absl::StatusOr<Endpoint> ResolveEndpoint(const std::string& bucket, const Settin
   if (!endpoint.ok()) return endpoint;
   endpoint->region = region.value;
   endpoint->proxy = Lookup(parameters, "proxy");
+  endpoint->uses_instance_credentials = parameters.contains("credentials");
+  absl::StatusOr<Settings> encryption = EncryptionHeaders(parameters);
+  if (!encryption.ok()) return encryption.status();
+  endpoint->encryption = *encryption;
+  if (!is_custom && !profile_url.empty())
+    endpoint->advice =
+        "; to use the profile's endpoint_url instead of AWS, add endpoint=profile to "
+        "--backup-target";
 
   // A wildcard certificate does not cover a bucket name with dots.
   std::string addressing = Lookup(parameters, "addressing");

@@ -14,7 +14,10 @@ struct Endpoint {
   std::string host;    // With the port, and with the bucket if addressing is virtual.
   std::string path;    // With the bucket if addressing is by path. No trailing '/'.
   std::string region;
-  std::string proxy;  // A URL, or empty.
+  std::string proxy;         // A URL, or empty.
+  Settings encryption = {};  // Headers of the requests that begin an object.
+  bool uses_instance_credentials = false;
+  std::string advice = {};  // Ends the message of each error.
 
   // The encoded path of an object; of the bucket if `key` is empty.
   std::string PathOf(std::string_view key) const;
@@ -24,7 +27,8 @@ struct Endpoint {
 // variable, but never repeats its value, which may contain a password.
 absl::StatusOr<Endpoint> ResolveEndpoint(const std::string& bucket, const Settings& parameters,
                                          const Settings& environment,
-                                         const std::string& profile_region);
+                                         const std::string& profile_region,
+                                         const std::string& profile_url = "");
 
 // The canonical form of Signature Version 4: sorted, encoded, and with '=' after every name.
 // libcurl 7.88 signs the path and the query as they are, so they must be sent in that form.

@@ -138,7 +138,7 @@ class HttpClient::Connection {
                        static_cast<curl_off_t>(request.body.size()));
     }
     if (request.credentials != nullptr) {
-      std::string provider = absl::StrCat("aws:amz:", request.region, ":s3");
+      std::string provider = absl::StrCat("aws:amz:", request.region, ":", request.service);
       curl_easy_setopt(easy_, CURLOPT_AWS_SIGV4, provider.c_str());
       // The default, Basic authentication, would send the secret key.
       curl_easy_setopt(easy_, CURLOPT_HTTPAUTH, CURLAUTH_AWS_SIGV4);

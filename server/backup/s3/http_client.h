@@ -19,12 +19,13 @@ namespace kvd::backup::s3 {
 struct HttpRequest {
   std::string method;
   std::string url;
-  Settings headers;  // Names in lower case. No value is empty.
-  std::string_view body;
+  Settings headers = {};  // Names in lower case. No value is empty.
+  std::string_view body = {};
   size_t response_bytes_max = 0;
   // If not null, libcurl signs the request for `region`, at the time of the local clock.
   const Credentials* credentials = nullptr;
-  std::string region;
+  std::string region = {};
+  const char* service = "s3";
 };
 
 struct HttpResponse {

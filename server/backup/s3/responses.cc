@@ -66,7 +66,10 @@ Outcome Outcome::Of(absl::StatusCode status, std::string message) {
 }
 
 Outcome ReadError(const HttpResponse& response) {
-  XmlElement error = ParseXml(response.body).value_or(XmlElement{});
+  const XmlElement root = ParseXml(response.body).value_or(XmlElement{});
+  // STS wraps the error in another element.
+  auto inner = std::ranges::find(root.children, std::string("Error"), &XmlElement::name);
+  const XmlElement& error = inner != root.children.end() ? *inner : root;
   Outcome outcome = ErrorOf(response.status, error);
   std::string region = error.TextOf("Region");
   if (region.empty()) region = response.bucket_region;

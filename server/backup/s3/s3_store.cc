@@ -46,10 +46,9 @@ bool IsUnsupported(const Outcome& outcome) {
 
 class Bucket final : public S3Bucket {
  public:
-  Bucket(std::string name, Endpoint endpoint, Profile profile, const std::string& ca_file,
+  Bucket(std::string name, Endpoint endpoint, const Profile& profile,
          const std::atomic<bool>* stopping)
-      : name_(std::move(name)),
-        client_(std::move(endpoint), std::move(profile), ca_file, stopping) {}
+      : name_(std::move(name)), client_(std::move(endpoint), profile, stopping) {}
 
   std::unique_ptr<ObjectStore> Open(const std::string& prefix) override;
 
@@ -207,10 +206,10 @@ absl::StatusOr<std::shared_ptr<S3Bucket>> S3Bucket::Create(
   s3::Settings environment = s3::ReadEnvironment();
   s3::Profile profile(environment, s3::Lookup(parameters, "profile"));
   absl::StatusOr<s3::Endpoint> endpoint =
-      s3::ResolveEndpoint(bucket, parameters, environment, profile.ReadRegion());
+      s3::ResolveEndpoint(bucket, parameters, environment, profile.ReadRegion(),
+                          s3::Lookup(profile.ReadProperties(), "endpoint_url"));
   if (!endpoint.ok()) return endpoint.status();
-  return std::make_shared<s3::Bucket>(bucket, std::move(*endpoint), std::move(profile),
-                                      s3::Lookup(environment, "AWS_CA_BUNDLE"), stopping);
+  return std::make_shared<s3::Bucket>(bucket, std::move(*endpoint), profile, stopping);
 }
 
 }  // namespace kvd::backup
