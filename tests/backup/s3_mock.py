@@ -87,6 +87,9 @@ class S3Mock:
         self.ignores_range = False
         self.has_batch_delete = True
         self.denied = set()  # Names that cannot be written or deleted.
+        # Called with the method, name and headers of each valid request. May raise an S3Error.
+        self.hook = lambda method, name, headers: None
+        self.deleted = None  # A set of deleted names whose folders are still listed, as by MinIO.
         self.lock = threading.Lock()  # Held while a request reads or changes `objects`.
         self._random = random.Random(seed)
         self._server = _Server(("127.0.0.1", 0), _Handler)
@@ -125,9 +128,9 @@ class S3Mock:
                 return self._random.choice(self.faults)
             return None
 
-    def _authenticate(self, method, path, query, headers, body):
+    def _authenticate(self, method, path, query, headers, body, service="s3"):
         match = re.fullmatch(
-            r"AWS4-HMAC-SHA256 Credential=([^/]+)/(\d{8}/([^/]+)/s3/aws4_request), ?"
+            rf"AWS4-HMAC-SHA256 Credential=([^/]+)/(\d{{8}}/([^/]+)/{service}/aws4_request), ?"
             r"SignedHeaders=([^,]+), ?Signature=(\w{64})", headers.get("Authorization", ""))
         if not match:
             raise S3Error(403, "AccessDenied", "Access Denied")
@@ -142,9 +145,11 @@ class S3Mock:
             raise S3Error(400, "AuthorizationHeaderMalformed", "Wrong region", Region=self.region)
         names = signed.split(";")
         required = {name.lower() for name in headers if name.lower().startswith("x-amz-")}
-        if not required | {"host", "x-amz-date", "x-amz-content-sha256"} <= set(names):
+        required |= {"x-amz-content-sha256"} if service == "s3" else set()
+        if not required | {"host", "x-amz-date"} <= set(names):
             raise S3Error(403, "AccessDenied", "Headers are missing or not signed")
-        date, payload = headers["x-amz-date"], headers["x-amz-content-sha256"]
+        date = headers["x-amz-date"]
+        payload = headers.get("x-amz-content-sha256", hashlib.sha256(body).hexdigest())
         pairs = sorted((urllib.parse.quote(name, safe=""), urllib.parse.quote(value, safe=""))
                        for name, value in query.items())
         lines = [name + ":" + ",".join(" ".join(v.split()) for v in headers.get_all(name, []))
@@ -180,7 +185,10 @@ class S3Mock:
             raise S3Error(400, "KeyTooLongError", "The key is too long")
         if method != "GET" and (self.read_only or name in self.denied):
             raise S3Error(403, "AccessDenied", "Access Denied")
+        self.hook(method, name, headers)
         with self.lock:
+            if headers.get("If-None-Match") == "*" and name in self.objects:
+                raise S3Error(412, "PreconditionFailed", "The object exists")
             if not name and method == "GET" and query.get("list-type") == "2":
                 return self._list(query)
             if not name and method == "POST" and "delete" in query and self.has_batch_delete:
@@ -219,6 +227,10 @@ class S3Mock:
             if name.startswith(prefix):
                 head, found, _ = name[len(prefix):].partition(delimiter or "\0")
                 entries[prefix + head + found] = None if found else len(body)
+        for name in self.deleted or ():
+            head, found, _ = name.removeprefix(prefix).partition("/")
+            if name.startswith(prefix) and found:
+                entries[prefix + head + found] = None
         names = sorted(name for name in entries if name > after)
         page = names[:min(self.page_size, int(query.get("max-keys", KEYS_MAX)), KEYS_MAX)]
         content = elements(Name=self.bucket, KeyCount=len(page),

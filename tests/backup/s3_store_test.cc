@@ -15,6 +15,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "proto/foundation/encoding/utf8.h"
+#include "server/backup/s3/credential_services.h"
 #include "server/backup/s3/endpoint.h"
 #include "server/backup/s3/responses.h"
 #include "server/backup/s3/retry_policy.h"
@@ -59,6 +60,24 @@ TEST(S3EndpointTest, CustomEndpointIsAddressedByPath) {
   EXPECT_EQ(UrlOf("bak", {{"endpoint", "https://[::1]:90"}}), "https://[::1]:90/bak/k");
 }
 
+TEST(S3EndpointTest, TheEndpointOfAProfileRedirectsNoTarget) {
+  Endpoint unchanged = ResolveEndpoint("bak", {}, {}, "", "http://a").value();
+  EXPECT_EQ(unchanged.host, "bak.s3.us-east-1.amazonaws.com");
+  EXPECT_THAT(unchanged.advice, HasSubstr("endpoint=profile"));
+  EXPECT_EQ(ResolveEndpoint("bak", {{"endpoint", "profile"}}, {}, "", "http://a")->host, "a");
+  EXPECT_THAT(UrlOf("bak", {{"endpoint", "profile"}}), HasSubstr("endpoint_url must"));
+}
+
+TEST(S3EndpointTest, AContainerTokenGoesToNoOtherHostWithoutTls) {
+  auto accepts = [](const char* url) {
+    return ContainerAgentUrl({{"AWS_CONTAINER_CREDENTIALS_FULL_URI", url}}).ok();
+  };
+  for (const char* url : {"http://127.0.0.1:90/a", "http://[::1]/a", "https://a.invalid"})
+    EXPECT_TRUE(accepts(url)) << url;
+  for (const char* url : {"", "http://127.0.0.1.invalid/", "http://localhost:1@a.invalid/"})
+    EXPECT_FALSE(accepts(url)) << url;
+}
+
 TEST(S3EndpointTest, RejectsBadValuesWithoutRepeatingThem) {
   for (const auto& [name, value] :
        std::multimap<std::string, std::string>{{"endpoint", "http://user:hidden@host"},
@@ -72,6 +91,9 @@ TEST(S3EndpointTest, RejectsBadValuesWithoutRepeatingThem) {
                                                {"proxy", "socks5://hidden"},
                                                {"region", "a/hidden"},
                                                {"addressing", "hidden"},
+                                               {"credentials", "hidden"},
+                                               {"sse", "hidden"},
+                                               {"sse-kms-key", "hidden key"},
                                                {"secret_key", "hidden"}}) {
     EXPECT_THAT(UrlOf("bak", {{name, value}}),
                 AllOf(HasSubstr("INVALID_ARGUMENT"), HasSubstr(name), Not(HasSubstr("hidden"))));
