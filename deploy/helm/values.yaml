@@ -11,3 +11,10 @@ cpu: 2
 memory: 4Gi
 # Further flags of kvd.
 flags: []
+# Additions to the pods, in the syntax of Kubernetes: for example, the credentials and keys of backups.
+env: []
+envFrom: []
+volumes: []
+volumeMounts: []
+# An existing service account, such as one with an IAM role. Empty: the default one.
+serviceAccountName: ""

@@ -112,9 +112,12 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/kvd}
             - {name: tls, mountPath: /etc/kvd/tls, readOnly: true}
+            - {name: tmp, mountPath: /var/tmp}
       volumes:
         - name: tls
           secret: {secretName: "kvd-tls", defaultMode: 288}
+        # kvctl sorts the rows of a restore or an import there.
+        - {name: tmp, emptyDir: {}}
   volumeClaimTemplates:
     - metadata:
         name: data

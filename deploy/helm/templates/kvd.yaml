@@ -54,6 +54,9 @@ spec:
           nodeTaintsPolicy: Honor
           labelSelector:
             matchLabels: {app: "{{ .Release.Name }}"}
+      {{- with .Values.serviceAccountName }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
       containers:
         - name: kvd
           image: {{ .Values.image | default (printf "kvd:%s" .Chart.AppVersion) }}
@@ -64,6 +67,13 @@ spec:
             - {name: SEEDS, value: "{{ .Release.Name }}-0.$(DOMAIN):7480,{{ .Release.Name }}-1.$(DOMAIN):7480,{{ .Release.Name }}-2.$(DOMAIN):7480"}
             - {name: KVCTL_CONNECT, value: "$(SEEDS)"}
             - {name: KVD_TLS_DIR, value: /etc/kvd/tls}
+            {{- with .Values.env }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+          {{- with .Values.envFrom }}
+          envFrom:
+            {{- toYaml . | nindent 12 }}
+          {{- end }}
           # No pod founds a cluster by itself: one that lost its volume would found a second one.
           command:
             - sh
@@ -111,9 +121,18 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/kvd}
             - {name: tls, mountPath: /etc/kvd/tls, readOnly: true}
+            - {name: tmp, mountPath: /var/tmp}
+            {{- with .Values.volumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
       volumes:
         - name: tls
           secret: {secretName: "{{ .Values.tlsSecret }}", defaultMode: 288}
+        # kvctl sorts the rows of a restore or an import there.
+        - {name: tmp, emptyDir: {}}
+        {{- with .Values.volumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data
