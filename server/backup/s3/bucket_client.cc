@@ -60,7 +60,6 @@ Outcome BucketClient::Call(const Request& request, const Reader& read) {
     if (!delay) {
       if (outcome.status == absl::StatusCode::kDeadlineExceeded)
         outcome.status = absl::StatusCode::kUnavailable;
-      outcome.retried = attempts > 1;
       if (credentials.ok()) outcome.message = Describe(outcome, *credentials) + endpoint_.advice;
       return outcome;
     }

@@ -15,10 +15,9 @@ namespace kvd::backup::s3 {
 // The outcome of a request.
 struct Outcome {
   absl::StatusCode status = absl::StatusCode::kOk;
-  int http_status = 0;   // 0 unless the server reported an error.
-  std::string code;      // S3's error code, if any.
-  std::string message;   // May repeat credentials.
-  bool retried = false;  // An earlier attempt may have had an effect.
+  int http_status = 0;  // 0 unless the server reported an error.
+  std::string code;     // S3's error code, if any.
+  std::string message;  // May repeat credentials.
 
   static Outcome Of(absl::StatusCode status, std::string message);
   bool ok() const { return status == absl::StatusCode::kOk; }

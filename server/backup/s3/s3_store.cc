@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "proto/archive/archive.h"
 #include "proto/foundation/base/check.h"
 #include "proto/foundation/encoding/utf8.h"
 #include "server/backup/s3/bucket_client.h"
@@ -72,14 +73,19 @@ class Bucket::Store final : public ObjectStore {
     Outcome outcome = Write(name, bytes, conditional);
     bool refused = conditional ? outcome.http_status == kExists || IsUnsupported(outcome)
                                : outcome.code == "AccessDenied";
-    if (!refused || !Write(name, bytes, !conditional).ok()) return ToStatus("write", name, outcome);
-    bucket_.requires_condition_ = !conditional;
-    return absl::OkStatus();
+    if (refused && Write(name, bytes, !conditional).ok()) {
+      bucket_.requires_condition_ = !conditional;
+      return absl::OkStatus();
+    }
+    // An unchanged marker is written again to prove that the target is writable.
+    if (name != kMarkerName && WasWritten(name, bytes, outcome)) return absl::OkStatus();
+    return ToStatus("write", name, outcome);
   }
 
   absl::Status Create(const std::string& name, std::string_view bytes) override {
     Outcome outcome = Write(name, bytes, /*conditional=*/true);
     if (IsUnsupported(outcome) || outcome.http_status == 400) return Put(name, bytes);
+    if (WasWritten(name, bytes, outcome)) return absl::OkStatus();
     if (outcome.http_status == kExists) outcome.status = absl::StatusCode::kAlreadyExists;
     return ToStatus("write", name, outcome);
   }
@@ -147,12 +153,15 @@ class Bucket::Store final : public ObjectStore {
 
  private:
   Outcome Write(const std::string& name, std::string_view bytes, bool conditional) {
-    Outcome outcome = Upload(bucket_.client_, prefix_ + name, bytes,
-                             conditional ? Settings{{"if-none-match", "*"}} : Settings());
-    if (outcome.status != absl::StatusCode::kFailedPrecondition || !outcome.retried) return outcome;
-    // After a lost response, the retry can be refused as an overwrite.
+    return Upload(bucket_.client_, prefix_ + name, bytes,
+                  conditional ? Settings{{"if-none-match", "*"}} : Settings());
+  }
+
+  // After a lost response, a retry can be refused as an overwrite. libcurl also retries by itself.
+  bool WasWritten(const std::string& name, std::string_view bytes, const Outcome& outcome) {
+    if (outcome.status != absl::StatusCode::kFailedPrecondition) return outcome.ok();
     absl::StatusOr<std::string> stored = Get(name, 0, kToEnd);
-    return stored.ok() && *stored == bytes ? Outcome() : outcome;
+    return stored.ok() && *stored == bytes;
   }
 
   absl::Status DeleteBatch(std::span<const std::string> names) {
