@@ -194,7 +194,7 @@ absl::StatusOr<Manifest> RecordsAt(const std::vector<Link>& links, const Link& l
   auto found = std::find_if(links.begin(), links.end(), [&](const Link& link) {
     return link.chain != 0 && link.chain < last.chain && link.timestamp >= at;
   });
-  if (found == links.end()) return last.manifest;
+  if (at == 0 || found == links.end()) return last.manifest;
   Link earlier = *found;
   if (absl::Status loaded = LoadLink(&earlier); !loaded.ok()) return loaded;
   bool covers = earlier.damage.ok() && earlier.manifest.after() < at &&

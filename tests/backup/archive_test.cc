@@ -152,6 +152,7 @@ TEST(BackupCatalogTest, UsersComeFromTheChainThatContinuesDuringAFullBackup) {
   auto source = [&links](uint64_t at) {
     return RecordsAt(links, ChainTo(links, at).value().back(), at).value().pin();
   };
+  EXPECT_EQ(source(0), "20/50");
   EXPECT_EQ(source(15), "10/20");
   EXPECT_EQ(source(20), "10/20");
   EXPECT_EQ(source(25), "10/30");

@@ -231,16 +231,13 @@ void RunRestore(Context& context, const RestoreWords& words) {
   if (words.at) options.at = TimestampOf(*words.at, links);
   auto chain = ChainToRestore(target, links, options.at);
   const backup::Manifest& manifest = chain.back().manifest;
-  auto saved_records = [&] {
-    return words.at ? OrFail(backup::RecordsAt(links, chain.back(), options.at)) : manifest;
-  };
-  if (!words.only.empty()) return RestoreRecordsAt(context, words, saved_records(), options.at);
+  const backup::Manifest saved = OrFail(backup::RecordsAt(links, chain.back(), options.at));
+  if (!words.only.empty()) return RestoreRecordsAt(context, words, saved, options.at);
   if (!words.at) options.at = manifest.timestamp();
   client::AnyStore stores = context.stores();
   // The cluster that was backed up has newer users: one that was removed must not come back.
   bool other = IsOtherCluster(manifest, &stores);
   bool records = other && !words.keys_only && options.range == KeyRange();
-  const backup::Manifest saved = records ? saved_records() : backup::Manifest();
   if (records) CheckAllRecords(saved, &stores);
   backup::Contents contents = CheckKeys(context, words, links, chain, options);
   options.metadata = contents.metadata;
