@@ -18,8 +18,9 @@ std::string QuotasText(const v1::ListQuotasResponse& list) {
     StorageQuota quota{entry.quota().prefix(), entry.quota().bytes(),
                        entry.quota().history_bytes()};
     bool of_keyspace = quota.bytes != 0 && quota.bytes == entry.keyspace_quota_bytes();
+    bool measuring = !entry.complete() && entry.state() == "ok";
     rows.push_back(
-        {"\"" + Escape(quota.prefix) + "\"", entry.state(),
+        {"\"" + Escape(quota.prefix) + "\"", measuring ? "measuring" : entry.state(),
          HumanBytes(of_keyspace ? entry.keyspace_bytes() : entry.live_bytes()),
          quota.bytes == 0 ? "-" : HumanBytes(quota.bytes) + (of_keyspace ? " (keyspace)" : ""),
          HumanBytes(entry.history_bytes()), HumanBytes(entry.recent_history_bytes()),

@@ -10,7 +10,9 @@ function quotaCells(entry: v1.ListQuotasResponse.Entry): ReactNode[] {
   const ofKeyspace = bytes !== "0" && bytes === entry.keyspace_quota_bytes;
   return [
     <PrefixLink of={atob(prefix)} />,
-    <Badge tone={entry.state === "ok" ? "good" : "warning"}>{entry.state}</Badge>,
+    <Badge tone={entry.state === "ok" && entry.complete ? "good" : "warning"}>
+      {entry.state === "ok" && !entry.complete ? "measuring" : entry.state}
+    </Badge>,
     size(ofKeyspace ? entry.keyspace_bytes : entry.live_bytes),
     bytes === "0" ? "–" : size(bytes),
     size(entry.history_bytes),
