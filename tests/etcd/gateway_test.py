@@ -1,9 +1,11 @@
 """etcd's JSON gateway on real stores, compared with that of a real etcd."""
 import base64
+import concurrent.futures
 import contextlib
 import hashlib
 import json
 import pathlib
+import re
 import socket
 import ssl
 import unittest
@@ -191,6 +193,28 @@ class Plain(unittest.TestCase):
         self.assertTrue(self.kvd.get("a"))
         threads = pathlib.Path(f"/proc/{self.cluster.processes[1].pid}/task")
         until(lambda: all(") R " not in stat.read_text() for stat in threads.glob("*/stat")))
+
+    def test_many_watches_of_large_values_are_complete_in_bounded_memory(self):
+        values = [b64(bytes(size)) for size in (10**6, 1, 2)]
+        reads = [self.enterContext(self.kvd.stream("watch", {"create_request": KEY}))
+                 for _ in range(250)]
+        for read in reads:
+            read()
+        for value in values:
+            self.assertEqual(self.kvd.request(
+                "POST", "/v3/kv/put", json.dumps({**KEY, "value": value}))[0], 200)
+
+        def follow(read):
+            seen = []
+            while len(seen) < len(values):
+                seen += [values.index(event["kv"]["value"]) for event in read()["result"]["events"]]
+            return seen
+        with concurrent.futures.ThreadPoolExecutor(len(reads)) as pool:
+            self.assertEqual(list(pool.map(follow, reads)), [[0, 1, 2]] * len(reads))
+        process = pathlib.Path(f"/proc/{self.cluster.processes[1].pid}")
+        if not re.search("lib[at]san", (process / "maps").read_text()):
+            peak = re.search(r"VmHWM:\s*(\d+)", (process / "status").read_text())[1]
+            self.assertLess(int(peak) >> 10, 200)
 
     def test_the_store_stops_with_open_streams(self):
         with self.kvd.stream("watch", {"create_request": KEY}) as read:

@@ -132,6 +132,7 @@ bool Exchange::HasRoom() {
   size_t unsent = ends_.reply->unsent_bytes();
   if (unsent >= Budget<size_t>(2 << 20, 4 << 10)) return false;
   if (unsent > 0 && ticket_ != nullptr && !ticket_->HasBuffers(0)) return false;
+  if (ends_.reply->AwaitsOtherStreams()) return false;
   const acl::Rights* user = caller().peer.rights.get();
   if (user == nullptr || !user->limits_bytes() || RightsAreOutdated()) return true;
   Loop* loop = api().client().loop();
