@@ -237,6 +237,9 @@ void RequestQueue::Sweep() {
     const std::string* client = pool->StalledClient(loop_->Now());
     if (client != nullptr && options_.disconnect) options_.disconnect(std::string(*client));
   }
+  for (const std::string& client : stream_memory_.Sweep(loop_->Now())) {
+    if (options_.disconnect) options_.disconnect(client);
+  }
   sweep_timer_ =
       table_.owners().empty() ? nullptr : loop_->After(kSweepInterval, [this] { Sweep(); });
 }

@@ -16,6 +16,7 @@
 #include "server/admission/owner_table.h"
 #include "server/admission/refusal_pacer.h"
 #include "server/admission/slow_log.h"
+#include "server/admission/stream_memory.h"
 
 namespace kvd::admission {
 
@@ -144,6 +145,7 @@ class RequestQueue : public std::enable_shared_from_this<RequestQueue> {
   size_t buffered_ = 0;
   WorkingMemory memory_;
   WorkingMemory forwarded_memory_;
+  StreamMemory stream_memory_{options_.buffer_bytes / 4};  // a part of the buffers
 };
 
 }  // namespace kvd::admission

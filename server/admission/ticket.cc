@@ -49,6 +49,33 @@ void Ticket::ReturnBuffers(size_t bytes) {
   queue().buffered_ -= bytes;
 }
 
+// A client can open a connection for each stream, so anonymous streams count for their host.
+StreamMemory::Stream& Ticket::unsent() {
+  if (unsent_ == nullptr) {
+    const std::string& address = connection_->address;
+    unsent_ = std::make_unique<StreamMemory::Stream>(&queue().stream_memory_,
+                                                     owner().kind == OwnerKind::kConnection
+                                                         ? address.substr(0, address.rfind(':'))
+                                                         : absl::StrCat(owner().id),
+                                                     &address);
+  }
+  return *unsent_;
+}
+
+void Ticket::AddUnsent(size_t bytes) {
+  AddBuffers(bytes);
+  unsent().Add(bytes);
+}
+
+void Ticket::ReturnUnsent(size_t bytes) {
+  ReturnBuffers(bytes);
+  unsent().Return(bytes);
+}
+
+void Ticket::AwaitStreamRoom(Task task) {
+  unsent().Await([this, task = std::move(task)]() mutable { Continue(std::move(task)); });
+}
+
 absl::Status Ticket::OpenCall(const Cost& cost) {
   ++connection_->usage.requests;
   connection_->usage.received_bytes += cost.bytes;

@@ -61,6 +61,14 @@ class Ticket {
   }
   void ReturnBuffers(size_t bytes);
 
+  // For the responses of a stream that can pause. They count as buffers too.
+  void AddUnsent(size_t bytes);
+  void ReturnUnsent(size_t bytes);
+  bool HasStreamRoom() { return unsent().HasRoom(); }
+  // Runs `task` in a turn once there may be room, unless an earlier task still waits. Unlike the
+  // other tasks, it must not keep the ticket alive.
+  void AwaitStreamRoom(Task task);
+
   Waits& waits() { return waits_; }
 
  private:
@@ -70,9 +78,11 @@ class Ticket {
   // Renewals may exceed the share by a little, so that other requests cannot make leases expire.
   bool HasRenewalReserve() const { return owner().buffered_bytes < BufferShare() + (4 << 20); }
   void NoteWait(MonotonicTime since);
+  StreamMemory::Stream& unsent();
 
   const ConnectionPtr connection_;
   WorkingMemory::Reservation memory_;
+  std::unique_ptr<StreamMemory::Stream> unsent_;  // created on its first use
   RequestQueue::Slot slot_;
   size_t buffered_ = 0;
   size_t small_response_ = 0;  // a part of buffered_

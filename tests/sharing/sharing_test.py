@@ -91,6 +91,27 @@ class Sharing(unittest.TestCase):
         until(lambda: self.owner("ann").memory_bytes == 0)
         self.assertGreater(self.owner("ann").usage.sent_bytes, 128 * len(whole))
 
+    def test_many_watches_of_large_values_are_complete_in_bounded_memory(self):
+        etcd, values = self.etcd("ann"), [os.urandom(10**6) for _ in range(3)]
+        small, *large = (etcd.stream("Watch.Watch", [{"create_request": {"key": key}}])
+                         for key in [b"x"] + [b"w"] * 200)
+        for watch in (small, *large):
+            self.addCleanup(watch.cancel)
+            self.assertTrue(next(watch).created)
+        for value in values:
+            etcd.call("KV.Put", key=b"w", value=value)
+        etcd.call("KV.Put", key=b"x", value=b"small")
+        self.assertEqual(next(small).events[0].kv.value, b"small")
+        self.assertLess(self.owner("ann").memory_bytes, 64 << 20)
+
+        def follow(watch):
+            seen = []
+            while len(seen) < len(values):
+                seen += [values.index(event.kv.value) for event in next(watch).events]
+            return seen
+        with concurrent.futures.ThreadPoolExecutor(len(large)) as pool:
+            self.assertEqual(list(pool.map(follow, large)), [[0, 1, 2]] * len(large))
+
     def test_a_slow_request_is_logged_with_its_user_and_keys(self):
         line = (r'operation=etcdserverpb.Range .* user="ann" from=127.0.0.1:\d+ keyspace=a key="k" '
                 r'end="l" queue_ms=\d+ locks_ms=0 replication_ms=\d+ disk_ms=\d+')

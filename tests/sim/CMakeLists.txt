@@ -89,6 +89,7 @@ add_test(NAME backup_seeds COMMAND world_soak --backups --seeds ${KVD_BACKUP_SEE
 kvd_label_test(backup_seeds world_soak "")
 set_tests_properties(schedule_small_scenario_test backup_seeds PROPERTIES TIMEOUT 1800 ENVIRONMENT KVD_SMALL_BUDGETS=1)
 kvd_test(request_queue_test SRCS admission/request_queue_test.cc DEPS kvd_tests_sim_harness)
+kvd_test(stream_memory_test SRCS admission/stream_memory_test.cc DEPS kvd_tests_sim_harness)
 kvd_test(admission_sim_test SRCS admission/admission_sim_test.cc DEPS kvd_tests_sim_harness)
 kvd_test(usage_map_test SRCS admission/usage_map_test.cc DEPS kvd_tests_sim_harness)
 kvd_test(quota_world_test SRCS admission/quota_world_test.cc DEPS kvd_scenario_world)

@@ -79,9 +79,9 @@ class Exchange : public Call, public std::enable_shared_from_this<Exchange> {
   virtual void Handle() { (*handler_)(shared_from_this()); }
   virtual void OnEnd(const absl::Status&) {}
   void SendFilled(const Message& response);
-  // Whether the client has taken enough of the responses for more to be made, and its user is
-  // within the limit of bytes. After false, OnDrained follows.
-  bool HasRoom();
+  // Whether the stream may queue a response of `bytes`: its owner has the memory, and is within the
+  // limit of bytes. After false, OnDrained follows.
+  bool HasRoom(size_t bytes = SIZE_MAX);
   template <class Self>
   std::shared_ptr<Self> Share(Self* self) {
     return {shared_from_this(), self};
@@ -89,6 +89,7 @@ class Exchange : public Call, public std::enable_shared_from_this<Exchange> {
 
  private:
   void Start();
+  bool HasMemoryFor(size_t bytes);
   absl::Status CheckKeyspace(const acl::Need& need);
   // Converts a verdict of the guard, which has audited it.
   absl::Status FromGuard(const absl::Status& verdict);

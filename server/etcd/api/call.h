@@ -41,8 +41,6 @@ class Reply {
   virtual void Finish(const absl::Status& status) = 0;
   // Bytes that are queued, and that the client has not taken.
   virtual size_t unsent_bytes() const = 0;
-  // Whether the stream must wait for other streams of its owner. Call::OnDrained then follows.
-  virtual bool AwaitsOtherStreams() { return false; }
   // Until the client's deadline.
   virtual Duration TimeLeft() const { return Duration::max(); }
 

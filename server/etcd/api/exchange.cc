@@ -127,12 +127,21 @@ void Exchange::EndTicket(const absl::Status& status) {
                                  .keyspace = api().view().spec.name});
 }
 
-bool Exchange::HasRoom() {
-  if (ended_ || pause_ != nullptr) return false;
+bool Exchange::HasMemoryFor(size_t bytes) {
   size_t unsent = ends_.reply->unsent_bytes();
   if (unsent >= Budget<size_t>(2 << 20, 4 << 10)) return false;
-  if (unsent > 0 && ticket_ != nullptr && !ticket_->HasBuffers(0)) return false;
-  if (ends_.reply->AwaitsOtherStreams()) return false;
+  if (ticket_ == nullptr) return true;
+  if (unsent > 0) return ticket_->HasBuffers(0) && ticket_->HasStreamRoom();
+  if (bytes <= admission::StreamMemory::kSmallResponseBytes || ticket_->HasStreamRoom())
+    return true;
+  ticket_->AwaitStreamRoom([weak = weak_from_this()] {
+    if (ExchangePtr self = weak.lock(); self != nullptr && self->HasRoom()) self->OnDrained();
+  });
+  return false;
+}
+
+bool Exchange::HasRoom(size_t bytes) {
+  if (ended_ || pause_ != nullptr || !HasMemoryFor(bytes)) return false;
   const acl::Rights* user = caller().peer.rights.get();
   if (user == nullptr || !user->limits_bytes() || RightsAreOutdated()) return true;
   Loop* loop = api().client().loop();
@@ -142,7 +151,7 @@ bool Exchange::HasRoom() {
   pause_ = loop->After(std::min<Duration>(debt, std::chrono::seconds(1)), [this] {
     ExchangePtr self = shared_from_this();
     pause_.reset();
-    if (HasRoom()) OnDrained();
+    if (HasRoom(0)) OnDrained();
   });
   return false;
 }

@@ -63,7 +63,8 @@ class ObserveStream : public Exchange {
       int64_t at = line_.revision() != 0 ? line_.revision() : found->header().revision();
       if (!found->kvs().empty()) Tell(found->kvs(0), at);
       watch_ = api().hub().Add(
-          {line_.key(), line_.range_end(), at + 1, false, [this] { return HasRoom(); },
+          {line_.key(), line_.range_end(), at + 1, false,
+           [this](size_t bytes) { return HasRoom(bytes); },
            [this](const Events& events, int64_t) { Read(events[0]->kv().mod_revision()); },
            [this](int64_t) { Read(0); }},
           at);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "proto/foundation/base/budget.h"
+#include "server/admission/stream_memory.h"
 
 namespace kvd::etcd {
 namespace {
@@ -40,6 +41,17 @@ void WatchHub::Place(WatchId id, Entry* entry, int64_t revision) {
     behind_.push_back(id);
   }
   Schedule();
+}
+
+bool WatchHub::HasRoomFor(const Events& events, Entry* entry) {
+  if (!entry->watch.has_room || events.empty()) return true;
+  size_t bytes = 0;
+  for (const mvccpb::Event* event : events)
+    bytes +=
+        event->kv().key().size() + event->kv().value().size() + event->prev_kv().value().size();
+  bool has_room = entry->watch.has_room(bytes);
+  entry->due_bytes = has_room ? 0 : bytes;
+  return has_room;
 }
 
 void WatchHub::LeaveLive(WatchId id, Entry* entry) {
@@ -156,7 +168,7 @@ void WatchHub::DeliverLive(const Page& page, bool prev_kv) {
     auto found = entries_.find(id);
     if (found == entries_.end()) continue;
     EntryPtr entry = found->second;
-    if (!entry->watch.has_room || entry->watch.has_room()) {
+    if (HasRoomFor(events, entry.get())) {
       entry->watch.on_events(events, revision_);
       continue;
     }
@@ -185,7 +197,8 @@ void WatchHub::Cancel(WatchId id, int64_t compact_revision) {
 
 void WatchHub::CatchUp(WatchId id, const EntryPtr& entry) {
   const Watch& watch = entry->watch;
-  entry->state = !watch.has_room || watch.has_room() ? State::kReading : State::kWaitsForRoom;
+  entry->state =
+      !watch.has_room || watch.has_room(entry->due_bytes) ? State::kReading : State::kWaitsForRoom;
   if (entry->state == State::kWaitsForRoom) return;
   ++reading_;
   wire::EtcdQuery::Events asked;
@@ -196,12 +209,18 @@ void WatchHub::CatchUp(WatchId id, const EntryPtr& entry) {
   Fetch(asked, std::make_shared<Page>(), [this, id, entry](Page* page, int64_t revision) {
     --reading_;
     if (page->compact_revision() != 0) Cancel(id, page->compact_revision());
-    if (entries_.contains(id)) {
+    if (!entries_.contains(id)) return NoteDelivery();
+    Events events;
+    for (const mvccpb::Event& event : page->events()) events.push_back(&event);
+    // A watch that had room for a large page keeps its turn, so that live watches cannot starve it.
+    if (entry->due_bytes > admission::StreamMemory::kSmallResponseBytes ||
+        HasRoomFor(events, entry.get())) {
+      entry->due_bytes = 0;
       entry->watch.from = page->upto() + 1;
       Place(id, entry.get(), revision);
-      Events events;
-      for (const mvccpb::Event& event : page->events()) events.push_back(&event);
       if (!events.empty()) entry->watch.on_events(events, page->upto());
+    } else {
+      entry->state = State::kWaitsForRoom;
     }
     NoteDelivery();
   });

@@ -24,8 +24,9 @@ struct Watch {
   std::string range_end;
   int64_t from = 0;  // the next revision to deliver
   bool prev_kv = false;
-  // False: nothing is delivered until WatchHub::Resume. Null: always.
-  std::function<bool()> has_room;
+  // For events of about this size. False: nothing is delivered until WatchHub::Resume. Null:
+  // always.
+  std::function<bool(size_t bytes)> has_room;
   // Events of whole revisions, in order. `revision`: none up to there is missing.
   std::function<void(const Events&, int64_t revision)> on_events;
   // The history begins only at this revision. The watch has been removed.
@@ -57,6 +58,7 @@ class WatchHub {
     Watch watch;
     KeyRange range;  // of etcd's keys
     State state = State::kBehind;
+    size_t due_bytes = 0;  // of the events that were last held back; 0 after a delivery
   };
   using EntryPtr = std::shared_ptr<Entry>;
   using Page = wire::EtcdAnswer::Events;
@@ -66,6 +68,7 @@ class WatchHub {
   void Fetch(const wire::EtcdQuery::Events& asked, const std::shared_ptr<Page>& page,
              const PageCallback& done);
   void Place(WatchId id, Entry* entry, int64_t revision);
+  static bool HasRoomFor(const Events& events, Entry* entry);
   void LeaveLive(WatchId id, Entry* entry);
   // Begins the reads that are due, in a later task.
   void Schedule();

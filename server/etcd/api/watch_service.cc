@@ -113,15 +113,15 @@ class WatchStream : public Exchange {
     if (from < compacted) return OnCompacted(id, compacted);
     open.in_hub = api().hub().Add(
         {open.request.key(), open.request.range_end(), std::max<int64_t>(from, 1),
-         open.request.prev_kv(), [this] { return MayDeliver(); },
+         open.request.prev_kv(), [this](size_t bytes) { return MayDeliver(bytes); },
          [this, id](const Events& events, int64_t revision) { OnEvents(id, events, revision); },
          [this, id](int64_t revision) { OnCompacted(id, revision); }},
         now.revision());
     if (open.request.progress_notify() && progress_timer_ == nullptr) NotifyLater();
   }
 
-  bool MayDeliver() {
-    bool has_room = HasRoom();
+  bool MayDeliver(size_t bytes) {
+    bool has_room = HasRoom(bytes);
     was_full_ = was_full_ || !has_room;
     return has_room;
   }
@@ -230,7 +230,7 @@ class WatchStream : public Exchange {
       WatchHub& hub = api().hub();
       for (auto& [id, watch] : watches_) {
         bool due = std::exchange(watch.idle, true) && watch.request.progress_notify();
-        if (due && watch.in_hub != 0 && HasRoom() && hub.Delivered(watch.in_hub) == hub.revision())
+        if (due && watch.in_hub != 0 && HasRoom(0) && hub.Delivered(watch.in_hub) == hub.revision())
           SendProgress(id, hub.revision());
       }
       NotifyLater();

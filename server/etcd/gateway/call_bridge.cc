@@ -7,36 +7,7 @@
 namespace kvd::etcd {
 
 CallBridge::~CallBridge() {
-  if (ticket == nullptr) return;
-  std::string owner = BudgetOwner();
-  loop_->Post([returned = std::move(ticket), budget = budget_, owner, bytes = budget_bytes_] {
-    if (bytes != 0) budget->Release(owner, bytes);
-  });
-}
-
-// Each stream has a connection of its own, so anonymous streams count for their host.
-std::string CallBridge::BudgetOwner() const {
-  const admission::Owner& owner = ticket->owner();
-  return owner.kind == admission::OwnerKind::kConnection
-             ? owner.name.substr(0, owner.name.rfind(':'))
-             : std::to_string(owner.id);
-}
-
-bool CallBridge::AwaitsOtherStreams() {
-  if (ticket == nullptr || !budget_->IsFull(BudgetOwner())) return false;
-  if (std::exchange(awaits_budget_, true)) return true;
-  budget_->Await(BudgetOwner(), [weak = weak_from_this()] {
-    std::shared_ptr<CallBridge> self = weak.lock();
-    if (self == nullptr) return;
-    self->awaits_budget_ = false;
-    self->ResumeIfDrained();
-  });
-  return true;
-}
-
-// If the call has sent more meanwhile, another MarkSent follows.
-void CallBridge::ResumeIfDrained() {
-  if (std::shared_ptr<Call> call = call_; call != nullptr && unsent_bytes_ == 0) call->OnDrained();
+  if (ticket != nullptr) loop_->Post([returned = std::move(ticket)] {});
 }
 
 void CallBridge::Start(CallServer* server, Method method, Caller caller,
@@ -65,11 +36,10 @@ void CallBridge::MarkSent() {
   if (sent == 0) return;
   unsent_bytes_ -= sent;
   loop_->Post([this, self = shared_from_this(), sent] {
-    if (ticket != nullptr && streams_) {
-      budget_bytes_ -= sent;
-      budget_->Release(BudgetOwner(), sent);
-    }
-    ResumeIfDrained();
+    if (ticket != nullptr && streams_) ticket->ReturnUnsent(kCopies * sent);
+    // If the call has sent more meanwhile, another MarkSent follows.
+    if (std::shared_ptr<Call> call = call_; call != nullptr && unsent_bytes_ == 0)
+      call->OnDrained();
   });
 }
 
@@ -86,8 +56,7 @@ void CallBridge::Send(const Message& response) {
   unsent_bytes_ += serialized.size();
   if (ticket != nullptr && streams_) {
     ticket->connection().usage.sent_bytes += serialized.size();
-    budget_bytes_ += serialized.size();
-    budget_->Add(BudgetOwner(), serialized.size());
+    ticket->AddUnsent(kCopies * serialized.size());
   }
   if (ticket != nullptr && !streams_) ticket->HoldResponse(serialized.size());
   bool first;

@@ -12,7 +12,6 @@
 #include "proto/foundation/runtime/loop.h"
 #include "proto/foundation/runtime/mutex.h"
 #include "server/etcd/api/call.h"
-#include "server/etcd/gateway/stream_budget.h"
 
 namespace kvd::etcd {
 
@@ -24,8 +23,7 @@ class CallBridge : public Reply, public std::enable_shared_from_this<CallBridge>
   };
 
   // `wake` runs on the loop when Take has something new.
-  CallBridge(Loop* loop, std::shared_ptr<StreamBudget> budget, std::function<void()> wake)
-      : loop_(loop), budget_(std::move(budget)), wake_(std::move(wake)) {}
+  CallBridge(Loop* loop, std::function<void()> wake) : loop_(loop), wake_(std::move(wake)) {}
   ~CallBridge() override;
 
   // For the gateway's thread.
@@ -41,14 +39,12 @@ class CallBridge : public Reply, public std::enable_shared_from_this<CallBridge>
   void Send(const Message& response) override;
   void Finish(const absl::Status& status) override;
   size_t unsent_bytes() const override { return unsent_bytes_; }
-  bool AwaitsOtherStreams() override;
 
  private:
-  std::string BudgetOwner() const;
-  void ResumeIfDrained();
+  // A stream's response also exists as JSON, and in the buffer of its connection.
+  static constexpr size_t kCopies = 4;
 
   Loop* const loop_;
-  const std::shared_ptr<StreamBudget> budget_;
   const std::function<void()> wake_;
   std::atomic<size_t> unsent_bytes_{0};
   size_t taken_bytes_ = 0;  // the gateway thread's: taken and not marked as sent
@@ -56,8 +52,6 @@ class CallBridge : public Reply, public std::enable_shared_from_this<CallBridge>
   // The loop's.
   std::shared_ptr<Call> call_;
   bool streams_ = false;
-  size_t budget_bytes_ = 0;
-  bool awaits_budget_ = false;
   bool over_ = false;  // finished or cancelled
 
   Mutex mutex_;

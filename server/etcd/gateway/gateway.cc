@@ -107,7 +107,7 @@ Gateway::Result Gateway::StartCall(Method method, const HttpRequest& request, co
     bool unknown = method->client_streaming() && absl::IsInvalidArgument(requests.status());
     return Reject(unknown ? absl::UnknownError(requests.status().message()) : requests.status());
   }
-  auto call = std::make_shared<CallBridge>(loop_, budget_, wake);
+  auto call = std::make_shared<CallBridge>(loop_, wake);
   call->Start(server_, method, CallerOf(request), *std::move(requests));
   return MakeCallTask(std::move(call), method);
 }
@@ -128,7 +128,7 @@ Gateway::Result Gateway::StartProbe(const Probe& probe, const service::HttpPeer&
   range->set_count_only(true);
   std::vector<MessagePtr> requests;
   requests.push_back(std::move(range));
-  auto call = std::make_shared<CallBridge>(loop_, budget_, wake);
+  auto call = std::make_shared<CallBridge>(loop_, wake);
   call->Start(server_, MethodAt("kv/range"), std::move(caller), std::move(requests));
   return MakeHealthTask(std::move(call), probe);
 }

@@ -8,7 +8,6 @@
 #include "proto/foundation/runtime/loop.h"
 #include "server/etcd/api/call.h"
 #include "server/etcd/gateway/probes.h"
-#include "server/etcd/gateway/stream_budget.h"
 #include "server/http/http_handler.h"
 #include "server/http/http_limits.h"
 
@@ -42,7 +41,6 @@ class Gateway final : public service::HttpHandler {
   CallServer* const server_;
   const bool has_tls_;
   const Metrics metrics_;
-  const std::shared_ptr<StreamBudget> budget_ = std::make_shared<StreamBudget>();
 };
 
 }  // namespace kvd::etcd

@@ -32,7 +32,7 @@ class GrpcStream : public Reply, public std::enable_shared_from_this<GrpcStream>
     if (gone_) return;
     size_t bytes = unsent_.emplace_back(Serialize(response)).Length();
     ticket->connection().usage.sent_bytes += bytes;
-    ticket->AddBuffers(bytes + kMessageBytes);
+    ticket->AddUnsent(bytes + kMessageBytes);
     unsent_bytes_ += bytes + kMessageBytes;
     if (!writing_) Write();
   }
@@ -103,7 +103,7 @@ class GrpcStream : public Reply, public std::enable_shared_from_this<GrpcStream>
     writing_ = false;
     if (!ok) return OnDone();
     unsent_bytes_ -= unsent_.front().Length() + kMessageBytes;
-    ticket->ReturnBuffers(unsent_.front().Length() + kMessageBytes);
+    ticket->ReturnUnsent(unsent_.front().Length() + kMessageBytes);
     unsent_.pop_front();
     Write();
     if (!unsent_.empty()) return;

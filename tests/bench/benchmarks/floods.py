@@ -118,6 +118,20 @@ def lists(stores: SharedCluster, stack: contextlib.ExitStack, count: int, megaby
     repeat(stack, 1, replace)
 
 
+def unread_watches(stores: SharedCluster, stack: contextlib.ExitStack) -> None:
+    writer, reader = (rpc.Caller(stores.endpoint(1), stores.certs, stores.certs / "user-loud")
+                      for _ in range(2))
+    for _ in range(500):
+        watch = reader.stream("Watch.Watch", [{"create_request": {"key": b"unread"}}])
+        stack.callback(watch.cancel)
+        next(watch)
+
+    def put() -> None:
+        writer.call("KV.Put", key=b"unread", value=os.urandom(10**6))
+        time.sleep(1)
+    repeat(stack, 1, put)
+
+
 def cross_joins(stores: SharedCluster, stack: contextlib.ExitStack, count: int) -> None:
     caller = rpc.as_user(stores, "loud")
 
@@ -182,6 +196,7 @@ FLOODS: dict[str, Flood] = {
     "400 etcd lists of 12 MB": functools.partial(lists, count=400, megabytes=12),
     "150 etcd lists of 6 MB, at a follower":
         functools.partial(lists, count=150, megabytes=6, node=2),
+    "500 unread etcd watches of 1 MB": unread_watches,
     "6,000 etcd puts": requests("put", "etcd", 6000),
     "6,000 SDK puts": requests("put", "kvd-pipeline", 6000),
     "1,000 unary puts on 100 connections, at a follower":
