@@ -94,8 +94,8 @@ kvd_folder(cluster/jobs
 
 # The controller group's other record machines: users, backups, schedules and background tasks.
 kvd_folder(cluster/records
-  DEPS kvd_server_auth kvd_server_cluster_jobs kvd_server_health
-  PRIVATE_DEPS kvd_mapreduce_messages kvd_server_storage_records)
+  DEPS kvd_server_auth kvd_server_cluster_jobs kvd_server_health kvd_server_storage_records
+  PRIVATE_DEPS kvd_mapreduce_messages)
 
 # Storage quotas on the controller's leader: the usage of all groups, and the checks of bulk changes.
 kvd_folder(cluster/quotas DEPS kvd_server_cluster_records)

@@ -40,8 +40,9 @@ void ControllerRoles::Create(const LocalGroup& local, uint64_t birth) {
       node_.loop, local.group.get(),
       BackgroundRole::Machines{local.background.get(), local.pins.get(), &local.jobs->state(),
                                &local.machine->state()});
-  quotas_ = std::make_unique<QuotaRole>(node_.loop, local.group.get(), node_.caller,
-                                        local.access.get(), &local.machine->state());
+  quotas_ =
+      std::make_unique<QuotaRole>(node_.loop, local.group.get(), node_.caller, local.access.get(),
+                                  &local.machine->state(), local.quota_totals.get());
   bulk_ = std::make_unique<BulkRole>(BulkRole::Sources{
       node_.loop, local.group.get(), node_.caller, local.bulk.get(), &local.machine->state(),
       &controller_->load(), &local.jobs->state(), quotas_.get()});

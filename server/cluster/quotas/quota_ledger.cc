@@ -45,6 +45,7 @@ internal::v1::QuotaTable QuotaLedger::Table() {
       usage.set_group_id(group.value());
       *entry->add_groups() = reported_[prefix][group] = usage;
     }
+    if (!ClusterUsage(*entry).complete) entry->set_last_live(totals_->TotalOf(prefix));
   }
   return table;
 }

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "server/auth/access_machine.h"
+#include "server/cluster/quotas/quota_totals.h"
 #include "server/cluster/quotas/usage_messages.h"
 #include "shardctrler/state/state.h"
 
@@ -13,9 +14,10 @@ namespace kvd::node {
 
 class QuotaLedger {
  public:
-  // Both outlive it.
-  QuotaLedger(const acl::AccessMachine* access, const shardctrler::State* cluster)
-      : access_(access), cluster_(cluster) {}
+  // All outlive it.
+  QuotaLedger(const acl::AccessMachine* access, const shardctrler::State* cluster,
+              const QuotaTotalsMachine* totals)
+      : access_(access), cluster_(cluster), totals_(totals) {}
 
   void Take(const internal::v1::QuotaTable& report);
   void Clear() { reported_.clear(); }
@@ -31,6 +33,7 @@ class QuotaLedger {
 
   const acl::AccessMachine* const access_;
   const shardctrler::State* const cluster_;
+  const QuotaTotalsMachine* const totals_;
   std::map<std::string, std::map<GroupId, internal::v1::GroupUsage>> reported_;  // by prefix
 };
 

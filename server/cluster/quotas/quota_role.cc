@@ -11,7 +11,10 @@ QuotaRole::~QuotaRole() {
 }
 
 void QuotaRole::Tick() {
-  if (!group_->ready()) ledger_.Clear();
+  if (!group_->ready()) {
+    ledger_.Clear();
+    sampler_ = {};
+  }
   StartChecks();
 }
 
@@ -20,7 +23,12 @@ const std::string& QuotaRole::Exchange(const internal::v1::QuotaTable& report) {
   if (loop_->Now() < table_expires_ && table_revision_ == ledger_.revision()) return table_;
   table_expires_ = loop_->Now() + milliseconds(100);
   table_revision_ = ledger_.revision();
-  table_ = ledger_.Table().SerializeAsString();
+  const internal::v1::QuotaTable table = ledger_.Table();
+  table_ = table.SerializeAsString();
+  if (cluster_->identity().version < kClusterVersion19) return table_;
+  // After a failure, the next sample differs again.
+  if (auto totals = sampler_.Sample(table, *totals_, loop_->Now()))
+    log_.Propose(QuotaTotalsMachine::Command(*totals), [](const absl::Status&) {});
   return table_;
 }
 

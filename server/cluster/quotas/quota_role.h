@@ -9,6 +9,7 @@
 #include "kvd/internal/v1/bulk_store.pb.h"
 #include "server/cluster/quotas/change_check.h"
 #include "server/cluster/quotas/quota_ledger.h"
+#include "server/cluster/records/machine_log.h"
 #include "server/group/data_group.h"
 
 namespace kvd::node {
@@ -16,9 +17,16 @@ namespace kvd::node {
 class QuotaRole {
  public:
   // All given outlive it. `group` is the controller's.
-  QuotaRole(Loop* loop, const shard::DataGroup* group, GroupCaller* caller,
-            const acl::AccessMachine* access, const shardctrler::State* cluster)
-      : loop_(loop), group_(group), caller_(caller), ledger_(access, cluster) {}
+  QuotaRole(Loop* loop, shard::DataGroup* group, GroupCaller* caller,
+            const acl::AccessMachine* access, const shardctrler::State* cluster,
+            const QuotaTotalsMachine* totals)
+      : loop_(loop),
+        group_(group),
+        caller_(caller),
+        cluster_(cluster),
+        totals_(totals),
+        ledger_(access, cluster, totals),
+        log_(loop, group, cluster) {}
   ~QuotaRole();
 
   // Several times a second.
@@ -48,7 +56,11 @@ class QuotaRole {
   Loop* const loop_;
   const shard::DataGroup* const group_;
   GroupCaller* const caller_;
+  const shardctrler::State* const cluster_;
+  const QuotaTotalsMachine* const totals_;
   QuotaLedger ledger_;
+  QuotaTotalsSampler sampler_;
+  MachineLog log_;
   // Shared by the reports of a short time.
   std::string table_;
   uint64_t table_revision_ = 0;

@@ -1,6 +1,8 @@
 // Conversions of the messages in quota.proto. Pure.
 #pragma once
 
+#include <algorithm>
+
 #include "kvd/internal/v1/quota.pb.h"
 #include "proto/types/key_range.h"
 #include "proto/types/storage_quota.h"
@@ -27,6 +29,7 @@ struct ClusterUsage {
       complete = complete && group.complete();
       keyspace_bytes += group.keyspace_bytes();
     }
+    if (!complete) usage.live = std::max(usage.live, entry.last_live());
   }
 
   StorageUsage usage;

@@ -7,6 +7,7 @@
 #include "proto/foundation/runtime/running_loop.h"
 #include "server/auth/access_machine.h"
 #include "server/cluster/bulk/bulk_machine.h"
+#include "server/cluster/quotas/quota_totals.h"
 #include "server/cluster/records/background_machine.h"
 #include "server/cluster/records/history_machine.h"
 #include "server/cluster/records/pins.h"
@@ -42,6 +43,9 @@ absl::StatusOr<LocalGroup> OpenOne(storage::Engine* engine, shard::DataGroupOpti
     local.schedules = std::make_shared<ScheduleMachine>();
     local.machines->Add(ScheduleMachine::kByte, {&ScheduleMachine::kByte, 1},
                         local.schedules.get());
+    local.quota_totals = std::make_shared<QuotaTotalsMachine>();
+    local.machines->Add(QuotaTotalsMachine::kByte, {&QuotaTotalsMachine::kByte, 1},
+                        local.quota_totals.get());
     options.machine = local.machines.get();
   }
   auto opened = shard::DataGroup::Open(engine, id, options);

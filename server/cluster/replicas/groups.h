@@ -24,6 +24,7 @@ class BackgroundMachine;
 class BulkMachine;
 class HistoryMachine;
 class PinMachine;
+class QuotaTotalsMachine;
 class ScheduleMachine;
 
 // A replica here.
@@ -37,6 +38,7 @@ struct LocalGroup {
   std::shared_ptr<BulkMachine> bulk;
   std::shared_ptr<HistoryMachine> history;
   std::shared_ptr<ScheduleMachine> schedules;
+  std::shared_ptr<QuotaTotalsMachine> quota_totals;
   std::unique_ptr<storage::MachineSet> machines;  // all of these
   std::unique_ptr<shard::DataGroup> group;
   std::unique_ptr<ReplicaChange> change;

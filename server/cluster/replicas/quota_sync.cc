@@ -52,7 +52,8 @@ bool QuotaSync::Take(const std::string& table) {
     }
     for (const auto& [id, own] : by_group) {
       if (groups_->Find(id) != nullptr)
-        shares[id].push_back({StorageQuotaOf(entry), StorageUsage(total) -= own, own});
+        shares[id].push_back(
+            {StorageQuotaOf(entry), StorageUsage(total) -= own, own, entry.last_live()});
     }
   }
   for (const auto& [id, local] : groups_->all()) local.group->usage().SetQuotas(shares[id]);

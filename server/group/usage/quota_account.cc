@@ -29,6 +29,12 @@ StorageUsage QuotaAccount::InGroup() const {
           std::max(measured.recent, reported.recent), measured.unmeasured};
 }
 
+StorageUsage QuotaAccount::InCluster() const {
+  StorageUsage usage = InGroup() += elsewhere;
+  usage.live = std::max(usage.live, last_live);
+  return usage;
+}
+
 absl::Status QuotaAccount::CheckWrite() const {
   StorageUsage usage = InCluster();
   absl::Status status = quota.CheckWrite(usage);

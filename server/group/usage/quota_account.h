@@ -14,6 +14,7 @@ struct QuotaShare {
   StorageQuota quota;
   StorageUsage elsewhere;  // in all other groups
   StorageUsage reported;   // for this group, perhaps by an earlier leader
+  uint64_t last_live = 0;  // in the cluster, while any measurement is incomplete; otherwise 0
 };
 
 // Numbers the measurements of a group. A change belongs to the round of the next measurement.
@@ -23,7 +24,7 @@ inline constexpr UsageRound kNoChange = UINT64_MAX;
 struct QuotaAccount : QuotaShare {
   // While the measurement is incomplete, the last report is a lower bound.
   StorageUsage InGroup() const;
-  StorageUsage InCluster() const { return InGroup() += elsewhere; }
+  StorageUsage InCluster() const;
   bool IsMeasured(UsageRound round) const { return oldest_change > round; }
 
   // RESOURCE_EXHAUSTED if the quota is used up. Busy if only a measurement can decide.

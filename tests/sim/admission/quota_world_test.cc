@@ -113,6 +113,32 @@ TEST_P(QuotaWorld, OneQuotaCoversSeveralGroupsAndSurvivesTheirLeaders) {
   EXPECT_EQ(world.asker().Put("q/b", "v"), absl::OkStatus());
 }
 
+TEST_P(QuotaWorld, TheLastTotalAppliesUntilAllGroupsHaveMeasured) {
+  ScenarioWorld world(Layout{.seed = GetParam(), .cuts = {"q/m"}});
+  ASSERT_TRUE(world.Fill("q/a", 22, 50'000).ok());
+  SetQuota(world, "q/", kQuotaBytesMin);
+  world.Elapse(seconds(15));
+  std::vector<uint64_t> all;
+  for (const auto& [id, store] : world.stores()) all.push_back(store->id().value());
+  world.Crash(all);
+  world.StartAll();
+  ASSERT_TRUE(world.Await([&] {
+    if (world.state() == nullptr) return false;
+    const auto entry = world.Leader()->node().quotas()->Reported().quotas(0);
+    EXPECT_EQ(entry.state(), "full");
+    return entry.complete();
+  }));
+  EXPECT_FALSE(world.asker().Put("q/z", "v").ok());
+}
+
+TEST(QuotaAccount, TheLastTotalRefusesWritesOfAGroupThatHasMeasuredLittle) {
+  shard::QuotaAccount account;
+  account.quota = {"q/", kQuotaBytesMin};
+  EXPECT_TRUE(account.CheckWrite().ok());
+  account.last_live = kQuotaBytesMin;
+  EXPECT_FALSE(account.CheckWrite().ok());
+}
+
 INSTANTIATE_TEST_SUITE_P(Seeds, QuotaWorld, testing::Range<uint64_t>(1, 21));
 
 }  // namespace
