@@ -6,6 +6,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/encoding/bytes.h"
+#include "proto/types/timestamp.h"
 
 namespace kvd::backup {
 namespace {
@@ -24,6 +25,17 @@ uint64_t TimestampIn(std::string_view name, std::string_view suffix) {
   bool valid = absl::SimpleAtoi(ToAbsl(name.substr(0, kTimestampDigits)), &timestamp) &&
                name == TimestampName(timestamp).append(suffix);
   return valid ? timestamp : 0;
+}
+
+std::string HoldName(uint64_t chain, uint64_t now) {
+  return HoldFolder(chain) +
+         TimestampName(now + TimestampFromMillis(5 * kHoldRenewalMillis).value());
+}
+
+absl::StatusOr<bool> IsHeld(ObjectStore* objects, uint64_t chain, uint64_t now) {
+  auto holds = objects->List(HoldFolder(chain), TimestampName(now));
+  if (!holds.ok()) return holds.status();
+  return std::ranges::any_of(*holds, [](const auto& name) { return TimestampIn(name, "") != 0; });
 }
 
 bool IsArchiveName(std::string_view name) {

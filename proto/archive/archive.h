@@ -34,6 +34,14 @@ inline std::string ChainFolder(uint64_t chain) { return TimestampName(chain) + k
 inline std::string ManifestFolder(uint64_t chain) { return ChainFolder(chain) + "manifests/"; }
 inline std::string DataFolder(uint64_t chain) { return ChainFolder(chain) + "data/"; }
 inline std::string HashFolder(uint64_t chain) { return ChainFolder(chain) + "hashes/"; }
+inline std::string HoldFolder(uint64_t chain) { return ChainFolder(chain) + "holds/"; }
+
+// A reader of a chain writes a hold at this interval. Its name is the timestamp at which it
+// expires.
+inline constexpr uint64_t kHoldRenewalMillis = 120'000;
+std::string HoldName(uint64_t chain, uint64_t now);
+// Whether a reader, of any cluster, holds the chain at the timestamp `now`.
+absl::StatusOr<bool> IsHeld(ObjectStore* objects, uint64_t chain, uint64_t now);
 
 // Whether kvd can have written an object or a folder of this name.
 bool IsArchiveName(std::string_view name);

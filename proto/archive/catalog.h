@@ -1,6 +1,7 @@
 // The backups in a target, and the chains that they form. All functions block.
 #pragma once
 
+#include <algorithm>
 #include <span>
 #include <string>
 #include <vector>
@@ -10,6 +11,12 @@
 #include "proto/types/key_range.h"
 
 namespace kvd::backup {
+
+// Of the defects that a schedule records and reports.
+inline constexpr int kChainDefectsMax = 16;
+
+// After a schedule's retention has changed, an operator has this time to correct a mistake.
+inline uint64_t RetentionDelaySeconds(uint64_t keep_s) { return std::min<uint64_t>(keep_s, 600); }
 
 // One backup. `kvctl` writes each into a folder of its own; the stores write a folder per chain.
 struct Link {

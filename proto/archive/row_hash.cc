@@ -38,6 +38,12 @@ void AddHash(const Hash& rows, Hash* sum) {
   sum->set_rows(sum->rows() + rows.rows());
 }
 
+constexpr char kHashDiffers[] = " differs between the backup (";
+
+bool IsHashDifference(std::string_view message) {
+  return message.find(kHashDiffers) != message.npos;
+}
+
 absl::Status CompareHashes(const v1::KeyRange& keys, uint64_t timestamp, const Hash& of_chain,
                            const Hash& of_cluster) {
   if (of_chain.high() == of_cluster.high() && of_chain.low() == of_cluster.low() &&
@@ -47,7 +53,7 @@ absl::Status CompareHashes(const v1::KeyRange& keys, uint64_t timestamp, const H
       absl::StrCat("the hash of the range from ",
                    keys.start().empty() ? "the first key" : Printable(keys.start()), " to ",
                    keys.end().empty() ? "the last key" : Printable(keys.end()), " as of ",
-                   TimeText(Timestamp(timestamp)), " differs between the backup (", of_chain.rows(),
+                   TimeText(Timestamp(timestamp)), kHashDiffers, of_chain.rows(),
                    " keys) and the cluster (", of_cluster.rows(), " keys)"));
 }
 

@@ -23,7 +23,10 @@ std::vector<Trouble> TroublesOf(const v1::ListSchedulesResponse& schedules, uint
     };
     uint64_t now_ms = MillisOf(Timestamp(schedules.now()));
     uint64_t age_s = (now_ms - std::min(now_ms, MillisOf(restorable))) / 1000;
-    if (!status.error().empty() && status.failing_s() >= kFailingSecondsMin) {
+    if (schedule.paused()) {
+      out.push_back(MakeTrouble(TroubleKind::kBackupPaused, {.name = schedule.target()},
+                                absl::StrCat("the schedule of ", schedule.target(), " is paused")));
+    } else if (!status.error().empty() && status.failing_s() >= kFailingSecondsMin) {
       add(TroubleKind::kBackupFailed,
           absl::StrCat("has been failing for ", status.failing_s(), " s: ", status.error()));
     } else if (!status.store_errors().empty()) {
@@ -39,6 +42,18 @@ std::vector<Trouble> TroublesOf(const v1::ListSchedulesResponse& schedules, uint
       add(TroubleKind::kBackupChainAbandoned,
           "has abandoned its chain: " + status.abandoned_reason());
     }
+    const auto& defects = status.window().defects();
+    auto defect = std::find_if(defects.rbegin(), defects.rend(),
+                               [](const auto& one) { return !one.archived(); });
+    if (defect != defects.rend() && status.verification().error().empty()) {
+      out.push_back(
+          MakeTrouble(TroubleKind::kBackupUnrestorable, {.name = schedule.target()},
+                      absl::StrCat("the chain that began at ", TimeText(Timestamp(defect->chain())),
+                                   " cannot be restored completely: ", defect->error())));
+    }
+    if (schedules.encrypted_at_rest() && schedule.every_s() != 0 && restorable &&
+        !status.encrypted())
+      add(TroubleKind::kBackupUnencrypted, "is not encrypted");
   }
   return out;
 }

@@ -168,6 +168,18 @@ constexpr std::array<TroubleInfo, kTroubleKinds> kTable = {{
      "verify it, and delete no older chain until then. Find out what has changed the target or the "
      "keys.",
      "kvctl backup status", "1m", ""},
+    {Kind::kBackupUnrestorable, "backup-unrestorable", kWarning, Scope::kCluster,
+     "Some retained backups cannot be restored. Put back their key or their objects, and run kvctl "
+     "backup verify; or make a full backup, and delete them with kvctl backup prune.",
+     "kvctl backup status", "1m", ""},
+    {Kind::kBackupPaused, "backup-paused", kWarning, Scope::kCluster,
+     "A schedule makes no backups, because it was paused or restored from another cluster. "
+     "Continue it with kvctl backup resume, or remove it with kvctl backup unschedule.",
+     "kvctl backup status", "1h", ""},
+    {Kind::kBackupUnencrypted, "backup-unencrypted", kNotice, Scope::kCluster,
+     "The stores encrypt their own files, but not the backups. Start them with --backup-key-file, "
+     "unless the target encrypts its objects.",
+     "kvctl backup status", "1h", ""},
     {Kind::kPinHoldsHistory, "pin-holds-history", kWarning, Scope::kCluster,
      "The stores retain every version since the pin's timestamp, so deletes and overwrites free no "
      "disk space. Release the pin with kvctl backup pins --release, or cancel the job that holds "

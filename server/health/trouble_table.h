@@ -53,6 +53,9 @@ enum class TroubleKind : uint8_t {
   kBackupOverdue,
   kBackupChainAbandoned,
   kBackupVerificationFailed,
+  kBackupUnrestorable,
+  kBackupPaused,
+  kBackupUnencrypted,
   kPinHoldsHistory,
   kStorageQuota,
   kKeyspaceQuota,
@@ -61,7 +64,7 @@ enum class TroubleKind : uint8_t {
   kRequestsFailing,
   kUndoWindowEnded,
 };
-inline constexpr size_t kTroubleKinds = 42;
+inline constexpr size_t kTroubleKinds = 45;
 
 // What a trouble is about. The series of kvd_trouble, and so its alert, have a label for each part.
 enum class Scope : uint8_t {

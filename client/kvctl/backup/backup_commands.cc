@@ -61,6 +61,7 @@ void PruneBackups(const Context& context, const BackupTarget& target, uint64_t k
                                  backup::TimeOf(ahead.timestamp),
                                  ", and the newer chains have not caught up"));
   }
+  target.RequestSurvey();
   ShowLinks(context, LoadedLinks(target));
 }
 
@@ -69,6 +70,7 @@ void RekeyBackups(const Context& context, const BackupTarget& target) {
   if (target.remote())
     PrintBackupWarnings(OrFail(backup::CheckKeysOfStores(target.tasks(), target.name())).warnings);
   backup::RekeyCounts counts = OrFail(backup::Rekey(target.archive()));
+  target.RequestSurvey();
   if (context.json()) {
     std::cout << "{\"rekeyed\": " << counts.rekeyed << ", \"current\": " << counts.current
               << ", \"unencrypted\": " << counts.unencrypted << "}\n";

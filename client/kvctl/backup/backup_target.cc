@@ -127,6 +127,13 @@ absl::Status BackupTarget::CheckHasNewest(const std::vector<backup::Link>& links
                    name_, ", but its manifest ", backup::TimestampName(newest), " is missing"));
 }
 
+void BackupTarget::RequestSurvey() const {
+  if (!remote()) return;
+  v1::ChangeScheduleRequest request;
+  request.set_survey(name_);
+  tasks_->stores()->Call(&v1::Backups::Stub::ChangeSchedule, request).IgnoreError();
+}
+
 std::shared_ptr<backup::StoreTasks> ConnectToStores(const Context& context) {
   return OrFail(backup::StoreTasks::Create([&context](std::vector<std::string> addresses) {
     addresses.insert(addresses.end(), context.answering().begin(), context.answering().end());

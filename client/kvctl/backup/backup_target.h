@@ -50,6 +50,8 @@ class BackupTarget {
   void NoteUnfinishedChain(const std::vector<backup::Link>& links) const;
   // DATA_LOSS if the listing lacks that backup, which nothing in the target would show.
   absl::Status CheckHasNewest(const std::vector<backup::Link>& links, uint64_t newest) const;
+  // Updates the restorable window that the cluster reports, if it has one. Does not throw.
+  void RequestSurvey() const;
 
  private:
   std::string name_;

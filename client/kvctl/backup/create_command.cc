@@ -115,6 +115,15 @@ absl::Status CreateBackup(Context& context, const BackupTarget& target, client::
   return absl::OkStatus();
 }
 
+void WarnOfPlainText(const BackupTarget& target, client::AnyStore* stores) {
+  if (!ListSchedules(stores).value_or(v1::ListSchedulesResponse()).encrypted_at_rest() ||
+      !target.archive().keys->KeyId().value_or("unknown").empty())
+    return;
+  PrintBackupNote(absl::StrCat(
+      "warning: the stores encrypt their files, but this backup is not encrypted: see ",
+      target.remote() ? "kvd --backup-key-file" : "--key-file"));
+}
+
 void RunBackupCreate(Context& context, const TargetWords& words, backup::CreateOptions options) {
   const BackupTarget target(context, words);
   options.directory = target.name();
@@ -127,6 +136,7 @@ void RunBackupCreate(Context& context, const TargetWords& words, backup::CreateO
   absl::Status first = CreateBackup(context, target, &stores, options);
   bool of_file = absl::StartsWith(first.message(), options.directory + "/");
   if (!first.ok()) throw Failure{first, of_file && absl::IsUnavailable(first) ? kFileFailed : 0};
+  WarnOfPlainText(target, &stores);
   options.full = false;
   while (options.every_s != 0) {
     std::this_thread::sleep_until(began + std::chrono::seconds(options.every_s));

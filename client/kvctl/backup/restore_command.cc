@@ -24,6 +24,7 @@
 #include "client/tools/backup/history.h"
 #include "client/tools/backup/restore.h"
 #include "client/tools/backup/source.h"
+#include "client/tools/targets/chain_hold.h"
 #include "kvd/v1/cluster.grpc.pb.h"
 #include "proto/archive/narrow_chain.h"
 #include "proto/types/etcd_keyspace.h"
@@ -234,6 +235,7 @@ void RunRestore(Context& context, const RestoreWords& words) {
   const backup::Manifest saved = OrFail(backup::RecordsAt(links, chain.back(), options.at));
   if (!words.only.empty()) return RestoreRecordsAt(context, words, saved, options.at);
   if (!words.at) options.at = manifest.timestamp();
+  const backup::ChainHold hold(chain.front());
   client::AnyStore stores = context.stores();
   // The cluster that was backed up has newer users: one that was removed must not come back.
   bool other = IsOtherCluster(manifest, &stores);

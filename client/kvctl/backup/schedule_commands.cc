@@ -4,6 +4,7 @@
 #include "client/kvctl/backup/schedule_text.h"
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/text/message_json.h"
+#include "client/tools/targets/remote_archive.h"
 #include "client/tools/targets/target_checks.h"
 #include "kvd/v1/backups.grpc.pb.h"
 #include "proto/archive/target_url.h"
@@ -15,13 +16,14 @@ namespace {
 
 struct ScheduleWords {
   std::string target;
-  std::optional<std::string> every, full_every, keep, verify_every, rate, history_max;
+  std::optional<std::string> every, full_every, keep, verify_every, rate, history_max, to;
 };
 
 v1::BackupSchedule DefaultSchedule() {
   v1::BackupSchedule schedule;
   schedule.set_every_s(60);
   schedule.set_full_every_s(86'400);
+  schedule.set_verify_every_s(86'400);
   schedule.set_bytes_per_second(32 << 20);
   schedule.set_history_percent(10);
   return schedule;
@@ -59,15 +61,58 @@ std::string ScheduledTarget(const std::string& name) {
       Escape(name), "\""))};
 }
 
+// Names the chains that have expired under a new retention.
+void WarnOfDeletions(const backup::Archive& archive, const v1::BackupSchedule& schedule,
+                     uint64_t now) {
+  if (schedule.keep_s() == 0) return;
+  const uint64_t delay_s = backup::RetentionDelaySeconds(schedule.keep_s());
+  const uint64_t age = TimestampFromMillis((schedule.keep_s() - delay_s) * 1000).value();
+  auto chains =
+      backup::SplitIntoChains(backup::ListLinks(archive).value_or(std::vector<backup::Link>()));
+  if (!chains.empty()) chains.pop_back();
+  std::erase_if(chains, [&](const auto& chain) {
+    return chain[0].chain == 0 || chain.back().timestamp + age >= now;
+  });
+  if (chains.empty()) return;
+  PrintBackupNote(absl::StrCat("warning: --keep is now ", schedule.keep_s(),
+                               " seconds, which deletes ", chains.size(),
+                               chains.size() == 1 ? " chain" : " chains", " with the backups from ",
+                               backup::TimeOf(chains[0][0].timestamp), " to ",
+                               backup::TimeOf(chains.back().back().timestamp),
+                               "; to keep them, raise --keep within ", delay_s, " seconds"));
+}
+
+void ShowSchedule(const Context& context, const v1::BackupSchedule& schedule) {
+  if (context.json()) {
+    std::cout << ToPlainJson(schedule) << "\n";
+    return;
+  }
+  std::cout << (schedule.paused() ? "paused " : "scheduled ") << Escape(schedule.target()) << " "
+            << ScheduleText(schedule) << "\n";
+}
+
+void WarnOfCheck(const backup::TargetCheck& checked) {
+  PrintBackupWarnings(checked.warnings);
+  if (!checked.encrypted)
+    PrintBackupWarnings(
+        {"the backups are not encrypted, and contain password hashes: see kvd --backup-key-file"});
+}
+
 void RunBackupSchedule(const Context& context, const ScheduleWords& words) {
   const std::string target = ScheduledTarget(words.target);
   v1::ChangeScheduleRequest request;
   *request.mutable_set() = WithOptions(words, DefaultSchedule());
   auto tasks = ConnectToStores(context);
-  auto existing = FindSchedule(OrFail(ListSchedules(tasks->stores())), target);
+  const v1::ListSchedulesResponse list = OrFail(ListSchedules(tasks->stores()));
+  auto existing = FindSchedule(list, target);
   const bool changes = existing && existing->schedule().every_s() != 0;
   if (changes) *request.mutable_set() = WithOptions(words, existing->schedule());
   request.mutable_set()->set_target(target);
+  if (request.set().paused()) {
+    OrFail(tasks->stores()->Call(&v1::Backups::Stub::ChangeSchedule, request));
+    PrintBackupNote("warning: the schedule makes no backups until kvctl backup resume");
+    return ShowSchedule(context, request.set());
+  }
   internal::v1::BackupTask::Prepare claim;
   claim.set_had_backups(changes && existing->last_full() != 0);
   claim.set_takes_over(!existing);
@@ -80,16 +125,62 @@ void RunBackupSchedule(const Context& context, const ScheduleWords& words) {
                    absl::StrCat("the schedule is changed, but the check of its target has failed: ",
                                 checked.status().message())}};
   }
-  if (!checked->encrypted) {
-    checked->warnings.emplace_back(
-        "the backups are not encrypted, and contain password hashes: see kvd --backup-key-file");
+  WarnOfCheck(*checked);
+  if (!existing || existing->schedule().keep_s() != request.set().keep_s())
+    WarnOfDeletions(backup::OpenRemoteArchive(tasks, target), request.set(), list.now());
+  ShowSchedule(context, request.set());
+}
+
+v1::BackupScheduleStatus RequireSchedule(const v1::ListSchedulesResponse& list,
+                                         const std::string& target) {
+  auto found = FindSchedule(list, target);
+  if (found && found->schedule().every_s() != 0) return *found;
+  throw Failure{absl::NotFoundError(target + " has no schedule: see kvctl backup status")};
+}
+
+void RunBackupPause(const Context& context, const std::string& target) {
+  client::AnyStore stores = context.stores();
+  v1::ChangeScheduleRequest request;
+  *request.mutable_set() = RequireSchedule(OrFail(ListSchedules(&stores)), target).schedule();
+  request.mutable_set()->set_paused(true);
+  OrFail(stores.Call(&v1::Backups::Stub::ChangeSchedule, request));
+  // An older store ignores the field.
+  if (!RequireSchedule(OrFail(ListSchedules(&stores)), target).schedule().paused())
+    throw Failure{absl::FailedPreconditionError(
+        "a paused schedule needs cluster version 19: upgrade all stores")};
+  ShowSchedule(context, request.set());
+}
+
+void RunBackupResume(const Context& context, const std::string& from, const std::string& to) {
+  auto tasks = ConnectToStores(context);
+  const v1::ListSchedulesResponse list = OrFail(ListSchedules(tasks->stores()));
+  const v1::BackupScheduleStatus paused = RequireSchedule(list, from);
+  v1::ChangeScheduleRequest request;
+  v1::BackupSchedule& schedule = *request.mutable_set() = paused.schedule();
+  schedule.set_paused(false);
+  schedule.set_target(to);
+  if (auto other = FindSchedule(list, to); to != from && other && other->schedule().every_s() != 0)
+    throw Failure{
+        absl::FailedPreconditionError(to + " has a schedule already: see kvctl backup status")};
+  internal::v1::BackupTask::Prepare claim;
+  claim.set_had_backups(to == from && paused.last_full() != 0);
+  // After a rehearsal of a restore, the original cluster still writes there.
+  claim.set_quiet_after(list.now() -
+                        TimestampFromMillis((2 * schedule.every_s() + 10) * 1000).value());
+  auto checked = backup::CheckTargetOnAllStores(tasks, to, claim);
+  if (!checked.ok()) {
+    throw Failure{{checked.status().code(),
+                   absl::StrCat(checked.status().message(), "; the schedule is unchanged",
+                                to == from ? ". --to moves it to another target" : "")}};
   }
-  PrintBackupWarnings(checked->warnings);
-  if (context.json()) {
-    std::cout << ToPlainJson(request.set()) << "\n";
-    return;
-  }
-  std::cout << "scheduled " << Escape(target) << " " << ScheduleText(request.set()) << "\n";
+  OrFail(tasks->stores()->Call(&v1::Backups::Stub::ChangeSchedule, request));
+  WarnOfCheck(*checked);
+  ShowSchedule(context, schedule);
+  if (to == from) return;
+  request.set_remove(from);
+  absl::Status removed =
+      tasks->stores()->Call(&v1::Backups::Stub::ChangeSchedule, request).status();
+  if (!absl::IsNotFound(removed)) OrFail(removed);
 }
 
 // Prints the options, so that the schedule can be created again.
@@ -129,11 +220,26 @@ void AddBackupScheduleCommands(CLI::App* group, const Context& context) {
   add("--keep", &words->keep,
       "Delete a chain when its last backup is older than this, such as 14d (default: forever)");
   add("--verify-every", &words->verify_every,
-      "Interval of deep verifications (default: never; one always precedes a deletion)");
+      "Interval of deep verifications (default: 1d), or never; one always precedes a deletion");
   add("--rate", &words->rate, "Bytes per second at each store, or unlimited (default: 32MiB)");
   add("--history-max", &words->history_max,
       "Share of the disks that history may take while the target is down (default: 10%)");
   schedule->callback([&context, words] { RunBackupSchedule(context, *words); });
+
+  CLI::App* pause =
+      group->add_subcommand("pause", "Suspend a schedule's backups and its retention");
+  pause->add_option("target", words->target, "As in backup status")->required();
+  pause->callback([&context, words] { RunBackupPause(context, ScheduledTarget(words->target)); });
+
+  CLI::App* resume = group->add_subcommand("resume", "Continue a paused or restored schedule");
+  resume->add_option("target", words->target, "As in backup status")->required();
+  resume->add_option_function<std::string>(
+      "--to", [words](const std::string& text) { words->to = text; },
+      "Move the schedule to this target");
+  resume->callback([&context, words] {
+    RunBackupResume(context, ScheduledTarget(words->target),
+                    ScheduledTarget(words->to.value_or(words->target)));
+  });
 
   CLI::App* unschedule = group->add_subcommand(
       "unschedule", "Stop the stores' backups to a target; the backups are kept");

@@ -23,6 +23,23 @@ std::string TimeAndAgeText(uint64_t timestamp, uint64_t now) {
   return absl::StrCat(TimeText(Timestamp(timestamp)), " (", IntervalText(age_ms / 1000), " ago)");
 }
 
+using StatusFields = std::vector<std::pair<std::string, std::string>>;
+
+void AddGapsAndDefects(const v1::RestorableWindow& window, StatusFields* fields) {
+  constexpr int kGapsMax = 10;
+  auto time = [](uint64_t timestamp) { return TimeText(Timestamp(timestamp)); };
+  const int first = std::max(1, window.intervals_size() - kGapsMax);
+  if (first > 1) fields->emplace_back("earlier gaps", "see kvctl backup list");
+  for (int i = first; i < window.intervals_size(); ++i)
+    fields->emplace_back(
+        "gap", time(window.intervals(i - 1).last()) + " to " + time(window.intervals(i).first()));
+  for (const v1::ChainDefect& defect : window.defects()) {
+    fields->emplace_back(
+        defect.archived() ? "archived chain" : "defective chain",
+        time(defect.chain()) + (defect.archived() ? "" : ": " + Escape(defect.error())));
+  }
+}
+
 }  // namespace
 
 absl::StatusOr<double> ParseDiskShare(const std::string& text) {
@@ -45,15 +62,19 @@ std::string ScheduleText(const v1::BackupSchedule& schedule) {
 std::string ScheduleStatusText(const v1::BackupScheduleStatus& status, uint64_t now) {
   const v1::BackupSchedule& schedule = status.schedule();
   const v1::BackupVerification& verified = status.verification();
-  std::vector<std::pair<std::string, std::string>> fields = {
+  StatusFields fields = {
       {"target", Escape(schedule.target())},
-      {"schedule", ScheduleText(schedule)},
+      {"schedule", (schedule.paused() ? "paused: " : "") + ScheduleText(schedule)},
       {"rate", schedule.bytes_per_second() == 0
                    ? "unlimited"
                    : HumanBytes(schedule.bytes_per_second()) + " per second and store"},
       {"encrypted", status.encrypted()         ? "yes"
                     : status.restorable() == 0 ? "unknown"
                                                : "no"},
+      {"restorable from", status.window().oldest() != 0
+                              ? TimeAndAgeText(status.window().oldest(), now)
+                          : status.has_window() || status.restorable() == 0 ? "nothing"
+                                                                            : "unknown"},
       {"restorable up to",
        status.restorable() == 0 ? "nothing" : TimeAndAgeText(status.restorable(), now)},
       {"last full backup",
@@ -68,6 +89,9 @@ std::string ScheduleStatusText(const v1::BackupScheduleStatus& status, uint64_t 
       {"history held", absl::StrCat(HumanBytes(status.history_bytes()), " of ",
                                     HumanBytes(status.history_bytes_max()), " (",
                                     schedule.history_percent(), "% of the disks)")}};
+  if (status.history_since() != 0)
+    fields.emplace_back("history since", TimeAndAgeText(status.history_since(), now));
+  AddGapsAndDefects(status.window(), &fields);
   if (!status.error().empty()) {
     fields.emplace_back("failing", absl::StrCat("for ", IntervalText(status.failing_s()), ": ",
                                                 Escape(status.error())));

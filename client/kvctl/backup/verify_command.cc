@@ -6,6 +6,7 @@
 #include "client/kvctl/common/time_option.h"
 #include "client/kvctl/text/format.h"
 #include "client/tools/backup/report.h"
+#include "client/tools/targets/chain_hold.h"
 #include "client/tools/targets/deep_verification.h"
 #include "client/tools/targets/maintenance.h"
 #include "kvd/v1/backups.grpc.pb.h"
@@ -21,16 +22,40 @@ struct VerifyWords {
   std::optional<TimeArgument> at;
 };
 
+std::string DefectText(const absl::Status& defect) {
+  constexpr size_t kErrorBytesMax = 900;
+  return ToUtf8(FromAbsl(defect.message()).substr(0, kErrorBytesMax));
+}
+
+// For the restorable window. The stores' survey finds missing keys and archived chains, and also
+// notices when they are back.
+void ReportDefects(const BackupTarget& target, const std::vector<backup::Link>& links) {
+  v1::ChangeScheduleRequest request;
+  request.mutable_checked()->set_target(target.name());
+  auto* defects = request.mutable_checked()->mutable_defects();
+  for (const std::vector<backup::Link>& chain : backup::SplitIntoChains(links)) {
+    auto first = std::ranges::find_if(chain, [](const auto& link) { return !link.damage.ok(); });
+    if (first == chain.end() || backup::IsArchived(first->damage)) continue;
+    if (first == chain.begin() && !absl::IsDataLoss(first->damage)) continue;
+    if (defects->size() == backup::kChainDefectsMax) defects->erase(defects->begin());
+    v1::ChainDefect* defect = defects->Add();
+    defect->set_chain(first->chain);
+    defect->set_intact_until(first == chain.begin() ? 0 : std::prev(first)->timestamp);
+    defect->set_error(DefectText(first->damage));
+  }
+  // An older cluster refuses the request.
+  target.tasks()->stores()->Call(&v1::Backups::Stub::ChangeSchedule, request).IgnoreError();
+}
+
 // For health, and so that a schedule replaces a defective chain.
 void ReportVerification(const BackupTarget& target, client::AnyStore* stores, uint64_t chain,
                         uint64_t timestamp, const absl::Status& outcome) {
-  constexpr size_t kErrorBytesMax = 900;
   v1::ChangeScheduleRequest request;
   v1::BackupVerification* verified = request.mutable_verified();
   verified->set_target(target.remote() ? target.name() : backup::ReportedName(target.name()));
   verified->set_chain(chain);
   verified->set_timestamp(timestamp);
-  verified->set_error(ToUtf8(FromAbsl(outcome.message()).substr(0, kErrorBytesMax)));
+  verified->set_error(DefectText(outcome));
   absl::Status status = stores->Call(&v1::Backups::Stub::ChangeSchedule, request).status();
   if (client::IsPassing(status))
     PrintBackupNote(absl::StrCat("kvctl health will not show this result: ", status.message()));
@@ -74,6 +99,7 @@ void VerifyChecksums(const Context& context, const BackupTarget& target) {
   all.Update(archived);
   if (all.ok()) all = backup::ChainTo(links, 0).status();
   if (!links.empty()) ShowAllLinks(context, links);
+  if (newest != 0) ReportDefects(target, links);
   if (target.remote() && absl::IsDataLoss(current))
     ReportVerification(target, target.tasks()->stores(), chain, newest, current);
   OrFail(all);
@@ -116,6 +142,7 @@ void VerifyHashes(const Context& context, const BackupTarget& target, const Veri
   absl::Status listed = target.CheckHasNewest(links, newest);
   auto chain = listed.ok() ? backup::ChainTo(links, at) : listed;
   if (chain.ok() && !words.at) at = chain->back().timestamp;
+  const backup::ChainHold hold(chain.ok() ? chain->front() : backup::Link());
   auto done = chain.ok() ? backup::VerifyDeeply(*chain, at, target.remote() ? target.name() : "",
                                                 tasks.get())
                          : chain.status();

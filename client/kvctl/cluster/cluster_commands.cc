@@ -10,6 +10,7 @@
 #include "client/kvctl/text/cluster/health_text.h"
 #include "client/kvctl/text/format.h"
 #include "client/lib/connection/any_store.h"
+#include "kvd/v1/backups.grpc.pb.h"
 #include "proto/foundation/encoding/utf8.h"
 
 namespace kvd::kvctl {
@@ -66,7 +67,10 @@ int ShowHealth(const Context& context) {
     auto members = context.cluster().Members();
     if (members.ok()) AddTlsMismatches(context, *members, AskStatus(context, *members), &troubles);
   }
-  std::string text = context.json() ? HealthJson(troubles) : HealthText(troubles);
+  v1::ListSchedulesResponse schedules;
+  if (troubles.whole() && troubles.has_last_backup() && !context.json())
+    schedules = context.stores().Call(&v1::Backups::Stub::ListSchedules, {}).value_or(schedules);
+  std::string text = context.json() ? HealthJson(troubles) : HealthText(troubles, schedules);
   std::cout << text << std::flush;
   std::string note = context.json() ? "" : context.ConnectNote(text);
   if (!note.empty()) std::cerr << "kvctl: " << note << "\n";

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
+#include "client/tools/targets/chain_hold.h"
 #include "proto/archive/frame_reader.h"
 #include "proto/archive/marker.h"
 #include "proto/archive/parallel.h"
@@ -120,16 +121,27 @@ absl::StatusOr<std::vector<Link>> PruneLinks(const Archive& archive, const std::
   // The listing also has the chains without a manifest, which an interruption has left.
   auto folders = archive.objects->List("", "");
   if (!folders.ok()) return folders.status();
-  // The newest first: an interruption leaves whole chains.
+  std::vector<std::string> removed;
   for (auto folder = folders->rbegin(); folder != folders->rend(); ++folder) {
     const uint64_t timestamp = TimestampIn(*folder, kChainSuffix) +
                                TimestampIn(*folder, ".backup/") + TimestampIn(*folder, ".partial/");
     if (timestamp == 0 || timestamp >= *oldest_kept || spared.contains(*folder)) continue;
-    if (planned != nullptr) {
-      planned->insert(*folder);
-      continue;
+    absl::StatusOr<bool> held = IsHeld(archive.objects.get(), timestamp, WallTimestamp());
+    if (!held.ok()) return held.status();
+    if (*held) {
+      return absl::FailedPreconditionError(absl::StrCat(
+          "a restore or a verification is reading the chain that began at ", TimeOf(timestamp),
+          "; nothing was deleted. If it was killed, its hold expires within 10 minutes"));
     }
-    absl::Status status = RemoveFolder(archive.objects.get(), *folder);
+    removed.push_back(*folder);
+  }
+  if (planned != nullptr) {
+    planned->insert(removed.begin(), removed.end());
+    return ahead;
+  }
+  // The newest first: an interruption leaves whole chains.
+  for (const std::string& folder : removed) {
+    absl::Status status = RemoveFolder(archive.objects.get(), folder);
     if (!status.ok()) return status;
   }
   return ahead;

@@ -7,6 +7,7 @@
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/foundation/encoding/utf8.h"
 #include "server/backup/agent/scan_task.h"
+#include "server/backup/agent/survey_task.h"
 #include "server/backup/agent/target_task.h"
 
 namespace kvd::backup {
@@ -49,6 +50,7 @@ absl::StatusOr<std::shared_ptr<Task>> Agent::MakeTask(TaskRequest request) {
     return std::make_shared<ScanTask>(loop, &sources_.replicas, request, *archive);
   if (request.has_hash())
     return std::make_shared<ChainHashTask>(request.hash(), *archive, &chain_cache_);
+  if (request.has_survey()) return std::make_shared<SurveyTask>(request.survey(), *archive);
   if (request.has_prepare() && sources_.identity->birth == 0)
     return absl::UnavailableError("the store does not know the cluster nonce yet");
   internal::v1::TargetMarker marker;

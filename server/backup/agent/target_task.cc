@@ -107,6 +107,9 @@ absl::Status TargetTask::Prune(const TaskRequest::Prune& request) {
     absl::StatusOr<bool> own = IsOwnChain(archive_.objects.get(), chain, marker_.cluster_id());
     if (!own.ok()) return own.status();
     if (!*own) continue;
+    absl::StatusOr<bool> held = IsHeld(archive_.objects.get(), chain, request.now());
+    if (!held.ok()) return held.status();
+    if (*held) continue;
     result_.set_chains(result_.chains() + 1);
     absl::Status removed =
         request.dry_run() ? absl::OkStatus() : RemoveFolder(archive_.objects.get(), name);

@@ -33,6 +33,8 @@ class ClusterFacts {
   uint64_t disk_bytes = 0;  // of all stores
   std::vector<StoreId> responding;  // sorted
   bool disk_low = false;            // at any store
+  bool encrypted_at_rest = false;   // at any store
+  uint32_t version = 0;             // of the cluster
 };
 
 }  // namespace kvd::node

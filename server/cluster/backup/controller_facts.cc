@@ -50,7 +50,8 @@ void ControllerFacts::Refresh() {
   }
   if (!complete) used_bytes = 0;
   disk_bytes = 0;
-  disk_low = false;
+  disk_low = encrypted_at_rest = false;
+  version = state.identity().version;
   responding.clear();
   for (const auto& [id, store] : state.stores()) {
     const shardctrler::StoreReport* report = load.Find(id);
@@ -58,6 +59,7 @@ void ControllerFacts::Refresh() {
     if (sources_.controller->SilenceOf(id) < health::kSilentAfter) responding.push_back(id);
     disk_bytes += report->disk_size;
     disk_low = disk_low || report->disk_low;
+    encrypted_at_rest = encrypted_at_rest || sources_.controller->Encrypts(id).value_or(false);
   }
 }
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "proto/archive/catalog.h"
+#include "proto/archive/row_hash.h"
 #include "proto/archive/target_url.h"
 #include "proto/types/error.h"
 #include "server/cluster/backup/schedule_rules.h"
@@ -54,6 +56,27 @@ absl::Status CheckBackUp(const v1::ChangeScheduleRequest::BackUp& back_up, Times
                                                  " is more than 120 s ahead of ", now.value()));
 }
 
+absl::Status CheckDefects(const v1::ChangeScheduleRequest::Checked& checked) {
+  if (checked.defects_size() > backup::kChainDefectsMax)
+    return LimitError("checked.defects", backup::kChainDefectsMax,
+                      static_cast<uint64_t>(checked.defects_size()), "defects");
+  for (const v1::ChainDefect& defect : checked.defects()) {
+    if (defect.error().size() > kVerificationTextBytesMax)
+      return LimitError("checked.defects.error", kVerificationTextBytesMax, defect.error().size(),
+                        "bytes");
+  }
+  return absl::OkStatus();
+}
+
+// Checksums cannot disprove a difference of hashes.
+void ReplaceDefects(v1::ChangeScheduleRequest::Checked checked, ScheduleRecord* record) {
+  checked.DiscardUnknownFields();
+  for (const v1::ChainDefect& defect : std::exchange(*record->mutable_defects(), {})) {
+    if (backup::IsHashDifference(defect.error())) RecordDefect(defect, record);
+  }
+  for (const v1::ChainDefect& defect : checked.defects()) RecordDefect(defect, record);
+}
+
 }  // namespace
 
 absl::StatusOr<std::string> CheckScheduleChange(const v1::ChangeScheduleRequest& request,
@@ -64,6 +87,9 @@ absl::StatusOr<std::string> CheckScheduleChange(const v1::ChangeScheduleRequest&
   if (request.has_set()) return with(CheckSchedule(request.set()), request.set().target());
   if (request.has_back_up())
     return with(CheckBackUp(request.back_up(), now), request.back_up().target());
+  if (request.has_checked())
+    return with(CheckDefects(request.checked()), request.checked().target());
+  if (request.has_survey()) return backup::NormalizeTarget(request.survey());
   if (request.has_remove()) return backup::NormalizeTarget(request.remove());
   if (!request.has_verified()) return absl::InvalidArgumentError("the request has no change");
   size_t bytes = std::max(request.verified().target().size(), request.verified().error().size());
@@ -79,6 +105,9 @@ v1::ChangeScheduleResponse ApplyScheduleChange(const v1::ChangeScheduleRequest& 
   v1::BackupSchedule* schedule = record->mutable_schedule();
   if (request.has_set()) {
     std::string target = schedule->target();
+    if (request.set().keep_s() != schedule->keep_s())
+      record->set_retention_from(
+          PlusSeconds(now.value(), backup::RetentionDelaySeconds(request.set().keep_s())));
     *schedule = request.set();
     schedule->DiscardUnknownFields();
     schedule->set_target(target);
@@ -95,11 +124,13 @@ v1::ChangeScheduleResponse ApplyScheduleChange(const v1::ChangeScheduleRequest& 
                                      record->requested(), record->restorable() + 1}));
     record->set_requested(response.requested());
     if (request.back_up().full()) record->set_requested_full(response.requested());
+  } else if (request.has_checked()) {
+    ReplaceDefects(request.checked(), record);
   } else if (request.has_verified()) {
     v1::BackupVerification verified = request.verified();
     verified.DiscardUnknownFields();
     RecordVerification(verified, now, record);
-  } else {
+  } else if (request.has_remove()) {
     record->set_removed(true);
   }
   return response;

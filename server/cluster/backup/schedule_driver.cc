@@ -14,8 +14,6 @@ namespace {
 
 // Of one kind and chain, so that a full backup does not hold up the incremental ones.
 constexpr int kTasksPerStoreMax = 2;
-// A store responds within about a second, even if the task continues.
-constexpr Duration kTaskCallTimeout = std::chrono::seconds(4);
 constexpr Duration kRetryDelayMin = milliseconds(100);
 constexpr Duration kRetryDelayMax = std::chrono::seconds(2);
 constexpr Duration kStoreAvoidedFor = std::chrono::seconds(10);
@@ -40,6 +38,7 @@ void ScheduleDriver::Change(const std::function<void(ScheduleRecord*)>& change,
   if (ended_ || record_.removed())
     return done(absl::UnavailableError("the schedule is being removed or reloaded"));
   change(&record_);
+  survey_.Refresh();
   changed_ = true;
   waiting_.push_back(std::move(done));
   Tick();
@@ -51,21 +50,19 @@ void ScheduleDriver::Tick() {
   Advance(facts);
   UpdateSlots(facts);
   store_checks_.Tick(record_, facts);
+  survey_.Tick(record_, facts);
   if (changed_ && !logging_) Log();
   if (logging_ || ended_) return;
   // A task must not rely on a change that the next leader could lack.
   KVD_CHECK(!changed_);
-  std::vector<BackupTaskKey> started;
   for (auto& [key, slot] : slots_) {
-    if (slot.id != 0 || context_.loop->Now() < slot.retry_at) continue;
+    if (slot.call != nullptr || context_.loop->Now() < slot.retry_at) continue;
     slot.store = ChooseStore(key, facts);
     if (!slot.store) continue;
-    internal::v1::BackupTask task = MakeBackupTask(record_, facts, key);
-    task.set_id(slot.id = context_.loop->random().Next() | 1);
-    slot.request = task.SerializeAsString();
-    started.push_back(key);
+    slot.call = CallBackupTask(context_.loop, context_.caller, slot.store,
+                               MakeBackupTask(record_, facts, key),
+                               std::bind_front(&ScheduleDriver::OnResponse, this, key));
   }
-  for (const BackupTaskKey& key : started) Send(key);
 }
 
 void ScheduleDriver::Advance(const ClusterFacts& facts) {
@@ -120,7 +117,8 @@ StoreId ScheduleDriver::ChooseStore(const BackupTaskKey& key, const ClusterFacts
   for (StoreId store : facts.StoresFor(first_key ? &*first_key : nullptr)) {
     int running = 0;
     for (const auto& [other, slot] : slots_) {
-      if (slot.id != 0 && slot.store == store && other.kind == key.kind && other.chain == key.chain)
+      if (slot.call != nullptr && slot.store == store && other.kind == key.kind &&
+          other.chain == key.chain)
         ++running;
     }
     auto failed = failed_at_.find(store);
@@ -133,33 +131,13 @@ StoreId ScheduleDriver::ChooseStore(const BackupTaskKey& key, const ClusterFacts
   return best && std::get<1>(*best) < kTasksPerStoreMax ? std::get<3>(*best) : StoreId();
 }
 
-void ScheduleDriver::Send(const BackupTaskKey& key) {
-  const Slot& slot = slots_.at(key);
-  wire::StoreRequest request;
-  request.set_backup_task(slot.request);
-  auto respond = [this, loop = context_.loop, alive = std::weak_ptr(alive_), key,
-                  id = slot.id](absl::StatusOr<wire::StoreResponse> response) {
-    // The caller can respond at once, while Tick iterates.
-    loop->Post([this, alive, key, id, response = std::move(response)] {
-      if (alive.expired() || ended_) return;
-      auto found = slots_.find(key);
-      if (found != slots_.end() && found->second.id == id) OnResponse(key, response);
-    });
-  };
-  context_.caller->ToStore(slot.store, std::move(request), kTaskCallTimeout, std::move(respond));
-}
-
-void ScheduleDriver::OnResponse(const BackupTaskKey& key,
-                                const absl::StatusOr<wire::StoreResponse>& response) {
-  internal::v1::BackupTaskResult result;
-  if (!response.ok()) return OnFailure(key, response.status());
-  if (!response->has_backup_task() || !result.ParseFromString(response->backup_task()))
-    return OnFailure(key, absl::InternalError("the result of a task is malformed"));
-  if (result.running()) return Send(key);
+void ScheduleDriver::OnResponse(const BackupTaskKey& key, const BackupTaskOutcome& outcome) {
+  if (ended_) return;
+  if (!outcome.ok()) return OnFailure(key, outcome.status());
   slots_.erase(key);
   if (key.kind == BackupTaskKey::kFindExpired)
     next_retention_check_ = context_.loop->Now() + RetentionCheckInterval(record_.schedule());
-  if (TakeTaskResult(key, result, context_.facts().now, &record_)) changed_ = true;
+  if (TakeTaskResult(key, *outcome, context_.facts().now, &record_)) changed_ = true;
   Tick();
 }
 
@@ -172,7 +150,7 @@ void ScheduleDriver::OnFailure(const BackupTaskKey& key, const absl::Status& sta
   slot.failures = slot.error.code() == status.code() ? slot.failures + 1 : 1;
   slot.error =
       absl::Status(status.code(), ToUtf8(FromAbsl(status.message()).substr(0, kMessageBytesMax)));
-  slot.id = 0;
+  slot.call.reset();
   slot.retry_at = now + std::clamp(slot.failing_for, kRetryDelayMin, kRetryDelayMax);
   failed_at_[slot.store] = now;
   if (slot.failures >= kFailuresFinal &&

@@ -11,6 +11,7 @@
 
 #include "server/cluster/backup/schedule_tasks.h"
 #include "server/cluster/backup/store_checks.h"
+#include "server/cluster/backup/target_survey.h"
 #include "server/cluster/records/machine_log.h"
 #include "server/cluster/routing/group_caller.h"
 
@@ -51,13 +52,13 @@ class ScheduleDriver {
   // The failure that has lasted longest; with `of_backups`, among the tasks that make backups.
   Failure LongestFailure(bool of_backups) const;
   const StoreChecks& store_checks() const { return store_checks_; }
+  const TargetSurvey& survey() const { return survey_; }
 
  private:
   // The attempts at one task.
   struct Slot {
-    uint64_t id = 0;  // of the running attempt; 0: none
+    BackupTaskCall call;  // the running attempt, if any
     StoreId store;
-    std::string request;
     int failures = 0;  // in a row, with the same code
     absl::Status error;
     MonotonicTime failing_since = kLongAgo;
@@ -72,8 +73,7 @@ class ScheduleDriver {
   void UpdateSlots(const ClusterFacts& facts);
   // 0 if the suitable stores are busy.
   StoreId ChooseStore(const BackupTaskKey& key, const ClusterFacts& facts) const;
-  void Send(const BackupTaskKey& key);
-  void OnResponse(const BackupTaskKey& key, const absl::StatusOr<wire::StoreResponse>& response);
+  void OnResponse(const BackupTaskKey& key, const BackupTaskOutcome& outcome);
   void OnFailure(const BackupTaskKey& key, const absl::Status& status);
 
   const Context& context_;
@@ -85,6 +85,7 @@ class ScheduleDriver {
   std::map<BackupTaskKey, Slot> slots_;
   std::map<StoreId, MonotonicTime> failed_at_;
   StoreChecks store_checks_{context_.loop, context_.caller};
+  TargetSurvey survey_{context_.loop, context_.caller};
   MonotonicTime next_retention_check_ = kLongAgo;
   MonotonicTime backup_began_ = context_.loop->Now();
   uint64_t warned_at_;  // the last `abandoned_at` that the log has

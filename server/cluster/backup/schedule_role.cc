@@ -90,6 +90,9 @@ void ScheduleRole::Handle(const std::string& request, const StoreDone& done) {
     return done(absl::InvalidArgumentError("backup_schedule: malformed"));
   absl::Status supported = CheckClusterVersion(
       "backups by the stores need", kBackupScheduleClusterVersion, cluster_->identity().version);
+  if (parsed.change().set().paused())
+    supported.Update(CheckClusterVersion("a paused schedule needs", kClusterVersion19,
+                                         cluster_->identity().version));
   if (!supported.ok()) return done(supported);
   // A deposed leader could miss a schedule, or list an old restorable time.
   log_.Confirm([this, parsed, done](const absl::Status& leads) {
@@ -98,6 +101,7 @@ void ScheduleRole::Handle(const std::string& request, const StoreDone& done) {
       return done(absl::UnavailableError("the controller's leader has changed"));
     if (parsed.has_change()) return Change(parsed.change(), done);
     internal::v1::ScheduleResponse response;
+    Facts();  // refreshes them
     *response.mutable_list() = List();
     done(ResponseWith(response));
   });
@@ -113,7 +117,7 @@ absl::StatusOr<ScheduleDriver*> ScheduleRole::DriverFor(const v1::ChangeSchedule
     if (found == drivers_.end() || (chain != found->second.record().chain().handle().id() &&
                                     chain != found->second.record().last_full()))
       target.clear();
-  } else if (found == drivers_.end() && request.has_remove()) {
+  } else if (found == drivers_.end() && !request.has_set() && !request.has_back_up()) {
     return absl::NotFoundError(target + " has no schedule: see kvctl backup status");
   } else if (size_t count = drivers_.size() - drivers_.count("");
              found == drivers_.end() && count >= kSchedulesMax) {
@@ -130,6 +134,11 @@ void ScheduleRole::Change(const v1::ChangeScheduleRequest& request, const StoreD
   absl::StatusOr<ScheduleDriver*> driver =
       target.ok() ? DriverFor(request, *target) : target.status();
   if (!driver.ok()) return done(driver.status());
+  // The verification of an older chain has another record, but its defect belongs to the target.
+  if (auto own = drivers_.find(*target);
+      own != drivers_.end() && &own->second != *driver && !request.verified().error().empty())
+    own->second.Change(std::bind_front(RecordDefect, DefectOf(request.verified())),
+                       [](const absl::Status&) {});
   auto response = std::make_shared<internal::v1::ScheduleResponse>();
   auto apply = [&](ScheduleRecord* record) {
     *response->mutable_change() = ApplyScheduleChange(request, now, record);
@@ -141,6 +150,7 @@ void ScheduleRole::Change(const v1::ChangeScheduleRequest& request, const StoreD
 
 v1::ListSchedulesResponse ScheduleRole::List() const {
   v1::ListSchedulesResponse list;
+  list.set_encrypted_at_rest(facts_.encrypted_at_rest);
   list.set_now(group_->timestamps().Now().value());
   for (const auto& [target, record] : machine_->records()) {
     if (record.verified().finished() > list.last_verification().finished())
@@ -152,6 +162,7 @@ v1::ListSchedulesResponse ScheduleRole::List() const {
     ScheduleDriver::Failure failure = driver->second.LongestFailure(/*of_backups=*/false);
     for (const std::string& error : driver->second.store_checks().Errors())
       status.add_store_errors(error);
+    if (auto window = driver->second.survey().Window(record)) *status.mutable_window() = *window;
     status.set_error(failure.message);
     status.set_failing_s(static_cast<uint64_t>(
         std::chrono::duration_cast<std::chrono::seconds>(failure.duration).count()));

@@ -3,8 +3,10 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "proto/archive/catalog.h"
 #include "proto/archive/row_hash.h"
 #include "proto/foundation/base/check.h"
+#include "proto/types/cluster_identity.h"
 
 namespace kvd::node {
 namespace {
@@ -38,12 +40,34 @@ bool HasOtherHistory(const ChainRecord& chain, const ClusterFacts& facts) {
           chain.history().recovered_at() != facts.history.recovered_at());
 }
 
+// `bytes` is an earlier size of the cluster; 0: unknown.
+uint64_t GrowthSince(uint64_t bytes, const ClusterFacts& facts) {
+  return bytes == 0 ? 0 : facts.used_bytes - std::min(facts.used_bytes, bytes);
+}
+
+uint64_t GrowthDuringBackups(const ScheduleRecord& record, const ClusterFacts& facts) {
+  return std::max(GrowthSince(record.chain().run().cluster_bytes(), facts),
+                  GrowthSince(record.next().run().cluster_bytes(), facts));
+}
+
+// Whether a backup must begin before its time, to release the history since the last one.
+bool MustReleaseHistory(const ScheduleRecord& record, const ClusterFacts& facts) {
+  constexpr uint64_t kSpacingSeconds = 5;
+  const uint64_t last = record.chain().last();
+  if (last == 0 || record.chain().has_run() || Timestamp(last) >= facts.wanted ||
+      facts.now.value() < PlusSeconds(last, kSpacingSeconds))
+    return false;
+  return facts.disk_low ||
+         (facts.disk_bytes != 0 &&
+          GrowthSince(record.chain().cluster_bytes(), facts) > HistoryBytesMaxOf(record, facts));
+}
+
 // Empty unless the history that the schedule pins takes too much space.
 std::string WhyHistoryIsTooLarge(const ScheduleRecord& record, const ClusterFacts& facts,
                                  const std::string& failure) {
   if (!record.chain().has_run() && !record.next().has_run()) return "";
   if (PinOf(record, facts.now) >= facts.wanted) return "";
-  uint64_t bytes = HistoryBytesOf(record, facts);
+  uint64_t bytes = GrowthDuringBackups(record, facts);
   bool above = bytes > HistoryBytesMaxOf(record, facts) && facts.disk_bytes != 0;
   // A large import makes a healthy schedule exceed the limit too.
   if (failure.empty() ? !above || !facts.disk_low : !above && !facts.disk_low) return "";
@@ -80,7 +104,7 @@ bool EndChains(const ClusterFacts& facts, const std::string& failure, ScheduleRe
 bool SwitchChains(ScheduleRecord* record) {
   const ChainRecord& chain = record->chain();
   const ChainRecord& next = record->next();
-  uint64_t every_s = record->schedule().every_s();
+  uint64_t every_s = IntervalOf(*record);
   bool caught_up =
       chain.last() >= next.handle().id() && PlusSeconds(next.last(), every_s) >= chain.last();
   if (next.last() == 0 || (record->has_chain() && every_s != 0 && !caught_up)) return false;
@@ -94,7 +118,7 @@ bool SwitchChains(ScheduleRecord* record) {
 bool IsDue(const ScheduleRecord& record, const ChainRecord& chain, Timestamp now,
            bool interval_elapsed) {
   if (chain.last() == 0 || chain.has_run()) return false;
-  uint64_t every_s = record.schedule().every_s();
+  uint64_t every_s = IntervalOf(record);
   if (every_s == 0 && record.requested_full() > chain.handle().id()) return false;
   return chain.last() < record.requested() ||
          (every_s != 0 && (interval_elapsed || now.value() >= PlusSeconds(chain.last(), every_s)));
@@ -107,7 +131,7 @@ bool BeginBackups(const ClusterFacts& facts, bool interval_elapsed, ScheduleReco
   bool full = record->has_next() && record->next().handle().id() == 0 && !record->chain().has_run();
   // A backup of the old chain at the same timestamp leaves no gap between the chains.
   bool extends = IsDue(*record, record->chain(), facts.now, interval_elapsed) ||
-                 (full && record->has_chain() && record->schedule().every_s() != 0);
+                 (full && record->has_chain() && IntervalOf(*record) != 0);
   if (full) {
     record->mutable_next()->mutable_handle()->set_id(timestamp);
     *record->mutable_next()->mutable_history() = facts.history;
@@ -131,7 +155,9 @@ bool NoteClusterBytes(const ClusterFacts& facts, ScheduleRecord* record) {
 
 bool BeginVerification(const ClusterFacts& facts, ScheduleRecord* record) {
   const v1::BackupSchedule& schedule = record->schedule();
-  if (record->has_verification() || !record->has_chain()) return false;
+  const KeptChain kept = KeptChainOf(*record, facts);
+  if (record->has_verification() || kept.id == 0 || schedule.paused()) return false;
+  if (!record->has_chain() && !record->expired()) return false;
   auto has_passed = [&](uint64_t seconds) {
     return facts.now.value() >= PlusSeconds(record->verified().finished(), seconds);
   };
@@ -141,16 +167,22 @@ bool BeginVerification(const ClusterFacts& facts, ScheduleRecord* record) {
   if (!due && (schedule.verify_every_s() == 0 || !has_passed(schedule.verify_every_s())))
     return false;
   internal::v1::VerificationRun* run = record->mutable_verification();
-  run->set_chain(record->chain().handle().id());
-  run->set_timestamp(record->chain().last());
+  run->set_chain(kept.id);
+  run->set_timestamp(kept.last);
   run->set_began(facts.now.value());
-  CutIntoParts(facts, run->mutable_cluster_parts());
-  *run->mutable_chain_parts() = run->cluster_parts();
+  CutIntoParts(facts, run->mutable_chain_parts());
+  // The cluster no longer keeps the history of a chain that has ended.
+  if (record->has_chain()) *run->mutable_cluster_parts() = run->chain_parts();
   return true;
 }
 
 bool CompareVerification(Timestamp now, ScheduleRecord* record) {
   const internal::v1::VerificationRun& run = record->verification();
+  if (run.cluster_parts().empty()) {
+    if (!record->has_verification() || !AreDone(run.chain_parts())) return false;
+    EndVerification("", now, record);
+    return true;
+  }
   KVD_CHECK(run.chain_parts_size() == run.cluster_parts_size());
   for (int i = 0; i < run.chain_parts_size(); ++i) {
     const auto& of_chain = run.chain_parts(i);
@@ -175,9 +207,28 @@ uint64_t RetentionCutoff(const v1::BackupSchedule& schedule, Timestamp now, uint
   return std::min(now.value() - std::min(now.value(), PlusSeconds(0, schedule.keep_s())), kept + 1);
 }
 
+KeptChain KeptChainOf(const ScheduleRecord& record, const ClusterFacts& facts) {
+  if (record.has_chain()) return {record.chain().handle().id(), record.chain().last()};
+  const uint64_t id = record.last_full();
+  if (facts.version < kClusterVersion19 || !record.verified().error().empty() ||
+      !record.new_history().empty() || record.last_full_end() < id)
+    return {};
+  return {id, record.last_full_end()};
+}
+
+void RecordDefect(const v1::ChainDefect& defect, ScheduleRecord* record) {
+  auto* defects = record->mutable_defects();
+  if (defect.chain() == 0 ||
+      std::ranges::count(*defects, defect.chain(), &v1::ChainDefect::chain) != 0)
+    return;
+  if (defects->size() >= backup::kChainDefectsMax) defects->erase(defects->begin());
+  *defects->Add() = defect;
+}
+
 bool AdvanceSchedule(const ClusterFacts& facts, const std::string& failure, ScheduleRecord* record,
                      bool interval_elapsed) {
   if (record->removed() || record->schedule().target().empty()) return false;
+  interval_elapsed = interval_elapsed || MustReleaseHistory(*record, facts);
   bool changed = false;
   while (EndChains(facts, failure, record) || SwitchChains(record) ||
          NoteClusterBytes(facts, record) ||
@@ -193,8 +244,8 @@ bool WantsNewChain(const ScheduleRecord& record, Timestamp now) {
   if (record.has_next()) return false;
   if (record.last_full() < record.requested_full()) return true;
   if (!record.has_chain())
-    return schedule.every_s() != 0 || record.restorable() < record.requested();
-  return schedule.every_s() != 0 &&
+    return IntervalOf(record) != 0 || record.restorable() < record.requested();
+  return IntervalOf(record) != 0 &&
          now.value() >= PlusSeconds(record.chain().handle().id(), schedule.full_every_s());
 }
 
@@ -202,7 +253,7 @@ Timestamp PinOf(const ScheduleRecord& record, Timestamp now) {
   const v1::BackupSchedule& schedule = record.schedule();
   uint64_t pin = kTimestampMax.value();
   for (const ChainRecord* chain : {&record.chain(), &record.next()}) {
-    bool continues = schedule.every_s() != 0 || chain->has_run() ||
+    bool continues = IntervalOf(record) != 0 || chain->has_run() ||
                      now.value() < PlusSeconds(chain->last(), schedule.keep_history_s());
     if (chain->handle().id() != 0 && continues)
       pin = std::min(pin, std::max(chain->handle().id(), chain->last()));
@@ -213,11 +264,10 @@ Timestamp PinOf(const ScheduleRecord& record, Timestamp now) {
 }
 
 uint64_t HistoryBytesOf(const ScheduleRecord& record, const ClusterFacts& facts) {
-  uint64_t before = facts.used_bytes;
-  for (const ChainRecord* chain : {&record.chain(), &record.next()}) {
-    if (chain->run().cluster_bytes() != 0) before = std::min(before, chain->run().cluster_bytes());
-  }
-  return facts.used_bytes - before;
+  if (PinOf(record, facts.now) == kTimestampMax) return 0;
+  return std::max({GrowthDuringBackups(record, facts),
+                   GrowthSince(record.chain().cluster_bytes(), facts),
+                   GrowthSince(record.next().cluster_bytes(), facts)});
 }
 
 uint64_t HistoryBytesMaxOf(const ScheduleRecord& record, const ClusterFacts& facts) {
@@ -244,9 +294,18 @@ void AbandonBothChains(const std::string& reason, Timestamp now, ScheduleRecord*
   AbandonChain(record->next().handle().id(), reason, now, record);
 }
 
+v1::ChainDefect DefectOf(const v1::BackupVerification& failed) {
+  v1::ChainDefect defect;
+  defect.set_chain(failed.chain());
+  defect.set_error(failed.error());
+  return defect;
+}
+
 void RecordVerification(v1::BackupVerification verified, Timestamp now, ScheduleRecord* record) {
   const uint64_t id = verified.chain();
   const v1::BackupVerification& last = record->verified();
+  if (!verified.error().empty() && !record->schedule().target().empty())
+    RecordDefect(DefectOf(verified), record);
   // The defect may lie after the timestamp that has passed.
   if (verified.error().empty() && !last.error().empty() && last.target() == verified.target() &&
       last.chain() == id && verified.timestamp() < last.timestamp())

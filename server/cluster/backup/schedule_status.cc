@@ -24,6 +24,8 @@ v1::BackupScheduleStatus StatusOf(const ScheduleRecord& record, const ClusterFac
   status.set_last_full(record.last_full());
   status.set_encrypted(record.encrypted());
   status.set_history_bytes(HistoryBytesOf(record, facts));
+  if (Timestamp pin = PinOf(record, facts.now); pin != kTimestampMax)
+    status.set_history_since(pin.value());
   status.set_history_bytes_max(HistoryBytesMaxOf(record, facts));
   status.set_abandoned_reason(record.abandoned_reason());
   status.set_abandoned_at(record.abandoned_at());

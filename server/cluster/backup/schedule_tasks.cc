@@ -41,7 +41,8 @@ bool IsOpen(const ScheduleRecord& record, const Key& key) {
     case Key::kHashChain: return of_verification && has_part(run.chain_parts());
     case Key::kSaveHashes:
       return of_verification && AreDone(run.cluster_parts()) && AreDone(run.chain_parts());
-    case Key::kFindExpired: return key.chain == record.chain().handle().id();
+    case Key::kFindExpired:
+      return key.chain == (record.has_chain() ? record.chain().handle().id() : record.last_full());
     case Key::kPrune: return key.chain == record.prune_below();
   }
   return false;
@@ -102,9 +103,11 @@ void TakeCommit(ChainRecord* chain, ScheduleRecord* record) {
   KVD_CHECK(chain->run().after() == chain->last());
   if (chain->last() == 0) record->clear_new_history();
   chain->set_last(chain->run().timestamp());
+  chain->set_cluster_bytes(chain->run().cluster_bytes());
   chain->clear_run();
   record->set_restorable(std::max(record->restorable(), chain->last()));
   record->set_last_full(std::max(record->last_full(), chain->handle().id()));
+  if (chain->handle().id() == record->last_full()) record->set_last_full_end(chain->last());
 }
 
 }  // namespace
@@ -133,9 +136,11 @@ std::vector<Key> TasksOf(const ScheduleRecord& record, const ClusterFacts& facts
   }
   if (record.prune_below() != 0) {
     keys.push_back({Key::kPrune, record.prune_below()});
-  } else if (checks_retention && record.schedule().keep_s() != 0 && record.has_chain() &&
-             !record.expired()) {
-    keys.push_back({Key::kFindExpired, record.chain().handle().id()});
+  } else if (uint64_t kept = KeptChainOf(record, facts).id;
+             checks_retention && kept != 0 && record.schedule().keep_s() != 0 &&
+             !record.schedule().paused() && !record.expired() &&
+             facts.now.value() >= record.retention_from()) {
+    keys.push_back({Key::kFindExpired, kept});
   }
   std::sort(keys.begin(), keys.end());
   return keys;
@@ -145,8 +150,9 @@ std::optional<std::string> FirstKeyOf(const ScheduleRecord& record, const Key& k
   if (key.kind != Key::kCopy && key.kind != Key::kHashCluster && key.kind != Key::kHashChain)
     return std::nullopt;
   // The hash of a chain runs where that of the cluster does, which spreads it over the stores.
-  const auto& part = key.kind == Key::kCopy ? ChainOf(record, key).run().parts(key.part)
-                                            : record.verification().cluster_parts(key.part);
+  const auto& part = key.kind == Key::kCopy        ? ChainOf(record, key).run().parts(key.part)
+                     : key.kind == Key::kHashChain ? record.verification().chain_parts(key.part)
+                                                   : record.verification().cluster_parts(key.part);
   return std::max(part.keys().start(), part.next_key());
 }
 
@@ -185,7 +191,8 @@ BackupTask MakeBackupTask(const ScheduleRecord& record, const ClusterFacts& fact
       task.mutable_prune()->set_cutoff(
           key.kind == Key::kPrune
               ? record.prune_cutoff()
-              : RetentionCutoff(record.schedule(), facts.now, record.chain().last()));
+              : RetentionCutoff(record.schedule(), facts.now, KeptChainOf(record, facts).last));
+      task.mutable_prune()->set_now(facts.now.value());
       task.mutable_prune()->set_dry_run(key.kind == Key::kFindExpired);
       break;
   }
@@ -227,6 +234,9 @@ bool TakeTaskFailure(const Key& key, const absl::Status& failure, Timestamp now,
     AbandonChain(key.chain, message, now, record);
   } else if (key.kind == Key::kHashChain && absl::IsDataLoss(failure)) {
     EndVerification(message, now, record);
+  } else if (key.kind == Key::kSaveHashes) {
+    // The hashes are equal. A full target must not prevent the deletion of expired chains.
+    EndVerification("", now, record);
   } else if (key.kind == Key::kHashCluster && absl::IsOutOfRange(failure)) {
     record->clear_verification();
   } else {

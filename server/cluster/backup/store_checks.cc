@@ -2,11 +2,12 @@
 
 #include <algorithm>
 
+#include "server/cluster/backup/schedule_rules.h"
+
 namespace kvd::node {
 namespace {
 
 constexpr Duration kStoreCheckSpacing = milliseconds(250);
-constexpr Duration kStoreCheckTimeout = std::chrono::seconds(4);
 constexpr uint64_t kStoreCheckSecondsMin = 5;
 constexpr uint64_t kStoreCheckSecondsMax = 60;
 
@@ -15,7 +16,7 @@ constexpr uint64_t kStoreCheckSecondsMax = 60;
 void StoreChecks::Tick(const ScheduleRecord& record, const ClusterFacts& facts) {
   if (loop_->Now() < next_check_) return;
   next_check_ = loop_->Now() + kStoreCheckSpacing;
-  const uint64_t every_s = record.schedule().every_s();
+  const uint64_t every_s = IntervalOf(record);
   // Health reports a silent store by itself.
   std::erase_if(stores_, [&](const auto& item) {
     return every_s == 0 ||
@@ -27,30 +28,17 @@ void StoreChecks::Tick(const ScheduleRecord& record, const ClusterFacts& facts) 
     uint64_t interval_s = std::clamp(checked.failures == 0 ? every_s : 0, kStoreCheckSecondsMin,
                                      kStoreCheckSecondsMax);
     if (checked.running || checked.at + std::chrono::seconds(interval_s) > loop_->Now()) continue;
-    checked.running = true;
     internal::v1::BackupTask task;
-    task.set_id(loop_->random().Next() | 1);
     task.set_target(record.schedule().target());
     *task.mutable_check() = record.chain().handle();
-    return Send(store, task.SerializeAsString());
+    checked.running = CallBackupTask(
+        loop_, caller_, store, task, [this, &checked](const BackupTaskOutcome& outcome) {
+          checked = {.at = loop_->Now(),
+                     .failures = outcome.ok() ? 0 : checked.failures + 1,
+                     .error = std::string(outcome.status().message())};
+        });
+    return;
   }
-}
-
-void StoreChecks::Send(StoreId store, const std::string& task) {
-  wire::StoreRequest request;
-  request.set_backup_task(task);
-  auto respond = [this, alive = std::weak_ptr(alive_), store,
-                  task](const absl::StatusOr<wire::StoreResponse>& response) {
-    if (alive.expired() || !stores_.contains(store)) return;
-    internal::v1::BackupTaskResult result;
-    if (response.ok() && result.ParseFromString(response->backup_task()) && result.running())
-      return Send(store, task);
-    Checked& checked = stores_.at(store);
-    checked = {.at = loop_->Now(),
-               .failures = response.ok() ? 0 : checked.failures + 1,
-               .error = std::string(response.status().message())};
-  };
-  caller_->ToStore(store, std::move(request), kStoreCheckTimeout, std::move(respond));
 }
 
 std::vector<std::string> StoreChecks::Errors() const {

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "server/cluster/backup/cluster_facts.h"
+#include "server/cluster/backup/task_call.h"
 #include "server/cluster/records/schedule_machine.h"
-#include "server/cluster/routing/group_caller.h"
 
 namespace kvd::node {
 
@@ -26,19 +26,16 @@ class StoreChecks {
 
  private:
   struct Checked {
-    bool running = false;
+    BackupTaskCall running = nullptr;
     MonotonicTime at = kLongAgo;
     int failures = 0;  // in a row
     std::string error;
   };
 
-  void Send(StoreId store, const std::string& task);
-
   Loop* const loop_;
   GroupCaller* const caller_;
   std::map<StoreId, Checked> stores_;
   MonotonicTime next_check_ = kLongAgo;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 
 }  // namespace kvd::node

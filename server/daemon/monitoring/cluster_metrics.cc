@@ -53,13 +53,16 @@ void CollectSchedules(const v1::ListSchedulesResponse& list, service::Metrics* m
     metrics->Set("kvd_backup_restorable_timestamp_seconds",
                  "Newest restorable time of a backup target, as Unix time; 0 if there is none",
                  seconds(status.restorable()), labels);
+    metrics->Set("kvd_backup_oldest_timestamp_seconds",
+                 "Oldest restorable time of a backup target, as Unix time; 0 if none is known",
+                 seconds(status.window().oldest()), labels);
     metrics->Set("kvd_backup_verified_timestamp_seconds",
                  "End of the target's last deep verification, as Unix time; 0 if there was none",
                  seconds(status.verification().finished()), labels);
     metrics->Set("kvd_backup_verification_failed", "1 if that verification found a defect",
                  status.verification().error().empty() ? 0 : 1, labels);
     metrics->Set("kvd_backup_history_bytes",
-                 "Growth of all replicas since the target's oldest backup in progress began",
+                 "Growth of all replicas since the target's last complete backup began",
                  static_cast<double>(status.history_bytes()), labels);
   }
 }

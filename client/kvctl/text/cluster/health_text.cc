@@ -43,7 +43,8 @@ bool IsHealthy(const v1::ListTroublesResponse& told) {
                      [](const Trouble& t) { return t.severity() < Trouble::WARNING; });
 }
 
-std::string HealthText(const v1::ListTroublesResponse& told) {
+std::string HealthText(const v1::ListTroublesResponse& told,
+                       const v1::ListSchedulesResponse& schedules) {
   auto notices = std::count_if(told.troubles().begin(), told.troubles().end(),
                                [](const Trouble& t) { return t.severity() < Trouble::WARNING; });
   int64_t troubles = told.troubles_size() - notices;
@@ -55,6 +56,14 @@ std::string HealthText(const v1::ListTroublesResponse& told) {
   if (told.has_last_backup()) out += AgeLine("last successful backup", told.last_backup());
   if (uint64_t newest = told.last_backup().timestamp(); newest != 0)
     out += "newest restorable time: " + TimeText(Timestamp(newest)) + "\n";
+  for (const v1::BackupScheduleStatus& status : schedules.schedules()) {
+    const v1::RestorableWindow& window = status.window();
+    if (window.oldest() == 0 || status.schedule().every_s() == 0) continue;
+    absl::StrAppend(
+        &out, "oldest restorable time: ", TimeText(Timestamp(window.oldest())), " (",
+        Escape(status.schedule().target()),
+        window.intervals_size() > 1 ? ", " + Count(window.intervals_size() - 1, "gap") : "", ")\n");
+  }
   if (told.has_last_verification()) {
     out += AgeLine(told.verification_error().empty() ? "last verification, passed"
                                                      : "last verification, failed",

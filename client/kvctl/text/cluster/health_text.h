@@ -5,6 +5,7 @@
 #include <string>
 
 #include "client/kvctl/text/cluster/cluster_text.h"
+#include "kvd/v1/backups.pb.h"
 #include "kvd/v1/controller.pb.h"
 
 namespace kvd::kvctl {
@@ -17,7 +18,8 @@ bool IsHealthy(const v1::ListTroublesResponse& told);
 
 // The verdict in the first line; the ages of the last good backup and the oldest pin, if there are
 // any; then each trouble, the worst first, with its meaning and the command that helps.
-std::string HealthText(const v1::ListTroublesResponse& told);
+std::string HealthText(const v1::ListTroublesResponse& told,
+                       const v1::ListSchedulesResponse& schedules = {});
 // {"healthy": ..., "whole": ..., "troubles": [...]}, and "last_backup" and "oldest_pin" if set.
 std::string HealthJson(const v1::ListTroublesResponse& told);
 

@@ -1,0 +1,38 @@
+// Keeps the retention and `backup prune`, of any cluster, from deleting a chain while it is read.
+#pragma once
+
+#include <future>
+#include <string>
+#include <vector>
+
+#include "proto/archive/catalog.h"
+
+namespace kvd::backup {
+
+class ChainHold {
+ public:
+  // Holds the link's chain until it is destroyed. Does nothing for a local backup.
+  explicit ChainHold(const Link& link);
+  ~ChainHold() { Release(); }
+  ChainHold(const ChainHold&) = delete;
+  ChainHold& operator=(const ChainHold&) = delete;
+
+  // An error if the chain is not held, as in a read-only target.
+  const absl::Status& status() const { return status_; }
+  void Release();
+
+ private:
+  absl::Status Renew();
+
+  const Archive archive_;
+  const uint64_t chain_;
+  std::vector<std::string> names_;  // of the written holds
+  absl::Status status_;
+  std::promise<void> stop_;
+  std::future<void> renewer_;
+};
+
+// This machine's time, as a timestamp.
+uint64_t WallTimestamp();
+
+}  // namespace kvd::backup

@@ -1,0 +1,50 @@
+#include "server/cluster/backup/target_survey.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "server/cluster/backup/schedule_rules.h"
+
+namespace kvd::node {
+
+void TargetSurvey::Refresh() {
+  call_.reset();
+  due_ = kLongAgo;
+}
+
+void TargetSurvey::Tick(const ScheduleRecord& record, const ClusterFacts& facts) {
+  constexpr uint64_t kSecondsMin = 5, kSecondsMax = 600, kSecondsPerChain = 5;
+  if (call_ != nullptr || record.last_full() == 0 || facts.responding.empty()) return;
+  std::string chains =
+      absl::StrCat(record.last_full(), " ", record.abandoned_at(), " ", record.prune_below());
+  if (loop_->Now() < due_ && chains == surveyed_) return;
+  surveyed_ = std::move(chains);
+  internal::v1::BackupTask task;
+  task.set_target(record.schedule().target());
+  *task.mutable_survey()->mutable_defects() = record.defects();
+  const uint64_t every_s = IntervalOf(record);
+  const uint64_t seconds = every_s == 0 ? kSecondsMax : std::min(10 * every_s, kSecondsMax);
+  StoreId store = facts.responding[loop_->random().Below(facts.responding.size())];
+  call_ = CallBackupTask(
+      loop_, caller_, store, task, [this, seconds](const BackupTaskOutcome& outcome) {
+        call_.reset();
+        if (outcome.ok()) window_ = outcome->window();
+        due_ = loop_->Now() +
+               std::chrono::seconds(outcome.ok()
+                                        ? std::max(seconds, kSecondsPerChain * outcome->chains())
+                                        : kSecondsMin + seconds / 10);
+      });
+}
+
+std::optional<v1::RestorableWindow> TargetSurvey::Window(const ScheduleRecord& record) const {
+  std::optional<v1::RestorableWindow> window = window_;
+  const uint64_t chain = record.last_full();
+  if (!window || window->intervals().empty() ||
+      std::ranges::count(window->defects(), chain, &v1::ChainDefect::chain) != 0)
+    return window;
+  auto& newest = *window->mutable_intervals()->rbegin();
+  if (newest.last() >= chain) newest.set_last(std::max(newest.last(), record.restorable()));
+  return window;
+}
+
+}  // namespace kvd::node

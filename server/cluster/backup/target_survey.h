@@ -1,0 +1,35 @@
+// Has a store survey a schedule's target periodically, and after its chains have changed. Keeps the
+// result in memory. Lives on the store's loop.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "server/cluster/backup/cluster_facts.h"
+#include "server/cluster/backup/task_call.h"
+#include "server/cluster/records/schedule_machine.h"
+
+namespace kvd::node {
+
+class TargetSurvey {
+ public:
+  // Both outlive it.
+  TargetSurvey(Loop* loop, GroupCaller* caller) : loop_(loop), caller_(caller) {}
+
+  // Several times a second.
+  void Tick(const ScheduleRecord& record, const ClusterFacts& facts);
+  // Starts again with the next tick.
+  void Refresh();
+  // The last result, extended by the backups since.
+  std::optional<v1::RestorableWindow> Window(const ScheduleRecord& record) const;
+
+ private:
+  Loop* const loop_;
+  GroupCaller* const caller_;
+  BackupTaskCall call_;
+  MonotonicTime due_ = kLongAgo;
+  std::string surveyed_;  // identifies the record's chains at the last survey
+  std::optional<v1::RestorableWindow> window_;
+};
+
+}  // namespace kvd::node
