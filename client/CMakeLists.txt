@@ -109,10 +109,15 @@ kvd_folder(kvctl/jobs
   DEPS kvd_client_kvctl_common kvd_client_kvctl_text
   PRIVATE_DEPS kvd_client_kvctl_transfer kvd_client_tools_tables kvd_mapreduce_functions_query_syntax)
 
-# Commands for backups and restores.
+# Commands for backups.
 kvd_folder(kvctl/backup
   DEPS kvd_client_kvctl_common kvd_client_tools_backup kvd_client_tools_targets
-  PRIVATE_DEPS kvd_client_kvctl_transfer kvd_client_lib_kv kvd_client_tools_etcd_import)
+  PRIVATE_DEPS kvd_client_kvctl_transfer kvd_client_lib_kv)
+
+# The command restore.
+kvd_folder(kvctl/restore
+  DEPS kvd_client_kvctl_backup kvd_client_kvctl_transfer
+  PRIVATE_DEPS kvd_client_lib_kv kvd_client_tools_etcd_import)
 
 # Commands for keys, their history, transactions, watches, leases and locks.
 kvd_folder(kvctl/kv
@@ -123,7 +128,7 @@ kvd_folder(kvctl/kv
 # The command line and the shell.
 kvd_folder(kvctl MAIN main.cc
   DEPS CLI11::CLI11
-  PRIVATE_DEPS kvd_client_kvctl_auth kvd_client_kvctl_backup kvd_client_kvctl_cluster kvd_client_kvctl_jobs
+  PRIVATE_DEPS kvd_client_kvctl_auth kvd_client_kvctl_backup kvd_client_kvctl_cluster kvd_client_kvctl_jobs kvd_client_kvctl_restore
                kvd_client_kvctl_kv kvd_client_kvctl_transfer kvd_grpc_logging kvd_proto_foundation_cli kvd_proto_foundation_version
                absl::synchronization ${KVD_EDIT})
 

@@ -117,10 +117,14 @@ kvd_folder(cluster/controller
   PRIVATE_DEPS kvd_raft_transport_wire kvd_server_cluster_replicas)
 
 # Backup schedules on the controller's leader.
-kvd_folder(cluster/backup DEPS kvd_server_cluster_controller kvd_server_cluster_records PRIVATE_DEPS kvd_proto_archive)
+kvd_folder(cluster/backup DEPS kvd_server_cluster_controller kvd_server_cluster_records
+  PRIVATE_DEPS kvd_mapreduce_messages kvd_proto_archive)
 
-# The tasks of backups and verifications on a store.
-kvd_folder(backup/agent DEPS kvd_proto_archive kvd_server_cluster_replicas kvd_server_request)
+# Restores on the controller's leader.
+kvd_folder(cluster/restore DEPS kvd_server_cluster_backup kvd_server_cluster_bulk PRIVATE_DEPS kvd_proto_archive)
+
+# The tasks of backups, verifications and restores on a store.
+kvd_folder(backup/agent DEPS kvd_proto_archive kvd_server_cluster_bulk kvd_server_cluster_replicas kvd_server_request)
 
 # S3-compatible storage.
 kvd_folder(backup/s3 DEPS kvd_proto_archive PRIVATE_DEPS CURL::libcurl EXPAT::EXPAT OpenSSL::Crypto absl::time)
@@ -132,7 +136,7 @@ kvd_folder(backup/targets DEPS kvd_server_backup_s3)
 kvd_folder(node
   DEPS kvd_server_cluster_controller kvd_server_cluster_jobs kvd_server_cluster_replicas kvd_server_request
   PRIVATE_DEPS kvd_raft_transport_wire kvd_server_backup_agent kvd_server_cluster_backup kvd_server_cluster_bulk
-               kvd_server_cluster_output kvd_server_cluster_records)
+               kvd_server_cluster_output kvd_server_cluster_records kvd_server_cluster_restore)
 
 # The HTTP server and the metrics registry.
 kvd_folder(http DEPS kvd_proto_items kvd_proto_foundation_tls prometheus-cpp::core PRIVATE_DEPS kvd_boost)

@@ -21,6 +21,8 @@ struct Archive {
 
 // One read of an object, which must fit in a gRPC message.
 inline constexpr uint64_t kReadBytesMax = 8 << 20;
+// The memory in which a store merges the incremental backups of one part of a restore.
+inline constexpr uint64_t kRestorePassBytes = 32 << 20;
 inline constexpr char kMarkerName[] = "MARKER";
 inline constexpr char kProbePrefix[] = "PROBE-";
 

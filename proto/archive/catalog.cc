@@ -47,7 +47,10 @@ absl::Status LoadChain(std::vector<Link>* chain) {
     status.Update(link.damage);
     if (status.ok() && !link.full()) status = CheckFollows(link, i == 0 ? nullptr : &link - 1);
     if (!status.ok()) return status;
-    if (i + 1 < chain->size()) link.manifest.clear_access();
+    if (i + 1 == chain->size()) break;
+    link.manifest.clear_access();
+    link.manifest.mutable_continuous_jobs()->DeleteSubrange(0,
+                                                            link.manifest.continuous_jobs_size());
   }
   return absl::OkStatus();
 }
@@ -118,6 +121,7 @@ absl::Status LoadLinks(std::span<Link> links) {
 
 void KeepSummary(Link* link) {
   link->manifest.clear_access();
+  link->manifest.clear_continuous_jobs();
   link->manifest.clear_segments();
   link->manifest.clear_hashes();
   // A cleared repeated field keeps its memory.

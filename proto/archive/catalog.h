@@ -2,11 +2,13 @@
 #pragma once
 
 #include <algorithm>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
 
 #include "proto/archive/archive.h"
+#include "proto/archive/key_remap.h"
 #include "proto/archive/manifest.h"
 #include "proto/types/key_range.h"
 
@@ -31,6 +33,7 @@ struct Link {
   Manifest manifest;
   // Not empty: readers may skip the rows outside of these ranges.
   std::vector<KeyRange> wanted = {};
+  std::optional<KeyRemap> remap = std::nullopt;  // `wanted` has the new names
 
   std::string manifest_name() const {
     return chain != 0 ? ManifestFolder(chain) + TimestampName(timestamp) : folder + "MANIFEST";

@@ -26,9 +26,22 @@ bool MayHaveKeys(const internal::v1::BackupSegment& segment, int object, const K
       {firsts[object], object + 1 < firsts.size() ? PrefixEnd(firsts[object + 1]) : ""});
 }
 
+// The stored keys that a reader of `range` needs.
+std::vector<KeyRange> StoredRanges(const Link& link, const KeyRange& range) {
+  std::vector<KeyRange> ranges;
+  for (const KeyRange& wanted : link.wanted.empty() ? std::vector{range} : link.wanted) {
+    const KeyRange both = wanted.Intersection(range);
+    if (both.Empty()) continue;
+    for (KeyRange& stored : link.remap ? link.remap->SourcesOf(both) : std::vector{both})
+      ranges.push_back(std::move(stored));
+  }
+  return ranges;
+}
+
 }  // namespace
 
-FrameReader::FrameReader(const Link& link, const KeyRange& range) : link_(link) {
+FrameReader::FrameReader(const Link& link, const KeyRange& range) : link_(link), range_(range) {
+  const std::vector<KeyRange> stored = StoredRanges(link, range);
   const Manifest& manifest = link.manifest;
   if (link.chain == 0)
     AddObject(link.folder + "DATA", {manifest.data_key()}, manifest.bytes(), manifest.crc32c());
@@ -37,9 +50,7 @@ FrameReader::FrameReader(const Link& link, const KeyRange& range) : link_(link) 
       failed_ = absl::DataLossError(link.path + " is malformed");
     for (int i = 0; i < segment.bytes_size() && failed_.ok(); ++i) {
       auto has = [&segment, i](const KeyRange& keys) { return MayHaveKeys(segment, i, keys); };
-      const std::vector<KeyRange>& wanted = link.wanted;
-      if (!has(range) || (!wanted.empty() && std::none_of(wanted.begin(), wanted.end(), has)))
-        continue;
+      if (std::ranges::none_of(stored, has)) continue;
       AddObject(absl::StrCat(DataFolder(link.chain), segment.name(), "-", i),
                 {segment.data_key(), static_cast<uint64_t>(i)}, segment.bytes(i),
                 segment.crc32c(i));
@@ -119,6 +130,7 @@ absl::StatusOr<std::unique_ptr<UnpackedFrame>> FrameReader::Next() {
   if (unpacking_.empty()) return failed_.ok() ? Unpacked(nullptr) : Unpacked(failed_);
   Unpacked next = unpacking_.front().get();
   unpacking_.pop_front();
+  if (link_.remap && next.ok()) link_.remap->Apply(range_, (*next)->rows);
   return next;
 }
 

@@ -24,6 +24,8 @@ class FrameReader {
   // Null at the end. No row of a corrupt frame is returned; frames that are missing or exchanged
   // may show only at the end of their object. Both are DATA_LOSS, and so is a missing object.
   absl::StatusOr<std::unique_ptr<UnpackedFrame>> Next();
+  // For a caller that stops early: a failure that Next would return after further frames.
+  const absl::Status& pending_failure() const { return failed_; }
 
  private:
   // At most kReadBytesMax of an object.
@@ -44,6 +46,7 @@ class FrameReader {
   std::launch Launch() const;
 
   const Link& link_;
+  const KeyRange range_;
   // Only the next chunk of each object: a manifest can claim any size.
   std::deque<Chunk> unrequested_;
   std::deque<std::pair<Chunk, std::future<absl::StatusOr<std::string>>>> fetching_;

@@ -126,6 +126,7 @@ std::unique_ptr<UnpackedFrame> UnpackFrame(std::string_view frame, const FramePl
     return nullptr;
   auto out = std::make_unique<UnpackedFrame>();
   out->bytes = plain_bytes;
+  out->stored_bytes = frame.size();
   bool whole = out->rows->ParseFromArray(plain.get(), static_cast<int>(plain_bytes)) &&
                CheckValues(*out->rows).ok();
   return whole ? std::move(out) : nullptr;

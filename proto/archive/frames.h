@@ -62,6 +62,7 @@ struct UnpackedFrame {
   google::protobuf::Arena arena;
   Rows* rows = Rows::default_instance().New(&arena);
   uint64_t bytes = 0;  // uncompressed
+  uint64_t stored_bytes = 0;
 };
 // Null if the frame is empty or corrupt.
 std::unique_ptr<UnpackedFrame> UnpackFrame(std::string_view frame, const FramePlace& place);

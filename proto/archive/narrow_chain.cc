@@ -27,4 +27,21 @@ std::vector<Link> NarrowChain(std::vector<Link> chain, const KeyRange& range) {
   return chain;
 }
 
+std::vector<Link> NarrowChainToLeasedKeys(std::vector<Link> chain, std::set<std::string> keys) {
+  constexpr size_t kRangesMax = 256;
+  if (keys.empty()) return {};
+  for (const std::string& key : std::set(keys)) {
+    if (key.size() > recipes::kNumberDigits)
+      keys.insert(recipes::CounterOf(key.substr(0, key.size() - recipes::kNumberDigits - 1)));
+  }
+  std::vector<KeyRange> ranges;
+  size_t index = 0;
+  for (const std::string& key : keys) {
+    if (index++ % (keys.size() / kRangesMax + 1) == 0) ranges.push_back({key, ""});
+    ranges.back().end = key + '\0';
+  }
+  for (Link& link : chain) link.wanted = ranges;
+  return chain;
+}
+
 }  // namespace kvd::backup

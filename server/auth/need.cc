@@ -121,8 +121,13 @@ void Add(const v1::WatchRequest& request, Need* need) {
 // Only the controller writes and prunes chains.
 void Add(const internal::v1::BackupTask& task, Need* need) {
   need->changes = task.has_prepare() || task.has_put() || task.has_erase();
-  if (task.has_copy() || task.has_commit() || task.has_save_hashes() || task.has_prune())
+  if (task.has_copy() || task.has_commit() || task.has_save_hashes() || task.has_prune() ||
+      task.has_load())
     need->level = Level::kStore;
+}
+
+void Add(const internal::v1::RestoreRequest& request, Need* need) {
+  need->changes = request.has_start() || request.has_cancel();
 }
 
 // Stores collect shares every few seconds, which must not fill the audit log.

@@ -13,6 +13,7 @@
 #include "server/cluster/records/background_role.h"
 #include "server/cluster/records/history_role.h"
 #include "server/cluster/records/pins.h"
+#include "server/cluster/restore/restore_role.h"
 
 namespace kvd::node {
 
@@ -62,12 +63,17 @@ void ControllerRoles::Create(const LocalGroup& local, uint64_t birth) {
       node_.caller,
       local.schedules.get(),
       {node_.options.cluster, controller_.get(), &local.jobs->state(), local.access.get(),
-       local.pins.get(), [this] { return node_.issued->Highest(); }},
+       local.pins.get(), local.schedules.get(), [this] { return node_.issued->Highest(); }},
       warn,
       [this](Timestamp issued) { node_.issued->Hear(issued); }});
+  restores_ = std::make_unique<RestoreRole>(
+      RestoreContext{node_.loop, node_.caller,
+                     std::bind_front(&ScheduleRole::Facts, schedules_.get())},
+      local.group.get(), local.restores.get(), &local.machine->state());
 }
 
 void ControllerRoles::Destroy() {
+  restores_.reset();
   schedules_.reset();
   access_.reset();
   background_.reset();
@@ -93,6 +99,7 @@ void ControllerRoles::Tick() {
   if (quotas_ != nullptr) quotas_->Tick();
   if (outputs_ != nullptr) outputs_->Tick();
   if (schedules_ != nullptr) schedules_->Tick();
+  if (restores_ != nullptr) restores_->Tick();
 }
 
 void ControllerRoles::SetJobStore(JobStore* store) {
@@ -179,13 +186,21 @@ void ControllerRoles::AskDesk(const wire::StoreRequest& request, const StoreDone
   if (request.has_access()) return access_->Handle(request.access(), done);
   if (request.pin().has_backup()) return background_->HandleBackup(request.pin(), done);
   if (request.has_pin()) return pins_->Handle(request.pin(), done);
-  if (request.has_backup_schedule()) return schedules_->Handle(request.backup_schedule(), done);
+  if (request.has_backup_schedule()) return AskBackups(request.backup_schedule(), done);
   if (request.has_list_quotas()) return quotas_->List(done);
   if (request.has_bulk()) return bulk_->Handle(request.bulk(), done);
   if (request.has_list_operations()) return ListOperations(request, done);
   uint64_t cancelled = request.cancel().operation_id();
   if (bulk_->Has(cancelled)) return bulk_->CancelOperation(cancelled, done);
   desk_->Handle(request, done);
+}
+
+void ControllerRoles::AskBackups(const std::string& request, const StoreDone& done) {
+  internal::v1::ScheduleRequest parsed;
+  if (!parsed.ParseFromString(request))
+    return done(absl::InvalidArgumentError("backup_schedule: malformed"));
+  parsed.has_restore() ? restores_->Handle(parsed.restore(), done)
+                       : schedules_->Handle(parsed, done);
 }
 
 void ControllerRoles::ListOperations(const wire::StoreRequest& request, const StoreDone& done) {

@@ -23,6 +23,7 @@ class HistoryRole;
 class OutputRole;
 class PinRole;
 class QuotaRole;
+class RestoreRole;
 class ScheduleRole;
 
 class ControllerRoles {
@@ -57,6 +58,7 @@ class ControllerRoles {
 
  private:
   void LetIn(const wire::JoinStoreRequest& request, const StoreDone& done);
+  void AskBackups(const std::string& request, const StoreDone& done);
   void ListOperations(const wire::StoreRequest& request, const StoreDone& done);
   absl::Status CheckJobTimestamp(const v1::JobSpec& spec) const;
 
@@ -76,6 +78,7 @@ class ControllerRoles {
   std::unique_ptr<HistoryRole> history_;
   std::unique_ptr<OutputRole> outputs_;
   std::unique_ptr<ScheduleRole> schedules_;
+  std::unique_ptr<RestoreRole> restores_;
 };
 
 }  // namespace kvd::node

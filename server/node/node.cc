@@ -101,7 +101,8 @@ void Node::RunBackups(backup::Environment* environment) {
                                                              {context_.groups, &dispatcher()},
                                                              options_.store,
                                                              options_.cluster,
-                                                             &identity()});
+                                                             &identity(),
+                                                             &caller_});
 }
 
 void Node::RunJobs(JobStore* store) {

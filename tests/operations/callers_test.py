@@ -91,7 +91,7 @@ TABLE = [
      "Cluster.StartVerification Cluster.GetVerification Cluster.RecoverGroup Controller.Begin "
      "Controller.Cancel Controller.SetStoreState Controller.SetSetting Controller.Scatter "
      "Controller.SetStoreLabel Controller.ChangeEtcdKeyspace Monitor.Disconnect "
-     "Backups.ChangeSchedule BackupTasks.Run", {}, ADMIN),
+     "Backups.ChangeSchedule BackupTasks.Run BackupTasks.Restore", {}, ADMIN),
     ("Stores.Call RaftTransport.Messages RaftTransport.Snapshots", {}, STORE),
     ("Cluster.Join", {"cluster_id": 1}, STORE),
 ]

@@ -1,4 +1,5 @@
 // backup status: the schedules, and the backups that clients have reported to the cluster.
+#include <algorithm>
 #include <iostream>
 #include <memory>
 #include <string>
@@ -11,7 +12,9 @@
 #include "client/kvctl/backup/schedule_text.h"
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/text/message_json.h"
+#include "client/lib/connection/caller.h"
 #include "client/tools/backup/report.h"
+#include "client/tools/targets/store_restore.h"
 #include "kvd/v1/controller.grpc.pb.h"
 #include "proto/archive/target_url.h"
 
@@ -32,21 +35,55 @@ std::string BackupListText(const v1::BackupList& list) {
   return Table(rows);
 }
 
+std::string RestoreStatusText(const backup::RestoreRecord& restore) {
+  const auto done = std::ranges::count_if(restore.parts(), &internal::v1::RestorePart::done);
+  std::vector<std::pair<std::string, std::string>> fields = {
+      {"restore of", restore.target().empty() ? "a local backup" : Escape(restore.target())},
+      {"as of", backup::TimeOf(restore.source().timestamp())},
+      {"state", restore.finished() == 0
+                    ? absl::StrCat("running as operation ", restore.change_id(), " (", done, " of ",
+                                   restore.parts_size(), " ranges)")
+                    : (restore.error_code() == 0 ? "finished at " : "failed at ") +
+                          backup::TimeOf(restore.finished())}};
+  if (!restore.error().empty()) fields.emplace_back("error", Escape(restore.error()));
+  if (!restore.problem().empty()) fields.emplace_back("last error", Escape(restore.problem()));
+  for (const std::string& step : restore.failed_steps())
+    fields.emplace_back("not restored", Escape(step));
+  return Record(fields);
+}
+
+// The running restores, and the last one. Only administrators may list them.
+internal::v1::RestoreList RecentRestores(client::AnyStore* stores) {
+  internal::v1::RestoreList all, recent;
+  if (auto caller = client::CallerOf(stores); caller.ok() && caller->admin())
+    all = backup::ListRestores(stores).value_or(all);
+  for (const backup::RestoreRecord& restore : all.restores()) {
+    if (restore.finished() == 0 || &restore == &*all.restores().rbegin())
+      *recent.add_restores() = restore;
+  }
+  return recent;
+}
+
 std::string BackupStatusText(const v1::BackupList& directories,
-                             const v1::ListSchedulesResponse& schedules) {
+                             const v1::ListSchedulesResponse& schedules,
+                             const internal::v1::RestoreList& restores) {
   std::vector<std::string> parts;
   for (const v1::BackupScheduleStatus& status : schedules.schedules())
     parts.push_back(ScheduleStatusText(status, schedules.now()));
+  for (const backup::RestoreRecord& restore : restores.restores())
+    parts.push_back(RestoreStatusText(restore));
   if (parts.empty() || !directories.directories().empty())
     parts.push_back(BackupListText(directories));
   return absl::StrJoin(parts, "\n");
 }
 
-// One object with the fields of both messages.
+// One object with the fields of all messages.
 std::string BackupStatusJson(const v1::BackupList& directories,
-                             const v1::ListSchedulesResponse& schedules) {
+                             const v1::ListSchedulesResponse& schedules,
+                             const internal::v1::RestoreList& restores) {
   std::vector<std::string> fields;
-  for (const std::string& object : {ToPlainJson(directories), ToPlainJson(schedules)}) {
+  for (const std::string& object :
+       {ToPlainJson(directories), ToPlainJson(schedules), ToPlainJson(restores)}) {
     size_t first = object.find('{') + 1;
     std::string inner(absl::StripAsciiWhitespace(object.substr(first, object.rfind('}') - first)));
     if (!inner.empty()) fields.push_back(inner);
@@ -58,7 +95,8 @@ std::string BackupStatusJson(const v1::BackupList& directories,
 
 void AddBackupStatusCommand(CLI::App* group, const Context& context) {
   CLI::App* command = group->add_subcommand(
-      "status", "Show the schedules, and the latest backup to each directory");
+      "status",
+      "Show the schedules, the restores by the stores, and the latest backup to each directory");
   auto directory = std::make_shared<std::string>();
   CLI::Option* dismiss = command->add_option(
       "--dismiss", *directory,
@@ -84,8 +122,8 @@ void AddBackupStatusCommand(CLI::App* group, const Context& context) {
     // A cluster below version 13 has no schedules.
     auto schedules = ListSchedules(&stores);
     if (absl::IsFailedPrecondition(schedules.status())) schedules = v1::ListSchedulesResponse();
-    std::cout << (context.json() ? BackupStatusJson : BackupStatusText)(response.backups(),
-                                                                        OrFail(schedules));
+    std::cout << (context.json() ? BackupStatusJson : BackupStatusText)(
+        response.backups(), OrFail(schedules), RecentRestores(&stores));
   });
 }
 

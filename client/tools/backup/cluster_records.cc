@@ -3,6 +3,7 @@
 #include "client/tools/admin/access_support.h"
 #include "client/tools/etcd_import/keyspaces.h"
 #include "kvd/v1/access.grpc.pb.h"
+#include "kvd/v1/backups.grpc.pb.h"
 #include "kvd/v1/controller.grpc.pb.h"
 #include "kvd/v1/jobs.grpc.pb.h"
 #include "kvd/v1/monitor.grpc.pb.h"
@@ -24,26 +25,61 @@ absl::Status KeepChanged(const absl::StatusOr<Listed>& listed, SettingValues* va
   return absl::OkStatus();
 }
 
+// By ID. The listed specs are abridged.
+absl::StatusOr<std::map<uint64_t, v1::JobSpec>> ListContinuousJobs(client::AnyStore* stores) {
+  v1::ListJobsRequest request;
+  request.set_open(true);
+  for (std::map<uint64_t, v1::JobSpec> jobs;;) {
+    auto page = stores->Call(&v1::Jobs::Stub::ListJobs, request);
+    if (!page.ok()) return page.status();
+    if (page->jobs().empty()) return jobs;
+    for (const v1::JobStatus& job : page->jobs()) {
+      if (job.spec().standing()) jobs[job.job_id()] = job.spec();
+      request.set_before(job.job_id());
+    }
+  }
+}
+
+absl::Status FetchJobsAndSchedules(client::AnyStore* stores, Manifest* manifest) {
+  manifest->clear_continuous_outputs();
+  manifest->clear_continuous_jobs();
+  manifest->clear_schedules();
+  auto jobs = ListContinuousJobs(stores);
+  if (!jobs.ok()) return jobs.status();
+  for (const auto& [id, listed] : *jobs) {
+    v1::GetJobRequest get;
+    get.set_job_id(id);
+    auto job = stores->Call(&v1::Jobs::Stub::GetJob, get);
+    if (absl::IsNotFound(job.status())) continue;
+    if (!job.ok()) return job.status();
+    manifest->add_continuous_outputs(listed.output().prefix());
+    *manifest->add_continuous_jobs() = job->job().spec();
+  }
+  auto list = stores->Call(&v1::Backups::Stub::ListSchedules, {});
+  // A cluster below version 13 has no schedules.
+  if (absl::IsUnimplemented(list.status()) || absl::IsFailedPrecondition(list.status()))
+    return absl::OkStatus();
+  if (!list.ok()) return list.status();
+  for (const v1::BackupScheduleStatus& status : list->schedules()) {
+    if (status.schedule().every_s() != 0) *manifest->add_schedules() = status.schedule();
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
 absl::StatusOr<v1::ShowAccessResponse> FetchAccess(client::AnyStore* stores) {
   v1::ShowAccessRequest show;
   show.set_password_hashes(true);
   return stores->Call(&v1::Access::Stub::ShowAccess, show);
 }
 
-}  // namespace
-
 absl::StatusOr<std::set<std::string>> FetchContinuousOutputs(client::AnyStore* stores) {
-  v1::ListJobsRequest request;
-  request.set_open(true);
-  for (std::set<std::string> outputs;;) {
-    auto page = stores->Call(&v1::Jobs::Stub::ListJobs, request);
-    if (!page.ok()) return page.status();
-    if (page->jobs().empty()) return outputs;
-    for (const v1::JobStatus& job : page->jobs()) {
-      if (job.spec().standing()) outputs.insert(job.spec().output().prefix());
-      request.set_before(job.job_id());
-    }
-  }
+  auto jobs = ListContinuousJobs(stores);
+  if (!jobs.ok()) return jobs.status();
+  std::set<std::string> outputs;
+  for (const auto& [id, spec] : *jobs) outputs.insert(spec.output().prefix());
+  return outputs;
 }
 
 absl::Status FetchRecords(client::AnyStore* stores, Manifest* manifest) {
@@ -55,9 +91,7 @@ absl::Status FetchRecords(client::AnyStore* stores, Manifest* manifest) {
   keyspaces->erase(kDefaultKeyspace);
   manifest->clear_etcd_keyspaces();
   for (const auto& [name, entry] : *keyspaces) *manifest->add_etcd_keyspaces() = entry.keyspace();
-  auto outputs = FetchContinuousOutputs(stores);
-  if (!outputs.ok()) return outputs.status();
-  manifest->mutable_continuous_outputs()->Assign(outputs->begin(), outputs->end());
+  if (absl::Status fetched = FetchJobsAndSchedules(stores, manifest); !fetched.ok()) return fetched;
   absl::Status status = KeepChanged(stores->Call(&v1::Controller::Stub::ListSettings, {}),
                                     manifest->mutable_settings());
   if (!status.ok()) return status;

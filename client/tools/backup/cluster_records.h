@@ -9,6 +9,8 @@
 
 namespace kvd::backup {
 
+// With password hashes.
+absl::StatusOr<v1::ShowAccessResponse> FetchAccess(client::AnyStore* stores);
 // The output prefixes of the continuous jobs that have not ended.
 absl::StatusOr<std::set<std::string>> FetchContinuousOutputs(client::AnyStore* stores);
 absl::Status FetchRecords(client::AnyStore* stores, Manifest* manifest);

@@ -42,6 +42,7 @@ class Restoration {
     absl::Status status = Check(chain);
     if (status.ok()) {
       status = options_.dry_run           ? CountChanges(chain)
+               : options_.load            ? LoadOnStores(chain)
                : options_.bulk != nullptr ? WriteAtomically(chain)
                                           : WriteInBatches(chain);
     }
@@ -86,6 +87,31 @@ class Restoration {
     absl::StatusOr<BulkResult> committed = RunAtomicChange(options_.bulk, change, produce);
     if (committed.ok()) result_.committed = *committed;
     return committed.status();
+  }
+
+  // Reads only the keys that WriteLeases needs.
+  absl::Status LoadOnStores(const std::vector<Link>& chain) {
+    std::set<std::string> keys;
+    for (const auto& [put, lease] : attached_) {
+      if (options_.range.Contains(put.first)) keys.insert(put.first);
+    }
+    add_ = [](const BulkRow&) { return absl::OkStatus(); };
+    for (const Link& link : NarrowChainToLeasedKeys(chain, keys)) {
+      absl::Status read = ReadRows(link, [&](Row& row) {
+        return Select(row) && keys.contains(row.key()) ? Take(row, /*at_once=*/true)
+                                                       : CheckNotCancelled(options_.cancel);
+      });
+      if (!read.ok()) return read;
+    }
+    // The stores do not recognise a lease from before cluster version 8.
+    if (!std::ranges::all_of(leased_, [](const auto& entry) { return entry.second.leased(); }))
+      return WriteAtomically(chain);
+    auto loaded = options_.load(tables_.Changed());
+    if (!loaded.ok()) return loaded.status();
+    if (!*loaded) return WriteAtomically(chain);
+    result_ = **loaded;
+    options_.progress(result_.committed.rows + result_.ended + leased_.size(), 0);
+    return absl::OkStatus();
   }
 
   absl::Status WriteInBatches(const std::vector<Link>& chain) {

@@ -16,6 +16,19 @@
 
 namespace kvd::backup {
 
+struct RestoreChanges {
+  uint64_t written = 0;
+  uint64_t deleted = 0;
+  uint64_t unchanged = 0;
+};
+
+struct RestoreResult {
+  std::vector<std::string> type_changes;  // for the user
+  uint64_t ended = 0;  // rows that were left out because their TTL or their lease has ended
+  std::optional<RestoreChanges> changes;  // if the chain was compared with the live keys
+  BulkResult committed;                   // its timestamp is 0 without a bulk change
+};
+
 struct RestoreOptions {
   uint64_t at = 0;  // a timestamp that the chain covers
   KeyRange range;
@@ -31,19 +44,9 @@ struct RestoreOptions {
   // are left as they are.
   Bulk* bulk = nullptr;
   const std::atomic<bool>* cancel = nullptr;  // as BulkOptions::cancel
-};
-
-struct RestoreChanges {
-  uint64_t written = 0;
-  uint64_t deleted = 0;
-  uint64_t unchanged = 0;
-};
-
-struct RestoreResult {
-  std::vector<std::string> type_changes;  // for the user
-  uint64_t ended = 0;  // rows that were left out because their TTL or their lease has ended
-  std::optional<RestoreChanges> changes;  // if the chain was compared with the live keys
-  BulkResult committed;                   // its timestamp is 0 without a bulk change
+  // If set, it replaces `bulk`: the stores write the keys without a lease, and these descriptors.
+  // If it returns nothing, they cannot. Requires: `bulk`, and no `replace`.
+  std::function<absl::StatusOr<std::optional<RestoreResult>>(const DescriptorRows&)> load = nullptr;
 };
 
 // The checks with which Restore begins. Changes nothing.

@@ -6,6 +6,7 @@
 #include "proto/archive/target_url.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/foundation/encoding/utf8.h"
+#include "server/backup/agent/load_task.h"
 #include "server/backup/agent/scan_task.h"
 #include "server/backup/agent/survey_task.h"
 #include "server/backup/agent/target_task.h"
@@ -50,6 +51,13 @@ absl::StatusOr<std::shared_ptr<Task>> Agent::MakeTask(TaskRequest request) {
     return std::make_shared<ScanTask>(loop, &sources_.replicas, request, *archive);
   if (request.has_hash())
     return std::make_shared<ChainHashTask>(request.hash(), *archive, &chain_cache_);
+  if (request.has_load()) {
+    // Steps, which can block, use the last worker only if all others are busy.
+    if (!stager_)
+      stager_.emplace(loop, sources_.caller,
+                      sources_.environment->worker(Environment::kWorkersMax - 1));
+    return std::make_shared<LoadTask>(loop, &*stager_, &chain_cache_, request.load(), *archive);
+  }
   if (request.has_survey()) return std::make_shared<SurveyTask>(request.survey(), *archive);
   if (request.has_prepare() && sources_.identity->birth == 0)
     return absl::UnavailableError("the store does not know the cluster nonce yet");

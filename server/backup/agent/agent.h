@@ -13,6 +13,7 @@
 #include "server/backup/agent/chain_hash_task.h"
 #include "server/backup/agent/environment.h"
 #include "server/backup/agent/local_replicas.h"
+#include "server/cluster/bulk/block_stager.h"
 #include "server/cluster/routing/store_caller.h"
 
 namespace kvd::backup {
@@ -27,6 +28,7 @@ class Agent {
     StoreId store;
     ClusterId cluster;
     const ClusterIdentity* identity;
+    node::GroupCaller* caller;
   };
   explicit Agent(const Sources& sources) : sources_(sources) {}
   // Waiting calls end with UNAVAILABLE.
@@ -71,6 +73,7 @@ class Agent {
   uint64_t share_ = 0;  // 0: unlimited
   MonotonicTime share_paced_until_ = kLongAgo;
   ChainCache chain_cache_;
+  std::optional<node::BlockStager> stager_;  // from the first restore on
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

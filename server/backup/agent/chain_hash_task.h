@@ -11,9 +11,9 @@
 
 namespace kvd::backup {
 
-// The manifests that the tasks of one verification share. Used on the store's loop.
+// The manifests that the tasks of one verification or restore share. Used on the store's loop.
 struct ChainCache {
-  std::string key;  // identifies the verification
+  std::string key;  // identifies the verification or the restore
   std::shared_ptr<const std::vector<Link>> chain;
 };
 

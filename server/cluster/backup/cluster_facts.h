@@ -20,7 +20,7 @@ class ClusterFacts {
   virtual std::vector<KeyRange> CutKeys() const = 0;
   // The responding stores with a replica of the key's group, or of the controller if `key` is null.
   virtual std::vector<StoreId> StoresFor(const std::string* key) const = 0;
-  // Sets the cluster's ID, users, settings and etcd keyspaces.
+  // Sets the cluster's ID, users, settings, etcd keyspaces, continuous jobs and schedules.
   virtual void FillRecords(internal::v1::BackupManifest* manifest) const = 0;
 
   Timestamp now;

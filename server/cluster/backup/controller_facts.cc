@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "mapreduce/messages/messages.h"
 #include "proto/types/etcd_keyspace.h"
 #include "server/cluster/controller/controller_health.h"
 #include "server/cluster/controller/routing_answer.h"
@@ -109,8 +110,12 @@ void ControllerFacts::FillRecords(internal::v1::BackupManifest* manifest) const 
   for (const auto& [name, keyspace] : state.keyspaces())
     *manifest->add_etcd_keyspaces() = KeyspaceMessage(keyspace);
   for (const auto& [id, entry] : sources_.jobs->jobs()) {
-    if (entry.spec != nullptr && entry.spec->standing && !IsOver(entry.job.state))
-      manifest->add_continuous_outputs(entry.spec->output.prefix);
+    if (entry.spec == nullptr || !entry.spec->standing || IsOver(entry.job.state)) continue;
+    manifest->add_continuous_outputs(entry.spec->output.prefix);
+    *manifest->add_continuous_jobs() = jobs::ToMessage(*entry.spec);
+  }
+  for (const auto& [target, record] : sources_.schedules->records()) {
+    if (record.schedule().every_s() != 0) *manifest->add_schedules() = record.schedule();
   }
 }
 

@@ -8,6 +8,7 @@
 #include "server/cluster/backup/cluster_facts.h"
 #include "server/cluster/controller/controller_role.h"
 #include "server/cluster/records/pins.h"
+#include "server/cluster/records/schedule_machine.h"
 
 namespace kvd::node {
 
@@ -20,6 +21,7 @@ class ControllerFacts : public ClusterFacts {
     const jobs::State* jobs;
     const acl::AccessMachine* access;
     const PinMachine* pins;
+    const ScheduleMachine* schedules;
     std::function<Timestamp()> issued;
   };
   explicit ControllerFacts(const Sources& sources) : sources_(sources) {}

@@ -84,10 +84,7 @@ void ScheduleRole::RemoveOldestIdle() {
                  [](const absl::Status&) {});
 }
 
-void ScheduleRole::Handle(const std::string& request, const StoreDone& done) {
-  internal::v1::ScheduleRequest parsed;
-  if (!parsed.ParseFromString(request))
-    return done(absl::InvalidArgumentError("backup_schedule: malformed"));
+void ScheduleRole::Handle(const internal::v1::ScheduleRequest& parsed, const StoreDone& done) {
   absl::Status supported = CheckClusterVersion(
       "backups by the stores need", kBackupScheduleClusterVersion, cluster_->identity().version);
   if (parsed.change().set().paused())

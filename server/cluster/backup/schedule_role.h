@@ -32,14 +32,15 @@ class ScheduleRole {
 
   // The functions below require that the group is ready.
 
-  // `request` is a serialized ScheduleRequest. FAILED_PRECONDITION below cluster version 13.
-  void Handle(const std::string& request, const StoreDone& done);
+  // FAILED_PRECONDITION below cluster version 13.
+  void Handle(const internal::v1::ScheduleRequest& parsed, const StoreDone& done);
   v1::ListSchedulesResponse List() const;
   // The highest safe point that the schedules allow.
   Timestamp HighestSafePoint() const;
+  // Refreshes them if necessary.
+  const ClusterFacts& Facts();
 
  private:
-  const ClusterFacts& Facts();
   // Makes the drivers agree with the term and the logged records.
   void UpdateDrivers();
   void Change(const v1::ChangeScheduleRequest& request, const StoreDone& done);

@@ -11,6 +11,7 @@
 #include "server/cluster/records/background_machine.h"
 #include "server/cluster/records/history_machine.h"
 #include "server/cluster/records/pins.h"
+#include "server/cluster/records/restore_machine.h"
 #include "server/cluster/records/schedule_machine.h"
 #include "server/storage/mvcc/mvcc_key.h"
 
@@ -46,6 +47,8 @@ absl::StatusOr<LocalGroup> OpenOne(storage::Engine* engine, shard::DataGroupOpti
     local.quota_totals = std::make_shared<QuotaTotalsMachine>();
     local.machines->Add(QuotaTotalsMachine::kByte, {&QuotaTotalsMachine::kByte, 1},
                         local.quota_totals.get());
+    local.restores = std::make_shared<RestoreMachine>();
+    local.machines->Add(RestoreMachine::kByte, {&RestoreMachine::kByte, 1}, local.restores.get());
     options.machine = local.machines.get();
   }
   auto opened = shard::DataGroup::Open(engine, id, options);

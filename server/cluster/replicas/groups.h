@@ -25,6 +25,7 @@ class BulkMachine;
 class HistoryMachine;
 class PinMachine;
 class QuotaTotalsMachine;
+class RestoreMachine;
 class ScheduleMachine;
 
 // A replica here.
@@ -38,6 +39,7 @@ struct LocalGroup {
   std::shared_ptr<BulkMachine> bulk;
   std::shared_ptr<HistoryMachine> history;
   std::shared_ptr<ScheduleMachine> schedules;
+  std::shared_ptr<RestoreMachine> restores;
   std::shared_ptr<QuotaTotalsMachine> quota_totals;
   std::unique_ptr<storage::MachineSet> machines;  // all of these
   std::unique_ptr<shard::DataGroup> group;

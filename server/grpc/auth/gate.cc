@@ -57,6 +57,11 @@ std::string DetailOf(const Gate::Message& request) {
     if (task->has_put()) task->mutable_put()->clear_data();
     if (task->has_wrap_key()) task->mutable_wrap_key()->clear_key();
   }
+  if (auto* restore = dynamic_cast<internal::v1::RestoreRequest*>(copy.get());
+      restore != nullptr && restore->has_start()) {
+    restore->mutable_start()->clear_steps();
+    restore->mutable_start()->mutable_source()->clear_overrides();
+  }
   auto* change = dynamic_cast<v1::ChangeAccessRequest*>(copy.get());
   if (change != nullptr && change->has_set_user()) {
     auto* user = change->mutable_set_user();

@@ -88,6 +88,18 @@ struct BackupServices::Services {
     });
   }
 
+  void Restore(internal::v1::RestoreRequest* restore,
+               const Answer<internal::v1::RestoreList>& answer) const {
+    internal::v1::ScheduleRequest request;
+    request.mutable_restore()->Swap(restore);
+    AskSchedules(node, request, [answer](absl::StatusOr<ScheduleResponse> response) {
+      if (response.ok() && !response->has_restores())
+        response = absl::FailedPreconditionError(
+            "restores by the stores need cluster version 19: upgrade all stores");
+      answer(response.status(), response.ok() ? response->mutable_restores() : nullptr);
+    });
+  }
+
   node::Node* node = nullptr;
   KVD_SERVICE_BACKUPS schedules;
   KVD_SERVICE_BACKUPTASKS tasks;

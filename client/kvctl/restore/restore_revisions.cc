@@ -1,4 +1,4 @@
-#include "client/kvctl/backup/restore_revisions.h"
+#include "client/kvctl/restore/restore_revisions.h"
 
 #include <map>
 

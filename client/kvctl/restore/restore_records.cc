@@ -1,4 +1,4 @@
-#include "client/kvctl/backup/restore_records.h"
+#include "client/kvctl/restore/restore_records.h"
 
 #include <algorithm>
 
@@ -12,26 +12,27 @@
 namespace kvd::kvctl {
 namespace {
 
-backup::RecordPlan PlanAllRecords(const backup::Manifest& manifest, client::AnyStore* stores) {
+backup::RecordPlan PlanAllRecords(const backup::Manifest& manifest, bool quotas,
+                                  client::AnyStore* stores) {
   return OrFail(backup::PlanRecords(
-      manifest, {.users = true, .roles = true, .settings = true, .quotas = true},
+      manifest, {.users = true, .roles = true, .settings = true, .quotas = quotas},
       "; --keys-only restores no users and settings", stores));
 }
 
 }  // namespace
 
 void CheckAllRecords(const backup::Manifest& manifest, client::AnyStore* stores) {
-  for (const std::string& warning : PlanAllRecords(manifest, stores).warnings)
+  for (const std::string& warning : PlanAllRecords(manifest, /*quotas=*/true, stores).warnings)
     PrintBackupNote(warning);
 }
 
-void RestoreAllRecords(const backup::Manifest& manifest, client::AnyStore* stores) {
+void RestoreAllRecords(const backup::Manifest& manifest, bool quotas, client::AnyStore* stores) {
   // A role may have changed while the keys were restored.
-  for (const backup::RecordChange& change : PlanAllRecords(manifest, stores).changes)
+  for (const backup::RecordChange& change : PlanAllRecords(manifest, quotas, stores).changes)
     OrFail(backup::ApplyRecordChange(change, stores));
 }
 
-void WarnOfStaleOutputs(const backup::Manifest& manifest, const KeyRange& range,
+void WarnOfStaleOutputs(const backup::Manifest& manifest, const KeyRange& range, bool restores_jobs,
                         client::AnyStore* stores) {
   const std::set<std::string> maintained = OrFail(backup::FetchContinuousOutputs(stores));
   for (const std::string& prefix : maintained) {
@@ -40,6 +41,7 @@ void WarnOfStaleOutputs(const backup::Manifest& manifest, const KeyRange& range,
                                  Escape(prefix), ", and will replace the restored rows; to keep ",
                                  "them, stop it first with kvctl job cancel"));
   }
+  if (restores_jobs && !manifest.continuous_jobs().empty()) return;
   for (const std::string& prefix : manifest.continuous_outputs()) {
     if (maintained.contains(prefix) || !range.Overlaps(PrefixRange(prefix))) continue;
     PrintBackupNote(absl::StrCat(

@@ -1,10 +1,10 @@
-#include "client/kvctl/backup/restore_keyspaces.h"
+#include "client/kvctl/restore/restore_keyspaces.h"
 
 #include <iostream>
 
 #include "absl/strings/str_cat.h"
-#include "client/kvctl/backup/restore_growth.h"
 #include "client/kvctl/common/context.h"
+#include "client/kvctl/restore/restore_growth.h"
 #include "client/tools/etcd_import/keyspaces.h"
 #include "proto/types/etcd_keyspace.h"
 

@@ -1,4 +1,4 @@
-#include "client/kvctl/backup/restore_summary.h"
+#include "client/kvctl/restore/restore_summary.h"
 
 #include <optional>
 #include <string>

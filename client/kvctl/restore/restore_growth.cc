@@ -1,4 +1,4 @@
-#include "client/kvctl/backup/restore_growth.h"
+#include "client/kvctl/restore/restore_growth.h"
 
 #include "client/tools/backup/live_comparison.h"
 #include "proto/archive/narrow_chain.h"

@@ -1,0 +1,64 @@
+#include "client/tools/targets/store_restore.h"
+
+#include <random>
+#include <thread>
+
+#include "absl/strings/str_cat.h"
+#include "kvd/internal/v1/backup_tasks.grpc.pb.h"
+#include "proto/types/error.h"
+
+namespace kvd::backup {
+
+absl::StatusOr<internal::v1::RestoreList> ListRestores(client::AnyStore* stores) {
+  auto list = stores->Call(&internal::v1::BackupTasks::Stub::Restore, {});
+  if (!absl::IsUnimplemented(list.status())) return list;
+  return absl::FailedPreconditionError(
+      "restores by the stores need cluster version 19: upgrade all stores");
+}
+
+absl::StatusOr<RestoreRecord> RunOnStores(
+    client::AnyStore* stores, RestoreRecord record, const std::atomic<bool>* cancel,
+    const std::function<void(const RestoreRecord&)>& observe) {
+  constexpr std::chrono::seconds kSilenceMax(60);
+  internal::v1::RestoreRequest request;
+  request.set_poll(record.id());
+  if (record.id() == 0) {
+    std::random_device random;
+    record.set_id(uint64_t{random()} << 31 | random() | 1);
+    *request.mutable_start() = record;
+  }
+  for (auto heard = std::chrono::steady_clock::now();;
+       std::this_thread::sleep_for(std::chrono::milliseconds(100))) {
+    auto list = stores->Call(&internal::v1::BackupTasks::Stub::Restore, request);
+    if (!list.ok()) {
+      bool passing =
+          client::IsPassing(list.status()) || InfoOf(list.status()).kind == ErrorKind::kBusy;
+      if (!passing && request.has_start()) return list.status();
+      if (passing && std::chrono::steady_clock::now() - heard < kSilenceMax) continue;
+      return OutcomeUnknownError(absl::StrCat("the restore may continue; see kvctl backup status: ",
+                                              list.status().message()));
+    }
+    if (list->restores().empty()) return absl::InternalError("the response lacks the restore");
+    heard = std::chrono::steady_clock::now();
+    const RestoreRecord& state = list->restores(0);
+    if (state.finished() != 0 && state.error_code() != 0)
+      return absl::Status(static_cast<absl::StatusCode>(state.error_code()), state.error());
+    if (state.finished() != 0) return state;
+    observe(state);
+    cancel != nullptr&&* cancel ? request.set_cancel(record.id()) : request.set_poll(record.id());
+  }
+}
+
+RestoreResult ResultOf(const RestoreRecord& record) {
+  RestoreResult result;
+  result.committed.timestamp = record.committed();
+  result.committed.undo_window = std::chrono::seconds(record.undo_seconds());
+  for (const auto& part : record.parts()) {
+    if (!part.done()) continue;
+    result.committed.rows += part.rows();
+    result.ended += part.expired();
+  }
+  return result;
+}
+
+}  // namespace kvd::backup

@@ -1,0 +1,50 @@
+// Renames the keys of a backup while it is read, for a restore beside the live data. Pure.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "proto/archive/frames.h"
+#include "proto/types/own_keys.h"
+#include "proto/types/table_descriptor.h"
+
+namespace kvd::backup {
+
+// The keys and the tables that start with `prefix` start with `into` instead. All other rows are
+// dropped, and no row keeps its lease. `into` is outside the keys of descriptors.
+struct KeyRemap {
+  std::string prefix;
+  std::string into;
+
+  // The backup's keys that are renamed to keys of `range`, or may be.
+  std::vector<KeyRange> SourcesOf(const KeyRange& range) const {
+    std::vector<KeyRange> sources;
+    if (range.Overlaps(PrefixRange(DescriptorKey(into))))
+      sources.push_back(PrefixRange(DescriptorKey(prefix)));
+    const KeyRange rows = range.Intersection(PrefixRange(into));
+    if (rows.Empty()) return sources;
+    sources.push_back(
+        {prefix + rows.start.substr(into.size()),
+         rows.end.starts_with(into) ? prefix + rows.end.substr(into.size()) : PrefixEnd(prefix)});
+    return sources;
+  }
+
+  // Keeps descriptors only if they are renamed into `range`, because they break the key order.
+  void Apply(const KeyRange& range, Rows* frame) const {
+    auto* rows = frame->mutable_rows();
+    int kept = 0;
+    for (int i = 0; i < rows->size(); ++i) {
+      std::string& key = *(*rows)[i].mutable_key();
+      const size_t at = key.starts_with(kDescriptorPrefix) ? kDescriptorPrefix.size() : 0;
+      if (IsOwnKey(key) || key.compare(at, prefix.size(), prefix) != 0) continue;
+      key.replace(at, prefix.size(), into);
+      if (at != 0 && !range.Contains(key)) continue;
+      (*rows)[i].mutable_version()->clear_etcd_lease();
+      (*rows)[i].mutable_version()->clear_leased();
+      rows->SwapElements(i, kept++);
+    }
+    rows->DeleteSubrange(kept, rows->size() - kept);
+  }
+};
+
+}  // namespace kvd::backup

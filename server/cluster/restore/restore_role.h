@@ -1,0 +1,48 @@
+// The controller leader's part in restores: handles their requests, runs a driver for each, and
+// logs their progress. Lives on the store's loop.
+#pragma once
+
+#include <list>
+
+#include "server/cluster/records/machine_log.h"
+#include "server/cluster/restore/restore_driver.h"
+
+namespace kvd::node {
+
+class RestoreRole {
+ public:
+  // All pointers outlive it. `group` is the controller's.
+  RestoreRole(RestoreContext context, shard::DataGroup* group, const RestoreMachine* machine,
+              const shardctrler::State* cluster)
+      : context_(std::move(context)),
+        group_(group),
+        machine_(machine),
+        cluster_(cluster),
+        log_(context_.loop, group, cluster) {}
+
+  // Several times a second.
+  void Tick();
+  // Responds with a ScheduleResponse. Requires: the group is ready.
+  void Handle(const internal::v1::RestoreRequest& request, const StoreDone& done);
+
+ private:
+  // Makes the drivers agree with the term.
+  void UpdateDrivers();
+  RestoreDriver* DriverOf(uint64_t id);
+  bool IsLogged(uint64_t id) const;
+  absl::Status Start(const RestoreRecord& record);
+  void LogChanges();
+  // The logged state of the restore; of all restores if `id` is 0.
+  wire::StoreResponse Describe(uint64_t id);
+
+  const RestoreContext context_;
+  shard::DataGroup* const group_;
+  const RestoreMachine* const machine_;
+  const shardctrler::State* const cluster_;
+  Term term_;                         // of the drivers
+  std::list<RestoreDriver> drivers_;  // the oldest first
+  bool logging_ = false;
+  MachineLog log_;  // last: its destructor calls back, with errors
+};
+
+}  // namespace kvd::node
