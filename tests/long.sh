@@ -4,7 +4,7 @@
 #
 #   tests/long.sh [seeds] [worlds] [jobs] [cores] [mutants] [nemesis] [kills] [places] [fuzz] [scale] [manual] [fetch]
 #                 [model] [python] [sql] [backup] [endurance] [released] [release] [container] [debian13] [current]
-#                 [mixed] [arm64] [differential] [robustness] [clients] [patroni] [kubernetes]
+#                 [minio] [mixed] [arm64] [differential] [robustness] [clients] [patroni] [kubernetes]
 #
 #   seeds     20,000 seeds of the simulated cluster, with the coverage that they must have
 #   worlds    5,000 seeds of clusters that look after themselves
@@ -22,6 +22,7 @@
 #   python    the tests of the Python client with conda-forge's current packages, and more faults
 #   sql       20,000 random queries equal PostgreSQL's results, and TPC-H DuckDB's; joins with a frequent key
 #   backup    a cluster under load and faults is destroyed, and restored from rclone's S3 server; at most 60 s are lost
+#   minio     a schedule's retention and a restore in a versioned bucket of MinIO
 #   endurance a cluster with 2 GB restarts, replaces a disk, grows and drains under load, and loses no write; an hour of churn
 #
 # of other builds:
@@ -72,6 +73,13 @@ step_backup() {
     { echo "$0: put rclone 1.65 or later, or micromamba, on the PATH" >&2; return 1; }
   KVD_TEST_LONG=1 KVD_BIN=$PWD/.build/tests/bin PYTHONPATH=tests/backup:tests/operations:tests/released \
     /usr/bin/python3 -B -m unittest -v disaster_test
+}
+step_minio() {
+  local home=$PWD/.build/minio
+  local PATH=$home/bin:$PATH
+  command -v minio >/dev/null || micromamba create -qy -p "$home" -c conda-forge minio-server minio-client ||
+    { echo "$0: put minio and mc, or micromamba, on the PATH" >&2; return 1; }
+  KVD_BIN=$PWD/.build/tests/bin PYTHONPATH=tests/backup:tests/operations:tests/released /usr/bin/python3 -B -m unittest -v minio_test
 }
 step_cores() { $bin/raft/core_chaos --seeds 100000; }
 step_mutants() { tests/mutants/mutants.py; }
@@ -133,5 +141,5 @@ step_kubernetes() {
   deploy/install-packages.sh machines && tests/etcd/run.sh kubernetes && tests/etcd/run.sh scheduler
 }
 
-run_steps "" "seeds worlds jobs cores mutants nemesis kills places fuzz scale manual fetch model python sql backup endurance
+run_steps "" "seeds worlds jobs cores mutants nemesis kills places fuzz scale manual fetch model python sql backup minio endurance
   released release container debian13 current mixed arm64 differential robustness clients patroni kubernetes" "$@"

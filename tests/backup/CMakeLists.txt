@@ -8,4 +8,4 @@ set_property(TEST s3_store_test APPEND PROPERTY ENVIRONMENT KVD_BACKUP_TESTS=$<T
 
 # Backups that real stores write: docs/internals/testing/testing-processes.md.
 kvd_python_tests(buckets corruption credentials disaster outage partial_restore rekey restore_leases restore_only rollback
-  schedule secrets slips targets views)
+  schedule secrets slips store_restore targets views window)

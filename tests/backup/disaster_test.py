@@ -161,11 +161,13 @@ class Disaster(TargetTest):
                          if one["kind"] != "partial")
             at_newest = self.read_and_destroy_source(newest, load.leases)
             until(lambda: time.time() > killed + BRIEF_MS / 1000)
-            cluster.ctl("restore", TARGET, "--at", chosen)
+            # With small budgets, kvctl leaves even a small restore to the stores.
+            cluster.ctl("restore", TARGET, "--at", chosen,
+                        env=os.environ | {"KVD_SMALL_BUDGETS": "1"})
             self.assert_state(cluster, at_chosen, early_configuration)
         with self.cluster(NEW_SIZES[1]) as cluster:
             cluster.ctl("backup", "verify", TARGET, "--deep")
-            self.assertEqual(cluster.json("restore", TARGET)[0]["timestamp"], newest)
+            self.assertEqual(cluster.json("restore", TARGET, "--cluster")[0]["timestamp"], newest)
             self.assert_state(cluster, at_newest, late_configuration)
         if LONG:
             lost_s = killed - newest / TICKS_PER_SECOND

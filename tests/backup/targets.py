@@ -44,8 +44,8 @@ def allow(s3, prefix=""):
 class Stores(Cluster):
     """`environment` has additional variables for the stores, which kvctl does not get."""
 
-    def __init__(self, size, *flags, environment=None):
-        super().__init__(size, *flags)
+    def __init__(self, size, *flags, environment=None, tls=False):
+        super().__init__(size, *flags, tls=tls)
         self.environment = environment or {}
 
     def spawn(self, *words, **options):
@@ -212,11 +212,11 @@ class TargetTest(unittest.TestCase):
         cls.key_file = write_keys(cls.home / "keys", cls.key)
 
     @classmethod
-    def stores(cls, *flags, size=1, encrypted=True):
+    def stores(cls, *flags, size=1, encrypted=True, tls=False):
         """A cluster, not yet started, that may use the bucket and the shared folder."""
         return Stores(size, *allow(cls.s3), "--backup-target", f"file://{cls.shared}", *flags,
                       *(["--backup-key-file", cls.key_file] if encrypted else []),
-                      environment=cls.s3.environment())
+                      environment=cls.s3.environment(), tls=tls)
 
     @classmethod
     def each_kind(cls, name):

@@ -84,6 +84,8 @@ kvd_test(schedule_scenario_test SRCS scenarios/schedule_scenario_test.cc DEPS kv
 # Small budgets make a few hundred rows fill several frames, objects and tasks.
 add_test(NAME schedule_small_scenario_test COMMAND sim_tests schedule_scenario_test.cc)
 kvd_label_test(schedule_small_scenario_test sim_tests "")
+kvd_test(restore_scenario_test SRCS restore/restore_scenario_test.cc DEPS kvd_scenario_world kvd_tests_sim_backup)
+set_property(TEST restore_scenario_test APPEND PROPERTY ENVIRONMENT KVD_SMALL_BUDGETS=1)
 math(EXPR KVD_BACKUP_SEEDS "${KVD_WORLD_SEEDS} / 10")
 add_test(NAME backup_seeds COMMAND world_soak --backups --seeds ${KVD_BACKUP_SEEDS} --first 1)
 kvd_label_test(backup_seeds world_soak "")

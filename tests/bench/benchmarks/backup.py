@@ -84,19 +84,20 @@ class Site(contextlib.ExitStack):
             self.flags += ["--backup-target", f"file://{home}"]
             self.target, self.files = f"file://{home}/bench", home / "bench"
 
-    def cluster(self, size: int, cores: int) -> Kvd:
-        return Kvd(size, *self.flags, cores=cores, under=self.under)
+    def cluster(self, size: int, cores: int, programs: pathlib.Path | str = BIN) -> Kvd:
+        return Kvd(size, *self.flags, cores=cores, programs=programs, under=self.under)
 
     def gigabytes(self) -> float:
         return sum(file.stat().st_size for file in self.files.rglob("*") if file.is_file()) / 1e9
 
 
-def load_random(cluster: Kvd, keys: int) -> None:
+def load_random(cluster: Kvd, keys: int, atomic: bool = False) -> None:
     """The values are random Base64. Unlike kvbench's, they have no common substrings."""
     for first in range(0, keys, ROWS_PER_IMPORT):
         rows = b"".join(b"load/%012d\t%s\n" % (n, base64.b64encode(os.urandom(RANDOM_BYTES)))
                         for n in range(first, min(first + ROWS_PER_IMPORT, keys)))
-        cluster.ctl("import", "--no-atomic", "--format", "raw", "-", text=rows.decode())
+        cluster.ctl("import", *([] if atomic else ["--no-atomic"]), "--format", "raw", "-",
+                    text=rows.decode())
 
 
 def pin(process: Process, cores: list[int]) -> None:
@@ -141,7 +142,8 @@ def schedule(rounds: int = 4, s3: bool = False, sdk: bool = True, preload: int =
             for cluster in clusters:
                 load_random(cluster, preload)
             scheduled = clusters[index]
-            scheduled.ctl("backup", "schedule", site.target, "--every", f"{every_s}s")
+            scheduled.ctl("backup", "schedule", site.target, "--every", f"{every_s}s",
+                          "--verify-every", "never")
             until(lambda: int(scheduled.json("backup", "status")[0]["schedules"][0]["restorable"]),
                   3600)
             rates = put_rates(clusters, keys=keys, value_bytes=value_bytes,
@@ -179,7 +181,7 @@ def backup_size(gb: tuple[float, ...] = (1.0, 10.0), s3: bool = False) -> Rows:
                 load_random(source, keys)
                 # The schedule begins the full backup, and `create` waits for it.
                 source.ctl("backup", "schedule", site.target, "--rate", "unlimited",
-                           "--every", "1d")
+                           "--every", "1d", "--verify-every", "never")
                 cells = [duration_and_memory(source, "backup", "create", site.target),
                          duration_and_memory(source, "backup", "verify", site.target, "--deep",
                                              "--rate", "unlimited")]
@@ -188,3 +190,22 @@ def backup_size(gb: tuple[float, ...] = (1.0, 10.0), s3: bool = False) -> Rows:
                 cells.append(duration_and_memory(restored, "restore", site.target))
                 assert int(restored.long_ctl("scan", "load/", "--count")) == keys
         yield [f"{gigabytes:g} GB", *cells]
+
+
+@benchmark("Program", "Data", "Stores", "Restore, s", "Ratio", minutes=15, smoke={"gb": 0.005})
+def store_restore(gb: float = 10.0, stores: int = 1, release: str = "") -> Rows:
+    """A restore of one full backup from the stores' target. `release` is the directory of another
+    kvd and kvctl."""
+    keys, seconds = int(gb * 1e9 / VALUE_BYTES), []
+    builds = ({"The release": pathlib.Path(release).resolve()} if release else {}) | {"kvd": BIN}
+    with Site(s3=False) as site:
+        with site.cluster(1, usage.CORES) as source:
+            load_random(source, keys, atomic=True)
+            source.ctl("backup", "schedule", site.target, "--rate", "unlimited", "--every", "1d",
+                       "--verify-every", "never")
+            source.long_ctl("backup", "create", site.target)
+        for name, programs in builds.items():
+            with site.cluster(stores, usage.CORES, programs) as restored:
+                seconds.append(turns.timed(restored.long_ctl, "restore", site.target))
+                assert int(restored.long_ctl("scan", "load/", "--count")) == keys
+            yield [name, f"{gb:g} GB", stores, seconds[-1], seconds[-1] / seconds[0]]

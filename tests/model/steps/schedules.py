@@ -1,7 +1,7 @@
 """Backups that the stores write to an encrypted shared folder, and restores from it."""
 import copy
 
-from model import Access
+from model import DATA, Access, under
 from registry import ANY, FLAG, step
 from shell import Raw, line, require
 from steps.backups import RESTORE_ARGUMENTS, restore_point
@@ -51,6 +51,28 @@ def await_scheduled_backup(world):
 def restore_from_stores(world, number, prefix, flags):
     if name := world.pick(world.model.points, number):
         restore_point(world, TARGET, name, world.model.points[name][0], prefix, flags)
+
+
+@step("restore, BackupTasks.Restore", 2, number=ANY, prefix=DATA)
+def restore_beside(world, number, prefix):
+    if name := world.pick(world.model.points, number):
+        saved, into = under(world.model.points[name][0].keys, prefix), "private/copy/"
+        world.kvctl("restore", TARGET, "--at", world.variable(name), "--prefix", prefix,
+                    "--into", into)
+        copied = {prefix + row["key"].removeprefix(into): row["value"]
+                  for row in world.json("scan", into)}
+        require(copied == {key: entry.value for key, entry in saved.items()}, "the copy", copied)
+        world.kvctl("delete", "--prefix", into)
+        world.kvctl("backup", "status")
+
+
+@step("backup pause, backup resume")
+def pause_schedule(world):
+    if world.model.scheduled:
+        restart_stopped_store(world)
+        world.kvctl("backup", "pause", TARGET)
+        backup_by_stores(world, full=False)
+        world.kvctl("backup", "resume", TARGET)
 
 
 @step("restore", number=ANY, replace=FLAG, only=["users,roles", "users,roles,settings", "settings"])

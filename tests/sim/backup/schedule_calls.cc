@@ -56,6 +56,13 @@ v1::ListSchedulesResponse ListSchedules(World& world, Random& random) {
   return CallUntilDone(world, random, {}).list();
 }
 
+internal::v1::RestoreRecord StartRestore(World& world, Random& random,
+                                         const internal::v1::RestoreRecord& record) {
+  internal::v1::ScheduleRequest request;
+  *request.mutable_restore()->mutable_start() = record;
+  return CallUntilDone(world, random, request).restores().restores(0);
+}
+
 internal::v1::BackupTaskResult RunBackupTask(World& world, NodeStore& store,
                                              const internal::v1::BackupTask& task) {
   internal::v1::StoreRequest request;

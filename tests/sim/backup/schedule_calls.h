@@ -20,6 +20,9 @@ void CallSchedules(World& world, Random& random, const internal::v1::ScheduleReq
 v1::ChangeScheduleResponse ChangeSchedule(World& world, Random& random,
                                           const v1::ChangeScheduleRequest& change);
 v1::ListSchedulesResponse ListSchedules(World& world, Random& random);
+// Likewise. Returns the state of the restore, also if it had started before.
+internal::v1::RestoreRecord StartRestore(World& world, Random& random,
+                                         const internal::v1::RestoreRecord& record);
 
 // Runs the world until the task, which must succeed, has ended at `store`.
 internal::v1::BackupTaskResult RunBackupTask(World& world, NodeStore& store,
