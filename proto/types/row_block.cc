@@ -83,13 +83,13 @@ void RowBlockBuilder::Add(const BlockRow& row) {
   w.Raw(row.value);
 }
 
-std::string RowBlockBuilder::Finish() {
+std::string RowBlockBuilder::Finish(bool may_compress) {
   std::string block;
   Writer w(&block);
   w.Byte(kDeflateBlock);
   w.Fixed32(Crc32c(rows_));
   w.Varint(rows_.size());
-  if (!AppendDeflated(rows_, &scratch_, &block)) {
+  if (!may_compress || !AppendDeflated(rows_, &scratch_, &block)) {
     block[0] = static_cast<char>(kPlainBlock);
     w.Raw(rows_);
   }

@@ -30,9 +30,10 @@ class RowBlockBuilder {
   // Requires: !full(), and the key is above the previous one.
   void Add(const BlockRow& row);
   bool empty() const { return rows_.empty(); }
+  size_t bytes() const { return rows_.size(); }
   bool full() const { return rows_.size() >= kRowBlockBytes; }
   // Returns the block, compressed if that saves space, and starts a new one. Requires: !empty().
-  std::string Finish();
+  std::string Finish(bool may_compress = true);
 
  private:
   std::string rows_;

@@ -48,8 +48,19 @@ void LoadTask::Add(const BlockRow& row) {
   last_key_ = row.key;
   builder_.Add(row);
   result_.mutable_loaded()->set_rows(result_.loaded().rows() + 1);
-  if (!builder_.full()) return;
-  built_.add_blocks(builder_.Finish());
+  if (builder_.full()) FinishBlock();
+}
+
+// Compression would take almost half of the CPU time, which a small saving does not justify.
+void LoadTask::FinishBlock() {
+  constexpr int kPlainBlocksInARow = 31;
+  const size_t plain_bytes = builder_.bytes();
+  built_.add_blocks(builder_.Finish(/*may_compress=*/plain_blocks_ == 0));
+  if (plain_blocks_ > 0) {
+    --plain_blocks_;
+  } else if (built_.blocks().rbegin()->size() > plain_bytes / 3 * 2) {
+    plain_blocks_ = kPlainBlocksInARow;
+  }
   built_bytes_ += std::max(built_.blocks().rbegin()->size(), kRowBlockBytes / 4);
 }
 
@@ -88,7 +99,7 @@ absl::StatusOr<uint64_t> LoadTask::Step() {
   }
   read_ = !merger_ || merger_->done();
   if (read_) AddOverridesBelow(keys_.end);
-  if (read_ && !builder_.empty()) built_.add_blocks(builder_.Finish());
+  if (read_ && !builder_.empty()) FinishBlock();
   if (!order_.ok()) return order_;
   return bytes;
 }

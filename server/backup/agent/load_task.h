@@ -36,6 +36,7 @@ class LoadTask : public Task {
   // Adds the overrides below `key`, and returns whether the next one has that key.
   bool AddOverridesBelow(const std::string& key);
   void Add(const BlockRow& row);
+  void FinishBlock();
   void Stage();
 
   Loop* const loop_;
@@ -53,6 +54,7 @@ class LoadTask : public Task {
   std::string last_key_;
   absl::Status order_;
   RowBlockBuilder builder_;
+  int plain_blocks_ = 0;  // that follow before compression is tried again
   v1::StageBlocksRequest built_;
   size_t built_bytes_ = 0;
   std::shared_ptr<Staging> staging_;
