@@ -67,4 +67,12 @@ absl::StatusOr<Manifest> DecodeManifest(std::string_view bytes, const std::strin
   return manifest;
 }
 
+void AddContinuousJob(v1::JobSpec job, Manifest* manifest) {
+  constexpr size_t kJobBytesMax = 2 << 20;
+  manifest->add_continuous_outputs(job.output().prefix());
+  size_t bytes = job.ByteSizeLong();
+  for (const v1::JobSpec& earlier : manifest->continuous_jobs()) bytes += earlier.ByteSizeLong();
+  if (bytes <= kJobBytesMax) *manifest->add_continuous_jobs() = std::move(job);
+}
+
 }  // namespace kvd::backup

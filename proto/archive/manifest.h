@@ -26,6 +26,9 @@ absl::StatusOr<Manifest> DecodeEnvelope(std::string_view bytes, const std::strin
 absl::StatusOr<Manifest> DecodeManifest(std::string_view bytes, const std::string& path,
                                         Keyring* keys);
 
+// Records the job's output, and its definition unless the definitions would exceed 2 MiB.
+void AddContinuousJob(v1::JobSpec job, Manifest* manifest);
+
 inline bool IsEncrypted(const Manifest& manifest) { return !manifest.wrapped_key().empty(); }
 
 }  // namespace kvd::backup

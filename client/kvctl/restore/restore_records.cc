@@ -34,14 +34,16 @@ void RestoreAllRecords(const backup::Manifest& manifest, bool quotas, client::An
 
 void WarnOfStaleOutputs(const backup::Manifest& manifest, const KeyRange& range, bool restores_jobs,
                         client::AnyStore* stores) {
-  const std::set<std::string> maintained = OrFail(backup::FetchContinuousOutputs(stores));
+  std::set<std::string> maintained = OrFail(backup::FetchContinuousOutputs(stores));
   for (const std::string& prefix : maintained) {
     if (!PrefixRange(prefix).Contains(range)) continue;
     PrintBackupNote(absl::StrCat("warning: a continuous job or materialized view maintains ",
                                  Escape(prefix), ", and will replace the restored rows; to keep ",
                                  "them, stop it first with kvctl job cancel"));
   }
-  if (restores_jobs && !manifest.continuous_jobs().empty()) return;
+  for (const v1::JobSpec& job : manifest.continuous_jobs()) {
+    if (restores_jobs) maintained.insert(job.output().prefix());
+  }
   for (const std::string& prefix : manifest.continuous_outputs()) {
     if (maintained.contains(prefix) || !range.Overlaps(PrefixRange(prefix))) continue;
     PrintBackupNote(absl::StrCat(

@@ -52,8 +52,7 @@ absl::Status FetchJobsAndSchedules(client::AnyStore* stores, Manifest* manifest)
     auto job = stores->Call(&v1::Jobs::Stub::GetJob, get);
     if (absl::IsNotFound(job.status())) continue;
     if (!job.ok()) return job.status();
-    manifest->add_continuous_outputs(listed.output().prefix());
-    *manifest->add_continuous_jobs() = job->job().spec();
+    AddContinuousJob(job->job().spec(), manifest);
   }
   auto list = stores->Call(&v1::Backups::Stub::ListSchedules, {});
   // A cluster below version 13 has no schedules.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "mapreduce/messages/messages.h"
+#include "proto/archive/manifest.h"
 #include "proto/types/etcd_keyspace.h"
 #include "server/cluster/controller/controller_health.h"
 #include "server/cluster/controller/routing_answer.h"
@@ -111,8 +112,7 @@ void ControllerFacts::FillRecords(internal::v1::BackupManifest* manifest) const 
     *manifest->add_etcd_keyspaces() = KeyspaceMessage(keyspace);
   for (const auto& [id, entry] : sources_.jobs->jobs()) {
     if (entry.spec == nullptr || !entry.spec->standing || IsOver(entry.job.state)) continue;
-    manifest->add_continuous_outputs(entry.spec->output.prefix);
-    *manifest->add_continuous_jobs() = jobs::ToMessage(*entry.spec);
+    backup::AddContinuousJob(jobs::ToMessage(*entry.spec), manifest);
   }
   for (const auto& [target, record] : sources_.schedules->records()) {
     if (record.schedule().every_s() != 0) *manifest->add_schedules() = record.schedule();
