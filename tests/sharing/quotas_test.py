@@ -127,6 +127,19 @@ class Quotas(unittest.TestCase):
         self.ctl("restore", self.store.home / "bulk", "--prefix", "b/", "--replace")
         self.assertEqual(self.count("b/"), 90)
 
+    def test_a_restore_that_does_not_fit_is_refused_in_every_mode(self):
+        self.load("r/t/", range(120))
+        restore = ["restore", self.store.home / "modes", "--prefix", "r/", "--replace"]
+        self.ctl("backup", "create", restore[1])
+        self.ctl("quota", "set", "r/", "1MiB")
+        self.usage("r/")
+        self.ctl(*restore, "--dry-run")
+        self.load("r/t/", range(50), "--replace")
+        self.usage("r/")
+        for flags in ([], ["--dry-run"], ["--no-atomic"]):
+            self.assertIn(REFUSAL, self.ctl(*restore, *flags, code=5))
+        self.assertEqual(self.count("r/"), 50)
+
     def test_nested_quotas_and_a_change_that_shrinks_a_full_prefix(self):
         self.load("n/in/", range(300))
         self.ctl("quota", "set", "n/", "1GiB")

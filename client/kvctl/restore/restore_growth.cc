@@ -1,7 +1,10 @@
 #include "client/kvctl/restore/restore_growth.h"
 
+#include "client/tools/atomic/atomic_change.h"
 #include "client/tools/backup/live_comparison.h"
+#include "client/tools/targets/chain_hold.h"
 #include "proto/archive/narrow_chain.h"
+#include "proto/types/storage_quota.h"
 
 namespace kvd::kvctl {
 
@@ -24,8 +27,12 @@ absl::StatusOr<bool> AddRestoreGrowth(const std::vector<backup::Link>& chain,
     growth->Add(row, replaced_bytes);
     return absl::OkStatus();
   };
+  const uint64_t now = backup::WallTimestamp();
   auto take = [&](backup::Row& saved, Verdict verdict) {
-    BulkRow row{.key = saved.key(), .value = saved.version().value(), .deletes = saved.deleted()};
+    const bool expired = saved.version().expires_at() != 0 && saved.version().expires_at() <= now;
+    BulkRow row{.key = saved.key(),
+                .value = saved.version().value(),
+                .deletes = saved.deleted() || expired};
     if (verdict == Verdict::kAbsent && !row.deletes) growth->Add(row, std::nullopt);
     return verdict == Verdict::kDiffers ? replace(row) : absl::OkStatus();
   };
@@ -33,6 +40,21 @@ absl::StatusOr<bool> AddRestoreGrowth(const std::vector<backup::Link>& chain,
       take, [&](const std::string& key) { return replace({.key = key, .deletes = true}); });
   if (!status.ok()) return status;
   return true;
+}
+
+absl::Status CheckRestoreFitsQuotas(const std::vector<backup::Link>& chain,
+                                    const backup::Contents& contents,
+                                    backup::RestoreOptions options, Client* client) {
+  auto growth = backup::KeyspaceGrowth::Read(options.stores, options.range);
+  if (!growth.ok() || !growth->limits_values() ||
+      !growth->MayExceed(contents.bytes + contents.keys * kQuotaBytesPerVersion))
+    return growth.status();
+  for (const KeyRange& part : backup::BulkPartsOf(options.range)) {
+    options.range = part;
+    absl::StatusOr<bool> compared = AddRestoreGrowth(chain, options, client, &*growth);
+    if (!compared.ok() || !*compared) return compared.status();
+  }
+  return growth->CheckNetEffect();
 }
 
 }  // namespace kvd::kvctl

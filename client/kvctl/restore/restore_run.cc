@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/kvctl/common/cancel_on_signal.h"
 #include "client/kvctl/restore/restore_cluster.h"
+#include "client/kvctl/restore/restore_growth.h"
 #include "client/kvctl/restore/restore_keyspaces.h"
 #include "client/kvctl/restore/restore_records.h"
 #include "client/kvctl/restore/restore_revisions.h"
@@ -155,6 +156,8 @@ void RestoreRun::Check() {
   PlanLoad();
   CheckKeys();
   OrFail(backup::CheckRestore(chain_, options_, OrFail(context_.client()), &etcd_leases_));
+  if (bulk_ == nullptr)
+    OrFail(CheckRestoreFitsQuotas(chain_, summary_.contents, options_, OrFail(context_.client())));
   WarnOfStaleOutputs(selected_.records, options_.range, words_.cluster, &stores_);
   if (!hold_.status().ok())
     PrintBackupNote(absl::StrCat("warning: a retention could delete the chain during the restore: ",

@@ -39,7 +39,7 @@ absl::StatusOr<KeyspaceGrowth> KeyspaceGrowth::Read(client::AnyStore* stores,
   if (!list.ok()) return list.status();
   for (const auto& entry : list->quotas()) {
     if (range.Overlaps({entry.quota().prefix(), PrefixEnd(entry.quota().prefix())}))
-      growth.quotas_.push_back({entry, ""});
+      growth.quotas_.push_back({entry, "", entry.live_bytes()});
   }
   return growth;
 }
@@ -54,7 +54,7 @@ void KeyspaceGrowth::Add(const BulkRow& row, std::optional<size_t> replaced_byte
   uint64_t written = VersionBytes(row.key, row.value);
   uint64_t replaced = replaced_bytes ? VersionBytes(row.key, "") + *replaced_bytes : 0;
   uint64_t history = replaced + (row.deletes ? written : 0);
-  for (auto& [usage, problem] : quotas_) {
+  for (auto& [usage, problem, live_before] : quotas_) {
     if (!row.key.starts_with(usage.quota().prefix())) continue;
     if (std::string found = row.deletes ? "" : ProblemOfPut(usage); !found.empty()) problem = found;
     usage.set_keyspace_bytes(usage.keyspace_bytes() + written - usage.quota().prefix().size());
@@ -63,6 +63,23 @@ void KeyspaceGrowth::Add(const BulkRow& row, std::optional<size_t> replaced_byte
     usage.set_history_bytes(usage.history_bytes() + history);
     usage.set_recent_history_bytes(usage.recent_history_bytes() + history);
   }
+}
+
+bool KeyspaceGrowth::MayExceed(uint64_t bytes) const {
+  return std::ranges::any_of(quotas_, [bytes](const Quota& quota) {
+    return quota.usage.quota().bytes() != 0 &&
+           quota.usage.live_bytes() + bytes > quota.usage.quota().bytes();
+  });
+}
+
+absl::Status KeyspaceGrowth::CheckNetEffect() const {
+  absl::Status status;
+  for (const auto& [usage, problem, live_before] : quotas_) {
+    const StorageQuota quota{usage.quota().prefix(), usage.quota().bytes(),
+                             usage.quota().history_bytes()};
+    status.Update(quota.CheckChange({.live = live_before}, usage.live_bytes(), live_before));
+  }
+  return status;
 }
 
 absl::Status KeyspaceGrowth::Check(const std::string& change) const {

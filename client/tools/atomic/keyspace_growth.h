@@ -1,5 +1,5 @@
 // The growth of etcd keyspaces by a change that they take in ordinary writes. Such a change would
-// stop partway at a quota, so it is checked before it starts.
+// stop partway at a quota, so it is checked before it starts. Dry runs use it for all keys.
 #pragma once
 
 #include <optional>
@@ -19,6 +19,8 @@ class KeyspaceGrowth {
   static absl::StatusOr<KeyspaceGrowth> Read(client::AnyStore* stores, const KeyRange& range);
 
   bool has_quotas() const { return !quotas_.empty(); }
+  // Whether this growth of the values could pass a quota.
+  bool MayExceed(uint64_t bytes) const;
   // If false, an estimate of `replaced_bytes` suffices: they count only towards the history.
   bool limits_values() const;
   // In the order of the writes. `replaced_bytes`: the size of the current value, if the key has
@@ -26,11 +28,14 @@ class KeyspaceGrowth {
   void Add(const BulkRow& row, std::optional<size_t> replaced_bytes);
   // FAILED_PRECONDITION if a write would meet a quota. `change` is a noun, such as "undo".
   absl::Status Check(const std::string& change) const;
+  // For an atomic change: RESOURCE_EXHAUSTED if the stores would refuse its net effect.
+  absl::Status CheckNetEffect() const;
 
  private:
   struct Quota {
     v1::ListQuotasResponse::Entry usage;  // after the writes so far
     std::string problem;                  // of the last put that would be refused
+    uint64_t live_before = 0;
   };
 
   std::vector<Quota> quotas_;
