@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "proto/types/cluster_identity.h"
+#include "raft/rocks/spare_time.h"
 #include "server/daemon/disk/erased_group.h"
 
 namespace kvd::server {
@@ -33,6 +34,7 @@ void DiskRoom::Stop() {
 }
 
 void DiskRoom::StopWorker() {
+  raft::Hurry hurry;
   CancelCompactions(databases_->log(), databases_->engine());
   worker_.Stop();
 }

@@ -18,11 +18,16 @@ constexpr Duration kBlobPassInterval = std::chrono::seconds(5);
 // Compactions that look for garbage may find none, so their average rate is limited.
 constexpr uint64_t kExaminedBytesPerSecond = 1 << 20;
 constexpr int kExaminationBackoffMax = 32;
+constexpr uint64_t kUnhurriedGrowthMin = 256 << 20;
 
 // Each examination flushes, which creates a blob file. A trickle of new values must not cause one.
 bool Changed(uint64_t live_bytes_before, uint64_t live_bytes) {
   constexpr uint64_t kGrowthMin = 1 << 20;
   return live_bytes < live_bytes_before || live_bytes >= live_bytes_before + kGrowthMin;
+}
+
+uint64_t BlobFileBytes(const storage::RocksEngine& engine) {
+  return engine.Property("rocksdb.total-blob-file-size");
 }
 
 uint64_t LiveBlobBytes(const storage::RocksEngine& engine) {
@@ -49,6 +54,8 @@ void LargeValues::Watch(const Conditions& now) {
       }
     }));
   }
+  if (collecting_ && !hurry_ && BlobFileBytes(*databases_->engine()) >= hurry_from_bytes_)
+    hurry_.emplace();
   // While space is short, the Reclaimer collects the garbage.
   if (!collecting_ && now.spare_bytes > 0 && loop_->Now() >= next_pass_) CollectGarbage();
 }
@@ -56,7 +63,9 @@ void LargeValues::Watch(const Conditions& now) {
 void LargeValues::CollectGarbage() {
   storage::RocksEngine* engine = databases_->engine();
   next_pass_ = loop_->Now() + kBlobPassInterval;
-  if (engine->Property("rocksdb.total-blob-file-size") == 0) return;
+  uint64_t file_bytes = BlobFileBytes(*engine);
+  if (file_bytes == 0) return;
+  hurry_from_bytes_ = file_bytes + std::max(file_bytes / 4, kUnhurriedGrowthMin);
   uint64_t sequence = engine->db()->GetLatestSequenceNumber();
   if (Changed(examined_live_bytes_, LiveBlobBytes(*engine))) backoff_ = 1;
   examining_ = sequence != examined_sequence_ && loop_->Now() >= examined_at_ + backoff_ * pause_;
@@ -75,6 +84,7 @@ void LargeValues::CollectGarbage() {
 
 void LargeValues::OnCollected(uint64_t examined_bytes) {
   collecting_ = false;
+  hurry_.reset();
   next_pass_ = loop_->Now() + kBlobPassInterval;
   storage::RocksEngine* engine = databases_->engine();
   if (examining_) {

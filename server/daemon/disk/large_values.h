@@ -5,10 +5,12 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "proto/foundation/runtime/loop.h"
 #include "proto/foundation/runtime/worker.h"
+#include "raft/rocks/spare_time.h"
 #include "server/daemon/disk/databases.h"
 
 namespace kvd::server {
@@ -41,6 +43,9 @@ class LargeValues {
       std::make_shared<std::atomic<uint64_t>>();
   bool collecting_ = false;
   bool examining_ = false;  // the running pass looks for garbage
+  // A pass uses spare CPU time, until the blob files have grown to this size.
+  uint64_t hurry_from_bytes_ = 0;
+  std::optional<raft::Hurry> hurry_;
   MonotonicTime next_pass_ = kLongAgo;
   // Of the last pass that looked for garbage: RocksDB's last write before it, its end, the live
   // blob bytes then, and the pause that its compactions require.

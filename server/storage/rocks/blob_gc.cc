@@ -8,7 +8,6 @@
 #include <utility>
 #include <vector>
 
-#include "raft/rocks/spare_time.h"
 #include "server/storage/engine/checked_iterator.h"
 
 namespace kvd::storage {
@@ -71,7 +70,6 @@ bool CompactKeys(rocksdb::DB* db, rocksdb::CompactRangeOptions options, const ro
 }  // namespace
 
 bool BlobGc::Step(uint64_t spare_bytes) {
-  raft::Hurry hurry;
   if (!std::exchange(planned_, true)) return Plan();
   if (steps_.empty()) return Relocate(spare_bytes);
   CompactionStep step = std::move(steps_.front());
