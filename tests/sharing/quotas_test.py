@@ -140,6 +140,19 @@ class Quotas(unittest.TestCase):
             self.assertIn(REFUSAL, self.ctl(*restore, *flags, code=5))
         self.assertEqual(self.count("r/"), 50)
 
+    def test_an_undo_that_does_not_fit_is_refused_in_a_dry_run_too(self):
+        self.load("u/t/", range(120))
+        large = self.store.json("put", "mark", "1")[0]["version_text"]
+        self.load("u/t/", range(90), "--replace")
+        small = self.store.json("put", "mark", "1")[0]["version_text"]
+        self.load("u/t/", range(200, 250), "--replace")
+        self.ctl("quota", "set", "u/", "1MiB")
+        self.usage("u/")
+        self.ctl("undo", "u/", "--to", small, "--dry-run")
+        for flags in (["--dry-run"], []):
+            self.assertIn(REFUSAL, self.ctl("undo", "u/", "--to", large, *flags, code=5))
+        self.assertEqual(self.count("u/"), 50)
+
     def test_nested_quotas_and_a_change_that_shrinks_a_full_prefix(self):
         self.load("n/in/", range(300))
         self.ctl("quota", "set", "n/", "1GiB")

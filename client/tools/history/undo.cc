@@ -33,6 +33,7 @@ class Reversion {
     absl::Status status = reader_.Settle(options_.range, options_.to);
     if (status.ok() && options_.until != 0) status = PrepareLimit();
     if (status.ok() && etcd) status = CheckKeyspacesFit(*etcd);
+    if (status.ok() && options_.dry_run) status = CheckPrefixesFit();
     if (status.ok()) status = RevertInBulk();
     if (status.ok() && etcd) status = RevertInBatches(*etcd);
     for (const SinglePut& put : single_puts_) {
@@ -184,12 +185,9 @@ class Reversion {
     return absl::OkStatus();
   }
 
-  absl::Status CheckKeyspacesFit(const KeyRange& range) {
-    auto growth = backup::KeyspaceGrowth::Read(stores_, range);
-    if (!growth.ok() || !growth->has_quotas()) return growth.status();
-    RangeComparison comparison(&reader_, range, options_.to, options_.until);
+  absl::Status AddGrowth(RangeComparison comparison, backup::KeyspaceGrowth* growth) const {
     if (absl::Status advanced = comparison.AdvanceToNow(); !advanced.ok()) return advanced;
-    absl::Status status = comparison.ForEach([&](const ChangedKey& changed) {
+    return comparison.ForEach([&](const ChangedKey& changed) {
       UndoAction action = UndoActionFor(changed, comparison.until());
       auto replaced = changed.after ? std::optional(changed.after->value.size()) : std::nullopt;
       if (action == UndoAction::kPut)
@@ -198,7 +196,25 @@ class Reversion {
         growth->Add({.key = changed.key, .deletes = true}, replaced);
       return backup::CheckNotCancelled(options_.cancel);
     });
+  }
+
+  absl::Status CheckKeyspacesFit(const KeyRange& range) {
+    auto growth = backup::KeyspaceGrowth::Read(stores_, range);
+    if (!growth.ok() || !growth->has_quotas()) return growth.status();
+    absl::Status status = AddGrowth({&reader_, range, options_.to, options_.until}, &*growth);
     return status.ok() ? growth->Check("undo") : status;
+  }
+
+  // For a dry run. The stores make this check when a bulk change commits.
+  absl::Status CheckPrefixesFit() {
+    auto growth = backup::KeyspaceGrowth::Read(stores_, options_.range);
+    if (!growth.ok() || !growth->limits_values()) return growth.status();
+    for (const KeyRange& part : backup::BulkPartsOf(options_.range)) {
+      absl::Status status =
+          AddGrowth({&reader_, part, options_.to, options_.until, reverted_}, &*growth);
+      if (!status.ok()) return status;
+    }
+    return growth->CheckNetEffect();
   }
 
   // After a conflict, the keys of the applied batches no longer differ.
