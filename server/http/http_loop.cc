@@ -45,6 +45,13 @@ void EnableKeepalive(int fd) {
   set(IPPROTO_TCP, TCP_KEEPCNT, 4);
 }
 
+// Otherwise a socket becomes writable only after megabytes have left, and a client that reads
+// slowly would count as stalled.
+void LimitUnsentBytes(int fd) {
+  constexpr int kBytes = 128 << 10;
+  setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &kBytes, sizeof kBytes);
+}
+
 std::optional<std::string> CertifiedName(const SSL* ssl) {
   const X509* certificate = SSL_get0_peer_certificate(ssl);
   if (certificate == nullptr) return std::nullopt;
@@ -191,6 +198,7 @@ class AsioLoop final : public HttpLoop {
 
   std::unique_ptr<HttpSocket> Adopt(int fd, const PortSecurity* security) override {
     EnableKeepalive(fd);
+    LimitUnsentBytes(fd);
     TcpSocket socket(context_);
     if (!AssignDescriptor(&socket, fd)) return nullptr;
     return std::make_unique<AsioSocket>(std::move(socket), security->tls.get());
