@@ -53,7 +53,8 @@ void Pauses::AddResponse(size_t bytes, bool pauses, MonotonicTime now, Account* 
 }
 
 void Pauses::AddWrite(Duration latency, MonotonicTime now, Account* account) {
-  account->paused_until = now + std::min(3 * latency, kPauseMax);
+  account->write_latency = std::max(std::min(latency, kPauseMax), account->write_latency * 7 / 8);
+  account->paused_until = now + std::min(3 * account->write_latency, kPauseMax);
 }
 
 }  // namespace kvd::admission

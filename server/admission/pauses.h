@@ -33,6 +33,8 @@ class Pauses {
     int64_t period = 0;
     MonotonicTime present_until = kLongAgo;
     MonotonicTime paused_until = kLongAgo;
+    // Of large writes. It falls slowly, so that flushes and compactions catch up after a slow one.
+    Duration write_latency{};
   };
 
   struct Turn {

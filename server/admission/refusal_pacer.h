@@ -19,13 +19,16 @@ class RefusalPacer {
 
   // The caller must have freed the request, which had `bytes`.
   void Add(size_t bytes, Task refuse) {
-    constexpr Duration kPerCall = milliseconds(1), kPerByte = std::chrono::nanoseconds(50);
+    constexpr Duration kPerCall = milliseconds(2), kPerByte = std::chrono::nanoseconds(50);
     constexpr Duration kDelayMax = std::chrono::seconds(5);
     if (delayed_.size() >= calls_max_) return refuse();
     MonotonicTime now = loop_->Now();
-    MonotonicTime due = (delayed_.empty() ? now : delayed_.back().first) + kPerCall +
-                        kPerByte * static_cast<int64_t>(bytes);
-    delayed_.emplace_back(std::min(due, now + kDelayMax), std::move(refuse));
+    MonotonicTime last = delayed_.empty() ? now : delayed_.back().first;
+    // The spacing shrinks near the longest delay. Refusals that left together would return as a
+    // burst of calls.
+    Duration spacing =
+        std::min(kPerCall + kPerByte * static_cast<int64_t>(bytes), (now + kDelayMax - last) / 16);
+    delayed_.emplace_back(last + spacing, std::move(refuse));
     if (timer_ == nullptr) SendUntil(now);
   }
 
