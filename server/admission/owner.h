@@ -53,12 +53,16 @@ struct Owner {
   bool has_backlog() const {
     return waiting > 0 || !memory.waiting.empty() || !memory.waiting_for_overdraft.empty();
   }
+  // Twins share the loop time, the pauses and the write window of the one that is not forwarded.
+  Owner& principal() { return kind == OwnerKind::kForwarded && twin != nullptr ? *twin : *this; }
 
   OwnerKind kind = OwnerKind::kConnection;
   std::string name;
   uint64_t id = 0;  // a hash of the kind and the name, equal on all stores; never 0
   std::map<std::string, ConnectionPtr, std::less<>> connections;  // by address
   Usage past_usage;                                               // of forgotten connections
+  // The direct and the forwarded requests of one party have two owners, which are twins.
+  Owner* twin = nullptr;
 
   // By WorkClass: the connections that have waiting tasks, in the order of their turns.
   std::array<std::list<Connection*>, kWorkClasses> turns;

@@ -1,7 +1,9 @@
 #include "server/admission/owner_table.h"
 
+#include <cstring>
 #include <utility>
 
+#include "proto/foundation/base/check.h"
 #include "proto/foundation/encoding/crc64.h"
 
 namespace kvd::admission {
@@ -21,6 +23,8 @@ const ConnectionPtr& OwnerTable::Find(OwnerKind kind, std::string_view name,
     owner->id = (Crc64(name) << 3) | (static_cast<uint64_t>(kind) + 1);
     by_id_[owner->id] = owner.get();
     found = owners_.emplace(Owners::key_type(kind, owner->name), owner).first;
+    owner->twin = FindTwin(*owner);
+    if (owner->twin != nullptr) owner->twin->twin = owner.get();
   }
   auto& connections = found->second->connections;
   auto connection = connections.find(address);
@@ -33,6 +37,19 @@ const ConnectionPtr& OwnerTable::Find(OwnerKind kind, std::string_view name,
   connection->second->idle_seconds = 0;
   last_found_ = &connection->second;
   return connection->second;
+}
+
+Owner* OwnerTable::FindTwin(const Owner& owner) const {
+  if (owner.kind != OwnerKind::kForwarded) {
+    auto found = owners_.find({OwnerKind::kForwarded, ForwardedName(owner.id)});
+    return found != owners_.end() && found->second->twin == nullptr ? found->second.get() : nullptr;
+  }
+  uint64_t id = 0;
+  KVD_CHECK(owner.name.size() == sizeof id);
+  std::memcpy(&id, owner.name.data(), sizeof id);
+  auto found = by_id_.find(id);
+  bool direct = found != by_id_.end() && found->second->kind != OwnerKind::kForwarded;
+  return direct ? found->second : nullptr;
 }
 
 Connection* OwnerTable::FindById(uint64_t id) const {
@@ -63,6 +80,7 @@ void OwnerTable::Sweep() {
     bool named = owner.kind == OwnerKind::kUser || owner.kind == OwnerKind::kKeyspace;
     if (used || named) return false;
     by_id_.erase(owner.id);
+    if (owner.twin != nullptr) owner.twin->twin = nullptr;
     if (owner.kind == OwnerKind::kConnection) past_anonymous_usage_.Add(owner.past_usage);
     return true;
   });
@@ -73,6 +91,7 @@ void OwnerTable::Clear() {
   by_id_.clear();
   for (const auto& [key, owner] : std::exchange(owners_, {})) {
     owner->turns = {};
+    owner->twin = nullptr;
     for (const auto& [address, connection] : std::exchange(owner->connections, {})) {
       for (std::list<Task>& tasks : connection->waiting) std::list<Task>().swap(tasks);
     }

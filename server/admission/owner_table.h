@@ -9,6 +9,11 @@
 
 namespace kvd::admission {
 
+// The name of the owner of forwarded requests. It points into `id`, the ID of their direct owner.
+inline std::string_view ForwardedName(const uint64_t& id) {
+  return {reinterpret_cast<const char*>(&id), sizeof id};
+}
+
 class OwnerTable {
  public:
   // The name in a key points into its owner.
@@ -27,8 +32,10 @@ class OwnerTable {
   const Usage& past_anonymous_usage() const { return past_anonymous_usage_; }
 
  private:
+  Owner* FindTwin(const Owner& owner) const;
+
   Owners owners_;
-  std::map<uint64_t, const Owner*> by_id_;
+  std::map<uint64_t, Owner*> by_id_;
   const ConnectionPtr* last_found_ = nullptr;  // since the last sweep
   size_t connections_ = 0;
   Usage past_anonymous_usage_;

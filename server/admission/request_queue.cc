@@ -22,6 +22,11 @@ size_t WriteUnits(const RequestQueue::Slot& slot) {
 
 size_t RecentWrites(const Owner& owner) { return owner.recent_writes[0] + owner.recent_writes[1]; }
 
+// Each twin can always use half of the window: the other's writes may wait for another store.
+size_t WindowOf(const Owner& owner, size_t limit) {
+  return owner.twin == nullptr ? limit : limit - std::min(RecentWrites(*owner.twin), limit / 2);
+}
+
 // The stream of another store only queues its items for their owners.
 bool IsRelay(const Owner& owner) {
   return owner.kind == OwnerKind::kForwarded &&
@@ -49,15 +54,15 @@ ConnectionPtr RequestQueue::Connect(OwnerKind kind, std::string_view name,
 }
 
 ConnectionPtr RequestQueue::ConnectForwarded(uint64_t owner, std::string_view address) {
-  return Connect(OwnerKind::kForwarded, {reinterpret_cast<const char*>(&owner), sizeof owner},
-                 address);
+  return Connect(OwnerKind::kForwarded, ForwardedName(owner), address);
 }
 
 bool RequestQueue::HasCapacity(const Owner& owner, WorkClass work) const {
   if (work == WorkClass::kContinuation) return true;
   if (work == WorkClass::kRenewal) return owner.renewals < kRenewalsMax;
   if (owner.running == 0) return true;
-  if (work == WorkClass::kWrite && RecentWrites(owner) >= window_.limit()) return false;
+  if (work == WorkClass::kWrite && RecentWrites(owner) >= WindowOf(owner, window_.limit()))
+    return false;
   size_t share = std::max(options_.requests_min, options_.requests / active_);
   return owner.running < share && owner.running_bytes < options_.bytes_each * share;
 }
@@ -74,13 +79,17 @@ size_t RequestQueue::NextClass(const Owner& owner) const {
   return kWorkClasses;
 }
 
+bool RequestQueue::IsPaused(Owner* owner) const {
+  MonotonicTime until = owner->principal().pace.paused_until;
+  return until > turn_.began && !draining_ && until > Now();
+}
+
 void RequestQueue::Schedule(Owner* owner) {
   if (owner->scheduled || owner->waiting == 0 || draining_ || NextClass(*owner) == kWorkClasses)
     return;
   owner->scheduled = true;
-  if (owner->pace.paused_until <= turn_.began || owner->pace.paused_until <= Now())
-    return MakeReady(owner);
-  auto added = paused_.emplace(owner->pace.paused_until, owner);
+  if (!IsPaused(owner)) return MakeReady(owner);
+  auto added = paused_.emplace(owner->principal().pace.paused_until, owner);
   if (added == paused_.begin()) EndPauses();
 }
 
@@ -94,8 +103,9 @@ void RequestQueue::EndPauses() {
 }
 
 void RequestQueue::MakeReady(Owner* owner) {
-  owner->loop_time = std::max(owner->loop_time, virtual_time_);
-  ready_.emplace(owner->loop_time, arrivals_++, owner);
+  Duration& loop_time = owner->principal().loop_time;
+  loop_time = std::max(loop_time, virtual_time_);
+  ready_.emplace(loop_time, arrivals_++, owner);
   if (on_ready_) on_ready_();
 }
 
@@ -169,13 +179,15 @@ void RequestQueue::PaceLargeWrite(Owner* owner, const Slot& slot) const {
       !owner->has_backlog())
     return;
   MonotonicTime now = Now();
-  if (pauses_.IsShared(owner->id, owner->pace, slot.began))
-    Pauses::AddWrite(now - slot.began, now, &owner->pace);
+  Owner& principal = owner->principal();
+  if (pauses_.IsShared(principal.id, principal.pace, slot.began))
+    Pauses::AddWrite(now - slot.began, now, &principal.pace);
 }
 
 void RequestQueue::PaceLargeResponse(Owner* owner, size_t bytes) const {
-  bool pauses = owner->has_backlog() && pauses_.IsShared(owner->id, owner->pace, turn_.began);
-  Pauses::AddResponse(bytes, pauses, Now(), &owner->pace);
+  Owner& principal = owner->principal();
+  bool pauses = owner->has_backlog() && pauses_.IsShared(principal.id, principal.pace, turn_.began);
+  Pauses::AddResponse(bytes, pauses, Now(), &principal.pace);
 }
 
 Task RequestQueue::TakeTask(Owner* owner, size_t work) {
@@ -191,21 +203,22 @@ Task RequestQueue::TakeTask(Owner* owner, size_t work) {
 }
 
 void RequestQueue::RunTurn(Owner* owner, size_t work) {
-  turn_ = {.owner = owner->id, .began = loop_->Now()};
+  Owner& principal = owner->principal();
+  turn_ = {.owner = principal.id, .began = loop_->Now()};
   turn_length_ =
-      pauses_.IsShared(owner->id, owner->pace, turn_.began) ? Pauses::kSharedTurn : kTurn;
+      pauses_.IsShared(principal.id, principal.pace, turn_.began) ? Pauses::kSharedTurn : kTurn;
   TakeTask(owner, work)();
   turn_.took = loop_->Now() - turn_.began;
   turn_.waiting = owner->waiting;
   turn_.has_backlog = owner->has_backlog();
-  owner->loop_time += std::max(turn_.took, kTurnMin);
-  if (!IsRelay(*owner)) pauses_.EndTurn(turn_, &owner->pace);
+  principal.loop_time += std::max(turn_.took, kTurnMin);
+  if (!IsRelay(*owner)) pauses_.EndTurn(turn_, &principal.pace);
 }
 
 void RequestQueue::RunOne() {
-  Owner* owner = std::get<Owner*>(ready_.top());
+  auto [loop_time, arrival, owner] = ready_.top();
   ready_.pop();
-  virtual_time_ = owner->loop_time;
+  virtual_time_ = loop_time;
   // The share may have become smaller since the owner was scheduled.
   if (size_t work = NextClass(*owner); work != kWorkClasses) RunTurn(owner, work);
   owner->scheduled = false;
@@ -219,8 +232,14 @@ void RequestQueue::AdjustWindow() {
   std::vector<WriteWindow::Sample> samples;
   samples.reserve(writers_.size());
   for (Owner* owner : writers_) {
+    bool has_twin = owner->twin != nullptr && owner->twin->writer_periods > 0;
+    if (has_twin && owner != &owner->principal()) continue;
+    samples.push_back(owner->writes);
+    if (has_twin) samples.back().Add(owner->twin->writes);
+  }
+  for (Owner* owner : writers_) {
     if (new_epoch) owner->recent_writes[epoch_ % 2] = 0;
-    samples.push_back(std::exchange(owner->writes, {.peak = RecentWrites(*owner)}));
+    owner->writes = {.peak = RecentWrites(*owner)};
     --owner->writer_periods;
   }
   window_.Adjust(samples);

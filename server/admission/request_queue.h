@@ -108,6 +108,7 @@ class RequestQueue : public std::enable_shared_from_this<RequestQueue> {
   void RunTurn(Owner* owner, size_t work);
   void PaceLargeWrite(Owner* owner, const Slot& slot) const;
   void PaceLargeResponse(Owner* owner, size_t bytes) const;
+  bool IsPaused(Owner* owner) const;
   void EndPauses();
   void NoteActivity(const Owner& owner, bool was_active);
   void AdjustWindow();

@@ -21,6 +21,13 @@ class WriteWindow {
 
   // One owner's writes during one period. Sizes are in puts of a small value.
   struct Sample {
+    void Add(const Sample& other) {
+      peak += other.peak;
+      completed += other.completed;
+      count += other.count;
+      latency += other.latency;
+    }
+
     size_t peak = 0;       // in flight
     size_t completed = 0;  // successfully
     int64_t count = 0;     // the number of those writes

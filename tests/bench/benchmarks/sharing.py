@@ -41,13 +41,17 @@ def quiet_user(seconds: int = 10, memory_mb: int = 256, only: str = "", programs
 def fair_shares(seconds: float = 6.0, programs: str = "") -> Rows:
     """Two users who both saturate the cluster."""
     with SharedCluster(4096, programs) as stores:
+        def compare(target: str, workload: str, loud_nodes: list[int]) -> list[float]:
+            clients = [("admin", 64, 1)] + [("loud", 6000 // len(loud_nodes), n) for n in loud_nodes]
+            loads = [stores.tool(user, node=node, json=True, target=target, workload=workload,
+                                 keys=10_000, in_flight=in_flight, seconds=seconds,
+                                 warmup=seconds / 3) for user, in_flight, node in clients]
+            light, *loud = (result_of(load)["ops_per_second"] for load in loads)
+            return [light, sum(loud), 100 * min(light, sum(loud)) / max(1, light + sum(loud))]
         for api, target in APIS.items():
             for workload in ("put", "get"):
-                loads = [stores.tool(user, json=True, target=target, workload=workload, keys=10_000,
-                                     in_flight=in_flight, seconds=seconds, warmup=seconds / 3)
-                         for user, in_flight in (("admin", 64), ("loud", 6000))]
-                rates = [result_of(load)["ops_per_second"] for load in loads]
-                yield [f"{api}, {workload}s", *rates, 100 * min(rates) / max(1, sum(rates))]
+                yield [f"{api}, {workload}s", *compare(target, workload, [1])]
+        yield ["etcd's API, puts; the 6,000 at all stores", *compare("etcd", "put", [1, 2, 3])]
 
 
 @benchmark("Puts", "Best rate, per second", "Offered ten times that", "Ratio", minutes=3,

@@ -26,15 +26,17 @@ class ModelServer {
   void Elapse(Duration time) { scheduler.RunUntil(scheduler.now() + time); }
 
   // Writes are applied in order, 20,000 a second, and then take a round trip.
-  void Write(const std::string& user, int in_flight) {
+  void Write(const std::string& user, int in_flight, bool forwarded = false) {
     for (int i = 0; i < in_flight && !stopping; ++i) {
       TicketPtr ticket = Open(user);
-      ticket->Admit(WriteCost(1, 100), [this, ticket, user] {
+      if (forwarded)
+        ticket = std::make_shared<Ticket>(queue->ConnectForwarded(ticket->owner().id, "a store"));
+      ticket->Admit(WriteCost(1, 100), [=, this] {
         applied_until_ = std::max(applied_until_, scheduler.now()) + microseconds(50);
-        scheduler.At(applied_until_ + round_trip_, [this, ticket, user] {
+        scheduler.At(applied_until_ + round_trip_, [=, this] {
           ticket->ReleaseSlot(true);
           ++completed[user];
-          scheduler.After(microseconds(500), [this, user] { Write(user, 1); });
+          scheduler.After(microseconds(500), [=, this] { Write(user, 1, forwarded); });
         });
       });
     }
@@ -120,9 +122,11 @@ TEST(AdmissionSim, NobodyStarvesMemoryIsBoundedAndAllIsReturned) {
   }
 }
 
-std::map<std::string, int> WritesPerSecond(Duration round_trip, int of_a, int of_b) {
+std::map<std::string, int> WritesPerSecond(Duration round_trip, int of_a, int of_b,
+                                           int forwarded_of_a = 0) {
   ModelServer server(1, round_trip);
   server.Write("a", of_a);
+  server.Write("a", forwarded_of_a, /*forwarded=*/true);
   server.Write("b", of_b);
   server.Elapse(seconds(8));
   server.completed.clear();
@@ -132,6 +136,12 @@ std::map<std::string, int> WritesPerSecond(Duration round_trip, int of_a, int of
 
 TEST(AdmissionSim, SaturatingWritersGetSimilarShares) {
   auto rates = WritesPerSecond(milliseconds(1), 6000, 64);
+  EXPECT_GT(rates["a"] + rates["b"], 19'000);
+  EXPECT_GT(std::min(rates["a"], rates["b"]), 8'000);
+}
+
+TEST(AdmissionSim, WritesThroughAnotherStoreGetNoSecondShare) {
+  auto rates = WritesPerSecond(milliseconds(1), 3000, 64, /*forwarded_of_a=*/3000);
   EXPECT_GT(rates["a"] + rates["b"], 19'000);
   EXPECT_GT(std::min(rates["a"], rates["b"]), 8'000);
 }

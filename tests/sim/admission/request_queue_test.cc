@@ -139,6 +139,27 @@ TEST_F(RequestQueueTest, MoreConnectionsGiveNoLargerShare) {
   EXPECT_EQ(Run(), "a1ba2ba3ba1b");
 }
 
+TEST_F(RequestQueueTest, ForwardedRequestsShareTheTimeButNotTheSlotsOfTheirOwner) {
+  auto forwarded = [this](WorkClass work) {
+    auto ticket =
+        std::make_shared<Ticket>(queue_->ConnectForwarded(TicketOf("a")->owner().id, "a store"));
+    ticket->Admit({work}, [this, ticket] {
+      loop_.Skip(std::chrono::microseconds(10));
+      started_ += "f";
+    });
+  };
+  for (int i = 0; i < 40; ++i) {
+    Ask("a", 10, 1, WorkClass::kContinuation);
+    Ask("b", 10, 1, WorkClass::kContinuation);
+    forwarded(WorkClass::kContinuation);
+  }
+  EXPECT_GE(std::ranges::count(Run().substr(0, 60), 'b'), 28);
+  for (int i = 0; i < 20; ++i) Ask("a");
+  EXPECT_EQ(Run(), "aaaaaaaa");
+  forwarded(WorkClass::kRead);
+  EXPECT_EQ(Run(), "f");
+}
+
 TEST_F(RequestQueueTest, RenewalsPassTheirOwnersRequestsUpToABound) {
   for (int i = 0; i < 20; ++i) Ask("a");
   Run();
