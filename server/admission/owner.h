@@ -63,6 +63,7 @@ struct Owner {
   Usage past_usage;                                               // of forgotten connections
   // The direct and the forwarded requests of one party have two owners, which are twins.
   Owner* twin = nullptr;
+  size_t read_bytes = 0;  // as Connection::read_bytes, for all connections; starts at 0
 
   // By WorkClass: the connections that have waiting tasks, in the order of their turns.
   std::array<std::list<Connection*>, kWorkClasses> turns;
@@ -90,6 +91,7 @@ struct Connection {
   // The estimate rises to a larger response immediately, and falls by an eighth with a smaller one.
   void NoteRead(size_t bytes) {
     read_bytes = std::max(bytes, read_bytes - read_bytes / 8);
+    owner->read_bytes = std::max(bytes, owner->read_bytes - owner->read_bytes / 8);
     last_read_bytes = bytes;
   }
   // Adds the expected response.

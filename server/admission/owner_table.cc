@@ -32,6 +32,7 @@ const ConnectionPtr& OwnerTable::Find(OwnerKind kind, std::string_view name,
     connection = connections.emplace(address, std::make_shared<Connection>()).first;
     connection->second->owner = found->second;
     connection->second->address = address;
+    connection->second->last_read_bytes = found->second->read_bytes;
     ++connections_;
   }
   connection->second->idle_seconds = 0;

@@ -125,6 +125,11 @@ void RequestQueue::Resume(uint64_t owner, Task task) {
   connection != nullptr ? Add(connection, WorkClass::kContinuation, std::move(task)) : task();
 }
 
+bool RequestQueue::HasLargeReads(uint64_t owner) const {
+  const Connection* connection = table_.FindById(owner);
+  return connection != nullptr && connection->owner->read_bytes >= kLargeMessageBytes;
+}
+
 RequestQueue::Slot RequestQueue::Begin(Owner* owner, const Cost& cost) {
   Slot slot{cost.work, static_cast<uint32_t>(cost.requests), static_cast<uint32_t>(cost.bytes),
             epoch_, turn_.began};

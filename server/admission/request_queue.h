@@ -67,6 +67,8 @@ class RequestQueue : public std::enable_shared_from_this<RequestQueue> {
   void Add(Connection* connection, WorkClass work, Task task);
   // Runs further work of a request in a turn of the owner with this ID, or now if it is unknown.
   void Resume(uint64_t owner, Task task);
+  // Whether recent reads of the owner with this ID had large responses.
+  bool HasLargeReads(uint64_t owner) const;
   bool HasCapacity(const Owner& owner, WorkClass work) const;
   // Within a task. Each slot must be passed to End once.
   Slot Begin(Owner* owner, const Cost& cost);

@@ -54,6 +54,17 @@ std::optional<ReadPoint> GroupReads::TryPrepare(const ReadSpec& spec) {
   return PointFor(replica_.meta.clock, *ticket);
 }
 
+std::optional<ReadPoint> GroupReads::Renew(const ReadSpec& spec, const ReadPoint& point) const {
+  KVD_CHECK_LOOP(replica_.loop);
+  KVD_CHECK(point.ticket.has_value());
+  if (!replica_.EngineIsCurrent() || replica_.meta.applied.index < point.ticket->index)
+    return std::nullopt;
+  bool fixed = spec.consistency == Consistency::kSnapshot && spec.timestamp;
+  if (!fixed) return PointFor(replica_.meta.clock, *point.ticket);
+  if (point.at < replica_.meta.floor || point.at > replica_.meta.clock) return std::nullopt;
+  return point;
+}
+
 bool GroupReads::Confirm(const ReadPoint& point) const {
   KVD_CHECK_LOOP(replica_.loop);
   return !point.ticket.has_value() || replica_.host->Confirm(replica_.group, *point.ticket);

@@ -41,6 +41,10 @@ class GroupReads {
   void Prepare(const ReadSpec& spec, ReadPointCallback callback);
   // The same, if the point is known without waiting.
   std::optional<ReadPoint> TryPrepare(const ReadSpec& spec);
+  // The point for reading later than the callback of Prepare. Its timestamp follows the clock,
+  // because a shard may have arrived meanwhile. None: prepare again. Requires: `point` has a
+  // ticket.
+  std::optional<ReadPoint> Renew(const ReadSpec& spec, const ReadPoint& point) const;
   // Whether the data read at the point may be returned. If not, prepare again with kReadIndex.
   bool Confirm(const ReadPoint& point) const;
 

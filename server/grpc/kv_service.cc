@@ -176,8 +176,7 @@ void KvService::Start(grpc::ServerCompletionQueue* queue, Gate* gate) {
   queue_ = queue;
   gate_ = gate;
   if (round_trips_) Duty();
-  dispatcher_->set_resume(
-      std::bind_front(&admission::RequestQueue::Resume, requests_.shared_from_this()));
+  dispatcher_->set_requests(requests_.shared_from_this());
   UnaryServer<KvMethods> server{&service_, queue, {.stopped = &stopped_, .gate = gate, .ahead = 4}};
 #define KVD_ROUTE_PIPELINE(server, Method, Request, Response) \
   ServeItem<kv::Method>(server, KVD_ACCEPT(server, Method));

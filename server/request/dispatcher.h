@@ -25,6 +25,10 @@
 #include "server/request/txn/turns.h"
 #include "server/request/watch/change_polls.h"
 
+namespace kvd::admission {
+class RequestQueue;
+}
+
 namespace kvd::service {
 
 using ItemCallback = std::function<void(ResponseItem)>;
@@ -69,9 +73,10 @@ class Dispatcher {
 
   // For groups on other loops of this store. Without it there are none.
   void set_loop_switch(LoopSwitch* loops) { loops_ = loops; }
-  // Schedules the rest of a range read after a wait for the disk. Without it, the read continues
-  // immediately.
-  void set_resume(std::function<void(uint64_t owner, Task)> resume) { resume_ = std::move(resume); }
+  // Gives turns to large reads that have waited. Without it, they continue immediately.
+  void set_requests(std::shared_ptr<admission::RequestQueue> requests) {
+    requests_ = std::move(requests);
+  }
 
   // Answers a get for a group on this loop, if that needs nobody else: the group may answer now,
   // and all that it takes is in memory. Whether it did.
@@ -131,6 +136,7 @@ class Dispatcher {
     std::shared_ptr<Pieces> pieces;            // of files that it reads; null: nothing was missing
     std::optional<lease::Office> office;       // a write: only while it lasts
     bool in_turn = false;                      // a read that has waited for its turn
+    bool preparing = false;                    // a read, during the call of GroupReads::Prepare
     bool needs_leader = false;                 // a read that a follower could not serve
     MonotonicTime leader_deadline = kLongAgo;  // if it has waited for a leader
     MonotonicTime forwarded_at = kLongAgo;     // of a write, before any retry
@@ -194,8 +200,6 @@ class Dispatcher {
 
   // Whether the request now waits for a new leader of the group, until `until` at the latest.
   bool AwaitLeader(const RequestPtr& request, GroupId group, MonotonicTime until);
-  // Dispatches the request again, or refuses it if the store is stopping.
-  Task Redispatch(const RequestPtr& request);
   void Hold(const RequestPtr& request, absl::Status late);
   void ResumeHeld();
   // The group here does not serve `key`: waits, goes on elsewhere, or refuses.
@@ -224,6 +228,18 @@ class Dispatcher {
   void EndAwaiting(AwaitingId id);
   absl::Status ReadEtcd(const RequestItem& item, const Route& route, ResponseItem* out) const;
 
+  // dispatcher_resume.cc
+  // Whether a read that has waited may be large enough to need another turn of its owner.
+  bool NeedsTurn(const Request& request) const;
+  // Runs `task`, or refuses the request if the dispatcher has been destroyed.
+  Task UnlessStopped(const RequestPtr& request, Task task);
+  // Dispatches the request again, or refuses it if the store is stopping.
+  Task Redispatch(const RequestPtr& request);
+  // Fetches the request's pieces, and dispatches it again. Only the file contents are reused.
+  void AwaitDisk(const RequestPtr& request, const Route& route);
+  void ReadInTurn(const RequestPtr& request, GroupId group, const shard::ReadSpec& spec,
+                  const shard::ReadPoint& point);
+
   // dispatcher_read.cc
   // As Answer, of whichever group has the key. If it can't, `pieces` has what it lacks in memory,
   // if that is why.
@@ -232,8 +248,6 @@ class Dispatcher {
                   std::shared_ptr<Pieces>* pieces);
   // What this store knows of the map.
   void Locate(const RequestItem& item, const ItemCallback& done);
-  // Has the request's pieces fetched, then begins anew with it: only what files say stays the same.
-  void AwaitDisk(const RequestPtr& request, const Route& route);
   absl::Status ReadAny(const RequestItem& item, const Route& route, Timestamp at,
                        ResponseItem* out) const;
   // Whether the read waits for its turn at a key.
@@ -262,7 +276,7 @@ class Dispatcher {
   Router* const router_;
   Forwarder* const forwarder_;
   LoopSwitch* loops_ = nullptr;
-  std::function<void(uint64_t, Task)> resume_;
+  std::shared_ptr<admission::RequestQueue> requests_;
   uint64_t forwarded_ = 0;
   std::shared_ptr<const HistoryView> history_ = std::make_shared<HistoryView>();
   bool watched_ = false;

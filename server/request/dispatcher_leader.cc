@@ -20,13 +20,6 @@ bool Dispatcher::AwaitLeader(const RequestPtr& request, GroupId group, Monotonic
   return waits;
 }
 
-Task Dispatcher::Redispatch(const RequestPtr& request) {
-  return [this, request] {
-    if (alive_ != nullptr) return Dispatch(request);
-    Refuse(request->item, Route(), absl::UnavailableError("the store is stopping"), request->done);
-  };
-}
-
 void Dispatcher::AwaitChanges(const RequestPtr& request, const Route& route) {
   watches_->Begin(route.group, request->item.changes(),
                   [this, alive = std::weak_ptr<bool>(alive_), request, route](auto changes) {

@@ -105,26 +105,6 @@ bool Dispatcher::AnswerFrom(const Route& route, const RequestItem& item, Respons
   return true;
 }
 
-void Dispatcher::AwaitDisk(const RequestPtr& request, const Route& route) {
-  KVD_FAULT_POINT(kReadAwaitsDisk);
-  if (route.here == nullptr) return Dispatch(request);
-  WaitsOf(request.get()).Begin(RequestWaits::kDisk, loop_->Now());
-  Task again = [this, alive = std::weak_ptr<bool>(alive_), request] {
-    if (!alive.expired()) return Dispatch(request);
-    ResponseItem out;
-    out.set_id(request->item.id());
-    SetError(absl::UnavailableError("the store is stopping"), &out);
-    request->done(std::move(out));
-  };
-  // A range can take milliseconds, which must count towards its owner's share of the loop.
-  if (resume_ &&
-      (request->item.has_scan() || etcd::ReadsRange(request->item.etcd_read().query()))) {
-    again = [resume = resume_, owner = HeaderOf(request->item)->owner(),
-             task = std::move(again)]() mutable { resume(owner, std::move(task)); };
-  }
-  route.here->disk().Fetch(request->pieces, std::move(again));
-}
-
 bool Dispatcher::AwaitTurn(const RequestPtr& request, const Route& route) {
   if (request->item.multi_get().turn_key().empty() || !route.here->leads()) return false;
   v1::MultiGetRequest* get = request->item.mutable_multi_get();
@@ -169,11 +149,15 @@ void Dispatcher::ExecuteRead(const RequestPtr& request, const Route& route, bool
   spec->of_leader = request->item.multi_get().tell_unchanged();
   spec->on_follower = FollowerMayServe(*request, route);
   BeginReplication(request.get(), route.here->host());
-  route.here->reads().Prepare(
-      *spec, [this, request, route](const absl::StatusOr<shard::ReadPoint>& point) {
-        if (point.ok()) EndReplication(request.get());
-        Read(request, route, point);
-      });
+  auto prepared = [this, request, route, spec = *spec](const auto& point) {
+    if (!point.ok()) return Read(request, route, point);
+    EndReplication(request.get());
+    bool defers = !request->preparing && point->ticket && NeedsTurn(*request);
+    defers ? ReadInTurn(request, route.group, spec, *point) : Read(request, route, point);
+  };
+  request->preparing = true;
+  route.here->reads().Prepare(*spec, std::move(prepared));
+  request->preparing = false;
 }
 
 // Later pages use this page's timestamp, so the whole range must be free of overdue keys.

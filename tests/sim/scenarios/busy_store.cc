@@ -14,10 +14,15 @@ class BusyStore::Item : public service::AdmittedItem {
 
  private:
   void Execute(RequestItem item, service::ItemCallback done) override {
+    executing_ = true;
     store_->Execute(std::move(item), std::move(done));
+    executing_ = false;
   }
   // The response is sent at 100 MB/s.
   void Respond(ResponseItem response) override {
+    DelayedReads& delayed = store_->delayed_reads_;
+    if (!executing_ && response.ByteSizeLong() >= admission::kLargeMessageBytes)
+      ++(store_->in_turn_ ? delayed.in_turns : delayed.outside_turns);
     store_->scheduler_->After(TimeToTransfer(response.ByteSizeLong(), 100'000'000),
                               [self = shared_from_this()] {});
     done_(std::move(response));
@@ -25,6 +30,7 @@ class BusyStore::Item : public service::AdmittedItem {
 
   BusyStore* const store_;
   const service::ItemCallback done_;
+  bool executing_ = false;
 };
 
 BusyStore::BusyStore(Scheduler* scheduler, SimNetwork* network, NodeStore* store,
@@ -34,6 +40,7 @@ BusyStore::BusyStore(Scheduler* scheduler, SimNetwork* network, NodeStore* store
       options_(options),
       queue_(std::make_shared<admission::RequestQueue>(loop(), options.queue)) {
   queue_->set_on_ready([this] { RunSoon(); });
+  store->node().dispatcher().set_requests(queue_);
   network->endpoints[store->id().value()].on_request = [this](service::RequestItem item,
                                                               service::ItemCallback done) {
     const v1::RequestHeader* header = service::HeaderOf(item);
@@ -86,8 +93,10 @@ void BusyStore::RunSoon() {
   runs_soon_ = true;
   loop()->Post([this] {
     runs_soon_ = false;
+    in_turn_ = true;
     for (Duration used{}; used < milliseconds(2) && queue_->ready(); used += options_.request)
       queue_->RunOne();
+    in_turn_ = false;
     RunSoon();
   });
 }

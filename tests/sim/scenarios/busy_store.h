@@ -30,6 +30,12 @@ class BusyStore {
 
   // Must be cleared before the store is destroyed.
   admission::RequestQueue& queue() { return *queue_; }
+  // The requests with a large response that did not complete in their first turn.
+  struct DelayedReads {
+    int in_turns = 0;
+    int outside_turns = 0;
+  };
+  const DelayedReads& delayed_reads() const { return delayed_reads_; }
 
  private:
   class Item;
@@ -45,6 +51,8 @@ class BusyStore {
   const BusyOptions options_;
   const std::shared_ptr<admission::RequestQueue> queue_;
   bool runs_soon_ = false;
+  bool in_turn_ = false;
+  DelayedReads delayed_reads_;
   MonotonicTime busy_until_ = kLongAgo;
 };
 

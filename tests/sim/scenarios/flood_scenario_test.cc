@@ -133,6 +133,21 @@ TEST_F(Flood, LargeReadsAtAllStoresWaitForMemoryAndSucceed) {
   EXPECT_EQ(Terms(), terms_);
 }
 
+TEST_F(Flood, LargeReadsThatHaveWaitedForTheLogContinueInTurns) {
+  Begin();
+  ASSERT_TRUE(world_->asker().Put("big", std::string(256 << 10, 'v')).ok());
+  Ask(LeaderOfA(), 4'000, [](int i) {
+    service::RequestItem get;
+    get.mutable_get()->set_key("big");
+    return i % 4 == 0 ? get : PutOf(i);
+  });
+  EXPECT_TRUE(world_->Await([&] { return answered_ + failed_ == 4'000; }));
+  EXPECT_EQ(failed_, 0);
+  const BusyStore::DelayedReads& delayed = stores_[LeaderOfA()]->delayed_reads();
+  EXPECT_GT(delayed.in_turns, 0);
+  EXPECT_LE(delayed.outside_turns, 1) << "only the first response has an unknown size";
+}
+
 // The same flood without turns: to show that this world knows what it is about. All groups of the
 // released version lost their leaders so.
 TEST_F(Flood, WithoutTurnsLeadersAreLost) {
