@@ -189,9 +189,9 @@ void RequestQueue::PaceLargeWrite(Owner* owner, const Slot& slot) const {
     Pauses::AddWrite(now - slot.began, now, &principal.pace);
 }
 
-void RequestQueue::PaceLargeResponse(Owner* owner, size_t bytes) const {
+void RequestQueue::PaceLargeResponse(Owner* owner, size_t bytes, bool has_backlog) const {
   Owner& principal = owner->principal();
-  bool pauses = owner->has_backlog() && pauses_.IsShared(principal.id, principal.pace, turn_.began);
+  bool pauses = has_backlog && pauses_.IsShared(principal.id, principal.pace, turn_.began);
   Pauses::AddResponse(bytes, pauses, Now(), &principal.pace);
 }
 

@@ -109,7 +109,7 @@ class RequestQueue : public std::enable_shared_from_this<RequestQueue> {
   void MakeReady(Owner* owner);
   void RunTurn(Owner* owner, size_t work);
   void PaceLargeWrite(Owner* owner, const Slot& slot) const;
-  void PaceLargeResponse(Owner* owner, size_t bytes) const;
+  void PaceLargeResponse(Owner* owner, size_t bytes, bool has_backlog) const;
   bool IsPaused(Owner* owner) const;
   void EndPauses();
   void NoteActivity(const Owner& owner, bool was_active);

@@ -65,6 +65,12 @@ StreamMemory::Stream& Ticket::unsent() {
 void Ticket::AddUnsent(size_t bytes) {
   AddBuffers(bytes);
   unsent().Add(bytes);
+  if (bytes >= kLargeMessageBytes) queue().PaceLargeResponse(&owner(), bytes, /*has_backlog=*/true);
+}
+
+bool Ticket::HasStreamRoom(size_t bytes) {
+  if (!unsent().HasRoom()) return false;
+  return bytes < kLargeMessageBytes || !queue().IsPaused(&owner());
 }
 
 void Ticket::ReturnUnsent(size_t bytes) {
@@ -73,7 +79,16 @@ void Ticket::ReturnUnsent(size_t bytes) {
 }
 
 void Ticket::AwaitStreamRoom(Task task) {
-  unsent().Await([this, task = std::move(task)]() mutable { Continue(std::move(task)); });
+  if (!unsent().HasRoom()) {
+    return unsent().Await([this, task = std::move(task)]() mutable { Continue(std::move(task)); });
+  }
+  if (!awaited_turn_.expired()) return;
+  auto turn = std::make_shared<bool>();
+  awaited_turn_ = turn;
+  Continue([turn = std::move(turn), task = std::move(task)]() mutable {
+    turn.reset();
+    task();
+  });
 }
 
 absl::Status Ticket::OpenCall(const Cost& cost) {
@@ -145,10 +160,12 @@ absl::Status Ticket::CheckDeadline(Duration remaining) const {
                    " ms for admission, nearly until its deadline; send fewer requests at a time"));
 }
 
-void Ticket::HoldResponse(size_t bytes) {
+void Ticket::HoldResponse(size_t bytes, Encoding encoding) {
+  constexpr size_t kJsonCost = 4;
   connection_->usage.sent_bytes += bytes;
   if (bytes >= kLargeMessageBytes) {
-    queue().PaceLargeResponse(&owner(), bytes);
+    queue().PaceLargeResponse(&owner(), encoding == Encoding::kJson ? kJsonCost * bytes : bytes,
+                              owner().has_backlog());
     return memory_.Settle(bytes, queue().Now());
   }
   memory_.Release();

@@ -16,6 +16,8 @@ namespace kvd::admission {
 
 class Ticket {
  public:
+  enum class Encoding : uint8_t { kBinary, kJson };
+
   explicit Ticket(ConnectionPtr connection);
   ~Ticket();
 
@@ -48,7 +50,7 @@ class Ticket {
   // Releases the slot and the memory, and runs `task` in a turn after `bytes` are reserved.
   void AwaitMemory(size_t bytes, Task task);
   // A response of `bytes` stays in memory until ResponseSent.
-  void HoldResponse(size_t bytes);
+  void HoldResponse(size_t bytes, Encoding encoding = Encoding::kBinary);
   void ResponseSent();
 
   // For the messages that a stream queues. CheckBuffers is Busy if `more` bytes do not fit.
@@ -64,7 +66,8 @@ class Ticket {
   // For the responses of a stream that can pause. They count as buffers too.
   void AddUnsent(size_t bytes);
   void ReturnUnsent(size_t bytes);
-  bool HasStreamRoom() { return unsent().HasRoom(); }
+  // A large response also waits while its owner pauses for others.
+  bool HasStreamRoom(size_t bytes);
   // Runs `task` in a turn once there may be room, unless an earlier task still waits. Unlike the
   // other tasks, it must not keep the ticket alive.
   void AwaitStreamRoom(Task task);
@@ -83,6 +86,7 @@ class Ticket {
   const ConnectionPtr connection_;
   WorkingMemory::Reservation memory_;
   std::unique_ptr<StreamMemory::Stream> unsent_;  // created on its first use
+  std::weak_ptr<bool> awaited_turn_;              // of AwaitStreamRoom
   RequestQueue::Slot slot_;
   size_t buffered_ = 0;
   size_t small_response_ = 0;  // a part of buffered_

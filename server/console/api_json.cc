@@ -20,7 +20,7 @@ std::unique_ptr<pb::Message> NewMessage(const pb::Descriptor* type) {
       pb::MessageFactory::generated_factory()->GetPrototype(type)->New());
 }
 
-absl::StatusOr<std::string> Format(const pb::Descriptor* type, const std::string& serialized) {
+absl::StatusOr<std::string> Format(const pb::Descriptor* type, std::string_view serialized) {
   pb::util::JsonPrintOptions options;
 #if GOOGLE_PROTOBUF_VERSION >= 5026000
   options.always_print_fields_with_no_presence = true;
@@ -30,7 +30,7 @@ absl::StatusOr<std::string> Format(const pb::Descriptor* type, const std::string
   options.preserve_proto_field_names = true;
   auto message = NewMessage(type);
   std::string json;
-  if (message->ParseFromString(serialized) &&
+  if (message->ParseFromArray(serialized.data(), static_cast<int>(serialized.size())) &&
       pb::util::MessageToJsonString(*message, &json, options).ok())
     return json;
   return absl::InternalError("the response cannot be converted to JSON");
@@ -63,7 +63,7 @@ absl::StatusOr<std::unique_ptr<pb::Message>> ParseRequest(Method method, const s
                    ToUtf8(std::string(parsed.message().substr(0, kCauseBytesMax)))));
 }
 
-absl::StatusOr<std::string> FormatResponse(Method method, const std::string& serialized) {
+absl::StatusOr<std::string> FormatResponse(Method method, std::string_view serialized) {
   return Format(method->output_type(), serialized);
 }
 

@@ -22,7 +22,7 @@ absl::StatusOr<std::unique_ptr<google::protobuf::Message>> ParseRequest(Method m
                                                                         const std::string& body);
 
 // One line, with the fields that have default values. `serialized` is in the binary format.
-absl::StatusOr<std::string> FormatResponse(Method method, const std::string& serialized);
+absl::StatusOr<std::string> FormatResponse(Method method, std::string_view serialized);
 // A kvd.v1.Status.
 std::string FormatError(const absl::Status& error);
 

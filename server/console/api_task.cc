@@ -14,10 +14,15 @@ void ApiTask::Resume(service::HttpWriter* writer) {
   std::optional<LocalCall::Event> event = call_->Take();
   if (!event) return;
   if (event->end) return Finish(*event->end, writer);
-  absl::StatusOr<std::string> json = FormatResponse(method_, event->response);
+  grpc::Slice bytes;
+  (void)event->response.DumpToSingleSlice(&bytes);  // fails only for an empty buffer
+  event.reset();
+  absl::StatusOr<std::string> json =
+      FormatResponse(method_, {reinterpret_cast<const char*>(bytes.begin()), bytes.size()});
   if (!json.ok()) return Finish(json.status(), writer);
   if (method_->server_streaming()) return WriteLine("result", *json, writer);
-  unary_response_ = *std::move(json) + "\n";
+  unary_response_ = *std::move(json);
+  unary_response_ += '\n';
 }
 
 void ApiTask::WriteLine(const char* name, const std::string& json, service::HttpWriter* writer) {

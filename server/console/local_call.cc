@@ -59,10 +59,9 @@ void LocalCall::Read() {
         Deliver({.end = client::FromGrpc(status_)});
       }));
     }
-    grpc::Slice bytes;
-    (void)buffer_.DumpToSingleSlice(&bytes);  // fails only for an empty buffer
-    buffer_.Clear();
-    Deliver({.response = std::string(bytes.begin(), bytes.end())});
+    Event event;
+    event.response.Swap(&buffer_);
+    Deliver(std::move(event));
   }));
 }
 
@@ -88,8 +87,8 @@ std::optional<LocalCall::Event> LocalCall::Take() {
     MutexLock lock(&mutex_);
     event.swap(event_);
     reads = read_deferred_ || (event && !event->end);
-    read_deferred_ =
-        !unary_ && !cancelled_ && event && event->response.size() >= admission::kLargeMessageBytes;
+    read_deferred_ = !unary_ && !cancelled_ && event &&
+                     event->response.Length() >= admission::kLargeMessageBytes;
     reads = reads && !read_deferred_;
   }
   if (reads) loop_->Post([self = shared_from_this()] { self->Read(); });

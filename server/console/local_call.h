@@ -20,7 +20,7 @@ class LocalCall : public std::enable_shared_from_this<LocalCall> {
  public:
   // A serialized response, or the status of the finished call.
   struct Event {
-    std::string response;
+    grpc::ByteBuffer response;
     std::optional<absl::Status> end;
   };
 

@@ -71,6 +71,9 @@ class Exchange : public Call, public std::enable_shared_from_this<Exchange> {
     Send(response, revision);
     End(absl::OkStatus());
   }
+  // As in Reply. Requires: TakesParts().
+  void SendPart(const Message& part);
+  bool TakesParts() const { return ticket_ != nullptr && ends_.reply->takes_parts(); }
   // Only the first call counts.
   void End(const absl::Status& status);
   bool ended() const { return ended_; }
@@ -82,6 +85,8 @@ class Exchange : public Call, public std::enable_shared_from_this<Exchange> {
   // Whether the stream may queue a response of `bytes`: its owner has the memory, and is within the
   // limit of bytes. After false, OnDrained follows.
   bool HasRoom(size_t bytes = SIZE_MAX);
+  // Runs `task` in a turn of the owner, or now if the call has no ticket.
+  void RunInTurn(Task task) { ticket_ != nullptr ? ticket_->Continue(std::move(task)) : task(); }
   template <class Self>
   std::shared_ptr<Self> Share(Self* self) {
     return {shared_from_this(), self};
@@ -102,6 +107,7 @@ class Exchange : public Call, public std::enable_shared_from_this<Exchange> {
   RequestSummary summary_;
   MonotonicTime received_at_;
   std::unique_ptr<Timer> pause_;  // for the limit of bytes
+  size_t part_bytes_ = 0;
   bool refusal_audited_ = false;
   bool ended_ = false;
 };

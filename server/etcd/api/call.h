@@ -37,6 +37,9 @@ class Reply {
   virtual ~Reply() = default;
   // Queues a response. A method without a stream of responses sends one, and then finishes.
   virtual void Send(const Message& response) = 0;
+  // If it takes parts, the only response is the merge of all parts and the argument of Send.
+  virtual bool takes_parts() const { return false; }
+  virtual void SendPart(const Message&) {}
   // Ends the call behind what is queued. At most once; nothing is sent afterwards.
   virtual void Finish(const absl::Status& status) = 0;
   // Bytes that are queued, and that the client has not taken.

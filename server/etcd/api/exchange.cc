@@ -89,8 +89,15 @@ bool Exchange::RightsAreOutdated() const {
 void Exchange::SendFilled(const Message& response) {
   if (ended_) return;
   if (api().guard_ != nullptr) api().guard_->CountBytes(caller().peer, response);
-  if (summary_.cost.reads_values) ticket_->connection().NoteRead(response.ByteSizeLong());
+  if (summary_.cost.reads_values)
+    ticket_->connection().NoteRead(part_bytes_ + response.ByteSizeLong());
   ends_.reply->Send(response);
+}
+
+void Exchange::SendPart(const Message& part) {
+  if (api().guard_ != nullptr) api().guard_->CountBytes(caller().peer, part);
+  part_bytes_ += part.ByteSizeLong();
+  ends_.reply->SendPart(part);
 }
 
 void Exchange::End(const absl::Status& status) {
@@ -131,8 +138,8 @@ bool Exchange::HasMemoryFor(size_t bytes) {
   size_t unsent = ends_.reply->unsent_bytes();
   if (unsent >= Budget<size_t>(2 << 20, 4 << 10)) return false;
   if (ticket_ == nullptr) return true;
-  if (unsent > 0) return ticket_->HasBuffers(0) && ticket_->HasStreamRoom();
-  if (bytes <= admission::StreamMemory::kSmallResponseBytes || ticket_->HasStreamRoom())
+  if (unsent > 0) return ticket_->HasBuffers(0) && ticket_->HasStreamRoom(bytes);
+  if (bytes <= admission::StreamMemory::kSmallResponseBytes || ticket_->HasStreamRoom(bytes))
     return true;
   ticket_->AwaitStreamRoom([weak = weak_from_this()] {
     if (ExchangePtr self = weak.lock(); self != nullptr && self->HasRoom()) self->OnDrained();

@@ -3,6 +3,7 @@
 #include <set>
 
 #include "server/etcd/api/lease_access.h"
+#include "server/etcd/api/range_response.h"
 #include "server/etcd/api/services.h"
 #include "server/etcd/requests/check_request.h"
 #include "server/group/etcd/errors.h"
@@ -49,8 +50,7 @@ void OnRange(const pb::RangeRequest& request, const ExchangePtr& x) {
   if (!valid.ok()) return x->End(valid);
   x->api().lists().Read(&request, {x->ticket(), [call = x.get()] { return call->EndIfLate(); }},
                         [x](const absl::Status& status, pb::RangeResponse* response) {
-                          status.ok() ? x->Answer(response, response->header().revision())
-                                      : x->End(status);
+                          status.ok() ? AnswerRange(response, x) : x->End(status);
                         });
 }
 

@@ -87,11 +87,23 @@ void WatchHub::Schedule() {
   client_->loop()->Post([this] {
     scheduled_ = false;
     if (live_ != 0 && !following_) Follow();
-    for (size_t due = behind_.size(); due > 0 && reading_ < ReadingWatchesMax(); --due) {
-      auto entry = entries_.find(behind_.front());
-      behind_.pop_front();
-      if (entry != entries_.end()) CatchUp(entry->first, entry->second);
-    }
+    for (size_t slot = reading_; slot < ReadingWatchesMax() && !postponed_.empty(); ++slot)
+      AwaitTurn(&postponed_);
+    for (size_t due = behind_.size(); due > 0; --due) AwaitTurn(&behind_);
+  });
+}
+
+void WatchHub::AwaitTurn(std::deque<WatchId>* queue) {
+  WatchId id = queue->front();
+  queue->pop_front();
+  auto found = entries_.find(id);
+  if (found == entries_.end()) return Schedule();
+  EntryPtr entry = found->second;
+  if (!entry->watch.run_in_turn) return CatchUp(id, entry);
+  entry->watch.run_in_turn([this, id, alive = std::weak_ptr(alive_)] {
+    if (alive.expired() || client_->stopped()) return;
+    auto current = entries_.find(id);
+    current != entries_.end() ? CatchUp(id, EntryPtr(current->second)) : Schedule();
   });
 }
 
@@ -196,10 +208,12 @@ void WatchHub::Cancel(WatchId id, int64_t compact_revision) {
 }
 
 void WatchHub::CatchUp(WatchId id, const EntryPtr& entry) {
+  if (reading_ == ReadingWatchesMax()) return postponed_.push_back(id);
   const Watch& watch = entry->watch;
   entry->state =
       !watch.has_room || watch.has_room(entry->due_bytes) ? State::kReading : State::kWaitsForRoom;
-  if (entry->state == State::kWaitsForRoom) return;
+  // A postponed watch can use the read that this one does not.
+  if (entry->state == State::kWaitsForRoom) return Schedule();
   ++reading_;
   wire::EtcdQuery::Events asked;
   asked.set_key(watch.key);

@@ -31,6 +31,8 @@ struct Watch {
   std::function<void(const Events&, int64_t revision)> on_events;
   // The history begins only at this revision. The watch has been removed.
   std::function<void(int64_t)> on_compacted;
+  // Runs a read of this watch alone in a turn of its owner. Null: reads need no turn.
+  std::function<void(Task)> run_in_turn = nullptr;
 };
 
 class WatchHub {
@@ -75,6 +77,8 @@ class WatchHub {
   void Follow();
   void DeliverLive(const Page& page, bool prev_kv);
   void CancelLive(int64_t compact_revision);
+  // Takes the first watch of the queue.
+  void AwaitTurn(std::deque<WatchId>* queue);
   void CatchUp(WatchId id, const EntryPtr& entry);
   void Cancel(WatchId id, int64_t compact_revision);
   void NoteDelivery();
@@ -89,9 +93,11 @@ class WatchHub {
   bool following_ = false;  // a read of the next revision is under way
   bool scheduled_ = false;
   std::deque<WatchId> behind_;
+  std::deque<WatchId> postponed_;  // too many watches were reading in their turn
   size_t reading_ = 0;
   std::vector<std::function<void()>> after_delivery_;
   std::deque<std::unique_ptr<Timer>> retries_;
+  const std::shared_ptr<bool> alive_ = std::make_shared<bool>();
 };
 
 }  // namespace kvd::etcd

@@ -115,7 +115,8 @@ class WatchStream : public Exchange {
         {open.request.key(), open.request.range_end(), std::max<int64_t>(from, 1),
          open.request.prev_kv(), [this](size_t bytes) { return MayDeliver(bytes); },
          [this, id](const Events& events, int64_t revision) { OnEvents(id, events, revision); },
-         [this, id](int64_t revision) { OnCompacted(id, revision); }},
+         [this, id](int64_t revision) { OnCompacted(id, revision); },
+         [this](Task read) { RunInTurn(std::move(read)); }},
         now.revision());
     if (open.request.progress_notify() && progress_timer_ == nullptr) NotifyLater();
   }

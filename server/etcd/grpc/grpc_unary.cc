@@ -1,6 +1,7 @@
 // A call with one request and one response.
 #include <grpcpp/support/async_unary_call.h>
 
+#include "proto/foundation/base/check.h"
 #include "proto/foundation/runtime/grpc/cq_loop.h"
 #include "server/etcd/grpc/grpc_call.h"
 #include "server/grpc/transport/unary.h"
@@ -34,8 +35,22 @@ class GrpcUnary : public CqTag, public Reply {
   }
 
   void Send(const Message& response) override {
-    bytes_ = Serialize(response);
+    if (parts_.empty()) {
+      bytes_ = Serialize(response);
+    } else {
+      SendPart(response);
+      bytes_ = grpc::ByteBuffer(parts_.data(), parts_.size());
+      parts_.clear();
+    }
     ticket->HoldResponse(bytes_.Length());
+  }
+
+  // Protocol Buffers reads concatenated messages as their merge.
+  bool takes_parts() const override { return true; }
+  void SendPart(const Message& part) override {
+    std::vector<grpc::Slice> slices;
+    KVD_CHECK(Serialize(part).Dump(&slices).ok());
+    parts_.insert(parts_.end(), slices.begin(), slices.end());
   }
 
   void Finish(const absl::Status& status) override {
@@ -64,6 +79,7 @@ class GrpcUnary : public CqTag, public Reply {
   std::shared_ptr<GrpcUnary> self_;
   grpc::ServerContext context_;
   grpc::ByteBuffer bytes_;  // of the request, then of the response
+  std::vector<grpc::Slice> parts_;
   grpc::ServerAsyncResponseWriter<grpc::ByteBuffer> responder_;
   CqLoop* loop_ = nullptr;
   std::string peer_;

@@ -41,16 +41,17 @@ class UnaryCall final : public CqTag {
 
  private:
   using Codec = grpc::SerializationTraits<Gate::Message>;
+  using Encoding = admission::Ticket::Encoding;
 
   void Enqueue();
   // Checks the deadline, and the permissions unless the handler has run before.
   void Begin();
   void Handle();
   // Returns false if the handler will run again, with memory for the response.
-  bool HoldResponse(size_t bytes);
+  bool HoldResponse(size_t bytes, Encoding encoding);
   void Fail(const grpc::Status& status);
   void Stop() { Fail({grpc::StatusCode::UNAVAILABLE, "the store is stopping"}); }
-  void NoteSize(size_t bytes);
+  void NoteSize(size_t bytes, bool large_for_http);
 
   const std::shared_ptr<UnaryMethod> method_;
   grpc::ServerContext context_;
@@ -124,8 +125,9 @@ void UnaryCall::Conclude(const absl::Status& status, const Gate::Message* respon
     return Fail(ToGrpc(status));
   }
   size_t bytes = response->ByteSizeLong();
-  if (!HoldResponse(bytes)) return;
-  NoteSize(bytes);
+  bool large_for_http = bytes >= admission::kLargeMessageBytes && RelayedPeer(context_);
+  if (!HoldResponse(bytes, large_for_http ? Encoding::kJson : Encoding::kBinary)) return;
+  NoteSize(bytes, large_for_http);
   if (method_->gate != nullptr) method_->gate->CountBytes(peer_, *response);
   grpc::ByteBuffer serialized;
   bool owned = false;
@@ -133,7 +135,7 @@ void UnaryCall::Conclude(const absl::Status& status, const Gate::Message* respon
   written.ok() ? writer_.Finish(serialized, written, this) : Fail(written);
 }
 
-bool UnaryCall::HoldResponse(size_t bytes) {
+bool UnaryCall::HoldResponse(size_t bytes, Encoding encoding) {
   if (!ticket_) return true;
   ticket_->ReleaseSlot(/*succeeded=*/true);
   if (reads_values_) ticket_->connection().NoteRead(bytes);
@@ -141,7 +143,7 @@ bool UnaryCall::HoldResponse(size_t bytes) {
     ticket_->AwaitMemory(bytes, [this] { Begin(); });
     return false;
   }
-  ticket_->HoldResponse(bytes);
+  ticket_->HoldResponse(bytes, encoding);
   return true;
 }
 
@@ -156,10 +158,9 @@ void UnaryCall::Fail(const grpc::Status& status) {
 // By default a gRPC client refuses a message above 4 MiB, with an error that does not name the
 // remedy. The metadata arrives first, and stays readable beside that error. The HTTP port uses it
 // to recognise a large response.
-void UnaryCall::NoteSize(size_t bytes) {
+void UnaryCall::NoteSize(size_t bytes, bool large_for_http) {
   constexpr size_t kUsualBytesMax = 4 << 20;
-  if (bytes < admission::kLargeMessageBytes || (bytes <= kUsualBytesMax && !RelayedPeer(context_)))
-    return;
+  if (bytes <= kUsualBytesMax && !large_for_http) return;
   context_.AddInitialMetadata(
       "kvd-answer-bytes",
       absl::StrCat(bytes, "; set grpc.max_receive_message_length to ", kMessageBytesMax));
