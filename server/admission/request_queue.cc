@@ -113,8 +113,8 @@ void RequestQueue::Add(Connection* connection, WorkClass work, Task task) {
   if (loop_ == nullptr) return;
   Owner& owner = *connection->owner;
   std::list<Task>& tasks = connection->waiting[static_cast<size_t>(work)];
-  if (tasks.empty()) owner.turns[static_cast<size_t>(work)].push_back(connection);
-  tasks.push_back(std::move(task));
+  if (tasks.empty()) spare_turns_.Append(connection, &owner.turns[static_cast<size_t>(work)]);
+  spare_tasks_.Append(std::move(task), &tasks);
   if (!owner.active()) ++active_;
   ++owner.waiting;
   Schedule(&owner);
@@ -198,9 +198,12 @@ void RequestQueue::PaceLargeResponse(Owner* owner, size_t bytes, bool has_backlo
 Task RequestQueue::TakeTask(Owner* owner, size_t work) {
   std::list<Connection*>& turns = owner->turns[work];
   std::list<Task>& tasks = turns.front()->waiting[work];
-  Task task = std::move(tasks.front());
-  tasks.pop_front();
-  tasks.empty() ? turns.pop_front() : turns.splice(turns.end(), turns, turns.begin());
+  Task task = spare_tasks_.TakeFirst(&tasks);
+  if (tasks.empty()) {
+    spare_turns_.TakeFirst(&turns);
+  } else {
+    turns.splice(turns.end(), turns, turns.begin());
+  }
   owner->last_class = work;
   --owner->waiting;
   NoteActivity(*owner, true);

@@ -16,6 +16,7 @@
 #include "server/admission/owner_table.h"
 #include "server/admission/refusal_pacer.h"
 #include "server/admission/slow_log.h"
+#include "server/admission/spare_nodes.h"
 #include "server/admission/stream_memory.h"
 
 namespace kvd::admission {
@@ -129,6 +130,8 @@ class RequestQueue : public std::enable_shared_from_this<RequestQueue> {
   size_t active_ = 0;  // owners
   size_t renewals_ = 0;
   std::priority_queue<ReadyOwner, std::vector<ReadyOwner>, std::greater<>> ready_;
+  SpareNodes<Task> spare_tasks_;
+  SpareNodes<Connection*> spare_turns_;
   uint64_t arrivals_ = 0;
   Duration virtual_time_{};  // the loop time of the owner that had the last turn
   Duration turn_length_ = kTurn;

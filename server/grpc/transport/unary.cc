@@ -129,6 +129,12 @@ void UnaryCall::Conclude(const absl::Status& status, const Gate::Message* respon
   if (!HoldResponse(bytes, large_for_http ? Encoding::kJson : Encoding::kBinary)) return;
   NoteSize(bytes, large_for_http);
   if (method_->gate != nullptr) method_->gate->CountBytes(peer_, *response);
+  if (bytes < admission::kLargeMessageBytes) {
+    // gRPC's serializer would compute the sizes again.
+    grpc::Slice slice(bytes);
+    response->SerializeWithCachedSizesToArray(const_cast<uint8_t*>(slice.begin()));
+    return writer_.Finish(grpc::ByteBuffer(&slice, 1), grpc::Status::OK, this);
+  }
   grpc::ByteBuffer serialized;
   bool owned = false;
   grpc::Status written = Codec::Serialize(*response, &serialized, &owned);

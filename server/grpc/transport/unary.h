@@ -82,7 +82,7 @@ struct UnaryOptions {
   bool repeatable = false;
   // Calls that gRPC may deliver at a time; further ones wait there. Debian's gRPC searches all
   // acceptors of a queue at each event.
-  int ahead = 2;
+  int ahead = 1;
   // Calls do not wait for the turn of their connection: requests of stores must not wait for
   // clients.
   bool immediate = false;
