@@ -8,6 +8,7 @@ import os
 import pathlib
 import re
 import ssl
+import threading
 import unittest
 
 import grpc
@@ -91,7 +92,25 @@ class Sharing(unittest.TestCase):
         until(lambda: self.owner("ann").memory_bytes == 0)
         self.assertGreater(self.owner("ann").usage.sent_bytes, 128 * len(whole))
 
+    def test_a_list_that_is_serialized_in_parts_has_all_its_fields(self):
+        etcd = self.etcd("ann")
+        found = etcd.call("KV.Range", **LIST, limit=20, sort_order="DESCEND")
+        self.assertTrue([kv.value for kv in found.kvs] == self.values[:3:-1])
+        self.assertEqual((found.count, found.more), (24, True))
+        self.assertEqual(found.header.revision, etcd.call("KV.Range", key=b"x").header.revision)
+
+    def keep_a_light_user_busy(self):
+        light, done = as_user(self.store, "admin"), threading.Event()
+
+        def read():
+            while not done.wait(0.002):
+                light.call("Kv.Get", key=b"light")
+        reader = self.enterContext(concurrent.futures.ThreadPoolExecutor(1)).submit(read)
+        self.addCleanup(reader.result)
+        self.addCleanup(done.set)
+
     def test_many_watches_of_large_values_are_complete_in_bounded_memory(self):
+        self.keep_a_light_user_busy()
         etcd, values = self.etcd("ann"), [os.urandom(10**6) for _ in range(3)]
         small, *large = (etcd.stream("Watch.Watch", [{"create_request": {"key": key}}])
                          for key in [b"x"] + [b"w"] * 200)

@@ -273,6 +273,25 @@ TEST_F(RequestQueueTest, AnOwnerWithABacklogPausesOnlyOnASharedLoop) {
   EXPECT_EQ(Run(), "baa");
 }
 
+TEST_F(RequestQueueTest, LargeResponsesOfStreamsWaitForThePauseOnASharedLoop) {
+  TicketPtr stream = TicketOf("a");
+  auto send = [&] {
+    stream->AddUnsent(kMebibyte);
+    stream->ReturnUnsent(kMebibyte);
+  };
+  send();
+  EXPECT_TRUE(stream->HasStreamRoom(kMebibyte));
+  Ask("b");
+  EXPECT_EQ(Run(Duration::zero()), "b");
+  send();
+  EXPECT_FALSE(stream->HasStreamRoom(kMebibyte));
+  EXPECT_TRUE(stream->HasStreamRoom(100));
+  for (int i = 0; i < 3; ++i) stream->AwaitStreamRoom([this] { started_ += "a"; });
+  EXPECT_EQ(Run(Duration::zero()), "");
+  EXPECT_EQ(Run(), "a");
+  EXPECT_TRUE(stream->HasStreamRoom(kMebibyte));
+}
+
 TEST_F(RequestQueueTest, OwnersWithEqualLoadsDoNotPause) {
   for (int round = 0; round < 2; ++round) {
     for (int i = 0; i < 20; ++i) Ask(i % 2 == 0 ? "a" : "b", 500, 1, WorkClass::kContinuation);
