@@ -152,6 +152,25 @@ class Quotas(unittest.TestCase):
         for flags in (["--dry-run"], []):
             self.assertIn(REFUSAL, self.ctl("undo", "u/", "--to", large, *flags, code=5))
         self.assertEqual(self.count("u/"), 50)
+        self.ctl("quota", "set", "u/", "5MiB", "--history", "1MiB")
+        self.usage("u/")
+        self.assertIn("history", self.ctl("undo", "u/", "--to", small, "--dry-run", code=5))
+
+    def test_an_undo_of_leased_keys_that_do_not_fit_changes_nothing(self):
+        lease = self.ctl("lease", "grant", "--ttl-ms", 600_000).strip()
+        for n in range(15):
+            self.ctl("put", f"l/{n}", "v" * 100_000, "--lease", lease)
+        before = self.store.json("put", "l/plain", "1")[0]["version_text"]
+        self.ctl("delete", "--prefix", "l/")
+        self.ctl("quota", "set", "l/", "1MiB")
+        self.usage("l/")
+        for flags in (["--dry-run"], []):
+            self.assertIn("does not fit", self.ctl("undo", "l/", "--to", before, *flags, code=5))
+        self.assertEqual(self.count("l/"), 0)
+        self.ctl("quota", "set", "l/", "5MiB")
+        self.usage("l/")
+        self.ctl("undo", "l/", "--to", before)
+        self.assertEqual(self.count("l/"), 16)
 
     def test_nested_quotas_and_a_change_that_shrinks_a_full_prefix(self):
         self.load("n/in/", range(300))

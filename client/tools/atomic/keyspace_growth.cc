@@ -5,10 +5,13 @@
 #include "absl/strings/str_cat.h"
 #include "kvd/v1/access.grpc.pb.h"
 #include "proto/foundation/encoding/bytes.h"
-#include "proto/types/storage_quota.h"
 
 namespace kvd::backup {
 namespace {
+
+StorageUsage UsageOfEntry(const v1::ListQuotasResponse::Entry& entry) {
+  return {entry.live_bytes(), entry.history_bytes(), entry.recent_history_bytes()};
+}
 
 // Empty if a put is admitted at this usage.
 std::string ProblemOfPut(const v1::ListQuotasResponse::Entry& entry) {
@@ -21,7 +24,7 @@ std::string ProblemOfPut(const v1::ListQuotasResponse::Entry& entry) {
   }
   StorageQuota quota{limits.prefix(), limits.bytes(), limits.history_bytes(),
                      /*of_keyspace=*/limits.bytes() == entry.keyspace_quota_bytes()};
-  StorageUsage usage{entry.live_bytes(), entry.history_bytes(), entry.recent_history_bytes()};
+  const StorageUsage usage = UsageOfEntry(entry);
   if (quota.CheckWrite(usage).ok()) return "";
   return absl::StrCat("prefix ", Printable(quota.prefix), " would reach ", usage.live,
                       " bytes of values and ", quota.HistoryOf(usage),
@@ -39,7 +42,7 @@ absl::StatusOr<KeyspaceGrowth> KeyspaceGrowth::Read(client::AnyStore* stores,
   if (!list.ok()) return list.status();
   for (const auto& entry : list->quotas()) {
     if (range.Overlaps({entry.quota().prefix(), PrefixEnd(entry.quota().prefix())}))
-      growth.quotas_.push_back({entry, "", entry.live_bytes()});
+      growth.quotas_.push_back({entry, "", UsageOfEntry(entry)});
   }
   return growth;
 }
@@ -54,8 +57,10 @@ void KeyspaceGrowth::Add(const BulkRow& row, std::optional<size_t> replaced_byte
   uint64_t written = VersionBytes(row.key, row.value);
   uint64_t replaced = replaced_bytes ? VersionBytes(row.key, "") + *replaced_bytes : 0;
   uint64_t history = replaced + (row.deletes ? written : 0);
-  for (auto& [usage, problem, live_before] : quotas_) {
+  for (auto& [usage, problem, before, added, removed] : quotas_) {
     if (!row.key.starts_with(usage.quota().prefix())) continue;
+    added += row.deletes ? 0 : written;
+    removed += replaced;
     if (std::string found = row.deletes ? "" : ProblemOfPut(usage); !found.empty()) problem = found;
     usage.set_keyspace_bytes(usage.keyspace_bytes() + written - usage.quota().prefix().size());
     usage.set_live_bytes(usage.live_bytes() - std::min(usage.live_bytes(), replaced) +
@@ -74,12 +79,16 @@ bool KeyspaceGrowth::MayExceed(uint64_t bytes) const {
 
 absl::Status KeyspaceGrowth::CheckNetEffect() const {
   absl::Status status;
-  for (const auto& [usage, problem, live_before] : quotas_) {
+  for (const auto& [usage, problem, before, added, removed] : quotas_) {
     const StorageQuota quota{usage.quota().prefix(), usage.quota().bytes(),
                              usage.quota().history_bytes()};
-    status.Update(quota.CheckChange({.live = live_before}, usage.live_bytes(), live_before));
+    status.Update(quota.CheckChange(before, added, removed));
   }
   return status;
+}
+
+void KeyspaceGrowth::EndAtomicChange() {
+  for (Quota& quota : quotas_) quota.problem.clear();
 }
 
 absl::Status KeyspaceGrowth::Check(const std::string& change) const {

@@ -10,6 +10,7 @@
 #include "kvd/bulk.h"
 #include "kvd/v1/access.pb.h"
 #include "proto/types/key_range.h"
+#include "proto/types/storage_quota.h"
 
 namespace kvd::backup {
 
@@ -30,12 +31,16 @@ class KeyspaceGrowth {
   absl::Status Check(const std::string& change) const;
   // For an atomic change: RESOURCE_EXHAUSTED if the stores would refuse its net effect.
   absl::Status CheckNetEffect() const;
+  // The rows so far are written atomically, so Check applies only to further ones.
+  void EndAtomicChange();
 
  private:
   struct Quota {
     v1::ListQuotasResponse::Entry usage;  // after the writes so far
     std::string problem;                  // of the last put that would be refused
-    uint64_t live_before = 0;
+    StorageUsage before;
+    uint64_t added = 0;    // bytes of values
+    uint64_t removed = 0;  // likewise
   };
 
   std::vector<Quota> quotas_;

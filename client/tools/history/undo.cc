@@ -33,7 +33,6 @@ class Reversion {
     absl::Status status = reader_.Settle(options_.range, options_.to);
     if (status.ok() && options_.until != 0) status = PrepareLimit();
     if (status.ok() && etcd) status = CheckKeyspacesFit(*etcd);
-    if (status.ok() && options_.dry_run) status = CheckPrefixesFit();
     if (status.ok()) status = RevertInBulk();
     if (status.ok() && etcd) status = RevertInBatches(*etcd);
     for (const SinglePut& put : single_puts_) {
@@ -150,8 +149,9 @@ class Reversion {
         *descriptors, [](const auto& row) { return !IsTypesKey(row.first); }));
     if (!options_.dry_run && (may_differ || !descriptors->empty()))
       return Commit(parts, *descriptors);
-    Accept(rows);
-    return absl::OkStatus();
+    absl::Status fits = CheckPrefixesFit(parts, rows.single_puts());
+    if (fits.ok()) Accept(rows);
+    return fits;
   }
 
   absl::Status Commit(std::vector<RangeComparison>& parts, const DescriptorRows& descriptors) {
@@ -167,7 +167,7 @@ class Reversion {
         if (status.ok()) status = part.Advance(opened);
         if (status.ok()) status = Compare(part, &rows, add);
       }
-      return status;
+      return status.ok() ? CheckPrefixesFit(parts, rows.single_puts()) : status;
     };
     backup::AtomicChange change{
         .range = options_.range,
@@ -185,8 +185,7 @@ class Reversion {
     return absl::OkStatus();
   }
 
-  absl::Status AddGrowth(RangeComparison comparison, backup::KeyspaceGrowth* growth) const {
-    if (absl::Status advanced = comparison.AdvanceToNow(); !advanced.ok()) return advanced;
+  absl::Status AddGrowth(const RangeComparison& comparison, backup::KeyspaceGrowth* growth) const {
     return comparison.ForEach([&](const ChangedKey& changed) {
       UndoAction action = UndoActionFor(changed, comparison.until());
       auto replaced = changed.after ? std::optional(changed.after->value.size()) : std::nullopt;
@@ -201,20 +200,30 @@ class Reversion {
   absl::Status CheckKeyspacesFit(const KeyRange& range) {
     auto growth = backup::KeyspaceGrowth::Read(stores_, range);
     if (!growth.ok() || !growth->has_quotas()) return growth.status();
-    absl::Status status = AddGrowth({&reader_, range, options_.to, options_.until}, &*growth);
+    RangeComparison comparison(&reader_, range, options_.to, options_.until);
+    absl::Status status = comparison.AdvanceToNow();
+    if (status.ok()) status = AddGrowth(comparison, &*growth);
     return status.ok() ? growth->Check("undo") : status;
   }
 
-  // For a dry run. The stores make this check when a bulk change commits.
-  absl::Status CheckPrefixesFit() {
+  // The stores check a bulk change when it commits, but the single puts follow the commit.
+  absl::Status CheckPrefixesFit(const std::vector<RangeComparison>& parts,
+                                const std::vector<SinglePut>& single_puts) {
+    if (!options_.dry_run && single_puts.empty()) return absl::OkStatus();
     auto growth = backup::KeyspaceGrowth::Read(stores_, options_.range);
-    if (!growth.ok() || !growth->limits_values()) return growth.status();
-    for (const KeyRange& part : backup::BulkPartsOf(options_.range)) {
-      absl::Status status =
-          AddGrowth({&reader_, part, options_.to, options_.until, reverted_}, &*growth);
-      if (!status.ok()) return status;
+    if (!growth.ok() || !growth->has_quotas()) return growth.status();
+    absl::Status status;
+    for (const RangeComparison& part : parts) {
+      if (status.ok()) status = AddGrowth(part, &*growth);
     }
-    return growth->CheckNetEffect();
+    if (status.ok()) status = growth->CheckNetEffect();
+    if (!status.ok()) return status;
+    growth->EndAtomicChange();
+    for (const SinglePut& put : single_puts) {
+      growth->Add({.key = put.key, .value = put.value},
+                  put.replaced_version != 0 ? std::optional(put.replaced_bytes) : std::nullopt);
+    }
+    return growth->Check("undo");
   }
 
   // After a conflict, the keys of the applied batches no longer differ.

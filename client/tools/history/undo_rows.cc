@@ -23,7 +23,8 @@ void UndoCounts::Add(const UndoCounts& other) {
 void UndoRows::AddSinglePut(const ChangedKey& changed, uint64_t lease) {
   single_puts_.push_back({std::string(changed.key), std::string(changed.before->value),
                           changed.before->expires_at, lease,
-                          changed.after ? changed.after->version : 0});
+                          changed.after ? changed.after->version : 0,
+                          changed.after ? changed.after->value.size() : 0});
 }
 
 absl::Status UndoRows::RevertLeased(const ChangedKey& changed) {

@@ -38,6 +38,7 @@ struct SinglePut {
   uint64_t expires_at = 0;        // a timestamp; 0: never
   uint64_t lease = 0;             // 0: none
   uint64_t replaced_version = 0;  // 0: the key does not exist
+  size_t replaced_bytes = 0;
 };
 
 class UndoRows {
