@@ -31,13 +31,15 @@ HttpResponse AssetResponse(const char* content_type, std::string_view body) {
 }  // namespace
 
 service::HttpLimits ConsoleHandler::Limits() {
+  // curl --limit-rate reads a megabyte at a time, and then sleeps.
+  constexpr std::chrono::minutes kSendTimeout(5);
   return {.connections_max = std::clamp<size_t>(RaiseDescriptorLimit() / 16, 256, 1024),
           .body_bytes_max = kRequestBytesMax,
           .buffered_bytes_max = 64 << 20,
           .first_request_timeout = service::HttpPages::kLimits.first_request_timeout,
           .next_request_timeout = std::chrono::seconds(15),
-          .send_timeout = service::HttpPages::kLimits.send_timeout,
-          .send_stall_timeout = std::chrono::seconds(30)};
+          .send_timeout = kSendTimeout,
+          .send_stall_timeout = kSendTimeout};
 }
 
 std::string ConsoleHandler::OwnerOf(service::Peer peer) const {
