@@ -59,6 +59,13 @@ class Window(TargetTest):
         self.backup("prune", "--keep", 1)
         self.await_problems()
 
+    def test_a_chain_whose_object_the_survey_misses_is_replaced(self):
+        until(lambda: "verification" in self.cluster.status(self.target))
+        broken = self.target.chains()[0]
+        del self.target[self.target.data()[0]]
+        until(lambda: int(self.cluster.status(self.target)["chain"]) > broken, 120)
+        self.cluster.ctl("restore", self.target, "--replace", "--dry-run")
+
     def test_a_restore_in_another_cluster_holds_its_chain(self):
         held, expired = self.target.chains()[0], self.new_chain()
         last = self.new_chain()

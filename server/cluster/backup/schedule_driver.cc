@@ -48,6 +48,7 @@ void ScheduleDriver::Tick() {
   if (ended_) return;
   const ClusterFacts& facts = context_.facts();
   Advance(facts);
+  if (VerifySuspectedChain(facts, survey_.TakeDefectiveChain(), &record_)) changed_ = true;
   UpdateSlots(facts);
   store_checks_.Tick(record_, facts);
   survey_.Tick(record_, facts);

@@ -153,7 +153,7 @@ bool NoteClusterBytes(const ClusterFacts& facts, ScheduleRecord* record) {
   return true;
 }
 
-bool BeginVerification(const ClusterFacts& facts, ScheduleRecord* record) {
+bool BeginVerification(const ClusterFacts& facts, bool suspected, ScheduleRecord* record) {
   const v1::BackupSchedule& schedule = record->schedule();
   const KeptChain kept = KeptChainOf(*record, facts);
   if (record->has_verification() || kept.id == 0 || schedule.paused()) return false;
@@ -162,7 +162,7 @@ bool BeginVerification(const ClusterFacts& facts, ScheduleRecord* record) {
     return facts.now.value() >= PlusSeconds(record->verified().finished(), seconds);
   };
   bool due = record->verified().error().empty()
-                 ? record->expired()
+                 ? record->expired() || suspected
                  : has_passed(kIntervalsAfterFailedVerification * schedule.every_s());
   if (!due && (schedule.verify_every_s() == 0 || !has_passed(schedule.verify_every_s())))
     return false;
@@ -232,11 +232,17 @@ bool AdvanceSchedule(const ClusterFacts& facts, const std::string& failure, Sche
   bool changed = false;
   while (EndChains(facts, failure, record) || SwitchChains(record) ||
          NoteClusterBytes(facts, record) ||
-         (!facts.recovering &&
-          (CompareVerification(facts.now, record) ||
-           BeginBackups(facts, interval_elapsed, record) || BeginVerification(facts, record))))
+         (!facts.recovering && (CompareVerification(facts.now, record) ||
+                                BeginBackups(facts, interval_elapsed, record) ||
+                                BeginVerification(facts, /*suspected=*/false, record))))
     changed = true;
   return changed;
+}
+
+bool VerifySuspectedChain(const ClusterFacts& facts, uint64_t chain, ScheduleRecord* record) {
+  return chain != 0 && chain == record->chain().handle().id() && !record->removed() &&
+         IntervalOf(*record) != 0 && !facts.recovering &&
+         BeginVerification(facts, /*suspected=*/true, record);
 }
 
 bool WantsNewChain(const ScheduleRecord& record, Timestamp now) {

@@ -38,6 +38,9 @@ KeptChain KeptChainOf(const ScheduleRecord& record, const ClusterFacts& facts);
 // while they stand still, after wall clocks were ahead.
 bool AdvanceSchedule(const ClusterFacts& facts, const std::string& failure, ScheduleRecord* record,
                      bool interval_elapsed = false);
+// Begins a verification if a schedule extends this chain, in which a survey has found a defect.
+// Only a failed verification ends a chain. Returns whether the record has changed.
+bool VerifySuspectedChain(const ClusterFacts& facts, uint64_t chain, ScheduleRecord* record);
 
 // Whether a new chain is due, so that the target has to be claimed.
 bool WantsNewChain(const ScheduleRecord& record, Timestamp now);

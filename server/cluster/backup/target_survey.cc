@@ -28,7 +28,11 @@ void TargetSurvey::Tick(const ScheduleRecord& record, const ClusterFacts& facts)
   call_ = CallBackupTask(
       loop_, caller_, store, task, [this, seconds](const BackupTaskOutcome& outcome) {
         call_.reset();
-        if (outcome.ok()) window_ = outcome->window();
+        if (outcome.ok()) {
+          window_ = outcome->window();
+          for (const v1::ChainDefect& defect : window_->defects())
+            defective_chain_ = defect.archived() ? 0 : defect.chain();
+        }
         due_ = loop_->Now() +
                std::chrono::seconds(outcome.ok()
                                         ? std::max(seconds, kSecondsPerChain * outcome->chains())

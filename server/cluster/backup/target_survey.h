@@ -4,6 +4,7 @@
 
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "server/cluster/backup/cluster_facts.h"
 #include "server/cluster/backup/task_call.h"
@@ -22,6 +23,8 @@ class TargetSurvey {
   void Refresh();
   // The last result, extended by the backups since.
   std::optional<v1::RestorableWindow> Window(const ScheduleRecord& record) const;
+  // The newest chain with a defect, once after each survey; 0 if there is none or it is archived.
+  uint64_t TakeDefectiveChain() { return std::exchange(defective_chain_, 0); }
 
  private:
   Loop* const loop_;
@@ -30,6 +33,7 @@ class TargetSurvey {
   MonotonicTime due_ = kLongAgo;
   std::string surveyed_;  // identifies the record's chains at the last survey
   std::optional<v1::RestorableWindow> window_;
+  uint64_t defective_chain_ = 0;
 };
 
 }  // namespace kvd::node
