@@ -57,15 +57,16 @@ void ControllerRoles::Create(const LocalGroup& local, uint64_t birth) {
   auto warn = [this](const std::string& message) {
     if (backup_environment_ != nullptr) backup_environment_->Warn(message);
   };
-  schedules_ = std::make_unique<ScheduleRole>(ScheduleRole::Sources{
-      node_.loop,
-      local.group.get(),
-      node_.caller,
-      local.schedules.get(),
-      {node_.options.cluster, controller_.get(), &local.jobs->state(), local.access.get(),
-       local.pins.get(), local.schedules.get(), [this] { return node_.issued->Highest(); }},
-      warn,
-      [this](Timestamp issued) { node_.issued->Hear(issued); }});
+  schedules_ = std::make_unique<ScheduleRole>(
+      ScheduleRole::Sources{node_.loop,
+                            local.group.get(),
+                            node_.caller,
+                            local.schedules.get(),
+                            {node_.options.cluster, controller_.get(), &local.jobs->state(),
+                             local.access.get(), local.pins.get(), local.schedules.get(),
+                             local.restores.get(), [this] { return node_.issued->Highest(); }},
+                            warn,
+                            [this](Timestamp issued) { node_.issued->Hear(issued); }});
   restores_ = std::make_unique<RestoreRole>(
       RestoreContext{node_.loop, node_.caller,
                      std::bind_front(&ScheduleRole::Facts, schedules_.get())},

@@ -57,7 +57,7 @@ class StoreRestores(TargetTest):
     def restores(self, cluster):
         return cluster.json("backup", "status")[0].get("restores", [])
 
-    def start_stalled(self, cluster, *flags):
+    def start_stalled(self, cluster, *flags, stderr=subprocess.DEVNULL):
         """Returns kvctl once the stores run the restore. They cannot read its data."""
         running = []
 
@@ -67,8 +67,7 @@ class StoreRestores(TargetTest):
                 raise S3Error(403, "AccessDenied")
         self.addCleanup(mock.patch.stopall)
         mock.patch.object(self.s3, "hook", hook).start()
-        kvctl = cluster.spawn(*cluster.kvctl(), "restore", self.target, *flags,
-                              stderr=subprocess.DEVNULL)
+        kvctl = cluster.spawn(*cluster.kvctl(), "restore", self.target, *flags, stderr=stderr)
         until(lambda: any("AccessDenied" in one["problem"] for one in self.restores(cluster)))
         return kvctl
 
@@ -86,6 +85,16 @@ class StoreRestores(TargetTest):
         cluster.ctl("backup", "resume", self.target, "--to", moved)
         until(lambda: int(cluster.status(moved)["restorable"]))
         self.assertEqual(list(cluster.schedules()), [str(moved)])
+
+    def test_a_cluster_restore_refuses_backups_and_reports_other_writes(self):
+        cluster, early = self.enterContext(self.stores(tls=True)), Bucket(self.s3, "early")
+        kvctl = self.start_stalled(cluster, "--cluster", stderr=subprocess.PIPE)
+        cluster.ctl("put", "written/meanwhile", "v")
+        for command in (["resume", self.target, "--to"], ["schedule"], ["create"]):
+            self.assertIn("still running", cluster.refusal("backup", *command, early))
+        mock.patch.stopall()
+        self.assertIn(b"such as written/meanwhile", kvctl.communicate(timeout=120)[1])
+        self.assertEqual(kvctl.returncode, 0)
 
     def test_a_local_backup_restores_the_cluster_and_can_be_repeated(self):
         cluster = self.enterContext(self.stores(tls=True))

@@ -7,6 +7,7 @@
 #include "absl/strings/str_join.h"
 #include "client/kvctl/backup/backup_target.h"
 #include "client/kvctl/backup/schedule_text.h"
+#include "client/kvctl/restore/concurrent_writes.h"
 #include "client/kvctl/restore/restore_records.h"
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/transfer/transfer_progress.h"
@@ -160,6 +161,8 @@ void FinishClusterRestore(const Context& context, const backup::RestoreRecord& r
   const backup::RestoreResult loaded = backup::ResultOf(*done);
   summary.versions += loaded.committed.rows + loaded.ended;
   summary.result.ended += loaded.ended;
+  if (done->committed() != 0)
+    WarnOfConcurrentWrites(&stores, KeyRange(), done->committed(), /*leases_first=*/true);
   ShowRestoreSummary(context, summary);
   if (done->failed_steps().empty()) return;
   throw Failure{absl::FailedPreconditionError("the keys are restored, but not " +

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/kvctl/common/cancel_on_signal.h"
+#include "client/kvctl/restore/concurrent_writes.h"
 #include "client/kvctl/restore/restore_cluster.h"
 #include "client/kvctl/restore/restore_growth.h"
 #include "client/kvctl/restore/restore_keyspaces.h"
@@ -51,25 +52,6 @@ void WarnOfOmittedKeys(const std::vector<std::string>& keys) {
   }
   if (keys.size() > kNamedMax)
     PrintBackupNote(absl::StrCat("warning: the same holds for ", keys.size() - kNamedMax, " more"));
-}
-
-// Without --replace, other writes do not wait for the restore.
-void WarnOfConcurrentWrites(Context& context, const KeyRange& range, uint64_t committed) {
-  for (const KeyRange& part : backup::BulkPartsOf(range)) {
-    auto scanner =
-        OrFail(context.client())
-            ->Scan({.start = part.start,
-                    .end = part.end,
-                    .limit = 1,
-                    .keys_only = true,
-                    .read = {.consistency = Consistency::kSnapshot, .timestamp = committed - 1}});
-    if (!scanner->Next()) continue;
-    return PrintBackupNote(absl::StrCat(
-        "warning: other clients wrote keys into the range during the restore, such as ",
-        Escape(scanner->key()),
-        "; the restore has overwritten any that are also in the backup. kvctl scan --at ",
-        committed - 1, " shows their previous values"));
-  }
 }
 
 void ReportInterruption(int signal_number) {
@@ -156,7 +138,8 @@ void RestoreRun::Check() {
   PlanLoad();
   CheckKeys();
   OrFail(backup::CheckRestore(chain_, options_, OrFail(context_.client()), &etcd_leases_));
-  if (bulk_ == nullptr)
+  // In another cluster, the revisions of etcd keyspaces jump before the stores check the quotas.
+  if (bulk_ == nullptr || other_cluster_)
     OrFail(CheckRestoreFitsQuotas(chain_, summary_.contents, options_, OrFail(context_.client())));
   WarnOfStaleOutputs(selected_.records, options_.range, words_.cluster, &stores_);
   if (!hold_.status().ok())
@@ -232,7 +215,7 @@ void RestoreRun::WriteKeys() {
     etcd.reset();
   summary_.result = WriteRange(options_);
   if (uint64_t committed = summary_.result.committed.timestamp; !words_.replace && committed != 0)
-    WarnOfConcurrentWrites(context_, options_.range, committed);
+    WarnOfConcurrentWrites(&stores_, options_.range, committed, /*leases_first=*/false);
   if (etcd) WriteEtcdKeys(*etcd);
   for (const std::string& change : summary_.result.type_changes)
     PrintBackupNote("warning: " + change);

@@ -29,6 +29,7 @@ class ClusterFacts {
   Timestamp wanted;   // the groups would discard the history below if it were not pinned
   internal::v1::BackupHistory history;
   bool recovering = false;  // a group has lost its majority, so `history` is about to change
+  bool restoring = false;   // the stores are running a restore of the whole cluster
   uint64_t used_bytes = 0;  // by all replicas; 0: the stores have not all reported yet
   uint64_t disk_bytes = 0;  // of all stores
   std::vector<StoreId> responding;  // sorted

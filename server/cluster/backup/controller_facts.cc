@@ -33,6 +33,9 @@ void ControllerFacts::SetTime(Timestamp time) {
   now = time;
   issued = sources_.issued();
   granted = sources_.jobs->ids().granted;
+  restoring = std::ranges::any_of(sources_.restores->record().restores(), [](const auto& restore) {
+    return restore.detached() && restore.finished() == 0;
+  });
 }
 
 void ControllerFacts::Refresh() {

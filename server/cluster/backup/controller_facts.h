@@ -8,6 +8,7 @@
 #include "server/cluster/backup/cluster_facts.h"
 #include "server/cluster/controller/controller_role.h"
 #include "server/cluster/records/pins.h"
+#include "server/cluster/records/restore_machine.h"
 #include "server/cluster/records/schedule_machine.h"
 
 namespace kvd::node {
@@ -22,6 +23,7 @@ class ControllerFacts : public ClusterFacts {
     const acl::AccessMachine* access;
     const PinMachine* pins;
     const ScheduleMachine* schedules;
+    const RestoreMachine* restores;
     std::function<Timestamp()> issued;
   };
   explicit ControllerFacts(const Sources& sources) : sources_(sources) {}

@@ -127,6 +127,12 @@ absl::StatusOr<ScheduleDriver*> ScheduleRole::DriverFor(const v1::ChangeSchedule
 
 void ScheduleRole::Change(const v1::ChangeScheduleRequest& request, const StoreDone& done) {
   const Timestamp now = Facts().now;
+  if (facts_.restoring &&
+      (request.has_back_up() || (request.has_set() && !request.set().paused()))) {
+    return done(absl::FailedPreconditionError(
+        "restore --cluster is still running, so a backup would lack most of the data; wait until "
+        "kvctl backup status shows its end"));
+  }
   absl::StatusOr<std::string> target = CheckScheduleChange(request, std::max(now, facts_.issued));
   absl::StatusOr<ScheduleDriver*> driver =
       target.ok() ? DriverFor(request, *target) : target.status();
