@@ -42,7 +42,8 @@ def fair_shares(seconds: float = 6.0, programs: str = "") -> Rows:
     """Two users who both saturate the cluster."""
     with SharedCluster(4096, programs) as stores:
         def compare(target: str, workload: str, loud_nodes: list[int]) -> list[float]:
-            clients = [("admin", 64, 1)] + [("loud", 6000 // len(loud_nodes), n) for n in loud_nodes]
+            each = 6000 // len(loud_nodes)
+            clients = [("admin", 64, 1)] + [("loud", each, node) for node in loud_nodes]
             loads = [stores.tool(user, node=node, json=True, target=target, workload=workload,
                                  keys=10_000, in_flight=in_flight, seconds=seconds,
                                  warmup=seconds / 3) for user, in_flight, node in clients]
