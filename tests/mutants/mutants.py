@@ -393,12 +393,11 @@ MUTANTS = [
      ("server/group/handlers/output_handler.cc", "server/group/handlers/output_rows_before_v15.cc"),
      "if (Attempt::HasMissed()) {", "if (false) {",
      "  if (Attempt::HasMissed()) return absl::OkStatus();\n", ""),
-    ("a get that waited for the disk is answered by who had the key before", "server/request/dispatcher_read.cc",
-     "[this, alive = std::weak_ptr<bool>(alive_), request] {\n    if (!alive.expired()) return Dispatch(request);",
-     "[this, alive = std::weak_ptr<bool>(alive_), request, route,\n"
-     "                                               first = shard::ReadPoint{route.here->meta().clock, {}}] {\n"
-     "    if (!alive.expired() && request->item.has_get()) return Read(request, route, first);\n"
-     "    if (!alive.expired()) return Dispatch(request);",
+    ("a get that waited for the disk is answered by who had the key before",
+     ("server/request/dispatcher_resume.cc", *["server/request/dispatcher_read.cc"] * 2),
+     "  auto fetched = [this, request] {\n",
+     "  auto fetched = [this, request, route, first = shard::ReadPoint{route.here->meta().clock, {}}] {\n"
+     "    if (request->item.has_get()) return Read(request, route, first);\n",
      "  if (shard == nullptr) return Elsewhere(key);\n"
      "  if (route.here->MustWait(key, at)) return Undecided(key);\n  auto found",
      "  if (shard == nullptr && !Attempt::IsAgain()) return Elsewhere(key);\n"
