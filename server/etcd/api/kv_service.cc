@@ -3,7 +3,6 @@
 #include <set>
 
 #include "server/etcd/api/lease_access.h"
-#include "server/etcd/api/range_response.h"
 #include "server/etcd/api/services.h"
 #include "server/etcd/requests/check_request.h"
 #include "server/group/etcd/errors.h"

@@ -1,6 +1,6 @@
-#include "server/etcd/api/range_response.h"
-
+// Sends the response of KV.Range. A large one is serialized in several turns of its owner.
 #include "proto/foundation/base/budget.h"
+#include "server/etcd/api/services.h"
 
 namespace kvd::etcd {
 namespace {

@@ -31,4 +31,7 @@ void ListLeases(KeyspaceClient* client, Freshness freshness,
 // A callback for the keyspace's client that ends the call on an error, and else calls `then`.
 KeyspaceClient::Done OrEnd(ExchangePtr exchange, std::function<void(wire::EtcdAnswer&)> then);
 
+// Ends the call. May take the contents of `response`, which has its revision in the header.
+void AnswerRange(pb::RangeResponse* response, const ExchangePtr& exchange);
+
 }  // namespace kvd::etcd
