@@ -104,6 +104,15 @@ class StoreRestores(TargetTest):
             cluster.ctl("restore", *self.local.words, "--cluster", *flags)
         self.assert_whole(cluster)
 
+    def test_a_restore_waits_for_the_rate_limit_of_its_user(self):
+        cluster = self.enterContext(self.stores(tls=True))
+        cluster.ctl("auth", "enable")
+        cluster.ctl("user", "set", "admin", "--requests-per-second", 20,
+                    "--bytes-per-second", 300_000)
+        cluster.ctl("restore", self.target, "--prefix", "k/", "--replace")
+        cluster.ctl("user", "set", "admin", "--requests-per-second", 0, "--bytes-per-second", 0)
+        self.assertTrue(cluster.ctl("scan", "k/") == self.rows)
+
     def test_a_plain_restore_is_atomic_and_lists_its_omissions(self):
         cluster = self.enterContext(self.stores())
         self.assertIn("lock out", cluster.refusal("restore", self.target, "--cluster"))

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <thread>
 
+#include "absl/strings/match.h"
 #include "proto/foundation/runtime/grpc/channel.h"
 #include "proto/network/grpc/grpc_network.h"
 #include "proto/types/error.h"
@@ -22,6 +23,12 @@ AnyStore::Time ShareOf(AnyStore::Time end, size_t tries) {
 
 bool IsPassing(const absl::Status& status) {
   return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
+}
+
+// Only the message distinguishes it from a full queue, about which callers must learn immediately.
+bool IsRateLimited(const absl::Status& status) {
+  return InfoOf(status).kind == ErrorKind::kBusy &&
+         absl::StrContains(status.message(), " is limited to ");
 }
 
 AnyStore::~AnyStore() {
@@ -48,7 +55,10 @@ absl::Status AnyStore::Try(const Attempt& attempt, Time end, const CallOptions& 
         status = FromGrpc(attempt(channel, until));
         if (!IsPassing(status)) {
           Keep(address, channel);
-          return status;
+          if (!IsRateLimited(status)) return status;
+          last = status;
+          any_responded = true;
+          break;
         }
       }
       absl::Status failed(status.code(), address + ": " + std::string(status.message()));

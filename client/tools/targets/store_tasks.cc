@@ -86,7 +86,11 @@ StoreTasks::Result StoreTasks::RunOnce(const internal::v1::BackupTask& task,
     } while (status.ok() && result.running());
     return status;
   };
-  absl::Status status = stores->Try(attempt, stores->Deadline(), {.repeatable = false});
+  absl::Status status;
+  // The objects that are read ahead can exceed a limit of bytes for longer than a deadline.
+  do {
+    status = stores->Try(attempt, stores->Deadline(), {.repeatable = false});
+  } while (client::IsRateLimited(status));
   if (named && frozen) {
     member->avoided_until = member->frozen_until = Clock::now() + kAvoidedFor;
     return frozen_error();
