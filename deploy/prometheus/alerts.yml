@@ -317,6 +317,33 @@ groups:
           summary: "The newest chain of backups cannot be restored correctly. The stores begin a new chain and verify it, and delete no older chain until then. Find out what has changed the target or the keys."
           command: "kvctl backup status"
           runbook: "runbook.md#backupverificationfailed"
+      - alert: BackupUnrestorable
+        expr: max by (job) (kvd_trouble{trouble="backup-unrestorable"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Some retained backups cannot be restored. Put back their key or their objects, and run kvctl backup verify; or make a full backup, and delete them with kvctl backup prune."
+          command: "kvctl backup status"
+          runbook: "runbook.md#backupunrestorable"
+      - alert: BackupPaused
+        expr: max by (job) (kvd_trouble{trouble="backup-paused"}) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "A schedule makes no backups, because it was paused or restored from another cluster. Continue it with kvctl backup resume, or remove it with kvctl backup unschedule."
+          command: "kvctl backup status"
+          runbook: "runbook.md#backuppaused"
+      - alert: BackupUnencrypted
+        expr: max by (job) (kvd_trouble{trouble="backup-unencrypted"}) > 0
+        for: 1h
+        labels:
+          severity: notice
+        annotations:
+          summary: "The stores encrypt their own files, but not the backups. Start them with --backup-key-file, unless the target encrypts its objects."
+          command: "kvctl backup status"
+          runbook: "runbook.md#backupunencrypted"
       - alert: PinHoldsHistory
         expr: max by (job) (kvd_trouble{trouble="pin-holds-history"}) > 0
         for: 1m
