@@ -117,9 +117,10 @@ class Sharing(unittest.TestCase):
         for watch in (small, *large):
             self.addCleanup(watch.cancel)
             self.assertTrue(next(watch).created)
+        writer = self.etcd("slow")  # the unread events may fill the buffers of their own user
         for value in values:
-            etcd.call("KV.Put", key=b"w", value=value)
-        etcd.call("KV.Put", key=b"x", value=b"small")
+            writer.call("KV.Put", key=b"w", value=value)
+        writer.call("KV.Put", key=b"x", value=b"small")
         self.assertEqual(next(small).events[0].kv.value, b"small")
         self.assertLess(self.owner("ann").memory_bytes, 64 << 20)
 
