@@ -4,6 +4,7 @@ import re
 
 from backup_files import Manifest, crc32c
 from rpc import Caller
+from stores import until
 from targets import CORRUPT, LocalFolder, SharedFolder, TargetTest, new_key
 
 
@@ -126,7 +127,8 @@ class Corruption(TargetTest):
         cluster.create(target)
         self.assertEqual(len(target.chains()), 2)
         cluster.ctl("backup", "verify", target, "--deep")
-        self.assertEqual(cluster.problems(target), set())
+        # The first chain remains defective.
+        until(lambda: cluster.problems(target) == {"backup-unrestorable"})
         replaced = cluster.json("backup", "verify", target, "--deep", "--at", lost["timestamp"])
         self.assertIn("hash", replaced[0]["difference"])
 
