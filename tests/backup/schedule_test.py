@@ -67,7 +67,7 @@ class Schedule(TargetTest):
 
         self.allow_new_chains()
         self.await_pass(target, chain + 1)
-        until(lambda: not source.problems(target))
+        until(lambda: source.problems(target) == {"backup-unrestorable"})  # the corrupt chain
         until(lambda: source.metric("kvd_backup_verification_failed", target) == 0)
         source.await_backup(target)
         self.assert_restores(self.other, target, source.ctl("scan"))

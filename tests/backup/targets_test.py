@@ -134,7 +134,7 @@ class Targets(TargetTest):
             source.ctl("backup", "schedule", target, *flags)
             return source.status(target)["schedule"]
         expected = {"every_s": "60", "full_every_s": "86400", "keep_s": "0",
-                    "verify_every_s": "0", "bytes_per_second": str(32 << 20),
+                    "verify_every_s": "86400", "bytes_per_second": str(32 << 20), "paused": False,
                     "history_percent": 10, "keep_history_s": "0", "target": str(target)}
         self.assertEqual(change(), expected)
         for flag, value, field, result in (
