@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
 #include "proto/foundation/runtime/random.h"
+#include "raft/rocks/spare_time.h"
 #include "server/storage/engine/middle.h"
 #include "server/storage/mvcc/mvcc_key.h"
 #include "server/storage/mvcc/version.h"
@@ -56,6 +57,7 @@ class BlobFiles : public testing::Test {
   }
   bool Has(const std::string& key) const { return engine_->Get(key).value().has_value(); }
   void Collect(uint64_t spare_bytes = kAmple) {
+    raft::Hurry hurry;  // a busy test machine has no spare CPU time
     BlobGc pass(engine_.get(), {});
     for (int steps = 0; pass.Step(spare_bytes); ++steps) ASSERT_LT(steps, 1000);
   }
