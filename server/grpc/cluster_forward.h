@@ -2,6 +2,7 @@
 // Private to the service.
 #pragma once
 
+#include "absl/strings/match.h"
 #include "proto/types/error.h"
 #include "server/grpc/cluster_service.h"
 
@@ -48,6 +49,9 @@ bool ClusterService::Forwarded(GroupId group, Request* request, const Answer<Res
         return call(stub, context, *passed, queue);
       },
       [this, answer, route](const absl::Status& status, Response* response) {
+        // The leader's refused connection must not be mistaken for this store's.
+        if (absl::IsUnavailable(status) && absl::StartsWith(status.message(), "cannot connect"))
+          return answer(NotLeaderError(route.group, StoreId(), ""), nullptr);
         ErrorInfo info = InfoOf(status);
         if (info.kind == ErrorKind::kNotLeader) node_->router().Note("", false, route, info);
         answer(status, response);
