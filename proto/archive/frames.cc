@@ -107,28 +107,33 @@ void AppendFrame(std::string_view packed, const FramePlace& place, std::string* 
   head.copy(out->data() + start, kFrameHeadBytes);
 }
 
-std::unique_ptr<UnpackedFrame> UnpackFrame(std::string_view frame, const FramePlace& place) {
+std::optional<std::string> DecodeFrame(std::string_view frame, const FramePlace& place) {
   Reader reader(frame);
   uint32_t size = reader.Fixed32();
   uint32_t crc = reader.Fixed32();
   std::string_view packed = reader.Raw(size);
-  if (!reader.Done() || Crc32c(packed) != crc) return nullptr;
+  if (!reader.Done() || Crc32c(packed) != crc) return std::nullopt;
   std::optional<std::string> decrypted;
   if (!place.data_key.empty()) {
     decrypted = Decrypt(place.data_key, ContextOf(place), packed);
-    if (!decrypted) return nullptr;
+    if (!decrypted) return std::nullopt;
     packed = *decrypted;
   }
   uint64_t plain_bytes = ZSTD_getFrameContentSize(packed.data(), packed.size());
-  if (plain_bytes > kFrameBytesMax) return nullptr;
-  auto plain = std::make_unique_for_overwrite<char[]>(plain_bytes);
-  if (ZSTD_decompress(plain.get(), plain_bytes, packed.data(), packed.size()) != plain_bytes)
-    return nullptr;
+  if (plain_bytes > kFrameBytesMax) return std::nullopt;
+  std::string plain(plain_bytes, '\0');
+  if (ZSTD_decompress(plain.data(), plain_bytes, packed.data(), packed.size()) != plain_bytes)
+    return std::nullopt;
+  return plain;
+}
+
+std::unique_ptr<UnpackedFrame> UnpackFrame(std::string_view frame, const FramePlace& place) {
+  std::optional<std::string> plain = DecodeFrame(frame, place);
+  if (!plain) return nullptr;
   auto out = std::make_unique<UnpackedFrame>();
-  out->bytes = plain_bytes;
+  out->bytes = plain->size();
   out->stored_bytes = frame.size();
-  bool whole = out->rows->ParseFromArray(plain.get(), static_cast<int>(plain_bytes)) &&
-               CheckValues(*out->rows).ok();
+  bool whole = out->rows->ParseFromString(*plain) && CheckValues(*out->rows).ok();
   return whole ? std::move(out) : nullptr;
 }
 

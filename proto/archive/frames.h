@@ -5,6 +5,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -57,6 +58,9 @@ struct FramePlace {
 };
 // `packed` is compressed.
 void AppendFrame(std::string_view packed, const FramePlace& place, std::string* out);
+
+// The uncompressed payload. Nothing if the frame is empty or corrupt.
+std::optional<std::string> DecodeFrame(std::string_view frame, const FramePlace& place);
 
 struct UnpackedFrame {
   google::protobuf::Arena arena;

@@ -67,6 +67,13 @@ absl::StatusOr<Manifest> DecodeManifest(std::string_view bytes, const std::strin
   return manifest;
 }
 
+v1::JobSpec AsRestoredJob(v1::JobSpec job) {
+  job.clear_timestamp();
+  job.set_allow_empty(true);
+  if (job.output().kind() == v1::JobOutput::REPLACE) job.mutable_output()->set_replace_all(true);
+  return job;
+}
+
 void AddContinuousJob(v1::JobSpec job, Manifest* manifest) {
   constexpr size_t kJobBytesMax = 2 << 20;
   manifest->add_continuous_outputs(job.output().prefix());

@@ -28,6 +28,8 @@ absl::StatusOr<Manifest> DecodeManifest(std::string_view bytes, const std::strin
 
 // Records the job's output, and its definition unless the definitions would exceed 2 MiB.
 void AddContinuousJob(v1::JobSpec job, Manifest* manifest);
+// The job to submit where its output exists as ordinary keys, and its input may have become empty.
+v1::JobSpec AsRestoredJob(v1::JobSpec job);
 
 inline bool IsEncrypted(const Manifest& manifest) { return !manifest.wrapped_key().empty(); }
 

@@ -31,6 +31,7 @@ namespace kvd {
 //  17  job limits for each submitter, spare job slots
 //  18  storage quotas, range grants, the permission monitor, compaction rules of keyspaces
 //  19  the totals of quotas, paused schedules, defects of chains, restores by the stores
+//  20  standby clusters
 inline constexpr uint32_t kFirstClusterVersion = 1;
 inline constexpr uint32_t kAccessClusterVersion = 6;
 inline constexpr uint32_t kEtcdClusterVersion = 7;
@@ -50,7 +51,8 @@ inline constexpr uint32_t kBatchedEntryClusterVersion = 16;
 inline constexpr uint32_t kJobSharesClusterVersion = 17;
 inline constexpr uint32_t kQuotaClusterVersion = 18;
 inline constexpr uint32_t kClusterVersion19 = 19;
-inline constexpr uint32_t kProgramClusterVersion = 19;
+inline constexpr uint32_t kStandbyClusterVersion = 20;
+inline constexpr uint32_t kProgramClusterVersion = 20;
 
 struct ClusterIdentity {
   uint32_t version = kFirstClusterVersion;  // in force
