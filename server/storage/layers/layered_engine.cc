@@ -66,6 +66,7 @@ void LayeredEngine::Publish(std::vector<Layer> layers, WriteBatch& batch) {
 }
 
 void LayeredEngine::Add(Layer layer, WriteBatch& batch) {
+  if (hidden().Contains(layer.id.at)) layer.ranges.clear();
   Store(layer, batch);
   std::vector<Layer> layers = CopyLayers();
   layers.push_back(std::move(layer));
@@ -94,6 +95,30 @@ void LayeredEngine::Erase(const KeyRange& range, Timestamp below, WriteBatch& ba
     changed = true;
   }
   if (changed) Publish(std::move(layers), batch);
+}
+
+void LayeredEngine::DropLayers(const TimeInterval& interval, WriteBatch& batch) {
+  std::vector<Layer> layers = CopyLayers();
+  if (layers.empty()) return;
+  CancelIngestions();
+  for (Layer& layer : layers) {
+    if (!interval.Contains(layer.id.at)) continue;
+    layer.ranges.clear();
+    Store(layer, batch);
+  }
+  Publish(std::move(layers), batch);
+}
+
+void LayeredEngine::Hide(const TimeInterval& interval) {
+  std::lock_guard lock(layers_mutex_);
+  hidden_ = interval;
+  hides_ = !interval.empty();
+}
+
+TimeInterval LayeredEngine::hidden() const {
+  if (!hides_) return {};
+  std::lock_guard lock(layers_mutex_);
+  return hidden_;
 }
 
 void LayeredEngine::DropBlocks(Timestamp token, WriteBatch& batch) {
@@ -131,8 +156,8 @@ absl::Status LayeredEngine::IngestRows(std::unique_ptr<Staging> addition, uint64
 }
 
 std::unique_ptr<View> LayeredEngine::Snapshot() {
-  if (!layered_) return base_->Snapshot();
-  return std::make_unique<LayeredView>(base_->Snapshot(), layers());
+  if (!layered_ && !hides_) return base_->Snapshot();
+  return std::make_unique<LayeredView>(base_->Snapshot(), layers(), hidden());
 }
 
 uint64_t LayeredEngine::BlockBytes(std::string_view begin, std::string_view end) const {

@@ -1,5 +1,5 @@
-// One replica's view of the store's engine. Reads show the replica's layers as ordinary versions;
-// writes go to the base engine unchanged.
+// One replica's view of the store's engine. Reads show the replica's layers as ordinary versions,
+// and omit the versions of the hidden interval; writes go to the base engine unchanged.
 //
 // The layers are local state: each replica replaces them by stored versions at its own pace, which
 // changes no result of a read. They are changed on the group's loop, and read on any thread.
@@ -33,6 +33,11 @@ class LayeredEngine final : public Engine {
   void Shrink(const LayerId& id, const KeyRange& range, WriteBatch& batch);
   // Ends all layers older than `below` in a range whose versions are erased or no longer needed.
   void Erase(const KeyRange& range, Timestamp below, WriteBatch& batch);
+  // Ends the layers whose versions are in the interval, and cancels their ingestion.
+  void DropLayers(const TimeInterval& interval, WriteBatch& batch);
+  // Takes effect at once. An empty interval hides nothing. Requires: no layer is in the interval;
+  // Add drops later ones.
+  void Hide(const TimeInterval& interval);
   // Removes the blocks that are staged under `token`.
   void DropBlocks(Timestamp token, WriteBatch& batch);
 
@@ -51,10 +56,11 @@ class LayeredEngine final : public Engine {
 
   // Engine
   std::unique_ptr<Iterator> NewIterator(const IterateOptions& options) const override {
-    return layered_ ? NewLayeredIterator(*base_, layers(), options) : base_->NewIterator(options);
+    if (!layered_ && !hides_) return base_->NewIterator(options);
+    return NewLayeredIterator(*base_, layers(), hidden(), options);
   }
   absl::StatusOr<std::optional<std::string>> Get(std::string_view key) const override {
-    return GetLayered(*base_, layers(), key);
+    return GetLayered(*base_, layers(), hidden(), key);
   }
   std::unique_ptr<View> Snapshot() override;
   uint64_t ApproximateBytes(std::string_view begin, std::string_view end) const override;
@@ -85,6 +91,7 @@ class LayeredEngine final : public Engine {
   uint64_t DiskBytes() const override { return base_->DiskBytes(); }
 
  private:
+  TimeInterval hidden() const;
   std::vector<Layer> CopyLayers() const;
   void Store(const Layer& layer, WriteBatch& batch);
   void Publish(std::vector<Layer> layers, WriteBatch& batch);
@@ -97,6 +104,8 @@ class LayeredEngine final : public Engine {
   std::atomic<bool> layered_ = false;
   mutable std::mutex layers_mutex_;
   SharedLayers layers_;  // guarded by layers_mutex_
+  std::atomic<bool> hides_ = false;
+  TimeInterval hidden_;  // guarded by layers_mutex_
   std::mutex ingestion_mutex_;
   std::atomic<uint64_t> generation_ = 0;  // changed under ingestion_mutex_
   std::vector<Extent> deleted_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "server/storage/layers/hiding_iterator.h"
 #include "server/storage/layers/merged_iterator.h"
 #include "server/storage/layers/rows_iterator.h"
 #include "server/storage/layers/segmented_iterator.h"
@@ -19,14 +20,15 @@ bool HasRowsIn(const LayerSet::Rows& rows, const IterateOptions& options) {
 
 // Requires: `options.above` leaves out no version whose added tombstone matters.
 std::unique_ptr<Iterator> OpenSegment(const View& base, const LayerSet& layers,
-                                      const IterateOptions& options) {
+                                      const TimeInterval& hidden, const IterateOptions& options) {
   // The blocks are opened first: rows are ingested before their blocks are removed.
   std::vector<std::unique_ptr<Iterator>> sources(1);
   for (const LayerSet::Rows& rows : layers.rows()) {
     if (HasRowsIn(rows, options))
       sources.push_back(std::make_unique<RowsIterator>(base, layers.group(), &rows, options));
   }
-  sources[0] = base.NewIterator(options);
+  // A hidden version must not decide whether a range tombstone finds its key alive.
+  sources[0] = NewHidingIterator(base.NewIterator(options), hidden);
   std::unique_ptr<Iterator> versions = sources.size() == 1
                                            ? std::move(sources[0])
                                            : std::make_unique<MergedIterator>(std::move(sources));
@@ -67,19 +69,22 @@ std::vector<IterateOptions> Segments(const LayerSet& layers, const IterateOption
 }  // namespace
 
 std::unique_ptr<Iterator> NewLayeredIterator(const View& base, const SharedLayers& layers,
+                                             const TimeInterval& hidden,
                                              const IterateOptions& options) {
   auto has_rows = [&options](const LayerSet::Rows& rows) { return HasRowsIn(rows, options); };
   bool layered = layers != nullptr && (!layers->FragmentsIn(options.lower, options.upper).empty() ||
                                        std::ranges::any_of(layers->rows(), has_rows));
-  if (!layered) return base.NewIterator(options);
-  return std::make_unique<SegmentedIterator>(Segments(*layers, options),
-                                             [&base, layers](const IterateOptions& segment) {
-                                               return OpenSegment(base, *layers, segment);
-                                             });
+  if (!layered) return NewHidingIterator(base.NewIterator(options), hidden);
+  return std::make_unique<SegmentedIterator>(
+      Segments(*layers, options), [&base, layers, hidden](const IterateOptions& segment) {
+        return OpenSegment(base, *layers, hidden, segment);
+      });
 }
 
 absl::StatusOr<std::optional<std::string>> GetLayered(const View& base, const SharedLayers& layers,
+                                                      const TimeInterval& hidden,
                                                       std::string_view key) {
+  if (IsHidden(key, hidden)) return std::nullopt;
   auto same_time = [key](const Layer& layer) { return layer.id.at == TimestampOf(key); };
   if (layers == nullptr || !IsVersionKey(key) || std::ranges::none_of(layers->layers(), same_time))
     return base.Get(key);
@@ -87,7 +92,7 @@ absl::StatusOr<std::optional<std::string>> GetLayered(const View& base, const Sh
   options.lower = PrefixOf(key);
   options.upper = PrefixEnd(options.lower);
   options.one_prefix = true;
-  auto it = NewLayeredIterator(base, layers, options);
+  auto it = NewLayeredIterator(base, layers, hidden, options);
   it->Seek(key);
   if (it->Valid() && it->key() == key) return std::optional<std::string>(it->value());
   if (!it->status().ok()) return it->status();

@@ -11,6 +11,7 @@ bool GcFilter::Drops(std::string_view engine_key, std::string_view value) {
     group_ = group;
     group_safe_point_ = safe_point_(group);
     if (sees_all_levels_ && layer_pin_) group_pin_ = layer_pin_(group);
+    if (discarded_) group_discarded_ = discarded_(group);
   }
   if (PrefixOf(engine_key) != prefix_) {
     prefix_ = PrefixOf(engine_key);
@@ -18,6 +19,9 @@ bool GcFilter::Drops(std::string_view engine_key, std::string_view value) {
   }
   if (TimestampOf(engine_key) > group_safe_point_) return false;
   if (newest_seen_) return true;
+  for (const TimeInterval& interval : group_discarded_) {
+    if (interval.Contains(TimestampOf(engine_key))) return false;
+  }
   auto version = DecodeVersion(value);
   if (!version) return false;  // damage is for the reader to report
   // Tokens below the safe point are refused: nobody can ask for this outcome.

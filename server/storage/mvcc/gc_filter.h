@@ -8,9 +8,10 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "proto/foundation/base/ids.h"
-#include "proto/types/timestamp.h"
+#include "server/storage/mvcc/time_interval.h"
 #include "server/storage/mvcc/version.h"
 
 namespace kvd::storage {
@@ -25,12 +26,16 @@ inline bool IsDead(const Version& version, Timestamp safe_point) {
 class GcFilter {
  public:
   using Bound = std::function<Timestamp(GroupId)>;
+  using Intervals = std::function<std::vector<TimeInterval>(GroupId)>;
 
   // `safe_point(group)` must be the durable one: a replay after a crash must see what this pass
   // saw. A dead version above `layer_pin(group)` is kept, because it may hide a row of a layer.
-  GcFilter(Bound safe_point, bool sees_all_levels, Bound layer_pin = {})
+  // A version in an interval of `discarded(group)` makes no older one obsolete, because it may be
+  // hidden, or deleted in a file outside this pass.
+  GcFilter(Bound safe_point, bool sees_all_levels, Bound layer_pin = {}, Intervals discarded = {})
       : safe_point_(std::move(safe_point)),
         layer_pin_(std::move(layer_pin)),
+        discarded_(std::move(discarded)),
         sees_all_levels_(sees_all_levels) {}
 
   // Called with rising keys. True: the pair is dropped.
@@ -39,10 +44,12 @@ class GcFilter {
  private:
   Bound safe_point_;
   Bound layer_pin_;
+  Intervals discarded_;
   const bool sees_all_levels_;
   GroupId group_;
   Timestamp group_safe_point_;
   Timestamp group_pin_ = kTimestampMax;
+  std::vector<TimeInterval> group_discarded_;
   std::string prefix_;        // of the key now passing
   bool newest_seen_ = false;  // its newest version at or below the safe point has passed
 };

@@ -91,7 +91,10 @@ class RocksEngine::FilterFactory : public rocksdb::CompactionFilterFactory {
     auto pin = [this, engine](GroupId group) {
       return options_.layer_pin ? options_.layer_pin(*engine, group) : kTimestampMax;
     };
-    return std::make_unique<RocksGcFilter>(engine, safe_point, context.is_full_compaction, pin);
+    GcFilter::Intervals discarded;
+    if (options_.discarded) discarded = std::bind_front(options_.discarded, std::cref(*engine));
+    return std::make_unique<RocksGcFilter>(engine, safe_point, context.is_full_compaction, pin,
+                                           discarded);
   }
 
  private:

@@ -14,6 +14,7 @@
 #include "proto/types/timestamp.h"
 #include "raft/rocks/database_load.h"
 #include "server/storage/engine/engine.h"
+#include "server/storage/mvcc/time_interval.h"
 #include "server/storage/rocks/compaction_room.h"
 #include "server/storage/rocks/sst/unflushed_deletes.h"
 
@@ -39,6 +40,8 @@ struct RocksEngineOptions {
   std::function<Timestamp(const Engine&, GroupId)> safe_point;
   // Reads the pin of a group's layers likewise; see GcFilter. Optional.
   std::function<Timestamp(const Engine&, GroupId)> layer_pin = {};
+  // Reads the discarded intervals of a group likewise. Optional.
+  std::function<std::vector<TimeInterval>(const Engine&, GroupId)> discarded = {};
   // Of sorted files, staged ones too: with how much room a compaction can do something.
   size_t file_bytes = 64 << 20;
   // So much of the next level a file may overlap: its compaction reads no more, and needs no more

@@ -18,8 +18,10 @@ class RocksGcFilter : public rocksdb::CompactionFilter {
  public:
   // `state` is the compacted database and outlives the filter. The others are as for GcFilter.
   RocksGcFilter(const View* state, const GcFilter::Bound& safe_point, bool sees_all_levels,
-                const GcFilter::Bound& layer_pin)
-      : state_(state), safe_point_(safe_point), filter_(safe_point, sees_all_levels, layer_pin) {}
+                const GcFilter::Bound& layer_pin, const GcFilter::Intervals& discarded)
+      : state_(state),
+        safe_point_(safe_point),
+        filter_(safe_point, sees_all_levels, layer_pin, discarded) {}
 
   const char* Name() const override { return "kvd.GcFilter"; }
   bool Filter(int level, const rocksdb::Slice& key, const rocksdb::Slice& value,

@@ -1,0 +1,15 @@
+// An iterator that omits all versions of an interval of time.
+#pragma once
+
+#include <memory>
+
+#include "server/storage/engine/engine.h"
+#include "server/storage/mvcc/time_interval.h"
+
+namespace kvd::storage {
+
+bool IsHidden(std::string_view engine_key, const TimeInterval& hidden);
+std::unique_ptr<Iterator> NewHidingIterator(std::unique_ptr<Iterator> base,
+                                            const TimeInterval& hidden);
+
+}  // namespace kvd::storage
