@@ -25,14 +25,13 @@ absl::StatusOr<size_t> Applier::Apply(absl::Span<const raft::ApplyItem> items) {
   KVD_CHECK_LOOP(replica_.loop);
   // Applying entries to a corrupt state would make it look intact at the next start.
   if (replica_.halted) return absl::DataLossError("the state is corrupt");
-  const ImportBuffer& imports = handlers_->shards.imports();
-  if (fetches_values_ || imports.delaying()) return 0;
+  if (fetches_values_ || IsDelayed()) return 0;
   auto progress = ApplyTurn(items);
   if (!progress.ok()) return replica_.Halt(progress.status());
   size_t applied = progress->entries;
   if (applied == items.size()) {
     if (replica_.meta.applied.index >= expected_upto_) values_ = nullptr;
-  } else if (!imports.delaying()) {
+  } else if (!IsDelayed()) {
     progress->needs_values ? FetchValues(items.subspan(applied)) : ContinueInNextTurn();
   }
   if (applied == 0) return 0;
@@ -92,7 +91,8 @@ absl::Status Applier::ApplyOne(const raft::ApplyItem& item,
     if (IsBatched(entry.data)) return ApplyBatched(item, batch);
     auto command = DecodeCommand(entry.data);
     if (!command.ok()) return command.status();
-    if (handlers_->shards.imports().Delays(*command)) return absl::OkStatus();
+    if (handlers_->shards.imports().Delays(*command) || handlers_->standby.Delays(*command))
+      return absl::OkStatus();
     CommandHandler& handler = handlers_->For(command->kind);
     if (replica_.unwritten && handler.Reads(*command) && replica_.touched.MayHaveKeyOf(*command)) {
       absl::Status written = WriteBatch(batch);

@@ -46,6 +46,10 @@ class Applier {
     size_t bytes = 0;
   };
 
+  // Whether the next entry waits for background work, which resumes the applier.
+  bool IsDelayed() const {
+    return handlers_->shards.imports().delaying() || replica_.AwaitsPurge();
+  }
   absl::StatusOr<Progress> ApplyTurn(absl::Span<const raft::ApplyItem> items);
   absl::Status ApplyOne(const raft::ApplyItem& item, std::unique_ptr<storage::WriteBatch>& batch);
   void ApplyConfiguration(const raft::Entry& entry, storage::WriteBatch& batch);

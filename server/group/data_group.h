@@ -74,26 +74,29 @@ class DataGroup : public raft::StateMachine, public GroupEvents {
     return state_.EngineIsCurrent() ? state_.engine->Snapshot() : nullptr;
   }
   uint64_t state_version() const { return snapshots_.state_version(); }
-  // Whether a read at `at` must wait for an output or a transaction that has locked the keys.
+  // Whether a read at `at` must wait for an output or a transaction that has locked the keys,
+  // or for the cluster's next role.
   // on_shards_changed signals when to retry; a read of the present must then be prepared again.
   bool MustWait(std::string_view key, Timestamp at) const {
     return (state_.meta.outputs.locks() && state_.meta.outputs.MustWait(key, at)) ||
-           state_.meta.transactions.MustWait(key, at);
+           state_.meta.transactions.MustWait(key, at) || state_.meta.AwaitsRole(at);
   }
   bool MustWait(const KeyRange& range, Timestamp at) const {
     return (state_.meta.outputs.locks() && state_.meta.outputs.MustWait(range, at)) ||
-           state_.meta.transactions.MustWait(range, at);
+           state_.meta.transactions.MustWait(range, at) || state_.meta.AwaitsRole(at);
   }
   // The latest changes, for watches.
   ChangeLog& changes() { return state_.recent.changes(); }
   const ChangeLog& changes() const { return state_.recent.changes(); }
+  const ChangeLog& outcomes() const { return state_.recent.outcomes(); }
 
   const storage::RowCache& row_cache() const { return state_.row_cache; }
   void ResizeRowCache(size_t bytes) { state_.row_cache.Resize(bytes); }
   // The caches for reads; null if the engine is not current. A scan skips the empty ranges, and
   // adds to them if it reads at the group's clock.
   storage::RowCache* current_rows() {
-    return state_.EngineIsCurrent() ? &state_.row_cache : nullptr;
+    return state_.EngineIsCurrent() && !state_.meta.standby.is_standby() ? &state_.row_cache
+                                                                         : nullptr;
   }
   storage::EmptyRanges* empty_ranges() {
     return state_.EngineIsCurrent() ? &state_.row_cache.empty_ranges() : nullptr;

@@ -8,16 +8,27 @@
 #include "server/storage/mvcc/cached_get.h"
 
 namespace kvd::shard {
+namespace {
+
+// A follower may not have heard yet that the copy is complete.
+absl::Status NoCopyError(const ReplicaState& replica) {
+  if (!replica.leads) return replica.NotLeader();
+  return absl::FailedPreconditionError(
+      "this standby has no complete copy of its primary yet: see kvctl standby status");
+}
+
+}  // namespace
 
 void GroupReads::Prepare(const ReadSpec& spec, ReadPointCallback callback) {
   KVD_CHECK_LOOP(replica_.loop);
   callback = ComesHome<absl::StatusOr<ReadPoint>>(replica_.loop, std::move(callback));
   raft::ReadMode mode = spec.mode.value_or(replica_.options.read_mode);
   if (!replica_.serves()) return callback(replica_.NotLeader());
+  if (!replica_.meta.standby.has_copy()) return callback(NoCopyError(replica_));
   if (spec.consistency == Consistency::kBoundedStale) {
     bool fresh = replica_.loop->Now() - replica_.host->core(replica_.group).fresh_as_of() <=
                  spec.staleness_max;
-    if (fresh) return callback(ReadPoint{replica_.meta.clock, std::nullopt});
+    if (fresh) return callback(ReadPoint{replica_.meta.ReadTime(), std::nullopt});
     // The leader is always fresh enough; a follower redirects the caller to it.
     if (!replica_.leads) return callback(replica_.NotLeader());
   }
@@ -26,7 +37,8 @@ void GroupReads::Prepare(const ReadSpec& spec, ReadPointCallback callback) {
   }
   auto read = [this, callback = std::move(callback)](auto ticket) {
     if (!ticket.ok()) return callback(ticket.status());
-    callback(PointFor(replica_.meta.clock, *ticket));
+    if (!replica_.meta.standby.has_copy()) return callback(NoCopyError(replica_));
+    callback(PointFor(replica_.meta.ReadTime(), *ticket));
   };
   // If many entries are unapplied, forwarding the read is faster than waiting for them.
   auto lags = [this] {
@@ -45,22 +57,23 @@ std::optional<ReadPoint> GroupReads::TryPrepare(const ReadSpec& spec) {
   KVD_CHECK_LOOP(replica_.loop);
   bool now = spec.consistency == Consistency::kLinearizable ||
              (spec.consistency == Consistency::kSnapshot && !spec.timestamp);
-  if (!now || !replica_.serves()) return std::nullopt;
+  if (!now || !replica_.serves() || !replica_.meta.standby.has_copy()) return std::nullopt;
   raft::ReadMode mode = spec.mode.value_or(replica_.options.read_mode);
   auto ticket = !replica_.leads && spec.on_follower && mode == raft::ReadMode::kLease
                     ? replica_.host->TryFollowerRead(replica_.group)
                     : replica_.host->TryRead(replica_.group, mode);
   if (!ticket) return std::nullopt;
-  return PointFor(replica_.meta.clock, *ticket);
+  return PointFor(replica_.meta.ReadTime(), *ticket);
 }
 
 std::optional<ReadPoint> GroupReads::Renew(const ReadSpec& spec, const ReadPoint& point) const {
   KVD_CHECK_LOOP(replica_.loop);
   KVD_CHECK(point.ticket.has_value());
-  if (!replica_.EngineIsCurrent() || replica_.meta.applied.index < point.ticket->index)
+  if (!replica_.EngineIsCurrent() || replica_.meta.applied.index < point.ticket->index ||
+      !replica_.meta.standby.has_copy())
     return std::nullopt;
   bool fixed = spec.consistency == Consistency::kSnapshot && spec.timestamp;
-  if (!fixed) return PointFor(replica_.meta.clock, *point.ticket);
+  if (!fixed) return PointFor(replica_.meta.ReadTime(), *point.ticket);
   if (point.at < replica_.meta.floor || point.at > replica_.meta.clock) return std::nullopt;
   return point;
 }
@@ -86,6 +99,8 @@ absl::StatusOr<std::optional<storage::StoredVersion>> GroupReads::Get(std::strin
 
 Duration GroupReads::UnchangedFor(std::string_view user_key, Timestamp at,
                                   const std::optional<storage::StoredVersion>& found) const {
+  // A snapshot is all that a standby promises, so a read-only transaction needs no commit.
+  if (replica_.meta.standby.is_standby()) return Duration::max();
   // The client compares the duration with its own clock, and this mode relies on no clocks.
   if (replica_.options.read_mode == raft::ReadMode::kReadIndex || !replica_.EngineIsCurrent())
     return Duration::zero();

@@ -30,6 +30,7 @@ void PeriodicTasks::Run() {
   // A corrupt replica that cannot be rebuilt continues without sweeping.
   if (!replica_.sweeper.resting() && !replica_.damaged()) handlers_->garbage.Sweep();
   layers_->Run();
+  purge_.Run();
   if (!replica_.ready()) return;
   sizes_->Measure();
   YieldIfLow();

@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "server/group/handlers/handlers.h"
+#include "server/group/hidden_purge.h"
 #include "server/group/layer_maintenance.h"
 #include "server/group/proposer.h"
 #include "server/group/shard_sizes.h"
@@ -12,7 +13,7 @@ namespace kvd::shard {
 
 class PeriodicTasks {
  public:
-  PeriodicTasks(const ReplicaState* replica, Handlers* handlers, Proposer* proposer,
+  PeriodicTasks(ReplicaState* replica, Handlers* handlers, Proposer* proposer,
                 Timestamps* timestamps, ShardSizes* sizes, LayerMaintenance* layers)
       : replica_(*replica),
         handlers_(handlers),
@@ -36,12 +37,13 @@ class PeriodicTasks {
   void YieldIfLow();
   void ProposeNextTask();
 
-  const ReplicaState& replica_;
+  ReplicaState& replica_;
   Handlers* const handlers_;
   Proposer* const proposer_;
   Timestamps* const timestamps_;
   ShardSizes* const sizes_;
   LayerMaintenance* const layers_;
+  HiddenPurge purge_{&replica_};
   std::unique_ptr<Timer> timer_;
   Index scheduled_at_;    // the applied index when the timer was set
   bool resting_ = false;  // the timer is set for longer than usual

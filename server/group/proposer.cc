@@ -70,7 +70,8 @@ void Proposer::Propose(Command&& command, CommandCallback callback) {
     return ranges_.ReadRanges(std::move(command), std::move(callback));
   // A step's timestamp comes from another group's clock, not from a client.
   bool transaction = command.kind == CommandKind::kTransaction;
-  bool client = command.kind != CommandKind::kShard && command.kind != CommandKind::kOutput;
+  bool client = command.kind != CommandKind::kShard && command.kind != CommandKind::kOutput &&
+                command.kind != CommandKind::kStandby;
   Timestamp given = transaction ? command.token : std::max(command.token, command.timestamp);
   if (client && timestamps_->IsAhead(given, physical_millis)) {
     auto held = std::make_shared<std::pair<Command, CommandCallback>>(std::move(command),
@@ -98,6 +99,8 @@ void Proposer::Propose(Command&& command, CommandCallback callback) {
 }
 
 void Proposer::Append(const Command& command, CommandCallback callback) {
+  if (absl::Status allowed = CheckRole(command, &callback); !allowed.ok())
+    return callback(std::move(allowed));
   bool batched = batches_ && EntryBatcher::Accepts(command);
   std::string encoded = batched ? EncodeBatched(command) : Encode(command);
   // A staged row is written once more, when it becomes a version: that write cannot be rejected.
@@ -120,6 +123,22 @@ void Proposer::Append(const Command& command, CommandCallback callback) {
     accepted = replica_.NotLeader();
   }
   proposal->Finish(std::move(accepted));
+}
+
+// A leader that is ready has applied the entries of earlier terms, so no write follows a fence in
+// the log.
+absl::Status Proposer::CheckRole(const Command& command, CommandCallback* callback) {
+  if (command.kind == CommandKind::kStandby &&
+      command.standby->role.mode != ClusterRole::Mode::kPrimary) {
+    std::shared_ptr<bool> pending = fence_.expired() ? std::make_shared<bool>() : fence_.lock();
+    fence_ = pending;
+    *callback = [pending, done = std::move(*callback)](absl::StatusOr<CommandResult> result) {
+      done(std::move(result));
+    };
+  }
+  const StandbyState& standby = replica_.meta.standby;
+  if ((standby.writable() && fence_.expired()) || !NeedsPrimary(command)) return absl::OkStatus();
+  return standby.writable() ? FencingError() : standby.CheckWritable();
 }
 
 void Proposer::Enqueue(Command&& command, CommandCallback callback) {

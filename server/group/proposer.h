@@ -47,6 +47,8 @@ class Proposer final : public CommandSink {
   void Append(const Command& command, CommandCallback callback);
   void Enqueue(Command&& command, CommandCallback callback);
   void SubmitResolve(Command&& command, CommandCallback callback);
+  // Refuses writes unless the cluster is a primary. A fence is tracked through its callback.
+  absl::Status CheckRole(const Command& command, CommandCallback* callback);
   absl::Status CheckDisk(const Command& command, size_t bytes) const;
 
   const ReplicaState& replica_;
@@ -55,6 +57,7 @@ class Proposer final : public CommandSink {
   const std::function<void()> on_awaiting_clock_;
   RangeReader ranges_;
   Timestamp last_assigned_;
+  std::weak_ptr<bool> fence_;  // expired unless a read-only role is proposed and not yet applied
   bool batches_ = false;
   EntryBatcher batcher_;
   std::vector<Waiting> waiting_;

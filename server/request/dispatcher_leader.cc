@@ -43,6 +43,10 @@ void Dispatcher::AwaitChanges(const RequestPtr& request, const Route& route) {
 void Dispatcher::AskOfLeases(const RequestPtr& request, const Route& route) {
   bool served = route.here->meta().shards.Serving(request->key) != nullptr;
   if (route.here->ready() && !served) return NotServed(request, route, request->key);
+  if (absl::Status writable = route.here->meta().standby.CheckWritable(); !writable.ok())
+    return Refuse(request->item, route,
+                  route.here->ready() ? writable : NotLeadingError(route, identity_.store),
+                  request->done);
   leases_->Begin(route.group, request->item.lease(),
                  [this, alive = std::weak_ptr<bool>(alive_), request, route](auto told) {
                    if (!told.ok()) {

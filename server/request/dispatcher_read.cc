@@ -7,6 +7,7 @@
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/types/history_error.h"
 #include "proto/types/own_keys.h"
+#include "proto/types/timestamp_text.h"
 #include "server/request/dispatcher.h"
 #include "server/request/etcd/answer_query.h"
 #include "server/request/protocol/request_keys.h"
@@ -41,7 +42,11 @@ absl::Status Elsewhere(std::string_view key) {
 }
 
 // A write has locked the key, and may yet become visible at the read's timestamp.
-absl::Status Undecided(std::string_view key) {
+absl::Status Undecided(const Route& route, std::string_view key) {
+  const shard::GroupMeta& meta = route.here->meta();
+  if (meta.standby.is_standby())
+    return BusyError("this standby has replicated only up to " + TimeText(meta.ReadTime()), 50);
+  if (!meta.standby.writable()) return shard::FencingError();
   return BusyError(
       absl::StrCat("a transaction or a bulk change is being committed at key ", Printable(key)),
       50);
@@ -231,7 +236,7 @@ absl::Status Dispatcher::ReadGet(const RequestItem& item, const Route& route, Ti
   const std::string& key = item.get().key();
   const shard::ShardDescriptor* shard = route.here->meta().shards.Serving(key);
   if (shard == nullptr) return Elsewhere(key);
-  if (route.here->MustWait(key, at)) return Undecided(key);
+  if (route.here->MustWait(key, at)) return Undecided(route, key);
   auto found = route.here->reads().Get(key, at);
   if (!found.ok()) return route.here->Unreadable(found.status());
   if (found->has_value() && ReadsPresent(item.get().read()) && !item.get().token_only() &&
@@ -259,7 +264,7 @@ absl::Status Dispatcher::ReadMultiGet(const RequestItem& item, const Route& rout
   for (const std::string& key : request.keys()) {
     const shard::ShardDescriptor* shard = route.here->meta().shards.Serving(key);
     if (shard == nullptr) return Elsewhere(key);
-    if (route.here->MustWait(key, at)) return Undecided(key);
+    if (route.here->MustWait(key, at)) return Undecided(route, key);
     if (!Attempt::IsAgain() && !request.header().unsampled()) route.here->NoteRead(*shard, key);
     auto found = route.here->reads().Get(key, at);
     if (!found.ok()) return route.here->Unreadable(found.status());
@@ -358,7 +363,7 @@ absl::Status Dispatcher::ReadScan(const RequestItem& item, const Route& route, T
   response->set_done(true);
   auto served = FillScan(request, route, at, response);
   if (!served.ok()) return route.here->Unreadable(served.status());
-  if (route.here->MustWait(Told(request, *response, *served), at)) return Undecided(first);
+  if (route.here->MustWait(Told(request, *response, *served), at)) return Undecided(route, first);
   response->set_read_timestamp(at.value());
   response->set_rest_elsewhere(*served != asked);
   if (!response->done() || *served == asked || HasEnough(request, *response))

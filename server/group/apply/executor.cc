@@ -436,6 +436,8 @@ void Executor::PutVersion(const std::string& key, Timestamp timestamp,
   if (version.kind != VersionKind::kOutcome) {
     rows_->Replace(key, timestamp, encoded, caches);
     recent_->changes().Note(key, timestamp, encoded);
+  } else {
+    recent_->outcomes().Note(key, timestamp, encoded);
   }
   if (version.kind == VersionKind::kTombstone) NoteDeath(timestamp);
   if (uint64_t end_ms = EndOf(version.expiry); end_ms != 0) {

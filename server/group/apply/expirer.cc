@@ -16,7 +16,7 @@ constexpr size_t kValueBytesReadMax = 4 << 20;
 
 bool IsBlocked(const GroupMeta& meta, const ShardDescriptor& shard) {
   return shard.state != ShardState::kServing || meta.outputs.BlocksExpiry(shard.range) ||
-         meta.outputs.HasExpiringRows(shard.range);
+         meta.outputs.HasExpiringRows(shard.range) || !meta.standby.writable();
 }
 
 std::string_view NameOf(std::string_view engine_key) {
@@ -110,7 +110,8 @@ absl::Status Expirer::TakeParked() {
 }
 
 absl::Status Expirer::TakeDue() {
-  std::string end = DueName(meta_->expiring.millis + 1, "");
+  const uint64_t millis = meta_->expiring.millis;
+  std::string end = DueName(millis - std::min(millis, DelayMillis(*meta_, timestamp_)) + 1, "");
   std::string from = DueFrom(*meta_);
   if (from >= end) return absl::OkStatus();
   storage::IterateOptions options = Bounds(group_, from, end);
@@ -135,6 +136,30 @@ absl::Status Expirer::TakeAwaited(const std::vector<std::string>& keys) {
   return absl::OkStatus();
 }
 
+void Expirer::Park(ShardId shard, std::string_view key) {
+  batch_->Put(storage::MetaKey(group_, ParkedName(shard, key)), "");
+  meta_->parked = true;
+}
+
+// A promotion keeps either the replicated version or, after the next round, the newest one.
+absl::Status Expirer::ParkIfDue(ShardId shard, std::string_view key) {
+  for (Timestamp at : {meta_->CopiedUpto(), timestamp_}) {
+    auto newest = reader_.Newest(key, at);
+    if (!newest.ok()) return newest.status();
+    if (!newest->has_value()) continue;
+    bytes_ += (*newest)->version.value.size();
+    const uint64_t end_ms = EndOf((*newest)->version.expiry);
+    if (end_ms != 0 && end_ms <= meta_->expiring.millis) Park(shard, key);
+  }
+  return absl::OkStatus();
+}
+
+uint64_t Expirer::DelayMillis(const GroupMeta& meta, Timestamp now) {
+  constexpr uint64_t kMarginMillis = 5'000;
+  if (meta.standby.writable()) return 0;
+  return MillisOf(now) - MillisOf(std::min(now, meta.CopiedUpto())) + kMarginMillis;
+}
+
 // A record is a hint: the key may have been written anew, deleted, or moved away since.
 absl::Status Expirer::Take(std::string_view key) {
   ++looked_;
@@ -143,11 +168,9 @@ absl::Status Expirer::Take(std::string_view key) {
   bool locked = meta_->outputs.BlocksExpiry(key) || meta_->transactions.IsLocked(key);
   bool blocked = shard->state != ShardState::kServing || locked;
   // The hint may belong to a staged row, which must be examined again after its commit.
-  if (blocked || meta_->outputs.HasExpiringRows(shard->range)) {
-    batch_->Put(storage::MetaKey(group_, ParkedName(shard->id, key)), "");
-    meta_->parked = true;
-  }
+  if (blocked || meta_->outputs.HasExpiringRows(shard->range)) Park(shard->id, key);
   if (blocked) return absl::OkStatus();
+  if (!meta_->standby.writable()) return ParkIfDue(shard->id, key);
   auto newest = reader_.Newest(key, timestamp_);
   if (!newest.ok()) return newest.status();
   if (!newest->has_value()) return absl::OkStatus();

@@ -44,12 +44,17 @@ class Expirer {
   // Nothing: no key has a time to live.
   static absl::StatusOr<std::optional<uint64_t>> NextDue(const storage::View& view, GroupId group,
                                                          const GroupMeta& meta);
+  // A standby deletes no key. It examines a hint this much later, when the primary's delete has
+  // usually arrived, and parks the key otherwise.
+  static uint64_t DelayMillis(const GroupMeta& meta, Timestamp now);
 
  private:
   absl::Status TakeParked();
   absl::Status TakeDue();
   absl::Status TakeAwaited(const std::vector<std::string>& keys);
   absl::Status Take(std::string_view key);
+  void Park(ShardId shard, std::string_view key);
+  absl::Status ParkIfDue(ShardId shard, std::string_view key);
   void Delete(const std::string& key, std::string_view stamp);
   bool full() const;
 

@@ -24,10 +24,13 @@ class RecentWrites {
   };
 
   explicit RecentWrites(size_t bytes_max, size_t changes_bytes_max = 0)
-      : bytes_max_(bytes_max), changes_(changes_bytes_max) {}
+      : bytes_max_(bytes_max), changes_(changes_bytes_max), outcomes_(changes_bytes_max / 8) {}
 
   ChangeLog& changes() { return changes_; }
   const ChangeLog& changes() const { return changes_; }
+  // The outcome versions, for a standby. Complete only above the since() of both logs.
+  ChangeLog& outcomes() { return outcomes_; }
+  const ChangeLog& outcomes() const { return outcomes_; }
 
   bool empty() const { return shards_.empty(); }
   const Shard* Find(ShardId id) const {
@@ -85,6 +88,7 @@ class RecentWrites {
   const size_t bytes_max_;
   std::map<ShardId, Shard> shards_;
   ChangeLog changes_;
+  ChangeLog outcomes_;
 };
 
 }  // namespace kvd::shard

@@ -50,11 +50,18 @@ void KeyPass::Commit(Keyspace* keyspace, storage::WriteBatch* batch) const {
     version.expiry = row.expiry;
     PutIndexVersion(reader_.group(), row.key, reader_.now(), version, row.bytes, batch);
     index.live_bytes += row.bytes;
+    const int64_t lease = keyspace->unlinked ? Stamp::Decode(row.stamp).lease : 0;
+    if (lease == 0) continue;
+    Relink(reader_.group(), row.key, 0, lease, *batch);
+    // The primary has revoked it just after the replicated time, so it expires at once.
+    if (keyspace->leases.try_emplace(lease, LeaseRecord{1, reader_.now()}).second)
+      keyspace->StoreLease(lease, *batch, reader_.group());
   }
   index.started = true;
   index.cursor = page_.end();
-  if (page_.end().empty())
-    (page_.purge() ? keyspace->purged_at : index.complete_at) = reader_.now();
+  if (!page_.end().empty()) return;
+  (page_.purge() ? keyspace->purged_at : index.complete_at) = reader_.now();
+  keyspace->unlinked = false;
 }
 
 }  // namespace kvd::etcd

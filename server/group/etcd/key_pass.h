@@ -1,5 +1,6 @@
 // A pass over all keys of a keyspace, one page in each log entry. The first pass builds the key
-// index. A second one, the purge, deletes the keys of a deleted keyspace.
+// index, and after a promotion the links of leases. A second one, the purge, deletes the keys of a
+// deleted keyspace.
 #pragma once
 
 #include <string>

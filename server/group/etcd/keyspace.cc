@@ -44,6 +44,7 @@ bool Keyspace::Take(std::string_view name, std::string_view bytes) {
       prefix = EtcdPrefixOf(spec.name);
       index = KeyIndex::Decode(r);
       purged_at = Timestamp(r.Fixed64());
+      unlinked = r.ok() && !r.Done() && r.Byte() != 0;
     }
   }
   return r.Done() && id.Done();
@@ -56,10 +57,11 @@ void Keyspace::StoreHead(storage::WriteBatch& batch, GroupId group) const {
   w.SignedVarint(compacted);
   w.SignedVarint(events_from);
   w.Fixed64(oldest_at.value());
-  if (spec.named() || index.started) {
+  if (spec.named() || index.started || unlinked) {
     spec.Encode(w);
     index.Encode(w);
     w.Fixed64(purged_at.value());
+    if (unlinked) w.Byte(1);
   }
   batch.Put(storage::MetaKey(group, {&kHeadRecord, 1}), out);
 }
@@ -101,6 +103,11 @@ std::optional<EventRecord> DecodeEvent(std::string_view engine_key, std::string_
   record.replaced = r.rest();
   if (!name.Done() || !r.ok()) return std::nullopt;
   return record;
+}
+
+void DropLinks(GroupId group, storage::WriteBatch& batch) {
+  const std::string first = storage::MetaKey(group, {&kLinkRecord, 1});
+  batch.DeleteRange(first, PrefixEnd(first));
 }
 
 void Relink(GroupId group, std::string_view key, int64_t from, int64_t to,

@@ -46,6 +46,9 @@ struct Keyspace {
   KeyIndex index;
   // Not 0: it is deleted and has no live key, and no version is above this timestamp.
   Timestamp purged_at;
+  // From cluster version 20 on: the keys were copied from a primary, and the "K" records are
+  // incomplete until the index is built.
+  bool unlinked = false;
 
   bool open() const { return revision != 0; }
   bool purging() const { return spec.deleted && !purged_at; }
@@ -80,6 +83,8 @@ struct EventRecord {
 };
 std::optional<EventRecord> DecodeEvent(std::string_view engine_key, std::string_view value);
 
+// Deletes all "K" records.
+void DropLinks(GroupId group, storage::WriteBatch& batch);
 // Moves a key, which has kvd's prefix, from one lease to another; 0: none.
 void Relink(GroupId group, std::string_view key, int64_t from, int64_t to,
             storage::WriteBatch& batch);

@@ -106,6 +106,8 @@ absl::StatusOr<std::optional<std::string>> KeyspaceReader::Scan(const KeyRange& 
 
 absl::Status KeyspaceReader::ScanLease(int64_t lease,
                                        absl::FunctionRef<bool(std::string_view)> visit) const {
+  if (keyspace_->unlinked)
+    return Unavailable("the keys of leases are unknown until shortly after a standby's promotion");
   storage::IterateOptions options;
   options.lower = LeaseLinkKey(group_, lease, "");
   options.upper = PrefixEnd(options.lower);

@@ -1,5 +1,7 @@
 #include "server/group/etcd/lifecycle.h"
 
+#include <algorithm>
+
 #include "server/group/etcd/stamp.h"
 #include "server/storage/mvcc/mvcc_key.h"
 
@@ -38,6 +40,27 @@ bool ConfigureKeyspace(const KeyspaceSpec& spec, bool continues_revisions, Group
   keyspace->prefix = EtcdPrefixOf(spec.name);
   OpenKeyspace(now, keyspace);
   return restarts;
+}
+
+void FollowKeyspace(int64_t revision, Timestamp at, Keyspace* keyspace) {
+  keyspace->compacted = keyspace->revision = std::max(keyspace->revision, revision);
+  keyspace->events_from = keyspace->revision + 1;
+  keyspace->oldest_at = at;
+  keyspace->index = {};
+  keyspace->unlinked = true;
+  // The controller deletes a standby's keyspace only after the primary's deletes have arrived.
+  if (keyspace->purging()) keyspace->purged_at = at;
+}
+
+void PromoteKeyspace(GroupId group, Timestamp promoted, Timestamp now, Keyspace* keyspace,
+                     storage::WriteBatch* batch) {
+  auto [begin, end] = storage::VersionBounds(
+      group, {std::string(kIndexPrefix), PrefixEnd(std::string(kIndexPrefix))});
+  batch->DeleteRange(begin, end);
+  batch->DeleteRange(EventKey(group, 0, 0), EventKey(group, INT64_MAX, 0));
+  DropLinks(group, *batch);
+  FollowKeyspace(std::max(keyspace->revision + 1, RevisionAboveAllAt(MillisOf(promoted))), now,
+                 keyspace);
 }
 
 }  // namespace kvd::etcd

@@ -14,4 +14,12 @@ void OpenKeyspace(Timestamp now, Keyspace* keyspace);
 bool ConfigureKeyspace(const KeyspaceSpec& spec, bool continues_revisions, GroupId group,
                        Timestamp now, Keyspace* keyspace, storage::WriteBatch* batch);
 
+// Has a standby's keyspace serve reads at `at`, with at least this revision. It has no history of
+// revisions, no index and no links.
+void FollowKeyspace(int64_t revision, Timestamp at, Keyspace* keyspace);
+// Raises the revision above all that the former primary can have issued until `promoted`, and has a
+// pass rebuild the index and the links.
+void PromoteKeyspace(GroupId group, Timestamp promoted, Timestamp now, Keyspace* keyspace,
+                     storage::WriteBatch* batch);
+
 }  // namespace kvd::etcd

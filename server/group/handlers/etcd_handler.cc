@@ -9,8 +9,11 @@ namespace kvd::shard {
 
 absl::StatusOr<CommandResult> EtcdHandler::Execute(const Command& command,
                                                    const EntryContext& entry) {
+  const bool unlinked = replica_.meta.etcd.unlinked;
   auto result = replica_.RunExecutor(
       entry, [&](Executor& executor) { return executor.Etcd(command, entry.timestamp); });
+  // After a promotion, every lease gets its full TTL once its keys are known.
+  if (unlinked && !replica_.meta.etcd.unlinked) lease_clock_ = {};
   bool counts = replica_.leads && lease_clock_.term() == replica_.term;
   if (!counts || Attempt::HasMissed() || !result.ok() || !result->status.ok()) return result;
   const internal::v1::EtcdCommand& asked = *command.etcd;
@@ -34,6 +37,10 @@ etcd::LeaseClock& EtcdHandler::lease_clock() {
 void EtcdHandler::Tick() {
   constexpr int kRevokesMax = 1'000;  // in one tick
   const KeyspaceSpec& spec = replica_.meta.etcd.spec;
+  if (!replica_.meta.standby.writable() || replica_.meta.etcd.unlinked) {
+    lease_clock_ = {};
+    return;
+  }
   if (!replica_.meta.etcd.open() || spec.deleted) return;
   for (int i = 0; i < kRevokesMax && replica_.ready(); ++i) {
     std::optional<int64_t> id = lease_clock().TakeEnded(replica_.loop->Now());
@@ -65,7 +72,7 @@ void EtcdHandler::RetryRevoke(int64_t id, Timestamp granted) {
 }
 
 bool EtcdHandler::IsPassDue() const {
-  return replica_.cluster_version >= kKeyspacesClusterVersion &&
+  return replica_.cluster_version >= kKeyspacesClusterVersion && replica_.meta.standby.writable() &&
          etcd::KeyPass::IsDue(replica_.meta.etcd);
 }
 

@@ -69,7 +69,11 @@ void ExpiryHandler::Tick() {
   if ((!NextDue() && !exports && !reads_wait_) || !ResumeExpiringClock()) return;
   if (reads_wait_ && !expire_proposed_) return ProposeExpire();
   if (expire_proposed_ || !NextDue()) return;
-  bool due = *NextDue() <= expiring_.Millis(replica_.loop->Now());
+  // The entry's timestamp decides on a standby, and is slightly later.
+  const uint64_t now_ms =
+      std::max(MillisOf(replica_.meta.clock), replica_.host->MedianWallMillis(replica_.group));
+  const uint64_t delay_ms = Expirer::DelayMillis(replica_.meta, TimestampFromMillis(now_ms + 1000));
+  bool due = *NextDue() + delay_ms <= expiring_.Millis(replica_.loop->Now());
   if (!due) overdue_.Clear();
   if (due || expiring_.IsOutdated(replica_.meta.expiring, ReadClocks())) ProposeExpire();
 }
@@ -96,7 +100,9 @@ std::optional<uint64_t> ExpiryHandler::ExpiringMillis() const {
 
 bool ExpiryHandler::MustAwait(const std::string& key, const storage::Version& version) {
   uint64_t end_ms = EndOf(version.expiry);
-  if (end_ms == 0 || replica_.cluster_version < kClusterVersion15) return false;
+  if (end_ms == 0 || replica_.cluster_version < kClusterVersion15 ||
+      !replica_.meta.standby.writable())
+    return false;
   std::optional<uint64_t> now_ms = ExpiringMillis();
   if (now_ms && *now_ms <= end_ms + kOverdueMillisMax) return false;
   if (!replica_.leads) return true;
@@ -106,7 +112,8 @@ bool ExpiryHandler::MustAwait(const std::string& key, const storage::Version& ve
 }
 
 bool ExpiryHandler::MustAwait(const KeyRange& range) {
-  if (replica_.meta.expiring.millis == 0 || replica_.cluster_version < kClusterVersion15)
+  if (replica_.meta.expiring.millis == 0 || replica_.cluster_version < kClusterVersion15 ||
+      !replica_.meta.standby.writable())
     return false;
   std::optional<uint64_t> next = NextDue();
   std::optional<uint64_t> now_ms = ExpiringMillis();
@@ -129,6 +136,7 @@ bool ExpiryHandler::NeedsExpiringClock(const Command& command) const {
   // Rows with a TTL come from a group that has such a clock: so the cluster is at version 2.
   if (command.kind == CommandKind::kShard)
     return command.step->kind == StepKind::kImport && HaveEnds(command.step->rows);
+  if (command.kind == CommandKind::kStandby) return HaveEnds(command.standby->rows);
   if (command.kind == CommandKind::kOutput)
     return std::ranges::any_of(command.output->blocks, &CheckedBlock::expiring);
   bool writes = command.kind == CommandKind::kWrite || command.kind == CommandKind::kTransaction;

@@ -15,6 +15,7 @@ absl::StatusOr<CommandResult> GarbageCollector::Execute(const Command& command,
 
 std::optional<Command> GarbageCollector::NextTask(Timestamp now) {
   const GroupMeta& meta = replica_.meta;
+  now = std::min(now, meta.CopiedUpto());
   auto retention =
       static_cast<uint64_t>(std::chrono::duration_cast<milliseconds>(replica_.retention).count());
   uint64_t step = std::max<uint64_t>(retention / 10, 100);

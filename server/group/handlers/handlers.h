@@ -7,6 +7,7 @@
 #include "server/group/handlers/garbage_collector.h"
 #include "server/group/handlers/machine_handler.h"
 #include "server/group/handlers/shard_handler.h"
+#include "server/group/handlers/standby_handler.h"
 #include "server/group/handlers/verify_handler.h"
 #include "server/group/handlers/write_handler.h"
 
@@ -23,7 +24,8 @@ struct Handlers {
         shards(replica, &transactions, &outputs, &expiry),
         garbage(replica),
         machine(replica),
-        verify(replica) {}
+        verify(replica),
+        standby(replica) {}
   Handlers(const Handlers&) = delete;
   Handlers& operator=(const Handlers&) = delete;
 
@@ -41,12 +43,14 @@ struct Handlers {
       case CommandKind::kSafePoint: return garbage;
       case CommandKind::kMachine: return machine;
       case CommandKind::kVerify: return verify;
+      case CommandKind::kStandby: return standby;
     }
     return writes;
   }
   // In the order in which their tasks have priority.
-  std::array<CommandHandler*, 9> All() {
-    return {&outputs, &expiry, &etcd, &transactions, &garbage, &writes, &shards, &machine, &verify};
+  std::array<CommandHandler*, 10> All() {
+    return {&outputs, &expiry, &etcd,    &transactions, &garbage,
+            &writes,  &shards, &machine, &verify,       &standby};
   }
 
   WriteHandler writes;
@@ -58,6 +62,7 @@ struct Handlers {
   GarbageCollector garbage;
   MachineHandler machine;
   VerifyHandler verify;
+  StandbyHandler standby;
 };
 
 }  // namespace kvd::shard

@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
-#include "server/group/state/shard_codec.h"
+#include "server/group/handlers/copied_rows.h"
 
 namespace kvd::shard {
 
@@ -48,7 +48,8 @@ absl::Status ShardHandler::ExecuteStep(const Command& command, const EntryContex
   Timestamp now = timestamp;
   const ShardDescriptor* leaves = replica_.meta.shards.Find(step.shard);
   if (step.kind == StepKind::kBeginExport && leaves != nullptr)
-    now = std::min(now, replica_.meta.transactions.SettledUpto(leaves->range));
+    now = std::min(
+        {now, replica_.meta.transactions.SettledUpto(leaves->range), replica_.meta.CopiedUpto()});
   auto effect = replica_.meta.shards.Apply(step, now);
   if (!effect.ok()) return effect.status();
   replica_.meta.StoreShards(*effect, batch, replica_.group);
@@ -128,24 +129,7 @@ absl::Status ShardHandler::CheckLeaves(const ShardStep& step, Timestamp now) {
 void ShardHandler::TakeRows(const ShardStep& step, uint64_t expiring_ms,
                             storage::WriteBatch& batch) {
   ForEachRow(step.rows, [&](const ShardRow& row) {
-    auto version = *storage::DecodeVersion(row.version);
-    std::string key = storage::VersionKey(replica_.group, row.key, row.timestamp);
-    if (uint64_t left_ms = EndOf(version.expiry); left_ms != 0) {
-      uint64_t end_ms = std::max(expiring_ms, replica_.meta.expiring.millis) + left_ms;
-      version.expiry = ExpiryAt(end_ms);
-      batch.Put(key, storage::Encode(version));
-      replica_.meta.StoreDue(batch, replica_.group, end_ms, row.key);
-      return true;
-    }
-    batch.Put(key, row.version);
-    if (version.kind == storage::VersionKind::kTombstone) replica_.sweeper.NoteDeath(row.timestamp);
-    if (version.expiry) {
-      replica_.sweeper.NoteDeath(version.expiry);
-      replica_.no_expiries = false;
-      // A version that has already expired needs no clock advance.
-      if (version.expiry > replica_.meta.clock)
-        batch.Put(ExpiryKey(replica_.group, version.expiry), "");
-    }
+    WriteCopiedRow(replica_, row, expiring_ms, batch);
     return true;
   });
 }
@@ -161,6 +145,7 @@ absl::StatusOr<ExportRequest> ShardHandler::ResolveExport(ExportRequest request)
                                                " is behind the move of shard ",
                                                request.shard.value()));
   }
+  if (request.after == kNothingReplicated) request.after = Timestamp();
   if (request.after && request.after < replica_.meta.safe_point) {
     return absl::OutOfRangeError(absl::StrCat("the history of group ", replica_.group.value(),
                                               " begins at ", replica_.meta.safe_point.value(),
@@ -175,7 +160,9 @@ absl::StatusOr<ExportRequest> ShardHandler::ResolveExport(ExportRequest request)
                                                " has not recovered its expiry clock yet"));
   }
   request.expiring_ms = *expiring_ms;
-  if (!request.upto) request.upto = std::min(replica_.meta.clock, settled);
+  // On a standby, the last round of the move takes the versions that are not yet complete.
+  if (!request.upto)
+    request.upto = std::min({replica_.meta.clock, settled, replica_.meta.CopiedUpto()});
   bool waits = settled < replica_.meta.clock && request.upto <= request.after;
   if (request.upto > settled || waits) {
     return absl::UnavailableError(absl::StrCat("shard ", request.shard.value(), " of group ",

@@ -25,13 +25,6 @@ class Gathering {
     out_->next_after = after;
   }
 
-  // Each group has an expiring clock of its own: a row says how much time is left to the version.
-  std::string Portable(storage::Version version) const {
-    if (uint64_t end_ms = EndOf(version.expiry); end_ms != 0)
-      version.expiry = ExpiryAt(std::max(end_ms, request_.expiring_ms + 1) - request_.expiring_ms);
-    return storage::Encode(version);
-  }
-
   // A key's versions, oldest first, as many as there is room for: so what hides a version never
   // comes to the other end, and is given up there, before it.
   absl::Status TakeKey(const std::string& key, Timestamp from) {
@@ -43,7 +36,7 @@ class Gathering {
             EndAt(key, last);
             return false;
           }
-          AppendRow(&out_->rows, {key, timestamp, Portable(version)});
+          AppendRow(&out_->rows, {key, timestamp, EncodePortable(version, request_.expiring_ms)});
           last = timestamp;
           return true;
         });
@@ -98,7 +91,7 @@ class Gathering {
     }
     ++looked_at_;
     if (timestamp > request_.after && timestamp <= out_->upto)
-      AppendRow(&key_rows_, {key, timestamp, Portable(version)});
+      AppendRow(&key_rows_, {key, timestamp, EncodePortable(version, request_.expiring_ms)});
     bool large = key_rows_.size() > request_.bytes_max || looked_at_ - key_begins_ > kLookedAtMax;
     if (!large) return true;
     if (key_begins_ == 0) {

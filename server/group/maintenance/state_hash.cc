@@ -15,7 +15,10 @@ namespace kvd::shard {
 using storage::VersionKind;
 
 StateHasher::StateHasher(GroupId group, Timestamp safe_point, Timestamp clock)
-    : safe_point_(safe_point), clock_(clock), applied_key_(AppliedKey(group)) {
+    : safe_point_(safe_point),
+      clock_(clock),
+      applied_key_(AppliedKey(group)),
+      hidden_key_(HiddenKey(group)) {
   std::string head;
   Writer w(&head);
   w.Fixed64(safe_point.value());
@@ -85,7 +88,7 @@ void StateHasher::Add(std::string_view engine_key, std::string_view value) {
     auto row = storage::DecodeVersion(value);
     Check(engine_key, row.has_value() ? &*row : nullptr);
   }
-  if (engine_key != applied_key_) Mix(engine_key, value);
+  if (engine_key != applied_key_ && engine_key != hidden_key_) Mix(engine_key, value);
 }
 
 absl::StatusOr<StateTotals> HashState(const storage::View& view, GroupId group,

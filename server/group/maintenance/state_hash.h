@@ -47,6 +47,7 @@ class StateHasher {
   const Timestamp safe_point_;
   const Timestamp clock_;
   const std::string applied_key_;
+  const std::string hidden_key_;
   StateTotals totals_;
   std::string prefix_;        // of the key now passing
   bool newest_seen_ = false;  // its newest version that reads can see

@@ -40,6 +40,12 @@ void ReplicaState::RaiseSafePoint(Timestamp to, Timestamp now, storage::WriteBat
   meta.StoreSafePoint(batch, group);
 }
 
+void ReplicaState::SetHidden(const TimeInterval& interval, storage::WriteBatch& batch) {
+  meta.hidden = interval;
+  meta.StoreHidden(batch, group);
+  engine->Hide(interval);
+}
+
 void ReplicaState::NoteExport(ShardId id) {
   const ShardDescriptor* shard = meta.shards.Find(id);
   bool leaves = shard != nullptr && shard->operation && shard->state != ShardState::kImporting;
@@ -60,12 +66,14 @@ void ReplicaState::ClearCaches() {
 void ReplicaState::Reset(GroupMeta replacement) {
   meta = std::move(replacement);
   engine->Reset(std::exchange(meta.loaded_layers, {}));
+  engine->Hide(meta.hidden);
   recent.Clear();
   usage.SetServed({});
   UpdateMeteredRanges();
   for (const auto& [start, shard] : meta.shards.shards()) NoteExport(shard.id);
   writers.Restart(meta.clock);
   recent.changes().Restart(meta.clock);
+  recent.outcomes().Restart(meta.clock);
   sweeper = storage::Sweeper(&engine->base(), group, meta.clock);
 }
 

@@ -32,6 +32,10 @@ struct ReplicaState {
   bool ready() const { return leads && serves() && meta.applied.term == term; }
   // Whether the engine is known to hold exactly the applied state.
   bool EngineIsCurrent() const { return serves() && !unwritten && !damaged(); }
+  // Whether the next entry waits for the purge of the hidden versions.
+  bool AwaitsPurge() const {
+    return awaiting_purge == meta.applied.index + 1 && !meta.hidden.empty();
+  }
   // Whether new keys expire by the expiry clock, not by timestamps.
   bool HasExpiringClock() const { return cluster_version >= 2 || meta.expiring.millis != 0; }
   storage::MvccReader reader() const { return {engine, group, meta.outputs.overlay()}; }
@@ -54,6 +58,8 @@ struct ReplicaState {
   }
   // Raises the floor to `to`, and the safe point as far as pinned history allows.
   void RaiseSafePoint(Timestamp to, Timestamp now, storage::WriteBatch& batch);
+  // Sets the interval whose versions no read sees.
+  void SetHidden(const TimeInterval& interval, storage::WriteBatch& batch);
   // Starts or stops recording the writes to a shard, depending on whether it is moving away.
   void NoteExport(ShardId id);
 
@@ -110,6 +116,7 @@ struct ReplicaState {
   bool unwritten = false;    // entries were applied to a batch that is not written yet
   TouchedKeys touched;       // by those entries
   bool no_expiries = false;  // no version expires by timestamps; false: unknown
+  Index awaiting_purge;
   bool leads = false;
   Term term;
   Duration retention = options.retention;  // the cluster's setting overrides the option

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
+#include "kvd/internal/v1/etcd.pb.h"
 #include "proto/foundation/base/check.h"
 #include "proto/foundation/base/limits.h"
 #include "proto/foundation/encoding/bytes.h"
@@ -168,6 +169,7 @@ bool DecodeFields(Reader& r, Command* c) {
       c->payload = r.Raw(r.rest().size());
       return c->etcd != nullptr;
     case CommandKind::kShard: return DecodeStep(r, &*c->step);
+    case CommandKind::kStandby: return DecodeStandbyStep(r, &*c->standby);
     case CommandKind::kFence: c->operation = r.Id<OperationId>(); return true;
     case CommandKind::kOutput: return DecodeOutputStep(r, &*c->output);
     case CommandKind::kExpire:
@@ -274,6 +276,7 @@ size_t EncodedBytes(const Command& c) {
   constexpr size_t kEach = 24;  // lengths, numbers, the type
   size_t bytes = kHead + c.range.start.size() + c.range.end.size() + c.payload.size() +
                  c.step->rows.size() + c.output->rows.size() + BlockBytesOf(*c.output);
+  if (c.kind == CommandKind::kStandby) bytes += 2 * kHead + c.standby->rows.size();
   for (const std::string& key : c.listing->keys) bytes += kEach + key.size();
   for (const Condition& condition : c.conditions) {
     bytes += kEach + condition.key.size() + condition.value.size() + condition.end.size();
@@ -321,6 +324,7 @@ std::string Encode(const Command& c) {
     case CommandKind::kEtcd:
     case CommandKind::kMachine: w.Raw(c.payload); break;
     case CommandKind::kShard: EncodeStep(w, *c.step); break;
+    case CommandKind::kStandby: EncodeStandbyStep(w, *c.standby); break;
     case CommandKind::kFence: w.Varint(c.operation); break;
     case CommandKind::kOutput: EncodeOutputStep(w, *c.output); break;
     case CommandKind::kExpire:
@@ -392,6 +396,7 @@ absl::StatusOr<Command> DecodeCommandAt(std::string_view entry, uint32_t positio
 bool AddsData(const Command& c) {
   if (c.kind == CommandKind::kEtcd) return etcd::AddsData(*c.etcd);
   if (c.kind == CommandKind::kShard) return c.step->kind == StepKind::kImport;
+  if (c.kind == CommandKind::kStandby) return !c.standby->rows.empty();
   if (c.kind == CommandKind::kOutput) return c.output->kind == OutputStepKind::kStage;
   for (const auto* operations : {&c.operations, &c.otherwise}) {
     for (const Operation& op : *operations) {
@@ -399,6 +404,20 @@ bool AddsData(const Command& c) {
     }
   }
   return false;
+}
+
+bool NeedsPrimary(const Command& c) {
+  switch (c.kind) {
+    case CommandKind::kWrite:
+    case CommandKind::kDeleteRange: return true;
+    case CommandKind::kTransaction:
+      return c.transaction->kind == TransactionStepKind::kPrepare ||
+             c.transaction->kind == TransactionStepKind::kDecide;
+    case CommandKind::kOutput:
+      return c.output->kind == OutputStepKind::kStage || c.output->kind == OutputStepKind::kPrepare;
+    case CommandKind::kEtcd: return !c.etcd->has_open() && !c.etcd->has_configure();
+    default: return false;
+  }
 }
 
 absl::Status Validate(const Command& c) {

@@ -21,6 +21,7 @@
 //                       [count (varint) { key (bytes) }]          from cluster version 15 on
 //   fields of kTransaction = as of kWrite, then transaction_codec.h; from cluster version 3 on
 //   fields of kEtcd = a kvd.internal.v1.EtcdCommand, to the end; from cluster version 7 on
+//   fields of kStandby = standby_state.h; from cluster version 20 on
 #pragma once
 
 #include <cstdint>
@@ -39,6 +40,7 @@
 #include "server/group/state/expiring_clock.h"
 #include "server/group/state/output_table.h"
 #include "server/group/state/shard_table.h"
+#include "server/group/state/standby_state.h"
 #include "server/group/state/transaction_step.h"
 #include "server/group/state/write_outcome.h"
 #include "server/storage/mvcc/version.h"
@@ -58,6 +60,7 @@ enum class CommandKind : uint8_t {
   kExpire = 10,       // deletes keys whose time to live is over
   kTransaction = 11,  // a step of a write whose keys several groups own
   kEtcd = 12,         // a request of etcd's API
+  kStandby = 13,      // the role of the cluster, or versions from its primary
 };
 
 struct Condition {
@@ -145,6 +148,8 @@ struct Command {
 
   Boxed<OutputStep> output;  // kOutput
 
+  Boxed<StandbyStep> standby;  // kStandby
+
   // kTransaction; conditions and operations are the group's part.
   Boxed<TransactionStep> transaction;
 
@@ -207,6 +212,8 @@ struct CommandResult {
 
 // Whether applying it may add to what is stored, other than tombstones and outcomes.
 bool AddsData(const Command& command);
+// Whether it begins or decides a change of keys or leases, which a standby refuses.
+bool NeedsPrimary(const Command& command);
 
 using CommandCallback = std::function<void(absl::StatusOr<CommandResult>)>;
 

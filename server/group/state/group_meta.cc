@@ -54,6 +54,12 @@ struct Record {
 constexpr Record kRecords[] = {
     {"applied", DecodeApplied},
     {"ingesting", [](Reader& r, GroupMeta* meta) { return DecodeEntryIds(r, &meta->ingesting); }},
+    {"standby", [](Reader& r, GroupMeta* meta) { return DecodeStandbyState(r, &meta->standby); }},
+    {"hidden",
+     [](Reader& r, GroupMeta* meta) {
+       meta->hidden = DecodeInterval(r);
+       return r.Done();
+     }},
     {"config",
      [](Reader& r, GroupMeta* meta) {
        return raft::Configuration::Decode(r.rest(), &meta->applied.configuration);
@@ -127,6 +133,7 @@ absl::Status LoadAll(const storage::View& view, GroupId group, char kind, GroupM
 std::string AppliedKey(GroupId group) { return MetaKey(group, "applied"); }
 std::string ConfigurationKey(GroupId group) { return MetaKey(group, "config"); }
 std::string SafePointKey(GroupId group) { return MetaKey(group, "safe"); }
+std::string HiddenKey(GroupId group) { return MetaKey(group, "hidden"); }
 
 std::string ExpiryKey(GroupId group, Timestamp expiry) {
   return NumberedMetaKey(group, 'x', expiry.value());
@@ -348,6 +355,17 @@ void GroupMeta::StoreDue(storage::WriteBatch& batch, GroupId group, uint64_t end
   batch.Put(MetaKey(group, DueName(std::max(end_ms, expiring.millis + 1), key)), "");
 }
 
+void GroupMeta::StoreStandby(storage::WriteBatch& batch, GroupId group) const {
+  batch.Put(MetaKey(group, "standby"), Encode(standby));
+}
+
+void GroupMeta::StoreHidden(storage::WriteBatch& batch, GroupId group) const {
+  std::string out;
+  Writer w(&out);
+  EncodeInterval(w, hidden);
+  hidden.empty() ? batch.Delete(HiddenKey(group)) : batch.Put(HiddenKey(group), out);
+}
+
 void GroupMeta::StoreExpiring(storage::WriteBatch& batch, GroupId group) const {
   std::string out;
   Writer w(&out);
@@ -362,6 +380,15 @@ void GroupMeta::StoreExpiring(storage::WriteBatch& batch, GroupId group) const {
 absl::StatusOr<Timestamp> DurableSafePoint(const storage::Engine& engine, GroupId group) {
   auto bytes = engine.GetPersisted(SafePointKey(group));
   return bytes.ok() ? DecodeSafePoint(*bytes) : bytes.status();
+}
+
+std::vector<TimeInterval> DurableDiscarded(const storage::Engine& engine, GroupId group) {
+  auto bytes = engine.GetPersisted(MetaKey(group, "standby"));
+  if (bytes.ok() && !bytes->has_value()) return {};
+  StandbyState state;
+  Reader reader(bytes.ok() ? std::string_view(**bytes) : std::string_view());
+  if (DecodeStandbyState(reader, &state)) return state.discarded;
+  return {{Timestamp(), kTimestampMax}};
 }
 
 // The applied index is read first, so that a flush between the reads cannot hide an entry.

@@ -24,6 +24,8 @@
 //   meta "z" shard key (shard: 8 B big-endian) the key was due while nothing could be written there
 //   meta "ingesting"   { index, term } (8 B each) of the applied entries whose rows are not in the
 //                      engine yet. Local to the replica: see ImportBuffer
+//   meta "standby"     the role of the cluster: standby_state.h
+//   meta "hidden"      the interval whose versions await their purge. Local to the replica
 //   meta "E", "K", "L", "R"  etcd's keyspace: server/group/etcd/keyspace.h
 #pragma once
 
@@ -40,6 +42,7 @@
 #include "server/group/state/expiring_clock.h"
 #include "server/group/state/output_table.h"
 #include "server/group/state/shard_table.h"
+#include "server/group/state/standby_state.h"
 #include "server/group/state/transaction_table.h"
 #include "server/storage/engine/engine.h"
 #include "server/storage/layers/layer.h"
@@ -69,13 +72,34 @@ struct GroupMeta {
   std::string due_from;
   bool parked = false;  // there may be "z" records
   etcd::Keyspace etcd;
+  StandbyState standby;
   // Not replicated. Load finds them, and the replica moves them to its storage::LayeredEngine.
   std::vector<storage::Layer> loaded_layers;
-  EntryIds ingesting;  // not replicated either
+  EntryIds ingesting;   // not replicated either
+  TimeInterval hidden;  // not replicated either
 
   // The history above must be kept; kTimestampMax: nothing depends on it.
   Timestamp pin() const {
-    return std::min({shards.pin(), outputs.pin(), transactions.pin(), etcd.pin()});
+    return std::min({shards.pin(), outputs.pin(), transactions.pin(), etcd.pin(), CopiedUpto()});
+  }
+  // Versions above may still arrive from a primary; kTimestampMax: the group is writable.
+  Timestamp CopiedUpto() const {
+    if (standby.writable()) return kTimestampMax;
+    if (!standby.is_standby()) return standby.fenced_at;
+    // A shard can bring a floor from a group that has already heard of a later round.
+    return standby.has_copy() ? std::max(standby.role.replicated, floor) : kNothingReplicated;
+  }
+  // The timestamp of a read of the present.
+  Timestamp ReadTime() const { return standby.is_standby() ? CopiedUpto() : clock; }
+  // No version up to this timestamp can still appear in the range.
+  Timestamp SettledUpto(const KeyRange& range) const {
+    return std::min(
+        {clock, outputs.SettledUpto(range), transactions.SettledUpto(range), CopiedUpto()});
+  }
+  // Whether a read at `at` must wait for the next role. While the cluster is being fenced, another
+  // group may have acknowledged a later write.
+  bool AwaitsRole(Timestamp at) const {
+    return !standby.writable() && (standby.is_standby() ? at > CopiedUpto() : at >= CopiedUpto());
   }
 
   static absl::StatusOr<GroupMeta> Load(const storage::View& view, GroupId group);
@@ -96,6 +120,8 @@ struct GroupMeta {
   void StoreDecision(uint64_t run, storage::WriteBatch& batch, GroupId group) const;
   void StoreFence(storage::WriteBatch& batch, GroupId group) const;
   void StoreIngesting(storage::WriteBatch& batch, GroupId group) const;
+  void StoreStandby(storage::WriteBatch& batch, GroupId group) const;
+  void StoreHidden(storage::WriteBatch& batch, GroupId group) const;
   void StoreExpiring(storage::WriteBatch& batch, GroupId group) const;
   // Has the key looked at once the expiring clock stands at `end_ms`.
   void StoreDue(storage::WriteBatch& batch, GroupId group, uint64_t end_ms,
@@ -112,6 +138,7 @@ struct GroupMeta {
 std::string AppliedKey(GroupId group);
 std::string ConfigurationKey(GroupId group);
 std::string SafePointKey(GroupId group);
+std::string HiddenKey(GroupId group);
 std::string ExpiryKey(GroupId group, Timestamp expiry);
 // The expiry that such a key stands for.
 Timestamp ExpiryOf(std::string_view expiry_key);
@@ -127,6 +154,9 @@ std::string_view ParkedKeyOf(std::string_view name);
 
 // The safe point that has been flushed. Thread-safe.
 absl::StatusOr<Timestamp> DurableSafePoint(const storage::Engine& engine, GroupId group);
+// StandbyState::discarded as it has been flushed; all of time if it is unreadable. Read it after
+// the durable safe point. Thread-safe.
+std::vector<TimeInterval> DurableDiscarded(const storage::Engine& engine, GroupId group);
 
 // The index up to which the state survives a crash without the log.
 absl::StatusOr<Index> ReadDurableIndex(const storage::Engine& engine, GroupId group);

@@ -147,6 +147,12 @@ void AppendRow(std::string* rows, const ShardRow& row) {
   w.Bytes(row.version);
 }
 
+std::string EncodePortable(storage::Version version, uint64_t expiring_ms) {
+  if (uint64_t end_ms = storage::EndOf(version.expiry); end_ms != 0)
+    version.expiry = storage::ExpiryAt(std::max(end_ms, expiring_ms + 1) - expiring_ms);
+  return storage::Encode(version);
+}
+
 bool HaveEnds(std::string_view rows) {
   bool found = false;
   ForEachRow(rows, [&found](const ShardRow& row) {

@@ -12,6 +12,7 @@
 
 #include "proto/foundation/encoding/codec.h"
 #include "server/group/state/shard_table.h"
+#include "server/storage/mvcc/version.h"
 
 namespace kvd::shard {
 
@@ -35,6 +36,8 @@ struct ShardRow {
   std::string_view version;  // storage/mvcc/version.h
 };
 void AppendRow(std::string* rows, const ShardRow& row);
+// Encodes a version for a row. `expiring_ms` is the time on the source's expiry clock.
+std::string EncodePortable(storage::Version version, uint64_t expiring_ms);
 // Whether a version among them ends by the expiring clock.
 bool HaveEnds(std::string_view rows);
 // Calls `row` for each until it returns false. False if it did, or if the bytes are malformed.

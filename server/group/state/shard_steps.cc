@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "server/group/state/shard_table.h"
+#include "server/group/state/standby_state.h"
 
 namespace kvd::shard {
 namespace {
@@ -120,7 +121,8 @@ absl::Status ShardTable::Import(const ShardStep& step, Timestamp, StepEffect* ef
   auto shard = Expect(step, ShardState::kImporting, step.operation);
   if (!shard.ok()) return shard.status();
   ShardDescriptor& importing = **shard;
-  bool again = importing.next_after && !step.key_after && !importing.copied;
+  // On a standby without a copy, the round after an empty one is the first.
+  bool again = importing.next_after && !step.key_after && importing.copied <= kNothingReplicated;
   bool next = importing.copying ? step.at == importing.copying && step.key == importing.next_key &&
                                       (step.key_after == importing.next_after || again)
                                 : step.key.empty() && !step.key_after && step.at > importing.copied;

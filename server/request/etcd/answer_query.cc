@@ -153,11 +153,12 @@ absl::Status AnswerQuery(const EtcdQuery& query, shard::DataGroup* group, Monoto
   if (!serves.ok()) return serves;
   if ((query.has_keep_alive() || query.has_time_to_live()) && !group->ready())
     return absl::UnavailableError("this replica is not the leader");
+  if (query.has_keep_alive() && !meta.standby.writable()) return meta.standby.CheckWritable();
   answer->set_revision(meta.etcd.revision);
   answer->set_term(group->host().core(group->group()).term().value());
   answer->set_leader(group->host().LeaderStore(group->group()).value());
   KeyspaceReader reader(&group->engine(), group->group(), &meta.etcd, group->current_rows(),
-                        meta.clock);
+                        meta.ReadTime());
   switch (query.query_case()) {
     case EtcdQuery::kPage:
       return ReadPage(query.page(), reader, meta.safe_point, answer->mutable_page());

@@ -31,7 +31,7 @@ bool LeaseKeeper::HasLeases(std::optional<Office>* office) const {
     shard::DataGroup* here = router_->To(id).here;
     if (here == nullptr || !here->leads()) continue;
     const shard::ShardDescriptor* shard = here->meta().shards.Serving(OwnKeysStart());
-    if (shard == nullptr) continue;
+    if (shard == nullptr || !here->meta().standby.writable()) continue;
     if (here->ready()) *office = Office{id, here->term(), shard->epoch};
     return true;
   }

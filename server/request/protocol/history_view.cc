@@ -42,8 +42,9 @@ bool IsBeforeCreation(const internal::v1::HistoryRecord& record, Timestamp at) {
 
 absl::Status LostBranchError(const HistoryFork& fork, Timestamp at) {
   return NotCoveredError(absl::StrCat(
-      "timestamp ", at.value(), " (", TimeText(at),
-      ") may include writes that the recovery of group ", fork.group_id(),
+      "timestamp ", at.value(), " (", TimeText(at), ") may include writes that ",
+      fork.group_id() == 0 ? "a change of the cluster's role"
+                           : absl::StrCat("the recovery of group ", fork.group_id()),
       " has discarded, which had timestamps between ", fork.kept(), " and ", fork.resumed()));
 }
 
@@ -76,6 +77,10 @@ absl::Status HistoryView::CheckTimestamp(const KeyRange& range, Timestamp at) co
 }
 
 absl::Status HistoryView::CheckRequest(const RequestItem& item) const {
+  // An earlier attempt may be among the writes that a forced promotion has lost.
+  const v1::Writer& writer = HeaderOf(item)->writer();
+  if (writer.attempt() > 1 && writer.token() < record_.forced_at() && !IsRead(item))
+    return SessionExpiredError(Timestamp(record_.forced_at()), Timestamp(record_.forced_at()));
   absl::Status status;
   for (const v1::Condition& condition : ConditionsOfItem(item)) {
     Timestamp since(condition.unchanged().since());
@@ -101,9 +106,33 @@ bool HistoryView::HasMark(Timestamp mark) const {
          });
 }
 
+const internal::v1::HistoryAncestor* HistoryView::FindAncestor(uint64_t nonce) const {
+  auto found = std::ranges::find(record_.ancestors(), nonce,
+                                 [](const auto& ancestor) { return ancestor.history().nonce(); });
+  return found == record_.ancestors().end() ? nullptr : &*found;
+}
+
+Timestamp HistoryView::CommonUpto(const watch::HistoryName& name, Timestamp upto) const {
+  if (const auto* ancestor = FindAncestor(name.nonce))
+    return HistoryView(ancestor->history())
+        .CommonUpto(name, std::min(upto, Timestamp(ancestor->until())));
+  if (name.nonce != record_.nonce() || !HasMark(name.mark)) return {};
+  for (const HistoryFork& fork : record_.forks()) {
+    if (name.mark.value() < fork.mark()) upto = std::min(upto, Timestamp(fork.kept()));
+  }
+  return upto;
+}
+
 absl::Status HistoryView::CheckPosition(const KeyRange& range, const watch::HistoryName& name,
                                         Timestamp resolved, Timestamp start) const {
   if (record_.eras().empty()) return absl::OkStatus();
+  if (const auto* ancestor = FindAncestor(name.nonce)) {
+    if (resolved.value() <= ancestor->until())
+      return HistoryView(ancestor->history()).CheckPosition(range, name, resolved, start);
+    return NotCoveredError(
+        absl::StrCat("resume: the token is from the former primary, whose writes after ",
+                     TimeText(Timestamp(ancestor->until())), " are not in this cluster"));
+  }
   if (name.nonce != record_.nonce()) {
     return NotCoveredError(absl::StrCat(
         "resume: the token is from another cluster, such as one that a backup has replaced"));

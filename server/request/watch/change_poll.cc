@@ -29,9 +29,7 @@ v1::ChangesResponse ChangePolls::Poll::Position() const {
 }
 
 Timestamp ChangePolls::Poll::SettledUpto(const shard::DataGroup& here) const {
-  const shard::GroupMeta& meta = here.meta();
-  return std::min(
-      {meta.clock, meta.outputs.SettledUpto(range), meta.transactions.SettledUpto(range)});
+  return here.meta().SettledUpto(range);
 }
 
 void ChangePolls::Poll::SkipWhatIsKnown(Timestamp settled) {
