@@ -123,8 +123,15 @@ kvd_folder(cluster/backup DEPS kvd_server_cluster_controller kvd_server_cluster_
 # Restores on the controller's leader.
 kvd_folder(cluster/restore DEPS kvd_server_cluster_backup kvd_server_cluster_bulk PRIVATE_DEPS kvd_proto_archive)
 
+# The cluster's role as a primary or a standby, on the controller's leader.
+kvd_folder(cluster/standby DEPS kvd_server_cluster_backup
+  PRIVATE_DEPS kvd_proto_archive kvd_server_cluster_bulk kvd_server_request_protocol)
+
 # The tasks of backups, verifications and restores on a store.
 kvd_folder(backup/agent DEPS kvd_proto_archive kvd_server_cluster_bulk kvd_server_cluster_replicas kvd_server_request)
+
+# The tasks that copy versions to a standby.
+kvd_folder(backup/standby DEPS kvd_server_backup_agent kvd_server_cluster_standby)
 
 # S3-compatible storage.
 kvd_folder(backup/s3 DEPS kvd_proto_archive PRIVATE_DEPS CURL::libcurl EXPAT::EXPAT OpenSSL::Crypto absl::time)
@@ -136,7 +143,7 @@ kvd_folder(backup/targets DEPS kvd_server_backup_s3)
 kvd_folder(node
   DEPS kvd_server_cluster_controller kvd_server_cluster_jobs kvd_server_cluster_replicas kvd_server_request
   PRIVATE_DEPS kvd_raft_transport_wire kvd_server_backup_agent kvd_server_cluster_backup kvd_server_cluster_bulk
-               kvd_server_cluster_output kvd_server_cluster_records kvd_server_cluster_restore)
+               kvd_server_cluster_output kvd_server_cluster_records kvd_server_cluster_restore kvd_server_backup_standby)
 
 # The HTTP server and the metrics registry.
 kvd_folder(http DEPS kvd_proto_items kvd_proto_foundation_tls prometheus-cpp::core PRIVATE_DEPS kvd_boost)
@@ -161,10 +168,10 @@ kvd_folder(grpc/transport
 kvd_folder(grpc
   DEPS kvd_proto_network_grpc kvd_server_grpc_transport kvd_server_node
   PRIVATE_DEPS kvd_mapreduce_messages kvd_mapreduce_query kvd_mapreduce_tables kvd_server_cluster_backup
-               kvd_server_cluster_bulk kvd_server_cluster_records)
+               kvd_server_cluster_bulk kvd_server_cluster_records kvd_server_cluster_standby)
 
 # The gRPC services of backups.
-kvd_folder(grpc/backup DEPS kvd_server_grpc_transport kvd_server_node)
+kvd_folder(grpc/backup DEPS kvd_server_grpc_transport kvd_server_node PRIVATE_DEPS kvd_server_cluster_standby)
 
 # The load history in memory.
 kvd_folder(monitor/history DEPS kvd_proto kvd_proto_foundation_runtime)
@@ -198,7 +205,8 @@ kvd_folder(datadir DEPS kvd_proto_types kvd_proto_foundation_encryption PRIVATE_
 kvd_folder(demo DEPS absl::statusor absl::str_format absl::strings)
 
 # Logs and metrics.
-kvd_folder(daemon/monitoring DEPS kvd_server_grpc PRIVATE_DEPS kvd_grpc_logging kvd_proto_foundation_version kvd_server_cluster_backup)
+kvd_folder(daemon/monitoring DEPS kvd_server_grpc
+  PRIVATE_DEPS kvd_grpc_logging kvd_proto_foundation_version kvd_server_cluster_standby)
 
 # Flags and the configuration file.
 kvd_folder(daemon/config

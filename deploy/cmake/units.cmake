@@ -35,6 +35,7 @@ kvd_unit(kvctl COLD client/kvctl client/tools)
 kvd_unit(state HOT NO_EXCEPTIONS server/group server/storage)
 kvd_unit(request HOT NO_EXCEPTIONS server/auth server/etcd/api server/etcd/requests server/request)
 kvd_unit(node HOT NO_EXCEPTIONS server/backup/agent server/cluster server/node)
+kvd_unit(standby HOT NO_EXCEPTIONS server/backup/standby server/cluster/standby)
 kvd_unit(services HOT raft/transport/grpc server/console server/etcd/admin server/etcd/grpc server/grpc server/monitor)
 kvd_unit(daemon COLD server/backup/s3 server/backup/targets server/daemon server/datadir server/demo server/etcd/gateway
   server/http)

@@ -81,6 +81,11 @@ absl::Status Execute(const AccessCommand& command, Timestamp now, AccessRecord* 
   all->erase(std::remove_if(all->begin(), all->end(), expired), all->end());
   if (record->token_key().empty()) record->set_token_key(command.token_key());
   record->set_revision(now.value());
+  if (command.has_rules()) {
+    *record->mutable_rules() = command.rules();
+    record->set_has_removed_user(true);
+    return absl::OkStatus();
+  }
   if (!command.has_change()) return Redeem(command.invitation(), record);
   if (command.change().has_invite_seconds()) return Invite(command, now, record);
   v1::ChangeAccessRequest change = command.change();

@@ -13,6 +13,7 @@
 #include "kvd/v1/jobs.pb.h"
 #include "kvd/v1/kv.pb.h"
 #include "kvd/v1/monitor.pb.h"
+#include "kvd/v1/standby.pb.h"
 #include "proto/foundation/base/limits.h"
 #include "proto/types/change_point.h"
 
@@ -122,7 +123,7 @@ void Add(const v1::WatchRequest& request, Need* need) {
 void Add(const internal::v1::BackupTask& task, Need* need) {
   need->changes = task.has_prepare() || task.has_put() || task.has_erase();
   if (task.has_copy() || task.has_commit() || task.has_save_hashes() || task.has_prune() ||
-      task.has_load())
+      task.has_load() || task.has_pull() || task.has_fetch() || task.has_scan())
     need->level = Level::kStore;
 }
 

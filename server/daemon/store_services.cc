@@ -81,10 +81,10 @@ StoreServices::StoreServices(const Sources& s)
 }
 
 std::vector<grpc::Service*> StoreServices::all() {
-  return {&kv_methods_,      jobs_.service(), cluster_.service(), controller_.service(),
-          stores_.service(), raft_.service(), health_.service(),  reflection_.service(),
-          access_.service(), bulk_.service(), monitor_.service(), backups_.schedules(),
-          backups_.tasks()};
+  return {&kv_methods_,      jobs_.service(),   cluster_.service(), controller_.service(),
+          stores_.service(), raft_.service(),   health_.service(),  reflection_.service(),
+          access_.service(), bulk_.service(),   monitor_.service(), backups_.schedules(),
+          backups_.tasks(),  backups_.standby()};
 }
 
 void StoreServices::Start(grpc::ServerCompletionQueue* queue) {

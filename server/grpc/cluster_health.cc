@@ -6,7 +6,9 @@
 #include "server/cluster/bulk/bulk_role.h"
 #include "server/cluster/controller/controller_health.h"
 #include "server/cluster/records/background_role.h"
+#include "server/cluster/standby/standby_role.h"
 #include "server/grpc/cluster_forward.h"
+#include "server/health/standby_troubles.h"
 
 namespace kvd::service {
 namespace {
@@ -100,7 +102,8 @@ v1::ListTroublesResponse ClusterService::OwnTroubles() const {
     jobs::WaitingJobs waiting = node_->jobs()->Waiting();
     background.waiting_jobs = {waiting.count, waiting.longest.value(), waiting.longest_s};
     health::FillAges(background, &response);
-    for (const auto& seen : {health::TroublesOf(view), health::TroublesOf(background, view)})
+    for (const auto& seen : {health::TroublesOf(view), health::TroublesOf(background, view),
+                             health::TroublesOf(node_->standby()->Describe())})
       troubles.insert(troubles.end(), seen.begin(), seen.end());
     troubles = health::Summarize(troubles);
   } else if (node_->identity().version < kProgramClusterVersion &&

@@ -213,6 +213,27 @@ constexpr std::array<TroubleInfo, kTroubleKinds> kTable = {{
      "promises. Recent bulk changes can no longer be undone; use a backup instead. The notice ends "
      "when their windows would have ended.",
      "kvctl op list --all", "1m", ""},
+    {Kind::kStandbyLagging, "standby-lagging", kWarning, Scope::kCluster,
+     "A forced promotion would lose the primary's recent writes. Check the primary, the connection "
+     "to it, and the load of this cluster. If the primary is lost, run kvctl standby promote.",
+     "kvctl standby status", "1m", ""},
+    {Kind::kStandbyStopped, "standby-stopped", kWarning, Scope::kCluster,
+     "The standby no longer copies its primary, because their data may differ. Promote it, or "
+     "continue with kvctl standby follow --discard.",
+     "kvctl standby status", "1m", ""},
+    {Kind::kStandbyIncomplete, "standby-incomplete", kNotice, Scope::kCluster,
+     "The standby cannot be promoted until it has copied all of its primary's data.",
+     "kvctl standby status", "1h", ""},
+    {Kind::kStandbyAbsent, "standby-absent", kWarning, Scope::kCluster,
+     "A standby does not copy this cluster's writes. While its history is kept, deletes and "
+     "overwrites free no disk space; after that it must copy all keys again. Repair the standby, "
+     "or remove it with kvctl standby forget.",
+     "kvctl standby status", "5m", ""},
+    {Kind::kClusterReadOnly, "cluster-read-only", kWarning, Scope::kCluster,
+     "The cluster accepts no writes, and receives none from a primary. After a planned promotion "
+     "of its standby, run kvctl standby follow. Otherwise make it writable with kvctl standby "
+     "promote.",
+     "kvctl standby status", "5m", ""},
 }};
 
 constexpr bool InOrder() {

@@ -63,8 +63,13 @@ enum class TroubleKind : uint8_t {
   kStoreUnencrypted,
   kRequestsFailing,
   kUndoWindowEnded,
+  kStandbyLagging,
+  kStandbyStopped,
+  kStandbyIncomplete,
+  kStandbyAbsent,
+  kClusterReadOnly,
 };
-inline constexpr size_t kTroubleKinds = 45;
+inline constexpr size_t kTroubleKinds = 50;
 
 // What a trouble is about. The series of kvd_trouble, and so its alert, have a label for each part.
 enum class Scope : uint8_t {

@@ -14,6 +14,8 @@
 #include "server/cluster/records/history_role.h"
 #include "server/cluster/records/pins.h"
 #include "server/cluster/restore/restore_role.h"
+#include "server/cluster/standby/standby_role.h"
+#include "server/cluster/standby/standby_rules.h"
 
 namespace kvd::node {
 
@@ -57,23 +59,25 @@ void ControllerRoles::Create(const LocalGroup& local, uint64_t birth) {
   auto warn = [this](const std::string& message) {
     if (backup_environment_ != nullptr) backup_environment_->Warn(message);
   };
-  schedules_ = std::make_unique<ScheduleRole>(
-      ScheduleRole::Sources{node_.loop,
-                            local.group.get(),
-                            node_.caller,
-                            local.schedules.get(),
-                            {node_.options.cluster, controller_.get(), &local.jobs->state(),
-                             local.access.get(), local.pins.get(), local.schedules.get(),
-                             local.restores.get(), [this] { return node_.issued->Highest(); }},
-                            warn,
-                            [this](Timestamp issued) { node_.issued->Hear(issued); }});
+  schedules_ = std::make_unique<ScheduleRole>(ScheduleRole::Sources{
+      node_.loop,
+      local.group.get(),
+      node_.caller,
+      local.schedules.get(),
+      {node_.options.cluster, controller_.get(), &local.jobs->state(), local.access.get(),
+       local.pins.get(), local.schedules.get(), local.restores.get(), local.standby.get(),
+       local.inherited.get(), [this] { return node_.issued->Highest(); }},
+      warn,
+      [this](Timestamp issued) { node_.issued->Hear(issued); }});
   restores_ = std::make_unique<RestoreRole>(
       RestoreContext{node_.loop, node_.caller,
                      std::bind_front(&ScheduleRole::Facts, schedules_.get())},
       local.group.get(), local.restores.get(), &local.machine->state());
+  CreateStandby(local);
 }
 
 void ControllerRoles::Destroy() {
+  standby_.reset();
   restores_.reset();
   schedules_.reset();
   access_.reset();
@@ -101,6 +105,7 @@ void ControllerRoles::Tick() {
   if (outputs_ != nullptr) outputs_->Tick();
   if (schedules_ != nullptr) schedules_->Tick();
   if (restores_ != nullptr) restores_->Tick();
+  if (standby_ != nullptr) standby_->Tick();
 }
 
 void ControllerRoles::SetJobStore(JobStore* store) {
@@ -127,8 +132,9 @@ void ControllerRoles::TakeReport(const wire::ReportRequest& request, const Store
   response.mutable_report()->set_quotas(quotas_->Exchange(usage));
   background_->NoteWanted(Timestamp(request.wanted_safe_point()));
   schedules_->NoteWanted(Timestamp(request.wanted_safe_point()));
-  jobs_->Want(std::min({Timestamp(request.wanted_safe_point()), pins_->Lowest(),
-                        bulk_->HighestSafePoint(), schedules_->HighestSafePoint()}));
+  jobs_->Want(
+      std::min({Timestamp(request.wanted_safe_point()), pins_->Lowest(), bulk_->HighestSafePoint(),
+                schedules_->HighestSafePoint(), StandbyPin(standby_->record())}));
   response.mutable_report()->set_granted_safe_point(jobs_->granted().value());
   node_.issued->Hear(Timestamp(request.issued()));
   response.mutable_report()->set_issued(node_.issued->Highest().value());
@@ -179,11 +185,19 @@ void ControllerRoles::LetIn(const wire::JoinStoreRequest& request, const StoreDo
   });
 }
 
-void ControllerRoles::AskDesk(const wire::StoreRequest& request, const StoreDone& done) {
+absl::Status ControllerRoles::CheckReady() const {
   auto local = node_.Leading(shardctrler::kControllerGroup.value());
-  if (!local.ok()) return done(local.status());
-  if (desk_ == nullptr || !controller_->ready())
-    return done(absl::UnavailableError("the controller's new leader is not ready yet"));
+  if (!local.ok() || (desk_ != nullptr && controller_->ready())) return local.status();
+  return absl::UnavailableError("the controller's new leader is not ready yet");
+}
+
+void ControllerRoles::AskDesk(const wire::StoreRequest& request, const StoreDone& done) {
+  absl::Status allowed = CheckReady();
+  if (allowed.ok()) allowed = standby_->CheckAllowed(request);
+  allowed.ok() ? Serve(request, done) : done(allowed);
+}
+
+void ControllerRoles::Serve(const wire::StoreRequest& request, const StoreDone& done) {
   if (request.has_access()) return access_->Handle(request.access(), done);
   if (request.pin().has_backup()) return background_->HandleBackup(request.pin(), done);
   if (request.has_pin()) return pins_->Handle(request.pin(), done);
@@ -225,7 +239,14 @@ void ControllerRoles::AskJobs(const wire::StoreRequest& request, const StoreDone
     return background_->DismissJob(cancelled, done);
   if (absl::Status covered = CheckJobTimestamp(request.submit_job().spec()); !covered.ok())
     return done(covered);
-  jobs_->Handle(request, done);
+  if (absl::Status allowed = standby_->CheckAllowed(request); !allowed.ok()) return done(allowed);
+  const GroupRole& role = standby_->record().role();
+  if (!request.has_explain_query() || request.explain_query().spec().timestamp() != 0 ||
+      role.mode() != GroupRole::STANDBY)
+    return jobs_->Handle(request, done);
+  wire::StoreRequest replicated = request;
+  replicated.mutable_explain_query()->mutable_spec()->set_timestamp(role.replicated());
+  jobs_->Handle(replicated, done);
 }
 
 absl::Status ControllerRoles::CheckJobTimestamp(const v1::JobSpec& spec) const {

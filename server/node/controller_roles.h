@@ -10,6 +10,14 @@
 #include "server/cluster/jobs/jobs_role.h"
 #include "server/node/node_context.h"
 
+namespace kvd::acl {
+class AccessMachine;
+}  // namespace kvd::acl
+
+namespace kvd::internal::v1 {
+class StandbyRequest;
+}  // namespace kvd::internal::v1
+
 namespace kvd::backup {
 class Environment;
 }  // namespace kvd::backup
@@ -18,6 +26,7 @@ namespace kvd::node {
 
 class AccessRole;
 class BackgroundRole;
+class BulkMachine;
 class BulkRole;
 class HistoryRole;
 class OutputRole;
@@ -25,6 +34,7 @@ class PinRole;
 class QuotaRole;
 class RestoreRole;
 class ScheduleRole;
+class StandbyRole;
 
 class ControllerRoles {
  public:
@@ -49,18 +59,30 @@ class ControllerRoles {
   const ScheduleRole* schedules() const { return schedules_.get(); }
   QuotaRole* quotas() { return quotas_.get(); }
   const BulkRole* bulk() const { return bulk_.get(); }
+  const StandbyRole* standby() const { return standby_.get(); }
 
   // Each responds with NotLeader unless this store leads the controller.
   void TakeReport(const wire::ReportRequest& request, const StoreDone& done);
   void Join(const wire::JoinStoreRequest& request, const StoreDone& done);
   void AskDesk(const wire::StoreRequest& request, const StoreDone& done);
   void AskJobs(const wire::StoreRequest& request, const StoreDone& done);
+  void AskStandby(const internal::v1::StandbyRequest& request, const StoreDone& done);
 
  private:
+  // OK if this store leads the controller, and has applied its log.
+  absl::Status CheckReady() const;
+  // The part of AskDesk that follows its checks.
+  void Serve(const wire::StoreRequest& request, const StoreDone& done);
   void LetIn(const wire::JoinStoreRequest& request, const StoreDone& done);
   void AskBackups(const std::string& request, const StoreDone& done);
   void ListOperations(const wire::StoreRequest& request, const StoreDone& done);
   absl::Status CheckJobTimestamp(const v1::JobSpec& spec) const;
+
+  // controller_roles_standby.cc
+  void CreateStandby(const LocalGroup& local);
+  void ServeInherited(const acl::AccessMachine* access, wire::StoreRequest request,
+                      const StoreDone& done);
+  bool StopWriters(const BulkMachine* bulk);
 
   const NodeContext& node_;
   RemotePort* const port_;
@@ -79,6 +101,8 @@ class ControllerRoles {
   std::unique_ptr<OutputRole> outputs_;
   std::unique_ptr<ScheduleRole> schedules_;
   std::unique_ptr<RestoreRole> restores_;
+  std::unique_ptr<StandbyRole> standby_;
+  MonotonicTime next_stop_ = kLongAgo;
 };
 
 }  // namespace kvd::node

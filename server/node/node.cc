@@ -4,6 +4,11 @@
 #include "proto/foundation/runtime/running_loop.h"
 #include "proto/types/error.h"
 #include "server/backup/agent/agent.h"
+#include "server/backup/standby/pull_task.h"
+#include "server/backup/standby/version_fetch.h"
+#include "server/backup/standby/version_scan.h"
+#include "server/cluster/standby/group_role.h"
+#include "server/cluster/standby/primary_call.h"
 #include "server/node/node_job_input.h"
 
 namespace kvd::node {
@@ -11,6 +16,19 @@ namespace {
 
 constexpr Duration kTickInterval = milliseconds(50);
 constexpr Duration kRemovalInterval = milliseconds(400);
+
+std::shared_ptr<backup::Task> MakeStandbyTask(const NodeContext* node,
+                                              const backup::TaskRequest& request,
+                                              const backup::LocalReplicas* replicas) {
+  if (request.has_pull())
+    return std::make_shared<backup::PullTask>(node->loop, node->caller, replicas, request);
+  if (request.has_fetch())
+    return std::make_shared<backup::VersionFetch>(node->loop, node->caller, *node->routing,
+                                                  request.fetch());
+  if (request.has_scan())
+    return std::make_shared<backup::VersionScan>(node->loop, replicas, request);
+  return nullptr;
+}
 
 }  // namespace
 
@@ -95,14 +113,17 @@ void Node::OnGroupCreated(GroupId id) {
 
 void Node::RunBackups(backup::Environment* environment) {
   roles_.set_backup_environment(environment);
-  backup_agent_ =
-      std::make_unique<backup::Agent>(backup::Agent::Sources{context_.loop,
-                                                             environment,
-                                                             {context_.groups, &dispatcher()},
-                                                             options_.store,
-                                                             options_.cluster,
-                                                             &identity(),
-                                                             &caller_});
+  auto check_leads = [this](uint64_t group_id) { return context_.Leading(group_id).status(); };
+  backup_agent_ = std::make_unique<backup::Agent>(
+      backup::Agent::Sources{context_.loop,
+                             environment,
+                             {context_.groups, &dispatcher()},
+                             options_.store,
+                             options_.cluster,
+                             &identity(),
+                             &caller_,
+                             check_leads,
+                             std::bind_front(MakeStandbyTask, &context_)});
 }
 
 void Node::RunJobs(JobStore* store) {
@@ -184,6 +205,7 @@ void Node::Route(const wire::StoreRequest& request, const StoreDone& done) {
     case Case::kExplain:
     case Case::kSetStoreLabel:
     case Case::kPin: return roles_.AskDesk(request, done);
+    case Case::kStandby: return RouteStandby(request.standby(), done);
     case Case::kStanding: return ReportStanding(request, done);
     case Case::kIssued: {
       wire::StoreResponse response;
@@ -213,6 +235,31 @@ void Node::Route(const wire::StoreRequest& request, const StoreDone& done) {
     case Case::REQUEST_NOT_SET: break;
   }
   done(absl::InvalidArgumentError("request: is empty"));
+}
+
+void Node::RouteStandby(const std::string& request, const StoreDone& done) {
+  internal::v1::StandbyRequest parsed;
+  if (!parsed.ParseFromString(request))
+    return done(absl::InvalidArgumentError("standby: malformed"));
+  // A standby may be unable to reach the controller's leader.
+  if (parsed.has_offer() && !parsed.offer().forwarded()) {
+    parsed.mutable_offer()->set_forwarded(true);
+    return caller_.ToLeader(shardctrler::kControllerGroup, WrapStandby(parsed),
+                            std::chrono::seconds(2), done);
+  }
+  if (!parsed.has_assign()) return roles_.AskStandby(parsed, done);
+  auto find = [this, alive = context_.alive,
+               id = parsed.assign().group_id()]() -> absl::StatusOr<shard::DataGroup*> {
+    auto local =
+        alive.expired() ? absl::UnavailableError("the store is stopping") : context_.Leading(id);
+    if (!local.ok()) return local.status();
+    return (*local)->group.get();
+  };
+  AssignGroupRole(parsed.assign(), find, [done](const auto& assigned) {
+    internal::v1::StandbyResponse response;
+    if (assigned.ok()) *response.mutable_assigned() = *assigned;
+    assigned.ok() ? done(WrapStandby(response)) : done(assigned.status());
+  });
 }
 
 void Node::ReportStanding(const wire::StoreRequest& request, const StoreDone& done) {

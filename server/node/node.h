@@ -57,13 +57,14 @@ class Node : public NodeEvents {
   // The snapshots, log replays and shard moves that this store runs.
   std::vector<raft::CopyProgress> DataCopies() const;
   const Importer& importer() const { return *importer_; }
-  // These six are null unless there is a replica of the controller's group here.
+  // These seven are null unless there is a replica of the controller's group here.
   ControllerRole* controller() { return roles_.controller(); }
   JobsRole* jobs() { return roles_.jobs(); }
   const BackgroundRole* background() const { return roles_.background(); }
   const ScheduleRole* schedules() const { return roles_.schedules(); }
   QuotaRole* quotas() { return roles_.quotas(); }
   const BulkRole* bulk() const { return roles_.bulk(); }
+  const StandbyRole* standby() const { return roles_.standby(); }
   // Null if this store has no part in jobs.
   const JobStation* station() const { return station_.get(); }
   // A store has said where it is.
@@ -98,6 +99,7 @@ class Node : public NodeEvents {
   void OnGroupCreated(GroupId id);
   void Tick();
   void Route(const wire::StoreRequest& request, const StoreDone& done);
+  void RouteStandby(const std::string& request, const StoreDone& done);
   void ReportStanding(const wire::StoreRequest& request, const StoreDone& done);
   void TakeReport(const wire::StoreRequest& asked, const StoreDone& done);
 

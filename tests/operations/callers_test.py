@@ -83,7 +83,7 @@ TABLE = [
     ("Access.ShowAccess Cluster.Status Cluster.ListTroubles Controller.ListStores "
      "Controller.ListGroups Controller.Query Controller.DescribeShard Controller.ListConfigs "
      "Controller.ListOperations Controller.ListSettings Controller.Explain Controller.Pin "
-     "Controller.ListEtcdKeyspaces Backups.ListSchedules", {}, MONITOR),
+     "Controller.ListEtcdKeyspaces Backups.ListSchedules Standby.GetStandby", {}, MONITOR),
     ("Access.ShowAccess", {"password_hashes": True}, ADMIN),
     ("Controller.Pin", {"name": "pin"}, ADMIN),
     ("Controller.Pin", {"backup": {"state": "FAILED"}}, ADMIN),
@@ -91,7 +91,7 @@ TABLE = [
      "Cluster.StartVerification Cluster.GetVerification Cluster.RecoverGroup Controller.Begin "
      "Controller.Cancel Controller.SetStoreState Controller.SetSetting Controller.Scatter "
      "Controller.SetStoreLabel Controller.ChangeEtcdKeyspace Monitor.Disconnect "
-     "Backups.ChangeSchedule BackupTasks.Run BackupTasks.Restore", {}, ADMIN),
+     "Backups.ChangeSchedule BackupTasks.Run BackupTasks.Restore Standby.ChangeStandby", {}, ADMIN),
     ("Stores.Call RaftTransport.Messages RaftTransport.Snapshots", {}, STORE),
     ("Cluster.Join", {"cluster_id": 1}, STORE),
 ]

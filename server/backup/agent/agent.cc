@@ -42,6 +42,7 @@ absl::Status Agent::WithStore(const absl::Status& status) const {
 absl::StatusOr<std::shared_ptr<Task>> Agent::MakeTask(TaskRequest request) {
   Loop* loop = sources_.loop;
   if (running_.size() >= kTasksMax) return absl::UnavailableError("too many backup tasks run");
+  if (auto task = sources_.standby_task(request, &sources_.replicas)) return task;
   if (request.has_hash() && request.hash().chain() == 0)
     return std::make_shared<ScanTask>(loop, &sources_.replicas, request, Archive());
   absl::StatusOr<std::string> target = NormalizeTarget(request.target());
@@ -75,8 +76,12 @@ void Agent::Handle(const std::string& request, const node::StoreDone& done) {
   const uint64_t id = parsed.id();
   const bool starts = !running_.contains(id);
   if (starts) {
+    absl::Status leads =
+        parsed.group_id() == 0 ? absl::OkStatus() : sources_.check_leads(parsed.group_id());
+    if (!leads.ok()) return done(leads);
     Running running{.target = parsed.target(), .bytes_per_second = parsed.bytes_per_second()};
-    running.scans = parsed.has_copy() || (parsed.has_hash() && parsed.hash().chain() == 0);
+    running.scans = parsed.has_copy() || (parsed.has_hash() && parsed.hash().chain() == 0) ||
+                    parsed.scan().snapshot();
     auto task = MakeTask(std::move(parsed));
     if (!task.ok()) return done(WithStore(task.status()));
     running.task = *std::move(task);
@@ -116,7 +121,7 @@ void Agent::Continue(uint64_t id) {
   if (task->done()) return End(id, absl::OkStatus());
   absl::StatusOr<bool> ready = task->BeforeStep();
   if (!ready.ok()) return End(id, ready.status());
-  if (!*ready) return ContinueAfter(id, kNotReadyPause);
+  if (!*ready) return task->done() ? End(id, absl::OkStatus()) : ContinueAfter(id, kNotReadyPause);
   auto worker =
       static_cast<size_t>(std::min_element(steps_.begin(), steps_.end()) - steps_.begin());
   ++steps_[worker];

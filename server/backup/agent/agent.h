@@ -29,6 +29,10 @@ class Agent {
     ClusterId cluster;
     const ClusterIdentity* identity;
     node::GroupCaller* caller;
+    // Fails with NotLeader unless this store leads the group.
+    std::function<absl::Status(uint64_t group_id)> check_leads;
+    // Null unless the request is for a task of a standby.
+    std::function<std::shared_ptr<Task>(const TaskRequest&, const LocalReplicas*)> standby_task;
   };
   explicit Agent(const Sources& sources) : sources_(sources) {}
   // Waiting calls end with UNAVAILABLE.

@@ -15,6 +15,21 @@ constexpr size_t kShardsPerView = 4;
 
 }  // namespace
 
+absl::Status CheckHistory(const shard::DataGroup& group, Timestamp from) {
+  const Timestamp floor = group.meta().floor;
+  if (from >= floor) return absl::OkStatus();
+  return absl::OutOfRangeError(absl::StrCat("the history of group ", group.group().value(),
+                                            " begins at ", TimeText(floor), ", after ",
+                                            TimeText(from)));
+}
+
+absl::StatusOr<shard::DataGroup*> LocalReplicas::Leading(GroupId group) const {
+  const node::LocalGroup* local = groups_->Find(group);
+  if (local != nullptr && local->machine == nullptr && local->group->leads())
+    return local->group.get();
+  return absl::UnavailableError(absl::StrCat("group ", group.value(), " has another leader"));
+}
+
 absl::StatusOr<std::optional<ReplicaView>> LocalReplicas::Open(const KeyRange& range,
                                                                Timestamp from, Timestamp at) const {
   for (const auto& [id, local] : groups_->all()) {
@@ -23,19 +38,11 @@ absl::StatusOr<std::optional<ReplicaView>> LocalReplicas::Open(const KeyRange& r
     const shard::GroupMeta& meta = group.meta();
     KeyRange served = meta.shards.ServedStart(range, kShardsPerView);
     if (served.Empty()) continue;
-    if (from < meta.floor) {
-      return absl::OutOfRangeError(absl::StrCat("the history of group ", id.value(), " begins at ",
-                                                TimeText(meta.floor), ", after ", TimeText(from)));
-    }
-    // Outputs and transactions in progress will write versions with past timestamps.
-    if (at > std::min({meta.clock, meta.outputs.SettledUpto(served),
-                       meta.transactions.SettledUpto(served)}))
-      return std::nullopt;
+    if (absl::Status kept = CheckHistory(group, from); !kept.ok()) return kept;
+    if (at > meta.SettledUpto(served)) return std::nullopt;
     ReplicaView view{{id, group.state_version()}, served, group.Freeze(), meta.outputs.overlay()};
     if (view.state == nullptr) return std::nullopt;
-    view.etcd_ttls.reserve(meta.etcd.leases.size());
-    for (const auto& [lease, record] : meta.etcd.leases)
-      view.etcd_ttls.emplace_back(lease, record.ttl_s);
+    view.etcd_ttls = etcd::TtlsOf(meta.etcd);
     return view;
   }
   return absl::UnavailableError("no replica here serves the key " + Printable(range.start));

@@ -12,6 +12,9 @@
 
 namespace kvd::backup {
 
+// OUT_OF_RANGE if the group has discarded the history at `from`.
+absl::Status CheckHistory(const shard::DataGroup& group, Timestamp from);
+
 class LocalReplicas {
  public:
   // Both outlive it.
@@ -23,6 +26,8 @@ class LocalReplicas {
   // OUT_OF_RANGE if the history is discarded.
   absl::StatusOr<std::optional<ReplicaView>> Open(const KeyRange& range, Timestamp from,
                                                   Timestamp at) const;
+  // The data group, if this store leads it; otherwise UNAVAILABLE.
+  absl::StatusOr<shard::DataGroup*> Leading(GroupId group) const;
   // Has the key's group advance its clock to `at`, which an idle group would not do.
   void AdvanceClock(const std::string& key, Timestamp at) const;
   // Takes the status of a read of a view. UNAVAILABLE if the replica's state was replaced

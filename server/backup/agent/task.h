@@ -1,5 +1,5 @@
-// One task of a backup, a verification or a restore, as a sequence of steps. A step blocks, and
-// runs on a worker. The other functions run on the store's loop, between the steps.
+// One task of a backup, a verification, a restore or a standby, as a sequence of steps. A step
+// blocks, and runs on a worker. The other functions run on the store's loop, between the steps.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +17,7 @@ class Task {
   // May run on a worker.
   virtual ~Task() = default;
 
-  // False: the step cannot begin yet, and the agent asks again shortly.
+  // False: the step cannot begin yet, and the agent asks again shortly, unless the task is done.
   virtual absl::StatusOr<bool> BeforeStep() { return true; }
   // Returns the bytes that count towards the rate limit.
   virtual absl::StatusOr<uint64_t> Step() = 0;

@@ -3,7 +3,10 @@
 #include <algorithm>
 
 #include "proto/foundation/base/budget.h"
+#include "proto/foundation/encoding/crc32c.h"
+#include "proto/types/error.h"
 #include "server/group/etcd/stamp.h"
+#include "server/group/state/shard_codec.h"
 #include "server/request/protocol/translate.h"
 
 namespace kvd::backup {
@@ -22,8 +25,28 @@ ViewReader::ViewReader(const ReplicaView& view, uint64_t bytes_max, Hash* hash, 
       hash_(hash),
       take_(std::move(take)) {}
 
+ViewReader::ViewReader(const ReplicaView& view, uint64_t bytes_max, const VersionFormat& format,
+                       TakeFrame take)
+    : ViewReader(view, bytes_max, nullptr, std::move(take)) {
+  format_ = format;
+}
+
+void ViewReader::Count(uint64_t rows) {
+  if (hash_ != nullptr) hash_->set_rows(hash_->rows() + rows);
+}
+
+void ViewReader::AppendVersion(const std::string& key, Timestamp timestamp,
+                               const storage::Version& version, std::string* out) {
+  if (timestamp <= format_->known_upto) return shard::AppendRow(out, {key, timestamp, ""});
+  if (version.kind == storage::VersionKind::kValue &&
+      ValueChecksum(key, version.value) != version.crc32c)
+    status_.Update(CorruptionError("a value does not match its checksum", key));
+  shard::AppendRow(out, {key, timestamp, shard::EncodePortable(version, format_->expiring_ms)});
+}
+
 void ViewReader::Append(const std::string& key, Timestamp timestamp,
                         const storage::Version& version, std::string* out) {
+  if (format_) return AppendVersion(key, timestamp, version, out);
   service::ToVersion(timestamp, version, /*keys_only=*/true, &fields_);
   if (version.expiry && storage::EndOf(version.expiry) == 0)
     fields_.set_expires_at(version.expiry.value() | kExpiresSilently);
@@ -65,7 +88,7 @@ absl::StatusOr<ReadPosition> ViewReader::ReadKeys(Timestamp at) {
       return false;
     }
     Append(key, timestamp, version, &frame_);
-    AddRowHash(HashOf(key, version.value, fields_), hash_);
+    if (hash_ != nullptr) AddRowHash(HashOf(key, version.value, fields_), hash_);
     return true;
   };
   storage::ScanOptions options;
@@ -81,9 +104,9 @@ absl::StatusOr<ReadPosition> ViewReader::ReadHistory(const std::string& key, Tim
                                                      Timestamp at) {
   ReadPosition next{.key = key + '\0'};
   auto row = [&](const std::string&, Timestamp timestamp, const storage::Version& version) {
-    if (version.kind == storage::VersionKind::kOutcome) return true;
+    if (!Wants(version)) return true;
     Append(key, timestamp, version, &frame_);
-    hash_->set_rows(hash_->rows() + 1);
+    Count(1);
     if (Flush(/*last=*/false)) return true;
     next = {.key = key, .after = timestamp};
     return false;
@@ -108,7 +131,7 @@ bool ViewReader::ReadVersions(const std::string& key, Timestamp after, Timestamp
       std::optional<storage::Version> version = storage::DecodeVersion(it->value());
       if (!version) {
         status_.Update(storage::CheckVersion(it->key(), it->value()));
-      } else if (version->kind != storage::VersionKind::kOutcome) {
+      } else if (Wants(*version)) {
         Append(key, timestamp, *version, &versions_);
         version_ends_.push_back(versions_.size());
       }
@@ -117,7 +140,7 @@ bool ViewReader::ReadVersions(const std::string& key, Timestamp after, Timestamp
   }
   for (size_t i = version_ends_.size() - 1; i > 0; --i)
     frame_.append(versions_, version_ends_[i - 1], version_ends_[i] - version_ends_[i - 1]);
-  hash_->set_rows(hash_->rows() + version_ends_.size() - 1);
+  Count(version_ends_.size() - 1);
   return true;
 }
 

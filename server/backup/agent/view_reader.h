@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -33,14 +34,22 @@ struct ReadPosition {
   Timestamp after = {};  // not 0: the versions of `key` up to this timestamp were read
 };
 
+// The rows that a standby copies: whole versions, outcomes included, as in shard_codec.h.
+struct VersionFormat {
+  uint64_t expiring_ms = 0;  // the time on the group's expiry clock
+  Timestamp known_upto;      // a row up to this timestamp has an empty version
+};
+
 class ViewReader {
  public:
-  // Takes a serialized BackupRows. An error ends the read.
+  // Takes a serialized BackupRows, or rows in the VersionFormat. An error ends the read.
   using TakeFrame = std::function<absl::Status(std::string_view rows)>;
 
   // A read ends after about `bytes_max` of rows. It adds the live keys to `hash`, or only counts
   // the changes there. `view` and `hash` outlive it. Used for one read.
   ViewReader(const ReplicaView& view, uint64_t bytes_max, Hash* hash, TakeFrame take);
+  ViewReader(const ReplicaView& view, uint64_t bytes_max, const VersionFormat& format,
+             TakeFrame take);
 
   // The keys that are live at `at`.
   absl::StatusOr<ReadPosition> ReadKeys(Timestamp at);
@@ -57,6 +66,12 @@ class ViewReader {
   bool ReadVersions(const std::string& key, Timestamp after, Timestamp at, storage::Iterator* it);
   // Reads any number of versions of one key.
   absl::StatusOr<ReadPosition> ReadHistory(const std::string& key, Timestamp after, Timestamp at);
+  bool Wants(const storage::Version& version) const {
+    return format_ || version.kind != storage::VersionKind::kOutcome;
+  }
+  void Count(uint64_t rows);
+  void AppendVersion(const std::string& key, Timestamp timestamp, const storage::Version& version,
+                     std::string* out);
   // Also leaves the version's fields in `fields_`.
   void Append(const std::string& key, Timestamp timestamp, const storage::Version& version,
               std::string* out);
@@ -68,7 +83,8 @@ class ViewReader {
   const storage::MvccReader reader_;
   const uint64_t bytes_max_;
   const size_t frame_bytes_;
-  Hash* const hash_;
+  Hash* const hash_;  // null with `format_`
+  std::optional<VersionFormat> format_;
   const TakeFrame take_;
   v1::Version fields_;
   std::string frame_;

@@ -2,6 +2,7 @@
 // leader knows it. Lives on the store's loop.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -27,6 +28,9 @@ class ClusterFacts {
   Timestamp issued;   // the highest that a group is known to have issued
   Timestamp granted;  // the history below may be discarded
   Timestamp wanted;   // the groups would discard the history below if it were not pinned
+  // Of a standby: the newest timestamp that a backup can have, or 0 without a complete copy.
+  std::optional<Timestamp> replicated;
+  Timestamp recovered_at;  // the last recovery of any group
   internal::v1::BackupHistory history;
   bool recovering = false;  // a group has lost its majority, so `history` is about to change
   bool restoring = false;   // the stores are running a restore of the whole cluster

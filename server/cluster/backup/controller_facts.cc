@@ -33,6 +33,15 @@ void ControllerFacts::SetTime(Timestamp time) {
   now = time;
   issued = sources_.issued();
   granted = sources_.jobs->ids().granted;
+  const shardctrler::State& state = sources_.controller->state();
+  const StandbyRecord& standby = sources_.standby->record();
+  recovered_at = std::max(state.ids().recovered_at, Timestamp(state.identity().reign_mark));
+  history.set_recovered_at(std::max(history.recovered_at(), standby.discarded_upto()));
+  replicated.reset();
+  if (standby.role().mode() != GroupRole::PRIMARY) {
+    const bool complete = standby.role().mode() == GroupRole::STANDBY && standby.promotable();
+    replicated = Timestamp(complete ? standby.role().replicated() : 0);
+  }
   restoring = std::ranges::any_of(sources_.restores->record().restores(), [](const auto& restore) {
     return restore.detached() && restore.finished() == 0;
   });
@@ -41,7 +50,7 @@ void ControllerFacts::SetTime(Timestamp time) {
 void ControllerFacts::Refresh() {
   const shardctrler::State& state = sources_.controller->state();
   const shardctrler::ClusterLoad& load = sources_.controller->load();
-  v1::PinResponse::History described = sources_.pins->marks().Describe("", state);
+  v1::PinResponse::History described = sources_.pins->DescribeHistory("", state);
   history.set_marked(true);
   history.set_nonce(described.nonce());
   history.set_recovered_at(described.recovered_at());
@@ -113,12 +122,25 @@ void ControllerFacts::FillRecords(internal::v1::BackupManifest* manifest) const 
   AddChangedSettings(jobs::kSettings, sources_.jobs->settings(), manifest->mutable_job_settings());
   for (const auto& [name, keyspace] : state.keyspaces())
     *manifest->add_etcd_keyspaces() = KeyspaceMessage(keyspace);
-  for (const auto& [id, entry] : sources_.jobs->jobs()) {
-    if (entry.spec == nullptr || !entry.spec->standing || IsOver(entry.job.state)) continue;
-    backup::AddContinuousJob(jobs::ToMessage(*entry.spec), manifest);
-  }
   for (const auto& [target, record] : sources_.schedules->records()) {
     if (record.schedule().every_s() != 0) *manifest->add_schedules() = record.schedule();
+  }
+  const StandbyRecord& standby = sources_.standby->record();
+  if (standby.role().mode() == GroupRole::FENCING || IsSettledPrimary(standby)) {
+    for (const auto& [id, entry] : sources_.jobs->jobs()) {
+      if (entry.spec == nullptr || !entry.spec->standing || IsOver(entry.job.state)) continue;
+      backup::AddContinuousJob(jobs::ToMessage(*entry.spec), manifest);
+    }
+    return;
+  }
+  // A standby runs neither the jobs nor the schedules that it has inherited.
+  const internal::v1::BackupManifest& inherited = sources_.inherited->record().records();
+  *manifest->mutable_continuous_outputs() = inherited.continuous_outputs();
+  *manifest->mutable_continuous_jobs() = inherited.continuous_jobs();
+  for (const v1::BackupSchedule& schedule : inherited.schedules()) {
+    if (std::ranges::count(manifest->schedules(), schedule.target(), &v1::BackupSchedule::target) ==
+        0)
+      *manifest->add_schedules() = schedule;
   }
 }
 

@@ -24,6 +24,8 @@ class ControllerFacts : public ClusterFacts {
     const PinMachine* pins;
     const ScheduleMachine* schedules;
     const RestoreMachine* restores;
+    const StandbyMachine* standby;
+    const InheritedMachine* inherited;
     std::function<Timestamp()> issued;
   };
   explicit ControllerFacts(const Sources& sources) : sources_(sources) {}

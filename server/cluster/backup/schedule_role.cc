@@ -133,6 +133,10 @@ void ScheduleRole::Change(const v1::ChangeScheduleRequest& request, const StoreD
         "restore --cluster is still running, so a backup would lack most of the data; wait until "
         "kvctl backup status shows its end"));
   }
+  if (request.has_back_up() && facts_.replicated == Timestamp()) {
+    return done(absl::FailedPreconditionError(
+        "this standby has no complete copy to back up yet: see kvctl standby status"));
+  }
   absl::StatusOr<std::string> target = CheckScheduleChange(request, std::max(now, facts_.issued));
   absl::StatusOr<ScheduleDriver*> driver =
       target.ok() ? DriverFor(request, *target) : target.status();
@@ -144,7 +148,11 @@ void ScheduleRole::Change(const v1::ChangeScheduleRequest& request, const StoreD
                        [](const absl::Status&) {});
   auto response = std::make_shared<internal::v1::ScheduleResponse>();
   auto apply = [&](ScheduleRecord* record) {
-    *response->mutable_change() = ApplyScheduleChange(request, now, record);
+    const Timestamp newest = request.has_back_up() ? facts_.replicated.value_or(now) : now;
+    // The replicated time of a standby stands still while its primary is away.
+    if (newest != now && record->restorable() == newest.value() && !request.back_up().full())
+      return response->mutable_change()->set_requested(record->restorable());
+    *response->mutable_change() = ApplyScheduleChange(request, newest, record);
   };
   (*driver)->Change(apply, [response, done](const absl::Status& status) {
     status.ok() ? done(ResponseWith(*response)) : done(status);

@@ -125,9 +125,12 @@ bool IsDue(const ScheduleRecord& record, const ChainRecord& chain, Timestamp now
 }
 
 bool BeginBackups(const ClusterFacts& facts, bool interval_elapsed, ScheduleRecord* record) {
-  const uint64_t timestamp =
-      std::max({facts.now.value(), facts.issued.value(), facts.granted.value(), record->requested(),
-                record->restorable() + 1});
+  const uint64_t lowest =
+      std::max({facts.granted.value(), record->requested(), record->restorable() + 1});
+  const uint64_t timestamp = facts.replicated
+                                 ? facts.replicated->value()
+                                 : std::max({facts.now.value(), facts.issued.value(), lowest});
+  if (facts.replicated && (timestamp < lowest || timestamp <= record->next().last())) return false;
   bool full = record->has_next() && record->next().handle().id() == 0 && !record->chain().has_run();
   // A backup of the old chain at the same timestamp leaves no gap between the chains.
   bool extends = IsDue(*record, record->chain(), facts.now, interval_elapsed) ||

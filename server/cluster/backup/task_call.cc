@@ -3,17 +3,18 @@
 namespace kvd::node {
 namespace {
 
+// A store responds within about a second, even if the task continues.
+constexpr Duration kTaskCallTimeout = std::chrono::seconds(4);
+
 struct PendingBackupTask : std::enable_shared_from_this<PendingBackupTask> {
   void Send() {
-    // A store responds within about a second, even if the task continues.
-    constexpr Duration kTimeout = std::chrono::seconds(4);
     auto respond = [on = loop,
                     weak = weak_from_this()](absl::StatusOr<wire::StoreResponse> response) {
       on->Post([weak, response = std::move(response)] {
         if (auto self = weak.lock()) self->OnResponse(response);
       });
     };
-    caller->ToStore(store, request, kTimeout, std::move(respond));
+    send(request, std::move(respond));
   }
 
   void OnResponse(const absl::StatusOr<wire::StoreResponse>& response) {
@@ -25,8 +26,7 @@ struct PendingBackupTask : std::enable_shared_from_this<PendingBackupTask> {
   }
 
   Loop* loop = nullptr;
-  GroupCaller* caller = nullptr;
-  StoreId store;
+  TaskSender send;
   wire::StoreRequest request;
   std::function<void(const BackupTaskOutcome&)> done;
 };
@@ -36,10 +36,27 @@ struct PendingBackupTask : std::enable_shared_from_this<PendingBackupTask> {
 BackupTaskCall CallBackupTask(Loop* loop, GroupCaller* caller, StoreId store,
                               internal::v1::BackupTask task,
                               std::function<void(const BackupTaskOutcome&)> done) {
+  auto send = [caller, store](wire::StoreRequest request, StoreDone respond) {
+    caller->ToStore(store, std::move(request), kTaskCallTimeout, std::move(respond));
+  };
+  return CallBackupTask(loop, send, std::move(task), std::move(done));
+}
+
+BackupTaskCall CallBackupTask(Loop* loop, GroupCaller* caller, GroupId group,
+                              internal::v1::BackupTask task,
+                              std::function<void(const BackupTaskOutcome&)> done) {
+  task.set_group_id(group.value());
+  auto send = [caller, group](wire::StoreRequest request, StoreDone respond) {
+    caller->ToLeader(group, std::move(request), kTaskCallTimeout, std::move(respond));
+  };
+  return CallBackupTask(loop, send, std::move(task), std::move(done));
+}
+
+BackupTaskCall CallBackupTask(Loop* loop, TaskSender send, internal::v1::BackupTask task,
+                              std::function<void(const BackupTaskOutcome&)> done) {
   auto call = std::make_shared<PendingBackupTask>();
   call->loop = loop;
-  call->caller = caller;
-  call->store = store;
+  call->send = std::move(send);
   task.set_id(loop->random().Next() | 1);
   call->request.set_backup_task(task.SerializeAsString());
   call->done = std::move(done);

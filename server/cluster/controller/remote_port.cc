@@ -25,6 +25,12 @@ struct Gathering {
 }  // namespace
 
 void RemotePort::Step(GroupId group, ShardStep step, Done<StepAnswer> done) {
+  if (gate_ && !gate_(group)) {
+    return loop_->Post([group, done = std::move(done)] {
+      done(absl::UnavailableError(
+          absl::StrCat("group ", group.value(), " has not acknowledged the cluster's role yet")));
+    });
+  }
   wire::StoreRequest request;
   request.mutable_shard_step()->set_group_id(group.value());
   Writer w(request.mutable_shard_step()->mutable_step());

@@ -12,6 +12,9 @@ class RemotePort : public shardctrler::Port {
   // All given outlive it.
   RemotePort(Loop* loop, GroupCaller* caller) : loop_(loop), caller_(caller) {}
 
+  // A group gets steps of shards only while `gate` returns true for it.
+  void set_gate(std::function<bool(GroupId)> gate) { gate_ = std::move(gate); }
+
   void Step(GroupId group, ShardStep step, Done<StepAnswer> done) override;
   void Pull(GroupId group, ShardId shard, OperationId operation, Timestamp at,
             Done<shardctrler::PullAnswer> done) override;
@@ -37,6 +40,7 @@ class RemotePort : public shardctrler::Port {
 
   Loop* const loop_;
   GroupCaller* const caller_;
+  std::function<bool(GroupId)> gate_;
 };
 
 }  // namespace kvd::node

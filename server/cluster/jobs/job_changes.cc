@@ -19,8 +19,7 @@ std::vector<KeyRange> SettledParts(const shard::DataGroup& group,
   if (meta.clock < at || meta.floor > Timestamp(request.since())) return parts;
   for (const v1::KeyRange& range : request.compared()) {
     for (const KeyRange& part : FindServed(group, {range.start(), range.end()}).stretches) {
-      if (std::min(meta.outputs.SettledUpto(part), meta.transactions.SettledUpto(part)) >= at)
-        parts.push_back(part);
+      if (meta.SettledUpto(part) >= at) parts.push_back(part);
     }
   }
   return parts;

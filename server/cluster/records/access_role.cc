@@ -106,7 +106,9 @@ std::vector<uint64_t> AccessRole::StoresWithout(
 
 void AccessRole::Change(const wire::AccessCommand& command, const StoreDone& done) {
   // Without TLS a store can't tell other stores from clients.
-  auto possible = [this, enables = command.change().enable()] {
+  auto possible = [this,
+                   enables = command.change().enable() ||
+                             (command.rules().enabled() && !machine_->record().rules().enabled())] {
     auto plain = StoresWithout([](const Poll& poll) { return poll.requires_tls; });
     if (!enables || plain.empty()) return absl::OkStatus();
     return absl::FailedPreconditionError(

@@ -35,6 +35,7 @@ void SetForkRanges(std::vector<KeyRange> ranges, HistoryFork* fork) {
 
 // The group may already serve a shard that the controller still records as moving to it.
 std::vector<KeyRange> RangesOfGroup(const shardctrler::State& cluster, GroupId group) {
+  if (!group) return {KeyRange()};
   std::vector<KeyRange> ranges;
   const shardctrler::ShardMap& shards = cluster.shards();
   for (auto shard = shards.shards().begin(); shard != shards.end(); ++shard) {
@@ -84,6 +85,8 @@ absl::StatusOr<std::string> HistoryMachine::Apply(std::string_view command,
   }
   AddMark(parsed.begins_era(), position.timestamp);
   if (parsed.has_fork()) AddFork(parsed.fork(), position.timestamp);
+  if (parsed.change().timestamp() > record_.changed_at())
+    AddChange(parsed.change(), position.timestamp);
   records->Put(std::string(1, kByte), record_.SerializeAsString());
   return std::string();
 }
@@ -104,6 +107,38 @@ bool HistoryMachine::HasFork(uint64_t group_id, uint64_t recovery_id) const {
   return std::ranges::any_of(record_.forks(), [&](const HistoryFork& fork) {
     return fork.group_id() == group_id && fork.recovery_id() == recovery_id;
   });
+}
+
+void HistoryMachine::AddChange(const internal::v1::HistoryCommand::Change& change, Timestamp mark) {
+  record_.set_changed_at(change.timestamp());
+  if (change.forks()) {
+    HistoryFork fork;
+    fork.set_recovery_id(change.timestamp());
+    fork.set_kept(change.kept());
+    fork.set_resumed(change.timestamp());
+    AddFork(std::move(fork), mark);
+  }
+  for (const auto& ancestor : std::exchange(*record_.mutable_ancestors(), {}))
+    AddAncestor(ancestor.history(), std::min(ancestor.until(), change.kept()));
+  if (!change.has_ancestor()) return;
+  for (const auto& ancestor : change.ancestor().ancestors())
+    AddAncestor(ancestor.history(), std::min(ancestor.until(), change.kept()));
+  AddAncestor(change.ancestor(), change.kept());
+  if (change.forks()) record_.set_forced_at(change.timestamp());
+}
+
+void HistoryMachine::AddAncestor(internal::v1::HistoryRecord history, uint64_t until) {
+  if (until == 0 || history.nonce() == record_.nonce()) return;
+  auto& ancestors = *record_.mutable_ancestors();
+  auto same = [&history](const auto& ancestor) {
+    return ancestor.history().nonce() == history.nonce();
+  };
+  ancestors.erase(std::remove_if(ancestors.begin(), ancestors.end(), same), ancestors.end());
+  if (ancestors.size() == kAncestorsMax) ancestors.erase(ancestors.begin());
+  history.clear_ancestors();
+  internal::v1::HistoryAncestor* added = ancestors.Add();
+  *added->mutable_history() = std::move(history);
+  added->set_until(until);
 }
 
 void HistoryMachine::AddFork(HistoryFork fork, Timestamp mark) {

@@ -18,6 +18,8 @@ class HistoryMachine : public RecordMachine {
   // Beyond these limits the two oldest are merged.
   static constexpr int kErasMax = 32;
   static constexpr int kForksMax = 16;
+  // Beyond this limit the oldest is forgotten.
+  static constexpr int kAncestorsMax = 4;
 
   // `cluster` belongs to the same group, and outlives this.
   explicit HistoryMachine(const shardctrler::State* cluster) : cluster_(cluster) {}
@@ -35,6 +37,8 @@ class HistoryMachine : public RecordMachine {
 
  private:
   void AddMark(bool begins_era, Timestamp mark);
+  void AddChange(const internal::v1::HistoryCommand::Change& change, Timestamp mark);
+  void AddAncestor(internal::v1::HistoryRecord history, uint64_t until);
   void AddFork(internal::v1::HistoryFork fork, Timestamp mark);
 
   const shardctrler::State* const cluster_;

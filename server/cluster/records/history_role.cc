@@ -72,11 +72,15 @@ void HistoryRole::TakeReport(internal::v1::ReportRequest* report) {
 void HistoryRole::Propose(internal::v1::HistoryCommand command) {
   if (std::exchange(proposing_, true)) return;
   next_mark_ = loop_->Now() + kMarkInterval;
+  Mark(std::move(command), [this](const absl::Status&) { proposing_ = false; });
+}
+
+void HistoryRole::Mark(internal::v1::HistoryCommand command, MachineLog::Done done) {
   command.set_begins_era(!HasMarkedTerm());
   log_.Propose(HistoryMachine::kByte + command.SerializeAsString(),
-               [this, term = group_->term()](const absl::Status& status) {
-                 proposing_ = false;
+               [this, term = group_->term(), done = std::move(done)](const absl::Status& status) {
                  if (status.ok()) marked_term_ = term;
+                 done(status);
                });
 }
 

@@ -28,9 +28,11 @@ class HistoryRole {
   void TakeReport(internal::v1::ReportRequest* report);
   // ReportResponse.history.
   std::string Describe() const;
+  bool IsEnabled() const;
+  // Logs a mark, whatever else is in flight. Requires: IsEnabled().
+  void Mark(internal::v1::HistoryCommand command, MachineLog::Done done);
 
  private:
-  bool IsEnabled() const;
   bool HasMarkedTerm() const { return marked_term_ == group_->term(); }
   void RecordRestartedGroups();
   // Does nothing while another command is in flight.

@@ -30,6 +30,13 @@ v1::PinResponse PinMachine::PinsAt(Timestamp now) const {
   return live;
 }
 
+v1::PinResponse::History PinMachine::DescribeHistory(const std::string& name,
+                                                     const shardctrler::State& cluster) const {
+  v1::PinResponse::History history = marks_.Describe(name, cluster);
+  history.set_recovered_at(std::max(history.recovered_at(), standby_->record().discarded_upto()));
+  return history;
+}
+
 absl::StatusOr<std::string> PinMachine::Apply(std::string_view command, const Position& position,
                                               RecordSink* records) {
   if (BackupMarks::IsCommand(command)) return marks_.Apply(command, records);
@@ -66,7 +73,7 @@ void PinRole::HandleHistory(const v1::PinRequest::History& request, const StoreD
     if (!status.ok()) return done(status);
     wire::StoreResponse response;
     *response.mutable_pin() = machine_->PinsAt(group_->timestamps().Now());
-    *response.mutable_pin()->mutable_history() = machine_->marks().Describe(name, *cluster_);
+    *response.mutable_pin()->mutable_history() = machine_->DescribeHistory(name, *cluster_);
     done(std::move(response));
   };
   if (request.mark() == 0) return log_.Confirm(respond);

@@ -12,6 +12,7 @@
 #include "mapreduce/coordinator/state/machine.h"
 #include "server/cluster/records/backup_marks.h"
 #include "server/cluster/records/machine_log.h"
+#include "server/cluster/records/standby_machine.h"
 #include "server/cluster/routing/store_caller.h"
 
 namespace kvd::node {
@@ -21,8 +22,9 @@ class PinMachine : public RecordMachine {
  public:
   static constexpr char kByte = 'p';
 
-  // `jobs`, of the same group, records the safe point that was granted. It outlives this.
-  explicit PinMachine(const jobs::JobsMachine* jobs) : jobs_(jobs) {}
+  // `jobs`, of the same group, records the safe point that was granted. Both outlive this.
+  PinMachine(const jobs::JobsMachine* jobs, const StandbyMachine* standby)
+      : jobs_(jobs), standby_(standby) {}
 
   absl::Status Load(const RecordReader& reader, Timestamp at) override;
   absl::StatusOr<std::string> Apply(std::string_view command, const Position& position,
@@ -30,10 +32,13 @@ class PinMachine : public RecordMachine {
 
   // Pins that have not ended.
   v1::PinResponse PinsAt(Timestamp now) const;
-  const BackupMarks& marks() const { return marks_; }
+  // With the marks of this name. A follow that has discarded writes counts as a recovery.
+  v1::PinResponse::History DescribeHistory(const std::string& name,
+                                           const shardctrler::State& cluster) const;
 
  private:
   const jobs::JobsMachine* const jobs_;
+  const StandbyMachine* const standby_;
   v1::PinResponse pins_;
   BackupMarks marks_;
 };

@@ -13,6 +13,7 @@
 #include "server/cluster/records/pins.h"
 #include "server/cluster/records/restore_machine.h"
 #include "server/cluster/records/schedule_machine.h"
+#include "server/cluster/records/standby_machine.h"
 #include "server/storage/mvcc/mvcc_key.h"
 
 namespace kvd::node {
@@ -31,7 +32,12 @@ absl::StatusOr<LocalGroup> OpenOne(storage::Engine* engine, shard::DataGroupOpti
     local.access = std::make_shared<acl::AccessMachine>();
     local.machines->Add(acl::AccessMachine::kByte, {&acl::AccessMachine::kByte, 1},
                         local.access.get());
-    local.pins = std::make_shared<PinMachine>(local.jobs.get());
+    local.standby = std::make_shared<StandbyMachine>();
+    local.machines->Add(StandbyMachine::kByte, {&StandbyMachine::kByte, 1}, local.standby.get());
+    local.inherited = std::make_shared<InheritedMachine>();
+    local.machines->Add(InheritedMachine::kByte, {&InheritedMachine::kByte, 1},
+                        local.inherited.get());
+    local.pins = std::make_shared<PinMachine>(local.jobs.get(), local.standby.get());
     local.machines->Add(PinMachine::kByte, {&PinMachine::kByte, 1}, local.pins.get());
     local.background = std::make_shared<BackgroundMachine>(local.jobs.get());
     local.machines->Add(BackgroundMachine::kByte, {&BackgroundMachine::kByte, 1},

@@ -23,10 +23,12 @@ namespace kvd::node {
 class BackgroundMachine;
 class BulkMachine;
 class HistoryMachine;
+class InheritedMachine;
 class PinMachine;
 class QuotaTotalsMachine;
 class RestoreMachine;
 class ScheduleMachine;
+class StandbyMachine;
 
 // A replica here.
 struct LocalGroup {
@@ -41,6 +43,8 @@ struct LocalGroup {
   std::shared_ptr<ScheduleMachine> schedules;
   std::shared_ptr<RestoreMachine> restores;
   std::shared_ptr<QuotaTotalsMachine> quota_totals;
+  std::shared_ptr<StandbyMachine> standby;
+  std::shared_ptr<InheritedMachine> inherited;
   std::unique_ptr<storage::MachineSet> machines;  // all of these
   std::unique_ptr<shard::DataGroup> group;
   std::unique_ptr<ReplicaChange> change;

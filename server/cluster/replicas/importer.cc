@@ -167,6 +167,11 @@ void Importer::OnRows(const Key& key, Timestamp after, const std::string& from,
   }
   const shard::ShardDescriptor* shard = import.group->meta().shards.Find(key.second);
   if (shard == nullptr) return Fail(key, absl::AbortedError("the import was aborted"));
+  // The replicated time of a standby stands still while its primary is away.
+  if (after && Timestamp(rows.upto()) <= after) {
+    import.busy = false;
+    return Step(key);
+  }
   if (rows.shard_bytes() != 0) import.shard_bytes = import.bytes + rows.shard_bytes();
   shard::Command command;
   command.kind = shard::CommandKind::kShard;

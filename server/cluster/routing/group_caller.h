@@ -35,6 +35,11 @@ class GroupCaller {
   // To the store at an address, whichever of the cluster it is.
   void ToAddress(const std::string& address, wire::StoreRequest request, Duration timeout,
                  StoreDone done);
+  // To a store of another cluster. The request is sent as it is.
+  void ToOtherCluster(const std::string& address, wire::StoreRequest request, Duration timeout,
+                      StoreDone done) {
+    caller_->Call(address, std::move(request), timeout, Guard(std::move(done)));
+  }
   // To whoever leads. `timeout` is for each store that is asked on the way. `once`: it must not be
   // carried out twice, so nobody else is asked after one that did not answer.
   void ToLeader(GroupId group, wire::StoreRequest request, Duration timeout, StoreDone done,

@@ -171,6 +171,7 @@ absl::Status Databases::OpenEngine() {
   engine.layer_pin = [](const storage::Engine& e, GroupId group) {
     return storage::DurableLayerPin(e, group).value_or(Timestamp());
   };
+  engine.discarded = shard::DurableDiscarded;
   engine.on_full_disk = Die;
   engine.on_failed_write = [](const std::string& what) { Die(absl::StrCat("storage: ", what)); };
   auto opened = storage::RocksEngine::Open(files_->directory().data_path(), engine);

@@ -9,6 +9,7 @@
 #include "proto/foundation/version/version.h"
 #include "server/cluster/backup/schedule_role.h"
 #include "server/cluster/controller/controller_health.h"
+#include "server/cluster/standby/standby_role.h"
 #include "server/health/trouble_table.h"
 
 namespace kvd::server {
@@ -131,6 +132,19 @@ void CollectCopies(const std::vector<raft::CopyProgress>& copies, service::Metri
   }
 }
 
+void CollectStandby(const v1::StandbyStatus& status, service::Metrics* metrics) {
+  auto set = [metrics](const char* name, const char* help, double value) {
+    metrics->Set(name, help, value, {{"by", "leader"}});
+  };
+  const bool follows = !status.addresses().empty();
+  set("kvd_standby", "1 if the cluster follows a primary", follows ? 1 : 0);
+  set("kvd_standby_lag_seconds",
+      "Age of the writes that a promotion would keep; 0 on a primary, +Inf without a complete copy",
+      follows && !status.promotable() ? std::numeric_limits<double>::infinity()
+                                      : static_cast<double>(status.lag_ms()) / 1e3);
+  set("kvd_standbys", "Standbys for which the cluster keeps history", status.standbys_size());
+}
+
 }  // namespace
 
 void CollectCluster(node::Node* node, const service::ClusterService& cluster,
@@ -182,6 +196,7 @@ void CollectCluster(node::Node* node, const service::ClusterService& cluster,
         own.oldest_pin().seconds());
   }
   CollectSchedules(node->schedules()->List(), metrics);
+  CollectStandby(node->standby()->Describe(), metrics);
   CollectOperations(*role, metrics);
   CollectStores(*role, metrics);
 }

@@ -4,6 +4,8 @@
 #include "absl/strings/str_cat.h"
 #include "kvd/internal/v1/backup_tasks.grpc.pb.h"
 #include "kvd/v1/backups.grpc.pb.h"
+#include "kvd/v1/standby.grpc.pb.h"
+#include "server/cluster/standby/primary_call.h"
 #include "server/grpc/transport/unary.h"
 
 namespace kvd::service {
@@ -42,6 +44,19 @@ void AskSchedules(node::Node* node, const internal::v1::ScheduleRequest& request
       });
 }
 
+void AskStandbyRole(node::Node* node, const internal::v1::StandbyRequest& request,
+                    const Answer<v1::StandbyStatus>& answer) {
+  // A follow may try several addresses of the primary.
+  const Duration timeout =
+      request.change().has_follow() ? 4 * kBackupCallTimeout : kBackupCallTimeout;
+  node->caller().ToLeader(shardctrler::kControllerGroup, node::WrapStandby(request), timeout,
+                          [answer](const absl::StatusOr<node::wire::StoreResponse>& wrapped) {
+                            auto response = node::UnwrapStandby(wrapped);
+                            answer(response.status(),
+                                   response.ok() ? response->mutable_status() : nullptr);
+                          });
+}
+
 void RouteTask(node::Node* node, const BackupTask& task, node::StoreDone done) {
   node::wire::StoreRequest wrapped;
   wrapped.set_backup_task(task.SerializeAsString());
@@ -63,6 +78,20 @@ struct BackupServices::Services {
     KVD_SERVE_BACKUPS(schedule_server)
     UnaryServer<decltype(tasks)> task_server{&tasks, queue, options};
     KVD_SERVE_BACKUPTASKS(task_server)
+    UnaryServer<decltype(standby)> standby_server{&standby, queue, options};
+    KVD_SERVE_STANDBY(standby_server)
+  }
+
+  void GetStandby(v1::GetStandbyRequest* /*request*/,
+                  const Answer<v1::StandbyStatus>& answer) const {
+    AskStandbyRole(node, {}, answer);
+  }
+
+  void ChangeStandby(v1::ChangeStandbyRequest* change,
+                     const Answer<v1::StandbyStatus>& answer) const {
+    internal::v1::StandbyRequest request;
+    request.mutable_change()->Swap(change);
+    AskStandbyRole(node, request, answer);
   }
 
   void ListSchedules(v1::ListSchedulesRequest* /*request*/,
@@ -103,6 +132,7 @@ struct BackupServices::Services {
   node::Node* node = nullptr;
   KVD_SERVICE_BACKUPS schedules;
   KVD_SERVICE_BACKUPTASKS tasks;
+  KVD_SERVICE_STANDBY standby;
 };
 
 BackupServices::BackupServices(node::Node* node) : services_(std::make_unique<Services>()) {
@@ -112,6 +142,7 @@ BackupServices::~BackupServices() = default;
 
 grpc::Service* BackupServices::schedules() { return &services_->schedules; }
 grpc::Service* BackupServices::tasks() { return &services_->tasks; }
+grpc::Service* BackupServices::standby() { return &services_->standby; }
 
 void BackupServices::Start(grpc::ServerCompletionQueue* queue, Gate* gate) {
   services_->Start(queue, {&stopped_, gate});

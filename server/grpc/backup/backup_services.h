@@ -1,5 +1,5 @@
-// The services Backups and BackupTasks, at any store. Schedules are the controller leader's, and a
-// task runs at the store that it names. Lives on the store's loop.
+// The services Backups, BackupTasks and Standby, at any store. Schedules and the cluster's role are
+// the controller leader's, and a task runs at the store that it names. Lives on the store's loop.
 #pragma once
 
 #include <memory>
@@ -23,6 +23,7 @@ class BackupServices {
 
   grpc::Service* schedules();
   grpc::Service* tasks();
+  grpc::Service* standby();
   void Start(grpc::ServerCompletionQueue* queue, Gate* gate);
   // Accepts no more calls.
   void Stop() { stopped_ = true; }

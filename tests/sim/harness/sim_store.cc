@@ -251,7 +251,8 @@ void SimulateCompaction(storage::MemoryEngine* engine, Random& random) {
     return storage::DurableLayerPin(*engine, group).value_or(Timestamp());
   };
   bool all = random.Chance(0.5);
-  engine->Collect(storage::GcFilter(safe_point, all, pin),
+  auto discarded = [engine](GroupId group) { return shard::DurableDiscarded(*engine, group); };
+  engine->Collect(storage::GcFilter(safe_point, all, pin, discarded),
                   [&] { return all || random.Chance(0.5); });
 }
 

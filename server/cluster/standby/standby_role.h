@@ -1,0 +1,55 @@
+// The controller leader's part in replication between clusters: handles the requests of operators
+// and of standbys. Lives on the store's loop.
+#pragma once
+
+#include <optional>
+
+#include "server/cluster/standby/role_driver.h"
+
+namespace kvd::node {
+
+class StandbyRole {
+ public:
+  // The pointers outlive it. `group` is the controller's. The role sets the logs of `context`.
+  StandbyRole(StandbyContext context, RoleHooks hooks, shard::DataGroup* group,
+              const StandbyMachine* machine, const InheritedMachine* inherited);
+  ~StandbyRole();
+
+  // Several times a second.
+  void Tick();
+  // Whether the group has the cluster's role, without which it must not receive a shard.
+  bool HasAssigned(GroupId group) const;
+
+  // The functions below require that the group is ready.
+
+  // A change, an offer, or a request for the status.
+  void Handle(const internal::v1::StandbyRequest& request, const StoreDone& done);
+  v1::StandbyStatus Describe() const;
+  // Refuses a request to the controller that needs a primary.
+  absl::Status CheckAllowed(const wire::StoreRequest& request) const;
+  const StandbyRecord& record() const { return log_.record(); }
+
+ private:
+  using Done = MachineLog::Done;
+
+  // Makes the driver agree with the term.
+  void UpdateDriver();
+  void Change(const v1::ChangeStandbyRequest& request, const Done& done);
+  // Asks the primary's addresses in turn, from `address` on.
+  void Follow(const v1::ChangeStandbyRequest::Follow& request, int address, const Done& done);
+  void RecordIntent(StandbyRecord::Intent intent, const Done& done);
+  absl::Status RecordPromotion(bool planned, StandbyRecord* record) const;
+
+  StandbyContext context_;
+  const RoleHooks hooks_;
+  shard::DataGroup* const group_;
+  Term term_;  // of the driver
+  std::optional<RoleDriver> driver_;
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  // Last: their destructors call back, with errors.
+  InheritedLog inherited_;
+  StandbyLog log_;
+  MachineLog reads_;
+};
+
+}  // namespace kvd::node

@@ -1,0 +1,60 @@
+#include "server/health/standby_troubles.h"
+
+#include "absl/strings/str_cat.h"
+#include "proto/types/timestamp_text.h"
+
+namespace kvd::health {
+namespace {
+
+// A fail-over in either cluster takes less.
+constexpr uint64_t kStandbyDelaySeconds = 15;
+
+void AddRoleTrouble(const v1::StandbyStatus& status, std::vector<Trouble>* out) {
+  using Status = v1::StandbyStatus;
+  const std::string cause = status.error().empty() ? "" : ": " + status.error();
+  const std::string kept =
+      "; a promotion keeps the writes up to " + TimeText(Timestamp(status.replicated()));
+  const bool failing = !status.error().empty() && status.failing_s() >= kStandbyDelaySeconds;
+  auto add = [out](TroubleKind kind, std::string what) {
+    out->push_back(MakeTrouble(kind, {}, std::move(what)));
+  };
+  if (status.state() == Status::READ_ONLY) {
+    add(TroubleKind::kClusterReadOnly, "the cluster refuses writes, and follows no primary");
+  } else if (status.state() == Status::STOPPED) {
+    add(TroubleKind::kStandbyStopped,
+        absl::StrCat("the standby has stopped", cause, status.promotable() ? kept : ""));
+  } else if (status.addresses().empty() || status.state() == Status::FENCING) {
+    if (failing)
+      add(TroubleKind::kClusterReadOnly, "the change of the cluster's role is stuck" + cause);
+  } else if (!status.promotable()) {
+    add(TroubleKind::kStandbyIncomplete, "the standby has no complete copy yet" + cause);
+  } else if (status.lag_ms() >= kStandbyDelaySeconds * 1000) {
+    add(TroubleKind::kStandbyLagging, absl::StrCat("the standby is ", status.lag_ms() / 1000,
+                                                   " s behind its primary", cause, kept));
+  } else if (failing) {
+    add(TroubleKind::kStandbyLagging, "the standby does not copy everything" + cause);
+  }
+}
+
+}  // namespace
+
+std::vector<Trouble> TroublesOf(const v1::StandbyStatus& status) {
+  std::vector<Trouble> out;
+  AddRoleTrouble(status, &out);
+  for (const v1::StandbyStatus::Follower& standby : status.standbys()) {
+    if (standby.expected() || status.state() == v1::StandbyStatus::READ_ONLY ||
+        (standby.silent_s() < kStandbyDelaySeconds && standby.released().empty()))
+      continue;
+    out.push_back(MakeTrouble(
+        TroubleKind::kStandbyAbsent, {.name = absl::StrCat(standby.cluster_id())},
+        absl::StrCat(
+            "the standby with cluster ID ", standby.cluster_id(), " was last heard ",
+            standby.silent_s(), " s ago; ",
+            standby.released().empty()
+                ? "the history since " + TimeText(Timestamp(standby.history_from())) + " is kept"
+                : "its history was released because " + standby.released())));
+  }
+  return out;
+}
+
+}  // namespace kvd::health

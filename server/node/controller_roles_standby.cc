@@ -1,0 +1,94 @@
+// Connects the StandbyRole to the other roles of the controller.
+#include "server/auth/secrets.h"
+#include "server/cluster/backup/schedule_role.h"
+#include "server/cluster/bulk/bulk_role.h"
+#include "server/cluster/standby/primary_call.h"
+#include "server/cluster/standby/standby_role.h"
+#include "server/node/controller_roles.h"
+
+namespace kvd::node {
+namespace {
+
+void CheckNoKeys(service::Dispatcher* dispatcher, const std::string& from,
+                 const std::function<void(const absl::Status&)>& done) {
+  service::RequestItem item;
+  item.mutable_scan()->mutable_range()->set_start(from);
+  item.mutable_scan()->set_limit(1);
+  item.mutable_scan()->set_keys_only(true);
+  dispatcher->Execute(std::move(item), [dispatcher, done](const service::ResponseItem& response) {
+    if (absl::Status error = service::ErrorOf(response); !error.ok())
+      return done(absl::UnavailableError(error.message()));
+    if (response.scan().count() != 0) return done(absl::FailedPreconditionError("a key exists"));
+    if (response.scan().done()) return done(absl::OkStatus());
+    CheckNoKeys(dispatcher, response.scan().resume_key(), done);
+  });
+}
+
+}  // namespace
+
+void ControllerRoles::CreateStandby(const LocalGroup& local) {
+  StandbyContext context{
+      .loop = node_.loop,
+      .caller = node_.caller,
+      .cluster_id = node_.options.cluster,
+      .cluster = &local.machine->state(),
+      .history = history_.get(),
+      .facts = std::bind_front(&ScheduleRole::Facts, schedules_.get()),
+      .note_issued = [this](Timestamp issued) { node_.issued->Hear(issued); },
+      .serve = std::bind_front(&ControllerRoles::ServeInherited, this, local.access.get())};
+  RoleHooks hooks{
+      .schedules = [this] { return schedules_->List(); },
+      .stop_writers = std::bind_front(&ControllerRoles::StopWriters, this, local.bulk.get()),
+      .all_reported =
+          [this](Duration within) {
+            return std::ranges::all_of(schedules_->Facts().responding, [&](StoreId store) {
+              return controller_->SilenceOf(store) < within;
+            });
+          },
+      .check_empty = std::bind_front(CheckNoKeys, dispatcher_, "")};
+  standby_ = std::make_unique<StandbyRole>(std::move(context), std::move(hooks), local.group.get(),
+                                           local.standby.get(), local.inherited.get());
+  port_->set_gate(
+      [this](GroupId group) { return standby_ != nullptr && standby_->HasAssigned(group); });
+}
+
+void ControllerRoles::ServeInherited(const acl::AccessMachine* access, wire::StoreRequest request,
+                                     const StoreDone& done) {
+  if (request.has_submit_job() || request.has_set_job_setting())
+    return jobs_->Handle(request, done);
+  // Each cluster signs its tokens with a key of its own.
+  if (wire::AccessRequest change;
+      request.has_access() && change.ParseFromString(request.access())) {
+    if (access->record().token_key().empty() && !change.command().rules().users().empty())
+      change.mutable_command()->set_token_key(acl::SecretBytes(32));
+    request.set_access(change.SerializeAsString());
+  }
+  Serve(request, done);
+}
+
+bool ControllerRoles::StopWriters(const BulkMachine* bulk) {
+  std::vector<wire::StoreRequest> cancels;
+  for (const auto& [id, entry] : jobs_->state().jobs()) {
+    if (!IsOver(entry.job.state) && entry.spec != nullptr && entry.spec->output.IsKeys())
+      cancels.emplace_back().mutable_cancel_job()->set_job_id(id.value());
+  }
+  for (uint64_t id : bulk->active()) {
+    if (const BulkRecord* record = bulk->Find(id); IsUndecided(*record) && !record->has_job())
+      cancels.emplace_back().mutable_cancel()->set_operation_id(id);
+  }
+  if (cancels.empty() || node_.loop->Now() < next_stop_) return cancels.empty();
+  next_stop_ = node_.loop->Now() + milliseconds(200);
+  for (const wire::StoreRequest& cancel : cancels) {
+    auto ignore = [](const absl::StatusOr<wire::StoreResponse>&) {};
+    cancel.has_cancel() ? Serve(cancel, ignore) : jobs_->Handle(cancel, ignore);
+  }
+  return false;
+}
+
+void ControllerRoles::AskStandby(const internal::v1::StandbyRequest& request,
+                                 const StoreDone& done) {
+  absl::Status ready = CheckReady();
+  ready.ok() ? standby_->Handle(request, done) : done(ready);
+}
+
+}  // namespace kvd::node
