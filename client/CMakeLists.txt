@@ -119,6 +119,9 @@ kvd_folder(kvctl/restore
   DEPS kvd_client_kvctl_backup kvd_client_kvctl_transfer
   PRIVATE_DEPS kvd_client_lib_kv kvd_client_tools_etcd_import)
 
+# Commands for a standby cluster.
+kvd_folder(kvctl/standby PRIVATE_DEPS kvd_client_kvctl_common kvd_client_kvctl_text)
+
 # Commands for keys, their history, transactions, watches, leases and locks.
 kvd_folder(kvctl/kv
   DEPS kvd_client_kvctl_common
@@ -129,8 +132,8 @@ kvd_folder(kvctl/kv
 kvd_folder(kvctl MAIN main.cc
   DEPS CLI11::CLI11
   PRIVATE_DEPS kvd_client_kvctl_auth kvd_client_kvctl_backup kvd_client_kvctl_cluster kvd_client_kvctl_jobs kvd_client_kvctl_restore
-               kvd_client_kvctl_kv kvd_client_kvctl_transfer kvd_grpc_logging kvd_proto_foundation_cli kvd_proto_foundation_version
-               absl::synchronization ${KVD_EDIT})
+               kvd_client_kvctl_kv kvd_client_kvctl_standby kvd_client_kvctl_transfer kvd_grpc_logging kvd_proto_foundation_cli
+               kvd_proto_foundation_version absl::synchronization ${KVD_EDIT})
 
 add_executable(kvctl kvctl/main.cc)
 target_link_libraries(kvctl PRIVATE kvd_client_kvctl kvd_steady_wait kvd_options)

@@ -45,7 +45,7 @@ void GroupByTopic(CLI::App& app) {
       {"Monitoring commands",
        {"status", "health", "explain", "top", "client", "verify", "doctor", "debug"}},
       {"Cluster commands", {"member", "store", "group", "shard", "config", "op", "setting"}},
-      {"Backup and recovery commands", {"backup", "restore", "recover"}},
+      {"Backup and recovery commands", {"backup", "restore", "standby", "recover"}},
       {"Security commands", {"cert", "auth", "user", "role", "quota"}},
       {"Other commands", {"shell"}}};
   for (CLI::App* command : app.get_subcommands([](CLI::App*) { return true; })) {
@@ -149,6 +149,7 @@ void AddCommandLine(CLI::App& app, Context& context, int* exit_code, bool in_she
   AddVerifyCommand(app, context, exit_code);
   AddBackupCommands(app, context);
   AddRestoreCommand(app, context);
+  AddStandbyCommands(app, context);
   AddRecoverCommand(app, context, exit_code);
   AddCertCommands(app);
   AddAccessCommands(app, context);

@@ -106,6 +106,7 @@ void AddCertCommands(CLI::App& app);
 void AddAccessCommands(CLI::App& app, Context& context);
 void AddBackupCommands(CLI::App& app, Context& context);
 void AddRestoreCommand(CLI::App& app, Context& context);
+void AddStandbyCommands(CLI::App& app, Context& context);
 void AddEtcdCommands(CLI::App& app, Context& context);
 void AddKeyspaceCommands(CLI::App* etcd, Context& context);
 void AddDoctorCommand(CLI::App& app, Context& context, int* exit_code);

@@ -27,15 +27,6 @@ std::vector<v1::BackupSchedule> MissingSchedules(const backup::Manifest& saved,
   return missing;
 }
 
-// Its output has been restored as ordinary keys, and its input may have become empty since it
-// began.
-v1::JobSpec AsRestoredJob(v1::JobSpec job) {
-  job.clear_timestamp();
-  job.set_allow_empty(true);
-  if (job.output().kind() == v1::JobOutput::REPLACE) job.mutable_output()->set_replace_all(true);
-  return job;
-}
-
 }  // namespace
 
 bool AwaitRunningClusterRestore(const Context& context, const std::string& target, uint64_t at) {
@@ -118,7 +109,7 @@ void BeginClusterRestore(const backup::Manifest& saved, bool dry_run, client::An
     if (maintained.contains(job.output().prefix())) continue;
     note((job.has_query() ? "the materialized view " : "the continuous job of ") +
          Escape(job.output().prefix()));
-    *request->add_steps()->mutable_job() = AsRestoredJob(job);
+    *request->add_steps()->mutable_job() = backup::AsRestoredJob(job);
   }
 }
 

@@ -1,0 +1,233 @@
+// standby follow, status, promote and forget.
+#include <iostream>
+#include <memory>
+#include <thread>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "client/kvctl/common/cancel_on_signal.h"
+#include "client/kvctl/common/context.h"
+#include "client/kvctl/standby/standby_text.h"
+#include "client/kvctl/text/format.h"
+#include "client/kvctl/text/message_json.h"
+#include "kvd/v1/standby.grpc.pb.h"
+#include "proto/foundation/units/duration.h"
+#include "proto/types/timestamp_text.h"
+
+namespace kvd::kvctl {
+namespace {
+
+using RoleStatus = v1::StandbyStatus;
+
+// Calls the service Standby, and waits for a change of the role.
+class RoleClient {
+ public:
+  explicit RoleClient(const Context& context) : stores_(context.stores()) {}
+
+  RoleStatus Get() { return OrExplain(stores_.Call(&v1::Standby::Stub::GetStandby, {})); }
+  RoleStatus Change(const v1::ChangeStandbyRequest& request) {
+    return OrExplain(stores_.Call(&v1::Standby::Stub::ChangeStandby, request));
+  }
+  // Returns the first status that is no longer `pending`, or the last one within `wait`.
+  template <class Pending>
+  RoleStatus Await(RoleStatus status, Pending pending, std::chrono::milliseconds wait,
+                   const std::atomic<bool>* interrupted = nullptr) {
+    const auto deadline = std::chrono::steady_clock::now() + wait;
+    while (pending(status) && std::chrono::steady_clock::now() < deadline &&
+           (interrupted == nullptr || !*interrupted)) {
+      std::this_thread::sleep_for(std::chrono::milliseconds(50));
+      status = Get();
+    }
+    return status;
+  }
+
+ private:
+  static RoleStatus OrExplain(absl::StatusOr<RoleStatus> status) {
+    if (!absl::IsUnimplemented(status.status())) return OrFail(std::move(status));
+    throw Failure{
+        absl::FailedPreconditionError("a standby needs cluster version 20: upgrade all stores")};
+  }
+
+  client::AnyStore stores_;
+};
+
+constexpr std::chrono::seconds kRoleChangeWait(60);
+
+void ShowRole(const Context& context, const RoleStatus& status) {
+  std::cout << (context.json() ? ToPlainJson(status) : StandbyStatusText(status));
+}
+
+Failure StillChanging(const RoleStatus& status, const std::string& advice) {
+  return {absl::DeadlineExceededError(absl::StrCat(
+      "the cluster is still ", StandbyStateText(status),
+      status.error().empty() ? "" : " (" + Escape(status.error()) + ")", "; ", advice))};
+}
+
+double HistoryPercentOf(const std::string& text) {
+  double percent = 0;
+  if (absl::SimpleAtod(absl::StripSuffix(text, "%"), &percent) && percent > 0 && percent <= 100)
+    return percent;
+  throw Failure{absl::InvalidArgumentError(absl::StrCat(
+      "--history-max: ", Escape(text), " is not a percentage above 0 and up to 100%"))};
+}
+
+void AddFollowCommand(CLI::App* group, const Context& context) {
+  struct Options {
+    std::vector<std::string> addresses;
+    bool discard = false;
+    std::string history_max = "10%";
+  };
+  auto options = std::make_shared<Options>();
+  CLI::App* command = group->add_subcommand(
+      "follow", "Make this cluster a read-only standby that copies another cluster continuously");
+  command
+      ->add_option("primary", options->addresses,
+                   "HOST:PORT of stores of the primary, separated by commas")
+      ->required()
+      ->delimiter(',');
+  command->add_flag("--discard", options->discard,
+                    "Delete the keys and writes of this cluster that the primary does not have");
+  command
+      ->add_option("--history-max", options->history_max,
+                   "Share of the primary's disks that the history for a lagging standby may take")
+      ->capture_default_str();
+  command->callback([&context, options] {
+    v1::ChangeStandbyRequest request;
+    for (const std::string& address : options->addresses)
+      request.mutable_follow()->add_addresses(address);
+    request.mutable_follow()->set_discard(options->discard);
+    request.mutable_follow()->set_history_percent(HistoryPercentOf(options->history_max));
+    RoleClient client(context);
+    auto pending = [](const RoleStatus& status) { return status.state() == RoleStatus::FENCING; };
+    const RoleStatus status = client.Await(client.Change(request), pending, kRoleChangeWait);
+    if (!status.refusal().empty()) throw Failure{absl::FailedPreconditionError(status.refusal())};
+    if (pending(status))
+      throw StillChanging(status,
+                          "it continues by itself, and kvctl standby promote takes it back");
+    ShowRole(context, status);
+  });
+}
+
+bool IsBeingPromoted(const RoleStatus& status) { return status.state() == RoleStatus::PROMOTING; }
+
+// Returns the status afterwards, which is that of a primary if the promotion has completed first.
+RoleStatus AbortPromotion(RoleClient* client) {
+  v1::ChangeStandbyRequest abort;
+  abort.set_abort(true);
+  const RoleStatus status =
+      client->Await(client->Change(abort), IsBeingPromoted, std::chrono::seconds(10));
+  if (!IsBeingPromoted(status)) return status;
+  throw Failure{absl::DeadlineExceededError(absl::StrCat(
+      "the promotion is aborted, but the primary has not confirmed it and may still be read-only",
+      status.error().empty() ? "" : " (" + Escape(status.error()) + ")",
+      "; the standby keeps trying, or run kvctl standby promote at the primary"))};
+}
+
+RoleStatus PromotePlanned(RoleClient* client, std::chrono::milliseconds wait) {
+  v1::ChangeStandbyRequest request;
+  request.mutable_promote()->set_planned(true);
+  const CancelOnSignal signal;
+  auto follows = [](const RoleStatus& status) {
+    return IsBeingPromoted(status) && !status.addresses().empty();
+  };
+  const RoleStatus status = client->Await(client->Change(request), follows, wait, signal.flag());
+  if (status.addresses().empty()) return status;
+  if (!follows(status)) {
+    throw Failure{absl::AbortedError("the promotion was aborted" +
+                                     (status.refusal().empty() ? "" : ": " + status.refusal()))};
+  }
+  try {
+    AbortPromotion(client);
+  } catch (const Failure&) {
+    if (const RoleStatus now = client->Get(); now.addresses().empty()) return now;
+    throw;
+  }
+  throw Failure{absl::AbortedError(
+      absl::StrCat("the promotion was aborted because it was interrupted or did not finish within "
+                   "--wait, and the cluster remains a standby",
+                   status.error().empty() ? "" : ": " + Escape(status.error())))};
+}
+
+void WarnOfOtherCluster(const RoleStatus& before, const RoleStatus& after, bool planned) {
+  if (planned) {
+    std::cerr << "kvctl: the former primary is read-only; to make it a standby, run kvctl standby "
+                 "follow there\n";
+  } else if (before.addresses().empty()) {
+    std::cerr
+        << "kvctl: warning: if a standby of this cluster was promoted, both now accept writes\n";
+  } else {
+    std::cerr
+        << "kvctl: warning: the writes of the former primary after "
+        << TimeText(Timestamp(after.promotion().kept()))
+        << " are not in this cluster. It was not made read-only: if it is running, keep clients "
+           "away from it, and run kvctl standby follow --discard there\n";
+  }
+  if (!before.addresses().empty())
+    std::cerr
+        << "kvctl: the primary's backup schedules, if any, are paused: see kvctl backup status\n";
+}
+
+void AddPromoteCommand(CLI::App* group, const Context& context) {
+  struct Options {
+    bool planned = false;
+    bool abort = false;
+    std::string wait = "1m";
+  };
+  auto options = std::make_shared<Options>();
+  CLI::App* command = group->add_subcommand(
+      "promote",
+      "Make this cluster writable; without --planned, the writes that it lacks are lost");
+  CLI::Option* planned = command->add_flag("--planned", options->planned,
+                                           "Make the primary read-only first, and lose nothing");
+  command
+      ->add_option("--wait", options->wait, "Abort a planned promotion that takes longer than this")
+      ->capture_default_str()
+      ->needs(planned);
+  command
+      ->add_flag("--abort", options->abort,
+                 "Abort a planned promotion, and make the primary writable")
+      ->excludes(planned);
+  command->callback([&context, options] {
+    RoleClient client(context);
+    if (options->abort) return ShowRole(context, AbortPromotion(&client));
+    const auto wait = absl::ToChronoMilliseconds(
+        OrFail(units::ParseDuration("--wait", options->wait, {.max = absl::Hours(24)})));
+    const RoleStatus before = client.Get();
+    if (before.state() == RoleStatus::PRIMARY) {
+      std::cerr << "kvctl: this cluster is a primary already\n";
+      return ShowRole(context, before);
+    }
+    v1::ChangeStandbyRequest forced;
+    forced.mutable_promote();
+    RoleStatus status = options->planned ? PromotePlanned(&client, wait) : client.Change(forced);
+    WarnOfOtherCluster(before, status, options->planned);
+    status = client.Await(status, IsBeingPromoted, kRoleChangeWait);
+    if (IsBeingPromoted(status)) throw StillChanging(status, "it continues by itself");
+    ShowRole(context, status);
+  });
+}
+
+}  // namespace
+
+void AddStandbyCommands(CLI::App& app, Context& context) {
+  CLI::App* group =
+      app.add_subcommand("standby", "Replicate another cluster, and take over from it");
+  group->require_subcommand(1);
+  AddFollowCommand(group, context);
+  group->add_subcommand("status", "Show the cluster's role, its lag, and its standbys")
+      ->callback([&context] { ShowRole(context, RoleClient(context).Get()); });
+  AddPromoteCommand(group, context);
+  auto cluster = std::make_shared<uint64_t>();
+  CLI::App* forget = group->add_subcommand(
+      "forget", "Release the history that this cluster keeps for a standby that is gone");
+  forget->add_option("cluster", *cluster, "Cluster ID of the standby, as in kvctl standby status")
+      ->required();
+  forget->callback([&context, cluster] {
+    v1::ChangeStandbyRequest request;
+    request.set_forget(*cluster);
+    ShowRole(context, RoleClient(context).Change(request));
+  });
+}
+
+}  // namespace kvd::kvctl
