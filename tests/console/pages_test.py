@@ -45,6 +45,18 @@ def test_the_overview_shows_health_zones_charts_and_the_backup(page, cluster):
     assert len(page.texts(".chart canvas")) == 7
 
 
+def test_the_overview_shows_the_lag_of_a_standby(page):
+    with Cluster() as primary, Cluster() as standby:
+        standby.ctl("standby", "follow", primary.address())
+        page.url = Api(standby).url
+        page.visit("")
+        page.shows("Standby, following", primary.address(), "Lag", "The writes up to")
+        page.url = Api(primary).url
+        page.visit("")
+        page.shows("Replicated up to")
+        page.get("about:blank")
+
+
 def test_a_split_a_move_and_a_refused_drain(page, cluster):
     page.visit("cluster")
     page.press("Drain", within="Store 2")

@@ -6,6 +6,7 @@ import { duration, rate, size } from "../../text/format";
 import { Empty, Heading, Loaded, Tabs } from "../../ui/blocks";
 import { LineChart } from "../../ui/line_chart";
 import { Health } from "./health";
+import { Standby } from "./standby";
 import { StoreCharts } from "./store_charts";
 import { Zones } from "./zones";
 
@@ -64,6 +65,7 @@ export function Overview(): ReactNode {
         <Tabs param="span" current={useRoute().params.span} options={SPANS} />
       </Heading>
       <Health stores={stores.data} />
+      <Standby />
       <Loaded query={history}>{(load) => <Charts load={load} />}</Loaded>
       <Zones query={stores} />
       {history.data && <StoreCharts load={history.data} />}
