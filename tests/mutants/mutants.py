@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S python3 -B
 """Plants known mistakes in the code, one at a time, and shows that the simulators find each.
 
     tests/mutants/mutants.py [--only NAME ...] [--by SIMULATOR ...] [--seeds N] [--core-seeds N]
@@ -23,6 +23,8 @@ import subprocess
 import sys
 import time
 
+from standby_mutants import STANDBY_MUTANTS
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SCRATCH = ROOT / ".build" / "mutants"
 
@@ -46,7 +48,8 @@ TARGETS = {"transfers": "raft_tests", "failover": "raft_tests", "read-leases": "
            "disks": "sim_tests", "leases": "sim_tests",
            "transactions": "sim_tests", "watches": "sim_tests", "schedules": "sim_tests",
            "cores": "core_chaos", "scenarios": "sim_tests", "jobs": "jobs_soak", "cluster": "soak",
-           "backups": "world_soak", "bulk": "world_soak", "upgrade": "world_soak", "world": "world_soak"}
+           "backups": "world_soak", "bulk": "world_soak", "upgrade": "world_soak", "world": "world_soak",
+           "standby": "standby_soak"}
 # The CTest tests that mutants name, and the build targets of each.
 TESTS = {"layers_test": "server_tests", "sql_differential_test": "run_sql kvd kvctl kvd-worker",
          "sql_golden_test": "run_sql", "sql_skew_test": "run_sql", "backup_test": "kvd kvctl",
@@ -193,12 +196,12 @@ MUTANTS = [
      "if ((*newest)->timestamp > at) return Duration::zero();", ""),
     ("a write does not tell the row cache", "server/group/apply/executor.cc",
      "rows_->Replace(key, timestamp, encoded, caches);", "(void)caches;"),
-    ("a watch is told before a write over several groups is whole", "server/request/watch/change_poll.cc",
-     "{meta.clock, meta.outputs.SettledUpto(range), meta.transactions.SettledUpto(range)}",
-     "{meta.clock, meta.outputs.SettledUpto(range)}"),
-    ("a watch is told before a job's output is whole", "server/request/watch/change_poll.cc",
-     "{meta.clock, meta.outputs.SettledUpto(range), meta.transactions.SettledUpto(range)}",
-     "{meta.clock, meta.transactions.SettledUpto(range)}"),
+    ("a watch is told before a write over several groups is whole", "server/group/state/group_meta.h",
+     "{clock, outputs.SettledUpto(range), transactions.SettledUpto(range),",
+     "{clock, outputs.SettledUpto(range),"),
+    ("a watch is told before a job's output is whole", "server/group/state/group_meta.h",
+     "{clock, outputs.SettledUpto(range), transactions.SettledUpto(range),",
+     "{clock, transactions.SettledUpto(range),"),
     ("a watch skips what a shard brought along", "server/group/handlers/shard_handler.cc",
      "replica_.recent.changes().Skip(timestamp);", ""),
     ("a watch skips what a job's output was", "server/group/handlers/output_rows_before_v15.cc",
@@ -272,9 +275,9 @@ MUTANTS = [
     ("who owns a key is asked when proposed, not when applied", "server/group/apply/executor.cc",
      "for (const Operation& op : command.operations) status.Update(check(op.key));", ""),
     ("a move forgets who wrote", "server/group/maintenance/shard_export.cc",
-     "AppendRow(&key_rows_, {key, timestamp, Portable(version)});",
+     "AppendRow(&key_rows_, {key, timestamp, EncodePortable(version, request_.expiring_ms)});",
      "{\n      storage::Version nobodys = version;\n      nobodys.writer = {};\n"
-     "      AppendRow(&key_rows_, {key, timestamp, Portable(nobodys)});\n    }"),
+     "      AppendRow(&key_rows_, {key, timestamp, EncodePortable(nobodys, request_.expiring_ms)});\n    }"),
     ("whoever wrote to an arrived shard is taken for new", "server/group/handlers/shard_handler.cc",
      "replica_.writers.Restart(timestamp);", ""),
     ("the history of a shard that leaves is not pinned", "server/group/state/shard_table.cc",
@@ -399,9 +402,9 @@ MUTANTS = [
      "  auto fetched = [this, request, route, first = shard::ReadPoint{route.here->meta().clock, {}}] {\n"
      "    if (request->item.has_get()) return Read(request, route, first);\n",
      "  if (shard == nullptr) return Elsewhere(key);\n"
-     "  if (route.here->MustWait(key, at)) return Undecided(key);\n  auto found",
+     "  if (route.here->MustWait(key, at)) return Undecided(route, key);\n  auto found",
      "  if (shard == nullptr && !Attempt::IsAgain()) return Elsewhere(key);\n"
-     "  if (route.here->MustWait(key, at)) return Undecided(key);\n  auto found",
+     "  if (route.here->MustWait(key, at)) return Undecided(route, key);\n  auto found",
      "!item.get().header().unsampled())", "!item.get().header().unsampled() && shard != nullptr)"),
     ("rows fetched from disk for the store's loop are handled on the group's", "server/node/group_requests.cc",
      "ComesHome<>(node_.host->LoopOf(group.group()), std::move(fetched))", "std::move(fetched)"),
@@ -426,11 +429,11 @@ MUTANTS = [
     ("backup: a schedule does not pin its history", "server/cluster/backup/schedule_role.cc",
      "  return lowest;", "  return kTimestampMax;"),
     ("backup: a replica is read before its clock has the timestamp", "server/backup/agent/local_replicas.cc",
-     "std::min({meta.clock, meta.outputs.SettledUpto(served),", "std::min({meta.outputs.SettledUpto(served),"),
+     "meta.SettledUpto(served)", "std::min(meta.outputs.SettledUpto(served), meta.transactions.SettledUpto(served))"),
     ("backup: a prepared transaction is not awaited", "server/backup/agent/local_replicas.cc",
-     "meta.transactions.SettledUpto(served)", "kTimestampMax"),
+     "meta.SettledUpto(served)", "std::min(meta.clock, meta.outputs.SettledUpto(served))"),
     ("backup: a prepared output is not awaited", "server/backup/agent/local_replicas.cc",
-     "meta.outputs.SettledUpto(served)", "kTimestampMax"),
+     "meta.SettledUpto(served)", "std::min(meta.clock, meta.transactions.SettledUpto(served))"),
     ("backup: the versions of a key are saved newest first", "server/backup/agent/view_reader.cc",
      "for (size_t i = version_ends_.size() - 1; i > 0; --i)", "for (size_t i = 1; i < version_ends_.size(); ++i)"),
     ("backup: retention goes by a chain's first backup", "server/backup/agent/target_task.cc",
@@ -535,7 +538,9 @@ def simulators(directory, core_seeds, seeds, chosen):
              ("backups", [directory / "tests/sim/world_soak", "--backups", "--stop", "--seeds", str(seeds)], seeds),
              ("bulk", [directory / "tests/sim/world_soak", "--bulk", "--stop", "--seeds", str(seeds)], seeds),
              ("upgrade", [directory / "tests/sim/world_soak", "--upgrade", "--stop", "--seeds", str(seeds)], seeds),
-             ("world", [directory / "tests/sim/world_soak", "--stop", "--seeds", str(seeds)], seeds)]
+             ("world", [directory / "tests/sim/world_soak", "--stop", "--seeds", str(seeds)], seeds),
+             ("standby", ["env", "KVD_SMALL_BUDGETS=1", directory / "tests/sim/standby_soak", "--stop", "--seeds", str(seeds)],
+              seeds)]
     found += [(test, ["ctest", "--test-dir", directory, "--no-tests=error", "--output-on-failure", "-R", f"^{test}$"], 1)
               for test in TESTS]
     return [simulator for simulator in found if simulator[0] in chosen]
@@ -566,7 +571,7 @@ def hunt(directory, seeds, core_seeds, took, chosen):
             return "hung", by, None
         seed = failing_seed(ran.stdout)
         # Runs of whole systems also fail for what never happened in them, which is no find.
-        if seed is not None or (by not in ("jobs", "cluster", "backups", "bulk", "upgrade", "world") and ran.returncode != 0):
+        if seed is not None or (not (TARGETS | TESTS)[by].endswith("soak") and ran.returncode != 0):
             return "found", by, seed
     return "missed", "-", None
 
@@ -606,7 +611,8 @@ def parse_arguments():
 
 def choose(only, by):
     """The selected mutants, each preceded by the simulators or the test that must detect it."""
-    mutants = [([name for name in by if name in TARGETS], *mutant) for mutant in MUTANTS]
+    mutants = [([name for name in by if name in TARGETS and name != "standby"], *mutant) for mutant in MUTANTS]
+    mutants += [(["standby"], *mutant) for mutant in STANDBY_MUTANTS if "standby" in by]
     mutants += [([test], *mutant) for test in TESTS if test in by for mutant in TESTED_MUTANTS[test]]
     return [m for m in mutants if m[0] and (not only or any(part in m[1] for part in only))]
 

@@ -23,6 +23,9 @@ kvd_folder(backup DEPS kvd_server_cluster_backup kvd_tests_sim_world)
 # Concurrent puts in a simulated cluster.
 kvd_folder(bursts DEPS kvd_tests_sim_world)
 
+# Two simulated clusters that are each other's standby in turn.
+kvd_folder(standby DEPS kvd_server_cluster_standby kvd_tests_sim_backup)
+
 add_executable(soak soak.cc seed_blocks.h)
 target_link_libraries(soak PRIVATE kvd_tests_sim_world kvd_program_options kvd_options ${KVD_JEMALLOC})
 add_executable(world_soak world_soak.cc seed_blocks.h)
@@ -90,6 +93,11 @@ math(EXPR KVD_BACKUP_SEEDS "${KVD_WORLD_SEEDS} / 10")
 add_test(NAME backup_seeds COMMAND world_soak --backups --seeds ${KVD_BACKUP_SEEDS} --first 1)
 kvd_label_test(backup_seeds world_soak "")
 set_tests_properties(schedule_small_scenario_test backup_seeds PROPERTIES TIMEOUT 1800 ENVIRONMENT KVD_SMALL_BUDGETS=1)
+add_executable(standby_soak standby_soak.cc seed_blocks.h)
+target_link_libraries(standby_soak PRIVATE kvd_tests_sim_standby kvd_program_options kvd_options ${KVD_JEMALLOC})
+add_test(NAME standby_seeds COMMAND standby_soak --seeds ${KVD_BACKUP_SEEDS} --first 1)
+kvd_label_test(standby_seeds standby_soak "")
+set_tests_properties(standby_seeds PROPERTIES TIMEOUT 1800 ENVIRONMENT KVD_SMALL_BUDGETS=1)
 kvd_test(request_queue_test SRCS admission/request_queue_test.cc DEPS kvd_tests_sim_harness)
 kvd_test(stream_memory_test SRCS admission/stream_memory_test.cc DEPS kvd_tests_sim_harness)
 kvd_test(admission_sim_test SRCS admission/admission_sim_test.cc DEPS kvd_tests_sim_harness)

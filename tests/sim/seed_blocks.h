@@ -6,6 +6,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
@@ -43,6 +44,29 @@ inline uint64_t RunBlock(uint64_t first, uint64_t count, const std::function<voi
   int status = 0;
   waitpid(child, &status, 0);
   return WIFEXITED(status) && WEXITSTATUS(status) == 0 ? 0 : seed;
+}
+
+struct SeedCounts {
+  uint64_t done = 0;
+  uint64_t failed = 0;
+};
+
+// Runs the seeds in blocks. `stop`: ends at the first seed that fails.
+inline SeedCounts RunSeeds(uint64_t first, uint64_t seeds, bool stop,
+                           const std::function<void(uint64_t)>& run,
+                           const std::function<void(uint64_t)>& on_failure) {
+  constexpr uint64_t kBlock = 20;
+  SeedCounts counts;
+  while (counts.done < seeds && !(stop && counts.failed > 0)) {
+    const uint64_t count = std::min(kBlock, seeds - counts.done);
+    const uint64_t bad = RunBlock(first + counts.done, count, run);
+    counts.done = bad == 0 ? counts.done + count : bad + 1 - first;
+    if (bad == 0) continue;
+    ++counts.failed;
+    on_failure(bad);
+    std::fflush(stdout);
+  }
+  return counts;
 }
 
 }  // namespace kvd::sim

@@ -17,6 +17,7 @@ namespace {
 // Over this many seeds everything must have happened, and every fault point have been hit.
 constexpr uint64_t kCompleteSeeds = 500;
 constexpr uint64_t kCompletePointSeeds = 5'000;
+constexpr uint64_t kCompleteUpgradeSeeds = 20;
 
 // What happened in all seeds.
 struct Totals {
@@ -87,31 +88,23 @@ int main(int argc, char** argv) {
   app.Parse(argc, argv);
   auto start = std::chrono::steady_clock::now();
   auto* all = kvd::sim::MakeShared<Totals>();
-  constexpr uint64_t kBlock = 20;
-  uint64_t failed = 0, done = 0, next = first;
-  while (next < first + seeds) {
-    uint64_t count = std::min(kBlock, first + seeds - next);
-    uint64_t bad = kvd::sim::RunBlock(next, count, [&](uint64_t seed) {
-      if (upgrade) return RunUpgradeSeed(seed, seconds, verbose, all);
-      RunSeed(seed, seconds, verbose, bulk, backups, all);
-    });
-    done += bad == 0 ? count : bad - next + 1;
-    next = bad == 0 ? next + count : bad + 1;
-    if (bad == 0) continue;
-    ++failed;
+  auto run = [&](uint64_t seed) {
+    if (upgrade) return RunUpgradeSeed(seed, seconds, verbose, all);
+    RunSeed(seed, seconds, verbose, bulk, backups, all);
+  };
+  const auto [done, failed] = kvd::sim::RunSeeds(first, seeds, stop, run, [&](uint64_t bad) {
     std::printf(
         "seed %lu failed; replay: %s%s --seeds 1 --first %lu --seconds-simulated %lu%s%s%s\n", bad,
         kvd::Budget("", "KVD_SMALL_BUDGETS=1 "), argv[0], bad, seconds, bulk ? " --bulk" : "",
         backups ? " --backups" : "", upgrade ? " --upgrade" : "");
-    std::fflush(stdout);
-    if (stop) break;
-  }
+  });
   std::chrono::duration<double> took = std::chrono::steady_clock::now() - start;
   std::printf("%lu seeds from %lu, %lu failed, %.1f seeds/s\n%s\n", done, first, failed,
               static_cast<double>(done) / took.count(), all->report.ToString().c_str());
   std::printf("%s", all->points.ToString(kvd::kFaultPointCount, coverage).c_str());
   std::string missing = bulk || upgrade ? "" : Missing(*all, done);
-  if (upgrade && done >= kBlock && all->report.writes_batched == 0) missing = "writes batched";
+  if (upgrade && done >= kCompleteUpgradeSeeds && all->report.writes_batched == 0)
+    missing = "writes batched";
   bool complete = missing.empty();
   if (!complete) std::printf("never happened in %lu seeds: %s\n", done, missing.c_str());
   return failed == 0 && complete ? 0 : 1;

@@ -34,7 +34,7 @@ void VersionLedger::CopyAll(NodeStore& store) {
 
 bool VersionLedger::Copy(shard::DataGroup& group) {
   // Null unless the engine holds exactly the applied state.
-  if (group.current_rows() == nullptr) return false;
+  if (group.empty_ranges() == nullptr) return false;
   auto add = [this](const std::string& key, Timestamp at, const storage::Version& version) {
     if (version.kind == storage::VersionKind::kOutcome) return true;
     auto [entry, added] = versions_[key].try_emplace(at);

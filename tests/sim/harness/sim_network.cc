@@ -9,6 +9,8 @@ namespace kvd::sim {
 
 std::string AddressOf(Node store) { return absl::StrCat("store-", store, ":1"); }
 
+std::string PeerAddressOf(Node store) { return "peer-" + AddressOf(store); }
+
 Node NodeAt(const std::string& address) {
   absl::string_view text = address;
   Node node = 0;
@@ -63,6 +65,7 @@ void SimNetwork::Carry(Node from, Node to, bool may_double, const std::function<
       until = std::max(until, now) + TimeToTransfer(bytes, bandwidths[to]);
       queued = until - now;
     }
+    if (from == PeerLink::kNode || to == PeerLink::kNode) queued += peer.delay;
     scheduler_->After(queued + Delay(), [this, from, to, arrive] {
       // A cut also swallows what is on its way.
       if (!IsCut(from, to)) arrive();
@@ -132,11 +135,15 @@ void SimCaller::Ask(
   };
   state->timer =
       loop_->After(timeout, [finish] { finish(OutcomeUnknownError("the call timed out")); });
-  Node to = network_->Reached(NodeAt(address));
+  absl::string_view local = address;
+  const bool remote = absl::ConsumePrefix(&local, "peer-");
+  SimNetwork* there = remote ? network_->peer.network : network_;
+  const Node store = there->Reached(NodeAt(std::string(local)));
+  const Node to = remote ? PeerLink::kNode : store;
   auto alive = std::weak_ptr<bool>(alive_);
   network_->Carry(self_, to, false,
-                  [alive, to, arrive = std::move(arrive), finish, network = network_, self = self_,
-                   loop = loop_] {
+                  [alive, to, there, store, arrive = std::move(arrive), finish, network = network_,
+                   self = self_, loop = loop_] {
                     std::function<void(absl::StatusOr<Answer>)> answer =
                         [network, to, self, alive, loop, finish](absl::StatusOr<Answer> told) {
                           network->Carry(to, self, false, [alive, loop, finish, told] {
@@ -145,7 +152,7 @@ void SimCaller::Ask(
                           });
                         };
                     // Refused by a machine whose process is down: the caller learns it.
-                    if (!arrive(&network->endpoints[to], answer))
+                    if (!arrive(&there->endpoints[store], answer))
                       answer(absl::UnavailableError("connection refused"));
                   });
 }

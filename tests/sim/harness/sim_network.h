@@ -37,11 +37,21 @@ struct SimSender {
 // Stores have ids from 1; clients stand at nodes from 1000.
 using Node = uint64_t;
 
+class SimNetwork;
+// The route from a cluster's stores to those of another cluster: see PeerAddressOf.
+struct PeerLink {
+  static constexpr Node kNode = 900;  // stands for all stores of the other cluster
+  SimNetwork* network = nullptr;
+  Duration delay{};  // each way, in addition to the usual one
+};
+
 class SimNetwork {
  public:
   explicit SimNetwork(Scheduler* scheduler) : scheduler_(scheduler) {}
 
   NetworkFaults faults;
+  PeerLink peer;
+  bool peer_cut = false;
   // The bytes of entries and snapshots that a store can receive per second; absent: unlimited.
   std::map<Node, uint64_t> bandwidths;
   // Some cuts refuse connections, as a firewall can.
@@ -50,7 +60,10 @@ class SimNetwork {
   void RefuseConnections(Node store);
   void Mend(Node from, Node to) { cut_.erase({from, to}); }
   void MendAll() { cut_.clear(); }
-  bool IsCut(Node from, Node to) const { return cut_.contains({from, to}); }
+  bool IsCut(Node from, Node to) const {
+    return (peer_cut && (from == PeerLink::kNode || to == PeerLink::kNode)) ||
+           cut_.contains({from, to});
+  }
 
   // Runs `arrive` at the other end, unless the message is lost on the way.
   void Carry(Node from, Node to, bool may_double, const std::function<void()>& arrive,
@@ -105,6 +118,8 @@ class SimNetwork {
 };
 
 std::string AddressOf(Node store);
+// The address at which the other cluster reaches the store.
+std::string PeerAddressOf(Node store);
 // 0 if it is no store's address.
 Node NodeAt(const std::string& address);
 

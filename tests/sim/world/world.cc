@@ -7,7 +7,8 @@ namespace kvd::sim {
 
 World::World(const WorldOptions& options)
     : options_(options),
-      scheduler_(options.seed),
+      own_scheduler_(options.seed),
+      scheduler_(options.scheduler != nullptr ? *options.scheduler : own_scheduler_),
       network_(&scheduler_),
       targets_(options.seed ^ 0x7a26e7),
       fault_points_(Random(options.seed ^ 0x5eed), kFaultPointCount),
@@ -20,7 +21,8 @@ World::World(const WorldOptions& options)
   DrawOptions();
   DrawLayerLimits();
   crowded_ = operation_random_.Chance(0.1);
-  scheduler_.after_event = [this] { AfterEvent(); };
+  network_faults_ = network_.faults;
+  other_after_event_ = std::exchange(scheduler_.after_event, [this] { AfterEvent(); });
   if (options_.outputs)
     outputs_ = std::make_unique<OutputWork>(this, &report_, options_.seed ^ 0x0a7b);
   if (options_.jobs) jobs_ = std::make_unique<JobWork>(this, &report_, options_.seed ^ 0x10b5);
@@ -31,9 +33,12 @@ World::World(const WorldOptions& options)
   Bootstrap();
 }
 
-World::~World() { scheduler_.after_event = nullptr; }
+World::~World() { scheduler_.after_event = other_after_event_; }
 
-void World::AfterEvent() { oracle_.Check(); }
+void World::AfterEvent() {
+  oracle_.Check();
+  if (other_after_event_) other_after_event_();
+}
 
 void World::DrawOptions() {
   Random& random = scheduler_.random();
@@ -68,7 +73,7 @@ void World::DrawOptions() {
   store_options_.loops = kLoops[options_.seed / 3 % 4];
   store_options_.disk.cold = kCold[options_.seed / 5 % 5];
   auto& node = store_options_.node;
-  node.cores = 4;  // as many as a group is made for
+  node.cores = options_.cores;
   node.report_interval = milliseconds(random.Between(200, 1000));
   node.controller.by_hand = options_.by_hand;
   node.controller.schedule_interval = milliseconds(200);
@@ -194,13 +199,44 @@ void World::StopClients() {
   }));
 }
 
+void World::MaybeGrow() {
+  // A grown cluster can lose more.
+  if (!options_.faults || !loss_random_.Chance(0.6)) return;
+  Await([this] { return Grown(); }, std::chrono::seconds(30));
+  if (options_.operations && operation_random_.Chance(0.5)) Spread();
+}
+
+bool World::StartFaults() {
+  network_.faults = network_faults_;
+  faulting_ = options_.faults;
+  const bool faults = faulting_ && fault_rate_ > 0;
+  fault_points_.set_active(faults);
+  working_ = true;
+  if (faults) {
+    ScheduleFault();
+    if (clock_random_.Chance(0.3)) ScheduleClock();
+    if (disk_random_.Chance(0.3)) ScheduleDisk();
+    if (damage_random_.Chance(0.3)) ScheduleDamage();
+    if (loss_random_.Chance(0.3)) ScheduleLoss();
+    if (copy_random_.Chance(0.2)) ScheduleCopy();
+  }
+  if (options_.operations) ScheduleOperation();
+  return faults;
+}
+
+void World::StopFaults() {
+  faulting_ = working_ = false;
+  fault_points_.set_active(false);
+}
+
+void World::Recover() {
+  Heal();
+  GiveUpTheForgotten();
+}
+
 WorldReport World::Run(ExtraWork* extra) {
   StartClients(options_.clients);
-  // What may be lost of a grown cluster is more.
-  if (options_.faults && loss_random_.Chance(0.6)) {
-    Await([this] { return Grown(); }, std::chrono::seconds(30));
-    if (options_.operations && operation_random_.Chance(0.5)) Spread();
-  }
+  MaybeGrow();
   if (extra != nullptr) extra->SetUp();
   // Crashes can delay an upgrade until the end of the run, so most upgrades finish before them.
   bool upgrades_early = options_.upgrade && options_.seed / 2 % 5 != 0;
@@ -212,19 +248,8 @@ WorldReport World::Run(ExtraWork* extra) {
     };
     Await([&] { return std::ranges::all_of(stores_, upgraded); });
   }
-  faulting_ = options_.faults;
-  fault_points_.set_active(faulting_ && fault_rate_ > 0);
-  working_ = true;
-  if (faulting_ && fault_rate_ > 0) {
-    ScheduleFault();
-    if (clock_random_.Chance(0.3)) ScheduleClock();
-    if (disk_random_.Chance(0.3)) ScheduleDisk();
-    if (damage_random_.Chance(0.3)) ScheduleDamage();
-    if (loss_random_.Chance(0.3)) ScheduleLoss();
-    if (copy_random_.Chance(0.2)) ScheduleCopy();
-  }
+  const bool faults = StartFaults();
   if (options_.upgrade && !upgrades_early) ScheduleUpgrades();
-  if (options_.operations) ScheduleOperation();
   ScheduleScan();
   // These clients multiply the duration of a run, and runs without an upgrade cover them.
   if (!options_.upgrade || options_.seed % 13 < 2) StartNewerClients();
@@ -233,15 +258,13 @@ WorldReport World::Run(ExtraWork* extra) {
   if (outputs_) outputs_->Start();
   if (jobs_) jobs_->Start();
   if (bulk_) bulk_->Start();
-  if (extra != nullptr) extra->Start(faulting_ && fault_rate_ > 0);
+  if (extra != nullptr) extra->Start(faults);
   Elapse(options_.duration);
-  faulting_ = working_ = false;
+  StopFaults();
   if (extra != nullptr) extra->Stop();
   if (outputs_) outputs_->Stop();
   if (jobs_) jobs_->Stop();
-  fault_points_.set_active(false);
-  Heal();
-  GiveUpTheForgotten();
+  Recover();
   if (bulk_) {
     // Under heavy faults few changes commit. These meet replicas that are still catching up.
     Elapse(std::chrono::seconds(4));

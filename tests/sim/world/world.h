@@ -41,6 +41,10 @@ struct WorldOptions {
   bool bulk = false;       // clients make bulk changes
   // Stores have several loops. They start at the version before batched entries, and are upgraded.
   bool upgrade = false;
+  uint32_t cores = 4;  // of each store; the cluster has a data group for every four
+  // Of another cluster that runs in the same time; null: the world has its own. It outlives the
+  // world.
+  Scheduler* scheduler = nullptr;
 };
 
 // What a scan or a multi-get gave.
@@ -53,6 +57,7 @@ struct WorldRead {
   Timestamp at;
   std::vector<std::pair<std::string, std::string>> rows;
   MonotonicTime ended;
+  bool past = false;  // the request has named its timestamp
 };
 
 // A workload that is defined outside this library. World::Run calls the functions in this order.
@@ -84,6 +89,7 @@ class World {
   Scheduler& scheduler() { return scheduler_; }
   SimNetwork& network() { return network_; }
   SimTargets& targets() { return targets_; }
+  Duration retention() const { return store_options_.group.retention; }
   WorldReport& report() { return report_; }
   std::map<StoreId, std::unique_ptr<NodeStore>>& stores() { return stores_; }
   NodeStore& store(uint64_t id) { return *stores_.at(StoreId(id)); }
@@ -132,6 +138,16 @@ class World {
   // Splits the shard of a key there, or moves it.
   void Reshape(Random& random, const std::string& key);
 
+  // The scans and multi-gets since the last call. Check then ignores them.
+  std::vector<WorldRead> TakeReads() { return std::exchange(scans_, {}); }
+
+  // Usually waits until groups have three voters, and sometimes spreads the keys over them.
+  void MaybeGrow();
+  // Starts the faults and the operations that the options allow. Returns whether there are faults.
+  bool StartFaults();
+  void StopFaults();
+  // Heals the cluster, and gives up the stores that stay lost. Runs the world.
+  void Recover();
   void StartClients(int count);
   void StopClients();
   void Heal();
@@ -229,12 +245,15 @@ class World {
   void CheckWatches();
 
   const WorldOptions options_;
-  Scheduler scheduler_;
+  Scheduler own_scheduler_;
+  Scheduler& scheduler_;
   SimNetwork network_;
   SimTargets targets_;
   FaultPoints fault_points_;
   ShardOracle oracle_;
   NodeStoreOptions store_options_;
+  NetworkFaults network_faults_;
+  std::function<void()> other_after_event_;  // of the world that shares the scheduler
   double fault_rate_ = 1;
   bool clocks_beyond_bound_ = false;
   bool crowded_ = false;  // has many shards

@@ -104,7 +104,7 @@ void World::AskToJoin(uint64_t nonce) {
   internal::v1::StoreRequest request;
   request.mutable_join()->set_address(AddressOf(joining.at));
   request.mutable_join()->set_join_nonce(nonce);
-  request.mutable_join()->set_cores(4);
+  request.mutable_join()->set_cores(options_.cores);
   request.mutable_join()->set_version(store_options_.node.program_version);
   if (joining.knows) request.mutable_join()->set_lost_store_id(joining.before.value());
   leader->process().loop->Post([this, leader, nonce, request] {

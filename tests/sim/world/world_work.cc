@@ -210,6 +210,7 @@ void World::Scan(NodeStore& store, const v1::ScanRequest& request) {
   scan->range = {request.range().start(), request.range().end()};
   scan->reverse = request.reverse();
   scan->limit = request.limit();
+  scan->past = request.read().timestamp() != 0;
   scan->began = scheduler_.now();
   process.loop->Post([this, scan, request, &process] {
     if (options_.seed % 3 == 0) RememberEmptyRanges(process);

@@ -1,0 +1,245 @@
+#include "tests/sim/standby/standby_run.h"
+
+#include <cstdio>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "proto/foundation/base/check.h"
+
+namespace kvd::sim {
+namespace {
+
+WorldOptions SiteOptions(uint64_t seed, Scheduler* scheduler) {
+  return {.seed = seed,
+          .stores = 3 + static_cast<int>(seed % 7 / 5),
+          .clients = 0,
+          .cores = seed % 4 == 0 ? 4u : 3u,
+          .scheduler = scheduler};
+}
+
+v1::ChangeStandbyRequest PromotionRequest(bool planned) {
+  v1::ChangeStandbyRequest request;
+  request.mutable_promote()->set_planned(planned);
+  return request;
+}
+
+bool AwaitsClock(const v1::StandbyStatus& status) {
+  return absl::StrContains(status.error(), "time is before") && status.failing_s() >= 10;
+}
+
+}  // namespace
+
+StandbyRun::StandbyRun(uint64_t seed, bool verbose, StandbyReport* report)
+    : seed_(seed),
+      verbose_(verbose),
+      report_(*report),
+      random_(seed ^ 0x57a9db),
+      first_(SiteOptions(seed, nullptr), report),
+      second_(SiteOptions(seed * 31 + 1'000'003, &first_.world().scheduler()), report) {
+  const Duration delay = milliseconds(random_.Chance(0.5) ? 0 : random_.Below(80));
+  first_.Connect(&second_, delay);
+  second_.Connect(&first_, delay);
+}
+
+void StandbyRun::Run() {
+  for (Site* site : {primary_, standby_}) site->world().MaybeGrow();
+  ScheduleLinkFault();
+  for (uint64_t reigns = random_.Chance(0.5)   ? 1
+                         : random_.Chance(0.7) ? 2
+                                               : 3;
+       reigns > 0; --reigns) {
+    if (!RunReign()) return report_.Count(StandbyReport::kClockWait);
+  }
+  primary_->AwaitExpiries();
+  report_.Count(StandbyReport::kInheritedExpiry, history_.CountInheritedExpiries());
+  for (Site* site : {primary_, standby_}) {
+    site->Settle(/*verify=*/true);
+    site->world().TakeReads();
+    site->world().Check();
+    report_.Count(StandbyReport::kBulkChange, site->world().report().bulk_committed);
+    report_.Count(StandbyReport::kMove, site->world().report().moved);
+    report_.Count(StandbyReport::kCrash, site->world().report().crashes);
+    report_.Count(StandbyReport::kLostDisk, site->world().report().disks_lost);
+    report_.Count(StandbyReport::kDamagedState, site->world().report().states_damaged);
+    report_.Count(StandbyReport::kFullDisk, site->world().report().disks_filled);
+    report_.Count(StandbyReport::kClockJump, site->world().report().clock_jumps);
+  }
+}
+
+bool StandbyRun::RunReign() {
+  for (Site* site : {primary_, standby_}) site->StartClients();
+  StartFaults();
+  Elapse(0, 1000);
+  if (!Follow()) return false;
+  Elapse(200, 2000);
+  if (random_.Chance(0.2)) AbortPromotion();
+  if (primary_->HasShortRetention() && random_.Chance(0.4)) LoseHistory();
+  const Status::Promotion promotion = Promote(/*planned=*/random_.Chance(0.4));
+  const MonotonicTime promoted = Now();
+  standby_->traffic().ReadAll();
+  standby_->traffic().ReadAll(Timestamp(promotion.timestamp() - 1));
+  const auto request = primary_->traffic().TakeRepeatable();
+  if (request && request->version <= Timestamp(promotion.kept()))
+    standby_->traffic().Repeat(*request);
+  Elapse(100, 1500);
+  for (Site* site : {primary_, standby_}) site->StopClients();
+  StopFaults();
+  for (Site* site : {primary_, standby_}) site->Settle(/*verify=*/false);
+  CheckReign(promotion, promoted);
+  std::swap(primary_, standby_);
+  return true;
+}
+
+void StandbyRun::StartFaults() {
+  faults_ = true;
+  for (Site* site : {primary_, standby_}) site->StartFaults();
+}
+
+void StandbyRun::StopFaults() {
+  Trace("the faults end");
+  faults_ = holds_cut_ = false;
+  for (Site* site : {primary_, standby_}) site->StopFaults();
+  for (Site* site : {primary_, standby_}) site->world().Recover();
+}
+
+void StandbyRun::ScheduleLinkFault() {
+  first_.world().scheduler().After(milliseconds(random_.Between(100, 1500)), [this] {
+    standby_->world().network().peer_cut = holds_cut_ || (faults_ && random_.Chance(0.1));
+    ScheduleLinkFault();
+  });
+}
+
+StandbyRun::Status StandbyRun::Insist(Site* site,
+                                      const std::optional<v1::ChangeStandbyRequest>& change,
+                                      const std::function<bool(const Status&)>& done) {
+  const MonotonicTime calm_at = Now() + std::chrono::seconds(8);
+  const MonotonicTime deadline = calm_at + std::chrono::seconds(200);
+  for (bool calm = false;; Elapse(20, 200)) {
+    const absl::StatusOr<Status> status = site->Ask(change);
+    if (verbose_) Trace(status.ok() ? status->ShortDebugString() : status.status().ToString());
+    if (status.ok() && done(*status)) return *status;
+    KVD_CHECK_MSG(Now() < deadline && !absl::IsInternal(status.status()),
+                  absl::StrCat("no progress: ", status.status().ToString(), "\nprimary: ",
+                               primary_->Describe(), "standby: ", standby_->Describe()));
+    if (Now() >= calm_at && !std::exchange(calm, true)) StopFaults();
+  }
+}
+
+bool StandbyRun::Follow() {
+  Trace("follow");
+  v1::ChangeStandbyRequest request;
+  request.mutable_follow()->set_discard(true);
+  request.mutable_follow()->set_history_percent(100);
+  for (const std::string& address : primary_->PeerAddresses())
+    request.mutable_follow()->add_addresses(address);
+  Insist(standby_, request, [](const Status& status) { return !status.addresses().empty(); });
+  bool copied = false;
+  const Status status = Insist(standby_, {}, [&copied](const Status& now) {
+    copied = copied || now.state() == Status::COPYING;
+    return (now.state() == Status::FOLLOWING && now.promotable()) || AwaitsClock(now);
+  });
+  following_since_ = Now();
+  first_replicated_ = Timestamp(status.replicated());
+  if (!copied && status.has_promotion()) report_.Count(StandbyReport::kRollback);
+  return !AwaitsClock(status);
+}
+
+void StandbyRun::AbortPromotion() {
+  Trace("a planned promotion that is aborted");
+  if (!standby_->Ask(PromotionRequest(/*planned=*/true)).ok()) return;
+  Elapse(0, 600);
+  // The promotion cannot complete without the primary.
+  standby_->world().network().peer_cut = holds_cut_ = true;
+  Elapse(0, 500);
+  v1::ChangeStandbyRequest abort;
+  abort.set_abort(true);
+  Status status = Insist(standby_, {}, [](const Status&) { return true; });
+  const bool accepted = !status.addresses().empty() && standby_->Ask(abort).ok();
+  holds_cut_ = false;
+  if (!accepted) return;
+  Insist(standby_, {}, [](const Status& now) { return now.state() != Status::PROMOTING; });
+  Insist(primary_, {}, [](const Status& now) { return now.state() == Status::PRIMARY; });
+  report_.Count(StandbyReport::kAbortedPromotion);
+  Elapse(200, 1000);
+}
+
+void StandbyRun::LoseHistory() {
+  Trace("the primary releases its history");
+  standby_->world().network().peer_cut = holds_cut_ = true;
+  Elapse(200, 500);
+  v1::ChangeStandbyRequest forget;
+  forget.set_forget(kCluster.value());
+  primary_->Ask(forget).IgnoreError();
+  Elapse(3000, 4500);
+  standby_->world().network().peer_cut = holds_cut_ = false;
+  for (const MonotonicTime end = Now() + std::chrono::seconds(3); Now() < end; Elapse(10, 50)) {
+    const absl::StatusOr<Status> status = standby_->Ask();
+    if (!status.ok() || status->state() != Status::COPYING) continue;
+    report_.Count(StandbyReport::kRepeatedCopy);
+    return Elapse(0, random_.Chance(0.5) ? 50 : 3000);
+  }
+}
+
+v1::StandbyStatus::Promotion StandbyRun::Promote(bool planned) {
+  Trace(planned ? "planned promotion" : "forced promotion");
+  if (!planned && random_.Chance(0.5)) {
+    standby_->world().network().peer_cut = holds_cut_ = true;
+    Elapse(0, 1000);
+  }
+  const absl::StatusOr<Status> before = standby_->Ask();
+  if (!planned && before.ok() && before->state() == Status::COPYING)
+    report_.Count(StandbyReport::kPromotionDuringCopy);
+  const Status status = Insist(standby_, PromotionRequest(planned),
+                               [](const Status& now) { return now.state() == Status::PRIMARY; });
+  KVD_CHECK(!planned || !status.promotion().forced());
+  KVD_CHECK_MSG(!before.ok() || status.promotion().kept() >= before->replicated(),
+                "a promotion has kept less than the status had promised");
+  report_.Count(status.promotion().forced() ? StandbyReport::kForcedPromotion
+                                            : StandbyReport::kPlannedPromotion);
+  if (faults_) report_.Count(StandbyReport::kPromotionUnderFaults);
+  return status.promotion();
+}
+
+void StandbyRun::CheckReign(const Status::Promotion& promotion, MonotonicTime promoted) {
+  const std::string context = absl::StrCat("seed ", seed_, ", ", promotion.ShortDebugString());
+  history_.Extend(primary_->TakeLedger());
+  History fork = history_.Fork(Timestamp(promotion.kept()), Timestamp(promotion.timestamp()));
+  const VersionLedger stored = standby_->Stored();
+  fork.Extend(standby_->TakeLedger());
+  fork.CheckStored(stored, context);
+  for (const StandbyTraffic::Write& write : primary_->traffic().TakeWrites()) {
+    const bool lost = promotion.forced() && write.version > Timestamp(promotion.kept());
+    (lost ? history_ : fork).CheckWrite(write, context + ", former primary");
+    if (lost) report_.Count(StandbyReport::kLostWrite);
+  }
+  for (const StandbyTraffic::Write& write : standby_->traffic().TakeWrites()) {
+    if (write.began >= following_since_) fork.CheckWrite(write, context + ", new primary");
+  }
+  for (const WorldRead& read : primary_->world().TakeReads()) {
+    if (read.limit == 0) history_.CheckRead(read, context + ", former primary");
+    report_.Count(StandbyReport::kPrimaryRead);
+  }
+  for (const WorldRead& read : standby_->world().TakeReads()) {
+    if (read.limit != 0) continue;
+    // A replica that lags can still serve a timestamp of the discarded history.
+    const bool discarded = read.past && read.at < first_replicated_;
+    if (read.began >= following_since_ && !discarded) fork.CheckRead(read, context + ", standby");
+    if (read.keys.empty() && read.range == KeyRange()) History::CheckSum(read, context);
+    report_.Count(read.began < promoted ? StandbyReport::kStandbyRead
+                                        : StandbyReport::kPrimaryRead);
+  }
+  history_ = std::move(fork);
+}
+
+void StandbyRun::Elapse(uint64_t min_ms, uint64_t max_ms) {
+  first_.world().Elapse(milliseconds(random_.Between(min_ms, max_ms)));
+}
+
+void StandbyRun::Trace(std::string_view event) const {
+  if (!verbose_) return;
+  const std::chrono::duration<double> time = Now().time_since_epoch();
+  std::fprintf(stderr, "%.3f s, %lu events: %s\n", time.count(),
+               first_.world().scheduler().events(), std::string(event).c_str());
+}
+
+}  // namespace kvd::sim
