@@ -37,6 +37,7 @@ add_subdirectory(server)
 add_subdirectory(shardctrler)
 add_subdirectory(sim)
 add_subdirectory(sql)
+add_subdirectory(standby)
 add_subdirectory(tools)
 
 # Soaks, checkers and benchmarks spend their time in these.

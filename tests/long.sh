@@ -4,10 +4,11 @@
 #
 #   tests/long.sh [seeds] [worlds] [jobs] [cores] [mutants] [nemesis] [kills] [places] [fuzz] [scale] [manual] [fetch]
 #                 [model] [python] [sql] [backup] [endurance] [released] [release] [container] [debian13] [current]
-#                 [minio] [mixed] [arm64] [differential] [robustness] [clients] [patroni] [kubernetes]
+#                 [standby] [minio] [mixed] [arm64] [differential] [robustness] [clients] [patroni] [kubernetes]
 #
 #   seeds     20,000 seeds of the simulated cluster, with the coverage that they must have
 #   worlds    5,000 seeds of clusters that look after themselves
+#   standby   5,000 seeds of two clusters that follow each other
 #   jobs      5,000 seeds of simulated MapReduce jobs, and 100 jobs on real stores that are torn about
 #   cores     100,000 seeds of bare cores
 #   mutants   every planted bug is found
@@ -41,7 +42,8 @@
 #   robustness    320 faults under clients and watches, whose history is checked
 #   clients       npm's etcd3, etcdctl check, and automatic compaction by revision
 #   patroni       a fail-over of PostgreSQL while a store is down
-#   kubernetes    Kubernetes' API server and controllers keep their state in three stores; its scheduler spreads kvd's pods
+#   kubernetes    Kubernetes' API server and controllers keep their state in three stores, and survive a promotion; its scheduler
+#                 spreads kvd's pods
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 source tests/tools/steps.sh
@@ -53,6 +55,9 @@ step_worlds() {
   $bin/sim/world_soak --seeds 5000 && $bin/sim/world_soak --bulk --seeds 10000 &&
     $bin/sim/world_soak --upgrade --seeds 10000 &&
     KVD_SMALL_BUDGETS=1 $bin/sim/world_soak --backups --seeds 2000
+}
+step_standby() {
+  $bin/sim/standby_soak --seeds 2500 && KVD_SMALL_BUDGETS=1 $bin/sim/standby_soak --first 2501 --seeds 2500
 }
 step_jobs() {
   $bin/mapreduce/coordinator/jobs_soak --seeds 5000 &&
@@ -138,8 +143,10 @@ step_kubernetes() {
   local PATH=$PATH:$home/bin
   command -v kube-apiserver >/dev/null || micromamba create -qy -p "$home" -c conda-forge kubernetes-server=1.34 ||
     { echo "$0: put kube-apiserver and kube-controller-manager, or micromamba, on the PATH" >&2; return 1; }
-  deploy/install-packages.sh machines && tests/etcd/run.sh kubernetes && tests/etcd/run.sh scheduler
+  deploy/install-packages.sh machines && tests/etcd/run.sh kubernetes && tests/etcd/run.sh scheduler &&
+    KVD_BIN=$PWD/.build/tests/bin PYTHONPATH=tests/standby:tests/etcd:tests/operations:tests/released \
+      /usr/bin/python3 -B -m unittest -v kubernetes_failover_test
 }
 
-run_steps "" "seeds worlds jobs cores mutants nemesis kills places fuzz scale manual fetch model python sql backup minio endurance
+run_steps "" "seeds worlds standby jobs cores mutants nemesis kills places fuzz scale manual fetch model python sql backup minio endurance
   released release container debian13 current mixed arm64 differential robustness clients patroni kubernetes" "$@"

@@ -1,0 +1,168 @@
+"""The commands of kvctl standby, and the features of a cluster in each role."""
+import re
+
+import grpc
+
+from rpc import Caller
+from sites import Site
+from stores import until
+from targets import Bucket, TargetTest, allow
+
+READ_ONLY = "read-only standby"
+VIEW = "CREATE MATERIALIZED VIEW totals AS SELECT shop, sum(amount) AS total FROM sales GROUP BY 1"
+
+
+def sell(cluster, *rows):
+    cluster.ctl("import", "--format", "csv", "--prefix", "sales/", "--key", "id", "-",
+                text="\n".join(["id,shop,amount", *rows, ""]))
+
+
+def await_total(cluster, total):
+    until(lambda: str(total) in cluster.ctl("sql", "SELECT total FROM totals", code=None))
+
+
+class Roles(TargetTest):
+    def sites(self, *flags):
+        return [self.enterContext(Site(1, *flags, *allow(self.s3),
+                                       environment=self.s3.environment())) for _ in range(2)]
+
+    def assert_equal_keys(self, first, second):
+        self.assertEqual(first.json("scan"), second.json("scan"))
+
+    def test_a_standby_serves_reads_and_refuses_every_kind_of_write(self):
+        primary, standby = self.sites()
+        sell(primary, "1,Osaka,4000", "2,Osaka,700")
+        standby.follow(primary)
+        self.assert_equal_keys(primary, standby)
+        self.assertIn("4700", standby.ctl("sql", "SELECT sum(amount) FROM sales"))
+        (self.home / "rows").write_text("a\tb\n")
+        for words in (["put", "a", "b"], ["delete", "clock"], ["delete", "--all"],
+                      ["import", "--format", "raw", self.home / "rows"], ["sql", VIEW],
+                      ["lease", "grant", "--ttl-ms", 5000], ["role", "grant", "r", "read", "a"],
+                      ["etcd", "keyspace", "create", "tenant"]):
+            self.assertIn(READ_ONLY, standby.refusal(*words), words)
+        with self.assertRaisesRegex(grpc.RpcError, READ_ONLY):
+            Caller(standby.address(("etcd", 1))).call("KV.Put", key=b"a")
+        self.assertEqual(standby.troubles() | primary.troubles(), set())
+        self.assert_equal_keys(primary, standby)
+
+    def test_a_backup_of_a_standby_restores_the_primary(self):
+        primary, standby = self.sites()
+        primary.fill("k", 300)
+        standby.follow(primary)
+        bucket, local = Bucket(self.s3, "of-standby"), self.each_kind("of-standby")[2]
+        self.schedule_at(standby, bucket)
+        primary.ctl("delete", "k00007")
+        standby.await_backup(bucket, standby.catch_up(primary))
+        standby.create(local)
+        expected = primary.ctl("scan")
+        for target in (bucket, local):
+            self.assert_restores(primary, target, expected)
+
+    def schedule_at(self, cluster, target):
+        cluster.ctl("backup", "schedule", target, "--every", "1s")
+        until(lambda: int(cluster.status(target)["restorable"]))
+
+    def test_a_planned_promotion_carries_everything_and_can_be_reversed(self):
+        primary, standby = self.sites()
+        standby.follow(primary)
+        sell(primary, "1,Osaka,4000")
+        primary.ctl("sql", VIEW)
+        primary.ctl("role", "grant", "clerk", "read", "sales/")
+        primary.ctl("user", "add", "ann", "--roles", "clerk")
+        primary.ctl("setting", "set", "history-retention-s", 777)
+        bucket = Bucket(self.s3, "of-primary")
+        self.schedule_at(primary, bucket)
+        await_total(primary, 4000)
+        standby.ctl("standby", "promote", "--planned")
+        self.assertIn(READ_ONLY, primary.refusal("put", "a", "b"))
+        self.assertIn("cluster-read-only", primary.troubles())
+        self.assertEqual(standby.access().users, primary.access().users)
+        self.assertEqual(standby.settings()["history-retention-s"], 777)
+        self.assertTrue(standby.status(bucket)["schedule"]["paused"])
+        sell(standby, "2,Osaka,700")
+        await_total(standby, 4700)
+        primary.follow(standby)
+        self.assert_equal_keys(primary, standby)
+        primary.ctl("standby", "promote", "--planned")
+        sell(primary, "3,Osaka,11")
+        await_total(primary, 4711)
+
+    def test_the_former_primary_discards_its_tail_only_when_told(self):
+        primary, standby = self.sites()
+        primary.fill("k", 100)
+        standby.follow(primary)
+        self.assertIn("are not in this cluster", standby.attempt("standby", "promote").stderr)
+        primary.ctl("put", "tail", "lost")
+        primary.ctl("delete", "--prefix", "k0001")
+        standby.ctl("put", "new", "kept")
+        self.assertIn("--discard", primary.refusal("standby", "follow", standby.addresses()))
+        primary.ctl("put", "tail", "still writable")
+        primary.follow(standby, "--discard")
+        self.assert_equal_keys(primary, standby)
+        self.assertIn("k00010", primary.ctl("scan"))
+
+    def test_keys_and_leases_expire_only_after_the_promotion(self):
+        primary, standby = self.sites()
+        standby.follow(primary)
+        lease = int(primary.ctl("lease", "grant", "--ttl-ms", 8000))
+        primary.ctl("put", "brief/leased", "v", "--lease", lease)
+        primary.ctl("put", "brief/ttl", "v", "--ttl-ms", 8000)
+        standby.catch_up(primary)
+        primary.freeze()
+        until(lambda: "standby-lagging" in standby.troubles())
+        self.assertGreater(float(re.search(r"^kvd_standby_lag_seconds\S* (\S+)$",
+                                           standby.metrics(), re.MULTILINE)[1]), 8)
+        self.assertIn("remains a standby",
+                      standby.refusal("standby", "promote", "--planned", "--wait", "1s"))
+        self.assertEqual(len(standby.json("scan", "brief/")), 2)
+        standby.ctl("standby", "promote")
+        self.assertEqual(standby.ctl("get", "brief/leased").strip(), "v")
+        until(lambda: not standby.json("scan", "brief/"))
+
+    def test_a_forgotten_standby_copies_again_with_the_deletes(self):
+        primary, standby = self.sites("--retention-s", 1)
+        primary.fill("k", 300)
+        standby.follow(primary)
+        standby.freeze()
+        primary.ctl("delete", "--prefix", "k001", "--no-atomic")
+        before = primary.now()
+        cluster_id = primary.role()["standbys"][0]["cluster_id"]
+
+        def discarded():
+            # A request that was in flight registers the standby again.
+            primary.ctl("standby", "forget", cluster_id, code=None)
+            return primary.now() and "older than" in primary.ctl(
+                "get", "clock", "--at", before, code=None)
+        until(discarded)
+        standby.thaw()
+        standby.catch_up(primary)
+        self.assert_equal_keys(primary, standby)
+
+    def test_slips_are_refused_with_their_cause(self):
+        primary, other = self.sites()
+        other.ctl("put", "own", "key")
+        follow = ["standby", "follow"]
+        self.assertIn("--discard", other.refusal(*follow, primary.addresses()))
+        self.assertIn("this cluster itself", other.refusal(*follow, other.addresses()))
+        self.assertIn(other.address(9), other.refusal(*follow, other.address(9)))
+        self.assertIn("--history-max", other.refusal(*follow, "a:1", "--history-max", "0"))
+        self.assertIn("no promotion", other.refusal("standby", "promote", "--abort"))
+        self.assertIn("not a standby", other.refusal("standby", "forget", 5))
+        other.ctl("put", "own", "still writable")
+
+    def test_only_a_store_of_a_trusted_ca_can_follow(self):
+        primary, stranger = (self.enterContext(Site(1, tls=True)) for _ in range(2))
+        primary.ctl("put", "secret", "v")
+        self.assertIn(primary.address(), stranger.refusal("standby", "follow", primary.address()))
+        standby = Site(1, "--tls-dir", primary.store_tls)
+        standby.certs, standby.user = primary.certs, "admin"
+        self.enterContext(standby).follow(primary)
+        primary.issue("--users", "clerk")
+        primary.ctl("role", "grant", "clerk", "read", "sales/")
+        primary.ctl("user", "add", "clerk", "--roles", "clerk")
+        primary.ctl("auth", "enable")
+        until(lambda: "permission" in standby.ctl("get", "secret", user="clerk", code=None).lower())
+        standby.ctl("standby", "promote", user="clerk", code=8)
+        standby.ctl("standby", "promote", "--planned")
+        self.assertEqual(standby.ctl("get", "secret").strip(), "v")
