@@ -8,5 +8,5 @@ BIN = pathlib.Path(os.environ.setdefault("KVD_BIN", str(SOURCE / ".build/tests/b
 TOOLS = BIN.parent / "tests/bench"
 
 sys.path += [str(SOURCE / "tests" / name)
-             for name in ("operations", "released", "etcd", "sql", "backup")]
+             for name in ("operations", "released", "etcd", "sql", "backup", "standby")]
 sys.path.append(str(SOURCE / "client/python"))
