@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Starts three stores with TLS, authentication, etcd's API and several groups, and defines the
 # functions that the steps use. KVD_BIN is the directory of the programs, SDK_SHELL the program
-# sdk_shell. Optional: PORTS, six free ports whose successors are free too, and WORK, an empty directory.
+# sdk_shell. Optional: PORTS, eight free ports whose successors are free too, and WORK, an empty directory.
 PATH=${KVD_BIN:?}:$PATH
-read -ra port <<<"${PORTS:-27510 27520 27530 27540 27550 27560}"
+read -ra port <<<"${PORTS:-27510 27520 27530 27540 27550 27560 27570 27580}"
 cd "${WORK:-$(mktemp -d)}" || exit
 unset KVD_USER KVD_PASSWORD_FILE "${!ETCD@}" {http,https,all,grpc}_proxy {HTTP,HTTPS,ALL}_PROXY
 export KVD_SMALL_BUDGETS=1 KVD_TLS_DIR=$PWD/certs/user-admin
@@ -53,6 +53,14 @@ start_store() {
 await_store() {
   await "KVCTL_CONNECT=127.0.0.1:${port[$1 - 1]} kvctl auth status &>/dev/null"
   await "etcd $1 get probe &>/dev/null"
+}
+# at_standby COMMAND...: runs kvctl against a second cluster of one store, which start_standby starts once.
+at_standby() { KVCTL_CONNECT=127.0.0.1:${port[6]} "$@"; }
+start_standby() {
+  [ -z "${pid[standby]:-}" ] || return 0
+  spawn standby kvd --data-dir standby --listen "127.0.0.1:${port[6]}" --etcd-listen "127.0.0.1:${port[7]}" \
+    --tls-dir certs/store-127.0.0.1 --cores 4 --loops 1 --write-buffer-mb 1 --block-cache-mb 1 --disk-reserve-mb 96
+  await 'at_standby kvctl standby status &>/dev/null'
 }
 # http_api USER STORE METHOD JSON
 http_api() {

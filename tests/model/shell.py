@@ -71,7 +71,7 @@ class Shell(contextlib.ExitStack):
     def __enter__(self):
         self.home = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory(
             prefix="kvd-model-", ignore_cleanup_errors=True)))
-        self.ports = [self.enter_context(ports.pair()) for _ in range(6)]
+        self.ports = [self.enter_context(ports.pair()) for _ in range(8)]
         self.transcript = []
         environment = {**os.environ, "WORK": str(self.home),
                        "PORTS": " ".join(map(str, self.ports))}

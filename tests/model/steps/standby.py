@@ -1,0 +1,37 @@
+"""A standby of one store, which follows the cluster through the other steps."""
+from model import EXACT
+from registry import FLAG, step
+from shell import require_equal
+
+
+def rows(world, prefix):
+    """Keys, values and versions, without the expiry times, which are estimates."""
+    scan = f"{prefix} kvctl -o json scan | jq -c 'del(.expires_at, .expires_at_text)'"
+    return [row for row in world.shell.run(scan).out.splitlines()
+            if row.startswith(tuple('{"key":"' + exact for exact in EXACT))]
+
+
+def catch_up(world):
+    world.kvctl("put", "private/clock", world.name("tick"))
+    world.shell.run("await '[ \"$(at_standby kvctl get private/clock 2>/dev/null)\" = "
+                    "\"$(kvctl get private/clock)\" ]'")
+    require_equal(rows(world, "at_standby"), rows(world, ""), "the standby's keys")
+
+
+@step("standby follow, standby status, Standby.ChangeStandby, Standby.GetStandby", 2)
+def compare_standby(world):
+    world.shell.run('start_standby && at_standby kvctl standby follow "$KVCTL_CONNECT" --discard')
+    catch_up(world)
+    world.shell.run("at_standby kvctl standby status")
+
+
+@step("standby promote, standby forget", forget=FLAG)
+def promote_standby(world, forget):
+    """The standby's next follow discards its write."""
+    compare_standby(world)
+    world.shell.run("at_standby kvctl standby promote")
+    require_equal(rows(world, "at_standby"), rows(world, ""), "the promoted cluster's keys")
+    world.shell.run("at_standby kvctl put a/tail discarded")
+    for standby in world.json("standby", "status")[0]["standbys"] if forget else []:
+        world.kvctl("standby", "forget", standby["cluster_id"])
+    compare_standby(world)
