@@ -7,7 +7,7 @@ namespace kvd::backup {
 
 VersionFetch::VersionFetch(Loop* loop, node::GroupCaller* caller, const client::Routing& routing,
                            const internal::v1::VersionRequest& request) {
-  constexpr uint64_t kScanBytesMax = 2 << 20;
+  constexpr uint64_t kScanBytesMax = 4 << 20;
   if (routing.Find("") == nullptr) return;
   auto by_group = node::SplitByGroup(request.spans(), routing.shards());
   for (auto& [group, spans] : by_group) {
