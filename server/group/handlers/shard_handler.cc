@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
-#include "server/group/handlers/copied_rows.h"
+#include "server/group/replica/copied_rows.h"
 
 namespace kvd::shard {
 

@@ -7,7 +7,7 @@
 #include "proto/types/storage_quota.h"
 #include "server/group/etcd/lifecycle.h"
 #include "server/group/etcd/stamp.h"
-#include "server/group/handlers/copied_rows.h"
+#include "server/group/replica/copied_rows.h"
 
 namespace kvd::shard {
 

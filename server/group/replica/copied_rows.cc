@@ -1,4 +1,4 @@
-#include "server/group/handlers/copied_rows.h"
+#include "server/group/replica/copied_rows.h"
 
 #include <algorithm>
 
