@@ -14,17 +14,16 @@ namespace kvd::backup {
 absl::StatusOr<OrphanedKeys> FindOrphanedKeys(client::AnyStore* stores) {
   OrphanedKeys keys;
   std::map<std::string, uint64_t> put_versions;
-  uint64_t newest = 0;
   absl::Status status = ScanLiveKeys(stores, {"", OwnKeysStart()}, [&](const Row& row) {
     const v1::Version& version = row.version();
     if (!version.leased() || IsInEtcdRegion(row.key())) return absl::OkStatus();
-    newest = std::max(newest, version.version());
     keys[row.key()] = version.version();
     if (version.put_version() != 0) put_versions[row.key()] = version.put_version();
     return absl::OkStatus();
   });
   // The clock of the records' group can be behind a transaction that has committed elsewhere.
-  if (status.ok() && newest != 0) status = AdvanceGroups(stores, newest);
+  auto latest = status.ok() ? LatestTimestamp(stores) : status;
+  status = latest.ok() ? AdvanceGroups(stores, *latest) : latest.status();
   if (!status.ok()) return status;
   status = ScanLiveKeys(stores, {OwnKeysStart(), ""}, [&](const Row& row) {
     auto record = lease::ParseRecordKey(row.key());
