@@ -234,6 +234,12 @@ void CommandSeeds(const Seeds& seeds) {
   command.output->range = {"a", "b"};
   shard::AppendOutputRow(&command.output->rows, {"key", 3, ValueChecksum("key", "value"), "value"});
   seeds.Add("command", "output-stage", shard::Encode(command));
+  command = {};
+  command.kind = shard::CommandKind::kStandby;
+  command.standby->role = {.epoch = 3, .mode = shard::ClusterRole::Mode::kStandby, .follows = true};
+  command.standby->leases = {4, {{1, {{7, 60}}}}};
+  shard::AppendRow(&command.standby->rows, {"key", Timestamp(400), "version"});
+  seeds.Add("command", "standby", shard::Encode(command));
 }
 
 void ControllerSeeds(const Seeds& seeds) {

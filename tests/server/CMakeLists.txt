@@ -27,6 +27,7 @@ kvd_test(shard_test
   SRCS group/applied_times_test.cc group/batched_entry_test.cc group/change_log_test.cc group/executor_test.cc group/expirer_test.cc group/expiring_clock_test.cc group/group_clock_test.cc group/long_history_test.cc group/output_group_test.cc group/output_seeds_test.cc group/output_table_test.cc group/record_machine_test.cc group/row_cache_test.cc group/shard_load_test.cc group/shard_move_test.cc group/shard_table_test.cc
        group/snapshot_install_test.cc group/state_hash_test.cc group/transaction_group_test.cc group/verifier_test.cc
   DEPS kvd_server_group kvd_server_storage_rocks)
+kvd_test(standby_parts_test SRCS standby/lease_buckets_test.cc standby/spans_test.cc DEPS kvd_server_cluster_standby kvd_tests_sim_memory)
 kvd_test(data_directory_test SRCS data_directory_test.cc DEPS kvd_server_daemon)
 kvd_test(server_options_test SRCS machine_limits_test.cc server_options_test.cc DEPS kvd_server_daemon)
 kvd_test(rules_test SRCS auth/rules_test.cc DEPS kvd_server_auth)

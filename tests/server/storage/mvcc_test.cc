@@ -55,6 +55,21 @@ TEST(Version, RoundTripsAndRefusesDamage) {
   EXPECT_FALSE(DecodeVersion("\xff"));
 }
 
+// A compaction of old files does not see the deletion of a discarded version.
+TEST(GcFilter, ADiscardedVersionMakesNoOlderOneObsolete) {
+  GcFilter filter([](GroupId) { return Timestamp(100); }, /*sees_all_levels=*/true, {},
+                  [](GroupId) {
+                    return std::vector<TimeInterval>{{Timestamp(20), Timestamp(40)}};
+                  });
+  auto drops = [&filter](uint64_t at, VersionKind kind) {
+    return filter.Drops(VersionKey(kGroup, "k", Timestamp(at)), Encode(Version{.kind = kind}));
+  };
+  EXPECT_FALSE(drops(40, VersionKind::kTombstone));
+  EXPECT_FALSE(drops(30, VersionKind::kValue));
+  EXPECT_FALSE(drops(20, VersionKind::kValue));
+  EXPECT_TRUE(drops(10, VersionKind::kValue));
+}
+
 // A model: key -> timestamp -> value, nullopt for a delete.
 using Model = std::map<std::string, std::map<uint64_t, std::optional<std::string>>>;
 
