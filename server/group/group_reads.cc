@@ -17,6 +17,19 @@ absl::Status NoCopyError(const ReplicaState& replica) {
       "this standby has no complete copy of its primary yet: see kvctl standby status");
 }
 
+// A bounded-stale read lets an application bound the lag of a standby.
+absl::Status CheckStandbyLag(const ReplicaState& replica, Duration staleness_max) {
+  if (!replica.meta.standby.role.follows) return absl::OkStatus();
+  const uint64_t now_ms = replica.loop->WallMillis();
+  const uint64_t lag_ms = now_ms - std::min(now_ms, MillisOf(replica.meta.ReadTime()));
+  const auto bound_ms = static_cast<uint64_t>(staleness_max / milliseconds(1));
+  if (lag_ms <= bound_ms) return absl::OkStatus();
+  if (!replica.leads) return replica.NotLeader();
+  return absl::FailedPreconditionError(
+      absl::StrCat("this standby is ", lag_ms,
+                   " ms behind its primary, and the read allows a staleness of ", bound_ms, " ms"));
+}
+
 }  // namespace
 
 void GroupReads::Prepare(const ReadSpec& spec, ReadPointCallback callback) {
@@ -26,6 +39,8 @@ void GroupReads::Prepare(const ReadSpec& spec, ReadPointCallback callback) {
   if (!replica_.serves()) return callback(replica_.NotLeader());
   if (!replica_.meta.standby.has_copy()) return callback(NoCopyError(replica_));
   if (spec.consistency == Consistency::kBoundedStale) {
+    if (absl::Status lag = CheckStandbyLag(replica_, spec.staleness_max); !lag.ok())
+      return callback(lag);
     bool fresh = replica_.loop->Now() - replica_.host->core(replica_.group).fresh_as_of() <=
                  spec.staleness_max;
     if (fresh) return callback(ReadPoint{replica_.meta.ReadTime(), std::nullopt});

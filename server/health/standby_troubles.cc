@@ -27,7 +27,8 @@ void AddRoleTrouble(const v1::StandbyStatus& status, std::vector<Trouble>* out) 
     if (failing)
       add(TroubleKind::kClusterReadOnly, "the change of the cluster's role is stuck" + cause);
   } else if (!status.promotable()) {
-    add(TroubleKind::kStandbyIncomplete, "the standby has no complete copy yet" + cause);
+    add(failing ? TroubleKind::kStandbyLagging : TroubleKind::kStandbyIncomplete,
+        "the standby has no complete copy yet" + cause);
   } else if (status.lag_ms() >= kStandbyDelaySeconds * 1000) {
     add(TroubleKind::kStandbyLagging, absl::StrCat("the standby is ", status.lag_ms() / 1000,
                                                    " s behind its primary", cause, kept));

@@ -218,8 +218,8 @@ constexpr std::array<TroubleInfo, kTroubleKinds> kTable = {{
      "to it, and the load of this cluster. If the primary is lost, run kvctl standby promote.",
      "kvctl standby status", "1m", ""},
     {Kind::kStandbyStopped, "standby-stopped", kWarning, Scope::kCluster,
-     "The standby no longer copies its primary, because their data may differ. Promote it, or "
-     "continue with kvctl standby follow --discard.",
+     "The standby no longer copies its primary, because their data may differ. Continue with "
+     "kvctl standby follow --discard. Promote it only if the primary is lost.",
      "kvctl standby status", "1m", ""},
     {Kind::kStandbyIncomplete, "standby-incomplete", kNotice, Scope::kCluster,
      "The standby cannot be promoted until it has copied all of its primary's data.",

@@ -241,11 +241,14 @@ void ControllerRoles::AskJobs(const wire::StoreRequest& request, const StoreDone
     return done(covered);
   if (absl::Status allowed = standby_->CheckAllowed(request); !allowed.ok()) return done(allowed);
   const GroupRole& role = standby_->record().role();
-  if (!request.has_explain_query() || request.explain_query().spec().timestamp() != 0 ||
-      role.mode() != GroupRole::STANDBY)
+  if (role.mode() != GroupRole::STANDBY || !HasCompleteCopy(standby_->record()) ||
+      !(request.has_explain_query() || request.has_submit_job()))
     return jobs_->Handle(request, done);
+  // The replicated time does not reach the present while the primary is away.
   wire::StoreRequest replicated = request;
-  replicated.mutable_explain_query()->mutable_spec()->set_timestamp(role.replicated());
+  v1::JobSpec* spec = request.has_submit_job() ? replicated.mutable_submit_job()->mutable_spec()
+                                               : replicated.mutable_explain_query()->mutable_spec();
+  if (spec->timestamp() == 0) spec->set_timestamp(role.replicated());
   jobs_->Handle(replicated, done);
 }
 

@@ -35,7 +35,9 @@ void ControllerRoles::CreateStandby(const LocalGroup& local) {
       .history = history_.get(),
       .facts = std::bind_front(&ScheduleRole::Facts, schedules_.get()),
       .note_issued = [this](Timestamp issued) { node_.issued->Hear(issued); },
-      .serve = std::bind_front(&ControllerRoles::ServeInherited, this, local.access.get())};
+      .serve = std::bind_front(&ControllerRoles::ServeInherited, this, local.access.get()),
+      .authenticates = [access =
+                            local.access.get()] { return access->record().rules().enabled(); }};
   RoleHooks hooks{
       .schedules = [this] { return schedules_->List(); },
       .stop_writers = std::bind_front(&ControllerRoles::StopWriters, this, local.bulk.get()),

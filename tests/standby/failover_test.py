@@ -31,7 +31,8 @@ class Failover(TargetTest):
         for site, key in ((primary, "k00700"), (standby, "k01300")):
             until(lambda: site.succeeds("shard", "split", key))
             shard = site.json("shard", "list")[0]["shards"][-1]
-            groups = {int(one["group"]["group_id"]) for one in site.json("group", "list")[0]["groups"]}
+            groups = {int(one["group"]["group_id"])
+                      for one in site.json("group", "list")[0]["groups"]}
             for group in groups - {1, int(shard["group_id"]), site.settings()["etcd-group"]}:
                 site.succeeds("shard", "move", shard["shard_id"], group, "--no-wait")
         for site, n in ((primary, 1), (standby, 1), (primary, 2)):
@@ -42,11 +43,13 @@ class Failover(TargetTest):
             self.assert_sum(standby)
 
     def assert_sum(self, site):
-        items = read(Caller(site.address()), "Kv.MultiGet", keys=[b"account", b"z-account"])[0].items
+        accounts = [b"account", b"z-account"]
+        items = read(Caller(site.address()), "Kv.MultiGet", keys=accounts)[0].items
         self.assertEqual(sum(int(item.version.value or 0) for item in items), 0)
 
     def assert_equals_primary_at(self, timestamp):
-        self.assertTrue(lasting(versions(self.standby)) == lasting(versions(self.primary, timestamp)))
+        expected = lasting(versions(self.primary, timestamp))
+        self.assertTrue(lasting(versions(self.standby)) == expected)
         self.assertEqual(self.standby.ctl("sql", QUERY),
                          self.primary.ctl("sql", QUERY, "--timestamp", timestamp))
         self.assert_sum(self.standby)

@@ -7,6 +7,7 @@ from rpc import Caller
 from sites import Site
 from stores import until
 from targets import Bucket, TargetTest, allow
+from workload import etcd_caller
 
 READ_ONLY = "read-only standby"
 VIEW = "CREATE MATERIALIZED VIEW totals AS SELECT shop, sum(amount) AS total FROM sales GROUP BY 1"
@@ -41,8 +42,11 @@ class Roles(TargetTest):
                       ["lease", "grant", "--ttl-ms", 5000], ["role", "grant", "r", "read", "a"],
                       ["etcd", "keyspace", "create", "tenant"]):
             self.assertIn(READ_ONLY, standby.refusal(*words), words)
+        etcd = Caller(standby.address(("etcd", 1)))
         with self.assertRaisesRegex(grpc.RpcError, READ_ONLY):
-            Caller(standby.address(("etcd", 1))).call("KV.Put", key=b"a")
+            etcd.call("KV.Put", key=b"a")
+        with self.assertRaisesRegex(grpc.RpcError, READ_ONLY):
+            etcd.call("Lease.LeaseTimeToLive", ID=1, keys=True)
         self.assertEqual(standby.troubles() | primary.troubles(), set())
         self.assert_equal_keys(primary, standby)
 
@@ -102,17 +106,34 @@ class Roles(TargetTest):
         self.assert_equal_keys(primary, standby)
         self.assertIn("k00010", primary.ctl("scan"))
 
-    def test_keys_and_leases_expire_only_after_the_promotion(self):
+    def test_the_former_primary_can_follow_a_standby_of_its_successor(self):
+        first, second = self.sites()
+        third = self.enterContext(Site(1))
+        first.fill("k", 100)
+        second.follow(first)
+        third.follow(first, through=second.addresses())
+        self.assertIn("is a standby of this one",
+                      first.refusal("standby", "follow", third.addresses(), "--discard"))
+        second.ctl("standby", "promote", "--planned")
+        third.catch_up(second)
+        first.follow(second, through=third.addresses())
+        self.assert_equal_keys(first, second)
+
+    def test_a_standby_without_its_primary_is_read_and_expires_nothing_until_its_promotion(self):
         primary, standby = self.sites()
         standby.follow(primary)
         lease = int(primary.ctl("lease", "grant", "--ttl-ms", 8000))
         primary.ctl("put", "brief/leased", "v", "--lease", lease)
         primary.ctl("put", "brief/ttl", "v", "--ttl-ms", 8000)
+        sell(primary, "1,Osaka,4000")
         standby.catch_up(primary)
         primary.freeze()
         until(lambda: "standby-lagging" in standby.troubles())
         self.assertGreater(float(re.search(r"^kvd_standby_lag_seconds\S* (\S+)$",
                                            standby.metrics(), re.MULTILINE)[1]), 8)
+        self.assertIn("4000", standby.ctl("sql", "SELECT sum(amount) FROM sales"))
+        self.assertIn("behind its primary", standby.refusal("get", "brief/ttl", "--stale"))
+        standby.ctl("backup", "create", self.home / "stalled")
         self.assertIn("remains a standby",
                       standby.refusal("standby", "promote", "--planned", "--wait", "1s"))
         self.assertEqual(len(standby.json("scan", "brief/")), 2)
@@ -139,6 +160,27 @@ class Roles(TargetTest):
         standby.catch_up(primary)
         self.assert_equal_keys(primary, standby)
 
+    def test_a_promotion_ignores_definitions_that_would_delete_replicated_keys(self):
+        primary, standby = self.enterContext(Site(1)), self.enterContext(Site(3))
+        primary.ctl("etcd", "keyspace", "create", "events")
+        etcd_caller(primary, "events").call("KV.Put", key=b"kept", value=b"v")
+        sell(primary, "1,Osaka,4000")
+        primary.ctl("put", "totals/kept", "v")
+        standby.follow(primary)
+        # Replication waits for the group of a new keyspace, which needs all three stores.
+        standby.kill(3)
+        primary.ctl("etcd", "keyspace", "create", "new")
+        until(lambda: "has no group" in standby.ctl("standby", "status", code=None))
+        primary.ctl("etcd", "keyspace", "delete", "events", "--yes")
+        primary.ctl("delete", "totals/kept")
+        primary.ctl("sql", VIEW)
+        primary.ctl("role", "grant", "later", "read", "a")
+        until(lambda: "later" in standby.ctl("role", "list"))
+        standby.ctl("standby", "promote")
+        self.assertEqual(etcd_caller(standby, "events").call("KV.Range", key=b"kept").count, 1)
+        self.assertNotIn("running", standby.ctl("job", "list"))
+        self.assertEqual(standby.ctl("get", "totals/kept").strip(), "v")
+
     def test_slips_are_refused_with_their_cause(self):
         primary, other = self.sites()
         other.ctl("put", "own", "key")
@@ -150,6 +192,19 @@ class Roles(TargetTest):
         self.assertIn("no promotion", other.refusal("standby", "promote", "--abort"))
         self.assertIn("not a standby", other.refusal("standby", "forget", 5))
         other.ctl("put", "own", "still writable")
+        other.follow(primary, "--discard")
+        self.assertIn("is a standby of this one",
+                      primary.refusal(*follow, other.addresses(), "--discard"))
+
+    def test_the_history_and_the_leases_of_copied_keys_can_be_used_after_a_promotion(self):
+        primary, standby = self.sites()
+        lease = int(primary.ctl("lease", "grant", "--ttl-ms", 600_000))
+        primary.ctl("put", "leased", "first", "--lease", lease)
+        standby.follow(primary)
+        primary.ctl("put", "leased", "second", "--lease", lease)
+        standby.ctl("standby", "promote", "--planned")
+        self.assertRegex(standby.ctl("history", "leased"), "first(?s:.*)second|second(?s:.*)first")
+        self.assertEqual(standby.ctl("lease", "sweep"), "")
 
     def test_only_a_store_of_a_trusted_ca_can_follow(self):
         primary, stranger = (self.enterContext(Site(1, tls=True)) for _ in range(2))

@@ -105,6 +105,7 @@ void AddFollowCommand(CLI::App* group, const Context& context) {
     if (pending(status))
       throw StillChanging(status,
                           "it continues by itself, and kvctl standby promote takes it back");
+    std::cerr << "kvctl: the primary's users, roles and quotas replace those of this cluster\n";
     ShowRole(context, status);
   });
 }
@@ -159,10 +160,12 @@ void WarnOfOtherCluster(const RoleStatus& before, const RoleStatus& after, bool 
   } else {
     std::cerr
         << "kvctl: warning: the writes of the former primary after "
-        << TimeText(Timestamp(after.promotion().kept()))
-        << " are not in this cluster. It was not made read-only: if it is running, keep clients "
+        << TimeText(Timestamp(after.promotion().kept())) << " (version " << after.promotion().kept()
+        << ") are not in this cluster. It was not made read-only: if it is running, keep clients "
            "away from it, and run kvctl standby follow --discard there\n";
   }
+  if (before.state() == RoleStatus::STOPPED)
+    std::cerr << "kvctl: warning: the standby had stopped: " << Escape(before.error()) << "\n";
   if (!before.addresses().empty())
     std::cerr
         << "kvctl: the primary's backup schedules, if any, are paused: see kvctl backup status\n";

@@ -50,10 +50,13 @@ std::string StandbyStatusText(const v1::StandbyStatus& status) {
     if (status.replicated() != 0)
       fields.emplace_back("lag",
                           absl::StrFormat("%.1f s", static_cast<double>(status.lag_ms()) / 1e3));
-    fields.emplace_back("promotion keeps",
-                        status.promotable()
-                            ? "the writes up to " + StandbyTimeText(status.replicated())
-                            : "nothing: it is refused until the copy is complete");
+    fields.emplace_back(
+        "promotion keeps",
+        status.promotable()
+            ? absl::StrCat(
+                  "the writes up to ", StandbyTimeText(status.replicated()),
+                  status.state() == v1::StandbyStatus::STOPPED ? ", but see the error" : "")
+            : "nothing: it is refused until the copy is complete");
   } else if (status.replicated() != 0) {
     fields.emplace_back("read-only since", StandbyTimeText(status.replicated()));
   }
@@ -61,12 +64,13 @@ std::string StandbyStatusText(const v1::StandbyStatus& status) {
     fields.emplace_back("copied", HumanBytes(status.copied_bytes()));
   if (!status.error().empty()) {
     fields.emplace_back(
-        "error",
+        status.failing_s() == 0 && status.state() != v1::StandbyStatus::STOPPED ? "delay" : "error",
         absl::StrCat(
             Escape(status.error()),
             status.failing_s() == 0 ? "" : absl::StrCat(" (for ", status.failing_s(), " s)")));
   }
-  if (!status.refusal().empty()) fields.emplace_back("last refusal", Escape(status.refusal()));
+  if (!status.refusal().empty())
+    fields.emplace_back("last follow or promotion refused", Escape(status.refusal()));
   if (const auto& promotion = status.promotion();
       status.has_promotion() && status.addresses().empty()) {
     fields.emplace_back("promoted at",

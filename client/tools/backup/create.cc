@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <random>
+#include <thread>
 
 #include "absl/strings/str_cat.h"
 #include "client/tools/backup/cluster_records.h"
@@ -10,6 +11,7 @@
 #include "client/tools/backup/report.h"
 #include "client/tools/backup/source.h"
 #include "kvd/v1/cluster.grpc.pb.h"
+#include "kvd/v1/standby.grpc.pb.h"
 #include "proto/archive/cipher.h"
 
 namespace kvd::backup {
@@ -167,10 +169,27 @@ class Creation {
     return absl::OkStatus();
   }
 
+  // A standby is read at its replicated time, which stands still while its primary is away.
+  absl::StatusOr<uint64_t> ChooseTimestamp(uint64_t now) {
+    const uint64_t previous = links_.empty() ? 0 : links_.back().timestamp;
+    const auto role = stores_->Call(&v1::Standby::Stub::GetStandby, {});
+    const bool standby = role.ok() && role->replicated() != 0;
+    for (const auto deadline = stores_->Deadline();;
+         std::this_thread::sleep_for(std::chrono::milliseconds(100))) {
+      absl::StatusOr<uint64_t> latest = LatestTimestamp(stores_);
+      if (!latest.ok() || (standby && *latest > previous)) return latest;
+      if (!standby) return std::max({now, *latest, previous + 1});
+      if (std::chrono::steady_clock::now() < deadline) continue;
+      return absl::FailedPreconditionError(
+          absl::StrCat("this standby has replicated nothing since the backup ", previous, " in ",
+                       options_.directory));
+    }
+  }
+
   absl::Status Make(uint64_t after) {
     auto now = Pin(after);
-    auto latest = now.ok() ? LatestTimestamp(stores_) : now;
-    if (!latest.ok()) return latest.status();
+    auto timestamp = now.ok() ? ChooseTimestamp(*now) : now;
+    if (!timestamp.ok()) return timestamp.status();
     Manifest manifest;
     manifest.set_format(encrypts_ ? kFormat : kPlainFormat);
     if (encrypts_) manifest.set_data_key(RandomKey());
@@ -178,8 +197,7 @@ class Creation {
     manifest.set_cluster_id(cluster_);
     manifest.set_pin(pin_);
     manifest.set_after(after);
-    manifest.set_timestamp(
-        std::max({*now, *latest, links_.empty() ? 0 : links_.back().timestamp + 1}));
+    manifest.set_timestamp(*timestamp);
     absl::Status fetched = RecordHistory(&manifest);
     if (fetched.ok()) fetched = FetchRecords(stores_, &manifest);
     if (!fetched.ok()) return fetched;

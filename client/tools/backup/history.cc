@@ -52,7 +52,8 @@ std::string History::Divergence(const Link& link) const {
   if (then.nonce() != record_.nonce())
     return absl::StrCat("the cluster was created again after backup ", link.timestamp);
   if (record_.recovered_at() > then.recovered_at())
-    return absl::StrCat("kvctl recover may have discarded writes of backup ", link.timestamp);
+    return absl::StrCat("kvctl recover or standby follow may have discarded writes of backup ",
+                        link.timestamp);
   if (record_.recovered_at() != then.recovered_at() || !marks_.contains(link.timestamp))
     return absl::StrCat("the cluster has no record of backup ", link.timestamp,
                         ", as after a rollback of its data directories");

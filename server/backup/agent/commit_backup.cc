@@ -85,7 +85,8 @@ absl::StatusOr<std::string> FindNewHistory(ObjectStore* objects, const Manifest&
     if (previous->history().nonce() != manifest.history().nonce())
       return absl::StrCat("the cluster was created again after backup ", chain);
     if (previous->history().recovered_at() != manifest.history().recovered_at())
-      return absl::StrCat("kvctl recover may have discarded writes of the chain ", chain);
+      return absl::StrCat("kvctl recover or standby follow may have discarded writes of the chain ",
+                          chain);
     break;
   }
   return "";

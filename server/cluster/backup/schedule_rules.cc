@@ -80,8 +80,9 @@ std::string WhyHistoryIsTooLarge(const ScheduleRecord& record, const ClusterFact
 
 bool EndChains(const ClusterFacts& facts, const std::string& failure, ScheduleRecord* record) {
   if (HasOtherHistory(record->chain(), facts) || HasOtherHistory(record->next(), facts)) {
-    AbandonBothChains("kvctl recover may have discarded writes that the chain contains", facts.now,
-                      record);
+    AbandonBothChains(
+        "kvctl recover or standby follow may have discarded writes that the chain contains",
+        facts.now, record);
     record->clear_verification();
     return true;
   }

@@ -116,6 +116,7 @@ void HistoryMachine::AddChange(const internal::v1::HistoryCommand::Change& chang
     fork.set_recovery_id(change.timestamp());
     fork.set_kept(change.kept());
     fork.set_resumed(change.timestamp());
+    fork.set_truncates(!change.has_ancestor());
     AddFork(std::move(fork), mark);
   }
   for (const auto& ancestor : std::exchange(*record_.mutable_ancestors(), {}))

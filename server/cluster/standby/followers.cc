@@ -1,12 +1,11 @@
 #include "server/cluster/standby/followers.h"
 
-#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
-
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/encoding/crc64.h"
 #include "proto/types/error.h"
+#include "server/cluster/standby/stable_bytes.h"
 #include "server/cluster/standby/standby_rules.h"
 #include "server/request/protocol/history_view.h"
 
@@ -19,23 +18,6 @@ using internal::v1::StandbyOffer;
 
 constexpr int kFollowersMax = 8;
 constexpr size_t kOfferedAddressesMax = 16;
-
-// The order of a map's entries in the serialized form is not defined.
-uint64_t DigestOfRecords(internal::v1::BackupManifest records) {
-  uint64_t digest = 0;
-  for (auto* settings : {records.mutable_settings(), records.mutable_job_settings()}) {
-    for (const auto& [name, value] : *settings) digest += Crc64(absl::StrCat(name, "=", value));
-    settings->clear();
-  }
-  std::string bytes;
-  google::protobuf::io::StringOutputStream stream(&bytes);
-  {
-    google::protobuf::io::CodedOutputStream coded(&stream);
-    coded.SetSerializationDeterministic(true);
-    records.SerializeToCodedStream(&coded);
-  }
-  return Crc64(bytes, digest) | 1;
-}
 
 // Empty if the cluster has a timestamp to offer.
 std::string WhyNoOffer(const StandbyContext& context) {
@@ -90,6 +72,18 @@ absl::Status RecordRequest(const OfferRequest& request, uint64_t pin, const Clus
   return UpdateFence(request, facts, follower, record);
 }
 
+// The highest timestamp, at most `upto`, up to which one of the positions is in the history.
+uint64_t CommonTimestamp(const OfferRequest& request, const internal::v1::HistoryRecord& record,
+                         uint64_t upto) {
+  const service::HistoryView history(record);
+  Timestamp common;
+  for (const internal::v1::HistoryPosition& position : request.positions()) {
+    common = std::max(common, history.CommonUpto({position.nonce(), Timestamp(position.mark())},
+                                                 Timestamp(std::min(position.timestamp(), upto))));
+  }
+  return common.value();
+}
+
 StandbyOffer BeginOffer(const StandbyContext& context, const OfferRequest& request,
                         Timestamp mark) {
   const ClusterFacts& facts = context.facts();
@@ -97,11 +91,19 @@ StandbyOffer BeginOffer(const StandbyContext& context, const OfferRequest& reque
   StandbyOffer offer;
   offer.set_cluster_id(context.cluster_id.value());
   *offer.mutable_history() = context.history->machine().record();
-  const service::HistoryView history(offer.history());
-  for (const internal::v1::HistoryPosition& position : request.positions()) {
-    const Timestamp common = history.CommonUpto({position.nonce(), Timestamp(position.mark())},
-                                                Timestamp(position.timestamp()));
-    offer.set_common(std::max(offer.common(), common.value()));
+  const StandbyRecord& record = context.record();
+  uint64_t common = CommonTimestamp(request, offer.history(), kTimestampMax.value());
+  // A standby has the data of its primary, and of that cluster's ancestors.
+  if (record.has_source() && record.promotable())
+    common =
+        std::max(common, CommonTimestamp(request, record.source().history(), role.replicated()));
+  offer.set_common(common);
+  if (record.has_source() || record.has_intent()) {
+    const auto& source = record.has_intent() ? record.intent().source() : record.source();
+    offer.add_upstream(source.primary().nonce());
+    for (uint64_t nonce : source.upstream()) {
+      if (std::ranges::count(offer.upstream(), nonce) == 0) offer.add_upstream(nonce);
+    }
   }
   offer.set_delay(WhyNoOffer(context));
   if (!offer.delay().empty()) return offer;
@@ -117,7 +119,7 @@ void CompleteOffer(const StandbyContext& context, const OfferRequest& request,
   const ClusterFacts& facts = context.facts();
   const StandbyRecord& record = context.record();
   facts.FillRecords(offer->mutable_records());
-  offer->set_digest(DigestOfRecords(offer->records()));
+  offer->set_digest(Crc64(StableBytes(offer->records())) | 1);
   if (offer->digest() == request.digest()) offer->clear_records();
   for (const KeyRange& range : offer->history_lost() ? facts.CutKeys() : std::vector<KeyRange>())
     offer->add_cuts(range.start);

@@ -7,6 +7,7 @@
 #include "mapreduce/coordinator/state/settings.h"
 #include "proto/archive/manifest.h"
 #include "proto/foundation/encoding/bytes.h"
+#include "server/cluster/standby/stable_bytes.h"
 
 namespace kvd::node {
 namespace {
@@ -42,7 +43,7 @@ void ForEachChangedSetting(const Infos& infos, const SettingMap& before, const S
 
 std::optional<InheritedChange> NextKeyspaceChange(const internal::v1::BackupManifest& records,
                                                   const shardctrler::State& cluster,
-                                                  bool may_delete, bool promoted) {
+                                                  bool may_delete, uint64_t kept) {
   if (WantsDefaultKeyspace(records) && !cluster.lacks_etcd_group() && !cluster.etcd_group()) {
     InheritedChange change{"the default etcd keyspace", {}};
     change.request.mutable_set_setting()->set_name(std::string(kEtcdKeyspaceSetting));
@@ -52,14 +53,14 @@ std::optional<InheritedChange> NextKeyspaceChange(const internal::v1::BackupMani
   const auto& wanted = records.etcd_keyspaces();
   for (const v1::EtcdKeyspace& keyspace : wanted) {
     const shardctrler::KeyspaceRecord* own = cluster.FindKeyspace(keyspace.name());
-    if ((own == nullptr || own->spec.deleted) && !promoted)
+    if ((own == nullptr || own->spec.deleted) && kept == 0)
       return KeyspaceChangeOf(KeyspaceRequest::CREATE, keyspace.name());
   }
   for (const auto& [name, own] : cluster.keyspaces()) {
     auto found = std::ranges::find(wanted, name, &v1::EtcdKeyspace::name);
-    if (!own.spec.deleted && may_delete &&
-        (found == wanted.end() || (promoted && found->deleted())))
-      return KeyspaceChangeOf(KeyspaceRequest::DELETE, name);
+    const bool gone =
+        found == wanted.end() ? may_delete : found->deleted() && found->version() <= kept;
+    if (gone && !own.spec.deleted) return KeyspaceChangeOf(KeyspaceRequest::DELETE, name);
   }
   return std::nullopt;
 }
@@ -74,7 +75,28 @@ bool HasKeyspaceGroups(const internal::v1::BackupManifest& records,
       });
 }
 
-std::vector<InheritedChange> MirroredChanges(const InheritedRecord& inherited) {
+void TakeRecords(const internal::v1::StandbyOffer& offer, uint64_t replicated,
+                 InheritedRecord* inherited) {
+  const uint64_t partial_digest = offer.digest() ^ 2;
+  if (inherited->digest() != partial_digest) inherited->set_timestamp(offer.timestamp());
+  internal::v1::BackupManifest records = offer.records();
+  auto is_early = [&](const v1::JobSpec& job) {
+    return replicated < inherited->timestamp() &&
+           std::ranges::count(inherited->records().continuous_jobs(), StableBytes(job),
+                              StableBytes) == 0;
+  };
+  auto& jobs = *records.mutable_continuous_jobs();
+  jobs.erase(std::remove_if(jobs.begin(), jobs.end(), is_early), jobs.end());
+  const uint64_t digest =
+      jobs.size() == offer.records().continuous_jobs_size() ? offer.digest() : partial_digest;
+  if (digest == inherited->digest()) return;
+  *inherited->mutable_records() = std::move(records);
+  inherited->set_digest(digest);
+  inherited->clear_applied();
+}
+
+std::vector<InheritedChange> MirroredChanges(const InheritedRecord& inherited,
+                                             const shardctrler::State& cluster) {
   const internal::v1::BackupManifest& records = inherited.records();
   std::vector<InheritedChange> changes = {{"the users and roles", {}}};
   internal::v1::AccessRequest access;
@@ -94,6 +116,13 @@ std::vector<InheritedChange> MirroredChanges(const InheritedRecord& inherited) {
                           add(name, value, &wire::StoreRequest::mutable_set_job_setting);
                         });
   // A port can be refused by itself, and may be free only once another keyspace has given it up.
+  for (const auto& [name, own] : cluster.keyspaces()) {
+    if (own.spec.deleted ||
+        std::ranges::count(records.etcd_keyspaces(), name, &v1::EtcdKeyspace::name) != 0)
+      continue;
+    changes.push_back(KeyspaceChangeOf(KeyspaceRequest::UPDATE, name));
+    changes.back().request.mutable_change_keyspace()->set_port_offset(0);
+  }
   for (bool ports : {false, true}) {
     for (const v1::EtcdKeyspace& keyspace : records.etcd_keyspaces()) {
       const uint32_t port = keyspace.deleted() ? 0 : keyspace.port();

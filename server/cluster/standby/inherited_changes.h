@@ -17,18 +17,25 @@ struct InheritedChange {
 };
 
 // The next creation of an etcd keyspace that the primary has, or deletion of one that it has not.
-// `may_delete`: the primary's deletes of the keys have arrived. `promoted`: keyspaces that the
-// primary has deleted are deleted too.
+// `may_delete`: the replicated time has reached these records. `kept`, after a promotion: the
+// keyspaces that the primary had deleted by this timestamp are deleted too.
 std::optional<InheritedChange> NextKeyspaceChange(const internal::v1::BackupManifest& records,
                                                   const shardctrler::State& cluster,
-                                                  bool may_delete, bool promoted);
+                                                  bool may_delete, uint64_t kept);
 // Whether each keyspace of the primary has its group.
 bool HasKeyspaceGroups(const internal::v1::BackupManifest& records,
                        const shardctrler::State& cluster);
 
+// Takes the offer's records. A new continuous job is left out until the replicated time has reached
+// the first offer that had it, because it would replace keys that the primary still had then. The
+// digest differs from the offer's meanwhile, so that the records are sent again.
+void TakeRecords(const internal::v1::StandbyOffer& offer, uint64_t replicated,
+                 InheritedRecord* inherited);
+
 // Users, roles and quotas; the settings that the primary has changed since the last time; and the
 // ports and quotas of keyspaces.
-std::vector<InheritedChange> MirroredChanges(const InheritedRecord& inherited);
+std::vector<InheritedChange> MirroredChanges(const InheritedRecord& inherited,
+                                             const shardctrler::State& cluster);
 // The continuous jobs, and the schedules that `own` lacks, paused. `promoted` determines the
 // nonces.
 std::vector<InheritedChange> PromotionChanges(const InheritedRecord& inherited,

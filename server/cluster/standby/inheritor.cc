@@ -12,7 +12,9 @@ namespace kvd::node {
 
 bool Inheritor::AllowsPulls() const {
   const InheritedRecord& inherited = context_.inherited->record();
-  return inherited.digest() != 0 && (inherited.applied() || context_.record().promotable()) &&
+  const bool protects = context_.authenticates() || !inherited.records().access().enabled();
+  return inherited.digest() != 0 &&
+         (inherited.applied() || (context_.record().promotable() && protects)) &&
          HasKeyspaceGroups(inherited.records(), *context_.cluster);
 }
 
@@ -23,17 +25,28 @@ void Inheritor::Tick(bool writable) {
   if (!record.role().follows() && !promoting) return problem_.Note({}, kLongAgo);
   const InheritedRecord& inherited = context_.inherited->record();
   if (inherited.digest() != 0) {
-    const bool may_delete = promoting || (record.promotable() && !HidesVersions(record.role()) &&
-                                          record.role().replicated() >= inherited.timestamp());
-    if (auto change =
-            NextKeyspaceChange(inherited.records(), *context_.cluster, may_delete, promoting))
+    const v1::StandbyStatus::Promotion& promotion = record.promotion().summary();
+    // The records can be ahead of the replicated time, except after a planned promotion.
+    const uint64_t kept = !promoting           ? 0
+                          : promotion.forced() ? promotion.kept()
+                                               : kTimestampMax.value();
+    const bool may_delete = promoting ? kept >= inherited.timestamp()
+                                      : record.promotable() && !HidesVersions(record.role()) &&
+                                            record.role().replicated() >= inherited.timestamp();
+    if (auto change = NextKeyspaceChange(inherited.records(), *context_.cluster, may_delete, kept))
       return Send(*change, /*required=*/true);
   }
   if (!mirrored_ && promotion_ == 0) Plan(promoting && writable);
-  if (!mirrored_ && promotion_ == 0) return problem_.Note({}, kLongAgo);
+  if (!mirrored_ && promotion_ == 0) {
+    const bool waits = !promoting && !HasKeyspaceGroups(inherited.records(), *context_.cluster);
+    return problem_.Note(
+        waits ? absl::UnavailableError("a new etcd keyspace has no group yet: see kvctl health")
+              : absl::OkStatus(),
+        context_.loop->Now());
+  }
   if (batch_.empty()) return CompleteBatch();
   // Without the primary's permissions, the standby would show its data to everybody.
-  Send(batch_.front(), /*required=*/batch_.front().request.has_access() && !promoting);
+  Send(batch_.front(), /*required=*/batch_.front().request.has_access());
 }
 
 void Inheritor::Plan(bool takes_over) {
@@ -41,7 +54,7 @@ void Inheritor::Plan(bool takes_over) {
   std::vector<InheritedChange> changes;
   if (inherited.digest() != 0 && !inherited.applied()) {
     mirrored_ = inherited;
-    changes = MirroredChanges(inherited);
+    changes = MirroredChanges(inherited, *context_.cluster);
   } else if (takes_over && !HasTakenOver()) {
     promotion_ = context_.record().promotion().summary().timestamp();
     changes = PromotionChanges(inherited, schedules_(), promotion_);

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "server/cluster/records/machine_log.h"
+#include "server/cluster/standby/stable_bytes.h"
 
 namespace kvd::node {
 
@@ -38,9 +39,9 @@ class RecordLog {
     if (stopped_ || !group_->ready()) return Finish(status);
     Record changed = record();
     status = queue_.front().first(&changed);
-    std::string command = Machine::Command(changed);
-    if (!status.ok() || command == Machine::Command(record())) return Finish(status);
-    log_.Propose(std::move(command), std::bind_front(&RecordLog::Finish, this));
+    const std::string bytes = StableBytes(changed);
+    if (!status.ok() || bytes == StableBytes(record())) return Finish(status);
+    log_.Propose(Machine::kByte + bytes, std::bind_front(&RecordLog::Finish, this));
   }
 
   void Finish(const absl::Status& status) {

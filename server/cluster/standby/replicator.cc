@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/types/timestamp_text.h"
+#include "server/cluster/standby/inherited_changes.h"
 #include "server/cluster/standby/primary_call.h"
 #include "server/cluster/standby/standby_rules.h"
 
@@ -46,6 +47,7 @@ void BeginRound(const ClusterFacts& facts, const internal::v1::StandbyOffer& off
   record->set_written_upto(offer.timestamp());
   *record->mutable_source()->mutable_history() = offer.history();
   *record->mutable_source()->mutable_advertised() = offer.addresses();
+  *record->mutable_source()->mutable_upstream() = offer.upstream();
 }
 
 void CompleteRound(StandbyRecord* record) {
@@ -108,7 +110,9 @@ void Replicator::Tick(bool may_pull) {
   if (logging_) return;
   if (record.recovered_at() != context_.facts().recovered_at.value()) {
     return Log([&context = context_](StandbyRecord* changed) {
-      StopFollowing(context.facts(), "kvctl recover may have discarded data of this standby",
+      StopFollowing(context.facts(),
+                    "kvctl recover may have discarded writes of this standby, even before its "
+                    "replicated time; reads and a promotion have those gaps",
                     changed);
       return absl::OkStatus();
     });
@@ -197,7 +201,7 @@ void Replicator::AskForOffer() {
 void Replicator::OnOffer(const internal::v1::OfferRequest& request,
                          const internal::v1::StandbyOffer& offer) {
   if (request.fence()) next_offer_ = context_.loop->Now() + milliseconds(20);
-  if (!offer.has_records()) {
+  if (!offer.has_records() || offer.timestamp() == 0) {
     if (!logging_) Log(std::bind_front(&Replicator::TakeOffer, this, request, offer));
     return;
   }
@@ -206,10 +210,7 @@ void Replicator::OnOffer(const internal::v1::OfferRequest& request,
   context_.inherited->Update(
       [&context = context_, offer](InheritedRecord* inherited) {
         if (!IsFollowing(context.record())) return absl::AbortedError("the role has changed");
-        *inherited->mutable_records() = offer.records();
-        inherited->set_digest(offer.digest());
-        inherited->set_timestamp(context.facts().now.value());
-        inherited->clear_applied();
+        TakeRecords(offer, context.record().role().replicated(), inherited);
         return absl::OkStatus();
       },
       WhileAlive(
@@ -236,6 +237,7 @@ absl::Status Replicator::TakeOffer(const internal::v1::OfferRequest& request,
     record->set_refusal(offer.fence_refusal());
     record->clear_planned();
   } else if (fencing && offer.fenced() && offer.timestamp() == record->role().replicated()) {
+    if (context_.inherited->record().digest() != offer.digest()) return absl::OkStatus();
     *record->mutable_source()->mutable_history() = offer.history();
     return Promote(facts, /*forced=*/false, record);
   } else if (record->planned() == StandbyRecord::ABORTING && same_attempt && !request.fence()) {

@@ -36,6 +36,8 @@ struct StandbyContext {
   std::function<void(Timestamp)> note_issued;
   // Handles a request to the controller, even one that a standby refuses to its clients.
   std::function<void(const wire::StoreRequest&, const StoreDone&)> serve;
+  // Whether authentication is enabled.
+  std::function<bool()> authenticates;
   StandbyLog* log = nullptr;
   InheritedLog* inherited = nullptr;
 

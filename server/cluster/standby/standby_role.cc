@@ -36,6 +36,22 @@ absl::Status CheckFollow(const v1::ChangeStandbyRequest::Follow& request) {
                                                  ", and must be above 0 and at most 100"));
 }
 
+// With its own code, the caller would take the error for one of this cluster, and try again.
+absl::Status ProbeError(const absl::Status& cause) {
+  return absl::FailedPreconditionError(absl::StrCat(
+      cause.message(),
+      absl::IsUnavailable(cause)
+          ? "; check the address, and that both clusters use TLS with the same CA, or neither does"
+          : ""));
+}
+
+absl::Status OwnStandbyError(const std::string& address) {
+  return absl::FailedPreconditionError(absl::StrCat(
+      "the cluster at ", address,
+      " is a standby of this one; nothing was changed. To exchange the roles, first run "
+      "kvctl standby promote --planned there"));
+}
+
 absl::Status AbortPlanned(StandbyRecord* record) {
   if (record->role().mode() == GroupRole::PRIMARY)
     return absl::FailedPreconditionError(
@@ -162,7 +178,7 @@ void StandbyRole::Change(const v1::ChangeStandbyRequest& request, const Done& do
   };
   if (request.has_follow()) {
     absl::Status valid = CheckFollow(request.follow());
-    return valid.ok() ? Follow(request.follow(), 0, done) : done(valid);
+    return valid.ok() ? Follow(request.follow(), 0, record().role().epoch(), done) : done(valid);
   }
   if (request.has_promote())
     return update(
@@ -185,47 +201,51 @@ absl::Status StandbyRole::RecordPromotion(bool planned, StandbyRecord* record) c
       return absl::UnavailableError("not all groups have reported their replicated time yet");
     return Promote(facts, /*forced=*/true, record);
   }
+  if (!record->stopped().empty()) {
+    return absl::FailedPreconditionError(
+        "a promotion cannot be planned, because this standby has stopped: " + record->stopped());
+  }
   if (!IsFollowing(*record) || record->has_intent()) {
     return absl::FailedPreconditionError(
         "this cluster follows no primary, so a promotion cannot be planned: see kvctl standby "
         "status");
   }
-  if (!record->promotable()) return Promote(facts, /*forced=*/false, record);
+  if (!HasCompleteCopy(*record)) return Promote(facts, /*forced=*/false, record);
   if (record->planned() != StandbyRecord::FENCING_PRIMARY)
     record->set_planned(StandbyRecord::CATCHING_UP);
   return absl::OkStatus();
 }
 
 void StandbyRole::Follow(const v1::ChangeStandbyRequest::Follow& request, int address,
-                         const Done& done) {
+                         uint64_t epoch, const Done& done) {
   internal::v1::PrimaryAddress primary;
   primary.add_addresses(request.addresses(address));
   internal::v1::OfferRequest probe;
   probe.set_probe(true);
   for (auto& position : PositionsOf(record(), context_.history->machine().record()))
     *probe.add_positions() = std::move(position);
-  auto take =
-      [this, alive = std::weak_ptr(alive_), request, address, done,
-       epoch = record().role().epoch()](const absl::StatusOr<internal::v1::StandbyOffer>& offer) {
-        if (alive.expired() || !group_->ready()) return done(LeaderChangedError());
-        if (!offer.ok() && address + 1 < request.addresses_size())
-          return Follow(request, address + 1, done);
-        // The caller would otherwise take the error for one of this cluster, and try again.
-        if (!offer.ok()) return done(absl::FailedPreconditionError(offer.status().message()));
-        if (!offer->delay().empty() || epoch != record().role().epoch())
-          return done(BusyError(
-              "the primary or this cluster is changing its role, or has no complete copy", 100));
-        StandbyRecord::Intent intent;
-        intent.set_common(offer->common());
-        intent.set_discard(request.discard());
-        internal::v1::StandbySource* source = intent.mutable_source();
-        source->mutable_primary()->set_cluster_id(offer->cluster_id());
-        source->mutable_primary()->set_nonce(offer->history().nonce());
-        *source->mutable_primary()->mutable_addresses() = request.addresses();
-        source->set_history_percent(request.history_percent());
-        *source->mutable_history() = offer->history();
-        RecordIntent(std::move(intent), done);
-      };
+  auto take = [this, alive = std::weak_ptr(alive_), request, address, done,
+               epoch](const absl::StatusOr<internal::v1::StandbyOffer>& offer) {
+    if (alive.expired() || !group_->ready()) return done(LeaderChangedError());
+    if (!offer.ok() && address + 1 < request.addresses_size())
+      return Follow(request, address + 1, epoch, done);
+    if (!offer.ok()) return done(ProbeError(offer.status()));
+    if (std::ranges::count(offer->upstream(), context_.cluster->identity().birth) != 0)
+      return done(OwnStandbyError(request.addresses(address)));
+    if (!offer->delay().empty() || epoch != record().role().epoch())
+      return done(BusyError(
+          "the primary or this cluster is changing its role, or has no complete copy", 100));
+    StandbyRecord::Intent intent;
+    intent.set_common(offer->common());
+    intent.set_discard(request.discard());
+    internal::v1::StandbySource* source = intent.mutable_source();
+    source->mutable_primary()->set_cluster_id(offer->cluster_id());
+    source->mutable_primary()->set_nonce(offer->history().nonce());
+    *source->mutable_primary()->mutable_addresses() = request.addresses();
+    source->set_history_percent(request.history_percent());
+    *source->mutable_history() = offer->history();
+    RecordIntent(std::move(intent), done);
+  };
   RequestOffer(context_, primary, std::move(probe), std::move(take));
 }
 

@@ -35,8 +35,10 @@ class StandbyRole {
   // Makes the driver agree with the term.
   void UpdateDriver();
   void Change(const v1::ChangeStandbyRequest& request, const Done& done);
-  // Asks the primary's addresses in turn, from `address` on.
-  void Follow(const v1::ChangeStandbyRequest::Follow& request, int address, const Done& done);
+  // Asks the primary's addresses in turn, from `address` on. `epoch` is the role's at the request's
+  // arrival: a slow request must not undo a later promotion.
+  void Follow(const v1::ChangeStandbyRequest::Follow& request, int address, uint64_t epoch,
+              const Done& done);
   void RecordIntent(StandbyRecord::Intent intent, const Done& done);
   absl::Status RecordPromotion(bool planned, StandbyRecord* record) const;
 

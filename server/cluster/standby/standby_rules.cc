@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "proto/foundation/base/check.h"
+#include "proto/types/error.h"
 #include "server/group/state/standby_state.h"
 
 namespace kvd::node {
@@ -134,13 +135,19 @@ void BeginFollowing(const ClusterFacts& facts, StandbyRecord* record) {
 
 absl::Status Promote(const ClusterFacts& facts, bool forced, StandbyRecord* record) {
   GroupRole& role = *record->mutable_role();
-  if (role.mode() == GroupRole::STANDBY && !record->promotable()) {
-    return absl::FailedPreconditionError(
-        "this standby has no complete copy of its primary yet: see kvctl standby status");
+  if (role.mode() == GroupRole::STANDBY && !CanBePromoted(*record)) {
+    return HasCompleteCopy(*record)
+               ? BusyError("this standby is still deleting its discarded writes", 100)
+               : absl::FailedPreconditionError(
+                     "this standby has no complete copy of its primary yet: see kvctl standby "
+                     "status");
   }
   if (role.mode() == GroupRole::STANDBY) {
     const uint64_t kept = role.replicated();
-    const uint64_t promoted = std::max(record->written_upto(), HighestTimestamp(facts)) + 1;
+    const uint64_t promoted =
+        std::max({record->written_upto(), record->discarded_upto(), HighestTimestamp(facts)}) + 1;
+    // As after the first round that follows a discard.
+    if (!record->promotable()) role.set_floor(promoted);
     // A recovered controller may have lost the record of a round.
     const bool recovered = record->recovered_at() != facts.recovered_at.value();
     if (role.follows() && !HidesVersions(role) && (record->has_round() || recovered)) {

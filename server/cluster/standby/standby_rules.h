@@ -14,6 +14,10 @@ inline bool IsFollowing(const StandbyRecord& record) {
   return record.has_source() && record.stopped().empty();
 }
 inline bool HidesVersions(const GroupRole& role) { return role.hidden_upto() != 0; }
+// A cluster that has discarded its tail has a complete state once those versions are deleted.
+inline bool CanBePromoted(const StandbyRecord& record) {
+  return record.promotable() || (HasCompleteCopy(record) && !HidesVersions(record.role()));
+}
 // The histories whose data the cluster has, for OfferRequest. `own` is its history record.
 std::vector<internal::v1::HistoryPosition> PositionsOf(const StandbyRecord& record,
                                                        const internal::v1::HistoryRecord& own);

@@ -36,7 +36,7 @@ v1::StandbyStatus StatusOfRole(const StandbyRecord& record, const InheritedRecor
   if (record.role().mode() == GroupRole::STANDBY && HasCompleteCopy(record)) {
     const Timestamp replicated(record.role().replicated());
     status.set_replicated(replicated.value());
-    status.set_promotable(record.promotable());
+    status.set_promotable(CanBePromoted(record));
     if (record.has_source()) status.set_lag_ms(MillisOf(now) - MillisOf(std::min(now, replicated)));
   }
   status.set_error(record.stopped());
@@ -48,9 +48,9 @@ v1::StandbyStatus StatusOfRole(const StandbyRecord& record, const InheritedRecor
 
 absl::Status DiscardError(uint64_t kept) {
   return absl::FailedPreconditionError(absl::StrCat(
-      kept == 0
-          ? "this cluster has keys, and shares no retained history with the primary"
-          : "the primary does not have this cluster's writes after " + TimeText(Timestamp(kept)),
+      kept == 0 ? "this cluster has keys, and shares no retained history with the primary"
+                : absl::StrCat("the primary does not have this cluster's writes after ",
+                               TimeText(Timestamp(kept)), " (version ", kept, ")"),
       "; nothing was changed. To delete ", kept == 0 ? "all keys of this cluster" : "those writes",
       ", add --discard"));
 }

@@ -32,7 +32,7 @@ bool DecodeClusterRole(Reader& r, ClusterRole* role) {
 
 absl::Status StandbyError() {
   return absl::FailedPreconditionError(
-      "this cluster is a read-only standby: write to its primary, or see kvctl standby status");
+      "this cluster is a read-only standby: use its primary, or see kvctl standby status");
 }
 
 absl::Status FencingError() { return BusyError("the cluster is becoming read-only", 50); }

@@ -153,7 +153,9 @@ absl::Status AnswerQuery(const EtcdQuery& query, shard::DataGroup* group, Monoto
   if (!serves.ok()) return serves;
   if ((query.has_keep_alive() || query.has_time_to_live()) && !group->ready())
     return absl::UnavailableError("this replica is not the leader");
-  if (query.has_keep_alive() && !meta.standby.writable()) return meta.standby.CheckWritable();
+  // The links from leases to keys are not copied.
+  if ((query.has_keep_alive() || query.time_to_live().keys()) && !meta.standby.writable())
+    return meta.standby.CheckWritable();
   answer->set_revision(meta.etcd.revision);
   answer->set_term(group->host().core(group->group()).term().value());
   answer->set_leader(group->host().LeaderStore(group->group()).value());

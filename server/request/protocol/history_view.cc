@@ -41,6 +41,10 @@ bool IsBeforeCreation(const internal::v1::HistoryRecord& record, Timestamp at) {
 }
 
 absl::Status LostBranchError(const HistoryFork& fork, Timestamp at) {
+  if (fork.truncates()) {
+    return HistoryDiscardedError(at, Timestamp(fork.resumed()),
+                                 "the history of a standby begins with its copy");
+  }
   return NotCoveredError(absl::StrCat(
       "timestamp ", at.value(), " (", TimeText(at), ") may include writes that ",
       fork.group_id() == 0 ? "a change of the cluster's role"

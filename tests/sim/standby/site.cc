@@ -141,6 +141,11 @@ VersionLedger Site::TakeLedger() {
   return std::exchange(ledger_, Stored());
 }
 
+Timestamp Site::DiscardedUpto() {
+  if (world_.state() == nullptr) return {};
+  return Timestamp(world_.Leader()->node().standby()->record().discarded_upto());
+}
+
 std::string Site::Describe() {
   std::string text = world_.Describe() + bulk_.Describe();
   if (world_.state() == nullptr) return text;

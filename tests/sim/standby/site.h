@@ -35,6 +35,8 @@ class Site {
   VersionLedger Stored();
   // The versions that it has stored since the last call.
   VersionLedger TakeLedger();
+  // The end of the last discarded interval; 0 without a leader of the controller.
+  Timestamp DiscardedUpto();
   std::string Describe();
 
   bool HasShortRetention() const { return world_.retention() < std::chrono::seconds(3); }

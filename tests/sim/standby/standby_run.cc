@@ -70,11 +70,12 @@ bool StandbyRun::RunReign() {
   for (Site* site : {primary_, standby_}) site->StartClients();
   StartFaults();
   Elapse(0, 1000);
-  if (!Follow()) return false;
-  Elapse(200, 2000);
-  if (random_.Chance(0.2)) AbortPromotion();
-  if (primary_->HasShortRetention() && random_.Chance(0.4)) LoseHistory();
-  const Status::Promotion promotion = Promote(/*planned=*/random_.Chance(0.4));
+  const bool hasty = random_.Chance(0.15);
+  if (!Follow(hasty)) return false;
+  Elapse(0, hasty ? 200 : 2000);
+  if (!hasty && random_.Chance(0.2)) AbortPromotion();
+  if (!hasty && primary_->HasShortRetention() && random_.Chance(0.4)) LoseHistory();
+  const Status::Promotion promotion = Promote(/*planned=*/!hasty && random_.Chance(0.45));
   const MonotonicTime promoted = Now();
   standby_->traffic().ReadAll();
   standby_->traffic().ReadAll(Timestamp(promotion.timestamp() - 1));
@@ -125,7 +126,7 @@ StandbyRun::Status StandbyRun::Insist(Site* site,
   }
 }
 
-bool StandbyRun::Follow() {
+bool StandbyRun::Follow(bool hasty) {
   Trace("follow");
   v1::ChangeStandbyRequest request;
   request.mutable_follow()->set_discard(true);
@@ -134,12 +135,15 @@ bool StandbyRun::Follow() {
     request.mutable_follow()->add_addresses(address);
   Insist(standby_, request, [](const Status& status) { return !status.addresses().empty(); });
   bool copied = false;
-  const Status status = Insist(standby_, {}, [&copied](const Status& now) {
+  discarded_upto_ = Timestamp();
+  const Status status = Insist(standby_, {}, [&](const Status& now) {
+    discarded_upto_ = std::max(standby_->DiscardedUpto(), discarded_upto_);
     copied = copied || now.state() == Status::COPYING;
-    return (now.state() == Status::FOLLOWING && now.promotable()) || AwaitsClock(now);
+    return (now.state() == Status::FOLLOWING && now.promotable() &&
+            (hasty || Timestamp(now.replicated()) >= discarded_upto_)) ||
+           AwaitsClock(now);
   });
   following_since_ = Now();
-  first_replicated_ = Timestamp(status.replicated());
   if (!copied && status.has_promotion()) report_.Count(StandbyReport::kRollback);
   return !AwaitsClock(status);
 }
@@ -222,7 +226,7 @@ void StandbyRun::CheckReign(const Status::Promotion& promotion, MonotonicTime pr
   for (const WorldRead& read : standby_->world().TakeReads()) {
     if (read.limit != 0) continue;
     // A replica that lags can still serve a timestamp of the discarded history.
-    const bool discarded = read.past && read.at < first_replicated_;
+    const bool discarded = read.past && read.at < discarded_upto_;
     if (read.began >= following_since_ && !discarded) fork.CheckRead(read, context + ", standby");
     if (read.keys.empty() && read.range == KeyRange()) History::CheckSum(read, context);
     report_.Count(read.began < promoted ? StandbyReport::kStandbyRead

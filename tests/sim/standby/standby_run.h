@@ -25,7 +25,8 @@ class StandbyRun {
   void StartFaults();
   void StopFaults();
   void ScheduleLinkFault();
-  bool Follow();
+  // `hasty`: a former primary need not have completed a round.
+  bool Follow(bool hasty);
   void AbortPromotion();
   void LoseHistory();
   Status::Promotion Promote(bool planned);
@@ -50,7 +51,7 @@ class StandbyRun {
   bool holds_cut_ = false;  // the link's faults leave it cut
   // From this time on, the standby has none of its own former data.
   MonotonicTime following_since_;
-  Timestamp first_replicated_;  // at that time
+  Timestamp discarded_upto_;  // of that data
 };
 
 }  // namespace kvd::sim
