@@ -32,6 +32,7 @@ void PeriodicTasks::Run() {
   layers_->Run();
   purge_.Run();
   if (!replica_.ready()) return;
+  overdue_.Run();
   sizes_->Measure();
   YieldIfLow();
   for (CommandHandler* handler : handlers_->All()) handler->Tick();

@@ -6,6 +6,7 @@
 #include "server/group/handlers/handlers.h"
 #include "server/group/hidden_purge.h"
 #include "server/group/layer_maintenance.h"
+#include "server/group/overdue_search.h"
 #include "server/group/proposer.h"
 #include "server/group/shard_sizes.h"
 
@@ -44,6 +45,7 @@ class PeriodicTasks {
   ShardSizes* const sizes_;
   LayerMaintenance* const layers_;
   HiddenPurge purge_{&replica_};
+  OverdueSearch overdue_{&replica_, &handlers_->expiry};
   std::unique_ptr<Timer> timer_;
   Index scheduled_at_;    // the applied index when the timer was set
   bool resting_ = false;  // the timer is set for longer than usual
