@@ -407,3 +407,48 @@ groups:
           summary: "Disk space was low, so the cluster has discarded history that the setting undo-window-s promises. Recent bulk changes can no longer be undone; use a backup instead. The notice ends when their windows would have ended."
           command: "kvctl op list --all"
           runbook: "runbook.md#undowindowended"
+      - alert: StandbyLagging
+        expr: max by (job) (kvd_trouble{trouble="standby-lagging"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A forced promotion would lose the primary's recent writes. Check the primary, the connection to it, and the load of this cluster. If the primary is lost, run kvctl standby promote."
+          command: "kvctl standby status"
+          runbook: "runbook.md#standbylagging"
+      - alert: StandbyStopped
+        expr: max by (job) (kvd_trouble{trouble="standby-stopped"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The standby no longer copies its primary, because their data may differ. Continue with kvctl standby follow --discard. Promote it only if the primary is lost."
+          command: "kvctl standby status"
+          runbook: "runbook.md#standbystopped"
+      - alert: StandbyIncomplete
+        expr: max by (job) (kvd_trouble{trouble="standby-incomplete"}) > 0
+        for: 1h
+        labels:
+          severity: notice
+        annotations:
+          summary: "The standby cannot be promoted until it has copied all of its primary's data."
+          command: "kvctl standby status"
+          runbook: "runbook.md#standbyincomplete"
+      - alert: StandbyAbsent
+        expr: max by (job) (kvd_trouble{trouble="standby-absent"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A standby does not copy this cluster's writes. While its history is kept, deletes and overwrites free no disk space; after that it must copy all keys again. Repair the standby, or remove it with kvctl standby forget."
+          command: "kvctl standby status"
+          runbook: "runbook.md#standbyabsent"
+      - alert: ClusterReadOnly
+        expr: max by (job) (kvd_trouble{trouble="cluster-read-only"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The cluster accepts no writes, and receives none from a primary. After a planned promotion of its standby, run kvctl standby follow. Otherwise make it writable with kvctl standby promote."
+          command: "kvctl standby status"
+          runbook: "runbook.md#clusterreadonly"
