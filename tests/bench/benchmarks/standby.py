@@ -39,8 +39,8 @@ def paced_puts(primary: Kvd, standby: Kvd | None, **options: object) -> tuple[fl
 
 
 @benchmark("Client", "Capacity, puts per s", "Lag p50, s", "p99", "Primary's CPU per put, µs",
-           "Without a standby", "Ratio", minutes=6, smoke={"rounds": 1, "seconds": 2, "keys": 1000})
-def standby(rounds: int = 3, seconds: int = 15, keys: int = 200_000) -> Rows:
+           "Without a standby", "Ratio", minutes=3, smoke={"rounds": 1, "seconds": 2, "keys": 1000})
+def standby(rounds: int = 2, seconds: int = 10, keys: int = 200_000) -> Rows:
     """Puts at a quarter of the primary's capacity. Each round has a turn without a standby, and one
     with a new standby of three stores."""
     with Kvd() as primary:
@@ -68,9 +68,9 @@ def standby(rounds: int = 3, seconds: int = 15, keys: int = 200_000) -> Rows:
                    cost, base, cost / base]
 
 
-@benchmark("Data", "First copy, s", "Planned promotion, s", "Forced promotion, s", minutes=8,
+@benchmark("Data", "First copy, s", "Planned promotion, s", "Forced promotion, s", minutes=3,
            smoke={"gb": (0.002,)})
-def promotion(gb: tuple[float, ...] = (0.01, 1.0, 5.0), stores: int = 1) -> Rows:
+def promotion(gb: tuple[float, ...] = (0.01, 2.0), stores: int = 1) -> Rows:
     """A promotion lasts until the first put succeeds. The primary has 5,000 puts a second. The
     forced promotion is that of the former primary, after its successor was killed."""
     def promote(cluster: Kvd, *flags: str) -> None:
