@@ -27,7 +27,9 @@ export function Standby(): ReactNode {
   if (!status || (status.state === "PRIMARY" && status.standbys.length === 0)) return null;
   const follows = status.addresses.length > 0;
   const lag = error ? "Unknown" : duration(Number(status.lag_ms));
-  const kept = status.promotable ? `The writes up to ${dateTime(status.replicated)}` : "Nothing yet";
+  const kept = status.promotable
+    ? `The writes up to ${dateTime(status.replicated)}`
+    : "Nothing yet";
   return (
     <section className="card" aria-label="Replication">
       <Facts
