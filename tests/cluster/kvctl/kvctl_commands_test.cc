@@ -165,7 +165,7 @@ TEST(KvctlCommands, ShellsCompleteWhatThereIs) {
     Finished done = RunProgram({"/bin/bash", "-c", line});
     return std::vector<std::string>(absl::StrSplit(done.output, '\n', absl::SkipEmpty()));
   };
-  EXPECT_THAT(complete("st"), ElementsAre("status", "store"));
+  EXPECT_THAT(complete("st"), ElementsAre("status", "store", "standby"));
   EXPECT_THAT(complete("store dr"), ElementsAre("drain"));
   EXPECT_THAT(complete("--output ''"), ElementsAre("text", "json"));
   EXPECT_THAT(complete("-o json job run ''"), IsSupersetOf({"word-count", "grep"}));
