@@ -116,7 +116,7 @@ bool IsBeingPromoted(const RoleStatus& status) { return status.state() == RoleSt
 RoleStatus AbortPromotion(RoleClient* client) {
   v1::ChangeStandbyRequest abort;
   abort.set_abort(true);
-  const RoleStatus status =
+  RoleStatus status =
       client->Await(client->Change(abort), IsBeingPromoted, std::chrono::seconds(10));
   if (!IsBeingPromoted(status)) return status;
   throw Failure{absl::DeadlineExceededError(absl::StrCat(
@@ -132,7 +132,7 @@ RoleStatus PromotePlanned(RoleClient* client, std::chrono::milliseconds wait) {
   auto follows = [](const RoleStatus& status) {
     return IsBeingPromoted(status) && !status.addresses().empty();
   };
-  const RoleStatus status = client->Await(client->Change(request), follows, wait, signal.flag());
+  RoleStatus status = client->Await(client->Change(request), follows, wait, signal.flag());
   if (status.addresses().empty()) return status;
   if (!follows(status)) {
     throw Failure{absl::AbortedError("the promotion was aborted" +
@@ -141,7 +141,7 @@ RoleStatus PromotePlanned(RoleClient* client, std::chrono::milliseconds wait) {
   try {
     AbortPromotion(client);
   } catch (const Failure&) {
-    if (const RoleStatus now = client->Get(); now.addresses().empty()) return now;
+    if (RoleStatus now = client->Get(); now.addresses().empty()) return now;
     throw;
   }
   throw Failure{absl::AbortedError(

@@ -176,7 +176,7 @@ bool RoleDriver::AdvanceIntent() {
       Log(std::bind_front(decide, empty));
   });
   return true;
-}
+}  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): std::function frees the lambda.
 
 // The stores must know the history before clients bring the former primary's resume tokens.
 bool RoleDriver::FinishPromotion() {
