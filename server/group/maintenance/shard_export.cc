@@ -121,10 +121,11 @@ absl::Status ExportRows(const storage::MvccReader& reader, const KeyRange& range
   Gathering gathering(reader, range, request, out);
   if (request.key_after) {
     // What this replica has above the last version that came is what belongs there only if it has
-    // that version too: else it may have given up what hides it.
+    // that version too: else it may have given up what hides it. The history of a later round
+    // is pinned, so there the version is missing only if a change of the role has discarded it.
     auto last = reader.At(request.key, request.key_after);
     if (!last.ok()) return last.status();
-    out->key_after = last->has_value() ? request.key_after : Timestamp();
+    out->key_after = last->has_value() || request.after ? request.key_after : Timestamp();
     return gathering.TakeKeyAlone(request.key, out->key_after);
   }
   if (recent != nullptr && request.after >= recent->since) return gathering.TakeRecent(*recent);
