@@ -39,7 +39,9 @@ class Encryption(unittest.TestCase):
             cluster.ctl("job", "run", "copy", "--input", "prefix:", "--output", "csv")
             before = cluster.ctl("scan")
             cluster.stop(1)
-            self.assertEqual(revealing(cluster.home / "1"), shown)
+            # Blob files exist only if the new cluster's version has risen before the flush.
+            optional = set() if flags else {".blob"}
+            self.assertEqual(revealing(cluster.home / "1") - optional, shown)
             if not flags:
                 self.assertIn("no file KEYS", run(*cluster.kvd(1), *keyed, code=2))
         cluster.flags, file = [], cluster.home / "key"
