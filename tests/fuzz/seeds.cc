@@ -53,22 +53,21 @@ class Pieces {
  public:
   template <typename... N>
   Pieces& Byte(N... v) {
-    (writer_.Byte(static_cast<uint8_t>(v)), ...);
+    (Writer(&out_).Byte(static_cast<uint8_t>(v)), ...);
     return *this;
   }
   Pieces& Varint(uint64_t v) {
-    writer_.Varint(v);
+    Writer(&out_).Varint(v);
     return *this;
   }
   Pieces& Bytes(std::string_view v) {
-    writer_.Bytes(v);
+    Writer(&out_).Bytes(v);
     return *this;
   }
   const std::string& out() const { return out_; }
 
  private:
   std::string out_;
-  Writer writer_{&out_};
 };
 
 raft::Configuration ThreeVoters() {
