@@ -31,6 +31,8 @@ std::string TimestampName(uint64_t timestamp);
 // The timestamp of a name that consists of a TimestampName and `suffix`; otherwise 0.
 uint64_t TimestampIn(std::string_view name, std::string_view suffix);
 
+// Of the manifest of a local backup that is not complete.
+inline constexpr char kPartialSuffix[] = ".partial";
 inline constexpr char kChainSuffix[] = ".chain/";
 inline std::string ChainFolder(uint64_t chain) { return TimestampName(chain) + kChainSuffix; }
 inline std::string ManifestFolder(uint64_t chain) { return ChainFolder(chain) + "manifests/"; }

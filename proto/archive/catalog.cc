@@ -64,17 +64,27 @@ bool Covers(const std::vector<Link>& chain, uint64_t at) {
 
 }  // namespace
 
-absl::StatusOr<std::vector<Link>> ListChain(const Archive& archive, uint64_t chain) {
+Link LinkInChain(const Archive& archive, uint64_t chain, uint64_t timestamp, bool partial) {
+  Link link{.archive = archive,
+            .folder = ChainFolder(chain),
+            .chain = chain,
+            .timestamp = timestamp,
+            .partial = partial};
+  link.path = archive.objects->PathOf(link.manifest_name());
+  return link;
+}
+
+absl::StatusOr<std::vector<Link>> ListChain(const Archive& archive, uint64_t chain,
+                                            bool with_partial) {
   auto names = archive.objects->List(ManifestFolder(chain), "");
   if (!names.ok()) return names.status();
   std::vector<Link> links;
   for (const std::string& name : *names) {
-    Link link{.archive = archive,
-              .folder = ChainFolder(chain),
-              .path = archive.objects->PathOf(ManifestFolder(chain) + name),
-              .chain = chain,
-              .timestamp = TimestampIn(name, "")};
-    if (link.timestamp != 0) links.push_back(std::move(link));
+    const bool partial = with_partial && name.ends_with(kPartialSuffix);
+    const uint64_t timestamp = TimestampIn(name, partial ? kPartialSuffix : "");
+    // A copy of the directory can have both manifests of a backup. The complete one sorts first.
+    if (timestamp != 0 && (links.empty() || links.back().timestamp != timestamp))
+      links.push_back(LinkInChain(archive, chain, timestamp, partial));
   }
   return links;
 }
@@ -96,7 +106,7 @@ absl::StatusOr<std::vector<Link>> ListLinks(const Archive& archive) {
   if (!loaded.ok()) return loaded;
   for (const std::string& name : *names) {
     if (TimestampIn(name, kChainSuffix) == 0) continue;
-    auto chain = ListChain(archive, TimestampIn(name, kChainSuffix));
+    auto chain = ListChain(archive, TimestampIn(name, kChainSuffix), /*with_partial=*/true);
     if (!chain.ok()) return chain;
     std::move(chain->begin(), chain->end(), std::back_inserter(links));
   }
@@ -196,7 +206,7 @@ absl::StatusOr<Manifest> RecordsAt(const std::vector<Link>& links, const Link& l
                       manifest.history().recovered_at(), IsEncrypted(manifest));
   };
   auto found = std::find_if(links.begin(), links.end(), [&](const Link& link) {
-    return link.chain != 0 && link.chain < last.chain && link.timestamp >= at;
+    return link.chain != 0 && !link.partial && link.chain < last.chain && link.timestamp >= at;
   });
   if (at == 0 || found == links.end()) return last.manifest;
   Link earlier = *found;

@@ -20,12 +20,12 @@ inline constexpr int kChainDefectsMax = 16;
 // After a schedule's retention has changed, an operator has this time to correct a mistake.
 inline uint64_t RetentionDelaySeconds(uint64_t keep_s) { return std::min<uint64_t>(keep_s, 600); }
 
-// One backup. `kvctl` writes each into a folder of its own; the stores write a folder per chain.
+// One backup. It is in the folder of its chain; a local one of a release up to 0.3.0 has its own.
 struct Link {
   Archive archive;
   std::string folder;      // of the backup or its chain, relative to the target
   std::string path;        // for messages
-  uint64_t chain = 0;      // the timestamp of its full backup, if the stores have written it
+  uint64_t chain = 0;      // the timestamp of its full backup; 0: it has its own folder
   uint64_t timestamp = 0;  // by its name
   bool partial = false;
   bool loaded = false;  // the next two are set
@@ -36,7 +36,8 @@ struct Link {
   std::optional<KeyRemap> remap = std::nullopt;  // `wanted` has the new names
 
   std::string manifest_name() const {
-    return chain != 0 ? ManifestFolder(chain) + TimestampName(timestamp) : folder + "MANIFEST";
+    if (chain == 0) return folder + "MANIFEST";
+    return ManifestFolder(chain) + TimestampName(timestamp) + (partial ? kPartialSuffix : "");
   }
   // Requires: `loaded`, unless `chain` is set.
   bool full() const {
@@ -44,11 +45,15 @@ struct Link {
   }
 };
 
-// By timestamp, then by chain. The stores' backups are not loaded, because there can be many. Other
-// objects are ignored.
+// Not loaded.
+Link LinkInChain(const Archive& archive, uint64_t chain, uint64_t timestamp, bool partial);
+
+// By timestamp, then by chain. Backups in chain folders are not loaded, because there can be many.
+// Other objects are ignored.
 absl::StatusOr<std::vector<Link>> ListLinks(const Archive& archive);
 // The backups in the folder of one chain, by timestamp; not loaded.
-absl::StatusOr<std::vector<Link>> ListChain(const Archive& archive, uint64_t chain);
+absl::StatusOr<std::vector<Link>> ListChain(const Archive& archive, uint64_t chain,
+                                            bool with_partial = false);
 // Reads the manifests that are not loaded yet. A missing, corrupt, archived or undecryptable
 // manifest sets `damage`; the result is an error only if the target or the keys cannot be read.
 absl::Status LoadLinks(std::span<Link> links);

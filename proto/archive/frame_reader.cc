@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "proto/archive/segment_writer.h"
 #include "proto/foundation/encoding/codec.h"
 #include "proto/foundation/encoding/crc32c.h"
 
@@ -40,18 +41,21 @@ std::vector<KeyRange> StoredRanges(const Link& link, const KeyRange& range) {
 
 }  // namespace
 
-FrameReader::FrameReader(const Link& link, const KeyRange& range) : link_(link), range_(range) {
+FrameReader::FrameReader(const Link& link, const KeyRange& range, std::optional<int> only_segment)
+    : link_(link), range_(range) {
   const std::vector<KeyRange> stored = StoredRanges(link, range);
   const Manifest& manifest = link.manifest;
   if (link.chain == 0)
     AddObject(link.folder + "DATA", {manifest.data_key()}, manifest.bytes(), manifest.crc32c());
-  for (const auto& segment : manifest.segments()) {
+  for (int index = only_segment.value_or(0);
+       index < manifest.segments_size() && index == only_segment.value_or(index); ++index) {
+    const Segment& segment = manifest.segments(index);
     if (segment.bytes_size() != segment.crc32c_size())
       failed_ = absl::DataLossError(link.path + " is malformed");
     for (int i = 0; i < segment.bytes_size() && failed_.ok(); ++i) {
       auto has = [&segment, i](const KeyRange& keys) { return MayHaveKeys(segment, i, keys); };
       if (std::ranges::none_of(stored, has)) continue;
-      AddObject(absl::StrCat(DataFolder(link.chain), segment.name(), "-", i),
+      AddObject(DataFolder(link.chain) + ObjectName(segment, i),
                 {segment.data_key(), static_cast<uint64_t>(i)}, segment.bytes(i),
                 segment.crc32c(i));
     }

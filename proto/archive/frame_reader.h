@@ -18,8 +18,9 @@ namespace kvd::backup {
 class FrameReader {
  public:
   // Skips the objects without keys of `range` or of Link::wanted. `link` is loaded and intact, and
-  // outlives it.
-  FrameReader(const Link& link, const KeyRange& range);
+  // outlives it. With `only_segment`, it reads only the segment with this index.
+  FrameReader(const Link& link, const KeyRange& range,
+              std::optional<int> only_segment = std::nullopt);
 
   // Null at the end. No row of a corrupt frame is returned; frames that are missing or exchanged
   // may show only at the end of their object. Both are DATA_LOSS, and so is a missing object.

@@ -21,15 +21,6 @@ absl::Status CheckValue(std::string_view key, std::string_view value, uint32_t c
       absl::StrCat("the value of key ", Printable(key), " does not match its checksum"));
 }
 
-absl::Status CheckValues(const Rows& rows) {
-  absl::Status status;
-  for (const Row& row : rows.rows()) {
-    if (!row.deleted())
-      status.Update(CheckValue(row.key(), row.version().value(), row.version().crc32c()));
-  }
-  return status;
-}
-
 // The size of a length-delimited field whose number is below 16.
 size_t FieldBytes(size_t size) {
   return 1 + google::protobuf::io::CodedOutputStream::VarintSize64(size) + size;
@@ -47,14 +38,13 @@ std::string ContextOf(const FramePlace& place) {
 
 }  // namespace
 
-absl::StatusOr<PackedRows> PackRows(const Rows& rows) {
-  absl::Status intact = CheckValues(rows);
-  if (!intact.ok()) return intact;
-  if (rows.rows().empty()) return PackedRows();
-  std::string packed(RowCompressor().Compress(rows.SerializeAsString()));
-  bool etcd_leases = std::any_of(rows.rows().begin(), rows.rows().end(),
-                                 [](const Row& row) { return row.version().has_etcd_lease(); });
-  return PackedRows{std::move(packed), static_cast<uint64_t>(rows.rows_size()), etcd_leases};
+absl::Status CheckValues(const Rows& rows) {
+  absl::Status status;
+  for (const Row& row : rows.rows()) {
+    if (!row.deleted())
+      status.Update(CheckValue(row.key(), row.version().value(), row.version().crc32c()));
+  }
+  return status;
 }
 
 absl::Status AppendRow(std::string_view key, bool deleted, std::string_view value,

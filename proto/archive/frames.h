@@ -11,6 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "kvd/internal/v1/backup.pb.h"
+#include "proto/foundation/base/budget.h"
 
 struct ZSTD_CCtx_s;
 
@@ -22,14 +23,11 @@ using Row = v1::WatchEvent;
 inline constexpr size_t kFrameHeadBytes = 8;
 // Above the largest response of a store.
 inline constexpr size_t kFrameBytesMax = 64 << 20;
+// A writer ends a frame once its rows have this size.
+inline size_t FrameBytes() { return Budget(size_t{256} << 10, 2 << 10); }
 
-struct PackedRows {
-  std::string bytes;  // empty if there are no rows
-  uint64_t rows = 0;
-  bool etcd_leases = false;  // a row has a lease of etcd's API
-};
 // DATA_LOSS if a value does not match its checksum.
-absl::StatusOr<PackedRows> PackRows(const Rows& rows);
+absl::Status CheckValues(const Rows& rows);
 
 // Appends a row to a serialized BackupRows, without a copy of the value in a message. `version` has
 // all its other fields. DATA_LOSS if the value does not match its checksum.

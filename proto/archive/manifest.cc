@@ -31,6 +31,7 @@ absl::StatusOr<std::string> EncodeManifest(const Manifest& manifest, Keyring* ke
   envelope.set_cluster_id(manifest.cluster_id());
   envelope.set_timestamp(manifest.timestamp());
   if (manifest.has_history()) *envelope.mutable_history() = manifest.history();
+  envelope.set_pin(manifest.pin());
   envelope.set_wrapped_key(*wrapped);
   AppendEncrypted(key, kManifestContext, manifest.SerializeAsString(), envelope.mutable_sealed());
   return WithChecksum(envelope);

@@ -12,8 +12,6 @@
 namespace kvd::backup {
 
 using Manifest = internal::v1::BackupManifest;
-// One unencrypted file DATA. Released programs read this format.
-inline constexpr uint32_t kPlainFormat = 1;
 inline constexpr uint32_t kFormat = 2;
 
 // Encrypted if `keys` is not null: FAILED_PRECONDITION if it then has no key.
@@ -32,5 +30,7 @@ void AddContinuousJob(v1::JobSpec job, Manifest* manifest);
 v1::JobSpec AsRestoredJob(v1::JobSpec job);
 
 inline bool IsEncrypted(const Manifest& manifest) { return !manifest.wrapped_key().empty(); }
+// Whether kvctl has made the backup, and not the stores.
+inline bool IsLocal(const Manifest& manifest) { return !manifest.pin().empty(); }
 
 }  // namespace kvd::backup

@@ -11,7 +11,7 @@
 namespace kvd::backup {
 
 // Lets readers skip the objects that have no keys of `range`, and none that describe them: table
-// descriptors, leases, and the counters of locks. A local backup has only one object.
+// descriptors, leases, and the counters of locks.
 std::vector<Link> NarrowChain(std::vector<Link> chain, const KeyRange& range);
 // Likewise for these keys, and the counters of the locks that they may hold. Empty without keys.
 std::vector<Link> NarrowChainToLeasedKeys(std::vector<Link> chain, std::set<std::string> keys);

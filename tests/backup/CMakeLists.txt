@@ -7,5 +7,5 @@ kvd_python_tests(s3_store)
 set_property(TEST s3_store_test APPEND PROPERTY ENVIRONMENT KVD_BACKUP_TESTS=$<TARGET_FILE:backup_tests>)
 
 # Backups that real stores write: docs/internals/testing/testing-processes.md.
-kvd_python_tests(buckets corruption credentials disaster outage partial_restore rekey restore_leases restore_only rollback
-  schedule secrets slips store_restore targets views window)
+kvd_python_tests(buckets corruption credentials disaster local_chain outage partial_restore rekey restore_leases
+  restore_only rollback schedule secrets slips store_restore targets views window)

@@ -136,14 +136,14 @@ class Target(collections.abc.MutableMapping):
         return sorted(name for name in self if part in name)
 
     def chains(self):
-        """The timestamps of the full backups that the stores have begun."""
+        """The timestamps of the full backups that have begun."""
         return sorted({int(name[:20]) for name in self.names(".chain/")})
 
     def manifests(self):
-        return self.names("/manifests/") + self.names("/MANIFEST")
+        return self.names("/manifests/")
 
     def data(self):
-        return self.names("/data/") + self.names("/DATA")
+        return self.names("/data/")
 
     def flip_bit(self, name, position=0.5):
         content = bytearray(self[name])

@@ -91,7 +91,7 @@ void CheckPayload(std::string_view packed, const std::string& key) {
   KVD_CHECK(!RowsOfFile(frame, frame.substr(0, Crc32c(packed) % frame.size()), key).ok());
   if (unpacked == nullptr) return;
   KVD_CHECK(MessageDifferencer::Equals(*read, *unpacked->rows));
-  KVD_CHECK(PackRows(*read).value().rows == static_cast<uint64_t>(read->rows_size()));
+  KVD_CHECK(CheckValues(*read).ok());
 }
 
 // The input is read as a data file, as the payload of a frame, and as uncompressed rows.

@@ -94,9 +94,9 @@ class Background(unittest.TestCase):
         self.assertLess(self.metric("kvd_backup_age_seconds"), 3600)
 
         # Opening a FIFO blocks, as reading from a file server that hangs does.
-        stuck = hanging / next(failing.glob("*.backup")).name
-        stuck.mkdir(parents=True)
-        os.mkfifo(stuck / "MANIFEST")
+        stuck = hanging / next(failing.glob("*/manifests/*")).relative_to(failing)
+        stuck.parent.mkdir(parents=True)
+        os.mkfifo(stuck)
         create = [*self.cluster.kvctl(), "backup", "create"]
         processes = [self.cluster.spawn(*create, *words, stdout=subprocess.DEVNULL)
                      for words in ([hanging], [periodic, "--every-s", 1])]

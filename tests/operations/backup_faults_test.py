@@ -8,7 +8,7 @@ import unittest
 
 import grpc
 
-from backup_files import rows_of
+from backup_files import manifests_in, rows_of
 from rpc import Caller
 from stores import Cluster, run, until
 
@@ -61,7 +61,7 @@ class BackupFaults(unittest.TestCase):
             try:
                 for n in (1, 2, 3, 1):
                     made = pool.submit(source.json, "backup", "create", directory)
-                    until(lambda: made.done() or list(directory.glob("*.partial")))
+                    until(lambda: made.done() or list(directory.glob("*/manifests/*.partial")))
                     source.kill(n)
                     links += made.result()
                     source.start(n)
@@ -92,11 +92,12 @@ class BackupFaults(unittest.TestCase):
             request = fields | {"read": {"consistency": "SNAPSHOT", "timestamp": at}}
             return until(lambda: answers_unless_unavailable(source, method, request))
         after = None
-        for link, path in zip(links, sorted(directory.glob("*.backup")), strict=True):
+        for link, path in zip(links, manifests_in(directory), strict=True):
             rows, upto = rows_of(path), link["timestamp"]
             if after is None:
                 apply(rows)
             else:
+                rows = sorted(rows, key=lambda row: row.version.version)
                 changes = {at: list(some) for at, some in
                            itertools.groupby(rows, lambda row: row.version.version)}
                 self.assertEqual(list(changes), sorted(at for at in written if after < at <= upto))
@@ -119,7 +120,9 @@ class BackupFaults(unittest.TestCase):
         directory.mkdir()
         run("mount", "-t", "tmpfs", "-o", "size=1500k", "kvd-test", directory)
         source.callback(run, "umount", directory)
-        self.assertIn("No space left", source.ctl("backup", "create", directory, code=1))
+        # Several small segments are complete before the disk is full.
+        self.assertIn("No space left", run("env", "KVD_SMALL_BUDGETS=1", *source.kvctl(), "backup",
+                                           "create", directory, code=1))
         run("mount", "-o", "remount,size=50m", directory)
         partial, = source.json("backup", "list", directory)
         self.assertEqual(partial["kind"], "partial")

@@ -8,9 +8,21 @@ Rows = FACTORY.GetPrototype(POOL.FindMessageTypeByName("kvd.internal.v1.BackupRo
 Manifest = FACTORY.GetPrototype(POOL.FindMessageTypeByName("kvd.internal.v1.BackupManifest"))
 
 
+def manifests_in(directory):
+    """Of the complete backups, by timestamp."""
+    return sorted(path for path in directory.glob("*.chain/manifests/*") if not path.suffix)
+
+
+def data_files_of(link):
+    """`link` is the path of a manifest, here and below."""
+    return [link.parents[1] / "data" / f"{segment.name}-{n}"
+            for segment in Manifest.FromString(link.read_bytes()[4:]).segments
+            for n in range(len(segment.bytes))]
+
+
 def rows_of(link):
-    """The rows of the backup in the directory `link`, in the order of the file."""
-    data, frames = (link / "DATA").read_bytes(), []
+    """The rows of the backup, in the order of its files."""
+    data, frames = b"".join(file.read_bytes() for file in data_files_of(link)), []
     while data:
         end = 8 + int.from_bytes(data[:4], "big")
         frames.append(data[8:end])
@@ -31,8 +43,8 @@ def crc32c(data):
 
 @contextlib.contextmanager
 def edited_manifest(link):
-    """Yields the manifest of the backup in the directory `link`, and then saves it."""
-    manifest = Manifest.FromString((link / "MANIFEST").read_bytes()[4:])
+    """Yields the manifest, and then saves it."""
+    manifest = Manifest.FromString(link.read_bytes()[4:])
     yield manifest
     message = manifest.SerializeToString()
-    (link / "MANIFEST").write_bytes(crc32c(message).to_bytes(4, "big") + message)
+    link.write_bytes(crc32c(message).to_bytes(4, "big") + message)

@@ -13,7 +13,7 @@ import unittest
 
 import grpc
 
-from backup_files import edited_manifest
+from backup_files import data_files_of, edited_manifest, manifests_in
 from rpc import FACTORY, POOL, Caller
 from stores import BIN, Cluster, run, until
 
@@ -62,7 +62,7 @@ class BackupCase(unittest.TestCase):
         self.directory = cluster.home / self.id()
 
     def links(self):
-        return sorted(self.directory.glob("*.backup"))
+        return manifests_in(self.directory)
 
     def create(self, kind, note=""):
         """Makes exactly one backup, of this kind, and returns its timestamp."""
@@ -151,8 +151,8 @@ class OneStore(BackupCase):
         self.create("full")
         for corrupt in (flip, lambda file: file.write_bytes(b""), lambda file: file.unlink()):
             self.create("incremental")
-            corrupt(self.links()[-2] / "DATA")
-            self.create("full", "DATA")
+            corrupt(data_files_of(self.links()[-2])[0])
+            self.create("full", "/data/")
         self.expect_exact_restore()
 
     def test_a_partial_backup_is_resumed_only_on_its_base(self):
@@ -161,7 +161,7 @@ class OneStore(BackupCase):
         self.interrupt_newest()
         self.assertIn("resuming", self.ctl("backup", "create", self.directory, code=None))
         self.interrupt_newest()
-        shutil.rmtree(self.links()[-1])
+        self.links()[-1].unlink()
         self.create("incremental", "dropping")
         self.ctl("backup", "verify", self.directory)
 
@@ -187,7 +187,7 @@ class OneStore(BackupCase):
             context.abort(grpc.StatusCode.UNAVAILABLE, "the store is stopping")
         output = self.create_through(watch, 120_000, code=None)
         self.assertRegex(output, "(?s) full .*making a full backup: .* rollback")
-        self.assertEqual(len(list(self.directory.glob("*.*"))), 2)
+        self.assertEqual(len(list(self.directory.glob("*/manifests/*"))), 2)
 
     def test_without_marks_a_chain_is_extended_only_under_its_pin(self):
         def create(*flags):

@@ -1,9 +1,9 @@
 """What a backup holds, and what a restore makes of it."""
 import random
-import shutil
 import subprocess
 import unittest
 
+from backup_files import manifests_in
 from rpc import Caller, as_user
 from stores import Cluster, until
 
@@ -75,7 +75,7 @@ class Backup(unittest.TestCase):
         def expect_refusal():
             ctl("backup", "verify", self.directory, code=6)
             ctl("restore", self.directory, "--replace", code=6)
-        files = sorted(self.directory.glob("*/*"))
+        files = sorted(self.directory.glob("*/*/*"))
         self.assertEqual(len(files), 6)
         for file in files:
             good = file.read_bytes()
@@ -86,7 +86,7 @@ class Backup(unittest.TestCase):
             expect_refusal()
             file.write_bytes(good)
         ctl("backup", "verify", self.directory)
-        shutil.rmtree(files[2].parent)
+        manifests_in(self.directory)[1].unlink()
         expect_refusal()
         ctl("get", "newer")
         self.assertEqual(self.create()["kind"], "full")
@@ -102,7 +102,7 @@ class Backup(unittest.TestCase):
         self.directory.mkdir()
         source.spawn(*source.kvctl(), "backup", "create", self.directory, "--every-s", 1,
                      stdout=subprocess.DEVNULL)
-        until(lambda: list(self.directory.glob("*.backup")))
+        until(lambda: manifests_in(self.directory))
         source.kill(1)
         source.start(1)
         source.ctl("put", "k", "v")

@@ -5,7 +5,7 @@ import shutil
 import unittest
 import unittest.mock
 
-from backup_files import edited_manifest
+from backup_files import edited_manifest, manifests_in
 from rpc import Caller
 from stores import Cluster
 
@@ -86,7 +86,7 @@ class Restore(unittest.TestCase):
         self.restore(*flags, "--at", good)
         self.target.ctl("get", mark, code=1)
         self.assertIn("its parent directory", self.target.ctl(
-            "restore", next(self.directory.glob("*.backup")), code=2))
+            "restore", next(self.directory.glob("*.chain")), code=2))
 
     def test_a_backup_to_a_missing_directory_counts_as_failed(self):
         self.directory.symlink_to("missing")
@@ -130,7 +130,7 @@ class Restore(unittest.TestCase):
 
     def test_a_setting_that_the_target_rejects_is_found_first(self):
         self.create()
-        with edited_manifest(next(self.directory.glob("*.backup"))) as manifest:
+        with edited_manifest(manifests_in(self.directory)[0]) as manifest:
             manifest.settings["replicas"] = 1000
         self.expect_refusal("replicas to 1000", "--replace")
 

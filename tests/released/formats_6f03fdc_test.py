@@ -50,6 +50,17 @@ class Formats(unittest.TestCase):
                 cluster.ctl("restore", self.files / name, *key)
                 self.assert_has_all_keys(cluster)
 
+    def test_a_directory_of_local_backups_is_continued_and_pruned(self):
+        self.unpack("stores.tar.xz")
+        cluster, directory = start_released_stores(self, 27500), self.files / "backups"
+        released = cluster.json("backup", "list", directory)
+        made = [cluster.json("backup", "create", directory)[0] for _ in range(2)]
+        self.assertEqual([link["kind"] for link in made], ["full", "incremental"])
+        self.assertEqual(cluster.json("backup", "verify", directory), released + made)
+        cluster.ctl("restore", directory, "--at", released[-1]["timestamp"], "--replace",
+                    "--dry-run")
+        self.assertEqual(cluster.json("backup", "prune", directory, "--keep", 1), made)
+
     def test_python_programs_with_both_packages(self):
         self.unpack("python.tar.xz")
         for root in self.files, SOURCE:

@@ -174,7 +174,7 @@ void ShowLinks(const Context& context, const std::vector<backup::Link>& links) {
     rows.push_back({absl::StrCat(link.timestamp), time, kind, absl::StrCat(link.manifest.rows()),
                     HumanBytes(link.manifest.bytes())});
     if (!context.json()) continue;
-    bool encrypted = backup::IsEncrypted(link.manifest) || !link.manifest.data_key().empty();
+    bool encrypted = backup::IsEncrypted(link.manifest);
     std::cout << "{" << JsonNumber("timestamp", link.timestamp) << ", \"time\": \"" << time
               << "\", \"kind\": \"" << kind << "\", \"rows\": " << link.manifest.rows()
               << ", \"bytes\": " << link.manifest.bytes()

@@ -71,7 +71,9 @@ void WarnOfDeletions(const backup::Archive& archive, const v1::BackupSchedule& s
       backup::SplitIntoChains(backup::ListLinks(archive).value_or(std::vector<backup::Link>()));
   if (!chains.empty()) chains.pop_back();
   std::erase_if(chains, [&](const auto& chain) {
-    return chain[0].chain == 0 || chain.back().timestamp + age >= now;
+    if (chain[0].chain == 0 || chain.back().timestamp + age >= now) return true;
+    backup::Link full = chain[0];
+    return backup::LoadLinks({&full, 1}).ok() && backup::IsLocal(full.manifest);
   });
   if (chains.empty()) return;
   PrintBackupNote(absl::StrCat("warning: --keep is now ", schedule.keep_s(),

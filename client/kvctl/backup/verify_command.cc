@@ -65,7 +65,7 @@ void ReportVerification(const BackupTarget& target, client::AnyStore* stores, ui
 uint64_t ChainAt(const std::vector<backup::Link>& links, uint64_t at) {
   uint64_t chain = 0;
   for (const backup::Link& link : links) {
-    if (link.chain <= at) chain = std::max(chain, link.chain);
+    if (link.chain <= at && !link.partial) chain = std::max(chain, link.chain);
   }
   return chain;
 }
@@ -142,7 +142,7 @@ void VerifyHashes(const Context& context, const BackupTarget& target, const Veri
   absl::Status listed = target.CheckHasNewest(links, newest);
   auto chain = listed.ok() ? backup::ChainTo(links, at) : listed;
   if (chain.ok() && !words.at) at = chain->back().timestamp;
-  const backup::ChainHold hold(chain.ok() ? chain->front() : backup::Link());
+  const backup::ChainHold hold(chain.ok() ? chain->front() : backup::Link(), target.remote());
   auto done = chain.ok() ? backup::VerifyDeeply(*chain, at, target.remote() ? target.name() : "",
                                                 tasks.get())
                          : chain.status();

@@ -172,7 +172,7 @@ void ListOmissions(const backup::Manifest& saved, bool records, client::AnyStore
   for (const v1::BackupSchedule& schedule : MissingSchedules(saved, live))
     PrintBackupNote(absl::StrCat("not restored: backup schedule ", Escape(schedule.target()), " ",
                                  ScheduleText(schedule)));
-  if (records && saved.schedules().empty() && !saved.segments().empty() && live.schedules().empty())
+  if (records && saved.schedules().empty() && !backup::IsLocal(saved) && live.schedules().empty())
     PrintBackupNote("this cluster makes no backups: see kvctl backup schedule");
 }
 

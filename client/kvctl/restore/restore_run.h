@@ -63,7 +63,7 @@ class RestoreRun {
   const RestoreWords& words_;
   const RestoreSelection& selected_;
   const std::vector<backup::Link>& chain_ = selected_.chain;
-  backup::ChainHold hold_{chain_.front()};
+  backup::ChainHold hold_{chain_.front(), !selected_.target.empty()};
   client::AnyStore stores_ = context_.stores();
   backup::EtcdLeases etcd_leases_{&stores_, context_.addresses.size()};
   TransferProgress progress_{"restored", 0};

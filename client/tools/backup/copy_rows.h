@@ -1,4 +1,4 @@
-// Copies the rows of a backup from the cluster into its file. For a full one the leaders of the
+// Copies the rows of a backup from the cluster into its segments. For a full one the leaders of the
 // groups stream their parts at the same time.
 #pragma once
 
@@ -8,7 +8,7 @@
 
 namespace kvd::backup {
 
-// Goes on where the link's manifest says, and saves that every 2 s and at the end. Calls
+// Continues at the position in the link's manifest, and saves the progress every few seconds. Calls
 // `renew_pin` once a minute.
 absl::Status CopyRows(client::AnyStore* stores, const CreateOptions& options,
                       const std::function<void()>& renew_pin, Link* link);

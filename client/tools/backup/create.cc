@@ -8,11 +8,11 @@
 #include "client/tools/backup/cluster_records.h"
 #include "client/tools/backup/copy_rows.h"
 #include "client/tools/backup/history.h"
+#include "client/tools/backup/partial_backup.h"
 #include "client/tools/backup/report.h"
 #include "client/tools/backup/source.h"
 #include "kvd/v1/cluster.grpc.pb.h"
 #include "kvd/v1/standby.grpc.pb.h"
-#include "proto/archive/cipher.h"
 
 namespace kvd::backup {
 namespace {
@@ -50,7 +50,12 @@ class Creation {
     auto links = ListLinks(options_.archive);
     if (!links.ok()) return links.status();
     links_ = *std::move(links);
-    if (std::any_of(links_.begin(), links_.end(), [](const Link& l) { return l.chain != 0; })) {
+    // The marker identifies the stores' backups even if their manifests cannot be decrypted.
+    bool of_stores = options_.archive.objects->Get(kMarkerName, 0, 1).ok();
+    if (absl::Status loaded = LoadLinks(links_); !loaded.ok()) return loaded;
+    if (std::ranges::any_of(links_, [of_stores](const Link& link) {
+          return link.chain != 0 && (link.damage.ok() ? !IsLocal(link.manifest) : of_stores);
+        })) {
       return absl::FailedPreconditionError(options_.directory +
                                            " holds backups that the stores wrote: name it as "
                                            "file:///PATH, or use another directory");
@@ -82,7 +87,12 @@ class Creation {
     options_.note(absl::StrCat("making a full backup: ", reason));
   }
 
-  absl::Status CheckEncryption(const Link& link) const {
+  // Whether new segments can be added to the link's chain.
+  absl::Status CheckFormat(const Link& link) const {
+    if (link.chain == 0) {
+      return absl::FailedPreconditionError(
+          absl::StrCat("backup ", link.timestamp, " has the layout of an older kvctl"));
+    }
     if (IsEncrypted(link.manifest) == encrypts_) return absl::OkStatus();
     return absl::FailedPreconditionError(
         absl::StrCat("backup ", link.timestamp, " is not encrypted"));
@@ -93,7 +103,7 @@ class Creation {
     auto chain = ChainTo(links_, 0);
     if (!chain.ok()) return chain.status();
     absl::Status status = history.CheckIncludes(chain->back());
-    if (status.ok()) status = CheckEncryption(chain->back());
+    if (status.ok()) status = CheckFormat(chain->back());
     if (status.ok()) status = options_.checker->Check(*chain);
     if (!status.ok()) return status;
     return chain->back();
@@ -102,7 +112,7 @@ class Creation {
   absl::Status CheckResumable(const Link& link, const History& history) const {
     if (!link.damage.ok()) return link.damage;
     absl::Status included = history.CheckIncludes(link);
-    included.Update(CheckEncryption(link));
+    included.Update(CheckFormat(link));
     if (!included.ok()) return included;
     if (!link.full()) {
       if (options_.full) return absl::CancelledError("it is incremental, and --full was given");
@@ -112,7 +122,7 @@ class Creation {
         return absl::DataLossError(
             absl::StrCat("it follows the backup ", link.manifest.after(), ", which is missing"));
     }
-    return options_.checker->CheckRows(link);
+    return options_.checker->Check({link});
   }
 
   absl::Status Resume(Link* link) {
@@ -122,11 +132,12 @@ class Creation {
     if (status.ok()) {
       options_.note(
           absl::StrCat("resuming ", link->path, " after ", link->manifest.rows(), " rows"));
-      status = Fill(link);
+      status = DeleteUnfinishedSegments(*link);
+      if (status.ok()) status = Fill(link);
       if (!absl::IsOutOfRange(status)) return status;
     }
     options_.note(absl::StrCat("dropping ", link->path, ": ", status.message()));
-    return RemoveFolder(options_.archive.objects.get(), link->folder);
+    return DiscardLink(*link);
   }
 
   // The timestamp of the backup that the new one can follow; 0: it has to be full.
@@ -191,8 +202,7 @@ class Creation {
     auto timestamp = now.ok() ? ChooseTimestamp(*now) : now;
     if (!timestamp.ok()) return timestamp.status();
     Manifest manifest;
-    manifest.set_format(encrypts_ ? kFormat : kPlainFormat);
-    if (encrypts_) manifest.set_data_key(RandomKey());
+    manifest.set_format(kFormat);
     if (after == 0) manifest.add_hashes();
     manifest.set_cluster_id(cluster_);
     manifest.set_pin(pin_);
@@ -208,12 +218,11 @@ class Creation {
       range.set_start((*parts)[i].start());
       range.set_end((*parts)[i].end());
     }
-    auto link = BeginLink(options_.archive, manifest);
+    auto link =
+        BeginLink(options_.archive, after == 0 ? *timestamp : NewestComplete()->chain, manifest);
     if (!link.ok()) return link.status();
     absl::Status filled = Fill(&*link);
-    absl::Status removed = absl::IsOutOfRange(filled)
-                               ? RemoveFolder(options_.archive.objects.get(), link->folder)
-                               : absl::OkStatus();
+    absl::Status removed = absl::IsOutOfRange(filled) ? DiscardLink(*link) : absl::OkStatus();
     return removed.ok() ? filled : removed;
   }
 

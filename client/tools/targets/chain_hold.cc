@@ -12,8 +12,9 @@ uint64_t WallTimestamp() {
   return TimestampFromMillis(static_cast<uint64_t>(millis)).value();
 }
 
-ChainHold::ChainHold(const Link& link) : archive_(link.archive), chain_(link.chain) {
-  if (chain_ == 0) return;
+ChainHold::ChainHold(const Link& link, bool remote) : archive_(link.archive), chain_(link.chain) {
+  // A lock protects a local backup, whose directory may be read-only.
+  if (chain_ == 0 || (!remote && IsLocal(link.manifest))) return;
   status_ = Renew();
   renewer_ = std::async(std::launch::async, [this, stop = stop_.get_future()] {
     while (stop.wait_for(std::chrono::milliseconds(kHoldRenewalMillis)) ==

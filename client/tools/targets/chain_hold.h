@@ -12,7 +12,8 @@ namespace kvd::backup {
 class ChainHold {
  public:
   // Holds the link's chain until it is destroyed. Does nothing for a local backup.
-  explicit ChainHold(const Link& link);
+  // `remote`: the link is read through the stores.
+  ChainHold(const Link& link, bool remote);
   ~ChainHold() { Release(); }
   ChainHold(const ChainHold&) = delete;
   ChainHold& operator=(const ChainHold&) = delete;

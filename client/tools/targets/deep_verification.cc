@@ -22,7 +22,7 @@ constexpr uint64_t kHashPinSeconds = 60;
 absl::StatusOr<bool> IsOfThisHistory(const Link& link, client::AnyStore* stores) {
   auto history = History::Fetch(stores, link.manifest.pin());
   if (!history.ok()) return history.status();
-  if (link.chain == 0) return history->CheckIncludes(link).ok();
+  if (IsLocal(link.manifest)) return history->CheckIncludes(link).ok();
   return history->record().nonce() == link.manifest.history().nonce() &&
          history->record().recovered_at() == link.manifest.history().recovered_at();
 }
@@ -159,7 +159,7 @@ absl::StatusOr<DeepVerification> VerifyDeeply(const std::vector<Link>& chain, ui
   absl::StatusOr<bool> own = IsOfThisHistory(chain.back(), tasks->stores());
   if (!own.ok()) return own.status();
   absl::StatusOr<DeepVerification> done = CompareChain(chain, at, target, *own, tasks);
-  if (!absl::IsDataLoss(done.status()) || !*own || chain.back().chain == 0) return done;
+  if (!absl::IsDataLoss(done.status()) || !*own || IsLocal(chain.back().manifest)) return done;
   // A backup of a history that was rolled back differs from the cluster without being defective.
   own = IsRecorded(chain.back(), tasks->stores());
   if (!own.ok() || *own) return done;

@@ -60,8 +60,12 @@ bool LoadPlan::is_efficient() const {
   const uint64_t total = std::reduce(bytes_.begin(), bytes_.end());
   const uint64_t passes = parts_ + (total - bytes_[0]) * kExpansion / kRestorePassBytes;
   uint64_t pass_bytes = 0;
-  for (const Link& link : chain_)
-    pass_bytes += std::min<uint64_t>(link.manifest.bytes(), kTypicalObjectBytes);
+  for (const Link& link : chain_) {
+    // The segments of a local incremental backup overlap.
+    const auto objects = static_cast<uint64_t>(
+        IsLocal(link.manifest) && !link.full() ? link.manifest.segments_size() : 1);
+    pass_bytes += std::min<uint64_t>(link.manifest.bytes(), objects * kTypicalObjectBytes);
+  }
   return (passes - 1) * pass_bytes <= 4 * total + (uint64_t{1} << 30);
 }
 

@@ -116,7 +116,8 @@ absl::StatusOr<std::vector<Link>> PruneLinks(const Archive& archive, const std::
   std::set<std::string> spared;
   for (auto link = links.rbegin(); link != links.rend() && (link->partial || !is_kept(*link));
        ++link) {
-    if (link->chain != 0 && spared.insert(link->folder).second) ahead.push_back(*link);
+    if (link->chain != 0 && !link->partial && spared.insert(link->folder).second)
+      ahead.push_back(*link);
   }
   // The listing also has the chains without a manifest, which an interruption has left.
   auto folders = archive.objects->List("", "");

@@ -13,7 +13,7 @@ size_t MemoryOfChange(const Row& row) {
 }  // namespace
 
 absl::StatusOr<uint64_t> ChainMerger::ReadFrame(const Link& link) {
-  if (!reader_) reader_.emplace(link, pass_);
+  if (!reader_) reader_.emplace(link, pass_, segment_);
   // PeekRow stops within a frame only at the end of the pass.
   if (frame_ != nullptr && row_ < frame_->rows->rows_size()) {
     if (!reader_->pending_failure().ok()) return reader_->pending_failure();
@@ -26,6 +26,8 @@ absl::StatusOr<uint64_t> ChainMerger::ReadFrame(const Link& link) {
   row_ = 0;
   if (frame_ != nullptr) return frame_->stored_bytes;
   reader_.reset();
+  if (++segment_ < link.manifest.segments_size()) return 0;
+  segment_ = 0;
   ++link_;
   return 0;
 }

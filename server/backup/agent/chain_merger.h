@@ -1,4 +1,4 @@
-// Reads the keys that are live at a timestamp from a chain that the stores have written, in key
+// Reads the keys that are live at a timestamp from a chain of segments, in key
 // order. Blocks; used by one thread at a time.
 //
 // The last change of each key is kept in memory while the full backup is read. If the changes do
@@ -29,7 +29,8 @@ class ChainMerger {
   bool done() const { return done_; }
 
  private:
-  // Resets reader_ at the end of the pass.
+  // Continues with the next segment at the end of the pass: the segments of an incremental backup
+  // can overlap.
   absl::StatusOr<uint64_t> ReadFrame(const Link& link);
   // The next row of the frame that is in the pass; null if there is none.
   const Row* PeekRow();
@@ -42,6 +43,7 @@ class ChainMerger {
   const Visit visit_;
   KeyRange pass_;
   size_t link_ = 1;  // in chain_; its size stands for the full backup, which is read last
+  int segment_ = 0;  // of that link
   std::optional<FrameReader> reader_;
   std::unique_ptr<UnpackedFrame> frame_;
   int row_ = 0;

@@ -35,10 +35,8 @@ ScanTask::ScanTask(Loop* loop, const LocalReplicas* replicas, const TaskRequest&
       began_(loop->Now()),
       advanced_at_(began_) {
   part_ = request.has_copy() ? request.copy().part() : request.hash().part();
-  if (!request.has_copy()) return;
-  writer_.emplace(std::move(archive), request.copy(),
-                  absl::StrCat(TimestampName(at_.value()), "-",
-                               absl::Hex(loop->random().Next(), absl::kZeroPad16)));
+  if (request.has_copy())
+    writer_.emplace(std::move(archive), request.copy(), loop->random().Next());
 }
 
 KeyRange ScanTask::Remaining() const {

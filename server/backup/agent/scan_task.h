@@ -7,7 +7,7 @@
 
 #include "proto/foundation/runtime/loop.h"
 #include "server/backup/agent/local_replicas.h"
-#include "server/backup/agent/segment_writer.h"
+#include "server/backup/agent/part_writer.h"
 #include "server/backup/agent/task.h"
 
 namespace kvd::backup {
@@ -33,7 +33,7 @@ class ScanTask : public Task {
   const uint64_t step_bytes_;
   const MonotonicTime began_;
   internal::v1::BackupPart& part_ = *result_.mutable_part();
-  std::optional<SegmentWriter> writer_;
+  std::optional<PartWriter> writer_;
   std::optional<ReplicaView> view_;
   std::optional<ReplicaView::Source> unconfirmed_;
   MonotonicTime advanced_at_;

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "absl/strings/str_cat.h"
+#include "proto/archive/segment_writer.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/foundation/encoding/utf8.h"
 #include "server/backup/agent/target_claim.h"
@@ -32,7 +32,7 @@ absl::Status SurveyTask::CheckLink(const std::vector<std::string>& objects, Link
   absl::Status loaded = LoadLinks({link, 1});
   for (const auto& segment : link->manifest.segments()) {
     for (int i = 0; i < segment.bytes_size() && link->damage.ok(); ++i) {
-      const std::string name = absl::StrCat(segment.name(), "-", i);
+      const std::string name = ObjectName(segment, i);
       if (!std::ranges::binary_search(objects, name))
         link->damage = absl::DataLossError(
             archive_.objects->PathOf(DataFolder(link->chain) + name) + " is missing");

@@ -35,13 +35,24 @@ absl::StatusOr<bool> HasObjects(ObjectStore* objects, const std::string& folder)
   return false;
 }
 
-// False if the chain is empty, or is known to belong to another cluster.
+// False if the chain is empty, or is known to be a local backup or to belong to another cluster.
 absl::StatusOr<bool> IsOwnChain(ObjectStore* objects, uint64_t chain, uint64_t cluster_id) {
   auto bytes = ReadObject(objects, ManifestFolder(chain) + TimestampName(chain));
   if (absl::IsNotFound(bytes.status())) return HasObjects(objects, ChainFolder(chain));
   if (!bytes.ok() && !IsArchived(bytes.status())) return bytes.status();
   absl::StatusOr<Manifest> full = DecodeEnvelope(bytes.value_or(""), "");
-  return !full.ok() || full->cluster_id() == cluster_id;
+  return !full.ok() || (full->cluster_id() == cluster_id && !IsLocal(*full));
+}
+
+// A hold must not create a chain's folder again, which would hide a missing mount or a deletion.
+absl::Status PutForClient(ObjectStore* objects, const TaskRequest::Put& put) {
+  const std::string folder = put.name().substr(0, put.name().find('/') + 1);
+  if (put.name().starts_with(HoldFolder(TimestampIn(folder, kChainSuffix)))) {
+    auto entries = objects->List(folder, "");
+    if (!entries.ok()) return entries.status();
+    if (entries->empty()) return absl::NotFoundError(objects->PathOf(folder) + " is missing");
+  }
+  return objects->Put(put.name(), put.data());
 }
 
 }  // namespace
@@ -70,7 +81,7 @@ absl::Status TargetTask::Run() {
     case TaskRequest::kGet:
       return SetData(
           objects->Get(request_.get().name(), request_.get().offset(), request_.get().length()));
-    case TaskRequest::kPut: return objects->Put(request_.put().name(), request_.put().data());
+    case TaskRequest::kPut: return PutForClient(objects, request_.put());
     case TaskRequest::kErase:
       return objects->Delete({request_.erase().names().begin(), request_.erase().names().end()});
     case TaskRequest::kGetKeyId: return SetData(archive_.keys->KeyId());

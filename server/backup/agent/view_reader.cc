@@ -21,7 +21,7 @@ ViewReader::ViewReader(const ReplicaView& view, uint64_t bytes_max, Hash* hash, 
     : view_(view),
       reader_(view.state.get(), view.source.group, view.overlay),
       bytes_max_(bytes_max),
-      frame_bytes_(Budget(size_t{256} << 10, 2 << 10)),
+      frame_bytes_(FrameBytes()),
       hash_(hash),
       take_(std::move(take)) {}
 

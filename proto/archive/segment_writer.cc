@@ -1,4 +1,4 @@
-#include "server/backup/agent/segment_writer.h"
+#include "proto/archive/segment_writer.h"
 
 #include <google/protobuf/io/coded_stream.h>
 
@@ -7,7 +7,6 @@
 #include "proto/foundation/base/budget.h"
 #include "proto/foundation/base/check.h"
 #include "proto/foundation/encoding/crc32c.h"
-#include "server/backup/agent/target_claim.h"
 
 namespace kvd::backup {
 namespace {
@@ -28,15 +27,11 @@ std::string FirstKeyOf(std::string_view rows) {
 
 }  // namespace
 
-SegmentWriter::SegmentWriter(Archive archive, const TaskRequest::Copy& copy,
-                             const std::string& name)
-    : archive_(std::move(archive)), chain_(copy.chain()) {
-  index_.set_timestamp(copy.timestamp());
-  index_.set_previous_index(copy.part().index_name());
-  segment_.set_name(name);
-  *segment_.mutable_keys() = copy.part().keys();
-  if (!copy.part().next_key().empty()) segment_.mutable_keys()->set_start(copy.part().next_key());
-  if (chain_.encrypted()) segment_.set_data_key(RandomKey());
+SegmentWriter::SegmentWriter(std::shared_ptr<ObjectStore> objects, const Options& options)
+    : objects_(std::move(objects)), folder_(DataFolder(options.chain)) {
+  segment_.set_name(
+      absl::StrCat(SegmentPrefix(options.timestamp), absl::Hex(options.random, absl::kZeroPad16)));
+  if (options.encrypted) segment_.set_data_key(RandomKey());
 }
 
 absl::Status SegmentWriter::Add(std::string_view rows) {
@@ -53,30 +48,19 @@ absl::Status SegmentWriter::Add(std::string_view rows) {
 
 absl::Status SegmentWriter::WriteObject() {
   if (buffer_.empty()) return absl::OkStatus();
-  absl::Status status = segment_.bytes().empty() ? CheckTarget(archive_, chain_) : absl::OkStatus();
-  std::string name =
-      absl::StrCat(DataFolder(chain_.id()), segment_.name(), "-", segment_.bytes_size());
-  if (status.ok()) status = archive_.objects->Put(name, buffer_);
+  absl::Status status =
+      objects_->Put(folder_ + ObjectName(segment_, segment_.bytes_size()), buffer_);
   segment_.add_bytes(buffer_.size());
   segment_.add_crc32c(Crc32c(buffer_));
   buffer_.clear();
   return status;
 }
 
-absl::Status SegmentWriter::Close(internal::v1::BackupPart* part) {
-  absl::Status written = WriteObject();
-  if (!written.ok() || segment_.bytes().empty()) return written;
-  if (!part->done()) segment_.mutable_keys()->set_end(part->next_key() + '\0');
-  *index_.add_segments() = segment_;
-  auto index = EncodeManifest(index_, chain_.encrypted() ? archive_.keys.get() : nullptr);
-  if (!index.ok()) return index.status();
-  if (part->done()) {
-    part->set_index(*index);
-    part->clear_index_name();
-    return absl::OkStatus();
-  }
-  part->set_index_name(absl::StrCat(ChainFolder(chain_.id()), "indexes/", segment_.name()));
-  return archive_.objects->Put(part->index_name(), *index);
+absl::StatusOr<Segment> SegmentWriter::Close(const KeyRange& keys) {
+  if (absl::Status written = WriteObject(); !written.ok()) return written;
+  segment_.mutable_keys()->set_start(keys.start);
+  segment_.mutable_keys()->set_end(keys.end);
+  return segment_;
 }
 
 }  // namespace kvd::backup
