@@ -3,6 +3,7 @@ import subprocess
 import threading
 from unittest import mock
 
+from rpc import Caller
 from s3_mock import S3Error
 from stores import until
 from targets import Bucket, TargetTest, new_key, write_keys
@@ -44,6 +45,23 @@ class Window(TargetTest):
         self.assertEqual(self.backup("verify").returncode, 0)
         self.await_problems()
         self.assertEqual(int(self.window()["oldest"]), old)
+
+    def test_the_window_is_empty_while_no_store_has_the_key(self):
+        oldest = self.window()["oldest"]
+        self.backup("pause")
+        self.use_keys(new_key())
+        Caller(self.cluster.address()).call("Backups.ChangeSchedule", survey=str(self.target))
+        self.await_problems("backup-paused", "backup-unrestorable")
+        self.assertFalse(self.window().get("intervals"))
+        self.use_keys(self.key)
+        self.backup("verify")
+        self.await_problems("backup-paused")
+        self.assertEqual(self.window()["oldest"], oldest)
+
+    def test_a_hold_does_not_create_a_missing_chain(self):
+        hold = {"name": f"{1:020}.chain/holds/{2:020}"}
+        self.assertEqual(Caller(self.cluster.address()).code(
+            "BackupTasks.Run", id=1, target=str(self.target), put=hold), "NOT_FOUND")
 
     def test_a_defect_that_verify_finds_is_a_gap_until_it_is_pruned(self):
         for _ in range(2):
