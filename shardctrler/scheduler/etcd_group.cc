@@ -1,5 +1,6 @@
 #include "shardctrler/scheduler/etcd_group.h"
 
+#include <algorithm>
 #include <iterator>
 
 #include "absl/strings/str_cat.h"
@@ -10,6 +11,10 @@ namespace kvd::shardctrler {
 namespace {
 
 constexpr char kEtcdReason[] = "etcd's keyspace gets a group of its own";
+
+size_t KeyspaceVoters(const State& state, const Placement& placement) {
+  return VotersFor(state.settings()[Setting::kReplicas], placement.staying());
+}
 
 std::optional<Operation> OnShard(const Shard& shard, Operation operation) {
   if (shard.operation) return std::nullopt;
@@ -33,7 +38,12 @@ std::optional<Operation> ToEmptyGroup(const State& state, const View& view, cons
     return OnShard(shard, {.kind = OperationKind::kMove, .to = id});
   }
   Operation create{.kind = OperationKind::kCreateGroup, .reason = kEtcdReason};
-  for (StoreId store : StoresForGroup(state, view)) create.added.push_back({ReplicaId(), store});
+  // A standby cannot copy anything until the group exists. With a majority of its replicas, the
+  // group is as durable as the others while a store is down.
+  Placement placement(state, view);
+  const size_t replicas = std::min(KeyspaceVoters(state, placement), placement.usable().size());
+  for (StoreId store : placement.PlaceGroup(replicas, state.groups().size()))
+    create.added.push_back({ReplicaId(), store});
   if (create.added.empty()) return std::nullopt;
   return create;
 }
@@ -42,7 +52,7 @@ std::optional<Operation> ToEmptyGroup(const State& state, const View& view, cons
 
 absl::Status CheckStoresForKeyspace(const State& state, const View& view) {
   Placement placement(state, view);
-  size_t wanted = VotersFor(state.settings()[Setting::kReplicas], placement.staying());
+  size_t wanted = KeyspaceVoters(state, placement) / 2 + 1;
   if (placement.usable().size() >= wanted) return absl::OkStatus();
   return absl::FailedPreconditionError(absl::StrCat(
       "a new keyspace needs ", wanted, " stores that are up and have free space, and there are ",

@@ -9,7 +9,7 @@
 
 namespace kvd::shardctrler {
 
-// FAILED_PRECONDITION if a new group would have fewer replicas than the cluster should give it.
+// FAILED_PRECONDITION if a new group would lack a majority of the replicas that it should have.
 absl::Status CheckStoresForKeyspace(const State& state, const View& view);
 
 // The range of the keyspace that gets a group next, if one can.
