@@ -6,11 +6,27 @@
 #include "proto/types/timestamp_text.h"
 
 namespace kvd::health {
+namespace {
+
+Trouble TroubleOfRestore(const v1::IncompleteRestore& restore) {
+  const char* state =
+      restore.error().empty()
+          ? (restore.running() ? "is running" : "is running in kvctl, or was interrupted")
+          : (restore.running() ? "is delayed: " : "has failed: ");
+  return MakeTrouble(
+      TroubleKind::kRestoreIncomplete, {.name = restore.target()},
+      absl::StrCat("the restore of the cluster from ", restore.target(), ", which began at ",
+                   TimeText(Timestamp(restore.began())), ", ", state, restore.error()));
+}
+
+}  // namespace
 
 std::vector<Trouble> TroublesOf(const v1::ListSchedulesResponse& schedules, uint64_t stall_s) {
   // A fail-over, or a restart of the target, takes less.
   constexpr uint64_t kFailingSecondsMin = 10;
   std::vector<Trouble> out;
+  if (schedules.has_incomplete_restore())
+    out.push_back(TroubleOfRestore(schedules.incomplete_restore()));
   for (const v1::BackupScheduleStatus& status : schedules.schedules()) {
     const v1::BackupSchedule& schedule = status.schedule();
     const Timestamp restorable(status.restorable());

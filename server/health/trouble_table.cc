@@ -229,11 +229,21 @@ constexpr std::array<TroubleInfo, kTroubleKinds> kTable = {{
      "overwrites free no disk space; after that it must copy all keys again. Repair the standby, "
      "or remove it with kvctl standby forget.",
      "kvctl standby status", "5m", ""},
+    {Kind::kStandbyOmission, "standby-omission", kNotice, Scope::kCluster,
+     "The cluster has refused a setting, a keyspace port, a job or a schedule of its primary. "
+     "Remove the cause, and apply the item by hand. The notice ends when the item is inherited, or "
+     "one day after a promotion.",
+     "kvctl standby status", "5m", ""},
     {Kind::kClusterReadOnly, "cluster-read-only", kWarning, Scope::kCluster,
      "The cluster accepts no writes, and receives none from a primary. After a planned promotion "
      "of its standby, run kvctl standby follow. Otherwise make it writable with kvctl standby "
      "promote.",
      "kvctl standby status", "5m", ""},
+    {Kind::kRestoreIncomplete, "restore-incomplete", kWarning, Scope::kCluster,
+     "The cluster lacks data of its backup, and makes no backups. Keep clients away until the "
+     "restore has ended. After a failure or an interruption, repeat kvctl restore --cluster with "
+     "--replace, or accept the current data with kvctl backup status --dismiss-restore.",
+     "kvctl backup status", "5m", ""},
 }};
 
 constexpr bool InOrder() {

@@ -67,9 +67,11 @@ enum class TroubleKind : uint8_t {
   kStandbyStopped,
   kStandbyIncomplete,
   kStandbyAbsent,
+  kStandbyOmission,
   kClusterReadOnly,
+  kRestoreIncomplete,
 };
-inline constexpr size_t kTroubleKinds = 50;
+inline constexpr size_t kTroubleKinds = 52;
 
 // What a trouble is about. The series of kvd_trouble, and so its alert, have a label for each part.
 enum class Scope : uint8_t {

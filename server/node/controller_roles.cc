@@ -194,6 +194,8 @@ absl::Status ControllerRoles::CheckReady() const {
 void ControllerRoles::AskDesk(const wire::StoreRequest& request, const StoreDone& done) {
   absl::Status allowed = CheckReady();
   if (allowed.ok()) allowed = standby_->CheckAllowed(request);
+  // A local backup begins with a mark.
+  if (allowed.ok() && request.pin().history().mark() != 0) allowed = schedules_->CheckIsRestored();
   allowed.ok() ? Serve(request, done) : done(allowed);
 }
 

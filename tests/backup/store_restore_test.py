@@ -96,6 +96,23 @@ class StoreRestores(TargetTest):
         self.assertIn(b"such as written/meanwhile", kvctl.communicate(timeout=120)[1])
         self.assertEqual(kvctl.returncode, 0)
 
+    def test_a_cancelled_cluster_restore_is_reported_until_it_is_dismissed(self):
+        cluster, directory = self.enterContext(self.stores(tls=True)), self.home / "incomplete"
+        kvctl = self.start_stalled(cluster, "--cluster")
+        until(lambda: "is delayed" in cluster.ctl("health", code=None))
+        self.assertIn("op cancel", cluster.refusal("backup", "status", "--dismiss-restore"))
+        cluster.ctl("op", "cancel", self.restores(cluster)[0]["change_id"])
+        self.assertNotEqual(kvctl.wait(120), 0)
+        mock.patch.stopall()
+        cluster.kill(1)
+        cluster.start(1)
+        until(lambda: "has failed: bulk change" in cluster.ctl("health", code=None))
+        for target in (directory, Bucket(self.s3, "incomplete")):
+            self.assertIn("--dismiss-restore", cluster.refusal("backup", "create", target))
+        cluster.ctl("backup", "status", "--dismiss-restore")
+        cluster.ctl("backup", "create", directory)
+        until(lambda: cluster.problems(self.target) == {"backup-paused"})
+
     def test_a_local_backup_restores_the_cluster_and_can_be_repeated(self):
         cluster = self.enterContext(self.stores(tls=True))
         cluster.ctl("restore", *self.local.words, "--cluster", "--dry-run")

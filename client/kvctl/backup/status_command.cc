@@ -72,6 +72,11 @@ std::string BackupStatusText(const v1::BackupList& directories,
     parts.push_back(ScheduleStatusText(status, schedules.now()));
   for (const backup::RestoreRecord& restore : restores.restores())
     parts.push_back(RestoreStatusText(restore));
+  if (const v1::IncompleteRestore& restore = schedules.incomplete_restore(); restore.began() != 0) {
+    parts.push_back(absl::StrCat("no backups are made: the restore of the cluster from ",
+                                 Escape(restore.target()), " has been incomplete since ",
+                                 backup::TimeOf(restore.began()), "\n"));
+  }
   if (parts.empty() || !directories.directories().empty())
     parts.push_back(BackupListText(directories));
   return absl::StrJoin(parts, "\n");
@@ -101,7 +106,11 @@ void AddBackupStatusCommand(CLI::App* group, const Context& context) {
   CLI::Option* dismiss = command->add_option(
       "--dismiss", *directory,
       "Remove this directory from the list and from health checks; its files are kept");
-  command->callback([&context, directory, dismiss] {
+  CLI::Option* dismiss_restore = command->add_flag("--dismiss-restore")
+                                     ->description(
+                                         "Accept the data that a failed or interrupted restore "
+                                         "--cluster has left, and allow backups");
+  command->callback([&context, directory, dismiss, dismiss_restore] {
     v1::PinRequest request;
     v1::BackupReport* report = request.mutable_backup();
     if (dismiss->count() > 0) {
@@ -114,6 +123,7 @@ void AddBackupStatusCommand(CLI::App* group, const Context& context) {
       report->set_directory(backup::ReportedName(*directory));
     }
     client::AnyStore stores = context.stores();
+    if (dismiss_restore->as<bool>()) OrFail(backup::DismissIncomplete(&stores));
     v1::PinResponse response = OrFail(stores.Call(&v1::Controller::Stub::Pin, request));
     if (!response.has_backups()) {
       throw Failure{absl::FailedPreconditionError(

@@ -19,6 +19,7 @@
 #include "client/kvctl/transfer/restore_checks.h"
 #include "client/tools/atomic/atomic_change.h"
 #include "client/tools/backup/history.h"
+#include "client/tools/backup/report.h"
 #include "client/tools/backup/source.h"
 #include "kvd/v1/cluster.grpc.pb.h"
 #include "proto/archive/narrow_chain.h"
@@ -226,6 +227,11 @@ void RestoreRun::Run() {
   Check();
   std::optional<AffectedObjects> affected;
   if (words_.replace) affected.emplace(context_, options_.range).Print();
+  if (words_.cluster && !words_.dry_run) {
+    OrFail(backup::MarkIncomplete(&stores_, selected_.target.empty()
+                                                ? backup::ReportedName(words_.target.name)
+                                                : selected_.target));
+  }
   RestoreKeyspaces(chain_, summary_.contents, options_, OrFail(context_.client()), &stores_);
   if (words_.cluster) BeginClusterRestore(selected_.records, words_.dry_run, &stores_, &request_);
   WriteKeys();

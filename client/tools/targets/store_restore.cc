@@ -8,12 +8,32 @@
 #include "proto/types/error.h"
 
 namespace kvd::backup {
+namespace {
 
-absl::StatusOr<internal::v1::RestoreList> ListRestores(client::AnyStore* stores) {
-  auto list = stores->Call(&internal::v1::BackupTasks::Stub::Restore, {});
+absl::StatusOr<internal::v1::RestoreList> CallRestore(client::AnyStore* stores,
+                                                      const internal::v1::RestoreRequest& request) {
+  auto list = stores->Call(&internal::v1::BackupTasks::Stub::Restore, request);
   if (!absl::IsUnimplemented(list.status())) return list;
   return absl::FailedPreconditionError(
       "restores by the stores need cluster version 19: upgrade all stores");
+}
+
+}  // namespace
+
+absl::StatusOr<internal::v1::RestoreList> ListRestores(client::AnyStore* stores) {
+  return CallRestore(stores, {});
+}
+
+absl::Status MarkIncomplete(client::AnyStore* stores, const std::string& source) {
+  internal::v1::RestoreRequest request;
+  request.set_begin_cluster(source);
+  return CallRestore(stores, request).status();
+}
+
+absl::Status DismissIncomplete(client::AnyStore* stores) {
+  internal::v1::RestoreRequest request;
+  request.set_dismiss(true);
+  return CallRestore(stores, request).status();
 }
 
 absl::StatusOr<RestoreRecord> RunOnStores(

@@ -13,6 +13,10 @@ using RestoreRecord = internal::v1::RestoreRecord;
 
 // FAILED_PRECONDITION if the cluster cannot restore.
 absl::StatusOr<internal::v1::RestoreList> ListRestores(client::AnyStore* stores);
+// Marks the cluster as incomplete until a detached restore succeeds. `source` is for messages.
+absl::Status MarkIncomplete(client::AnyStore* stores, const std::string& source);
+// Removes that mark.
+absl::Status DismissIncomplete(client::AnyStore* stores);
 
 // Starts the restore, unless it has an ID. Passes its state to `observe` until it has finished, and
 // returns the last one if it has succeeded. Cancels it when `cancel` is set, which may be null.

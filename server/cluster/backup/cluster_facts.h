@@ -33,9 +33,9 @@ class ClusterFacts {
   Timestamp recovered_at;  // the last recovery of any group
   internal::v1::BackupHistory history;
   bool recovering = false;  // a group has lost its majority, so `history` is about to change
-  bool restoring = false;   // the stores are running a restore of the whole cluster
-  uint64_t used_bytes = 0;  // by all replicas; 0: the stores have not all reported yet
-  uint64_t disk_bytes = 0;  // of all stores
+  std::optional<v1::IncompleteRestore> incomplete_restore;
+  uint64_t used_bytes = 0;          // by all replicas; 0: the stores have not all reported yet
+  uint64_t disk_bytes = 0;          // of all stores
   std::vector<StoreId> responding;  // sorted
   bool disk_low = false;            // at any store
   bool encrypted_at_rest = false;   // at any store

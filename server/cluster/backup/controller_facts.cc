@@ -42,9 +42,9 @@ void ControllerFacts::SetTime(Timestamp time) {
     const bool complete = standby.role().mode() == GroupRole::STANDBY && standby.promotable();
     replicated = Timestamp(complete ? standby.role().replicated() : 0);
   }
-  restoring = std::ranges::any_of(sources_.restores->record().restores(), [](const auto& restore) {
-    return restore.detached() && restore.finished() == 0;
-  });
+  const internal::v1::RestoreList& restores = sources_.restores->record();
+  incomplete_restore =
+      restores.has_incomplete() ? std::optional(restores.incomplete()) : std::nullopt;
 }
 
 void ControllerFacts::Refresh() {

@@ -125,13 +125,21 @@ absl::StatusOr<ScheduleDriver*> ScheduleRole::DriverFor(const v1::ChangeSchedule
   return &drivers_.try_emplace(target, &context_, record).first->second;
 }
 
+absl::Status ScheduleRole::CheckIsRestored() {
+  if (!Facts().incomplete_restore) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      facts_.incomplete_restore->running()
+          ? "restore --cluster is still running, so a backup would lack most of the data; wait "
+            "until kvctl backup status shows its end"
+          : "restore --cluster has not completed, so a backup could lack data; unless it is still "
+            "running, repeat it with --replace, or accept the current data with kvctl backup "
+            "status --dismiss-restore");
+}
+
 void ScheduleRole::Change(const v1::ChangeScheduleRequest& request, const StoreDone& done) {
   const Timestamp now = Facts().now;
-  if (facts_.restoring &&
-      (request.has_back_up() || (request.has_set() && !request.set().paused()))) {
-    return done(absl::FailedPreconditionError(
-        "restore --cluster is still running, so a backup would lack most of the data; wait until "
-        "kvctl backup status shows its end"));
+  if (request.has_back_up() || (request.has_set() && !request.set().paused())) {
+    if (absl::Status complete = CheckIsRestored(); !complete.ok()) return done(complete);
   }
   if (request.has_back_up() && facts_.replicated == Timestamp()) {
     return done(absl::FailedPreconditionError(
@@ -162,6 +170,7 @@ void ScheduleRole::Change(const v1::ChangeScheduleRequest& request, const StoreD
 v1::ListSchedulesResponse ScheduleRole::List() const {
   v1::ListSchedulesResponse list;
   list.set_encrypted_at_rest(facts_.encrypted_at_rest);
+  if (facts_.incomplete_restore) *list.mutable_incomplete_restore() = *facts_.incomplete_restore;
   list.set_now(group_->timestamps().Now().value());
   for (const auto& [target, record] : machine_->records()) {
     if (record.verified().finished() > list.last_verification().finished())

@@ -39,6 +39,8 @@ class ScheduleRole {
   Timestamp HighestSafePoint() const;
   // Refreshes them if necessary.
   const ClusterFacts& Facts();
+  // FAILED_PRECONDITION while a restore of the whole cluster is incomplete.
+  absl::Status CheckIsRestored();
 
  private:
   // Makes the drivers agree with the term and the logged records.

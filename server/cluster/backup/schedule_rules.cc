@@ -126,6 +126,7 @@ bool IsDue(const ScheduleRecord& record, const ChainRecord& chain, Timestamp now
 }
 
 bool BeginBackups(const ClusterFacts& facts, bool interval_elapsed, ScheduleRecord* record) {
+  if (facts.incomplete_restore) return false;
   const uint64_t lowest =
       std::max({facts.granted.value(), record->requested(), record->restorable() + 1});
   const uint64_t timestamp = facts.replicated

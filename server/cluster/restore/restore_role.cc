@@ -10,14 +10,27 @@
 #include "proto/types/error.h"
 
 namespace kvd::node {
+namespace {
+
+absl::Status RunningRestoreError() {
+  return absl::FailedPreconditionError(
+      "the stores are running restore --cluster: wait for it, or stop it with kvctl op cancel; see "
+      "kvctl backup status");
+}
+
+}  // namespace
 
 void RestoreRole::UpdateDrivers() {
   const Term term = group_->ready() ? group_->term() : Term();
   if (std::exchange(term_, term) == term) return;
   drivers_.clear();
+  cluster_restore_ = 0;
   if (!group_->ready()) return;
-  for (const RestoreRecord& record : machine_->record().restores())
+  mark_ = machine_->record().incomplete();
+  for (const RestoreRecord& record : machine_->record().restores()) {
     drivers_.emplace_back(&context_, record);
+    if (record.detached() && record.finished() == 0) cluster_restore_ = record.id();
+  }
 }
 
 RestoreDriver* RestoreRole::DriverOf(uint64_t id) {
@@ -39,13 +52,56 @@ void RestoreRole::Tick() {
   log_.Tick();
 }
 
+void RestoreRole::UpdateMark() {
+  constexpr size_t kErrorBytesMax = 900;
+  const RestoreDriver* driver = DriverOf(cluster_restore_);
+  if (driver == nullptr) return;
+  const RestoreRecord& record = driver->record();
+  if (mark_.began() == 0) mark_.set_began(context_.facts().now.value());
+  if (!record.target().empty()) mark_.set_target(record.target());
+  mark_.set_running(record.finished() == 0);
+  // Only the first error of a delay is logged.
+  if (driver->problem().ok() || mark_.error().empty())
+    mark_.set_error(ToUtf8(FromAbsl(driver->problem().message()).substr(0, kErrorBytesMax)));
+  if (mark_.running()) return;
+  cluster_restore_ = 0;
+  record.error_code() == 0 ? mark_.Clear() : mark_.set_error(record.error());
+}
+
+bool RestoreRole::IsMarkLogged() const {
+  return mark_.SerializeAsString() == machine_->record().incomplete().SerializeAsString();
+}
+
+void RestoreRole::ChangeMark(const internal::v1::RestoreRequest& request, const StoreDone& done) {
+  constexpr size_t kTargetBytesMax = 4096;
+  if (const size_t bytes = request.begin_cluster().size(); bytes > kTargetBytesMax)
+    return done(LimitError("begin_cluster", kTargetBytesMax, bytes, "bytes"));
+  if (cluster_restore_ != 0) return done(RunningRestoreError());
+  mark_.Clear();
+  if (request.has_begin_cluster()) {
+    mark_.set_target(request.begin_cluster());
+    mark_.set_began(context_.facts().now.value());
+  }
+  LogChanges();
+  auto logged = [this, term = term_] {
+    return term == term_ && !logging_ && IsMarkLogged()
+               ? absl::OkStatus()
+               : absl::UnavailableError("the state of the restore is not recorded yet");
+  };
+  log_.Await(std::chrono::seconds(2), logged, [this, done](const absl::Status& outcome) {
+    outcome.ok() ? done(Describe(0)) : done(outcome);
+  });
+}
+
 void RestoreRole::LogChanges() {
+  UpdateMark();
   const auto& logged = machine_->record().restores();
-  if (logging_ || drivers_.empty()) return;
-  if (IsLogged(drivers_.back().record().id()) &&
+  if (logging_ || !group_->ready()) return;
+  if (IsMarkLogged() && (drivers_.empty() || IsLogged(drivers_.back().record().id())) &&
       std::ranges::count(logged, uint64_t{0}, &RestoreRecord::finished) == 0)
     return;
   internal::v1::RestoreList list;
+  if (mark_.began() != 0) *list.mutable_incomplete() = mark_;
   for (const RestoreDriver& driver : drivers_) *list.add_restores() = driver.record();
   if (google::protobuf::util::MessageDifferencer::Equals(list, machine_->record())) return;
   logging_ = true;
@@ -57,6 +113,8 @@ absl::Status RestoreRole::Start(const RestoreRecord& record) {
   constexpr size_t kRecordBytesMax = 4 << 20;
   if (record.id() == 0) return absl::InvalidArgumentError("start.id must not be 0");
   if (DriverOf(record.id()) != nullptr) return absl::OkStatus();
+  UpdateMark();
+  if (record.detached() && cluster_restore_ != 0) return RunningRestoreError();
   size_t bytes = record.ByteSizeLong();
   for (const RestoreDriver& driver : drivers_) bytes += driver.record().ByteSizeLong();
   if (bytes > kRecordBytesMax)
@@ -69,6 +127,7 @@ absl::Status RestoreRole::Start(const RestoreRecord& record) {
     drivers_.erase(oldest);
   }
   drivers_.emplace_back(&context_, record);
+  if (record.detached()) cluster_restore_ = record.id();
   LogChanges();
   return absl::OkStatus();
 }
@@ -83,6 +142,7 @@ void RestoreRole::Handle(const internal::v1::RestoreRequest& request, const Stor
     if (status.ok()) UpdateDrivers();
     if (status.ok() && request.has_start()) status = Start(request.start());
     if (!status.ok()) return done(status);
+    if (request.has_begin_cluster() || request.dismiss()) return ChangeMark(request, done);
     const uint64_t id = request.start().id() | request.poll() | request.cancel();
     if (id == 0) return done(Describe(0));
     RestoreDriver* driver = DriverOf(id);

@@ -31,6 +31,11 @@ class RestoreRole {
   RestoreDriver* DriverOf(uint64_t id);
   bool IsLogged(uint64_t id) const;
   absl::Status Start(const RestoreRecord& record);
+  // Handles `begin_cluster` and `dismiss`.
+  void ChangeMark(const internal::v1::RestoreRequest& request, const StoreDone& done);
+  // Copies the state of the cluster's restore into the mark, or removes the mark.
+  void UpdateMark();
+  bool IsMarkLogged() const;
   void LogChanges();
   // The logged state of the restore; of all restores if `id` is 0.
   wire::StoreResponse Describe(uint64_t id);
@@ -41,6 +46,8 @@ class RestoreRole {
   const shardctrler::State* const cluster_;
   Term term_;                         // of the drivers
   std::list<RestoreDriver> drivers_;  // the oldest first
+  v1::IncompleteRestore mark_;        // `began` is 0 unless the cluster is incomplete
+  uint64_t cluster_restore_ = 0;      // the ID of the detached restore that is running
   bool logging_ = false;
   MachineLog log_;  // last: its destructor calls back, with errors
 };

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "kvd/internal/v1/backup_tasks.pb.h"
 #include "kvd/internal/v1/bulk_store.pb.h"
 #include "kvd/internal/v1/rules.pb.h"
 #include "proto/foundation/names/host_port.h"
@@ -86,6 +87,11 @@ bool NeedsWritableCluster(const wire::StoreRequest& request) {
   if (request.has_bulk()) {
     wire::BulkRequest bulk;
     return bulk.ParseFromString(request.bulk()) && (bulk.has_begin() || bulk.delete_all());
+  }
+  if (request.has_backup_schedule()) {
+    internal::v1::ScheduleRequest backups;
+    return backups.ParseFromString(request.backup_schedule()) &&
+           backups.restore().has_begin_cluster();
   }
   const v1::JobSpec& job = request.submit_job().spec();
   return request.has_change_keyspace() || job.standing() ||
