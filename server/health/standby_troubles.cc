@@ -42,6 +42,12 @@ void AddRoleTrouble(const v1::StandbyStatus& status, std::vector<Trouble>* out) 
 std::vector<Trouble> TroublesOf(const v1::StandbyStatus& status) {
   std::vector<Trouble> out;
   AddRoleTrouble(status, &out);
+  if (const int count = status.warnings_size(); count != 0) {
+    out.push_back(
+        MakeTrouble(TroubleKind::kStandbyOmission, {},
+                    absl::StrCat("not inherited from the primary: ", status.warnings(0),
+                                 count == 1 ? "" : absl::StrCat(" (and ", count - 1, " more)"))));
+  }
   for (const v1::StandbyStatus::Follower& standby : status.standbys()) {
     if (standby.expected() || status.state() == v1::StandbyStatus::READ_ONLY ||
         (standby.silent_s() < kStandbyDelaySeconds && standby.released().empty()))

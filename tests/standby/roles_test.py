@@ -60,8 +60,15 @@ class Roles(TargetTest):
         standby.await_backup(bucket, standby.catch_up(primary))
         standby.create(local)
         expected = primary.ctl("scan")
+        self.assertIn(READ_ONLY, standby.refusal("restore", self.backup_of(primary), "--cluster",
+                                                 "--replace"))
+        self.assertNotIn("restore-incomplete", standby.troubles())
         for target in (bucket, local):
             self.assert_restores(primary, target, expected)
+
+    def backup_of(self, cluster):
+        cluster.ctl("backup", "create", cluster.home / "backups")
+        return cluster.home / "backups"
 
     def schedule_at(self, cluster, target):
         cluster.ctl("backup", "schedule", target, "--every", "1s")
@@ -160,17 +167,45 @@ class Roles(TargetTest):
         standby.catch_up(primary)
         self.assert_equal_keys(primary, standby)
 
-    def test_a_promotion_ignores_definitions_that_would_delete_replicated_keys(self):
+    def test_a_new_keyspace_is_replicated_while_a_store_of_the_standby_is_down(self):
         primary, standby = self.enterContext(Site(1)), self.enterContext(Site(3))
+        standby.follow(primary)
+        standby.kill(3)
+        primary.ctl("etcd", "keyspace", "create", "new")
+        etcd_caller(primary, "new").call("KV.Put", key=b"copied", value=b"v")
+        standby.catch_up(primary)
+        self.assertEqual(etcd_caller(standby, "new").call("KV.Range", key=b"copied").count, 1)
+
+        def fewest_replicas():
+            return min(len(one["group"]["replicas"]) for one in
+                       standby.json("group", "list")[0]["groups"] if one["state"] == "serving")
+        self.assertGreaterEqual(fewest_replicas(), 2)
+        standby.start(3)
+        until(lambda: fewest_replicas() == 3)
+
+    def follow_and_stall(self, standby, primary):
+        """The keys from zz on lose their only replica, so that no round can complete."""
+        for setting in ("auto-balance", "auto-merge"):
+            primary.ctl("setting", "set", setting, 0)
+        primary.start(2)
+        Caller(primary.address()).call("Controller.Begin", create_group={"stores": [2]})
+        primary.ctl("shard", "split", "zz")
+        group = until(lambda: [
+            one["group"]["group_id"] for one in primary.json("group", "list")[0]["groups"]
+            if one["state"] == "serving" and int(one["group"]["replicas"][0]["store_id"]) == 2])[0]
+        shard = until(lambda: [one for one in Caller(primary.address()).call("Kv.Locate").shards
+                               if one.start == b"zz"])[0]
+        primary.ctl("shard", "move", shard.shard_id, group)
+        standby.follow(primary, through=primary.address())
+        primary.kill(2)
+
+    def test_a_promotion_ignores_definitions_that_would_delete_replicated_keys(self):
+        primary, standby = self.sites()
         primary.ctl("etcd", "keyspace", "create", "events")
         etcd_caller(primary, "events").call("KV.Put", key=b"kept", value=b"v")
         sell(primary, "1,Osaka,4000")
         primary.ctl("put", "totals/kept", "v")
-        standby.follow(primary)
-        # Replication waits for the group of a new keyspace, which needs all three stores.
-        standby.kill(3)
-        primary.ctl("etcd", "keyspace", "create", "new")
-        until(lambda: "has no group" in standby.ctl("standby", "status", code=None))
+        self.follow_and_stall(standby, primary)
         primary.ctl("etcd", "keyspace", "delete", "events", "--yes")
         primary.ctl("delete", "totals/kept")
         primary.ctl("sql", VIEW)
@@ -180,6 +215,14 @@ class Roles(TargetTest):
         self.assertEqual(etcd_caller(standby, "events").call("KV.Range", key=b"kept").count, 1)
         self.assertNotIn("running", standby.ctl("job", "list"))
         self.assertEqual(standby.ctl("get", "totals/kept").strip(), "v")
+
+    def test_a_refused_item_is_reported_until_it_is_inherited(self):
+        primary, standby = self.sites()
+        standby.follow(primary)
+        primary.ctl("etcd", "keyspace", "create", "events", "--port", standby.port(1))
+        until(lambda: "standby-omission" in standby.troubles())
+        primary.ctl("etcd", "keyspace", "set", "events", "--port", 0)
+        until(lambda: "standby-omission" not in standby.troubles())
 
     def test_slips_are_refused_with_their_cause(self):
         primary, other = self.sites()

@@ -60,7 +60,11 @@ std::optional<InheritedChange> NextKeyspaceChange(const internal::v1::BackupMani
     auto found = std::ranges::find(wanted, name, &v1::EtcdKeyspace::name);
     const bool gone =
         found == wanted.end() ? may_delete : found->deleted() && found->version() <= kept;
-    if (gone && !own.spec.deleted) return KeyspaceChangeOf(KeyspaceRequest::DELETE, name);
+    // No round has completed since a keyspace without a group was created. It would begin empty,
+    // and repeat the primary's revisions.
+    const bool later = kept != 0 && !own.group && found != wanted.end() && found->id() > kept;
+    if ((gone || later) && !own.spec.deleted)
+      return KeyspaceChangeOf(KeyspaceRequest::DELETE, name);
   }
   return std::nullopt;
 }

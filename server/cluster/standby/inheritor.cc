@@ -61,6 +61,8 @@ void Inheritor::Plan(bool takes_over) {
   }
   batch_.assign(changes.begin(), changes.end());
   warnings_.clear();
+  subjects_.clear();
+  for (const InheritedChange& change : changes) subjects_.push_back(change.subject);
 }
 
 void Inheritor::Send(const InheritedChange& change, bool required) {
@@ -94,12 +96,19 @@ void Inheritor::CompleteBatch() {
   constexpr int kWarningsMax = 32;
   busy_ = true;
   context_.inherited->Update(
-      [mirrored = std::exchange(mirrored_, std::nullopt),
-       warnings = warnings_](InheritedRecord* record) {
+      [mirrored = std::exchange(mirrored_, std::nullopt), warnings = warnings_,
+       subjects = subjects_](InheritedRecord* record) {
         if (mirrored) {
           *record->mutable_settings() = mirrored->records().settings();
           *record->mutable_job_settings() = mirrored->records().job_settings();
           record->set_applied(record->digest() == mirrored->digest());
+        }
+        auto& all = *record->mutable_warnings();
+        for (const std::string& subject : subjects) {
+          auto is_outdated = [&](const std::string& one) {
+            return one.starts_with(subject + ": ");
+          };
+          all.erase(std::remove_if(all.begin(), all.end(), is_outdated), all.end());
         }
         for (const std::string& warning : warnings) {
           if (std::ranges::count(record->warnings(), warning) == 0) record->add_warnings(warning);

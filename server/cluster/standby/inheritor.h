@@ -45,6 +45,7 @@ class Inheritor {
   std::optional<InheritedRecord> mirrored_;
   uint64_t promotion_ = 0;
   std::vector<std::string> warnings_;
+  std::vector<std::string> subjects_;  // of the batch, whose earlier warnings are outdated
   uint64_t taken_over_ = 0;
   bool busy_ = false;
   MonotonicTime retry_at_ = kLongAgo;

@@ -41,7 +41,10 @@ v1::StandbyStatus StatusOfRole(const StandbyRecord& record, const InheritedRecor
   }
   status.set_error(record.stopped());
   status.set_refusal(record.refusal());
-  *status.mutable_warnings() = inherited.warnings();
+  constexpr uint64_t kWarningMillis = uint64_t{24} * 3600 * 1000;
+  const Timestamp promoted(record.promotion().summary().timestamp());
+  if (!IsSettledPrimary(record) || MillisOf(now) < MillisOf(promoted) + kWarningMillis)
+    *status.mutable_warnings() = inherited.warnings();
   if (record.has_promotion()) *status.mutable_promotion() = record.promotion().summary();
   return status;
 }
