@@ -25,42 +25,47 @@ def follow(standby: Kvd, primary: Kvd) -> None:
     until(lambda: standby.json("standby", "status")[0]["promotable"], 3600, 0.2)
 
 
-def paced_puts(primary: Kvd, standby: Kvd | None, **options: object) -> tuple[float, list[float]]:
-    """Returns the primary's CPU time per put, and samples of the lag."""
-    load, lags = primary.start_load("put", **options), []
-    if standby:
-        caller = Caller(standby.address())
-        while load.poll() is None:
-            lags.append(lag_s(caller))
-            time.sleep(SAMPLE_INTERVAL_S)
-    result = result_of(load)
-    assert result["errors"] == 0, result
-    return result["server_cpu_us_per_op"], lags
+def paced_puts(clusters: list[Kvd], standby: Kvd,
+               **options: object) -> tuple[list[float], list[float]]:
+    """Loads the clusters at once. Returns the CPU time per put of each, and samples of the lag."""
+    loads = [cluster.start_load("put", **options) for cluster in clusters]
+    caller, lags = Caller(standby.address()), []
+    while any(load.poll() is None for load in loads):
+        lags.append(lag_s(caller))
+        time.sleep(SAMPLE_INTERVAL_S)
+    results = list(map(result_of, loads))
+    assert all(result["errors"] == 0 for result in results), results
+    note("puts per second:", *(result["ops_per_second"] for result in results))
+    return [result["server_cpu_us_per_op"] for result in results], lags
 
 
 @benchmark("Client", "Capacity, puts per s", "Lag p50, s", "p99", "Primary's CPU per put, µs",
            "Without a standby", "Ratio", minutes=3, smoke={"rounds": 1, "seconds": 2, "keys": 1000})
 def standby(rounds: int = 2, seconds: int = 10, keys: int = 200_000) -> Rows:
-    """Puts at a quarter of the primary's capacity. Each round has a turn without a standby, and one
-    with a new standby of three stores."""
-    with Kvd() as primary:
-        primary.fill(keys=keys)
+    """Two clusters receive puts at a quarter of their capacity. In each round, one of them has
+    a new standby of three stores. They run at the same time, because the CPU time of a put depends
+    on the other load of the machine."""
+    with Kvd() as first, Kvd() as second:
+        clusters = [first, second]
+        for cluster in clusters:
+            cluster.fill(keys=keys)
         for client, sdk in (("SDK", True), ("Unary calls", False)):
             options = {"sdk": sdk, "keys": keys, "seconds": seconds, "in_flight": 256}
-            capacity = primary.load("put", **options)["ops_per_second"]
+            capacity = max(cluster.load("put", **options)["ops_per_second"] for cluster in clusters)
             options["rate"] = int(capacity / 4)
             alone, followed, lags = [], [], []
             for _ in range(rounds):
-                primary.await_compactions()
-                alone.append(paced_puts(primary, None, **options)[0])
+                clusters.reverse()
+                primary = clusters[0]
                 with Kvd() as follower:
                     follow(follower, primary)
-                    follower.await_compactions()
-                    primary.await_compactions()
-                    cpu, samples = paced_puts(primary, follower, **options)
-                followed.append(cpu)
+                    for cluster in (follower, *clusters):
+                        cluster.await_compactions()
+                    costs, samples = paced_puts(clusters, follower, **options)
+                followed.append(costs[0])
+                alone.append(costs[1])
                 lags += samples
-                note("CPU per put with and without a standby:", cpu, alone[-1])
+                note("CPU per put with and without a standby:", *costs)
                 for one in primary.json("standby", "status")[0]["standbys"]:
                     primary.ctl("standby", "forget", one["cluster_id"])
             cost, base = statistics.mean(followed), statistics.mean(alone)
