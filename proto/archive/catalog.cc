@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/archive/parallel.h"
+#include "proto/archive/segment_writer.h"
 #include "proto/types/timestamp_text.h"
 
 namespace kvd::backup {
@@ -62,6 +63,22 @@ bool Covers(const std::vector<Link>& chain, uint64_t at) {
   return from <= at && at <= chain.back().timestamp;
 }
 
+// kvctl writes a backup's manifest before its data. Data beyond the last manifest therefore shows
+// an incomplete copy, and gets a link whose manifest is missing.
+absl::StatusOr<std::vector<Link>> ListNewestChain(const Archive& archive, uint64_t chain) {
+  // The data is listed first, because a backup can begin meanwhile.
+  auto objects = archive.objects->List(DataFolder(chain), "");
+  auto links = objects.ok() ? ListChain(archive, chain, /*with_partial=*/true) : objects.status();
+  if (!links.ok()) return links;
+  for (const std::string& name : *objects) {
+    const uint64_t timestamp = TimestampIn(name.substr(0, name.find('-')), "");
+    if (timestamp > (links->empty() ? 0 : links->back().timestamp) &&
+        name.starts_with(SegmentPrefix(timestamp) + kLocalSegmentTag))
+      links->push_back(LinkInChain(archive, chain, timestamp, /*partial=*/false));
+  }
+  return links;
+}
+
 }  // namespace
 
 Link LinkInChain(const Archive& archive, uint64_t chain, uint64_t timestamp, bool partial) {
@@ -104,9 +121,13 @@ absl::StatusOr<std::vector<Link>> ListLinks(const Archive& archive) {
   }
   absl::Status loaded = LoadLinks(links);
   if (!loaded.ok()) return loaded;
-  for (const std::string& name : *names) {
-    if (TimestampIn(name, kChainSuffix) == 0) continue;
-    auto chain = ListChain(archive, TimestampIn(name, kChainSuffix), /*with_partial=*/true);
+  // In a target with a marker, the newest chain is the stores'.
+  bool may_be_local = std::ranges::count(*names, kMarkerName) == 0;
+  for (auto name = names->rbegin(); name != names->rend(); ++name) {
+    const uint64_t id = TimestampIn(*name, kChainSuffix);
+    if (id == 0) continue;
+    auto chain = std::exchange(may_be_local, false) ? ListNewestChain(archive, id)
+                                                    : ListChain(archive, id, /*with_partial=*/true);
     if (!chain.ok()) return chain;
     std::move(chain->begin(), chain->end(), std::back_inserter(links));
   }

@@ -29,8 +29,9 @@ std::string FirstKeyOf(std::string_view rows) {
 
 SegmentWriter::SegmentWriter(std::shared_ptr<ObjectStore> objects, const Options& options)
     : objects_(std::move(objects)), folder_(DataFolder(options.chain)) {
-  segment_.set_name(
-      absl::StrCat(SegmentPrefix(options.timestamp), absl::Hex(options.random, absl::kZeroPad16)));
+  segment_.set_name(absl::StrCat(SegmentPrefix(options.timestamp),
+                                 options.local ? kLocalSegmentTag : "",
+                                 absl::Hex(options.random, absl::kZeroPad16)));
   if (options.encrypted) segment_.set_data_key(RandomKey());
 }
 

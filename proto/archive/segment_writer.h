@@ -15,6 +15,8 @@ using Segment = internal::v1::BackupSegment;
 
 // The names of a backup's segments begin with this.
 inline std::string SegmentPrefix(uint64_t timestamp) { return TimestampName(timestamp) + "-"; }
+// Follows the prefix in a local backup.
+inline constexpr char kLocalSegmentTag[] = "local-";
 // Relative to the chain's DataFolder.
 inline std::string ObjectName(const Segment& segment, int object) {
   return segment.name() + "-" + std::to_string(object);
@@ -27,6 +29,7 @@ class SegmentWriter {
     uint64_t timestamp = 0;  // of the backup
     uint64_t random = 0;     // keeps an abandoned writer from overwriting its successor's objects
     bool encrypted = false;
+    bool local = false;  // kvctl makes the backup
   };
   SegmentWriter(std::shared_ptr<ObjectStore> objects, const Options& options);
 

@@ -6,7 +6,7 @@ from unittest import mock
 
 from backup_files import edited_manifest, manifests_in
 from stores import until
-from targets import LocalFolder, SharedFolder, TargetTest
+from targets import CORRUPT, LocalFolder, SharedFolder, TargetTest
 
 
 class LocalChain(TargetTest):
@@ -55,6 +55,18 @@ class LocalChain(TargetTest):
         before = sorted(self.local.path.rglob("*"))
         self.source.ctl("restore", self.local, "--replace", "--dry-run")
         self.assertEqual(sorted(self.local.path.rglob("*")), before)
+
+    def test_a_copy_without_its_last_manifests_is_refused(self):
+        for flags in (["--full"], []):
+            self.source.now()
+            self.source.create(self.local, *flags)
+        for _ in range(2):
+            manifests_in(self.local.path)[-1].unlink()
+            for target in (self.local, self.uploaded):
+                self.source.ctl("backup", "verify", target, code=CORRUPT)
+                self.source.ctl("restore", target, "--replace", code=CORRUPT)
+        self.source.ctl("restore", self.local, "--replace", "--dry-run", "--at", self.full)
+        self.assertEqual(self.source.create(self.local)["kind"], "full")
 
     def test_a_stale_partial_manifest_in_a_copy_is_ignored(self):
         manifest, = manifests_in(self.local.path)

@@ -26,7 +26,8 @@ struct OpenSegment {
   OpenSegment(const Link& link, bool encrypted)
       : writer(link.archive.objects,
                {link.chain, link.timestamp,
-                uint64_t{std::random_device()()} << 32 | std::random_device()(), encrypted}) {}
+                uint64_t{std::random_device()()} << 32 | std::random_device()(), encrypted,
+                /*local=*/true}) {}
 
   // Writes the rows as one frame.
   absl::Status Add(const Rows& frame) {
