@@ -169,6 +169,11 @@ absl::Status LoadSummaries(std::span<Link> links) {
 }
 
 absl::Status CheckFollows(const Link& link, const Link* previous) {
+  if (previous != nullptr && link.chain != 0 && previous->timestamp > link.manifest.after()) {
+    return absl::DataLossError(absl::StrCat(
+        link.path, " follows the backup ", link.manifest.after(), ", but ", previous->path,
+        " lies between them, as after two copies of a chain were extended and merged"));
+  }
   if (previous == nullptr || previous->timestamp != link.manifest.after()) {
     return absl::DataLossError(absl::StrCat(link.path, " follows the backup ",
                                             link.manifest.after(), ", which is missing"));

@@ -68,6 +68,13 @@ class LocalChain(TargetTest):
         self.source.ctl("restore", self.local, "--replace", "--dry-run", "--at", self.full)
         self.assertEqual(self.source.create(self.local)["kind"], "full")
 
+    def test_merged_copies_of_a_chain_are_refused_with_the_cause(self):
+        copy = LocalFolder(shutil.copytree(self.local.path, self.home / "copy"))
+        for target in (copy, self.local):
+            self.source.create(target)
+        self.local.update(copy)
+        self.assertIn("lies between", self.source.refusal("backup", "verify", self.local))
+
     def test_a_stale_partial_manifest_in_a_copy_is_ignored(self):
         manifest, = manifests_in(self.local.path)
         shutil.copy(manifest, manifest.with_suffix(".partial"))
