@@ -5,6 +5,7 @@
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/text/message_json.h"
 #include "client/tools/targets/remote_archive.h"
+#include "client/tools/targets/store_restore.h"
 #include "client/tools/targets/target_checks.h"
 #include "kvd/v1/backups.grpc.pb.h"
 #include "proto/archive/target_url.h"
@@ -63,17 +64,21 @@ std::string ScheduledTarget(const std::string& name) {
 
 // Names the chains that have expired under a new retention.
 void WarnOfDeletions(const backup::Archive& archive, const v1::BackupSchedule& schedule,
-                     uint64_t now) {
+                     uint64_t now, client::AnyStore* stores) {
   if (schedule.keep_s() == 0) return;
   const uint64_t delay_s = backup::RetentionDelaySeconds(schedule.keep_s());
   const uint64_t age = TimestampFromMillis((schedule.keep_s() - delay_s) * 1000).value();
   auto chains =
       backup::SplitIntoChains(backup::ListLinks(archive).value_or(std::vector<backup::Link>()));
-  if (!chains.empty()) chains.pop_back();
-  std::erase_if(chains, [&](const auto& chain) {
-    if (chain[0].chain == 0 || chain.back().timestamp + age >= now) return true;
-    backup::Link full = chain[0];
+  auto is_local = [](backup::Link full) {
     return backup::LoadLinks({&full, 1}).ok() && backup::IsLocal(full.manifest);
+  };
+  if (!chains.empty() && !is_local(chains.back()[0])) chains.pop_back();
+  // Stores of release 0.3.0, which cannot restore, take a local chain for their own.
+  const bool spares_local = !chains.empty() && backup::ListRestores(stores).ok();
+  std::erase_if(chains, [&](const auto& chain) {
+    return chain[0].chain == 0 || chain.back().timestamp + age >= now ||
+           (spares_local && is_local(chain[0]));
   });
   if (chains.empty()) return;
   PrintBackupNote(absl::StrCat("warning: --keep is now ", schedule.keep_s(),
@@ -129,7 +134,8 @@ void RunBackupSchedule(const Context& context, const ScheduleWords& words) {
   }
   WarnOfCheck(*checked);
   if (!existing || existing->schedule().keep_s() != request.set().keep_s())
-    WarnOfDeletions(backup::OpenRemoteArchive(tasks, target), request.set(), list.now());
+    WarnOfDeletions(backup::OpenRemoteArchive(tasks, target), request.set(), list.now(),
+                    tasks->stores());
   ShowSchedule(context, request.set());
 }
 
