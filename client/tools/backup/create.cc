@@ -210,6 +210,9 @@ class Creation {
     manifest.set_timestamp(*timestamp);
     absl::Status fetched = RecordHistory(&manifest);
     if (fetched.ok()) fetched = FetchRecords(stores_, &manifest);
+    // No file has the pin's name yet, so each refused attempt would leave another pin.
+    if (absl::IsFailedPrecondition(fetched) && links_.empty())
+      PinHistory(stores_, pin_, 0, 0).IgnoreError();
     if (!fetched.ok()) return fetched;
     auto parts = LocateParts(stores_);
     if (!parts.ok()) return parts.status();
