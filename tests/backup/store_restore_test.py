@@ -92,7 +92,10 @@ class StoreRestores(TargetTest):
         cluster.ctl("put", "written/meanwhile", "v")
         for command in (["resume", self.target, "--to"], ["schedule"], ["create"]):
             self.assertIn("still running", cluster.refusal("backup", *command, early))
-        mock.patch.stopall()
+        # A target that is empty for a while, as without its mount, is not corrupt.
+        with mock.patch.dict(self.s3.objects, clear=True):
+            mock.patch.stopall()
+            until(lambda: ".chain/ is missing" in self.restores(cluster)[0]["problem"])
         self.assertIn(b"such as written/meanwhile", kvctl.communicate(timeout=120)[1])
         self.assertEqual(kvctl.returncode, 0)
 
@@ -109,6 +112,7 @@ class StoreRestores(TargetTest):
         until(lambda: "has failed: bulk change" in cluster.ctl("health", code=None))
         for target in (directory, Bucket(self.s3, "incomplete")):
             self.assertIn("--dismiss-restore", cluster.refusal("backup", "create", target))
+        self.assertNotIn("backup-", cluster.ctl("backup", "pins"))
         cluster.ctl("backup", "status", "--dismiss-restore")
         cluster.ctl("backup", "create", directory)
         until(lambda: cluster.problems(self.target) == {"backup-paused"})

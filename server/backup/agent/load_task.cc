@@ -8,6 +8,22 @@
 #include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::backup {
+namespace {
+
+// A chain that is missing as a whole is not corrupt: the target's mount may return.
+absl::StatusOr<std::vector<Link>> ListExistingChain(const Archive& archive, uint64_t chain) {
+  auto links = ListChain(archive, chain);
+  if (!links.ok() || !links->empty()) return links;
+  return absl::FailedPreconditionError(archive.objects->PathOf(ChainFolder(chain)) + " is missing");
+}
+
+absl::Status ConfirmDataLoss(const Archive& archive, uint64_t chain, const absl::Status& error) {
+  if (!absl::IsDataLoss(error)) return error;
+  absl::Status listed = ListExistingChain(archive, chain).status();
+  return listed.ok() ? error : listed;
+}
+
+}  // namespace
 
 LoadTask::LoadTask(Loop* loop, node::BlockStager* stager, ChainCache* cache,
                    TaskRequest::Load request, Archive archive)
@@ -26,12 +42,9 @@ absl::Status LoadTask::Open() {
   const KeyRange range = keys_.Intersection({source.keys().start(), source.keys().end()});
   if (range.Empty()) return absl::OkStatus();
   if (chain_ == nullptr) {
-    auto links = ListChain(archive_, source.chain());
-    if (links.ok() && links->empty())
-      return absl::FailedPreconditionError(archive_.objects->PathOf(ChainFolder(source.chain())) +
-                                           " is missing");
+    auto links = ListExistingChain(archive_, source.chain());
     auto chain = links.ok() ? ChainTo(*links, source.timestamp()) : links;
-    if (!chain.ok()) return chain.status();
+    if (!chain.ok()) return ConfirmDataLoss(archive_, source.chain(), chain.status());
     for (Link& link : *chain) {
       if (!source.into().empty()) link.remap = KeyRemap{source.prefix(), source.into()};
     }
@@ -94,7 +107,7 @@ absl::StatusOr<uint64_t> LoadTask::Step() {
   uint64_t bytes = 0;
   while (merger_ && !merger_->done() && built_bytes_ < step_bytes && bytes < 2 * step_bytes) {
     absl::StatusOr<uint64_t> read = merger_->Step();
-    if (!read.ok()) return read;
+    if (!read.ok()) return ConfirmDataLoss(archive_, request_.source().chain(), read.status());
     bytes += *read;
   }
   read_ = !merger_ || merger_->done();
