@@ -224,6 +224,16 @@ class Roles(TargetTest):
         primary.ctl("etcd", "keyspace", "set", "events", "--port", 0)
         until(lambda: "standby-omission" not in standby.troubles())
 
+    def test_an_incomplete_restore_is_not_replicated_and_ends_with_its_data(self):
+        broken, other = self.sites()
+        other.follow(broken)
+        Caller(broken.address()).call("BackupTasks.Restore", begin_cluster="interrupted")
+        until(lambda: "restore --cluster" in other.role()["error"])
+        until(lambda: "restore-incomplete" in broken.troubles())
+        other.ctl("standby", "promote")
+        broken.follow(other, "--discard")
+        until(lambda: "restore-incomplete" not in broken.troubles())
+
     def test_slips_are_refused_with_their_cause(self):
         primary, other = self.sites()
         other.ctl("put", "own", "key")

@@ -55,6 +55,10 @@ void RestoreRole::Tick() {
 void RestoreRole::UpdateMark() {
   constexpr size_t kErrorBytesMax = 900;
   const RestoreDriver* driver = DriverOf(cluster_restore_);
+  // A standby has discarded the restored data.
+  if (driver == nullptr && mark_.began() != 0 && context_.facts().replicated &&
+      context_.facts().history.recovered_at() > mark_.began())
+    mark_.Clear();
   if (driver == nullptr) return;
   const RestoreRecord& record = driver->record();
   if (mark_.began() == 0) mark_.set_began(context_.facts().now.value());

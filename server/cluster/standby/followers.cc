@@ -29,6 +29,7 @@ std::string WhyNoOffer(const StandbyContext& context) {
   const uint64_t changed =
       std::max(record.discarded_upto(), record.promotion().summary().timestamp());
   if (context.history->machine().record().changed_at() < changed) return "is changing its role";
+  if (context.facts().incomplete_restore) return "has not completed its restore --cluster";
   return context.facts().recovering ? "has a group that awaits its recovery" : "";
 }
 

@@ -238,9 +238,9 @@ void StandbyRole::Follow(const v1::ChangeStandbyRequest::Follow& request, int ad
     if (!offer.ok()) return done(ProbeError(offer.status()));
     if (std::ranges::count(offer->upstream(), context_.cluster->identity().birth) != 0)
       return done(OwnStandbyError(request.addresses(address)));
-    if (!offer->delay().empty() || epoch != record().role().epoch())
-      return done(BusyError(
-          "the primary or this cluster is changing its role, or has no complete copy", 100));
+    if (!offer->delay().empty()) return done(BusyError("the primary " + offer->delay(), 100));
+    if (epoch != record().role().epoch())
+      return done(BusyError("this cluster is changing its role", 100));
     StandbyRecord::Intent intent;
     intent.set_common(offer->common());
     intent.set_discard(request.discard());
