@@ -443,6 +443,11 @@ MUTANTS = [
 # Mutants in the same form, by the test that must detect them.
 TESTED_MUTANTS = {
     "layers_test": [
+        ("layers: a range tombstone sees hidden versions", "server/storage/layers/layered_view.cc",
+         "sources[0] = NewHidingIterator(base.NewIterator(options), hidden);",
+         "sources[0] = base.NewIterator(options);",
+         "return OpenSegment(base, *layers, hidden, segment);",
+         "return NewHidingIterator(OpenSegment(base, *layers, hidden, segment), hidden);"),
         ("layers: a range tombstone deletes the rows of its own change", "server/storage/layers/tombstone_iterator.cc",
          "std::upper_bound(tombstones.begin(),", "std::lower_bound(tombstones.begin(),"),
         ("layers: a scan skips the rows that replace a range", "server/storage/layers/layered_view.cc",

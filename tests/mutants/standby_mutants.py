@@ -22,9 +22,4 @@ STANDBY_MUTANTS = [
     ("standby: hidden versions are deleted before the moves have ended",
      "server/cluster/standby/role_driver.cc",
      "operation.opened > hidden_at_ ||", "true ||"),
-    ("standby: a range tombstone sees hidden versions", "server/storage/layers/layered_view.cc",
-     "sources[0] = NewHidingIterator(base.NewIterator(options), hidden);",
-     "sources[0] = base.NewIterator(options);",
-     "return OpenSegment(base, *layers, hidden, segment);",
-     "return NewHidingIterator(OpenSegment(base, *layers, hidden, segment), hidden);"),
 ]

@@ -316,6 +316,24 @@ TEST(LayersTest, CompactionsKeepOnlyTheTombstonesAboveALayer) {
   EXPECT_FALSE(MvccReader(&engine, kLayersGroup).Get("a", Timestamp(5)).value());
 }
 
+TEST(LayersTest, ARangeTombstoneDeletesAKeyWhoseOwnTombstoneIsHidden) {
+  MemoryEngine base;
+  LayeredEngine engine(&base, kLayersGroup);
+  auto batch = base.NewBatch();
+  batch->Put(VersionKey(kLayersGroup, "a", Timestamp(1)),
+             Encode(Version{.crc32c = ValueChecksum("a", "put"), .value = "put"}));
+  batch->Put(VersionKey(kLayersGroup, "a", Timestamp(2)),
+             Encode(Version{.kind = VersionKind::kTombstone}));
+  engine.Hide({Timestamp(1), Timestamp(2)});
+  engine.Add({{Timestamp(4), LayerKind::kTombstone, Timestamp(3)}, {KeyRange()}}, *batch);
+  ASSERT_TRUE(base.Write(*batch).ok());
+
+  EXPECT_TRUE(MvccReader(&engine, kLayersGroup).Get("a", Timestamp(3)).value());
+  EXPECT_FALSE(MvccReader(&engine, kLayersGroup).Get("a", Timestamp(4)).value());
+  // Watches and backups need the delete as a version.
+  EXPECT_TRUE(engine.Get(VersionKey(kLayersGroup, "a", Timestamp(4))).value());
+}
+
 TEST(LayersTest, AFileIsNotIngestedAfterItsKeysWereErased) {
   MemoryEngine base;
   auto engine = std::make_shared<LayeredEngine>(&base, kLayersGroup);
