@@ -443,6 +443,15 @@ groups:
           summary: "A standby does not copy this cluster's writes. While its history is kept, deletes and overwrites free no disk space; after that it must copy all keys again. Repair the standby, or remove it with kvctl standby forget."
           command: "kvctl standby status"
           runbook: "runbook.md#standbyabsent"
+      - alert: StandbyOmission
+        expr: max by (job) (kvd_trouble{trouble="standby-omission"}) > 0
+        for: 5m
+        labels:
+          severity: notice
+        annotations:
+          summary: "The cluster has refused a setting, a keyspace port, a job or a schedule of its primary. Remove the cause, and apply the item by hand. The notice ends when the item is inherited, or one day after a promotion."
+          command: "kvctl standby status"
+          runbook: "runbook.md#standbyomission"
       - alert: ClusterReadOnly
         expr: max by (job) (kvd_trouble{trouble="cluster-read-only"}) > 0
         for: 5m
@@ -452,3 +461,12 @@ groups:
           summary: "The cluster accepts no writes, and receives none from a primary. After a planned promotion of its standby, run kvctl standby follow. Otherwise make it writable with kvctl standby promote."
           command: "kvctl standby status"
           runbook: "runbook.md#clusterreadonly"
+      - alert: RestoreIncomplete
+        expr: max by (job) (kvd_trouble{trouble="restore-incomplete"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The cluster lacks data of its backup, and makes no backups. Keep clients away until the restore has ended. After a failure or an interruption, repeat kvctl restore --cluster with --replace, or accept the current data with kvctl backup status --dismiss-restore."
+          command: "kvctl backup status"
+          runbook: "runbook.md#restoreincomplete"
