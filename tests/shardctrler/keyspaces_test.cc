@@ -38,12 +38,16 @@ TEST_F(KeyspaceTest, ADeletedKeyspaceKeepsItsGroupUntilItIsReleased) {
   EXPECT_EQ(state().groups().size(), groups + 2);
 }
 
-TEST_F(KeyspaceTest, NoKeyspaceBeginsWithTooFewReplicas) {
+TEST_F(KeyspaceTest, AKeyspaceBeginsWithAMajorityOfItsReplicas) {
   Grow(3);
-  view_.silence[StoreId(3)] = std::chrono::seconds(20);
+  view_.silence[StoreId(2)] = view_.silence[StoreId(3)] = std::chrono::seconds(20);
   Do(Change(Action::kCreate, {"a"}));
   Settle();
   EXPECT_FALSE(state().FindKeyspace("a")->group);
+  view_.silence.erase(StoreId(2));
+  Settle();
+  ASSERT_TRUE(state().FindKeyspace("a")->group);
+  EXPECT_EQ(state().FindGroup(state().FindKeyspace("a")->group)->replicas.size(), 2u);
   view_.silence.clear();
   Settle();
   EXPECT_EQ(state().FindGroup(state().FindKeyspace("a")->group)->replicas.size(), 3u);
