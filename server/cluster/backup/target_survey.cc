@@ -56,8 +56,10 @@ void TargetSurvey::Tick(const ScheduleRecord& record, const ClusterFacts& facts)
 std::optional<v1::RestorableWindow> TargetSurvey::Window(const ScheduleRecord& record) const {
   std::optional<v1::RestorableWindow> window = window_;
   const uint64_t chain = record.last_full();
-  if (unreadable_) {
-    v1::ChainDefect* defect = window.emplace().add_defects();
+  if (unreadable_) window.emplace();
+  // An active schedule reports the cause as its failure.
+  if (unreadable_ && record.schedule().paused()) {
+    v1::ChainDefect* defect = window->add_defects();
     defect->set_chain(chain);
     defect->set_error("no store can read the target: " + refusal_);
   }

@@ -22,8 +22,7 @@ class TargetSurvey {
   void Tick(const ScheduleRecord& record, const ClusterFacts& facts);
   // Starts again with the next tick.
   void Refresh();
-  // The last result, extended by the backups since. Empty, with a defect, if no store can read the
-  // target.
+  // The last result, extended by the backups since. Empty if no store can read the target.
   std::optional<v1::RestorableWindow> Window(const ScheduleRecord& record) const;
   // The newest chain with a defect, once after each survey; 0 if there is none or it is archived.
   uint64_t TakeDefectiveChain() { return std::exchange(defective_chain_, 0); }
