@@ -61,9 +61,13 @@ kvd_folder(tools/rows DEPS kvd_client kvd_proto_types)
 # Restores leases and their keys.
 kvd_folder(tools/backup/leases DEPS kvd_client kvd_proto_archive kvd_client_lib_connection PRIVATE_DEPS kvd_client_tools_etcd_import)
 
+# The locks, the partial backups and the checks of a directory of local backups.
+kvd_folder(tools/backup/directory DEPS kvd_proto_archive PRIVATE_DEPS kvd_proto_foundation_runtime)
+
 # Creates and restores backups.
 kvd_folder(tools/backup
-  DEPS kvd_client_lib_bulk kvd_client_tools_atomic kvd_client_tools_backup_leases kvd_client_tools_rows kvd_client_tools_tables
+  DEPS kvd_client_lib_bulk kvd_client_tools_atomic kvd_client_tools_backup_directory kvd_client_tools_backup_leases
+    kvd_client_tools_rows kvd_client_tools_tables
   PRIVATE_DEPS kvd_client_tools_admin kvd_client_tools_etcd_import absl::flat_hash_map absl::time xxhash)
 
 # Accesses backup targets through the stores, and verifies, prunes and rekeys backups.

@@ -487,7 +487,7 @@ TESTED_MUTANTS = {
          "MillisOf(Timestamp(row.version().expires_at())), latest_ms", "uint64_t{0}, latest_ms"),
     ],
     "partial_restore_test": [
-        ("restore: the holder of a lock is restored without its counter", "proto/archive/narrow_chain.cc",
+        ("restore: the holder of a lock is restored without its counter", "client/tools/backup/narrow_chain.cc",
          "    ranges.push_back({counter, counter + '\\0'});\n", ""),
     ],
 }

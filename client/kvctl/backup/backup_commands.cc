@@ -4,7 +4,7 @@
 #include "client/kvctl/common/dry_run.h"
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/text/message_json.h"
-#include "client/tools/backup/file_lock.h"
+#include "client/tools/backup/directory/file_lock.h"
 #include "client/tools/targets/maintenance.h"
 #include "client/tools/targets/target_checks.h"
 #include "kvd/v1/controller.grpc.pb.h"

@@ -9,7 +9,7 @@
 #include "client/kvctl/common/probe.h"
 #include "client/kvctl/transfer/transfer_progress.h"
 #include "client/tools/backup/create.h"
-#include "client/tools/backup/file_lock.h"
+#include "client/tools/backup/directory/file_lock.h"
 #include "client/tools/backup/report.h"
 #include "client/tools/backup/source.h"
 #include "client/tools/tables/descriptors.h"

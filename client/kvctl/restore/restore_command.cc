@@ -5,7 +5,7 @@
 #include "client/kvctl/restore/restore_records.h"
 #include "client/kvctl/restore/restore_run.h"
 #include "client/kvctl/text/format.h"
-#include "client/tools/backup/file_lock.h"
+#include "client/tools/backup/directory/file_lock.h"
 #include "client/tools/backup/history.h"
 #include "proto/types/etcd_keyspace.h"
 

@@ -2,8 +2,8 @@
 
 #include "client/tools/atomic/atomic_change.h"
 #include "client/tools/backup/live_comparison.h"
+#include "client/tools/backup/narrow_chain.h"
 #include "client/tools/targets/chain_hold.h"
-#include "proto/archive/narrow_chain.h"
 #include "proto/types/storage_quota.h"
 
 namespace kvd::kvctl {

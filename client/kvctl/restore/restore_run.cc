@@ -19,10 +19,10 @@
 #include "client/kvctl/transfer/restore_checks.h"
 #include "client/tools/atomic/atomic_change.h"
 #include "client/tools/backup/history.h"
+#include "client/tools/backup/narrow_chain.h"
 #include "client/tools/backup/report.h"
 #include "client/tools/backup/source.h"
 #include "kvd/v1/cluster.grpc.pb.h"
-#include "proto/archive/narrow_chain.h"
 
 namespace kvd::kvctl {
 namespace {

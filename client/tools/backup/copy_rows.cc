@@ -4,7 +4,7 @@
 #include <random>
 #include <thread>
 
-#include "client/tools/backup/partial_backup.h"
+#include "client/tools/backup/directory/partial_backup.h"
 #include "client/tools/backup/source.h"
 #include "kvd/v1/kv.grpc.pb.h"
 #include "proto/archive/row_hash.h"

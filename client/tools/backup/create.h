@@ -6,7 +6,7 @@
 #include <string>
 
 #include "client/lib/connection/any_store.h"
-#include "client/tools/backup/data_checker.h"
+#include "client/tools/backup/directory/data_checker.h"
 #include "proto/archive/catalog.h"
 
 namespace kvd::backup {

@@ -4,7 +4,7 @@
 #include <numeric>
 
 #include "client/tools/atomic/atomic_change.h"
-#include "proto/archive/narrow_chain.h"
+#include "client/tools/backup/narrow_chain.h"
 #include "proto/foundation/base/budget.h"
 #include "proto/types/etcd_keyspace.h"
 

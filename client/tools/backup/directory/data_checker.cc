@@ -1,4 +1,4 @@
-#include "client/tools/backup/data_checker.h"
+#include "client/tools/backup/directory/data_checker.h"
 
 #include <utility>
 

@@ -1,4 +1,4 @@
-#include "client/tools/backup/partial_backup.h"
+#include "client/tools/backup/directory/partial_backup.h"
 
 #include <algorithm>
 #include <cstdio>

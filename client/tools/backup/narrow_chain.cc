@@ -1,4 +1,4 @@
-#include "proto/archive/narrow_chain.h"
+#include "client/tools/backup/narrow_chain.h"
 
 #include "proto/types/own_keys.h"
 #include "proto/types/recipe_keys.h"

@@ -1,4 +1,4 @@
-#include "client/tools/backup/file_lock.h"
+#include "client/tools/backup/directory/file_lock.h"
 
 #include <fcntl.h>
 #include <sys/file.h>
