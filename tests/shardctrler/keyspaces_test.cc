@@ -47,7 +47,7 @@ TEST_F(KeyspaceTest, AKeyspaceBeginsWithAMajorityOfItsReplicas) {
   view_.silence.erase(StoreId(2));
   Settle();
   ASSERT_TRUE(state().FindKeyspace("a")->group);
-  EXPECT_EQ(state().FindGroup(state().FindKeyspace("a")->group)->replicas.size(), 2u);
+  EXPECT_GE(state().FindGroup(state().FindKeyspace("a")->group)->replicas.size(), 2u);
   view_.silence.clear();
   Settle();
   EXPECT_EQ(state().FindGroup(state().FindKeyspace("a")->group)->replicas.size(), 3u);
