@@ -50,6 +50,13 @@ export function showValue(bytes: Bytes, kept = ""): string {
   });
 }
 
+/** The bytes before the first control character of ASCII or invalid UTF-8. */
+export function textPrefix(bytes: Bytes): Bytes {
+  for (const { 0: part, index } of bytes.matchAll(NOT_PLAIN))
+    if (part.length === 1 || toText(part) === undefined) return bytes.slice(0, index);
+  return bytes;
+}
+
 export function preview(bytes: Bytes): string {
   return showValue(bytes.slice(0, 300)) + (bytes.length > 300 ? "…" : "");
 }

@@ -5,6 +5,7 @@ import type { Query } from "../state/query";
 import { type Params, link, linkWith } from "../state/route";
 import { type Bytes, showKey } from "../text/bytes";
 import { sentence } from "../text/format";
+import { showTupleKey } from "../text/tuples";
 
 export function Heading(props: { title: ReactNode; children?: ReactNode }): ReactNode {
   return (
@@ -103,7 +104,7 @@ export function KeyLink(props: { of: Bytes }): ReactNode {
   const key = showKey(props.of);
   return (
     <a className="key" title={key} href={link("keys", { key })}>
-      {key}
+      {showTupleKey(props.of) ?? key}
     </a>
   );
 }

@@ -7,6 +7,7 @@ import { useRoute } from "../../state/route";
 import type { Bytes } from "../../text/bytes";
 import { dateTime, duration, millisOf, size } from "../../text/format";
 import { kvctl } from "../../text/kvctl";
+import { showTupleKey } from "../../text/tuples";
 import { FORMATS, SHOWN_BYTES_MAX, formatValue, guessFormat } from "../../text/values";
 import { Action } from "../../ui/action";
 import { Card, Empty, Facts, Loaded, Tabs } from "../../ui/blocks";
@@ -59,6 +60,7 @@ export function KeyDetails({ name }: { name: Bytes }): ReactNode {
   const value = atob(version?.value ?? "");
   const format = useRoute().params.format ?? guessFormat(value);
   const mayWrite = query.data && (admin || covers(writable, name));
+  const tuple = showTupleKey(name);
   const tools = (
     <>
       <Tabs param="format" current={format} options={FORMATS} />
@@ -76,6 +78,11 @@ export function KeyDetails({ name }: { name: Bytes }): ReactNode {
   );
   return (
     <>
+      {tuple && (
+        <Card title="Key as a tuple">
+          <span className="key">{tuple}</span>
+        </Card>
+      )}
       <Card title="Value" tools={tools}>
         <Loaded query={query}>
           {() =>
