@@ -5,6 +5,7 @@
 #   tests/long.sh [seeds] [worlds] [jobs] [cores] [mutants] [nemesis] [kills] [places] [fuzz] [scale] [manual] [fetch]
 #                 [model] [python] [sql] [backup] [endurance] [released] [release] [container] [debian13] [current]
 #                 [standby] [minio] [mixed] [arm64] [differential] [robustness] [clients] [patroni] [kubernetes]
+#                 [go] [tuples]
 #
 #   seeds     20,000 seeds of the simulated cluster, with the coverage that they must have
 #   worlds    5,000 seeds of clusters that look after themselves
@@ -21,6 +22,8 @@
 #   fetch     a program that takes the SDK from this repository with FetchContent, and runs on a store
 #   model     an hour of random operations of all features, compared with a reference model
 #   python    the tests of the Python client with conda-forge's current packages, and more faults
+#   go        the Go client under more faults, and its tests with the Go and the libraries of a minimal Debian 13
+#   tuples    all clients encode random tuples as npm's fdb-tuple does
 #   sql       20,000 random queries equal PostgreSQL's results, and TPC-H DuckDB's; joins with a frequent key
 #   backup    a cluster under load and faults is destroyed, and restored from rclone's S3 server; at most 60 s are lost
 #   minio     a schedule's retention and a restore in a versioned bucket of MinIO
@@ -64,6 +67,10 @@ step_jobs() {
     $bin/mapreduce/coordinator/jobs_soak --seeds 5000 --first 1000000000 && $bin/cluster/job_chaos --runs 100
 }
 step_python() { KVD_FAULT_ROUNDS=10 tests/python/current_packages.sh; }
+step_go() {
+  KVD_FAULT_ROUNDS=10 /usr/bin/python3 -B -m pytest tests/go/go_faults_test.py && tests/go/debian13.sh
+}
+step_tuples() { deploy/install-packages.sh node && tests/python/tuple_differential.sh; }
 step_sql() {
   tests/sql/differential.py --first 100 --seeds 40 &&
     tests/sql/differential.py --first 200 --seeds 2 --queries 200 --constants 0 --stores 3 &&
@@ -148,5 +155,5 @@ step_kubernetes() {
       /usr/bin/python3 -B -m unittest -v kubernetes_failover_test
 }
 
-run_steps "" "seeds worlds standby jobs cores mutants nemesis kills places fuzz scale manual fetch model python sql backup minio endurance
-  released release container debian13 current mixed arm64 differential robustness clients patroni kubernetes" "$@"
+run_steps "" "seeds worlds standby jobs cores mutants nemesis kills places fuzz scale manual fetch model python go tuples sql backup minio
+  endurance released release container debian13 current mixed arm64 differential robustness clients patroni kubernetes" "$@"

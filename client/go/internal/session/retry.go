@@ -1,0 +1,101 @@
+package session
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"google.golang.org/grpc/codes"
+
+	"kvd/internal/errs"
+)
+
+const (
+	attemptTimeout = 2 * time.Second
+	patienceMax    = time.Minute
+	backoffMin     = 10 * time.Millisecond
+	backoffMax     = 500 * time.Millisecond
+	silenceMin     = 100 * time.Millisecond
+	loginsMax      = 3
+)
+
+// retries is the state of one call across its attempts.
+type retries struct {
+	deadline time.Time
+	attempt  uint32 // from 1
+	began    time.Time
+	route    route
+	store    target
+	logins   int
+	cause    string // the last failure that was not a timeout
+}
+
+// patience grows, so that a slow link or store cannot starve the call.
+func (r *retries) patience() time.Duration {
+	if grown := attemptTimeout * time.Duration(1+r.attempt/3); grown < patienceMax {
+		return grown
+	}
+	return patienceMax
+}
+
+// begin chooses the store of the next attempt.
+func (s *Session) begin(ctx context.Context, r *retries, key string) (f *failure) {
+	r.attempt++
+	r.began = time.Now()
+	r.route = s.route(key, r.began)
+	expired := ctx.Err() != nil || !r.began.Before(r.deadline)
+	if r.route.group == 0 && !expired {
+		// A client whose first call has succeeded must survive the loss of its only configured store.
+		discovered := s.routing.discovery()
+		expired = discovered != nil && !s.await(ctx, discovered, r.deadline)
+	}
+	if expired {
+		return &failure{code: codes.DeadlineExceeded, text: "the request was not sent"}
+	}
+	r.store, f = s.authenticate(ctx, r.route.address, r.deadline)
+	return f
+}
+
+// pause waits before the next attempt, or returns the error of the call.
+func (s *Session) pause(ctx context.Context, r *retries, f *failure) error {
+	if f.code == codes.Unauthenticated && r.store.token != "" && r.logins < loginsMax {
+		r.logins++
+		s.login.discard(r.store.token)
+	} else if !f.transient() {
+		return f.toError()
+	}
+	// Calls with short deadlines must also leave a frozen store, but a call that ends at once says
+	// nothing about its store.
+	timedOut := f.code == codes.DeadlineExceeded || f.code == codes.Canceled
+	if f.detail.GetBusy() == nil && (!timedOut || time.Since(r.began) >= silenceMin) {
+		s.routing.noteFailure(r.route.address, f.lost)
+	}
+	detail := fmt.Sprintf("attempt %d at %s: %s", r.attempt, r.route.address, f.text)
+	if !timedOut {
+		r.cause = detail
+	} else if r.cause != "" {
+		detail += "; " + r.cause
+	}
+	delay := backoff(r.attempt)
+	if delay < f.retryAfter() {
+		delay = f.retryAfter()
+	}
+	ctx, cancel := context.WithDeadline(ctx, r.deadline)
+	defer cancel()
+	return s.Sleep(ctx, delay, detail)
+}
+
+func backoff(attempt uint32) time.Duration {
+	ceiling := backoffMax
+	if attempt < 7 {
+		ceiling = backoffMin << attempt / 2
+	}
+	return ceiling/2 + Jitter(ceiling/2)
+}
+
+func outcome(err error, ambiguous bool, change string) error {
+	if ambiguous {
+		return errs.Unknown(change, err)
+	}
+	return err
+}

@@ -1,0 +1,7 @@
+//go:build !linux
+
+package kvdtest
+
+import "syscall"
+
+var processAttributes *syscall.SysProcAttr

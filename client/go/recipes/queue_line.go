@@ -1,0 +1,90 @@
+package recipes
+
+import (
+	"context"
+	"sort"
+	"strconv"
+	"time"
+
+	"kvd"
+)
+
+const stalledAfter, evictedMax = time.Second, 1000
+
+// line is one worker's view of the line in which the workers of a queue divide its free items.
+type line struct {
+	db      *kvd.Client
+	waiters series
+	key     string // the worker's waiter; empty while it has none
+	ignored bool
+
+	ahead     []kvd.Entry
+	timestamp uint64
+	readAt    time.Time // of the first read that had this timestamp
+}
+
+func (l *line) mayEnter() bool { return l.key == "" && !l.ignored }
+
+func (l *line) ignore() { l.ignored, l.ahead = true, nil }
+
+func (l *line) wantedAhead() (sum int) {
+	for _, waiter := range l.ahead {
+		wanted, _ := strconv.Atoi(string(waiter.Value))
+		if wanted < 1 || wanted > batchMax {
+			wanted = 1
+		}
+		sum += wanted
+	}
+	return sum
+}
+
+func (l *line) read(ctx context.Context) error {
+	if l.ignored {
+		return nil
+	}
+	waiters, timestamp, err := l.waiters.read(ctx, l.db, selection{values: true})
+	if err != nil {
+		return err
+	} else if timestamp != l.timestamp {
+		l.timestamp, l.readAt = timestamp, time.Now()
+	}
+	sort.SliceStable(waiters, func(i, j int) bool { return waiters[i].Version < waiters[j].Version })
+	for i, waiter := range waiters {
+		if waiter.Key == l.key {
+			l.ahead = waiters[:i]
+			return nil
+		}
+	}
+	l.ahead, l.key = waiters, ""
+	return nil
+}
+
+func (l *line) enter(ctx context.Context, lease *kvd.Lease, count int) error {
+	key := l.waiters.key(int64(lease.ID() % uint64(numberMax+1)))
+	_, err := l.db.Put(ctx, key, decimal(count), kvd.WithLease(lease.ID()))
+	if isAny(err, kvd.ErrQuotaExceeded, kvd.ErrPermissionDenied, kvd.ErrDiskFull) {
+		l.ignore()
+		return nil
+	} else if err != nil {
+		return err
+	}
+	l.key = key
+	return l.read(ctx)
+}
+
+// evictStalled removes the waiters that leave an item unclaimed, and reports whether there were any.
+func (l *line) evictStalled(ctx context.Context, free []kvd.Entry) (bool, error) {
+	// The clock of an idle group stands still.
+	limit := kvd.TimeOf(l.timestamp).Add(time.Since(l.readAt) - stalledAfter)
+	if len(free) == 0 || !kvd.TimeOf(free[0].Version).Before(limit) {
+		return false, nil
+	}
+	var batch kvd.Batch
+	for _, waiter := range l.ahead {
+		if kvd.TimeOf(waiter.Version).Before(limit) && len(batch.Then) < evictedMax {
+			batch.Then = append(batch.Then, kvd.OpDelete(waiter.Key))
+		}
+	}
+	_, err := l.db.Batch(ctx, batch)
+	return len(batch.Then) > 0, err
+}
