@@ -73,7 +73,7 @@ func (p *place) awaitRemoval(ctx context.Context, until time.Time) error {
 			}
 			return err
 		}
-		awaitChange(ctx, p.db, timestamp, until, own)
+		awaitChange(ctx, p.db, timestamp, nextRead(until), own)
 	}
 	return nil
 }

@@ -75,7 +75,7 @@ func (p *place) awaitTurn(ctx context.Context, shared bool, permits int, until t
 		if reached(until) {
 			return nil, errs.New(kvd.ErrWaitTimeout, "lock %q is held; ahead is owner %q", p.name, blocker.Owner)
 		}
-		if awaitChange(ctx, p.db, timestamp, until, p.line.between(blocker.Number, p.number)); errs.Ended(ctx) {
+		if awaitChange(ctx, p.db, timestamp, nextRead(until), p.line.between(blocker.Number, p.number)); errs.Ended(ctx) {
 			return nil, errs.Interrupted(ctx, "waiting for lock "+p.name)
 		}
 	}
@@ -135,6 +135,6 @@ func AwaitLeader(ctx context.Context, db *kvd.Client, name string, known Leader,
 		} else if reached(until) {
 			return leader, errs.New(kvd.ErrWaitTimeout, "the leader of %q has not changed", name)
 		}
-		awaitChange(ctx, db, timestamp, until, line)
+		awaitChange(ctx, db, timestamp, nextRead(until), line)
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"kvd/internal/session"
 )
 
-const lookahead, claimGrace = 8, 2 * time.Second
+const lookahead, claimGrace, idleWaitMax = 8, 2 * time.Second, 30 * time.Second
 
 // A consumer is one call that takes items. docs/internals/queues.md describes its steps.
 type consumer struct {
@@ -38,6 +38,7 @@ func (c *consumer) take(ctx context.Context) ([]*Work, error) {
 }
 
 func (c *consumer) round(ctx context.Context, first bool) error {
+	began := time.Now()
 	entered, err := c.updateLine(ctx, first)
 	wakeAt := c.until
 	// Workers that arrive together would all move the same items.
@@ -52,12 +53,14 @@ func (c *consumer) round(ctx context.Context, first bool) error {
 		at = c.line.timestamp
 	}
 	free, at, err := c.queue.readFree(ctx, ahead+c.count, at)
-	if err != nil {
-		return err
+	if err == nil {
+		err = c.line.evictStalled(ctx, free, time.Since(began))
 	}
-	switch evicted, err := c.line.evictStalled(ctx, free); {
-	case evicted:
+	switch ahead = c.line.wantedAhead(); {
+	case err != nil:
 		return err
+	case len(free) > ahead+c.count:
+		return c.claim(ctx, c.queue.positionsOf(free[ahead:ahead+c.count]))
 	case len(free) > ahead:
 		return c.claim(ctx, c.queue.positionsOf(free[ahead:]))
 	case reached(c.until) && ahead == 0:
@@ -65,7 +68,7 @@ func (c *consumer) round(ctx context.Context, first bool) error {
 	case reached(c.until):
 		c.line.ignore()
 	case !c.line.mayEnter():
-		if c.wait(ctx, at, wakeAt); errs.Ended(ctx) {
+		if c.wait(ctx, at, wakeAt, len(free) == 0); errs.Ended(ctx) {
 			return errs.Interrupted(ctx, "waiting for work in queue "+c.queue.name)
 		}
 	}
@@ -96,15 +99,20 @@ func (c *consumer) ensureLease(ctx context.Context) (err error) {
 	return err
 }
 
-func (c *consumer) wait(ctx context.Context, after uint64, wakeAt time.Time) {
+func (c *consumer) wait(ctx context.Context, after uint64, wakeAt time.Time, idle bool) {
 	if c.line.key != "" {
 		after = c.line.timestamp
 	}
 	if q, ahead := c.queue, c.line.ahead; len(ahead) > 0 {
 		previous := numberOf(ahead[len(ahead)-1])
-		awaitChange(ctx, q.db, after, c.until, q.waiters.between(previous, previous))
+		until := nextRead(c.until)
+		if idle { // frequent reads by all waiters would cost more than the items
+			until = earlier(c.until, time.Now().Add(readAgainAfter*time.Duration(len(ahead))))
+			until = earlier(until, time.Now().Add(idleWaitMax))
+		}
+		awaitChange(ctx, q.db, after, until, q.waiters.between(previous, previous))
 	} else {
-		awaitChange(ctx, q.db, after, wakeAt, q.claims, q.items, q.delayed)
+		awaitChange(ctx, q.db, after, nextRead(wakeAt), q.claims, q.items, q.delayed)
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 	"kvd"
 )
 
-const stalledAfter, evictedMax = time.Second, 1000
+const stalledAfter, stalledRounds, evictedMax = time.Second, 10, 1000
 
 // line is one worker's view of the line in which the workers of a queue divide its free items.
 type line struct {
@@ -72,19 +72,18 @@ func (l *line) enter(ctx context.Context, lease *kvd.Lease, count int) error {
 	return l.read(ctx)
 }
 
-// evictStalled removes the waiters that leave an item unclaimed, and reports whether there were any.
-func (l *line) evictStalled(ctx context.Context, free []kvd.Entry) (bool, error) {
+// evictStalled removes the waiters that leave an item unclaimed. The limit grows with the duration
+// of this worker's own round, because on an overloaded cluster all workers would evict each other.
+func (l *line) evictStalled(ctx context.Context, free []kvd.Entry, round time.Duration) error {
 	// The clock of an idle group stands still.
-	limit := kvd.TimeOf(l.timestamp).Add(time.Since(l.readAt) - stalledAfter)
+	limit := kvd.TimeOf(l.timestamp).Add(time.Since(l.readAt) - stalledAfter - stalledRounds*round)
 	if len(free) == 0 || !kvd.TimeOf(free[0].Version).Before(limit) {
-		return false, nil
+		return nil
 	}
 	var batch kvd.Batch
-	for _, waiter := range l.ahead {
-		if kvd.TimeOf(waiter.Version).Before(limit) && len(batch.Then) < evictedMax {
-			batch.Then = append(batch.Then, kvd.OpDelete(waiter.Key))
-		}
+	for len(l.ahead) > 0 && kvd.TimeOf(l.ahead[0].Version).Before(limit) && len(batch.Then) < evictedMax {
+		batch.Then, l.ahead = append(batch.Then, kvd.OpDelete(l.ahead[0].Key)), l.ahead[1:]
 	}
 	_, err := l.db.Batch(ctx, batch)
-	return len(batch.Then) > 0, err
+	return err
 }

@@ -47,10 +47,13 @@ func earlier(a, b time.Time) time.Time {
 	return b
 }
 
+// nextRead limits one wait, after which the caller checks its lease and the keys again.
+func nextRead(until time.Time) time.Time { return earlier(until, time.Now().Add(readAgainAfter)) }
+
 // awaitChange waits for a change in a list of series, which is in key order. It may return early,
 // and reports no errors: the caller reads again in any case.
 func awaitChange(ctx context.Context, db *kvd.Client, after uint64, until time.Time, list ...series) {
-	ctx, cancel := context.WithDeadline(ctx, earlier(until, time.Now().Add(readAgainAfter)))
+	ctx, cancel := context.WithDeadline(ctx, until)
 	defer cancel()
 	keys := kvd.Range{Start: list[0].keys().Start, End: list[len(list)-1].keys().End}
 	watcher, err := db.Watch(ctx, keys, kvd.WatchOptions{After: after, KeysOnly: true})

@@ -32,8 +32,7 @@ func (s *Session) route(key string, now time.Time) route {
 func (s *Session) locate(ctx context.Context, store target, request *pb.LocateRequest,
 	timeout time.Duration) (*pb.LocateResponse, *failure) {
 	request.Header = &pb.RequestHeader{ClusterId: s.clusterID.Load()}
-	item := &pb.PipelineRequest_Item{Request: &pb.PipelineRequest_Item_Locate{Locate: request}}
-	response, f := s.exchange(ctx, pipelineKey{store, true}, item, timeout, time.Now().Add(timeout))
+	response, f := s.exchange(ctx, pipelineKey{store, true}, item{fieldLocate, request}, timeout, time.Now().Add(timeout))
 	s.clusterID.CompareAndSwap(0, response.GetLocate().GetHeader().GetClusterId())
 	return response.GetLocate(), f
 }

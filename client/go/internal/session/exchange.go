@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc/codes"
+	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
 	pb "kvd/kvdpb"
@@ -15,6 +16,28 @@ import (
 const (
 	requestBytesMax = 16 << 20
 	envelopeBytes   = 1 << 20
+)
+
+// An item replaces pb.PipelineRequest_Item, whose oneof the Protobuf runtime encodes by reflection.
+type item struct {
+	field   protowire.Number
+	request proto.Message
+}
+
+// The fields of PipelineRequest.Item.
+const (
+	fieldID          = 1
+	fieldGet         = 2
+	fieldMultiGet    = 3
+	fieldPut         = 4
+	fieldAppend      = 5
+	fieldDelete      = 6
+	fieldIncrement   = 7
+	fieldDeleteRange = 8
+	fieldBatch       = 9
+	fieldScan        = 11
+	fieldLocate      = 12
+	fieldLease       = 18
 )
 
 // A pipelineKey selects a pipeline. Renewals of leases and probes must not queue behind a burst of
@@ -27,7 +50,7 @@ type pipelineKey struct {
 var exchanges = sync.Pool{New: func() any { return &exchange{done: make(chan struct{}, 1)} }}
 
 // exchange makes one attempt. It does not retain the item.
-func (s *Session) exchange(ctx context.Context, key pipelineKey, item *pb.PipelineRequest_Item,
+func (s *Session) exchange(ctx context.Context, key pipelineKey, item item,
 	patience time.Duration, deadline time.Time) (*pb.PipelineResponse_Item, *failure) {
 	e := exchanges.Get().(*exchange)
 	defer func() {
@@ -36,13 +59,13 @@ func (s *Session) exchange(ctx context.Context, key pipelineKey, item *pb.Pipeli
 		}
 	}()
 	var err error
-	if e.request, err = (proto.MarshalOptions{}).MarshalAppend(e.request[:0], item); err != nil {
+	if e.request, err = (proto.MarshalOptions{}).MarshalAppend(e.request[:0], item.request); err != nil {
 		return nil, &failure{code: codes.InvalidArgument, text: err.Error()}
 	}
 	if f := checkSize(e.request); f != nil {
 		return nil, f
 	}
-	e.since, e.patience, e.deadline = time.Now(), patience, deadline
+	e.field, e.since, e.patience, e.deadline = item.field, time.Now(), patience, deadline
 	p := s.submit(key, e)
 	if p == nil {
 		return nil, errShutDown

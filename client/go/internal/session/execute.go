@@ -23,7 +23,7 @@ func Urgent(ctx context.Context) context.Context { return context.WithValue(ctx,
 
 // An envelope holds the parts of a request in one allocation.
 type envelope struct {
-	item     pb.PipelineRequest_Item
+	item     item
 	header   pb.RequestHeader
 	writer   pb.Writer
 	write    bool
@@ -31,33 +31,33 @@ type envelope struct {
 }
 
 func wrap(request proto.Message) *envelope {
-	e := &envelope{}
+	e := &envelope{item: item{request: request}}
 	switch r := request.(type) {
 	case *pb.GetRequest:
-		r.Header, e.item.Request = &e.header, &pb.PipelineRequest_Item_Get{Get: r}
+		r.Header, e.item.field = &e.header, fieldGet
 		e.atLeader = r.Read == nil
 		return e
 	case *pb.MultiGetRequest:
-		r.Header, e.item.Request = &e.header, &pb.PipelineRequest_Item_MultiGet{MultiGet: r}
+		r.Header, e.item.field = &e.header, fieldMultiGet
 		return e
 	case *pb.ScanRequest:
-		r.Header, e.item.Request = &e.header, &pb.PipelineRequest_Item_Scan{Scan: r}
+		r.Header, e.item.field = &e.header, fieldScan
 		return e
 	case *pb.LeaseRequest:
-		r.Header, e.item.Request = &e.header, &pb.PipelineRequest_Item_Lease{Lease: r}
+		r.Header, e.item.field = &e.header, fieldLease
 		return e
 	case *pb.PutRequest:
-		r.Header, e.item.Request = &e.header, &pb.PipelineRequest_Item_Put{Put: r}
+		r.Header, e.item.field = &e.header, fieldPut
 	case *pb.BatchRequest:
-		r.Header, e.item.Request = &e.header, &pb.PipelineRequest_Item_Batch{Batch: r}
+		r.Header, e.item.field = &e.header, fieldBatch
 	case *pb.AppendRequest:
-		r.Header, e.item.Request = &e.header, &pb.PipelineRequest_Item_Append{Append: r}
+		r.Header, e.item.field = &e.header, fieldAppend
 	case *pb.DeleteRequest:
-		r.Header, e.item.Request = &e.header, &pb.PipelineRequest_Item_Delete{Delete: r}
+		r.Header, e.item.field = &e.header, fieldDelete
 	case *pb.IncrementRequest:
-		r.Header, e.item.Request = &e.header, &pb.PipelineRequest_Item_Increment{Increment: r}
+		r.Header, e.item.field = &e.header, fieldIncrement
 	case *pb.DeleteRangeRequest:
-		r.Header, e.item.Request = &e.header, &pb.PipelineRequest_Item_DeleteRange{DeleteRange: r}
+		r.Header, e.item.field = &e.header, fieldDeleteRange
 	default:
 		panic(fmt.Sprintf("kvd: %T is not an item of a pipeline", request))
 	}
@@ -125,7 +125,7 @@ func (s *Session) attempt(ctx context.Context, r *retries, key string,
 	}
 	e.header.ClusterId, e.writer.Attempt = s.clusterID.Load(), r.attempt
 	pipeline := pipelineKey{r.store, ctx.Value(urgentKey{}) != nil}
-	return s.exchange(ctx, pipeline, &e.item, r.patience(), r.deadline)
+	return s.exchange(ctx, pipeline, e.item, r.patience(), r.deadline)
 }
 
 // identify gives a write the identity that all its attempts share. A store recognises a retry only

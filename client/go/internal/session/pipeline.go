@@ -24,7 +24,8 @@ const (
 
 // An exchange is one attempt in a pipeline. Its owner may reuse it after it has received from done.
 type exchange struct {
-	request  []byte // a serialised item without its ID
+	field    protowire.Number // of the request in its item
+	request  []byte
 	since    time.Time
 	patience time.Duration // the attempt fails this long after since
 	deadline time.Time
@@ -142,7 +143,7 @@ func (p *pipeline) send(ctx context.Context, stream grpc.ClientStream) {
 
 // takeMessage serialises a PipelineRequest with the next requests that fit the window.
 func (p *pipeline) takeMessage() []byte {
-	const itemsField, idField, framingBytesMax = 1, 1, 16
+	const itemsField, framingBytesMax = 1, 24
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	taken, size := make([]*exchange, 0, messageItemsMax), 0
@@ -160,11 +161,14 @@ func (p *pipeline) takeMessage() []byte {
 	}
 	message := make([]byte, 0, size)
 	for _, e := range taken {
-		itemBytes := protowire.SizeTag(idField) + protowire.SizeVarint(e.id) + len(e.request)
+		itemBytes := protowire.SizeTag(fieldID) + protowire.SizeVarint(e.id) +
+			protowire.SizeTag(e.field) + protowire.SizeBytes(len(e.request))
 		message = protowire.AppendTag(message, itemsField, protowire.BytesType)
 		message = protowire.AppendVarint(message, uint64(itemBytes))
-		message = protowire.AppendTag(message, idField, protowire.VarintType)
-		message = append(protowire.AppendVarint(message, e.id), e.request...)
+		message = protowire.AppendTag(message, fieldID, protowire.VarintType)
+		message = protowire.AppendVarint(message, e.id)
+		message = protowire.AppendTag(message, e.field, protowire.BytesType)
+		message = protowire.AppendBytes(message, e.request)
 	}
 	return message
 }
