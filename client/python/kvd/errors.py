@@ -38,6 +38,14 @@ class ConditionFailed(FailedPrecondition):
     """The version of `key`; 0 if it is missing."""
 
 
+class UniqueViolation(Error):
+    """Another record of a collection has the same values in a unique index."""
+
+    index = ""
+    id = ""
+    """The ID of the other record."""
+
+
 class HistoryDiscarded(FailedPrecondition):
     """The timestamp is older than the retained history."""
 
@@ -46,7 +54,7 @@ class HistoryDiscarded(FailedPrecondition):
 
 
 class NotFound(Error, LookupError):
-    """A lease or job does not exist. A missing key is not an error."""
+    """A lease, job or index does not exist. A missing key is an error only for `ttl`."""
 
 
 class Aborted(Error):

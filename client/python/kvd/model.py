@@ -3,9 +3,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Generic, NamedTuple, TypeVar
 
-from kvd._core.arguments import Data, Duration, LeaseRef, lease_id, millis, to_bytes, to_key
+from kvd._core.arguments import (
+    Data, Duration, LeaseRef, lease_id, millis, required_millis, to_bytes, to_key)
+
+Row = TypeVar("Row")
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,17 +82,101 @@ class Operation:
         return Operation("delete", to_key(key))
 
     @staticmethod
-    def increment(key: Data, delta: int = 1) -> Operation:
+    def increment(key: Data, delta: int = 1, *, ttl: Duration | None = None) -> Operation:
         if not isinstance(delta, int):
             raise TypeError(f"delta must be an int, not {delta!r}")
-        return Operation("increment", to_key(key), delta=delta)
+        return Operation("increment", to_key(key), delta=delta, ttl_ms=millis(ttl, "ttl"))
+
+    @staticmethod
+    def put_ordered(prefix: Data, value: Data, *, ttl: Duration | None = None) -> Operation:
+        return Operation("put_ordered", to_key(prefix), to_bytes(value, "value"),
+                         ttl_ms=millis(ttl, "ttl"))
+
+    @staticmethod
+    def set_ttl(key: Data, ttl: Duration) -> Operation:
+        return Operation("set_ttl", to_key(key), ttl_ms=required_millis(ttl, "ttl"))
+
+    @staticmethod
+    def extend_ttl(key: Data, by: Duration) -> Operation:
+        return Operation("extend_ttl", to_key(key), ttl_ms=required_millis(by, "by"))
+
+    @staticmethod
+    def remove_ttl(key: Data) -> Operation:
+        return Operation("remove_ttl", to_key(key))
+
+
+class OrderedKey:
+    """The key of a transaction's `put_ordered`."""
+
+    _key = b""
+
+    @property
+    def key(self) -> bytes:
+        if not self._key:
+            raise RuntimeError("an ordered key is known only after its transaction has committed")
+        return self._key
+
+
+@dataclass(frozen=True)
+class Page(Generic[Row]):
+    """Unpacks as `rows, next_token`."""
+
+    rows: list[Row]
+    next_token: str | None
+    """The `page_token` of the next page, which may be empty. None at the end."""
+
+    def __iter__(self) -> Iterator[Any]:
+        return iter((self.rows, self.next_token))
+
+
+class Record(NamedTuple):
+    id: str
+    value: dict[str, Any]
+
+
+@dataclass(frozen=True)
+class Index:
+    fields: tuple[str, ...]
+    unique: bool
+    state: str
+    """building, ready or dropping"""
+
+
+@dataclass(frozen=True)
+class Verification:
+    """The findings in a collection, before any repair. True if there are none."""
+
+    records: int
+    missing: int
+    """Index entries that a record lacks."""
+    stale: int
+    """Index entries that belong to no record."""
+    invalid: int
+    """Records that cannot be indexed. A repair does not change them."""
+    examples: list[str]
+    """Descriptions of the first findings."""
+
+    def __bool__(self) -> bool:
+        return not (self.missing or self.stale or self.invalid)
+
+
+class QueueItem(NamedTuple):
+    id: str
+    value: bytes
+
+
+@dataclass(frozen=True)
+class QueueLength:
+    ready: int
+    taken: int
+    delayed: int
 
 
 @dataclass(frozen=True)
 class BatchResult:
     conditions_held: bool
     version: int
-    results: list[int]
+    results: list[Any]
     """For each applied operation, the result of the client's method of the same name."""
 
 

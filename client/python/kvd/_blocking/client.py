@@ -6,7 +6,8 @@ from typing import Concatenate
 
 from kvd import aio
 from kvd._blocking.facade import Context, P, blocking, plain, returning
-from kvd._blocking.handles import BulkWriter, Jobs, Lease, Scan, SqlResult, Transaction, Watcher
+from kvd._blocking.handles import (
+    BulkWriter, Collection, Jobs, Lease, Mirror, Scan, SqlResult, Transaction, Watcher)
 from kvd._blocking.pipeline import Pipeline
 from kvd._blocking.recipes import Lock, Queue
 from kvd._core.arguments import Duration
@@ -32,12 +33,20 @@ class Client(Context[aio.Client]):
     put = blocking(aio.Client.put)
     append = blocking(aio.Client.append)
     increment = blocking(aio.Client.increment)
+    put_ordered = blocking(aio.Client.put_ordered)
+    ttl = blocking(aio.Client.ttl)
+    set_ttl = blocking(aio.Client.set_ttl)
+    extend_ttl = blocking(aio.Client.extend_ttl)
+    remove_ttl = blocking(aio.Client.remove_ttl)
     delete = blocking(aio.Client.delete)
     batch = blocking(aio.Client.batch)
     delete_range = blocking(aio.Client.delete_range)
     scan = returning(Scan, plain(aio.Client.scan))
+    scan_page = blocking(aio.Client.scan_page)
     count = blocking(aio.Client.count)
     watch = returning(Watcher, blocking(aio.Client.watch))
+    mirror = returning(Mirror, blocking(aio.Client.mirror))
+    collection = returning(Collection, plain(aio.Client.collection))
     lease = returning(Lease, blocking(aio.Client.lease))
     leases = blocking(aio.Client.leases)
     lease_info = blocking(aio.Client.lease_info)

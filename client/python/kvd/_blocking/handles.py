@@ -34,6 +34,29 @@ class Watcher(Context[aio.Watcher]):
         return advance(self._core)
 
 
+class Mirror(Context[aio.Mirror]):
+    __doc__ = aio.Mirror.__doc__
+    timestamp = Attribute[int]()
+    staleness = Attribute[float]()
+    get = plain(aio.Mirror.get)
+    items = plain(aio.Mirror.items)
+    close = plain(aio.Mirror.close)
+    wait_for = blocking(aio.Mirror.wait_for)
+
+
+class Collection(Facade[aio.Collection]):
+    __doc__ = aio.Collection.__doc__
+    get = blocking(aio.Collection.get)
+    put = blocking(aio.Collection.put)
+    delete = blocking(aio.Collection.delete)
+    scan = blocking(aio.Collection.scan)
+    find = blocking(aio.Collection.find)
+    indexes = blocking(aio.Collection.indexes)
+    create_index = blocking(aio.Collection.create_index)
+    drop_index = blocking(aio.Collection.drop_index)
+    verify = blocking(aio.Collection.verify)
+
+
 class Lease(Context[aio.Lease]):
     __doc__ = aio.Lease.__doc__
     ttl = Attribute[float]()
@@ -56,6 +79,10 @@ class Transaction(Facade[aio.Transaction]):
     delete = plain(aio.Transaction.delete)
     append = plain(aio.Transaction.append)
     increment = plain(aio.Transaction.increment)
+    put_ordered = plain(aio.Transaction.put_ordered)
+    set_ttl = plain(aio.Transaction.set_ttl)
+    extend_ttl = plain(aio.Transaction.extend_ttl)
+    remove_ttl = plain(aio.Transaction.remove_ttl)
     require = plain(aio.Transaction.require)
     on_commit = plain(aio.Transaction.on_commit)
 

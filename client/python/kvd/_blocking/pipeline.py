@@ -40,6 +40,11 @@ class Pipeline:
     put = _queued(aio.Client.put)
     append = _queued(aio.Client.append)
     increment = _queued(aio.Client.increment)
+    put_ordered = _queued(aio.Client.put_ordered)
+    ttl = _queued(aio.Client.ttl)
+    set_ttl = _queued(aio.Client.set_ttl)
+    extend_ttl = _queued(aio.Client.extend_ttl)
+    remove_ttl = _queued(aio.Client.remove_ttl)
     delete = _queued(aio.Client.delete)
 
     def execute(self, *, raise_on_error: bool = True) -> list[Any]:

@@ -18,6 +18,7 @@ class Lock(Context[aio.Lock]):
 
 class Work(Context[aio.Work]):
     __doc__ = aio.Work.__doc__
+    id = Attribute[str]()
     value = Attribute[bytes]()
     attempt = Attribute[int]()
     held = Attribute[bool]()
@@ -31,11 +32,19 @@ class Work(Context[aio.Work]):
         self._core.done_in(txn._core)
 
 
+def _wrap_batch(batch: list[aio.Work]) -> list[Work]:
+    return [Work(work) for work in batch]
+
+
 class Queue(Facade[aio.Queue]):
     __doc__ = aio.Queue.__doc__
     push = blocking(aio.Queue.push)
     take = returning(Work, blocking(aio.Queue.take))
+    take_batch = returning(_wrap_batch, blocking(aio.Queue.take_batch))
+    length = blocking(aio.Queue.length)
+    peek = blocking(aio.Queue.peek)
+    cancel = blocking(aio.Queue.cancel)
 
-    def push_in(self, txn: Transaction, value: Data, *, delay: Duration = 0) -> None:
-        """Adds an item when the transaction commits."""
-        run(self._core.push_in(txn._core, value, delay=delay))
+    def push_in(self, txn: Transaction, value: Data, *, delay: Duration = 0) -> str:
+        """Adds an item when the transaction commits, and returns its ID."""
+        return run(self._core.push_in(txn._core, value, delay=delay))

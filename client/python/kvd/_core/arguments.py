@@ -72,6 +72,19 @@ def millis(duration: Duration | None, name: str) -> int:
     return max(1, round(value * 1000))
 
 
+def required_millis(duration: Duration, name: str) -> int:
+    if duration is None:
+        raise TypeError(f"{name} must be seconds or a timedelta, not None")
+    return millis(duration, name)
+
+
+def check_count(count: int, name: str, limit: int) -> None:
+    if not isinstance(count, int):
+        raise TypeError(f"{name} must be an int, not {count!r}")
+    if not 1 <= count <= limit:
+        raise LimitExceeded(f"{name} is {count}, it must be 1 to {limit}")
+
+
 def lease_id(lease: LeaseRef | None) -> int:
     if lease is None or isinstance(lease, int):
         return lease or 0

@@ -12,11 +12,13 @@ from kvd._core.arguments import (
 from kvd._core.batch.bulk import BulkWriter
 from kvd._core.batch.jobs import Jobs
 from kvd._core.batch.sql import SqlResult, execute, to_query
+from kvd._core.collections.collection import Collection
 from kvd._core.connection.session import Session
 from kvd._core.forks import renew_after_fork
 from kvd._core.io import IO, Settings, T
 from kvd._core.kv.keys import Keys
 from kvd._core.kv.leases import Lease, LeaseKeeper, OnLost
+from kvd._core.kv.mirror import Mirror
 from kvd._core.kv.transact import transact
 from kvd._core.kv.transaction import Transaction
 from kvd._core.kv.transactional import Transactional, in_transaction
@@ -24,6 +26,7 @@ from kvd._core.kv.watch import Watcher, open_watch
 from kvd._core.protocol import Message, to_dict, v1
 from kvd._core.recipes import barrier, locks
 from kvd._core.recipes.queue import Queue
+from kvd._core.recipes.queue_keys import QueueKeys, Retries
 from kvd.model import BulkResult, Health, Leader, LeaseInfo
 
 P = ParamSpec("P")
@@ -93,6 +96,16 @@ class Client(Keys):
         request.range.start, request.range.end = key_range(prefix, start, end)
         return await open_watch(self._session, request, self._session.timeout(timeout))
 
+    async def mirror(self, prefix: Data) -> Mirror:
+        """Loads the keys of a prefix into memory, and keeps them current until it is closed."""
+        mirror = Mirror(self._session, key_range(prefix, None, None))
+        await mirror._start()
+        return mirror
+
+    def collection(self, name: Data) -> Collection:
+        """JSON records with secondary indexes, in the keys under NAME/."""
+        return Collection(self._session, to_bytes(name, "name"))
+
     async def lease(self, ttl: Duration = 10, *, keep_alive: bool = True,
                     on_lost: OnLost | None = None, id: int = 0) -> Lease:
         """Grants a lease, or adopts the one with this `id`, and renews it in the background.
@@ -153,8 +166,9 @@ class Client(Keys):
         if max_attempts is not None and max_attempts < 1:
             raise errors.InvalidArgument(f"max_attempts is {max_attempts}, it must be at least 1")
         dead = to_key(dead_letter or to_key(name) + b"/dead")
-        return Queue(self._session, self._keeper, to_key(name), dead, max_attempts,
-                     seconds(retry_delay, "retry_delay"))
+        retries = Retries(QueueKeys(self._session, dead), max_attempts,
+                          seconds(retry_delay, "retry_delay"))
+        return Queue(self._session, self._keeper, QueueKeys(self._session, to_key(name)), retries)
 
     def bulk(self, prefix: Data | list[Data] | None = None, *, start: Data | None = None,
              end: Data | None = None, replace: bool = False, last_wins: bool = False,

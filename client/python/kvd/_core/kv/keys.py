@@ -1,16 +1,21 @@
 """Reads and writes outside of transactions."""
 from collections.abc import Iterable
+from typing import Any
 
-from kvd._core.arguments import Data, Duration, LeaseRef, check_collection, key_range, to_key
+from kvd._core.arguments import (
+    Data, Duration, LeaseRef, check_collection, check_count, key_range, to_key)
 from kvd._core.connection.session import Session
 from kvd._core.kv import messages
 from kvd._core.kv.messages import When
 from kvd._core.kv.scan import Scan
+from kvd._core.kv.scan_range import scan_range, token_after
 from kvd._core.protocol import Message, RequestItem, v1
-from kvd.errors import InvalidArgument
-from kvd.model import BatchResult, Entry, Operation
+from kvd.errors import InvalidArgument, NotFound
+from kvd.model import BatchResult, Entry, Operation, Page
 
-RESULT_FIELDS = {"append": "length", "delete": "existed", "increment": "counter"}
+RESULT_FIELDS = {"append": "length", "delete": "existed", "increment": "counter",
+                 "put_ordered": "key", **dict.fromkeys(messages.TTL_CHANGES, "existed")}
+PAGE_ROWS_MAX = 2**32
 
 
 class Keys:
@@ -67,14 +72,54 @@ class Keys:
         """Returns the new length. A missing key counts as empty."""
         return int((await self._write(Operation.append(key, suffix), when, timeout)).length)
 
-    async def increment(self, key: Data, delta: int = 1, *, when: When = (),
-                        timeout: Duration | None = None) -> int:
-        """Adds to a decimal integer, and returns the sum. A missing key counts as 0."""
-        return int((await self._write(Operation.increment(key, delta), when, timeout)).counter)
+    async def increment(self, key: Data, delta: int = 1, *, ttl: Duration | None = None,
+                        when: When = (), timeout: Duration | None = None) -> int:
+        """Adds to a decimal integer, and returns the sum. A missing key counts as 0, and is created
+        with `ttl`. An existing key keeps its TTL."""
+        operation = Operation.increment(key, delta, ttl=ttl)
+        if ttl is not None:
+            return int(await self._write_as_batch(operation, when, timeout))
+        return int((await self._write(operation, when, timeout)).counter)
+
+    async def put_ordered(self, prefix: Data, value: Data, *, ttl: Duration | None = None,
+                          when: When = (), timeout: Duration | None = None) -> bytes:
+        """Creates and returns a unique key: the prefix and 32 hexadecimal digits. The keys of a
+        prefix sort in commit order."""
+        operation = Operation.put_ordered(prefix, value, ttl=ttl)
+        return bytes(await self._write_as_batch(operation, when, timeout))
+
+    async def ttl(self, key: Data, *, timeout: Duration | None = None) -> float | None:
+        """The remaining seconds, or None if the key has no TTL. Raises NotFound if it is missing.
+        A lease is not a TTL."""
+        name = to_key(key)
+        item = RequestItem(get={"key": name, "without_value": True})
+        response = await self._session.execute(item, name, timeout)
+        if not response.found:
+            raise NotFound(f"key {name!r} does not exist")
+        return messages.remaining_ms(response, self._session.io.wall_time()) / 1000 or None
+
+    async def set_ttl(self, key: Data, ttl: Duration, *, when: When = (),
+                      timeout: Duration | None = None) -> bool:
+        """Makes the key expire `ttl` from now. Returns whether it exists."""
+        return bool(await self._write_as_batch(Operation.set_ttl(key, ttl), when, timeout))
+
+    async def extend_ttl(self, key: Data, by: Duration, *, when: When = (),
+                         timeout: Duration | None = None) -> bool:
+        """Adds to the key's TTL, if it has one. Returns whether the key exists."""
+        return bool(await self._write_as_batch(Operation.extend_ttl(key, by), when, timeout))
+
+    async def remove_ttl(self, key: Data, *, when: When = (),
+                         timeout: Duration | None = None) -> bool:
+        """Returns whether the key exists. It keeps its lease."""
+        return bool(await self._write_as_batch(Operation.remove_ttl(key), when, timeout))
 
     async def delete(self, key: Data, *, when: When = (), timeout: Duration | None = None) -> bool:
         """Returns whether the key existed."""
         return bool((await self._write(Operation.delete(key), when, timeout)).existed)
+
+    async def _write_as_batch(self, operation: Operation, when: When,
+                              timeout: Duration | None) -> Any:
+        return (await self.batch([operation], when=when, timeout=timeout)).results[0]
 
     async def _write(self, operation: Operation, when: When, timeout: Duration | None) -> Message:
         item = RequestItem()
@@ -127,14 +172,28 @@ class Keys:
              end: Data | None = None, limit: int | None = None, reverse: bool = False,
              keys_only: bool = False, at: int | None = None, max_staleness: Duration | None = None,
              timeout: Duration | None = None) -> Scan:
-        """Iterates over the keys of a prefix or of [start, end), in order, at one timestamp. The
-        timeout applies to each page."""
+        """Iterates over the keys that have the prefix and lie in [start, end), in order, at one
+        timestamp. The timeout applies to each page."""
         if limit is not None and limit < 1:
             raise InvalidArgument(f"limit is {limit}, it must be at least 1, or None")
         request = v1.ScanRequest(limit=limit, reverse=reverse, keys_only=keys_only)
-        request.range.start, request.range.end = key_range(prefix, start, end)
+        request.range.start, request.range.end = scan_range(prefix, start, end)
         messages.set_read_mode(request, at, max_staleness)
         return Scan(self._session, request, self._session.timeout(timeout))
+
+    async def scan_page(self, prefix: Data | None = None, *, start: Data | None = None,
+                        end: Data | None = None, limit: int = 100, page_token: str | None = None,
+                        reverse: bool = False, keys_only: bool = False, at: int | None = None,
+                        max_staleness: Duration | None = None,
+                        timeout: Duration | None = None) -> Page[Entry]:
+        """One page of a scan. Tokens are safe in URLs, do not expire, and cannot lead outside of
+        the range. Each page has its own timestamp, unless `at` is given."""
+        check_count(limit, "limit", PAGE_ROWS_MAX)
+        first, last = scan_range(prefix, start, end, page_token, reverse)
+        rows = [row async for row in self.scan(
+            start=first, end=last, limit=limit, reverse=reverse, keys_only=keys_only, at=at,
+            max_staleness=max_staleness, timeout=timeout)]
+        return Page(rows, token_after(rows[-1].key, reverse) if len(rows) == limit else None)
 
     async def count(self, prefix: Data | None = None, *, start: Data | None = None,
                     end: Data | None = None, at: int | None = None,

@@ -30,7 +30,7 @@ class Lease:
         self.id, self.ttl = id, ttl
         self._keeper, self._on_lost = keeper, on_lost
         self._renewed_at = -math.inf
-        self._depends_on: Condition | None = None
+        self._depends_on: set[Condition] = set()
         self._ended = False
 
     @property
@@ -165,12 +165,12 @@ class LeaseKeeper:
     async def check_keys(self, leases: list[Lease], timeout: float) -> None:
         """A lock is also lost if its key is deleted, for example by a restore."""
         deadline = self.io.now() + timeout
-        for part in slices([(lease, key) for lease in leases if (key := lease._depends_on)], 256):
+        for part in slices([(lease, key) for lease in leases for key in [*lease._depends_on]], 256):
             item = RequestItem(multi_get={"keys": [held.key for _, held in part]})
             with contextlib.suppress(errors.Error):
                 response = await self._session.execute_now(item, part[0][1].key, deadline)
                 for (lease, held), read in zip(part, response.items):
-                    if lease._depends_on is held and read.version.version != held.operand:
+                    if held in lease._depends_on and read.version.version != held.operand:
                         lease._ended = True
 
     def _report_loss(self, lease: Lease) -> None:

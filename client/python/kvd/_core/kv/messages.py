@@ -12,6 +12,19 @@ When = Union[Condition, Iterable[Condition]]
 
 SNAPSHOT, BOUNDED_STALE = 1, 2
 MULTI_GET_KEYS_MAX = 4096
+TTL_CHANGES = {"set_ttl": "set_ms", "extend_ttl": "extend_ms", "remove_ttl": "remove"}
+
+
+def unix_time(timestamp: int) -> float:
+    return (timestamp >> 18) / 1000
+
+
+def remaining_ms(response: Message, wall_time: float) -> int:
+    """The TTL in the response to a get `without_value`; 0 if there is none."""
+    if response.ttl_ms or not response.version.expires_at:
+        return int(response.ttl_ms)
+    # Stores up to 0.3.0 report only the time of expiry.
+    return max(1, int((unix_time(response.version.expires_at) - wall_time) * 1000))
 
 
 def set_read_mode(request: Message, at: int | None, max_staleness: Duration | None) -> None:
@@ -60,13 +73,26 @@ def set_operation(message: Message, operation: Operation) -> None:
         message.SetInParent()
     elif operation.kind == "increment":
         message.delta = operation.delta
+    elif operation.kind in TTL_CHANGES:
+        setattr(message, TTL_CHANGES[operation.kind], operation.ttl_ms or True)
+        return
     else:
         message.crc32c, message.has_crc32c = crc32c(operation.key + operation.value), True
-        setattr(message, "value" if operation.kind == "put" else "suffix", operation.value)
-        if operation.ttl_ms or operation.lease:
-            message.ttl_ms, message.lease_id = operation.ttl_ms, operation.lease
-        if operation.keep_lifetime:
-            message.keep_lifetime = True
+        setattr(message, "suffix" if operation.kind == "append" else "value", operation.value)
+    if operation.ttl_ms:
+        message.ttl_ms = operation.ttl_ms
+    if operation.lease:
+        message.lease_id = operation.lease
+    if operation.keep_lifetime:
+        message.keep_lifetime = True
+
+
+def _batch_field(operation: Operation) -> str:
+    if operation.kind in TTL_CHANGES:
+        return "change_ttl"
+    if operation.kind == "increment" and operation.ttl_ms:
+        return "expiring_increment"
+    return "ordered_put" if operation.kind == "put_ordered" else operation.kind
 
 
 def batch_item(conditions: Sequence[Condition], operations: Sequence[Operation],
@@ -76,7 +102,7 @@ def batch_item(conditions: Sequence[Condition], operations: Sequence[Operation],
     add_conditions(item.batch, conditions)
     for field, branch in ((item.batch.operations, operations), (item.batch.otherwise, otherwise)):
         for operation in branch:
-            set_operation(getattr(field.add(key=operation.key), operation.kind), operation)
+            set_operation(getattr(field.add(key=operation.key), _batch_field(operation)), operation)
     return item, conditions[0].key if conditions else (operations or otherwise)[0].key
 
 

@@ -6,6 +6,7 @@ from collections import deque
 from kvd._core.connection.resuming_stream import ResumingStream
 from kvd._core.connection.stores import Stores
 from kvd._core.kv.messages import set_read_mode, to_entry
+from kvd._core.kv.scan_range import is_empty
 from kvd._core.protocol import Message
 from kvd.model import Entry
 
@@ -18,12 +19,15 @@ class Scan:
         self._stream = ResumingStream(stores, "Kv/Scan", request, request.range.start)
         self._rows: deque[Message] = deque()
         self._counted = 0
+        if is_empty(request.range.start, request.range.end):
+            self._stream.close()
 
     @property
     def timestamp(self) -> int:
         """The timestamp of the snapshot, for `at=` and `watch(after=)`."""
         if not self._request.read.timestamp:
-            raise RuntimeError("a scan has a timestamp only once its iteration has begun")
+            raise RuntimeError("a scan has a timestamp only once its iteration has begun, and "
+                               "only if its start is below its end")
         return int(self._request.read.timestamp)
 
     def __aiter__(self) -> Scan:
@@ -49,7 +53,7 @@ class Scan:
         elif page.rows:
             request.range.start = page.rows[-1].key + b"\0"
         if (page.done or 0 < request.limit <= len(page.rows)
-                or b"" < request.range.end <= request.range.start):
+                or is_empty(request.range.start, request.range.end)):
             self._stream.close()
         elif request.limit:
             request.limit -= len(page.rows)

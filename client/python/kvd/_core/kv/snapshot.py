@@ -6,8 +6,8 @@ from kvd._core.io import slices
 from kvd._core.kv import messages
 from kvd._core.kv.keys import Keys
 from kvd._core.protocol import RequestItem
-from kvd.errors import Error, LimitExceeded
-from kvd.model import Condition, Entry
+from kvd.errors import Error, InvalidArgument, LimitExceeded
+from kvd.model import Condition, Entry, Operation
 
 SCANNED_ROWS_MAX = 10_000
 KEYS_MAX = 25_000
@@ -65,20 +65,37 @@ class Snapshot:
             elapsed_us = (io.now() - self._started) * 1e6
             self._unchanged &= response.unchanged_us > elapsed_us * CLOCK_RATE_MARGIN
 
-    async def scan(self, start: bytes, end: bytes, limit: int | None) -> tuple[list[Entry], bytes]:
-        """Returns the rows, and the end of the range that they cover."""
+    async def as_operation(self, key: bytes) -> Operation:
+        """The put or delete that gives the key its stored value and TTL."""
+        await self.fetch([key])
+        if not (entry := self.entries[key]):
+            return Operation.delete(key)
+        item = RequestItem(get={"key": key, "without_value": True})
+        messages.set_read_mode(item.get, self.timestamp, None)
+        response = await self._session.execute(item, key, self.remaining())
+        if response.version.leased:
+            raise InvalidArgument(f"key {key!r} has a lease, so a transaction cannot both modify "
+                                  "its value and change its TTL: put it with its lease and TTL")
+        ttl_ms = messages.remaining_ms(response, self._session.io.wall_time())
+        return Operation("put", key, entry.value, ttl_ms=ttl_ms)
+
+    async def scan(self, start: bytes, end: bytes, limit: int | None,
+                   reverse: bool) -> tuple[list[Entry], tuple[bytes, bytes]]:
+        """Returns the rows, and the part of the range that they cover."""
         allowed = SCANNED_ROWS_MAX - self._rows + 1
         async with self:
             scan = Keys(self._session).scan(start=start, end=end, at=self.timestamp,
-                                            limit=min(limit or allowed, allowed),
+                                            limit=min(limit or allowed, allowed), reverse=reverse,
                                             timeout=self.remaining())
             rows = [row async for row in scan]
             self.timestamp = scan.timestamp
             if len(rows) == allowed:
                 raise LimitExceeded(f"the transaction scans more than {SCANNED_ROWS_MAX} rows")
         self._rows += len(rows)
-        covered = rows[-1].key + b"\0" if len(rows) == limit else end
-        self.ranges.append(Condition.unchanged(start, covered, self.timestamp))
+        covered = start, end
+        if len(rows) == limit:
+            covered = (rows[-1].key, end) if reverse else (start, rows[-1].key + b"\0")
+        self.ranges.append(Condition.unchanged(*covered, self.timestamp))
         self.requested_ranges.append((start or b"\0", end))
         return rows, covered
 

@@ -2,14 +2,14 @@
 from collections.abc import Awaitable, Callable
 
 from kvd import errors
-from kvd._core.arguments import Duration
+from kvd._core.arguments import Duration, prefix_end
 from kvd._core.connection.session import Session
 from kvd._core.io import T
 from kvd._core.kv.locked_reads import LockedReads
 from kvd._core.kv.messages import batch_item, condition_error
 from kvd._core.kv.snapshot import Snapshot
 from kvd._core.kv.transaction import Transaction
-from kvd._core.protocol import v1
+from kvd._core.protocol import RequestItem, v1
 from kvd.model import Condition, Operation
 
 PAUSE_SECONDS_MAX = 0.1
@@ -23,7 +23,7 @@ def _lead_with_blind_update(operations: list[Operation]) -> list[Operation]:
     """A key that is updated without being read is probably contended. As the first key of a write
     it needs no lock, so concurrent commits share a sync."""
     key = next((one.key for one in operations if one.kind in ("increment", "append")), None)
-    return sorted(operations, key=lambda one: one.key != key)
+    return sorted(operations, key=lambda one: one.key != key or one.kind == "put_ordered")
 
 
 def _counter_lead(operations: list[Operation], reads: list[Condition]) -> list[Condition]:
@@ -86,6 +86,7 @@ class Committer:
                 raise
             return None
         if response.conditions_held:
+            txn._buffer.complete_ordered_keys(item.key for item in response.items if item.key)
             return int(response.version or response.header.token)
         if response.failed_condition >= len(reads + added):
             raise condition_error(conditions, response)
@@ -129,3 +130,16 @@ async def transact(session: Session, function: Callable[[Transaction], Awaitable
         if longest >= snapshot.remaining():
             raise errors.Timeout(f"not committed after {attempt} attempts: {committer.conflict}")
         await io.sleep(longest * io.random() / 2**64)
+
+
+async def read_view(session: Session, *prefixes: bytes) -> Transaction:
+    """A transaction for reads under the prefixes. It needs no commit, and so cannot conflict,
+    because it reads at the highest timestamp of their groups."""
+    began, timestamp = session.io.now(), 0
+    for start in prefixes:
+        end, done = prefix_end(start), False
+        while not done:
+            probe = RequestItem(scan={"range": {"start": start, "end": end}, "probe": True})
+            part = await session.execute(probe, start, None)
+            timestamp, start, done = max(timestamp, part.read_timestamp), part.resume_key, part.done
+    return Transaction(Snapshot(session, began, began + session.timeout(None), timestamp, b""))

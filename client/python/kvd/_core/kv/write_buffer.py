@@ -1,11 +1,14 @@
 """The writes of a transaction, until its commit."""
 import dataclasses
 import re
+from collections.abc import Iterable
 
+from kvd._core.kv.messages import TTL_CHANGES
 from kvd.errors import FailedPrecondition
-from kvd.model import Operation
+from kvd.model import Operation, OrderedKey
 
 INT64 = range(-1 << 63, 1 << 63)
+UPDATES = ("append", "increment")
 
 
 def _sum(operation: Operation, value: bytes | None) -> bytes:
@@ -20,21 +23,58 @@ def _sum(operation: Operation, value: bytes | None) -> bytes:
     return b"%d" % (int(text) + operation.delta)
 
 
+def _with_ttl_change(first: Operation, change: Operation) -> Operation:
+    """One operation for a put, delete or TTL change, followed by a TTL change."""
+    if first.kind == "delete":
+        return first
+    if change.kind == "extend_ttl":
+        return dataclasses.replace(first, ttl_ms=first.ttl_ms and first.ttl_ms + change.ttl_ms)
+    return dataclasses.replace(first, ttl_ms=change.ttl_ms) if first.kind == "put" else change
+
+
 class WriteBuffer:
     def __init__(self) -> None:
         self.writes: dict[bytes, list[Operation]] = {}
-        """For each key, a put or delete, or neither, followed by modifications."""
+        """For each key: a delete, or an optional put followed by modifications."""
+        self.ordered: dict[OrderedKey, Operation] = {}
 
     def add(self, operation: Operation) -> None:
-        writes = self.writes.setdefault(operation.key, [])
-        if operation.kind in ("put", "delete"):
-            writes.clear()
-        elif (writes and writes[-1].kind == operation.kind
-              and writes[-1].delta + operation.delta in INT64):
-            last = writes.pop()
-            operation = dataclasses.replace(last, value=last.value + operation.value,
-                                            delta=last.delta + operation.delta)
-        writes.append(operation)
+        writes = self.writes.get(operation.key)
+        if not writes or operation.kind in ("put", "delete"):
+            self.writes[operation.key] = [operation]
+            return
+        first, last = writes[0], writes[-1]
+        changes_ttl = operation.kind in TTL_CHANGES
+        if changes_ttl and (first.kind == "put" or len(writes) == 1 and last.kind not in UPDATES):
+            writes[0] = _with_ttl_change(first, operation)
+        elif first.kind == "delete":
+            value = operation.value if operation.kind == "append" else _sum(operation, None)
+            writes[0] = Operation("put", operation.key, value, ttl_ms=operation.ttl_ms)
+        elif last.kind == operation.kind in UPDATES and last.delta + operation.delta in INT64:
+            writes[-1] = dataclasses.replace(last, value=last.value + operation.value,
+                                             delta=last.delta + operation.delta)
+        else:
+            writes.append(operation)
+
+    def needs_lifetime(self, key: bytes) -> bool:
+        """Whether the TTL that a compound key ends up with depends on the stored key."""
+        return not self.replaces(key) and any(
+            one.ttl_ms or one.kind in TTL_CHANGES for one in self.writes[key])
+
+    def rebase(self, stored: Operation) -> None:
+        """Lets a key's writes follow a put or delete that reproduces its stored state."""
+        for operation in [stored, *self.writes[stored.key]]:
+            self.add(operation)
+
+    def check_scannable(self, start: bytes, end: bytes) -> None:
+        for put in self.ordered.values():
+            if start <= put.key + b"f" * 32 and (not end or put.key + b"0" * 32 < end):
+                raise FailedPrecondition(f"the transaction scans its own ordered put under "
+                                         f"{put.key!r}, whose key is known only after the commit")
+
+    def complete_ordered_keys(self, keys: Iterable[bytes]) -> None:
+        for pending, key in zip(self.ordered, keys):
+            pending._key = key
 
     def replaces(self, key: bytes) -> bool:
         """Whether the stored value is irrelevant."""
@@ -46,7 +86,7 @@ class WriteBuffer:
                 value = _sum(operation, value)
             elif operation.kind == "append":
                 value = (value or b"") + operation.value
-            else:
+            elif operation.kind not in TTL_CHANGES:
                 value = operation.value if operation.kind == "put" else None
         return value
 
@@ -56,6 +96,7 @@ class WriteBuffer:
 
     def operations(self, results: dict[bytes, bytes | None]) -> list[Operation]:
         """`results` has the final values of the compound keys."""
-        return [dataclasses.replace(writes[0], kind="put", value=results[key],
-                                    keep_lifetime=not self.replaces(key))
-                if key in results else writes[0] for key, writes in sorted(self.writes.items())]
+        keyed = [dataclasses.replace(writes[0], kind="put", value=results[key],
+                                     keep_lifetime=not self.replaces(key))
+                 if key in results else writes[0] for key, writes in sorted(self.writes.items())]
+        return [*keyed, *self.ordered.values()]

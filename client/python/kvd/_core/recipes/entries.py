@@ -1,5 +1,6 @@
 """Reads and watches the numbered keys of one recipe, without those of nested names."""
 import re
+from collections.abc import Callable
 
 from kvd import errors
 from kvd._core.arguments import prefix_end
@@ -45,10 +46,10 @@ def _skipped(prefix: bytes, key: bytes) -> tuple[bytes, bytes]:
 
 async def read_entries(session: Session, prefix: bytes, *, first: int = 0, last: int = NUMBER_MAX,
                        limit: int | None = None, reverse: bool = False,
-                       keys_only: bool = False) -> tuple[list[Entry], int]:
+                       keys_only: bool = False, at: int | None = None) -> tuple[list[Entry], int]:
     """Returns the entries and their timestamp."""
     start, end = numbered(prefix, first), numbered(prefix, last) + b"\0"
-    page, at = limit or PAGE_ROWS, None
+    page = limit or PAGE_ROWS
     entries: list[Entry] = []
     while True:
         scan = Keys(session).scan(start=start, end=end, limit=page, reverse=reverse,
@@ -64,11 +65,25 @@ async def read_entries(session: Session, prefix: bytes, *, first: int = 0, last:
         page = min(page * 8, PAGE_ROWS)
 
 
+async def count_entries(session: Session, prefix: bytes, at: int,
+                        test: Callable[[int], bool]) -> tuple[int, int]:
+    """Counts all entries, and those whose number passes the test, in bounded memory."""
+    total = passed = first = 0
+    while first <= NUMBER_MAX:
+        page, _ = await read_entries(session, prefix, first=first, limit=PAGE_ROWS, keys_only=True,
+                                     at=at)
+        total, passed = total + len(page), passed + sum(test(number_of(one)) for one in page)
+        if len(page) < PAGE_ROWS:
+            break
+        first = number_of(page[-1]) + 1
+    return total, passed
+
+
 async def await_change(session: Session, prefixes: list[bytes], after: int, until: float, *,
-                       first: int = 0, last: int = NUMBER_MAX) -> None:
+                       first: int = 0, last: int = NUMBER_MAX, intervals: int = 1) -> None:
     """Waits for a change of an entry. May return early: the caller reads again in any case."""
     io = session.io
-    until = min(until, io.now() + READ_AGAIN_SECONDS)
+    until = min(until, io.now() + intervals * READ_AGAIN_SECONDS)
     keys = {"start": numbered(prefixes[0], first), "end": numbered(prefixes[-1], last) + b"\0"}
     async with Watcher(session, v1.WatchRequest(range=keys, after=after, keys_only=True)) as watch:
         while (wait := until - io.now()) > 0:

@@ -67,7 +67,8 @@ class Lock:
             if lease:
                 await self._keeper.abandon(lease)
             raise
-        self._condition = lease._depends_on = Condition.version_equals(own.key, own.version)
+        self._condition = Condition.version_equals(own.key, own.version)
+        lease._depends_on.add(self._condition)
         self._lease, lease._on_lost = lease, options.on_lost
 
     async def _await_turn(self, number: int, lease: Lease) -> Entry:
