@@ -143,7 +143,7 @@ class EtcdCluster(Cluster):
 
 def short_cases(trial):
     return [*((trial.sdk, name, driver) for name in sdk_operations("")
-              for driver in (drivers.cpp, drivers.blocking)),
+              for driver in (drivers.cpp, drivers.blocking, drivers.go)),
             (trial.sdk, "watch", drivers.asynchronous),
             *((trial.kvctl, name) for name in commands("")),
             *((trial.http, name) for name in requests(""))]
@@ -151,7 +151,7 @@ def short_cases(trial):
 
 def long_cases(trial):
     return [*((trial.sdk, name, driver) for name in long_sdk_operations("")
-              for driver in (drivers.cpp, drivers.blocking)),
+              for driver in (drivers.cpp, drivers.blocking, drivers.go)),
             *((trial.kvctl, name) for name in long_commands("")),
             *((trial.etcd, name) for name in etcd_commands(""))]
 

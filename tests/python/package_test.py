@@ -43,9 +43,17 @@ def test_the_readme_runs_in_a_fresh_environment(db, kvd_store, tmp_path, source)
     assert db.get("account/b") == b"30"
 
 
-def test_the_examples_of_the_guide_run(db, kvd_store, python):
-    python("-c", examples(SOURCE / "docs/guides/python.md").replace("127.0.0.1:7480",
-                                                                    kvd_store.address))
+@pytest.mark.parametrize("page", ["python.md", "collections.md"])
+def test_the_examples_of_the_guide_run(db, kvd_store, python, page):
+    program = examples(SOURCE / "docs/guides" / page)
+    python("-c", program.replace("127.0.0.1:7480", kvd_store.address))
+
+
+def test_the_tutorial_is_short_and_prints_what_it_shows(db, python):
+    page = SOURCE / "docs/guides/shop.md"
+    assert len(examples(page).splitlines()) < 150
+    shown = re.search(r"^```text\n(.*?)^```", page.read_text(), re.M | re.S)[1]
+    assert python("-c", examples(page)).strip() == shown.strip()
 
 
 def test_generated_stubs_work_beside_the_package(python, tmp_path):
